@@ -1,0 +1,60 @@
+package fleet
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Span formats d for use in a sentence, rounded to at most two units: "250 ms",
+// "1.5 s", "30 min", "1 h 30 min", "3 days". A negative duration counts as zero.
+func Span(d time.Duration) string {
+	const day = 24 * time.Hour
+	// Round before choosing the unit, so that 59.7 s is "1 min" and not "60 s".
+	if r := d.Round(time.Millisecond); r > 0 && r < time.Second {
+		return fmt.Sprintf("%d ms", r.Milliseconds())
+	}
+	if r := max(d, 0).Round(100 * time.Millisecond); r < 10*time.Second {
+		return fmt.Sprintf("%g s", float64(r.Milliseconds())/1000)
+	}
+	if r := d.Round(time.Second); r < time.Minute {
+		return fmt.Sprintf("%d s", r/time.Second)
+	} else if r < time.Hour {
+		return twoUnits(r/time.Minute, "min", r%time.Minute/time.Second, "s")
+	}
+	if r := d.Round(time.Minute); r < 2*day {
+		return twoUnits(r/time.Hour, "h", r%time.Hour/time.Minute, "min")
+	}
+	r := d.Round(time.Hour)
+	return twoUnits(r/day, "days", r%day/time.Hour, "h")
+}
+
+func twoUnits(n time.Duration, unit string, rest time.Duration, restUnit string) string {
+	if rest == 0 {
+		return fmt.Sprintf("%d %s", n, unit)
+	}
+	return fmt.Sprintf("%d %s %d %s", n, unit, rest, restUnit)
+}
+
+// Count returns n followed by noun, in the plural unless n is 1: "1 request",
+// "2 proxies". The noun must have a regular plural.
+func Count[N ~int | ~int64 | ~uint64](n N, noun string) string {
+	ends := func(suffixes ...string) bool {
+		for _, s := range suffixes {
+			if strings.HasSuffix(noun, s) {
+				return true
+			}
+		}
+		return false
+	}
+	switch {
+	case n == 1:
+	case ends("s", "x", "ch", "sh"):
+		noun += "es"
+	case ends("y") && !ends("ay", "ey", "oy"):
+		noun = noun[:len(noun)-1] + "ies"
+	default:
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
