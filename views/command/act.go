@@ -46,7 +46,7 @@ func (a *app) actCommand(x actions.Action) *cobra.Command {
 		}
 		_ = c.RegisterFlagCompletionFunc(arg.Name, cobra.NoFileCompletions)
 	}
-	choice := a.chooserOf(x)
+	choice := a.choosers[x.Takes](x)
 	choice.flags(a, c)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		values := actions.Args{}

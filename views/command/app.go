@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -54,6 +55,7 @@ type app struct {
 	world      *actions.Env   // of the command; never nil
 	closers    []func() error
 	registry   *actions.Registry
+	choosers   choosers
 	runner     atomic.Pointer[actions.Runner] // the newest; a signal waits for its runs
 }
 
@@ -83,11 +85,14 @@ func newApp(o Options) *app {
 	if err := a.use(&fleet.Fleet{}); err != nil { // commands are made of the actions, before there is a fleet
 		panic(err)
 	}
-	known := a.systems()
-	if err := known.Check(); err != nil { // what was forgotten is found at the first start, not at 3 a.m.
+	known := a.entries()
+	if err := checkEntries(known); err != nil { // what was forgotten is found at the first start, not at 3 a.m.
 		panic(err)
 	}
-	a.registry = known.Registry()
+	a.registry, a.choosers = consoleParts(known).Registry(), choosers{}
+	for _, e := range known {
+		maps.Copy(a.choosers, e.choosers)
+	}
 	return a
 }
 

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,10 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
-	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
-	"ringside/backends/impact"
 	"ringside/backends/swift"
 	"ringside/backends/watch"
 	"ringside/keymap"
@@ -98,14 +95,6 @@ func (a *app) checkAll(ctx context.Context, f *fleet.Fleet) []checkRow {
 	}
 	for _, y := range a.systems() {
 		tests = append(tests, y.Checks...)
-		for _, src := range y.Sources {
-			if y.Things != nil {
-				tests = append(tests, screen.Check{Kind: y.Kinds[0], Name: src.Name()[strings.Index(src.Name(), "/")+1:], Do: func(ctx context.Context) (string, error) {
-					e, _ := watch.Once(ctx, src).Entry(src.Name())
-					return "can be read", e.Err
-				}})
-			}
-		}
 	}
 	rows := make([]checkRow, len(tests))
 	turn := make(chan struct{}, sweepParallel) // a thousand BMCs at once would be too many packets for a switch
@@ -130,99 +119,6 @@ func (a *app) checkAll(ctx context.Context, f *fleet.Fleet) []checkRow {
 	}
 	wg.Wait()
 	return rows
-}
-
-func (a *app) engineChecks() (out []screen.Check) {
-	for _, e := range a.set.All() {
-		out = append(out, screen.Check{Kind: "engine", Name: e.Spec().Name, Do: func(ctx context.Context) (string, error) {
-			version, api, err := e.Ping(ctx)
-			return fmt.Sprintf("Docker %s, API %s, %s", version, api, address(e.Spec())), err
-		}})
-	}
-	return out
-}
-
-func (a *app) bmcChecks() (out []screen.Check) {
-	for _, c := range a.bmcs.All() {
-		out = append(out, screen.Check{Kind: "bmc", Name: c.Host().Name, Do: func(ctx context.Context) (string, error) {
-			f, err := c.Status(ctx)
-			if err != nil {
-				return "", err
-			}
-			return describe(f), nil
-		}})
-	}
-	return out
-}
-
-func (a *app) registryChecks() (out []screen.Check) {
-	for _, r := range a.registries.Registries() {
-		out = append(out, screen.Check{Kind: "registry", Name: r.Spec().Name, Do: func(ctx context.Context) (string, error) {
-			if err := r.Ping(ctx); err != nil {
-				return "", err
-			}
-			return strings.TrimSuffix(r.Spec().Address+", "+r.Insecure(), ", "), nil
-		}})
-	}
-	return out
-}
-
-func (a *app) clusterChecks() (out []screen.Check) {
-	for _, c := range a.clusters.All() {
-		spec := c.Spec()
-		out = append(out, screen.Check{Kind: "cluster", Name: spec.Name, Do: func(ctx context.Context) (string, error) { return a.checkCluster(ctx, a.fleet, c) }})
-		if len(spec.Proxies) == 0 && spec.Auth == nil {
-			continue
-		}
-		out = append(out, screen.Check{Kind: "cluster api", Name: spec.Name, Do: func(ctx context.Context) (string, error) {
-			api, err := c.Ping(ctx)
-			if err != nil {
-				return "", err
-			}
-			return apiDetail(api), nil
-		}})
-	}
-	return out
-}
-
-// checkCluster reads the rings and asks every node and proxy once.
-func (a *app) checkCluster(ctx context.Context, f *fleet.Fleet, c *swift.Cluster) (string, error) {
-	store := watch.NewStore()
-	if err := c.Sweep(ctx, store.Put); err != nil {
-		return "", err
-	}
-	o := impact.Cluster(f, c.Spec(), store.State(), time.Now(), nil)
-	nodes, devices := o.NodeCount(), o.DeviceCount()
-	detail := fmt.Sprintf("%s from %s, %d of %d nodes and %d of %d devices up", count(len(o.Policies), "ring"), o.Rings.From,
-		nodes.Up, nodes.Total, devices.Up, devices.Total)
-	var wrong []string
-	for _, n := range o.Nodes {
-		if n.State != swift.Up {
-			wrong = append(wrong, n.Label()+": "+n.Why)
-		}
-		for _, d := range n.Dead() {
-			wrong = append(wrong, n.Label()+": "+d.Says())
-		}
-	}
-	for _, b := range o.Rings.Broken {
-		wrong = append(wrong, b.Name+": "+b.Why)
-	}
-	if len(wrong) > 0 {
-		return "", errors.New(detail + "; " + few(wrong))
-	}
-	return detail, nil
-}
-
-// apiDetail is what a proxy said, for people.
-func apiDetail(api *swift.API) string {
-	text := "Swift " + cmp.Or(api.Version, "(version not told)") + " at " + api.URL
-	if api.Login != "" {
-		text += fmt.Sprintf(", %s, account %s", api.Login, api.Account)
-	}
-	if api.Insecure != "" {
-		text += ", " + api.Insecure
-	}
-	return text
 }
 
 // count is "1 engine", "2 engines".
@@ -261,18 +157,6 @@ func (a *app) some(f *fleet.Fleet) error {
 	return nil
 }
 
-// describe is what a BMC that can be read says.
-func describe(f *bmc.Facts) string {
-	text := f.Driver
-	if f.Suite > 0 {
-		text += fmt.Sprintf(", cipher suite %d", f.Suite)
-	}
-	if f.Insecure != "" {
-		text += ", not verified: " + f.Insecure
-	}
-	return text
-}
-
 // foldChecks puts the BMCs that are well and alike on one line, with the longest
 // time of theirs.
 func foldChecks(rows []checkRow) []checkRow {
@@ -306,13 +190,6 @@ func source(f *fleet.Fleet) string {
 		return "(discovered)"
 	}
 	return f.File
-}
-
-func address(e fleet.Engine) string {
-	if e.Context != "" {
-		return "context " + e.Context
-	}
-	return e.Address
 }
 
 func (a *app) checkColumns() []column[checkRow] {

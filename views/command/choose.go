@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
@@ -21,17 +20,6 @@ type chooser interface {
 	check(args []string) error
 	// targets finds what is meant, and reads what guards look at.
 	targets(ctx context.Context, a *app, args []string) ([]fleet.Target, *watch.State, error)
-}
-
-// choosers by the kind of target that an action takes.
-var choosers = map[string]func(actions.Action) chooser{
-	fleet.KindCluster:   func(actions.Action) chooser { return clusterChoice{} },
-	fleet.KindContainer: func(x actions.Action) chooser { return &containerChoice{many: x.Many} },
-	fleet.KindEngine:    func(actions.Action) chooser { return &engineChoice{} },
-	fleet.KindHost:      func(actions.Action) chooser { return &hostChoice{} },
-	fleet.KindService:   func(actions.Action) chooser { return &serviceChoice{} },
-	fleet.KindSync:      func(actions.Action) chooser { return &syncChoice{} },
-	fleet.KindTag:       func(actions.Action) chooser { return tagChoice{} },
 }
 
 // containerChoice chooses containers.

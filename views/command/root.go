@@ -34,11 +34,11 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.SetErr(a.Err)
 	a.globalFlags(root)
 	root.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Look and act:"}, &cobra.Group{ID: "set", Title: "Set up:"})
-	root.AddCommand(grouped("look", a.status(), a.swift())...)
-	root.AddCommand(grouped("act", a.power(), a.containers(), a.engines(), a.services())...)
-	root.AddCommand(grouped("act", a.releases()...)...)
-	root.AddCommand(grouped("act", a.plain()...)...)
-	root.AddCommand(grouped("act", a.sync(), a.registryCommand(), a.runs(), a.hold())...)
+	root.AddCommand(grouped("look", a.status())...)
+	for _, s := range a.entries() {
+		root.AddCommand(grouped("act", s.commands()...)...)
+	}
+	root.AddCommand(grouped("act", a.runs(), a.hold())...)
 	root.AddCommand(grouped("set", a.initFile(), a.check(), a.schema(), a.demoCommand())...)
 	root.SetCompletionCommandGroupID("set")
 	root.SetHelpCommandGroupID("look")

@@ -237,14 +237,6 @@ func (a *app) syncColumns() []column[syncRow] {
 	}
 }
 
-// statusSyncColumns are syncColumns for the rows of status.
-func (a *app) statusSyncColumns() (out []column[statusSync]) {
-	for _, c := range a.syncColumns() {
-		out = append(out, column[statusSync]{c.title, c.right, c.flex, c.drop, func(r statusSync) cell { return c.cell(r.syncRow) }})
-	}
-	return out
-}
-
 var tagStyles = map[string]kit.Style{string(registry.Equal): good, string(registry.Gone): warn, string(registry.Moved): warn, string(registry.Extra): dim, string(registry.Unknown): warn}
 
 func (a *app) syncTagColumns() []column[syncTagRow] {

@@ -61,7 +61,7 @@ func TestStatusOfRegistriesAlone(t *testing.T) {
 	}
 	documented(t, "status", rows)
 	r.change = func(f *fleet.Fleet) { *f = fleet.Fleet{}; add(f); f.Syncs = nil }
-	if got := r.run(t, "status"); got.out != "" || !strings.Contains(got.err, "nothing was looked at") {
+	if got := r.run(t, "status"); got.out != "" || !strings.Contains(got.err, "nothing was read") {
 		t.Errorf("without a sync: %+v", got)
 	}
 	r.change = func(f *fleet.Fleet) { *f = fleet.Fleet{}; add(f) }

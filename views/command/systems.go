@@ -1,40 +1,65 @@
 package command
 
 import (
+	"fmt"
 	"slices"
 
+	"github.com/spf13/cobra"
+
 	"ringside/actions"
-	"ringside/actions/container"
-	"ringside/actions/deploy"
-	plans "ringside/actions/power"
-	"ringside/actions/swap"
-	objects "ringside/actions/swift"
-	syncs "ringside/actions/sync"
-	"ringside/views/containers"
 	"ringside/views/plugins"
-	"ringside/views/power"
-	"ringside/views/registries"
 	"ringside/views/screen"
-	"ringside/views/services"
-	"ringside/views/swift"
 )
 
-// systems are all systems that Ringside knows, of the fleet that was loaded, in the
-// order in which people see them. A new one is one line here.
-func (a *app) systems() screen.Systems {
-	r := registriesOf{a}
-	return screen.Systems{
-		acting(power.System(a.bmcs), plans.Actions(a), plans.Guards(), a.bmcChecks()),
-		acting(containers.System(a.set, a.flags.readOnly), container.Actions(a), container.Guards(a), a.engineChecks()),
-		acting(swift.System(a.clusters), objects.Actions(clustersOf{a}), nil, a.clusterChecks()),
-		acting(registries.System(a.registries), syncs.Actions(r), syncs.Guards(r), a.registryChecks()),
-		acting(services.System(a.proxies), slices.Concat(deploy.Actions(a, r), swap.Actions(a)), deploy.Guards(a), a.serviceChecks()),
-		plugins.System(a.fleet),
+// entries returns every system for the loaded fleet, in display order. A new system is
+// one line here: see docs/adding-a-system.md.
+func (a *app) entries() []system {
+	return []system{
+		a.powerSystem(),
+		a.containersSystem(),
+		a.swiftSystem(),
+		a.registriesSystem(),
+		a.servicesSystem(),
+		a.plain(plugins.System(a.fleet)),
 	}
 }
 
-// acting is a system with what the layers below its screen bring.
-func acting(s screen.System, acts []actions.Action, guards []actions.Guard, checks []screen.Check) screen.System {
-	s.Actions, s.Guards, s.Checks = acts, guards, checks
-	return s
+// system is the one entry of a system: what the console needs, and its part of the
+// command line.
+type system struct {
+	screen.System
+	commands func() []*cobra.Command        // its top-level commands
+	status   func(*screen.Snapshot) section // its table in "ringside status"
+	choosers choosers                       // one for each kind of target that its actions take
+}
+
+// choosers maps a kind of target to the way it is named on the command line.
+type choosers map[string]func(actions.Action) chooser
+
+// systems returns the console's part of every entry.
+func (a *app) systems() screen.Systems { return consoleParts(a.entries()) }
+
+func consoleParts(entries []system) (out screen.Systems) {
+	for _, e := range entries {
+		out = append(out, e.System)
+	}
+	return out
+}
+
+// checkEntries returns an error for the first entry that lacks a required part.
+func checkEntries(entries []system) error {
+	if err := consoleParts(entries).Check(); err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if e.commands == nil || e.status == nil {
+			return fmt.Errorf("the system %q needs both commands and a status", e.Name)
+		}
+		for _, x := range e.Actions {
+			if !slices.ContainsFunc(entries, func(e system) bool { return e.choosers[x.Takes] != nil }) {
+				return fmt.Errorf("the action %s of the system %q takes a %s, and no system has a chooser for that", x.ID, e.Name, x.Takes)
+			}
+		}
+	}
+	return nil
 }

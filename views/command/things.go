@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -63,31 +64,53 @@ func (a *app) thingColumns(name string) []column[thingRow] {
 	}
 }
 
-// plain are the commands of the plain systems, each of its name.
-func (a *app) plain() (out []*cobra.Command) {
-	for _, y := range a.systems() {
-		if y.Things == nil {
-			continue
-		}
-		c := group(y.Name, y.About)
-		c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
-		c.AddCommand(&cobra.Command{Use: "list [NAME...]", Aliases: []string{"ls"}, GroupID: "look", Short: "List all, or some by name, as they are now",
-			ValidArgsFunction: a.completeThings(y.Name, ""), RunE: a.run(func(ctx context.Context, args []string) error {
-				list, _, err := a.readThings(ctx, y.Name, args)
-				if err != nil {
-					return err
-				}
-				if err := emit(a, thingRows(list), a.thingColumns("NAME")); err != nil {
-					return err
-				}
-				return unread(list)
-			})})
-		for _, kind := range y.Kinds {
-			c.AddCommand(a.acts(kind)...)
-		}
-		out = append(out, c)
+// plain derives the whole entry of a system from its Things: a command named after it,
+// its table in status, a check for each source, and choosers.
+func (a *app) plain(y screen.System) system {
+	if y.Things == nil || len(y.Kinds) == 0 {
+		return system{System: y} // checkEntries names what is missing
 	}
-	return out
+	for _, src := range y.Sources {
+		y.Checks = append(y.Checks, screen.Check{Kind: y.Kinds[0], Name: src.Name()[strings.Index(src.Name(), "/")+1:], Do: func(ctx context.Context) (string, error) {
+			e, _ := watch.Once(ctx, src).Entry(src.Name())
+			return "can be read", e.Err
+		}})
+	}
+	s := system{
+		System: y, choosers: choosers{},
+		commands: func() []*cobra.Command { return []*cobra.Command{a.plainCommand(y)} },
+		status: func(snap *screen.Snapshot) section {
+			list := y.Things(snap)
+			out := sectionOf(a, thingRows(list), a.thingColumns(strings.ToUpper(y.Kinds[0])), nil)
+			out.partial = unread(list) != nil
+			return out
+		},
+	}
+	for _, kind := range y.Kinds {
+		s.choosers[kind] = func(actions.Action) chooser { return thingChoice{y.Name, kind} }
+	}
+	return s
+}
+
+// plainCommand returns the command of a plain system: list, and one for each action.
+func (a *app) plainCommand(y screen.System) *cobra.Command {
+	c := group(y.Name, y.About)
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	c.AddCommand(&cobra.Command{Use: "list [NAME...]", Aliases: []string{"ls"}, GroupID: "look", Short: "Show the current state of all, or of those named",
+		ValidArgsFunction: a.completeThings(y.Name, ""), RunE: a.run(func(ctx context.Context, args []string) error {
+			list, _, err := a.readThings(ctx, y.Name, args)
+			if err != nil {
+				return err
+			}
+			if err := emit(a, thingRows(list), a.thingColumns("NAME")); err != nil {
+				return err
+			}
+			return unread(list)
+		})})
+	for _, kind := range y.Kinds {
+		c.AddCommand(a.acts(kind)...)
+	}
+	return c
 }
 
 // unread is the end of a command that only looked: 3 when something could not be read.
@@ -193,13 +216,4 @@ func (c thingChoice) targets(ctx context.Context, a *app, args []string) (out []
 		out = append(out, t.Target)
 	}
 	return out, state, err
-}
-
-// chooserOf is how the targets of an action are named on the command line: by a way of
-// their kind, or as the things of their plain system.
-func (a *app) chooserOf(x actions.Action) chooser {
-	if of := choosers[x.Takes]; of != nil {
-		return of(x)
-	}
-	return thingChoice{a.systems().Place(fleet.Target{Kind: x.Takes}).Screen, x.Takes}
 }

@@ -4,14 +4,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"ringside/actions"
 	"ringside/actions/deploy"
 	"ringside/actions/service"
+	"ringside/actions/swap"
 	"ringside/backends/fleet"
 	"ringside/views/screen"
+	view "ringside/views/services"
 )
+
+func (a *app) servicesSystem() system {
+	s := view.System(a.proxies)
+	s.Actions = slices.Concat(deploy.Actions(a, registriesOf{a}), swap.Actions(a))
+	s.Guards, s.Checks = deploy.Guards(a), a.serviceChecks()
+	return system{
+		System:   s,
+		commands: func() []*cobra.Command { return append(a.releases(), a.services()) },
+		choosers: choosers{fleet.KindService: func(actions.Action) chooser { return &serviceChoice{} }},
+		status: func(snap *screen.Snapshot) section {
+			var rows []serviceRow
+			for _, r := range view.Rows(snap.Services, snap.Holds, snap.Now) {
+				rows = append(rows, serviceRow{"service", r})
+			}
+			columns := columnsOf(a.serviceColumns(), func(r serviceRow) view.Row { return r.Row })
+			return sectionOf(a, rows, columns, func(r serviceRow) bool { return r.Error != "" })
+		},
+	}
+}
+
+// serviceRow is a row of "services list" as it appears in "status".
+type serviceRow struct {
+	Kind string `json:"kind"` // service
+	view.Row
+}
 
 func (a *app) serviceChecks() (out []screen.Check) {
 	if a.fleet == nil {
