@@ -1,5 +1,5 @@
-// Ringside is a console over a fleet of Docker Engines. This file only starts it:
-// the command line is in views/command.
+// Ringside is a terminal operations console for hosts, containers, Swift clusters,
+// registries and blue-green services. The command line is in views/command.
 package main
 
 import (
@@ -19,8 +19,7 @@ func main() {
 	os.Exit(command.Main(context.Background(), command.Options{Args: os.Args[1:], Version: version, StartDemo: startDemo}))
 }
 
-// startDemo starts the embedded fleet. It lives in real time and differently every
-// time.
+// startDemo starts the embedded lab fleet, in real time and with a random seed.
 func startDemo() (*command.Demo, error) {
 	l, err := lab.Start(lab.Options{Speed: 1, Seed: uint64(time.Now().UnixNano())})
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package keymap is the one table of keys: what each is called, where it works
-// and what it does, in words. Help, hints, the palette and the docs are made
-// from it. It knows no screen: a binding's ID is only a name.
+// Package keymap holds the table of key bindings: each binding's name, scope and
+// description. Help, hints, the palette and the docs are generated from it. It does not
+// depend on any screen: a binding's ID is only a name.
 package keymap
 
 import (
@@ -10,31 +10,31 @@ import (
 	"strings"
 )
 
-// ID names what a key does: "list.down", "container.stop".
+// ID identifies a binding, such as "list.down" or "container.stop".
 type ID string
 
-// Scope is a place in which a binding works. A key is looked up in the scopes of
-// the focused place, innermost first, and in Global last.
+// Scope is a part of the UI in which a binding is active. A key is looked up in the scopes
+// of the focused view, innermost first, and then in Global.
 type Scope string
 
 // Binding is one row of the table.
 type Binding struct {
 	ID    ID
 	Scope Scope
-	Keys  []string // as Bubble Tea names them: "ctrl+p", "pgdown", "space", "?"
+	Keys  []string // Bubble Tea key names: "ctrl+p", "pgdown", "space", "?"
 	Short string   // for the hint line: "filter"
-	Help  string   // for the help of the place: one sentence, no full stop
-	Hint  int      // place in the hint line, 1 first; 0: only in help
+	Help  string   // for the help dialog: starts with a verb, at most 40 columns
+	Hint  int      // position in the hint line, from 1; 0 means help only
 }
 
-// Map is a table that was checked: within a scope no key means two things, and
-// no override takes a key away from another binding of the same place.
+// Map is a validated table: no key is bound twice within a scope, and no override shadows
+// another binding that is active at the same time.
 type Map struct {
 	bindings []Binding
 	index    map[Scope]map[string]ID
 }
 
-// Conflict says that one key would mean two things in one place.
+// Conflict is the error for a key that is bound twice in the same view.
 type Conflict struct {
 	Key    string
 	Scope  Scope
@@ -43,11 +43,11 @@ type Conflict struct {
 }
 
 func (c Conflict) Error() string {
-	return fmt.Sprintf("key %q means both %s and %s in %s; give one of them another key under keys:", c.Key, c.First, c.Second, c.Scope)
+	return fmt.Sprintf("key %q is bound to both %s and %s in %s; change one of them under keys:", c.Key, c.First, c.Second, c.Scope)
 }
 
-// New checks a table with the user's overrides applied: binding ID to keys. An
-// empty list takes the key away. All faults are returned, not only the first.
+// New applies the user's overrides (binding ID to keys) to table and validates the result.
+// An empty list unbinds the key. New returns all errors, not just the first.
 func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 	var faults []error
 	bindings := make([]Binding, len(table))
@@ -69,7 +69,7 @@ func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(overrides)) {
 		if !known[ID(id)] {
-			faults = append(faults, fmt.Errorf("keys: there is no binding %q%s", id, nearest(id, table)))
+			faults = append(faults, fmt.Errorf("keys: unknown binding %q%s", id, nearest(id, table)))
 		}
 	}
 	m := &Map{bindings: bindings, index: map[Scope]map[string]ID{}}
@@ -92,9 +92,9 @@ func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 	return m, nil
 }
 
-// hidden finds the keys of an override that would take a key from another
-// binding of the same place. The table itself does so on purpose here and there
-// (tab pages, say); an override that does it is a mistake.
+// hidden reports overrides that shadow another binding in the same view. The default table
+// does this deliberately in a few places (tab, for example), but in an override it is a
+// mistake.
 func (m *Map) hidden(overrides map[string][]string) []error {
 	var faults []error
 	for _, place := range Places {
@@ -118,8 +118,8 @@ func (m *Map) hidden(overrides map[string][]string) []error {
 	return faults
 }
 
-// Lookup finds what a key means in the scopes, innermost first; Global is
-// searched last whether it is named or not.
+// Lookup returns the binding for key in scopes, innermost first. Global is always searched
+// last.
 func (m *Map) Lookup(scopes []Scope, key string) (ID, bool) {
 	for _, s := range append(slices.Clip(scopes), Global) {
 		if id, ok := m.index[s][key]; ok {
@@ -129,8 +129,8 @@ func (m *Map) Lookup(scopes []Scope, key string) (ID, bool) {
 	return "", false
 }
 
-// In returns the bindings of the scopes in table order, Global last, without
-// those whose every key means something else further in.
+// In returns the bindings of scopes in table order, with Global last. It omits bindings
+// whose keys are all shadowed by an inner scope.
 func (m *Map) In(scopes ...Scope) []Binding {
 	var out []Binding
 	taken := map[string]bool{}
@@ -153,14 +153,14 @@ func (m *Map) In(scopes ...Scope) []Binding {
 	return out
 }
 
-// Hints returns the bindings for the hint line of a place, in the order of Hint.
+// Hints returns the bindings for a view's hint line, sorted by Hint.
 func (m *Map) Hints(scopes ...Scope) []Binding {
 	out := slices.DeleteFunc(m.In(scopes...), func(b Binding) bool { return b.Hint == 0 })
 	slices.SortStableFunc(out, func(a, b Binding) int { return a.Hint - b.Hint })
 	return out
 }
 
-// Key returns the first key of a binding as people read it, "" when it has none.
+// Key returns the label of a binding's first key, or "" if it is unbound.
 func (m *Map) Key(id ID) string {
 	for _, b := range m.bindings {
 		if b.ID == id && len(b.Keys) > 0 {
@@ -175,7 +175,7 @@ func (m *Map) All() []Binding { return m.bindings }
 
 var labels = map[string]string{"up": "↑", "down": "↓", "left": "←", "right": "→", "pgup": "PgUp", "pgdown": "PgDn"}
 
-// Label is a key as people read it.
+// Label returns the display name of a key.
 func Label(key string) string {
 	if l, ok := labels[key]; ok {
 		return l
@@ -187,7 +187,7 @@ var named = map[string]bool{"up": true, "down": true, "left": true, "right": tru
 	"end": true, "enter": true, "esc": true, "tab": true, "space": true, "backspace": true, "delete": true, "insert": true,
 	"f1": true, "f2": true, "f3": true, "f4": true, "f5": true, "f6": true, "f7": true, "f8": true, "f9": true, "f10": true, "f11": true, "f12": true}
 
-// Normal checks a key's name and returns it in Bubble Tea's spelling.
+// Normal validates a key name and returns it in Bubble Tea's spelling.
 func Normal(key string) (string, error) {
 	if key == " " {
 		return "space", nil
@@ -204,17 +204,17 @@ func Normal(key string) (string, error) {
 			}
 			return base, nil
 		}
-		return "", fmt.Errorf("%q is no key; write a character, a name such as pgdown or f5, or ctrl+x, alt+x, shift+tab", key)
+		return "", fmt.Errorf("%q is not a key; use a character, a name such as pgdown or f5, or ctrl+x, alt+x, shift+tab", key)
 	}
 	base = strings.ToLower(base)
 	if !named[base] && len([]rune(base)) != 1 {
-		return "", fmt.Errorf("%q is no key", key)
+		return "", fmt.Errorf("%q is not a key", key)
 	}
 	mods := map[string]bool{}
 	for _, m := range parts[:len(parts)-1] {
 		m = strings.ToLower(m)
 		if m != "ctrl" && m != "alt" && m != "shift" {
-			return "", fmt.Errorf("%q: %q is no modifier; use ctrl, alt or shift", key, m)
+			return "", fmt.Errorf("%q: %q is not a modifier; use ctrl, alt or shift", key, m)
 		}
 		mods[m] = true
 	}
@@ -234,5 +234,5 @@ func nearest(id string, table []Binding) string {
 			return fmt.Sprintf(" (did you mean %q?)", b.ID)
 		}
 	}
-	return "; `ringside help keys` lists them"
+	return "; see `ringside help keys`"
 }

@@ -80,12 +80,12 @@ func TestBadOverridesAreRefused(t *testing.T) {
 		over map[string][]string
 		want string
 	}{
-		"conflict":    {map[string][]string{"list.mark": {"/"}}, `key "/" means both list.filter and list.mark in lists`},
-		"hides":       {map[string][]string{"container.stop": {"/"}}, `key "/" means both container.stop and list.filter in containers`},
-		"hides all":   {map[string][]string{"container.stop": {"q"}}, `means both container.stop and quit`},
+		"conflict":    {map[string][]string{"list.mark": {"/"}}, `key "/" is bound to both list.filter and list.mark in lists`},
+		"hides":       {map[string][]string{"container.stop": {"/"}}, `key "/" is bound to both container.stop and list.filter in containers`},
+		"hides all":   {map[string][]string{"container.stop": {"q"}}, `is bound to both container.stop and quit`},
 		"unknown":     {map[string][]string{"lists.mark": {"x"}}, `did you mean "list.mark"?`},
-		"no key":      {map[string][]string{"list.mark": {"spacebar"}}, `"spacebar" is no key`},
-		"no modifier": {map[string][]string{"list.mark": {"hyper+x"}}, `"hyper" is no modifier`},
+		"no key":      {map[string][]string{"list.mark": {"spacebar"}}, `"spacebar" is not a key`},
+		"no modifier": {map[string][]string{"list.mark": {"hyper+x"}}, `"hyper" is not a modifier`},
 	} {
 		_, faults := New(Table, c.over)
 		if err := errors.Join(faults...); err == nil || !strings.Contains(err.Error(), c.want) {

@@ -1,6 +1,6 @@
 package keymap
 
-// Scopes. A screen names those of its focused place, innermost first.
+// Scopes. A screen lists the scopes of its focused view, innermost first.
 const (
 	Global     Scope = "everywhere"
 	Movement   Scope = "lists and text"
@@ -8,35 +8,36 @@ const (
 	Pages      Scope = "pages"
 	Home       Scope = "home"
 	Power      Scope = "power"
-	Host       Scope = "a host"
+	Host       Scope = "host detail"
 	Containers Scope = "containers"
 	Detail     Scope = "container detail"
 	Logs       Scope = "logs"
 	Swift      Scope = "swift"
 	SwiftNodes Scope = "storage nodes"
-	SwiftDisks Scope = "disks of a cluster"
-	SwiftNode  Scope = "a storage node"
+	SwiftDisks Scope = "Swift disks"
+	SwiftNode  Scope = "storage node detail"
 	Registries Scope = "registries"
-	Tags       Scope = "tags of registries"
-	Tag        Scope = "a tag"
+	Tags       Scope = "registry tags"
+	Tag        Scope = "tag detail"
 	Services   Scope = "services"
-	Service    Scope = "a service"
-	Things     Scope = "things" // of plain systems
-	Thing      Scope = "a thing"
+	Service    Scope = "service detail"
+	Things     Scope = "things" // the list of a plain system
+	Thing      Scope = "thing detail"
 	Runs       Scope = "runs"
-	Run        Scope = "a run"
+	Run        Scope = "run detail"
 )
 
-// Scopes of the line under the cursor at home, by what it is about.
+// Scopes for the selected line on the home screen, by the kind of item it shows.
 const (
-	HomeActs      Scope = "what can be acted on at home"
-	HomeContainer Scope = "a container at home"
-	HomeHost      Scope = "a host at home"
-	HomeService   Scope = "a service at home"
-	HomeSync      Scope = "a sync at home"
+	HomeActs      Scope = "home: items with actions"
+	HomeContainer Scope = "home: containers"
+	HomeHost      Scope = "home: hosts"
+	HomeService   Scope = "home: services"
+	HomeSync      Scope = "home: syncs"
 )
 
-// Places are the scopes that work together, innermost first; Global always does.
+// Places lists the sets of scopes that are active together, innermost first. Global is
+// always active.
 var Places = [][]Scope{
 	{Containers, List, Movement, Pages},
 	{Home, Movement},
@@ -64,7 +65,7 @@ var Places = [][]Scope{
 	{Run, Movement},
 }
 
-// IDs of the bindings.
+// Binding IDs.
 const (
 	Quit      ID = "quit"
 	Interrupt ID = "interrupt"
@@ -152,224 +153,224 @@ const (
 	RollbackRun ID = "run.rollback"
 )
 
-// GoTo is the binding that leads to a room.
+// GoTo returns the ID of the binding that opens a room.
 func GoTo(room string) ID { return ID("go." + room) }
 
-// Table is every key with its default. One letter means one act on every screen
-// where the act makes sense: U is up, X is down and T is both in turn, for a
-// container as for a host. Acts are capitals, and every one of them opens a dialog,
-// so no slip of a finger acts. d, s and y are deploy, swap and sync, which open a dialog
-// too; p is kept for power.
+// Table lists every binding with its default keys. A letter means the same action on every
+// screen where that action applies: U is up, X is down and T is down then up, for containers
+// and hosts alike. Actions use capital letters and always open a dialog, so a stray keypress
+// changes nothing. The exceptions are d, s and y (deploy, swap and sync), which also open a
+// dialog; p is reserved for power.
 var Table = []Binding{
-	{GoTo("home"), Global, []string{"1"}, "home", "go home: what needs you, and all rooms at a glance", 0},
-	{GoTo("machines"), Global, []string{"2"}, "machines", "go to the machines and their power", 0},
-	{GoTo("containers"), Global, []string{"3"}, "containers", "go to the containers", 0},
-	{GoTo("swift"), Global, []string{"4"}, "swift", "go to the Swift clusters", 0},
-	{GoTo("registries"), Global, []string{"5"}, "registries", "go to the registries: syncs, tags, what runs of them", 0},
-	{GoTo("services"), Global, []string{"6"}, "services", "go to the services: which colour is live, deploys and swaps", 0},
-	{GoTo("runs"), Global, []string{"7"}, "runs", "go to the runs: what was done, by whom", 0},
-	{Palette, Global, []string{":", "ctrl+p"}, "go to", "open the palette: any screen, container, engine, host or act by name", 80},
-	{Help, Global, []string{"?"}, "help", "show the keys of this place", 0},
-	{Refresh, Global, []string{"r"}, "refresh", "read everything again now", 0},
-	{Redraw, Global, []string{"ctrl+l"}, "redraw", "paint the whole screen again", 0},
-	{Back, Global, []string{"esc"}, "back", "leave this place, or clear the filter and the marks", 0},
-	{Quit, Global, []string{"q"}, "quit", "close a log or a detail; from a list, leave Ringside", 0},
-	{Interrupt, Global, []string{"ctrl+c"}, "quit", "leave Ringside", 0},
+	{GoTo("home"), Global, []string{"1"}, "home", "go home: problems and overview", 0},
+	{GoTo("machines"), Global, []string{"2"}, "machines", "go to machines and power control", 0},
+	{GoTo("containers"), Global, []string{"3"}, "containers", "go to containers", 0},
+	{GoTo("swift"), Global, []string{"4"}, "swift", "go to Swift clusters", 0},
+	{GoTo("registries"), Global, []string{"5"}, "registries", "go to registries", 0},
+	{GoTo("services"), Global, []string{"6"}, "services", "go to services", 0},
+	{GoTo("runs"), Global, []string{"7"}, "runs", "go to the run history", 0},
+	{Palette, Global, []string{":", "ctrl+p"}, "go to", "find any screen, host or action by name", 80},
+	{Help, Global, []string{"?"}, "help", "show the keys for this screen", 0},
+	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
+	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
+	{Back, Global, []string{"esc"}, "back", "go back, or clear the filter and marks", 0},
+	{Quit, Global, []string{"q"}, "quit", "close this view; in a list, quit", 0},
+	{Interrupt, Global, []string{"ctrl+c"}, "quit", "quit Ringside", 0},
 
-	{Up, Movement, []string{"up", "k"}, "", "one line up", 0},
-	{Down, Movement, []string{"down", "j"}, "", "one line down", 0},
-	{PageUp, Movement, []string{"pgup", "ctrl+b"}, "", "one page up", 0},
-	{PageDown, Movement, []string{"pgdown", "ctrl+f"}, "", "one page down", 0},
-	{First, Movement, []string{"home", "g"}, "", "to the first line", 0},
-	{Last, Movement, []string{"end", "G"}, "", "to the last line", 0},
-	{Left, Movement, []string{"left", "h"}, "", "columns to the left", 0},
-	{Right, Movement, []string{"right"}, "", "columns to the right", 0},
+	{Up, Movement, []string{"up", "k"}, "", "move up one line", 0},
+	{Down, Movement, []string{"down", "j"}, "", "move down one line", 0},
+	{PageUp, Movement, []string{"pgup", "ctrl+b"}, "", "move up one page", 0},
+	{PageDown, Movement, []string{"pgdown", "ctrl+f"}, "", "move down one page", 0},
+	{First, Movement, []string{"home", "g"}, "", "go to the first line", 0},
+	{Last, Movement, []string{"end", "G"}, "", "go to the last line", 0},
+	{Left, Movement, []string{"left", "h"}, "", "scroll left", 0},
+	{Right, Movement, []string{"right"}, "", "scroll right", 0},
 
-	{NextPage, Pages, []string{"tab"}, "next", "next page of this room", 15},
-	{PrevPage, Pages, []string{"shift+tab"}, "", "page before", 0},
+	{NextPage, Pages, []string{"tab"}, "next", "go to the next page", 15},
+	{PrevPage, Pages, []string{"shift+tab"}, "", "go to the previous page", 0},
 
-	{Open, List, []string{"enter"}, "open", "open what the cursor is on", 10},
+	{Open, List, []string{"enter"}, "open", "open the selected item", 10},
 	{Filter, List, []string{"/"}, "filter", "filter: words, ~fuzzy, !not, field:value", 20},
-	{Mark, List, []string{"space"}, "mark", "mark or unmark, for acts on several", 30},
-	{MarkTo, List, []string{"V"}, "", "mark everything from the last mark to here", 0},
-	{MarkAll, List, []string{"*"}, "", "mark all that the filter shows, or unmark them", 0},
+	{Mark, List, []string{"space"}, "mark", "mark or unmark for bulk actions", 30},
+	{MarkTo, List, []string{"V"}, "", "mark from the last mark to here", 0},
+	{MarkAll, List, []string{"*"}, "", "mark or unmark everything shown", 0},
 	{Sort, List, []string{"o"}, "sort", "choose the column to sort by", 60},
-	{Reverse, List, []string{"O"}, "", "turn the order around", 0},
-	{Copy, List, []string{"c"}, "copy", "copy name, ID or digest to the clipboard", 0},
+	{Reverse, List, []string{"O"}, "", "reverse the sort order", 0},
+	{Copy, List, []string{"c"}, "copy", "copy the name, ID or digest", 0},
 
-	{Group, Containers, []string{"b"}, "group", "group by project, engine, site, or not at all", 65},
-	{Fold, Containers, []string{"-"}, "", "fold or unfold the group", 0},
-	{Acts, Containers, []string{"a"}, "act", "what can be done with this or with the marked ones", 50},
-	{ShowLogs, Containers, []string{"l"}, "logs", "follow the log; of all marked ones together, in time order", 40},
+	{Group, Containers, []string{"b"}, "group", "group by project, engine, site or none", 65},
+	{Fold, Containers, []string{"-"}, "", "collapse or expand the group", 0},
+	{Acts, Containers, []string{"a"}, "actions", "show actions for this or marked items", 50},
+	{ShowLogs, Containers, []string{"l"}, "logs", "follow the log, or merge marked logs", 40},
 	{Shell, Containers, []string{"e"}, "shell", "open a shell in the container", 45},
-	{ActStart, Containers, []string{"U"}, "start", "start (asks first)", 0},
-	{ActStop, Containers, []string{"X"}, "stop", "stop (asks first)", 0},
-	{ActRestart, Containers, []string{"T"}, "restart", "restart (asks first)", 0},
-	{ActPause, Containers, []string{"Z"}, "pause", "pause, or go on when it is paused (asks first)", 0},
+	{ActStart, Containers, []string{"U"}, "start", "start the container", 0},
+	{ActStop, Containers, []string{"X"}, "stop", "stop the container", 0},
+	{ActRestart, Containers, []string{"T"}, "restart", "restart the container", 0},
+	{ActPause, Containers, []string{"Z"}, "pause", "pause or resume the container", 0},
 
-	{Acts, Power, []string{"a"}, "act", "what can be done with this host, or the marked", 50},
-	{Group, Power, []string{"b"}, "group", "group by site, rack, tag, or not at all", 65},
-	{Fold, Power, []string{"-"}, "", "fold or unfold the group", 0},
+	{Acts, Power, []string{"a"}, "actions", "show actions for this or marked hosts", 50},
+	{Group, Power, []string{"b"}, "group", "group by site, rack, tag or none", 65},
+	{Fold, Power, []string{"-"}, "", "collapse or expand the group", 0},
 	{ShowMap, Power, []string{"m"}, "map", "show or hide the map", 70},
-	{ActOn, Power, []string{"U"}, "on", "power on (asks first)", 0},
-	{ActOff, Power, []string{"X"}, "off", "shut down and turn off (asks first)", 0},
-	{ActForce, Power, []string{"F"}, "force", "force off: cut the power (asks first)", 0},
-	{ActCycle, Power, []string{"T"}, "cycle", "cut the power, wait, power on (asks first)", 0},
-	{ActReset, Power, []string{"R"}, "reset", "reset, the power stays on (asks first)", 0},
-	{ActBoot, Power, []string{"B"}, "boot", "choose what it boots from (asks first)", 0},
-	{ActIdentify, Power, []string{"I"}, "identify", "switch the identify light (asks first)", 0},
+	{ActOn, Power, []string{"U"}, "on", "power on", 0},
+	{ActOff, Power, []string{"X"}, "off", "shut down gracefully", 0},
+	{ActForce, Power, []string{"F"}, "force", "force off (cut the power)", 0},
+	{ActCycle, Power, []string{"T"}, "cycle", "power-cycle: off, wait, on", 0},
+	{ActReset, Power, []string{"R"}, "reset", "reset without cutting the power", 0},
+	{ActBoot, Power, []string{"B"}, "boot", "set the boot device", 0},
+	{ActIdentify, Power, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
-	{NextTab, Host, []string{"tab", "right"}, "next", "next tab", 10},
-	{PrevTab, Host, []string{"shift+tab", "left"}, "", "previous tab", 0},
-	{Acts, Host, []string{"a"}, "act", "what can be done with it", 20},
-	{Search, Host, []string{"/"}, "filter", "show only the lines that match", 30},
+	{NextTab, Host, []string{"tab", "right"}, "next", "go to the next tab", 10},
+	{PrevTab, Host, []string{"shift+tab", "left"}, "", "go to the previous tab", 0},
+	{Acts, Host, []string{"a"}, "actions", "show actions", 20},
+	{Search, Host, []string{"/"}, "filter", "show only matching lines", 30},
 	{Wrap, Host, []string{"w"}, "wrap", "wrap long lines", 0},
-	{Copy, Host, []string{"c"}, "copy", "copy the name, the BMC's address or this text", 40},
-	{ActOn, Host, []string{"U"}, "on", "power on (asks first)", 0},
-	{ActOff, Host, []string{"X"}, "off", "shut down and turn off (asks first)", 0},
-	{ActForce, Host, []string{"F"}, "force", "force off: cut the power (asks first)", 0},
-	{ActCycle, Host, []string{"T"}, "cycle", "cut the power, wait, power on (asks first)", 0},
-	{ActReset, Host, []string{"R"}, "reset", "reset, the power stays on (asks first)", 0},
-	{ActBoot, Host, []string{"B"}, "boot", "choose what it boots from (asks first)", 0},
-	{ActIdentify, Host, []string{"I"}, "identify", "switch the identify light (asks first)", 0},
+	{Copy, Host, []string{"c"}, "copy", "copy the name, BMC address or this text", 40},
+	{ActOn, Host, []string{"U"}, "on", "power on", 0},
+	{ActOff, Host, []string{"X"}, "off", "shut down gracefully", 0},
+	{ActForce, Host, []string{"F"}, "force", "force off (cut the power)", 0},
+	{ActCycle, Host, []string{"T"}, "cycle", "power-cycle: off, wait, on", 0},
+	{ActReset, Host, []string{"R"}, "reset", "reset without cutting the power", 0},
+	{ActBoot, Host, []string{"B"}, "boot", "set the boot device", 0},
+	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
-	{Locate, Swift, []string{"L"}, "locate", "find an account, a container, an object or a partition: its primaries, their state, its handoffs", 40},
-	{Probe, Swift, []string{"H"}, "test object", "write an object, read it back and delete it (asks first)", 70},
-	{PickCluster, Swift, []string{"C"}, "", "choose the cluster", 0},
+	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
+	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},
+	{PickCluster, Swift, []string{"C"}, "", "choose a cluster", 0},
 	{Wrap, Swift, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, Swift, []string{"c"}, "", "copy this text", 0},
 
-	{WhatIf, SwiftNodes, []string{"i"}, "what if", "show or hide what the loss of the marked ones would do", 35},
-	{NextSafe, SwiftNodes, []string{"n"}, "safe", "to the next node that may go off besides what is off and marked", 45},
-	{SafeSet, SwiftNodes, []string{"N"}, "", "mark as many nodes as may go off together", 0},
-	{Acts, SwiftNodes, []string{"a"}, "act", "what can be done with the host of this node or of the marked ones", 50},
-	{ActOn, SwiftNodes, []string{"U"}, "on", "power on its host (asks first)", 0},
-	{ActOff, SwiftNodes, []string{"X"}, "off", "power off its host softly (asks first)", 0},
-	{ActForce, SwiftNodes, []string{"F"}, "cut", "cut the power of its host (asks first)", 0},
-	{ActCycle, SwiftNodes, []string{"T"}, "cycle", "cut the power of its host, wait, power on (asks first)", 0},
-	{ActReset, SwiftNodes, []string{"R"}, "reset", "reset its host without a change of power (asks first)", 0},
-	{ActIdentify, SwiftNodes, []string{"I"}, "identify", "switch the identify light of its host (asks first)", 0},
+	{WhatIf, SwiftNodes, []string{"i"}, "what if", "simulate losing the marked items", 35},
+	{NextSafe, SwiftNodes, []string{"n"}, "safe", "go to the next node safe to take down", 45},
+	{SafeSet, SwiftNodes, []string{"N"}, "", "mark the largest safe set of nodes", 0},
+	{Acts, SwiftNodes, []string{"a"}, "actions", "show actions for the nodes' hosts", 50},
+	{ActOn, SwiftNodes, []string{"U"}, "on", "power on the node's host", 0},
+	{ActOff, SwiftNodes, []string{"X"}, "off", "shut down the node's host", 0},
+	{ActForce, SwiftNodes, []string{"F"}, "force", "force off the node's host", 0},
+	{ActCycle, SwiftNodes, []string{"T"}, "cycle", "power-cycle the node's host", 0},
+	{ActReset, SwiftNodes, []string{"R"}, "reset", "reset the node's host", 0},
+	{ActIdentify, SwiftNodes, []string{"I"}, "identify", "turn the host's identify light on or off", 0},
 
-	{WhatIf, SwiftDisks, []string{"i"}, "what if", "show or hide what the loss of the marked ones would do", 35},
+	{WhatIf, SwiftDisks, []string{"i"}, "what if", "simulate losing the marked items", 35},
 
-	{Acts, SwiftNode, []string{"a"}, "act", "what can be done with its host", 10},
-	{Search, SwiftNode, []string{"/"}, "filter", "show only the lines that match", 20},
+	{Acts, SwiftNode, []string{"a"}, "actions", "show actions for the node's host", 10},
+	{Search, SwiftNode, []string{"/"}, "filter", "show only matching lines", 20},
 	{Wrap, SwiftNode, []string{"w"}, "wrap", "wrap long lines", 0},
 	{Copy, SwiftNode, []string{"c"}, "copy", "copy this text", 30},
-	{ActOn, SwiftNode, []string{"U"}, "on", "power on its host (asks first)", 0},
-	{ActOff, SwiftNode, []string{"X"}, "off", "power off its host softly (asks first)", 0},
-	{ActForce, SwiftNode, []string{"F"}, "cut", "cut the power of its host (asks first)", 0},
-	{ActCycle, SwiftNode, []string{"T"}, "cycle", "cut the power of its host, wait, power on (asks first)", 0},
-	{ActReset, SwiftNode, []string{"R"}, "reset", "reset its host without a change of power (asks first)", 0},
-	{ActIdentify, SwiftNode, []string{"I"}, "identify", "switch the identify light of its host (asks first)", 0},
+	{ActOn, SwiftNode, []string{"U"}, "on", "power on the node's host", 0},
+	{ActOff, SwiftNode, []string{"X"}, "off", "shut down the node's host", 0},
+	{ActForce, SwiftNode, []string{"F"}, "force", "force off the node's host", 0},
+	{ActCycle, SwiftNode, []string{"T"}, "cycle", "power-cycle the node's host", 0},
+	{ActReset, SwiftNode, []string{"R"}, "reset", "reset the node's host", 0},
+	{ActIdentify, SwiftNode, []string{"I"}, "identify", "turn the host's identify light on or off", 0},
 
-	{Open, Home, []string{"enter"}, "open", "open what the cursor is on", 10},
-	{NextPane, Home, []string{"tab"}, "pane", "next pane", 20},
-	{Filter, Home, []string{"/"}, "filter", "filter the lines of all panes: words, ~fuzzy, !not", 25},
-	{PrevPane, Home, []string{"shift+tab"}, "", "previous pane", 0},
-	{Copy, Home, []string{"c"}, "copy", "copy the line's subject", 0},
+	{Open, Home, []string{"enter"}, "open", "open the selected item", 10},
+	{NextPane, Home, []string{"tab"}, "pane", "go to the next pane", 20},
+	{Filter, Home, []string{"/"}, "filter", "filter all panes: words, ~fuzzy, !not", 25},
+	{PrevPane, Home, []string{"shift+tab"}, "", "go to the previous pane", 0},
+	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
-	{Acts, HomeActs, []string{"a"}, "act", "what can be done about it", 30},
+	{Acts, HomeActs, []string{"a"}, "actions", "show actions for the selected item", 30},
 
-	{ShowLogs, HomeContainer, []string{"l"}, "logs", "follow its log", 40},
-	{ActRestart, HomeContainer, []string{"T"}, "restart", "restart (asks first)", 50},
-	{ActStop, HomeContainer, []string{"X"}, "stop", "stop (asks first)", 60},
-	{ActStart, HomeContainer, []string{"U"}, "start", "start (asks first)", 70},
+	{ShowLogs, HomeContainer, []string{"l"}, "logs", "follow the container's log", 40},
+	{ActRestart, HomeContainer, []string{"T"}, "restart", "restart the container", 50},
+	{ActStop, HomeContainer, []string{"X"}, "stop", "stop the container", 60},
+	{ActStart, HomeContainer, []string{"U"}, "start", "start the container", 70},
 
-	{ActOn, HomeHost, []string{"U"}, "on", "power on (asks first)", 50},
-	{ActOff, HomeHost, []string{"X"}, "off", "shut down and turn off (asks first)", 60},
-	{ActCycle, HomeHost, []string{"T"}, "cycle", "cut the power, wait, power on (asks first)", 70},
+	{ActOn, HomeHost, []string{"U"}, "on", "power on", 50},
+	{ActOff, HomeHost, []string{"X"}, "off", "shut down gracefully", 60},
+	{ActCycle, HomeHost, []string{"T"}, "cycle", "power-cycle: off, wait, on", 70},
 
-	{ActDeploy, HomeService, []string{"d"}, "deploy", "deploy a release (asks first)", 40},
-	{DeploySwap, HomeService, []string{"D"}, "", "deploy and swap, in one plan (asks first)", 0},
-	{ActSwap, HomeService, []string{"s"}, "swap", "swap to the other colour (asks first)", 50},
-	{ActRollback, HomeService, []string{"b"}, "roll back", "roll back to the colour before (asks first)", 60},
+	{ActDeploy, HomeService, []string{"d"}, "deploy", "deploy a release", 40},
+	{DeploySwap, HomeService, []string{"D"}, "", "deploy and swap in one plan", 0},
+	{ActSwap, HomeService, []string{"s"}, "swap", "swap: send users to the idle colour", 50},
+	{ActRollback, HomeService, []string{"b"}, "roll back", "roll back to the previous colour", 60},
 
-	{ActSync, HomeSync, []string{"y"}, "sync", "copy the missing tags (asks first)", 40},
+	{ActSync, HomeSync, []string{"y"}, "sync", "copy the missing tags", 40},
 
-	{NextTab, Detail, []string{"tab", "right"}, "next", "next tab", 10},
-	{PrevTab, Detail, []string{"shift+tab", "left"}, "", "previous tab", 0},
+	{NextTab, Detail, []string{"tab", "right"}, "next", "go to the next tab", 10},
+	{PrevTab, Detail, []string{"shift+tab", "left"}, "", "go to the previous tab", 0},
 	{ShowLogs, Detail, []string{"l"}, "logs", "follow the log", 20},
 	{Shell, Detail, []string{"e"}, "shell", "open a shell in the container", 30},
-	{Acts, Detail, []string{"a"}, "act", "what can be done with it", 40},
-	{Reveal, Detail, []string{"v"}, "reveal", "show or mask secrets of environment and labels", 50},
+	{Acts, Detail, []string{"a"}, "actions", "show actions", 40},
+	{Reveal, Detail, []string{"v"}, "reveal", "show or mask secrets", 50},
 	{Wrap, Detail, []string{"w"}, "wrap", "wrap long lines", 0},
-	{Search, Detail, []string{"/"}, "search", "search in this text", 0},
-	{Next, Detail, []string{"n"}, "", "next match", 0},
-	{Previous, Detail, []string{"N"}, "", "previous match", 0},
-	{Copy, Detail, []string{"c"}, "copy", "copy name, ID, digest or this text", 60},
-	{ActStart, Detail, []string{"U"}, "start", "start (asks first)", 0},
-	{ActStop, Detail, []string{"X"}, "stop", "stop (asks first)", 0},
-	{ActRestart, Detail, []string{"T"}, "restart", "restart (asks first)", 0},
-	{ActPause, Detail, []string{"Z"}, "pause", "pause, or go on when it is paused (asks first)", 0},
+	{Search, Detail, []string{"/"}, "search", "search this text", 0},
+	{Next, Detail, []string{"n"}, "", "go to the next match", 0},
+	{Previous, Detail, []string{"N"}, "", "go to the previous match", 0},
+	{Copy, Detail, []string{"c"}, "copy", "copy the name, ID, digest or this text", 60},
+	{ActStart, Detail, []string{"U"}, "start", "start the container", 0},
+	{ActStop, Detail, []string{"X"}, "stop", "stop the container", 0},
+	{ActRestart, Detail, []string{"T"}, "restart", "restart the container", 0},
+	{ActPause, Detail, []string{"Z"}, "pause", "pause or resume the container", 0},
 
-	{Follow, Logs, []string{"f"}, "follow", "follow the end, or stop following", 10},
-	{Search, Logs, []string{"/"}, "search", "search; matches are highlighted", 20},
-	{Next, Logs, []string{"n"}, "", "next match", 0},
-	{Previous, Logs, []string{"N"}, "", "previous match", 0},
-	{Filter, Logs, []string{"&"}, "only", "show only the lines that match", 30},
+	{Follow, Logs, []string{"f"}, "follow", "follow new lines, or stop following", 10},
+	{Search, Logs, []string{"/"}, "search", "search and highlight matches", 20},
+	{Next, Logs, []string{"n"}, "", "go to the next match", 0},
+	{Previous, Logs, []string{"N"}, "", "go to the previous match", 0},
+	{Filter, Logs, []string{"&"}, "only", "show only matching lines", 30},
 	{Wrap, Logs, []string{"w"}, "wrap", "wrap long lines", 40},
-	{Times, Logs, []string{"t"}, "times", "timestamps: none, time, full, age", 50},
-	{Streams, Logs, []string{"m"}, "streams", "show both streams, only stdout or only stderr", 0},
-	{Earlier, Logs, []string{"["}, "earlier", "load what came before", 0},
-	{Since, Logs, []string{"@"}, "since", "go back to a time: 10m, 2h, 14:05, 2026-11-23 14:05", 60},
-	{Save, Logs, []string{"W"}, "save", "write what is loaded to a file", 0},
-	{Copy, Logs, []string{"c"}, "copy", "copy the line at the top, or all that is shown", 0},
+	{Times, Logs, []string{"t"}, "times", "cycle timestamps: none, time, full, age", 50},
+	{Streams, Logs, []string{"m"}, "streams", "show stdout, stderr or both", 0},
+	{Earlier, Logs, []string{"["}, "earlier", "load older lines", 0},
+	{Since, Logs, []string{"@"}, "since", "jump to a time: 10m, 2h, 14:05 or a date", 60},
+	{Save, Logs, []string{"W"}, "save", "save the loaded lines to a file", 0},
+	{Copy, Logs, []string{"c"}, "copy", "copy the top line or all visible lines", 0},
 
-	{ActSync, Registries, []string{"y"}, "sync", "bring what the target is behind: of the sync, or of this tag (asks first)", 35},
-	{CancelRun, Registries, []string{"x"}, "cancel", "cancel the run after a question", 45},
-	{Acts, Registries, []string{"a"}, "act", "what can be done with this or with the marked ones", 50},
+	{ActSync, Registries, []string{"y"}, "sync", "copy the missing tags, or just this tag", 35},
+	{CancelRun, Registries, []string{"x"}, "cancel", "cancel the run", 45},
+	{Acts, Registries, []string{"a"}, "actions", "show actions for this or marked items", 50},
 	{Wrap, Registries, []string{"w"}, "", "wrap long lines", 0},
-	{Copy, Registries, []string{"c"}, "", "copy name, digest or this text", 0},
+	{Copy, Registries, []string{"c"}, "", "copy the name, digest or this text", 0},
 
-	{ActCopyTag, Tags, []string{"A"}, "copy as", "copy the image under another name (asks first)", 52},
-	{ActDeleteTag, Tags, []string{"M", "delete"}, "delete", "delete the tag from a registry (asks first)", 54},
+	{ActCopyTag, Tags, []string{"A"}, "copy as", "copy the image to another tag", 52},
+	{ActDeleteTag, Tags, []string{"M", "delete"}, "delete", "delete the tag from a registry", 54},
 
-	{ActSync, Tag, []string{"y"}, "sync", "bring it where it is missing or old (asks first)", 10},
-	{ActCopyTag, Tag, []string{"A"}, "copy as", "copy the image under another name (asks first)", 20},
-	{ActDeleteTag, Tag, []string{"M", "delete"}, "delete", "delete the tag from a registry (asks first)", 30},
-	{CancelRun, Tag, []string{"x"}, "cancel", "cancel the run after a question", 40},
-	{Acts, Tag, []string{"a"}, "act", "what can be done with it", 50},
-	{Search, Tag, []string{"/"}, "filter", "show only the lines that match", 60},
+	{ActSync, Tag, []string{"y"}, "sync", "copy the tag where missing or outdated", 10},
+	{ActCopyTag, Tag, []string{"A"}, "copy as", "copy the image to another tag", 20},
+	{ActDeleteTag, Tag, []string{"M", "delete"}, "delete", "delete the tag from a registry", 30},
+	{CancelRun, Tag, []string{"x"}, "cancel", "cancel the run", 40},
+	{Acts, Tag, []string{"a"}, "actions", "show actions", 50},
+	{Search, Tag, []string{"/"}, "filter", "show only matching lines", 60},
 	{Wrap, Tag, []string{"w"}, "wrap", "wrap long lines", 0},
-	{Copy, Tag, []string{"c"}, "copy", "copy the name, a digest or this text", 70},
-	{ActDeploy, Services, []string{"d"}, "deploy", "deploy a release to the colour that is not live (asks first)", 35},
-	{DeploySwap, Services, []string{"D"}, "", "deploy, and swap to it when it has passed the gate (asks first)", 0},
-	{ActSwap, Services, []string{"s"}, "swap", "send the users to the other colour (asks first)", 40},
-	{ActRollback, Services, []string{"b"}, "roll back", "send the users back to the colour before, while it is kept (asks first)", 45},
-	{ActRetire, Services, []string{"E"}, "retire", "take the colour that is not live away (asks first)", 55},
-	{ActSettle, Services, []string{"K"}, "", "make the proxies keep what they have live (asks first)", 0},
-	{Acts, Services, []string{"a"}, "act", "what can be done with this service", 50},
-	{CancelRun, Services, []string{"x"}, "", "cancel the run that is going on", 0},
-	{ResumeRun, Services, []string{"u"}, "", "go on with a run that was left half way", 0},
+	{Copy, Tag, []string{"c"}, "copy", "copy the name, digest or this text", 70},
+	{ActDeploy, Services, []string{"d"}, "deploy", "deploy a release to the idle colour", 35},
+	{DeploySwap, Services, []string{"D"}, "", "deploy, then swap if the gate passes", 0},
+	{ActSwap, Services, []string{"s"}, "swap", "swap: send users to the idle colour", 40},
+	{ActRollback, Services, []string{"b"}, "roll back", "roll back to the previous colour", 45},
+	{ActRetire, Services, []string{"E"}, "retire", "remove the idle colour", 55},
+	{ActSettle, Services, []string{"K"}, "", "save the live colour in proxy configs", 0},
+	{Acts, Services, []string{"a"}, "actions", "show actions for this service", 50},
+	{CancelRun, Services, []string{"x"}, "", "cancel the current run", 0},
+	{ResumeRun, Services, []string{"u"}, "", "resume an unfinished run", 0},
 
-	{NextTab, Service, []string{"tab"}, "details", "everything in words, or back to the graph", 60},
-	{ActDeploy, Service, []string{"d"}, "deploy", "deploy a release to the colour that is not live (asks first)", 10},
-	{DeploySwap, Service, []string{"D"}, "", "deploy, and swap to it when it has passed the gate (asks first)", 0},
-	{ActSwap, Service, []string{"s"}, "swap", "send the users to the other colour (asks first)", 20},
-	{ActRollback, Service, []string{"b"}, "roll back", "send the users back to the colour before, while it is kept (asks first)", 30},
-	{ActRetire, Service, []string{"E"}, "retire", "take the colour that is not live away (asks first)", 40},
-	{ActSettle, Service, []string{"K"}, "settle", "make the proxies keep what they have live (asks first)", 0},
-	{Acts, Service, []string{"a"}, "act", "what can be done with it", 50},
-	{CancelRun, Service, []string{"x"}, "", "cancel the run that is going on", 0},
-	{ResumeRun, Service, []string{"u"}, "", "go on with a run that was left half way", 0},
-	{Search, Service, []string{"/"}, "filter", "show only the lines that match", 60},
+	{NextTab, Service, []string{"tab"}, "details", "switch between details and the graph", 60},
+	{ActDeploy, Service, []string{"d"}, "deploy", "deploy a release to the idle colour", 10},
+	{DeploySwap, Service, []string{"D"}, "", "deploy, then swap if the gate passes", 0},
+	{ActSwap, Service, []string{"s"}, "swap", "swap: send users to the idle colour", 20},
+	{ActRollback, Service, []string{"b"}, "roll back", "roll back to the previous colour", 30},
+	{ActRetire, Service, []string{"E"}, "retire", "remove the idle colour", 40},
+	{ActSettle, Service, []string{"K"}, "settle", "save the live colour in proxy configs", 0},
+	{Acts, Service, []string{"a"}, "actions", "show actions", 50},
+	{CancelRun, Service, []string{"x"}, "", "cancel the current run", 0},
+	{ResumeRun, Service, []string{"u"}, "", "resume an unfinished run", 0},
+	{Search, Service, []string{"/"}, "filter", "show only matching lines", 60},
 	{Wrap, Service, []string{"w"}, "", "wrap long lines", 0},
-	{Copy, Service, []string{"c"}, "copy", "copy the name, a digest or this text", 70},
+	{Copy, Service, []string{"c"}, "copy", "copy the name, digest or this text", 70},
 
-	{Acts, Things, []string{"a"}, "act", "what can be done with this or with the marked ones", 50},
-	{Acts, Thing, []string{"a"}, "act", "what can be done with it", 10},
+	{Acts, Things, []string{"a"}, "actions", "show actions for this or marked items", 50},
+	{Acts, Thing, []string{"a"}, "actions", "show actions", 10},
 	{Wrap, Thing, []string{"w"}, "wrap", "wrap long lines", 20},
 	{Copy, Thing, []string{"c"}, "copy", "copy this text", 30},
 
-	{Open, Runs, []string{"enter"}, "open", "show the steps of the run", 10},
-	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run after a question", 40},
-	{ResumeRun, Runs, []string{"u"}, "resume", "go on with an unfinished run", 50},
-	{RollbackRun, Runs, []string{"b"}, "roll back", "undo what an unfinished run did", 55},
+	{Open, Runs, []string{"enter"}, "open", "show the run's steps", 10},
+	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run", 40},
+	{ResumeRun, Runs, []string{"u"}, "resume", "resume an unfinished run", 50},
+	{RollbackRun, Runs, []string{"b"}, "roll back", "roll back an unfinished run", 55},
 
-	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run after a question", 10},
-	{ResumeRun, Run, []string{"u"}, "resume", "go on with an unfinished run", 20},
-	{RollbackRun, Run, []string{"b"}, "roll back", "undo what an unfinished run did", 30},
+	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run", 10},
+	{ResumeRun, Run, []string{"u"}, "resume", "resume an unfinished run", 20},
+	{RollbackRun, Run, []string{"b"}, "roll back", "roll back an unfinished run", 30},
 	{ShowLogs, Run, []string{"l"}, "logs", "show the logs of removed containers", 35},
 	{Wrap, Run, []string{"w"}, "wrap", "wrap long lines", 0},
 	{Copy, Run, []string{"c"}, "copy", "copy the run's ID or its output", 40},

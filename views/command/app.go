@@ -31,18 +31,18 @@ import (
 	"ringside/backends/watch"
 )
 
-// app is one command line while it runs.
+// app holds the state of one invocation.
 type app struct {
 	Options
 	flags globals
 	log   *slog.Logger
 
-	signalled context.Context // ends by a signal, once a command watches for them
+	signalled context.Context // cancelled by a signal, once the command watches for signals
 
-	// terminal reports whether a stream is one that a human sits at.
+	// terminal reports whether a stream is an interactive terminal.
 	terminal func(stream any) bool
 
-	demo       *Demo  // nil outside of a demo
+	demo       *Demo  // nil except in a demo
 	demoDir    string // where a demo keeps its ledger
 	fleet      *fleet.Fleet
 	set        *docker.Set
@@ -51,15 +51,15 @@ type app struct {
 	clusters   *swift.Set
 	registries *registry.Set
 	ledger     *pending
-	shared     actions.Ledger // the same, with what other accounts of the machine do
-	world      *actions.Env   // of the command; never nil
+	shared     actions.Ledger // ledger plus the locks and holds of other accounts on this machine
+	world      *actions.Env   // the command's environment; never nil
 	closers    []func() error
 	registry   *actions.Registry
 	choosers   choosers
-	runner     atomic.Pointer[actions.Runner] // the newest; a signal waits for its runs
+	runner     atomic.Pointer[actions.Runner] // the latest runner; a signal waits for its runs
 }
 
-// globals are the flags that every command has.
+// globals holds the flags shared by all commands.
 type globals struct {
 	config, output, reason, override, logFile, as string
 	dryRun, yes, readOnly, ascii, noColor         bool
@@ -82,11 +82,11 @@ func newApp(o Options) *app {
 	hush.Proxies(o.Getenv)
 	o.Out, o.Err = &hush.Writer{To: o.Out}, &hush.Writer{To: o.Err}
 	a := &app{Options: o, log: slog.New(slog.DiscardHandler), signalled: context.Background(), terminal: isTerminal, world: &actions.Env{Now: time.Now}}
-	if err := a.use(&fleet.Fleet{}); err != nil { // commands are made of the actions, before there is a fleet
+	if err := a.use(&fleet.Fleet{}); err != nil { // commands are built from the actions before a fleet is loaded
 		panic(err)
 	}
 	known := a.entries()
-	if err := checkEntries(known); err != nil { // what was forgotten is found at the first start, not at 3 a.m.
+	if err := checkEntries(known); err != nil { // catch an incomplete system at startup, not at 3 a.m.
 		panic(err)
 	}
 	a.registry, a.choosers = consoleParts(known).Registry(), choosers{}
@@ -101,7 +101,7 @@ func isTerminal(stream any) bool {
 	return ok && term.IsTerminal(f.Fd())
 }
 
-// fileOf returns the file that a stream is, or that it ends in.
+// fileOf returns the file underlying a stream.
 func fileOf(stream any) (*os.File, bool) {
 	if w, ok := stream.(*hush.Writer); ok {
 		stream = w.To
@@ -110,7 +110,7 @@ func fileOf(stream any) (*os.File, bool) {
 	return f, ok
 }
 
-// flush passes on text without a line end: a question, or the last words.
+// flush writes buffered text that has no trailing newline, such as a prompt.
 func flush(stream any) error {
 	if w, ok := stream.(*hush.Writer); ok {
 		return w.Flush()
@@ -118,25 +118,25 @@ func flush(stream any) error {
 	return nil
 }
 
-// Engine finds an engine of the fleet that was loaded; the actions are declared
-// before any fleet is.
+// Engine looks up an engine in the loaded fleet. The lookup is deferred because actions are
+// declared before any fleet is loaded.
 func (a *app) Engine(name string) (*docker.Engine, bool) {
 	return a.set.Engine(name)
 }
 
-// Controller finds the BMC of a host of the fleet that was loaded.
+// Controller looks up a host's BMC in the loaded fleet.
 func (a *app) Controller(host string) (power.Controller, bool) {
 	return a.bmcs.Controller(host)
 }
 
-// clustersOf finds the Swift clusters of the fleet that was loaded.
+// clustersOf looks up Swift clusters in the loaded fleet.
 type clustersOf struct{ *app }
 
 func (a clustersOf) Cluster(name string) (plans.Cluster, bool) {
 	return a.clusters.Cluster(name)
 }
 
-// version is what was built: given by the release, or by the go command.
+// version returns the version set by the release build or by the go command.
 func (a *app) version() string {
 	if a.Version != "" {
 		return a.Version
@@ -148,7 +148,7 @@ func (a *app) version() string {
 	return info.Main.Version
 }
 
-// load reads the fleet: of the demo, of the configuration, or what is found.
+// load returns the demo fleet, the configured fleet or a discovered one.
 func (a *app) load() (*fleet.Fleet, error) {
 	if a.fleet != nil {
 		return a.fleet, nil
@@ -166,7 +166,7 @@ func (a *app) load() (*fleet.Fleet, error) {
 	return f, nil
 }
 
-// use prepares what the systems of a fleet are asked with; nothing is opened.
+// use creates the clients for a fleet's systems without connecting to them.
 func (a *app) use(f *fleet.Fleet) (err error) {
 	if a.registries, err = registry.NewSet(f); err != nil {
 		return err
@@ -201,8 +201,8 @@ func (a *app) discover() *fleet.Fleet {
 	return &fleet.Fleet{Engines: engines, Clusters: swift.Discover(swift.Usual, a.Getenv), Notices: notices}
 }
 
-// stateDir is where crash reports go: beside the user's ledger, also those of a demo,
-// whose own directory is gone when somebody looks for them.
+// stateDir returns the directory for crash reports, next to the user's ledger. Demos use it
+// too, because their own directory is removed on exit.
 func (a *app) stateDir() string {
 	path := ledger.Path(a.Getenv)
 	if path == "" {
@@ -218,8 +218,8 @@ func (a *app) ledgerPath() string {
 	return ledger.Path(a.Getenv)
 }
 
-// open begins to open the ledger, once; nobody waits for it before it is used. But for
-// a demo, the locks and holds of all accounts of the machine count in it.
+// open starts opening the ledger in the background; callers block only when they use it.
+// Except in a demo, it includes the locks and holds of every account on the machine.
 func (a *app) open() actions.Ledger {
 	if a.ledger == nil {
 		a.ledger = openLater(a.ledgerPath())
@@ -232,20 +232,20 @@ func (a *app) open() actions.Ledger {
 	return a.shared
 }
 
-// env is what actions and guards use; face is "console" or "command".
+// env returns the environment for actions and guards; face is "console" or "command".
 func (a *app) env(f *fleet.Fleet, state func() *watch.State, face string) *actions.Env {
 	a.world = &actions.Env{Fleet: f, State: state, Ledger: a.open(), Actor: ledger.SelfAs(face, a.flags.as), Now: time.Now}
 	return a.world
 }
 
-// newRunner returns what carries out the plans of this command line.
+// newRunner returns the runner for this invocation's plans.
 func (a *app) newRunner(env *actions.Env, changed func()) *actions.Runner {
 	r := actions.NewRunner(env, a.registry, actions.Options{ReadOnly: a.flags.readOnly, Changed: changed})
 	a.runner.Store(r)
 	return r
 }
 
-// close ends what the command opened, the last first.
+// close closes everything the command opened, in reverse order.
 func (a *app) close() error {
 	var errs []error
 	for i := len(a.closers) - 1; i >= 0; i-- {
@@ -255,11 +255,11 @@ func (a *app) close() error {
 	return withCode(errors.Join(errs...))
 }
 
-// writeNew writes a file that a command makes, never over one that is there. It is the
-// only way for a command to write (TestBounds), so none forgets --read-only.
+// writeNew creates a file and never overwrites an existing one. Commands have no other way
+// to write files (see TestBounds), so none can ignore --read-only.
 func (a *app) writeNew(path string, data []byte) error {
 	if a.flags.readOnly {
-		return exit(ExitBlocked, "%s was not written: ringside runs read-only", path)
+		return exit(ExitBlocked, "%s was not written: ringside is in read-only mode", path)
 	}
 	err := fleet.WriteNew(path, data)
 	if errors.Is(err, fs.ErrExist) {
@@ -268,8 +268,8 @@ func (a *app) writeNew(path string, data []byte) error {
 	return err
 }
 
-// startLog directs everything that is logged, by us and by libraries, into the
-// file of --log, and away from the terminal without one.
+// startLog sends all logging, including that of libraries, to the --log file. Without --log
+// it is discarded, so it never reaches the terminal.
 func (a *app) startLog() error {
 	if a.flags.logFile != "" {
 		f, err := fleet.AppendOwn(a.flags.logFile)
@@ -284,11 +284,11 @@ func (a *app) startLog() error {
 	return nil
 }
 
-// printf writes to the output. A reader that is gone, as with `| head`, ends the
-// command by its signal; other errors show at the next write.
+// printf writes to stdout. If the reader has gone away, as with `| head`, SIGPIPE ends the
+// command; other errors surface on the next write.
 func (a *app) printf(format string, args ...any) { fmt.Fprintf(a.Out, format, args...) }
 
-// limited bounds a read that no engine and no BMC should take longer for.
+// limited applies the read timeout for one engine or BMC to ctx.
 func (a *app) limited(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if a.flags.readTimeout > 0 {
 		limit = a.flags.readTimeout

@@ -12,17 +12,17 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// planRow is one line of a plan as data: a step, or what a guard found.
+// planRow is one row of a plan: a step or a guard's finding.
 type planRow struct {
 	Type    string `json:"type"` // finding or step
-	Kind    string `json:"kind"` // id of the action
+	Kind    string `json:"kind"` // action ID
 	Stage   int    `json:"stage"`
-	Level   string `json:"level"` // of a finding: note, warn, block
+	Level   string `json:"level"` // for findings: note, warn or block
 	Target  string `json:"target"`
 	Engine  string `json:"engine"`
 	Text    string `json:"text"`
-	Final   string `json:"final"`   // why a step cannot be undone, "" when it can
-	Confirm string `json:"confirm"` // what the console would ask for: enter, yes, or the word to type
+	Final   string `json:"final"`   // why the step cannot be undone, or "" if it can
+	Confirm string `json:"confirm"` // what the console would require: enter, yes or the word to type
 }
 
 var planColumns = []column[planRow]{
@@ -46,8 +46,8 @@ var planColumns = []column[planRow]{
 	})},
 }
 
-// planRows lists findings and steps, on the way back those that would be undone, the last
-// one first.
+// planRows lists a job's findings and steps. For a rollback it lists the steps to undo, in
+// reverse order.
 func planRows(j job) []planRow {
 	var out []planRow
 	p := j.plan
@@ -76,7 +76,7 @@ func planRows(j job) []planRow {
 	return out
 }
 
-// foldWaves puts the steps of a wave on one line where there are many.
+// foldWaves collapses each wave into one row if the plan has many steps.
 func foldWaves(p *actions.Plan, rows []planRow) []planRow {
 	if !p.Waves || len(p.Steps) <= actions.ManyTargets {
 		return rows
@@ -117,19 +117,19 @@ func asks(c actions.Confirm) string {
 	return "enter"
 }
 
-// approve decides whether a plan may run: by the flags, or by asking.
+// approve decides whether a plan may run, from the flags or by prompting.
 func (a *app) approve(ctx context.Context, j job) (actions.Approval, error) {
 	p := j.plan
 	ok := actions.Approval{Confirmed: true, Reason: a.flags.reason, Override: a.flags.override}
 	if p.Blocked() && a.flags.override == "" {
 		a.tell(p, actions.Note)
-		return ok, exit(ExitBlocked, "%w; --override WHY overrides, and is recorded", actions.ErrBlocked)
+		return ok, exit(ExitBlocked, "%w; to go ahead anyway, add --override WHY (recorded)", actions.ErrBlocked)
 	}
 	if a.flags.yes {
 		a.tell(p, actions.Warn)
 		for _, f := range p.Findings {
-			if a.flags.override == "" && f.Guard == "lock" && f.Subject != "" && f.Level == actions.Warn { // the ledger would refuse it; nobody sits here who could wait
-				return ok, exit(ExitBlocked, "%s: held by another run; nothing was started", j.title())
+			if a.flags.override == "" && f.Guard == "lock" && f.Subject != "" && f.Level == actions.Warn { // the ledger would refuse the run, and nobody is there to wait
+				return ok, exit(ExitBlocked, "%s: locked by another run; nothing was started", j.title())
 			}
 		}
 		if p.Confirm.Kind == actions.TypeOut && a.flags.reason == "" {
@@ -142,13 +142,13 @@ func (a *app) approve(ctx context.Context, j job) (actions.Approval, error) {
 		if p.Confirm.Kind == actions.TypeOut {
 			flags = "--yes --reason WHY"
 		}
-		return ok, usage("%s must be confirmed (%s), and there is no terminal to ask at: give %s, or look with --dry-run; nothing was started", j.title(), p.Confirm.Why, flags)
+		return ok, usage("%s needs confirmation (%s), but there is no terminal: add %s, or use --dry-run; nothing was started", j.title(), p.Confirm.Why, flags)
 	}
 	a.present(j)
 	return ok, a.ask(ctx, j)
 }
 
-// present prints a plan for a human, on the error output: the result is the output.
+// present prints a plan to stderr; stdout is reserved for the result.
 func (a *app) present(j job) {
 	fmt.Fprintf(a.Err, "%s\n", j.title())
 	g := a.glyphs()
@@ -161,7 +161,7 @@ func (a *app) present(j job) {
 		switch {
 		case r.Type == "finding":
 			what = r.Level + ": " + strings.TrimPrefix(r.Target+": ", ": ") + r.Text
-		case !strings.Contains(r.Text, r.Target): // many on one line
+		case !strings.Contains(r.Text, r.Target): // a collapsed wave
 			what = r.Target + ": " + r.Text
 		}
 		if r.Final != "" {
@@ -171,16 +171,16 @@ func (a *app) present(j job) {
 	}
 }
 
-// ask asks as the console does.
+// ask prompts for the same confirmation as the console.
 func (a *app) ask(ctx context.Context, j job) error {
 	c := j.plan.Confirm
 	switch c.Kind {
 	case actions.TypeOut:
-		fmt.Fprintf(a.Err, "%s: type %s to go on: ", c.Why, c.Word)
+		fmt.Fprintf(a.Err, "%s: type %s to continue: ", c.Why, c.Word)
 	case actions.Yes:
-		fmt.Fprintf(a.Err, "%s: go on? [y/N] ", c.Why)
+		fmt.Fprintf(a.Err, "%s: continue? [y/N] ", c.Why)
 	default:
-		fmt.Fprintf(a.Err, "%s: press enter to go on, ctrl-c to leave ", c.Why)
+		fmt.Fprintf(a.Err, "%s: press enter to continue, ctrl-c to cancel ", c.Why)
 	}
 	answer, err := a.line(ctx)
 	if err != nil {
@@ -195,8 +195,8 @@ func (a *app) ask(ctx context.Context, j job) error {
 	return nil
 }
 
-// line reads one line of input. The reading itself cannot be broken off; when the
-// context ends, it is left behind and the process ends soon after.
+// line reads one line of input. The read cannot be interrupted, so if ctx is cancelled the
+// goroutine is abandoned; the process exits soon afterwards.
 func (a *app) line(ctx context.Context) (string, error) {
 	type answer struct {
 		text string
@@ -224,7 +224,7 @@ func (a *app) line(ctx context.Context) (string, error) {
 	}
 }
 
-// tell prints the findings of at least a level.
+// tell prints the findings at or above level least.
 func (a *app) tell(p *actions.Plan, least actions.Level) {
 	for _, f := range p.Findings {
 		if f.Level >= least {

@@ -13,13 +13,13 @@ import (
 	"ringside/views/kit"
 )
 
-// job is a plan on its way.
+// job is a plan about to be run.
 type job struct {
 	plan  *actions.Plan
-	asked []fleet.Target // what the command line meant; the plan may leave some out
-	run   string         // ID of the run that is resumed or rolled back, "" for a new one
+	asked []fleet.Target // the requested targets; the plan may omit some
+	run   string         // ID of the run to resume or roll back; "" for a new run
 	undo  bool
-	was   []actions.StepRecord // of that run, before it is run again
+	was   []actions.StepRecord // that run's steps before this attempt
 }
 
 func (j job) title() string {
@@ -32,7 +32,7 @@ func (j job) title() string {
 	return j.plan.Title
 }
 
-// carryOut shows, asks, runs, follows and reports one plan.
+// carryOut shows a plan, confirms it, runs it and reports progress and results.
 func (a *app) carryOut(ctx context.Context, env *actions.Env, j job) error {
 	if a.flags.dryRun {
 		rows := planRows(j)
@@ -80,7 +80,7 @@ func (a *app) carryOut(ctx context.Context, env *actions.Env, j job) error {
 	return out
 }
 
-// suggest tells what the end of a run asks for: never done by itself.
+// suggest prints the follow-up command for a finished run. It never runs that command.
 func (a *app) suggest(rec actions.RunRecord) {
 	n, ok := a.registry.Next(rec)
 	if !ok {
@@ -104,12 +104,12 @@ func start(ctx context.Context, r *actions.Runner, j job, ok actions.Approval) (
 	return r.Start(ctx, j.plan, ok)
 }
 
-// safePoint bounds the way to a safe point after a signal: the longest step that
-// has no limit of its own, and some time to record it.
+// safePoint is how long to wait for a safe point after a signal: the default step timeout
+// plus time to record the result.
 const safePoint = actions.DefaultStepTimeout + 5*time.Second
 
-// follow tells of every step that ends until the run does. A signal cancels the
-// run or brings it to a safe point, both recorded.
+// follow prints each step as it finishes, until the run ends. A signal cancels the run or
+// stops it at a safe point; either outcome is recorded.
 func (a *app) follow(ctx context.Context, r *actions.Runner, id string, j job, news <-chan struct{}) (actions.RunRecord, error) {
 	told := map[int]time.Time{}
 	for _, s := range j.was {
@@ -149,11 +149,11 @@ func (a *app) follow(ctx context.Context, r *actions.Runner, id string, j job, n
 	}
 }
 
-// halt cancels a run, or lets its running steps come to their end.
+// halt cancels a run, or interrupts it and lets its running steps finish.
 func (a *app) halt(r *actions.Runner, id string, cause error) {
 	if errors.Is(cause, errCancelled) {
 		r.Cancel(id)
-		a.complain("cancelling run %s; ctrl-c again leaves at once", id)
+		a.complain("cancelling run %s; press ctrl-c again to quit now", id)
 		return
 	}
 	safe.Go("interrupt the run", func() {
@@ -163,26 +163,26 @@ func (a *app) halt(r *actions.Runner, id string, cause error) {
 			a.complain("%v", err)
 		}
 	})
-	a.complain("interrupted: run %s starts no new step and comes to a safe point", id)
+	a.complain("interrupted: run %s starts no new steps and stops at a safe point", id)
 }
 
-// verdict is the end of a run as an exit code, with what to do next.
+// verdict converts a run's outcome to an exit code and a hint about what to do next.
 func verdict(rec actions.RunRecord, cause error) error {
 	switch {
 	case rec.Status == actions.Interrupted:
-		return exit(ExitCancelled, "run %s was interrupted; ringside runs resume %[1]s goes on, ringside runs rollback %[1]s takes back what it did", rec.ID)
+		return exit(ExitCancelled, "run %s was interrupted; to continue: ringside runs resume %[1]s; to undo it: ringside runs rollback %[1]s", rec.ID)
 	case rec.Status == actions.Cancelled:
-		return exit(ExitCancelled, "run %s was cancelled; what was done stays done: ringside runs rollback %[1]s takes it back", rec.ID)
+		return exit(ExitCancelled, "run %s was cancelled; to undo its finished steps: ringside runs rollback %[1]s", rec.ID)
 	case cause != nil && rec.Status.Final():
-		return nil // it came to its end before the signal did anything
+		return nil // the run finished before the signal took effect
 	case rec.Status == actions.Failed:
 		return exit(ExitFailed, "run %s failed: %s", rec.ID, rec.Error)
 	}
 	return nil
 }
 
-// progress tells of the steps that ended since the last time; told has the end of each
-// that is known already.
+// progress prints the steps that finished since the last call. told holds the end time of
+// each step already printed.
 func (a *app) progress(rec actions.RunRecord, told map[int]time.Time) {
 	g := a.glyphs()
 	signs := map[actions.Status]string{actions.Succeeded: g.Good, actions.Skipped: g.Off, actions.Failed: g.Bad,
@@ -202,7 +202,7 @@ func (a *app) progress(rec actions.RunRecord, told map[int]time.Time) {
 		}
 		fmt.Fprintln(a.Err, line)
 		if len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
-			continue // ringside runs show has it
+			continue // the output is available from ringside runs show
 		}
 		for _, o := range s.Output {
 			fmt.Fprintln(a.Err, "    "+o)
@@ -210,18 +210,18 @@ func (a *app) progress(rec actions.RunRecord, told map[int]time.Time) {
 	}
 }
 
-// resultRow is what became of one target.
+// resultRow is the outcome for one target.
 type resultRow struct {
 	Target string `json:"target"`
 	Engine string `json:"engine"`
 	Name   string `json:"name"`
 	Kind   string `json:"kind"`
-	Status string `json:"status"` // of its steps the one that matters most, or "left out"
+	Status string `json:"status"` // the worst status among its steps, or "left out"
 	Error  string `json:"error"`
 	Run    string `json:"run"`
 }
 
-// leftOut is the status of a target that the plan did not take.
+// leftOut is the status of a target that the plan excluded.
 const leftOut = "left out"
 
 var resultColumns = []column[resultRow]{
@@ -231,8 +231,8 @@ var resultColumns = []column[resultRow]{
 	{title: "ERROR", flex: true, cell: text(func(r resultRow) string { return r.Error })},
 }
 
-// resultRows joins the steps of each target, the worst status first, and the
-// targets that were asked for and are in no step.
+// resultRows returns one row per target with the worst status of its steps, followed by the
+// requested targets that have no step.
 func resultRows(j job, rec actions.RunRecord) []resultRow {
 	var out []resultRow
 	at := map[string]int{}
@@ -268,7 +268,7 @@ func resultRows(j job, rec actions.RunRecord) []resultRow {
 	return out
 }
 
-// subjects are the targets that a finding is about: one, or several folded.
+// subjects expands a finding's subject, which may be a folded range, into target names.
 func subjects(subject string) map[string]bool {
 	out := map[string]bool{subject: true}
 	names, err := fleet.Expand(subject)
@@ -280,7 +280,7 @@ func subjects(subject string) map[string]bool {
 	return out
 }
 
-// skipped are the rows of targets for which nothing was to do.
+// skipped returns rows for targets that needed no change.
 func skipped(targets []fleet.Target) []resultRow {
 	var out []resultRow
 	for _, t := range targets {
@@ -289,8 +289,8 @@ func skipped(targets []fleet.Target) []resultRow {
 	return out
 }
 
-// planned reports whether a plan has steps for a target; a pull works on images,
-// of which every one stands for the containers that have it.
+// planned reports whether a plan has steps for a target. A pull targets images, each of
+// which stands for the containers that use it.
 func planned(p *actions.Plan, t fleet.Target) bool {
 	for _, x := range p.Targets {
 		if x.Key() == t.Key() || x.Kind != t.Kind {
@@ -300,7 +300,7 @@ func planned(p *actions.Plan, t fleet.Target) bool {
 	return false
 }
 
-// rank orders statuses by how much they matter for a target.
+// rank orders statuses by severity.
 func rank(s actions.Status) int {
 	order := []actions.Status{actions.Skipped, actions.Succeeded, actions.RolledBack, actions.Sent, actions.Pending, actions.Running, actions.NotStarted, actions.Cancelled, actions.Failed}
 	for i, x := range order {
@@ -311,7 +311,7 @@ func rank(s actions.Status) int {
 	return len(order)
 }
 
-// results prints what became of the targets; one that was left out is a failure.
+// results prints the outcome for each target. An excluded target counts as a failure.
 func (a *app) results(rows []resultRow) error {
 	if len(rows) == 0 && a.flags.output == "table" {
 		return nil
@@ -331,8 +331,8 @@ func (a *app) results(rows []resultRow) error {
 	return nil
 }
 
-// foldResults puts hosts that ended alike on one line. An error begins with the
-// step's name, which is the host's own.
+// foldResults merges hosts with the same outcome into one row. It strips the step name from
+// errors, because that name differs for each host.
 func foldResults(rows []resultRow) []resultRow {
 	var out []resultRow
 	at := map[resultRow]int{}

@@ -8,7 +8,7 @@ import (
 	"ringside/views/console"
 )
 
-// codes give the errors of other packages their exit code; the first that fits.
+// codes maps errors from other packages to exit codes. The first match wins.
 var codes = []struct {
 	is   error
 	code int
@@ -23,7 +23,7 @@ var codes = []struct {
 	{context.Canceled, ExitCancelled},
 }
 
-// withCode gives an error the exit code that fits it.
+// withCode attaches the matching exit code to err.
 func withCode(err error) error {
 	var c *coded
 	if err == nil || errors.As(err, &c) {

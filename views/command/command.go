@@ -1,7 +1,7 @@
-// Package command is the headless face: the same things as the console as text,
-// JSON or YAML with exit codes, and the start of the console itself. It puts the
-// parts together; what can be done comes from the registry of actions, so that a
-// new action is a new command.
+// Package command implements the command line. It offers the console's features as text,
+// JSON or YAML with exit codes, and it starts the console itself. It also wires the other
+// packages together. Commands are generated from the action registry, so every new action
+// gets a command.
 package command
 
 import (
@@ -17,38 +17,38 @@ import (
 	"ringside/views/console"
 )
 
-// Exit codes. They are part of what scripts rely on.
+// Exit codes. Scripts depend on these values.
 const (
-	ExitDone      = 0   // all is done, or nothing was to do
+	ExitDone      = 0   // success, or nothing to do
 	ExitPlanned   = 1   // --dry-run: changes would be made
-	ExitUsage     = 2   // the command line or the configuration; nothing was started
+	ExitUsage     = 2   // invalid command line or configuration; nothing was started
 	ExitFailed    = 3   // some targets failed, or an engine did not answer
-	ExitBlocked   = 4   // a guard, a lock of another run, or --read-only; nothing was started
-	ExitCrash     = 70  // a defect of ringside
+	ExitBlocked   = 4   // blocked by a guard, another run's lock or --read-only; nothing was started
+	ExitCrash     = 70  // a bug in ringside
 	ExitCancelled = 130 // cancelled, or interrupted by a signal
 )
 
 // Demo is an embedded fleet.
 type Demo struct {
 	Fleet *fleet.Fleet
-	Extra []console.Command // faults that a presenter can switch on
+	Extra []console.Command // faults that a presenter can inject
 	Close func() error
 }
 
-// Options are what a program gives the command line.
+// Options configures Main.
 type Options struct {
-	Args    []string // without the program's name
-	Version string   // "" for what the build says
+	Args    []string // excluding the program name
+	Version string   // "" means use the build info
 
-	// StartDemo starts the embedded fleet; it is given by the one package that may
-	// know it.
+	// StartDemo starts the embedded fleet. It is supplied by main, the only package allowed
+	// to import the lab.
 	StartDemo func() (*Demo, error)
 
-	In       io.Reader // nil: the process's own, as the two below
+	In       io.Reader // In, Out, Err and Getenv default to the process's own
 	Out, Err io.Writer
 	Getenv   func(string) string
-	// Signals ask to cancel (os.Interrupt) or to come to a safe point (any other);
-	// nil: those of the process.
+	// Signals delivers requests to cancel (os.Interrupt) or to stop at a safe point (any
+	// other signal). If nil, the process's signals are used.
 	Signals <-chan os.Signal
 }
 
@@ -69,8 +69,8 @@ func Main(ctx context.Context, o Options) (code int) {
 	return a.report(err)
 }
 
-// coded is an error with the exit code that it asks for. A nil err means that
-// everything was said already.
+// coded is an error with an exit code. A nil err means that the message has already been
+// printed.
 type coded struct {
 	code int
 	err  error
@@ -91,7 +91,7 @@ func exit(code int, format string, args ...any) error {
 
 func usage(format string, args ...any) error { return exit(ExitUsage, format, args...) }
 
-// said ends with a code after everything was printed.
+// said returns an exit code without a message, for when everything is already printed.
 func said(code int) error {
 	if code == ExitDone {
 		return nil
@@ -99,15 +99,15 @@ func said(code int) error {
 	return &coded{code: code}
 }
 
-// report prints an error and returns its exit code. One without a code of its own
-// comes from the parsing of the command line.
+// report prints an error and returns its exit code. An error without a code is a
+// command-line parsing error.
 func (a *app) report(err error) int {
 	if err == nil {
 		return ExitDone
 	}
 	var c *coded
 	if !errors.As(err, &c) {
-		a.complain("%v\nringside --help tells more", err)
+		a.complain("%v\nSee ringside --help", err)
 		return ExitUsage
 	}
 	if c.err != nil {
@@ -116,7 +116,7 @@ func (a *app) report(err error) int {
 	return c.code
 }
 
-// complain writes to the error output, with the program's name in front.
+// complain writes a message to stderr, prefixed with the program name.
 func (a *app) complain(format string, args ...any) {
 	text := fleet.CleanLines(fmt.Sprintf(format, args...))
 	a.log.Warn(text)

@@ -11,12 +11,12 @@ import (
 	"ringside/actions"
 )
 
-// completeLimit bounds what a completion may take: a shell that hangs on tab is
-// worse than one that offers less. Tests give a busy machine more.
+// completeLimit is the timeout for a completion: a shell that hangs on tab is worse than one
+// that offers fewer choices. Tests raise it for busy machines.
 var completeLimit = 800 * time.Millisecond
 
-// completeContainers offers names, as ENGINE/NAME where two engines have the same
-// or an engine was begun with.
+// completeContainers completes container names. It uses ENGINE/NAME if a name exists on
+// several engines or the user has already typed an engine.
 func (a *app) completeContainers(many bool) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if !many && len(args) > 0 {
@@ -50,7 +50,7 @@ func (a *app) completeContainers(many bool) cobra.CompletionFunc {
 	}
 }
 
-// completeEngines offers the engines of the fleet, without asking them anything.
+// completeEngines completes engine names without contacting the engines.
 func (a *app) completeEngines(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	a.quiet()
 	f, err := a.load()
@@ -66,7 +66,7 @@ func (a *app) completeEngines(_ *cobra.Command, args []string, _ string) ([]cobr
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// completeHoldable offers what a hold can be on.
+// completeHoldable completes the possible targets of a hold.
 func (a *app) completeHoldable(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	hosts, end := a.completeHosts(c, args, begun)
 	if what, _, ok := strings.Cut(begun, ":"); ok && common[what] != nil {

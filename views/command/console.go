@@ -15,11 +15,11 @@ import (
 	"ringside/views/runs"
 )
 
-// closeLimit bounds the end of the sources; one that hangs then is left behind.
+// closeLimit is how long to wait for the sources to stop before abandoning them.
 const closeLimit = 2 * time.Second
 
-// console puts the parts together and shows the console. Nothing here waits for
-// an engine, a BMC or the ledger.
+// console wires everything together and runs the console. Nothing here waits for an engine,
+// a BMC or the ledger.
 func (a *app) console(ctx context.Context) error {
 	if a.flags.noColor {
 		os.Setenv("NO_COLOR", "1")
@@ -39,7 +39,7 @@ func (a *app) console(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if a.flags.logFile != "" {
-		safe.Go("log of the sources", func() { a.logSources(ctx, store) })
+		safe.Go("source logger", func() { a.logSources(ctx, store) })
 	}
 	set := watch.Run(ctx, store, systems.Sources()...)
 	o := console.Options{
@@ -59,7 +59,7 @@ func (a *app) console(ctx context.Context) error {
 	return err
 }
 
-// dark is the theme that the configuration asks for, nil for the terminal's.
+// dark reports whether the configured theme is dark; nil means follow the terminal.
 func dark(theme string) *bool {
 	yes := theme == "dark"
 	if !yes && theme != "light" {
@@ -68,7 +68,7 @@ func dark(theme string) *bool {
 	return &yes
 }
 
-// logSources writes down when a source stops to answer and when it is back.
+// logSources logs when a source starts failing and when it recovers.
 func (a *app) logSources(ctx context.Context, store *watch.Store) {
 	changed, stop := store.Subscribe()
 	defer stop()
@@ -82,9 +82,9 @@ func (a *app) logSources(ctx context.Context, store *watch.Store) {
 		for e := range store.State().All() {
 			switch {
 			case e.Err != nil && !failing[e.Source]:
-				a.log.Warn("source fails", "source", e.Source, "error", fleet.Clean(e.Err.Error()))
+				a.log.Warn("source failed", "source", e.Source, "error", fleet.Clean(e.Err.Error()))
 			case e.Err == nil && failing[e.Source]:
-				a.log.Info("source answers again", "source", e.Source)
+				a.log.Info("source recovered", "source", e.Source)
 			}
 			failing[e.Source] = e.Err != nil
 		}

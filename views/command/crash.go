@@ -10,8 +10,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// crashed writes a report of a panic and returns the exit code. Runs that were
-// going on can be resumed: the ledger has every step.
+// crashed writes a crash report for a panic and returns the exit code. Runs in progress can
+// be resumed, because the ledger records every step.
 func (a *app) crashed(where string, value any, stack []byte) int {
 	now := time.Now()
 	text := fmt.Sprintf("ringside %s (%s %s/%s) crashed at %s in %s:\n%v\n\n%s",
@@ -20,9 +20,9 @@ func (a *app) crashed(where string, value any, stack []byte) int {
 	if dir := a.stateDir(); dir != "" {
 		file := filepath.Join(dir, "crash-"+now.Format("20060102-150405")+".txt")
 		if fleet.WriteOwn(file, []byte(hush.Mask(text))) == nil {
-			note = "\na report with the stack is in " + file
+			note = "\ncrash report: " + file
 		}
 	}
-	a.complain("it crashed in %s: %v%s\nruns that were going on can be resumed: ringside runs list --unfinished", where, value, note)
+	a.complain("crashed in %s: %v%s\nto list the runs you can resume: ringside runs list --unfinished", where, value, note)
 	return ExitCrash
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// demoCommand runs any command line, or the console, on the embedded fleet.
+// demoCommand runs any command, or the console, against the embedded fleet.
 func (a *app) demoCommand() *cobra.Command {
-	return &cobra.Command{Use: "demo [COMMAND...]", Short: "Try everything on an embedded fleet: nothing installed, no network",
-		Long: `Start an embedded fleet of two sites that serves the Docker API, IPMI and
-Redfish, and open the console on it, or run a command on it: ringside demo
-containers list.
+	return &cobra.Command{Use: "demo [COMMAND...]", Short: "Try everything on a simulated fleet: no setup, no network",
+		Long: `Start a simulated two-site fleet that serves the Docker API, IPMI and Redfish.
+Open the console on it, or run a command against it, such as
+ringside demo containers list.
 
-Its runs are kept in a temporary directory that is removed at the end.`,
+Its runs are stored in a temporary directory that is removed on exit.`,
 		DisableFlagParsing: true, // flags belong to the command that follows
 		RunE:               func(c *cobra.Command, args []string) error { return a.runDemo(c, args) },
 		ValidArgsFunction:  a.completeDemo,
@@ -32,7 +32,7 @@ func (a *app) runDemo(c *cobra.Command, args []string) error {
 			break
 		}
 		if arg == "demo" {
-			return usage("a demo in a demo: leave one away")
+			return usage("demo is given twice; remove one")
 		}
 		if !strings.HasPrefix(arg, "-") {
 			break
@@ -52,10 +52,10 @@ func (a *app) runDemo(c *cobra.Command, args []string) error {
 	return err
 }
 
-// inDemo is a command line of its own on the embedded fleet.
+// inDemo returns a separate app that runs args against the embedded fleet.
 func (a *app) inDemo(args []string) (*app, error) {
 	if a.StartDemo == nil {
-		return nil, usage("this ringside was built without a demo")
+		return nil, usage("this build of ringside does not include the demo")
 	}
 	dir, err := os.MkdirTemp("", "ringside-demo-")
 	if err != nil {
@@ -74,7 +74,7 @@ func (a *app) inDemo(args []string) (*app, error) {
 	return inner, nil
 }
 
-// completeDemo asks the command line that follows for its completions.
+// completeDemo delegates completion to the command that follows "demo".
 func (a *app) completeDemo(c *cobra.Command, args []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	var out bytes.Buffer
 	inner, err := a.inDemo(append(append([]string{cobra.ShellCompRequestCmd}, args...), toComplete))
@@ -92,5 +92,5 @@ func (a *app) completeDemo(c *cobra.Command, args []string, toComplete string) (
 	return lines[:len(lines)-1], cobra.ShellCompDirective(directive)
 }
 
-// quiet keeps a completion from writing where the user types.
+// quiet discards stderr so that completion does not write over the user's prompt.
 func (a *app) quiet() { a.Err = io.Discard }

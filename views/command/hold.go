@@ -16,7 +16,7 @@ import (
 	"ringside/views/screen"
 )
 
-// holdRow is one hold as data.
+// holdRow is one hold in list output.
 type holdRow struct {
 	Target string     `json:"target"`
 	Kind   string     `json:"kind"`
@@ -25,10 +25,10 @@ type holdRow struct {
 	By     string     `json:"by"`
 	Why    string     `json:"why"`
 	Since  time.Time  `json:"since"`
-	Until  *time.Time `json:"until"` // null: until it is released
+	Until  *time.Time `json:"until"` // null means until released
 	Key    string     `json:"key"`
 
-	Account string `json:"account"` // whose hold it is, where it is not ours
+	Account string `json:"account"` // the owning account, if it is not ours
 }
 
 var holdColumns = []column[holdRow]{
@@ -59,7 +59,7 @@ func holdRows(list []actions.Hold) []holdRow {
 	return out
 }
 
-// hold is the command `hold`: leave this alone.
+// hold returns the `hold` command, which protects targets from plans.
 func (a *app) hold() *cobra.Command {
 	c := group("hold", "Holds: targets that plans must leave alone", "holds")
 	c.AddCommand(a.holdAdd(), a.holdList(), a.holdRelease())
@@ -81,20 +81,21 @@ func (a *app) holdList() *cobra.Command {
 
 func (a *app) holdAdd() *cobra.Command {
 	c := &cobra.Command{Use: "add TARGET... --reason WHY", Short: "Block plans for hosts, engines, containers, racks or sites", Args: cobra.MinimumNArgs(1),
-		Long: `Block plans until the hold is released or its time is over: for containers; for
-engines and hosts, with all that is on them; for rack:RACK and site:SITE, with all
-that is in them. Hosts are named as for ringside power: sw001, sw[001-040], tag:swift.
-Where an engine and a host have one name, host:NAME and engine:NAME tell them apart.
-Anything with a list of its own goes by its kind: plugin:backup.
+		Long: `Block plans for containers, engines, hosts, rack:RACK or site:SITE until the hold
+is released or expires. A hold on an engine, host, rack or site covers everything
+on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
+If an engine and a host share a name, use engine:NAME or host:NAME.
+Prefix any other target with its kind, as in plugin:backup.
+
 --reason is required.`,
 		ValidArgsFunction: a.completeHoldable}
-	for_ := c.Flags().Duration("for", 0, "how long, such as 2h (default: until it is released)")
+	for_ := c.Flags().Duration("for", 0, "how long to hold, such as 2h (default: until released)")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if a.flags.reason == "" {
-			return usage("hold add needs --reason WHY: whoever meets the hold wants to know")
+			return usage("hold add needs --reason WHY, which is shown to anyone the hold blocks")
 		}
 		if *for_ < 0 {
-			return usage("--for %v is in the past", *for_)
+			return usage("--for %v must not be negative", *for_)
 		}
 		targets, err := a.holdTargets(ctx, args)
 		if err != nil {
@@ -107,7 +108,7 @@ Anything with a list of its own goes by its kind: plugin:backup.
 			}
 		}
 		state := &watch.State{}
-		if len(engines) > 0 { // an ID is the same for everybody; one that does not answer goes by its address
+		if len(engines) > 0 { // key by engine ID, which is the same for everyone, or by address if unreachable
 			w, err := a.look(ctx, engines)
 			if err != nil {
 				return err
@@ -129,8 +130,8 @@ Anything with a list of its own goes by its kind: plugin:backup.
 	return c
 }
 
-// holdTargets finds racks, sites, engines and hosts in the fleet, and asks engines
-// for the containers.
+// holdTargets resolves racks, sites, engines and hosts from the configuration, and
+// containers by querying the engines.
 func (a *app) holdTargets(ctx context.Context, args []string) ([]fleet.Target, error) {
 	f, err := a.load()
 	if err != nil {
@@ -165,8 +166,8 @@ func (a *app) holdTargets(ctx context.Context, args []string) ([]fleet.Target, e
 	return append(out, containerTargets(picked)...), err
 }
 
-// inFleet finds what an argument names without asking an engine; nothing when it
-// can only be a container.
+// inFleet resolves an argument without querying an engine. It returns nothing if the
+// argument can only be a container.
 func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 	what, name, _ := strings.Cut(arg, ":")
 	switch what {
@@ -175,7 +176,7 @@ func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 	case "engine":
 		e, ok := f.Engine(name)
 		if !ok {
-			return nil, usage("there is no engine %q; the fleet has %s", name, engineNames(f))
+			return nil, usage("unknown engine %q; the fleet has %s", name, engineNames(f))
 		}
 		return []fleet.Target{impact.EngineTarget(e)}, nil
 	}
@@ -187,7 +188,7 @@ func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 	_, isHost := known[arg]
 	switch {
 	case isEngine && isHost:
-		return nil, usage("%q is an engine and a host: say engine:%[1]s or host:%[1]s", arg)
+		return nil, usage("%q is both an engine and a host; use engine:%[1]s or host:%[1]s", arg)
 	case isEngine:
 		return []fleet.Target{impact.EngineTarget(e)}, nil
 	case isHost, what == "host", what == "tag", strings.Contains(arg, "["):
@@ -204,7 +205,7 @@ func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
 	return out, err
 }
 
-// places finds a site, or the racks of a name: RACK, or SITE/RACK.
+// places resolves a site, or a rack given as RACK or SITE/RACK.
 func places(f *fleet.Fleet, what, name string) ([]fleet.Target, error) {
 	var out []fleet.Target
 	for _, h := range f.Hosts {
@@ -216,7 +217,7 @@ func places(f *fleet.Fleet, what, name string) ([]fleet.Target, error) {
 			out = append(out, t)
 		}
 	}
-	for _, s := range f.Sites { // one may have no host
+	for _, s := range f.Sites { // a site may have no hosts
 		t := fleet.Target{Kind: fleet.KindSite, Name: s.Name, Site: s.Name}
 		if what == "site" && s.Name == name && !slices.Contains(out, t) {
 			out = append(out, t)
@@ -224,7 +225,7 @@ func places(f *fleet.Fleet, what, name string) ([]fleet.Target, error) {
 	}
 	switch len(out) {
 	case 0:
-		return nil, usage("nothing of the fleet has the %s %q", what, name)
+		return nil, usage("the fleet has no %s %q", what, name)
 	case 1:
 		return out, nil
 	}
@@ -232,11 +233,11 @@ func places(f *fleet.Fleet, what, name string) ([]fleet.Target, error) {
 	for _, t := range out {
 		names = append(names, "rack:"+t.String())
 	}
-	return nil, usage("several sites have a rack %q: say which, as %s", name, strings.Join(names, " or "))
+	return nil, usage("several sites have a rack %q; use %s", name, strings.Join(names, " or "))
 }
 
 func (a *app) holdRelease() *cobra.Command {
-	return &cobra.Command{Use: "release TARGET...", Short: "Release holds, by the target's name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeHolds,
+	return &cobra.Command{Use: "release TARGET...", Short: "Release holds by target name, ENGINE/NAME or key", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeHolds,
 		RunE: a.run(func(ctx context.Context, args []string) error {
 			limited, cancel := a.limited(ctx, readLimit)
 			defer cancel()
@@ -252,9 +253,9 @@ func (a *app) holdRelease() *cobra.Command {
 				}
 				switch {
 				case len(found) == 0 && others != "":
-					return usage("the hold on %q is of %s, and only that account can release it; the command that acts goes past it with --override WHY", arg, others)
+					return usage("the hold on %q belongs to %s, and only that account can release it; to bypass it, add --override WHY to the blocked command", arg, others)
 				case len(found) == 0:
-					return usage("there is no hold on %q; ringside hold list shows all", arg)
+					return usage("there is no hold on %q; see ringside hold list", arg)
 				case len(found) == 1:
 					list = append(list, found[0])
 				default:
@@ -269,7 +270,8 @@ func (a *app) holdRelease() *cobra.Command {
 		})}
 }
 
-// named finds the holds on what a name means to who made them: ours, and else by whom.
+// named finds holds by the name their creator used. It returns our own holds, and the owner
+// of a matching hold from another account.
 func named(all []actions.Hold, name string) (ours []actions.Hold, others string) {
 	for _, h := range all {
 		switch {
@@ -283,14 +285,14 @@ func named(all []actions.Hold, name string) (ours []actions.Hold, others string)
 	return ours, others
 }
 
-// holdsOn finds the same by what the name means in this configuration.
+// holdsOn is like named, but resolves the name using this configuration.
 func (a *app) holdsOn(ctx context.Context, all []actions.Hold, name string) (ours []actions.Hold, others string) {
 	if len(all) == 0 {
 		return nil, ""
 	}
 	targets, err := a.holdTargets(ctx, []string{name})
 	if err != nil {
-		return nil, "" // it is told that there is no such hold
+		return nil, "" // the caller reports that there is no such hold
 	}
 	keys := actions.KeysOf(a.env(a.fleet, func() *watch.State { return &watch.State{} }, "command"), targets...)
 	for _, h := range all {

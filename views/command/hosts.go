@@ -14,7 +14,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// hostChoice chooses hosts: by names and ranges, and by what they have in common.
+// hostChoice selects hosts by name, range, site, rack or tag.
 type hostChoice struct {
 	sites, racks, tags, except []string
 	all                        bool
@@ -22,10 +22,10 @@ type hostChoice struct {
 
 func (c *hostChoice) flags(a *app, cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&c.sites, "site", nil, "only hosts at this `SITE` (may be given several times, as the next three)")
-	f.StringSliceVar(&c.racks, "rack", nil, "only hosts in this `RACK`, or SITE/RACK")
-	f.StringSliceVar(&c.tags, "tag", nil, "only hosts with this `TAG`; several: with all of them")
-	f.StringArrayVar(&c.except, "except", nil, "not these `HOSTS`, named as the others")
+	f.StringSliceVar(&c.sites, "site", nil, "only hosts at this `SITE` (repeatable)")
+	f.StringSliceVar(&c.racks, "rack", nil, "only hosts in this `RACK` or SITE/RACK (repeatable)")
+	f.StringSliceVar(&c.tags, "tag", nil, "only hosts with this `TAG`; repeat to require several tags")
+	f.StringArrayVar(&c.except, "except", nil, "exclude these `HOSTS` (repeatable)")
 	f.BoolVar(&c.all, "all", false, "all hosts that have a BMC")
 	for name, of := range common {
 		_ = cmd.RegisterFlagCompletionFunc(name, func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -35,22 +35,22 @@ func (c *hostChoice) flags(a *app, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = a.completeHosts
 }
 
-// common is what hosts can have in common, as it is written before a colon.
+// common maps each selector prefix, such as "site" in site:tokyo, to a host's values.
 var common = map[string]func(fleet.Host) []string{
 	"site": func(h fleet.Host) []string { return []string{h.Site} },
 	"rack": func(h fleet.Host) []string { return []string{h.Rack, h.Site + "/" + h.Rack} },
 	"tag":  func(h fleet.Host) []string { return h.Tags },
 }
 
-// restricts reports whether a flag chooses.
+// restricts reports whether --site, --rack or --tag was given.
 func (c *hostChoice) restricts() bool { return len(c.sites)+len(c.racks)+len(c.tags) > 0 }
 
 func (c *hostChoice) check(args []string) error {
 	switch {
 	case len(args) > 0 && c.all:
-		return usage("name hosts, or choose all of them with --all, not both")
+		return usage("name hosts or use --all, not both")
 	case len(args) == 0 && !c.all && !c.restricts():
-		return usage("which hosts? Name them (sw001, sw[001-040], tag:swift), or choose them with --site, --rack, --tag or --all")
+		return usage("which hosts? Name them (sw001, sw[001-040], tag:swift), or use --site, --rack, --tag or --all")
 	}
 	return nil
 }
@@ -68,8 +68,8 @@ func (c *hostChoice) targets(ctx context.Context, a *app, args []string) ([]flee
 	return out, state, err
 }
 
-// pick finds the hosts that are meant, in the order of the fleet, each once. One
-// that was named must have a BMC.
+// pick returns the selected hosts in fleet order, without duplicates. A host that is named
+// explicitly must have a BMC.
 func (c *hostChoice) pick(a *app, args []string) ([]fleet.Host, error) {
 	f, err := a.load()
 	if err != nil {
@@ -97,16 +97,16 @@ func (c *hostChoice) pick(a *app, args []string) ([]fleet.Host, error) {
 		case h.BMC != nil:
 			out = append(out, h)
 		case byName[h.Name]:
-			return nil, usage("%s has no BMC in the configuration: add bmc: to it", h.Name)
+			return nil, usage("%s has no BMC; add bmc: to its entry in the configuration", h.Name)
 		}
 	}
 	if len(out) == 0 {
-		return nil, usage("no host with a BMC is meant by that; nothing was started")
+		return nil, usage("no host with a BMC matches; nothing was started")
 	}
 	return out, nil
 }
 
-// fits reports whether a host has what the flags ask for.
+// fits reports whether a host matches the flags.
 func (c *hostChoice) fits(h fleet.Host) bool {
 	one := func(words, of []string) bool {
 		return len(words) == 0 || slices.ContainsFunc(words, func(w string) bool { return slices.Contains(of, w) })
@@ -119,8 +119,8 @@ func (c *hostChoice) fits(h fleet.Host) bool {
 	return one(c.sites, common["site"](h)) && one(c.racks, common["rack"](h))
 }
 
-// findHosts finds the hosts that arguments name; byName are those that were named
-// themselves, and not by what they have in common with others.
+// findHosts resolves arguments to hosts. byName holds the hosts that were named explicitly
+// rather than by site, rack or tag.
 func findHosts(f *fleet.Fleet, args []string) (found, byName map[string]bool, err error) {
 	found, byName = map[string]bool{}, map[string]bool{}
 	known := make(map[string]bool, len(f.Hosts))
@@ -153,9 +153,8 @@ func findHosts(f *fleet.Fleet, args []string) (found, byName map[string]bool, er
 	return found, byName, nil
 }
 
-// hostNames expands one argument: a name, a range in brackets, several of them
-// with commas, or a range without brackets for shells that take those for their
-// own: sw001-sw040.
+// hostNames expands one argument: a name, a range in brackets, a comma-separated list of
+// those, or a range such as sw001-sw040 for shells that expand brackets.
 func hostNames(known map[string]bool, arg string) ([]string, error) {
 	if known[arg] {
 		return []string{arg}, nil
@@ -179,8 +178,8 @@ func hostNames(known map[string]bool, arg string) ([]string, error) {
 	return names, nil
 }
 
-// betweenHosts reads "sw001-sw040". Both ends must be hosts, and there must be one
-// way only to read it.
+// betweenHosts parses "sw001-sw040". Both ends must be hosts, and the split must be
+// unambiguous.
 func betweenHosts(known map[string]bool, arg string) (pattern string, ok bool) {
 	for i := range len(arg) {
 		if arg[i] != '-' || !known[arg[:i]] || !known[arg[i+1:]] {
@@ -197,7 +196,7 @@ func betweenHosts(known map[string]bool, arg string) (pattern string, ok bool) {
 	return pattern, ok
 }
 
-// fleetOf says which hosts there are.
+// fleetOf lists the known hosts for an error message.
 func fleetOf(known map[string]bool) string {
 	if len(known) == 0 {
 		return ", which has none"
@@ -210,12 +209,12 @@ func fleetOf(known map[string]bool) string {
 	if text := fleet.Fold(names); len(text) <= room {
 		return ", which has " + text
 	}
-	return "; ringside power status shows all"
+	return "; see ringside power status"
 }
 
-// around reads what lives where targets are, so that guards know what goes with
-// them: engines, the services that run there, and for hosts the Swift clusters. What
-// does not answer is told, and stops nobody: guards say that it is not known.
+// around reads the state that guards need to judge the impact on targets: their engines, the
+// services on those engines and, for hosts, the Swift clusters. A source that does not
+// answer is reported but is not fatal; guards treat it as unknown.
 func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State, error) {
 	f, err := a.load()
 	if err != nil {
@@ -225,7 +224,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 	var wg sync.WaitGroup
 	engines := enginesOf(f, targets)
 	for _, s := range servicesAt(f, targets, engines) {
-		for _, e := range s.Engines { // who else may take the users
+		for _, e := range s.Engines { // the other engines that could serve its users
 			if !slices.Contains(engines, e) {
 				engines = append(engines, e)
 			}
@@ -240,7 +239,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 	}
 	for _, name := range engines {
 		e, ok := a.set.Engine(name)
-		if !ok { // a run that was recorded may be on one that left the fleet
+		if !ok { // a recorded run may name an engine that has since been removed
 			continue
 		}
 		wg.Add(1)
@@ -262,8 +261,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 	return state, ctx.Err()
 }
 
-// servicesAt finds the services that run on engines, where targets are what may take
-// them away.
+// servicesAt returns the services on engines, if targets could take them down.
 func servicesAt(f *fleet.Fleet, targets []fleet.Target, engines []string) (out []fleet.Service) {
 	if !slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost || t.Kind == fleet.KindContainer }) {
 		return nil
@@ -276,8 +274,7 @@ func servicesAt(f *fleet.Fleet, targets []fleet.Target, engines []string) (out [
 	return out
 }
 
-// enginesOf names the engines on which targets live, and those that live on them,
-// each once.
+// enginesOf returns the engines that run the targets or run on them, without duplicates.
 func enginesOf(f *fleet.Fleet, targets []fleet.Target) []string {
 	var out []string
 	hosts := map[string]bool{}
@@ -303,7 +300,7 @@ func enginesOf(f *fleet.Fleet, targets []fleet.Target) []string {
 	return out
 }
 
-// completeHosts offers names, and what hosts have in common.
+// completeHosts completes host names, tags, racks and sites.
 func (a *app) completeHosts(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if what, _, ok := strings.Cut(begun, ":"); ok && common[what] != nil {
 		var out []cobra.Completion
@@ -326,7 +323,7 @@ func (a *app) completeHosts(_ *cobra.Command, args []string, begun string) ([]co
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// hostWords lists what the hosts of the fleet have in common, each word once.
+// hostWords returns the distinct values of one attribute across all hosts.
 func (a *app) hostWords(of func(fleet.Host) []string) []string {
 	a.quiet()
 	f, err := a.load()

@@ -17,20 +17,20 @@ import (
 	"ringside/views/kit"
 )
 
-// containers is the command `containers` with what looks and what acts.
+// containers returns the `containers` command and its subcommands.
 func (a *app) containers() *cobra.Command {
-	c := group("containers", "Containers of all engines: list, look, act", "container", "c")
-	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	c := group("containers", "Containers on all engines: list, inspect, manage", "container", "c")
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(grouped("look", a.list(), a.show(), a.logs())...)
 	c.AddCommand(a.acts(fleet.KindContainer)...)
 	return c
 }
 
 func (a *app) list() *cobra.Command {
-	c := &cobra.Command{Use: "list [CONTAINER...]", Aliases: []string{"ls"}, Short: "List containers of all engines"}
+	c := &cobra.Command{Use: "list [CONTAINER...]", Aliases: []string{"ls"}, Short: "List containers on all engines"}
 	p := &picking{}
 	p.flags(a, c, true)
-	stats := c.Flags().Bool("stats", false, "measure CPU and memory as well, for one second")
+	stats := c.Flags().Bool("stats", false, "also measure CPU and memory (takes one second)")
 	c.ValidArgsFunction = a.completeContainers(true)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if err := p.check(args, false); err != nil {
@@ -51,7 +51,7 @@ func (a *app) list() *cobra.Command {
 	return c
 }
 
-// containerRows are the rows of the containers that were picked.
+// containerRows returns the rows for the picked containers.
 func containerRows(w *world, picked []*docker.Container) []containers.Row {
 	keep := make(map[string]bool, len(picked))
 	for _, c := range picked {
@@ -63,7 +63,7 @@ func containerRows(w *world, picked []*docker.Container) []containers.Row {
 // sampleGap is the time between the two polls of a measurement.
 const sampleGap = time.Second
 
-// sample measures the picked containers of every engine side by side.
+// sample measures the picked containers on all engines in parallel.
 func (a *app) sample(ctx context.Context, w *world, picked []*docker.Container) {
 	store := watch.NewStore()
 	for e := range w.state.All() {

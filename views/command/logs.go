@@ -16,43 +16,43 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// logOptions are the flags of `containers logs`.
+// logOptions holds the flags of `containers logs`.
 type logOptions struct {
 	follow, timestamps bool
 	tail               int
 	since, until       string
 }
 
-// logRow is one line of a log; with --output json each is an object on a line of
-// its own, so that a log that is followed can be read while it grows.
+// logRow is one log line. With --output json each row is an object on its own line, so that
+// a followed log can be parsed as it streams.
 type logRow struct {
 	At        time.Time `json:"at"`
 	Engine    string    `json:"engine"`
 	Container string    `json:"container"`
 	Stream    string    `json:"stream"` // stdout, stderr
 	Text      string    `json:"text"`
-	CutBytes  int       `json:"cut_bytes"` // of a line too long to keep, 0 for none
+	CutBytes  int       `json:"cut_bytes"` // bytes dropped from an overlong line
 }
 
 func (a *app) logs() *cobra.Command {
-	c := &cobra.Command{Use: "logs CONTAINER...", Short: "Print logs, of several containers in time order",
-		Long: `Print logs. Lines go to the stream they came from. Of several containers the
-lines are merged in time order, each with the name of its container. With
---output json every line is an object on a line of its own.`, ValidArgsFunction: a.completeContainers(true)}
+	c := &cobra.Command{Use: "logs CONTAINER...", Short: "Print logs, merged in time order",
+		Long: `Print logs, keeping stdout and stderr separate. Lines from several containers are
+merged in time order and prefixed with the container's name. With --output json,
+each log line is a JSON object on its own line.`, ValidArgsFunction: a.completeContainers(true)}
 	p, o := &picking{}, &logOptions{}
 	p.flags(a, c, true)
 	f := c.Flags()
-	f.BoolVarP(&o.follow, "follow", "f", false, "go on with new lines")
+	f.BoolVarP(&o.follow, "follow", "f", false, "follow new lines")
 	f.IntVarP(&o.tail, "tail", "n", -1, "only the last `LINES` of each container (default: all)")
-	f.StringVar(&o.since, "since", "", "only from then on: 10m, 2h, 2026-11-23, 2026-11-23T14:05:00+09:00")
-	f.StringVar(&o.until, "until", "", "only up to then")
-	f.BoolVarP(&o.timestamps, "timestamps", "t", false, "print the time of every line")
+	f.StringVar(&o.since, "since", "", "only lines since this time: 10m, 2h, 2026-11-23 or 2026-11-23T14:05:00+09:00")
+	f.StringVar(&o.until, "until", "", "only lines up to this time")
+	f.BoolVarP(&o.timestamps, "timestamps", "t", false, "show timestamps")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if err := p.check(args, true); err != nil {
 			return err
 		}
 		if a.flags.output == "yaml" {
-			return usage("logs are printed as text or as JSON lines")
+			return usage("logs cannot be printed as YAML; use text or --output json")
 		}
 		from, err := o.window(time.Now())
 		if err != nil {
@@ -66,7 +66,7 @@ lines are merged in time order, each with the name of its container. With
 			return usage("no container matches")
 		}
 		err = a.printLogs(ctx, picked, from, o)
-		if ctx.Err() != nil && o.follow { // ctrl-c is how one stops following
+		if ctx.Err() != nil && o.follow { // ctrl-c is the normal way to stop following
 			return said(ExitCancelled)
 		}
 		if err == nil {
@@ -77,7 +77,7 @@ lines are merged in time order, each with the name of its container. With
 	return c
 }
 
-// window makes the part of the log that is asked for.
+// window converts the flags to the range of the log to read.
 func (o *logOptions) window(now time.Time) (docker.LogOptions, error) {
 	out := docker.LogOptions{Tail: max(0, o.tail)}
 	for flag, to := range map[string]*time.Time{"since": &out.Since, "until": &out.Until} {
@@ -94,10 +94,10 @@ func (o *logOptions) window(now time.Time) (docker.LogOptions, error) {
 	return out, nil
 }
 
-// layouts of a moment, in local time where none is said.
+// layouts lists the accepted time formats. Times without a zone are local.
 var layouts = []string{time.RFC3339Nano, "2006-01-02T15:04:05", "2006-01-02 15:04:05", "2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02"}
 
-// moment reads a time, or a duration before now; "" is the zero time.
+// moment parses a time, or a duration before now. It returns the zero time for "".
 func moment(s string, now time.Time) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, nil
@@ -110,10 +110,10 @@ func moment(s string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, fmt.Errorf("%q is no time; write 10m, 2h, 2026-11-23 or 2026-11-23T14:05:00", s)
+	return time.Time{}, fmt.Errorf("%q is not a time; use 10m, 2h, 2026-11-23 or 2026-11-23T14:05:00", s)
 }
 
-// tail is one container's log on its way to the output.
+// tail is one container's log stream.
 type tail struct {
 	c     *docker.Container
 	name  string
@@ -122,8 +122,8 @@ type tail struct {
 	last  time.Time
 }
 
-// printLogs prints what there is, merged in time order, and then, when following,
-// what comes.
+// printLogs prints the existing lines in time order and then, if following, new lines as
+// they arrive.
 func (a *app) printLogs(ctx context.Context, picked []*docker.Container, o docker.LogOptions, flags *logOptions) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -161,7 +161,7 @@ func (a *app) printLogs(ctx context.Context, picked []*docker.Container, o docke
 	return a.live(ctx, tails, show)
 }
 
-// readLog starts to read a container's log into its channel.
+// readLog starts reading a container's log into its channel.
 func (a *app) readLog(ctx context.Context, t *tail, o docker.LogOptions) {
 	lines := make(chan docker.LogLine, 256)
 	t.lines = lines
@@ -177,7 +177,7 @@ func (a *app) readLog(ctx context.Context, t *tail, o docker.LogOptions) {
 	})
 }
 
-// merge prints logs that end, the earliest line first.
+// merge prints finite logs in time order.
 func merge(tails []*tail, show func(*tail, docker.LogLine) error) error {
 	heads := make([]*docker.LogLine, len(tails))
 	next := func(i int) {
@@ -209,18 +209,18 @@ func merge(tails []*tail, show func(*tail, docker.LogLine) error) error {
 	return ended(tails)
 }
 
-// together is how long lines of several followed logs are gathered, so that those
-// of one moment come out in order.
+// together is how long to buffer lines from several followed logs, so that lines written at
+// about the same time are printed in order.
 const together = 50 * time.Millisecond
 
-// live prints logs that grow until ctx is done or all of them have ended. The end of
-// one is told at once: the others may go on for days.
+// live follows logs until ctx is done or all of them have ended. The end of each log is
+// reported immediately, because the others may continue for days.
 func (a *app) live(ctx context.Context, tails []*tail, show func(*tail, docker.LogLine) error) error {
 	type item struct {
 		t   *tail
 		l   docker.LogLine
-		end bool  // of the log
-		err error // why it broke off
+		end bool  // the log has ended
+		err error // why the log was lost
 	}
 	all := make(chan item, 256)
 	var wg sync.WaitGroup
@@ -241,7 +241,7 @@ func (a *app) live(ctx context.Context, tails []*tail, show func(*tail, docker.L
 		})
 	}
 	broken := false
-	safe.Go("end of the logs", func() { wg.Wait(); close(all) })
+	safe.Go("wait for the logs", func() { wg.Wait(); close(all) })
 	for first := range all {
 		batch := []item{first}
 		timer := time.NewTimer(together)
@@ -263,7 +263,7 @@ func (a *app) live(ctx context.Context, tails []*tail, show func(*tail, docker.L
 			switch {
 			case x.err != nil:
 				broken = true
-				a.complain("the log of %s broke off: %v", x.t.name, x.err)
+				a.complain("lost the log of %s: %v", x.t.name, x.err)
 			case x.end && ctx.Err() == nil:
 				a.complain("the log of %s has ended", x.t.name)
 			case !x.end:
@@ -279,7 +279,7 @@ func (a *app) live(ctx context.Context, tails []*tail, show func(*tail, docker.L
 	return nil
 }
 
-// ended joins what went wrong with each log.
+// ended joins the errors of all logs.
 func ended(tails []*tail) error {
 	var errs []error
 	for _, t := range tails {
@@ -310,7 +310,7 @@ func (a *app) logLine(t *tail, l docker.LogLine, several, timestamps bool) error
 	}
 	b.WriteString(l.Text)
 	if l.Cut > 0 {
-		fmt.Fprintf(&b, " ... %d bytes more", l.Cut)
+		fmt.Fprintf(&b, " ... %d more bytes", l.Cut)
 	}
 	_, err := io.WriteString(out, b.String()+"\n")
 	return err

@@ -11,19 +11,19 @@ import (
 	"ringside/views/kit"
 )
 
-// formats are the values of --output.
+// formats lists the valid values of --output.
 var formats = []string{"table", "json", "yaml"}
 
 // column is one column of a table over items of type T.
 type column[T any] struct {
 	title string
 	right bool
-	flex  bool // shortened in its middle when the terminal is too narrow
-	drop  int  // left out when that is not enough, the highest first; 0: never
+	flex  bool // truncated in the middle if the terminal is too narrow
+	drop  int  // hidden if that is not enough, highest first; 0 means never
 	cell  func(T) cell
 }
 
-// cell is one field: clean text of one line, and its style on a terminal.
+// cell is one field: a single line of sanitised text and its terminal style.
 type cell struct {
 	text  string
 	style kit.Style
@@ -33,7 +33,7 @@ func text[T any](f func(T) string) func(T) cell {
 	return func(x T) cell { return cell{text: f(x)} }
 }
 
-// Styles that fit dark and light terminals alike: the palette of the user.
+// These styles use the terminal's own palette, so they suit dark and light themes.
 const (
 	good kit.Style = "32"
 	warn kit.Style = "33"
@@ -42,7 +42,7 @@ const (
 	bold kit.Style = "1"
 )
 
-// emit prints a list in the format that was asked for.
+// emit prints a list in the requested format.
 func emit[T any](a *app, list []T, columns []column[T]) error {
 	switch a.flags.output {
 	case "json":
@@ -77,7 +77,7 @@ func emit[T any](a *app, list []T, columns []column[T]) error {
 	return err
 }
 
-// listJSON writes a list of flat objects, one a line.
+// listJSON encodes a list of flat objects, one per line.
 func listJSON[T any](list []T) ([]byte, error) {
 	if len(list) == 0 {
 		return []byte("[]\n"), nil
@@ -97,7 +97,7 @@ func listJSON[T any](list []T) ([]byte, error) {
 	return b.Bytes(), nil
 }
 
-// plainJSON is one value without the escapes that are for HTML.
+// plainJSON encodes x without HTML escaping.
 func plainJSON(x any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -112,11 +112,11 @@ type head struct {
 	drop        int
 }
 
-// gap is between columns.
+// gap is the number of spaces between columns.
 const gap = 2
 
-// table lays out by display width. Nothing is cut and nothing is coloured unless
-// it is for a terminal.
+// table lays out rows by display width. It truncates and colours only when writing to a
+// terminal.
 func (a *app) table(heads []head, rows [][]cell) string {
 	widths := fit(heads, rows, a.width())
 	paint := a.colours()
@@ -149,11 +149,10 @@ func (a *app) table(heads []head, rows [][]cell) string {
 	return b.String()
 }
 
-// least is how far a flexible column may shrink.
+// least is the minimum width of a flexible column.
 const least = 16
 
-// fit gives every column its width, -1 for one that is left out. A room of 0 is
-// unlimited.
+// fit returns each column's width, or -1 for a hidden column. A room of 0 means unlimited.
 func fit(heads []head, rows [][]cell, room int) []int {
 	widths := make([]int, len(heads))
 	over := -room - gap
@@ -194,7 +193,7 @@ func fit(heads []head, rows [][]cell, room int) []int {
 	return widths
 }
 
-// width is that of the terminal, 0 when the output is none.
+// width returns the terminal's width, or 0 if stdout is not a terminal.
 func (a *app) width() int {
 	f, ok := fileOf(a.Out)
 	if !ok || !a.terminal(a.Out) {
@@ -211,7 +210,7 @@ func (a *app) colours() bool {
 	return a.terminal(a.Out) && !a.flags.noColor && a.Getenv("NO_COLOR") == "" && a.Getenv("TERM") != "dumb"
 }
 
-// glyphs are the signs of a state; ASCII with --ascii.
+// glyphs returns the status symbols, which are plain ASCII with --ascii.
 func (a *app) glyphs() kit.Glyphs {
 	if a.flags.ascii {
 		return kit.ASCII

@@ -7,12 +7,12 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/ledger"
+	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 )
 
-// pending is a ledger that is being opened: opening reads the disk, and the first
-// frame does not wait for that. Whoever uses it waits, and learns why it could not
-// be opened.
+// pending is a ledger that opens in the background, so that the first frame does not wait
+// for the disk. Its methods block until it is open and return the error if opening failed.
 type pending struct {
 	since  time.Time
 	ready  chan struct{}
@@ -36,9 +36,9 @@ func (p *pending) get(ctx context.Context) (actions.Ledger, error) {
 		return nil, ctx.Err()
 	case <-time.After(time.Until(p.since.Add(openLimit))):
 		select {
-		case <-p.ready: // long ago
+		case <-p.ready: // it opened in time; the deadline has merely passed since
 		default:
-			return nil, fmt.Errorf("%w: it did not open within %v; does its disk hang?", actions.ErrBrokenLedger, openLimit)
+			return nil, fmt.Errorf("%w: it did not open within %v; check for a hung disk", actions.ErrBrokenLedger, fleet.Span(openLimit))
 		}
 	}
 	if p.err != nil {
@@ -47,7 +47,7 @@ func (p *pending) get(ctx context.Context) (actions.Ledger, error) {
 	return p.ledger, nil
 }
 
-// openLimit is how long the opening may take: a disk that hangs must not hang us too.
+// openLimit is the timeout for opening the ledger, so a hung disk cannot hang Ringside.
 const openLimit = 10 * time.Second
 
 // with calls f with the ledger once it is open.
@@ -60,7 +60,7 @@ func with[T any](ctx context.Context, p *pending, f func(actions.Ledger) (T, err
 	return f(l)
 }
 
-// do is with for calls that return an error only.
+// do is like with, for calls that return only an error.
 func (p *pending) do(ctx context.Context, f func(actions.Ledger) error) error {
 	l, err := p.get(ctx)
 	if err != nil {
@@ -121,10 +121,10 @@ func (p *pending) SetLate(ctx context.Context, service string, list []actions.La
 	return p.do(ctx, func(l actions.Ledger) error { return l.SetLate(ctx, service, list) })
 }
 
-// Close waits for the opening and closes the ledger.
+// Close waits until the ledger is open and then closes it.
 func (p *pending) Close() error {
 	if _, err := p.get(context.Background()); err != nil {
-		return nil // told to whoever used it
+		return nil // already reported to any caller that used the ledger
 	}
 	return p.ledger.Close()
 }

@@ -13,7 +13,7 @@ import (
 	"ringside/views/containers"
 )
 
-// picking is how containers are chosen on the command line.
+// picking holds the flags that select containers.
 type picking struct {
 	filter  string
 	engines []string
@@ -22,7 +22,7 @@ type picking struct {
 
 func (p *picking) flags(a *app, c *cobra.Command, many bool) {
 	f := c.Flags()
-	f.StringSliceVar(&p.engines, "engine", nil, "only containers of this `ENGINE` (may be given several times)")
+	f.StringSliceVar(&p.engines, "engine", nil, "only containers on this `ENGINE` (repeatable)")
 	_ = c.RegisterFlagCompletionFunc("engine", a.completeEngines)
 	if !many {
 		return
@@ -32,8 +32,8 @@ func (p *picking) flags(a *app, c *cobra.Command, many bool) {
 	_ = c.RegisterFlagCompletionFunc("filter", cobra.NoFileCompletions)
 }
 
-// reach says which engines have to be read for the arguments: those that are
-// named, if every argument names one.
+// reach returns the engines to read for args. It returns nil, meaning all engines, unless
+// --engine was given or every argument names an engine.
 func (p *picking) reach(args []string) []string {
 	if len(p.engines) > 0 {
 		return p.engines
@@ -51,8 +51,8 @@ func (p *picking) reach(args []string) []string {
 	return names
 }
 
-// check refuses what cannot be meant, before anything is read. Commands that act
-// want the choice to be said.
+// check rejects an invalid selection before anything is read. Commands that change something
+// require an explicit selection.
 func (p *picking) check(args []string, act bool) error {
 	ways := 0
 	for _, given := range []bool{len(args) > 0, p.filter != "", p.all} {
@@ -62,14 +62,14 @@ func (p *picking) check(args []string, act bool) error {
 	}
 	switch {
 	case ways > 1:
-		return usage("name containers, or choose them with --filter or --all, not both")
+		return usage("name containers, or use --filter or --all, not both")
 	case ways == 0 && act:
-		return usage("which containers? Name them (NAME, ENGINE/NAME or the beginning of an ID), or choose them with --filter QUERY or --all")
+		return usage("which containers? Give NAME, ENGINE/NAME or an ID prefix, or use --filter QUERY or --all")
 	}
 	return nil
 }
 
-// lookAndPick reads the engines that may have the containers, and finds these.
+// lookAndPick reads the relevant engines and returns the selected containers.
 func (a *app) lookAndPick(ctx context.Context, p *picking, args []string) (*world, []*docker.Container, error) {
 	w, err := a.look(ctx, p.reach(args))
 	if err != nil {
@@ -79,7 +79,7 @@ func (a *app) lookAndPick(ctx context.Context, p *picking, args []string) (*worl
 	return w, picked, err
 }
 
-// pick finds the containers that are meant, each once.
+// pick returns the selected containers without duplicates.
 func (p *picking) pick(w *world, args []string) ([]*docker.Container, error) {
 	all := w.containers()
 	if len(args) == 0 {
@@ -93,7 +93,7 @@ func (p *picking) pick(w *world, args []string) ([]*docker.Container, error) {
 	for _, arg := range args {
 		c, err := resolve(all, arg)
 		if c == nil && err == nil && w.failed > 0 {
-			err = exit(ExitFailed, "no engine that answered has a container %q", arg)
+			err = exit(ExitFailed, "no reachable engine has a container %q", arg)
 		} else if c == nil && err == nil {
 			err = usage("there is no container %q%s", arg, alike(all, arg[strings.IndexByte(arg, '/')+1:]))
 		}
@@ -107,9 +107,8 @@ func (p *picking) pick(w *world, args []string) ([]*docker.Container, error) {
 	return out, nil
 }
 
-// resolve finds the one container that an argument names: by its name, by that without
-// the run that made it, by the service of which it is a colour, or by the beginning of its
-// ID. nil: there is none.
+// resolve returns the container that arg names, or nil if there is none. It tries the full
+// name, the name without its run suffix, the service name and an ID prefix, in that order.
 func resolve(all []*docker.Container, arg string) (*docker.Container, error) {
 	engine, name, qualified := strings.Cut(arg, "/")
 	if !qualified {
@@ -137,10 +136,10 @@ func resolve(all []*docker.Container, arg string) (*docker.Container, error) {
 	case 0:
 		return nil, nil
 	}
-	return nil, usage("%q is ambiguous: %s; say which, as ENGINE/NAME or by more of the ID", arg, few(titles(found)))
+	return nil, usage("%q is ambiguous: %s; use ENGINE/NAME or more of the ID", arg, few(titles(found)))
 }
 
-// alike offers names that hold the one that was not found.
+// alike suggests containers whose names contain name.
 func alike(all []*docker.Container, name string) string {
 	var near []string
 	for _, c := range all {
@@ -149,7 +148,7 @@ func alike(all []*docker.Container, name string) string {
 		}
 	}
 	if len(near) == 0 {
-		return "; ringside containers list shows all"
+		return "; see ringside containers list"
 	}
 	return "; did you mean " + few(near) + "?"
 }
@@ -168,7 +167,7 @@ func titles(list []*docker.Container) []string {
 	return out
 }
 
-// few names at most six.
+// few lists at most six names and counts the rest.
 func few(names []string) string {
 	const most = 6
 	if len(names) > most {

@@ -15,23 +15,23 @@ import (
 	view "ringside/views/power"
 )
 
-// power is the command `power` with what looks and what acts.
+// power returns the `power` command and its subcommands.
 func (a *app) power() *cobra.Command {
-	c := group("power", "Power of hosts by their BMCs: look, switch", "p")
-	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	c := group("power", "Host power through BMCs: status and control", "p")
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(grouped("look", a.powerStatus(), a.watts(), a.sensors(), a.events(), a.info())...)
 	c.AddCommand(a.acts(fleet.KindHost)...)
 	return c
 }
 
 func (a *app) powerStatus() *cobra.Command {
-	c := &cobra.Command{Use: "status [HOST...]", Short: "Read the power of hosts",
-		Long: `Read the power of hosts, all of them where none is chosen. Hosts that are alike are
-one line, as sw[001-238]; --each has a line for every host. The exit code is 3 when a
-BMC does not answer.`}
+	c := &cobra.Command{Use: "status [HOST...]", Short: "Show the power state of hosts",
+		Long: `Show the power state of hosts (default: all). Hosts in the same state share a line,
+such as sw[001-238]; --each prints one line per host. The exit code is 3 if a BMC
+does not answer.`}
 	choice := &hostChoice{}
 	choice.flags(a, c)
-	each := c.Flags().Bool("each", false, "one line for every host")
+	each := c.Flags().Bool("each", false, "one line per host")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		choice.all = choice.all || len(args) == 0 && !choice.restricts()
 		picked, err := choice.choose(a, args)
@@ -56,7 +56,7 @@ BMC does not answer.`}
 	return c
 }
 
-// choose is check and pick.
+// choose validates the selection and returns the selected hosts.
 func (c *hostChoice) choose(a *app, args []string) ([]fleet.Host, error) {
 	if err := c.check(args); err != nil {
 		return nil, err
@@ -64,7 +64,7 @@ func (c *hostChoice) choose(a *app, args []string) ([]fleet.Host, error) {
 	return c.pick(a, args)
 }
 
-// powerRows reads hosts and tells of them as the screen does.
+// powerRows reads the hosts and returns the same rows as the power screen.
 func (a *app) powerRows(ctx context.Context, picked []fleet.Host) (rows []view.Row, failed int, err error) {
 	state := a.sweep(ctx, picked)
 	rows = view.Rows(state, &fleet.Fleet{Hosts: picked}, plans.Asks(a.lately(ctx)), time.Now())
@@ -76,53 +76,55 @@ func (a *app) powerRows(ctx context.Context, picked []fleet.Host) (rows []view.R
 	return rows, failed, ctx.Err()
 }
 
-// lately are the newest runs. Who looks only does not need them.
+// lately returns the most recent runs. They are optional for a read-only command, so errors
+// are only logged.
 func (a *app) lately(ctx context.Context) []actions.RunRecord {
 	ctx, cancel := a.limited(ctx, time.Second)
 	defer cancel()
 	list, err := a.open().Runs(ctx, actions.RunQuery{Limit: 100})
 	if err != nil {
-		a.log.Warn("the ledger cannot be read", "error", err)
+		a.log.Warn("cannot read the ledger", "error", err)
 	}
 	return list
 }
 
-// held are the holds of the ledger. Who looks only does not need them.
+// held returns the holds in the ledger. As in lately, errors are only logged.
 func (a *app) held(ctx context.Context) []actions.Hold {
 	ctx, cancel := a.limited(ctx, time.Second)
 	defer cancel()
 	list, err := a.open().Holds(ctx)
 	if err != nil {
-		a.log.Warn("the ledger cannot be read", "error", err)
+		a.log.Warn("cannot read the ledger", "error", err)
 	}
 	return list
 }
 
-// late are the proxies that missed a switch, as the ledger has them.
+// late returns the proxies that the ledger records as having missed a switch.
 func (a *app) late(ctx context.Context) []actions.Late {
 	ctx, cancel := a.limited(ctx, time.Second)
 	defer cancel()
 	list, err := a.open().Late(ctx)
 	if err != nil {
-		a.log.Warn("the ledger cannot be read", "error", err)
+		a.log.Warn("cannot read the ledger", "error", err)
 	}
 	return list
 }
 
-// onHold are the hosts of the fleet that are on hold, with the reason.
+// onHold maps each host that is on hold to the reason.
 func (a *app) onHold(ctx context.Context, f *fleet.Fleet) map[string]string {
 	return actions.Quiet(f, a.held(ctx), time.Now())
 }
 
-// bunch is hosts of which the same is to be said, or more of them on another line.
+// bunch is one table row for a group of hosts in the same state, or a continuation of that
+// row.
 type bunch struct {
-	hosts []string // all of them; nil on the other lines
-	names string   // folded
+	hosts []string // the whole group; nil on continuation rows
+	names string   // folded into ranges
 	view.Row
 }
 
-// foldHosts puts hosts that are alike on one line, in the order of the first; on a
-// terminal on as many as their names need.
+// foldHosts groups hosts in the same state into one row, in order of first appearance. On a
+// terminal, long name lists wrap onto continuation rows.
 func (a *app) foldHosts(rows []view.Row) []bunch {
 	var found []bunch
 	at := map[string]int{}
@@ -149,8 +151,8 @@ func (a *app) foldHosts(rows []view.Row) []bunch {
 	return out
 }
 
-// foldWithin folds names into patterns of at most so many columns, each of which
-// stands for itself; a room of 0 is unlimited.
+// foldWithin folds names into self-contained patterns of at most room columns each. A room
+// of 0 means unlimited.
 func foldWithin(names []string, room int) []string {
 	all := fleet.Fold(names)
 	if room == 0 || len(all) <= room || len(names) == 1 {
@@ -196,7 +198,7 @@ func healthCell(r view.Row) cell {
 	return cell{r.Health, map[string]kit.Style{"ok": good, "warning": warn, "critical": bad}[r.Health]}
 }
 
-// remark is what else is to be said of a host.
+// remark returns the text of a host's REMARK column.
 func remark(r view.Row, one bool) string {
 	var out []string
 	add := func(text string) {
@@ -211,7 +213,7 @@ func remark(r view.Row, one bool) string {
 		add(r.Trouble)
 	}
 	if r.Requested != "" {
-		add("asked for " + r.Requested + " by " + r.RequestedBy)
+		add("requested: " + r.Requested + " by " + r.RequestedBy)
 	}
 	add(strings.Join(r.Faults, ", "))
 	if r.Unverified != "" {

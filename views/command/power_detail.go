@@ -14,26 +14,26 @@ import (
 	"ringside/views/kit"
 )
 
-// sensorRow is one sensor of one host as data.
+// sensorRow is one sensor of one host.
 type sensorRow struct {
 	Host   string   `json:"host"`
 	Sensor string   `json:"sensor"`
 	Kind   string   `json:"kind"`  // temperature, fan, power, voltage, current, other
-	Value  *float64 `json:"value"` // in unit; null when the BMC has no reading
-	Unit   string   `json:"unit"`  // C, RPM, W, V, A, %, "" for a state
-	State  string   `json:"state"` // ok, warning, critical, or in words; "" when it is not told
+	Value  *float64 `json:"value"` // in Unit; null if the BMC has no reading
+	Unit   string   `json:"unit"`  // C, RPM, W, V, A or %; "" for a discrete sensor
+	State  string   `json:"state"` // ok, warning, critical or free text; "" if not reported
 }
 
 func (a *app) sensors() *cobra.Command {
 	kinds := []string{"temperature", "fan", "power", "voltage", "current", "other"}
-	c := &cobra.Command{Use: "sensors HOST...", Short: "Read the sensors of hosts: temperatures, fans, power draw"}
+	c := &cobra.Command{Use: "sensors HOST...", Short: "Show host sensors: temperatures, fans, power draw"}
 	choice := &hostChoice{}
 	choice.flags(a, c)
-	kind := c.Flags().String("kind", "", "only those of this `KIND`: "+strings.Join(kinds, ", "))
+	kind := c.Flags().String("kind", "", "only sensors of this `KIND`: "+strings.Join(kinds, ", "))
 	_ = c.RegisterFlagCompletionFunc("kind", cobra.FixedCompletions(kinds, cobra.ShellCompDirectiveNoFileComp))
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if *kind != "" && !slices.Contains(kinds, *kind) {
-			return usage("--kind %q: it must be one of %s", *kind, strings.Join(kinds, ", "))
+			return usage("--kind %q: must be one of %s", *kind, strings.Join(kinds, ", "))
 		}
 		return readHosts(ctx, a, choice, args, walkLimit, func(ctx context.Context, c *bmc.Controller) ([]sensorRow, error) {
 			list, err := c.Sensors(ctx)
@@ -72,24 +72,24 @@ var sensorColumns = []column[sensorRow]{
 	}},
 }
 
-// eventRow is one entry of a system event log as data.
+// eventRow is one entry in a system event log.
 type eventRow struct {
 	Host     string     `json:"host"`
 	ID       string     `json:"id"`
 	At       *time.Time `json:"at"` // null when the BMC's clock was not set
 	Sensor   string     `json:"sensor"`
 	Text     string     `json:"text"`
-	Severity string     `json:"severity"` // ok, warning, critical, "" when it is not told
+	Severity string     `json:"severity"` // ok, warning or critical; "" if not reported
 }
 
 func (a *app) events() *cobra.Command {
-	c := &cobra.Command{Use: "sel HOST...", Short: "Read the system event logs of hosts, newest first"}
+	c := &cobra.Command{Use: "sel HOST...", Short: "Show the system event log of each host, newest first"}
 	choice := &hostChoice{}
 	choice.flags(a, c)
-	most := c.Flags().Int("max", 20, "at most so many entries of each host")
+	most := c.Flags().Int("max", 20, "maximum entries per host")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if *most < 1 {
-			return usage("--max %d: it must be 1 at least", *most)
+			return usage("--max %d: must be at least 1", *most)
 		}
 		return readHosts(ctx, a, choice, args, walkLimit, func(ctx context.Context, c *bmc.Controller) ([]eventRow, error) {
 			list, err := c.Events(ctx, *most)
@@ -124,26 +124,26 @@ func (a *app) eventColumns() []column[eventRow] {
 	}
 }
 
-// infoRow is what a BMC says of itself and its host as data.
+// infoRow is what a BMC reports about itself and its host.
 type infoRow struct {
 	Host       string `json:"host"`
 	Vendor     string `json:"vendor"`
 	Model      string `json:"model"`
 	Serial     string `json:"serial"`
 	AssetTag   string `json:"asset_tag"`
-	Firmware   string `json:"firmware"` // of the BMC
+	Firmware   string `json:"firmware"` // BMC firmware version
 	BIOS       string `json:"bios"`
 	Protocol   string `json:"protocol"`
 	GUID       string `json:"guid"`
-	Sessions   string `json:"sessions"`    // "2 of 4", "" when it is not told
-	BootDevice string `json:"boot_device"` // none, pxe, disk, cdrom, bios; "" when it cannot be read
-	BootAlways *bool  `json:"boot_always"` // null: not told
+	Sessions   string `json:"sessions"`    // "2 of 4"; "" if not reported
+	BootDevice string `json:"boot_device"` // none, pxe, disk, cdrom or bios; "" if unreadable
+	BootAlways *bool  `json:"boot_always"` // null if not reported
 	BootEFI    *bool  `json:"boot_efi"`
-	Policy     string `json:"restore_policy"` // after an outage: on, off, last; "" when it is not told
+	Policy     string `json:"restore_policy"` // after an outage: on, off or last; "" if not reported
 }
 
 func (a *app) info() *cobra.Command {
-	c := &cobra.Command{Use: "info HOST...", Short: "Show what BMCs say of themselves: model, serial, firmware, boot device"}
+	c := &cobra.Command{Use: "info HOST...", Short: "Show BMC details: model, serial, firmware, boot device"}
 	choice := &hostChoice{}
 	choice.flags(a, c)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {

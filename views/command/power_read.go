@@ -11,24 +11,23 @@ import (
 	"ringside/backends/watch"
 )
 
-// sweepParallel is how many BMCs are read at once. Those that are silent do not
-// count.
+// sweepParallel is the number of BMCs read at a time. Silent BMCs do not count toward it.
 const sweepParallel = 64
 
-// Limits for BMCs that need seconds for every answer; one that gives none is given up much
-// earlier. Sensors and event logs are hundreds of commands.
+// These timeouts allow for BMCs that take seconds per reply; a BMC that never replies times
+// out much sooner. Reading sensors or an event log takes hundreds of commands.
 const (
 	bmcLimit  = 45 * time.Second
 	walkLimit = 3 * time.Minute
 )
 
-// sweep reads the power of hosts.
+// sweep reads the power state of hosts.
 func (a *app) sweep(ctx context.Context, picked []fleet.Host) *watch.State {
 	names := make([]string, len(picked))
 	for i, h := range picked {
 		names[i] = h.Name
 	}
-	// The limit is that of one BMC; the last ones wait for their turn first.
+	// The timeout is sized for one BMC, but the last ones also spend part of it queued.
 	ctx, cancel := a.limited(ctx, bmcLimit)
 	defer cancel()
 	store := watch.NewStore()
@@ -45,14 +44,14 @@ func (a *app) sweep(ctx context.Context, picked []fleet.Host) *watch.State {
 	return store.State()
 }
 
-// readHosts reads something of the chosen hosts, side by side, and prints it in
-// their order. A BMC that does not answer is told and costs no other anything.
+// readHosts calls read for the selected hosts in parallel and prints the rows in fleet
+// order. A BMC that does not answer is reported and does not delay the others.
 func readHosts[T any](ctx context.Context, a *app, choice *hostChoice, args []string, limit time.Duration,
 	read func(context.Context, *bmc.Controller) ([]T, error), columns []column[T]) error {
 	return readFolded(ctx, a, choice, args, limit, read, func(all []T) []T { return all }, columns)
 }
 
-// readFolded is readHosts with rows that are made of those of the hosts.
+// readFolded is like readHosts, but aggregates the rows with fold before printing.
 func readFolded[T, R any](ctx context.Context, a *app, choice *hostChoice, args []string, limit time.Duration,
 	read func(context.Context, *bmc.Controller) ([]T, error), fold func([]T) []R, columns []column[R]) error {
 	picked, err := choice.choose(a, args)

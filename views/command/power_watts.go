@@ -14,15 +14,15 @@ type wattRow struct {
 	Site  string  `json:"site"`
 	Rack  string  `json:"rack"`
 	Host  string  `json:"host"`  // "" for a rack
-	Hosts int     `json:"hosts"` // of the rack that told theirs
-	Watts float64 `json:"watts"` // of them together
+	Hosts int     `json:"hosts"` // hosts in the rack that reported a value
+	Watts float64 `json:"watts"` // their total
 }
 
 func (a *app) watts() *cobra.Command {
-	c := &cobra.Command{Use: "watts [HOST...]", Short: "Read the power draw of racks, or of hosts with --each"}
+	c := &cobra.Command{Use: "watts [HOST...]", Short: "Show power draw per rack, or per host with --each"}
 	choice := &hostChoice{}
 	choice.flags(a, c)
-	each := c.Flags().Bool("each", false, "one line for every host")
+	each := c.Flags().Bool("each", false, "one line per host")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		choice.all = choice.all || len(args) == 0 && !choice.restricts()
 		return readFolded(ctx, a, choice, args, bmcLimit, func(ctx context.Context, c *bmc.Controller) ([]wattRow, error) {
@@ -42,7 +42,7 @@ func (a *app) watts() *cobra.Command {
 	return c
 }
 
-// byRack adds up the hosts of each rack, in the order of the first.
+// byRack sums the hosts in each rack, in order of first appearance.
 func byRack(hosts []wattRow) []wattRow {
 	out := []wattRow{}
 	at := map[[2]string]int{}

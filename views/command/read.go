@@ -12,20 +12,19 @@ import (
 	"ringside/backends/watch"
 )
 
-// readLimit bounds the reading of one engine: ssh has to log in.
+// readLimit is the timeout for reading one engine. It allows for an SSH login.
 const readLimit = 10 * time.Second
 
-// world is the fleet as it was read once.
+// world is a snapshot of the fleet.
 type world struct {
 	fleet   *fleet.Fleet
-	engines []fleet.Engine // those that were read
+	engines []fleet.Engine // the engines that were read
 	state   *watch.State
 	failed  int // engines that did not answer
 }
 
-// look reads engines side by side, each with its own time limit: those named, or
-// all. One that does not answer is told on the error output and costs no other
-// engine anything.
+// look reads the named engines, or all engines, in parallel, each with its own timeout. An
+// engine that does not answer is reported on stderr and does not delay the others.
 func (a *app) look(ctx context.Context, names []string) (*world, error) {
 	f, err := a.load()
 	if err != nil {
@@ -37,14 +36,14 @@ func (a *app) look(ctx context.Context, names []string) (*world, error) {
 		for _, n := range names {
 			e, ok := f.Engine(n)
 			if !ok {
-				return nil, usage("there is no engine %q; the fleet has %s", n, engineNames(f))
+				return nil, usage("unknown engine %q; the fleet has %s", n, engineNames(f))
 			}
 			w.engines = append(w.engines, e)
 		}
 	}
 	if len(f.Engines) == 0 {
-		return nil, usage("no engine was found: no Docker context, no DOCKER_HOST and no local socket%s\n%s", notices(f),
-			"name engines in ringside.yaml (ringside init writes a starter), or try it without any: ringside demo")
+		return nil, usage("no engine found: no Docker context, no DOCKER_HOST and no local socket%s\n%s", notices(f),
+			"add engines to ringside.yaml (ringside init writes a starter file), or try ringside demo")
 	}
 	store := watch.NewStore()
 	var wg sync.WaitGroup
@@ -62,7 +61,7 @@ func (a *app) look(ctx context.Context, names []string) (*world, error) {
 	return w, ctx.Err()
 }
 
-// tellFailed counts the engines that did not answer, and tells why.
+// tellFailed counts the engines that did not answer and prints their errors.
 func (w *world) tellFailed(a *app) {
 	for _, spec := range w.engines {
 		if e, _ := w.state.Entry("docker/" + spec.Name); e.Err != nil {
@@ -81,14 +80,14 @@ func (a *app) readEngine(ctx context.Context, e *docker.Engine, store *watch.Sto
 	})
 }
 
-// facts are what one engine said, nil when it did not answer.
+// facts returns what an engine reported, or nil if it did not answer.
 func (w *world) facts(e fleet.Engine) *docker.Facts {
 	entry, _ := w.state.Entry("docker/" + e.Name)
 	f, _ := entry.Facts.(*docker.Facts)
 	return f
 }
 
-// containers lists what was read, engines in the order of the fleet.
+// containers returns all containers that were read, with engines in fleet order.
 func (w *world) containers() []*docker.Container {
 	var out []*docker.Container
 	for _, e := range w.engines {
@@ -99,7 +98,8 @@ func (w *world) containers() []*docker.Container {
 	return out
 }
 
-// partial is the end of a command that only read: 3 when an engine was silent.
+// partial returns the result of a read-only command: exit code 3 if an engine did not
+// answer.
 func (w *world) partial() error {
 	if w.failed > 0 {
 		return said(ExitFailed)

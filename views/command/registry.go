@@ -19,8 +19,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// registriesOf finds the registries of the fleet that was loaded; the actions are
-// declared before any fleet is.
+// registriesOf looks up registries in the loaded fleet. The lookup is deferred because
+// actions are declared before any fleet is loaded.
 type registriesOf struct{ *app }
 
 func (r registriesOf) Sync(name string) (*registry.Sync, bool) {
@@ -31,16 +31,16 @@ func (r registriesOf) Registry(name string) (*registry.Registry, bool) {
 	return r.registries.Registry(name)
 }
 
-// registryCommand is the command `registry`.
+// registryCommand returns the `registry` command.
 func (a *app) registryCommand() *cobra.Command {
 	c := group("registry", "Container registries: tags and digests, copy, delete", "registries")
-	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(grouped("look", a.registryList(), a.registryTags(), a.registryDigest())...)
 	c.AddCommand(a.acts(fleet.KindTag)...)
 	return c
 }
 
-// registryRow is one registry as data.
+// registryRow is one registry in list output.
 type registryRow struct {
 	Registry    string  `json:"registry"`
 	Address     string  `json:"address"`
@@ -54,7 +54,7 @@ type registryRow struct {
 }
 
 func (a *app) registryList() *cobra.Command {
-	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List registries and whether they answer", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List registries and whether they are reachable", Args: cobra.NoArgs,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
 			f, err := a.load()
 			if err != nil {
@@ -104,13 +104,13 @@ func (a *app) registryColumns() []column[registryRow] {
 			if !r.Reachable {
 				return cell{g.Bad + " " + r.Trouble, bad}
 			}
-			return cell{g.Good + " well", good}
+			return cell{g.Good + " OK", good}
 		}},
 		{title: "UNVERIFIED", flex: true, drop: 2, cell: func(r registryRow) cell { return cell{r.Unverified, warn} }},
 	}
 }
 
-// tagRow is one tag of a registry as data.
+// tagRow is one tag in list output.
 type tagRow struct {
 	Registry   string   `json:"registry"`
 	Repository string   `json:"repository"`
@@ -132,17 +132,17 @@ var tagColumns = []column[tagRow]{
 	})},
 }
 
-// size writes bytes for people.
+// size formats a byte count in megabytes.
 func size(n int64) string { return fmt.Sprintf("%.1f MB", float64(n)/1e6) }
 
-// place finds the registry that "REGISTRY/REPOSITORY…" names, and the rest.
+// place splits "REGISTRY/REPOSITORY…" into the registry and the rest.
 func (a *app) place(text string) (*registry.Registry, string, error) {
 	f, err := a.load()
 	if err != nil {
 		return nil, "", err
 	}
 	if len(f.Registries) == 0 {
-		return nil, "", usage("the fleet has no registry: name one under registries: in ringside.yaml")
+		return nil, "", usage("no registries configured; add one under registries: in ringside.yaml")
 	}
 	name, rest, ok := strings.Cut(text, "/")
 	r, known := a.registries.Registry(name)
@@ -151,14 +151,14 @@ func (a *app) place(text string) (*registry.Registry, string, error) {
 		for _, r := range f.Registries {
 			names = append(names, r.Name)
 		}
-		return nil, "", usage("%q does not begin with a registry: write REGISTRY/REPOSITORY; the fleet has %s", text, few(names))
+		return nil, "", usage("%q does not start with a registry name; use REGISTRY/REPOSITORY; the fleet has %s", text, few(names))
 	}
 	return r, rest, nil
 }
 
 func (a *app) registryTags() *cobra.Command {
 	c := &cobra.Command{Use: "tags REGISTRY/REPOSITORY", Short: "List the tags of a repository", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeRegistries}
-	digests := c.Flags().Bool("digests", false, "with their digests, by one HEAD for every tag")
+	digests := c.Flags().Bool("digests", false, "show digests too (one HEAD request per tag)")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		r, repository, err := a.place(args[0])
 		if err != nil {
@@ -190,8 +190,8 @@ func (a *app) registryTags() *cobra.Command {
 }
 
 func (a *app) registryDigest() *cobra.Command {
-	c := &cobra.Command{Use: "digest REGISTRY/REPOSITORY:TAG...", Short: "Print what tags point to", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeRegistries}
-	long := c.Flags().Bool("long", false, "with platforms and size, which reads the manifests")
+	c := &cobra.Command{Use: "digest REGISTRY/REPOSITORY:TAG...", Short: "Print the digests of tags", Args: cobra.MinimumNArgs(1), ValidArgsFunction: a.completeRegistries}
+	long := c.Flags().Bool("long", false, "show platforms and size too (reads the manifests)")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		var rows []tagRow
 		failed := false
@@ -233,21 +233,21 @@ func (a *app) describe(ctx context.Context, arg string, long bool) (tagRow, erro
 	if !long {
 		if row.Digest, err = r.Digest(ctx, repository, tag); !registry.IsMissing(err) {
 			return row, err
-		} // only a read comes with the registry's explanation
+		} // only a GET returns the registry's error message
 	}
 	d, err := r.Describe(ctx, repository, tag)
 	row.Digest, row.Platforms, row.Bytes = d.Digest, d.Platforms, &d.Size
 	return row, err
 }
 
-// tagChoice names tags: REGISTRY/REPOSITORY:TAG.
+// tagChoice selects tags given as REGISTRY/REPOSITORY:TAG.
 type tagChoice struct{}
 
 func (tagChoice) flags(a *app, cmd *cobra.Command) { cmd.ValidArgsFunction = a.completeRegistries }
 
 func (tagChoice) check(args []string) error {
 	if len(args) == 0 {
-		return usage("which tag? Write REGISTRY/REPOSITORY:TAG")
+		return usage("which tag? Give REGISTRY/REPOSITORY:TAG")
 	}
 	return nil
 }
@@ -273,7 +273,7 @@ func (tagChoice) targets(ctx context.Context, a *app, args []string) ([]fleet.Ta
 	return out, state, err
 }
 
-// completeRegistries offers the names of registries, to be followed by a path.
+// completeRegistries completes registry names, ready for a path to follow.
 func (a *app) completeRegistries(_ *cobra.Command, _ []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	a.quiet()
 	f, err := a.load()

@@ -16,19 +16,19 @@ import (
 	"ringside/views/screen"
 )
 
-// runs is the command `runs`.
+// runs returns the `runs` command.
 func (a *app) runs() *cobra.Command {
-	c := group("runs", "What was done: history, resume, roll back", "run")
+	c := group("runs", "Run history: list, show, resume, roll back", "run")
 	c.AddCommand(a.runsList(), a.runsShow(),
-		a.runsAgain("resume RUN", "Go on with a run that did not reach its end", false),
-		a.runsAgain("rollback RUN", "Take back what a run did, as far as it can be", true))
+		a.runsAgain("resume RUN", "Resume an unfinished run", false),
+		a.runsAgain("rollback RUN", "Undo a run, as far as possible", true))
 	return c
 }
 
 func (a *app) runsList() *cobra.Command {
-	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List runs: those going on, the unfinished, then the newest", Args: cobra.NoArgs}
-	limit := c.Flags().Int("limit", 50, "at most so many; 0: all")
-	unfinished := c.Flags().Bool("unfinished", false, "only runs that were left half way")
+	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List runs: running, unfinished, then most recent", Args: cobra.NoArgs}
+	limit := c.Flags().Int("limit", 50, "maximum number to list (0 for all)")
+	unfinished := c.Flags().Bool("unfinished", false, "only unfinished runs")
 	filter := c.Flags().String("filter", "", "`QUERY`: words, ~fuzzy, !not, user: host: status: kind: id:")
 	c.RunE = a.run(func(ctx context.Context, _ []string) error {
 		ctx, cancel := a.limited(ctx, readLimit)
@@ -85,9 +85,9 @@ func statusStyle(s string) kit.Style {
 
 func (a *app) runsShow() *cobra.Command {
 	c := &cobra.Command{Use: "show RUN", Short: "Show a run with its steps and their output", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeRuns,
-		Long: `Show a run with its steps and their output. With --output json or yaml the steps
-are listed. Before a run removes a container it saves the end of its log: --logs
-shows it below the step, and JSON always has it.`}
+		Long: `Show a run with its steps and their output. --output json or yaml lists the steps.
+Before a run removes a container, it saves the last lines of its log. --logs shows
+them below the step; JSON always includes them.`}
 	logs := c.Flags().Bool("logs", false, "show the saved logs of removed containers")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		ctx, cancel := a.limited(ctx, readLimit)
@@ -116,8 +116,8 @@ shows it below the step, and JSON always has it.`}
 	return c
 }
 
-// runsAgain makes `resume` and `rollback`: the plan is rebuilt from the record,
-// checked anew, and confirmed as any other.
+// runsAgain builds the `resume` and `rollback` commands. The plan is rebuilt from the
+// record, checked again and confirmed like any other.
 func (a *app) runsAgain(use, short string, undo bool) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeRuns,
 		RunE: a.run(func(ctx context.Context, args []string) error {
@@ -132,7 +132,7 @@ func (a *app) runsAgain(use, short string, undo bool) *cobra.Command {
 				return usage("%w", err)
 			}
 			if rec.Alive && !rec.Status.Final() {
-				return exit(ExitBlocked, "run %s is going on: %s on %s (pid %d) runs it; nothing was started", rec.ID, rec.Actor.User, rec.Actor.Host, rec.Actor.PID)
+				return exit(ExitBlocked, "run %s is still being run by %s on %s (pid %d); nothing was started", rec.ID, rec.Actor.User, rec.Actor.Host, rec.Actor.PID)
 			}
 			if err := rec.Again(undo); errors.Is(err, actions.ErrNothingToDo) {
 				a.complain("%v", err)

@@ -22,21 +22,21 @@ import (
 	view "ringside/views/services"
 )
 
-// Proxies are the proxies of a service of the fleet that was loaded.
+// Proxies returns the proxies of a service in the loaded fleet.
 func (a *app) Proxies(name string) []*traffic.Proxy {
 	return a.proxies.Proxies(name)
 }
 
-// services is the command `services` with what looks, and settle.
+// services returns the `services` command: the read-only subcommands and settle.
 func (a *app) services() *cobra.Command {
-	c := group("services", "Services: which colour is live, what is in the other, what was done", "service", "s")
-	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	c := group("services", "Services: live colour, idle colour, history", "service", "s")
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(grouped("look", a.servicesList(), a.servicesShow(), a.servicesHistory())...)
 	c.AddCommand(a.serviceActs("service.settle")...)
 	return c
 }
 
-// releases are the commands that change what users get: deploy, swap, rollback, retire.
+// releases returns the top-level release commands: deploy, swap, rollback and retire.
 func (a *app) releases() []*cobra.Command {
 	return a.serviceActs("service.deploy", "service.swap", "service.rollback", "service.retire")
 }
@@ -49,7 +49,7 @@ func (a *app) serviceActs(ids ...string) (out []*cobra.Command) {
 	return out
 }
 
-// serviceChoice chooses one service, and waits until nobody else works on it.
+// serviceChoice selects one service and can wait for other runs on it to finish.
 type serviceChoice struct{ wait time.Duration }
 
 func (c *serviceChoice) flags(a *app, cmd *cobra.Command) {
@@ -60,7 +60,7 @@ func (c *serviceChoice) flags(a *app, cmd *cobra.Command) {
 
 func (c *serviceChoice) check(args []string) error {
 	if len(args) == 0 {
-		return usage("which service? ringside services list shows them")
+		return usage("which service? See ringside services list")
 	}
 	return nil
 }
@@ -78,10 +78,10 @@ func (c *serviceChoice) targets(ctx context.Context, a *app, args []string) ([]f
 	return []fleet.Target{list[0].Target()}, &watch.State{}, nil
 }
 
-// waitPace is the pause between two looks at who works on a service.
+// waitPace is the interval for polling a service's lock.
 const waitPace = time.Second
 
-// waitFor waits until no other run holds a service, here or on another machine.
+// waitFor waits until no other run, on this machine or another, has the service locked.
 func (a *app) waitFor(ctx context.Context, s fleet.Service, limit time.Duration) error {
 	f, err := a.load()
 	if err != nil {
@@ -98,7 +98,7 @@ func (a *app) waitFor(ctx context.Context, s fleet.Service, limit time.Duration)
 		case holder == "":
 			return nil
 		case time.Now().After(over):
-			return exit(ExitBlocked, "%s is still held after %v: %s; nothing was started", s.Name, limit, holder)
+			return exit(ExitBlocked, "%s is still locked after %v: %s; nothing was started", s.Name, fleet.Span(limit), holder)
 		case holder != told:
 			a.complain("waiting for %s: %s", s.Name, holder)
 			told = holder
@@ -113,14 +113,14 @@ func (a *app) waitFor(ctx context.Context, s fleet.Service, limit time.Duration)
 	}
 }
 
-// namedServices finds services by name; none means all.
+// namedServices returns the named services, or all services if names is empty.
 func (a *app) namedServices(names []string) ([]fleet.Service, error) {
 	f, err := a.load()
 	if err != nil {
 		return nil, err
 	}
 	if len(f.Services) == 0 {
-		return nil, usage("the configuration names no service; ringside init shows how one looks")
+		return nil, usage("no services configured; ringside init writes an example")
 	}
 	if len(names) == 0 {
 		return f.Services, nil
@@ -133,7 +133,7 @@ func (a *app) namedServices(names []string) ([]fleet.Service, error) {
 			for _, s := range f.Services {
 				all = append(all, s.Name)
 			}
-			return nil, usage("there is no service %q; the fleet has %s", n, few(all))
+			return nil, usage("unknown service %q; the fleet has %s", n, few(all))
 		}
 		out = append(out, s)
 	}
@@ -153,10 +153,10 @@ func (a *app) completeServices(_ *cobra.Command, args []string, _ string) ([]cob
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// rateGap is the time between the two looks of which rates are made.
+// rateGap is the interval between the two samples used to compute rates.
 const rateGap = 300 * time.Millisecond
 
-// readServices reads services side by side. With rates, proxies are looked at twice.
+// readServices reads services in parallel. If rates is set, it samples each proxy twice.
 func (a *app) readServices(ctx context.Context, names []string, rates bool) ([]impact.Service, []actions.Hold, error) {
 	list, err := a.namedServices(names)
 	if err != nil {
@@ -164,7 +164,7 @@ func (a *app) readServices(ctx context.Context, names []string, rates bool) ([]i
 	}
 	ctx, cancel := a.limited(ctx, readLimit)
 	defer cancel()
-	// The ledger first: proxies that hang take all of the time.
+	// Read the ledger first: a hung proxy would use up the whole timeout.
 	holds, err := a.open().Holds(ctx)
 	late, also := a.open().Late(ctx)
 	var runs []actions.RunRecord
@@ -172,14 +172,14 @@ func (a *app) readServices(ctx context.Context, names []string, rates bool) ([]i
 		runs = append(runs, service.Runs(ctx, a.world, s)...)
 	}
 	if err = cmp.Or(err, also); err != nil {
-		a.complain("%v", err) // only how long a rollback is kept, and what missed a switch, is not known then
+		a.complain("%v", err) // only the rollback window and missed switches are then unknown
 	}
 	if rates {
 		var wg sync.WaitGroup
 		for _, s := range list {
 			for _, p := range a.proxies.Proxies(s.Name) {
 				wg.Add(1)
-				safe.Go("look at "+p.Name(), func() { defer wg.Done(); p.Read(ctx) })
+				safe.Go("sample "+p.Name(), func() { defer wg.Done(); p.Read(ctx) })
 			}
 		}
 		wg.Wait()
@@ -215,7 +215,7 @@ func (a *app) servicesList() *cobra.Command {
 		})}
 }
 
-// incomplete is the end of a command that could not read everything.
+// incomplete reports the services that could not be read and returns the exit code.
 func (a *app) incomplete(rows []view.Row) error {
 	code := ExitDone
 	for _, r := range rows {
@@ -238,9 +238,9 @@ func (a *app) serviceColumns() []column[view.Row] {
 			case r.Live == "" && r.Seen != "":
 				return cell{g.Unknown + " " + r.Seen + ", a proxy is silent", warn}
 			case r.Live == "":
-				return cell{g.Unknown + " not known", bad}
+				return cell{g.Unknown + " unknown", bad}
 			case !r.Settled:
-				return cell{g.Warn + " " + r.Live + ", not settled", warn}
+				return cell{g.Warn + " " + r.Live + ", saved config differs", warn}
 			}
 			return cell{g.Good + " " + r.Live, bold}
 		}},
@@ -254,7 +254,7 @@ func (a *app) serviceColumns() []column[view.Row] {
 			}
 			return cell{text: perSecond(r.Errors)}
 		}},
-		{title: "OTHER", cell: func(r view.Row) cell {
+		{title: "IDLE", cell: func(r view.Row) cell {
 			if r.Other == "" {
 				return cell{}
 			}
@@ -262,7 +262,7 @@ func (a *app) serviceColumns() []column[view.Row] {
 			return cell{g.Off + " " + r.Other + " " + r.OtherState, style}
 		}},
 		{title: "VERSION", flex: true, cell: text(func(r view.Row) string { return orDigest(r.OtherVersion, r.OtherDigest) })},
-		{title: "HELD", right: true, drop: 1, cell: text(func(r view.Row) string {
+		{title: "KEPT", right: true, drop: 1, cell: text(func(r view.Row) string {
 			if r.HeldUntil == nil {
 				return ""
 			}
@@ -321,7 +321,7 @@ func (a *app) printService(s impact.Service, holds []actions.Hold, now time.Time
 			containers = append(containers, p)
 		}
 	}
-	_ = emit(a, containers, a.partColumns(now)) // a reader that is gone shows at the next write
+	_ = emit(a, containers, a.partColumns(now)) // a closed pipe surfaces on the next write
 	a.printf("\n")
 	_ = emit(a, proxies, a.proxyColumns())
 }
@@ -351,7 +351,7 @@ func (a *app) partColumns(now time.Time) []column[view.Part] {
 			}
 			return screen.Since(*p.Created, now)
 		})},
-		{title: "HELD", right: true, cell: text(func(p view.Part) string {
+		{title: "KEPT", right: true, cell: text(func(p view.Part) string {
 			if p.HeldUntil == nil {
 				return ""
 			}
@@ -371,7 +371,7 @@ func (a *app) proxyColumns() []column[view.Part] {
 			}
 			return cell{p.LiveIs, bold}
 		}},
-		{title: "KEPT", cell: func(p view.Part) cell {
+		{title: "SAVED", cell: func(p view.Part) cell {
 			if p.Error == "" && !p.Settled {
 				return cell{g.Warn + " " + p.KeptIs, bad}
 			}
@@ -385,7 +385,7 @@ func (a *app) proxyColumns() []column[view.Part] {
 
 func (a *app) servicesHistory() *cobra.Command {
 	c := &cobra.Command{Use: "history [SERVICE]", Short: "List deploys, swaps and rollbacks, newest first", Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeServices}
-	limit := c.Flags().Int("limit", 50, "at most so many; 0: all")
+	limit := c.Flags().Int("limit", 50, "maximum number to list (0 for all)")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		list, err := a.namedServices(args)
 		if err != nil {

@@ -53,8 +53,8 @@ func (a *app) serviceChecks() (out []screen.Check) {
 	return out
 }
 
-// checkService tests what a deploy of a service would need: its Compose file, its
-// proxies, and that these send each colour to where it is published.
+// checkService tests what a deploy would need: the service's Compose file, its proxies, and
+// that the proxies route each colour to its published address.
 func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error) {
 	var errs []error
 	var open []string
@@ -62,23 +62,23 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 		spec, err := deploy.Describe(ctx, s, e, fleet.Blue)
 		if err != nil {
 			errs = append(errs, err)
-			break // the same file for all of them
+			break // all engines use the same file
 		}
 		if spec.HostNetwork() {
 			open = append(open, e)
 		}
 		if engine, ok := a.set.Engine(e); ok {
-			missing, _ := engine.LacksNetworks(ctx, spec.NetworkNames()...) // an engine that fails has a check of its own
+			missing, _ := engine.LacksNetworks(ctx, spec.NetworkNames()...) // a failing engine is reported by its own check
 			for _, n := range missing {
 				if _, own := spec.Own[n]; !own {
-					errs = append(errs, fmt.Errorf("%s has no network %s: docker network create %[2]s", e, n))
+					errs = append(errs, fmt.Errorf("%s has no network %s; create it with docker network create %[2]s", e, n))
 				}
 			}
 		}
 	}
 	st := service.Now(ctx, a.world, a, s)
 	var t service.Tell
-	t.Silent(st, actions.Block, "a swap would leave its users where they are")
+	t.Silent(st, actions.Block, "a swap would not move its users")
 	t.Proxies(st)
 	for _, c := range fleet.Colours {
 		t.Addresses(st.Service, c, open...)
@@ -88,12 +88,12 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
 		}
 	}
-	detail := fmt.Sprintf("%s is live, %s", st.Live, count(len(st.Proxies), "proxy"))
+	detail := fmt.Sprintf("%s is live, %s", st.Live, fleet.Count(len(st.Proxies), "proxy"))
 	if st.Live == "" {
 		return detail, joined(errs)
 	}
 	if st.Colour(st.Live).Empty() && st.Colour(st.Live.Other()).Empty() {
-		return fmt.Sprintf("nothing runs yet: ringside deploy %s TAG --swap brings the first release", s.Name), joined(errs)
+		return fmt.Sprintf("not deployed yet; for the first release, run ringside deploy %s TAG --swap", s.Name), joined(errs)
 	}
 	ways, blind := service.Ways(ctx, a, st.Service)
 	var how []string
@@ -109,7 +109,7 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 	return detail, joined(errs)
 }
 
-// joined is one line of several errors, nil without any.
+// joined combines errors into one line. It returns nil if there are none.
 func joined(errs []error) error {
 	var out []string
 	for _, err := range errs {

@@ -13,8 +13,8 @@ import (
 	"ringside/views/containers"
 )
 
-// detailRow is one container with everything that is known of it. Lists are lists
-// of texts; numbers are in the unit that their name says, 0 for no limit.
+// detailRow is the full description of one container. Lists hold strings. Each number is in
+// the unit its name gives, and 0 means no limit.
 type detailRow struct {
 	containers.Row
 	Command      string   `json:"command"`
@@ -30,19 +30,19 @@ type detailRow struct {
 	NanoCPUs     int64    `json:"nano_cpus"`
 	CPUShares    int64    `json:"cpu_shares"`
 	CPUSet       string   `json:"cpu_set"`
-	Memory       int64    `json:"memory_limit"` // bytes, as the cgroup has it
+	Memory       int64    `json:"memory_limit"` // bytes, as set in the cgroup
 	MemorySwap   int64    `json:"memory_swap_limit"`
 	PIDs         int64    `json:"pids_limit"`
 	LogDriver    string   `json:"log_driver"`
 	HealthTest   []string `json:"health_test"`
-	HealthOutput string   `json:"health_output"` // of the last probe
+	HealthOutput string   `json:"health_output"` // from the last probe
 }
 
 func (a *app) show() *cobra.Command {
-	c := &cobra.Command{Use: "show CONTAINER...", Short: "Show everything about containers", ValidArgsFunction: a.completeContainers(true)}
+	c := &cobra.Command{Use: "show CONTAINER...", Short: "Show container details", ValidArgsFunction: a.completeContainers(true)}
 	p := &picking{}
 	p.flags(a, c, true)
-	reveal := c.Flags().Bool("reveal", false, "show secrets of the environment")
+	reveal := c.Flags().Bool("reveal", false, "show secrets in environment variables")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if err := p.check(args, true); err != nil {
 			return err
@@ -124,7 +124,7 @@ func detail(r containers.Row, d *docker.Detail, reveal bool) detailRow {
 	return out
 }
 
-// list makes an empty list of none, which JSON tells apart.
+// list turns a nil slice into an empty one, so that JSON has [] rather than null.
 func list(s []string) []string {
 	if s == nil {
 		return []string{}
@@ -132,7 +132,7 @@ func list(s []string) []string {
 	return s
 }
 
-// printDetail prints one container for people: what is not there is left out.
+// printDetail prints one container as text, omitting empty fields.
 func (a *app) printDetail(r detailRow) {
 	paint := func(s string) string {
 		if a.colours() {

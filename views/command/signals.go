@@ -11,27 +11,26 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Causes of a context that a signal ended.
+// Causes for a context that was cancelled by a signal.
 var (
 	errCancelled   = errors.New("cancelled")
 	errInterrupted = errors.New("interrupted")
 )
 
-// echo is how soon after the first a signal counts as the same one: timeout(1)
-// sends its own to the process and to the group.
+// echo is the window in which a second signal counts as a duplicate: timeout(1) signals both
+// the process and its group.
 const echo = 300 * time.Millisecond
 
-// Times of the end after a signal. The console gives the terminal back within
-// tidyTime; a command that still tidies up on a terminal that works gets patience.
+// Shutdown timeouts after a signal. The console restores the terminal within tidyTime. If
+// the terminal still works, a command gets patience to finish cleaning up.
 const (
 	tidyTime = 1500 * time.Millisecond
 	wordTime = 300 * time.Millisecond
 	patience = 10 * time.Second
 )
 
-// watchSignals ends the context at the first signal: ctrl-c cancels, all others
-// interrupt. A second one ends the process at once; what was under way is in the
-// ledger.
+// watchSignals cancels the context on the first signal: ctrl-c cancels, any other signal
+// interrupts. A second signal exits immediately; the ledger has the unfinished runs.
 func (a *app) watchSignals(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.signalled = ctx
@@ -52,7 +51,7 @@ func (a *app) watchSignals(ctx context.Context) context.Context {
 				case !first.IsZero() && time.Since(first) < echo:
 					continue
 				case !first.IsZero():
-					within(wordTime, func() { a.complain("left at once; \"ringside runs list\" shows what was under way") })
+					within(wordTime, func() { a.complain("quit without waiting; \"ringside runs list\" shows unfinished runs") })
 					os.Exit(ExitCancelled)
 				case s == os.Interrupt:
 					cancel(errCancelled)
@@ -65,37 +64,36 @@ func (a *app) watchSignals(ctx context.Context) context.Context {
 			}
 		}
 	})
-	// To the very end: a signal must not kill the process while it tidies up.
+	// Keep the handler until last, so that a signal cannot kill the process during cleanup.
 	a.closers = append([]func() error{func() error { stop(); close(done); cancel(nil); return nil }}, a.closers...)
 	return ctx
 }
 
-// insist ends the process some time after a signal, when its usual end hangs. A
-// terminal that takes no output (ctrl-s, a dead connection) holds every write, and
-// whoever waits for one. Here nothing is waited for but the runs, which reach a safe
-// point and are recorded.
+// insist forces an exit some time after a signal, in case normal shutdown hangs. A terminal
+// that accepts no output (ctrl-s, a dead connection) blocks every write and everything
+// waiting on one. This path waits only for runs to reach a safe point and be recorded.
 func (a *app) insist() {
 	if a.Signals != nil {
-		return // the process is not ours
+		return // the caller owns the process
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	safe.Go("last way out", func() { <-signals; a.lastWayOut() })
+	safe.Go("forced exit", func() { <-signals; a.lastWayOut() })
 }
 
 func (a *app) lastWayOut() {
 	time.Sleep(tidyTime)
 	works := within(wordTime, func() {
-		for _, out := range []any{a.Out, a.Err} { // even to ask whether it is a terminal may hang
+		for _, out := range []any{a.Out, a.Err} { // even the terminal check can hang
 			if f, ok := out.(*os.File); ok && a.terminal(f) {
-				_, _ = f.WriteString("\x1b[m") // seen by nobody
+				_, _ = f.WriteString("\x1b[m") // prints nothing visible
 			}
 		}
 	})
 	if r := a.runner.Load(); r != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), safePoint)
 		defer cancel()
-		_ = r.Interrupt(ctx) // the ledger has what did not come to its end
+		_ = r.Interrupt(ctx) // the ledger records what did not finish
 	}
 	if works {
 		time.Sleep(patience)
@@ -103,7 +101,7 @@ func (a *app) lastWayOut() {
 	os.Exit(ExitCancelled)
 }
 
-// within reports whether f came back in time; it is left behind when it did not.
+// within reports whether f returned within limit. If not, f is abandoned.
 func within(limit time.Duration, f func()) bool {
 	back := make(chan struct{})
 	safe.Go("bounded", func() { f(); close(back) })
@@ -115,7 +113,7 @@ func within(limit time.Duration, f func()) bool {
 	}
 }
 
-// codeOf is the exit code that an error asks for.
+// codeOf returns the exit code for err.
 func codeOf(err error) int {
 	var c *coded
 	if errors.As(withCode(err), &c) {

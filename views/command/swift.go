@@ -11,18 +11,18 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// swift is the command `swift`: what the clusters of the fleet say, and what ring
-// files say without any fleet.
+// swift returns the `swift` command. Some subcommands query the fleet's clusters; the others
+// need only ring files.
 func (a *app) swift() *cobra.Command {
-	c := group("swift", "OpenStack Swift: rings, and what breaks when parts of a cluster are off")
-	c.AddGroup(&cobra.Group{ID: "clusters", Title: "Clusters of the fleet:"}, &cobra.Group{ID: "rings", Title: "From ring files alone:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	c := group("swift", "OpenStack Swift: cluster health, rings, what-if analysis")
+	c.AddGroup(&cobra.Group{ID: "clusters", Title: "Live clusters:"}, &cobra.Group{ID: "rings", Title: "Offline, from ring files:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(grouped("clusters", a.swiftStatus(), a.swiftNodes(), a.swiftDevices(), a.swiftFiles(), a.swiftContainers(), a.swiftSettled(), a.swiftCheck())...)
 	c.AddCommand(grouped("rings", a.swiftRings(), a.swiftWhatIf(), a.swiftSafe(), a.swiftLocate(), a.swiftDiff())...)
 	c.AddCommand(a.acts(fleet.KindCluster)...)
 	return c
 }
 
-// ringFiles are the flags that say where the rings are and what is off.
+// ringFiles holds the flags that give the location of the rings and what is down.
 type ringFiles struct {
 	dir, conf     string
 	down, unknown []string
@@ -31,39 +31,41 @@ type ringFiles struct {
 func (r *ringFiles) flags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&r.dir, "rings", "/etc/swift", "`DIR` with account.ring.gz, container.ring.gz, object*.ring.gz")
-	f.StringVar(&r.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one beside the rings)")
+	f.StringVar(&r.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one next to the rings)")
 	_ = c.MarkFlagDirname("rings")
 }
 
 func (r *ringFiles) downFlag(c *cobra.Command) {
-	c.Flags().StringSliceVar(&r.down, "down", nil, "`WHAT` is off: HOST, HOST:DEVICE, zone=N, zone=rNzN, region=N, device=ID; * in a host stands for any characters")
+	c.Flags().StringSliceVar(&r.down, "down", nil, "`WHAT` is down: HOST, HOST:DEVICE, zone=N, zone=rNzN, region=N, device=ID; HOST may contain *")
 	_ = c.RegisterFlagCompletionFunc("down", r.completeTargets)
 }
 
-// unknownFlag says what it means to a command that something may be off.
+// unknownFlag adds --unknown; meaning describes how the command treats those devices.
 func (r *ringFiles) unknownFlag(c *cobra.Command, meaning string) {
-	c.Flags().StringSliceVar(&r.unknown, "unknown", nil, "`WHAT` may be off, as with --down: "+meaning)
+	c.Flags().StringSliceVar(&r.unknown, "unknown", nil, "`WHAT` may be down (same syntax as --down); "+meaning)
 	_ = c.RegisterFlagCompletionFunc("unknown", r.completeTargets)
 }
 
-// load reads the rings. Notices go to the error output. One damaged ring does not hide
-// the others: it is told, and damaged ends the command with 3 once it has done its part.
+// load reads the rings and prints notices to stderr. A damaged ring does not hide the
+// others: load reports it and returns damaged, which makes the command exit with 3 after it
+// has finished.
 func (r *ringFiles) load(a *app) (d *ring.Dir, damaged, err error) {
 	d, err = ring.LoadDir(r.dir, r.conf)
 	if err != nil && (d == nil || len(d.Rings) == 0) {
-		return nil, nil, usage("%w; --rings DIR says where the rings are", err)
+		return nil, nil, usage("%w; use --rings DIR to give the ring directory", err)
 	}
 	for _, n := range d.Notices {
 		a.complain("%s", n)
 	}
 	if err != nil {
-		a.complain("left out: %v", err)
+		a.complain("skipped: %v", err)
 		damaged = said(ExitFailed)
 	}
 	return d, damaged, nil
 }
 
-// layers are the rings with what is off, and with what may be off as well.
+// layers returns the rings twice: with the --down devices down, and with the --unknown
+// devices down as well.
 func (r *ringFiles) layers(d *ring.Dir) (least, most []ring.Layer, err error) {
 	down, err := targets(d, "--down", r.down)
 	if err != nil {
@@ -83,8 +85,8 @@ func (r *ringFiles) layers(d *ring.Dir) (least, most []ring.Layer, err error) {
 	return least, most, nil
 }
 
-// targets reads what names devices. What names none is a mistake: it would look
-// as if nothing broke.
+// targets parses device selectors. A selector that matches nothing is an error, because the
+// result would wrongly suggest that nothing breaks.
 func targets(d *ring.Dir, flag string, list []string) ([]ring.Target, error) {
 	var out []ring.Target
 	for _, text := range list {
@@ -93,14 +95,14 @@ func targets(d *ring.Dir, flag string, list []string) ([]ring.Target, error) {
 			return nil, usage("%s: %w", flag, err)
 		}
 		if !slices.ContainsFunc(d.Rings, func(n ring.Named) bool { return n.Select([]ring.Target{t}).Len() > 0 }) {
-			return nil, usage("%s: no ring has a device that %q names; the hosts are %s", flag, text, few(ringHosts(d)))
+			return nil, usage("%s: no device matches %q; hosts: %s", flag, text, few(ringHosts(d)))
 		}
 		out = append(out, t)
 	}
 	return out, nil
 }
 
-// ringHosts are the addresses of all rings, each once.
+// ringHosts returns the distinct host addresses in all rings.
 func ringHosts(d *ring.Dir) []string {
 	var out []string
 	seen := map[string]bool{}
@@ -133,10 +135,10 @@ func (r *ringFiles) completeTargets(_ *cobra.Command, _ []string, typed string) 
 	return out, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// ringName is what every row of a ring begins with.
+// ringName holds the leading fields of every per-ring row.
 type ringName struct {
 	Ring   string `json:"ring"`   // account, container, object, object-1
-	Policy string `json:"policy"` // name of the storage policy; "" of account and container rings
+	Policy string `json:"policy"` // storage policy name; "" for account and container rings
 	Scheme string `json:"scheme"` // replicated, "ec 4+2"; "replicated (assumed)" without a swift.conf
 }
 
@@ -156,7 +158,7 @@ func ringColumns[T any](of func(T) ringName) []column[T] {
 	}
 }
 
-// counted is a column of a count; one that should be 0 and is not stands out.
+// counted returns a column for a count, highlighted in rows for which wrong is true.
 func counted[T any](title string, of func(T) int, wrong func(T) bool) column[T] {
 	return column[T]{title: title, right: true, cell: func(r T) cell {
 		c := cell{text: fmt.Sprint(of(r))}

@@ -23,7 +23,7 @@ const (
 
 var pluginWords = [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 
-// checkedRow is one cluster as a monitoring system takes it.
+// checkedRow is one cluster's result for a monitoring system.
 type checkedRow struct {
 	Cluster  string   `json:"cluster"`
 	Status   string   `json:"status"` // OK, WARNING, CRITICAL, UNKNOWN
@@ -33,12 +33,12 @@ type checkedRow struct {
 }
 
 func (a *app) swiftCheck() *cobra.Command {
-	c := &cobra.Command{Use: "check [CLUSTER]", Short: "For monitoring: one line per cluster, with the exit codes of plugins",
-		Long: `Read clusters once and print a line per cluster as monitoring plugins do: the status,
-what is wrong, and figures behind a bar. What changes (quarantine, waiting updates, how
-fast disks fill) is told against earlier calls of this account. The exit code is that of plugins, of the worst
-cluster: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN (its rings cannot be read, or nobody
-answers). A wrong command line or configuration is 3 as well.`,
+	c := &cobra.Command{Use: "check [CLUSTER]", Short: "Monitoring check: one line per cluster, plugin exit codes",
+		Long: `Read each cluster once and print one line in monitoring plugin format: the status, the
+worst problem and performance data. Trends (quarantined items, async pendings, disk
+fill rate) are measured against earlier calls by the same account. The exit code is the
+plugin code of the worst cluster: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN (its rings
+cannot be read, or nothing answers). Usage and configuration errors also exit with 3.`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeClusters}
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		list, err := a.overviews(ctx, args)
@@ -93,8 +93,8 @@ func checked(o *swift.Overview, problems []impact.Problem) (checkedRow, int) {
 	return r, code
 }
 
-// perfdata is the figures of a cluster in the form of monitoring plugins:
-// name=value;warning;critical;least;most. What is not known is U.
+// perfdata formats a cluster's metrics as plugin performance data:
+// name=value;warn;crit;min;max. Unknown values are U.
 func perfdata(o *swift.Overview) string {
 	var out []string
 	add := func(name string, known bool, value any, limits string) {

@@ -16,11 +16,11 @@ import (
 	"ringside/views/kit"
 )
 
-// sweepLimit bounds the reading of one cluster: its rings may come over ssh.
+// sweepLimit is the timeout for reading one cluster. It allows for fetching rings over SSH.
 const sweepLimit = 20 * time.Second
 
-// readClusters sweeps clusters side by side into a store. What does not answer is
-// in the readings.
+// readClusters sweeps clusters in parallel into store. Failures are recorded in the
+// readings.
 func (a *app) readClusters(ctx context.Context, clusters []*swift.Cluster, store *watch.Store) {
 	var wg sync.WaitGroup
 	for _, c := range clusters {
@@ -37,14 +37,14 @@ func (a *app) readClusters(ctx context.Context, clusters []*swift.Cluster, store
 	wg.Wait()
 }
 
-// clusters returns the one that is named, or all.
+// pickClusters returns the named cluster, or all clusters if name is empty.
 func (a *app) pickClusters(name string) ([]*swift.Cluster, error) {
 	f, err := a.load()
 	switch {
 	case err != nil:
 		return nil, err
 	case len(f.Clusters) == 0:
-		return nil, usage("the fleet has no Swift cluster: name one under clusters: in ringside.yaml; ring files alone are read by ringside swift rings --rings DIR")
+		return nil, usage("no Swift clusters configured; add one under clusters: in ringside.yaml, or read ring files with ringside swift rings --rings DIR")
 	case name == "":
 		return a.clusters.All(), nil
 	}
@@ -54,12 +54,12 @@ func (a *app) pickClusters(name string) ([]*swift.Cluster, error) {
 		for _, c := range f.Clusters {
 			names = append(names, c.Name)
 		}
-		return nil, usage("there is no cluster %q; the fleet has %s", name, few(names))
+		return nil, usage("unknown cluster %q; the fleet has %s", name, few(names))
 	}
 	return []*swift.Cluster{c}, nil
 }
 
-// overviews reads clusters once.
+// overviews reads each selected cluster once.
 func (a *app) overviews(ctx context.Context, args []string) ([]*swift.Overview, error) {
 	name := ""
 	if len(args) > 0 {
@@ -83,8 +83,8 @@ func (a *app) overviews(ctx context.Context, args []string) ([]*swift.Overview, 
 	return out, ctx.Err()
 }
 
-// ofCluster is a command that reads clusters and prints rows of each. The exit code
-// is 3 when a node, one of its servers or a proxy does not answer.
+// ofCluster builds a command that reads clusters and prints rows for each. It exits with 3
+// if a node, one of its servers or a proxy does not answer.
 func ofCluster[T any](a *app, use, short, long string, rows func(*swift.Overview) []T, columns func(*app) []column[T]) *cobra.Command {
 	c := &cobra.Command{Use: use + " [CLUSTER]", Short: short, Long: long, Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeClusters}
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
@@ -104,7 +104,7 @@ func ofCluster[T any](a *app, use, short, long string, rows func(*swift.Overview
 	return c
 }
 
-// partly is 3 when something did not answer.
+// partly returns exit code 3 if anything did not answer.
 func partly(list []*swift.Overview) error {
 	for _, o := range list {
 		if n, s, p := o.NodeCount(), o.ServerCount(), o.ProxyCount(); o.RingsErr != nil || n.Up < n.Total || s.Up < s.Total || p.Up < p.Total {
@@ -127,7 +127,7 @@ func (a *app) completeClusters(_ *cobra.Command, args []string, _ string) ([]cob
 	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
-// swiftRow is one ring of a cluster and how it is.
+// swiftRow is the health of one ring in a cluster.
 type swiftRow struct {
 	Kind    string `json:"kind"` // ring
 	Cluster string `json:"cluster"`
@@ -144,12 +144,12 @@ type swiftRow struct {
 	DegradedAtMost    int     `json:"degraded_at_most"`
 	BelowQuorumAtMost int     `json:"below_quorum_at_most"`
 	UnreadableAtMost  int     `json:"unreadable_at_most"`
-	Nodes             int     `json:"nodes"` // of the whole cluster, as those below
+	Nodes             int     `json:"nodes"` // this and the following fields are cluster-wide
 	NodesUp           int     `json:"nodes_up"`
 	NodesUnknown      int     `json:"nodes_unknown"`
 	Size              int64   `json:"size_bytes"`
 	Used              int64   `json:"used_bytes"`
-	Critical          int     `json:"critical"` // problems
+	Critical          int     `json:"critical"` // number of critical problems
 	Warnings          int     `json:"warnings"`
 	Error             string  `json:"error"`
 }
@@ -184,7 +184,7 @@ func swiftRows(o *swift.Overview) []swiftRow {
 	return out
 }
 
-// span is a figure that is known within limits.
+// span returns a column for a number that may only be known as a range.
 func span(title string, style kit.Style, of func(swiftRow) (least, most int)) column[swiftRow] {
 	return column[swiftRow]{title: title, right: true, cell: func(r swiftRow) cell {
 		least, most := of(r)
@@ -206,7 +206,7 @@ func swiftColumns(*app) []column[swiftRow] {
 		{title: "POLICY", drop: 2, cell: text(func(r swiftRow) string { return r.Policy })},
 		{title: "SCHEME", drop: 3, cell: text(func(r swiftRow) string { return r.Scheme })},
 		counted("PARTS", func(r swiftRow) int { return r.Partitions }, nil),
-		{title: "DEVICES OFF", right: true, drop: 1, cell: text(func(r swiftRow) string {
+		{title: "DEVICES DOWN", right: true, drop: 1, cell: text(func(r swiftRow) string {
 			s := fmt.Sprintf("%d/%d", r.DevicesOff, r.Devices)
 			if r.DevicesUnknown > 0 {
 				s += fmt.Sprintf(" +%d?", r.DevicesUnknown)
@@ -227,12 +227,12 @@ func swiftColumns(*app) []column[swiftRow] {
 }
 
 func (a *app) swiftStatus() *cobra.Command {
-	c := &cobra.Command{Use: "status [CLUSTER]", Short: "Read clusters: every ring's partitions, and what needs a human",
-		Long: `Ask every node and proxy of the clusters once, and tell of each ring how many of its
-partitions are degraded, below primary quorum or unreadable; then what needs a human.
-Nodes that do not answer count as off; what is not known makes a range. With --output
-json or yaml the problems are numbers only. The exit code is 3 when a node, one of its
-servers or a proxy does not answer.`,
+	c := &cobra.Command{Use: "status [CLUSTER]", Short: "Show partition health for every ring, then the problems",
+		Long: `Query every node and proxy once. For each ring, show how many partitions are degraded,
+below primary quorum or unreadable, then list the problems. Nodes that do not answer
+count as down; unknown devices turn a count into a range. With --output json or yaml,
+problems appear only as counts. The exit code is 3 if a node, one of its servers or a
+proxy does not answer.`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeClusters}
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		list, err := a.overviews(ctx, args)

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// swiftContainerRow is one container of the login's account in a Swift cluster.
+// swiftContainerRow is one Swift container in the configured account.
 type swiftContainerRow struct {
 	Cluster string `json:"cluster"`
 	Name    string `json:"container"`
@@ -15,20 +15,19 @@ type swiftContainerRow struct {
 	Bytes   int64  `json:"bytes"`
 }
 
-// mostContainers is how many containers one answer of the API has at most.
+// mostContainers is the maximum number of containers in one API response.
 const mostContainers = 10_000
 
 func (a *app) swiftContainers() *cobra.Command {
-	c := &cobra.Command{Use: "containers CLUSTER", Short: "List the containers of the account with their objects and bytes",
-		Long: `List the containers of the account that the cluster's auth: logs in to, in Swift's
-order. The figures are those that Swift keeps of each container; it updates them
-behind the writes.`,
+	c := &cobra.Command{Use: "containers CLUSTER", Short: "List the account's containers with object counts and sizes",
+		Long: `List the containers in the account configured under the cluster's auth:, in Swift's
+order. The numbers are Swift's own and can lag behind writes.`,
 		Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeClusters}
-	after := c.Flags().String("after", "", "only those behind this `NAME`")
-	limit := c.Flags().Int("limit", mostContainers, fmt.Sprintf("at most `N` of them, up to %d", mostContainers))
+	after := c.Flags().String("after", "", "only names after `NAME`")
+	limit := c.Flags().Int("limit", mostContainers, fmt.Sprintf("list at most `N` containers (limit %d)", mostContainers))
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if *limit < 1 || *limit > mostContainers {
-			return usage("--limit %d: not a number from 1 to %d", *limit, mostContainers)
+			return usage("--limit %d: must be between 1 and %d", *limit, mostContainers)
 		}
 		picked, err := a.pickClusters(args[0])
 		if err != nil {
@@ -45,7 +44,7 @@ behind the writes.`,
 			rows[i] = swiftContainerRow{args[0], x.Name, x.Objects, x.Bytes}
 		}
 		if len(rows) == *limit {
-			a.complain("there may be more: go on with --after %s", rows[len(rows)-1].Name)
+			a.complain("there may be more; continue with --after %s", rows[len(rows)-1].Name)
 		}
 		return emit(a, rows, []column[swiftContainerRow]{
 			{title: "CONTAINER", cell: text(func(r swiftContainerRow) string { return r.Name })},

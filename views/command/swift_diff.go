@@ -16,16 +16,16 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// diffRow is what a new ring moves.
+// diffRow summarises what a new ring moves.
 type diffRow struct {
 	ringName
 	OldVersion    int      `json:"old_version"`
 	NewVersion    int      `json:"new_version"`
 	Partitions    int      `json:"partitions"`
-	Replicas      int      `json:"replicas"` // of all partitions together
-	Moved         int      `json:"moved"`    // replicas that get a new device
+	Replicas      int      `json:"replicas"` // total over all partitions
+	Moved         int      `json:"moved"`    // replicas assigned to a new device
 	MovedPercent  float64  `json:"moved_percent"`
-	Several       int      `json:"partitions_moving_several"` // replicas at once
+	Several       int      `json:"partitions_moving_several"` // partitions that move several replicas at once
 	MostOfOne     int      `json:"most_of_one_partition"`
 	BelowQuorum   int      `json:"partitions_below_quorum"` // until the data has moved
 	Added         int      `json:"devices_added"`
@@ -36,16 +36,16 @@ type diffRow struct {
 	NewBalance    float64  `json:"new_balance_percent"`
 	OldDispersion float64  `json:"old_dispersion_percent"`
 	NewDispersion float64  `json:"new_dispersion_percent"`
-	Bytes         *float64 `json:"bytes"` // about so many move; with --used
+	Bytes         *float64 `json:"bytes"` // estimated bytes to move; requires --used
 }
 
-// placeRow is what comes to and goes from one host or device.
+// placeRow counts the replicas moving to and from one host or device.
 type placeRow struct {
 	Ring      string   `json:"ring"`
 	Host      string   `json:"host"`
 	Device    string   `json:"device"`    // "" for a host
 	DeviceID  *int     `json:"device_id"` // null for a host
-	Change    string   `json:"change"`    // added, removed, reweighted, readdressed; "" for none, and for a host
+	Change    string   `json:"change"`    // added, removed, reweighted or readdressed; "" if unchanged or a host
 	OldWeight *float64 `json:"old_weight"`
 	NewWeight *float64 `json:"new_weight"`
 	OldParts  int      `json:"old_replicas"`
@@ -54,7 +54,7 @@ type placeRow struct {
 	Out       int      `json:"out"`
 }
 
-// diffing are the flags of diff.
+// diffing holds the flags of `swift diff`.
 type diffing struct {
 	conf, by, used, failOn string
 }
@@ -66,21 +66,21 @@ var (
 
 func (a *app) swiftDiff() *cobra.Command {
 	c := &cobra.Command{
-		Use: "diff OLD NEW", Short: "What a new ring moves, before it is pushed: replicas per host and device, partitions that move several at once",
-		Long: `What moves when the ring OLD is replaced by NEW: two ring files, or two directories
-of which the rings of the same name are compared. swift.conf tells which policies
-are erasure coded: there the position of a device counts, as it says which fragment
-the device holds.`,
+		Use: "diff OLD NEW", Short: "Show what a new ring would move, before you push it",
+		Long: `Show what moves if ring OLD is replaced by NEW. Give two ring files, or two directories
+to compare rings with the same name. swift.conf says which policies are erasure coded;
+for those, a device's position matters, because it determines which fragment the
+device holds.`,
 		Example: `  ringside swift diff /etc/swift/object.ring.gz ./object.ring.gz --fail-on several
   ringside swift diff /etc/swift ./new --by host`,
 		Args: cobra.ExactArgs(2),
 	}
 	d := &diffing{}
 	f := c.Flags()
-	f.StringVar(&d.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one beside NEW, or beside OLD)")
+	f.StringVar(&d.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one next to NEW or OLD)")
 	f.StringVar(&d.by, "by", "ring", "one line per `WHAT`: ring, host or device")
-	f.StringVar(&d.used, "used", "", "`BYTES` of this ring that a device has on average (800GB), to estimate what moves")
-	f.StringVar(&d.failOn, "fail-on", "", "exit with 4 when a partition moves `HOW`: several (replicas at once), or below-quorum (fewer stay than a write wants)")
+	f.StringVar(&d.used, "used", "", "average `BYTES` per device in this ring (800GB), to estimate how much data moves")
+	f.StringVar(&d.failOn, "fail-on", "", "exit with 4 if any partition meets `CONDITION`: several (replicas move at once) or below-quorum (too few stay for writes)")
 	_ = c.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(diffBy, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(diffFailOn, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("used", cobra.NoFileCompletions)
@@ -106,7 +106,7 @@ the device holds.`,
 			rows = append(rows, diffRowOf(p, diff, used))
 			places = append(places, placeRows(p.new.Name, diff, d.by)...)
 			if p.new.Assumed {
-				a.complain("%s: no swift.conf tells its policy: it is taken for a replicated one", p.new.Name)
+				a.complain("%s: policy not found in any swift.conf; assuming it is replicated", p.new.Name)
 			}
 		}
 		if d.by == "ring" {
@@ -134,18 +134,18 @@ func (d *diffing) bytes() (int64, error) {
 	}
 	n, err := units.FromHumanSize(d.used)
 	if err != nil || n <= 0 {
-		return 0, usage("--used %q: it must be a size such as 800GB", d.used)
+		return 0, usage("--used %q: must be a size such as 800GB", d.used)
 	}
 	return n, nil
 }
 
-// ringPair is two rings to compare; the new one has the name and the policy.
+// ringPair is two rings to compare; the new one supplies the name and policy.
 type ringPair struct {
 	old *ring.Ring
 	new ring.Named
 }
 
-// pairs reads what is compared.
+// pairs loads the rings to compare.
 func (d *diffing) pairs(old, new string) ([]ringPair, error) {
 	infoOld, errOld := os.Stat(old)
 	infoNew, errNew := os.Stat(new)
@@ -178,12 +178,12 @@ func (d *diffing) dirs(old, new string) ([]ringPair, error) {
 		}
 	}
 	if out == nil {
-		return nil, usage("%s and %s have no ring of the same name", old, new)
+		return nil, usage("%s and %s have no ring name in common", old, new)
 	}
 	return out, nil
 }
 
-// backup is the name of a ring, also of a copy of the builder's backups directory.
+// backup matches ring file names, including the copies in the builder's backups directory.
 var backup = regexp.MustCompile(`^(?:[0-9]+\.)?(account|container|object(?:-[1-9][0-9]*)?)\.ring\.gz$`)
 
 func (d *diffing) files(old, new string) ([]ringPair, error) {
@@ -207,7 +207,7 @@ func (d *diffing) files(old, new string) ([]ringPair, error) {
 	return []ringPair{{before, named}}, nil
 }
 
-// confOf reads the swift.conf that goes with two ring files; nil when there is none.
+// confOf loads the swift.conf for two ring files. It returns nil if there is none.
 func (d *diffing) confOf(old, new string) (*ring.Conf, error) {
 	if d.conf != "" {
 		return ring.LoadConf(d.conf)
@@ -250,7 +250,7 @@ func diffRowOf(p ringPair, d *ring.Diff, used int64) diffRow {
 	return r
 }
 
-// placeRows are the hosts, or the devices with a change, that moved the most first.
+// placeRows returns a row for each changed host or device, largest movement first.
 func placeRows(name string, d *ring.Diff, by string) []placeRow {
 	var out []placeRow
 	switch by {
@@ -290,13 +290,13 @@ func diffColumns(bytes bool) []column[diffRow] {
 		counted("SEVERAL AT ONCE", func(r diffRow) int { return r.Several }, func(r diffRow) bool { return r.Several > 0 }),
 		counted("BELOW QUORUM", func(r diffRow) int { return r.BelowQuorum }, func(r diffRow) bool { return r.BelowQuorum > 0 }),
 		column[diffRow]{title: "DEVICES", cell: text(func(r diffRow) string {
-			return fmt.Sprintf("+%d -%d, %d weights", r.Added, r.Removed, r.Reweighted)
+			return fmt.Sprintf("+%d -%d, %d reweighted", r.Added, r.Removed, r.Reweighted)
 		})},
 		column[diffRow]{title: "BALANCE", right: true, drop: 3, cell: text(func(r diffRow) string { return fmt.Sprintf("%.2f to %.2f", r.OldBalance, r.NewBalance) })},
 		column[diffRow]{title: "DISPERSION", right: true, drop: 4, cell: text(func(r diffRow) string { return fmt.Sprintf("%.2f to %.2f", r.OldDispersion, r.NewDispersion) })},
 	)
 	if bytes {
-		out = append(out, column[diffRow]{title: "ABOUT", right: true, cell: text(func(r diffRow) string { return units.HumanSize(*r.Bytes) })})
+		out = append(out, column[diffRow]{title: "EST. SIZE", right: true, cell: text(func(r diffRow) string { return units.HumanSize(*r.Bytes) })})
 	}
 	return out
 }

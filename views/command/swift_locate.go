@@ -13,9 +13,9 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// locateRow is one device that has, or would take, what was looked up.
+// locateRow is one primary or handoff device for a lookup.
 type locateRow struct {
-	Path            string `json:"path"` // that was looked up; "" for a partition
+	Path            string `json:"path"` // the path looked up; "" for a partition
 	Ring            string `json:"ring"`
 	Policy          string `json:"policy"`
 	Partition       int    `json:"partition"`
@@ -30,11 +30,11 @@ type locateRow struct {
 	ReplicationIP   string `json:"replication_ip"`
 	ReplicationPort int    `json:"replication_port"`
 	Device          string `json:"device"`
-	Off             bool   `json:"off"`       // by --down
+	Off             bool   `json:"off"`       // selected by --down
 	Disk            string `json:"disk_path"` // on that node; "" for a partition
 }
 
-// wanted is one thing to look up in one ring.
+// wanted is one lookup in one ring.
 type wanted struct {
 	path string
 	ring ring.Named
@@ -42,7 +42,7 @@ type wanted struct {
 	sum  *[16]byte
 }
 
-// locating are the flags of locate.
+// locating holds the flags of `swift locate`.
 type locating struct {
 	ringFiles
 	ring                string
@@ -52,11 +52,11 @@ type locating struct {
 
 func (a *app) swiftLocate() *cobra.Command {
 	c := &cobra.Command{
-		Use: "locate [PATH...]", Short: "Where an account, a container, an object or a partition is: primaries, handoffs, paths on disk",
-		Long: `Where things are. PATH is ACCOUNT, ACCOUNT/CONTAINER or ACCOUNT/CONTAINER/OBJECT, or
-a path on a storage node's disk as it is in Swift's logs. The ring files do not say
-which policy a container has: an object is shown in every object ring, or in that
-of --ring. The hash of a path needs the secrets of swift.conf; they are not shown.`,
+		Use: "locate [PATH...]", Short: "Locate an account, container, object or partition",
+		Long: `Show the primaries, handoffs and disk paths for PATH. PATH is ACCOUNT, ACCOUNT/CONTAINER,
+ACCOUNT/CONTAINER/OBJECT, or a disk path as it appears in Swift's logs. Ring files do
+not record a container's policy, so an object is shown in every object ring unless you
+use --ring. Hashing a path needs the secrets in swift.conf; they are never shown.`,
 		Example: `  ringside swift locate AUTH_test/photos/cat.jpg --ring gold
   ringside swift locate --partition 1234 --ring object
   ringside swift locate /srv/node/sdb/objects-1/1234/5f2/0d1c...5f2`,
@@ -65,18 +65,18 @@ of --ring. The hash of a path needs the secrets of swift.conf; they are not show
 	l.flags(c)
 	l.downFlag(c)
 	c.Flags().StringVar(&l.ring, "ring", "", "only in this `RING`: account, container, object, object-N, or a policy's name")
-	c.Flags().IntVar(&l.partition, "partition", -1, "partition `N` instead of a path")
-	c.Flags().IntVar(&l.handoffs, "handoffs", -1, "show so many handoffs, `N` (default: as many as there are replicas)")
+	c.Flags().IntVar(&l.partition, "partition", -1, "locate partition `N` instead of a path")
+	c.Flags().IntVar(&l.handoffs, "handoffs", -1, "show `N` handoffs (default: the number of replicas)")
 	c.Flags().StringVar(&l.root, "devices", "/srv/node", "`DIR` under which storage nodes mount their devices")
 	for _, name := range []string{"partition", "handoffs"} {
-		c.Flags().Lookup(name).DefValue = "0" // so that the help shows no -1
+		c.Flags().Lookup(name).DefValue = "0" // hide the -1 default from the help
 	}
 	for _, name := range []string{"ring", "partition", "handoffs"} {
 		_ = c.RegisterFlagCompletionFunc(name, cobra.NoFileCompletions)
 	}
 	c.RunE = a.run(func(_ context.Context, args []string) error {
 		if (len(args) > 0) == (l.partition >= 0) {
-			return usage("name a path, or a partition with --partition N")
+			return usage("give either a path or --partition N")
 		}
 		d, damaged, err := l.load(a)
 		if err != nil {
@@ -100,14 +100,14 @@ of --ring. The hash of a path needs the secrets of swift.conf; they are not show
 	return c
 }
 
-// wanted finds the rings in which things are looked up.
+// wanted resolves the arguments to lookups.
 func (l *locating) wanted(d *ring.Dir, args []string) ([]wanted, error) {
 	if l.ring != "" && !slices.ContainsFunc(d.Rings, l.isRing) {
 		var names []string
 		for _, n := range d.Rings {
 			names = append(names, n.Title())
 		}
-		return nil, usage("--ring %q: it must be one of %s", l.ring, few(names))
+		return nil, usage("--ring %q: must be one of %s", l.ring, few(names))
 	}
 	var out []wanted
 	if l.partition >= 0 {
@@ -117,7 +117,7 @@ func (l *locating) wanted(d *ring.Dir, args []string) ([]wanted, error) {
 			}
 		}
 		if out == nil {
-			return nil, usage("--partition %d: the ring has partitions up to %d", l.partition, mostPartitions(d, l.isRing)-1)
+			return nil, usage("--partition %d: the highest partition is %d", l.partition, mostPartitions(d, l.isRing)-1)
 		}
 	}
 	for _, arg := range args {
@@ -139,12 +139,12 @@ func mostPartitions(d *ring.Dir, want func(ring.Named) bool) (most int) {
 	return most
 }
 
-// isRing reports whether a ring is the one of --ring; without one all are.
+// isRing reports whether a ring matches --ring. Without the flag, all rings match.
 func (l *locating) isRing(n ring.Named) bool {
 	return l.ring == "" || n.Name == l.ring || n.Kind == ring.Object && (n.Policy.Name == l.ring || slices.Contains(n.Policy.Aliases, l.ring))
 }
 
-// one finds one path in its rings.
+// one resolves a path to a lookup in each ring that could hold it.
 func (l *locating) one(d *ring.Dir, arg string) ([]wanted, error) {
 	if p, is := ring.ParseDiskPath(arg); is {
 		at := slices.IndexFunc(d.Rings, func(n ring.Named) bool { return n.Name == p.Ring })
@@ -153,7 +153,7 @@ func (l *locating) one(d *ring.Dir, arg string) ([]wanted, error) {
 		}
 		n := d.Rings[at]
 		if part := n.PartitionOf(p.Sum); part != p.Part {
-			return nil, usage("%q: the hash is of partition %d in this ring, the path says %d; is it from another cluster, or was the partition power changed?", arg, part, p.Part)
+			return nil, usage("%q: the hash belongs to partition %d in this ring, but the path says %d; it may be from another cluster, or the partition power has changed", arg, part, p.Part)
 		}
 		return []wanted{{arg, n, p.Part, &p.Sum}}, nil
 	}
@@ -162,7 +162,7 @@ func (l *locating) one(d *ring.Dir, arg string) ([]wanted, error) {
 		return nil, usage("%w", err)
 	}
 	if d.Conf == nil {
-		return nil, usage("%s has no swift.conf, whose secrets are a part of every path's hash; give it with --conf FILE", d.Path)
+		return nil, usage("%s has no swift.conf, whose secrets are needed to hash a path; add --conf FILE", d.Path)
 	}
 	sum, err := d.Conf.Hash.Sum(account, container, object)
 	if err != nil {
@@ -182,12 +182,12 @@ func (l *locating) one(d *ring.Dir, arg string) ([]wanted, error) {
 		}
 	}
 	if out == nil {
-		return nil, usage("%q is for %s rings, of which there is none here", arg, kind)
+		return nil, usage("%q belongs in the %s ring, which was not found", arg, kind)
 	}
 	return out, nil
 }
 
-// rows are the nodes of one thing: primaries, then handoffs.
+// rows returns the devices for one lookup: primaries, then handoffs.
 func (l *locating) rows(w wanted, off ring.Off) []locateRow {
 	var out []locateRow
 	add := func(role string, index int, d *ring.Device) {
@@ -224,7 +224,7 @@ func locateColumns(several bool) []column[locateRow] {
 		{title: "ROLE", cell: func(r locateRow) cell {
 			role := fmt.Sprintf("%s %d", r.Role, r.Index)
 			if r.Off {
-				return cell{role + " (off)", bad}
+				return cell{role + " (down)", bad}
 			}
 			return cell{text: role}
 		}},

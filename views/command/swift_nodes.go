@@ -11,20 +11,20 @@ import (
 	"ringside/views/kit"
 )
 
-// nodeRow is one storage node. What it did not tell is null.
+// nodeRow is one storage node. Values it did not report are null.
 type nodeRow struct {
 	Cluster      string   `json:"cluster"`
 	Node         string   `json:"node"` // address in the rings
-	Host         string   `json:"host"` // in the fleet
+	Host         string   `json:"host"` // name in the fleet
 	Region       int      `json:"region"`
 	Zone         int      `json:"zone"`
 	State        string   `json:"state"` // up, down, unknown
 	Why          string   `json:"why"`
-	Dead         []string `json:"servers_down"` // "object server", of a node that answers
+	Dead         []string `json:"servers_down"` // such as "object server"; set only if the node answers
 	Age          *float64 `json:"age_seconds"`
 	Devices      int      `json:"devices"`
 	DevicesUp    int      `json:"devices_up"`
-	Used         *float64 `json:"used_percent"` // of its disks that are known
+	Used         *float64 `json:"used_percent"` // across the disks with known usage
 	Replicated   *float64 `json:"object_replication_age_seconds"`
 	StaleRings   []string `json:"stale_rings"`
 	ConfDiffers  bool     `json:"conf_differs"`
@@ -89,7 +89,7 @@ func nodeRows(o *swift.Overview) []nodeRow {
 	return out
 }
 
-// orUnknown is a value as text, "?" when nobody knows it.
+// orUnknown formats *v with show, or returns "?" if v is nil.
 func orUnknown[T any](v *T, show func(T) string) string {
 	if v == nil {
 		return "?"
@@ -137,10 +137,10 @@ func nodeColumns(*app) []column[nodeRow] {
 				out = append(out, few(r.Dead)+" down")
 			}
 			if len(r.StaleRings) > 0 {
-				out = append(out, "other rings: "+few(r.StaleRings))
+				out = append(out, "rings differ: "+few(r.StaleRings))
 			}
 			if r.ConfDiffers {
-				out = append(out, "other swift.conf")
+				out = append(out, "swift.conf differs")
 			}
 			return cell{strings.Join(out, "; "), warn}
 		}},
@@ -148,11 +148,11 @@ func nodeColumns(*app) []column[nodeRow] {
 }
 
 func (a *app) swiftNodes() *cobra.Command {
-	return ofCluster(a, "nodes", "Ask every storage node of clusters once", `One line per storage node that the rings name, whether it answers or not. What a node
-does not tell is "?", in JSON null.`, nodeRows, nodeColumns)
+	return ofCluster(a, "nodes", "Show every storage node", `Show one line per storage node in the rings, whether or not it answers. Values that
+a node does not report appear as "?", or as null in JSON.`, nodeRows, nodeColumns)
 }
 
-// deviceRow is one disk of the rings.
+// deviceRow is one disk in the rings.
 type deviceRow struct {
 	Cluster  string   `json:"cluster"`
 	Device   string   `json:"device"` // "sw017/sdb1"
@@ -163,13 +163,13 @@ type deviceRow struct {
 	State    string   `json:"state"` // ok, unmounted, faulty, absent, silent, unknown
 	Why      string   `json:"why"`
 	Weight   float64  `json:"weight"`
-	Replicas int      `json:"replicas"` // of all rings
+	Replicas int      `json:"replicas"` // across all rings
 	Draining bool     `json:"draining"`
-	Leftover bool     `json:"leftover"` // weight 0 and still holds something
+	Leftover bool     `json:"leftover"` // has weight 0 but still holds data
 	Size     *int64   `json:"size_bytes"`
 	Used     *int64   `json:"used_bytes"`
 	Percent  *float64 `json:"used_percent"`
-	Expected int64    `json:"expected_bytes"` // by its weight; 0 when that cannot be said
+	Expected int64    `json:"expected_bytes"` // based on its weight; 0 if unknown
 	UsedAge  *float64 `json:"used_age_seconds"`
 }
 
@@ -215,9 +215,9 @@ func deviceColumns(*app) []column[deviceRow] {
 			case r.Why != "":
 				return cell{r.Why, warn}
 			case r.Leftover:
-				return cell{"weight 0 and not empty yet", warn}
+				return cell{"weight 0 but not empty yet", warn}
 			case r.Draining:
-				return cell{"being drained", dim}
+				return cell{"draining", dim}
 			}
 			return cell{}
 		}},
@@ -225,19 +225,19 @@ func deviceColumns(*app) []column[deviceRow] {
 }
 
 func (a *app) swiftDevices() *cobra.Command {
-	return ofCluster(a, "devices", "Ask for every disk of clusters once", `One line per device of the rings, joined with what its node says: a device that the
-rings have and the node does not is "absent", which recon never mentions.`, deviceRows, deviceColumns)
+	return ofCluster(a, "devices", "Show every disk", `Show one line per device in the rings, with what its node reports. A device that is in
+the rings but not on its node is "absent"; recon does not report those.`, deviceRows, deviceColumns)
 }
 
 // fileRow is one version of a file that must be the same everywhere.
 type fileRow struct {
 	Cluster string   `json:"cluster"`
 	File    string   `json:"file"`    // account, container, object-1, swift.conf
-	MD5     string   `json:"md5"`     // "" of those that have none, cannot read it, or did not tell
+	MD5     string   `json:"md5"`     // "" for members that lack the file, cannot read it or did not report
 	State   string   `json:"state"`   // majority, other, missing, unreadable, unknown
-	Version int      `json:"version"` // of the ring; 0 when that file is not known
-	Behind  int      `json:"behind"`  // versions, when both are known
-	Ours    bool     `json:"ours"`    // our copy is this one
+	Version int      `json:"version"` // ring version; 0 if unknown
+	Behind  int      `json:"behind"`  // versions behind, if both are known
+	Ours    bool     `json:"ours"`    // the local copy is this version
 	Count   int      `json:"count"`
 	Members []string `json:"members"` // nodes by address, "proxy ADDRESS"
 }
@@ -295,6 +295,6 @@ func fileColumns(*app) []column[fileRow] {
 }
 
 func (a *app) swiftFiles() *cobra.Command {
-	return ofCluster(a, "md5", "Compare ring files and swift.conf of all nodes and proxies", `One line per version of every file that must be the same everywhere, with who has it.
-A node that needs a ring and has none is "missing": swift-recon calls that a match.`, fileRows, fileColumns)
+	return ofCluster(a, "md5", "Compare ring files and swift.conf across all nodes and proxies", `Show one line per version of each file that must match everywhere, and who has it.
+A node that lacks a ring it needs is "missing"; swift-recon counts that as a match.`, fileRows, fileColumns)
 }

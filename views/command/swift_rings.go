@@ -10,11 +10,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/backends/fleet"
 	"ringside/backends/swift/ring"
 )
 
-// ringRow is one ring. Times and sizes are in the unit that their name says; what
-// only the builder knows is null without one.
+// ringRow is one ring. Times and sizes are in the unit their name gives. Fields that come
+// from the builder are null if there is no builder file.
 type ringRow struct {
 	ringName
 	Partitions     int      `json:"partitions"`
@@ -32,15 +33,15 @@ type ringRow struct {
 	Bytes          int      `json:"file_bytes"`
 	File           string   `json:"file"`
 	BuilderVersion *int     `json:"builder_version"`
-	Obsolete       *bool    `json:"obsolete"`         // the builder would write another ring
-	Pending        *int     `json:"pending_devices"`  // that the builder has changed since
-	Wait           *int     `json:"wait_seconds"`     // until min_part_hours are over
+	Obsolete       *bool    `json:"obsolete"`         // the builder would write a different ring
+	Pending        *int     `json:"pending_devices"`  // devices changed in the builder since the ring was written
+	Wait           *int     `json:"wait_seconds"`     // until min_part_hours has elapsed
 	Movable        *int     `json:"movable"`          // partitions that may move now
-	Overload       *float64 `json:"overload_percent"` // of the builder
+	Overload       *float64 `json:"overload_percent"` // from the builder
 }
 
 func (a *app) swiftRings() *cobra.Command {
-	c := &cobra.Command{Use: "rings", Short: "List the rings: size, balance, dispersion, version, and what their builders have not written yet", Args: cobra.NoArgs}
+	c := &cobra.Command{Use: "rings", Short: "List rings: size, balance, dispersion, unwritten changes", Args: cobra.NoArgs}
 	files := &ringFiles{}
 	files.flags(c)
 	c.RunE = a.run(func(context.Context, []string) error {
@@ -85,7 +86,7 @@ func (a *app) ringRow(n ring.Named) (ringRow, error) {
 	b, err := ring.LoadBuilder(filepath.Join(filepath.Dir(f.Name), n.Name+".builder"))
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			err = nil // builders are kept on one machine, rings on all
+			err = nil // builder files live on one machine, rings on all of them
 		}
 		return r, err
 	}
@@ -114,11 +115,11 @@ func ringRowColumns() []column[ringRow] {
 	)
 }
 
-// builderCell says in a few words how the ring stands to its builder.
+// builderCell summarises how a ring compares with its builder.
 func builderCell(r ringRow) cell {
 	wait := ""
 	if r.Wait != nil && *r.Wait > 0 {
-		wait = fmt.Sprintf(", wait %s", time.Duration(*r.Wait)*time.Second)
+		wait = ", wait " + fleet.Span(time.Duration(*r.Wait)*time.Second)
 	}
 	switch {
 	case r.BuilderVersion == nil:
@@ -126,7 +127,7 @@ func builderCell(r ringRow) cell {
 	case !*r.Obsolete:
 		return cell{text: "same" + wait}
 	case *r.Pending > 0:
-		return cell{fmt.Sprintf("v%d, %d devices not written%s", *r.BuilderVersion, *r.Pending, wait), warn}
+		return cell{fmt.Sprintf("v%d, %s not written%s", *r.BuilderVersion, fleet.Count(*r.Pending, "device"), wait), warn}
 	}
 	return cell{fmt.Sprintf("v%d, not written%s", *r.BuilderVersion, wait), warn}
 }

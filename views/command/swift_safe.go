@@ -11,37 +11,37 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// safeRow is one host, and what it would break if it went off now: partitions of
-// all rings together that are not in that state already.
+// safeRow is one host and the effect of taking it down now. The counts are partitions,
+// across all rings, that would newly enter each state.
 type safeRow struct {
 	Host        string   `json:"host"`
 	Region      int      `json:"region"`
 	Zone        int      `json:"zone"`
-	Devices     int      `json:"devices"` // different ones in all rings
-	Off         bool     `json:"off"`     // all of them are off already
+	Devices     int      `json:"devices"` // distinct devices across all rings
+	Off         bool     `json:"off"`     // all its devices are already down
 	Degraded    int      `json:"degraded"`
 	BelowQuorum int      `json:"below_quorum"`
 	Unreadable  int      `json:"unreadable"`
-	Safe        bool     `json:"safe"`   // it may go off by itself
-	InSet       bool     `json:"in_set"` // of the set that may go off together
+	Safe        bool     `json:"safe"`   // safe to take down on its own
+	InSet       bool     `json:"in_set"` // in the set that is safe to take down together
 	AtMost      int      `json:"set_at_most"`
 	Rings       []string `json:"rings"`
 }
 
 func (a *app) swiftSafe() *cobra.Command {
 	c := &cobra.Command{
-		Use: "safe", Short: "Which hosts can go off now: one by one, and together", Args: cobra.NoArgs,
-		Long: `Which hosts can go off, besides those that are: a host is safe when no partition of
-any ring newly goes below its primary quorum. The last line tells the largest set
-found that may go off together. That set is right for certain, ring by ring and
-partition by partition; whether a larger one exists is told with it.`,
+		Use: "safe", Short: "Show which hosts are safe to take down, alone or together", Args: cobra.NoArgs,
+		Long: `Show which hosts are safe to take down, on top of those already down. A host is safe if
+losing it takes no additional partition below its primary quorum. The last line gives
+the largest set found that can go down together. That set is verified against every
+partition of every ring; the line also says whether a larger one might exist.`,
 		Example: "  ringside swift safe --down 10.0.0.17",
 	}
 	files := &ringFiles{}
 	files.flags(c)
 	files.downFlag(c)
-	files.unknownFlag(c, "it is taken as off")
-	byPort := c.Flags().Bool("by-port", false, "tell hosts apart by address and port, where all share one address")
+	files.unknownFlag(c, "treated as down")
+	byPort := c.Flags().Bool("by-port", false, "identify hosts by address and port, for hosts that share an address")
 	c.RunE = a.run(func(context.Context, []string) error {
 		d, damaged, err := files.load(a)
 		if err != nil {
@@ -68,15 +68,15 @@ partition by partition; whether a larger one exists is told with it.`,
 	return c
 }
 
-// setText tells the largest set in words.
+// setText describes the largest safe set.
 func setText(s ring.Safe) string {
 	switch {
 	case len(s.Hosts) == 0:
-		return "No host may go off."
+		return "No host is safe to take down."
 	case s.Largest():
-		return fmt.Sprintf("May go off together, and no more can: %d: %s", len(s.Hosts), strings.Join(s.Hosts, " "))
+		return fmt.Sprintf("Safe to take down together: %d (the maximum): %s", len(s.Hosts), strings.Join(s.Hosts, " "))
 	}
-	return fmt.Sprintf("May go off together: %d (more than %d is impossible): %s", len(s.Hosts), s.AtMost, strings.Join(s.Hosts, " "))
+	return fmt.Sprintf("Safe to take down together: %d (upper bound %d): %s", len(s.Hosts), s.AtMost, strings.Join(s.Hosts, " "))
 }
 
 func safeRows(d *ring.Dir, layers []ring.Layer, key ring.HostKey, set ring.Safe) []safeRow {
@@ -121,7 +121,7 @@ func safeColumns() []column[safeRow] {
 		{title: "SAFE", cell: func(r safeRow) cell {
 			switch {
 			case r.Off:
-				return cell{"off already", dim}
+				return cell{"already down", dim}
 			case r.Safe:
 				return cell{"yes", good}
 			}

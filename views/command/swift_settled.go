@@ -12,15 +12,15 @@ import (
 	"ringside/views/kit"
 )
 
-// settledRow is one ring after its last push.
+// settledRow is the state of one ring since its last push.
 type settledRow struct {
 	Cluster string `json:"cluster"`
 	ringName
 	Safe      string     `json:"safe_to_continue"` // yes, no, unknown
 	Because   []string   `json:"because"`
-	Unchecked string     `json:"unchecked"` // what was not looked at
-	Pushed    *time.Time `json:"pushed"`    // null: nobody knows
-	Nodes     int        `json:"nodes"`     // that have devices in the ring
+	Unchecked string     `json:"unchecked"` // what was not checked
+	Pushed    *time.Time `json:"pushed"`    // null if unknown
+	Nodes     int        `json:"nodes"`     // nodes with devices in the ring
 	Done      int        `json:"nodes_done"`
 	Version   int        `json:"version"`
 }
@@ -44,7 +44,7 @@ func settledColumns(*app) []column[settledRow] {
 		{title: "RING", cell: text(func(r settledRow) string { return r.Ring })},
 		{title: "POLICY", drop: 3, cell: text(func(r settledRow) string { return r.Policy })},
 		{title: "NEXT PUSH", cell: func(r settledRow) cell {
-			return cell{map[string]string{"yes": "may follow", "no": "must wait", "unknown": "unknown"}[r.Safe], styles[r.Safe]}
+			return cell{map[string]string{"yes": "safe", "no": "wait", "unknown": "unknown"}[r.Safe], styles[r.Safe]}
 		}},
 		{title: "PUSHED", right: true, drop: 1, cell: text(func(r settledRow) string {
 			return orUnknown(r.Pushed, func(at time.Time) string { return kit.Age(time.Since(at)) })
@@ -58,17 +58,16 @@ func settledColumns(*app) []column[settledRow] {
 	}
 }
 
-// settledCodes are what a script sees, the worst ring's.
+// settledCodes maps the worst ring's answer to an exit code.
 var settledCodes = map[impact.Answer]int{impact.Yes: ExitDone, impact.No: ExitBlocked, impact.Uncertain: ExitFailed}
 
 func (a *app) swiftSettled() *cobra.Command {
-	c := &cobra.Command{Use: "settled [CLUSTER]", Short: "After a ring push: may the next one follow?",
-		Long: `Say of every ring whether the cluster has settled after its last push: every node and
+	c := &cobra.Command{Use: "settled [CLUSTER]", Short: "Check whether it is safe to push rings again",
+		Long: `For each ring, check that the cluster has settled since the last push: every node and
 proxy has the same ring as this machine, every node has finished a replication pass
-that began after it was written, and the builder's min_part_hours are over where the
-builder is beside the rings. A node or proxy that does not tell makes the answer
-unknown. The exit code is that of the worst ring: 0 it may follow, 4 it must wait,
-3 nobody knows.`,
+that began after the ring was written, and min_part_hours has elapsed (if the builder
+file is next to the rings). If a node or proxy does not report, the answer is unknown.
+The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeClusters}
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		list, err := a.overviews(ctx, args)

@@ -11,8 +11,8 @@ import (
 	"ringside/views/kit"
 )
 
-// whatIfRow is what is left of one ring. With --unknown the figures are the least
-// that holds, and the ones at most are the most.
+// whatIfRow is the what-if result for one ring. With --unknown, the plain counts are lower
+// bounds and the AtMost counts are upper bounds.
 type whatIfRow struct {
 	ringName
 	Partitions        int `json:"partitions"`
@@ -26,27 +26,27 @@ type whatIfRow struct {
 	UnreadableAtMost  int `json:"unreadable_at_most"`
 }
 
-// failOn are the limits that a script can set, from the mildest on.
+// failOn lists the values of --fail-on, mildest first.
 var failOn = []string{"degraded", "below-quorum", "unreadable"}
 
 func (a *app) swiftWhatIf() *cobra.Command {
 	c := &cobra.Command{
-		Use: "what-if", Short: "What a set of hosts, devices, zones or regions that is off leaves of every ring's partitions", Args: cobra.NoArgs,
-		Long: `What is left of the partitions of every ring when parts of the cluster are off.
+		Use: "what-if", Short: "Show what breaks if hosts, devices, zones or regions go down", Args: cobra.NoArgs,
+		Long: `Show what happens to the partitions of every ring when parts of the cluster are down.
 
-  degraded      at least one of the partition's primaries is off
-  below quorum  fewer primaries are on than a write wants: writes rely on handoffs;
-                with an erasure code they may be refused
-  unreadable    no replica, or too few different fragments, are on`,
+  degraded      at least one of the partition's primaries is down
+  below quorum  too few primaries are up for a write: writes rely on handoffs,
+                and may be refused with erasure coding
+  unreadable    no replica is up, or too few distinct fragments are`,
 		Example: `  ringside swift what-if --down 10.0.0.17,10.0.0.18:sdb
   ringside swift what-if --down zone=2 --unknown 10.0.0.40 --fail-on below-quorum`,
 	}
 	files := &ringFiles{}
 	files.flags(c)
 	files.downFlag(c)
-	files.unknownFlag(c, "figures become a range, at least and at most")
-	limit := c.Flags().String("fail-on", "", "exit with 4 when a partition may be `STATE`: degraded, below-quorum or unreadable")
-	worst := c.Flags().Int("worst", 0, "list the `N` partitions of each ring that have the least left, instead of the rings")
+	files.unknownFlag(c, "results become a range")
+	limit := c.Flags().String("fail-on", "", "exit with 4 if any partition could be in `STATE`: degraded, below-quorum or unreadable")
+	worst := c.Flags().Int("worst", 0, "list the `N` worst partitions of each ring instead")
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(failOn, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("worst", cobra.NoFileCompletions)
 	c.RunE = a.run(func(context.Context, []string) error {
@@ -54,7 +54,7 @@ func (a *app) swiftWhatIf() *cobra.Command {
 			return err
 		}
 		if *worst < 0 {
-			return usage("--worst %d: it must be a number of partitions", *worst)
+			return usage("--worst %d: must not be negative", *worst)
 		}
 		d, damaged, err := files.load(a)
 		if err != nil {
@@ -78,7 +78,7 @@ func (a *app) swiftWhatIf() *cobra.Command {
 	return c
 }
 
-// oneOf refuses a word that is not in the list; "" is none.
+// oneOf returns a usage error unless word is empty or in list.
 func oneOf(flag, word string, list []string) error {
 	if word == "" {
 		return nil
@@ -88,7 +88,7 @@ func oneOf(flag, word string, list []string) error {
 			return nil
 		}
 	}
-	return usage("%s %q: it must be one of %s", flag, word, few(list))
+	return usage("%s %q: must be one of %s", flag, word, few(list))
 }
 
 func whatIfRows(d *ring.Dir, least, most []ring.Layer) []whatIfRow {
@@ -104,8 +104,8 @@ func whatIfRows(d *ring.Dir, least, most []ring.Layer) []whatIfRow {
 	return rows
 }
 
-// passed reports whether any ring may pass the limit. The states nest, so that
-// what is worse counts as well.
+// passed reports whether any ring could reach the limit. The states nest, so a worse state
+// counts too.
 func passed(rows []whatIfRow, limit string) bool {
 	for _, r := range rows {
 		if n := map[string]int{"degraded": r.DegradedAtMost, "below-quorum": r.BelowQuorumAtMost, "unreadable": r.UnreadableAtMost}[limit]; n > 0 {
@@ -132,22 +132,22 @@ func whatIfColumns() []column[whatIfRow] {
 	}
 	return append(ringColumns(func(r whatIfRow) ringName { return r.ringName }),
 		counted("PARTS", func(r whatIfRow) int { return r.Partitions }, nil),
-		counted("DEVICES OFF", func(r whatIfRow) int { return r.DevicesOff }, nil),
+		counted("DEVICES DOWN", func(r whatIfRow) int { return r.DevicesOff }, nil),
 		figure("DEGRADED", warn, func(r whatIfRow) (int, int) { return r.Degraded, r.DegradedAtMost }),
 		figure("BELOW QUORUM", bad, func(r whatIfRow) (int, int) { return r.BelowQuorum, r.BelowQuorumAtMost }),
 		figure("UNREADABLE", bad, func(r whatIfRow) (int, int) { return r.Unreadable, r.UnreadableAtMost }),
 	)
 }
 
-// worstRow is one partition with little left.
+// worstRow is one of the worst-affected partitions.
 type worstRow struct {
 	Ring      string   `json:"ring"`
 	Partition int      `json:"partition"`
 	State     string   `json:"state"` // unreadable, below quorum, degraded
 	Primaries int      `json:"primaries"`
 	On        int      `json:"on"`
-	Fragments int      `json:"fragments_on"` // different ones; as on without an erasure code
-	Off       []string `json:"off"`          // primaries that are off
+	Fragments int      `json:"fragments_on"` // distinct fragments; equals On without erasure coding
+	Off       []string `json:"off"`          // primaries that are down
 }
 
 func worstRows(d *ring.Dir, layers []ring.Layer, limit int) []worstRow {
@@ -179,7 +179,7 @@ func worstColumns() []column[worstRow] {
 		{title: "STATE", cell: func(r worstRow) cell {
 			return cell{r.State, map[string]kit.Style{"degraded": warn, "below quorum": bad, "unreadable": bad}[r.State]}
 		}},
-		{title: "ON", right: true, cell: text(func(r worstRow) string { return fmt.Sprintf("%d/%d", r.On, r.Primaries) })},
-		{title: "OFF", flex: true, cell: text(func(r worstRow) string { return few(r.Off) })},
+		{title: "UP", right: true, cell: text(func(r worstRow) string { return fmt.Sprintf("%d/%d", r.On, r.Primaries) })},
+		{title: "DOWN", flex: true, cell: text(func(r worstRow) string { return few(r.Off) })},
 	}
 }

@@ -21,20 +21,20 @@ import (
 	"ringside/views/runs"
 )
 
-// compareLimit bounds the comparison of one sync; --read-timeout changes it.
+// compareLimit is the timeout for comparing one sync; --read-timeout overrides it.
 const compareLimit = 5 * time.Minute
 
-// sync is the command `sync`.
+// sync returns the `sync` command.
 func (a *app) sync() *cobra.Command {
-	c := group("sync", "Registries kept the same: how far behind, bring what is missing", "syncs")
-	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"}, &cobra.Group{ID: "set", Title: "Set up:"})
+	c := group("sync", "Registry syncs: status, copy missing tags", "syncs")
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"}, &cobra.Group{ID: "set", Title: "Set up:"})
 	c.AddCommand(grouped("look", a.syncStatus(), a.syncHistory())...)
 	c.AddCommand(a.syncActs()...)
 	c.AddCommand(grouped("set", a.syncImport())...)
 	return c
 }
 
-// syncActs are the actions on syncs; `run` can keep going.
+// syncActs returns the commands for sync actions, adding --watch to `run`.
 func (a *app) syncActs() []*cobra.Command {
 	out := a.acts(fleet.KindSync)
 	for _, c := range out {
@@ -45,14 +45,14 @@ func (a *app) syncActs() []*cobra.Command {
 	return out
 }
 
-// pickSyncs returns the syncs that are named, or all.
+// pickSyncs returns the named syncs, or all syncs if names is empty.
 func (a *app) pickSyncs(names []string) ([]*registry.Sync, error) {
 	f, err := a.load()
 	switch {
 	case err != nil:
 		return nil, err
 	case len(f.Syncs) == 0:
-		return nil, usage("the fleet has no sync: name registries and syncs in ringside.yaml (ringside sync import reads a configuration of regsync)")
+		return nil, usage("no syncs configured; add registries and syncs to ringside.yaml, or convert a regsync file with ringside sync import")
 	case len(names) == 0:
 		return a.registries.Syncs(), nil
 	}
@@ -60,7 +60,7 @@ func (a *app) pickSyncs(names []string) ([]*registry.Sync, error) {
 	for _, n := range names {
 		s, ok := a.registries.Sync(n)
 		if !ok {
-			return nil, usage("there is no sync %q; the fleet has %s", n, few(syncNames(f)))
+			return nil, usage("unknown sync %q; the fleet has %s", n, few(syncNames(f)))
 		}
 		out = append(out, s)
 	}
@@ -75,7 +75,7 @@ func syncNames(f *fleet.Fleet) []string {
 	return names
 }
 
-// syncRow is one sync as data.
+// syncRow is one sync in status output.
 type syncRow struct {
 	Sync        string  `json:"sync"`
 	From        string  `json:"from"`
@@ -88,14 +88,14 @@ type syncRow struct {
 	Moved       *int    `json:"moved"`
 	Extra       *int    `json:"extra"`
 	Unknown     *int    `json:"unknown"`
-	Requests    int     `json:"requests"` // that the comparison took
+	Requests    int     `json:"requests"` // made by the comparison
 	Took        float64 `json:"took_seconds"`
 	Unverified  string  `json:"unverified"` // why a connection is not verified
 	Trouble     string  `json:"trouble"`
 	Error       string  `json:"error"`
 }
 
-// syncTagRow is one tag that is not the same on both sides.
+// syncTagRow is one tag that differs between source and target.
 type syncTagRow struct {
 	Sync       string `json:"sync"`
 	Repository string `json:"repository"`
@@ -108,13 +108,13 @@ type syncTagRow struct {
 }
 
 func (a *app) syncStatus() *cobra.Command {
-	c := &cobra.Command{Use: "status [SYNC...]", Short: "Compare registries: what is missing, moved or too much at the target",
-		Long: `Compare the registries of syncs now, by one HEAD per side and tag, and print a line
-per sync, then the tags that are not the same. With --output json or yaml the syncs
-are listed, or the tags with --tags. The exit code is 3 when a registry cannot be
-read, or one of its tags; a lag does not change it.`,
+	c := &cobra.Command{Use: "status [SYNC...]", Short: "Compare registries: missing, moved and extra tags",
+		Long: `Compare the source and target of each sync, using one HEAD request per tag on each
+side. Print one line per sync, then the tags that differ. --output json or yaml lists
+the syncs, or the tags with --tags. The exit code is 3 if a registry or one of its
+tags cannot be read; being behind does not affect it.`,
 		ValidArgsFunction: a.completeSyncs}
-	tags := c.Flags().Bool("tags", false, "list every tag, also those that are equal")
+	tags := c.Flags().Bool("tags", false, "list all tags, including equal ones")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		picked, err := a.pickSyncs(args)
 		if err != nil {
@@ -145,7 +145,7 @@ read, or one of its tags; a lag does not change it.`,
 	return c
 }
 
-// compare compares syncs side by side. What cannot be read is told.
+// compare compares syncs in parallel and reports those that cannot be read.
 func (a *app) compare(ctx context.Context, picked []*registry.Sync) (rows []syncRow, tags []syncTagRow, failed bool) {
 	rows = make([]syncRow, len(picked))
 	all := make([][]syncTagRow, len(picked))
@@ -197,7 +197,7 @@ func syncRows(s *registry.Sync, f *registry.Facts, err error, took time.Duration
 	return r, tags
 }
 
-// maybe is a count that may not be known.
+// maybe returns a column for a count that may be unknown.
 func maybe[T any](title string, of func(T) *int, wrong kit.Style) column[T] {
 	return column[T]{title: title, right: true, cell: func(r T) cell {
 		n := of(r)
@@ -224,7 +224,7 @@ func (a *app) syncColumns() []column[syncRow] {
 			case *r.Missing+*r.Moved > 0:
 				return cell{fmt.Sprintf("%s %d behind", g.Warn, *r.Missing+*r.Moved), warn}
 			case *r.Unknown > 0:
-				return cell{g.Unknown + " not all read", warn}
+				return cell{g.Unknown + " partly read", warn}
 			}
 			return cell{g.Good + " equal", good}
 		}},
@@ -251,8 +251,8 @@ func (a *app) syncTagColumns() []column[syncTagRow] {
 }
 
 func (a *app) syncHistory() *cobra.Command {
-	c := &cobra.Command{Use: "history [SYNC]", Short: "List the runs of syncs, the newest first", Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeSyncs}
-	limit := c.Flags().Int("limit", 50, "at most so many; 0: all")
+	c := &cobra.Command{Use: "history [SYNC]", Short: "List sync runs, newest first", Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeSyncs}
+	limit := c.Flags().Int("limit", 50, "maximum number to list (0 for all)")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		q := actions.RunQuery{Limit: *limit, Kind: "sync.run"}
 		if len(args) == 1 {
@@ -274,10 +274,10 @@ func (a *app) syncHistory() *cobra.Command {
 }
 
 func (a *app) syncImport() *cobra.Command {
-	return &cobra.Command{Use: "import FILE", Short: "Print what a configuration of regsync says as a part of ringside.yaml", Args: cobra.ExactArgs(1),
-		Long: `Read a configuration of regclient's regsync and print its registries and syncs for
-ringside.yaml. What has no counterpart is told on the error output. Passwords are
-never taken over.`,
+	return &cobra.Command{Use: "import FILE", Short: "Convert a regsync configuration for ringside.yaml", Args: cobra.ExactArgs(1),
+		Long: `Read a regclient regsync configuration and print its registries and syncs for
+ringside.yaml. Settings that cannot be converted are listed on stderr. Passwords are
+never copied.`,
 		RunE: a.run(func(_ context.Context, args []string) error {
 			file, err := os.Open(args[0])
 			if err != nil {
@@ -296,7 +296,7 @@ never taken over.`,
 		})}
 }
 
-// syncChoice chooses syncs.
+// syncChoice selects syncs.
 type syncChoice struct {
 	all bool
 	cmd *cobra.Command
@@ -311,9 +311,9 @@ func (c *syncChoice) flags(a *app, cmd *cobra.Command) {
 func (c *syncChoice) check(args []string) error {
 	switch {
 	case len(args) > 0 && c.all:
-		return usage("name syncs, or choose all of them with --all, not both")
+		return usage("name syncs or use --all, not both")
 	case len(args) == 0 && !c.all:
-		return usage("which syncs? Name them, or choose all of them with --all")
+		return usage("which syncs? Name them, or use --all")
 	}
 	return nil
 }
@@ -328,7 +328,7 @@ func (c *syncChoice) targets(ctx context.Context, a *app, args []string) ([]flee
 	return syncTargets(a.fleet, picked), state, err
 }
 
-// whatRuns reads every engine when tags may be deleted that something runs.
+// whatRuns reads every engine if the run may delete tags, to find the images in use.
 func (a *app) whatRuns(ctx context.Context, deletes bool) (*watch.State, error) {
 	if !deletes {
 		return &watch.State{}, nil
@@ -343,7 +343,7 @@ func syncTargets(f *fleet.Fleet, picked []*registry.Sync) (out []fleet.Target) {
 	return out
 }
 
-// completeSyncs offers the names of syncs.
+// completeSyncs completes sync names.
 func (a *app) completeSyncs(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	a.quiet()
 	f, err := a.load()

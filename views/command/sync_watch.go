@@ -14,11 +14,11 @@ import (
 	"ringside/backends/watch"
 )
 
-// keepGoing gives `sync run` its --watch.
+// keepGoing adds --watch to `sync run`.
 func (a *app) keepGoing(c *cobra.Command) {
 	once := c.RunE
-	keep := c.Flags().Bool("watch", false, "keep going: run by every and schedule of the configuration until a signal ends it")
-	every := c.Flags().Duration("every", 0, "with --watch: how often, for syncs that the configuration gives no time")
+	keep := c.Flags().Bool("watch", false, "keep running and sync on schedule until stopped")
+	every := c.Flags().Duration("every", 0, "with --watch: interval for syncs that set neither every nor schedule")
 	c.Long = c.Short + `.
 
 With --watch it keeps going without a terminal, as under systemd: every sync runs at
@@ -34,7 +34,7 @@ missing.`
 	}
 }
 
-// duty is one sync that is run again and again.
+// duty is a sync that runs repeatedly.
 type duty struct {
 	*registry.Sync
 	every    time.Duration
@@ -56,7 +56,7 @@ func (a *app) watchSyncs(ctx context.Context, c *cobra.Command, args []string, e
 		return err
 	}
 	if !a.flags.yes {
-		return usage("--watch asks nobody: give --yes, and --reason WHY for production; nothing was started")
+		return usage("--watch cannot ask for confirmation: add --yes, and --reason WHY for production; nothing was started")
 	}
 	picked, err := a.pickSyncs(args)
 	if err != nil {
@@ -74,11 +74,11 @@ func (a *app) watchSyncs(ctx context.Context, c *cobra.Command, args []string, e
 		err := a.onDuty(ctx, x, d, values)
 		var c *coded
 		if errors.As(err, &c) && c.code == ExitUsage {
-			return err // it would be wrong the next time as well
+			return err // retrying would not help
 		}
 		d.plan(time.Now(), err == nil)
 		if err != nil && ctx.Err() == nil {
-			a.complain("sync %s: %v; again at %s", d.Spec().Name, err, d.next.Local().Format(time.TimeOnly))
+			a.complain("sync %s: %v; retrying at %s", d.Spec().Name, err, d.next.Local().Format(time.TimeOnly))
 		}
 	}
 	return nil
@@ -98,14 +98,14 @@ func dutiesOf(picked []*registry.Sync, every time.Duration) ([]*duty, error) {
 			d.every = every
 		}
 		if d.every == 0 && s.Spec().Schedule == "" {
-			return nil, usage("sync %s has neither every nor schedule: set one, or give --every 5m", s.Spec().Name)
+			return nil, usage("sync %s has neither every nor schedule: set one, or add --every 5m", s.Spec().Name)
 		}
 		out = append(out, d)
 	}
 	return out, nil
 }
 
-// plan sets the next time: by the configuration, or sooner after a failure.
+// plan schedules the next run: as configured, or sooner after a failure.
 func (d *duty) plan(now time.Time, worked bool) {
 	if d.every > 0 {
 		d.next = now.Add(d.every)
@@ -129,8 +129,8 @@ func soonest(duties []*duty) *duty {
 	return first
 }
 
-// waitUntil waits for a moment and says whether ctx is still alive. It looks at the
-// clock every minute: a machine that slept does not count the time.
+// waitUntil waits until at and reports whether ctx is still live. It checks the wall clock
+// every minute, because timers stop while the machine is suspended.
 func waitUntil(ctx context.Context, at time.Time) bool {
 	for {
 		left := time.Until(at)

@@ -12,57 +12,58 @@ import (
 	"ringside/keymap"
 )
 
-// topics are pages of `ringside help`.
+// topics returns the extra pages of `ringside help`.
 func topics() []*cobra.Command {
 	return []*cobra.Command{
-		{Use: "keys", Short: "Keys of the console", Long: keysText()},
+		{Use: "keys", Short: "Console keys", Long: keysText()},
 		{Use: "exit-codes", Short: "What the exit codes mean", Long: exitCodes},
-		{Use: "choosing", Short: "How containers and hosts are named and chosen", Long: choosing},
+		{Use: "choosing", Short: "How to select containers and hosts", Long: choosing},
 	}
 }
 
 const exitCodes = `Exit codes
 
-    0  done, or nothing was to do
+    0  done, or nothing to do
     1  --dry-run: changes would be made
-    2  the command line or the configuration is not right, an ambiguous name, or a
-       confirmation is missing; nothing was started
+    2  invalid command line or configuration, ambiguous name, or missing
+       confirmation; nothing was started
     3  some targets failed, or an engine or a BMC did not answer
-    4  blocked by a guard, a lock of another run, or --read-only; nothing was started;
-       or what --fail-on of a swift command forbids would be
-   70  a defect of ringside; a report was written
-  130  cancelled, or interrupted by a signal: ringside runs resume RUN goes on`
+    4  blocked by a guard, another run's lock or --read-only; nothing was started.
+       For swift commands: the --fail-on condition was met
+   70  ringside crashed; see the crash report
+  130  cancelled, or interrupted by a signal; to continue: ringside runs resume RUN`
 
-const choosing = `How containers are named and chosen
+const choosing = `Selecting containers
 
-  NAME           one container of that name on all engines; where several engines
-                 have it, the name is refused and the candidates are told
-  ENGINE/NAME    that one
-  ID             or the beginning of it
+  NAME           the container with that name on any engine; if several engines
+                 have one, the command fails and lists the candidates
+  ENGINE/NAME    the container with that name on that engine
+  ID             a container ID or ID prefix
   --filter QUERY as in the console: words, ~fuzzy, !not, field:value; fields are
                  name state health engine site env project service image tag digest
                  id port network label
-  --all          all containers; with --engine, all of that engine
+  --all          all containers; with --engine, all containers on that engine
 
-How hosts are named and chosen
+Selecting hosts
 
-  sw001                   that host
-  'sw[001-040,066]'       a range; quoted, since some shells take brackets for their own
-  sw001-sw040             the same range, where both ends are hosts
+  sw001                   one host
+  'sw[001-040,066]'       a range; quote it, because some shells expand brackets
+  sw001-sw040             a range without brackets; both ends must be hosts
   tag:swift site:tokyo rack:r12
-                          all that have this in common
-  --site --rack --tag     only those, of the ones that were named or of all
-  --except HOSTS          not these
-  --all                   all that have a BMC
+                          all hosts with that tag, site or rack
+  --site --rack --tag     narrow down the named hosts, or all hosts
+  --except HOSTS          exclude these hosts
+  --all                   all hosts that have a BMC
 
-Commands that act ask first, as the console would. --yes answers; where the console
-has a word typed (production, more than 10 targets, warnings), --yes needs --reason
-WHY. --override WHY overrides a guard that blocks. Both are recorded.`
+Commands that change something ask first, like the console. --yes skips the prompt.
+Where the console makes you type a word (production, more than 10 targets, warnings),
+--yes also needs --reason WHY. --override WHY overrides a blocking guard. Both reasons
+are recorded.`
 
-// keysText is the table of keys for a terminal.
+// keysText formats the key table for a terminal.
 func keysText() string {
 	var b strings.Builder
-	b.WriteString("Keys of the console\n\nEvery key can be changed in ringside.yaml by its id: keys: {container.stop: [X, f9]}\n")
+	b.WriteString("Console keys\n\nKeys that run an action always ask first.\nRebind any key by its ID in ringside.yaml: keys: {container.stop: [X, f9]}\n")
 	for _, s := range scopes() {
 		fmt.Fprintf(&b, "\n%s\n", strings.ToUpper(string(s.scope[:1]))+string(s.scope[1:]))
 		for _, k := range s.keys {
@@ -79,7 +80,7 @@ type keysOf struct {
 
 type keyLine struct{ keys, id, help string }
 
-// scopes groups the table by the place in which a key works.
+// scopes groups the key table by scope.
 func scopes() []keysOf {
 	var out []keysOf
 	at := map[keymap.Scope]int{}
@@ -99,7 +100,7 @@ func scopes() []keysOf {
 	return out
 }
 
-// man prints the manual page; releases carry it.
+// man returns the command that prints the manual page shipped with releases.
 func (a *app) man(root *cobra.Command) *cobra.Command {
 	return &cobra.Command{Use: "man", Short: "Print the manual page (roff)", Hidden: true, Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
 		page, err := mango.NewManPage(1, root)

@@ -111,7 +111,7 @@ func (d *helpDialog) View(w, h int) string {
 	if d.most > 0 {
 		keys = append(keys, "↑↓ PgUp PgDn", "more")
 	}
-	return d.theme.Dialog(d.title, "", lines[d.top:min(len(lines), d.top+room)], w, h, keys...)
+	return d.theme.Dialog(d.title, "actions always ask first", lines[d.top:min(len(lines), d.top+room)], w, h, keys...)
 }
 
 func (d *helpDialog) lines(w int) []string {

@@ -164,7 +164,7 @@ func TestActs(t *testing.T) {
 	r.send(screen.Act{Action: "container.rename", Targets: r.home.selection})
 	r.sees("cannot rename: it takes one at a time")
 	r.press("ctrl+d") // a habit from elsewhere
-	r.sees("X: stop (asks first)")
+	r.sees("X: stop the container")
 }
 
 func TestArgumentsAreAskedFor(t *testing.T) {

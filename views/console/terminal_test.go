@@ -239,7 +239,7 @@ func TestKeysInConflictAreRefusedAtTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := open(t, bad, state(t))
-	s.See(`key "q" means both`)
+	s.See(`key "q" is bound to both`)
 	if code := s.Exit(60 * time.Second); code != 2 {
 		t.Errorf("exit code %d, want 2", code)
 	}

@@ -364,7 +364,7 @@ func TestKeysLeadSomewhere(t *testing.T) {
 		t.Errorf("logs: %+v", got)
 	}
 	s.Do(keymap.NextPane)
-	if hints("logs") || hints("restart") || !hints("act") {
+	if hints("logs") || hints("restart") || !hints("actions") {
 		t.Errorf("hints for an engine: %v", keys.Hints(s.Scopes()...))
 	}
 	s.Do(keymap.NextPane)
