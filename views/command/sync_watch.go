@@ -21,11 +21,10 @@ func (a *app) keepGoing(c *cobra.Command) {
 	every := c.Flags().Duration("every", 0, "with --watch: interval for syncs that set neither every nor schedule")
 	c.Long = c.Short + `.
 
-With --watch it keeps going without a terminal, as under systemd: every sync runs at
-the start and then as its every or schedule says. Nobody is asked: --yes is needed,
-and --reason for production. A run that fails is told and tried again, and a signal
-ends it with 0 once the running copy is broken off; the next start sends only what is
-missing.`
+With --watch it runs as a service, for example under systemd. Each sync runs at startup
+and then on its schedule. It cannot ask for confirmation, so it needs --yes, and
+--reason for production. Failed runs are reported and retried. A signal stops the
+current copy and exits with 0; the next start copies only what is missing.`
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if !*keep {
 			return once(c, args)

@@ -6,8 +6,7 @@ import (
 	"ringside/views/kit"
 )
 
-// Since is how long ago a moment was, in at most four columns; "" when the moment
-// is not known.
+// Since formats the age of t in at most four columns. It returns "" if t is zero.
 func Since(t, now time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -15,8 +14,8 @@ func Since(t, now time.Time) string {
 	return kit.Age(now.Sub(t))
 }
 
-// Within rounds the age of something fresh up to a step, so that a quiet screen
-// stays still.
+// Within rounds a recent age up to a coarse step, so that an idle screen is not redrawn
+// every second.
 func Within(age time.Duration) time.Duration {
 	for _, step := range []time.Duration{5 * time.Second, 15 * time.Second, 30 * time.Second} {
 		if age <= step {

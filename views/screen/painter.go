@@ -12,9 +12,9 @@ import (
 	"ringside/backends/watch"
 )
 
-// Painter makes the pictures of a fleet, for the console as for commands that look
-// once: both say the same. Between two pictures it remembers what did not change and
-// when a problem was seen first. One goroutine uses it.
+// Painter builds snapshots of a fleet. The console and one-shot commands both use it, so
+// they always agree. Between snapshots it caches unchanged results and remembers when each
+// problem first appeared. It is not safe for concurrent use.
 type Painter struct {
 	fleet   *fleet.Fleet
 	systems Systems
@@ -26,19 +26,19 @@ type Painter struct {
 	services impact.ServiceMemo
 }
 
-// NewPainter returns a painter that has seen nothing yet.
+// NewPainter returns a Painter with no history.
 func NewPainter(f *fleet.Fleet, systems Systems) *Painter {
 	return &Painter{fleet: f, systems: systems, clusters: make([]swift.Memo, len(f.Clusters))}
 }
 
-// Ledger is what the ledger tells, beside what goes on in this process.
+// Ledger holds the ledger's contents, together with the runs of this process.
 type Ledger struct {
 	Runs  []actions.RunRecord // newest first
 	Holds []actions.Hold
 	Late  []actions.Late // proxies that missed a switch
 }
 
-// Paint joins what the sources and the ledger tell.
+// Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Now: now}
 	s.Quiet, s.Asked = actions.Quiet(p.fleet, l.Holds, now), p.book.Read(l.Runs)

@@ -10,50 +10,50 @@ import (
 	"ringside/views/kit"
 )
 
-// Places are the rooms of the console, in the order of their keys. There will be no
-// others: what is new is a page of one of them.
+// Places lists the console's rooms in key order. The set is fixed: new features become pages
+// in an existing room.
 var Places = []Place{
 	{"home", "Home"}, {"machines", "Machines"}, {"containers", "Containers"}, {"swift", "Swift"},
 	{"registries", "Registries"}, {"services", "Services"}, {"runs", "Runs"},
 }
 
-// Place is a room by its name and as people read it.
+// Place is a room's name and display title.
 type Place struct{ Name, Title string }
 
-// Strip are the pages that a screen shows side by side.
+// Strip describes a screen's pages for the tab strip.
 type Strip struct {
 	Pages []string
-	At    int    // the one that is shown
-	Over  bool   // something that was opened lies on top of them
-	Note  string // what is known of the page, for the end of the line; may bring styles
+	At    int    // index of the current page
+	Over  bool   // a detail view covers the pages
+	Note  string // page status for the end of the line; may contain styles
 }
 
-// Room is a place with the screens that live there. It writes their pages into one
-// strip and walks through them, so that screens of one room need not know each other.
+// Room holds the screens of one Place. It merges their pages into one tab strip and switches
+// between them, so the screens need not know about each other.
 type Room struct {
-	Screen      // the one whose page is shown
+	Screen      // the screen whose page is showing
 	Name, Title string
 
 	screens []Screen
-	sizes   map[Screen][2]int // as they were told last
+	sizes   map[Screen][2]int // the size last passed to each screen
 	look    Look
 	snap    Snapshot
 	w, h    int
 }
 
-// NewRoom returns the place of that name with screens in it, in the order of their pages.
+// NewRoom returns the named room containing screens, in page order.
 func NewRoom(name string, screens ...Screen) *Room {
 	for _, p := range Places {
 		if p.Name == name {
 			return &Room{Screen: screens[0], Name: name, Title: p.Title, screens: screens, sizes: map[Screen][2]int{}}
 		}
 	}
-	panic(fmt.Sprintf("there is no room %q", name))
+	panic(fmt.Sprintf("unknown room %q", name))
 }
 
-// Rooms are the places of a console: home and the runs, and between them the systems in
-// theirs, plain ones only where the fleet has such things. touch wakes the console when
-// something on a screen changed without a reading.
+// Rooms returns the console's rooms: home first, runs last and the systems in between. Plain
+// systems appear only if the fleet has any. touch wakes the console when a screen changes
+// without a new reading.
 func (all Systems) Rooms(home, runs Screen, touch func()) (out []*Room) {
 	live, first := map[string][]Screen{"home": {home}, "runs": {runs}}, map[string]Screen{}
 	for _, y := range all {
@@ -62,7 +62,7 @@ func (all Systems) Rooms(home, runs Screen, touch func()) (out []*Room) {
 		}
 		s := y.Screen(touch)
 		live[y.Room] = append(live[y.Room], s)
-		if first[y.Room] == nil && len(y.Sources) > 0 { // a page that would be empty is not the first
+		if first[y.Room] == nil && len(y.Sources) > 0 { // don't start on an empty page
 			first[y.Room] = s
 		}
 	}
@@ -76,7 +76,7 @@ func (all Systems) Rooms(home, runs Screen, touch func()) (out []*Room) {
 	return out
 }
 
-// Pages are those of all screens of the room, and which of them is shown.
+// Pages returns the pages of all the room's screens and the index of the current one.
 func (r *Room) Pages() (names []string, at int) {
 	for _, s := range r.screens {
 		strip := s.Strip()
@@ -88,7 +88,7 @@ func (r *Room) Pages() (names []string, at int) {
 	return names, at
 }
 
-// Turn shows a page of the room.
+// Turn switches to the given page.
 func (r *Room) Turn(page int) tea.Cmd {
 	for _, s := range r.screens {
 		if n := len(s.Strip().Pages); page >= n {
@@ -101,7 +101,8 @@ func (r *Room) Turn(page int) tea.Cmd {
 	return nil
 }
 
-// Enter shows the page of a screen as it was left; false: it does not live here.
+// Enter switches to the named screen, on the page it last showed. ok is false if the screen
+// is not in this room.
 func (r *Room) Enter(name string) (cmd tea.Cmd, ok bool) {
 	for _, s := range r.screens {
 		if s.Name() == name {
@@ -119,13 +120,15 @@ func (r *Room) enter(s Screen) tea.Cmd {
 	return s.Refresh(r.snap)
 }
 
-// striped says whether the pages have a line: there are several, and nothing lies on top.
+// striped reports whether the tab strip is shown: there are several pages and no detail view
+// covers them.
 func (r *Room) striped() bool {
 	here := r.Screen.Strip()
 	return !here.Over && (len(r.screens) > 1 || len(here.Pages) > 1)
 }
 
-// settled gives the screen the lines that the strip leaves it: what was opened has all.
+// settled resizes the screen to the space below the tab strip. A detail view gets the full
+// height.
 func (r *Room) settled(cmd tea.Cmd) tea.Cmd {
 	size := [2]int{r.w, r.h}
 	if r.striped() {
@@ -138,7 +141,7 @@ func (r *Room) settled(cmd tea.Cmd) tea.Cmd {
 	return cmd
 }
 
-// Scopes implements Screen for the page that is shown, as do the methods below.
+// Scopes and the methods below implement Screen by delegating to the current page.
 func (r *Room) Scopes() []keymap.Scope {
 	if r.striped() {
 		return append(r.Screen.Scopes(), keymap.Pages)
@@ -169,7 +172,7 @@ func (r *Room) Refresh(snap Snapshot) tea.Cmd {
 	return r.settled(r.Screen.Refresh(snap))
 }
 
-// Update tells all screens of the room: any of them may have asked.
+// Update sends msg to every screen in the room, since any of them may be waiting for it.
 func (r *Room) Update(msg tea.Msg) tea.Cmd {
 	var cmds []tea.Cmd
 	for _, s := range r.screens {

@@ -1,5 +1,5 @@
-// Package screen is the contract between the console and its screens: what a
-// screen is given, what it answers, and what it may ask of the console.
+// Package screen defines the contract between the console and its screens: what a screen
+// receives, what it returns and what it can request from the console.
 package screen
 
 import (
@@ -16,114 +16,115 @@ import (
 	"ringside/views/kit"
 )
 
-// Snapshot is the picture that a screen draws from. It is immutable and is
-// replaced only by a tick, so that a key never pays for new data.
+// Snapshot is the state that a screen draws. It is immutable and is replaced only on a tick,
+// so a keypress never pays for processing new data.
 type Snapshot struct {
 	Fleet    *fleet.Fleet
 	State    *watch.State
-	Clusters []*swift.Overview   // of Swift, in the order of the fleet
-	Images   *impact.Images      // of registries: the same pointer as long as nothing changed; nil without syncs
-	Services []impact.Service    // in the order of the fleet
-	Holds    []actions.Hold      // of the ledger
+	Clusters []*swift.Overview   // Swift clusters, in fleet order
+	Images   *impact.Images      // registry images; same pointer while unchanged, nil without syncs
+	Services []impact.Service    // in fleet order
+	Holds    []actions.Hold      // from the ledger
 	Quiet    map[string]string   // hosts on hold, with the reason
 	Problems []impact.Problem    // worst first
-	Runs     []actions.RunRecord // newest first: those of this process, then the ledger's
-	Asked    []impact.Asked      // changes of power that Runs ask for or asked for
+	Runs     []actions.RunRecord // newest first: this process's runs, then the ledger's
+	Asked    []impact.Asked      // power changes requested by Runs
 	Now      time.Time
 }
 
-// Look is how a screen is drawn.
+// Look holds a screen's display settings.
 type Look struct {
 	Theme  *kit.Theme
-	Marker bool // show the cursor by a sign only (slow links)
+	Marker bool // show the cursor as a marker only, for slow links
 }
 
-// Screen is one full-size part of the console. Only the console calls it, from
-// Bubble Tea's one goroutine; nothing in it waits.
+// Screen is one full-size view in the console. Only the console calls its methods, from
+// Bubble Tea's single goroutine, and they must not block.
 type Screen interface {
-	Name() string // "containers": for Go
-	// Strip are its pages, one at least; Turn shows one of them.
+	Name() string // such as "containers"; the value of Go.Screen
+	// Strip returns the screen's pages (at least one); Turn switches to one of them.
 	Strip() Strip
 	Turn(page int) tea.Cmd
 
-	// Scopes of the focused part, innermost first, for keys, hints and help.
+	// Scopes returns the focused view's key scopes, innermost first.
 	Scopes() []keymap.Scope
-	// Typing is true while a text input has the focus: keys and pasted text then go
-	// to Type, and nowhere else.
+	// Typing reports whether a text input has focus. While it does, keys and pasted text go
+	// only to Type.
 	Typing() bool
 	Type(tea.Msg) tea.Cmd
-	// Do carries out a binding of one of the Scopes. Back returns false when
-	// there is nothing to leave, so that the console goes back itself.
+	// Do handles a binding from one of the Scopes. Back returns false if the screen has
+	// nothing to close, in which case the console navigates back.
 	Do(keymap.ID) tea.Cmd
 	Back() bool
-	// Update receives what commands of this screen answered.
+	// Update receives the results of this screen's commands.
 	Update(tea.Msg) tea.Cmd
 
 	Resize(w, h int)
 	Restyle(Look)
 	Refresh(Snapshot) tea.Cmd
 	View() string // exactly w×h
-	// Cursor is the place of the text cursor within View, nil for none.
+	// Cursor returns the position of the text cursor within View, or nil.
 	Cursor() *tea.Cursor
 
-	// Selection is what an act would work on: the marked rows, or the one under
+	// Selection returns the targets for an action: the marked rows, or else the row under
 	// the cursor.
 	Selection() []fleet.Target
-	// Looking names what is on screen now: subjects by source, for sources that
-	// read more of what is looked at.
+	// Looking returns the visible subjects by source, so that sources can read them in more
+	// detail.
 	Looking() map[string][]string
-	// Show puts the screen at a subject, as from the palette: a target's key or
-	// "" for its start.
+	// Show navigates to a subject, as the palette does. The subject is a target's key, or ""
+	// for the screen's initial view.
 	Show(subject string) tea.Cmd
-	// Close ends what the screen has under way, such as a log that is followed.
+	// Close stops the screen's background work, such as following a log.
 	Close()
 }
 
-// Act asks the console to plan an action on targets, and to ask for arguments.
+// Act asks the console to plan an action on targets, prompting for any arguments.
 type Act struct {
 	Action  string
 	Targets []fleet.Target
-	Args    actions.Args // nil: ask for them where the action has any
+	Args    actions.Args // if nil, the console prompts for them
 }
 
-// Menu asks the console to offer all acts for the targets.
+// Menu asks the console to show the action menu for the targets.
 type Menu struct{ Targets []fleet.Target }
 
-// Go asks for another screen, at a subject. Open names what to do there, such as
-// "logs" or "detail"; "" only selects.
+// Go asks the console to show a subject on another screen. Open names the view to open
+// there, such as "logs" or "detail"; "" only selects the subject.
 type Go struct{ Screen, Subject, Open string }
 
-// Toast is a short message; problems stay a little longer.
+// Toast is a short message. Errors stay on screen a little longer.
 type Toast struct {
 	Bad  bool
 	Text string
 }
 
-// Copy asks for text to be put into the clipboard; What names it in the toast.
+// Copy asks the console to copy text to the clipboard. What describes it in the toast.
 type Copy struct{ What, Text string }
 
-// Overlay asks for a dialog on top. When it is done, Answer is called with what it
-// returned, as a part of Update; the message that it makes goes to the screen that asked.
+// Overlay asks the console to open a dialog. When the dialog closes, Answer is called with
+// its result during Update, and the returned message goes to the requesting screen.
 type Overlay struct {
 	Dialog kit.Overlay
 	Answer func(any) tea.Msg
 }
 
-// Borrow asks for the terminal for another program. It starts once nothing is under
-// way that the terminal would answer into it; Done makes a message of its end.
+// Borrow asks the console to hand the terminal to another program. The program starts once
+// no terminal queries are outstanding, so that it cannot receive their replies. Done
+// converts its exit into a message.
 type Borrow struct {
 	Run  tea.ExecCommand
 	Done func(error) tea.Msg
 }
 
-// RunAct is a human's wish about a run that exists.
+// RunAct is a user's request concerning an existing run.
 type RunAct struct {
 	Run  string
-	What string // "cancel", "resume", "rollback", "logs": answered by a RunLogs
+	What string // "cancel", "resume", "rollback" or "logs" (answered with RunLogs)
 }
 
-// RunLogs is a run of the ledger with the logs that its steps saved.
+// RunLogs is a run from the ledger, including the logs its steps saved.
 type RunLogs struct{ Run actions.RunRecord }
 
-// Send makes a command of a message.
+// Send returns a command that yields m.
 func Send(m tea.Msg) tea.Cmd { return func() tea.Msg { return m } }

@@ -12,71 +12,73 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// System is one of the systems that Ringside looks at, told once: what reads it, what
-// is wrong with it, how people find what is in it. The console, the command line and
-// home all take it from here, so that none of them can forget one.
+// System describes one system that Ringside monitors: its sources, its problems and how
+// users find its targets. The console, the command line and the home screen all use this one
+// description, so none of them can miss a system.
 type System struct {
-	Name  string   // of its screen: "swift"
-	Room  string   // one of Places: where its pages are
-	Kinds []string // of targets that belong to it: their screen is this one
+	Name  string   // its screen's name, such as "swift"
+	Room  string   // the entry in Places that holds its pages
+	Kinds []string // the target kinds shown on its screen
 
-	// Screen makes what people see of it; touch wakes the console when something on it
-	// changed without a reading.
+	// Screen creates its screen. touch wakes the console when the screen changes without a
+	// new reading.
 	Screen func(touch func()) Screen
-	// Sources read it: once for the command line, again and again for the console.
+	// Sources read its state: once for a command, continuously for the console.
 	Sources []watch.Source
-	// Problems are what needs a human, for home, status and check alike.
+	// Problems returns what needs attention, for home, status and check.
 	Problems func(*Snapshot) []impact.Problem
-	// Read names the scopes (an engine, a host, a cluster) of which there are facts.
-	// A problem that appears there later has a beginning.
+	// Read reports the scopes (engines, hosts, clusters) that have been read. A problem that
+	// appears in one of them later has a known start time.
 	Read func(*Snapshot, func(scope string))
 
-	// Home is its pane there. A system that is told by its Things has one line in the
-	// pane of its room instead.
+	// Home is its pane on the home screen. A system with Things gets one line in its room's
+	// pane instead.
 	Home Glance
-	// Things are all that a plain system has. Its page, status, "ringside check" and a
-	// command of its name come from them: package things.
+	// Things lists the items of a plain system. Package things derives the system's page,
+	// status, "ringside check" and its own command from them.
 	Things func(*Snapshot) []Thing
-	About  string // a line of help for that command
+	About  string // one-line help for that command
 
-	// Stages says that the detail of a target shows what is done with it, so that no
-	// dialog stands before it.
+	// Stages means that a target's detail view shows its runs, so no dialog needs to cover
+	// it.
 	Stages bool
-	// Details are the kinds of which enter shows the detail, not only the place.
+	// Details lists the kinds for which enter opens the detail view rather than just
+	// selecting the row.
 	Details []string
-	// Actions are what can be done with its targets, Guards what it has to say about the
-	// plans of all systems, and Checks what "ringside check" tests of it.
+	// Actions apply to its targets, Guards review the plans of all systems, and Checks are
+	// its tests for "ringside check".
 	Actions []actions.Action
 	Guards  []actions.Guard
 	Checks  []Check
-	// Insecure says whether a connection is not verified; nil: it has none.
+	// Insecure reports whether any of its connections is unverified. It may be nil.
 	Insecure func(*Snapshot) bool
-	// Find lists what the palette can go to; nil: nothing but the screen.
+	// Find lists its palette entries. If nil, the palette offers only the screen.
 	Find func(*Snapshot) []Found
 }
 
-// Glance is a pane on home and what fills it.
+// Glance is a pane on the home screen and the function that fills it.
 type Glance struct {
 	glance.Pane
 	Read func(Snapshot) glance.Content
-	// Looking names what its sources shall read more of while it is shown; nil: nothing.
+	// Looking returns the subjects to read in more detail while the pane is visible. It may
+	// be nil.
 	Looking func(*fleet.Fleet) map[string][]string
 }
 
-// Check is one test of "ringside check".
+// Check is one test run by "ringside check".
 type Check struct {
 	Kind, Name string
 	Do         func(context.Context) (detail string, err error)
 }
 
-// Found is something of a system that people look for by its name.
+// Found is an item that users can find by name in the palette.
 type Found struct {
 	Name string
-	Note string // what it is and where: "host tokyo r12"
-	Key  string // of its target
+	Note string // kind and location: "host tokyo r12"
+	Key  string // the target's key
 }
 
-// Title is the room in which people find the system.
+// Title returns the title of the system's room.
 func (s *System) Title() string {
 	for _, p := range Places {
 		if p.Name == s.Room {
@@ -86,10 +88,11 @@ func (s *System) Title() string {
 	return ""
 }
 
-// Systems are those of one fleet, in the order in which people see them.
+// Systems lists a fleet's systems in display order.
 type Systems []System
 
-// Check says what was forgotten in an entry, and which kinds two systems claim.
+// Check returns an error if an entry lacks a required field or two systems claim the same
+// kind.
 func (all Systems) Check() error {
 	owner := map[string]string{}
 	for _, s := range all {
@@ -98,12 +101,12 @@ func (all Systems) Check() error {
 			have bool
 		}{{"Name", s.Name != ""}, {"Room", s.Title() != ""}, {"Kinds", len(s.Kinds) > 0}, {"Things or Screen", s.Screen != nil}, {"Home", s.Home.Read != nil || s.Things != nil && all.paned(s.Room)}, {"About", s.Things == nil || s.About != ""}, {"Problems", s.Problems != nil}, {"Read", s.Read != nil}} {
 			if !need.have {
-				return fmt.Errorf("the system %q has no %s", s.Name, need.what)
+				return fmt.Errorf("system %q has no %s", s.Name, need.what)
 			}
 		}
 		for _, k := range s.Kinds {
 			if other, taken := owner[k]; taken {
-				return fmt.Errorf("both %s and %s claim targets of the kind %s", other, s.Name, k)
+				return fmt.Errorf("both %s and %s claim targets of kind %s", other, s.Name, k)
 			}
 			owner[k] = s.Name
 		}
@@ -111,12 +114,12 @@ func (all Systems) Check() error {
 	return nil
 }
 
-// paned says whether a room has a pane on home.
+// paned reports whether a room has a pane on the home screen.
 func (all Systems) paned(room string) bool {
 	return slices.ContainsFunc(all, func(s System) bool { return s.Room == room && s.Home.Read != nil })
 }
 
-// Place is where more is known about a target, the zero Go when nowhere.
+// Place returns where to show a target's details, or the zero Go if there is no such view.
 func (all Systems) Place(t fleet.Target) Go {
 	for _, s := range all {
 		if !slices.Contains(s.Kinds, t.Kind) {
@@ -131,7 +134,7 @@ func (all Systems) Place(t fleet.Target) Go {
 	return Go{}
 }
 
-// Stage is where a run on targets is shown, the zero Go when a dialog has to.
+// Stage returns the view that shows a run on targets, or the zero Go if it needs a dialog.
 func (all Systems) Stage(targets []fleet.Target) Go {
 	for _, s := range all {
 		if s.Stages && len(targets) == 1 && slices.Contains(s.Details, targets[0].Kind) {
@@ -141,7 +144,7 @@ func (all Systems) Stage(targets []fleet.Target) Go {
 	return Go{}
 }
 
-// Registry has the actions of all systems, guarded by what each has to say.
+// Registry returns a registry with the actions and guards of all systems.
 func (all Systems) Registry() *actions.Registry {
 	guards := actions.Guards()
 	for _, s := range all {
@@ -154,7 +157,7 @@ func (all Systems) Registry() *actions.Registry {
 	return r
 }
 
-// Sources are those of all systems.
+// Sources returns the sources of all systems.
 func (all Systems) Sources() (out []watch.Source) {
 	for _, s := range all {
 		out = append(out, s.Sources...)
@@ -162,7 +165,7 @@ func (all Systems) Sources() (out []watch.Source) {
 	return out
 }
 
-// Insecure says whether any connection is not verified.
+// Insecure reports whether any connection is unverified.
 func (all Systems) Insecure(snap *Snapshot) bool {
 	return slices.ContainsFunc(all, func(s System) bool { return s.Insecure != nil && s.Insecure(snap) })
 }

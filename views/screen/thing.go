@@ -6,18 +6,18 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// Thing is one of what a plain system has: a line of its page, of status and of its own
-// command. Package things makes the rest of a System from them.
+// Thing is one item of a plain system: a line on its page, in status and in its own command.
+// Package things derives the rest of a System from these.
 type Thing struct {
 	Target fleet.Target
 	Sign   glance.Sign
-	Says   string      // how it is, in a few words
-	More   []string    // further lines, shown when it is opened
-	Entry  watch.Entry // from which it is known
+	Says   string      // its status in a few words
+	More   []string    // extra lines for the detail view
+	Entry  watch.Entry // the reading it came from
 }
 
-// Seen is a thing as its source tells it: tell adds how it was at the last reading. What
-// is not known, or not any more, is said in place of that.
+// Seen builds a Thing from a source's entry; tell fills in the status from the last reading.
+// If the source is failing or has not been read, the status says that instead.
 func Seen(target fleet.Target, e watch.Entry, tell func(*Thing)) Thing {
 	t := Thing{Target: target, Entry: e}
 	if e.Facts != nil {

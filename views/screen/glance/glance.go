@@ -1,5 +1,5 @@
-// Package glance is what a system shows of itself on home: a pane of lines, perhaps
-// with a drawing above them. Home lays the panes out.
+// Package glance describes a system's pane on the home screen: rows, optionally with a chart
+// above them. Package home lays out the panes.
 package glance
 
 import (
@@ -11,63 +11,63 @@ import (
 	"ringside/views/kit"
 )
 
-// Pane is how a system stands on home.
+// Pane holds a pane's layout settings.
 type Pane struct {
-	Name    string       // title of the frame
-	Columns []kit.Column // of the rows; the first one is for the sign
-	Heading bool         // the titles of the columns are shown
-	Why     bool         // below the rows it is said why the one under the cursor is there
-	Half    bool         // it may stand beside another such pane
-	Good    int          // height, frame included, at which it is shown well
-	Spare   bool         // it makes room so that others are shown well
-	Fills   bool         // it stands beside a half one that would be alone below others
+	Name    string       // frame title
+	Columns []kit.Column // the first column holds the Sign
+	Heading bool         // show column titles
+	Why     bool         // explain the selected row below the list
+	Half    bool         // may share a row with another half-width pane
+	Good    int          // preferred height, including the frame
+	Spare   bool         // shrinks so that other panes get their preferred height
+	Fills   bool         // fills the gap next to a lone half-width pane below others
 }
 
-// Content is what a pane shows of one picture.
+// Content is what a pane shows for one snapshot.
 type Content struct {
-	None   bool                      // the fleet has no such system: there is no pane
-	Notes  func(*kit.Theme) []string // at the end of the frame's upper line: the first that fits; nil: none
-	Empty  string                    // said when there is nothing else
-	Chart  Chart                     // above the rows; nil: none
-	Rows   []Row                     // needed
-	More   []Row                     // below the rows, as far as there is room
+	None   bool                      // the fleet has no such system, so hide the pane
+	Notes  func(*kit.Theme) []string // for the top border; the first that fits is used; optional
+	Empty  string                    // shown if there is nothing else
+	Chart  Chart                     // drawn above the rows; optional
+	Rows   []Row                     // rows that must be shown
+	More   []Row                     // shown below Rows as space allows
 	Census Census
 }
 
-// Says are notes that look the same in every theme.
+// Says returns a Notes function that ignores the theme.
 func Says(notes ...string) func(*kit.Theme) []string {
 	return func(*kit.Theme) []string { return notes }
 }
 
 // Chart is a drawing above the rows of a pane.
 type Chart interface {
-	// Need is how many lines it takes in w columns at least, and how many it likes.
+	// Need returns the minimum and preferred height at width w.
 	Need(w int) (least, want int)
-	// Draw draws at most most lines of w columns.
+	// Draw renders up to most lines at width w.
 	Draw(t *kit.Theme, w, most int) []string
 }
 
-// Row is one line of a pane: what it shows and where it leads.
+// Row is one line of a pane and the target it links to.
 type Row struct {
 	Key    string
-	Group  string // set: a heading, and nothing else
+	Group  string // if set, the row is only a heading
 	Target fleet.Target
-	Run    string // ID of the run to which enter leads; "": to the target
+	Run    string // ID of the run that enter opens; "" opens Target
 	Sign   Sign
-	Cells  []string // after the sign, by column
-	Line   string   // across all columns after the sign, in place of cells
-	Drawn  Drawn    // a cell that is a drawing, in place of its text
-	Why    string   // said below the list while the cursor is on it
+	Cells  []string // one per column, after the sign
+	Line   string   // replaces Cells and spans all columns after the sign
+	Drawn  Drawn    // replaces the text of one cell
+	Why    string   // shown below the list while the row is selected
 	Dim    bool
 }
 
-// Drawn is a cell that depends on the theme and the room there is.
+// Drawn is a cell whose content depends on the theme and the available width.
 type Drawn struct {
-	At   int // in cells
+	At   int // index into Cells
 	Text func(t *kit.Theme, w int) string
 }
 
-// Sign is the state of a line; every one has a glyph and a word of its own.
+// Sign is a row's state. Each has its own glyph and word.
 type Sign uint8
 
 const (
@@ -83,19 +83,19 @@ func (s Sign) String() string {
 	return [...]string{"well", "warning", "critical", "busy", "off", "unknown"}[s]
 }
 
-// Look is the sign on a screen.
+// Look returns the sign's glyph and style.
 func (s Sign) Look(t *kit.Theme) (string, kit.Style) {
 	g := t.Glyph
 	return [...]string{g.Good, g.Warn, g.Bad, g.Busy, g.Off, g.Unknown}[s],
 		[...]kit.Style{t.Good, t.Warn, t.Bad, t.Busy, t.Off, t.Unknown}[s]
 }
 
-// Census is how much a system watches, and how well.
+// Census summarises what a system monitors and how fresh its readings are.
 type Census struct {
 	Things string // "40 containers on 5 engines"
 	Source string // "engine"
-	All    int    // sources
-	Unread int    // of them, never read so far
+	All    int    // number of sources
+	Unread int    // sources not read yet
 	Oldest time.Duration
 }
 

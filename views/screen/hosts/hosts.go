@@ -9,18 +9,18 @@ import (
 	"ringside/views/kit"
 )
 
-// Host is one server with a BMC as it is seen now.
+// Host is the current state of one server with a BMC.
 type Host struct {
 	Spec   *fleet.Host
 	Entry  watch.Entry
-	Facts  *bmc.Facts // the last that were read; nil before the first answer
+	Facts  *bmc.Facts // from the last successful read; nil before the first
 	Status Status
 }
 
-// Source names the source that watches a host's BMC.
+// Source returns the name of the source that watches a host's BMC.
 func Source(host string) string { return "bmc/" + host }
 
-// Read lists the hosts that have a BMC, in the order of the fleet.
+// Read returns the hosts that have a BMC, in fleet order.
 func Read(f *fleet.Fleet, s *watch.State, now time.Time) []Host {
 	out := make([]Host, 0, len(f.Hosts))
 	for i := range f.Hosts {
@@ -36,8 +36,8 @@ func Read(f *fleet.Fleet, s *watch.State, now time.Time) []Host {
 	return out
 }
 
-// Groups puts hosts on a map: a group for each site, a part for each rack, both
-// in the order in which they come. Things are the places in the list.
+// Groups lays out hosts for the map: one group per site and one part per rack, in order of
+// first appearance. Things are indices into list.
 func Groups(list []Host) []kit.HeatGroup {
 	var groups []kit.HeatGroup
 	site, rack := map[string]int{}, map[[2]string]int{}

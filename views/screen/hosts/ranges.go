@@ -5,21 +5,21 @@ import (
 	"strings"
 )
 
-// span is a pattern of host names as fleet files have them, "sw[001-040,77]" or
-// "r[1-2]n[01-10]", cut into text and numbers by turns. It matches names without
-// listing what it stands for, so that it costs the same for ten hosts or a million.
+// span is a host name pattern such as "sw[001-040,77]" or "r[1-2]n[01-10]", split into
+// alternating text and numbers. It matches names without expanding the pattern, so it costs
+// the same for ten hosts as for a million.
 type span struct {
 	text    []string
 	numbers [][]bounds // between the texts
-	open    bool       // the last bracket is not closed yet: what is before it counts
+	open    bool       // the last bracket is still open; match what precedes it
 }
 
-// bounds are an inclusive range of numbers written with at least so many digits.
+// bounds is an inclusive range of numbers, zero-padded to digits.
 type bounds struct{ from, to, digits int }
 
-// Ranges makes the test of a name for a word of a filter that has a bracket; nil for
-// other words. While it is typed it matches what its finished part does, so that the
-// list does not flicker. Names and word are in lower case.
+// Ranges returns a name matcher for a filter word that contains a bracket, or nil for any
+// other word. A partly typed word matches on its complete prefix, so the list does not
+// flicker. The word and the names must be lower case.
 func Ranges(word string) func(name string) bool {
 	if !strings.Contains(word, "[") {
 		return nil
@@ -38,7 +38,7 @@ func Ranges(word string) func(name string) bool {
 	}
 }
 
-// splitNames cuts at the commas outside of brackets.
+// splitNames splits word at commas outside brackets.
 func splitNames(word string) (parts []string) {
 	from, inside := 0, false
 	for i := range len(word) {

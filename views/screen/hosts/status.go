@@ -1,6 +1,5 @@
-// Package hosts is how servers look everywhere: their power in a glyph and a
-// word, counted, and on a map by site and rack. Home and the power screen share
-// it.
+// Package hosts renders the power state of servers: as a glyph and a word, as counts, and on
+// a map by site and rack. The home and power screens share it.
 package hosts
 
 import (
@@ -14,30 +13,30 @@ import (
 	"ringside/views/kit"
 )
 
-// Kind is what is known of a host's power just now.
+// Kind classifies a host's current power state.
 type Kind uint8
 
-// Kinds. Only On, Off and Turning were read; none of the others says anything
-// about the power.
+// Only On, Off and Turning come from a reading. The other kinds imply nothing about the
+// power.
 const (
 	On         Kind = iota
-	Off             // the BMC says so
-	Turning         // on its way on or off
-	Unknown         // the BMC answers, and does not say
-	Silent          // no answer, or none for too long
-	Unreadable      // it answers and does not let us read, or we cannot ask
-	Unread          // not asked yet
+	Off             // as reported by the BMC
+	Turning         // turning on or off
+	Unknown         // the BMC answers but does not report the power
+	Silent          // no answer, or the last one is too old
+	Unreadable      // the BMC refuses the read, or the request cannot be sent
+	Unread          // not read yet
 	kinds
 )
 
-// Status is what can be said of a host now.
+// Status is a host's current status.
 type Status struct {
 	Kind   Kind
 	Word   string     // "on", "turning off", "wrong password"
-	Health bmc.Health // as it was read last; "" when nothing is known to be wrong
+	Health bmc.Health // from the last read; "" if there is no known fault
 }
 
-// known are the powers that a BMC reports.
+// known maps the power states that a BMC reports to statuses.
 var known = map[bmc.Power]Status{
 	bmc.On:         {Kind: On, Word: "on"},
 	bmc.Off:        {Kind: Off, Word: "off"},
@@ -45,11 +44,12 @@ var known = map[bmc.Power]Status{
 	bmc.TurningOff: {Kind: Turning, Word: "turning off"},
 }
 
-// staleAfter is the age from which on a reading says nothing of now, although no
-// attempt failed: a BMC is read at a slower pace than an engine.
+// staleAfter is the age at which a reading is stale even if no read has failed. BMCs are
+// polled less often than engines.
 const staleAfter = 2 * impact.StaleAfter
 
-// StatusOf judges an entry; read is false when its source reported nothing yet.
+// StatusOf returns the status for an entry; read is false if its source has not reported
+// yet.
 func StatusOf(e watch.Entry, read bool, now time.Time) Status {
 	facts, _ := e.Facts.(*bmc.Facts)
 	trouble := fleet.TroubleOf(e.Err)
@@ -78,8 +78,8 @@ func StatusOf(e watch.Entry, read bool, now time.Time) Status {
 	return s
 }
 
-// Look is the status as the map and the list show it. A fault takes the place of
-// the power on the map, since a host in trouble is what is looked for there.
+// Look returns the symbol for the map and the list. A fault takes precedence over the power
+// state, because users scan the map for hosts in trouble.
 func (s Status) Look(t *kit.Theme) kit.HeatSign {
 	switch s.Health {
 	case bmc.Critical:
@@ -90,7 +90,7 @@ func (s Status) Look(t *kit.Theme) kit.HeatSign {
 	return s.Kind.Look(t)
 }
 
-// Look is the power alone.
+// Look returns the symbol for the power state alone.
 func (k Kind) Look(t *kit.Theme) kit.HeatSign {
 	g := t.Glyph
 	return [kinds]kit.HeatSign{
@@ -100,5 +100,5 @@ func (k Kind) Look(t *kit.Theme) kit.HeatSign {
 	}[k]
 }
 
-// Readable reports whether the BMC tells of the power now.
+// Readable reports whether the BMC can currently be read.
 func (s Status) Readable() bool { return s.Kind <= Unknown }

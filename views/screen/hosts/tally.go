@@ -8,16 +8,16 @@ import (
 	"ringside/views/kit"
 )
 
-// Tally counts hosts by what is known of their power, and those with a fault.
+// Tally counts hosts by power state and by fault.
 type Tally struct {
 	Kinds             [kinds]int
 	Warning, Critical int
 }
 
-// words are the kinds as counts name them, in their order.
+// words holds each kind's label in counts.
 var words = [kinds]string{On: "on", Off: "off", Turning: "turning", Unknown: "unknown", Silent: "silent", Unreadable: "unreadable", Unread: "not read yet"}
 
-// Count counts the hosts of a list that the indices name.
+// Count tallies the hosts in list at the indices which.
 func Count(list []Host, which []int) (t Tally) {
 	for _, i := range which {
 		t.Add(list[i].Status)
@@ -25,7 +25,7 @@ func Count(list []Host, which []int) (t Tally) {
 	return t
 }
 
-// CountAll counts a whole list.
+// CountAll tallies all hosts in list.
 func CountAll(list []Host) (t Tally) {
 	for i := range list {
 		t.Add(list[i].Status)
@@ -44,16 +44,16 @@ func (t *Tally) Add(s Status) {
 	}
 }
 
-// Text says "238 on · 1 off · 1 silent". The kinds add up to all hosts; those
-// with a fault are counted once more after them.
+// Text formats the tally as "238 on · 1 off · 1 silent". The kinds add up to the total;
+// hosts with a fault are counted again at the end.
 func (t Tally) Text(theme *kit.Theme) string {
 	return t.join(theme, " "+theme.Glyph.Bullet+" ", func(n int, _ kit.HeatSign, word string) string {
 		return fmt.Sprintf("%d %s", n, word)
 	})
 }
 
-// Notes are the counts without styles: with glyphs and words, with words, with
-// glyphs, and as close as can be.
+// Notes returns unstyled versions of the tally, longest first: glyphs and words, words only,
+// glyphs only, and tightly packed glyphs.
 func (t Tally) Notes(theme *kit.Theme) []string {
 	glyphs := func(n int, sign kit.HeatSign, _ string) string { return fmt.Sprintf("%s %d", sign.Glyph, n) }
 	return []string{
@@ -64,8 +64,8 @@ func (t Tally) Notes(theme *kit.Theme) []string {
 	}
 }
 
-// Legend is Text with the glyph of each count, which explains the map. Where w
-// columns have no room for the words, the glyphs do alone.
+// Legend is like Text, but adds each count's glyph to serve as the map's legend. It drops
+// the words if they do not fit in w columns.
 func (t Tally) Legend(theme *kit.Theme, w int) string {
 	words := t.join(theme, " "+theme.Glyph.Bullet+" ", func(n int, sign kit.HeatSign, word string) string {
 		return fmt.Sprintf("%s %d %s", sign.Style.Paint(sign.Glyph), n, word)
@@ -93,5 +93,5 @@ func (t Tally) join(theme *kit.Theme, between string, text func(int, kit.HeatSig
 	return strings.Join(parts, between)
 }
 
-// Word names a kind as counts do.
+// Word returns a kind's label in counts.
 func Word(k Kind) string { return words[k] }

@@ -6,26 +6,26 @@ import (
 	"ringside/views/kit"
 )
 
-// Grouping puts things under headings.
+// Grouping describes one way to group items under headings.
 type Grouping[S any, T Thing] struct {
 	ID       string
-	None     string // heading of those that belong nowhere
+	None     string // heading for items that have no group
 	Of       func(T) string
-	AsLoaded bool              // headings come in the order of their first things; else by name
-	Aside    func(S, T) string // said behind the name, by the first thing under it; nil: nothing
+	AsLoaded bool              // order groups by their first item instead of by name
+	Aside    func(S, T) string // optional text after the name, from the group's first item
 }
 
-// group is one heading with its things, a part of List.shown.
+// group is one heading and its items, a subslice of List.shown.
 type group[T Thing] struct {
-	name   string // "" for those that belong nowhere
+	name   string // "" for items that have no group
 	things []T
-	counts []string // made when the heading is drawn
+	counts []string // computed when the heading is drawn
 	folded bool
 }
 
-// line is a heading or a thing.
+// line is a heading or an item.
 type line[T Thing] struct {
-	group *group[T] // of the heading, nil for a thing
+	group *group[T] // set for a heading, nil for an item
 	it    T
 }
 
@@ -47,7 +47,7 @@ func (g *Grouping[S, T]) prepare(entries []*entry[T]) {
 	}
 }
 
-// arrange makes the lines of what is shown. Without headings the things are the lines.
+// arrange builds the lines from the shown items. Without grouping, the items are the lines.
 func (l *List[S, T]) arrange() {
 	l.lines, l.groups = l.lines[:0], l.groups[:0]
 	for from := 0; l.group != nil && from < len(l.passed); {
@@ -79,7 +79,7 @@ func (l *List[S, T]) line(i int) line[T] {
 	return l.lines[i]
 }
 
-// current is the line under the cursor, neither a heading nor a thing when there is none.
+// current returns the line under the cursor, or the zero line if the list is empty.
 func (l *List[S, T]) current() line[T] {
 	if i := l.table.Cursor(); i >= 0 {
 		return l.line(i)
@@ -87,7 +87,7 @@ func (l *List[S, T]) current() line[T] {
 	return line[T]{}
 }
 
-// regroup takes the next way to group, after the last one none.
+// regroup switches to the next grouping, or to none after the last.
 func (l *List[S, T]) regroup() {
 	all := l.kind.Groupings
 	next := 0
@@ -101,7 +101,7 @@ func (l *List[S, T]) regroup() {
 	}
 }
 
-// GroupBy puts headings above the things by a grouping of that ID; "" takes them away.
+// GroupBy selects the grouping with the given ID; "" turns grouping off.
 func (l *List[S, T]) GroupBy(id string) {
 	l.group = nil
 	if i := slices.IndexFunc(l.kind.Groupings, func(g Grouping[S, T]) bool { return g.ID == id }); i >= 0 {
@@ -110,10 +110,10 @@ func (l *List[S, T]) GroupBy(id string) {
 	clear(l.folded)
 	at := l.table.Key()
 	l.sort()
-	l.table.Select(at) // the thing, not the heading that is on its line now
+	l.table.Select(at) // keep the cursor on the item, not on a heading that took its line
 }
 
-// fold folds or unfolds the group of the line under the cursor.
+// fold collapses or expands the group under the cursor.
 func (l *List[S, T]) fold() {
 	at := l.current()
 	if l.group == nil || len(l.lines) == 0 {
@@ -132,7 +132,7 @@ func (l *List[S, T]) fold() {
 
 const groupKey = "group/"
 
-// rows hides the table's interface from the users of a list.
+// rows implements the table's row interface without adding it to List's API.
 type rows[S any, T Thing] struct{ *List[S, T] }
 
 func (r rows[S, T]) Heading(i int) bool { return r.line(i).group != nil }
@@ -180,7 +180,7 @@ func (l *List[S, T]) heading(g *group[T]) kit.Row {
 	}
 	name = sign + " " + name
 	note := kit.Longest(g.counts, l.w-kit.Width(name)-6)
-	if note == "" { // the name is cut instead
+	if note == "" { // truncate the name instead
 		note = g.counts[len(g.counts)-1]
 	}
 	return kit.Row{Group: name, Note: note}

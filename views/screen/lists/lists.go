@@ -1,7 +1,7 @@
-// Package lists is the list of a screen: a table of things with a filter, an order,
-// marks, and headings that fold. A screen says in a Kind what its things are and how
-// they look; their cells are made for visible lines only, so that a key costs the same
-// however many things there are.
+// Package lists provides the list widget used by screens: a table with filtering, sorting,
+// marks and collapsible groups. A screen describes its items and their appearance in a Kind.
+// Cells are built only for visible lines, so the cost of a keypress does not depend on the
+// number of items.
 package lists
 
 import (
@@ -14,41 +14,41 @@ import (
 	"ringside/views/kit"
 )
 
-// Thing is what a list has on a line.
+// Thing is an item in a list.
 type Thing interface {
 	comparable
-	Key() string // identity, kept under the cursor
+	Key() string // stable identity, used to keep the cursor on the item
 }
 
-// Column is a column of a list with what a thing has in it. S is the screen.
+// Column is a table column and the function that renders its cells. S is the screen.
 type Column[S any, T Thing] struct {
 	kit.Column
 	Cell func(S, T) kit.Cell
 }
 
-// Kind says what a list is of.
+// Kind describes a list's items and how to display them.
 type Kind[S any, T Thing] struct {
-	Empty     string // said when there is nothing
+	Empty     string // shown when the list is empty
 	Columns   []Column[S, T]
-	Orders    []Order[T]       // the first one is the order at the start
-	Equal     func(a, b T) int // compares what an order finds equal; nil: it stays as it was loaded
-	Groupings []Grouping[S, T] // at the start there are no headings
+	Orders    []Order[T]       // the first is the default
+	Equal     func(a, b T) int // tie-breaker; nil keeps the load order
+	Groupings []Grouping[S, T] // none is active initially
 	Language  kit.Language[T]
-	Old       func(S, T) bool                           // what is shown is not of now; nil: it always is
-	Foot      func(S, T) (text string, style kit.Style) // said of the one under the cursor; nil: no line for it
-	Warnings  func(S) []string                          // each has a line above the table; nil: none but those of the filter
-	Shown     func(S)                                   // told when other things are shown; nil: nobody asks
+	Old       func(S, T) bool                           // reports whether an item is stale; optional
+	Foot      func(S, T) (text string, style kit.Style) // footer for the item under the cursor; optional
+	Warnings  func(S) []string                          // lines to show above the table; optional
+	Shown     func(S)                                   // called when the shown items change; optional
 
-	Counts      func(S, []T) string   // of all, for the status line
-	Brief       func(S, []T) string   // the same where Counts have no room; nil: they are cut
-	GroupCounts func(S, []T) []string // of what is under a heading, longest first
+	Counts      func(S, []T) string   // summary of all items, for the status line
+	Brief       func(S, []T) string   // used if Counts does not fit; nil truncates Counts
+	GroupCounts func(S, []T) []string // summaries for a heading, longest first
 
-	Hint      string // how a word looks that only this filter takes
-	ShowOrder bool   // the status line says the order even where Counts are cut for it
-	PlainText bool   // Counts bring no styles: the status line has one
+	Hint      string // example of a term specific to this filter
+	ShowOrder bool   // show the sort order even if that truncates Counts
+	PlainText bool   // Counts is unstyled, so style the whole status line
 }
 
-// List is a list on the screen. It is the table's rows as well.
+// List is a list widget. It also supplies the rows of its table.
 type List[S any, T Thing] struct {
 	kind    *Kind[S, T]
 	columns []Column[S, T]
@@ -60,19 +60,19 @@ type List[S any, T Thing] struct {
 	empty   string
 
 	order   *Order[T]
-	reverse bool // turned around against what the order does by itself
+	reverse bool // opposite to the order's default direction
 	group   *Grouping[S, T]
 	folded  map[string]bool
 	query   string
 	filter  kit.Filter[T]
 
-	whole        Part[T] // of Load
-	round, parts int     // of Merge
+	whole        Part[T] // used by Load
+	round, parts int     // used by Merge
 	ranked       []*entry[T]
-	spare        []*entry[T] // the memory of the ranked ones before
-	all          []T         // of ranked
-	passed       []*entry[T] // of ranked, those that the filter lets through
-	shown        []T         // of passed
+	spare        []*entry[T] // previous ranked slice, for reuse
+	all          []T         // the items of ranked
+	passed       []*entry[T] // the entries of ranked that match the filter
+	shown        []T         // the items of passed
 	groups       []group[T]
 	lines        []line[T]
 
@@ -81,7 +81,7 @@ type List[S any, T Thing] struct {
 	cells          []kit.Cell
 }
 
-// New returns an empty list of a screen. It is drawn after Restyle and Resize.
+// New returns an empty list for screen s. Call Restyle and Resize before drawing it.
 func New[S any, T Thing](s S, k *Kind[S, T]) *List[S, T] {
 	hint := "words  ~fuzzy  !not  field:value"
 	if k.Hint != "" {
@@ -93,7 +93,7 @@ func New[S any, T Thing](s S, k *Kind[S, T]) *List[S, T] {
 	return l
 }
 
-// SetColumns replaces the columns, where they depend on what there is.
+// SetColumns replaces the columns, for lists whose columns depend on the data.
 func (l *List[S, T]) SetColumns(columns []Column[S, T]) {
 	l.columns = columns
 	plain := make([]kit.Column, len(columns))
@@ -103,10 +103,10 @@ func (l *List[S, T]) SetColumns(columns []Column[S, T]) {
 	l.table.SetColumns(plain)
 }
 
-// SetEmpty replaces what is said when there is nothing, where it depends on why.
+// SetEmpty replaces the text shown when the list is empty.
 func (l *List[S, T]) SetEmpty(text string) { l.empty = text }
 
-// SetQuery filters.
+// SetQuery sets the filter.
 func (l *List[S, T]) SetQuery(query string) {
 	l.input.SetValue(query)
 	l.setQuery(query)
@@ -120,14 +120,14 @@ func (l *List[S, T]) setQuery(query string) {
 	} else if out := slices.IndexFunc(l.shown, func(it T) bool { return !l.filter.Match(it) }); out >= 0 {
 		l.keep(out, l.passed, l.shown)
 	} else {
-		l.fit() // a word may name no field
+		l.fit() // the unknown-field warning may have changed
 	}
 }
 
-// keep shows those of some that the filter lets through; the first n are shown now. It
-// does not look into the entries, which would cost as much as the filter.
+// keep shows the things that match the filter; the first n are already shown. It avoids
+// dereferencing the entries, which would cost as much as the filter itself.
 func (l *List[S, T]) keep(n int, entries []*entry[T], things []T) {
-	f, passed, shown := l.filter, l.passed[:n], l.shown[:n] // not longer than what is read
+	f, passed, shown := l.filter, l.passed[:n], l.shown[:n] // in place: writes never overtake reads
 	for i, it := range things[n:] {
 		if f.Match(it) {
 			passed, shown = append(passed, entries[n+i]), append(shown, it)
@@ -140,10 +140,10 @@ func (l *List[S, T]) keep(n int, entries []*entry[T], things []T) {
 	}
 }
 
-// Typing says that the filter has the focus.
+// Typing reports whether the filter has focus.
 func (l *List[S, T]) Typing() bool { return l.input.Focused() }
 
-// Type edits the filter. The list moves with the arrows meanwhile.
+// Type edits the filter. The arrow keys still move the cursor in the list.
 func (l *List[S, T]) Type(msg tea.Msg) tea.Cmd {
 	if k, ok := msg.(tea.KeyPressMsg); ok {
 		switch k.String() {
@@ -169,8 +169,8 @@ func (l *List[S, T]) Type(msg tea.Msg) tea.Cmd {
 	return cmd
 }
 
-// selectFirst puts the cursor on the first thing, not on its heading: what is done
-// next should be done to a match, not to a group of them.
+// selectFirst puts the cursor on the first item rather than its heading, so that the next
+// action applies to one match and not to a whole group.
 func (l *List[S, T]) selectFirst() {
 	for it := range l.Lines(false) {
 		l.table.Select(it.Key())
@@ -178,7 +178,7 @@ func (l *List[S, T]) selectFirst() {
 	}
 }
 
-// Unfilter takes the filter away, and says whether there was one.
+// Unfilter clears the filter and reports whether there was one.
 func (l *List[S, T]) Unfilter() bool {
 	had := l.query != ""
 	l.input.Blur()
@@ -186,8 +186,8 @@ func (l *List[S, T]) Unfilter() bool {
 	return had
 }
 
-// Do carries out a key of a list, and says whether it was one. Sort is not: its menu
-// is a dialog, which only the screen can open. To open a heading is to fold it.
+// Do handles a list binding and reports whether id was one. It does not handle Sort, because
+// only the screen can open that dialog. Open on a heading collapses or expands it.
 func (l *List[S, T]) Do(id keymap.ID) bool {
 	switch {
 	case move(&l.table, id):
@@ -209,19 +209,20 @@ func (l *List[S, T]) Do(id keymap.ID) bool {
 	return true
 }
 
-// Back clears, in this order: the filter, the marks; false when there was nothing.
+// Back clears the filter or, if there is none, the marks. It reports whether it cleared
+// anything.
 func (l *List[S, T]) Back() bool {
 	return l.Unfilter() || l.Unmark()
 }
 
-// Unmark takes all marks away, and says whether there were any.
+// Unmark clears all marks and reports whether there were any.
 func (l *List[S, T]) Unmark() bool {
 	had := l.table.ClearMarks()
 	l.marked = nil
 	return had
 }
 
-// Find returns the thing of a key.
+// Find returns the item with the given key.
 func (l *List[S, T]) Find(key string) (it T, ok bool) {
 	for _, it := range l.all {
 		if it.Key() == key {
@@ -231,8 +232,8 @@ func (l *List[S, T]) Find(key string) (it T, ok bool) {
 	return it, false
 }
 
-// Show puts the cursor on a thing, whatever hides it; false when there is none of
-// that key.
+// Show moves the cursor to the item with the given key, clearing a filter or expanding a
+// group that hides it. It reports whether the item exists.
 func (l *List[S, T]) Show(key string) bool {
 	it, ok := l.Find(key)
 	if !ok {
@@ -248,13 +249,14 @@ func (l *List[S, T]) Show(key string) bool {
 	return l.table.Select(key)
 }
 
-// All are the things in their order, hidden ones too.
+// All returns all items in order, including hidden ones.
 func (l *List[S, T]) All() []T { return l.all }
 
-// Shown are those that the filter lets through, in their order.
+// Shown returns the items that match the filter, in order.
 func (l *List[S, T]) Shown() []T { return l.shown }
 
-// Lines are the things that have a line, folded ones not; those on the screen, or all.
+// Lines yields the shown items outside collapsed groups. If onScreen is set, it yields only
+// the visible ones.
 func (l *List[S, T]) Lines(onScreen bool) iter.Seq[T] {
 	from, to := 0, rows[S, T]{l}.Len()
 	if onScreen {
@@ -269,14 +271,15 @@ func (l *List[S, T]) Lines(onScreen bool) iter.Seq[T] {
 	}
 }
 
-// Current is the thing under the cursor; none on a heading.
+// Current returns the item under the cursor; ok is false on a heading.
 func (l *List[S, T]) Current() (it T, ok bool) {
 	at := l.current()
 	return at.it, at.it != it
 }
 
-// Items are the marked things; without marks the one under the cursor, or those under
-// the heading. Marks on what is gone count: what is done was not meant for another.
+// Items returns the marked items. Without marks, it returns the item or the group under the
+// cursor. Marks on items that have disappeared still count as marks, so an action never
+// falls back to a different item.
 func (l *List[S, T]) Items() []T {
 	at := l.current()
 	switch {
@@ -291,20 +294,20 @@ func (l *List[S, T]) Items() []T {
 	return nil
 }
 
-// Marked are the marked things, those that the filter hides too.
+// Marked returns the marked items, including those hidden by the filter.
 func (l *List[S, T]) Marked() []T { return slices.Clone(l.marked) }
 
-// IsMarked reports whether a thing is marked.
+// IsMarked reports whether an item is marked.
 func (l *List[S, T]) IsMarked(it T) bool { return l.table.Marked(it.Key()) }
 
-// SetMarks marks the things of these keys, and nothing else.
+// SetMarks marks exactly the items with the given keys.
 func (l *List[S, T]) SetMarks(keys []string) {
 	l.table.SetMarks(keys)
 	l.collect()
 }
 
-// collect finds the marked things, each once: an engine under two names has the same
-// containers twice.
+// collect finds the marked items and removes duplicates, which occur when an engine is
+// configured under two names.
 func (l *List[S, T]) collect() {
 	l.marked = nil
 	if len(l.table.Marks()) == 0 {

@@ -5,43 +5,44 @@ import (
 	"slices"
 )
 
-// Part is things that are read together, as those of one engine. Set says that they
-// are others, or that what they are sorted by is.
+// Part is a set of items that are read together, such as one engine's containers. Call Set
+// when the items or their sort keys change.
 type Part[T Thing] struct {
 	things  []T
-	fresh   bool // they are not in the list yet
+	fresh   bool // not yet merged into the list
 	entries []entry[T]
-	round   int // of Merge, in which it was in the list last
-	rank    int // among the parts
+	round   int // the last Merge round that included this part
+	rank    int // position among the parts
 }
 
-// Set replaces the things, in the order in which equal ones are shown.
+// Set replaces the items. Their order breaks ties when sorting.
 func (p *Part[T]) Set(things []T) { p.things, p.fresh = things, true }
 
-// entry is a thing with what it is sorted by.
+// entry is an item with its sort keys.
 type entry[T Thing] struct {
 	it     T
 	part   *Part[T]
-	place  int // in its part
+	place  int // index in its part
 	group  string
-	first  *entry[T] // of the group, where headings come as they were loaded
+	first  *entry[T] // the group's first entry, if the grouping is AsLoaded
 	text   string
 	number float64
 }
 
-// loaded compares by the order of Merge and Set.
+// loaded compares entries by the order in which they were passed to Merge and Set.
 func loaded[T Thing](a, b *entry[T]) int {
 	return cmp.Or(cmp.Compare(a.part.rank, b.part.rank), cmp.Compare(a.place, b.place))
 }
 
-// Load takes the things of a new picture, in the order in which equal ones are shown.
+// Load replaces the items with those of a new snapshot. Their order breaks ties when
+// sorting.
 func (l *List[S, T]) Load(things []T) {
 	l.whole.Set(things)
 	l.Merge(&l.whole)
 }
 
-// Merge shows these parts. Only things that were Set since are sorted, into the
-// others, which are in order. Where nothing is new, it costs next to nothing.
+// Merge shows the given parts. It sorts only the parts that were Set since the last call and
+// merges them into the rest, so it is almost free when nothing has changed.
 func (l *List[S, T]) Merge(parts ...*Part[T]) {
 	changed := len(parts) != l.parts
 	l.parts = len(parts)
@@ -56,7 +57,7 @@ func (l *List[S, T]) Merge(parts ...*Part[T]) {
 		}
 	}
 	if !changed {
-		l.fit() // a warning may have come or gone
+		l.fit() // a warning may have appeared or disappeared
 		return
 	}
 	l.prepare(fresh)
@@ -78,7 +79,7 @@ func (l *List[S, T]) Merge(parts ...*Part[T]) {
 	l.sorted()
 }
 
-// enter makes the entries of a part, and adds them to some.
+// enter builds the part's entries and appends them to to.
 func (p *Part[T]) enter(to []*entry[T]) []*entry[T] {
 	p.entries = slices.Grow(p.entries[:0], len(p.things))
 	to = slices.Grow(to, len(p.things))
@@ -89,7 +90,7 @@ func (p *Part[T]) enter(to []*entry[T]) []*entry[T] {
 	return to
 }
 
-// sorted shows the ranked things anew.
+// sorted refreshes the list from the ranked entries.
 func (l *List[S, T]) sorted() {
 	l.all = l.all[:0]
 	for _, e := range l.ranked {

@@ -5,8 +5,8 @@ import (
 	"ringside/views/kit"
 )
 
-// move carries out a key that moves the cursor of a table or marks lines, and says
-// whether it was one.
+// move handles a binding that moves a table's cursor or marks rows, and reports whether id
+// was one.
 func move(t *kit.Table, id keymap.ID) bool {
 	do, ok := moves[id]
 	if ok {
@@ -29,7 +29,8 @@ var moves = map[keymap.ID]func(*kit.Table){
 	keymap.MarkAll:  func(t *kit.Table) { t.MarkAll() },
 }
 
-// MoveText carries out a key that moves a text or wraps it, and says whether it was one.
+// MoveText handles a binding that scrolls or wraps a text pane, and reports whether id was
+// one.
 func MoveText(p *kit.TextPane, id keymap.ID) bool {
 	do, ok := textMoves[id]
 	if ok {
@@ -52,8 +53,8 @@ var textMoves = map[keymap.ID]func(*kit.TextPane){
 	keymap.Wrap:     func(p *kit.TextPane) { p.SetWrap(!p.Wrapped()) },
 }
 
-// MoveTyping moves a table with the keys that a filter's input has no use for, named
-// as Bubble Tea names them, and says whether it was one.
+// MoveTyping handles the movement keys that a filter input does not use, and reports whether
+// key was one. Keys use Bubble Tea's names.
 func MoveTyping(t *kit.Table, key string) bool { return move(t, typed[key]) }
 
 var typed = map[string]keymap.ID{"up": keymap.Up, "down": keymap.Down, "pgup": keymap.PageUp, "pgdown": keymap.PageDown}

@@ -12,19 +12,19 @@ import (
 	"ringside/views/screen"
 )
 
-// Order is one way to sort: by a text or by a number. What is not known ("", NaN)
-// comes last in both directions.
+// Order is one way to sort, by text or by number. Unknown values ("" and NaN) come last in
+// both directions.
 type Order[T Thing] struct {
 	ID, Letter, Title string
-	Down              bool // the largest first, unless it is turned around
+	Down              bool // descending by default
 	Text              func(T) string
 	Number            func(T) float64
 }
 
-// descending says which way the order goes now.
+// descending reports whether the current sort is descending.
 func (l *List[S, T]) descending() bool { return l.order.Down != l.reverse }
 
-// prepare computes what compare looks at: a thing is compared many times.
+// prepare computes the sort keys once, since each item is compared many times.
 func (l *List[S, T]) prepare(entries []*entry[T]) {
 	for _, e := range entries {
 		if l.order.Number != nil {
@@ -59,8 +59,8 @@ func (l *List[S, T]) compare(a, b *entry[T]) int {
 	return c
 }
 
-// compareNumbers compares for an order, down the largest first. NaN, what is not
-// known, comes last in both directions.
+// compareNumbers compares a and b, descending if down is set. NaN means unknown and comes
+// last in both directions.
 func compareNumbers(a, b float64, down bool) int {
 	switch na, nb := math.IsNaN(a), math.IsNaN(b); {
 	case na && nb:
@@ -75,7 +75,7 @@ func compareNumbers(a, b float64, down bool) int {
 	return cmp.Compare(a, b)
 }
 
-// compareTexts compares as compareNumbers does; "" is not known.
+// compareTexts is like compareNumbers, with "" meaning unknown.
 func compareTexts(a, b string, down bool) int {
 	switch {
 	case a == b:
@@ -90,7 +90,7 @@ func compareTexts(a, b string, down bool) int {
 	return strings.Compare(a, b)
 }
 
-// sort puts everything in order anew, as after another order was chosen.
+// sort re-sorts all items, for example after the order changes.
 func (l *List[S, T]) sort() {
 	l.table.Sort, l.table.Reverse = l.order.ID, l.descending()
 	l.prepare(l.ranked)
@@ -98,7 +98,7 @@ func (l *List[S, T]) sort() {
 	l.sorted()
 }
 
-// AskOrder offers the orders, and sorts by the one that is picked.
+// AskOrder opens the sort menu and applies the chosen order.
 func (l *List[S, T]) AskOrder() tea.Cmd {
 	items := make([]kit.Item, len(l.kind.Orders))
 	for i, o := range l.kind.Orders {
@@ -112,17 +112,17 @@ func (l *List[S, T]) AskOrder() tea.Cmd {
 	}})
 }
 
-// Changed says that what an order of that ID goes by is another than at Load.
+// Changed tells the list that the sort keys for order id have changed since Load.
 func (l *List[S, T]) Changed(id string) {
 	if l.order.ID == id {
 		l.sort()
 	}
 }
 
-// SortedBy is the ID of the order.
+// SortedBy returns the ID of the current order.
 func (l *List[S, T]) SortedBy() string { return l.order.ID }
 
-// SortBy sorts by an order of that ID.
+// SortBy selects the order with the given ID.
 func (l *List[S, T]) SortBy(id string) {
 	i := slices.IndexFunc(l.kind.Orders, func(o Order[T]) bool { return o.ID == id })
 	if i < 0 {

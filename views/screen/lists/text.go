@@ -9,23 +9,22 @@ import (
 	"ringside/views/kit"
 )
 
-// Text is a page of text that was opened: it scrolls, and shows only the lines that
-// somebody asks for.
+// Text is a scrollable page of text with a line filter.
 type Text struct {
 	*kit.TextPane
 	prompt *kit.Prompt
 	query  string
-	fill   func() // writes the lines anew
+	fill   func() // regenerates the lines
 }
 
-// NewText returns a page that asks by a prompt; fill writes its lines.
+// NewText returns a Text that reads its filter from prompt; fill generates its lines.
 func NewText(prompt *kit.Prompt, fill func()) *Text {
 	t := &Text{TextPane: kit.NewTextPane(), prompt: prompt, fill: fill}
 	t.SetWrap(true)
 	return t
 }
 
-// Do carries out a key of a text, and says whether it was one.
+// Do handles a text binding and reports whether id was one.
 func (t *Text) Do(theme *kit.Theme, id keymap.ID) bool {
 	if id == keymap.Search {
 		t.prompt.Open(theme, kit.PromptOptions{Title: "only", Hint: "words  ~fuzzy  !not", Value: t.query, Live: t.Only,
@@ -36,14 +35,14 @@ func (t *Text) Do(theme *kit.Theme, id keymap.ID) bool {
 	return MoveText(t.TextPane, id)
 }
 
-// Only shows the lines that match.
+// Only shows just the lines that match query.
 func (t *Text) Only(query string) {
 	t.query = query
 	t.Jump(false)
 	t.fill()
 }
 
-// Back shows all lines again, and says whether some were hidden.
+// Back clears the filter and reports whether there was one.
 func (t *Text) Back() bool {
 	had := t.query != ""
 	t.Only("")
@@ -52,7 +51,7 @@ func (t *Text) Back() bool {
 
 var lineFilter = kit.Language[string]{Text: strings.ToLower, Name: strings.ToLower}
 
-// Matching are the lines that are asked for.
+// Matching returns the lines that match the filter.
 func (t *Text) Matching(lines []string) []string {
 	if t.query == "" {
 		return lines
@@ -66,7 +65,8 @@ func (t *Text) Matching(lines []string) []string {
 	return kept
 }
 
-// Note says what is asked for, and how far the text was scrolled; "" when all is shown.
+// Note describes the filter or the scroll position. It returns "" if all the text is
+// visible.
 func (t *Text) Note() string {
 	if t.query != "" {
 		return "only " + t.query + " "

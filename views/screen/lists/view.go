@@ -9,14 +9,15 @@ import (
 	"ringside/views/kit"
 )
 
-// Restyle sets the theme; marker shows the cursor by a sign only.
+// Restyle sets the theme. If marker is set, the cursor is shown as a marker only.
 func (l *List[S, T]) Restyle(t *kit.Theme, marker bool) {
 	l.theme, l.table.Theme, l.table.Marker = t, t, marker
 	l.input.Restyle(t)
 	l.Recount()
 }
 
-// Recount counts anew, where that what is counted changed in things that did not.
+// Recount recomputes the counts. Call it when the counted values change but the items do
+// not.
 func (l *List[S, T]) Recount() {
 	l.counted, l.brief = l.kind.Counts(l.s, l.all), ""
 	if l.kind.Brief != nil {
@@ -27,13 +28,13 @@ func (l *List[S, T]) Recount() {
 	}
 }
 
-// Resize sets the size: a line for the status, the table, a line for the foot.
+// Resize sets the total size, including the status line and the footer.
 func (l *List[S, T]) Resize(w, h int) {
 	other := w != l.w
 	l.w, l.h = w, h
 	l.fit()
 	if other {
-		l.Recount() // for this room
+		l.Recount() // the counts depend on the width
 	}
 }
 
@@ -50,10 +51,10 @@ func (l *List[S, T]) feet() int {
 	return 1
 }
 
-// warnings are what is wrong with the filter, and what the screen has to say.
+// warnings returns the filter's errors and the screen's own warnings.
 func (l *List[S, T]) warnings() (out []string) {
 	if len(l.filter.Unknown) > 0 {
-		out = append(out, fmt.Sprintf("no field %s; fields: %s", strings.Join(l.filter.Unknown, ", "), l.kind.Language.Names()))
+		out = append(out, fmt.Sprintf("unknown field %s; fields: %s", strings.Join(l.filter.Unknown, ", "), l.kind.Language.Names()))
 	}
 	if l.kind.Warnings != nil {
 		out = append(out, l.kind.Warnings(l.s)...)
@@ -61,11 +62,11 @@ func (l *List[S, T]) warnings() (out []string) {
 	return out
 }
 
-// View draws the list, and below it what is to be said of the thing under the cursor.
+// View draws the list, with a footer for the item under the cursor.
 func (l *List[S, T]) View() string { return l.ViewBelow(l.Status()) }
 
-// ViewBelow is View with other lines than the status at its top, or more of them: the
-// frame is higher by those.
+// ViewBelow is like View, but draws lines in place of the status line. Each extra line makes
+// the frame taller.
 func (l *List[S, T]) ViewBelow(lines ...string) string {
 	t, h := l.theme, l.h-1+len(lines)
 	l.table.Empty = l.empty
@@ -85,13 +86,13 @@ func (l *List[S, T]) ViewBelow(lines ...string) string {
 		lines = append(lines, style.Paint(kit.Fit("  "+text, l.w, false, t.Glyph.Ellipsis)))
 	}
 	out := strings.Join(lines, "\n")
-	if small { // hardly any room
+	if small { // too short for the minimum layout
 		return strings.Join(kit.Lines(out, l.w, h), "\n")
 	}
 	return out
 }
 
-// Status is the first line: the filter, or what there is; how it is shown.
+// Status returns the first line: the filter or the counts, then the sort order and grouping.
 func (l *List[S, T]) Status() string {
 	t := l.theme
 	bullet := " " + t.Glyph.Bullet + " "
@@ -116,9 +117,9 @@ func (l *List[S, T]) Status() string {
 	if l.brief != "" && kit.Width(left)+1+kit.Width(marked) > l.w {
 		left = " " + l.brief
 	}
-	if !l.kind.ShowOrder && kit.Width(left)+1+kit.Width(right) > l.w { // the heading has a sign for the order: the counts matter more
+	if !l.kind.ShowOrder && kit.Width(left)+1+kit.Width(right) > l.w { // prefer the counts; the column header also shows the order
 		right = marked + " "
-		if l.brief != "" && marked == "" { // they fit to the last column
+		if l.brief != "" && marked == "" { // let the counts use the last column
 			right = ""
 		}
 	}
@@ -128,7 +129,7 @@ func (l *List[S, T]) Status() string {
 	return kit.Join(left, t.Dim.Paint(" "+right), l.w, t.Glyph.Ellipsis)
 }
 
-// Cursor is the place of the text cursor within View, nil for none.
+// Cursor returns the position of the text cursor within View, or nil.
 func (l *List[S, T]) Cursor() *tea.Cursor {
 	c := l.input.Cursor()
 	if c != nil {

@@ -1,5 +1,5 @@
-// Package releases says in words what screens show of deploys and swaps: the run that
-// works on a service, how far it is, how a gate ended, and what is kept for a rollback.
+// Package releases describes deploys and swaps for screens: a service's current run, its
+// progress, the gate's result and what is kept for rollback.
 package releases
 
 import (
@@ -15,8 +15,8 @@ import (
 	"ringside/views/kit"
 )
 
-// Going finds by the key of a service the run that works on it now, or else the
-// newest one that was left half way. runs are the newest first.
+// Going maps each service's key to its active run or, failing that, its newest unfinished
+// run. runs must be sorted newest first.
 func Going(runs []actions.RunRecord) map[string]*actions.RunRecord {
 	out := map[string]*actions.RunRecord{}
 	for i := range runs {
@@ -33,10 +33,10 @@ func Going(runs []actions.RunRecord) map[string]*actions.RunRecord {
 	return out
 }
 
-// Gate is how a release did at its gate.
+// Gate is a release's result at the gate.
 type Gate struct {
-	Status   actions.Status // "": not known
-	Previews int64          // good ones
+	Status   actions.Status // "" if unknown
+	Previews int64          // successful test requests
 }
 
 func (g Gate) String() string {
@@ -51,7 +51,7 @@ func (g Gate) String() string {
 	return ""
 }
 
-// Gates finds by the run that deployed a release how its last gate ended.
+// Gates maps the ID of the run that deployed a release to the release's latest gate result.
 func Gates(runs []actions.RunRecord) map[string]Gate {
 	out := map[string]Gate{}
 	for by, s := range service.Gates(runs) {
@@ -60,7 +60,7 @@ func Gates(runs []actions.RunRecord) map[string]Gate {
 	return out
 }
 
-// drainOf is how long a run gives the old colour to finish.
+// drainOf returns how long a run lets the old colour drain.
 func drainOf(r *actions.RunRecord) time.Duration {
 	var p struct {
 		Drain time.Duration `json:"drain"`
@@ -68,7 +68,7 @@ func drainOf(r *actions.RunRecord) time.Duration {
 			Drain time.Duration `json:"drain"`
 		} `json:"swap"`
 	}
-	if json.Unmarshal(r.Params, &p) != nil { // of another version: not known
+	if json.Unmarshal(r.Params, &p) != nil { // written by another version, so unknown
 		return 0
 	}
 	if p.Swap != nil {
@@ -77,7 +77,7 @@ func drainOf(r *actions.RunRecord) time.Duration {
 	return p.Drain
 }
 
-// stepNow is the step that runs, or the last one that began; nil before the first.
+// stepNow returns the running step, or else the last one started, or nil if none has.
 func stepNow(r *actions.RunRecord) (now *actions.StepRecord) {
 	for i := range r.Steps {
 		s := &r.Steps[i]
@@ -91,8 +91,8 @@ func stepNow(r *actions.RunRecord) (now *actions.StepRecord) {
 	return now
 }
 
-// Amount is how far a running step is: a drain counts sessions and time down, a
-// window of watching the time, the rest says how much of how much.
+// Amount describes a running step's progress: open sessions and time left for a drain, time
+// left for a watch window, and "n of m" for anything else.
 func Amount(r *actions.RunRecord, s *actions.StepRecord, now time.Time) string {
 	switch {
 	case s.Status != actions.Running || s.Total <= 0:
@@ -109,7 +109,7 @@ func Amount(r *actions.RunRecord, s *actions.StepRecord, now time.Time) string {
 	return fmt.Sprintf("%d of %d %s", s.Done, s.Total, s.Unit)
 }
 
-// verbOf is what a run does, in one word or two.
+// verbOf returns a short name for what a run does.
 func verbOf(r *actions.RunRecord) string {
 	verb, _ := strings.CutPrefix(r.Kind, "service.")
 	if verb == "deploy" && strings.HasPrefix(r.Title, "deploy and swap") {
@@ -118,10 +118,10 @@ func verbOf(r *actions.RunRecord) string {
 	return verb
 }
 
-// InShort is a run in a few words: "swap 3/6: drain blue, 2 open, 8s left".
+// InShort summarises a run: "swap 3/6: drain blue, 2 open, 8s left".
 func InShort(r *actions.RunRecord, now time.Time) string {
 	if !r.Alive {
-		return verbOf(r) + " left half way"
+		return verbOf(r) + " unfinished"
 	}
 	count := r.Tally()
 	text := fmt.Sprintf("%s %d/%d", verbOf(r), count.Good, count.All)
@@ -134,14 +134,14 @@ func InShort(r *actions.RunRecord, now time.Time) string {
 	return text
 }
 
-// shortName is a step's name up to its details.
+// shortName returns a step's name without the details after the colon.
 func shortName(name string) string {
 	name, _, _ = strings.Cut(name, ":")
 	return name
 }
 
-// Watched is what a run saw while it watched the new colour with its users: "green held
-// for 10s: 81 answers, 0 errors"; "" when it did not, or has not ended that.
+// Watched returns the result of watching the new colour under live traffic: the last output
+// line of the watch step. It returns "" if no such step has succeeded.
 func Watched(r *actions.RunRecord) string {
 	for _, s := range r.Steps {
 		if n := len(s.Output); n > 0 && s.Unit == "seconds" && s.Status == actions.Succeeded {
@@ -151,7 +151,7 @@ func Watched(r *actions.RunRecord) string {
 	return ""
 }
 
-// Held finds the hold under which a colour is kept for a rollback.
+// Held returns the hold that keeps a colour for rollback.
 func Held(c *impact.ColourState, holds []actions.Hold, now time.Time) (actions.Hold, bool) {
 	for _, p := range c.Places {
 		for _, h := range holds {

@@ -1,5 +1,5 @@
-// Package screentest drives screens in tests as the console does: it presses keys,
-// carries out commands, and looks at frames.
+// Package screentest drives screens in tests the way the console does: it presses keys, runs
+// commands and inspects frames.
 package screentest
 
 import (
@@ -18,23 +18,25 @@ import (
 	"ringside/views/screen"
 )
 
-// Robot is the console of one screen. A package's own robot embeds it and is its R:
-// what can be chained returns that, so that both kinds of steps go into one chain.
+// Robot stands in for the console for one screen. A package's own robot embeds it and passes
+// its own type as R. Chainable methods return R, so the methods of both can be mixed in one
+// chain.
 type Robot[R any] struct {
 	T     testing.TB
-	Fresh func()    // brings the world up to date before each tick; nil: it stands still
-	Hold  bool      // commands are kept instead of being carried out
-	Held  []tea.Cmd // those
+	Fresh func()    // if set, updates the test's state before each tick
+	Hold  bool      // queue commands instead of running them
+	Held  []tea.Cmd // the queued commands
 
 	self     R
 	room     *screen.Room
 	snapshot func() screen.Snapshot
 	keys     *keymap.Map
-	sent     []tea.Msg // what the screen asked of the console
+	sent     []tea.Msg // the screen's requests to the console
 	w, h     int
 }
 
-// Start shows a screen in colours with its first snapshot. It is closed when the test ends.
+// Start shows a screen in colour with its first snapshot. The screen is closed when the test
+// ends.
 func (r *Robot[R]) Start(t testing.TB, self R, s screen.Screen, snapshot func() screen.Snapshot, w, h int) {
 	t.Helper()
 	keys, faults := keymap.New(keymap.Table, nil)
@@ -48,7 +50,7 @@ func (r *Robot[R]) Start(t testing.TB, self R, s screen.Screen, snapshot func() 
 	r.Tick()
 }
 
-// Resize gives the screen another size.
+// Resize resizes the screen.
 func (r *Robot[R]) Resize(w, h int) {
 	r.w, r.h = w, h
 	r.room.Resize(w, h)
@@ -62,8 +64,8 @@ func (r *Robot[R]) Tick() {
 	r.Run(r.room.Refresh(r.snapshot()))
 }
 
-// Run carries a command out. What it answers goes to the screen, what it asks of the
-// console is kept for Last.
+// Run runs a command. Its result goes to the screen, except that requests to the console are
+// recorded for Last.
 func (r *Robot[R]) Run(cmd tea.Cmd) {
 	if cmd == nil {
 		return
@@ -85,7 +87,7 @@ func (r *Robot[R]) Run(cmd tea.Cmd) {
 	}
 }
 
-// Release carries out what was held, and holds no more.
+// Release runs the queued commands and stops queueing.
 func (r *Robot[R]) Release() {
 	held := r.Held
 	r.Hold, r.Held = false, nil
@@ -94,7 +96,7 @@ func (r *Robot[R]) Release() {
 	}
 }
 
-// Press presses keys, named as kittest.Key names them.
+// Press presses keys, using the names that kittest.Key accepts.
 func (r *Robot[R]) Press(keys ...string) R {
 	r.T.Helper()
 	for _, k := range keys {
@@ -106,7 +108,7 @@ func (r *Robot[R]) Press(keys ...string) R {
 		id, ok := r.keys.Lookup(r.room.Scopes(), msg.String())
 		switch {
 		case !ok:
-			r.T.Fatalf("key %q means nothing in %v", k, r.room.Scopes())
+			r.T.Fatalf("key %q is not bound in %v", k, r.room.Scopes())
 		case id == keymap.Back:
 			r.room.Back()
 		default:
@@ -116,7 +118,7 @@ func (r *Robot[R]) Press(keys ...string) R {
 	return r.self
 }
 
-// Text types a text.
+// Text types s.
 func (r *Robot[R]) Text(s string) R {
 	r.T.Helper()
 	for _, c := range s {
@@ -129,7 +131,7 @@ func (r *Robot[R]) Text(s string) R {
 	return r.self
 }
 
-// Last is what the screen asked of the console last, nil for nothing.
+// Last returns the screen's latest request to the console, or nil.
 func (r *Robot[R]) Last() tea.Msg {
 	if len(r.sent) == 0 {
 		return nil
@@ -137,17 +139,17 @@ func (r *Robot[R]) Last() tea.Msg {
 	return r.sent[len(r.sent)-1]
 }
 
-// Answer closes the dialog that was asked for last with a result.
+// Answer closes the most recently requested dialog with result.
 func (r *Robot[R]) Answer(result any) {
 	r.T.Helper()
 	o, ok := r.Last().(screen.Overlay)
 	if !ok {
-		r.T.Fatalf("no dialog was asked for, but %#v", r.Last())
+		r.T.Fatalf("want a dialog request, got %#v", r.Last())
 	}
 	r.Run(screen.Send(o.Answer(result)))
 }
 
-// Frame is what is shown, checked and without its styles.
+// Frame validates the current frame and returns it without styles.
 func (r *Robot[R]) Frame() string {
 	r.T.Helper()
 	f := r.room.View()
@@ -167,7 +169,7 @@ func (r *Robot[R]) See(parts ...string) R {
 	return r.self
 }
 
-// Miss fails if one of the parts is on screen.
+// Miss fails if any of the parts is on screen.
 func (r *Robot[R]) Miss(parts ...string) R {
 	r.T.Helper()
 	f := r.Frame()
@@ -188,7 +190,7 @@ func (r *Robot[R]) Until(what string, ok func() bool) {
 			return
 		}
 		if time.Now().After(end) {
-			r.T.Fatalf("%s did not come about:\n%s", what, r.Frame())
+			r.T.Fatalf("timed out waiting for %s:\n%s", what, r.Frame())
 		}
 	}
 }
@@ -196,14 +198,14 @@ func (r *Robot[R]) Until(what string, ok func() bool) {
 // Await ticks until all parts are on screen.
 func (r *Robot[R]) Await(what string, parts ...string) {
 	r.T.Helper()
-	r.Until(fmt.Sprintf("%s, %q,", what, parts), func() bool {
+	r.Until(fmt.Sprintf("%s %q", what, parts), func() bool {
 		f := r.Frame()
 		return !slices.ContainsFunc(parts, func(p string) bool { return !strings.Contains(f, p) })
 	})
 }
 
-// Looks compares the frame with golden files, NAME-WIDTH in colours and
-// NAME-WIDTH-ascii, and checks it in the other looks too. It leaves the screen in ASCII.
+// Looks compares the frame with the golden files NAME-WIDTH (colour) and NAME-WIDTH-ascii,
+// and validates it in the other themes. It leaves the screen in ASCII mode.
 func (r *Robot[R]) Looks(name string) R {
 	r.T.Helper()
 	name = fmt.Sprintf("%s-%d", name, r.w)
@@ -216,7 +218,7 @@ func (r *Robot[R]) Looks(name string) R {
 	return r.self
 }
 
-// ASCII fails if there is more than ASCII on screen.
+// ASCII fails if the frame contains non-ASCII characters.
 func (r *Robot[R]) ASCII() {
 	r.T.Helper()
 	f := r.Frame()

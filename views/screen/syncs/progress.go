@@ -8,17 +8,17 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Progress is how far the runs of a sync are.
+// Progress is the combined progress of a sync's active runs.
 type Progress struct {
-	Runs        []*actions.RunRecord // that are going on, newest first
-	Tags, Ended int                  // steps of them, and those that are over
-	Done, Total int64                // bytes of the steps that have begun
-	Waiting     int                  // steps that have not: nobody knows their size yet
-	Left        time.Duration        // until what has begun is through
+	Runs        []*actions.RunRecord // active runs, newest first
+	Tags, Ended int                  // total and finished steps
+	Done, Total int64                // bytes, for the steps that have started
+	Waiting     int                  // steps not yet started, whose size is unknown
+	Left        time.Duration        // until the started steps finish
 	LeftKnown   bool
 }
 
-// Share is how much of what has begun is there; false when nobody knows.
+// Share returns the completed fraction of the started steps, or false if it is unknown.
 func (p Progress) Share() (float64, bool) {
 	if p.Total <= 0 {
 		return 0, false
@@ -26,11 +26,11 @@ func (p Progress) Share() (float64, bool) {
 	return float64(p.Done) / float64(p.Total), true
 }
 
-// Going says that a run is going on.
+// Going reports whether a run is in progress.
 func Going(r *actions.RunRecord) bool { return r.Alive && !r.Status.Final() }
 
-// progress sums the runs of a sync up. Steps are known by the registry they write
-// to: one run may be of several syncs.
+// progress totals a sync's active runs. One run can cover several syncs, so steps are
+// matched by their target registry.
 func progress(y *Sync, runs []actions.RunRecord) (p Progress) {
 	for i := range runs {
 		r := &runs[i]
@@ -60,16 +60,16 @@ func progress(y *Sync, runs []actions.RunRecord) (p Progress) {
 	return p
 }
 
-// Of says that a run is of a sync, by the key of its target.
+// Of reports whether r is a run of the sync with the given target key.
 func Of(r *actions.RunRecord, sync string) bool {
 	return r.Kind == "sync.run" && slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == sync })
 }
 
-// paceOver is how many samples of a second a pace is taken over: bytes go in bursts,
-// and what is left of a time is not to jump with them.
+// paceOver is the number of one-second samples averaged for the transfer rate. Data moves in
+// bursts, and the time remaining should not jump with them.
 const paceOver = 8
 
-// pace is how fast the sync moved over the last seconds; 0 when nobody here knows.
+// pace returns the sync's recent transfer rate, or 0 if this process does not know it.
 func (y *Sync) pace() float64 {
 	if !y.Flowing {
 		return 0

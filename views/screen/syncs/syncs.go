@@ -1,5 +1,5 @@
-// Package syncs is how the syncs of a fleet are, for the screens that show them: how
-// far each target is behind, what is on its way to it and how long that takes.
+// Package syncs computes the state of a fleet's syncs for screens: how far behind each
+// target is, what is being copied and how long that will take.
 package syncs
 
 import (
@@ -15,25 +15,25 @@ import (
 	"ringside/views/kit"
 )
 
-// Sync is one sync as it is seen now.
+// Sync is the current state of one sync.
 type Sync struct {
 	Spec     *fleet.Sync
 	Target   fleet.Target
 	Entry    watch.Entry
 	Facts    *registry.Facts    // the last comparison; nil before the first
-	Activity *registry.Activity // what moved last in this process; nil when nothing did
-	Flowing  bool               // it moves now
-	Progress Progress           // of the runs that are going on, in any process
+	Activity *registry.Activity // this process's latest transfers; nil if there were none
+	Flowing  bool               // data is being transferred now
+	Progress Progress           // covers active runs in any process
 	Status   Status
 }
 
-// Source names the source that compares a sync.
+// Source returns the name of the source that compares a sync.
 func Source(sync string) string { return "registry/" + sync }
 
-// fresh is how old what moves may be: it is reported four times a second.
+// fresh is the maximum age of current activity, which is reported four times a second.
 const fresh = 3 * time.Second
 
-// Read lists the syncs in the order of the fleet.
+// Read returns the syncs in fleet order.
 func Read(f *fleet.Fleet, s *watch.State, runs []actions.RunRecord, now time.Time) []Sync {
 	out := make([]Sync, len(f.Syncs))
 	for i := range f.Syncs {
@@ -51,7 +51,8 @@ func Read(f *fleet.Fleet, s *watch.State, runs []actions.RunRecord, now time.Tim
 	return out
 }
 
-// Rate is how many bytes a second go to the target; false when nobody here knows.
+// Rate returns the transfer rate in bytes per second, or false if this process does not know
+// it.
 func (y *Sync) Rate() (float64, bool) {
 	if !y.Flowing {
 		return 0, false
@@ -59,8 +60,8 @@ func (y *Sync) Rate() (float64, bool) {
 	return y.Activity.Rate, true
 }
 
-// Insecure says which connections of the sync are not verified and why, "" when all
-// of them are.
+// Insecure describes which of the sync's connections are unverified and why. It returns ""
+// if all are verified.
 func (y *Sync) Insecure() string {
 	if y.Facts == nil {
 		return ""
@@ -74,21 +75,21 @@ func (y *Sync) Insecure() string {
 	return strings.Join(out, "; ")
 }
 
-// Kind is how a sync is.
+// Kind classifies a sync's status.
 type Kind uint8
 
-// Kinds of a status. What could not be read is never Equal.
+// Status kinds. A sync that could not be read is never Equal.
 const (
-	Unread     Kind = iota // not compared so far
+	Unread     Kind = iota // not compared yet
 	Unreadable             // one of the registries cannot be read
-	Stale                  // not compared for a while
+	Stale                  // not compared recently
 	Unsure                 // some tags could not be read
-	Behind                 // the target lacks something
-	Moving                 // a run brings it
+	Behind                 // the target is missing tags
+	Moving                 // a run is copying
 	Equal                  // the target has everything
 )
 
-// Status is a kind with its word: "3 behind", "refused".
+// Status is a Kind and its label, such as "3 behind" or "refused".
 type Status struct {
 	Kind Kind
 	Word string
@@ -108,7 +109,7 @@ func status(y *Sync, now time.Time) Status {
 	case f == nil:
 		return Status{Unread, "not read"}
 	case f.Swept.IsZero():
-		return Status{Unread, "first look"}
+		return Status{Unread, "comparing"}
 	case impact.SyncStale(f, now):
 		return Status{Stale, "stale"}
 	case f.Counts.Behind() > 0:
@@ -119,17 +120,17 @@ func status(y *Sync, now time.Time) Status {
 	return Status{Equal, "equal"}
 }
 
-// Current says that what is known of the sync is of now.
+// Current reports whether the status reflects a recent, successful comparison.
 func (s Status) Current() bool { return s.Kind != Unread && s.Kind != Unreadable && s.Kind != Stale }
 
-// Look is the sign of a status.
+// Look returns the glyph and style for a status.
 func (s Status) Look(t *kit.Theme) (glyph string, style kit.Style) {
 	g := t.Glyph
 	return [...]string{g.Unknown, g.Bad, g.Stale, g.Unknown, g.Warn, g.Busy, g.Good}[s.Kind],
 		[...]kit.Style{t.Unknown, t.Bad, t.Warn, t.Unknown, t.Warn, t.Busy, t.Good}[s.Kind]
 }
 
-// Size is bytes in decimal units, as lines are measured: "18.2 MB".
+// Size formats a byte count in decimal units, as is usual for networks: "18.2 MB".
 func Size(n int64) string {
 	if n < 1000 {
 		return fmt.Sprintf("%d B", n)
@@ -145,5 +146,5 @@ func Size(n int64) string {
 	return fmt.Sprintf("%.0f %cB", f, units[u])
 }
 
-// Speed is bytes a second: "5.9 MB/s".
+// Speed formats a rate in bytes per second: "5.9 MB/s".
 func Speed(rate float64) string { return Size(int64(rate)) + "/s" }

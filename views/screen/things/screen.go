@@ -14,14 +14,14 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is a page with a list of things; one that was opened lies on top.
+// Screen is a page that lists things and shows the details of an opened one.
 type Screen struct {
 	name string
 	read func(*screen.Snapshot) []screen.Thing
 	look screen.Look
 	snap screen.Snapshot
 	list *lists.List[*Screen, *item]
-	open string // key of the thing that is opened, "" for the list
+	open string // key of the open thing; "" shows the list
 	text *kit.TextPane
 	w, h int
 }
@@ -33,7 +33,7 @@ type item struct{ screen.Thing }
 
 func (it *item) Key() string { return it.Target.Key() }
 
-// New returns the page of a system of that name.
+// New returns the page for the named system.
 func New(name string, read func(*screen.Snapshot) []screen.Thing) *Screen {
 	s := &Screen{name: name, read: read, text: kit.NewTextPane()}
 	s.list = lists.New(s, &kind)
@@ -43,14 +43,14 @@ func New(name string, read func(*screen.Snapshot) []screen.Thing) *Screen {
 }
 
 var kind = lists.Kind[*Screen, *item]{
-	Empty: "there is nothing",
+	Empty: "nothing to show",
 	Columns: []lists.Column[*Screen, *item]{
 		{Column: kit.Column{Key: "trouble", Min: 2, Want: 2}, Cell: func(s *Screen, it *item) kit.Cell {
 			glyph, style := it.Sign.Look(s.look.Theme)
 			return kit.Cell{Text: glyph, Style: style}
 		}},
 		{Column: kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 20, Flex: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Target.String()} }},
-		{Column: kit.Column{Key: "says", Title: "SAYS", Min: 24, Want: 80}, Cell: func(s *Screen, it *item) kit.Cell {
+		{Column: kit.Column{Key: "says", Title: "STATUS", Min: 24, Want: 80}, Cell: func(s *Screen, it *item) kit.Cell {
 			_, style := it.Sign.Look(s.look.Theme)
 			if it.Sign == glance.Good {
 				style = ""
@@ -65,7 +65,7 @@ var kind = lists.Kind[*Screen, *item]{
 		}},
 	},
 	Orders: []lists.Order[*item]{
-		{ID: "trouble", Letter: "t", Title: "trouble first", Down: true, Number: func(it *item) float64 { return float64(Rank(it.Sign)) }},
+		{ID: "trouble", Letter: "t", Title: "problems first", Down: true, Number: func(it *item) float64 { return float64(Rank(it.Sign)) }},
 		{ID: "name", Letter: "n", Title: "name", Text: func(it *item) string { return it.Target.String() }},
 		{ID: "site", Letter: "s", Title: "site", Text: func(it *item) string { return it.Target.Site }},
 	},
@@ -94,15 +94,15 @@ func counts(all []*item) string {
 			well++
 		}
 	}
-	return fmt.Sprintf("%d of %d well", well, len(all))
+	return fmt.Sprintf("%d of %d OK", well, len(all))
 }
 
-// Rank orders signs by how much they need a human.
+// Rank orders signs by urgency.
 func Rank(s glance.Sign) int {
 	return map[glance.Sign]int{glance.Bad: 5, glance.Warn: 4, glance.Unknown: 3, glance.Busy: 2, glance.Off: 1}[s]
 }
 
-// Name implements screen.Screen, as do the methods below.
+// Name and the methods below implement screen.Screen.
 func (s *Screen) Name() string                 { return s.name }
 func (s *Screen) Turn(int) tea.Cmd             { return nil }
 func (s *Screen) Typing() bool                 { return s.list.Typing() }
@@ -166,7 +166,7 @@ func (s *Screen) copy() tea.Cmd {
 	return screen.Send(screen.Copy{What: glance.Count(len(names), "name"), Text: strings.Join(names, "\n")})
 }
 
-// Back leaves, in this order: the thing, the filter, the marks, the page.
+// Back closes the open thing, or else clears the filter, or else the marks.
 func (s *Screen) Back() bool {
 	if s.open == "" {
 		return s.list.Back()
@@ -175,7 +175,7 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Show opens a thing by its key; "" is the list.
+// Show opens the thing with the given key; "" shows the list.
 func (s *Screen) Show(key string) tea.Cmd {
 	s.open = ""
 	if s.list.Show(key) {
@@ -197,7 +197,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	return nil
 }
 
-// fill writes the thing that is opened anew.
+// fill redraws the details of the open thing.
 func (s *Screen) fill() {
 	it, ok := s.list.Find(s.open)
 	if !ok {
@@ -208,7 +208,7 @@ func (s *Screen) fill() {
 	glyph, style := it.Sign.Look(s.look.Theme)
 	sheet.Head(it.Target.String())
 	sheet.Paint("state", glyph+" "+it.Sign.String(), style)
-	sheet.Add("says", it.Says)
+	sheet.Add("status", it.Says)
 	sheet.Add("where", strings.TrimSpace(it.Target.Site+" "+it.Target.Environment))
 	sheet.Add("read", ago(it.Thing, s.snap))
 	if len(it.More) > 0 {
@@ -220,7 +220,7 @@ func (s *Screen) fill() {
 	s.text.SetLines(sheet.Lines)
 }
 
-// ago is when a thing was read last.
+// ago formats the time since a thing was last read.
 func ago(t screen.Thing, snap screen.Snapshot) string {
 	if age, ok := t.Entry.Age(snap.Now); ok {
 		return kit.Age(age) + " ago"

@@ -1,6 +1,6 @@
-// Package things is all that people see of a plain system: one that is a list of things,
-// each well or not. Its page, its line on home, its problems and its entries in the
-// palette are made from the same list, so that none can be forgotten.
+// Package things provides the whole UI for a plain system, meaning one that is just a list
+// of things, each healthy or not. Its page, its line on the home screen, its problems and
+// its palette entries all derive from that list, so none can be left out.
 package things
 
 import (
@@ -17,14 +17,14 @@ import (
 // System completes an entry that has a Name, a Room, Kinds, Sources and Things.
 func System(y screen.System) screen.System {
 	if y.Things == nil || len(y.Kinds) == 0 {
-		return y // its Check says so
+		return y // Systems.Check reports the missing field
 	}
 	y.Things = whole(y)
 	y.Kinds = append(y.Kinds[:len(y.Kinds):len(y.Kinds)], y.Kinds[0]+source)
 	y.Screen = func(func()) screen.Screen { return New(y.Name, y.Things) }
 	y.Details = y.Kinds
 	y.Problems = func(s *screen.Snapshot) (out []impact.Problem) {
-		failed := map[string]bool{} // sources: one cause is one problem
+		failed := map[string]bool{} // report each failing source only once
 		for _, t := range y.Things(s) {
 			if t.Entry.Err != nil && failed[t.Entry.Source] {
 				continue
@@ -53,23 +53,24 @@ func System(y screen.System) screen.System {
 	return y
 }
 
-// source ends the kind of a source that is shown itself: "queue source".
+// source is the kind suffix for a source that is listed as a thing: "queue source".
 const source = " source"
 
-// Source says whether a thing is in truth the source of others, which is shown because
-// they are not known or not any more.
+// Source reports whether t is really a source, listed because it is failing or has not been
+// read yet.
 func Source(t screen.Thing) bool { return strings.HasSuffix(t.Target.Kind, source) }
 
-// whole are the things of a system, each name once, and before them each source that was
-// not read yet or fails, but where one thing alone tells that already.
+// whole returns a system's things without duplicate names. Sources that are failing or
+// unread are listed first, except those with exactly one thing, which already shows that
+// state.
 func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
 	return func(s *screen.Snapshot) (out []screen.Thing) {
 		var list []screen.Thing
 		at, of := map[string]int{}, map[string]int{}
 		for _, t := range y.Things(s) {
 			of[t.Entry.Source]++
-			if i, twice := at[t.Target.Key()]; twice { // an act could reach the wrong one
-				list[i].Sign, list[i].Says = glance.Unknown, "several have this name"
+			if i, twice := at[t.Target.Key()]; twice { // an action could hit the wrong one
+				list[i].Sign, list[i].Says = glance.Unknown, "duplicate name"
 				continue
 			}
 			at[t.Target.Key()] = len(list)
@@ -85,8 +86,8 @@ func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
 	}
 }
 
-// severities are those of the signs that need a human.
+// severities maps the signs that need attention to problem severities.
 var severities = map[glance.Sign]impact.Severity{glance.Bad: impact.Critical, glance.Warn: impact.Warning, glance.Unknown: impact.Warning}
 
-// place says what a target is and where: "plugin tokyo".
+// place returns a target's kind and site: "plugin tokyo".
 func place(t fleet.Target) string { return strings.TrimSpace(t.Kind + " " + t.Site) }
