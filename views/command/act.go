@@ -13,7 +13,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// acts makes a command of every action on a kind of target: its arguments become
+// acts builds a command for each action on a kind of target. The action's arguments become
 // flags.
 func (a *app) acts(takes string) []*cobra.Command {
 	var out []*cobra.Command
@@ -28,7 +28,7 @@ func (a *app) actCommand(x actions.Action) *cobra.Command {
 	if x.Many {
 		noun += "..."
 	}
-	word := lastWord(x) // the argument that may follow the target without its flag
+	word := lastWord(x) // the argument that can be given positionally after the target
 	use := x.Verb + " " + noun
 	if word != "" {
 		use += " " + strings.ToUpper(word)
@@ -73,8 +73,8 @@ func (a *app) actCommand(x actions.Action) *cobra.Command {
 	return c
 }
 
-// lastWord is the required argument of an action on one target, as in `rename
-// CONTAINER NAME`.
+// lastWord returns the name of a single-target action's only required argument, as in
+// `rename CONTAINER NAME`.
 func lastWord(x actions.Action) string {
 	name := ""
 	for _, arg := range x.Args {
@@ -88,10 +88,10 @@ func lastWord(x actions.Action) string {
 	return name
 }
 
-// checkArgs finds mistakes of the command line before anything is read.
+// checkArgs validates the command line before anything is read.
 func checkArgs(x actions.Action, args []string, values actions.Args) error {
 	if len(args) > 1 && !x.Many {
-		return usage("%s takes one %s, %d were given", x.Verb, x.Takes, len(args))
+		return usage("%s takes one %s, got %d", x.Verb, x.Takes, len(args))
 	}
 	for _, arg := range x.Args {
 		v, given := values[arg.Name]
@@ -107,7 +107,7 @@ func checkArgs(x actions.Action, args []string, values actions.Args) error {
 	return nil
 }
 
-// act builds the plan and carries it out.
+// act builds the plan and runs it.
 func (a *app) act(ctx context.Context, x actions.Action, targets []fleet.Target, state *watch.State, values actions.Args) error {
 	f, err := a.load()
 	if err != nil {
@@ -131,7 +131,7 @@ func (a *app) act(ctx context.Context, x actions.Action, targets []fleet.Target,
 	return a.carryOut(ctx, env, job{plan: plan, asked: targets})
 }
 
-// usable reports early that the ledger cannot be opened: nothing would start.
+// usable fails early if the ledger cannot be opened, since no run could start.
 func (a *app) usable(ctx context.Context) error {
 	a.open()
 	if _, err := a.ledger.get(ctx); err != nil {

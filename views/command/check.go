@@ -21,10 +21,10 @@ import (
 	"ringside/views/screen"
 )
 
-// checkLimit bounds the check of one target.
+// checkLimit is the timeout for checking one target.
 const checkLimit = 5 * time.Second
 
-// checkRow is what the check of one thing said.
+// checkRow is the result of one check.
 type checkRow struct {
 	Kind   string  `json:"kind"` // file, keys, ledger, credential, engine, service, bmc, cluster, cluster api
 	Name   string  `json:"name"`
@@ -35,15 +35,15 @@ type checkRow struct {
 
 func (a *app) check() *cobra.Command {
 	return &cobra.Command{Use: "check", Short: "Test the configuration and every target in it", Args: cobra.NoArgs,
-		Long: `Test the configuration and every target in it, side by side, each with a time
-limit of its own (--read-timeout, default 5s). Nothing is changed. The exit code is
-3 when a target fails, and 2 when the file is not valid.`,
+		Long: `Test the configuration and every target in it, in parallel, each with its own timeout
+(--read-timeout, default 5s). Nothing is changed. The exit code is 3 if a target fails,
+and 2 if the file is invalid.`,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
 			f, err := a.load()
 			if err != nil {
 				return err
 			}
-			for _, n := range f.Notices { // what discovery could not use
+			for _, n := range f.Notices { // anything that discovery could not use
 				a.complain("%s", n)
 			}
 			rows := a.checkAll(ctx, f)
@@ -67,37 +67,37 @@ limit of its own (--read-timeout, default 5s). Nothing is changed. The exit code
 		})}
 }
 
-// checkAll checks everything side by side.
+// checkAll runs all checks in parallel.
 func (a *app) checkAll(ctx context.Context, f *fleet.Fleet) []checkRow {
-	a.env(f, func() *watch.State { return nil }, "command") // for all of them: it opens the ledger, once
+	a.env(f, func() *watch.State { return nil }, "command") // open the ledger once, before the checks share it
 	tests := []screen.Check{
 		{Kind: "file", Name: source(f), Do: func(context.Context) (string, error) {
 			return counts(f), a.some(f)
 		}},
 		{Kind: "keys", Do: func(context.Context) (string, error) {
 			_, faults := keymap.New(keymap.Table, f.Keys)
-			return fmt.Sprintf("%d of your own", len(f.Keys)), errors.Join(faults...)
+			return fmt.Sprintf("%d customised", len(f.Keys)), errors.Join(faults...)
 		}},
 		{Kind: "ledger", Name: a.ledgerPath(), Do: func(ctx context.Context) (string, error) {
 			_, err := a.open().Locks(ctx)
 			var alone *actions.AloneError
 			if errors.As(err, &alone) {
-				return "can be read and written; " + alone.Error(), nil
+				return "readable and writable; " + alone.Error(), nil
 			}
-			return "can be read and written", err
+			return "readable and writable", err
 		}},
 	}
 	for _, name := range slices.Sorted(maps.Keys(f.Credentials)) {
 		tests = append(tests, screen.Check{Kind: "credential", Name: name, Do: func(ctx context.Context) (string, error) {
 			_, err := f.Credentials[name].Secret(ctx)
-			return "its secret can be read", err
+			return "secret readable", err
 		}})
 	}
 	for _, y := range a.systems() {
 		tests = append(tests, y.Checks...)
 	}
 	rows := make([]checkRow, len(tests))
-	turn := make(chan struct{}, sweepParallel) // a thousand BMCs at once would be too many packets for a switch
+	turn := make(chan struct{}, sweepParallel) // querying a thousand BMCs at once could flood a switch
 	var wg sync.WaitGroup
 	for i, t := range tests {
 		wg.Add(1)
@@ -112,7 +112,7 @@ func (a *app) checkAll(ctx context.Context, f *fleet.Fleet) []checkRow {
 			began := time.Now()
 			detail, err := t.Do(ctx)
 			if err != nil {
-				detail = strings.ReplaceAll(fleet.Short(err), "\n", "; ") // of joined errors
+				detail = strings.ReplaceAll(fleet.Short(err), "\n", "; ") // joined errors span several lines
 			}
 			rows[i] = checkRow{t.Kind, t.Name, err == nil, fleet.Clean(detail), time.Since(began).Seconds()}
 		})
@@ -121,44 +121,31 @@ func (a *app) checkAll(ctx context.Context, f *fleet.Fleet) []checkRow {
 	return rows
 }
 
-// count is "1 engine", "2 engines".
-func count(n int, what string) string {
-	stem, y := strings.CutSuffix(what, "y")
-	switch {
-	case n == 1:
-	case y:
-		what = stem + "ies"
-	default:
-		what += "s"
-	}
-	return fmt.Sprintf("%d %s", n, what)
-}
-
-// counts says how much a fleet has of everything: engines and hosts in any case.
+// counts summarises the size of a fleet. It always includes engines and hosts.
 func counts(f *fleet.Fleet) string {
-	text := count(len(f.Engines), "engine") + ", " + count(len(f.Hosts), "host")
+	text := fleet.Count(len(f.Engines), "engine") + ", " + fleet.Count(len(f.Hosts), "host")
 	for _, c := range []struct {
 		n    int
 		what string
 	}{{len(f.Clusters), "cluster"}, {len(f.Registries), "registry"}, {len(f.Syncs), "sync"}, {len(f.Services), "service"}} {
 		if c.n > 0 {
-			text += ", " + count(c.n, c.what)
+			text += ", " + fleet.Count(c.n, c.what)
 		}
 	}
-	f.Sections(func(name string, entries int) { text += ", " + count(entries, strings.TrimSuffix(name, "s")) })
+	f.Sections(func(name string, entries int) { text += ", " + fleet.Count(entries, strings.TrimSuffix(name, "s")) })
 	return text
 }
 
-// some is an error for a fleet of nothing.
+// some returns an error if the fleet is empty.
 func (a *app) some(f *fleet.Fleet) error {
 	if len(a.systems().Sources())+len(f.Registries) == 0 {
-		return errors.New("there is nothing to watch: no configuration with hosts that have a BMC, no Docker context, no DOCKER_HOST, no local socket and no ring file in " + swift.Usual)
+		return errors.New("nothing to watch: no hosts with a BMC configured, no Docker context, no DOCKER_HOST, no local socket and no ring file in " + swift.Usual)
 	}
 	return nil
 }
 
-// foldChecks puts the BMCs that are well and alike on one line, with the longest
-// time of theirs.
+// foldChecks merges healthy BMCs with the same details into one row, showing the slowest
+// time.
 func foldChecks(rows []checkRow) []checkRow {
 	var out []checkRow
 	at, names := map[string]int{}, map[int][]string{}
@@ -179,7 +166,7 @@ func foldChecks(rows []checkRow) []checkRow {
 	const room = 60
 	for i, list := range names {
 		if out[i].Name = fleet.Fold(list); len(out[i].Name) > room {
-			out[i].Name = count(len(list), "BMC")
+			out[i].Name = fleet.Count(len(list), "BMC")
 		}
 	}
 	return out
@@ -197,9 +184,9 @@ func (a *app) checkColumns() []column[checkRow] {
 	return []column[checkRow]{
 		{title: "CHECK", cell: func(r checkRow) cell {
 			if r.OK {
-				return cell{g.Good + " well", good}
+				return cell{g.Good + " OK", good}
 			}
-			return cell{g.Bad + " fails", bad}
+			return cell{g.Bad + " failed", bad}
 		}},
 		{title: "KIND", cell: text(func(r checkRow) string { return r.Kind })},
 		{title: "NAME", cell: text(func(r checkRow) string { return r.Name })},
@@ -209,7 +196,7 @@ func (a *app) checkColumns() []column[checkRow] {
 }
 
 func (a *app) initFile() *cobra.Command {
-	return &cobra.Command{Use: "init [FILE]", Short: "Write what was found as a commented ringside.yaml; never overwrites", Args: cobra.MaximumNArgs(1),
+	return &cobra.Command{Use: "init [FILE]", Short: "Write a starter ringside.yaml for this machine; never overwrites", Args: cobra.MaximumNArgs(1),
 		RunE: a.run(func(_ context.Context, args []string) error {
 			path := fleet.FileName
 			if len(args) == 1 {
@@ -229,7 +216,7 @@ func (a *app) initFile() *cobra.Command {
 			if err := a.writeNew(path, text); err != nil {
 				return err
 			}
-			a.printf("wrote %s with %s; ringside check tests it\n", path, count(len(f.Engines), "engine"))
+			a.printf("wrote %s with %s; to test it: ringside check\n", path, fleet.Count(len(f.Engines), "engine"))
 			for _, n := range f.Notices {
 				a.complain("%s", n)
 			}

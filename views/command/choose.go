@@ -12,17 +12,17 @@ import (
 	"ringside/backends/watch"
 )
 
-// chooser is how the targets of one kind are named on the command line.
+// chooser selects targets of one kind from the command line.
 type chooser interface {
-	// flags adds the flags that choose, and the completion of names.
+	// flags adds the selection flags and name completion.
 	flags(a *app, c *cobra.Command)
-	// check refuses what cannot be meant, before anything is read.
+	// check rejects an invalid selection before anything is read.
 	check(args []string) error
-	// targets finds what is meant, and reads what guards look at.
+	// targets resolves the selection and reads the state that guards need.
 	targets(ctx context.Context, a *app, args []string) ([]fleet.Target, *watch.State, error)
 }
 
-// containerChoice chooses containers.
+// containerChoice selects containers.
 type containerChoice struct {
 	picking
 	many bool
@@ -49,21 +49,21 @@ func (c *containerChoice) targets(ctx context.Context, a *app, args []string) ([
 	}
 	targets := containerTargets(list)
 	if slices.ContainsFunc(list, func(c *docker.Container) bool { return c.Labels[fleet.LabelService] != "" }) {
-		state, err := a.around(ctx, targets) // what users have is known by the proxies
+		state, err := a.around(ctx, targets) // only the proxies know which colour is live
 		return targets, state, err
 	}
 	return targets, w.state, nil
 }
 
-// lookForAct is look for commands that change something. A name is unambiguous,
-// and a filter complete, only when every engine that was asked has answered.
+// lookForAct is like look, for commands that change something. It requires every engine to
+// answer; otherwise a name could be ambiguous or a filter incomplete.
 func (a *app) lookForAct(ctx context.Context, engines []string) (*world, error) {
 	w, err := a.look(ctx, engines)
 	if err != nil {
 		return nil, err
 	}
 	if w.failed > 0 {
-		return nil, exit(ExitFailed, "nothing was started, since not every engine has answered: name containers as ENGINE/NAME, or the engines with --engine")
+		return nil, exit(ExitFailed, "not every engine answered, so nothing was started; use ENGINE/NAME, or select engines with --engine")
 	}
 	return w, nil
 }
@@ -76,7 +76,7 @@ func containerTargets(list []*docker.Container) []fleet.Target {
 	return out
 }
 
-// engineChoice chooses engines.
+// engineChoice selects engines.
 type engineChoice struct{ all bool }
 
 func (c *engineChoice) flags(a *app, cmd *cobra.Command) {
@@ -87,9 +87,9 @@ func (c *engineChoice) flags(a *app, cmd *cobra.Command) {
 func (c *engineChoice) check(args []string) error {
 	switch {
 	case len(args) > 0 && c.all:
-		return usage("name engines, or choose all of them with --all, not both")
+		return usage("name engines or use --all, not both")
 	case len(args) == 0 && !c.all:
-		return usage("which engines? Name them, or choose all of them with --all")
+		return usage("which engines? Name them, or use --all")
 	}
 	return nil
 }
@@ -108,24 +108,24 @@ func (c *engineChoice) targets(_ context.Context, a *app, args []string) ([]flee
 	for _, n := range args {
 		e, ok := f.Engine(n)
 		if !ok {
-			return nil, nil, usage("there is no engine %q; the fleet has %s", n, engineNames(f))
+			return nil, nil, usage("unknown engine %q; the fleet has %s", n, engineNames(f))
 		}
 		out = append(out, impact.EngineTarget(e))
 	}
 	if len(out) == 0 {
-		return nil, nil, usage("the fleet has no engine")
+		return nil, nil, usage("the fleet has no engines")
 	}
 	return out, &watch.State{}, nil
 }
 
-// clusterChoice chooses one Swift cluster.
+// clusterChoice selects one Swift cluster.
 type clusterChoice struct{}
 
 func (clusterChoice) flags(a *app, cmd *cobra.Command) { cmd.ValidArgsFunction = a.completeClusters }
 
 func (clusterChoice) check(args []string) error {
 	if len(args) == 0 {
-		return usage("which cluster? Name it")
+		return usage("which cluster? Give its name")
 	}
 	return nil
 }

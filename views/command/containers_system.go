@@ -34,7 +34,7 @@ func (a *app) containersSystem() system {
 	}
 }
 
-// engineRow is one engine as data.
+// engineRow is one engine in list output.
 type engineRow struct {
 	Kind        string  `json:"kind"` // engine
 	Engine      string  `json:"engine"`
@@ -47,19 +47,19 @@ type engineRow struct {
 	Running     int     `json:"running"`
 	Unhealthy   int     `json:"unhealthy"`
 	Stopped     int     `json:"stopped"`
-	Critical    int     `json:"critical"` // problems
+	Critical    int     `json:"critical"` // number of critical problems
 	Warnings    int     `json:"warnings"`
 	CPUs        int     `json:"cpus"`
 	Memory      int64   `json:"memory_bytes"`
-	Answer      float64 `json:"answer_seconds"` // how long reading took
+	Answer      float64 `json:"answer_seconds"` // how long the read took
 	Insecure    string  `json:"insecure"`       // why the connection is not verified
 	Error       string  `json:"error"`
 }
 
-// engines is the command `engines`.
+// engines returns the `engines` command.
 func (a *app) engines() *cobra.Command {
-	c := group("engines", "Docker Engines: list, act", "engine")
-	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
+	c := group("engines", "Docker Engines: list, pull images", "engine")
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(&cobra.Command{Use: "list", Aliases: []string{"ls"}, GroupID: "look", Short: "List engines", Args: cobra.NoArgs,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
 			w, err := a.look(ctx, nil)
@@ -75,7 +75,7 @@ func (a *app) engines() *cobra.Command {
 	return c
 }
 
-// engineRows are the engines that were read.
+// engineRows returns a row for each engine that was read.
 func (w *world) engineRows(problems []impact.Problem) (out []engineRow) {
 	for _, e := range w.engines {
 		out = append(out, w.engineRow(e, problems))
@@ -130,15 +130,15 @@ var engineColumns = []column[engineRow]{
 		case r.Critical > 0:
 			return cell{fmt.Sprintf("%d critical", r.Critical), bad}
 		case r.Warnings > 0:
-			return cell{count(r.Warnings, "warning"), warn}
+			return cell{fleet.Count(r.Warnings, "warning"), warn}
 		}
-		return cell{"well", good}
+		return cell{"OK", good}
 	}},
 	{title: "UP", right: true, cell: number(func(r engineRow) int { return r.Running })},
 	{title: "UNHEALTHY", right: true, cell: number(func(r engineRow) int { return r.Unhealthy })},
 	{title: "STOPPED", right: true, cell: number(func(r engineRow) int { return r.Stopped })},
 	{title: "VERSION", drop: 2, cell: text(func(r engineRow) string { return r.Version })},
-	{title: "ANSWER", drop: 3, right: true, cell: text(func(r engineRow) string { return fmt.Sprintf("%.0fms", r.Answer*1000) })},
+	{title: "TOOK", drop: 3, right: true, cell: text(func(r engineRow) string { return fmt.Sprintf("%.0fms", r.Answer*1000) })},
 }
 
 func (a *app) engineChecks() (out []screen.Check) {

@@ -34,8 +34,8 @@ func TestKeysDoc(t *testing.T) {
 // keysMarkdown is docs/keys.md.
 func keysMarkdown() string {
 	var b strings.Builder
-	b.WriteString("# Keys\n\nMade from the key table; `ringside help keys` prints the same. Every key can be changed in `ringside.yaml` by its id:\n\n" +
-		"```yaml\nkeys:\n  container.stop: [X, f9]\n  help: [\"?\", f1]\n```\n\nA key that would mean two things in one place is refused at the start.\n")
+	b.WriteString("# Keys\n\nGenerated from the key table; `ringside help keys` prints the same list. Keys that run an action always ask first. Rebind any key by its ID in `ringside.yaml`:\n\n" +
+		"```yaml\nkeys:\n  container.stop: [X, f9]\n  help: [\"?\", f1]\n```\n\nRingside refuses to start if a key is bound twice in the same view.\n")
 	code := strings.NewReplacer("|", "\\|")
 	for _, s := range scopes() {
 		fmt.Fprintf(&b, "\n## %s\n\n| key | id | what it does |\n|---|---|---|\n", strings.ToUpper(string(s.scope[:1]))+string(s.scope[1:]))

@@ -31,24 +31,23 @@ func (a *app) powerSystem() system {
 	}
 }
 
-// siteRow is the power of a site's hosts as data. The kinds of power add up to the
-// hosts.
+// siteRow summarises the power of a site's hosts. The power counts add up to Hosts.
 type siteRow struct {
 	Kind       string `json:"kind"` // power
 	Site       string `json:"site"`
-	Hosts      int    `json:"hosts"` // that have a BMC
+	Hosts      int    `json:"hosts"` // hosts with a BMC
 	On         int    `json:"on"`
 	Off        int    `json:"off"`
 	Turning    int    `json:"turning"`    // on or off
-	Unknown    int    `json:"unknown"`    // the BMC answers and does not say
+	Unknown    int    `json:"unknown"`    // the BMC answers but does not report the power
 	Silent     int    `json:"silent"`     // no answer
-	Unreadable int    `json:"unreadable"` // wrong password, sessions full, TLS, and the like
-	Faulty     int    `json:"faulty"`     // of all, those whose BMC tells a fault
-	Critical   int    `json:"critical"`   // problems
+	Unreadable int    `json:"unreadable"` // wrong password, no free sessions, TLS errors and so on
+	Faulty     int    `json:"faulty"`     // hosts in any power state whose BMC reports a fault
+	Critical   int    `json:"critical"`   // number of critical problems
 	Warnings   int    `json:"warnings"`
 }
 
-// siteRows counts hosts and their problems by site, in the order of the fleet.
+// siteRows counts hosts and their problems by site, in fleet order.
 func siteRows(list []hosts.Host, problems []impact.Problem) []siteRow {
 	var out []siteRow
 	at := map[string]int{}
@@ -89,9 +88,9 @@ var siteColumns = []column[siteRow]{
 		case r.Critical > 0:
 			return cell{fmt.Sprintf("%d critical", r.Critical), bad}
 		case r.Warnings > 0:
-			return cell{count(r.Warnings, "warning"), warn}
+			return cell{fleet.Count(r.Warnings, "warning"), warn}
 		}
-		return cell{"well", good}
+		return cell{"OK", good}
 	}},
 	{title: "HOSTS", right: true, cell: number(func(r siteRow) int { return r.Hosts })},
 	{title: "ON", right: true, cell: number(func(r siteRow) int { return r.On })},
@@ -116,7 +115,7 @@ func (a *app) bmcChecks() (out []screen.Check) {
 	return out
 }
 
-// describe is what a BMC that can be read says.
+// describe summarises the connection to a readable BMC.
 func describe(f *bmc.Facts) string {
 	text := f.Driver
 	if f.Suite > 0 {

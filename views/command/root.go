@@ -11,18 +11,18 @@ import (
 	"ringside/backends/fleet"
 )
 
-// handler is what a command does. Its context ends when a signal asks to cancel.
+// handler is the body of a command. A signal cancels its context.
 type handler func(ctx context.Context, args []string) error
 
-// root makes the tree of commands. Without a command the console starts.
+// root builds the command tree. With no subcommand, it starts the console.
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "ringside",
 		Short: "A ringside seat to your fleet",
-		Long: `A ringside seat to your fleet: the power of every host and every container of
-every Docker Engine, live, in one console, and the same from the command line.
+		Long: `A ringside seat to your fleet: hosts, containers, Swift clusters, registries and
+blue-green services, live in one console and from the command line.
 
-Without a command the console opens. Every change is a plan that is checked,
+With no command, the console opens. Every change is a plan that is checked,
 confirmed and recorded first; --dry-run shows it and changes nothing.`,
 		Version: a.version(), SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(*cobra.Command, []string) error { return a.begin() },
@@ -33,7 +33,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	a.globalFlags(root)
-	root.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Look and act:"}, &cobra.Group{ID: "set", Title: "Set up:"})
+	root.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Monitor and manage:"}, &cobra.Group{ID: "set", Title: "Set up:"})
 	root.AddCommand(grouped("look", a.status())...)
 	for _, s := range a.entries() {
 		root.AddCommand(grouped("act", s.commands()...)...)
@@ -56,17 +56,17 @@ func grouped(id string, commands ...*cobra.Command) []*cobra.Command {
 
 func (a *app) globalFlags(root *cobra.Command) {
 	f := root.PersistentFlags()
-	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $RINGSIDE_CONFIG, ./ringside.yaml, then the user's own)")
+	f.StringVar(&a.flags.config, "config", "", "configuration `FILE` (default: $RINGSIDE_CONFIG, ./ringside.yaml, then the user's config directory)")
 	f.StringVarP(&a.flags.output, "output", "o", "table", "table, json or yaml")
-	f.BoolVar(&a.flags.dryRun, "dry-run", false, "show the plan and change nothing; exit 1 when there is something to change")
-	f.BoolVarP(&a.flags.yes, "yes", "y", false, "do not ask")
-	f.StringVar(&a.flags.reason, "reason", "", "`WHY`, recorded; needed with --yes where the console has a word typed")
-	f.StringVar(&a.flags.override, "override", "", "`WHY` a guard that blocks is overridden, recorded")
-	f.StringVar(&a.flags.as, "as", "", "`NAME` of the person behind a shared login, recorded (default: $RINGSIDE_USER, then what the ssh key says)")
-	f.BoolVar(&a.flags.readOnly, "read-only", false, "refuse every change")
-	f.BoolVar(&a.flags.ascii, "ascii", false, "no line drawing and no other signs than ASCII")
-	f.BoolVar(&a.flags.noColor, "no-color", false, "no colours (as with NO_COLOR)")
-	f.StringVar(&a.flags.logFile, "log", "", "append what ringside does to `FILE`, as JSON lines without secrets")
+	f.BoolVar(&a.flags.dryRun, "dry-run", false, "show the plan and change nothing; exit 1 if it would change something")
+	f.BoolVarP(&a.flags.yes, "yes", "y", false, "skip the confirmation")
+	f.StringVar(&a.flags.reason, "reason", "", "record `WHY`; required with --yes where the console makes you type a word")
+	f.StringVar(&a.flags.override, "override", "", "override a blocking guard and record `WHY`")
+	f.StringVar(&a.flags.as, "as", "", "your `NAME`, recorded when you use a shared login (default: $RINGSIDE_USER, then from the SSH key)")
+	f.BoolVar(&a.flags.readOnly, "read-only", false, "allow no changes")
+	f.BoolVar(&a.flags.ascii, "ascii", false, "plain ASCII, no line drawing")
+	f.BoolVar(&a.flags.noColor, "no-color", false, "no colours (same as NO_COLOR)")
+	f.StringVar(&a.flags.logFile, "log", "", "append a debug log to `FILE`, as JSON lines without secrets")
 	f.DurationVar(&a.flags.readTimeout, "read-timeout", 0, "how long an engine or a BMC may take to answer (default 10s; 5s for check)")
 	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp))
 	for _, name := range []string{"reason", "override", "as", "read-timeout"} {
@@ -74,16 +74,15 @@ func (a *app) globalFlags(root *cobra.Command) {
 	}
 }
 
-// begin checks the flags that every command has.
+// begin validates the global flags and starts logging.
 func (a *app) begin() error {
 	if !slices.Contains(formats, a.flags.output) {
-		return usage("--output %q: it must be one of %s", a.flags.output, strings.Join(formats, ", "))
+		return usage("--output %q: must be one of %s", a.flags.output, strings.Join(formats, ", "))
 	}
 	return a.startLog()
 }
 
-// run makes a command's function: its context ends by a signal, and its errors
-// have exit codes.
+// run adapts a handler for cobra: signals cancel its context, and its errors get exit codes.
 func (a *app) run(h handler) func(*cobra.Command, []string) error {
 	return func(c *cobra.Command, args []string) error {
 		a.log.Info("command", "command", c.CommandPath())
@@ -96,7 +95,7 @@ func (a *app) run(h handler) func(*cobra.Command, []string) error {
 	}
 }
 
-// group is a command that only holds others.
+// group returns a command that only contains subcommands.
 func group(use, short string, aliases ...string) *cobra.Command {
 	return &cobra.Command{Use: use, Short: short, Aliases: aliases, RunE: func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {

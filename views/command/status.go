@@ -14,7 +14,7 @@ import (
 	"ringside/views/screen"
 )
 
-// problemRow is a problem as data.
+// problemRow is one problem in status output.
 type problemRow struct {
 	Kind     string     `json:"kind"` // problem
 	Severity string     `json:"severity"`
@@ -24,7 +24,7 @@ type problemRow struct {
 	Why      string     `json:"why"`
 	Do       string     `json:"do"`
 	Since    *time.Time `json:"since"`
-	Cause    string     `json:"cause"` // subject of the problem from which it follows; "": it stands alone
+	Cause    string     `json:"cause"` // subject of the problem that causes this one; "" if none
 }
 
 // section is one system's part of the output of status.
@@ -53,7 +53,7 @@ func columnsOf[Row, T any](columns []column[T], inner func(Row) T) (out []column
 }
 
 func (a *app) status() *cobra.Command {
-	return &cobra.Command{Use: "status", Short: "Summarize the fleet and list its problems", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "status", Short: "Summarise the fleet and list its problems", Args: cobra.NoArgs,
 		Long: `Read the whole fleet once and print a table for each system, then the same problems
 that the console shows. The exit code is 3 if something did not answer. Other problems
 do not change it.`,
@@ -97,7 +97,7 @@ func (a *app) printSections(sections []section) error {
 		}
 		rows = append(rows, s.rows...)
 	}
-	if len(rows) == 0 { // empty output would look like "all well"
+	if len(rows) == 0 { // empty output would suggest that all is well
 		a.complain("nothing was read: Ringside watches registries through their syncs, and there are none; test them with ringside check")
 	}
 	if a.flags.output == "table" {
@@ -124,11 +124,11 @@ func (a *app) problemSection(problems []impact.Problem) section {
 	return s
 }
 
-// snapshot is the picture that the console would draw from, of one look at everything.
+// snapshot reads everything once and returns the snapshot the console would draw.
 func (a *app) snapshot(ctx context.Context, f *fleet.Fleet) (*screen.Snapshot, error) {
 	systems := a.systems()
 	reading := ctx
-	if a.flags.readTimeout > 0 { // else each source has a limit of its own
+	if a.flags.readTimeout > 0 { // otherwise each source uses its own timeout
 		var cancel context.CancelFunc
 		reading, cancel = context.WithTimeout(ctx, a.flags.readTimeout)
 		defer cancel()

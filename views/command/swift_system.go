@@ -56,7 +56,7 @@ func (a *app) clusterChecks() (out []screen.Check) {
 	return out
 }
 
-// checkCluster reads the rings and asks every node and proxy once.
+// checkCluster reads the rings and queries every node and proxy once.
 func (a *app) checkCluster(ctx context.Context, f *fleet.Fleet, c *swift.Cluster) (string, error) {
 	store := watch.NewStore()
 	if err := c.Sweep(ctx, store.Put); err != nil {
@@ -64,7 +64,7 @@ func (a *app) checkCluster(ctx context.Context, f *fleet.Fleet, c *swift.Cluster
 	}
 	o := impact.Cluster(f, c.Spec(), store.State(), time.Now(), nil)
 	nodes, devices := o.NodeCount(), o.DeviceCount()
-	detail := fmt.Sprintf("%s from %s, %d of %d nodes and %d of %d devices up", count(len(o.Policies), "ring"), o.Rings.From,
+	detail := fmt.Sprintf("%s from %s, %d of %d nodes and %d of %d devices up", fleet.Count(len(o.Policies), "ring"), o.Rings.From,
 		nodes.Up, nodes.Total, devices.Up, devices.Total)
 	var wrong []string
 	for _, n := range o.Nodes {
@@ -84,9 +84,9 @@ func (a *app) checkCluster(ctx context.Context, f *fleet.Fleet, c *swift.Cluster
 	return detail, nil
 }
 
-// apiDetail is what a proxy said, for people.
+// apiDetail summarises a proxy's response.
 func apiDetail(api *swift.API) string {
-	text := "Swift " + cmp.Or(api.Version, "(version not told)") + " at " + api.URL
+	text := "Swift " + cmp.Or(api.Version, "(version unknown)") + " at " + api.URL
 	if api.Login != "" {
 		text += fmt.Sprintf(", %s, account %s", api.Login, api.Account)
 	}

@@ -24,8 +24,7 @@ func (a *app) entries() []system {
 	}
 }
 
-// system is the one entry of a system: what the console needs, and its part of the
-// command line.
+// system is the complete description of a system: its console parts and its command line.
 type system struct {
 	screen.System
 	commands func() []*cobra.Command        // its top-level commands
@@ -33,7 +32,7 @@ type system struct {
 	choosers choosers                       // one for each kind of target that its actions take
 }
 
-// choosers maps a kind of target to the way it is named on the command line.
+// choosers maps each kind of target to its command-line chooser.
 type choosers map[string]func(actions.Action) chooser
 
 // systems returns the console's part of every entry.
@@ -53,11 +52,11 @@ func checkEntries(entries []system) error {
 	}
 	for _, e := range entries {
 		if e.commands == nil || e.status == nil {
-			return fmt.Errorf("the system %q needs both commands and a status", e.Name)
+			return fmt.Errorf("system %q needs both commands and a status", e.Name)
 		}
 		for _, x := range e.Actions {
 			if !slices.ContainsFunc(entries, func(e system) bool { return e.choosers[x.Takes] != nil }) {
-				return fmt.Errorf("the action %s of the system %q takes a %s, and no system has a chooser for that", x.ID, e.Name, x.Takes)
+				return fmt.Errorf("action %s of system %q takes a %s, but no system has a chooser for that", x.ID, e.Name, x.Takes)
 			}
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"ringside/views/screen/things"
 )
 
-// thingRow is one of what a plain system has, as data.
+// thingRow is one item of a plain system in list output.
 type thingRow struct {
 	Kind        string     `json:"kind"`
 	Name        string     `json:"name"`
@@ -27,9 +27,9 @@ type thingRow struct {
 	State       string     `json:"state"` // well, warning, critical, busy, off, unknown
 	Says        string     `json:"says"`
 	More        []string   `json:"more"`
-	Read        *time.Time `json:"read"` // null: never
+	Read        *time.Time `json:"read"` // null if never read
 	sign        glance.Sign
-	target      string // as it is named on the command line
+	target      string // its name on the command line
 }
 
 func thingRows(list []screen.Thing) (out []thingRow) {
@@ -54,7 +54,7 @@ func (a *app) thingColumns(name string) []column[thingRow] {
 			glyph, _ := r.sign.Look(theme)
 			return cell{glyph + " " + r.State, styles[r.sign]}
 		}},
-		{title: "SAYS", flex: true, cell: text(func(r thingRow) string { return r.Says })},
+		{title: "DETAIL", flex: true, cell: text(func(r thingRow) string { return r.Says })},
 		{title: "READ", right: true, cell: func(r thingRow) cell {
 			if r.Read == nil {
 				return cell{"never", dim}
@@ -73,7 +73,7 @@ func (a *app) plain(y screen.System) system {
 	for _, src := range y.Sources {
 		y.Checks = append(y.Checks, screen.Check{Kind: y.Kinds[0], Name: src.Name()[strings.Index(src.Name(), "/")+1:], Do: func(ctx context.Context) (string, error) {
 			e, _ := watch.Once(ctx, src).Entry(src.Name())
-			return "can be read", e.Err
+			return "readable", e.Err
 		}})
 	}
 	s := system{
@@ -95,8 +95,8 @@ func (a *app) plain(y screen.System) system {
 // plainCommand returns the command of a plain system: list, and one for each action.
 func (a *app) plainCommand(y screen.System) *cobra.Command {
 	c := group(y.Name, y.About)
-	c.AddGroup(&cobra.Group{ID: "look", Title: "Look:"}, &cobra.Group{ID: "act", Title: "Act:"})
-	c.AddCommand(&cobra.Command{Use: "list [NAME...]", Aliases: []string{"ls"}, GroupID: "look", Short: "Show the current state of all, or of those named",
+	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
+	c.AddCommand(&cobra.Command{Use: "list [NAME...]", Aliases: []string{"ls"}, GroupID: "look", Short: "Show the current state of the named items (default: all)",
 		ValidArgsFunction: a.completeThings(y.Name, ""), RunE: a.run(func(ctx context.Context, args []string) error {
 			list, _, err := a.readThings(ctx, y.Name, args)
 			if err != nil {
@@ -113,7 +113,8 @@ func (a *app) plainCommand(y screen.System) *cobra.Command {
 	return c
 }
 
-// unread is the end of a command that only looked: 3 when something could not be read.
+// unread returns the result of a read-only command: exit code 3 if something could not be
+// read.
 func unread(list []screen.Thing) error {
 	if slices.ContainsFunc(list, func(t screen.Thing) bool { return t.Entry.Err != nil }) {
 		return said(ExitFailed)
@@ -121,8 +122,8 @@ func unread(list []screen.Thing) error {
 	return nil
 }
 
-// plainSystem is a plain system of the fleet that was loaded, the zero System when there
-// is none of that name.
+// plainSystem returns the named plain system of the loaded fleet, or the zero System if
+// there is none.
 func (a *app) plainSystem(name string) (out screen.System) {
 	for _, y := range a.systems() {
 		if y.Name == name && y.Things != nil {
@@ -132,7 +133,7 @@ func (a *app) plainSystem(name string) (out screen.System) {
 	return out
 }
 
-// readThings reads a plain system once, and finds the things that are named, or all.
+// readThings reads a plain system once and returns the named things, or all of them.
 func (a *app) readThings(ctx context.Context, system string, names []string) ([]screen.Thing, *watch.State, error) {
 	f, err := a.load()
 	if err != nil {
@@ -141,7 +142,7 @@ func (a *app) readThings(ctx context.Context, system string, names []string) ([]
 	y := a.plainSystem(system)
 	known := y.Things(&screen.Snapshot{Fleet: f, Now: time.Now()})
 	none := func(name string) error {
-		return usage("%s: there is no %q; ringside %s list shows all", system, name, system)
+		return usage("%s: %q not found; see ringside %s list", system, name, system)
 	}
 	if n := missing(known, names); n != "" && !slices.ContainsFunc(known, things.Source) {
 		return nil, nil, none(n)
@@ -151,14 +152,14 @@ func (a *app) readThings(ctx context.Context, system string, names []string) ([]
 	state := watch.Once(ctx, y.Sources...)
 	list := y.Things(&screen.Snapshot{Fleet: f, State: state, Now: time.Now()})
 	if n := missing(list, names); n != "" && unread(list) != nil {
-		return nil, nil, exit(ExitFailed, "%s: %q was not found, but not everything could be read; ringside %s list says why", system, n, system)
+		return nil, nil, exit(ExitFailed, "%s: %q was not found, but not everything could be read; see ringside %s list", system, n, system)
 	} else if n != "" {
 		return nil, nil, none(n)
 	}
 	return slices.DeleteFunc(list, func(t screen.Thing) bool { return len(names) > 0 && !slices.Contains(names, t.Target.String()) }), state, nil
 }
 
-// missing is the first name that no thing has, "" when all are there.
+// missing returns the first name that is not in list, or "" if all are.
 func missing(list []screen.Thing, names []string) string {
 	for _, n := range names {
 		if !slices.ContainsFunc(list, func(t screen.Thing) bool { return t.Target.String() == n }) {
@@ -168,8 +169,8 @@ func missing(list []screen.Thing, names []string) string {
 	return ""
 }
 
-// completeThings offers the names in a plain system, of one kind or of all. Nothing is
-// asked, unless only the sources know what there is.
+// completeThings completes the names in a plain system, optionally of one kind. It queries
+// the sources only if the names are not in the configuration.
 func (a *app) completeThings(system, kind string) cobra.CompletionFunc {
 	return func(c *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		a.quiet()
@@ -193,7 +194,7 @@ func (a *app) completeThings(system, kind string) cobra.CompletionFunc {
 	}
 }
 
-// thingChoice chooses things of a kind in a plain system, by name.
+// thingChoice selects things of one kind in a plain system by name.
 type thingChoice struct{ system, kind string }
 
 func (c thingChoice) flags(a *app, cmd *cobra.Command) {
@@ -202,7 +203,7 @@ func (c thingChoice) flags(a *app, cmd *cobra.Command) {
 
 func (c thingChoice) check(args []string) error {
 	if len(args) == 0 {
-		return usage("which of the %s? Name them", c.system)
+		return usage("which %s? Name at least one", c.system)
 	}
 	return nil
 }

@@ -163,7 +163,7 @@ func (s *Screen) copy() tea.Cmd {
 	if len(names) == 0 {
 		return nil
 	}
-	return screen.Send(screen.Copy{What: glance.Count(len(names), "name"), Text: strings.Join(names, "\n")})
+	return screen.Send(screen.Copy{What: fleet.Count(len(names), "name"), Text: strings.Join(names, "\n")})
 }
 
 // Back closes the open thing, or else clears the filter, or else the marks.
