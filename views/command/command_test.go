@@ -170,7 +170,7 @@ func TestExitCodes(t *testing.T) {
 		{"hold release db", ExitUsage, "no hold"},
 		{"runs show nothing", ExitUsage, "nothing"},
 		{"logs", ExitUsage, "unknown command"},
-		{"containers logs db --since noon", ExitUsage, "is no time"},
+		{"containers logs db --since noon", ExitUsage, "is not a time"},
 	} {
 		r := b.run(t, strings.Fields(c.args)...)
 		if r.code != c.code || !strings.Contains(r.err, c.says) || c.says == "" && r.err != "" {
@@ -350,7 +350,7 @@ func TestSilentEngine(t *testing.T) {
 	if r = b.run(t, "status", "-o", "json", "--read-timeout", "3s"); r.code != ExitFailed || decode(t, r.out)[1]["reachable"] != false {
 		t.Errorf("status: %+v", r)
 	}
-	if r = b.run(t, "check", "--read-timeout", "3s"); r.code != ExitFailed || !strings.Contains(r.out, "✗ fails  engine  test") {
+	if r = b.run(t, "check", "--read-timeout", "3s"); r.code != ExitFailed || !strings.Contains(r.out, "✗ failed  engine  test") {
 		t.Errorf("check: %+v", r)
 	}
 	// A name without its engine may be meant for the silent one.

@@ -42,7 +42,7 @@ func TestFollowEnds(t *testing.T) {
 	lines := func(name string) int { return strings.Count(out.String()+errOut.String(), name+" | ") }
 	until("both logs grow", func() bool { return lines("dev/web") > 2 && lines("test/web") > 2 })
 	b.lab.Engine("test").Stop()
-	until("the end of one is told", func() bool { return strings.Contains(errOut.String(), "ringside: the log of test/web ") })
+	until("the end of one is told", func() bool { return strings.Contains(errOut.String(), "the log of test/web") })
 	n := lines("dev/web")
 	until("the other goes on", func() bool { return lines("dev/web") > n+2 })
 	signals <- os.Interrupt

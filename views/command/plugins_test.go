@@ -61,13 +61,13 @@ plugins:
 	if r := run("plugins", "list", "backup", "disk"); r.code != ExitDone || !strings.Contains(r.out, "✗ critical") || strings.Contains(r.out, "gone") {
 		t.Errorf("list: %+v", r)
 	}
-	if r := run("plugins", "list", "moon"); r.code != ExitUsage || !strings.Contains(r.err, `no "moon"`) {
+	if r := run("plugins", "list", "moon"); r.code != ExitUsage || !strings.Contains(r.err, `"moon" not found`) {
 		t.Errorf("an unknown name: %+v", r)
 	}
 	if r := run("hold", "add", "plugin:backup", "site:tokyo", "--reason", "x"); r.code != ExitDone {
 		t.Errorf("hold: %+v", r)
 	}
-	if r := run("hold", "add", "moon/x", "--reason", "x"); !strings.Contains(r.err, `no engine "moon"; the fleet has none`) {
+	if r := run("hold", "add", "moon/x", "--reason", "x"); !strings.Contains(r.err, `unknown engine "moon"; the fleet has none`) {
 		t.Errorf("hold on nothing: %+v", r)
 	}
 	checks := of("plugin", decode(t, run("check", "-o", "json").out))
@@ -101,7 +101,7 @@ plugins:
 		t.Errorf("home:\n%s", text)
 	}
 	services := rooms[slices.IndexFunc(rooms, func(r *screen.Room) bool { return r.Name == "services" })]
-	if text := ansi.Strip(services.View()); !strings.Contains(text, " Services [Plugins]") || !strings.Contains(text, "1 of 3 well") {
+	if text := ansi.Strip(services.View()); !strings.Contains(text, " Services [Plugins]") || !strings.Contains(text, "1 of 3 OK") {
 		t.Errorf("page:\n%s", text)
 	}
 	services.Show(snap.Problems[0].Subject.Key())

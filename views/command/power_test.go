@@ -86,10 +86,10 @@ func TestPowerStatus(t *testing.T) {
 		t.Errorf("status: %+v", r)
 	}
 	documented(t, "status", rows)
-	if r = b.line(t, "status --read-timeout 20s"); r.code != ExitFailed || !strings.Contains(r.out, "! warning  sw012    BMC silent") || !strings.Contains(r.out, "shanghai  well") {
+	if r = b.line(t, "status --read-timeout 20s"); r.code != ExitFailed || !strings.Contains(r.out, "! warning  sw012    BMC silent") || !strings.Contains(r.out, "shanghai  OK") {
 		t.Errorf("status: %+v", r)
 	}
-	if r = b.line(t, "check --read-timeout 20s"); r.code != ExitFailed || !strings.Contains(r.out, "sw[001-011,013-036]") || !strings.Contains(r.out, "✗ fails  bmc         sw012") {
+	if r = b.line(t, "check --read-timeout 20s"); r.code != ExitFailed || !strings.Contains(r.out, "sw[001-011,013-036]") || !strings.Contains(r.out, "✗ failed  bmc         sw012") {
 		t.Errorf("check: %+v", r)
 	}
 	documented(t, "check", decode(t, b.line(t, "check -o json --read-timeout 20s").out))
@@ -158,8 +158,8 @@ func TestChooseHosts(t *testing.T) {
 		"tag:nothing":           `no host has the tag "nothing"`,
 		"--site mars":           `no host has the site "mars"`,
 		"sw001 --all":           "not both",
-		"sw001 --except sw001":  "no host with a BMC is meant",
-		"sw001 --rack r3":       "no host with a BMC is meant",
+		"sw001 --except sw001":  "no host with a BMC matches",
+		"sw001 --rack r3":       "no host with a BMC matches",
 		"sw001 --wave 0":        "--wave",
 		"sw001 --timeout 1ms":   "--timeout",
 		"sw001 --pause forever": "--pause",
@@ -315,7 +315,7 @@ func TestHostGuards(t *testing.T) {
 	if r := run("power off sw[001-005] --yes"); r.code != ExitBlocked || !strings.Contains(r.err, "block: sw[001-003]: ") {
 		t.Errorf("%+v", r)
 	}
-	for args, says := range map[string]string{"hold add rack:r0": "say which, as rack:tokyo/r0 or rack:shanghai/r0", "hold add site:mars": "nothing of the fleet", "hold add sw[041-042]": "there is no host", "hold add engine:x": "no engine"} {
+	for args, says := range map[string]string{"hold add rack:r0": "use rack:tokyo/r0 or rack:shanghai/r0", "hold add site:mars": "the fleet has no site", "hold add sw[041-042]": "there is no host", "hold add engine:x": "unknown engine"} {
 		if r := run(args + " --reason x"); r.code != ExitUsage || !strings.Contains(r.err, says) {
 			t.Errorf("%s: %+v", args, r)
 		}

@@ -43,15 +43,15 @@ func TestReleases(t *testing.T) {
 		want string // in the error output
 	}{
 		{"services list", ExitDone, ""},
-		{"services show nope", ExitUsage, `there is no service "nope"; the fleet has web`},
+		{"services show nope", ExitUsage, `unknown service "nope"; the fleet has web`},
 		{"deploy web", ExitUsage, "deploy needs --image"},
 		{"deploy", ExitUsage, "deploy needs --image"},
 		{"deploy web team/web:2@x", ExitUsage, "a digest is sha256:"},
 		{"deploy web team/other:2", ExitUsage, "service web is deployed from team/web, not from team/other"},
-		{"swap", ExitUsage, "which service? ringside services list shows them"},
+		{"swap", ExitUsage, "which service? See ringside services list"},
 		{"swap web --yes --reason x", ExitBlocked, "there is nothing to swap to, nothing was changed: users are on blue, and green is empty"},
 		{"rollback web --yes --reason x", ExitBlocked, "there is nothing to roll back to, nothing was changed: users are on blue, and green is empty"},
-		{"deploy web 2", ExitUsage, "must be confirmed (production)"},
+		{"deploy web 2", ExitUsage, "needs confirmation (production)"},
 		{"deploy web 2 --yes", ExitUsage, "needs --reason WHY with --yes"},
 		{"deploy web 2 --dry-run", ExitPlanned, ""},
 		{"deploy web missing --yes --reason x", ExitFailed, "no engine can get team/web:missing"},
@@ -96,10 +96,10 @@ func TestReleases(t *testing.T) {
 		t.Errorf("check: %+v", r)
 	}
 	b.lab.Proxies("web")[0].Stop()
-	if r := b.run(t, "services", "list"); r.code != ExitFailed || !strings.Contains(r.out, "? not known") || !strings.Contains(r.err, "haproxy does not answer") {
+	if r := b.run(t, "services", "list"); r.code != ExitFailed || !strings.Contains(r.out, "? unknown") || !strings.Contains(r.err, "haproxy does not answer") {
 		t.Errorf("with a dead proxy: %+v", r)
 	}
-	if r := b.run(t, "status"); r.code != ExitFailed || !strings.Contains(r.out, "proxy haproxy does not answer") || !strings.Contains(r.out, "? not known") {
+	if r := b.run(t, "status"); r.code != ExitFailed || !strings.Contains(r.out, "proxy haproxy does not answer") || !strings.Contains(r.out, "? unknown") {
 		t.Errorf("status with a dead proxy: %+v", r)
 	}
 	if r := b.run(t, "check"); r.code != ExitFailed || !strings.Contains(r.out, "web/haproxy does not answer") {
@@ -148,7 +148,7 @@ func TestWaits(t *testing.T) {
 func TestNoServices(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	if r := b.run(t, "services", "list"); r.code != ExitUsage || !strings.Contains(r.err, "the configuration names no service") {
+	if r := b.run(t, "services", "list"); r.code != ExitUsage || !strings.Contains(r.err, "no services configured") {
 		t.Errorf("%+v", r)
 	}
 }

@@ -101,7 +101,7 @@ func TestSwiftClusterCommands(t *testing.T) {
 	if r := b.line(t, "swift check"); r.code != 2 || !strings.Contains(r.out, "SWIFT CRITICAL - objects: below primary quorum: ") || !strings.Contains(r.out, "warning: objects/sw003: disk d1 is in the rings and not on the node") {
 		t.Errorf("a node and a disk less: %+v", r)
 	}
-	if r := b.line(t, "swift status nowhere"); r.code != ExitUsage || !strings.Contains(r.err, `no cluster "nowhere"; the fleet has objects`) {
+	if r := b.line(t, "swift status nowhere"); r.code != ExitUsage || !strings.Contains(r.err, `unknown cluster "nowhere"; the fleet has objects`) {
 		t.Errorf("%+v", r)
 	}
 }

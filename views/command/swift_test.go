@@ -106,7 +106,7 @@ func TestSwiftExitCodes(t *testing.T) {
 		says string // on the error output
 	}{
 		{"rings --rings " + dir, ExitDone, ""},
-		{"rings --rings " + dir + "/none", ExitUsage, "--rings DIR says where"},
+		{"rings --rings " + dir + "/none", ExitUsage, "use --rings DIR"},
 		{"rings --rings " + empty, ExitUsage, "holds no rings"},
 		{"rings --rings " + broken, ExitUsage, "byte 0 of the file: this is no gzip file"},
 		{"rings --rings " + assumed, ExitDone, "taken as replicated"},
@@ -115,19 +115,19 @@ func TestSwiftExitCodes(t *testing.T) {
 		{"what-if --rings " + assumed + " --down 10.0.0.1 --fail-on below-quorum", ExitDone, ""},
 		{"what-if --rings " + assumed + " --down 10.0.0.1 --fail-on degraded", ExitBlocked, ""},
 		{"what-if --rings " + assumed + " --unknown 10.0.0.1 --fail-on degraded", ExitBlocked, ""},
-		{"what-if --rings " + dir + " --down 10.0.0.99", ExitUsage, `no ring has a device that "10.0.0.99" names; the hosts are 10.0.0.1`},
+		{"what-if --rings " + dir + " --down 10.0.0.99", ExitUsage, `no device matches "10.0.0.99"; hosts: 10.0.0.1`},
 		{"what-if --rings " + dir + " --down zone=x", ExitUsage, "not a number"},
 		{"what-if --rings " + dir + " --down rack=1", ExitUsage, "HOST, HOST:DEVICE"},
 		{"what-if --rings " + dir + " --fail-on always", ExitUsage, "degraded, below-quorum, unreadable"},
-		{"what-if --rings " + dir + " --worst -1", ExitUsage, "number of partitions"},
+		{"what-if --rings " + dir + " --worst -1", ExitUsage, "must not be negative"},
 		{"safe --rings " + dir, ExitDone, ""},
-		{"locate --rings " + dir, ExitUsage, "name a path"},
-		{"locate --rings " + dir + " a/b/c --partition 1", ExitUsage, "name a path"},
+		{"locate --rings " + dir, ExitUsage, "give either a path"},
+		{"locate --rings " + dir + " a/b/c --partition 1", ExitUsage, "give either a path"},
 		{"locate --rings " + dir + " a/b/c --ring silver", ExitUsage, "account, container, gold, ec42"},
-		{"locate --rings " + dir + " --partition 256", ExitUsage, "up to 255"},
+		{"locate --rings " + dir + " --partition 256", ExitUsage, "highest partition is 255"},
 		{"locate --rings " + assumed + " a/b/c", ExitUsage, "--conf FILE"},
 		{"locate --rings " + dir + " a//c", ExitUsage, "ACCOUNT/CONTAINER/OBJECT"},
-		{"locate --rings " + dir + " /srv/node/d1/objects/3/5f2/0123456789abcdef0123456789abc5f2", ExitUsage, "partition 1 in this ring, the path says 3"},
+		{"locate --rings " + dir + " /srv/node/d1/objects/3/5f2/0123456789abcdef0123456789abc5f2", ExitUsage, "partition 1 in this ring, but the path says 3"},
 		{"diff " + dir + "/object.ring.gz " + next + "/object.ring.gz", ExitDone, ""},
 		{"diff " + dir + " " + next + " --fail-on below-quorum", ExitDone, ""},
 		{"diff " + dir + " " + next + "/object.ring.gz", ExitUsage, "two ring files, or two directories"},
@@ -231,7 +231,7 @@ func TestSwiftSafe(t *testing.T) {
 	if len(rows) != 12 || rows[0]["host"] != "10.0.0.1" || rows[0]["off"] != true || rows[0]["safe"] != false {
 		t.Fatalf("%v", rows)
 	}
-	if !strings.Contains(r.out, "off already") || !strings.Contains(r.out, "go off") {
+	if !strings.Contains(r.out, "already down") || !strings.Contains(r.out, "safe to take down") {
 		t.Error(r.out)
 	}
 	if byPort := decode(t, swiftRun(t, "safe", "--rings", dir, "--by-port", "-o", "json").out); len(byPort) != 12 || byPort[0]["host"] != "10.0.0.1:6200" {
@@ -275,7 +275,7 @@ func TestSwiftLocate(t *testing.T) {
 		t.Errorf("%v", only)
 	}
 	ip := rows[0]["ip"].(string)
-	if text := swiftRun(t, "locate", "--rings", dir, "--partition", fmt.Sprint(rows[0]["partition"]), "--ring", "gold", "--down", ip).out; !strings.Contains(text, "(off)") || strings.Contains(text, "/srv/node") {
+	if text := swiftRun(t, "locate", "--rings", dir, "--partition", fmt.Sprint(rows[0]["partition"]), "--ring", "gold", "--down", ip).out; !strings.Contains(text, "(down)") || strings.Contains(text, "/srv/node") {
 		t.Error(text)
 	}
 }

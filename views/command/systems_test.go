@@ -15,7 +15,7 @@ func TestIncompleteEntriesAreRefused(t *testing.T) {
 		"both commands and a":       func(s *system) { s.status = nil },
 		"commands and a status":     func(s *system) { s.commands = nil },
 		"no system has a chooser":   func(s *system) { s.choosers = nil },
-		"takes a queue, and no sys": func(s *system) { s.Actions = []actions.Action{{ID: "queue.pause", Takes: "queue"}} },
+		"takes a queue, but no sys": func(s *system) { s.Actions = []actions.Action{{ID: "queue.pause", Takes: "queue"}} },
 	} {
 		entries := a.entries()
 		spoil(&entries[0])

@@ -34,7 +34,7 @@ func TestListKeys(t *testing.T) {
 		t.Errorf("%d selected without marks, want the one under the cursor", got)
 	}
 	r.Press("/").Text("nothing like it").See("nothing matches the filter").Press("esc")
-	r.Press("/").Text("colour:red").See("no field colour; fields: name state health").Press("esc")
+	r.Press("/").Text("colour:red").See("unknown field colour; fields: name state health").Press("esc")
 
 	r.Press("o")
 	r.Answer(kit.Item{ID: "restarts"})

@@ -109,7 +109,7 @@ func TestServiceRows(t *testing.T) {
 	}
 	half := swapping(s)
 	half.Runs[0].Alive = false
-	if got := read(half); !strings.HasPrefix(got, "! web | blue 1.9.1 live | swap left half way | ") {
+	if got := read(half); !strings.HasPrefix(got, "! web | blue 1.9.1 live | swap unfinished | ") {
 		t.Errorf("left half way:\n%s", got)
 	}
 	s.Services[0].Proxies[0].View.Kept = fleet.Green

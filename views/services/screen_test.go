@@ -250,7 +250,7 @@ func TestSortAndFilter(t *testing.T) {
 		}
 	}
 	r.Press("/").Text("colour:blue")
-	r.See("no field colour; fields: service live version health other env engine proxy by")
+	r.See("unknown field colour; fields: service live version health other env engine proxy by")
 }
 
 func TestActsAreAboutWhatIsSelected(t *testing.T) {
@@ -306,7 +306,7 @@ func TestARunIsSeen(t *testing.T) {
 	if r.Press("u"); r.Last() != (screen.RunAct{Run: "r9", What: "resume"}) {
 		t.Errorf("u asks for %+v", r.Last())
 	}
-	r.Press("esc").See("! swap left half way", "! 1 left half way")
+	r.Press("esc").See("! swap unfinished", "! 1 left half way")
 }
 
 func TestWhatIsLookedAt(t *testing.T) {

@@ -94,7 +94,7 @@ func TestFilterAndMarks(t *testing.T) {
 		t.Error("esc does not take the marks away, or finds more to leave")
 	}
 	l.SetQuery("colour:red")
-	if f := kittest.Plain(l.View()); !strings.Contains(f, "no field colour") || !strings.Contains(f, "nothing matches the filter") {
+	if f := kittest.Plain(l.View()); !strings.Contains(f, "unknown field colour") || !strings.Contains(f, "nothing matches the filter") {
 		t.Error(f)
 	}
 	if l.Load(nil); !l.Back() || !strings.Contains(kittest.Plain(l.View()), "nothing here") {

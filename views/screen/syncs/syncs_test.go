@@ -35,7 +35,7 @@ func TestStatus(t *testing.T) {
 		now   bool // what is known is of now
 	}{
 		"nothing yet":         {nil, nil, 0, Status{Unread, "not read"}, false},
-		"in its first look":   {facts(registry.Counts{Equal: 3}, func(f *registry.Facts) { f.Swept = time.Time{} }), nil, 0, Status{Unread, "first look"}, false},
+		"in its first look":   {facts(registry.Counts{Equal: 3}, func(f *registry.Facts) { f.Swept = time.Time{} }), nil, 0, Status{Unread, "comparing"}, false},
 		"equal":               {facts(registry.Counts{Equal: 3, Extra: 1}, nil), nil, 0, Status{Equal, "equal"}, true},
 		"behind":              {facts(registry.Counts{Missing: 2, Moved: 1, Unknown: 4}, nil), nil, 0, Status{Behind, "3 behind"}, true},
 		"not all known":       {facts(registry.Counts{Equal: 3, Unknown: 4}, nil), nil, 0, Status{Unsure, "4 unknown"}, true},

@@ -38,7 +38,7 @@ func TestASourceOfSeveral(t *testing.T) {
 		{"never there", []fleet.Reading{dead}, "mail unknown no such directory", 1},
 		{"well", []fleet.Reading{several}, "mail/in well empty, mail/out well empty", 0},
 		{"gone", []fleet.Reading{several, dead}, "mail unknown no such directory, mail/in unknown no such directory, mail/out unknown no such directory", 1},
-		{"twice the same name", []fleet.Reading{{Source: "spool/mail", At: now, Facts: []string{"in", "in"}}}, "mail/in unknown several have this name", 1},
+		{"twice the same name", []fleet.Reading{{Source: "spool/mail", At: now, Facts: []string{"in", "in"}}}, "mail/in unknown duplicate name", 1},
 	} {
 		store := watch.NewStore()
 		for _, r := range c.readings {
