@@ -39,6 +39,11 @@ type Ledger interface {
 	Release(ctx context.Context, target string) error
 	Holds(ctx context.Context) ([]Hold, error)
 
+	// Acknowledgements are per account: other accounts of the machine do not see them.
+	Acknowledge(ctx context.Context, a Ack) error
+	Unacknowledge(ctx context.Context, problem string) error
+	Acks(ctx context.Context) ([]Ack, error)
+
 	// Late returns the proxies that missed a switch, oldest first; SetLate replaces
 	// those of one service.
 	Late(ctx context.Context) ([]Late, error)

@@ -25,6 +25,7 @@ const (
 	Thing      Scope = "thing detail"
 	Runs       Scope = "runs"
 	Run        Scope = "run detail"
+	Holds      Scope = "holds"
 )
 
 // Scopes for the selected line on the home screen, by the kind of item it shows.
@@ -34,6 +35,7 @@ const (
 	HomeHost      Scope = "home: hosts"
 	HomeService   Scope = "home: services"
 	HomeSync      Scope = "home: syncs"
+	HomeProblem   Scope = "home: problems"
 )
 
 // Places lists the sets of scopes that are active together, innermost first. Global is
@@ -63,6 +65,8 @@ var Places = [][]Scope{
 	{Thing, Movement},
 	{Runs, List, Movement, Pages},
 	{Run, Movement},
+	{Holds, List, Movement, Pages},
+	{HomeProblem, HomeContainer, HomeHost, HomeService, HomeSync, HomeActs, Home, Movement},
 }
 
 // Binding IDs.
@@ -151,6 +155,10 @@ const (
 	CancelRun   ID = "run.cancel"
 	ResumeRun   ID = "run.resume"
 	RollbackRun ID = "run.rollback"
+
+	Hold        ID = "hold"
+	Release     ID = "hold.release"
+	Acknowledge ID = "acknowledge"
 )
 
 // GoTo returns the ID of the binding that opens a room.
@@ -171,6 +179,7 @@ var Table = []Binding{
 	{GoTo("runs"), Global, []string{"7"}, "runs", "go to the run history", 0},
 	{Palette, Global, []string{":", "ctrl+p"}, "go to", "find any screen, host or action by name", 80},
 	{Help, Global, []string{"?"}, "help", "show the keys for this screen", 0},
+	{Hold, Global, []string{"="}, "hold", "put the selection on hold", 0},
 	{Refresh, Global, []string{"r"}, "refresh", "refresh everything now", 0},
 	{Redraw, Global, []string{"ctrl+l"}, "redraw", "redraw the screen", 0},
 	{Back, Global, []string{"esc"}, "back", "go back, or clear the filter and marks", 0},
@@ -270,6 +279,8 @@ var Table = []Binding{
 	{PrevPane, Home, []string{"shift+tab"}, "", "go to the previous pane", 0},
 	{Copy, Home, []string{"c"}, "copy", "copy the selected name", 0},
 
+	{Acknowledge, HomeProblem, []string{"!"}, "ack", "acknowledge this problem", 32},
+
 	{Acts, HomeActs, []string{"a"}, "actions", "show actions for the selected item", 30},
 
 	{ShowLogs, HomeContainer, []string{"l"}, "logs", "follow the container's log", 40},
@@ -367,6 +378,9 @@ var Table = []Binding{
 	{CancelRun, Runs, []string{"x"}, "cancel", "cancel the run", 40},
 	{ResumeRun, Runs, []string{"u"}, "resume", "resume an unfinished run", 50},
 	{RollbackRun, Runs, []string{"b"}, "roll back", "roll back an unfinished run", 55},
+
+	{Open, Holds, []string{"enter"}, "open", "go to the target", 10},
+	{Release, Holds, []string{"x"}, "release", "release the hold or acknowledgement", 12},
 
 	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run", 10},
 	{ResumeRun, Run, []string{"u"}, "resume", "resume an unfinished run", 20},

@@ -89,6 +89,12 @@ CREATE TABLE logs (                 -- of what steps removed; apart from them, s
 	lines TEXT NOT NULL,
 	PRIMARY KEY (run, idx)
 ) STRICT;
+`, `
+CREATE TABLE acks (                 -- acknowledged problems
+	problem TEXT PRIMARY KEY,
+	ack     TEXT NOT NULL,
+	until   INTEGER NOT NULL
+) STRICT, WITHOUT ROWID;
 `}
 
 func (l *Ledger) migrate(ctx context.Context) error {

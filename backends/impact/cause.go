@@ -22,7 +22,7 @@ func Explain(f *fleet.Fleet, problems []Problem) {
 	}
 	for i := range problems {
 		p := &problems[i]
-		cause := dark[hostOf(f, p.Subject)]
+		cause := dark[HostOf(f, p.Subject)]
 		if cause == "" && p.Subject.Kind == fleet.KindContainer {
 			cause = silent[p.Subject.Scope]
 		}
@@ -52,8 +52,8 @@ func Causes(problems []Problem) (out []Problem) {
 	return out
 }
 
-// hostOf is the host on which something lives, "" when that is not known.
-func hostOf(f *fleet.Fleet, t fleet.Target) string {
+// HostOf is the host on which something lives, "" when that is not known.
+func HostOf(f *fleet.Fleet, t fleet.Target) string {
 	switch t.Kind {
 	case fleet.KindHost, fleet.KindNode: // nodes are called as their hosts
 		return t.Name

@@ -32,8 +32,17 @@ type Problem struct {
 	Do       string    // what can be done from here
 	Since    time.Time // zero when nobody knows
 	Cause    string    // ID of the problem from which this one follows, "" when it stands alone
+	Acked    string    // "acknowledged by mika: disk ordered"; "" if nobody has
 
 	dark []string // hosts that are without power by it
+}
+
+// Line returns Text, marked if the problem is acknowledged.
+func (p Problem) Line() string {
+	if p.Acked != "" {
+		return "[ack] " + p.Text
+	}
+	return p.Text
 }
 
 // Sort puts the worst first, then the newest, then by subject.

@@ -44,6 +44,7 @@ type app struct {
 
 	demo       *Demo  // nil except in a demo
 	demoDir    string // where a demo keeps its ledger
+	subject    string // what "ringside open" was given
 	fleet      *fleet.Fleet
 	set        *docker.Set
 	bmcs       *bmc.Set

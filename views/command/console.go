@@ -11,8 +11,10 @@ import (
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/console"
+	"ringside/views/holds"
 	"ringside/views/home"
 	"ringside/views/runs"
+	"ringside/views/screen"
 )
 
 // closeLimit is how long to wait for the sources to stop before abandoning them.
@@ -44,9 +46,9 @@ func (a *app) console(ctx context.Context) error {
 	set := watch.Run(ctx, store, systems.Sources()...)
 	o := console.Options{
 		Fleet: f, Store: store, Set: set, Env: env, Registry: a.registry, Runner: runner, Keys: keys,
-		Rooms: systems.Rooms(home.New(systems), runs.New(), store.Touch), Systems: systems,
+		Rooms: systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems)}, store.Touch), Systems: systems,
 		ASCII: a.flags.ascii, ReadOnly: a.flags.readOnly, Dark: dark(f.Theme),
-		Version: a.version(), StateDir: a.stateDir(), Getenv: a.Getenv,
+		Version: a.version(), StateDir: a.stateDir(), Getenv: a.Getenv, Open: a.subject,
 	}
 	if a.demo != nil {
 		o.Banner, o.Extra = "demo", a.demo.Extra

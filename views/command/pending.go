@@ -113,6 +113,18 @@ func (p *pending) Holds(ctx context.Context) ([]actions.Hold, error) {
 	return with(ctx, p, func(l actions.Ledger) ([]actions.Hold, error) { return l.Holds(ctx) })
 }
 
+func (p *pending) Acknowledge(ctx context.Context, a actions.Ack) error {
+	return p.do(ctx, func(l actions.Ledger) error { return l.Acknowledge(ctx, a) })
+}
+
+func (p *pending) Unacknowledge(ctx context.Context, problem string) error {
+	return p.do(ctx, func(l actions.Ledger) error { return l.Unacknowledge(ctx, problem) })
+}
+
+func (p *pending) Acks(ctx context.Context) ([]actions.Ack, error) {
+	return with(ctx, p, func(l actions.Ledger) ([]actions.Ack, error) { return l.Acks(ctx) })
+}
+
 func (p *pending) Late(ctx context.Context) ([]actions.Late, error) {
 	return with(ctx, p, func(l actions.Ledger) ([]actions.Late, error) { return l.Late(ctx) })
 }

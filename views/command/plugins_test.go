@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/backends/fleet"
+	"ringside/views/holds"
 	"ringside/views/home"
 	"ringside/views/kit"
 	"ringside/views/runs"
@@ -91,7 +92,7 @@ plugins:
 		t.Fatal(err)
 	}
 	systems := a.systems()
-	rooms := systems.Rooms(home.New(systems), runs.New(), func() {})
+	rooms := systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems)}, func() {})
 	for _, r := range rooms {
 		r.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
 		r.Resize(100, 30)

@@ -34,7 +34,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.SetErr(a.Err)
 	a.globalFlags(root)
 	root.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Monitor and manage:"}, &cobra.Group{ID: "set", Title: "Set up:"})
-	root.AddCommand(grouped("look", a.status())...)
+	root.AddCommand(grouped("look", a.status(), a.openCommand(), a.handover())...)
 	for _, s := range a.entries() {
 		root.AddCommand(grouped("act", s.commands()...)...)
 	}

@@ -24,7 +24,8 @@ type problemRow struct {
 	Why      string     `json:"why"`
 	Do       string     `json:"do"`
 	Since    *time.Time `json:"since"`
-	Cause    string     `json:"cause"` // subject of the problem that causes this one; "" if none
+	Cause    string     `json:"cause"`        // subject of the problem that causes this one; "" if none
+	Acked    string     `json:"acknowledged"` // by whom and why; "" if nobody has
 }
 
 // section is one system's part of the output of status.
@@ -115,7 +116,7 @@ func (a *app) problemSection(problems []impact.Problem) section {
 		subjects[p.ID] = p.Subject.String()
 	}
 	for _, p := range problems {
-		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do}
+		r := problemRow{Cause: subjects[p.Cause], Kind: "problem", Severity: p.Severity.String(), System: p.System, Subject: p.Subject.String(), Text: p.Text, Why: p.Why, Do: p.Do, Acked: p.Acked}
 		if !p.Since.IsZero() {
 			r.Since = &p.Since
 		}
@@ -134,7 +135,7 @@ func (a *app) snapshot(ctx context.Context, f *fleet.Fleet) (*screen.Snapshot, e
 		defer cancel()
 	}
 	state := watch.Once(reading, systems.Sources()...)
-	snap := screen.NewPainter(f, systems).Paint(state, screen.Ledger{Runs: a.lately(ctx), Holds: a.held(ctx), Late: a.late(ctx)}, time.Now())
+	snap := screen.NewPainter(f, systems).Paint(state, screen.Ledger{Runs: a.lately(ctx), Holds: a.held(ctx), Acks: a.acked(ctx), Late: a.late(ctx)}, time.Now())
 	return &snap, ctx.Err()
 }
 
@@ -152,7 +153,7 @@ func (a *app) problemColumns() []column[impact.Problem] {
 			return cell{g.Warn + " warning", warn}
 		}},
 		{title: "SUBJECT", cell: text(func(p impact.Problem) string { return p.Subject.String() })},
-		{title: "WHAT", flex: true, cell: text(func(p impact.Problem) string { return p.Text })},
+		{title: "WHAT", flex: true, cell: text(impact.Problem.Line)},
 		{title: "SINCE", right: true, cell: func(p impact.Problem) cell { return cell{screen.Since(p.Since, now), dim} }},
 	}
 }

@@ -208,9 +208,6 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 		return m.toast(screen.Toast{Bad: true, Text: "nothing is selected to act on"})
 	}
 	list := m.o.Registry.All(targets[0].Kind)
-	if len(list) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "there is no act for a " + targets[0].Kind})
-	}
 	letters := map[string]bool{}
 	items := make([]kit.Item, len(list))
 	for i, a := range list { // a key means in the menu what it means outside of it
@@ -222,12 +219,20 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 			items[i].Key = letter(a.Verb, letters)
 		}
 	}
-	what := targets[0].String()
-	if len(targets) > 1 {
-		what = plural(len(targets), targets[0].Kind)
+	for _, n := range notes {
+		if n.why(m, targets) == "" {
+			items = append(items, kit.Item{ID: string(n.key), Key: m.o.Keys.Key(n.key), Title: n.verb})
+		}
 	}
+	if len(items) == 0 {
+		return m.toast(screen.Toast{Bad: true, Text: "no actions for a " + targets[0].Kind})
+	}
+	what := named(targets)
 	return m.open(kit.NewMenu("Act on "+what, items, kit.MenuOptions{Width: 60}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
+		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
+			return notes[i].start(m, targets)
+		}
 		return m.act(screen.Act{Action: item.ID, Targets: targets})
 	})
 }

@@ -59,6 +59,7 @@ type Options struct {
 	Dark     *bool  // nil: the terminal is asked for its background
 	Slow     *bool  // a slow link; nil: so over SSH
 	Banner   string // said in the header: "demo"
+	Open     string // a subject to go to at the start; see seek
 	Version  string // for crash reports
 	StateDir string // where crash reports are written
 

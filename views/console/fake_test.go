@@ -132,6 +132,7 @@ func (l fakeLedger) Runs(_ context.Context, q actions.RunQuery) ([]actions.RunRe
 }
 
 func (l fakeLedger) Holds(context.Context) ([]actions.Hold, error) { return nil, nil }
+func (l fakeLedger) Acks(context.Context) ([]actions.Ack, error)   { return nil, nil }
 func (l fakeLedger) Late(context.Context) ([]actions.Late, error)  { return nil, nil }
 
 func (l fakeLedger) Run(_ context.Context, id string) (actions.RunRecord, error) {

@@ -21,10 +21,12 @@ const (
 // history keeps the newest runs of the ledger, and what it has on hold.
 type history struct {
 	ledger actions.Ledger
+	turn   sync.Mutex // held for a whole read, so that an older one never overwrites a newer one
 	mu     sync.Mutex
 	list   []actions.RunRecord
 	hosts  map[string]string // on hold just now, with the reason: the end of a hold is news
 	held   []actions.Hold
+	acked  []actions.Ack
 	missed []actions.Late
 
 	fleet *fleet.Fleet
@@ -42,6 +44,13 @@ func (h *history) holds() []actions.Hold {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.held
+}
+
+// acks returns the acknowledged problems.
+func (h *history) acks() []actions.Ack {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.acked
 }
 
 // late are the proxies that missed a switch.
@@ -65,6 +74,8 @@ func (h *history) watch(ctx context.Context, changed func()) {
 }
 
 func (h *history) read(ctx context.Context, changed func()) {
+	h.turn.Lock()
+	defer h.turn.Unlock()
 	ctx, cancel := context.WithTimeout(ctx, deadline)
 	defer cancel()
 	list, err := h.ledger.Runs(ctx, actions.RunQuery{Limit: historyLen})
@@ -75,6 +86,10 @@ func (h *history) read(ctx context.Context, changed func()) {
 	if err != nil {
 		return
 	}
+	acks, err := h.ledger.Acks(ctx)
+	if err != nil {
+		return
+	}
 	late, err := h.ledger.Late(ctx)
 	if err != nil {
 		return
@@ -82,7 +97,8 @@ func (h *history) read(ctx context.Context, changed func()) {
 	hosts := actions.Quiet(h.fleet, holds, h.now())
 	h.mu.Lock()
 	same := slices.EqualFunc(h.list, list, sameRun) && maps.Equal(h.hosts, hosts) && slices.EqualFunc(h.held, holds, sameHold) && slices.EqualFunc(h.missed, late, sameLate)
-	h.list, h.hosts, h.held, h.missed = list, hosts, holds, late
+	same = same && slices.EqualFunc(h.acked, acks, func(a, b actions.Ack) bool { return a.Problem == b.Problem && a.Since.Equal(b.Since) })
+	h.list, h.hosts, h.held, h.acked, h.missed = list, hosts, holds, acks, late
 	h.mu.Unlock()
 	if !same {
 		changed()

@@ -30,6 +30,7 @@ type model struct {
 	toasts                      toasts
 	snap                        screen.Snapshot
 	critical, warnings, running int // problems and runs of snap
+	acked                       int // problems that are acknowledged, and not counted above
 	sources                     []string
 	heard                       int  // of the sources, those that have told anything
 	insecure                    bool // a connection of snap is not verified
@@ -78,6 +79,10 @@ func (m *model) Init() tea.Cmd {
 	}
 	for _, r := range m.rooms {
 		cmds = append(cmds, r.Refresh(m.snap))
+	}
+	if m.o.Open != "" {
+		cmds = append(cmds, m.searchFor(m.o.Open))
+		m.top().Overlay.(*palette).seeking = true
 	}
 	for _, n := range m.o.Fleet.Notices {
 		cmds = append(cmds, m.toast(screen.Toast{Text: n}))

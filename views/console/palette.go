@@ -9,6 +9,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 	"github.com/sahilm/fuzzy"
 
+	"ringside/backends/fleet"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -19,10 +20,15 @@ type entry struct {
 	title, note string
 	lower       string // what is searched
 	run         func(*model) tea.Cmd
+
+	// Set for things that a subject can name; see screen.Found.
+	target    fleet.Target
+	addresses []subject
+	secondary bool
 }
 
 func newEntry(title, note string, run func(*model) tea.Cmd) entry {
-	return entry{title, note, strings.ToLower(title + " " + note), run}
+	return entry{title: title, note: note, lower: strings.ToLower(title + " " + note), run: run}
 }
 
 // paletteCache keeps the entries that are made from the fleet and the state; ten
@@ -32,8 +38,15 @@ type paletteCache struct {
 	entries []entry
 }
 
-func (m *model) openPalette() tea.Cmd {
-	return m.open(newPalette(slices.Concat(m.fixedEntries(), m.fleetEntries(), m.extraEntries())), func(result any) tea.Cmd {
+func (m *model) openPalette() tea.Cmd { return m.searchFor("") }
+
+func (m *model) entries() []entry {
+	return slices.Concat(m.fixedEntries(), m.fleetEntries(), m.extraEntries(), m.problemEntries(), m.runEntries())
+}
+
+// searchFor opens the palette with a query typed in.
+func (m *model) searchFor(query string) tea.Cmd {
+	return m.open(newPalette(m.entries(), query, m.direct), func(result any) tea.Cmd {
 		e, _ := result.(entry)
 		return e.run(m)
 	})
@@ -99,7 +112,7 @@ func (m *model) fleetEntries() []entry {
 			continue
 		}
 		for _, f := range y.Find(&m.snap) {
-			out = append(out, newEntry(f.Name, f.Note, goes(y.Name, f.Key)))
+			out = append(out, foundEntry(y.Name, f))
 		}
 	}
 	m.palette.seq, m.palette.entries = m.snap.State.Seq, out
@@ -113,18 +126,36 @@ func goes(to, subject string) func(*model) tea.Cmd {
 // palette finds an entry by typing parts of it.
 type palette struct {
 	entries []entry
-	found   []int
+	direct  func(entries []entry, query string) []entry // listed before the search results
+	found   []entry
 	at      int
 	query   string
 	input   *kit.Input
 	theme   *kit.Theme
+
+	seeking bool // "ringside open" is using it, and no key has been pressed; see seek
+	waiting bool // while seeking: some sources have not reported yet
 }
 
-func newPalette(entries []entry) *palette {
-	p := &palette{entries: entries, input: kit.NewInput("", "a room, page, container, engine, host or act")}
+func newPalette(entries []entry, query string, direct func([]entry, string) []entry) *palette {
+	p := &palette{entries: entries, direct: direct, query: query, input: kit.NewInput("", "a name, address, ID or action")}
+	p.input.SetValue(query)
 	p.input.Focus()
-	p.found = search(entries, "")
+	p.look()
 	return p
+}
+
+// look lists the entries for the query.
+func (p *palette) look() {
+	direct := p.direct(p.entries, p.query)
+	direct = direct[:min(len(direct), paletteMost)]
+	p.at, p.found = 0, direct
+	for _, i := range search(p.entries, p.query) {
+		e := p.entries[i]
+		if !slices.ContainsFunc(direct, func(d entry) bool { return d.title == e.title && d.target == e.target }) {
+			p.found = append(p.found, e)
+		}
+	}
 }
 
 func (p *palette) Restyle(t *kit.Theme)    { p.theme = t; p.input.Restyle(t) }
@@ -142,12 +173,13 @@ func (p *palette) Cursor() *tea.Cursor {
 func (p *palette) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	move := 0
 	if key, ok := msg.(tea.KeyPressMsg); ok {
+		p.seeking, p.waiting = false, false
 		switch key.String() {
 		case "esc":
 			return nil, nil, true
 		case "enter":
 			if p.at < len(p.found) {
-				return nil, p.entries[p.found[p.at]], true
+				return nil, p.found[p.at], true
 			}
 			return nil, nil, false
 		case "up", "ctrl+p":
@@ -163,7 +195,8 @@ func (p *palette) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if move == 0 {
 		cmd = p.input.Update(msg)
 		if q := p.input.Value(); q != p.query {
-			p.query, p.at, p.found = q, 0, search(p.entries, q)
+			p.query = q
+			p.look()
 		}
 	}
 	p.at = min(max(0, p.at+move), max(0, len(p.found)-1))
@@ -186,12 +219,14 @@ func (p *palette) View(w, h int) string {
 		i := top + y
 		switch {
 		case i < len(p.found):
-			e := p.entries[p.found[i]]
+			e := p.found[i]
 			if i == p.at {
 				lines = append(lines, t.Selected.Paint(kit.Join(t.Glyph.Cursor+" "+e.title, " "+e.note, inner, t.Glyph.Ellipsis)))
 			} else {
 				lines = append(lines, kit.Join("  "+e.title, t.Dim.Paint(" "+e.note), inner, t.Glyph.Ellipsis))
 			}
+		case y == 0 && p.waiting:
+			lines = append(lines, kit.Fit(t.Dim.Paint("no match yet; still reading the fleet"), inner, false, ""))
 		case y == 0:
 			lines = append(lines, kit.Fit(t.Dim.Paint("nothing is called like that"), inner, false, ""))
 		default:

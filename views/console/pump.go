@@ -86,7 +86,7 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 
 // picture takes everything that screens draw from.
 func (p *pump) picture() screen.Snapshot {
-	return p.painter.Paint(p.store.State(), screen.Ledger{Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Late: p.history.late()}, p.now())
+	return p.painter.Paint(p.store.State(), screen.Ledger{Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Acks: p.history.acks(), Late: p.history.late()}, p.now())
 }
 
 // aging is the time until the picture looks older although nothing happened:

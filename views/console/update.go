@@ -63,6 +63,10 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 		return m.menu(msg.Targets)
 	case screen.Go:
 		return m.goTo(msg)
+	case screen.Acknowledge:
+		return m.acknowledgeOne(msg.Problem)
+	case screen.Releases:
+		return m.release(msg)
 	case screen.Toast:
 		return m.toast(msg)
 	case screen.Copy:
@@ -93,7 +97,7 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 // tick puts a new picture in the place of the old one.
 func (m *model) tick(snap screen.Snapshot) tea.Cmd {
 	m.take(snap)
-	cmds := []tea.Cmd{m.room().Refresh(snap), m.tellEnds()}
+	cmds := []tea.Cmd{m.room().Refresh(snap), m.tellEnds(), m.seek()}
 	for _, d := range m.dialogs {
 		if r, ok := d.Overlay.(refresher); ok {
 			cmds = append(cmds, r.Refresh(snap))
@@ -220,6 +224,7 @@ func init() { // set here, since the table's functions lead back to it
 		keymap.Back:      (*model).goBack,
 		keymap.Help:      (*model).help,
 		keymap.Palette:   (*model).openPalette,
+		keymap.Hold:      func(m *model) tea.Cmd { return holdNote.start(m, m.selection()) },
 		keymap.Refresh:   (*model).refresh,
 		keymap.Redraw:    func(*model) tea.Cmd { return tea.ClearScreen },
 		keymap.Acts:      func(m *model) tea.Cmd { return m.menu(m.selection()) },

@@ -82,8 +82,11 @@ func (m *model) header() string {
 	if warnings > 0 {
 		right = append(right, t.Warn.Paint(t.Glyph.Warn+" "+odd))
 	}
+	if m.acked > 0 {
+		right = append(right, t.Dim.Paint(fmt.Sprint(m.acked, " ack")))
+	}
 	switch n := len(m.sources); {
-	case critical+warnings > 0 || n == 0:
+	case critical+warnings+m.acked > 0 || n == 0:
 	case m.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.heard, n)))
 	default:
@@ -127,7 +130,7 @@ func risk(environment string) int {
 // take makes a picture the one that is drawn, and counts what the header says of
 // it, so that a key does not pay for that.
 func (m *model) take(snap screen.Snapshot) {
-	m.snap = snap
+	m.snap, m.acked = snap, 0
 	m.critical, m.warnings, m.running, m.heard = 0, 0, 0, 0
 	for _, s := range m.sources {
 		if snap.State.Heard(s) {
@@ -137,6 +140,8 @@ func (m *model) take(snap screen.Snapshot) {
 	for _, p := range snap.Problems {
 		switch {
 		case p.Cause != "": // it is told with that
+		case p.Acked != "":
+			m.acked++
 		case p.Severity == impact.Critical:
 			m.critical++
 		default:

@@ -36,18 +36,29 @@ func System(engines *docker.Set, readOnly bool) screen.System {
 			}
 			return false
 		},
-		Find: find,
+		Words: []screen.Word{{Say: "reboot", Action: "container.restart"}},
+		Find:  find,
 	}
 }
 
 func find(s *screen.Snapshot) (out []screen.Found) {
 	for _, e := range s.Fleet.Engines {
-		out = append(out, screen.Found{Name: e.Name, Note: strings.TrimSpace("engine " + e.Site), Key: impact.EngineTarget(e).Key()})
+		out = append(out, screen.Found{Name: e.Name, Note: strings.TrimSpace("engine " + e.Site), Target: impact.EngineTarget(e), Addresses: addresses(s.Fleet, e)})
 	}
 	for _, f := range watch.Latest[*docker.Facts](s.State) {
 		for _, c := range f.Containers {
-			out = append(out, screen.Found{Name: c.Name, Note: f.Engine, Key: impact.ContainerTarget(c).Key()})
+			out = append(out, screen.Found{Name: c.Name, Note: f.Engine, Target: impact.ContainerTarget(c)})
 		}
+	}
+	return out
+}
+
+// addresses returns the addresses under which an alert may name an engine. If its host
+// has no BMC and so no page of its own, the engine also stands in for the host.
+func addresses(f *fleet.Fleet, e fleet.Engine) []string {
+	out := []string{e.Address}
+	if h, ok := f.Host(e.Host); ok && h.BMC == nil {
+		out = append(append(out, h.Name), h.IPs...)
 	}
 	return out
 }

@@ -27,14 +27,17 @@ func attention(s screen.Snapshot) []glance.Row {
 	causes := impact.Causes(s.Problems)
 	out := make([]glance.Row, len(causes))
 	for i, p := range causes {
-		r := glance.Row{Key: p.ID, Target: p.Subject, Sign: glance.Warn,
-			Cells: []string{p.Subject.String(), p.Text, screen.Since(p.Since, s.Now)},
+		r := glance.Row{Key: p.ID, Problem: p.ID, Dim: p.Acked != "", Target: p.Subject, Sign: glance.Warn,
+			Cells: []string{p.Subject.String(), p.Line(), screen.Since(p.Since, s.Now)},
 			Why:   strings.Join(strings.Fields(p.Why), " ")}
 		if p.Severity == impact.Critical {
 			r.Sign = glance.Bad
 		}
 		if p.Do != "" {
 			r.Why += "; " + p.Do
+		}
+		if p.Acked != "" {
+			r.Why = p.Acked + "; " + r.Why
 		}
 		out[i] = r
 	}

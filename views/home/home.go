@@ -89,6 +89,9 @@ func (s *Screen) Scopes() []keymap.Scope {
 		if slices.ContainsFunc(s.plain, func(y screen.System) bool { return slices.ContainsFunc(y.Actions, takes) }) {
 			out = []keymap.Scope{keymap.HomeActs}
 		}
+		if r.Problem != "" {
+			out = append([]keymap.Scope{keymap.HomeProblem}, out...)
+		}
 	}
 	return append(out[:len(out):len(out)], keymap.Home, keymap.Movement)
 }
@@ -223,6 +226,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 			return screen.Send(screen.Go{Screen: "runs", Subject: r.Run, Open: "detail"})
 		}
 		return screen.Send(s.systems.Place(r.Target))
+	case keymap.Acknowledge:
+		return screen.Send(screen.Acknowledge{Problem: r.Problem})
 	case keymap.DeploySwap:
 		return screen.Send(screen.Act{Action: "service.deploy", Targets: s.Selection(), Args: actions.Args{"swap": "true"}})
 	case keymap.ShowLogs:

@@ -1,6 +1,8 @@
 package power
 
 import (
+	"net"
+	"strconv"
 	"strings"
 
 	"ringside/backends/bmc"
@@ -34,13 +36,26 @@ func System(bmcs *bmc.Set) screen.System {
 			}
 			return false
 		},
+		Words: []screen.Word{{Say: "reboot", Action: "power.restart"}, {Say: "shutdown", Action: "power.off"}},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, h := range s.Fleet.Hosts {
 				if h.BMC != nil { // of the others nothing can be seen here
-					out = append(out, screen.Found{Name: h.Name, Note: strings.TrimSpace("host " + h.Site + " " + h.Rack), Key: impact.HostTarget(h).Key()})
+					out = append(out, screen.Found{Name: h.Name, Note: strings.TrimSpace("host " + h.Site + " " + h.Rack), Target: impact.HostTarget(h), Addresses: addresses(h)})
 				}
 			}
 			return out
 		},
 	}
+}
+
+// addresses returns the addresses under which an alert may name a host that has a BMC.
+func addresses(h fleet.Host) []string {
+	out := append([]string{h.BMC.Address}, h.IPs...)
+	if h.BMC.Port != 0 {
+		out[0] = net.JoinHostPort(h.BMC.Address, strconv.Itoa(h.BMC.Port))
+	}
+	if h.SSH != nil {
+		out = append(out, h.SSH.Address)
+	}
+	return out
 }

@@ -29,7 +29,13 @@ func System(registries *registry.Set) screen.System {
 		},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, y := range s.Fleet.Syncs {
-				out = append(out, screen.Found{Name: y.Name, Note: "sync of " + y.From + " to " + y.To, Key: impact.SyncTarget(s.Fleet, y).Key()})
+				out = append(out, screen.Found{Name: y.Name, Note: "sync of " + y.From + " to " + y.To, Target: impact.SyncTarget(s.Fleet, y)})
+			}
+			for _, r := range s.Fleet.Registries {
+				if slices.ContainsFunc(s.Fleet.Syncs, func(y fleet.Sync) bool { return y.From == r.Name || y.To == r.Name }) {
+					target := fleet.Target{Kind: fleet.KindRegistry, Name: r.Name, Site: r.Site}
+					out = append(out, screen.Found{Name: r.Name, Note: "registry " + r.Address, Target: target, Addresses: []string{r.Address}})
+				}
 			}
 			return out
 		},

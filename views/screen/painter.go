@@ -35,12 +35,13 @@ func NewPainter(f *fleet.Fleet, systems Systems) *Painter {
 type Ledger struct {
 	Runs  []actions.RunRecord // newest first
 	Holds []actions.Hold
+	Acks  []actions.Ack
 	Late  []actions.Late // proxies that missed a switch
 }
 
 // Paint builds a snapshot from the sources' readings and the ledger.
 func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
-	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Now: now}
+	s := Snapshot{Fleet: p.fleet, State: state, Runs: l.Runs, Holds: l.Holds, Acks: l.Acks, Now: now}
 	s.Quiet, s.Asked = actions.Quiet(p.fleet, l.Holds, now), p.book.Read(l.Runs)
 	for i, c := range p.fleet.Clusters {
 		s.Clusters = append(s.Clusters, impact.Cluster(p.fleet, c, state, now, &p.clusters[i]))
@@ -58,5 +59,6 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	p.onset.Fill(s.Problems, read, now)
 	impact.Sort(s.Problems)
 	impact.Explain(p.fleet, s.Problems)
+	acknowledge(s.Problems, l.Acks, now)
 	return s
 }

@@ -54,8 +54,8 @@ func NewRoom(name string, screens ...Screen) *Room {
 // Rooms returns the console's rooms: home first, runs last and the systems in between. Plain
 // systems appear only if the fleet has any. touch wakes the console when a screen changes
 // without a new reading.
-func (all Systems) Rooms(home, runs Screen, touch func()) (out []*Room) {
-	live, first := map[string][]Screen{"home": {home}, "runs": {runs}}, map[string]Screen{}
+func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room) {
+	live, first := map[string][]Screen{"home": {home}, "runs": runs}, map[string]Screen{}
 	for _, y := range all {
 		if y.Things != nil && len(y.Sources) == 0 {
 			continue

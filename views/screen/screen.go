@@ -25,6 +25,7 @@ type Snapshot struct {
 	Images   *impact.Images      // registry images; same pointer while unchanged, nil without syncs
 	Services []impact.Service    // in fleet order
 	Holds    []actions.Hold      // from the ledger
+	Acks     []actions.Ack       // from the ledger
 	Quiet    map[string]string   // hosts on hold, with the reason
 	Problems []impact.Problem    // worst first
 	Runs     []actions.RunRecord // newest first: this process's runs, then the ledger's
@@ -125,6 +126,18 @@ type RunAct struct {
 
 // RunLogs is a run from the ledger, including the logs its steps saved.
 type RunLogs struct{ Run actions.RunRecord }
+
+// Acknowledge asks the console to acknowledge the problem with this ID.
+type Acknowledge struct{ Problem string }
+
+// Release names the acknowledgement of Problem or, if that is empty, the hold on Target.
+type Release struct {
+	Target  fleet.Target
+	Problem string
+}
+
+// Releases asks the console to end holds and acknowledgements.
+type Releases []Release
 
 // Send returns a command that yields m.
 func Send(m tea.Msg) tea.Cmd { return func() tea.Msg { return m } }

@@ -54,6 +54,8 @@ type System struct {
 	Insecure func(*Snapshot) bool
 	// Find lists its palette entries. If nil, the palette offers only the screen.
 	Find func(*Snapshot) []Found
+	// Words are what operators call its actions, where that differs from their verbs.
+	Words []Word
 }
 
 // Glance is a pane on the home screen and the function that fills it.
@@ -69,13 +71,6 @@ type Glance struct {
 type Check struct {
 	Kind, Name string
 	Do         func(context.Context) (detail string, err error)
-}
-
-// Found is an item that users can find by name in the palette.
-type Found struct {
-	Name string
-	Note string // kind and location: "host tokyo r12"
-	Key  string // the target's key
 }
 
 // Title returns the title of the system's room.

@@ -24,9 +24,10 @@ func System(proxies *traffic.Set) screen.System {
 				}
 			}
 		},
+		Words: []screen.Word{{Say: "drain", Action: "service.swap"}, {Say: "revert", Action: "service.rollback"}},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, svc := range s.Fleet.Services {
-				out = append(out, screen.Found{Name: svc.Name, Note: strings.TrimSpace("service " + svc.Environment), Key: svc.Target().Key()})
+				out = append(out, screen.Found{Name: svc.Name, Note: strings.TrimSpace("service " + svc.Environment), Target: svc.Target(), Addresses: addresses(svc)})
 			}
 			return out
 		},
@@ -35,4 +36,15 @@ func System(proxies *traffic.Set) screen.System {
 		y.Sources = append(y.Sources, traffic.Source{Proxy: p})
 	}
 	return y
+}
+
+// addresses returns the addresses at which users reach a service.
+func addresses(svc fleet.Service) (out []string) {
+	for _, t := range svc.Traffic {
+		out = append(out, t.URL, t.Host)
+		if t.HAProxy != nil {
+			out = append(out, t.HAProxy.Key)
+		}
+	}
+	return out
 }

@@ -34,9 +34,9 @@ func System(clusters *swift.Set) screen.System {
 		Insecure: insecure,
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, o := range s.Clusters {
-				out = append(out, screen.Found{Name: o.Cluster.Name, Note: strings.TrimSpace("swift cluster " + o.Cluster.Site), Key: impact.ClusterTarget(o.Cluster).Key()})
+				out = append(out, screen.Found{Name: o.Cluster.Name, Note: strings.TrimSpace("swift cluster " + o.Cluster.Site), Target: impact.ClusterTarget(o.Cluster)})
 				for _, n := range o.Nodes {
-					out = append(out, screen.Found{Name: n.Label(), Note: "storage node of " + o.Cluster.Name, Key: o.Target(n).Key()})
+					out = append(out, screen.Found{Name: n.Label(), Note: "storage node of " + o.Cluster.Name, Target: o.Target(n), Addresses: []string{n.Name}, Secondary: true})
 				}
 			}
 			return out

@@ -49,16 +49,17 @@ type Chart interface {
 
 // Row is one line of a pane and the target it links to.
 type Row struct {
-	Key    string
-	Group  string // if set, the row is only a heading
-	Target fleet.Target
-	Run    string // ID of the run that enter opens; "" opens Target
-	Sign   Sign
-	Cells  []string // one per column, after the sign
-	Line   string   // replaces Cells and spans all columns after the sign
-	Drawn  Drawn    // replaces the text of one cell
-	Why    string   // shown below the list while the row is selected
-	Dim    bool
+	Key     string
+	Group   string // if set, the row is only a heading
+	Target  fleet.Target
+	Run     string // ID of the run that enter opens; "" opens Target
+	Problem string // ID of the problem that the row shows, if any
+	Sign    Sign
+	Cells   []string // one per column, after the sign
+	Line    string   // replaces Cells and spans all columns after the sign
+	Drawn   Drawn    // replaces the text of one cell
+	Why     string   // shown below the list while the row is selected
+	Dim     bool
 }
 
 // Drawn is a cell whose content depends on the theme and the available width.

@@ -46,7 +46,7 @@ func System(y screen.System) screen.System {
 	}
 	y.Find = func(s *screen.Snapshot) (out []screen.Found) {
 		for _, t := range y.Things(s) {
-			out = append(out, screen.Found{Name: t.Target.String(), Note: place(t.Target), Key: t.Target.Key()})
+			out = append(out, screen.Found{Name: t.Target.String(), Note: place(t.Target), Target: t.Target})
 		}
 		return out
 	}

@@ -1,0 +1,246 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/views/screen"
+	"ringside/views/screen/releases"
+)
+
+// handoverRow is one line of the shift's notes.
+type handoverRow struct {
+	Section string     `json:"section"` // see handoverSections
+	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement
+	Subject string     `json:"subject"` // a target, or the ID of a run
+	Text    string     `json:"text"`
+	Status  string     `json:"status"` // a problem's severity or a run's status
+	By      string     `json:"by"`
+	Note    string     `json:"note"`
+	Since   *time.Time `json:"since"` // null: unknown
+	Until   *time.Time `json:"until"`
+}
+
+// handoverSections are the parts of the notes, in order. One without a text for the
+// empty case is left out when it is empty.
+var handoverSections = []struct{ name, title, empty string }{
+	{"problems", "Still wrong", "No problems."},
+	{"unfinished", "Running or unfinished", ""},
+	{"changes", "Changes", "No runs."},
+	{"ending", "Ending soon", "Nothing."},
+	{"holds", "Staying on hold", ""},
+}
+
+func (a *app) handover() *cobra.Command {
+	c := &cobra.Command{Use: "handover", Short: "Write the shift's notes as Markdown", Args: cobra.NoArgs,
+		Long: `Read the fleet and the ledger once, and write notes for the next shift: what is still
+wrong and since when, who changed what, and which holds, acknowledgements and old
+colours end soon.`,
+		Example: "  ringside handover\n  ringside handover --since 24h --output json"}
+	back := c.Flags().Duration("since", 12*time.Hour, "how far back to list runs")
+	ahead := c.Flags().Duration("ahead", 12*time.Hour, "how far ahead counts as ending soon")
+	c.RunE = a.run(func(ctx context.Context, _ []string) error {
+		if *back <= 0 || *ahead <= 0 {
+			return usage("--since and --ahead must be positive, such as 12h")
+		}
+		f, err := a.load()
+		if err != nil {
+			return err
+		}
+		if err := a.some(f); err != nil {
+			return usage("%w", err)
+		}
+		start := time.Now()
+		snap, err := a.snapshot(ctx, f)
+		if err != nil {
+			return err
+		}
+		if err := a.readShift(ctx, snap, start.Add(-*back)); err != nil {
+			return err
+		}
+		rows := slices.Concat(problemNotes(snap, start), runNotes(snap.Runs), holdNotes(snap, start.Add(*ahead)))
+		if a.flags.output != "table" {
+			return emit(a, rows, nil)
+		}
+		a.printf("# Handover, %s\n\nCovers the last %s and the next %s.\n%s", start.Format("Mon 2 Jan 2006 15:04 MST"), fleet.Span(*back), fleet.Span(*ahead), handoverMarkdown(rows, start))
+		return nil
+	})
+	return c
+}
+
+// readShift gives snap the runs since a time, plus older unfinished ones. A snapshot
+// tolerates an unreadable ledger; this does not, because "no holds" would be a lie.
+func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.Time) (err error) {
+	ctx, cancel := a.limited(ctx, readLimit)
+	defer cancel()
+	l := a.open()
+	if snap.Holds, err = l.Holds(ctx); err != nil {
+		return err
+	}
+	if snap.Acks, err = l.Acks(ctx); err != nil {
+		return err
+	}
+	recent, err := l.Runs(ctx, actions.RunQuery{Since: since})
+	if err != nil {
+		return err
+	}
+	older, err := l.Runs(ctx, actions.RunQuery{Unfinished: true})
+	snap.Runs = slices.Concat(recent, older)
+	slices.SortFunc(snap.Runs, func(a, b actions.RunRecord) int { return cmp.Or(a.Created.Compare(b.Created), cmp.Compare(a.ID, b.ID)) })
+	snap.Runs = slices.CompactFunc(snap.Runs, func(a, b actions.RunRecord) bool { return a.ID == b.ID })
+	return err
+}
+
+// problemNotes lists the problems. A start time after start only tells when this
+// command first noticed the problem, so it counts as unknown.
+func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
+	for _, p := range impact.Causes(snap.Problems) {
+		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: p.Acked}
+		if p.Since.Before(start) {
+			r.Since = timeOrNil(p.Since)
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+func runNotes(list []actions.RunRecord) (out []handoverRow) {
+	for _, run := range list {
+		r := handoverRow{Section: "changes", Kind: "run", Subject: run.ID, Text: run.Title, Status: string(run.Status), By: run.Actor.User, Since: timeOrNil(run.Created)}
+		var notes []string
+		for _, n := range [][2]string{{"reason", run.Reason}, {"override", run.Override}, {"error", run.Error}} {
+			if n[1] != "" {
+				notes = append(notes, n[0]+": "+n[1])
+			}
+		}
+		r.Note = strings.Join(notes, "; ")
+		switch {
+		case run.Keys != nil: // another account's run: we know only that it ended
+			r.Status = "ended"
+		case run.Unfinished():
+			r.Section, r.Status = "unfinished", "unfinished"
+		case !run.Status.Final():
+			r.Section = "unfinished"
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+// holdNotes lists old colours and holds, and the acknowledgements that end before soon.
+func holdNotes(snap *screen.Snapshot, soon time.Time) (out []handoverRow) {
+	kept := map[string]bool{} // IDs of the containers of old colours, each of which has a hold
+	for _, s := range snap.Services {
+		live := cmp.Or(s.Live, s.Seen())
+		if live == "" {
+			continue
+		}
+		old := s.Colour(live.Other())
+		h, ok := releases.Held(old, snap.Holds, snap.Now)
+		if !ok {
+			continue
+		}
+		for _, p := range old.Places {
+			if p.Container != nil {
+				kept[p.Container.ID] = true
+			}
+		}
+		release, _ := old.Release()
+		out = append(out, handoverRow{Kind: "old colour", Subject: s.Name, Text: fmt.Sprintf("%s %s is kept for rollback", old.Colour, release.Version),
+			By: h.By, Since: timeOrNil(h.Since), Until: timeOrNil(h.Until)})
+	}
+	for _, h := range snap.Holds {
+		if !kept[h.Target.ID] {
+			out = append(out, handoverRow{Kind: "hold", Subject: h.Target.String(), Text: h.Why, By: h.By, Since: timeOrNil(h.Since), Until: timeOrNil(h.Until)})
+		}
+	}
+	for _, k := range snap.Acks {
+		if k.Until.Before(soon) {
+			out = append(out, handoverRow{Kind: "acknowledgement", Subject: k.Subject.String(), Text: k.Text, By: k.By, Note: k.Note, Since: timeOrNil(k.Since), Until: timeOrNil(k.Until)})
+		}
+	}
+	for i, r := range out {
+		out[i].Section = "holds"
+		if r.Until != nil && r.Until.Before(soon) {
+			out[i].Section = "ending"
+		}
+	}
+	never := soon.AddDate(100, 0, 0)
+	slices.SortStableFunc(out, func(a, b handoverRow) int { return cmp.Or(a.Until, &never).Compare(*cmp.Or(b.Until, &never)) })
+	return out
+}
+
+func timeOrNil(t time.Time) *time.Time {
+	if t.IsZero() {
+		return nil
+	}
+	return &t
+}
+
+// handoverMarkdown writes rows as lists, which survive a paste into a chat better than tables.
+func handoverMarkdown(rows []handoverRow, now time.Time) string {
+	var b strings.Builder
+	for _, s := range handoverSections {
+		var lines []string
+		for _, r := range rows {
+			if r.Section == s.name {
+				lines = append(lines, "- "+r.markdown(now))
+			}
+		}
+		if body := cmp.Or(strings.Join(lines, "\n"), s.empty); body != "" {
+			fmt.Fprintf(&b, "\n## %s\n\n%s\n", s.title, body)
+		}
+	}
+	return b.String()
+}
+
+// noMarkup keeps text from servers and colleagues from turning into links, images or HTML.
+var noMarkup = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "<", `\<`, "](", `]\(`)
+
+func (r handoverRow) markdown(now time.Time) string {
+	plain := func(s string) string { return noMarkup.Replace(fleet.Clean(s)) }
+	clock := func(t *time.Time) string {
+		if t.Local().Format(time.DateOnly) == now.Local().Format(time.DateOnly) {
+			return t.Local().Format("15:04")
+		}
+		return t.Local().Format("2 Jan 15:04")
+	}
+	subject, text, by := plain(r.Subject), plain(r.Text), plain(r.By)
+	var line string
+	switch {
+	case r.Kind == "problem" && r.Since == nil:
+		line = fmt.Sprintf("**%s** %s: %s (start unknown)", r.Status, subject, text)
+	case r.Kind == "problem":
+		line = fmt.Sprintf("**%s** %s: %s (since %s)", r.Status, subject, text, clock(r.Since))
+	case r.Kind == "run":
+		line = fmt.Sprintf("%s %s: %s, **%s** (run %s)", clock(cmp.Or(r.Since, &now)), by, text, plain(r.Status), subject)
+	case r.Until == nil:
+		line = fmt.Sprintf("**until released** %s, %s: %s (%s)", r.Kind, subject, text, by)
+	default:
+		line = fmt.Sprintf("**%s** %s, %s: %s (%s)", clock(r.Until), r.Kind, subject, text, by)
+	}
+	if r.Note != "" {
+		line += "; " + plain(r.Note)
+	}
+	return line
+}
+
+// acked returns the ledger's acknowledgements. A command that only reads works without them.
+func (a *app) acked(ctx context.Context) []actions.Ack {
+	ctx, cancel := a.limited(ctx, readLimit)
+	defer cancel()
+	list, err := a.open().Acks(ctx)
+	if err != nil {
+		a.log.Warn("cannot read the ledger", "error", err)
+	}
+	return list
+}

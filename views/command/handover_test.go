@@ -1,0 +1,88 @@
+package command
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/views/screen"
+)
+
+func TestHandoverMarkdown(t *testing.T) {
+	t.Parallel()
+	now := time.Date(2026, 11, 23, 18, 0, 0, 0, time.Local)
+	at := func(hours int) time.Time { return now.Add(time.Duration(hours) * time.Hour) }
+	host := func(name string) fleet.Target { return fleet.Target{Kind: fleet.KindHost, Name: name} }
+	old := &docker.Container{ID: "old", Image: "team/web", Tag: "1.9.1"}
+	snap := &screen.Snapshot{Now: now,
+		Problems: []impact.Problem{
+			{ID: "a", Severity: impact.Critical, Subject: host("sw042"), Text: "![x](http://evil) <b>", Since: at(-20)},
+			{ID: "b", Severity: impact.Warning, Subject: host("sw089"), Text: "BMC silent", Since: now.Add(time.Second), Acked: "acknowledged by mika"},
+		},
+		Runs: []actions.RunRecord{
+			{ID: "r1", Title: "swap web", Status: actions.Succeeded, Actor: actions.Actor{User: "aoi"}, Created: at(-2), Reason: "release"},
+			{ID: "r2", Title: "turn on sw017", Status: actions.Running, Actor: actions.Actor{User: "ken"}, Created: at(-1)},
+		},
+		Services: []impact.Service{{Service: fleet.Service{Name: "web"}, Live: fleet.Green,
+			Blue: impact.ColourState{Colour: fleet.Blue, Places: []impact.Place{{Known: true, Container: old}}}}},
+		Holds: []actions.Hold{
+			{Target: host("sw017"), By: "ken", Why: "mainboard"},
+			{Target: host("sw018"), By: "ken", Why: "burn-in", Until: at(48)},
+			{Target: host("sw019"), By: "ken", Why: "disk swap", Until: at(8)},
+			{Target: fleet.Target{Kind: fleet.KindContainer, ID: "old", Name: "web-blue"}, By: "aoi", Until: at(1)},
+		},
+		Acks: []actions.Ack{{Subject: host("sw089"), Text: "BMC silent", By: "mika", Until: at(4)}},
+	}
+	got := handoverMarkdown(slices.Concat(problemNotes(snap, now), runNotes(snap.Runs), holdNotes(snap, at(12))), now)
+	const want = `
+## Still wrong
+
+- **critical** sw042: ![x]\(http://evil) \<b> (since 22 Nov 22:00)
+- **warning** sw089: BMC silent (start unknown); acknowledged by mika
+
+## Running or unfinished
+
+- 17:00 ken: turn on sw017, **unfinished** (run r2)
+
+## Changes
+
+- 16:00 aoi: swap web, **done** (run r1); reason: release
+
+## Ending soon
+
+- **19:00** old colour, web: blue 1.9.1 is kept for rollback (aoi)
+- **22:00** acknowledgement, sw089: BMC silent (mika)
+- **24 Nov 02:00** hold, sw019: disk swap (ken)
+
+## Staying on hold
+
+- **25 Nov 18:00** hold, sw018: burn-in (ken)
+- **until released** hold, sw017: mainboard (ken)
+`
+	if got != want {
+		t.Errorf("got:%s\nwant:%s", got, want)
+	}
+}
+
+func TestHandover(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.run(t, "containers", "stop", "dev/web", "--yes", "--reason", "memory leak")
+	b.run(t, "hold", "add", "db", "--reason", "backup", "--for", "2h")
+	r := b.run(t, "handover")
+	for _, want := range []string{"# Handover", "dev/web, **done**", "reason: memory leak", "## Ending soon\n\n- **", "hold, dev/db: backup"} {
+		if r.code != ExitDone || !strings.Contains(r.out, want) {
+			t.Errorf("no %q in %+v", want, r)
+		}
+	}
+	rows := decode(t, b.run(t, "handover", "--since", "1ns", "--ahead", "1h", "-o", "json").out)
+	documented(t, "handover", rows)
+	if holds := of("hold", rows); len(of("run", rows)) != 0 || len(holds) != 1 || holds[0]["section"] != "holds" {
+		t.Errorf("with narrower windows: %v", rows)
+	}
+}

@@ -1,0 +1,174 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/views/screen"
+)
+
+// foundEntry makes the palette entry for something that a system has.
+func foundEntry(system string, f screen.Found) entry {
+	e := newEntry(f.Name, f.Note, goes(system, f.Target.Key()))
+	e.target, e.secondary = f.Target, f.Secondary
+	for _, a := range f.Addresses {
+		if a != "" {
+			e.addresses = append(e.addresses, parseSubject(a))
+		}
+	}
+	return e
+}
+
+// runEntries lets the palette find recent runs by ID or title.
+func (m *model) runEntries() (out []entry) {
+	for _, r := range m.snap.Runs {
+		e := newEntry("run "+r.ID, r.Title, goes("runs", r.ID))
+		e.target = fleet.Target{Kind: "run", ID: r.ID}
+		out = append(out, e)
+	}
+	return out
+}
+
+// problemEntries lets the palette find problems by their text. "certificate" finds
+// every TLS problem, and gives an answer even if there is none.
+func (m *model) problemEntries() (out []entry) {
+	const word = "certificate"
+	tls := false
+	for _, p := range impact.Causes(m.snap.Problems) {
+		e := newEntry(p.Subject.String()+": "+p.Text, p.Severity.String(), func(m *model) tea.Cmd { return m.goTo(m.o.Systems.Place(p.Subject)) })
+		if text := p.Text + p.Why; strings.Contains(text, word) || strings.Contains(text, "TLS") {
+			e.lower, tls = e.lower+" certificates tls", true
+		}
+		out = append(out, e)
+	}
+	if !tls {
+		out = append(out, newEntry("certificates", "no TLS problems", func(m *model) tea.Cmd {
+			return m.toast(screen.Toast{Text: "No TLS problems so far. Ringside reports a certificate when it fails, not before it expires."})
+		}))
+	}
+	return out
+}
+
+// A verb is something the palette can start on a named target: "reboot sw017".
+type verb struct {
+	words []string // the first is its proper name
+	hint  string   // what to type after the word
+	fits  func(*model, []fleet.Target) bool
+	start func(*model, []fleet.Target) tea.Cmd
+}
+
+// verbs returns all actions and notes, with the words that operators use for them.
+func (m *model) verbs() (out []verb) {
+	for _, a := range m.o.Registry.All("") {
+		v := actionVerb(a)
+		for _, y := range m.o.Systems {
+			for _, w := range y.Words {
+				if w.Action == a.ID {
+					v.words = append(v.words, w.Say)
+				}
+			}
+		}
+		out = append(out, v)
+	}
+	for _, n := range notes {
+		fits := func(m *model, targets []fleet.Target) bool { return n.why(m, targets) == "" }
+		out = append(out, verb{append([]string{n.verb}, n.words...), n.hint, fits, n.start})
+	}
+	return out
+}
+
+func actionVerb(a actions.Action) verb {
+	return verb{
+		words: []string{a.Verb},
+		hint:  a.Verb + ": add the " + a.Takes + "'s name",
+		fits:  func(_ *model, targets []fleet.Target) bool { return targets[0].Kind == a.Takes },
+		start: func(m *model, targets []fleet.Target) tea.Cmd {
+			return m.act(screen.Act{Action: a.ID, Targets: targets})
+		},
+	}
+}
+
+// direct returns the entries that a query names outright, which the palette lists first:
+//
+//   - for a subject, what it refers to;
+//   - for a verb and a subject, that action on that target;
+//   - for a verb alone, that action on the selection, or else a hint to add a name.
+func (m *model) direct(entries []entry, query string) (out []entry) {
+	found, _ := resolve(entries, query)
+	for _, i := range found {
+		out = append(out, entries[i])
+	}
+	word, rest, _ := strings.Cut(strings.TrimSpace(strings.ToLower(query)), " ")
+	var choices [][]fleet.Target
+	if selected := m.selection(); rest == "" && len(selected) > 0 {
+		choices = append(choices, selected)
+	}
+	found, _ = resolve(entries, rest)
+	for _, i := range found {
+		if !entries[i].secondary || len(found) == 1 {
+			choices = append(choices, []fleet.Target{entries[i].target})
+		}
+	}
+	var hints []entry
+	for _, v := range m.verbs() {
+		if !slices.Contains(v.words, word) {
+			continue
+		}
+		for _, targets := range choices {
+			if v.fits(m, targets) {
+				out = append(out, newEntry(v.words[0]+" "+named(targets), "action", func(m *model) tea.Cmd { return v.start(m, targets) }))
+			}
+		}
+		if rest == "" {
+			hints = append(hints, newEntry(word+" NAME", v.hint, func(m *model) tea.Cmd { return m.searchFor(word + " ") }))
+		}
+	}
+	return append(out, hints...)
+}
+
+// seek serves "ringside open". The palette starts with the subject typed in, and is
+// searched again as the sources report. As soon as exactly one thing matches, the
+// console opens it. Any key hands the palette over to the user.
+func (m *model) seek() tea.Cmd {
+	at := slices.IndexFunc(m.dialogs, func(d dialog) bool { p, ok := d.Overlay.(*palette); return ok && p.seeking })
+	if at < 0 {
+		return nil
+	}
+	p := m.dialogs[at].Overlay.(*palette)
+	p.entries, p.waiting = m.entries(), m.heard < len(m.sources)
+	p.look()
+	found, how := resolve(p.entries, p.query)
+	if len(found) > 1 {
+		found = slices.DeleteFunc(found, func(i int) bool { return p.entries[i].secondary })
+	}
+	if len(found) != 1 {
+		return nil
+	}
+	e := p.entries[found[0]]
+	place := m.o.Systems.Place(e.target)
+	if e.target.ID != "" && how != byID && !m.heardAll(place.Screen) {
+		return nil // another engine may have a container with the same name
+	}
+	m.dialogs = slices.Delete(m.dialogs, at, at+1)
+	if place.Screen == "" {
+		return e.run(m)
+	}
+	return m.goTo(place)
+}
+
+// heardAll reports whether every source of a system has answered or failed.
+func (m *model) heardAll(system string) bool {
+	for _, y := range m.o.Systems {
+		for _, s := range y.Sources {
+			if y.Name == system && !m.snap.State.Heard(s.Name()) {
+				return false
+			}
+		}
+	}
+	return true
+}

@@ -1,0 +1,217 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/screen"
+)
+
+// A note is a hold or an acknowledgement. It goes into the ledger and changes nothing
+// in the fleet, so it needs a form but no plan.
+type note struct {
+	key   keymap.ID
+	verb  string
+	words []string                            // other words for it in the palette
+	hint  string                              // what to add to the word
+	why   func(*model, []fleet.Target) string // why it does not apply; "" if it does
+	ask   func(*model, []fleet.Target) tea.Cmd
+}
+
+var (
+	holdNote = note{keymap.Hold, "hold", []string{"maintenance", "downtime"}, "add a host, engine or container", (*model).whyNoHold, (*model).askHold}
+	ackNote  = note{keymap.Acknowledge, "acknowledge", []string{"silence", "ack", "mute"}, "add the problem's subject", (*model).whyNoAck, (*model).askAck}
+	notes    = []note{holdNote, ackNote}
+)
+
+// start opens the form for a note on targets, or says why it cannot.
+func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
+	why := "nothing is selected"
+	if m.o.ReadOnly {
+		why = "this console is read-only"
+	} else if len(targets) > 0 {
+		why = n.why(m, targets)
+	}
+	if why != "" {
+		return m.toast(screen.Toast{Bad: true, Text: "cannot " + n.verb + ": " + why})
+	}
+	return n.ask(m, targets)
+}
+
+// holdable returns what a hold on t has to be set on: t itself, or the host of a
+// storage node or disk. The kinds are the same as for "ringside hold add".
+func (m *model) holdable(t fleet.Target) (fleet.Target, bool) {
+	if t.Kind == fleet.KindSite && t.Site == "" { // hosts without a site, folded into one problem
+		return t, false
+	}
+	plain := func(y screen.System) bool { return y.Things != nil && slices.Contains(y.Kinds, t.Kind) }
+	if slices.Contains([]string{fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindRack, fleet.KindSite}, t.Kind) || slices.ContainsFunc(m.o.Systems, plain) {
+		return t, true
+	}
+	h, ok := m.o.Fleet.Host(impact.HostOf(m.o.Fleet, t))
+	return impact.HostTarget(h), ok
+}
+
+func (m *model) whyNoHold(targets []fleet.Target) string {
+	for _, t := range targets {
+		if _, ok := m.holdable(t); !ok {
+			return "not available for a " + t.Kind
+		}
+	}
+	return ""
+}
+
+func (m *model) askHold(selected []fleet.Target) tea.Cmd {
+	var targets []fleet.Target
+	for _, t := range selected {
+		if t, _ = m.holdable(t); !slices.Contains(targets, t) {
+			targets = append(targets, t)
+		}
+	}
+	reason := kit.Field{Name: "reason", Title: "reason", Help: "shown to anyone whose plan it blocks", Check: func(text string) error {
+		if strings.TrimSpace(text) == "" {
+			return errors.New("a reason is required")
+		}
+		return nil
+	}}
+	about := "Plans leave it alone until the hold ends."
+	for _, h := range m.snap.Holds {
+		if h.Account == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
+			reason.Value, about = h.Why, "This replaces the hold that "+h.By+" set."
+		}
+	}
+	span := kit.Field{Name: "for", Title: "for", Value: "2h", Help: "such as 30m or 48h; empty: until released", Check: func(text string) error {
+		if text == "" {
+			return nil
+		}
+		return checkSpan(text)
+	}}
+	what := named(targets)
+	return m.open(kit.NewForm("Hold "+what, about, []kit.Field{reason, span}), func(result any) tea.Cmd {
+		values, _ := result.(map[string]string)
+		h := actions.Hold{By: m.o.Env.Actor.User, Why: fleet.Clean(values["reason"]), Since: m.o.Env.Now()}
+		if d, err := time.ParseDuration(values["for"]); err == nil {
+			h.Until = h.Since.Add(d)
+		}
+		return record(m, what+" on hold", targets, func(ctx context.Context, l actions.Ledger, t fleet.Target) error {
+			h.Target = t
+			return l.Hold(ctx, h)
+		})
+	})
+}
+
+// problemsOf returns the problems of targets. One that follows from another is left
+// out: it is shown, and acknowledged, with its cause.
+func (m *model) problemsOf(targets []fleet.Target) (out []impact.Problem) {
+	for _, p := range m.snap.Problems {
+		if p.Cause == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == p.Subject.Key() }) {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+func (m *model) whyNoAck(targets []fleet.Target) string {
+	if len(m.problemsOf(targets)) == 0 {
+		return "no problem of its own"
+	}
+	return ""
+}
+
+func (m *model) askAck(targets []fleet.Target) tea.Cmd { return m.acknowledge(m.problemsOf(targets)) }
+
+// acknowledgeOne acknowledges the problem with an ID, and no other of its subject.
+func (m *model) acknowledgeOne(id string) tea.Cmd {
+	i := slices.IndexFunc(m.snap.Problems, func(p impact.Problem) bool { return p.ID == id })
+	if i < 0 {
+		return m.toast(screen.Toast{Text: "this problem has cleared"})
+	}
+	return m.acknowledge(m.snap.Problems[i : i+1])
+}
+
+func (m *model) acknowledge(problems []impact.Problem) tea.Cmd {
+	if m.o.ReadOnly {
+		return m.toast(screen.Toast{Bad: true, Text: "cannot acknowledge: this console is read-only"})
+	}
+	const listed = 4
+	var lines []string
+	for _, p := range problems[:min(len(problems), listed)] {
+		lines = append(lines, p.Subject.String()+": "+p.Text)
+	}
+	if len(problems) > listed {
+		lines = append(lines, "and "+fleet.Count(len(problems)-listed, "other"))
+	}
+	what := fleet.Count(len(problems), "problem")
+	form := kit.NewForm("Acknowledge "+what, strings.Join(lines, "\n"), []kit.Field{
+		{Name: "note", Title: "note", Help: "optional: a ticket, or what you are doing about it"},
+		{Name: "for", Title: "for", Value: "8h", Help: "it counts again after this, or if a warning turns critical", Check: checkSpan},
+	})
+	return m.open(form, func(result any) tea.Cmd {
+		values, _ := result.(map[string]string)
+		d, _ := time.ParseDuration(values["for"])
+		by, now := m.o.Env.Actor.User, m.o.Env.Now()
+		return record(m, "acknowledged "+what+" for "+fleet.Span(d), problems, func(ctx context.Context, l actions.Ledger, p impact.Problem) error {
+			return l.Acknowledge(ctx, actions.Ack{Problem: p.ID, Subject: p.Subject, Text: p.Text, Critical: p.Severity == impact.Critical,
+				By: by, Note: fleet.Clean(values["note"]), Since: now, Until: now.Add(d)})
+		})
+	})
+}
+
+func checkSpan(text string) error {
+	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+		return errors.New("enter a duration such as 30m or 8h")
+	}
+	return nil
+}
+
+// release ends holds and acknowledgements.
+func (m *model) release(all screen.Releases) tea.Cmd {
+	if m.o.ReadOnly {
+		return m.toast(screen.Toast{Bad: true, Text: "cannot release: this console is read-only"})
+	}
+	return record(m, "released", all, func(ctx context.Context, l actions.Ledger, r screen.Release) error {
+		if r.Problem != "" {
+			return l.Unacknowledge(ctx, r.Problem)
+		}
+		return l.Release(ctx, r.Target.Key())
+	})
+}
+
+// record writes items to the ledger outside the event loop. It then reads the ledger
+// back, so the screen shows the change without waiting for the next poll.
+func record[T any](m *model, done string, items []T, write func(context.Context, actions.Ledger, T) error) tea.Cmd {
+	ledger, history, touch := m.o.Env.Ledger, m.history, m.o.Store.Touch
+	if ledger == nil {
+		return m.toast(screen.Toast{Bad: true, Text: oneLine(actions.ErrNoLedger)})
+	}
+	return func() tea.Msg {
+		defer history.read(context.Background(), touch)
+		for _, it := range items {
+			ctx, cancel := m.context()
+			err := write(ctx, ledger, it)
+			cancel()
+			if err != nil {
+				return screen.Toast{Bad: true, Text: oneLine(err)}
+			}
+		}
+		return screen.Toast{Text: done}
+	}
+}
+
+// named is the name of a single target, or "3 hosts".
+func named(targets []fleet.Target) string {
+	if len(targets) == 1 {
+		return targets[0].String()
+	}
+	return fleet.Count(len(targets), targets[0].Kind)
+}

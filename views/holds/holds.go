@@ -1,0 +1,200 @@
+// Package holds is the Holds page of the Runs room. It lists holds and acknowledged
+// problems, with who set them, why, and when they expire.
+package holds
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/lists"
+)
+
+// Screen is the page.
+type Screen struct {
+	systems screen.Systems
+	theme   *kit.Theme
+	now     time.Time
+	list    *lists.List[*Screen, *item]
+}
+
+var _ screen.Screen = (*Screen)(nil)
+
+// item is a hold or an acknowledgement.
+type item struct {
+	screen.Release
+	kind         string // "hold" or "ack"
+	by, why      string
+	about        string // shown below the list
+	since, until time.Time
+	account      string // set if another account owns it
+}
+
+func (it *item) Key() string {
+	return strings.Join([]string{it.kind, it.account, it.Target.Key(), it.Problem}, "\x00")
+}
+
+// New returns the page. Enter leads to a target's page in one of the systems.
+func New(systems screen.Systems) *Screen {
+	s := &Screen{systems: systems}
+	s.list = lists.New(s, &kind)
+	s.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
+	return s
+}
+
+var kind = lists.Kind[*Screen, *item]{
+	Empty: "no holds and no acknowledged problems",
+	Columns: []lists.Column[*Screen, *item]{
+		{Column: kit.Column{Key: "type", Title: "TYPE", Min: 5, Want: 5}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.kind} }},
+		{Column: kit.Column{Key: "target", Title: "TARGET", Min: 16, Want: 26}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Target.String()} }},
+		{Column: kit.Column{Key: "reason", Title: "REASON", Min: 20, Want: 30, Flex: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.why} }},
+		{Column: kit.Column{Key: "who", Title: "WHO", Min: 8, Want: 10, Priority: 1}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.by} }},
+		{Column: kit.Column{Key: "age", Title: "AGE", Min: 4, Want: 4, Priority: 2, Right: true}, Cell: func(s *Screen, it *item) kit.Cell {
+			return kit.Cell{Text: screen.Since(it.since, s.now), Style: s.theme.Dim}
+		}},
+		{Column: kit.Column{Key: "ends", Title: "ENDS", Min: 14, Want: 14, Right: true}, Cell: func(s *Screen, it *item) kit.Cell {
+			if it.until.IsZero() {
+				return kit.Cell{Text: "never", Style: s.theme.Dim}
+			}
+			return kit.Cell{Text: "in " + fleet.Span(max(time.Minute, it.until.Sub(s.now).Round(time.Minute)))}
+		}},
+	},
+	Orders: []lists.Order[*item]{
+		{ID: "ends", Letter: "e", Title: "next to end", Number: func(it *item) float64 {
+			if it.until.IsZero() {
+				return math.MaxFloat64
+			}
+			return float64(it.until.Unix())
+		}},
+		{ID: "target", Letter: "t", Title: "target", Text: func(it *item) string { return it.Target.String() }},
+		{ID: "who", Letter: "w", Title: "who", Text: func(it *item) string { return it.by }},
+	},
+	Language: kit.Language[*item]{
+		Text: func(it *item) string {
+			return strings.ToLower(strings.Join([]string{it.kind, it.Target.String(), it.why, it.by}, "\x00"))
+		},
+		Name: func(it *item) string { return strings.ToLower(it.Target.String()) },
+		Fields: []kit.FilterField[*item]{
+			{Name: "type", Match: func(it *item, text string) bool { return strings.HasPrefix(it.kind, text) }},
+			{Name: "user", Match: func(it *item, text string) bool { return strings.Contains(strings.ToLower(it.by), text) }},
+		},
+	},
+	Foot:      func(s *Screen, it *item) (string, kit.Style) { return it.about, s.theme.Dim },
+	Counts:    counts,
+	PlainText: true,
+}
+
+func counts(s *Screen, all []*item) string {
+	acks := 0
+	for _, it := range all {
+		if it.Problem != "" {
+			acks++
+		}
+	}
+	return fleet.Count(len(all)-acks, "hold") + " " + s.theme.Glyph.Bullet + " " + fleet.Count(acks, "acknowledged problem")
+}
+
+// Refresh implements screen.Screen, as do the methods below.
+func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
+	s.now = snap.Now
+	var all []*item
+	for _, h := range snap.Holds {
+		all = append(all, &item{Release: screen.Release{Target: h.Target}, kind: "hold", by: h.By, why: h.Why, since: h.Since, until: h.Until,
+			account: h.Account, about: "plans leave this " + cmp.Or(h.Target.Kind, "target") + " alone: " + h.Why})
+	}
+	for _, a := range snap.Acks {
+		state := "not reported now: " + a.Text
+		if i := slices.IndexFunc(snap.Problems, func(p impact.Problem) bool { return p.ID == a.Problem }); i >= 0 {
+			state = "still open: " + snap.Problems[i].Text
+			if snap.Problems[i].Acked == "" {
+				state = "now critical, so it counts again: " + snap.Problems[i].Text
+			}
+		}
+		all = append(all, &item{Release: screen.Release{Target: a.Subject, Problem: a.Problem}, kind: "ack", by: a.By, why: cmp.Or(a.Note, a.Text),
+			since: a.Since, until: a.Until, about: state})
+	}
+	s.list.Load(all)
+	return nil
+}
+
+func (s *Screen) Do(id keymap.ID) tea.Cmd {
+	it, ok := s.list.Current()
+	switch {
+	case id == keymap.Sort:
+		return s.list.AskOrder()
+	case id == keymap.Release:
+		return s.release(s.list.Items())
+	case id == keymap.Open && ok:
+		return screen.Send(s.systems.Place(it.Target))
+	case id == keymap.Copy && ok:
+		return screen.Send(screen.Copy{What: it.Target.String(), Text: it.Target.String()})
+	}
+	s.list.Do(id)
+	return nil
+}
+
+// release asks before it ends the items.
+func (s *Screen) release(items []*item) tea.Cmd {
+	if len(items) == 0 {
+		return nil
+	}
+	const listed = 5
+	var all screen.Releases
+	var lines []string
+	for i, it := range items {
+		if it.account != "" {
+			return screen.Send(screen.Toast{Bad: true, Text: "only " + it.by + " can release the hold on " + it.Target.String()})
+		}
+		all = append(all, it.Release)
+		if i < listed {
+			lines = append(lines, it.kind+" on "+it.Target.String()+" by "+it.by+": "+it.why)
+		}
+	}
+	if len(items) > listed {
+		lines = append(lines, "and "+fleet.Count(len(items)-listed, "other"))
+	}
+	ask := kit.NewAsk("Release?", strings.Join(lines, "\n"), "release", "keep")
+	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(any) tea.Msg { return all }})
+}
+
+// Selection lets the hold key change or extend a hold from here.
+func (s *Screen) Selection() (out []fleet.Target) {
+	for _, it := range s.list.Items() {
+		if !slices.Contains(out, it.Target) {
+			out = append(out, it.Target)
+		}
+	}
+	return out
+}
+
+func (s *Screen) Scopes() []keymap.Scope {
+	return []keymap.Scope{keymap.Holds, keymap.List, keymap.Movement}
+}
+
+func (s *Screen) Restyle(l screen.Look) {
+	s.theme = l.Theme
+	s.list.Restyle(l.Theme, l.Marker)
+}
+
+func (s *Screen) Name() string                 { return "holds" }
+func (s *Screen) Strip() screen.Strip          { return screen.Strip{Pages: []string{"Holds"}} }
+func (s *Screen) Turn(int) tea.Cmd             { return nil }
+func (s *Screen) Typing() bool                 { return s.list.Typing() }
+func (s *Screen) Type(msg tea.Msg) tea.Cmd     { return s.list.Type(msg) }
+func (s *Screen) Back() bool                   { return s.list.Back() }
+func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
+func (s *Screen) Resize(w, h int)              { s.list.Resize(w, h) }
+func (s *Screen) View() string                 { return s.list.View() }
+func (s *Screen) Cursor() *tea.Cursor          { return s.list.Cursor() }
+func (s *Screen) Looking() map[string][]string { return nil }
+func (s *Screen) Show(string) tea.Cmd          { return nil }
+func (s *Screen) Close()                       {}

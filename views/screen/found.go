@@ -1,0 +1,24 @@
+package screen
+
+import "ringside/backends/fleet"
+
+// Found is something that the palette and "ringside open" can find.
+type Found struct {
+	Name   string
+	Note   string // what it is and where: "host tokyo r12"
+	Target fleet.Target
+
+	// Addresses are other ways to refer to it: host names, IP addresses, host:port
+	// pairs or URLs. Empty strings are ignored.
+	Addresses []string
+	// Secondary marks another view of something that a different system lists, such as
+	// the storage node on a host. When both match, "ringside open" picks the other.
+	Secondary bool
+}
+
+// Word is an operator's word for an action whose verb is different: "reboot" for
+// "power.restart". The palette accepts both.
+type Word struct {
+	Say    string
+	Action string // its ID
+}
