@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // takeBack undoes, in reverse order, the steps of every group that was begun and did
@@ -72,7 +73,7 @@ func (x *run) stepBack(i int) {
 		r.Ended = x.r.env.Now()
 		switch {
 		case err != nil:
-			r.Status, r.Error = Failed, fmt.Sprintf("%s; could not be rolled back: %v", was.Error, err)
+			r.Status, r.Error = Failed, strings.TrimPrefix(fmt.Sprintf("%s; could not be rolled back: %v", was.Error, err), "; ")
 		case was.Status == Failed:
 			r.Status, r.Error, r.Acted, r.Undoing = Failed, was.Error, false, false
 		default:

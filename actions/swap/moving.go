@@ -11,6 +11,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/service"
 	"ringside/backends/fleet"
+	"ringside/backends/impact"
 	"ringside/backends/traffic"
 )
 
@@ -25,6 +26,9 @@ type moving struct {
 
 	mu   sync.Mutex
 	away map[string]bool
+
+	engines sync.Once // reads seen, before the first switch is undone
+	seen    impact.Service
 }
 
 // there are the proxies that were not left out.
@@ -101,7 +105,15 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	return actions.Step{
 		Target: x.Target(m.s.Environment), Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Timeout: switchLimit, Together: together,
 		Done: at(m.p.To, free), Do: move(m.p.From, m.p.To, free),
-		Undone: at(m.p.From, true), Undo: move(m.p.To, m.p.From, true),
+		Undone: at(m.p.From, true),
+		Undo: func(ctx context.Context, pr actions.Progress) error {
+			if silent == nil {
+				if err := m.worseOff(ctx, x); err != nil {
+					return actions.NothingDone(err)
+				}
+			}
+			return move(m.p.To, m.p.From, true)(ctx, pr)
+		},
 	}
 }
 

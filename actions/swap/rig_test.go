@@ -64,7 +64,7 @@ func open(ctx context.Context, f *fleet.Fleet, path string, at func(point string
 	}
 	r := &rig{world: world{docker.NewSet(f.Engines), traffic.NewSet(f.Services)}, led: led, fleet: f, s: f.Services[0]}
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return nil }, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
-	r.reg = actions.NewRegistry(slices.Concat(actions.Guards(), container.Guards(r.world), deploy.Guards(r.world))...)
+	r.reg = actions.NewRegistry(slices.Concat(actions.Guards(), container.Guards(r.world), deploy.Guards(r.world), swap.Guards(r.world))...)
 	if r.sites, err = registry.NewSet(f); err != nil {
 		return nil, err
 	}

@@ -225,7 +225,7 @@ func judge(t *service.Tell, st service.Present, back bool) {
 // serving are the engines on which a colour is well, or, where none says so, the servers
 // that a proxy finds up: containers go on running while their engine is silent.
 func serving(st service.Present, c *impact.ColourState) (out []string) {
-	if out = c.Serving(); len(out) > 0 {
+	if out = c.Serving(); len(out) > 0 || stopped(c) { // a proxy's checks lag behind
 		return out
 	}
 	for _, p := range st.Proxies {

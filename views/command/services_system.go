@@ -21,7 +21,7 @@ import (
 func (a *app) servicesSystem() system {
 	s := view.System(a.proxies)
 	s.Actions = slices.Concat(deploy.Actions(a, registriesOf{a}), swap.Actions(a))
-	s.Guards, s.Checks = deploy.Guards(a), a.serviceChecks()
+	s.Guards, s.Checks = append(deploy.Guards(a), swap.Guards(a)...), a.serviceChecks()
 	return system{
 		System:   s,
 		commands: func() []*cobra.Command { return append(a.releases(), a.services()) },

@@ -1,0 +1,108 @@
+package swap
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/service"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/traffic"
+)
+
+// Guards returns the check for rolling back a run that moved users. The old colour may
+// have died, been retired or got another release since then, so it is judged like the
+// target of any other rollback.
+func Guards(w service.World) []actions.Guard {
+	return []actions.Guard{{Name: "back", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) []actions.Finding {
+		p, ok := moveOf(plan)
+		if !ok || !plan.Undo {
+			return nil
+		}
+		s, err := service.Find(env, fleet.Target{Name: p.Service})
+		if err != nil {
+			return nil // the plan could not have been rebuilt
+		}
+		st := service.Now(ctx, env, w, s)
+		if !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && x.View.Live == p.To }) {
+			return nil // nobody would be moved
+		}
+		st.Live = p.To
+		var t service.Tell
+		if now, _ := st.Colour(p.From).Release(); now.Digest != "" && now.Digest != p.Was.Digest {
+			t.Add("back", actions.Block, s.Name, "users would not get their old release back: %s now holds %s, not %s. Roll back the later deploy first: ringside runs rollback %s",
+				p.From, version(now), cmp.Or(version(p.Was), "nothing"), now.Run)
+		}
+		judge(&t, st, true)
+		return unblocked(t.Findings)
+	}}}
+}
+
+// moveOf returns how a plan moves users: as a swap, a rollback or the end of a deploy.
+func moveOf(plan *actions.Plan) (p Params, ok bool) {
+	var into any = &p
+	switch plan.Kind {
+	case "service.swap", "service.rollback":
+	case "service.deploy":
+		into = &struct{ Swap *Params }{&p}
+	default:
+		return p, false
+	}
+	err := json.Unmarshal(plan.Params, into)
+	return p, err == nil && p.To != ""
+}
+
+// stopped reports whether every engine answered and none runs a container of the colour.
+func stopped(c *impact.ColourState) bool {
+	return known(c) && !slices.ContainsFunc(c.Places, func(p impact.Place) bool {
+		return p.Container != nil && p.Container.State == docker.Running
+	})
+}
+
+// worseOff returns an error if undoing a switch would move the users of a proxy from a
+// colour that still answers to one that is known to be dead. Anything that cannot be read
+// counts as alive, so a silent engine or proxy never blocks the way back.
+func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
+	if m.p.Was == (impact.Release{}) {
+		return nil // a first release: users had nothing before it either
+	}
+	m.engines.Do(func() {
+		ctx, cancel := context.WithTimeout(ctx, service.AnswerLimit)
+		defer cancel()
+		m.seen = service.Look(ctx, service.Without{World: m.World, Silent: m.p.Proxies, Deaf: m.p.Deaf}, m.s)
+	})
+	stay := func(why string) error {
+		return fmt.Errorf("users stay on %s, because %s cannot serve them: %s. Start %[2]s again or deploy a good release", m.p.To, m.p.From, why)
+	}
+	if stopped(m.seen.Colour(m.p.To)) {
+		return nil
+	}
+	if old := m.seen.Colour(m.p.From); stopped(old) {
+		_, why := old.Up()
+		return stay(why)
+	}
+	for looks := 1; ; looks++ { // one failed health check is not enough
+		v := service.Views(ctx, []*traffic.Proxy{x})[0]
+		if v == nil || !v.Side(m.p.To).Serves() {
+			return nil
+		}
+		ready, why := v.Side(m.p.From).Ready()
+		if ready || v.Side(m.p.From).Serves() {
+			return nil
+		}
+		if looks == patience {
+			return stay(why)
+		}
+		select {
+		case <-ctx.Done():
+			return stay(why)
+		case <-time.After(verifyPace):
+		}
+	}
+}
