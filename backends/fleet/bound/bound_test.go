@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -75,6 +76,33 @@ func TestAnswers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// lastBytes is a body whose bytes arrive just as it is closed.
+type lastBytes struct{ closed chan struct{} }
+
+func (l *lastBytes) Close() error { close(l.closed); return nil }
+
+func (l *lastBytes) Read(p []byte) (int, error) {
+	select {
+	case <-l.closed:
+		return 0, http.ErrBodyReadAfterClose
+	default:
+		<-l.closed
+		return copy(p, "[1,"), nil
+	}
+}
+
+// A read that gets bytes together with its deadline still reports the timeout.
+func TestBytesAtTheDeadline(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		res := &http.Response{Body: &lastBytes{make(chan struct{})}}
+		Rule{}.Hold(res)
+		if _, err := res.Body.Read(make([]byte, 8)); Of(err) == nil {
+			t.Errorf("want the timeout, got %v", err)
+		}
+	})
 }
 
 // A value that has not begun may take its time, and the time between reads is ours.

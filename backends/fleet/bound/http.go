@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"ringside/backends/fleet/hush"
@@ -136,11 +135,10 @@ func (b *body) wait(p []byte) (n int, late bool, err error) {
 		n, err = b.ReadCloser.Read(p)
 		return n, false, err
 	}
-	var closed atomic.Bool
 	began := time.Now()
-	timer := time.AfterFunc(b.left, func() { closed.Store(true); b.ReadCloser.Close() })
+	timer := time.AfterFunc(b.left, func() { b.ReadCloser.Close() })
 	n, err = b.ReadCloser.Read(p)
-	timer.Stop()
+	closed := !timer.Stop()
 	b.left -= time.Since(began)
-	return n, closed.Load() && err != nil && err != io.EOF, err
+	return n, closed && err != io.EOF, err // even with bytes: no further read would succeed
 }
