@@ -13,6 +13,7 @@ import (
 	"github.com/gophercloud/gophercloud/v2/openstack/objectstorage/v1/objects"
 
 	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/retry"
 )
 
 // TestObject is an object that is written, read back and deleted to see whether a
@@ -27,6 +28,10 @@ type TestObject struct {
 const (
 	testBytes  = 4096
 	testExpiry = 3600 // seconds
+
+	// containerLag is how long a write may get 404 for a container that was just created.
+	// The proxy may have asked a replica that lacks it, and caches that answer (6 s by default).
+	containerLag = 15 * time.Second
 )
 
 // NewTestObject names an object that nobody has, in the container "ringside-health"
@@ -55,17 +60,25 @@ func (o TestObject) content() []byte {
 // object. It expires by itself within an hour should it never be deleted. took is
 // the time of the write alone.
 func (c *Cluster) WriteTest(ctx context.Context, o TestObject) (took time.Duration, err error) {
-	err = c.ask(ctx, "make container "+o.Container, func(ctx context.Context, sc *gophercloud.ServiceClient) error {
-		return containers.Create(ctx, sc, o.Container, containers.CreateOpts{StoragePolicy: o.Policy}).Err
-	})
-	if err != nil {
-		return 0, err
+	pause := retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
+	for first := time.Now(); ; {
+		err = c.ask(ctx, "make container "+o.Container, func(ctx context.Context, sc *gophercloud.ServiceClient) error {
+			return containers.Create(ctx, sc, o.Container, containers.CreateOpts{StoragePolicy: o.Policy}).Err
+		})
+		if err != nil {
+			return 0, err
+		}
+		began, missing := time.Now(), false
+		err = c.ask(ctx, "write "+o.Path(), func(ctx context.Context, sc *gophercloud.ServiceClient) error {
+			err := objects.Create(ctx, sc, o.Container, o.Name, objects.CreateOpts{Content: bytes.NewReader(o.content()), DeleteAfter: testExpiry}).Err
+			missing = gophercloud.ResponseCodeIs(err, 404)
+			return err
+		})
+		took = time.Since(began)
+		if !missing || time.Since(first) > containerLag || !pause.Wait(ctx) {
+			return took, err
+		}
 	}
-	began := time.Now()
-	err = c.ask(ctx, "write "+o.Path(), func(ctx context.Context, sc *gophercloud.ServiceClient) error {
-		return objects.Create(ctx, sc, o.Container, o.Name, objects.CreateOpts{Content: bytes.NewReader(o.content()), DeleteAfter: testExpiry}).Err
-	})
-	return time.Since(began), err
 }
 
 // HasTest reports whether the cluster has a test object, whatever is in it.
