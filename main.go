@@ -12,11 +12,11 @@ import (
 	"ringside/views/console"
 )
 
-// version is set by the release build (-ldflags "-X main.version=…").
-var version string
+// scripts/release sets these with -ldflags.
+var version, commit, date string
 
 func main() {
-	os.Exit(command.Main(context.Background(), command.Options{Args: os.Args[1:], Version: version, StartDemo: startDemo}))
+	os.Exit(command.Main(context.Background(), command.Options{Args: os.Args[1:], Version: version, Commit: commit, Date: date, StartDemo: startDemo}))
 }
 
 // startDemo starts the embedded lab fleet, in real time and with a random seed.

@@ -163,3 +163,19 @@ func TestReadmeConfig(t *testing.T) {
 		t.Error(faults)
 	}
 }
+
+// A release reports its commit, and dates its manual page by it, so that it is reproducible.
+func TestReleaseStamp(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{
+		"version":         "ringside version 1.2.3\ncommit  abc123\ndate    2001-02-03T04:05:06Z\n",
+		"version -o json": `"commit":"abc123"`,
+		"man":             ".TH RINGSIDE 1 \"2001-02-03\" \"ringside 1.2.3\"\n.SH NAME",
+	} {
+		var out strings.Builder
+		a := newApp(Options{Args: strings.Fields(args), Out: &out, Version: "1.2.3", Commit: "abc123", Date: "2001-02-03T04:05:06Z", Signals: make(chan os.Signal)})
+		if code := execute(t, a); code != ExitDone || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: exit %d: %.200s", args, code, out.String())
+		}
+	}
+}

@@ -110,12 +110,6 @@ func group(use, short string, aliases ...string) *cobra.Command {
 	}}
 }
 
-func (a *app) versionCommand() *cobra.Command {
-	return &cobra.Command{Use: "version", Short: "Print the version", Args: cobra.NoArgs, Run: func(*cobra.Command, []string) {
-		a.printf("ringside version %s\n", a.version())
-	}}
-}
-
 func (a *app) schema() *cobra.Command {
 	return &cobra.Command{Use: "schema", Short: "Print the JSON Schema of ringside.yaml, for editors", Args: cobra.NoArgs,
 		RunE: a.run(func(context.Context, []string) error {

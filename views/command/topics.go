@@ -107,7 +107,12 @@ func (a *app) man(root *cobra.Command) *cobra.Command {
 		if err != nil {
 			return withCode(err)
 		}
-		_, err = io.WriteString(a.Out, page.Build(roff.NewDocument()))
+		text := page.Build(roff.NewDocument())
+		if day, _, ok := strings.Cut(a.build().Date, "T"); ok { // the library writes today's date, which is not reproducible
+			_, body, _ := strings.Cut(text, "\n")
+			text = fmt.Sprintf(".TH RINGSIDE 1 %q %q\n%s", day, "ringside "+a.version(), body)
+		}
+		_, err = io.WriteString(a.Out, text)
 		return withCode(err)
 	}}
 }

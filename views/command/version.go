@@ -1,0 +1,45 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+)
+
+// versionRow describes the build. Commit and Date are empty if it did not record them.
+type versionRow struct {
+	Version  string `json:"version"`
+	Commit   string `json:"commit"`
+	Date     string `json:"date"` // of the commit, RFC 3339
+	Go       string `json:"go"`
+	Platform string `json:"platform"`
+}
+
+// build returns what the release script set, or else what the go command recorded.
+func (a *app) build() versionRow {
+	vcs := map[string]string{}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			vcs[s.Key] = s.Value
+		}
+	}
+	if vcs["vcs.modified"] == "true" {
+		vcs["vcs.revision"] += "-dirty"
+	}
+	return versionRow{a.version(), cmp.Or(a.Commit, vcs["vcs.revision"]), cmp.Or(a.Date, vcs["vcs.time"]), runtime.Version(), runtime.GOOS + "/" + runtime.GOARCH}
+}
+
+func (a *app) versionCommand() *cobra.Command {
+	return &cobra.Command{Use: "version", Short: "Print the version, commit and date", Args: cobra.NoArgs,
+		RunE: a.run(func(context.Context, []string) error {
+			b := a.build()
+			if a.flags.output != "table" {
+				return emit(a, []versionRow{b}, nil)
+			}
+			a.printf("ringside version %s\ncommit  %s\ndate    %s\ngo      %s %s\n", b.Version, cmp.Or(b.Commit, "unknown"), cmp.Or(b.Date, "unknown"), b.Go, b.Platform)
+			return nil
+		})}
+}
