@@ -29,6 +29,7 @@ type parrot struct {
 	admits bool   // it takes any login, and repeats the secrets later
 	token  string // that it gives then
 	said   atomic.Int64
+	brief  atomic.Bool // skip the last writing, which pushes the secret off the screen
 }
 
 func (p *parrot) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -46,9 +47,13 @@ func (p *parrot) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	said := "nothing"
 	n := int(p.said.Add(1))
+	ways := writings
+	if p.brief.Load() {
+		ways = ways[:len(ways)-1]
+	}
 	for i := range sent {
 		if s := sent[(n+i)%len(sent)]; s != "" {
-			said = writings[n%len(writings)](s)
+			said = ways[n%len(ways)](s)
 			break
 		}
 	}
@@ -117,6 +122,8 @@ func forms(secret string) []string {
 	quoted, _ := json.Marshal(secret)
 	out := []string{secret, url.QueryEscape(secret), strings.Trim(string(quoted), `"`), hex.EncodeToString([]byte(secret)),
 		strings.Trim(fmt.Sprint([]byte(secret)), "[]"), fmt.Sprintf("% x", secret)}
+	escaped := quoted[1 : len(quoted)-1]
+	out = append(out, strings.Trim(fmt.Sprint(escaped), "[]"), fmt.Sprintf("%x", escaped), fmt.Sprintf("% x", escaped))
 	for before := range 3 {
 		b := base64.StdEncoding.EncodeToString([]byte("abc"[:before] + secret))
 		out = append(out, b[4:len(b)-4], strings.NewReplacer("+", "-", "/", "_").Replace(b[4:len(b)-4]))
@@ -126,6 +133,7 @@ func forms(secret string) []string {
 
 // Promise (secrets): No password, token or login that Ringside knows is printed, logged or recorded, even when a server repeats it in base64, hexadecimal, or escaped.
 func TestServersThatRepeatSecrets(t *testing.T) {
+	t.Parallel()
 	secrets := map[string]string{"bmc": `pl&nted"5ecret/+bmc`, "registry": "pl&nted5ecret+of the registry", "swift": "planted/5ecret?swift"}
 	address := map[string]string{}
 	parrots := map[string]*parrot{}
@@ -183,6 +191,7 @@ func TestServersThatRepeatSecrets(t *testing.T) {
 		t.Errorf("only %d secrets were repeated and masked", masked)
 	}
 
+	parrots["refuses"].brief.Store(true)
 	s := open(t, file, home, "--log", filepath.Join(left, "console.log"))
 	s.See("Attention")
 	s.Press("2")

@@ -31,10 +31,12 @@ type pattern struct {
 // patterns are the forms in which a secret is looked for. Escapes are no forms:
 // they are undone in the text.
 func patterns(secret string, twice bool) []*pattern {
-	out := []*pattern{{text: secret, exact: exact(secret)}, {text: hex.EncodeToString([]byte(secret)), open: true}}
+	out := []*pattern{{text: secret, exact: exact(secret)}}
 	inner := []string{secret, inJSON(secret), url.QueryEscape(secret)}
 	slices.Sort(inner)
-	for _, s := range slices.Compact(inner) {
+	inner = slices.Compact(inner)
+	for _, s := range inner {
+		out = append(out, &pattern{text: hex.EncodeToString([]byte(s)), open: true})
 		for _, c := range inBase64(s) {
 			out = append(out, &pattern{text: c, open: true})
 			for _, again := range inBase64(c) {
@@ -69,7 +71,10 @@ func patterns(secret string, twice bool) []*pattern {
 		}
 		p.text = folded(p.text)
 	}
-	return append(out, listed(secret)...)
+	for _, s := range inner {
+		out = append(out, listed(s)...)
+	}
+	return out
 }
 
 // exact is set for a secret that could be a common word.
