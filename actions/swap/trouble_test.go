@@ -42,6 +42,7 @@ func stepNamed(r *rig, i int, prefix string) bool {
 // Whatever goes wrong in a deploy or a swap, users stay with or go back to the old
 // colour, none of their requests fails, and the run says what happened.
 func TestGoesWrong(t *testing.T) {
+	t.Parallel()
 	web := func(r lab.Release) map[string]lab.Release { return map[string]lab.Release{"team/web:2": r} }
 	for name, c := range map[string]struct {
 		shape  shape
@@ -76,7 +77,9 @@ func TestGoesWrong(t *testing.T) {
 			at: func(l *lab.Lab, r *rig, point string, i int) {
 				if point == "before" && stepNamed(r, i, "watch") {
 					go func() {
-						time.Sleep(200 * time.Millisecond) // some users have it by then
+						for r.Live()[0].Steps[i].Total == 0 && !r.Live()[0].Status.Final() { // until the watch has seen it healthy
+							time.Sleep(5 * time.Millisecond)
+						}
 						l.Engine("tokyo-1").Crash("web-green-" + r.Live()[0].ID)
 						l.Engine("tokyo-2").Crash("web-green-" + r.Live()[0].ID)
 					}()
@@ -172,6 +175,7 @@ func TestGoesWrong(t *testing.T) {
 
 // What can be known beforehand blocks the plan, or warns, with what to do about it.
 func TestFindings(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		shape  shape
 		before func(t *testing.T, l *lab.Lab, r *rig)

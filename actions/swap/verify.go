@@ -44,16 +44,17 @@ type verifying struct {
 	there   func() []*traffic.Proxy
 	proxies []*traffic.Proxy // those that were switched
 
-	first map[string]counted // of the new colour, by proxy, when it got its users
-	base  float64            // percent of errors of the old colour
-	blind int                // looks in a row that failed
-	bad   int                // probes in a row that failed
-	down  int                // looks in a row that found some of its servers down
-	ill   error              // what was found at the end and moves nobody
+	first    map[string]counted // of the new colour, by proxy, when it got its users
+	restarts map[string]int     // by container ID: a crash between two checks shows only here
+	base     float64            // percent of errors of the old colour
+	blind    int                // looks in a row that failed
+	bad      int                // probes in a row that failed
+	down     int                // looks in a row that found some of its servers down
+	ill      error              // what was found at the end and moves nobody
 }
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
-	v.first = map[string]counted{}
+	v.first, v.restarts = map[string]counted{}, map[string]int{}
 	if v.proxies = v.there(); len(v.proxies) == 0 {
 		return fmt.Errorf("no proxy could be switched. When one answers again, an open console sends its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
 	}
@@ -195,6 +196,10 @@ func (v *verifying) health(ctx context.Context) error {
 		}
 		running := 0
 		for _, c := range list {
+			if before, seen := v.restarts[c.ID]; seen && c.Restarts > before {
+				return fmt.Errorf("%s/%s exited, and the engine restarted it", name, c.Name)
+			}
+			v.restarts[c.ID] = c.Restarts
 			if c.State != docker.Running {
 				continue
 			}
