@@ -17,6 +17,7 @@ const (
 	busyRest    = 2 * time.Second // while a change of power is expected
 	busyFor     = time.Minute
 	refreshRest = time.Second            // at least, however often somebody asks
+	beat        = time.Second            // reads that fall due within it are sent together
 	startSpread = 500 * time.Millisecond // the first reads of a fleet are spread over this
 )
 
@@ -40,6 +41,7 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 	c.listen(report)
 	defer c.listen(nil)
 	var p pace
+	var last time.Time // when the latest read ended
 	timer := time.NewTimer(rand.N(startSpread))
 	defer timer.Stop()
 	for {
@@ -49,6 +51,9 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 		case <-timer.C:
 		case <-c.refresh:
 			timer.Stop()
+			if !pause(ctx, refreshRest-time.Since(last)) {
+				return
+			}
 		}
 		began := time.Now()
 		_, err := c.Status(ctx)
@@ -65,10 +70,8 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 		if c.changing() && err == nil {
 			rest = busyRest
 		}
-		if !pause(ctx, refreshRest) {
-			return
-		}
-		timer.Reset(rest - refreshRest)
+		last = time.Now()
+		timer.Reset(retry.OnBeat(rest-beat/2, beat))
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 )
 
@@ -44,7 +45,11 @@ func (e *Engine) watchStats(ctx context.Context, report func(fleet.Reading)) {
 				in(statsSoon)
 			}
 		case <-timer.C:
-			in(e.pollStats(ctx, h, report))
+			wait := e.pollStats(ctx, h, report)
+			if wait == statsEvery {
+				wait = retry.OnBeat(statsEvery/4, statsEvery)
+			}
+			in(wait)
 		}
 	}
 }

@@ -211,7 +211,7 @@ func (w *watcher) take() (ids []string, images bool) {
 // heartbeat ends the session when the engine does not answer a ping in time, as
 // when its host or the network died without a word.
 func (w *watcher) heartbeat(ctx context.Context, cancel context.CancelCauseFunc) {
-	for pause(ctx, heartbeatPause) == nil {
+	for pause(ctx, retry.OnBeat(0, heartbeatPause)) == nil {
 		at := time.Now()
 		limited, done := context.WithTimeout(ctx, heartbeatLimit)
 		_, err := w.cl.Ping(limited, client.PingOptions{})

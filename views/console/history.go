@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 )
 
 // How much of the ledger the console keeps at hand, and how often it looks for
@@ -68,7 +69,7 @@ func (h *history) watch(ctx context.Context, changed func()) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(historyPace):
+		case <-time.After(retry.OnBeat(0, historyPace)):
 		}
 	}
 }

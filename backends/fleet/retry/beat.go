@@ -1,0 +1,11 @@
+package retry
+
+import "time"
+
+// OnBeat lengthens the pause d so that it ends on the next multiple of beat. Pollers that
+// share a beat wake the process once, and their readings reach the screen in one frame.
+// On an idle console, waking up costs more than the reads do.
+func OnBeat(d, beat time.Duration) time.Duration {
+	now := time.Now()
+	return now.Add(d).Truncate(beat).Add(beat).Sub(now)
+}
