@@ -13,8 +13,9 @@ import (
 // TestBinary builds the program once and runs it as a user would, on the embedded
 // fleet, with no home and no network.
 func TestBinary(t *testing.T) {
+	t.Parallel()
 	bin := filepath.Join(t.TempDir(), "ringside")
-	if out, err := exec.Command("go", "build", "-o", bin, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags", "-s -w", "-o", bin, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	tmp := t.TempDir()

@@ -45,6 +45,7 @@ var unbounded = map[string]struct {
 // TestBounds holds the program to package bound, which alone reads to an end that others
 // decide, and to one place that writes files for commands.
 func TestBounds(t *testing.T) {
+	t.Parallel()
 	seen := 0
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		path = filepath.ToSlash(path)

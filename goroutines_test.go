@@ -13,6 +13,7 @@ import (
 // TestGoroutinesStartThroughSafe holds the program to one place that starts
 // goroutines: a panic in any other would leave the terminal broken.
 func TestGoroutinesStartThroughSafe(t *testing.T) {
+	t.Parallel()
 	started := map[string]int{}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
 		switch {

@@ -122,6 +122,7 @@ func TestBreach(t *testing.T) {
 // TestImports holds every package of the program to the layers; tests may import
 // what they need.
 func TestImports(t *testing.T) {
+	t.Parallel()
 	out, err := exec.Command("go", "list", "-json=ImportPath,Imports", "./...").Output()
 	if err != nil {
 		t.Fatal(err)

@@ -130,6 +130,7 @@ func left(t *testing.T, r *rig) actions.RunRecord {
 // Killed before and after every single step, a run is resumed to the same end as if
 // nothing had happened, or rolled back to the same beginning, and no step runs twice.
 func TestKilledAtEveryPoint(t *testing.T) {
+	t.Parallel()
 	for i := range killSteps {
 		for _, point := range []string{"look1", "before", "after", "look2"} {
 			point := fmt.Sprint(point, " ", i)
@@ -164,6 +165,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 // The same for a rollback that is killed: it can be rolled back to its end, or the
 // run resumed to its own.
 func TestRollbackKilledAtEveryPoint(t *testing.T) {
+	t.Parallel()
 	for i := range killSteps {
 		for _, point := range []string{"look1", "undo", "undone"} {
 			point := fmt.Sprint(point, " ", i)

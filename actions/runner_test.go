@@ -155,6 +155,7 @@ func TestStopAtFailure(t *testing.T) {
 
 // What counts is what the world shows, not what the request answered.
 func TestTheWorldDecides(t *testing.T) {
+	t.Parallel()
 	var there atomic.Bool
 	var looks atomic.Int64
 	bad := errors.New("connection reset")

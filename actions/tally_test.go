@@ -13,6 +13,7 @@ import (
 //
 // Promise (way back): Every screen, the command line and JSON count the steps of a run the same way, and never call a step done that did not run.
 func TestTallyOfALongRun(t *testing.T) {
+	t.Parallel()
 	w, r := newWorld(t, 170, 1)
 	for i := range 10 {
 		os.WriteFile(w.file(i), nil, 0o600) // somebody else's

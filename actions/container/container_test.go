@@ -18,6 +18,7 @@ import (
 
 // Every act changes what it says, and a rollback brings back what was there.
 func TestActs(t *testing.T) {
+	t.Parallel()
 	shape := func(c *docker.Container) string {
 		if c == nil {
 			return "gone"

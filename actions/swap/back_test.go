@@ -48,6 +48,7 @@ func (r *rig) listed(t testing.TB) string {
 //
 // Promise (way back): A dead or hung proxy, engine or lock never keeps users from going back.
 func TestRollbackWithDeadParts(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		fault func(l *lab.Lab, r *rig)
 		want  string // where the proxies send users then
@@ -246,6 +247,7 @@ func (b broken) Locks(ctx context.Context) ([]actions.Lock, error) {
 //
 // Promise (way back): A full disk or a damaged ledger never keeps users from going back.
 func TestRollbackWithoutLedger(t *testing.T) {
+	t.Parallel()
 	for name, reads := range map[string]bool{"disk is full": false, "file is gone": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -266,6 +268,7 @@ func TestRollbackWithoutLedger(t *testing.T) {
 //
 // Promise (way back): A proxy that missed a rollback is switched when it answers again.
 func TestLateProxyFollows(t *testing.T) {
+	t.Parallel()
 	refuse := func(p *lab.Proxy, on bool) { p.Refuse(map[bool]string{true: "Permission denied"}[on]) }
 	for name, c := range map[string]struct {
 		away    func(p *lab.Proxy, on bool)

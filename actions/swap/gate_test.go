@@ -18,16 +18,18 @@ import (
 //
 // Promise (gate): A preview counts only when the new release itself answered; one that reached the live colour does not.
 func TestGateAsksTheReleaseItself(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		release lab.Release
+		within  time.Duration
 		want    actions.Status
 	}{
-		"good":               {lab.Release{}, actions.Succeeded},
-		"a third are errors": {lab.Release{Errors: 34}, actions.Failed},
+		"good":               {lab.Release{}, patience, actions.Succeeded},
+		"a third are errors": {lab.Release{Errors: 34}, 4 * time.Second, actions.Failed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l, r := newLab(t, shape{gate: fleet.Gate{Path: "/", Within: 4 * time.Second}, releases: map[string]lab.Release{"team/web:2": c.release}, times: 30})
+			l, r := newLab(t, shape{gate: fleet.Gate{Path: "/", Within: c.within}, releases: map[string]lab.Release{"team/web:2": c.release}, times: 30})
 			l.Proxies("web")[0].ClosePreviews()
 			p := r.build(t, "service.deploy", actions.Args{"image": "2"})
 			if strings.Contains(said(p.Findings), "warn gate") {

@@ -191,10 +191,16 @@ func complete(t *testing.T, r *rig, rec actions.RunRecord, want actions.Status) 
 // Killed before and after every single step of a deploy with its swap, and of a
 // rollback, under load: resumed, it ends as if nothing had happened; rolled back, as if
 // it had never been. No request fails, and no container is left over.
-func TestKilledAtEveryStep(t *testing.T) { killEveryStep(t, labScene, "") }
+func TestKilledAtEveryStep(t *testing.T) {
+	t.Parallel()
+	killEveryStep(t, labScene, "")
+}
 
 // The same for the rollback of a whole run, which takes back what can be.
-func TestUndoKilledAtEveryStep(t *testing.T) { killEveryUndo(t, labScene) }
+func TestUndoKilledAtEveryStep(t *testing.T) {
+	t.Parallel()
+	killEveryUndo(t, labScene)
+}
 
 // fate is when a run is killed, before or after the act of a step, and what comes then:
 // resume or rollback.

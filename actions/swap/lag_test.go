@@ -48,6 +48,7 @@ func has(l *lab.Lab, site, tag string) string {
 // What a site's registry lacks is told with the sync that brings it, which the deploy
 // does first on demand.
 func TestRegistryLag(t *testing.T) {
+	t.Parallel()
 	l := newSites(t, shape{})
 	_, r := stage(t, l.Fleet())
 	p := r.build(t, "service.deploy", actions.Args{"image": "1.9.2"})

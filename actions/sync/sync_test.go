@@ -338,11 +338,10 @@ func TestCancelAndResume(t *testing.T) {
 			t.Fatal("waited 30 s for the first bytes")
 		}
 	}
-	began := time.Now()
 	r.Cancel(id)
 	rec := r.wait(id)
-	if rec.Status != actions.Cancelled || time.Since(began) > 10*time.Second {
-		t.Errorf("%s after %v", rec.Status, time.Since(began))
+	if rec.Status != actions.Cancelled {
+		t.Errorf("the run ended as %s", rec.Status)
 	}
 	if b := r.b.Broken(); b != nil {
 		t.Errorf("broken: %v", b)

@@ -203,6 +203,7 @@ func TestHabits(t *testing.T) {
 
 // IPMI accounts without a name, and BMCs with a second key.
 func TestIPMIAccounts(t *testing.T) {
+	t.Parallel()
 	for _, h := range []struct {
 		name string
 		spec lab.Spec

@@ -191,6 +191,7 @@ func TestFacts(t *testing.T) {
 // What a BMC keeps, besides the power: its event log, the policy after an outage, the power
 // draw, and itself.
 func TestCare(t *testing.T) {
+	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		must(t, c.ClearEvents(soon(t)))
 		if list, err := c.Events(soon(t), 10); err != nil || len(list) != 1 { // that it was cleared

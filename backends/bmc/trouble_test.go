@@ -285,6 +285,7 @@ func TestAuto(t *testing.T) {
 
 // Whatever is under way ends with its cancellation, and Close ends it.
 func TestCancel(t *testing.T) {
+	t.Parallel()
 	calls := map[string]func(context.Context, *Controller) error{
 		"status": func(ctx context.Context, c *Controller) error { _, err := c.Status(ctx); return err },
 		"switch": func(ctx context.Context, c *Controller) error { return c.Switch(ctx, Reset) },

@@ -320,6 +320,7 @@ func TestSecretsStayHidden(t *testing.T) {
 
 // Whatever value of a file a password took the place of, the error does not repeat it.
 func TestSecretInAnyPlace(t *testing.T) {
+	t.Parallel()
 	full, err := os.ReadFile("testdata/full.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -74,6 +74,7 @@ func TestSecret(t *testing.T) {
 
 // A command that was given up ends, also when a child of it keeps the pipe open.
 func TestSecretCommandIsCancelled(t *testing.T) {
+	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("needs sh")
 	}

@@ -100,6 +100,7 @@ func texts(list []Problem) string {
 }
 
 func TestSwiftProblems(t *testing.T) {
+	t.Parallel()
 	for name, tt := range map[string]struct {
 		fault func(*lab.Cluster)
 		quiet map[string]string

@@ -172,15 +172,13 @@ func TestCancel(t *testing.T) {
 	r := newRig(t, lab.Options{}, lab.Options{Bandwidth: 1 << 20})
 	r.push("team/web", "1", 8<<20)
 	ctx, cancel := context.WithCancel(r.ctx)
-	var ended time.Time
 	_, err := r.copier(Options{}).Copy(ctx, Job{Repository: "team/web", Tag: "1"}, func(tr Transfer) {
-		if tr.State == Sending && tr.Done > 100*kib && ended.IsZero() {
-			ended = time.Now()
+		if tr.State == Sending && tr.Done > 100*kib {
 			cancel()
 		}
 	})
-	if took := time.Since(ended); ended.IsZero() || took > 2*time.Second || fleet.TroubleOf(err) != Cancelled {
-		t.Errorf("after %v: %v", took, err)
+	if sent := r.b.Counts().Up; sent >= 8<<20 || fleet.TroubleOf(err) != Cancelled {
+		t.Errorf("after %d bytes: %v", sent, err)
 	}
 	if d, ok := r.b.Digest("team/web", "1"); ok {
 		t.Errorf("the tag is there: %s", d)

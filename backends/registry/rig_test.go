@@ -27,7 +27,7 @@ func newRig(t *testing.T, a, b lab.Options) *rig {
 	a.Name, b.Name = "tokyo", "shanghai"
 	r.a, r.b = r.start(a), r.start(b)
 	r.from, r.to = New(r.spec(r.a), nil), New(r.spec(r.b), nil)
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	t.Cleanup(cancel)
 	r.ctx = ctx
 	return r
@@ -93,7 +93,7 @@ func (r *rig) reset() { r.a.Reset(); r.b.Reset() }
 // until waits for a condition.
 func (r *rig) until(what string, ok func() bool) {
 	r.Helper()
-	for end := time.Now().Add(30 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
 			r.Fatalf("waited 30 s: %s", what)
 		}

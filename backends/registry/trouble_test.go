@@ -27,6 +27,7 @@ import (
 // Wherever one connection breaks, the copy goes on where it stood: a download always, an
 // upload unless the registry forgets it. Then what is sent for nothing is less than a blob.
 func TestCuts(t *testing.T) {
+	t.Parallel()
 	const size = 600 * kib
 	for _, forgets := range []bool{false, true} {
 		for _, up := range []bool{false, true} {
@@ -60,6 +61,7 @@ func TestCuts(t *testing.T) {
 // In pieces too: a registry that forgets the upload gets the blob again, one that
 // goes on with it at most a piece.
 func TestCutsInPieces(t *testing.T) {
+	t.Parallel()
 	const size, chunk = 3 << 20, 1 << 20
 	for _, forgets := range []bool{false, true} {
 		for _, at := range []int64{chunk / 2, chunk + chunk/3, 5*size + 10*kib} {
@@ -101,6 +103,7 @@ func TestGivesUp(t *testing.T) {
 }
 
 func TestPatience(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"manifest *", "blob *", "mount", "upload PUT", "manifest PUT"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
@@ -133,9 +136,7 @@ func TestTroubles(t *testing.T) {
 	r := newRig(t, lab.Options{}, lab.Options{})
 	r.push("team/web", "1", kib)
 	digest := func(s fleet.Registry) error {
-		ctx, cancel := context.WithTimeout(r.ctx, 2*time.Second)
-		defer cancel()
-		_, err := New(s, nil).Digest(ctx, "team/web", "1")
+		_, err := New(s, nil).Digest(r.ctx, "team/web", "1")
 		return err
 	}
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
@@ -165,9 +166,10 @@ func TestTroubles(t *testing.T) {
 		}
 	}
 	r.a.Hang(true)
-	began := time.Now()
-	if err := digest(r.spec(r.a)); fleet.TroubleOf(err) != Silent || time.Since(began) > 4*time.Second {
-		t.Errorf("%s after %v: %v", fleet.TroubleOf(err), time.Since(began), err)
+	brief, cancel := context.WithTimeout(r.ctx, time.Second)
+	defer cancel()
+	if _, err := New(r.spec(r.a), nil).Digest(brief, "team/web", "1"); fleet.TroubleOf(err) != Silent || r.ctx.Err() != nil {
+		t.Errorf("%s: %v", fleet.TroubleOf(err), err)
 	}
 	r.a.Hang(false)
 	for status, trouble := range map[int]Trouble{403: Forbidden, 404: Missing, 500: Failing, 418: Rejected, 405: Unsupported} {

@@ -404,6 +404,7 @@ func TestHeld(t *testing.T) {
 // TestSignals breaks a run off in the middle of its steps, of which eight run at
 // once, and goes on with it.
 func TestSignals(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		signal       os.Signal
 		status, says string

@@ -64,6 +64,7 @@ func switched(l *lab.Lab, host string) int { return l.BMC(host).Counters().Comma
 // A run whose process is killed while hosts are switched is gone on with: nothing
 // is switched twice that could not be told apart, and nothing is forgotten.
 func TestPowerRunIsKilled(t *testing.T) {
+	t.Parallel()
 	const n = 6
 	for _, act := range []string{"off", "cycle"} {
 		for _, at := range []int{1, 4, n} { // when so many hosts were asked

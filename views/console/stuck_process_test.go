@@ -52,6 +52,7 @@ func ended(s *ptytest.Session) bool {
 //
 // Promise (bounds): A signal ends Ringside within seconds, also when its terminal takes no output.
 func TestAStuckTerminalHoldsNobody(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		signal syscall.Signal
 		args   []string

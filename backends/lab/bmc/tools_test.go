@@ -38,6 +38,7 @@ func run(t *testing.T, s *BMCs, argv ...string) (string, error) {
 
 // TestIpmitool has ipmitool look at everything, and change it.
 func TestIpmitool(t *testing.T) {
+	t.Parallel()
 	path := tool(t, "ipmitool")
 	for _, suite := range []string{"3", "17"} {
 		t.Run("suite "+suite, func(t *testing.T) {
@@ -124,6 +125,7 @@ func TestIpmitool(t *testing.T) {
 // TestFreeIPMI has the FreeIPMI programs look at what ipmitool does not, without
 // any of their workarounds.
 func TestFreeIPMI(t *testing.T) {
+	t.Parallel()
 	ipmipower, sensors, sel := tool(t, "ipmipower"), tool(t, "ipmi-sensors"), tool(t, "ipmi-sel")
 	for _, suite := range []string{"3", "17"} {
 		t.Run("suite "+suite, func(t *testing.T) {
