@@ -15,20 +15,20 @@ import (
 	"ringside/views/screen"
 )
 
-// acts are the keys that plan an act; their names are those of the actions, and all
-// of them are acts on hosts.
+// acts is the set of keys that plan an action. Each key ID is the name of an action on
+// hosts.
 var acts = map[keymap.ID]bool{keymap.ActOn: true, keymap.ActOff: true, keymap.ActForce: true, keymap.ActCycle: true,
 	keymap.ActReset: true, keymap.ActIdentify: true}
 
-// act plans an act on the hosts of what is selected. Nodes that no host of the fleet
-// has the address of are told instead of being left out in silence.
+// act plans an action on the hosts of the selected nodes. It reports nodes that match no
+// host in the fleet instead of silently skipping them.
 func (s *Screen) act(id keymap.ID) tea.Cmd {
 	nodes := s.selected()
 	if len(nodes) == 0 {
-		return toast(true, "acts are for hosts: choose a node")
+		return toast(true, "select a node first: actions work on hosts")
 	}
 	if lost := hostless(nodes); len(lost) > 0 {
-		return toast(true, few(lost, 3)+": no host of the fleet has this address; give the host its ips: in ringside.yaml")
+		return toast(true, few(lost, 3)+": no host in the fleet has this address; add it to the host's ips: in ringside.yaml")
 	}
 	targets := s.hosts(nodes)
 	if id == keymap.Acts {
@@ -37,7 +37,7 @@ func (s *Screen) act(id keymap.ID) tea.Cmd {
 	return screen.Send(screen.Act{Action: string(id), Targets: targets})
 }
 
-// hostless names the nodes that are no hosts of the fleet.
+// hostless returns the names of the nodes that match no host in the fleet.
 func hostless(nodes []*swift.NodeView) (out []string) {
 	for _, n := range nodes {
 		if n.Host == "" {
@@ -47,8 +47,8 @@ func hostless(nodes []*swift.NodeView) (out []string) {
 	return out
 }
 
-// hosts are the targets of the nodes' hosts, each once; nil when one of the nodes is
-// no host of the fleet, since acts on some of what was chosen are not what was meant.
+// hosts returns one target per distinct host of nodes. It returns nil if any node has no
+// host, so that an action never runs on only part of the selection.
 func (s *Screen) hosts(nodes []*swift.NodeView) (out []fleet.Target) {
 	seen := map[string]bool{}
 	for _, n := range nodes {
@@ -64,21 +64,21 @@ func (s *Screen) hosts(nodes []*swift.NodeView) (out []fleet.Target) {
 	return out
 }
 
-// What can be copied of nodes and disks.
+// The fields of nodes and disks that can be copied.
 var (
 	nodeClips = []screen.ClipOf[*node]{
 		{Key: "n", Title: "name", Text: func(n *node) string { return n.label }},
 		{Key: "a", Title: "address", Text: func(n *node) string { return n.Name }},
-		{Key: "w", Title: "why", Text: func(n *node) string { return strings.TrimSpace(n.Why + " " + n.suspect) }},
+		{Key: "w", Title: "reason", Text: func(n *node) string { return strings.TrimSpace(n.Why + " " + n.suspect) }},
 	}
 	diskClips = []screen.ClipOf[*disk]{
 		{Key: "n", Title: "name", Text: func(d *disk) string { return d.label }},
-		{Key: "r", Title: "in the rings", Text: func(d *disk) string { return d.ID() }},
-		{Key: "w", Title: "why", Text: func(d *disk) string { return d.suspect }},
+		{Key: "r", Title: "ID in the rings", Text: func(d *disk) string { return d.ID() }},
+		{Key: "w", Title: "reason", Text: func(d *disk) string { return d.suspect }},
 	}
 )
 
-// copyMenu offers what can be copied of the nodes or disks, one line each.
+// copyMenu offers to copy a field of the selected nodes or disks, one per line.
 func (s *Screen) copyMenu() tea.Cmd {
 	if s.tab == nodesPage {
 		items := s.nodes.Items()
@@ -88,12 +88,12 @@ func (s *Screen) copyMenu() tea.Cmd {
 	return screen.AskCopy(s.look.Theme, plural(len(items), "disk"), screen.Clips(items, diskClips))
 }
 
-// clusterPicked is the answer of the menu of clusters.
+// clusterPicked is the result of the cluster menu.
 type clusterPicked struct{ name string }
 
 func (s *Screen) clusterMenu() tea.Cmd {
 	if len(s.snap.Clusters) < 2 {
-		return toast(true, "there is no other cluster")
+		return toast(true, "only one cluster is configured")
 	}
 	items := make([]kit.Item, len(s.snap.Clusters))
 	for i, o := range s.snap.Clusters {
@@ -109,7 +109,7 @@ func (s *Screen) clusterMenu() tea.Cmd {
 	}})
 }
 
-// pick shows another cluster.
+// pick switches to the named cluster.
 func (s *Screen) pick(name string) tea.Cmd {
 	for i, o := range s.snap.Clusters {
 		if o.Cluster.Name == name && i != s.at {

@@ -9,8 +9,8 @@ import (
 	"ringside/views/screen"
 )
 
-// daemons are the last passes of what works in the background, but for replication,
-// which has lines of its own.
+// daemons adds the last pass of each background daemon, except for replication, which has
+// its own section.
 func (p *page) daemons(f *swift.Node, now time.Time) {
 	for _, k := range []swift.Kind{swift.Container, swift.Object} {
 		u := f.Updater.Of(k)
@@ -25,9 +25,9 @@ func (p *page) daemons(f *swift.Node, now time.Time) {
 	for _, k := range swift.Kinds {
 		a := f.Auditor.Of(k)
 		p.seen(shortKinds[k]+" auditor", a.At, a.Why(), now, func() (string, sign) {
-			text := "works"
+			text := "running"
 			if !a.Value.Started.IsZero() {
-				text = "pass began " + screen.Since(a.Value.Started, now) + " ago"
+				text = "pass started " + screen.Since(a.Value.Started, now) + " ago"
 			}
 			if a.Value.Errors > 0 {
 				return text + fmt.Sprintf(", %d errors", a.Value.Errors), warn
@@ -57,10 +57,10 @@ func (p *page) daemons(f *swift.Node, now time.Time) {
 	}
 }
 
-// shortKinds leave room for the name of a daemon.
+// shortKinds are abbreviated to leave room for the daemon's name.
 var shortKinds = map[swift.Kind]string{swift.Account: "acct.", swift.Container: "cont.", swift.Object: "object"}
 
-// took is a duration of which a part of a second matters.
+// took formats a duration, keeping fractions of a second if it is short.
 func took(d time.Duration) string {
 	if d < 10*time.Second {
 		return fmt.Sprintf("%.2f s", d.Seconds())

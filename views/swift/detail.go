@@ -16,12 +16,12 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// detail is one node: everything that it said, each with its age.
+// detail is the page for one node: everything it reported, each item with its age.
 type detail struct {
 	s     *Screen
 	name  string // address in the rings
 	label string
-	node  *swift.NodeView // nil: the rings have it no more
+	node  *swift.NodeView // nil if the node is no longer in the rings
 	page  *lists.Text
 }
 
@@ -37,7 +37,7 @@ func (d *detail) restyle() {
 	d.refresh()
 }
 
-// refresh takes a new picture.
+// refresh rebuilds the page from the current snapshot.
 func (d *detail) refresh() {
 	d.node = nil
 	if d.s.o != nil {
@@ -49,7 +49,7 @@ func (d *detail) refresh() {
 	d.page.Resize(d.s.w, max(1, d.s.h-2))
 	p := &page{t: d.s.look.Theme, w: d.s.w}
 	if d.node == nil {
-		p.dim("the rings do not have this node any more")
+		p.dim("this node is no longer in the rings")
 	} else {
 		p.nodeLines(d.s.o, d.node)
 	}
@@ -61,7 +61,7 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 		return nil
 	}
 	if id == keymap.Copy {
-		return screen.Send(screen.Copy{What: "the page of " + d.label, Text: d.page.Text()})
+		return screen.Send(screen.Copy{What: "the page for " + d.label, Text: d.page.Text()})
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func stateIndex(s swift.State) int {
 	return map[swift.State]int{swift.Up: 0, swift.Down: 1, swift.Unknown: 2}[s]
 }
 
-// nodeLines is everything that is known of a node.
+// nodeLines adds everything known about a node.
 func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 	now := o.Now
 	it := &node{NodeView: n, files: filesOf(o)[n.Name]}
@@ -98,17 +98,17 @@ func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 		}
 		p.fact(map[bool]sign{true: bad, false: unsure}[n.State == swift.Down], string(n.State), n.Why+since)
 	} else if why := suspicion(it, now); why != "" {
-		p.fact(warn, "look at", why)
+		p.fact(warn, "check", why)
 	}
 	host := n.Host
 	if host == "" {
-		host = "none of the fleet has this address"
+		host = "no host in the fleet has this address"
 	}
 	p.plain("host", host)
-	p.plain("place", zone(n))
+	p.plain("zone", zone(n))
 	f := n.Facts
 	if f == nil {
-		p.dim("it has told nothing yet")
+		p.dim("no report yet")
 	} else {
 		p.plain("read", screen.Since(n.At, now)+" ago")
 		p.servers(f)
@@ -136,7 +136,7 @@ func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 	p.health(n, f, now)
 }
 
-// seen adds an answer with its age, or why there is none.
+// seen adds a reported value with its age, or the reason it is missing.
 func (p *page) seen(name string, at time.Time, why string, now time.Time, text func() (string, sign)) {
 	if why != "" {
 		p.fact(unsure, name, why)
@@ -175,7 +175,7 @@ func (p *page) servers(f *swift.Node) {
 		if s.Up.Err != nil {
 			look, text = bad, words(s.Up.Err)
 		} else if text == "" {
-			look, text = unsure, "not asked yet"
+			look, text = unsure, "not polled yet"
 		}
 		p.fact(look, name, text+"  ("+kinds(s.Kinds)+")")
 	}
@@ -201,7 +201,7 @@ func (p *page) diskTable(n *swift.NodeView, now time.Time) {
 	}
 }
 
-// files are the node's rings and swift.conf against those of most.
+// files compares the node's rings and swift.conf with the majority's.
 func (p *page) files(o *swift.Overview, n *swift.NodeView, f *swift.Node, now time.Time) {
 	for i := range o.Files {
 		a := &o.Files[i]
@@ -209,10 +209,10 @@ func (p *page) files(o *swift.Overview, n *swift.NodeView, f *swift.Node, now ti
 		if a.Name == confName {
 			at = f.SwiftConf.At
 		}
-		look, text := unsure, "did not tell"
+		look, text := unsure, "not reporting"
 		for j := range a.Groups {
 			if g := &a.Groups[j]; slices.Contains(g.Members, n.Name) {
-				look, text = good, "that of most, "+short(g.MD5)
+				look, text = good, "same as the majority, "+short(g.MD5)
 				if j > 0 {
 					look, text = warn, behind(g)+", "+short(g.MD5)
 				}
@@ -223,7 +223,7 @@ func (p *page) files(o *swift.Overview, n *swift.NodeView, f *swift.Node, now ti
 		case slices.Contains(a.Missing, n.Name):
 			look, text = bad, "missing"
 		case slices.Contains(a.Unreadable, n.Name):
-			look, text = bad, "the node cannot read it"
+			look, text = bad, "unreadable on the node"
 		case look == unsure && a.Name != confName && !n.InRing(a.Name):
 			continue
 		}
@@ -253,13 +253,13 @@ func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
 	})
 	p.seen("clock", f.Clock.At, f.Clock.Why(), now, func() (string, sign) {
 		if !n.DriftKnown {
-			return "against ours " + drift(f.Clock.Value.Skew), good
+			return "compared to this machine: " + drift(f.Clock.Value.Skew), good
 		}
 		look := good
 		if n.Drift.Abs() > impact.DriftLimit {
 			look = warn
 		}
-		return drift(n.Drift) + " against most nodes", look
+		return drift(n.Drift) + " from most nodes", look
 	})
 	p.seen("load", f.Load.At, f.Load.Why(), now, func() (string, sign) {
 		return fmt.Sprintf("%.1f %.1f %.1f", f.Load.Value.One, f.Load.Value.Five, f.Load.Value.Fifteen), good

@@ -14,15 +14,15 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// disk is one device of the rings in the list.
+// disk is a row in the disk list.
 type disk struct {
 	*swift.DeviceView
 	place   int
 	label   string
-	stray   bool    // it is below /srv/node, and no ring knows it
+	stray   bool    // found under /srv/node but not in any ring
 	balance float64 // %
 	suspect string
-	text    string // where a word of a filter is looked for, made when it is needed
+	text    string // the text that filters search, built lazily
 }
 
 // Key implements lists.Thing.
@@ -33,8 +33,7 @@ func (d *disk) Key() string {
 	return d.ID()
 }
 
-// disksOf lists the devices of a cluster, by node, and behind them what no ring
-// knows.
+// disksOf returns a cluster's devices in node order, followed by those not in any ring.
 func disksOf(o *swift.Overview, f *ringFigures) []*disk {
 	out := make([]*disk, 0, len(o.Devices)+len(o.Strays))
 	shares := f.shares(o)
@@ -51,16 +50,16 @@ func disksOf(o *swift.Overview, f *ringFigures) []*disk {
 		}
 		d := &all[len(o.Devices)+i]
 		v := &swift.DeviceView{Node: s.Node, Name: s.Name, State: swift.DeviceOK}
-		*d = disk{DeviceView: v, place: len(o.Devices) + i, label: v.Label(), stray: true, balance: math.NaN(), suspect: "no ring knows it: left from a removed disk, or a slip in a ring"}
+		*d = disk{DeviceView: v, place: len(o.Devices) + i, label: v.Label(), stray: true, balance: math.NaN(), suspect: "not in any ring: left over from a removed disk, or a ring error"}
 		if !s.Mounted {
-			d.suspect = "a directory that no ring knows; nothing is mounted there"
+			d.suspect = "not in any ring, and nothing is mounted there"
 		}
 		out = append(out, d)
 	}
 	return out
 }
 
-// diskSuspicion says why a disk needs a look.
+// diskSuspicion returns the reason a disk needs attention, or "".
 func diskSuspicion(d *disk) string {
 	part, known := d.Fullness()
 	in, filling := d.Full()
@@ -68,22 +67,23 @@ func diskSuspicion(d *disk) string {
 	case d.State != swift.DeviceOK:
 		return d.Why
 	case d.Leftover() && d.Parts > 0:
-		return fmt.Sprintf("weight 0, and the rings still have %d replicas on it", d.Parts)
+		return fmt.Sprintf("weight 0, but still holds %d replicas", d.Parts)
 	case d.Leftover():
-		return fmt.Sprintf("weight 0, and still %.0f%% full", 100*part)
+		return fmt.Sprintf("weight 0, but still %.0f%% full", 100*part)
 	case known && filling && in < impact.FullWithin && part > 0.5:
-		return fmt.Sprintf("%.0f%% full, full in %s at its present pace", 100*part, kit.Age(in))
+		return fmt.Sprintf("%.0f%% full, 100%% in %s at this rate", 100*part, kit.Age(in))
 	case known && part >= impact.FullLimit:
 		return fmt.Sprintf("%.0f%% full", 100*part)
 	case d.Data == swift.Down:
 		return d.Lacks()
 	case d.Filling():
-		return fmt.Sprintf("holds %s of the %s that disks of its weight hold: it fills", size(d.Usage.Used), size(d.Expected))
+		return fmt.Sprintf("still filling: %s of the %s expected for its weight", size(d.Usage.Used), size(d.Expected))
 	}
 	return ""
 }
 
-// share is how much more a disk holds than its weight's share; NaN: not known.
+// share returns how far the disk's usage exceeds that expected for its weight, as a
+// fraction, or NaN if unknown.
 func (d *disk) share() float64 {
 	if _, known := d.Fullness(); !known || d.Expected <= 0 {
 		return math.NaN()
@@ -94,7 +94,7 @@ func (d *disk) share() float64 {
 type diskList = lists.List[*Screen, *disk]
 
 var diskKind = lists.Kind[*Screen, *disk]{
-	Empty:   "no ring is read yet, so that no disk is known",
+	Empty:   "no disks yet: the rings are not loaded",
 	Columns: diskColumns, Orders: diskOrders, Counts: countDisks, Foot: diskFoot, Old: func(_ *Screen, d *disk) bool { return d.Node.State != swift.Up },
 	Hint: nodesHint,
 	Language: kit.Language[*disk]{Name: func(d *disk) string { return strings.ToLower(d.label) }, Fields: diskFields,
@@ -127,7 +127,7 @@ var diskFields = []kit.FilterField[*disk]{
 	{Name: "why", Match: func(d *disk, text string) bool { return contains(d.suspect, text) }},
 }
 
-// diskWord is the state of a disk in a word.
+// diskWord returns the disk's state as one word.
 func diskWord(d *disk) string {
 	switch {
 	case d.stray:
@@ -156,7 +156,7 @@ func diskSign(d *disk) sign {
 	return good
 }
 
-// errorRank orders disks by what is wrong with them.
+// errorRank orders disks by severity, worst first.
 func errorRank(d *disk) float64 {
 	ranks := map[swift.DeviceState]float64{swift.Faulty: 0, swift.Absent: 1, swift.Unmounted: 2, swift.DeviceOff: 3, swift.NotKnown: 4}
 	if r, ok := ranks[d.State]; ok {
@@ -176,22 +176,22 @@ func errorRank(d *disk) float64 {
 var diskOrders = []lists.Order[*disk]{
 	{ID: "disk", Letter: "n", Title: "node and disk", Number: func(d *disk) float64 { return float64(d.place) }},
 	{ID: "errors", Letter: "e", Title: "errors first", Number: errorRank},
-	{ID: "used", Letter: "u", Title: "fullness, fullest first", Number: func(d *disk) float64 {
+	{ID: "used", Letter: "u", Title: "used space, fullest first", Number: func(d *disk) float64 {
 		part, ok := d.Fullness()
 		if !ok {
 			return math.NaN()
 		}
 		return -part
 	}},
-	{ID: "full", Letter: "f", Title: "time until it is full, soonest first", Number: func(d *disk) float64 {
+	{ID: "full", Letter: "f", Title: "time until full, soonest first", Number: func(d *disk) float64 {
 		in, ok := d.Full()
 		if !ok {
 			return math.NaN()
 		}
 		return in.Seconds()
 	}},
-	{ID: "share", Letter: "s", Title: "use against its weight's share, furthest off first", Number: func(d *disk) float64 { return -math.Abs(d.share()) }},
-	{ID: "balance", Letter: "b", Title: "balance: replicas against its weight's share, furthest off first", Number: func(d *disk) float64 { return -math.Abs(d.balance) }},
+	{ID: "share", Letter: "s", Title: "used space against weight, worst first", Number: func(d *disk) float64 { return -math.Abs(d.share()) }},
+	{ID: "balance", Letter: "b", Title: "balance (replicas against weight), worst first", Number: func(d *disk) float64 { return -math.Abs(d.balance) }},
 	{ID: "weight", Letter: "w", Title: "weight, highest first", Number: func(d *disk) float64 { return -d.Weight }},
 	{ID: "parts", Letter: "p", Title: "replicas, most first", Number: func(d *disk) float64 { return -float64(d.Parts) }},
 	{ID: "zone", Letter: "z", Title: "region and zone", Number: func(d *disk) float64 { return float64(d.Node.Region)*1e6 + float64(d.Node.Zone) }},
@@ -220,7 +220,7 @@ func countDisks(s *Screen, all []*disk) string {
 	for _, state := range []swift.DeviceState{swift.Faulty, swift.Absent, swift.Unmounted, swift.DeviceOff} {
 		list = append(list, tally{bad, counts[state], string(state)})
 	}
-	list = append(list, tally{unsure, counts[swift.NotKnown], "unknown"}, tally{warn, odd, "to look at"}, tally{warn, strays, "stray"})
+	list = append(list, tally{unsure, counts[swift.NotKnown], "unknown"}, tally{warn, odd, "suspect"}, tally{warn, strays, "stray"})
 	return tallies(s.look.Theme, len(all)-strays, list)
 }
 
@@ -324,7 +324,7 @@ var diskColumns = []lists.Column[*Screen, *disk]{
 	}},
 }
 
-// offCell is by how many per cent something is off, a warning from a limit on.
+// offCell renders a deviation in percent, as a warning once it reaches limit.
 func offCell(s *Screen, v, limit float64) kit.Cell {
 	if math.IsNaN(v) {
 		return s.unknown()

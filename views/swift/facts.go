@@ -10,8 +10,8 @@ import (
 	"ringside/views/screen"
 )
 
-// alarm is the pair that destroys data: a swift.conf of its own, and a quarantine
-// that rises (facts/swift.md 8). It comes before everything else.
+// alarm warns of the combination that destroys data: a mismatched swift.conf and a growing
+// quarantine. It goes at the top of the page.
 func (p *page) alarm(o *swift.Overview) {
 	var names []string
 	for _, n := range o.Quarantine.Rising {
@@ -20,11 +20,11 @@ func (p *page) alarm(o *swift.Overview) {
 		}
 	}
 	if len(names) > 0 {
-		p.fact(bad, "STOP", few(names, 6)+": swift.conf differs and the quarantine rises. A wrong hash suffix makes auditors put every object aside: stop the auditors there now, then compare swift.conf")
+		p.fact(bad, "STOP", few(names, 6)+": stop the auditors there now, then compare swift.conf. It differs and quarantine is growing: a wrong hash suffix makes every object look corrupt")
 	}
 }
 
-// factLines are what is compared with what should be, one line each.
+// factLines adds one line per health check.
 func (p *page) factLines(o *swift.Overview) {
 	p.nodeFacts(o)
 	p.diskFacts(o)
@@ -33,9 +33,9 @@ func (p *page) factLines(o *swift.Overview) {
 	q := o.Quarantine
 	switch {
 	case q.Known == 0:
-		p.fact(unsure, "quarantine", "not known")
+		p.fact(unsure, "quarantine", "unknown")
 	case q.New > 0:
-		p.fact(bad, "quarantine", fmt.Sprintf("%d, of them %d in the last day: %s", q.Total, q.New, few(nodeLabels(q.Rising), 4)))
+		p.fact(bad, "quarantine", fmt.Sprintf("%d (%d in the last day): %s", q.Total, q.New, few(nodeLabels(q.Rising), 4)))
 	default:
 		p.fact(good, "quarantine", fmt.Sprintf("%d, none new%s", q.Total, of(q.Known, len(o.Nodes))))
 	}
@@ -43,24 +43,24 @@ func (p *page) factLines(o *swift.Overview) {
 	c := o.Clock
 	switch {
 	case c.Known == 0 || c.Worst == nil:
-		p.fact(unsure, "clocks", "not known")
+		p.fact(unsure, "clocks", "unknown")
 	case c.Worst.Drift.Abs() > impact.DriftLimit:
 		p.fact(warn, "clocks", fmt.Sprintf("%s is off by %s", c.Worst.Label(), drift(c.Worst.Drift)))
 	default:
 		p.fact(good, "clocks", fmt.Sprintf("within %s of each other%s", strings.TrimLeft(drift(c.Worst.Drift.Abs()), "+"), of(c.Known, len(o.Nodes))))
 	}
 	if c.Ours.Abs() > impact.DriftLimit {
-		p.fact(warn, "our clock", "is off by "+drift(c.Ours)+" against most nodes")
+		p.fact(warn, "our clock", "differs by "+drift(c.Ours)+" from most nodes")
 	}
 	p.versions(o)
 }
 
-// of says how many told, when that is not all.
+// of says how many nodes reported, or returns "" if all did.
 func of(known, all int) string {
 	if known == all {
 		return ""
 	}
-	return fmt.Sprintf(", %d/%d told", known, all)
+	return fmt.Sprintf(", %d of %d reported", known, all)
 }
 
 func nodeLabels(list []*swift.NodeView) []string {
@@ -84,7 +84,7 @@ func (p *page) nodeFacts(o *swift.Overview) {
 	}
 	switch {
 	case o.NobodyAnswers:
-		look, text = unsure, "nobody answers: that looks like the network of this machine"
+		look, text = unsure, "no node answers: check this machine's network"
 	case c.Down > 0:
 		look = bad
 	case c.Unknown > 0:
@@ -114,7 +114,7 @@ func (p *page) nodeFacts(o *swift.Overview) {
 	p.fact(look, "proxies", text)
 }
 
-// deadServers names the servers that do not answer on nodes that do.
+// deadServers lists the unresponsive servers on nodes that are otherwise up.
 func deadServers(o *swift.Overview) (out []string) {
 	for _, n := range o.Nodes {
 		for _, d := range n.Dead() {
@@ -149,7 +149,7 @@ func (p *page) diskFacts(o *swift.Overview) {
 		}
 	}
 	if o.MountCheckOff {
-		text += "; no disk is mounted anywhere, so unmounted means nothing here"
+		text += "; no node has mounted disks, so the mount check is ignored"
 	}
 	p.fact(look, "disks", text)
 	var strays []string
@@ -159,14 +159,15 @@ func (p *page) diskFacts(o *swift.Overview) {
 		}
 	}
 	if len(strays) > 0 {
-		p.fact(warn, "strays", few(strays, 4)+": beside the disks, and in no ring")
+		p.fact(warn, "strays", few(strays, 4)+": not in any ring")
 	}
 }
 
-// harmless is what file systems make by themselves.
+// harmless reports whether the file system itself created s.
 func harmless(s swift.Stray) bool { return s.Name == "lost+found" && !s.Mounted }
 
-// fileFacts say in one line for the rings and one for swift.conf who agrees.
+// fileFacts adds one line for the rings and one for swift.conf, saying whether the nodes
+// agree.
 func (p *page) fileFacts(o *swift.Overview) {
 	var wrong []string
 	unread := 0
@@ -182,7 +183,7 @@ func (p *page) fileFacts(o *swift.Overview) {
 	}
 	note := ""
 	if unread > 0 {
-		note = fmt.Sprintf(", %d did not tell", unread)
+		note = fmt.Sprintf(", %d not reporting", unread)
 	}
 	switch {
 	case len(o.Files) == 0:
@@ -190,7 +191,7 @@ func (p *page) fileFacts(o *swift.Overview) {
 	case len(wrong) > 0:
 		p.fact(warn, "rings", strings.Join(wrong, "; ")+note)
 	default:
-		p.fact(good, "rings", "the same everywhere"+note)
+		p.fact(good, "rings", "same everywhere"+note)
 	}
 	i := slices.IndexFunc(o.Files, func(a swift.Agreement) bool { return a.Name == confName })
 	if i < 0 {
@@ -199,11 +200,12 @@ func (p *page) fileFacts(o *swift.Overview) {
 	if text := disagreement(o, &o.Files[i]); text != "" {
 		p.fact(warn, confName, text+note)
 	} else {
-		p.fact(good, confName, "the same everywhere"+note)
+		p.fact(good, confName, "same everywhere"+note)
 	}
 }
 
-// disagreement says who does not have what most have; "" when all who told agree.
+// disagreement describes the nodes that differ from the majority. It returns "" if all
+// reporting nodes agree.
 func disagreement(o *swift.Overview, a *swift.Agreement) string {
 	var parts []string
 	for i := range a.Groups {
@@ -220,12 +222,12 @@ func disagreement(o *swift.Overview, a *swift.Agreement) string {
 		parts = append(parts, few(memberLabels(o, a.Unreadable), 3)+" unreadable")
 	}
 	if a.OursDiffers() {
-		parts = append(parts, "our own copy is not the one that most have")
+		parts = append(parts, "our copy differs from the majority")
 	}
 	return strings.Join(parts, ", ")
 }
 
-// behind says how a group's file compares with that of most.
+// behind describes how a group's file compares with the majority's.
 func behind(g *swift.Group) string {
 	switch {
 	case g.Behind > 0:
@@ -233,10 +235,10 @@ func behind(g *swift.Group) string {
 	case g.Behind < 0:
 		return plural(-g.Behind, "version") + " ahead"
 	}
-	return "with another file"
+	return "with a different file"
 }
 
-// memberLabels names nodes by their hosts.
+// memberLabels maps node addresses to host names.
 func memberLabels(o *swift.Overview, members []string) []string {
 	out := make([]string, len(members))
 	for i, m := range members {
@@ -255,7 +257,7 @@ func (p *page) replicationFacts(o *swift.Overview) {
 			name = "reconstruct"
 		}
 		if r.Known == 0 {
-			p.fact(unsure, name, "not known"+never(r))
+			p.fact(unsure, name, "unknown"+never(r))
 			continue
 		}
 		look, text := good, fmt.Sprintf("oldest pass %s ago (%s)", screen.Since(r.OldestAt, o.Now), r.Oldest.Label())
@@ -273,16 +275,15 @@ func (p *page) replicationFacts(o *swift.Overview) {
 		if v.Node != nil {
 			name = v.Node.Label()
 		}
-		text := fmt.Sprintf("%s/%s looks well, and replication to it fails for %s", name, v.Device, plural(v.Reporters, "node"))
+		text := fmt.Sprintf("%s/%s looks healthy, but replication to it fails from %s", name, v.Device, plural(v.Reporters, "node"))
 		if n := len(list) - 1; n > 0 {
-			text += ", and so for " + plural(n, "further disk")
+			text += "; same for " + plural(n, "other disk")
 		}
-		p.fact(warn, "accused", text)
+		p.fact(warn, "suspect", text)
 	}
 }
 
-// accused are the disks that others fail to replicate to although nothing else is
-// wrong with them.
+// accused returns the disks that look healthy but that other nodes fail to replicate to.
 func accused(o *swift.Overview) (out []swift.Victim) {
 	for _, v := range o.Victims {
 		well := true
@@ -309,7 +310,7 @@ func never(r swift.ReplicationView) string {
 func (p *page) asyncFact(o *swift.Overview) {
 	a := o.Async
 	if a.Known == 0 {
-		p.fact(unsure, "async", "not known: is swift-recon-cron installed?")
+		p.fact(unsure, "async", "unknown: is swift-recon-cron installed?")
 		return
 	}
 	look, text := good, fmt.Sprintf("%d pending", a.Pending)
@@ -328,7 +329,7 @@ func (p *page) asyncFact(o *swift.Overview) {
 func (p *page) versions(o *swift.Overview) {
 	switch len(o.Versions) {
 	case 0:
-		p.fact(unsure, "version", "not known")
+		p.fact(unsure, "version", "unknown")
 	case 1:
 		p.fact(good, "version", "Swift "+o.Versions[0].Version+" everywhere")
 	default:

@@ -10,8 +10,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// ringFigures are the balance and the dispersion of rings, worked out once for each
-// beside the screen.
+// ringFigures caches the balance and dispersion of each ring. They are computed in the
+// background.
 type ringFigures struct {
 	known map[*ring.Ring]ringFigure
 	busy  map[*ring.Ring]bool
@@ -19,17 +19,16 @@ type ringFigures struct {
 
 type ringFigure struct {
 	balance, dispersion float64
-	shares              []float64 // replicas that each device should have, by id
+	shares              []float64 // expected replica count, indexed by device ID
 }
 
-// worked is a ring's figures.
+// worked is the message that delivers a ring's figures.
 type worked struct {
 	ring *ring.Ring
 	ringFigure
 }
 
-// work asks for the figures that are not known, and forgets those of rings that are
-// gone.
+// work starts computing any missing figures and drops those of rings no longer in use.
 func (f *ringFigures) work(o *swift.Overview) tea.Cmd {
 	if f.known == nil {
 		f.known, f.busy = map[*ring.Ring]ringFigure{}, map[*ring.Ring]bool{}
@@ -67,7 +66,7 @@ func (f *ringFigures) take(m worked) {
 	f.known[m.ring] = m.ringFigure
 }
 
-// shares are what share needs, by the name of the ring.
+// shares returns the input for share, keyed by ring name.
 func (f *ringFigures) shares(o *swift.Overview) map[string][]float64 {
 	out := map[string][]float64{}
 	for _, p := range o.Policies {
@@ -78,9 +77,9 @@ func (f *ringFigures) shares(o *swift.Overview) map[string][]float64 {
 	return out
 }
 
-// share is by how many per cent a device has more replicas than its weight's share,
-// all rings together, so that a ring of few partitions does not hide the others.
-// NaN: not known yet.
+// share returns the percentage by which a device's replica count exceeds that expected for
+// its weight, or NaN if not known yet. It sums over all rings so that a ring with few
+// partitions cannot dominate.
 func share(shares map[string][]float64, d *swift.DeviceView) float64 {
 	expected := 0.0
 	for _, m := range d.In {
@@ -99,5 +98,5 @@ func share(shares map[string][]float64, d *swift.DeviceView) float64 {
 	return 0
 }
 
-// unweighted is what Swift says of a device of weight 0 that has replicas.
+// unweighted is the balance Swift reports for a zero-weight device that has replicas.
 const unweighted = 999.99

@@ -10,20 +10,20 @@ import (
 	"ringside/backends/swift"
 )
 
-// Show goes to a cluster, a node or a disk, by the target's key.
+// Show jumps to the cluster, node or disk with the given target key.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.detail, s.wanted, s.then = nil, "", ""
 	if subject == "" {
 		return nil
 	}
-	s.unmark() // an act that follows means the subject
+	s.unmark() // so that the next action applies to the subject
 	if !s.goTo(subject) {
 		s.wanted = subject
 	}
 	return nil
 }
 
-// goTo reports whether the subject is known.
+// goTo jumps to subject and reports whether it was found.
 func (s *Screen) goTo(subject string) bool {
 	kind, rest, _ := strings.Cut(subject, "/")
 	cluster, name, _ := strings.Cut(rest, "/")

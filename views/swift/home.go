@@ -13,8 +13,8 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// atHome is the Swift clusters: what is left of their partitions, and below that
-// their rings and what of them is not up.
+// atHome is the Swift pane on the home screen: partition availability per cluster, then each
+// cluster's rings and anything that is down.
 var atHome = screen.Glance{
 	Pane: glance.Pane{Half: true, Good: 5,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 7, Want: 9}, {Min: 20, Want: 30, Flex: true}}},
@@ -49,11 +49,11 @@ var atHome = screen.Glance{
 	},
 }
 
-// grave orders signs, the worst first.
+// grave ranks signs, worst first.
 var grave = [...]int{glance.Bad: 0, glance.Warn: 1, glance.Unknown: 2, glance.Busy: 3, glance.Off: 4, glance.Good: 5}
 
-// figures are the partitions of all rings of a cluster, or of one, that lack
-// something: for certain, and at most with what is unknown counted as off.
+// figures counts the affected partitions of one ring or a whole cluster. Each pair is a
+// lower bound and an upper bound that counts unknown devices as down.
 type figures struct{ degraded, below, unreadable [2]int }
 
 func (f *figures) add(x swift.Figures) {
@@ -67,7 +67,7 @@ func (f *figures) add(x swift.Figures) {
 	}
 }
 
-// text says the worst first, so that what has no room matters least.
+// text lists the worst count first, so that truncation drops the least important.
 func (f figures) text() string {
 	var parts []string
 	for _, x := range []struct {
@@ -83,7 +83,7 @@ func (f figures) text() string {
 		}
 	}
 	if len(parts) == 0 {
-		return "all primaries on"
+		return "all primaries up"
 	}
 	return strings.Join(parts, ", ")
 }
@@ -102,16 +102,16 @@ func (f figures) sign() glance.Sign {
 	return glance.Good
 }
 
-// clusterRow is a cluster in one line.
+// clusterRow summarizes a cluster in one row.
 func clusterRow(o *swift.Overview) glance.Row {
 	t := impact.ClusterTarget(o.Cluster)
 	r := glance.Row{Key: t.Key(), Target: t}
 	switch {
 	case o.Rings == nil && o.RingsErr != nil:
-		r.Sign, r.Cells = glance.Bad, []string{o.Cluster.Name, "its rings cannot be read"}
+		r.Sign, r.Cells = glance.Bad, []string{o.Cluster.Name, "cannot read rings"}
 		return r
 	case o.Rings == nil:
-		r.Sign, r.Cells = glance.Unknown, []string{o.Cluster.Name, "reading its rings"}
+		r.Sign, r.Cells = glance.Unknown, []string{o.Cluster.Name, "reading rings"}
 		return r
 	}
 	var f figures
@@ -122,7 +122,7 @@ func clusterRow(o *swift.Overview) glance.Row {
 	return r
 }
 
-// partRows are a cluster's rings, and what of it is not up.
+// partRows returns rows for a cluster's rings and for anything that is not up.
 func partRows(o *swift.Overview) (out []glance.Row) {
 	t := impact.ClusterTarget(o.Cluster)
 	add := func(sign glance.Sign, name, text string) {
@@ -177,7 +177,7 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 	return out
 }
 
-// fewer names at most so many, and says how many more there are.
+// fewer joins up to most names and counts the rest.
 func fewer(names []string, most int) string {
 	if len(names) <= most {
 		return strings.Join(names, " ")

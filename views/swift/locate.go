@@ -15,7 +15,7 @@ import (
 	"ringside/views/kit"
 )
 
-// located is what was looked up: the places of a path or of a partition.
+// located is the result of looking up a path or a partition.
 type located struct {
 	text   string
 	places []place
@@ -29,7 +29,7 @@ type place struct {
 	sum  string // hash of the path in hex; "" for a partition
 }
 
-// openPrompt asks what to look for.
+// openPrompt opens the locate prompt.
 func (s *Screen) openPrompt() {
 	if s.o == nil || s.o.Rings == nil {
 		return
@@ -53,15 +53,15 @@ func (s *Screen) openPrompt() {
 	s.fill()
 }
 
-// locate finds the partitions of what somebody typed: an account, a container or an
-// object, with the name of a policy in front if it is to be only that; a path on a
-// node's disk; or a ring and a partition.
+// locate returns the partitions for the user's input, which is one of: an account, container
+// or object, optionally preceded by a policy name; a path on a node's disk; or a ring and a
+// partition number.
 func locate(r *swift.Rings, text string) (*located, error) {
 	text = strings.TrimSpace(text)
 	out := &located{text: text}
 	words := strings.Fields(text)
 	if text == "" {
-		return nil, errors.New("nothing to look for")
+		return nil, errors.New("enter something to locate")
 	}
 	if p, ok := ring.ParseDiskPath(text); ok {
 		return out, out.add(r, p.Ring, "", p.Part, hex.EncodeToString(p.Sum[:]))
@@ -82,7 +82,7 @@ func locate(r *swift.Rings, text string) (*located, error) {
 	return out, out.path(r, text, only)
 }
 
-// named finds a ring by its name or its policy's.
+// named finds a ring by its own name or its policy's name.
 func named(r *swift.Rings, name string) *ring.Named {
 	i := slices.IndexFunc(r.Rings, func(n ring.Named) bool { return n.Name == name || n.Title() == name })
 	if i < 0 {
@@ -91,7 +91,7 @@ func named(r *swift.Rings, name string) *ring.Named {
 	return &r.Rings[i]
 }
 
-// add adds a partition; without a name of the default policy's ring.
+// add adds a partition of the named ring. An empty name means the default policy.
 func (l *located) add(r *swift.Rings, name, what string, part int, sum string) error {
 	n := named(r, name)
 	if name == "" {
@@ -103,7 +103,7 @@ func (l *located) add(r *swift.Rings, name, what string, part int, sum string) e
 	}
 	switch {
 	case n == nil:
-		return fmt.Errorf("there is no ring %q", name)
+		return fmt.Errorf("no ring named %q", name)
 	case part < 0 || part >= n.Partitions():
 		return fmt.Errorf("%s has partitions 0 to %d", n.Name, n.Partitions()-1)
 	}
@@ -111,16 +111,15 @@ func (l *located) add(r *swift.Rings, name, what string, part int, sum string) e
 	return nil
 }
 
-// path adds an account, and the container and the object in it if they are named.
-// Only the container's own row says which policy an object has: all are shown,
-// unless one is named.
+// path adds an account and, if given, the container and object. Only the container knows an
+// object's policy, so all policies are shown unless one is named.
 func (l *located) path(r *swift.Rings, text, only string) error {
 	account, container, object, err := ring.SplitPath(text)
 	if err != nil {
 		return err
 	}
 	if r.Conf == nil || !r.Conf.Hash.Known() {
-		return errors.New("no swift.conf with a hash prefix or suffix is read: only RING PARTITION can be looked up")
+		return errors.New("no hash secrets from swift.conf: only RING PARTITION works")
 	}
 	steps := []struct {
 		kind ring.Kind
@@ -141,20 +140,20 @@ func (l *located) path(r *swift.Rings, text, only string) error {
 			}
 		}
 	}
-	slices.SortStableFunc(l.places, func(a, b place) int { // what was asked for first
+	slices.SortStableFunc(l.places, func(a, b place) int { // most specific first
 		return strings.Count(b.what, "/") - strings.Count(a.what, "/")
 	})
 	if len(l.places) == 0 {
-		return errors.New("no ring has that")
+		return errors.New("not found in any ring")
 	}
 	return nil
 }
 
-// locateLines shows where it is: the primaries with their state, and the handoffs
-// that come first.
+// locateLines shows the result of a lookup: the primaries with their state, and the first
+// handoffs.
 func (p *page) locateLines(o *swift.Overview, l *located) {
 	if l == nil {
-		p.dim("look up an account, a container or an object: the disks that it belongs on, how they are, and which ones take their place")
+		p.dim("find an account, container or object: its disks, their state and the handoffs")
 		p.dim("")
 		for _, x := range []string{"AUTH_shop/photos/cat.jpg", "gold AUTH_shop/photos/cat.jpg", "AUTH_shop", "object-1 1234", "/srv/node/d1/objects/1234/5f2/<hash>/<time>.data"} {
 			p.dim("  " + x)
@@ -165,7 +164,7 @@ func (p *page) locateLines(o *swift.Overview, l *located) {
 	for _, x := range l.places {
 		v, ok := o.Policy(x.ring)
 		if !ok || x.part >= v.Ring.Partitions() {
-			p.fact(unsure, x.ring, "the ring is gone")
+			p.fact(unsure, x.ring, "the ring no longer exists")
 			continue
 		}
 		p.partition(v, x)
@@ -196,36 +195,36 @@ func (p *page) partition(v *swift.PolicyView, x place) {
 	}
 }
 
-// verdictOf says what is left of a partition.
+// verdictOf describes the availability of a partition.
 func verdictOf(v *swift.PolicyView, part int) (string, sign) {
 	q := v.Ring.Quorum()
 	least := v.Ring.Part(part, v.Off, q)
 	off := slices.Clone(v.Off)
 	off.Merge(v.Maybe)
 	most := v.Ring.Part(part, off, q)
-	what := "primaries are on"
+	what := "primaries up"
 	text := fmt.Sprintf("%s of %d %s", span(most.On, least.On), least.Primaries, what)
 	switch {
 	case least.Unreadable():
-		return text + ": unreadable until one is back", bad
+		return text + ": unreadable until one returns", bad
 	case least.BelowQuorum() && q.Erasure():
 		return text + ": below primary quorum, writes may be refused", warn
 	case least.BelowQuorum():
 		return text + ": below primary quorum, writes rely on handoffs", warn
 	case most.BelowQuorum():
-		return text + ": perhaps below primary quorum", unsure
+		return text + ": possibly below primary quorum", unsure
 	case least.Degraded(), most.Degraded():
 		return text + ": degraded", busy
 	}
 	return text, good
 }
 
-// device is one line: its state in this ring, its place.
+// device adds a line with the device's location and its state in this ring.
 func (p *page) device(v *swift.PolicyView, d *ring.Device, name string) {
 	view := v.At[d.ID]
 	where := fmt.Sprintf("r%dz%d", d.Region, d.Zone)
 	if view == nil {
-		p.fact(unsure, name, p.dot(d.String(), "not in the picture"))
+		p.fact(unsure, name, p.dot(d.String(), "no data"))
 		return
 	}
 	look, state := good, "up"

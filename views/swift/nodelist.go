@@ -18,13 +18,13 @@ import (
 type nodeList = lists.List[*Screen, *node]
 
 var nodeKind = lists.Kind[*Screen, *node]{
-	Empty:   "no ring is read yet, so that no node is known",
+	Empty:   "no nodes yet: the rings are not loaded",
 	Columns: nodeColumns, Orders: nodeOrders, Counts: countNodes, Foot: nodeFoot, Old: func(_ *Screen, n *node) bool { return n.State != swift.Up },
 	Hint:     nodesHint,
 	Language: kit.Language[*node]{Text: nodeText, Name: func(n *node) string { return strings.ToLower(n.label) }, Fields: nodeFields, Special: nodeRange},
 }
 
-// nodesHint is how a range of nodes looks in a filter.
+// nodesHint is an example of a node range in a filter.
 const nodesHint = "sw[001-040]"
 
 func nodeText(n *node) string {
@@ -67,7 +67,7 @@ var nodeFields = []kit.FilterField[*node]{
 	{Name: "why", Match: func(n *node, text string) bool { return contains(n.Why, text) || contains(n.suspect, text) }},
 }
 
-// inZone takes zone:2, zone:r1z2.
+// inZone matches filters such as zone:2 and zone:r1z2.
 func inZone(n *node, text string) bool {
 	return text == fmt.Sprint(n.Zone) || zone(n.NodeView) == text
 }
@@ -76,18 +76,18 @@ const safeOrder = "safe"
 
 var nodeOrders = []lists.Order[*node]{
 	{ID: "node", Letter: "n", Title: "address", Number: func(n *node) float64 { return float64(n.place) }},
-	{ID: "attention", Letter: "a", Title: "attention: what needs a human first", Number: func(n *node) float64 { return float64(nodeRank(n)) }},
+	{ID: "attention", Letter: "a", Title: "attention: problems first", Number: func(n *node) float64 { return float64(nodeRank(n)) }},
 	{ID: "state", Letter: "s", Title: "state", Text: func(n *node) string { return n.word }},
 	{ID: "zone", Letter: "z", Title: "region and zone", Number: func(n *node) float64 { return float64(n.Region)*1e6 + float64(n.Zone) }},
-	{ID: "disks", Letter: "d", Title: "disks that are not well, most first", Number: func(n *node) float64 { return -float64(len(n.Devices) - n.ok) }},
-	{ID: safeOrder, Letter: "f", Title: "if it goes off: the safest first", Number: lossRank},
-	{ID: "repl", Letter: "r", Title: "replication, the oldest pass first", Number: func(n *node) float64 {
+	{ID: "disks", Letter: "d", Title: "disks with problems, most first", Number: func(n *node) float64 { return -float64(len(n.Devices) - n.ok) }},
+	{ID: safeOrder, Letter: "f", Title: "impact if down, safest first", Number: lossRank},
+	{ID: "repl", Letter: "r", Title: "replication, oldest pass first", Number: func(n *node) float64 {
 		if !n.passed {
 			return math.NaN()
 		}
 		return float64(n.pass.Unix())
 	}},
-	{ID: "quar", Letter: "q", Title: "quarantine, newly come first, then most", Number: func(n *node) float64 {
+	{ID: "quar", Letter: "q", Title: "quarantine, newest first, then largest", Number: func(n *node) float64 {
 		if n.Facts == nil || !n.Facts.Quarantined.Known() {
 			return math.NaN()
 		}
@@ -106,13 +106,13 @@ var nodeOrders = []lists.Order[*node]{
 		}
 		return -n.Facts.Load.Value.One
 	}},
-	{ID: "clock", Letter: "c", Title: "clock, furthest off first", Number: func(n *node) float64 {
+	{ID: "clock", Letter: "c", Title: "clock drift, largest first", Number: func(n *node) float64 {
 		if !n.DriftKnown {
 			return math.NaN()
 		}
 		return -n.Drift.Abs().Seconds()
 	}},
-	{ID: "version", Letter: "v", Title: "version of Swift", Text: func(n *node) string {
+	{ID: "version", Letter: "v", Title: "Swift version", Text: func(n *node) string {
 		if n.Facts == nil {
 			return ""
 		}
@@ -137,12 +137,12 @@ func nodeFoot(s *Screen, n *node) (string, kit.Style) {
 		parts = append(parts, "Swift "+v)
 	}
 	if n.Host == "" {
-		parts = append(parts, "no host of the fleet has this address")
+		parts = append(parts, "no host in the fleet has this address")
 	}
 	return n.label + ": " + strings.Join(parts, " "+t.Glyph.Bullet+" "), t.Dim
 }
 
-// countNodes says how many nodes there are and how many are not well.
+// countNodes returns a summary of the nodes by state.
 func countNodes(s *Screen, all []*node) string {
 	var up, down, unknown, odd int
 	for _, n := range all {
@@ -158,7 +158,7 @@ func countNodes(s *Screen, all []*node) string {
 			odd++
 		}
 	}
-	return tallies(s.look.Theme, len(all), []tally{{good, up, "up"}, {bad, down, "down"}, {unsure, unknown, "unknown"}, {warn, odd, "to look at"}})
+	return tallies(s.look.Theme, len(all), []tally{{good, up, "up"}, {bad, down, "down"}, {unsure, unknown, "unknown"}, {warn, odd, "suspect"}})
 }
 
 var none = kit.Cell{Text: "-"}
@@ -167,8 +167,8 @@ func (s *Screen) unknown() kit.Cell {
 	return kit.Cell{Text: s.look.Theme.Glyph.Unknown, Style: s.look.Theme.Dim}
 }
 
-// nodeColumns is every column in order. What is well has no style of its own: what
-// is not stands out, and a move of the cursor costs few bytes.
+// nodeColumns lists the columns in order. Healthy values are unstyled, so problems stand out
+// and moving the cursor redraws few bytes.
 var nodeColumns = []lists.Column[*Screen, *node]{
 	{Column: kit.Column{Key: "state", Title: "STATE", Min: 9, Want: 13}, Cell: func(s *Screen, n *node) kit.Cell {
 		glyph, style := nodeSign(n).look(s.look.Theme)
@@ -186,7 +186,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 		}
 		return c
 	}},
-	{Column: kit.Column{Key: safeOrder, Title: "IF OFF", Min: 14, Want: 16}, Cell: ifOffCell},
+	{Column: kit.Column{Key: safeOrder, Title: "IF DOWN", Min: 14, Want: 16}, Cell: ifOffCell},
 	{Column: kit.Column{Key: "repl", Title: "REPL", Min: 4, Want: 4, Right: true, Priority: 1}, Cell: func(s *Screen, n *node) kit.Cell {
 		if !n.passed {
 			return s.unknown()
@@ -256,7 +256,7 @@ var nodeColumns = []lists.Column[*Screen, *node]{
 	}},
 }
 
-// asyncCell is the count with its age, since a cron job writes it.
+// asyncCell shows the count with its age, because only a cron job updates it.
 func asyncCell(s *Screen, n *node) kit.Cell {
 	if n.Facts == nil || !n.Facts.Async.Known() {
 		return s.unknown()

@@ -12,23 +12,23 @@ import (
 	"ringside/views/screen"
 )
 
-// node is one storage node in the list.
+// node is a row in the node list.
 type node struct {
 	*swift.NodeView
-	place int // in the order of addresses
+	place int // index in address order
 	label string
-	word  string // its state: up, silent, refused, unknown
-	ok    int    // disks that are well
+	word  string // state: up, silent, refused or unknown
+	ok    int    // number of healthy disks
 	files fileState
 	site  string
 
-	pass    time.Time // when the oldest of its last replication passes ended
+	pass    time.Time // end of the least recent of its last replication passes
 	passed  bool
-	suspect string // why it is looked at although it is up, "" when it is well
+	suspect string // why it needs attention despite being up; "" if healthy
 
-	text   string // where a word of a filter is looked for, made when it is needed
-	loss   loss   // what its loss would do besides what is off and marked
-	judged bool   // loss is known
+	text   string // the text that filters search, built lazily
+	loss   loss   // effect of losing it, on top of what is down or marked
+	judged bool   // whether loss is valid
 }
 
 // Key implements lists.Thing.
@@ -42,16 +42,16 @@ func views(list []*node) []*swift.NodeView {
 	return out
 }
 
-// fileState is how a node's rings and swift.conf compare with those of the others.
+// fileState describes how a node's rings and swift.conf compare with the majority's.
 type fileState struct {
 	known   bool
-	behind  int // versions of the ring that is most behind; 0: none, or not known
-	odd     int // rings that are not those of the majority
-	missing int // rings that it has not, or cannot read
+	behind  int // how many versions its oldest ring lags; 0 if none or unknown
+	odd     int // rings that differ from the majority
+	missing int // rings that are missing or unreadable
 	conf    bool
 }
 
-// word says "ok", "2 behind", "2 differ", "1 missing"; "" when it is not known.
+// word returns a summary such as "ok", "2 behind" or "1 missing", or "" if unknown.
 func (f fileState) word() string {
 	switch {
 	case f.missing > 0:
@@ -68,7 +68,7 @@ func (f fileState) word() string {
 	return ""
 }
 
-// nodesOf lists the storage nodes of a cluster, by address.
+// nodesOf returns a cluster's storage nodes in address order.
 func nodesOf(o *swift.Overview) []*node {
 	files := filesOf(o)
 	out := make([]*node, len(o.Nodes))
@@ -88,7 +88,7 @@ func nodesOf(o *swift.Overview) []*node {
 	return out
 }
 
-// nodeWord is the state of a node in a word.
+// nodeWord returns the node's state as one word.
 func nodeWord(n *swift.NodeView) string {
 	if n.State == swift.Up {
 		return "up"
@@ -100,7 +100,7 @@ func nodeWord(n *swift.NodeView) string {
 	return word
 }
 
-// filesOf compares the files of all nodes with what most have.
+// filesOf compares each node's files with the majority's.
 func filesOf(o *swift.Overview) map[string]fileState {
 	out := make(map[string]fileState, len(o.Nodes))
 	change := func(name string, f func(*fileState)) {
@@ -133,8 +133,8 @@ func filesOf(o *swift.Overview) map[string]fileState {
 
 const confName = "swift.conf"
 
-// oldestPass is the oldest of the last passes of a node's replicators and its
-// reconstructor.
+// oldestPass returns the earliest of the times at which a node's replicators and
+// reconstructor last finished a pass.
 func oldestPass(f *swift.Node) (at time.Time, ok bool) {
 	if f == nil {
 		return at, false
@@ -152,7 +152,7 @@ func oldestPass(f *swift.Node) (at time.Time, ok bool) {
 	return at, ok
 }
 
-// suspicion says why a node that answers needs a look.
+// suspicion returns the reasons a reachable node needs attention, or "".
 func suspicion(n *node, now time.Time) string {
 	var parts []string
 	add := func(when bool, format string, args ...any) {
@@ -168,18 +168,18 @@ func suspicion(n *node, now time.Time) string {
 		add(true, "%s", d.Says())
 	}
 	q := f.Quarantined
-	add(n.ConfDiffers && q.Known() && q.Value.New() > 0, "its swift.conf differs and its quarantine rises: stop its auditors")
+	add(n.ConfDiffers && q.Known() && q.Value.New() > 0, "stop its auditors: swift.conf differs and quarantine is growing")
 	add(n.ok < len(n.Devices), "%s", badDisks(n))
 	add(n.files.missing > 0 || n.files.odd > 0, "%s", ringTrouble(n))
-	add(n.ConfDiffers && !(q.Known() && q.Value.New() > 0), "its swift.conf differs")
-	add(n.passed && now.Sub(n.pass) > impact.PassLimit, "its last replication pass ended %s ago", screen.Since(n.pass, now))
-	add(q.Known() && q.Value.New() > 0 && !n.ConfDiffers, "%d newly in quarantine", q.Value.New())
-	add(n.DriftKnown && n.Drift.Abs() > impact.DriftLimit, "its clock is off by %s", drift(n.Drift))
-	add(n.Accuser, "it fails to replicate to most others: look at its own disks")
+	add(n.ConfDiffers && !(q.Known() && q.Value.New() > 0), "swift.conf differs")
+	add(n.passed && now.Sub(n.pass) > impact.PassLimit, "last replication pass ended %s ago", screen.Since(n.pass, now))
+	add(q.Known() && q.Value.New() > 0 && !n.ConfDiffers, "%d newly quarantined", q.Value.New())
+	add(n.DriftKnown && n.Drift.Abs() > impact.DriftLimit, "clock is off by %s", drift(n.Drift))
+	add(n.Accuser, "cannot replicate to most nodes: check its own disks")
 	return strings.Join(parts, "; ")
 }
 
-// ringTrouble is what is wrong with its rings in words.
+// ringTrouble describes what is wrong with the node's rings.
 func ringTrouble(n *node) string {
 	names := "ring " + strings.Join(n.StaleRings, ", ")
 	switch f := n.files; {
@@ -188,7 +188,7 @@ func ringTrouble(n *node) string {
 	case f.behind > 0:
 		return names + " " + plural(f.behind, "version") + " behind"
 	}
-	return names + " differs from that of most"
+	return names + " differs from the majority"
 }
 
 func kinds(list []swift.Kind) string {
@@ -199,7 +199,7 @@ func kinds(list []swift.Kind) string {
 	return strings.Join(words, ", ")
 }
 
-// badDisks names the disks that are not well: "d3 unmounted".
+// badDisks lists the unhealthy disks, as in "d3 unmounted".
 func badDisks(n *node) string {
 	var parts []string
 	for _, d := range n.Devices {
@@ -210,7 +210,7 @@ func badDisks(n *node) string {
 	return strings.Join(parts, ", ")
 }
 
-// drift is a clock's offset with its sign: +4.0s, -12ms.
+// drift formats a signed clock offset: +4.0s, -12ms.
 func drift(d time.Duration) string {
 	sign := "+"
 	if d < 0 {
@@ -225,10 +225,10 @@ func drift(d time.Duration) string {
 	return sign + kit.Age(d)
 }
 
-// zone is a place in the rings: "r1z2".
+// zone formats a node's region and zone: "r1z2".
 func zone(n *swift.NodeView) string { return fmt.Sprintf("r%dz%d", n.Region, n.Zone) }
 
-// nodeRank orders nodes by attention.
+// nodeRank orders nodes by urgency, most urgent first.
 func nodeRank(n *node) int {
 	switch {
 	case n.ConfDiffers && n.Facts != nil && n.Facts.Quarantined.Value.New() > 0:
@@ -252,8 +252,8 @@ type tally struct {
 	word string
 }
 
-// tallies says "● 118 up · ✗ 2 down of 120"; what there is none of is left out,
-// but for the first one.
+// tallies formats counts as "● 118 up · ✗ 2 down of 120". It omits zero counts, except for
+// the first.
 func tallies(t *kit.Theme, total int, list []tally) string {
 	var parts []string
 	for i, c := range list {
@@ -265,7 +265,7 @@ func tallies(t *kit.Theme, total int, list []tally) string {
 	return strings.Join(parts, " "+t.Glyph.Bullet+" ") + t.Dim.Paint(fmt.Sprintf(" of %d", total))
 }
 
-// sign is a state; every one has a glyph of its own.
+// A sign is a health state. Each has a distinct glyph.
 type sign uint8
 
 const (
@@ -281,7 +281,6 @@ func (s sign) look(t *kit.Theme) (string, kit.Style) {
 	return [...]string{g.Good, g.Warn, g.Bad, g.Busy, g.Unknown}[s], [...]kit.Style{t.Good, t.Warn, t.Bad, t.Busy, t.Unknown}[s]
 }
 
-// nodeSign is the state of a node.
 func nodeSign(n *node) sign {
 	switch {
 	case n.State == swift.Down:

@@ -11,8 +11,8 @@ import (
 	"ringside/views/screen"
 )
 
-// policyColumns are the columns of the table of the rings behind the name. Where there
-// is no room the ones with a rank are left out, the highest rank first.
+// policyColumns are the ring table's columns after the name. If space is short, columns with
+// a nonzero rank are dropped, highest rank first.
 var policyColumns = []struct {
 	title string
 	w     int
@@ -28,8 +28,8 @@ var policyColumns = []struct {
 	{"UNREADABLE", 12, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, unreadable, t.Bad) }},
 }
 
-// figure is one of the three, in a style when there is any. What may be none is not
-// painted as if it were there.
+// figure formats one of the three partition counts, in style if it is nonzero. A count that
+// might be zero is styled as unknown.
 func figure(t *kit.Theme, f swift.Figures, of func(ring.Counts) int, style kit.Style) string {
 	n := both(f, of)
 	switch {
@@ -41,7 +41,7 @@ func figure(t *kit.Theme, f swift.Figures, of func(ring.Counts) int, style kit.S
 	return style.Paint(span(n[0], n[1]))
 }
 
-// policyLines is the table of the rings: what is off in each of them.
+// policyLines adds the ring table, with each ring's affected partitions.
 func (p *page) policyLines(o *swift.Overview) {
 	t, need, most := p.t, 4, 99 // sign and name
 	name := 8
@@ -78,20 +78,20 @@ func (p *page) policyLines(o *swift.Overview) {
 	}
 }
 
-// scheme is how a ring keeps data: "3 replicas", "ec 4+2".
+// scheme describes a ring's redundancy: "3 replicas", "ec 4+2".
 func scheme(n ring.Named) string {
 	text := number(n.Replicas()) + " replicas"
 	if n.Quorum().Erasure() {
 		text = n.Quorum().String()
 	}
 	if n.Assumed {
-		text += " ?" // no swift.conf tells
+		text += " ?" // not confirmed by swift.conf
 	}
 	return text
 }
 
-// meanings say what the figures mean, as far as there are any: replicated writes go
-// on through handoffs even with no primary on (facts/swift.md 6).
+// meanings returns a legend for the nonzero figures. Replicated writes continue through
+// handoffs even when no primary is up.
 func meanings(o *swift.Overview) (out []string) {
 	var below, erasure, lost, unsure bool
 	for _, v := range o.Policies {
@@ -106,34 +106,34 @@ func meanings(o *swift.Overview) (out []string) {
 		out = append(out, "below primary quorum: writes rely on handoffs")
 	}
 	if erasure {
-		out = append(out, "below primary quorum, erasure code: writes may be refused")
+		out = append(out, "below primary quorum (erasure code): writes may be refused")
 	}
 	if lost {
-		out = append(out, "unreadable: too little is on, until the disks are back")
+		out = append(out, "unreadable: too few copies are up until the disks return")
 	}
 	if unsure {
-		out = append(out, "ranges: with what is unknown counted as on, and as off")
+		out = append(out, "ranges: unknown disks counted as up, and as down")
 	}
 	return out
 }
 
-// capacityLines are the room there is, and what is on its way.
+// capacityLines adds the capacity, recovery progress and API sections.
 func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
 	p.head("Capacity")
 	k := o.Capacity
 	if k.Size == 0 {
-		p.dim("no disk has told its size yet")
+		p.dim("no disk sizes reported yet")
 	} else {
 		text := fmt.Sprintf("%s of %s used (%s)", size(k.Used), size(k.Size), percent(float64(k.Used)/float64(k.Size)))
 		if k.Unknown > 0 {
-			text += fmt.Sprintf(", %s not known", plural(k.Unknown, "disk"))
+			text += fmt.Sprintf(", %s unknown", plural(k.Unknown, "disk"))
 		}
 		p.plain("raw", text)
 		if d := k.Fullest; d != nil {
 			part, _ := d.Fullness()
 			text, look := fmt.Sprintf("%s, %s", d.Label(), percent(part)), good
 			if in, ok := d.Full(); ok && in < impact.FullWithin {
-				text, look = text+", full in "+kit.Age(in)+" at its present pace", warn
+				text, look = text+", full in "+kit.Age(in)+" at this rate", warn
 			}
 			if part >= impact.FullLimit {
 				look = warn
@@ -142,12 +142,12 @@ func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
 		}
 		for _, r := range k.Policies {
 			if r.First == nil {
-				p.plain(r.Policy.Name, "not known")
+				p.plain(r.Policy.Name, "unknown")
 				continue
 			}
-			text := fmt.Sprintf("%s of data fit in all, %s more until %s is full", size(r.Usable), size(r.Capacity.Free), r.First.Label())
+			text := fmt.Sprintf("%s usable in total, %s more until %s is full", size(r.Usable), size(r.Capacity.Free), r.First.Label())
 			if r.PerHost > 0 {
-				text += fmt.Sprintf("; each further node adds %s", size(r.PerHost))
+				text += fmt.Sprintf("; each extra node adds %s", size(r.PerHost))
 			}
 			p.plain(r.Policy.Name, text)
 		}
@@ -162,8 +162,8 @@ func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
 	}
 }
 
-// recovery says what is on its way to where the rings want it, and how long that
-// takes as far as that can honestly be said.
+// recovery describes the data that still has to move, with an estimate of the time left if
+// there is enough history for one.
 func recovery(r swift.Recovery) (string, sign) {
 	if len(r.Filling)+len(r.Draining) == 0 {
 		return "", good
@@ -179,13 +179,13 @@ func recovery(r swift.Recovery) (string, sign) {
 	left, known := r.Left()
 	switch {
 	case r.Over == 0:
-		return text + "; too early to say how fast", busy
+		return text + "; too early for an estimate", busy
 	case known:
-		return text + ", falling, about " + kit.Age(left) + " left at this pace", busy
+		return text + ", shrinking, about " + kit.Age(left) + " left at this rate", busy
 	case r.Rate < 0:
-		return text + ", rising", warn
+		return text + ", growing", warn
 	}
-	return text + ", standing still", warn
+	return text + ", stalled", warn
 }
 
 func labels(list []*swift.DeviceView) []string {
@@ -203,7 +203,7 @@ func (p *page) api(o *swift.Overview) {
 		p.fact(bad, "api", "does not answer: "+words(o.APIErr))
 		return
 	case a == nil && len(o.Cluster.Proxies) == 0:
-		p.dim("no proxy is configured: proxies: in ringside.yaml")
+		p.dim("no proxy configured: add proxies: in ringside.yaml")
 		return
 	case a == nil:
 		p.dim("not read yet")
@@ -213,7 +213,7 @@ func (p *page) api(o *swift.Overview) {
 	}
 	login := a.Account
 	if login == "" {
-		login = "without a login"
+		login = "no login"
 	}
 	p.plain("account", login)
 	if t := a.Totals; t.Known() {
@@ -224,5 +224,5 @@ func (p *page) api(o *swift.Overview) {
 	}
 }
 
-// words is an error in one clean line.
+// words formats an error as a single sanitized line.
 func words(err error) string { return strings.Join(strings.Fields(kit.Cut(err.Error(), 300, "")), " ") }

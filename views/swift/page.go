@@ -6,18 +6,18 @@ import (
 	"ringside/views/kit"
 )
 
-// page builds a page of text, w columns wide: facts with a sign and a name, their
-// text broken into lines that stand below each other.
+// page builds a page of text w columns wide. Each fact has a sign, a name, and text that
+// wraps with a hanging indent.
 type page struct {
 	t     *kit.Theme
 	w     int
 	lines []string
 }
 
-// factName is the width of the names of facts.
+// factName is the width of the name column.
 const factName = 14
 
-// fact adds "● nodes  118 up". A sign that is not good colours the text.
+// fact adds a line such as "● nodes 118 up". A problem sign also colours the text.
 func (p *page) fact(look sign, name, text string) {
 	glyph, style := look.look(p.t)
 	head := " " + style.Paint(glyph) + " " + p.t.Dim.Paint(kit.Fit(name, factName, false, p.t.Glyph.Ellipsis)) + " "
@@ -27,12 +27,12 @@ func (p *page) fact(look sign, name, text string) {
 	p.hang(head, text, style)
 }
 
-// plain adds a fact that is neither good nor bad.
+// plain adds a fact without a sign.
 func (p *page) plain(name, text string) {
 	p.hang("   "+p.t.Dim.Paint(kit.Fit(name, factName, false, p.t.Glyph.Ellipsis))+" ", text, "")
 }
 
-// hang adds a text behind a head, its further lines below the first.
+// hang adds head followed by text, wrapped with a hanging indent.
 func (p *page) hang(head, text string, style kit.Style) {
 	indent := kit.Width(head)
 	for i, line := range kit.Wrap(text, max(16, p.w-indent-1)) {
@@ -43,7 +43,7 @@ func (p *page) hang(head, text string, style kit.Style) {
 	}
 }
 
-// head begins a part.
+// head starts a section.
 func (p *page) head(title string) {
 	if len(p.lines) > 0 {
 		p.lines = append(p.lines, "")

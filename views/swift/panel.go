@@ -11,21 +11,21 @@ import (
 	"ringside/views/kit"
 )
 
-// panelMost is how many rings the panel shows; those that lose most come first.
+// panelMost is the maximum number of rings in the panel. The worst affected are kept.
 const panelMost = 6
 
-// panel says what the loss of the marked ones would do, one line for each ring that
-// has a part of them; nil when nothing is marked.
+// panel renders the effect of losing the marked nodes and disks, one line per affected ring.
+// It returns nil if nothing is marked.
 func (s *Screen) panel(w int) []string {
 	t, k := s.look.Theme, s.ask.known
 	if !s.ask.shown || !s.ask.asked.asks() || s.o == nil {
 		return nil
 	}
-	head := "If " + s.ask.asked.subject(s.o) + ", besides what is off now"
+	head := "If " + s.ask.asked.subject(s.o) + ", on top of what is down now"
 	rule := t.Border.Paint(t.Glyph.H)
 	lines := []string{kit.Fit(rule+" "+t.Strong.Paint(head)+" "+t.Border.Paint(strings.Repeat(t.Glyph.H, w)), w, false, "")}
 	if !k.to.asks() || k.to.o.Cluster.Name != s.o.Cluster.Name {
-		return append(lines, t.Dim.Paint(kit.Fit("  working it out", w, false, t.Glyph.Ellipsis)))
+		return append(lines, t.Dim.Paint(kit.Fit("  calculating", w, false, t.Glyph.Ellipsis)))
 	}
 	figures := slices.Clone(k.figures)
 	if len(figures) > panelMost {
@@ -51,15 +51,15 @@ func (s *Screen) panel(w int) []string {
 	return lines
 }
 
-// subject is what goes off: "sw017 goes off", "3 nodes and 2 disks go off".
+// subject describes the selection: "sw017 goes down", "3 nodes and 2 disks go down".
 func (q question) subject(o *swift.Overview) string {
 	switch {
 	case len(q.nodes) == 1 && len(q.disks) == 0:
 		if n, ok := o.Node(q.nodes[0]); ok {
-			return fmt.Sprintf("%s (%s) goes off", n.Label(), plural(len(n.Devices), "disk"))
+			return fmt.Sprintf("%s (%s) goes down", n.Label(), plural(len(n.Devices), "disk"))
 		}
 	case len(q.nodes) == 0 && len(q.disks) == 1:
-		return "1 disk goes off"
+		return "1 disk goes down"
 	}
 	var parts []string
 	if n := len(q.nodes); n > 0 {
@@ -68,10 +68,10 @@ func (q question) subject(o *swift.Overview) string {
 	if n := len(q.disks); n > 0 {
 		parts = append(parts, plural(n, "disk"))
 	}
-	return strings.Join(parts, " and ") + " go off"
+	return strings.Join(parts, " and ") + " go down"
 }
 
-// columns are the widths of the panel's lines: of the name and of a figure.
+// columns holds the widths of the panel's name and figure columns.
 type columns struct{ name, figure int }
 
 func (c columns) line(sign, name string, figures ...string) string {
@@ -82,7 +82,7 @@ func (c columns) line(sign, name string, figures ...string) string {
 	return line
 }
 
-// panelLine says of one ring what changes: "12 → 340".
+// panelLine renders the change for one ring, as in "12 → 340".
 func panelLine(t *kit.Theme, f swift.WhatIf, c columns, w int) string {
 	glyph, style := figureSign(f.Then).look(t)
 	figure := func(of func(ring.Counts) int, style kit.Style) string {
@@ -98,7 +98,7 @@ func panelLine(t *kit.Theme, f swift.WhatIf, c columns, w int) string {
 	return kit.Fit(line, w, false, t.Glyph.Ellipsis)
 }
 
-// The three figures, and a figure between its bounds.
+// Accessors for the three partition counts and their bounds.
 func degraded(c ring.Counts) int   { return c.Degraded }
 func below(c ring.Counts) int      { return c.BelowQuorum }
 func unreadable(c ring.Counts) int { return c.Unreadable }
@@ -107,7 +107,7 @@ func both(f swift.Figures, of func(ring.Counts) int) [2]int {
 	return [2]int{of(f.AtLeast), of(f.AtMost)}
 }
 
-// figureSign is how bad the figures of a ring are.
+// figureSign returns the severity of a ring's figures.
 func figureSign(f swift.Figures) sign {
 	switch {
 	case f.AtLeast.Unreadable > 0:

@@ -14,10 +14,10 @@ import (
 	"ringside/views/screen"
 )
 
-// policyPicked is the answer of the menu of policies.
+// policyPicked is the result of the policy menu.
 type policyPicked struct{ policy string }
 
-// probeMenu asks for the policy of the object that is to be written.
+// probeMenu asks which policy to use for the test object.
 func (s *Screen) probeMenu() tea.Cmd {
 	if s.o == nil {
 		return nil
@@ -29,17 +29,17 @@ func (s *Screen) probeMenu() tea.Cmd {
 		}
 		it := kit.Item{ID: p.Ring.Policy.Name, Title: p.Ring.Title(), Note: p.Ring.Quorum().String()}
 		if p.Ring.Policy.Default {
-			it.Note += ", the default"
+			it.Note += ", default"
 		}
 		if p.Ring.Policy.Deprecated {
-			it.Why = "it is deprecated and takes no new containers"
+			it.Why = "deprecated: no new containers"
 		}
 		items = append(items, it)
 	}
 	if len(items) == 0 {
-		items = []kit.Item{{Title: "the default policy"}}
+		items = []kit.Item{{Title: "default policy"}}
 	}
-	menu := kit.NewMenu("Write a test object with the policy", items, kit.MenuOptions{})
+	menu := kit.NewMenu("Policy for the test object", items, kit.MenuOptions{})
 	return screen.Send(screen.Overlay{Dialog: menu, Answer: func(result any) tea.Msg {
 		if it, ok := result.(kit.Item); ok {
 			return policyPicked{it.ID}
@@ -48,7 +48,7 @@ func (s *Screen) probeMenu() tea.Cmd {
 	}})
 }
 
-// probe plans the writing of an object.
+// probe plans writing a test object.
 func (s *Screen) probe(policy string) tea.Cmd {
 	if s.o == nil {
 		return nil
@@ -56,8 +56,8 @@ func (s *Screen) probe(policy string) tea.Cmd {
 	return screen.Send(screen.Act{Action: plans.Probe, Targets: []fleet.Target{impact.ClusterTarget(s.o.Cluster)}, Args: actions.Args{"policy": policy}})
 }
 
-// lastProbe says what the newest test object of the cluster came to; "" when none was
-// written lately.
+// lastProbe returns the result of the cluster's latest probe, or "" if there is no recent
+// one.
 func (s *Screen) lastProbe() (text string, look sign) {
 	key := impact.ClusterTarget(s.o.Cluster).Key()
 	i := slices.IndexFunc(s.snap.Runs, func(r actions.RunRecord) bool {
@@ -69,7 +69,7 @@ func (s *Screen) lastProbe() (text string, look sign) {
 	r := s.snap.Runs[i]
 	switch {
 	case r.Unfinished():
-		return "left half way: resume it or roll it back on Runs", warn
+		return "unfinished: resume it or roll it back in Runs", warn
 	case !r.Status.Final():
 		return "writing, reading back and deleting an object", busy
 	}

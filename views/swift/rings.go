@@ -10,14 +10,14 @@ import (
 	"ringside/views/screen"
 )
 
-// ringLines is the page of the ring files: of each one what it is, and who has which
-// version of it.
+// ringLines builds the Rings page: a summary of each ring file, and which nodes have which
+// version.
 func (p *page) ringLines(o *swift.Overview, f *ringFigures) {
 	from := ""
 	if o.Rings != nil {
 		from = "read from " + o.Rings.From
 		if !o.RingsAt.IsZero() {
-			from += ", looked at " + screen.Since(o.RingsAt, o.Now) + " ago"
+			from += ", checked " + screen.Since(o.RingsAt, o.Now) + " ago"
 		}
 		p.dim(from)
 		for _, b := range o.Rings.Broken {
@@ -57,7 +57,7 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 	if x, ok := f.known[r.Ring]; ok {
 		parts = append(parts, "balance "+number(x.balance)+"%", "dispersion "+number(x.dispersion)+"%")
 	} else {
-		parts = append(parts, "balance and dispersion are worked out")
+		parts = append(parts, "calculating balance and dispersion")
 	}
 	if !v.Changed.IsZero() {
 		parts = append(parts, "written "+screen.Since(v.Changed, o.Now)+" ago")
@@ -66,43 +66,43 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 		parts = append(parts, fmt.Sprintf("%d of %d nodes have replicated since", push.Done, push.Nodes))
 	}
 	if n := r.NextPartPower(); n > 0 {
-		parts = append(parts, fmt.Sprintf("partition power goes to %d", n))
+		parts = append(parts, fmt.Sprintf("partition power changing to %d", n))
 	}
 	p.hang("   ", p.dot(parts...), "")
 	text, look := mayFollow(push)
 	p.fact(look, "next push", text)
 }
 
-// mayFollow says whether the next push of a ring may follow.
+// mayFollow describes whether it is safe to push the ring again.
 func mayFollow(push impact.Push) (text string, look sign) {
 	switch push.Safe {
 	case impact.Yes:
-		text, look = "may follow: the same ring everywhere, replicated since on every node", good
+		text, look = "safe: same ring everywhere, and every node has replicated", good
 		if push.Left != "" {
 			text += "; " + push.Left
 		}
 	case impact.No:
-		text, look = "must wait: "+strings.Join(push.Because, "; "), warn
+		text, look = "wait: "+strings.Join(push.Because, "; "), warn
 	default:
 		text, look = "unknown: "+strings.Join(push.Because, "; "), unsure
 	}
 	return text, look
 }
 
-// groups are who has the same file, the majority first.
+// groups lists the nodes grouped by file checksum, majority first.
 func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 	if len(a.Groups) == 0 && len(a.Missing)+len(a.Unreadable) == 0 {
-		p.fact(unsure, "nobody", "has told yet")
+		p.fact(unsure, "reports", "none yet")
 		return
 	}
 	for i := range a.Groups {
 		g := &a.Groups[i]
-		look, note := good, "the majority"
+		look, note := good, "majority"
 		switch {
 		case i > 0:
 			look, note = warn, behind(g)
 		case len(a.Groups) == 1:
-			note = "all who told"
+			note = "all that reported"
 		}
 		parts := []string{short(g.MD5)}
 		if g.Version > 0 {
@@ -122,13 +122,13 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 		look  sign
 		list  []string
 		words string
-	}{{bad, a.Missing, "need it and have none"}, {bad, a.Unreadable, "have it and cannot read it"}, {unsure, a.Unknown, "did not tell"}} {
+	}{{bad, a.Missing, "missing"}, {bad, a.Unreadable, "unreadable"}, {unsure, a.Unknown, "not reporting"}} {
 		if len(x.list) > 0 {
 			p.fact(x.look, members(x.list), x.words+": "+few(memberLabels(o, x.list), 12))
 		}
 	}
 	if a.OursDiffers() {
-		p.fact(warn, "our copy", short(a.Ours)+" is not what most have: the figures of this screen follow our copy")
+		p.fact(warn, "our copy", short(a.Ours)+" differs from the majority; this screen uses our copy")
 	}
 }
 
@@ -150,5 +150,5 @@ func members(list []string) string {
 	}
 }
 
-// short is enough of a digest to tell files apart.
+// short abbreviates a digest for display.
 func short(md5 string) string { return kit.Cut(md5, 8, "") }

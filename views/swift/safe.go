@@ -12,12 +12,12 @@ import (
 	"ringside/views/kit"
 )
 
-// safe reports whether a node may go off: no partition goes below quorum, and none
-// becomes unreadable, that is not so already.
+// safe reports whether the node can go down without putting any more partitions below quorum
+// or making any more unreadable.
 func (l loss) safe() bool { return l.belowQuorum == 0 && l.unreadable == 0 }
 
-// ifOffCell says what one more node would do: nothing, put partitions below their
-// primary quorum, or make them unreadable.
+// ifOffCell shows the effect of losing one more node: none, partitions below primary quorum,
+// or unreadable partitions.
 func ifOffCell(s *Screen, n *node) kit.Cell {
 	t := s.look.Theme
 	l, c := n.loss, kit.Cell{}
@@ -27,9 +27,9 @@ func ifOffCell(s *Screen, n *node) kit.Cell {
 	case s.nodes.IsMarked(n):
 		return kit.Cell{Text: "marked", Style: t.Marked}
 	case l.replicas == 0 && n.State == swift.Up:
-		return kit.Cell{Text: "holds none", Style: t.Dim}
+		return kit.Cell{Text: "no data", Style: t.Dim}
 	case l.replicas == 0:
-		return kit.Cell{Text: "is off", Style: t.Dim}
+		return kit.Cell{Text: "is down", Style: t.Dim}
 	case l.unreadable > 0:
 		c = kit.Cell{Text: fmt.Sprintf("%s %d unreadable", t.Glyph.Bad, l.unreadable), Style: t.Bad}
 	case l.belowQuorum > 0:
@@ -43,7 +43,7 @@ func ifOffCell(s *Screen, n *node) kit.Cell {
 	return c
 }
 
-// lossRank orders nodes, the safest first; NaN while nobody knows.
+// lossRank orders nodes safest first. It returns NaN if the loss is unknown.
 func lossRank(n *node) float64 {
 	l := n.loss
 	if !n.judged || l.replicas == 0 {
@@ -52,8 +52,8 @@ func lossRank(n *node) float64 {
 	return float64(l.unreadable)*1e12 + float64(l.belowQuorum)*1e6 + float64(l.degraded)
 }
 
-// nextSafe goes to the next node below the cursor that may go off besides those
-// that are off and marked.
+// nextSafe moves the cursor to the next node that is safe to take down, on top of those
+// already down or marked.
 func (s *Screen) nextSafe() tea.Cmd {
 	l := s.nodes
 	at, ok := l.Current()
@@ -72,17 +72,17 @@ func (s *Screen) nextSafe() tea.Cmd {
 			return nil
 		}
 	}
-	return toast(true, "none of these is safe besides what is off and marked; sort by f: the safest first")
+	return toast(true, "none of these is safe to take down now; sort by f to see the safest first")
 }
 
-// safest is the answer to which nodes may go off together.
+// safest is the message that delivers the result of safeSet.
 type safest struct {
 	to   *swift.Overview
 	safe ring.Safe
 }
 
-// safeSet finds as many nodes as may go off together, and marks them. It may take a
-// part of a second.
+// safeSet finds and marks the largest set of nodes that can go down together. The search can
+// take a fraction of a second.
 func (s *Screen) safeSet() tea.Cmd {
 	o := s.o
 	if s.tab != nodesPage || o == nil || len(o.Policies) == 0 || s.ask.seeks {
@@ -100,20 +100,20 @@ func (s *Screen) safeSet() tea.Cmd {
 	}
 }
 
-// takeSafest marks the set.
+// takeSafest marks the nodes that safeSet found.
 func (s *Screen) takeSafest(m safest) tea.Cmd {
 	s.ask.seeks = false
 	if s.o == nil || m.to.Cluster.Name != s.o.Cluster.Name {
 		return nil
 	}
 	if len(m.safe.Hosts) == 0 {
-		return toast(true, "no node may go off: each one puts partitions below their primary quorum")
+		return toast(true, "no node is safe to take down: each would put partitions below primary quorum")
 	}
 	s.unmark()
 	s.nodes.SetMarks(m.safe.Hosts)
-	text := plural(len(m.safe.Hosts), "node") + " may go off together: no larger set exists"
+	text := plural(len(m.safe.Hosts), "node") + " can go down together (the largest set)"
 	if !m.safe.Largest() {
-		text = fmt.Sprintf("%s may go off together: the most that was found, %d at the very most", plural(len(m.safe.Hosts), "node"), m.safe.AtMost)
+		text = fmt.Sprintf("%s can go down together (largest set found; the limit is %d)", plural(len(m.safe.Hosts), "node"), m.safe.AtMost)
 	}
 	return tea.Batch(toast(false, text), s.rethink())
 }

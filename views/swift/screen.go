@@ -1,5 +1,5 @@
-// Package swift is the screen of OpenStack Swift clusters: how their rings, nodes
-// and disks are, and what breaks if some of them go off.
+// Package swift implements the OpenStack Swift screen. It shows the state of rings, nodes
+// and disks, and what would break if some of them went down.
 package swift
 
 import (
@@ -15,29 +15,29 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is one cluster at a time, on pages side by side; a node that was opened
-// lies on top of them.
+// Screen shows one cluster at a time, as a row of pages. A node's detail view covers the
+// pages while it is open.
 type Screen struct {
 	look screen.Look
 	snap screen.Snapshot
-	at   int             // the cluster in the snapshot
-	o    *swift.Overview // nil: there is none
+	at   int             // index of the cluster in the snapshot
+	o    *swift.Overview // nil if there is no cluster
 	w, h int
 
 	tab    int
 	nodes  *nodeList
 	disks  *diskList
-	panes  [pages]*kit.TextPane // of the pages of text
-	side   *kit.TextPane        // beside the overview, where there is room
+	panes  [pages]*kit.TextPane // for the text pages
+	side   *kit.TextPane        // next to the overview, on wide terminals
 	prompt kit.Prompt
-	detail *detail // nil: the pages are shown
+	detail *detail // nil unless a node is open
 
 	ask     whatIf
-	found   *located // what was looked up last, nil for nothing
+	found   *located // result of the last lookup, or nil
 	figures ringFigures
 
-	wanted string    // subject to go to as soon as it is known
-	then   keymap.ID // and what to do there
+	wanted string    // subject to jump to once it appears
+	then   keymap.ID // key to handle after that jump
 }
 
 // Pages.
@@ -54,7 +54,7 @@ var titles = [pages]string{"Overview", "Nodes", "Disks", "Rings", "Locate"}
 
 var _ screen.Screen = (*Screen)(nil)
 
-// New returns the screen.
+// New returns a new Swift screen.
 func New() *Screen {
 	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}, side: kit.NewTextPane()}
 	for i := range s.panes {
@@ -72,7 +72,7 @@ func New() *Screen {
 func (s *Screen) Name() string { return "swift" }
 func (s *Screen) Close()       {}
 
-// Strip tells which cluster this is, too.
+// Strip includes the name of the current cluster.
 func (s *Screen) Strip() screen.Strip {
 	strip := screen.Strip{Pages: titles[:], At: s.tab, Over: s.detail != nil}
 	if s.o != nil {
@@ -100,7 +100,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 	return []keymap.Scope{keymap.Swift, keymap.Movement}
 }
 
-// lister is a page with a list.
+// lister is a page that holds a list.
 type lister interface {
 	Do(keymap.ID) bool
 	Type(tea.Msg) tea.Cmd
@@ -111,7 +111,7 @@ type lister interface {
 	AskOrder() tea.Cmd
 }
 
-// list is the list of the page that is shown, nil for a page of text.
+// list returns the current page's list, or nil for a text page.
 func (s *Screen) list() lister {
 	switch {
 	case s.detail != nil:
@@ -128,7 +128,7 @@ func (s *Screen) Typing() bool {
 	return s.prompt.Typing() || l != nil && l.Typing()
 }
 
-// Type takes a key or a paste.
+// Type handles a key press or a paste.
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	if s.prompt.Typing() {
 		return s.prompt.Key(msg)
@@ -136,8 +136,8 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	return s.list().Type(msg)
 }
 
-// Selection is the hosts of the marked nodes, or of the one under the cursor: what
-// can be done is done to hosts.
+// Selection returns the hosts of the marked nodes, or of the node under the cursor. Actions
+// apply to hosts, not nodes.
 func (s *Screen) Selection() []fleet.Target { return s.hosts(s.selected()) }
 
 func (s *Screen) selected() []*swift.NodeView {
@@ -150,7 +150,7 @@ func (s *Screen) selected() []*swift.NodeView {
 	return nil
 }
 
-// Looking names the node that is opened, so that more is read of it.
+// Looking returns the open node, so that it is polled in more detail.
 func (s *Screen) Looking() map[string][]string {
 	if s.detail == nil || s.o == nil {
 		return nil
@@ -158,9 +158,9 @@ func (s *Screen) Looking() map[string][]string {
 	return map[string][]string{swift.Source(s.o.Cluster.Name): {s.detail.name}}
 }
 
-// Do carries out a key.
+// Do handles a key.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
-	if s.wanted != "" { // what was meant is not known yet: the cursor is on something else
+	if s.wanted != "" { // the subject has not appeared yet, so the cursor is elsewhere
 		s.then = id
 		return nil
 	}
@@ -185,7 +185,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return s.doText(s.panes[s.tab], id)
 }
 
-// doList carries out what is done with a list of nodes or disks.
+// doList handles a key on the node or disk list.
 func (s *Screen) doList(l lister, id keymap.ID) tea.Cmd {
 	switch id {
 	case keymap.Open:
@@ -220,14 +220,14 @@ func (s *Screen) doText(p *kit.TextPane, id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// Turn shows a page, and not what was opened on top.
+// Turn switches to a page and closes the detail view.
 func (s *Screen) Turn(page int) tea.Cmd {
 	s.tab, s.detail = page, nil
 	s.fill()
 	return s.rethink()
 }
 
-// open shows the node under the cursor, or the one of the disk.
+// open shows the selected node, or the selected disk's node.
 func (s *Screen) open() tea.Cmd {
 	var n *swift.NodeView
 	if s.tab == nodesPage {
@@ -243,7 +243,7 @@ func (s *Screen) open() tea.Cmd {
 	return nil
 }
 
-// Back leaves, in this order: something within the page, the node, the screen.
+// Back backs out one level: first any state within the page, then the node, then the screen.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	switch {
@@ -263,14 +263,14 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// unmark takes all marks away, and says whether there were any.
+// unmark clears all marks and reports whether there were any.
 func (s *Screen) unmark() bool {
 	a, b := s.nodes.Unmark(), s.disks.Unmark()
 	s.wonder()
 	return a || b
 }
 
-// Update takes what commands of this screen answered.
+// Update handles the results of this screen's commands.
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	switch m := msg.(type) {
 	case clusterPicked:
@@ -312,7 +312,7 @@ func (s *Screen) restyle() {
 	s.fill()
 }
 
-// Refresh takes a new picture.
+// Refresh updates the screen from a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	if s.at >= len(snap.Clusters) {
@@ -332,7 +332,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// load shows what the picture has of the cluster.
+// load fills the lists and pages from the snapshot.
 func (s *Screen) load() {
 	if s.o != nil {
 		s.nodes.Load(nodesOf(s.o))

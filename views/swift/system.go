@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// System is the Swift clusters of a fleet.
+// System returns the screen.System for a fleet's Swift clusters.
 func System(clusters *swift.Set) screen.System {
 	return screen.System{
 		Sources: watch.Sources(clusters.All()),
@@ -26,7 +26,7 @@ func System(clusters *swift.Set) screen.System {
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, o := range s.Clusters {
-				if o.Rings != nil && o.NodeCount().Unknown == 0 { // until then more is found, not more broken
+				if o.Rings != nil && o.NodeCount().Unknown == 0 { // before that, new problems are only being discovered
 					scope(o.Cluster.Name)
 				}
 			}
@@ -36,7 +36,7 @@ func System(clusters *swift.Set) screen.System {
 			for _, o := range s.Clusters {
 				out = append(out, screen.Found{Name: o.Cluster.Name, Note: strings.TrimSpace("swift cluster " + o.Cluster.Site), Target: impact.ClusterTarget(o.Cluster)})
 				for _, n := range o.Nodes {
-					out = append(out, screen.Found{Name: n.Label(), Note: "storage node of " + o.Cluster.Name, Target: o.Target(n), Addresses: []string{n.Name}, Secondary: true})
+					out = append(out, screen.Found{Name: n.Label(), Note: "storage node in " + o.Cluster.Name, Target: o.Target(n), Addresses: []string{n.Name}, Secondary: true})
 				}
 			}
 			return out

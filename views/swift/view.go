@@ -8,14 +8,14 @@ import (
 	"ringside/views/kit"
 )
 
-// twoPanes is the width from which on the overview stands on two sides, the left one
-// at least so wide that the table of the rings fits.
+// twoPanes is the minimum width for a two-pane overview. The left pane is at least leastLeft
+// wide, so that the ring table fits.
 const (
 	twoPanes  = 130
 	leastLeft = 80
 )
 
-// fit shares the lines: the panel has what it needs below the list.
+// fit lays out the panes. The panel gets the lines it needs below the list.
 func (s *Screen) fit() {
 	if s.w <= 0 || s.h <= 0 {
 		return
@@ -32,8 +32,8 @@ func (s *Screen) fit() {
 	s.fitLists()
 }
 
-// fitLists gives the lists what the panel leaves, and the panel nothing where the
-// list in which marks are made would have no room.
+// fitLists gives the lists the lines that the panel does not use. It hides the panel if the
+// list would be too short to use.
 func (s *Screen) fitLists() {
 	h, panel := s.h, len(s.panel(s.w))
 	if h-panel < 5 {
@@ -43,10 +43,10 @@ func (s *Screen) fitLists() {
 	s.disks.Resize(s.w, h-panel)
 }
 
-// left is the width of the overview's left side.
+// left returns the width of the overview's left pane.
 func (s *Screen) left() int { return max(leastLeft, s.w/2) }
 
-// fill puts the lines of the pages into their panes; lists have theirs already.
+// fill renders the current text page into its pane. Lists render themselves.
 func (s *Screen) fill() {
 	if s.w <= 0 || s.h <= 0 {
 		return
@@ -80,14 +80,14 @@ func (s *Screen) fillOverview() {
 	p := &page{t: t, w: s.w}
 	switch {
 	case s.o == nil:
-		p.dim("no Swift cluster is known: add clusters: to ringside.yaml, or run ringside where /etc/swift is")
+		p.dim("no Swift cluster found: add clusters: to ringside.yaml, or run ringside where /etc/swift is")
 	case s.o.Rings == nil && s.o.RingsErr != nil:
 		p.fact(bad, "rings", words(s.o.RingsErr))
-		p.dim("without ring files nobody knows which nodes there are")
+		p.dim("the nodes are unknown until ring files are read")
 		p.head("API")
 		p.api(s.o)
 	case s.o.Rings == nil:
-		p.dim("reading the ring files of " + s.o.Cluster.Name)
+		p.dim("reading the ring files for " + s.o.Cluster.Name)
 	case s.w >= twoPanes:
 		right := &page{t: t, w: s.w - s.left() - 1}
 		right.alarm(s.o)
@@ -138,7 +138,7 @@ func (s *Screen) View() string {
 	return s.exact(body + s.prompt.Line(t, s.w, t.Dim.Paint(kit.Fit(foot, s.w, false, t.Glyph.Ellipsis))))
 }
 
-// exact is the view in the size of the screen, also where there is hardly any room.
+// exact pads or crops view to the size of the screen, however small.
 func (s *Screen) exact(view string) string {
 	if strings.Count(view, "\n")+1 == s.h && s.w >= 8 {
 		return view

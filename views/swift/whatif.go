@@ -10,45 +10,44 @@ import (
 	"ringside/views/screen"
 )
 
-// whatIf is the question that goes with the marks: what is left when those are off
-// too. It is worked out beside the screen, one answer at a time: rings may be so
-// large that a key would feel it. Until the answer to the present question is there
-// the one before is shown, dimmed.
+// whatIf tracks what would remain available if the marked nodes and disks went down too. It
+// is computed in the background, one question at a time, because large rings would delay key
+// presses. The previous answer is shown dimmed until the new one arrives.
 type whatIf struct {
-	shown bool // the panel is wanted
+	shown bool // whether the panel is enabled
 	asked question
 	busy  bool
 	known verdict
-	calm  verdict // the last answer without marks, so that to unmark costs nothing
-	hop   bool    // go to the next safe node as soon as it is known
-	seeks bool    // the largest safe set is looked for
+	calm  verdict // last answer with no marks, cached so that unmarking is free
+	hop   bool    // jump to the next safe node once the answer arrives
+	seeks bool    // a search for the largest safe set is running
 }
 
-// question is everything that the answer depends on.
+// A question holds all the inputs to a what-if computation.
 type question struct {
 	o            *swift.Overview
-	nodes, disks []string // marked, by name, sorted
-	next         bool     // what each further node would do is wanted as well
+	nodes, disks []string // sorted names of the marked items
+	next         bool     // also compute the effect of losing each additional node
 }
 
-// verdict is an answer.
+// A verdict is the answer to a question.
 type verdict struct {
 	to      question
 	figures []swift.WhatIf
-	next    map[string]loss // of every node, by name
+	next    map[string]loss // keyed by node name
 }
 
-// loss is what the loss of one more node would do, all rings together.
+// loss is the effect of losing one more node, summed over all rings.
 type loss struct {
-	replicas                          int // that are not off already
-	degraded, belowQuorum, unreadable int // partitions, newly
+	replicas                          int // not counting those already down
+	degraded, belowQuorum, unreadable int // newly affected partitions
 }
 
-// thought is the message of an answer.
+// thought is the message that delivers a verdict.
 type thought struct{ verdict }
 
-// same reports whether an answer to b is one to a: the rings, what is off in them
-// and the marks are the same.
+// same reports whether an answer to b also answers a, that is, whether they have the same
+// rings, down devices and marks.
 func (a question) same(b question) bool {
 	switch {
 	case a.o == nil || b.o == nil:
@@ -61,7 +60,7 @@ func (a question) same(b question) bool {
 	})
 }
 
-// rethink asks again when the question is another one than before.
+// rethink starts a new computation if the question has changed.
 func (s *Screen) rethink() tea.Cmd {
 	s.wonder()
 	if s.ask.busy || s.ask.current() || s.ask.asked.o == nil {
@@ -72,7 +71,7 @@ func (s *Screen) rethink() tea.Cmd {
 	return func() tea.Msg { return thought{answer(q)} }
 }
 
-// wonder notes the question without asking it.
+// wonder updates the question without starting a computation.
 func (s *Screen) wonder() {
 	s.ask.asked = s.question()
 	if !s.ask.current() && s.ask.asked.same(s.ask.calm.to) {
@@ -82,7 +81,7 @@ func (s *Screen) wonder() {
 	s.fitLists()
 }
 
-// current reports whether what is known is the answer to what is asked.
+// current reports whether the known answer matches the current question.
 func (w *whatIf) current() bool { return w.asked.same(w.known.to) }
 
 func (s *Screen) question() question {
@@ -103,10 +102,10 @@ func (s *Screen) question() question {
 	return q
 }
 
-// asks reports whether something is marked.
+// asks reports whether anything is marked.
 func (q question) asks() bool { return len(q.nodes)+len(q.disks) > 0 }
 
-// think takes an answer, and asks again when the question changed meanwhile.
+// think stores an answer and recomputes if the question has changed since.
 func (s *Screen) think(m thought) tea.Cmd {
 	s.ask.busy, s.ask.known = false, m.verdict
 	if !m.to.asks() {
@@ -120,7 +119,7 @@ func (s *Screen) think(m thought) tea.Cmd {
 	return cmd
 }
 
-// answer works a question out. It reads nothing that changes.
+// answer computes the verdict for q. It reads only immutable data.
 func answer(q question) verdict {
 	v := verdict{to: q}
 	v.figures, _ = q.o.WhatIf(swift.Selection{Nodes: q.nodes, Devices: q.disks})
@@ -130,8 +129,8 @@ func answer(q question) verdict {
 	return v
 }
 
-// losses says for every node what its loss would do besides what is off, unknown or
-// marked: who asks what is safe counts the unknown as off.
+// losses returns the effect of losing each node, on top of what is down, unknown or marked.
+// To be safe, unknown devices count as down.
 func losses(q question) map[string]loss {
 	out := make(map[string]loss, len(q.o.Nodes))
 	by := hostKey(q.o)
@@ -158,7 +157,7 @@ func losses(q question) map[string]loss {
 	return out
 }
 
-// chosen are the devices that are marked, by themselves or with their node.
+// chosen returns the devices that are marked, directly or through their node.
 func chosen(q question) []*swift.DeviceView {
 	var out []*swift.DeviceView
 	for _, d := range q.o.Devices {
@@ -171,7 +170,7 @@ func chosen(q question) []*swift.DeviceView {
 	return out
 }
 
-// hostKey tells nodes apart as the overview does.
+// hostKey returns the key by which the overview identifies nodes.
 func hostKey(o *swift.Overview) ring.HostKey {
 	if o.Cluster.NodesBy == "port" {
 		return ring.ByAddress
@@ -179,7 +178,7 @@ func hostKey(o *swift.Overview) ring.HostKey {
 	return ring.ByIP
 }
 
-// tellLosses notes at every node what its loss would do.
+// tellLosses copies the computed losses into the node rows.
 func (s *Screen) tellLosses() {
 	for _, n := range s.nodes.All() {
 		n.loss, n.judged = s.ask.known.next[n.Name]

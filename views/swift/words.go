@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// size is a size in binary units with at most three digits: 12.3T, 846G, 4K.
+// size formats n in binary units with at most three digits: 12.3T, 846G, 4K.
 func size(n int64) string {
 	const units = "BKMGTPE"
 	f, u := float64(n), 0
@@ -19,7 +19,7 @@ func size(n int64) string {
 	return fmt.Sprintf("%.0f%c", f, units[u])
 }
 
-// percent is a part of 0 to 1 in at most five columns: 96%, 3.1%.
+// percent formats a fraction in at most five columns: 96%, 3.1%.
 func percent(part float64) string {
 	if part < 0.095 {
 		return fmt.Sprintf("%.1f%%", 100*part)
@@ -27,13 +27,13 @@ func percent(part float64) string {
 	return fmt.Sprintf("%.0f%%", 100*part)
 }
 
-// number is a number without needless digits: 100, 2.5.
+// number formats f without trailing zeros: 100, 2.5.
 func number(f float64) string {
 	text := strconv.FormatFloat(f, 'f', 2, 64)
 	return strings.TrimRight(strings.TrimRight(text, "0"), ".")
 }
 
-// span is a figure that is known, or one between two bounds: "412", "412-3000".
+// span formats an exact count or a range: "412", "412-3000".
 func span(least, most int) string {
 	if least == most {
 		return strconv.Itoa(least)
@@ -51,8 +51,8 @@ func plural(n int, one string) string {
 	return fmt.Sprint(n, " ", one, "s")
 }
 
-// few names at most so many, and says how many more there are; several does the same
-// with commas, for what has words of its own.
+// few joins up to most names with spaces and counts the rest. several does the same with
+// commas, for items that contain spaces.
 func few(names []string, most int) string     { return some(names, most, " ") }
 func several(names []string, most int) string { return some(names, most, ", ") }
 
