@@ -17,16 +17,16 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-const noTag = "there is no tag here: they are on the page Tags"
+const noTag = "open the Tags tab to pick a tag"
 
 func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
 
-// acts are the keys that plan something, or break a run off.
+// acts maps the keys that plan an action or cancel a run to their handlers.
 var acts = map[keymap.ID]func(*Screen) tea.Cmd{
 	keymap.ActSync: (*Screen).syncNow, keymap.ActCopyTag: (*Screen).copyTag, keymap.ActDeleteTag: (*Screen).deleteTags, keymap.CancelRun: (*Screen).cancel,
 }
 
-// picked are the tags that an act would work on; nil on a page that has none.
+// picked returns the tags an action would apply to, or nil on a page without tags.
 func (s *Screen) picked() []*tag {
 	switch {
 	case s.detail != nil:
@@ -37,7 +37,7 @@ func (s *Screen) picked() []*tag {
 	return nil
 }
 
-// places are the registries that have a tag, in the order of the columns.
+// places returns a target for each registry that has the tag, in column order.
 func (s *Screen) places(t *tag) (out []fleet.Target) {
 	for i, c := range t.Cells {
 		r, ok := s.snap.Fleet.Registry(s.images.Registries[i])
@@ -48,7 +48,7 @@ func (s *Screen) places(t *tag) (out []fleet.Target) {
 	return out
 }
 
-// nameAt is the repository's name at a registry.
+// nameAt returns the repository's name in the given registry.
 func (t *tag) nameAt(at string) string {
 	for _, in := range t.In {
 		if in.Sync.To.Registry == at {
@@ -58,17 +58,17 @@ func (t *tag) nameAt(at string) string {
 	return t.Repository
 }
 
-// chosen is the answer of a menu of this screen: what it stands for.
+// chosen is the result of a menu: the command to run.
 type chosen struct{ cmd tea.Cmd }
 
-// choice is an entry of such a menu.
+// A choice is a menu entry.
 type choice struct {
 	key, title, note string
 	cmd              tea.Cmd
 }
 
-// choose offers choices; a single one needs no question. Where there are too many for
-// keys, typing finds one.
+// choose opens a menu, or skips it if there is only one choice. A menu with more choices
+// than shortcut keys gets a filter.
 func choose(title string, list []choice) tea.Cmd {
 	if len(list) == 1 {
 		return list[0].cmd
@@ -85,8 +85,8 @@ func choose(title string, list []choice) tea.Cmd {
 	}})
 }
 
-// syncNow plans to bring what is behind: of the syncs, or of tags, their repository or
-// all of their sync.
+// syncNow plans copying what is missing: for the selected syncs, or for the selected tags,
+// their repository or their whole sync.
 func (s *Screen) syncNow() tea.Cmd {
 	if s.detail == nil && s.tab != tagsPage {
 		var targets []fleet.Target
@@ -94,7 +94,7 @@ func (s *Screen) syncNow() tea.Cmd {
 			targets = append(targets, p.Target)
 		}
 		if targets == nil {
-			return toast("there is no sync here")
+			return toast("no sync selected")
 		}
 		return screen.Send(screen.Act{Action: "sync.run", Targets: targets})
 	}
@@ -107,7 +107,7 @@ func (s *Screen) syncNow() tea.Cmd {
 		choices = append(choices, s.syncChoices(p, list)...)
 	}
 	if len(choices) == 0 {
-		return toast("no sync brings it: its source does not have it")
+		return toast("no sync copies it: the source does not have it")
 	}
 	for i := range choices {
 		choices[i].key = fmt.Sprint(i + 1)
@@ -115,8 +115,8 @@ func (s *Screen) syncNow() tea.Cmd {
 	return choose("Sync now", choices)
 }
 
-// syncChoices are what one sync can bring: the tags that its source has, their
-// repository, everything.
+// syncChoices returns what one sync can copy: the selected tags that its source has, their
+// repository, or everything.
 func (s *Screen) syncChoices(p *pair, list []*tag) (out []choice) {
 	var only, repositories []string
 	for _, t := range list {
@@ -144,18 +144,18 @@ func (s *Screen) syncChoices(p *pair, list []*tag) (out []choice) {
 	if len(repositories) == 1 {
 		out = append(out, choice{title: "all of " + repositories[0], note: p.Spec.Name, cmd: run(actions.Args{"repository": repositories[0]})})
 	}
-	return append(out, choice{title: "all of the sync", note: p.Spec.Name, cmd: run(nil)})
+	return append(out, choice{title: "the whole sync", note: p.Spec.Name, cmd: run(nil)})
 }
 
-// copyTag plans a copy under another name. Where registries have different images, it
-// is asked which.
+// copyTag plans copying a tag to a new name. If the registries have different images, it
+// asks which to use.
 func (s *Screen) copyTag() tea.Cmd {
 	list := s.picked()
 	switch {
 	case len(list) == 0:
 		return toast(noTag)
 	case len(list) > 1:
-		return toast("a copy takes one tag at a time")
+		return toast("copy works on one tag at a time")
 	}
 	t, digests := list[0], map[string]bool{}
 	var choices []choice
@@ -168,13 +168,13 @@ func (s *Screen) copyTag() tea.Cmd {
 		}
 	}
 	if len(choices) == 0 {
-		return toast("no registry is known to have " + t.name)
+		return toast("no registry has " + t.name)
 	}
 	return choose("Copy "+t.name, choices)
 }
 
-// deleteTags plans to delete tags: it is asked at which registry, where several have
-// them.
+// deleteTags plans deleting tags. If several registries have them, it asks which to delete
+// from.
 func (s *Screen) deleteTags() tea.Cmd {
 	list := s.picked()
 	if len(list) == 0 {
@@ -197,9 +197,9 @@ func (s *Screen) deleteTags() tea.Cmd {
 	}
 	switch {
 	case len(choices) == 0:
-		return toast("no registry is known to have " + list[0].name)
+		return toast("no registry has " + list[0].name)
 	case len(choices) > 1:
-		choices = append(choices, choice{key: "a", title: "from all of them", note: plural(len(all), "tag"), cmd: screen.Send(screen.Act{Action: "tag.delete", Targets: all})})
+		choices = append(choices, choice{key: "a", title: "from all registries", note: plural(len(all), "tag"), cmd: screen.Send(screen.Act{Action: "tag.delete", Targets: all})})
 	}
 	what := list[0].name
 	if len(list) > 1 {
@@ -208,13 +208,12 @@ func (s *Screen) deleteTags() tea.Cmd {
 	return choose("Delete "+what, choices)
 }
 
-// cancel breaks a run off after a question: the one under the cursor, or one of those
-// that are going on.
+// cancel cancels the selected run, or one of the active runs, after confirmation.
 func (s *Screen) cancel() tea.Cmd {
 	var going []*past
 	if p, ok := s.pasts.Current(); ok && s.detail == nil && s.tab == historyPage {
 		if !syncs.Going(p.RunRecord) {
-			return toast("this run is over")
+			return toast("this run has finished")
 		}
 		going = []*past{p}
 	} else {
@@ -225,7 +224,7 @@ func (s *Screen) cancel() tea.Cmd {
 		}
 	}
 	if len(going) == 0 {
-		return toast("nothing is going on that could be cancelled")
+		return toast("no run to cancel")
 	}
 	choices := make([]choice, len(going))
 	for i, p := range going {
@@ -234,8 +233,8 @@ func (s *Screen) cancel() tea.Cmd {
 	return choose("Cancel", choices)
 }
 
-// copyMenu offers what can be copied of the tags, syncs or runs, one line each; first
-// comes what the place has besides.
+// copyMenu offers to copy a field of the selected tags, syncs or runs, one per line. Any
+// extra clips are listed first.
 func (s *Screen) copyMenu(clips ...screen.Clip) tea.Cmd {
 	add := func(name, text string) {
 		i := slices.IndexFunc(clips, func(c screen.Clip) bool { return c.Title == name })
@@ -260,12 +259,12 @@ func (s *Screen) copyMenu(clips ...screen.Clip) tea.Cmd {
 		for _, p := range s.pairs.Items() {
 			add("name", p.Spec.Name)
 			if p.Entry.Err != nil {
-				add("trouble", oneLine(p.Entry.Err))
+				add("error", oneLine(p.Entry.Err))
 			}
 		}
 	}
 	if len(clips) == 0 {
-		return toast("there is nothing here")
+		return toast("nothing to copy")
 	}
 	for i := range clips {
 		clips[i].Key = fmt.Sprint(i + 1)
@@ -273,7 +272,7 @@ func (s *Screen) copyMenu(clips ...screen.Clip) tea.Cmd {
 	return screen.AskCopy(s.look.Theme, "this", clips)
 }
 
-// copyTags adds names, references as docker pull takes them, and digests.
+// copyTags adds the tags' names, their references for docker pull, and their digests.
 func (s *Screen) copyTags(list []*tag, add func(name, text string)) {
 	for _, t := range list {
 		add("name", t.name)
@@ -283,12 +282,12 @@ func (s *Screen) copyTags(list []*tag, add func(name, text string)) {
 			if len(r.Names) > 0 {
 				host = r.Names[0]
 			}
-			add("reference at "+p.Scope, host+"/"+p.Name)
-			add("digest at "+p.Scope, t.Cells[slices.Index(s.images.Registries, p.Scope)].Digest)
+			add("reference in "+p.Scope, host+"/"+p.Name)
+			add("digest in "+p.Scope, t.Cells[slices.Index(s.images.Registries, p.Scope)].Digest)
 		}
 		for _, r := range t.Running {
 			if r.State != registry.Runs {
-				add("digest that "+r.Engine+" runs", r.Digest)
+				add("digest running on "+r.Engine, r.Digest)
 			}
 		}
 	}

@@ -13,12 +13,12 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// detail is one tag: its digest everywhere, in full, who runs it, and what was done
-// with it.
+// detail is the page for one tag: its full digest in each registry, where it runs, and its
+// recent runs.
 type detail struct {
 	s    *Screen
 	tag  *tag
-	gone bool // the picture has it no more
+	gone bool // no longer in the snapshot
 	page *lists.Text
 }
 
@@ -34,7 +34,7 @@ func (d *detail) restyle() {
 	d.fill()
 }
 
-// fill takes what the picture has of the tag.
+// fill rebuilds the page from the current snapshot.
 func (d *detail) fill() {
 	i := slices.IndexFunc(d.s.tags.All(), func(t *tag) bool { return t.name == d.tag.name })
 	if d.gone = i < 0; !d.gone {
@@ -46,26 +46,26 @@ func (d *detail) fill() {
 	d.page.Resize(d.s.w, max(1, d.s.h-2))
 	g := &page{t: d.s.look.Theme, w: d.s.w}
 	if d.gone {
-		g.fact(off, "gone", "no registry has it any more, and nothing runs it; this is what was known last")
+		g.fact(off, "gone", "deleted from all registries and not running; showing the last known state")
 	}
 	d.s.tagPage(g, d.tag)
 	d.page.SetLines(d.page.Matching(g.lines))
 }
 
-// tagPage is everything that is known of a tag.
+// tagPage adds everything known about a tag.
 func (s *Screen) tagPage(g *page, t *tag) {
 	now := s.snap.Now
 	g.head("Registries")
 	for i, name := range s.images.Registries {
 		switch c := t.Cells[i]; {
 		case !c.Known && len(t.In) > 0 && !s.compared(t, name):
-			g.fact(off, name, "not part of its syncs")
+			g.fact(off, name, "not synced")
 		case !c.Known:
-			g.fact(unsure, name, "not known")
+			g.fact(unsure, name, "unknown")
 		case c.Digest == "" && s.missing(t, i):
-			g.fact(warn, name, "not there")
+			g.fact(warn, name, "missing")
 		case c.Digest == "":
-			g.fact(off, name, "not there")
+			g.fact(off, name, "absent")
 		case s.elsewhere(t, i):
 			g.fact(warn, name, c.Digest)
 		default:
@@ -83,37 +83,37 @@ func (s *Screen) tagPage(g *page, t *tag) {
 		}
 		text += "; compared " + screen.Since(in.Repository.Checked, now) + " ago"
 		if s.old[in.Sync.Sync] {
-			text += ", and not to be read now"
+			text += ", unreadable now"
 		}
 		if in.Repository.Target != in.Repository.Name {
-			text += "; there it is " + in.Repository.Target
+			text += "; target repository " + in.Repository.Target
 		}
 		g.fact(states[rank(in.State)].sign, in.Sync.Sync, text)
 	}
 	if len(t.In) == 0 {
 		g.fact(t.sign(), "none", t.nobody())
 	}
-	g.head("Run by")
+	g.head("Running on")
 	for _, r := range t.Running {
 		s.runFact(g, r)
 	}
 	if len(t.Running) == 0 {
-		g.dim("no container of an engine that was read")
+		g.dim("none on reachable engines")
 	}
 	s.done(g, t)
 }
 
-// runFact is a container and the image it runs.
+// runFact adds a line for a container and the image it runs.
 func (s *Screen) runFact(g *page, r registry.Run) {
 	look := map[registry.RunState]sign{registry.Runs: good, registry.RunsMoved: warn, registry.RunsGone: bad, registry.RunsOther: unsure}[r.State]
 	digest := "runs " + registry.Short(r.Digest)
 	if r.Digest == "" {
 		digest = "runs an image without a digest"
 	}
-	says := map[registry.RunState]string{registry.Runs: "as " + r.Registry + " has it", registry.RunsMoved: r.Registry + " has another one now",
-		registry.RunsGone: r.Registry + " does not have it any more", registry.RunsOther: "not to be compared"}[r.State]
+	says := map[registry.RunState]string{registry.Runs: "same as in " + r.Registry, registry.RunsMoved: r.Registry + " has a different image now",
+		registry.RunsGone: r.Registry + " no longer has it", registry.RunsOther: "cannot be compared"}[r.State]
 	if e, _ := s.snap.State.Entry("docker/" + r.Engine); s.silent[r.Engine] {
-		says += "; the engine was read " + screen.Since(e.At, s.snap.Now) + " ago"
+		says += "; engine last read " + screen.Since(e.At, s.snap.Now) + " ago"
 	}
 	glyph, style := look.look(g.t)
 	if look == good {
@@ -122,7 +122,7 @@ func (s *Screen) runFact(g *page, r registry.Run) {
 	g.hang(" "+style.Paint(glyph)+" ", g.dot(r.Engine+"/"+r.Container, digest, says, r.Environment), style)
 }
 
-// done lists the runs that had to do with the tag, as far as they are in the picture.
+// done lists the runs in the snapshot that involved the tag.
 func (s *Screen) done(g *page, t *tag) {
 	const most = 5
 	n := 0
@@ -132,7 +132,7 @@ func (s *Screen) done(g *page, t *tag) {
 			continue
 		}
 		if n++; n == 1 {
-			g.head("Done")
+			g.head("Recent runs")
 		}
 		if n > most {
 			return

@@ -9,13 +9,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Show goes to a sync, a tag or a registry, by the target's key.
+// Show jumps to the sync, tag or registry with the given target key.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.detail, s.wanted, s.then = nil, "", ""
 	if subject == "" {
 		return nil
 	}
-	s.pairs.Unmark() // an act that follows means the subject
+	s.pairs.Unmark() // so that the next action applies to the subject
 	s.tags.Unmark()
 	if s.goTo(subject) {
 		return nil
@@ -24,8 +24,8 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	return s.lost()
 }
 
-// lost gives up what is wanted when every sync has been read and none has it: a key
-// that waits for it would wait for ever.
+// lost gives up on the wanted subject once every sync has been read without finding it.
+// Otherwise a pending key would wait forever.
 func (s *Screen) lost() tea.Cmd {
 	for _, p := range s.pairs.All() {
 		if p.Entry.Err == nil && (p.Facts == nil || p.Facts.Swept.IsZero()) {
@@ -34,10 +34,10 @@ func (s *Screen) lost() tea.Cmd {
 	}
 	_, name, _ := strings.Cut(s.wanted, "/")
 	s.wanted, s.then = "", ""
-	return toast(strings.TrimPrefix(name, "/") + " is not known any more")
+	return toast(strings.TrimPrefix(name, "/") + " no longer exists")
 }
 
-// goTo reports whether the subject is known.
+// goTo jumps to subject and reports whether it was found.
 func (s *Screen) goTo(subject string) bool {
 	kind, rest, _ := strings.Cut(subject, "/")
 	scope, name, _ := strings.Cut(rest, "/")
@@ -61,9 +61,9 @@ func (s *Screen) goTo(subject string) bool {
 	return false
 }
 
-// showPair puts the cursor on a sync.
+// showPair moves the cursor to the named sync.
 func (s *Screen) showPair(name string) bool {
 	ok := s.pairs.Show(name)
-	s.Turn(syncsPage) // after the cursor: the panel is of the one under it
+	s.Turn(syncsPage) // after moving the cursor, because the panel follows it
 	return ok
 }

@@ -11,17 +11,17 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// past is one run on registries.
+// past is a row in the history list: one run that involved registries.
 type past struct {
 	*actions.RunRecord
-	bytes int64 // that the copies had or brought
+	bytes int64 // bytes copied or already present
 }
 
 func (p *past) Key() string { return p.ID }
 
 type pastList = lists.List[*Screen, *past]
 
-// history lists the runs on syncs and tags, newest first.
+// history returns the runs on syncs and tags, newest first.
 func history(runs []actions.RunRecord) (out []*past) {
 	for i := range runs {
 		r := &runs[i]
@@ -39,14 +39,14 @@ func history(runs []actions.RunRecord) (out []*past) {
 	return out
 }
 
-// word is how the run stands.
+// word returns the run's status and its sign.
 func (p *past) word() (sign, string) {
 	if p.Unfinished() {
 		return warn, "unfinished"
 	}
 	look, ok := map[actions.Status]sign{actions.Succeeded: good, actions.Failed: bad, actions.Running: busy, actions.Pending: busy,
 		actions.Cancelled: off, actions.RolledBack: off, actions.Interrupted: warn, actions.Sent: warn}[p.Status]
-	if !ok { // of a newer version
+	if !ok { // written by a newer version
 		look = unsure
 	}
 	return look, string(p.Status)
@@ -54,9 +54,9 @@ func (p *past) word() (sign, string) {
 
 var pastKind lists.Kind[*Screen, *past]
 
-func init() { // set here, since the functions lead back to it
+func init() { // set here to avoid an initialization cycle
 	pastKind = lists.Kind[*Screen, *past]{
-		Empty: "nothing was synced, copied or deleted yet", Columns: pastColumns, Orders: pastOrders, Counts: countPasts, Foot: pastFoot,
+		Empty: "no syncs, copies or deletes yet", Columns: pastColumns, Orders: pastOrders, Counts: countPasts, Foot: pastFoot,
 		Old: func(*Screen, *past) bool { return false },
 		Language: kit.Language[*past]{
 			Text: func(p *past) string {
@@ -101,7 +101,7 @@ var pastColumns = []lists.Column[*Screen, *past]{
 	}},
 }
 
-// took is how long a run lasted, or lasts; "" of one that was left half way.
+// took returns the run's duration so far, or "" if it was left unfinished.
 func took(s *Screen, p *past) string {
 	switch {
 	case !p.Ended.IsZero():
@@ -115,9 +115,9 @@ func took(s *Screen, p *past) string {
 var pastOrders = []lists.Order[*past]{
 	{ID: "when", Letter: "w", Title: "newest first", Number: func(p *past) float64 { return -float64(p.Created.UnixNano()) }},
 	{ID: "status", Letter: "s", Title: "status", Text: func(p *past) string { _, word := p.word(); return word }},
-	{ID: "what", Letter: "n", Title: "what was done", Text: func(p *past) string { return p.Title }},
-	{ID: "size", Letter: "z", Title: "size, the most first", Number: func(p *past) float64 { return -float64(p.bytes) }},
-	{ID: "who", Letter: "u", Title: "who did it", Text: func(p *past) string { return p.Actor.User }},
+	{ID: "what", Letter: "n", Title: "action", Text: func(p *past) string { return p.Title }},
+	{ID: "size", Letter: "z", Title: "size, largest first", Number: func(p *past) float64 { return -float64(p.bytes) }},
+	{ID: "who", Letter: "u", Title: "user", Text: func(p *past) string { return p.Actor.User }},
 }
 
 func countPasts(s *Screen, all []*past) string {
@@ -126,7 +126,7 @@ func countPasts(s *Screen, all []*past) string {
 		look, _ := p.word()
 		n[look]++
 	}
-	return tallies(s.look.Theme, len(all), []tally{{good, n[good], "done"}, {busy, n[busy], "going on"}, {bad, n[bad], "failed"}, {warn, n[warn], "left half way"}, {off, n[off], "cancelled"}})
+	return tallies(s.look.Theme, len(all), []tally{{good, n[good], "done"}, {busy, n[busy], "running"}, {bad, n[bad], "failed"}, {warn, n[warn], "unfinished"}, {off, n[off], "cancelled"}})
 }
 
 func pastFoot(s *Screen, p *past) (string, kit.Style) {

@@ -14,8 +14,8 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// atHome is the syncs with how far they are, and below them what their targets
-// lack.
+// atHome is the registries pane on the home screen: each sync's progress, then the tags that
+// the targets lack.
 var atHome = screen.Glance{
 	Pane: glance.Pane{Half: true, Good: 5,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 8, Want: 10}, {Min: 16, Want: 24, Flex: true}, {Min: 5, Want: 5, Right: true, Priority: 1}}},
@@ -43,7 +43,7 @@ var atHome = screen.Glance{
 	},
 }
 
-// syncRow is a sync in one line: how it is, what moves and how fast, how old that is.
+// syncRow summarizes a sync in one row: status, progress, throughput and age.
 func syncRow(y *syncs.Sync, s screen.Snapshot) glance.Row {
 	r := glance.Row{Key: y.Target.Key(), Target: y.Target, Sign: syncSigns[y.Status.Kind], Dim: y.Facts != nil && y.Status.Kind == syncs.Stale}
 	var parts []string
@@ -78,12 +78,11 @@ func syncRow(y *syncs.Sync, s screen.Snapshot) glance.Row {
 	return r
 }
 
-// syncBeside is what a pane has beside the text of a line: its frame and the other
-// columns.
+// syncBeside is the width taken by the pane's frame and other columns.
 const syncBeside = 23
 
-// fits is as many of the parts as have room in w columns, and how the throughput went
-// where there is more.
+// fits joins as many parts as fit in w columns, and adds a throughput sparkline if there is
+// room left.
 func fits(t *kit.Theme, parts []string, y *syncs.Sync, w int) string {
 	n := len(parts)
 	for n > 1 && kit.Width(strings.Join(parts[:n], ", ")) > w {
@@ -101,11 +100,11 @@ func fits(t *kit.Theme, parts []string, y *syncs.Sync, w int) string {
 
 var syncSigns = [...]glance.Sign{syncs.Unread: glance.Unknown, syncs.Unreadable: glance.Bad, syncs.Stale: glance.Warn, syncs.Unsure: glance.Unknown, syncs.Behind: glance.Warn, syncs.Moving: glance.Busy, syncs.Equal: glance.Good}
 
-// lackingMost is how many tags the pane lists below the syncs.
+// lackingMost is the maximum number of tags listed below the syncs.
 const lackingMost = 5
 
-// lacking lists the tags that the targets lack, the newest change first. Only those
-// that are shown are kept on the way: there may be thousands.
+// lacking returns the tags that the targets lack, most recently changed first. There may be
+// thousands, so it keeps only the top few as it scans.
 func lacking(list []syncs.Sync, s screen.Snapshot) (out []glance.Row) {
 	type lack struct {
 		of   *registry.Facts

@@ -6,18 +6,18 @@ import (
 	"ringside/views/kit"
 )
 
-// page builds a page of text, w columns wide: facts with a sign and a name, their
-// text broken into lines that stand below each other.
+// page builds a page of text w columns wide. Each fact has a sign, a name, and text that
+// wraps with a hanging indent.
 type page struct {
 	t     *kit.Theme
 	w     int
 	lines []string
 }
 
-// factName is the width of the names of facts.
+// factName is the width of the name column.
 const factName = 12
 
-// fact adds "● last match  11:50". A sign that is not good colours the text.
+// fact adds a line such as "● last match 11:50". A problem sign also colours the text.
 func (p *page) fact(look sign, name, text string) {
 	glyph, style := look.look(p.t)
 	head := " " + style.Paint(glyph) + " " + p.name(name)
@@ -27,14 +27,14 @@ func (p *page) fact(look sign, name, text string) {
 	p.hang(head, text, style)
 }
 
-// plain adds a fact that is neither good nor bad.
+// plain adds a fact without a sign.
 func (p *page) plain(name, text string) { p.hang("   "+p.name(name), text, "") }
 
 func (p *page) name(name string) string {
 	return p.t.Dim.Paint(kit.Fit(name, factName, false, p.t.Glyph.Ellipsis)) + " "
 }
 
-// hang adds a text behind a head, its further lines below the first.
+// hang adds head followed by text, wrapped with a hanging indent.
 func (p *page) hang(head, text string, style kit.Style) {
 	indent := kit.Width(head)
 	for i, line := range kit.Wrap(text, max(16, p.w-indent-1)) {
@@ -45,7 +45,7 @@ func (p *page) hang(head, text string, style kit.Style) {
 	}
 }
 
-// head begins a part.
+// head starts a section.
 func (p *page) head(title string) {
 	if len(p.lines) > 0 {
 		p.lines = append(p.lines, "")
@@ -55,7 +55,7 @@ func (p *page) head(title string) {
 
 func (p *page) dim(text string) { p.hang("   ", text, p.t.Dim) }
 
-// line adds a line that is cut where there is no room.
+// line adds a line, truncated to fit.
 func (p *page) line(text string) {
 	p.lines = append(p.lines, kit.Cut(text, p.w, p.t.Glyph.Ellipsis))
 }

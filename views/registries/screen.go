@@ -1,6 +1,6 @@
-// Package registries is the screen of container registries: how far the targets of
-// syncs are behind, where every tag is and what runs of it, what is on its way and
-// what was done.
+// Package registries implements the container registries screen. It shows how far each
+// sync's target lags, where each tag is stored and running, transfers in progress, and
+// recent runs.
 package registries
 
 import (
@@ -20,28 +20,28 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// Screen is four pages side by side; a tag that was opened lies on top of them.
+// Screen is a row of four pages. A tag's detail view covers the pages while it is open.
 type Screen struct {
 	look   screen.Look
 	snap   screen.Snapshot
-	images *impact.Images   // of the snapshot, never nil
-	old    map[string]bool  // syncs of which what is known is not of now
-	silent map[string]bool  // engines of which what is known is not of now
-	odds   map[string][]odd // tags that are not equal, by sync
+	images *impact.Images   // from the snapshot; never nil
+	old    map[string]bool  // syncs with stale data
+	silent map[string]bool  // engines with stale data
+	odds   map[string][]odd // tags that differ, by sync
 	w, h   int
 
 	tab    int
 	pairs  *pairList
 	tags   *tagList
 	pasts  *pastList
-	panel  int           // lines below the list of syncs
-	below  string        // those lines: the sync under the cursor
-	moves  *kit.TextPane // the page of transfers
+	panel  int           // height of the panel below the sync list
+	below  string        // the rendered panel for the selected sync
+	moves  *kit.TextPane // the Transfers page
 	prompt kit.Prompt
-	detail *detail // nil: the pages are shown
+	detail *detail // nil unless a tag is open
 
-	wanted string    // subject to go to as soon as it is known
-	then   keymap.ID // and what to do there
+	wanted string    // subject to jump to once it appears
+	then   keymap.ID // key to handle after that jump
 }
 
 // Pages.
@@ -57,7 +57,7 @@ var titles = [pages]string{"Syncs", "Tags", "Transfers", "History"}
 
 var _ screen.Screen = (*Screen)(nil)
 
-// New returns the screen.
+// New returns a new registries screen.
 func New() *Screen {
 	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}, images: &impact.Images{}, moves: kit.NewTextPane()}
 	s.pairs, s.tags, s.pasts = newLists(s)
@@ -70,7 +70,7 @@ func (s *Screen) Name() string                 { return "registries" }
 func (s *Screen) Looking() map[string][]string { return nil }
 func (s *Screen) Close()                       {}
 
-// Strip tells how many syncs move, too.
+// Strip includes the number of active syncs.
 func (s *Screen) Strip() screen.Strip {
 	strip, moving := screen.Strip{Pages: titles[:], At: s.tab, Over: s.detail != nil}, 0
 	for _, p := range s.pairs.All() {
@@ -101,18 +101,18 @@ func (s *Screen) Typing() bool {
 	return s.prompt.Typing() || l != nil && l.Typing()
 }
 
-// Type takes a key or a paste.
+// Type handles a key press or a paste.
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	if s.prompt.Typing() {
 		return s.prompt.Key(msg)
 	}
 	cmd := s.list().Type(msg)
-	s.fill() // another sync may be under the cursor
+	s.fill() // filtering may have selected a different sync
 	return cmd
 }
 
-// Selection is the syncs or the tags that are marked, or the one under the cursor. A
-// tag is that of the first registry that has it: its source, where that does.
+// Selection returns the marked syncs or tags, or the one under the cursor. A tag refers to
+// the first registry that has it, which is normally its source.
 func (s *Screen) Selection() (out []fleet.Target) {
 	if s.detail == nil && s.tab == syncsPage {
 		for _, p := range s.pairs.Items() {
@@ -128,8 +128,8 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
-// selected are the syncs that an act would work on: on other pages than theirs the
-// only one there is.
+// selected returns the syncs an action would apply to. Outside the Syncs page it returns nil
+// unless there is exactly one sync.
 func (s *Screen) selected() []*pair {
 	if all := s.pairs.All(); s.tab != syncsPage && len(all) != 1 {
 		return nil
@@ -137,9 +137,9 @@ func (s *Screen) selected() []*pair {
 	return s.pairs.Items()
 }
 
-// Do carries out a key.
+// Do handles a key.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
-	if s.wanted != "" { // what was meant is not known yet: the cursor is on something else
+	if s.wanted != "" { // the subject has not appeared yet, so the cursor is elsewhere
 		s.then = id
 		return nil
 	}
@@ -162,7 +162,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	default:
 		l.Do(id)
 		if s.tab == syncsPage {
-			s.fill() // the panel is of the one under the cursor
+			s.fill() // the panel follows the cursor
 		}
 	}
 	return nil
@@ -178,14 +178,14 @@ func (s *Screen) doText(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// Turn shows a page, and not what was opened on top.
+// Turn switches to a page and closes the detail view.
 func (s *Screen) Turn(page int) tea.Cmd {
 	s.tab, s.detail = page, nil
 	s.fill()
 	return nil
 }
 
-// open shows more of what is under the cursor: the tags of a sync, a tag, a run.
+// open drills into the selected item: a sync's tags, a tag, or a run.
 func (s *Screen) open() tea.Cmd {
 	switch s.tab {
 	case syncsPage:
@@ -208,7 +208,8 @@ func (s *Screen) open() tea.Cmd {
 	return nil
 }
 
-// Back leaves, in this order: something within the page, the tag, the page, the screen.
+// Back backs out one level: first any state within the page, then the tag, the page and the
+// screen.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	switch {
@@ -228,7 +229,7 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Update takes what dialogs of this screen answered.
+// Update handles the results of this screen's dialogs.
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	if m, ok := msg.(chosen); ok {
 		return m.cmd
@@ -236,7 +237,7 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	return nil
 }
 
-// Refresh takes a new picture.
+// Refresh updates the screen from a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	s.judge()
@@ -265,7 +266,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	return nil
 }
 
-// judge reads the syncs, and says of which syncs and engines what is known is old.
+// judge loads the syncs and records which syncs and engines have stale data.
 func (s *Screen) judge() {
 	s.old, s.silent = map[string]bool{}, map[string]bool{}
 	all := syncs.Read(s.snap.Fleet, s.snap.State, s.snap.Runs, s.snap.Now)

@@ -13,7 +13,7 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// pair is one sync in the list.
+// pair is a row in the sync list.
 type pair struct{ syncs.Sync }
 
 func (p *pair) Key() string { return p.Spec.Name }
@@ -22,9 +22,9 @@ type pairList = lists.List[*Screen, *pair]
 
 var pairKind lists.Kind[*Screen, *pair]
 
-func init() { // set here, since the functions lead back to it
+func init() { // set here to avoid an initialization cycle
 	pairKind = lists.Kind[*Screen, *pair]{
-		Empty: "no sync is known: name registries and syncs in ringside.yaml", Columns: pairColumns, Orders: pairOrders, Counts: countPairs, Foot: pairFoot,
+		Empty: "no syncs configured: add registries and syncs to ringside.yaml", Columns: pairColumns, Orders: pairOrders, Counts: countPairs, Foot: pairFoot,
 		Old: func(_ *Screen, p *pair) bool {
 			return p.Facts != nil && !p.Status.Current() && p.Status.Kind != syncs.Unread
 		},
@@ -42,7 +42,7 @@ func init() { // set here, since the functions lead back to it
 	}
 }
 
-// counted is a column of how many tags are in a state.
+// counted returns a column that counts the tags in one state.
 func counted(key, title string, priority int, of func(registry.Counts) int) lists.Column[*Screen, *pair] {
 	return lists.Column[*Screen, *pair]{Column: kit.Column{Key: key, Title: title, Min: len(title), Want: len(title), Right: true, Priority: priority},
 		Cell: func(s *Screen, p *pair) kit.Cell {
@@ -89,12 +89,12 @@ var pairColumns = []lists.Column[*Screen, *pair]{
 	{Column: kit.Column{Key: "read", Title: "READ", Min: 5, Want: 5, Right: true}, Cell: func(s *Screen, p *pair) kit.Cell { return readCell(s, p.Entry.At) }},
 }
 
-// route is "tokyo → shanghai".
+// route formats a sync as "tokyo → shanghai".
 func (s *Screen) route(p *pair) string {
 	return p.Spec.From + " " + s.look.Theme.Glyph.Arrow + " " + p.Spec.To
 }
 
-// flowWidth is the room for the throughput: a figure, and beside it how it went.
+// flowWidth returns the width of the throughput column, including any sparkline.
 func (s *Screen) flowWidth() int {
 	if s.w >= 120 {
 		return 30
@@ -102,8 +102,8 @@ func (s *Screen) flowWidth() int {
 	return 10
 }
 
-// flow is how fast a sync moves, with its last samples where there is room; "" when
-// nothing does, or when another process does it.
+// flow formats a sync's throughput, with a sparkline if there is room. It returns "" if the
+// sync is idle or running in another process.
 func (s *Screen) flow(p *pair, w int) string {
 	rate, ok := p.Rate()
 	if !ok {
@@ -118,17 +118,17 @@ func (s *Screen) flow(p *pair, w int) string {
 
 var pairOrders = []lists.Order[*pair]{
 	{ID: "fleet", Letter: "f", Title: "as configured", Number: func(*pair) float64 { return 0 }},
-	{ID: "state", Letter: "s", Title: "state, what needs a human first", Number: func(p *pair) float64 { return float64(pairRank[p.Status.Kind]) }},
+	{ID: "state", Letter: "s", Title: "state, problems first", Number: func(p *pair) float64 { return float64(pairRank[p.Status.Kind]) }},
 	{ID: "sync", Letter: "n", Title: "name", Text: func(p *pair) string { return p.Spec.Name }},
-	{ID: "missing", Letter: "m", Title: "how many are missing, most first", Number: byCount(func(c registry.Counts) int { return c.Missing })},
-	{ID: "moved", Letter: "v", Title: "how many have moved, most first", Number: byCount(func(c registry.Counts) int { return c.Moved })},
-	{ID: "matched", Letter: "l", Title: "last full match, the oldest first", Number: func(p *pair) float64 {
+	{ID: "missing", Letter: "m", Title: "missing tags, most first", Number: byCount(func(c registry.Counts) int { return c.Missing })},
+	{ID: "moved", Letter: "v", Title: "moved tags, most first", Number: byCount(func(c registry.Counts) int { return c.Moved })},
+	{ID: "matched", Letter: "l", Title: "last full match, oldest first", Number: func(p *pair) float64 {
 		if p.Facts == nil || p.Facts.LastMatch.IsZero() {
 			return math.NaN()
 		}
 		return float64(p.Facts.LastMatch.Unix())
 	}},
-	{ID: "read", Letter: "g", Title: "age of the comparison, oldest first", Number: func(p *pair) float64 {
+	{ID: "read", Letter: "g", Title: "last comparison, oldest first", Number: func(p *pair) float64 {
 		if p.Entry.At.IsZero() {
 			return math.NaN()
 		}
@@ -152,8 +152,8 @@ func countPairs(s *Screen, all []*pair) string {
 	for _, p := range all {
 		n[p.Status.Kind]++
 	}
-	return tallies(s.look.Theme, len(all), []tally{{bad, n[syncs.Unreadable], "not to be read"}, {warn, n[syncs.Behind], "behind"}, {warn, n[syncs.Stale], "stale"},
-		{unsure, n[syncs.Unsure] + n[syncs.Unread], "not known"}, {busy, n[syncs.Moving], "syncing"}, {good, n[syncs.Equal], "equal"}})
+	return tallies(s.look.Theme, len(all), []tally{{bad, n[syncs.Unreadable], "unreadable"}, {warn, n[syncs.Behind], "behind"}, {warn, n[syncs.Stale], "stale"},
+		{unsure, n[syncs.Unsure] + n[syncs.Unread], "unknown"}, {busy, n[syncs.Moving], "syncing"}, {good, n[syncs.Equal], "equal"}})
 }
 
 func pairFoot(s *Screen, p *pair) (string, kit.Style) {
@@ -167,7 +167,7 @@ func pairFoot(s *Screen, p *pair) (string, kit.Style) {
 	return p.Spec.Name + ": " + strings.Join(patterns(p), " "+t.Glyph.Bullet+" "), t.Dim
 }
 
-// patterns say what belongs to a sync and when it runs.
+// patterns describes what a sync covers and when it runs.
 func patterns(p *pair) (out []string) {
 	out = append(out, strings.Join(p.Spec.Repositories, " "))
 	if len(p.Spec.Tags) > 0 {
@@ -178,14 +178,14 @@ func patterns(p *pair) (out []string) {
 	}
 	switch {
 	case p.Spec.Every > 0:
-		out = append(out, "every "+kit.Age(p.Spec.Every)+" by sync run --watch")
+		out = append(out, "every "+kit.Age(p.Spec.Every)+" with sync run --watch")
 	case p.Spec.Schedule != "":
-		out = append(out, "at "+p.Spec.Schedule+" by sync run --watch")
+		out = append(out, "at "+p.Spec.Schedule+" with sync run --watch")
 	default:
 		out = append(out, "on demand")
 	}
 	return slices.DeleteFunc(out, func(s string) bool { return s == "" })
 }
 
-// oneLine is an error in one line.
+// oneLine formats an error as a single line.
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

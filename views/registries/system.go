@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// System is the registries of a fleet and what is kept the same between them.
+// System returns the screen.System for a fleet's registries and syncs.
 func System(registries *registry.Set) screen.System {
 	return screen.System{
 		Sources: watch.Sources(registries.Syncs()),
@@ -29,7 +29,7 @@ func System(registries *registry.Set) screen.System {
 		},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, y := range s.Fleet.Syncs {
-				out = append(out, screen.Found{Name: y.Name, Note: "sync of " + y.From + " to " + y.To, Target: impact.SyncTarget(s.Fleet, y)})
+				out = append(out, screen.Found{Name: y.Name, Note: "sync from " + y.From + " to " + y.To, Target: impact.SyncTarget(s.Fleet, y)})
 			}
 			for _, r := range s.Fleet.Registries {
 				if slices.ContainsFunc(s.Fleet.Syncs, func(y fleet.Sync) bool { return y.From == r.Name || y.To == r.Name }) {

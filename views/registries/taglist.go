@@ -16,21 +16,21 @@ type tagList = lists.List[*Screen, *tag]
 
 var tagKind lists.Kind[*Screen, *tag]
 
-func init() { // set here, since the functions lead back to it
+func init() { // set here to avoid an initialization cycle
 	tagKind = lists.Kind[*Screen, *tag]{
-		Empty: "no tag is known so far: a sync tells which ones there are", Columns: tagColumns(nil), Orders: tagOrders, Counts: countTags, Foot: tagFoot,
+		Empty: "no tags yet: add a sync to list them", Columns: tagColumns(nil), Orders: tagOrders, Counts: countTags, Foot: tagFoot,
 		Old:      (*Screen).outdated,
 		Language: kit.Language[*tag]{Text: tagText, Name: func(t *tag) string { return strings.ToLower(t.name) }, Fields: tagFields, Special: digestWord},
 	}
 }
 
-// tagColumns are the columns of the list with one for each registry between.
+// tagColumns returns the list's columns, including one per registry.
 func tagColumns(at []string) []lists.Column[*Screen, *tag] {
 	type column = lists.Column[*Screen, *tag]
 	out := []column{
 		{Column: kit.Column{Key: "state", Title: "STATE", Min: 9, Want: 9}, Cell: func(s *Screen, t *tag) kit.Cell {
 			c := t.sign().cell(s.look.Theme, string(t.state))
-			if s.outdated(t) { // the line is dim, and says so without colour too
+			if s.outdated(t) { // the row is dimmed, but that must show without colour too
 				c.Text = s.look.Theme.Glyph.Stale + " " + string(t.state)
 			}
 			return c
@@ -38,13 +38,13 @@ func tagColumns(at []string) []lists.Column[*Screen, *tag] {
 		{Column: kit.Column{Key: "tag", Title: "TAG", Min: 16, Want: 26, Flex: true}, Cell: func(s *Screen, t *tag) kit.Cell { return kit.Cell{Text: t.name} }},
 	}
 	for i, name := range at {
-		out = append(out, column{Column: kit.Column{Title: "  " + strings.ToUpper(name), Min: 10, Want: 12, Priority: max(0, i-1)}, // two at least
+		out = append(out, column{Column: kit.Column{Title: "  " + strings.ToUpper(name), Min: 10, Want: 12, Priority: max(0, i-1)}, // always show the first two
 			Cell: func(s *Screen, t *tag) kit.Cell { return digestCell(s, t, i) }})
 	}
 	return append(out,
 		column{Column: kit.Column{Key: "runs", Title: "  RUNS", Min: 17, Want: 18}, Cell: runsCell},
 		column{Column: kit.Column{Key: "since", Title: "SINCE", Min: 5, Want: 5, Right: true, Priority: 1}, Cell: func(s *Screen, t *tag) kit.Cell {
-			if t.state == registry.Equal && t.older { // it was never seen otherwise
+			if t.state == registry.Equal && t.older { // never seen in any other state
 				return kit.Cell{}
 			}
 			return kit.Cell{Text: sinceText(t.since, t.older, s.snap.Now), Style: s.look.Theme.Dim}
@@ -61,22 +61,22 @@ func tagColumns(at []string) []lists.Column[*Screen, *tag] {
 }
 
 var tagOrders = []lists.Order[*tag]{
-	{ID: "attention", Letter: "a", Title: "attention: what needs a human first", Number: (*tag).attention},
-	{ID: "tag", Letter: "n", Title: "repository and tag, versions by precedence", Number: func(*tag) float64 { return 0 }},
-	{ID: "state", Letter: "s", Title: "state, the worst first", Number: func(t *tag) float64 { return float64(rank(t.state)) }},
-	{ID: "runs", Letter: "r", Title: "run by most", Number: func(t *tag) float64 {
+	{ID: "attention", Letter: "a", Title: "attention: problems first", Number: (*tag).attention},
+	{ID: "tag", Letter: "n", Title: "repository and tag, by version", Number: func(*tag) float64 { return 0 }},
+	{ID: "state", Letter: "s", Title: "state, worst first", Number: func(t *tag) float64 { return float64(rank(t.state)) }},
+	{ID: "runs", Letter: "r", Title: "most used first", Number: func(t *tag) float64 {
 		if len(t.Running) == 0 {
 			return math.NaN()
 		}
 		return -float64(len(t.Running))
 	}},
-	{ID: "since", Letter: "c", Title: "the last change first", Number: func(t *tag) float64 {
+	{ID: "since", Letter: "c", Title: "last change, newest first", Number: func(t *tag) float64 {
 		if t.since.IsZero() {
 			return math.NaN()
 		}
 		return -float64(t.since.Unix())
 	}},
-	{ID: "read", Letter: "g", Title: "age of the comparison, oldest first", Number: func(t *tag) float64 {
+	{ID: "read", Letter: "g", Title: "last comparison, oldest first", Number: func(t *tag) float64 {
 		if at := t.checked(); !at.IsZero() {
 			return float64(at.Unix())
 		}
@@ -118,11 +118,11 @@ func countTags(s *Screen, all []*tag) string {
 			old++
 		}
 	}
-	return tallies(s.look.Theme, len(all), []tally{{bad, lost, "gone but run"}, {warn, old, "run old"},
+	return tallies(s.look.Theme, len(all), []tally{{bad, lost, "deleted but running"}, {warn, old, "outdated"},
 		{warn, n[registry.Gone], "missing"}, {warn, n[registry.Moved], "moved"}, {unsure, n[registry.Unknown], "unknown"}, {off, n[registry.Extra], "extra"}, {good, n[registry.Equal], "equal"}})
 }
 
-// tagFoot says in words what the line shows in signs.
+// tagFoot spells out what the row's signs mean.
 func tagFoot(s *Screen, t *tag) (string, kit.Style) {
 	theme := s.look.Theme
 	style := theme.Dim
@@ -142,7 +142,7 @@ func tagFoot(s *Screen, t *tag) (string, kit.Style) {
 	}
 	var names []string
 	for _, r := range t.Running {
-		if r.State != registry.Runs { // what is odd comes first
+		if r.State != registry.Runs { // mismatches first
 			names = append(names, r.Engine+"/"+r.Container+" "+runWords[r.State])
 		}
 	}
@@ -152,30 +152,30 @@ func tagFoot(s *Screen, t *tag) (string, kit.Style) {
 		}
 	}
 	if len(names) > 0 {
-		parts = append(parts, "run by "+few(names, 3))
+		parts = append(parts, "running on "+few(names, 3))
 	}
 	return t.name + ": " + strings.Join(parts, " "+theme.Glyph.Bullet+" "), style
 }
 
-// runWords say how what runs compares with its registry.
-var runWords = map[registry.RunState]string{registry.Runs: "(the same)", registry.RunsMoved: "(another image)", registry.RunsGone: "(gone there)", registry.RunsOther: "(not known)"}
+// runWords describe how a running image compares with its registry's.
+var runWords = map[registry.RunState]string{registry.Runs: "(same)", registry.RunsMoved: "(different image)", registry.RunsGone: "(deleted)", registry.RunsOther: "(unknown)"}
 
-// sentence says how a tag is, in words.
+// sentence describes a tag's state in one sync.
 func sentence(in registry.In) string {
 	switch in.State {
 	case registry.Equal:
-		return "the same on both sides"
+		return "same on both sides"
 	case registry.Gone:
 		return in.Sync.To.Registry + " does not have it"
 	case registry.Moved:
-		return in.Sync.To.Registry + " has another image than " + in.Sync.From.Registry
+		return in.Sync.To.Registry + " has a different image than " + in.Sync.From.Registry
 	case registry.Extra:
 		return "only " + in.Sync.To.Registry + " has it"
 	}
-	return "not known: " + in.Why
+	return "unknown: " + in.Why
 }
 
-// readCell is the age of what is known, in steps as long as it is fresh.
+// readCell shows the age of the data, rounded up to a coarse step.
 func readCell(s *Screen, at time.Time) kit.Cell {
 	if at.IsZero() {
 		return kit.Cell{Text: s.look.Theme.Glyph.Unknown, Style: s.look.Theme.Dim}

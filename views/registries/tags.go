@@ -12,29 +12,29 @@ import (
 	"ringside/views/screen"
 )
 
-// tag is one row of the matrix: a tag with its digest at every registry and beside
-// it what runs.
+// tag is a row of the matrix: a tag, its digest in each registry, and the containers that
+// run it.
 type tag struct {
 	*registry.Row
 	name  string         // team/web:1.9.2
-	state registry.State // the worst of its syncs
-	since time.Time      // of that state
-	older bool           // it may be older than since
-	why   string         // of what could not be read
+	state registry.State // worst state across its syncs
+	since time.Time      // when it entered that state
+	older bool           // the state may predate since
+	why   string         // reason for an unknown state
 	runs  runs
 
-	// Made when they are needed: most tags are never seen.
-	text string // where a word of a filter is looked for
+	// Built lazily, since most tags are never displayed.
+	text string // the text that filters search
 	in   string
 	on   []string
 }
 
 func (t *tag) Key() string { return t.name }
 
-// nowhere is the state of a tag that something runs and no registry has.
+// nowhere is the state of a tag that is running but not in any registry.
 const nowhere registry.State = "nowhere"
 
-// states are the states of tags, the worst first.
+// states lists the tag states, worst first.
 var states = []struct {
 	state registry.State
 	sign  sign
@@ -51,10 +51,10 @@ func rank(s registry.State) int {
 
 func (t *tag) sign() sign { return states[rank(t.state)].sign }
 
-// behind says that a sync has something to bring.
+// behind reports whether a tag in state s needs to be copied.
 func behind(s registry.State) bool { return s == registry.Gone || s == registry.Moved }
 
-// tagsOf makes the list of what the picture has.
+// tagsOf builds the tag rows from a snapshot's images.
 func tagsOf(im *impact.Images) []*tag {
 	all, out := make([]tag, len(im.Rows)), make([]*tag, len(im.Rows))
 	for i := range im.Rows {
@@ -63,7 +63,7 @@ func tagsOf(im *impact.Images) []*tag {
 		t.runs = count(t.Running)
 		if len(t.In) == 0 {
 			t.state = nowhere
-			if t.runs.gone == 0 { // it runs since the last look, so it was somewhere
+			if t.runs.gone == 0 { // started after the last comparison, so some registry had it
 				t.state = registry.Unknown
 			}
 		}
@@ -77,20 +77,20 @@ func tagsOf(im *impact.Images) []*tag {
 	return out
 }
 
-// nobody says in words that no registry has a tag.
+// nobody describes a tag that is not in any registry.
 func (t *tag) nobody() string {
 	if t.state == nowhere {
-		return "no registry has it"
+		return "not in any registry"
 	}
-	return "no registry had it when they were looked at last"
+	return "missing from all registries at the last check"
 }
 
-// runs is how what runs a tag compares with it.
+// runs counts a tag's containers by how their images compare with the registry's.
 type runs struct {
 	same, moved, gone, unknown int
-	digest                     string // of the worst of them
-	several                    bool   // which have more than one
-	production                 bool   // production runs what its registry lost or changed
+	digest                     string // digest of the worst case
+	several                    bool   // the worst cases have more than one digest
+	production                 bool   // production runs an image its registry lost or replaced
 }
 
 func count(list []registry.Run) (r runs) {
@@ -121,7 +121,8 @@ func count(list []registry.Run) (r runs) {
 	return r
 }
 
-// attention ranks tags, what is worst first: what production runs and cannot get again.
+// attention ranks tags by urgency. The most urgent run in production and can no longer be
+// pulled.
 func (t *tag) attention() float64 {
 	switch r := t.runs; {
 	case r.gone > 0 && r.production:
@@ -138,7 +139,8 @@ func (t *tag) attention() float64 {
 	return 4 + float64(rank(t.state))
 }
 
-// elsewhere says that a registry has another image than the source of the syncs.
+// elsewhere reports whether the column's registry has a different image than the sync's
+// source.
 func (s *Screen) elsewhere(t *tag, column int) bool {
 	c := t.Cells[column]
 	if !c.Known || c.Digest == "" {
@@ -152,8 +154,8 @@ func (s *Screen) elsewhere(t *tag, column int) bool {
 	return false
 }
 
-// missing says that a registry should have the tag: its source has it, or a container
-// runs it from there.
+// missing reports whether the column's registry should have the tag, because its source has
+// it or a container pulled it from there.
 func (s *Screen) missing(t *tag, column int) bool {
 	for _, r := range t.Running {
 		if r.Registry == s.images.Registries[column] && r.State == registry.RunsGone {
@@ -168,8 +170,8 @@ func (s *Screen) missing(t *tag, column int) bool {
 	return false
 }
 
-// digestCell is a tag at a registry: its digest, "-" where it is not, "?" where that
-// is not known, nothing where no sync looks.
+// digestCell shows a tag's digest in one registry: "-" if absent, "?" if unknown, and blank
+// if no sync covers it.
 func digestCell(s *Screen, t *tag, column int) kit.Cell {
 	theme, c := s.look.Theme, t.Cells[column]
 	switch {
@@ -187,7 +189,7 @@ func digestCell(s *Screen, t *tag, column int) kit.Cell {
 	return kit.Cell{Text: "  " + short(c.Digest)}
 }
 
-// runsCell says what the engines run of the tag, the worst first.
+// runsCell summarizes the containers that run the tag, showing the worst case.
 func runsCell(s *Screen, t *tag) kit.Cell {
 	n, r := len(t.Running), t.runs
 	what := short(r.digest)
@@ -197,7 +199,7 @@ func runsCell(s *Screen, t *tag) kit.Cell {
 	case what == "":
 		what = s.look.Theme.Glyph.Unknown
 	}
-	look, text := good, fmt.Sprintf("%d run it", n)
+	look, text := good, fmt.Sprintf("%d running", n)
 	switch {
 	case n == 0:
 		return kit.Cell{Text: "  -", Style: s.look.Theme.Dim}
@@ -214,23 +216,22 @@ func runsCell(s *Screen, t *tag) kit.Cell {
 	return look.cell(s.look.Theme, text)
 }
 
-// outdated says that a sync of the tag cannot be read now: what is shown is of then.
+// outdated reports whether any of the tag's syncs has stale data.
 func (s *Screen) outdated(t *tag) bool {
 	return slices.ContainsFunc(t.In, func(in registry.In) bool { return s.old[in.Sync.Sync] })
 }
 
-// compared says that one of the tag's syncs looks at a registry.
+// compared reports whether any of the tag's syncs covers the registry.
 func (s *Screen) compared(t *tag, at string) bool {
 	return slices.ContainsFunc(t.In, func(in registry.In) bool { return in.Sync.From.Registry == at || in.Sync.To.Registry == at })
 }
 
-// unread says that an engine that runs the tag was not read for a while: what it
-// runs is of then.
+// unread reports whether any engine that runs the tag has stale data.
 func (s *Screen) unread(t *tag) bool {
 	return slices.ContainsFunc(t.Running, func(r registry.Run) bool { return s.silent[r.Engine] })
 }
 
-// sinceText is for how long a state lasts, ">" where it may be longer.
+// sinceText formats how long a state has lasted, prefixed with ">" if it may be longer.
 func sinceText(since time.Time, older bool, now time.Time) string {
 	if since.IsZero() {
 		return ""
@@ -241,7 +242,8 @@ func sinceText(since time.Time, older bool, now time.Time) string {
 	return screen.Since(since, now)
 }
 
-// checked is when the tag was compared, of several syncs the oldest.
+// checked returns when the tag was last compared. With several syncs, it returns the oldest
+// time.
 func (t *tag) checked() (at time.Time) {
 	for _, in := range t.In {
 		if at.IsZero() || in.Repository.Checked.Before(at) {
@@ -251,7 +253,7 @@ func (t *tag) checked() (at time.Time) {
 	return at
 }
 
-// syncs names the syncs of the tag.
+// syncs returns the names of the tag's syncs.
 func (t *tag) syncs() string {
 	if t.in == "" {
 		names := make([]string, len(t.In))
@@ -263,7 +265,7 @@ func (t *tag) syncs() string {
 	return t.in
 }
 
-// engines are those that run the tag, each once.
+// engines returns the distinct engines that run the tag.
 func (t *tag) engines() []string {
 	if t.on == nil {
 		for _, r := range t.Running {
@@ -275,7 +277,7 @@ func (t *tag) engines() []string {
 	return t.on
 }
 
-// odds lists the tags that are not equal, by sync, what needs a human first.
+// odds groups the tags that differ by sync, worst first.
 func odds(all []*tag) map[string][]odd {
 	out := map[string][]odd{}
 	for _, x := range states[:len(states)-1] {
@@ -290,7 +292,7 @@ func odds(all []*tag) map[string][]odd {
 	return out
 }
 
-// odd is a tag that is not equal in a sync.
+// odd is a tag that differs between the two sides of a sync.
 type odd struct {
 	*tag
 	in registry.In
@@ -303,14 +305,13 @@ func tagText(t *tag) string {
 	return t.text
 }
 
-// has says that a registry or an engine has an image with that in its digest.
+// has reports whether the tag's digest in any registry or container contains digest.
 func (t *tag) has(digest string) bool {
 	return slices.ContainsFunc(t.Cells, func(c registry.Cell) bool { return strings.Contains(c.Digest, digest) }) ||
 		slices.ContainsFunc(t.Running, func(r registry.Run) bool { return strings.Contains(r.Digest, digest) })
 }
 
-// digestWord makes the test of a word that can be the beginning of a digest, as people
-// copy it from elsewhere.
+// digestWord returns a matcher if word looks like a pasted digest prefix, and nil otherwise.
 func digestWord(word string) func(*tag) bool {
 	hex, _ := strings.CutPrefix(word, "sha256:")
 	if len(hex) < 6 || strings.Trim(hex, "0123456789abcdef") != "" {

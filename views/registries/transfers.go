@@ -14,8 +14,8 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// transferLines is the page of what is on its way: every sync that moves, its runs,
-// the tags that are being copied and their blobs.
+// transferLines builds the Transfers page: each active sync with its runs, the tags being
+// copied, and their blobs.
 func (s *Screen) transferLines(w int) []string {
 	g := &page{t: s.look.Theme, w: w}
 	for _, p := range s.pairs.All() {
@@ -24,10 +24,10 @@ func (s *Screen) transferLines(w int) []string {
 		}
 	}
 	if len(g.lines) == 0 {
-		g.dim("nothing is on its way; y on a sync brings what its target is behind")
+		g.dim("no transfers; press y on a sync to copy missing tags")
 		for _, p := range s.pairs.All() {
 			if p.Activity != nil {
-				g.plain(p.Spec.Name, fmt.Sprintf("%s sent since this console was started", syncs.Size(p.Activity.Sent)))
+				g.plain(p.Spec.Name, fmt.Sprintf("%s sent since this console started", syncs.Size(p.Activity.Sent)))
 			}
 		}
 	}
@@ -58,11 +58,11 @@ func (s *Screen) moving(g *page, p *pair) {
 	if p.Flowing {
 		s.blobLines(g, p.Activity)
 	} else {
-		g.dim("no blob moves now that is seen from here; of a run of another process only the tags are")
+		g.dim("no blob transfers in this console; runs in other processes show tags only")
 	}
 }
 
-// barWidth is the width of a bar, without its figure.
+// barWidth returns the width of a progress bar, excluding its percentage.
 func (s *Screen) barWidth() int {
 	if s.w >= 120 {
 		return 30
@@ -70,10 +70,10 @@ func (s *Screen) barWidth() int {
 	return 12
 }
 
-// figure is the width of the figure behind a bar.
+// figure is the width of the percentage after a bar.
 const figure = 5
 
-// bar is a share with its figure; one that nobody knows has neither.
+// bar renders a progress bar and percentage, or placeholders if progress is unknown.
 func (s *Screen) bar(share float64, known bool) string {
 	t, w := s.look.Theme, s.barWidth()
 	if !known {
@@ -82,7 +82,7 @@ func (s *Screen) bar(share float64, known bool) string {
 	return t.Busy.Paint(t.Bar(share, w)) + fmt.Sprintf(" %3.0f%%", math.Floor(share*100))
 }
 
-// tagLines are the steps of a run that are under way or failed.
+// tagLines adds the run's running and failed steps.
 func (s *Screen) tagLines(g *page, p *pair, r *actions.RunRecord) {
 	for _, x := range r.Steps {
 		if x.Target.Scope != p.Spec.To {
@@ -95,16 +95,16 @@ func (s *Screen) tagLines(g *page, p *pair, r *actions.RunRecord) {
 		case x.Status == actions.Running && x.Total > 0:
 			g.line("   " + s.bar(float64(x.Done)/float64(x.Total), true) + "  " + name + " " + syncs.Size(x.Done) + " of " + syncs.Size(x.Total))
 		case x.Status == actions.Running:
-			g.line("   " + s.bar(0, false) + "  " + name + " reading its manifests")
+			g.line("   " + s.bar(0, false) + "  " + name + " reading manifests")
 		}
 	}
 }
 
-// blobRank puts first what moves.
+// blobRank sorts active transfers first.
 var blobRank = map[registry.TransferState]int{registry.Sending: 0, registry.Retrying: 1, registry.Waiting: 2, registry.Checking: 3}
 
-// blobLines are the blobs on the way, what moves first and then the oldest: what is
-// sent has a bar, the others say what they wait for.
+// blobLines adds the blob transfers, active ones first and then oldest first. Active
+// transfers get a progress bar; the rest show their state.
 func (s *Screen) blobLines(g *page, a *registry.Activity) {
 	t := s.look.Theme
 	list := slices.Clone(a.Transfers)
@@ -117,13 +117,13 @@ func (s *Screen) blobLines(g *page, a *registry.Activity) {
 	}
 	for i, x := range list {
 		if i == 0 {
-			g.line("   " + t.Dim.Paint(kit.Fit("BLOBS", s.barWidth()+figure+2, false, "")+kit.Fit("", 9, false, "")+kit.Fit("SIZE", 9, true, "")+"  OF"))
+			g.line("   " + t.Dim.Paint(kit.Fit("BLOBS", s.barWidth()+figure+2, false, "")+kit.Fit("", 9, false, "")+kit.Fit("SIZE", 9, true, "")+"  BLOB AND TAG"))
 		}
 		bar, style, left := strings.Repeat(" ", s.barWidth()+figure), t.Dim, ""
 		switch x.State {
 		case registry.Sending:
 			bar, style = s.bar(share(x), true), t.Busy
-			if a.Rate > 0 { // they share the line
+			if a.Rate > 0 { // the transfers share the bandwidth
 				left = "  " + kit.Age(time.Duration(float64(x.Size-x.Done)*float64(sending)/a.Rate*float64(time.Second))) + " left"
 			}
 		case registry.Retrying:

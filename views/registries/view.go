@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// lister is a page with a list.
+// lister is a page that holds a list.
 type lister interface {
 	Do(keymap.ID) bool
 	Type(tea.Msg) tea.Cmd
@@ -25,7 +25,7 @@ func newLists(s *Screen) (*pairList, *tagList, *pastList) {
 	return lists.New(s, &pairKind), lists.New(s, &tagKind), lists.New(s, &pastKind)
 }
 
-// list is the list of the page that is shown, nil for a page of text.
+// list returns the current page's list, or nil for a text page.
 func (s *Screen) list() lister {
 	if s.detail != nil || s.tab == transfersPage {
 		return nil
@@ -46,11 +46,11 @@ func (s *Screen) restyle() {
 	s.fill()
 }
 
-// leastPanel is the least height of the panel that is of any use.
+// leastPanel is the minimum useful height of the panel.
 const leastPanel = 4
 
-// fit shares the lines: below the list of syncs, which needs what it needs up to a
-// half, is the panel of the one under the cursor.
+// fit lays out the pages. The sync list takes up to half the height, and the panel gets the
+// rest.
 func (s *Screen) fit() {
 	if s.w <= 0 || s.h <= 0 {
 		return
@@ -67,8 +67,8 @@ func (s *Screen) fit() {
 	s.moves.Resize(s.w, max(1, h-1))
 }
 
-// fill makes the lines of what is text, so that a frame does not pay for them; lists
-// have theirs already.
+// fill renders the text panes ahead of time, so that View stays cheap. Lists render
+// themselves.
 func (s *Screen) fill() {
 	switch {
 	case s.w <= 0 || s.h <= 0:
@@ -100,7 +100,7 @@ func (s *Screen) View() string {
 	return s.exact(body)
 }
 
-// panelView is the panel of the sync under the cursor, in its height.
+// panelView renders the selected sync's panel at its allotted height.
 func (s *Screen) panelView() string {
 	t := s.look.Theme
 	p, ok := s.pairs.Current()
@@ -112,7 +112,7 @@ func (s *Screen) panelView() string {
 	return head + "\n" + strings.Join(kit.Lines(strings.Join(s.panelLines(p, s.w, s.panel-1), "\n"), s.w, s.panel-1), "\n")
 }
 
-// exact is the view in the size of the screen, also where there is hardly any room.
+// exact pads or crops view to the size of the screen, however small.
 func (s *Screen) exact(view string) string {
 	if strings.Count(view, "\n")+1 == s.h && s.w >= 8 {
 		return view

@@ -7,7 +7,7 @@ import (
 	"ringside/views/kit"
 )
 
-// sign is a state; every one has a glyph of its own.
+// A sign is a health state. Each has a distinct glyph.
 type sign uint8
 
 const (
@@ -25,7 +25,7 @@ func (s sign) look(t *kit.Theme) (string, kit.Style) {
 		[...]kit.Style{t.Good, t.Warn, t.Bad, t.Busy, t.Off, t.Unknown}[s]
 }
 
-// cell is the sign with a text behind it. What is well has no colour of its own.
+// cell renders the sign followed by text. Healthy cells are unstyled.
 func (s sign) cell(t *kit.Theme, text string) kit.Cell {
 	glyph, style := s.look(t)
 	if s == good {
@@ -34,7 +34,7 @@ func (s sign) cell(t *kit.Theme, text string) kit.Cell {
 	return kit.Cell{Text: glyph + " " + text, Style: style}
 }
 
-// short is the beginning of a digest without its kind, as people compare them.
+// short abbreviates a digest for display, without its algorithm.
 func short(digest string) string {
 	if i := strings.IndexByte(digest, ':'); i >= 0 {
 		digest = digest[i+1:]
@@ -49,7 +49,7 @@ func plural(n int, one string) string {
 	return fmt.Sprint(n, " ", one, "s")
 }
 
-// few names at most so many, and says how many more there are.
+// few joins up to most names and counts the rest.
 func few(names []string, most int) string {
 	if len(names) <= most {
 		return strings.Join(names, ", ")
@@ -57,14 +57,14 @@ func few(names []string, most int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
 }
 
-// tally is how many things are in a state.
+// A tally is the number of items in one state.
 type tally struct {
 	sign sign
 	n    int
 	word string
 }
 
-// tallies says how many things there are and how.
+// tallies formats the nonzero counts and the total.
 func tallies(t *kit.Theme, total int, list []tally) string {
 	var parts []string
 	for _, c := range list {
