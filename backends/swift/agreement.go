@@ -6,28 +6,28 @@ import (
 	"strings"
 )
 
-// Agreement is who has which version of a file that must be the same everywhere: a
-// ring, or swift.conf. Members are nodes by address and proxies as "proxy ADDRESS".
+// Agreement records who has which version of a file that must be identical everywhere: a
+// ring or swift.conf. Members are node addresses or "proxy ADDRESS".
 type Agreement struct {
 	Name       string // "object-1", "swift.conf"
-	Ours       string // MD5 of our own copy, "" when we have none
+	Ours       string // MD5 of our copy; "" if we have none
 	Groups     []Group
-	Missing    []string // need the file and have none; swift-recon calls that a match
-	Unreadable []string // have it and cannot read it
-	Unknown    []string // did not tell
+	Missing    []string // need the file but lack it; swift-recon counts these as matching
+	Unreadable []string // have the file but cannot read it
+	Unknown    []string // did not report
 }
 
-// Group is the members that have the same file.
+// Group is a set of members with identical copies of the file.
 type Group struct {
 	MD5     string
-	Version int // of the ring; 0 when that file is not known
+	Version int // ring version; 0 if unknown
 	Members []string
-	// Behind is how many versions it is behind the majority's, when both are known;
-	// negative when it is ahead. A change of the builder is one version.
+	// Behind is the number of versions it lags the majority by, if both are known, or
+	// negative if it is ahead. Each builder change is one version.
 	Behind int
 }
 
-// Majority is the file that most members have; nil when nobody told.
+// Majority returns the largest group, or nil if no member reported.
 func (a Agreement) Majority() *Group {
 	if len(a.Groups) == 0 {
 		return nil
@@ -35,13 +35,13 @@ func (a Agreement) Majority() *Group {
 	return &a.Groups[0]
 }
 
-// OursDiffers reports that our own copy is not what most members have.
+// OursDiffers reports whether our copy differs from the majority's.
 func (a Agreement) OursDiffers() bool {
 	return a.Ours != "" && len(a.Groups) > 0 && a.Groups[0].MD5 != a.Ours
 }
 
-// agreements compares the rings and swift.conf of all nodes and proxies. A node
-// needs the rings in which it has devices; a proxy needs all.
+// agreements compares the rings and swift.conf across all nodes and proxies. A node needs
+// only the rings it has devices in; a proxy needs them all.
 func (o *Overview) agreements() {
 	nodes := o.Rings.frameOf(o.Cluster).nodes
 	for _, r := range o.Rings.Rings {
@@ -77,7 +77,8 @@ func (o *Overview) agreements() {
 	o.markNodes()
 }
 
-// sum is what a member says of one file: whether it told, has it, and its MD5.
+// sum is a member's report on one file: whether it answered, whether it has the file, and
+// the MD5.
 type sum struct {
 	md5       string
 	told, has bool
@@ -109,7 +110,7 @@ func (a *Agreement) take(by map[string][]string, member string, needed bool, s s
 	}
 }
 
-// group orders the groups: the largest first, of equal ones ours, then the newest.
+// group builds the groups, largest first. Ties go to our copy, then to the newest.
 func (a *Agreement) group(by map[string][]string, versions map[string]int) {
 	for md5, members := range by {
 		a.Groups = append(a.Groups, Group{MD5: md5, Version: versions[md5], Members: members})
@@ -130,7 +131,7 @@ func (a *Agreement) group(by map[string][]string, versions map[string]int) {
 	}
 }
 
-// markNodes notes at each node what it has that others do not.
+// markNodes flags the nodes whose files differ from the majority's.
 func (o *Overview) markNodes() {
 	for _, a := range o.Files {
 		odd := map[string]bool{}

@@ -21,40 +21,39 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// API is what the cluster says through its proxy: what anybody may read, and with a
-// login the totals of that login's account. It is immutable once reported.
+// API is what the cluster reports through its proxy: its public capabilities and, with a
+// login, the account's totals. It is immutable once reported.
 type API struct {
 	Cluster  string
-	URL      string // "http://proxy:8080"; with Keystone from the catalogue
+	URL      string // "http://proxy:8080"; from the catalogue if using Keystone
 	Login    string // "admin:admin", "cloud archive"; "" without a login
 	Account  string // "AUTH_admin"; "" without a login
-	Insecure string // why the connection is not verified or the key not encrypted, "" when both are
+	Insecure string // why the connection is unverified or unencrypted; "" if secure
 
-	Version  string // of Swift at the proxy
+	Version  string // the proxy's Swift version
 	Policies []PolicyInfo
 	Features []string // sorted names of the proxy's middlewares: "bulk_delete", "slo"
-	MaxFile  int64    // largest object without segments, in bytes
+	MaxFile  int64    // maximum size of an unsegmented object, in bytes
 
-	Totals Seen[Totals] // of the account
+	Totals Seen[Totals] // for the whole account
 }
 
-// PolicyInfo is a storage policy as the proxy offers it, with the account's part in it.
+// PolicyInfo is a storage policy offered by the proxy.
 type PolicyInfo struct {
 	Name    string
 	Default bool
-	Totals  Totals // of the account; zero without a login
+	Totals  Totals // the account's usage of it; zero without a login
 }
 
-// Totals are the figures of an account or of its part in a policy. Swift updates
-// them behind the writes.
+// Totals is an account's usage, overall or for one policy. Swift updates it asynchronously.
 type Totals struct{ Containers, Objects, Bytes int64 }
 
 const (
 	apiEvery = time.Minute
-	apiLimit = 10 * time.Second // of one request; an account may have millions of containers
+	apiLimit = 10 * time.Second // per request; an account may have millions of containers
 )
 
-// api watches the API and does what an operator asks of it.
+// api polls the Swift API and makes calls on the operator's behalf.
 type api struct {
 	cluster *Cluster
 	refresh chan struct{}
@@ -67,7 +66,7 @@ func newAPI(c *Cluster) *api {
 
 func (a *api) watch(ctx context.Context, report func(fleet.Reading)) {
 	back := retry.Backoff{Min: 5 * time.Second, Max: time.Minute}
-	lasting := retry.Backoff{Min: time.Minute, Max: 10 * time.Minute} // failed logins are counted
+	lasting := retry.Backoff{Min: time.Minute, Max: 10 * time.Minute} // failed logins count against the account
 	for {
 		wait := pace(apiEvery)
 		switch t := TroubleOf(a.read(ctx, 3*apiLimit, report)); t {
@@ -91,8 +90,8 @@ func (a *api) watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// read asks once, within a limit, and reports. A proxy waits long for an account
-// server that hangs.
+// read polls the API once and reports the result. It needs a timeout because the proxy waits
+// a long time for a hung account server.
 func (a *api) read(ctx context.Context, limit time.Duration, report func(fleet.Reading)) error {
 	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, limit)
@@ -116,8 +115,8 @@ func (a *api) ask(ctx context.Context) (*API, error) {
 	if spec.Auth != nil {
 		err := a.session.do(ctx, "read the account", func(ctx context.Context, sc *gophercloud.ServiceClient) error {
 			out.URL, out.Account = storageURL(sc.Endpoint)
-			// GET and not HEAD: Swift 2.30 sends a stray chunk after the answer to a
-			// HEAD, which costs the connection.
+			// Use GET, not HEAD: Swift 2.30 sends a stray chunk after a HEAD response, which
+			// breaks the connection.
 			res, err := sc.Get(ctx, sc.Endpoint+"?limit=1&format=json", nil, &gophercloud.RequestOpts{OkCodes: []int{200, 204}, KeepResponseBody: true})
 			if err != nil {
 				return err
@@ -146,8 +145,7 @@ func (a *api) ask(ctx context.Context) (*API, error) {
 	return out, nil
 }
 
-// info reads what the proxy says of itself. With a login it is an extra: some
-// sites switch it off.
+// info reads the proxy's /info. With a login it is optional, since some sites disable it.
 func (a *api) info(ctx context.Context, out *API) error {
 	cl, err := a.session.http()
 	if err != nil {
@@ -159,14 +157,14 @@ func (a *api) info(ctx context.Context, out *API) error {
 	}
 	i, err := parseInfo(got.body)
 	if err != nil {
-		return a.cluster.fail("api", "GET "+out.URL+"/info", &reason{Garbled, "the answer is no Swift capabilities", "is that the proxy of a Swift cluster?"})
+		return a.cluster.fail("api", "GET "+out.URL+"/info", &reason{Garbled, "the response does not list Swift capabilities", "check that this is a Swift proxy"})
 	}
 	out.Version, out.Policies, out.Features, out.MaxFile = i.Version, i.Policies, i.Features, i.MaxFile
 	slices.Sort(out.Features)
 	return nil
 }
 
-// policyTotals reads the account's part in a policy from headers such as
+// policyTotals parses the account's usage of a policy from headers such as
 // X-Account-Storage-Policy-Gold-Bytes-Used.
 func policyTotals(h http.Header, policy string) Totals {
 	return totals(h, "X-Account-Storage-Policy-"+policy+"-")
@@ -180,7 +178,7 @@ func totals(h http.Header, prefix string) Totals {
 	return Totals{Containers: n("Container-Count"), Objects: n("Object-Count"), Bytes: n("Bytes-Used")}
 }
 
-// storageURL cuts "http://host:8080/v1/AUTH_x/" into the proxy and the account.
+// storageURL splits "http://host:8080/v1/AUTH_x/" into proxy and account.
 func storageURL(endpoint string) (proxy, account string) {
 	u, err := url.Parse(endpoint)
 	if err != nil {
@@ -190,14 +188,14 @@ func storageURL(endpoint string) (proxy, account string) {
 	return u.Scheme + "://" + u.Host, fleet.Clean(parts[len(parts)-1])
 }
 
-// ContainerTotals is one container of the account.
+// ContainerTotals is the usage of one container.
 type ContainerTotals struct {
 	Name           string
 	Objects, Bytes int64
 }
 
-// Containers lists containers of the account behind a name, in Swift's order, at
-// most limit (up to 10,000). The last name continues the list.
+// Containers lists up to limit (at most 10,000) of the account's containers that sort after
+// the given name. Pass the last name returned to get the next page.
 func (c *Cluster) Containers(ctx context.Context, after string, limit int) ([]ContainerTotals, error) {
 	var out []ContainerTotals
 	err := c.ask(ctx, "list containers", func(ctx context.Context, sc *gophercloud.ServiceClient) error {
@@ -217,20 +215,20 @@ func (c *Cluster) Containers(ctx context.Context, after string, limit int) ([]Co
 
 func (c *Cluster) hasLogin() error {
 	if c.api == nil || c.spec.Auth == nil {
-		return c.fail("api", "log in", &reason{BadLogin, "the cluster has no auth", `add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME} to it`})
+		return c.fail("api", "log in", &reason{BadLogin, "no auth is configured for the cluster", `add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME} to it`})
 	}
 	return nil
 }
 
-// Ping says what the API is, for "ringside check".
+// Ping queries the API once, for "ringside check".
 func (c *Cluster) Ping(ctx context.Context) (*API, error) {
 	if c.api == nil {
-		return nil, c.fail("api", "connect", &reason{Other, "the cluster has no proxy", ""})
+		return nil, c.fail("api", "connect", &reason{Other, "no proxy is configured for the cluster", ""})
 	}
 	return c.api.ask(ctx)
 }
 
-// insecure says why what is sent could be read or changed on the way.
+// insecure returns the reason traffic to at could be read or tampered with, or "".
 func (s *session) insecure(at string) string {
 	if at == "" {
 		return ""
@@ -242,25 +240,25 @@ func (s *session) insecure(at string) string {
 	ip := net.ParseIP(u.Hostname())
 	local := u.Hostname() == "localhost" || ip != nil && ip.IsLoopback()
 	if u.Scheme == "http" && s.cluster.spec.Auth != nil && !local {
-		return "plain HTTP: key, token and data can be read on the way"
+		return "plain HTTP: anyone on the network can read the key, token and data"
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return cmp.Or(insecure(s.cluster.spec, at), s.unverified)
 }
 
-// code puts an answer of the API that was not expected into words.
+// code explains an unexpected HTTP status from the API.
 func code(err error) error {
 	for _, row := range []struct {
 		status    int
 		trouble   Trouble
 		why, hint string
 	}{
-		{401, BadLogin, "the login was refused (401)", "check the credential's username and secret"},
-		{403, BadLogin, "not allowed (403)", "the user needs the admin role of its account"},
+		{401, BadLogin, "login refused (401)", "check the credential's username and secret"},
+		{403, BadLogin, "not allowed (403)", "the user needs the admin role on the account"},
 		{404, Rejected, "not found (404)", ""},
-		{412, Rejected, "refused (412)", "is that the proxy of a Swift cluster?"},
-		{503, Rejected, "the cluster cannot do that now (503)", "too few storage nodes answer, or the proxy does not reach its memcached"},
+		{412, Rejected, "refused (412)", "check that this is a Swift proxy"},
+		{503, Rejected, "service unavailable (503)", "too few storage nodes answer, or the proxy cannot reach memcached"},
 		{507, Rejected, "no space (507)", ""},
 	} {
 		if gophercloud.ResponseCodeIs(err, row.status) {
@@ -269,7 +267,7 @@ func code(err error) error {
 	}
 	var unexpected gophercloud.ErrUnexpectedResponseCode
 	if errors.As(err, &unexpected) {
-		return &reason{Rejected, fmt.Sprintf("answer %d", unexpected.Actual), ""}
+		return &reason{Rejected, fmt.Sprintf("unexpected status %d", unexpected.Actual), ""}
 	}
 	return err
 }

@@ -6,23 +6,23 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// Capacity is the room of the disks with a weight. Sizes are bytes of disk; Room in
-// Policies is bytes of data.
+// Capacity describes the space on disks with nonzero weight. Sizes are raw bytes on disk,
+// except in Policies, which counts bytes of user data.
 type Capacity struct {
-	Disks, Unknown    int   // disks with a weight, and those of them whose size is not known
-	Size, Used, Avail int64 // of the known
+	Disks, Unknown    int   // weighted disks, and how many of them have an unknown size
+	Size, Used, Avail int64 // summed over disks of known size
 	Fullest           *DeviceView
-	PerNode           int64 // mean size of the nodes whose disks are all known; 0 when there is none
+	PerNode           int64 // mean size of nodes whose disk sizes are all known; 0 if none
 	Policies          []Room
 }
 
-// Room is how much data a policy could take, if nothing else was written to its disks.
+// Room is how much data a policy could store if nothing else were written to its disks.
 type Room struct {
 	Policy   ring.Policy
-	Overhead float64 // bytes on disk for a byte of data: 3 for 3 replicas, 1.5 for 4+2
-	Total    int64   // of all its disks, empty, if data spread evenly: size / overhead
+	Overhead float64 // raw bytes per byte of data: 3 for 3 replicas, 1.5 for 4+2
+	Total    int64   // capacity if data were spread evenly: size / overhead
 	ring.Capacity
-	First *DeviceView // the disk that will be full first; nil when none is known
+	First *DeviceView // the disk that will fill up first; nil if unknown
 }
 
 func (o *Overview) capacity() Capacity {
@@ -88,21 +88,20 @@ func (o *Overview) room(p *PolicyView) Room {
 	return r
 }
 
-// Recovery is data on its way to where the rings want it: disks that hold less than
-// the others for their weight and fill (replaced, or just added), and disks that are
-// being drained. Recon tells no partition counts; these follow from bytes, so they
-// are estimates.
+// Recovery describes the data that still has to move to match the rings: onto new or
+// replaced disks, and off draining ones. Recon does not report partition counts, so they are
+// estimated from bytes.
 type Recovery struct {
 	Filling  []*DeviceView
 	Draining []*DeviceView
 	Parts    int64         // partitions still to move, estimated
-	Bytes    int64         // the same in bytes of disk
-	Rate     float64       // bytes a second at which that shrinks; negative when it grows
-	Over     time.Duration // what Rate was measured over; zero: not known yet
+	Bytes    int64         // raw bytes still to move
+	Rate     float64       // bytes per second by which Bytes shrinks; negative if it grows
+	Over     time.Duration // period over which Rate was measured; zero if not known yet
 }
 
-// Left is the time until the data is where it belongs, at the present rate; ok is
-// false when it does not shrink or nobody can tell.
+// Left estimates the time until recovery completes at the current rate. ok is false if it is
+// not progressing or the rate is unknown.
 func (r Recovery) Left() (d time.Duration, ok bool) {
 	if r.Bytes == 0 || r.Over == 0 || r.Rate <= 0 {
 		return 0, false
@@ -117,7 +116,7 @@ func (r Recovery) Left() (d time.Duration, ok bool) {
 func (o *Overview) recovery() {
 	r := &o.Recovery
 	rated := false
-	var usedOfAll float64 // bytes of disk for each replica of a partition
+	var usedOfAll float64 // with replicas, gives the raw bytes per partition replica
 	var replicas float64
 	for _, d := range o.Devices {
 		if _, ok := d.Fullness(); ok && d.State == DeviceOK && d.Weight > 0 && !d.below(fillingBelow) {
@@ -143,7 +142,7 @@ func (o *Overview) recovery() {
 		default:
 			continue
 		}
-		if !rated || pace.Over < r.Over { // one that is not known makes the sum unknown
+		if !rated || pace.Over < r.Over { // one unknown rate makes the sum unknown
 			r.Over, rated = pace.Over, true
 		}
 	}

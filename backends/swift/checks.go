@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// check is one question to a node and where its answer goes. Cheap ones are asked
-// often; those that touch the data disks, or read every ring file, less so.
+// A check is one recon request to a node, and how to store its result. Cheap checks run
+// often; those that touch the data disks or read every ring file run less often.
 type check struct {
 	path  string
 	every time.Duration
-	read  func(*reader, []byte) error // puts an answer into the facts
-	fail  func(*Node, error)          // notes why there is none, beside what was known before
+	read  func(*reader, []byte) error // stores a response in the facts
+	fail  func(*Node, error)          // records an error, keeping the previous value
 
-	// disks: the server touches the data disks in its own thread, so a dying disk
-	// can hold the answer back although the node is well.
+	// disks is set if the server touches the data disks while handling the request, so that
+	// a failing disk can stall it on a healthy node.
 	disks  bool
-	kind   Kind // only for nodes with such a server; "" for all
-	ec     bool // only when a policy is erasure-coded
-	looked bool // only while somebody looks at the node
+	kind   Kind // only for nodes with this kind of server; "" for all
+	ec     bool // only if a policy is erasure-coded
+	looked bool // only while the node's detail view is open
 }
 
 func (c check) ofDisks() check    { c.disks = true; return c }
@@ -26,17 +26,17 @@ func (c check) only(k Kind) check { c.kind = k; return c }
 func (c check) whenEC() check     { c.ec = true; return c }
 func (c check) whenLooked() check { c.looked = true; return c }
 
-// reader puts answers into the facts of one node.
+// reader stores responses in one node's facts.
 type reader struct {
 	node *Node
-	at   time.Time     // when the answer was read
-	skew time.Duration // of the node's clock
+	at   time.Time     // when the response was read
+	skew time.Duration // the node's clock skew
 	past *past
 	hear func(ringMD5 map[string]string)
 }
 
-// ask makes the check for one field of the facts. An answer that cannot be read
-// keeps what was known before.
+// ask returns the check for one field of the facts. If a response cannot be parsed, the
+// field keeps its previous value.
 func ask[T any](path string, every time.Duration, of func(*Node) *Seen[T], parse func(*reader, []byte) (T, bool, error)) check {
 	return check{path: path, every: every,
 		read: func(r *reader, b []byte) error {
@@ -50,14 +50,14 @@ func ask[T any](path string, every time.Duration, of func(*Node) *Seen[T], parse
 	}
 }
 
-// asKind is ask for facts that each kind of server has.
+// asKind is like ask, for facts that exist once per kind of server.
 func asKind[T any](path string, every time.Duration, of func(*Node) *PerKind[T], k Kind, parse func([]byte, Kind, time.Duration) (T, bool, error)) check {
 	return ask(path+"/"+string(k), every, func(n *Node) *Seen[T] { return of(n).Of(k) },
 		func(r *reader, b []byte) (T, bool, error) { return parse(b, k, r.skew) }).only(k)
 }
 
-// plain is a parser that needs nothing but the answer, skewed one that needs the
-// node's clock.
+// plain adapts a parser that needs only the response. skewed adapts one that also needs the
+// node's clock skew.
 func plain[T any](parse func([]byte) (T, bool, error)) func(*reader, []byte) (T, bool, error) {
 	return func(_ *reader, b []byte) (T, bool, error) { return parse(b) }
 }
@@ -67,13 +67,12 @@ func skewed[T any](parse func([]byte, time.Duration) (T, bool, error)) func(*rea
 }
 
 const (
-	livenessEvery = 20 * time.Second // the longest a node is not asked anything
-	serversEvery  = 15 * time.Second // whether each of a node's ports still answers: with every sweep
-	relinkEvery   = 15 * time.Second // the relinker, while a partition power changes
+	livenessEvery = 20 * time.Second // maximum time between requests to a node
+	serversEvery  = 15 * time.Second // for probing each of a node's ports; in effect, every sweep
+	relinkEvery   = 15 * time.Second // for the relinker, during a partition power change
 )
 
-// checks in the order of a sweep. The liveness question, "time", goes before each
-// sweep.
+// checks lists the checks in sweep order. The liveness probe, "time", precedes each sweep.
 var checks = func() []check {
 	const often, usual, rare = 20 * time.Second, 45 * time.Second, 2 * time.Minute
 	replicationOf := func(n *Node) *PerKind[Replication] { return &n.Replication }
@@ -107,8 +106,8 @@ var checks = func() []check {
 	}
 }()
 
-// pace is the time until a check is due again, a seventh more or less, so that two
-// hundred nodes do not stay in step.
+// pace returns every with up to a seventh of jitter either way, so that hundreds of nodes
+// are not polled in lockstep.
 func pace(every time.Duration) time.Duration {
 	return every - every/7 + rand.N(2*every/7)
 }

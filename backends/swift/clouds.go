@@ -16,9 +16,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// cloudFiles reads clouds.yaml and the files beside it where OpenStack's own client
-// looks for them. They say where we log in, so a stranger's is refused, and the
-// library opens none by itself.
+// cloudFiles reads clouds.yaml and its companion files from the locations OpenStack's client
+// uses. They determine where credentials are sent, so untrusted files are rejected and the
+// library is never left to open any itself.
 func cloudFiles(getenv func(string) string) ([]clouds.ParseOption, error) {
 	places := func(name string) []string {
 		own := filepath.Dir(filepath.Dir(fleet.UserFile(getenv)))
@@ -33,7 +33,7 @@ func cloudFiles(getenv func(string) string) ([]clouds.ParseOption, error) {
 		return nil, err
 	}
 	if path == "" {
-		return nil, fmt.Errorf("there is no %s", fleet.Clean(strings.Join(main, ", no ")))
+		return nil, fmt.Errorf("not found: %s", fleet.Clean(strings.Join(main, ", ")))
 	}
 	beside, secure, err := firstOwn([]string{filepath.Join(filepath.Dir(path), "secure.yaml")})
 	if err != nil {
@@ -58,8 +58,8 @@ func cloudFiles(getenv func(string) string) ([]clouds.ParseOption, error) {
 	return options, nil
 }
 
-// trusted lists the certificates and keys that clouds name. The library looks for relative
-// ones in the current directory, as OpenStack's own client does.
+// trusted returns the certificate and key files that the clouds refer to. Like OpenStack's
+// client, the library resolves relative paths against the current directory.
 func trusted(texts ...[]byte) (files []string) {
 	type cloud struct{ CACert, Cert, Key string }
 	for _, text := range texts {
@@ -67,7 +67,7 @@ func trusted(texts ...[]byte) (files []string) {
 			Clouds map[string]cloud
 			Public map[string]cloud `yaml:"public-clouds"`
 		}
-		_ = yaml.Unmarshal(text, &all) // the library says what is wrong with it
+		_ = yaml.Unmarshal(text, &all) // the library reports syntax errors
 		for _, c := range slices.Concat(slices.Collect(maps.Values(all.Clouds)), slices.Collect(maps.Values(all.Public))) {
 			files = append(files, c.CACert, c.Cert, c.Key)
 		}
@@ -75,7 +75,7 @@ func trusted(texts ...[]byte) (files []string) {
 	return files
 }
 
-// firstOwn reads the first file that is there; without one, path is "".
+// firstOwn reads the first of places that exists. If none does, path is "".
 func firstOwn(places []string) (path string, text []byte, err error) {
 	for _, path := range places {
 		if text, err := fleet.ReadOwn(path); !errors.Is(err, fs.ErrNotExist) {

@@ -13,34 +13,34 @@ import (
 )
 
 const (
-	defaultLimit = 2 * time.Second // of one question to a node
-	// maxProbes is how many nodes of one cluster are asked at the same time whether
-	// they live, maxSweeps how many of those that do are asked for the rest: so few
-	// that on a busy machine none has to wait for us, which would look like silence.
-	// One that lets us wait for givesWay does not count any more.
+	defaultLimit = 2 * time.Second // timeout for one request to a node
+	// maxProbes limits concurrent liveness probes per cluster, and maxSweeps concurrent
+	// sweeps of live nodes. The limits keep a busy machine from delaying responses, which
+	// would make nodes look silent. A request that takes longer than givesWay gives up its
+	// slot.
 	maxProbes = 256
 	maxSweeps = 32
 	givesWay  = 250 * time.Millisecond
 )
 
-// Cluster is one Swift cluster: a watch.Source (with Look and Refresh), and what an
-// operator asks for. Its methods may be called from any goroutine; every error they
-// return is an *fleet.Error.
+// Cluster is a client for one Swift cluster. It implements watch.Source, including Look and
+// Refresh, and makes calls on the operator's behalf. Its methods are safe for concurrent
+// use, and every error they return is a *fleet.Error.
 type Cluster struct {
 	fleet   *fleet.Fleet
 	spec    fleet.Cluster
-	ssh     fleet.SSH // where the ring files are, when they are not here
+	ssh     fleet.SSH // host with the ring files, if they are remote
 	login   *fleet.Credential
-	storage *http.Client // to nodes
+	storage *http.Client // for storage nodes
 	proxies []*proxy
-	api     *api // nil when there is neither proxy nor login
+	api     *api // nil without a proxy or a login
 	rings   *ringWatch
 	memory  *memory
 	probes  chan struct{}
 	sweeps  chan struct{}
 
 	mu     sync.Mutex
-	nodes  map[string]*running // by name, of the running Watch
+	nodes  map[string]*running // the nodes that Watch is polling, by name
 	looked []string
 }
 
@@ -50,7 +50,7 @@ type running struct {
 	stop context.CancelFunc
 }
 
-// New prepares a cluster of a fleet; nothing is opened before the first call.
+// New returns a Cluster for spec. It does not open any connections.
 func New(f *fleet.Fleet, spec fleet.Cluster) *Cluster {
 	c := &Cluster{fleet: f, spec: spec, storage: newClient(nil, recon), probes: make(chan struct{}, maxProbes), sweeps: make(chan struct{}, maxSweeps), memory: &memory{}, nodes: map[string]*running{}}
 	if spec.Rings.SSH != "" {
@@ -71,23 +71,21 @@ func New(f *fleet.Fleet, spec fleet.Cluster) *Cluster {
 	return c
 }
 
-// Spec returns the cluster as the fleet names it.
+// Spec returns the cluster's configuration.
 func (c *Cluster) Spec() fleet.Cluster { return c.spec }
 
-// Name is the name of the source, "swift/objects". Its readings have names of their
-// own below it.
+// Name returns the source name, such as "swift/objects". Readings use names nested under it.
 func (c *Cluster) Name() string { return Source(c.spec.Name) }
 
-// Source, RingsSource, APISource, NodeSource and ProxySource name the readings of a
-// cluster.
+// Source, RingsSource and APISource return the names of a cluster's readings.
 func Source(cluster string) string      { return "swift/" + cluster }
 func RingsSource(cluster string) string { return Source(cluster) + "/rings" }
 func APISource(cluster string) string   { return Source(cluster) + "/api" }
 
-// NodeSource names the readings of a node, by its address in the rings.
+// NodeSource returns the name of a node's readings, given its ring address.
 func NodeSource(cluster, node string) string { return Source(cluster) + "/node/" + node }
 
-// ProxySource names the readings of a proxy, by its URL in the fleet.
+// ProxySource returns the name of a proxy's readings, given its configured URL.
 func ProxySource(cluster, url string) string {
 	_, address, _ := strings.Cut(url, "://")
 	return Source(cluster) + "/proxy/" + address
@@ -95,7 +93,7 @@ func ProxySource(cluster, url string) string {
 
 func (c *Cluster) nodeSource(node string) string { return NodeSource(c.spec.Name, node) }
 
-// limit is how long one answer may take.
+// limit returns the timeout for one request.
 func (c *Cluster) limit() time.Duration {
 	if t := c.spec.Recon.Timeout; t > 0 {
 		return t
@@ -103,7 +101,7 @@ func (c *Cluster) limit() time.Duration {
 	return defaultLimit
 }
 
-// enter takes one of the places, and returns how to leave it; nil when ctx is done.
+// enter acquires a slot and returns a function that releases it, or nil if ctx is done.
 func enter(ctx context.Context, places chan struct{}) (leave func()) {
 	select {
 	case places <- struct{}{}:
@@ -118,8 +116,8 @@ func enter(ctx context.Context, places chan struct{}) (leave func()) {
 	}
 }
 
-// Watch reports the rings, every node, every proxy and the API, each at its own
-// pace, until ctx is done. The nodes are those that the rings name.
+// Watch polls the rings, nodes, proxies and API, each on its own schedule, until ctx is
+// done. It takes the list of nodes from the rings.
 func (c *Cluster) Watch(ctx context.Context, report func(fleet.Reading)) {
 	var wg sync.WaitGroup
 	start := func(what string, f func()) {
@@ -151,7 +149,7 @@ func (c *Cluster) Watch(ctx context.Context, report func(fleet.Reading)) {
 	c.mu.Unlock()
 }
 
-// setNodes starts the nodes that are new in the rings and stops those that are gone.
+// setNodes starts polling nodes added to the rings and stops polling removed ones.
 func (c *Cluster) setNodes(ctx context.Context, r *Rings, start func(*node, context.Context)) {
 	places := r.places(c.spec)
 	c.mu.Lock()
@@ -175,8 +173,8 @@ func (c *Cluster) setNodes(ctx context.Context, r *Rings, start func(*node, cont
 	}
 }
 
-// Look says which nodes are on screen in detail: their memory and sockets are read
-// as well.
+// Look sets the nodes whose details are on screen. Their memory and socket statistics are
+// polled too.
 func (c *Cluster) Look(nodes []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -189,7 +187,7 @@ func (c *Cluster) Look(nodes []string) {
 	}
 }
 
-// Refresh asks everything again now, silent nodes as well.
+// Refresh polls everything immediately, including silent nodes.
 func (c *Cluster) Refresh() {
 	token(c.rings.refresh)
 	for _, p := range c.proxies {
@@ -205,22 +203,21 @@ func (c *Cluster) Refresh() {
 	}
 }
 
-// onceLimit bounds a single look: the rings may come over ssh.
+// onceLimit is the timeout for Read. It allows for fetching the rings over ssh.
 const onceLimit = 20 * time.Second
 
-// Read is Sweep for who takes its errors from the readings.
+// Read is like Sweep, for callers that get their errors from the readings.
 func (c *Cluster) Read(ctx context.Context, report func(fleet.Reading)) {
 	ctx, cancel := fleet.Within(ctx, onceLimit)
 	defer cancel()
 	_ = c.Sweep(ctx, report)
 }
 
-// Sweep reads everything once, side by side, and reports it as Watch does: the
-// rings, then every node, the proxies and the API. It returns when all have answered
-// or failed: a little over the time limit of a node when some hang, which is also
-// all that the API is given. The error is
-// that of the rings, without which there are no nodes to ask. It shares nothing with
-// a Watch but what is remembered: changes are told from that.
+// Sweep reads everything once, concurrently, and reports it as Watch does. It returns when
+// every node, proxy and the API has answered or failed. If some hang, that takes slightly
+// longer than the node timeout, which also limits the API. It returns an error only if the
+// rings cannot be read, since they list the nodes. It shares nothing with Watch except the
+// saved history used to detect changes.
 func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
 	path := c.memory.path
 	c = New(c.fleet, c.spec)
@@ -229,7 +226,7 @@ func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
 	c.memory.load()
 	err := c.sweep(ctx, report)
 	c.remember()
-	if err == nil && c.spec.Rings.SSH == "" && c.rings.heardMore() { // versions of the rings that nodes have
+	if err == nil && c.spec.Rings.SSH == "" && c.rings.heardMore() { // identify the ring versions that nodes reported
 		_, err = c.rings.read(ctx, report)
 	}
 	return err
@@ -258,7 +255,7 @@ func (c *Cluster) sweep(ctx context.Context, report func(fleet.Reading)) error {
 	return nil
 }
 
-// remember writes down what the nodes said.
+// remember saves the nodes' history.
 func (c *Cluster) remember() {
 	if r := c.rings.seen(); r != nil {
 		c.memory.save(r, r.places(c.spec))
@@ -283,13 +280,13 @@ func token(c chan struct{}) {
 	}
 }
 
-// Set is the clusters of a fleet, by name.
+// Set holds a fleet's clusters by name.
 type Set struct {
 	clusters []*Cluster
 	byName   map[string]*Cluster
 }
 
-// NewSet prepares the clusters of a fleet; nothing is opened before the first call.
+// NewSet returns the clusters of f. It does not open any connections.
 func NewSet(f *fleet.Fleet) *Set {
 	s := &Set{byName: map[string]*Cluster{}}
 	for _, spec := range f.Clusters {
@@ -300,8 +297,8 @@ func NewSet(f *fleet.Fleet) *Set {
 	return s
 }
 
-// Cluster finds a cluster by its name in the fleet.
+// Cluster returns the cluster with the given name.
 func (s *Set) Cluster(name string) (*Cluster, bool) { c, ok := s.byName[name]; return c, ok }
 
-// All returns the clusters in the order of the fleet.
+// All returns the clusters in configuration order.
 func (s *Set) All() []*Cluster { return s.clusters }

@@ -6,21 +6,20 @@ import (
 	"time"
 )
 
-// DeviceState is what is known of one disk of the rings.
+// DeviceState is the state of a disk listed in the rings.
 type DeviceState string
 
-// Device states. Silent is a disk of a node that does not answer; NotKnown one that
-// nobody could tell about.
+// Device states. NotKnown means that there is no usable report on the disk.
 const (
 	DeviceOK  DeviceState = "ok"
-	Unmounted DeviceState = "unmounted" // the directory is there, no disk on it
-	Faulty    DeviceState = "faulty"    // asking for it gave an I/O error
-	Absent    DeviceState = "absent"    // not even a directory: recon never mentions it
+	Unmounted DeviceState = "unmounted" // the directory exists but nothing is mounted on it
+	Faulty    DeviceState = "faulty"    // accessing it caused an I/O error
+	Absent    DeviceState = "absent"    // the directory is missing, so recon never mentions it
 	DeviceOff DeviceState = "silent"    // its node is down
 	NotKnown  DeviceState = "unknown"
 )
 
-// up is the state as a plain State.
+// up reduces s to a State.
 func (s DeviceState) up() State {
 	switch s {
 	case DeviceOK:
@@ -31,44 +30,44 @@ func (s DeviceState) up() State {
 	return Down
 }
 
-// DeviceView is one disk: what the rings have on it, and what its node says.
+// DeviceView combines a disk's ring entries with its node's reports.
 type DeviceView struct {
 	Node   *NodeView
 	Name   string   // "sdb1"
-	In     []Member // shared: not to be changed
+	In     []Member // shared; must not be modified
 	State  DeviceState
 	Why    string
-	Usage  *Usage    // last known, nil when there is none
+	Usage  *Usage    // last known; nil if never read
 	UsedAt time.Time // when Usage was read
 
-	Weight   float64 // the largest of the rings
-	Parts    int     // replicas of all rings
+	Weight   float64 // highest weight in any ring
+	Parts    int     // replicas across all rings
 	Draining bool    // weight 0 in every ring
-	// Expected is how much it should hold by its weight, as the other disks of the
-	// cluster are; 0 when that cannot be said.
+	// Expected is how many bytes it should hold given its weight, judging by the other
+	// disks, or 0 if that is unknown.
 	Expected int64
-	// Data says whether it has what the rings put on it: Up, Down when it is still to get
-	// it, Unknown when nobody can tell.
+	// Data is Up if the disk has the data the rings assign to it, Down if it is still
+	// waiting for that data, and Unknown otherwise.
 	Data State
 }
 
-// Member is a device's place in one ring.
+// Member is a device's entry in one ring.
 type Member struct {
 	Ring   string // "account", "object-1"
 	ID     int
 	Port   int
 	Kind   Kind
 	Weight float64
-	Parts  int // replicas of this ring
+	Parts  int // replicas in this ring
 }
 
-// ID names the device in the cluster: "10.0.0.17/sdb1".
+// ID returns the device's unique name in the cluster: "10.0.0.17/sdb1".
 func (d *DeviceView) ID() string { return d.Node.Name + "/" + d.Name }
 
-// Label names the device by its host: "sw017/sdb1".
+// Label returns the device's display name: "sw017/sdb1".
 func (d *DeviceView) Label() string { return d.Node.Label() + "/" + d.Name }
 
-// Fullness is the used part of the disk, 0 to 1; ok is false when it is not known.
+// Fullness returns the fraction of the disk in use. ok is false if it is unknown.
 func (d *DeviceView) Fullness() (part float64, ok bool) {
 	if d.Usage == nil || !d.Usage.Mounted || d.Usage.Size <= 0 {
 		return 0, false
@@ -76,8 +75,8 @@ func (d *DeviceView) Fullness() (part float64, ok bool) {
 	return float64(d.Usage.Used) / float64(d.Usage.Size), true
 }
 
-// Full is in how much time the disk is full at its present pace. One that gets its data
-// back will stop at its share.
+// Full estimates the time until the disk is full at its current rate. A refilling disk has
+// no estimate, since it will stop at its share.
 func (d *DeviceView) Full() (in time.Duration, ok bool) {
 	if d.Usage == nil || !d.Usage.Mounted || d.Filling() {
 		return 0, false
@@ -85,22 +84,21 @@ func (d *DeviceView) Full() (in time.Duration, ok bool) {
 	return d.Usage.Pace.Full(d.Usage.Avail)
 }
 
-// Leftover reports a disk that should be empty, and is not: weight 0 and still with
-// replicas, or drained in the rings and still with data.
+// Leftover reports whether a zero-weight disk still has replicas or data.
 func (d *DeviceView) Leftover() bool {
 	part, ok := d.Fullness()
 	return d.Draining && (d.Parts > 0 || ok && part > 0.02) // an empty XFS is not quite empty
 }
 
-// Stray is something below /srv/node that no ring knows: a leftover of a removed
-// device, a directory of the system such as lost+found, or a slip in a ring.
+// Stray is an entry under /srv/node that is not in any ring: a leftover from a removed
+// device, a system directory such as lost+found, or a mistake in a ring.
 type Stray struct {
 	Node    *NodeView
 	Name    string
 	Mounted bool // a file system is mounted there
 }
 
-// devices joins the rings' devices with what their nodes say.
+// devices joins the rings' devices with their nodes' reports.
 func (o *Overview) devices() {
 	o.MountCheckOff = o.mountCheckOff()
 	for i, f := range o.Rings.frameOf(o.Cluster).nodes {
@@ -118,7 +116,7 @@ func (o *Overview) devices() {
 	o.expect()
 }
 
-// mountCheckOff reports a cluster in which no disk is mounted anywhere.
+// mountCheckOff reports whether no disk is mounted anywhere in the cluster.
 func (o *Overview) mountCheckOff() bool {
 	known, mounted := 0, 0
 	for _, n := range o.Nodes {
@@ -135,7 +133,7 @@ func (o *Overview) mountCheckOff() bool {
 	return known > 1 && mounted == 0
 }
 
-// join says what is known of one device.
+// join sets the device's usage and state from its node's reports.
 func (d *DeviceView) join(mountCheckOff bool) {
 	n := d.Node
 	if f := n.Facts; f != nil {
@@ -154,8 +152,8 @@ func (d *DeviceView) join(mountCheckOff bool) {
 	}
 }
 
-// said is what a node that answers says of one of its disks: the newest of its
-// answers that mentions it counts.
+// said returns the disk's state as reported by its node, which must be up. The latest report
+// that mentions the disk wins.
 func (d *DeviceView) said(mountCheckOff bool) (DeviceState, string) {
 	f := d.Node.Facts
 	dirs := f.Directories
@@ -165,7 +163,7 @@ func (d *DeviceView) said(mountCheckOff bool) (DeviceState, string) {
 	case dirs.Known() && !dirs.Value.Readable:
 		return NotKnown, "the node cannot list " + dirs.Value.Root
 	case dirs.Known() && !slices.Contains(dirs.Value.Names, d.Name):
-		return Absent, "there is no " + dirs.Value.Root + "/" + d.Name
+		return Absent, "missing directory " + dirs.Value.Root + "/" + d.Name
 	}
 	var at time.Time
 	state, why := NotKnown, cmp.Or(f.Unmounted.Why(), "not read yet")
@@ -194,7 +192,7 @@ func mountState(fault string) (DeviceState, string) {
 	return Unmounted, "nothing is mounted there"
 }
 
-// strays are what a node has below /srv/node and no ring knows.
+// strays records the entries under a node's /srv/node that are not in any ring.
 func (o *Overview) strays(n *NodeView) {
 	if n.Facts == nil || !n.Facts.Directories.Known() {
 		return
@@ -208,8 +206,8 @@ func (o *Overview) strays(n *NodeView) {
 	}
 }
 
-// expect says how much each disk should hold: the median of what a unit of weight
-// holds, times the disk's weight. It takes at least four disks to know what is usual.
+// expect sets each disk's Expected to its weight times the median usage per unit of weight.
+// It needs at least four disks for a meaningful median.
 func (o *Overview) expect() {
 	var perWeight []float64
 	for _, d := range o.Devices {

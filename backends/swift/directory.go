@@ -17,12 +17,12 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// directory is ring files on this machine.
+// directory is a store for ring files on the local machine.
 type directory struct {
 	path string
-	conf string // path of swift.conf, "" for the one beside the rings
+	conf string // path of swift.conf; "" means next to the rings
 
-	sums map[string]backup // of files in backups/ that were read, by path
+	sums map[string]backup // cache for files in backups/, by path
 }
 
 type backup struct {
@@ -45,12 +45,12 @@ func (d *directory) list(context.Context) ([]file, error) {
 		}
 		info, err := os.Stat(filepath.Join(d.path, e.Name())) // follows links
 		if err != nil || !info.Mode().IsRegular() {
-			continue // it went away just now; a ring that is missing is told by absence
+			continue // just removed; a missing ring is detected by its absence
 		}
 		out = append(out, file{e.Name(), stamp(info), info.ModTime()})
 	}
 	if info, err := os.Stat(d.confPath()); err == nil && info.Mode().IsRegular() {
-		if f, err := os.Open(d.confPath()); err == nil { // readable by us
+		if f, err := os.Open(d.confPath()); err == nil { // only if readable
 			f.Close()
 			out = append(out, file{confName, stamp(info), info.ModTime()})
 		}
@@ -58,7 +58,7 @@ func (d *directory) list(context.Context) ([]file, error) {
 	return out, nil
 }
 
-// stamp changes when a file is replaced, written to, or given to others to read.
+// stamp returns a value that changes when a file is replaced, written to or chmodded.
 func stamp(info os.FileInfo) string {
 	return fmt.Sprint(info.Size(), " ", info.ModTime().UnixNano(), " ", info.Mode())
 }
@@ -84,9 +84,9 @@ func readLimited(path string) (data []byte, changed time.Time, err error) {
 	return data, changed, err
 }
 
-// asDeployed is a backup as the ring file was that was deployed. Both are written
-// with the same bytes but for the file name in the gzip header (RFC 1952), which a
-// backup has with its time in front: "1795392131.object.ring".
+// asDeployed converts a backup to the exact bytes of the deployed ring file. They differ
+// only in the file name in the gzip header (RFC 1952), which in a backup has a timestamp
+// prefix: "1795392131.object.ring".
 func asDeployed(data []byte) []byte {
 	const header, named, others = 10, 1 << 3, 1<<1 | 1<<2 // FNAME; FHCRC, FEXTRA
 	if len(data) < header || data[3]&named == 0 || data[3]&others != 0 {
@@ -104,11 +104,11 @@ func asDeployed(data []byte) []byte {
 	return append(out, data[header+end:]...)
 }
 
-// maxBackups is how many of the newest backups of one ring are searched.
+// maxBackups is how many recent backups of each ring are searched.
 const maxBackups = 50
 
-// backup finds the version of a ring file by its MD5 in backups/, where
-// swift-ring-builder keeps what it wrote: "1795392131.object.ring.gz".
+// backup finds a ring's version by searching for its MD5 in backups/, where
+// swift-ring-builder keeps copies such as "1795392131.object.ring.gz".
 func (d *directory) backup(name, sum string) (version int, found bool) {
 	files, _ := filepath.Glob(filepath.Join(d.path, "backups", "*."+name+".ring.gz"))
 	slices.SortFunc(files, func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(b, a)) }) // newest first

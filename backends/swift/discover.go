@@ -7,11 +7,11 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Usual is where a machine of a cluster has its ring files.
+// Usual is the default directory for ring files.
 const Usual = "/etc/swift"
 
-// Discover finds the cluster that this machine belongs to: one whose ring files are
-// in the directory. OS_CLOUD, when it is set, says how to log in.
+// Discover returns the cluster this machine belongs to, if dir contains ring files. If
+// OS_CLOUD is set, it selects the login.
 func Discover(dir string, getenv func(string) string) []fleet.Cluster {
 	entries, err := os.ReadDir(dir)
 	if err != nil || !slices.ContainsFunc(entries, func(e os.DirEntry) bool { return isRing(e.Name()) }) {

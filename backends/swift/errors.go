@@ -14,24 +14,24 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Trouble is a kind of failure of a cluster.
+// Trouble is a category of failure.
 type Trouble = fleet.Trouble
 
-// Troubles.
+// Failure categories.
 const (
-	Silent      Trouble = "silent"      // connects or not, but does not answer in time
-	Refused     Trouble = "refused"     // the host is up and nothing listens
-	Unreachable Trouble = "unreachable" // no route, no such name
+	Silent      Trouble = "silent"      // timed out, while connecting or after
+	Refused     Trouble = "refused"     // the host is up but nothing is listening
+	Unreachable Trouble = "unreachable" // no route, or no such host
 	BadTLS      Trouble = "TLS"
-	BadLogin    Trouble = "login"    // user, key or role
-	NoSecret    Trouble = "secret"   // our own credential could not be read
-	Rejected    Trouble = "rejected" // it answered with an error of its own
-	Garbled     Trouble = "garbled"  // it answered with something else
+	BadLogin    Trouble = "login"    // wrong user, key or role
+	NoSecret    Trouble = "secret"   // the credential could not be read
+	Rejected    Trouble = "rejected" // the server returned an error
+	Garbled     Trouble = "garbled"  // the response was not in the expected format
 	BadFile     Trouble = "file"     // a ring file or swift.conf
 	Other       Trouble = "trouble"
 )
 
-// TroubleOf is the kind of failure an error is; "" for nil.
+// TroubleOf returns the category of err, or "" if err is nil.
 func TroubleOf(err error) Trouble {
 	var e *fleet.Error
 	switch {
@@ -43,7 +43,7 @@ func TroubleOf(err error) Trouble {
 	return Other
 }
 
-// reason is a failure in words, before it is known where it happened.
+// reason is an explained failure that has no location attached yet.
 type reason struct {
 	trouble   Trouble
 	why, hint string
@@ -51,7 +51,7 @@ type reason struct {
 
 func (r *reason) Error() string { return r.why }
 
-// fail puts an error into words.
+// fail wraps err in a *fleet.Error with an explanation and a hint.
 func (c *Cluster) fail(part, op string, err error) error {
 	if err == nil {
 		return nil
@@ -78,27 +78,27 @@ func explain(err error) *reason {
 	case errors.As(err, &r):
 		return r
 	case bound.Of(err) != nil:
-		return &reason{Garbled, bound.Of(err).Error(), "does another program listen there?"}
+		return &reason{Garbled, bound.Of(err).Error(), "check that Swift is listening on that port"}
 	case errors.Is(err, context.Canceled):
 		return &reason{Other, "cancelled", ""}
 	case timedOut(err):
-		return &reason{Silent, "no answer in time", "is the host up, and the network? a dying disk can hold a server back"}
-	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(err.Error(), "refused"): // Windows has another number for it
-		return &reason{Refused, "connection refused", "the host is up, but no server listens there: see its service and log"}
+		return &reason{Silent, "no answer in time", "check the host and the network; a failing disk can also slow a server down"}
+	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(err.Error(), "refused"): // Windows uses a different errno
+		return &reason{Refused, "connection refused", "the host is up, but nothing is listening: check the service and its log"}
 	case errors.As(err, &dns):
-		return &reason{Unreachable, "the name is not known: " + fleet.Clean(dns.Err), "check the address"}
-	case errors.Is(err, syscall.EHOSTUNREACH): // nobody in its network answers to that address
-		return &reason{Silent, "no route to the host", "is the host up? is this machine in the storage network?"}
+		return &reason{Unreachable, "the name cannot be resolved: " + fleet.Clean(dns.Err), "check the address"}
+	case errors.Is(err, syscall.EHOSTUNREACH): // nothing on its network answers at that address
+		return &reason{Silent, "no route to host", "check that the host is up and this machine is on the storage network"}
 	case errors.Is(err, syscall.ENETUNREACH):
-		return &reason{Unreachable, "the network cannot be reached", "is this machine in the storage network?"}
+		return &reason{Unreachable, "network unreachable", "check that this machine is on the storage network"}
 	case errors.As(err, &unknown):
-		return &reason{BadTLS, "the certificate is not trusted: unknown authority", "set tls.ca"}
+		return &reason{BadTLS, "the certificate is not trusted: unknown CA", "set tls.ca"}
 	case errors.As(err, &host):
-		return &reason{BadTLS, "the certificate is for another name: " + fleet.Clean(host.Error()), "fix the address"}
+		return &reason{BadTLS, "the certificate is for a different name: " + fleet.Clean(host.Error()), "fix the address"}
 	case errors.As(err, &invalid):
 		return &reason{BadTLS, "the certificate is not valid: " + fleet.Clean(invalid.Error()), "renew it"}
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return &reason{Other, "the server closed the connection", "it was stopped, or is restarting"}
+		return &reason{Other, "the server closed the connection", "it may have stopped or be restarting"}
 	}
 	return &reason{Other, fleet.Clean(err.Error()), ""}
 }
@@ -108,17 +108,17 @@ func timedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
-// silent says that a server gave no sign of life, as opposed to a bad answer.
+// silent reports whether err means no response at all, rather than a bad one.
 func silent(err error) bool {
 	var r *reason
 	return !errors.As(err, &r)
 }
 
-// status is an HTTP status that is not 200.
+// status returns the error for an HTTP status other than 200.
 func status(code int) error {
 	switch {
 	case code == 404:
-		return &reason{Rejected, "404: there is no recon here", "is the recon filter in the server's pipeline?"}
+		return &reason{Rejected, "404: recon not found", "check that the recon filter is in the server's pipeline"}
 	case code == 500:
 		return &reason{Rejected, "500 from the server", "one disk with I/O errors can fail a whole check: see the server's log"}
 	}

@@ -1,17 +1,17 @@
-// Package swift watches OpenStack Swift clusters: their ring files, every storage
-// node and proxy through recon, and the API through the proxy. It is the border at
-// which every string from a cluster is stripped of control sequences.
+// Package swift monitors OpenStack Swift clusters: their ring files, their storage nodes and
+// proxies (through recon), and their API. It strips control sequences from every string it
+// receives from a cluster.
 //
-// A Cluster is a watch.Source. It reports, under the names that Names gives,
+// A Cluster is a watch.Source that reports these readings:
 //
 //	swift/CLUSTER/rings        *Rings   the ring files and swift.conf
 //	swift/CLUSTER/node/NODE    *Node    one storage node; NODE is its address in the rings
 //	swift/CLUSTER/proxy/ADDR   *Proxy   one proxy
 //	swift/CLUSTER/api          *API     the login's account, policies, capabilities
 //
-// Recon never says what the rings expect. Look joins both into a Picture, which is
-// what screens, guards and commands use: a node that is silent stays in every
-// denominator, and what was not read is unknown, never zero.
+// Recon knows nothing about what the rings expect. Join combines the two into an Overview,
+// which screens, guards and commands use. In an Overview, a silent node still counts toward
+// every total, and missing data is unknown, never zero.
 package swift
 
 import (
@@ -20,19 +20,19 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// Seen is the answer to one check: what it said, and when. A failed attempt keeps
-// the value of the one before.
+// Seen is the result of one check and when it was read. A failed attempt keeps the previous
+// value.
 type Seen[T any] struct {
 	Value T
-	At    time.Time // when it was read; zero when it never was
-	Null  bool      // the node answered null: the daemon never ran, or its cache file is broken
-	Err   error     // why the latest attempt failed, nil when it worked
+	At    time.Time // when it was read; zero if never
+	Null  bool      // the node returned null: the daemon never ran, or its cache file is broken
+	Err   error     // error from the latest attempt, if any
 }
 
-// Known says whether Value means anything.
+// Known reports whether Value is valid.
 func (s Seen[T]) Known() bool { return !s.At.IsZero() && !s.Null }
 
-// Why says in words why the value is unknown, "" when it is known.
+// Why returns the reason the value is unknown, or "" if it is known.
 func (s Seen[T]) Why() string {
 	switch {
 	case s.Known():
@@ -45,7 +45,7 @@ func (s Seen[T]) Why() string {
 	return "not read yet"
 }
 
-// Kind is what a server or a ring is for. Rings of all policies are of kind Object.
+// Kind is the type of a server or ring. All policies' rings are of kind Object.
 type Kind = ring.Kind
 
 // The kinds of servers.
@@ -55,13 +55,13 @@ const (
 	Object    = ring.Object
 )
 
-// Kinds in the order in which they are listed.
+// Kinds lists the kinds in display order.
 var Kinds = []Kind{Account, Container, Object}
 
-// PerKind is an answer for each kind of server.
+// PerKind holds one result per kind of server.
 type PerKind[T any] struct{ Account, Container, Object Seen[T] }
 
-// Of returns the answer for one kind.
+// Of returns the result for kind k.
 func (p *PerKind[T]) Of(k Kind) *Seen[T] {
 	switch k {
 	case Account:
@@ -72,29 +72,29 @@ func (p *PerKind[T]) Of(k Kind) *Seen[T] {
 	return &p.Object
 }
 
-// Node is what one storage node said. Each field is read at its own pace, so each
-// has its own age. It is immutable once reported.
+// Node holds one storage node's reports. Each field is polled on its own schedule and has
+// its own age. A Node is immutable once reported.
 type Node struct {
 	Cluster string
-	Node    string // its address in the rings: the IP, with nodes_by: port also the port
+	Node    string // ring address: the IP, or IP:port with nodes_by: port
 	Servers []Server
 
 	Version     Seen[string] // "2.30.1"
 	Clock       Seen[Clock]
-	Directories Seen[Directories] // what lies below /srv/node
+	Directories Seen[Directories] // contents of /srv/node
 	Unmounted   Seen[[]Mount]
 	Usage       Seen[[]Usage] // sorted by device
 	Quarantined Seen[Quarantine]
 	Async       Seen[Async]
-	RingMD5     Seen[map[string]string] // by ring name "object-1"; "" when the node cannot read the file
+	RingMD5     Seen[map[string]string] // by ring name, such as "object-1"; "" if the node cannot read the file
 	SwiftConf   Seen[string]            // MD5 of swift.conf
 	Load        Seen[Load]
 	Memory      Seen[Memory]
 	Sockets     Seen[Sockets]
 	DriveErrors Seen[int64] // counted by swift-drive-audit
 
-	Replication    PerKind[Replication] // Object: of replicated policies
-	Reconstruction Seen[Reconstruction] // of erasure-coded policies
+	Replication    PerKind[Replication] // Object covers replicated policies only
+	Reconstruction Seen[Reconstruction] // for erasure-coded policies
 	Updater        PerKind[Updater]     // Container, Object
 	Auditor        PerKind[Auditor]
 	Sharding       Seen[Sharding]
@@ -102,62 +102,61 @@ type Node struct {
 	Expirer        Seen[Expirer]
 }
 
-// Server is one port of a node on which the rings say a server listens.
+// Server is a port on a node where the rings expect a server.
 type Server struct {
 	Port  int
 	Kinds []Kind       // what the rings expect there
-	Up    Seen[string] // what it says it is, "object-server"; Err when it does not answer
+	Up    Seen[string] // its self-reported type, such as "object-server"; Err if unreachable
 }
 
-// Clock is a node's clock against ours.
+// Clock compares a node's clock with ours.
 type Clock struct {
 	Skew  time.Duration // the node's time minus ours
-	Round time.Duration // how long the question took: Skew is known to half of this
+	Round time.Duration // round-trip time; Skew is accurate to half of this
 }
 
-// Directories is the list below the directory of the data disks.
+// Directories lists the directory where the data disks are mounted.
 type Directories struct {
 	Root     string // "/srv/node"
 	Names    []string
-	Readable bool // false: the node cannot list Root
+	Readable bool // false if the node cannot list Root
 }
 
-// Mount is a directory below Root that recon calls not mounted. It may be no disk
-// at all: only the rings say which devices there should be.
+// Mount is a directory under Root that recon reports as unmounted. It might not be a disk at
+// all: only the rings define which devices should exist.
 type Mount struct {
 	Device string
-	Fault  string // what the system said when it was asked, "" for "not mounted"
+	Fault  string // the OS error, or "" if it is simply not mounted
 }
 
-// Usage is how full one disk is, in bytes, as statvfs says. Used counts what the
-// file system reserves for root.
+// Usage is a disk's usage in bytes, from statvfs. Used includes the space reserved for root.
 type Usage struct {
 	Device  string
 	Mounted bool
-	Fault   string // what the system said when it was asked
+	Fault   string // the OS error, if any
 	Size    int64
 	Used    int64
 	Avail   int64
 
-	Pace  Pace      // how Used has changed
-	Since time.Time // since when this disk is there, as far as anybody saw
-	Anew  bool      // another one, or an emptied one, was there before
-	Began int64     // what it held when it was seen first or anew
+	Pace  Pace      // rate of change of Used
+	Since time.Time // when this disk was first seen
+	Anew  bool      // it was replaced or emptied at Since
+	Began int64     // Used at Since
 }
 
-// Pace is how fast a disk fills. Over is the time it was measured for; zero means
-// that nothing can be said yet.
+// Pace is the rate at which a disk fills. Over is the measurement period; zero means there
+// is no estimate yet.
 type Pace struct {
 	BytesPerSecond float64
 	Over           time.Duration
 }
 
-// horizon is how many times longer than it was measured a pace is believed to last: an
-// hour's burst says nothing of next week.
+// horizon limits extrapolation to this multiple of the measurement period: a one-hour burst
+// says nothing about next week.
 const horizon = 12
 
-// Full is when a disk with so many bytes left is full at this pace; ok is false
-// when it does not fill, or nobody can tell.
+// Full estimates the time until avail bytes are used up. ok is false if the disk is not
+// filling or there is no reliable estimate.
 func (p Pace) Full(avail int64) (in time.Duration, ok bool) {
 	if p.Over <= 0 || p.BytesPerSecond <= 0 {
 		return 0, false
@@ -169,82 +168,82 @@ func (p Pace) Full(avail int64) (in time.Duration, ok bool) {
 	return time.Duration(s * float64(time.Second)), true
 }
 
-// Quarantined counts what lies in quarantine. The counts only fall when somebody
-// empties it.
+// Quarantined counts the items in quarantine. The counts drop only when someone clears it.
 type Quarantined struct {
 	Accounts, Containers, Objects int64
-	Policies                      map[int]int64 // objects, by the index of the policy
+	Policies                      map[int]int64 // objects, by policy index
 }
 
-// Total is all of them.
+// Total returns the sum of all kinds.
 func (q Quarantined) Total() int64 { return q.Accounts + q.Containers + q.Objects }
 
-// Quarantine is the count now, and what has come in the last half day to a day. An
-// emptied quarantine begins a new count.
+// Quarantine is the current count plus a baseline from 12 to 24 hours ago. Clearing the
+// quarantine resets the baseline.
 type Quarantine struct {
 	Quarantined
 	Before Quarantined // at Since
 	Since  time.Time
-	Rose   time.Time // when it was last seen to be higher than before; zero: never
+	Rose   time.Time // when it last increased; zero if never
 }
 
-// New is how many have come since Since.
+// New returns the number of items added after q.Since.
 func (q Quarantine) New() int64 { return q.Total() - q.Before.Total() }
 
-// Async counts container updates that wait on the disks. The figure is as old as
-// Counted: a cron job writes it.
+// Async counts the container updates pending on disk. A cron job writes the count, so it is
+// only as recent as Counted.
 type Async struct {
 	Pending int64
-	Counted time.Time // on our clock; zero when the node does not say
-	Before  int64     // the figure of half a day to a day ago, or the first one
-	Earlier time.Time // when that one was counted; zero when there is none
+	Counted time.Time // in our clock's time; zero if not reported
+	Before  int64     // the count 12 to 24 hours ago, or the first one seen
+	Earlier time.Time // when Before was counted; zero if there is none
 }
 
-// Replication is the last finished pass.
+// Replication describes the last completed replication pass.
 type Replication struct {
 	Took      time.Duration
-	Last      time.Time // when it ended, on our clock
+	Last      time.Time // when it ended, in our clock's time
 	Attempted int64
 	Success   int64
 	Failure   int64
-	Synced    int64                       // partitions or databases for which something was sent
-	Failing   map[string]map[string]int64 // failures by address and device of the other side
+	Synced    int64                       // partitions or databases that needed data sent
+	Failing   map[string]map[string]int64 // failures by remote address and device
 }
 
-// Reconstruction is the last finished pass over erasure-coded policies.
+// Reconstruction describes the last completed pass over erasure-coded policies.
 type Reconstruction struct {
 	Took time.Duration
-	Last time.Time // on our clock
+	Last time.Time // in our clock's time
 }
 
-// Updater is the last sweep. Failures, Oldest and Last are told since Swift 2.35.
+// Updater describes an updater's last sweep. Failures, Oldest and Last require Swift 2.35 or
+// later.
 type Updater struct {
 	Took     time.Duration
-	Last     time.Time // on our clock; zero when the node does not tell
+	Last     time.Time // in our clock's time; zero if not reported
 	Failures int64
-	Oldest   time.Duration // age of the oldest update that failed
-	Told     bool          // the three above were told
+	Oldest   time.Duration // age of the oldest failed update
+	Told     bool          // whether the three fields above were reported
 }
 
-// Auditor is what an auditor says of itself: since its last line in the log, not
-// since the pass began. Use Quarantined for what was found to be broken.
+// Auditor holds an auditor's statistics. They cover the time since its last log line, not
+// the whole pass. For corruption found, see Quarantined.
 type Auditor struct {
-	Took        time.Duration // of the last pass; zero when the node does not tell
-	Started     time.Time     // on our clock; zero when the node does not tell
+	Took        time.Duration // duration of the last pass; zero if not reported
+	Started     time.Time     // in our clock's time; zero if not reported
 	Errors      int64
 	Quarantined int64
 	Bytes       int64
 }
 
-// Sharding is the last cycle of the container sharder.
+// Sharding describes the container sharder's last cycle.
 type Sharding struct {
 	Took       time.Duration
-	Last       time.Time // on our clock
+	Last       time.Time // in our clock's time
 	Failure    int64
 	Candidates int64 // containers large enough to be sharded
 }
 
-// Relinker is the work of a partition power change.
+// Relinker describes the progress of a partition power change.
 type Relinker struct {
 	Step        string // "relink", "cleanup"
 	Done, Total int64  // partitions
@@ -254,27 +253,27 @@ type Relinker struct {
 // Load is the load average.
 type Load struct{ One, Five, Fifteen float64 }
 
-// Memory of the node, in bytes.
+// Memory is a node's memory, in bytes.
 type Memory struct{ Total, Available int64 }
 
-// Sockets of the node.
+// Sockets counts a node's TCP sockets.
 type Sockets struct{ InUse, TimeWait, Orphan int64 }
 
-// Expirer is the last pass of the object expirer.
+// Expirer describes the object expirer's last pass.
 type Expirer struct {
 	Took    time.Duration
 	Expired int64
 }
 
-// Proxy is what one proxy said. The rest of a proxy's recon means nothing: it
-// looks healthy and knows nothing about storage.
+// Proxy holds one proxy's reports. Its other recon data is ignored: a proxy has no storage,
+// so that data always looks healthy.
 type Proxy struct {
 	Cluster   string
 	Address   string // "proxy.tyo.example:8080"
 	Healthy   Seen[bool]
-	Version   Seen[string]            // of Swift, from /info
-	Clock     Seen[Clock]             // this and the two below only where recon is in the proxy's pipeline
+	Version   Seen[string]            // Swift version, from /info
+	Clock     Seen[Clock]             // this and the next two require recon in the proxy's pipeline
 	RingMD5   Seen[map[string]string] // by ring name
 	SwiftConf Seen[string]
-	Insecure  string // why the connection is not verified, "" when it is, or when it is plain HTTP
+	Insecure  string // why TLS is unverified; "" if verified or plain HTTP
 }

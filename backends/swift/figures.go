@@ -9,11 +9,10 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// PolicyView is one ring and what is off in it. Off, Maybe and Doubt are of this ring: a
-// device is off when its node is down, when the server of its kind does not answer
-// there, or when the disk is unmounted, faulty or absent. Maybe are the devices that
-// nobody can tell about, and those that are still to get their data. Doubt are those of
-// which nobody knows whether they have it.
+// PolicyView is one ring and the state of its devices. Off holds the devices whose node or
+// server is down, or whose disk is unmounted, faulty or absent. Maybe holds those whose
+// state is unknown or that are still waiting for their data. Doubt holds those that are up
+// but may not have their data.
 type PolicyView struct {
 	Ring    ring.Named
 	Changed time.Time // when our copy of the ring file was written
@@ -21,21 +20,21 @@ type PolicyView struct {
 	Maybe   ring.Off
 	Doubt   ring.Off
 	Devices Count
-	At      []*DeviceView // by the ring's device id; nil for a removed one
-	Builder *ring.Builder // nil when there is none beside the ring files
+	At      []*DeviceView // indexed by ring device ID; nil for removed devices
+	Builder *ring.Builder // nil if there is no builder file next to the ring
 
 	Figures Figures
 }
 
-// Figures are what is left of a ring's partitions. AtLeast counts the unknown
-// devices as on, AtMost as off; they are equal when nothing is unknown.
+// Figures counts a ring's affected partitions. AtLeast treats unknown devices as up and
+// AtMost treats them as down, so they are equal if nothing is unknown.
 type Figures struct{ AtLeast, AtMost ring.Counts }
 
-// Exact reports whether nothing is unknown.
+// Exact reports whether the two bounds are equal.
 func (f Figures) Exact() bool { return f.AtLeast == f.AtMost }
 
-// Memo keeps the figures of the Join before: they only change with the rings and
-// with what is off. It may be used by one Join at a time.
+// Memo caches figures between calls to Join, since they depend only on the rings and on
+// which devices are down. Only one Join may use it at a time.
 type Memo struct {
 	mu    sync.Mutex
 	known map[memoKey]memoEntry
@@ -53,7 +52,7 @@ type memoEntry struct {
 	used   bool
 }
 
-// whatIf is the ring's, out of the memo when it was asked before.
+// whatIf is a cached r.WhatIf.
 func (m *Memo) whatIf(r ring.Named, off ring.Off, most bool) ring.Counts {
 	if m == nil {
 		return r.WhatIf(off, r.Quorum())
@@ -73,7 +72,7 @@ func (m *Memo) whatIf(r ring.Named, off ring.Off, most bool) ring.Counts {
 	return e.counts
 }
 
-// sweep forgets rings that were not asked for since the last sweep.
+// sweep evicts the entries not used since the last sweep.
 func (m *Memo) sweep() {
 	if m == nil {
 		return
@@ -137,8 +136,8 @@ func (p *PolicyView) figures(off, maybe ring.Off, memo *Memo) Figures {
 	return f
 }
 
-// StateIn is the state of a device for one of its rings: the disk may be well and
-// the server of this kind down.
+// StateIn returns the device's state in one ring. A healthy disk is still down for a ring
+// whose server is down.
 func (d *DeviceView) StateIn(m Member) State {
 	s := d.State.up()
 	if s != Up || d.Node.Facts == nil {
@@ -147,30 +146,30 @@ func (d *DeviceView) StateIn(m Member) State {
 	return d.Node.serverAt(m.Port)
 }
 
-// Selection is what an operator asks about: nodes by address or host name, devices
-// as NODE/DEVICE, zones.
+// Selection is the input to WhatIf: nodes by address or host name, devices as NODE/DEVICE,
+// and zones.
 type Selection struct {
 	Nodes   []string
 	Devices []string
 	Zones   []Zone
 }
 
-// Zone is a zone of a region.
+// Zone identifies a zone within a region.
 type Zone struct{ Region, Zone int }
 
-// WhatIf is the effect of taking a selection down on one ring: the figures now, and
-// then. What is down already is in both.
+// WhatIf is the effect on one ring of taking a selection down. Both Now and Then include
+// what is already down.
 type WhatIf struct {
 	Policy    *PolicyView
 	Now, Then Figures
-	Devices   int // of this ring that would go down in addition
-	// Doubtful are partitions that would become unreadable besides if the disks of which
-	// nobody knows it have no data.
+	Devices   int // additional devices in this ring that would go down
+	// Doubtful is how many more partitions would become unreadable if the disks in
+	// Policy.Doubt turned out to have no data.
 	Doubtful int
 }
 
-// WhatIf says what becomes of every ring when a selection goes down in addition to
-// what is down. Unknown names the words of the selection that mean nothing here.
+// WhatIf returns the effect on each ring of taking s down, on top of what is already down.
+// It also returns any names in s that match nothing.
 func (o *Overview) WhatIf(s Selection) (out []WhatIf, unknown []string) {
 	chosen, unknown := o.choose(s)
 	for _, p := range o.Policies {
@@ -198,7 +197,7 @@ func (o *Overview) WhatIf(s Selection) (out []WhatIf, unknown []string) {
 	return out, unknown
 }
 
-// choose finds the devices of a selection, each once.
+// choose returns the distinct devices in a selection.
 func (o *Overview) choose(s Selection) (chosen []*DeviceView, unknown []string) {
 	seen := map[*DeviceView]bool{}
 	take := func(list []*DeviceView) {

@@ -12,17 +12,17 @@ import (
 	"ringside/backends/fleet"
 )
 
-// frame is what the rings alone say of nodes and devices. It is made once for each
-// picture of the rings, because the overview is made again with every answer.
+// A frame is the layout of nodes and devices according to the rings alone. It is computed
+// once per Rings, because the overview is rebuilt on every response.
 type frame struct {
-	nodes []frameNode // by address
+	nodes []frameNode // sorted by address
 }
 
 type frameNode struct {
 	place        *place
 	region, zone int
-	devices      []frameDevice // by name
-	rings        []string      // in which it has devices
+	devices      []frameDevice // sorted by name
+	rings        []string      // the rings it has devices in
 }
 
 type frameDevice struct {
@@ -33,8 +33,8 @@ type frameDevice struct {
 	draining bool
 }
 
-// frameOf returns the frame, made at the first call. The cluster is always the same
-// one: rings belong to it.
+// frameOf returns the frame, computing it on first use. A Rings belongs to one cluster, so
+// spec never varies.
 func (r *Rings) frameOf(spec fleet.Cluster) *frame {
 	r.once.Do(func() { r.frame = r.makeFrame(spec) })
 	return r.frame
@@ -88,7 +88,7 @@ func (r *Rings) makeFrame(spec fleet.Cluster) *frame {
 	return f
 }
 
-// places are the storage nodes that the rings name, by address.
+// places returns the storage nodes in the rings, sorted by address.
 func (r *Rings) places(spec fleet.Cluster) []*place {
 	f := r.frameOf(spec)
 	out := make([]*place, len(f.nodes))
@@ -109,8 +109,8 @@ func (p *place) add(number int, k Kind) {
 	}
 }
 
-// order puts the port first that is asked for recon: the one of the configuration,
-// else the lowest of an object server, the others behind it in case it is down.
+// order sorts the ports by preference for recon: the configured port, then the object
+// servers from lowest to highest, then the rest as fallbacks.
 func (p *place) order(first int) {
 	if first > 0 && !slices.ContainsFunc(p.ports, func(o port) bool { return o.number == first }) {
 		p.ports = append(p.ports, port{number: first})
@@ -127,8 +127,8 @@ func (p *place) order(first int) {
 	slices.SortFunc(p.ports, func(a, b port) int { return cmp.Or(rank(a)-rank(b), a.number-b.number) })
 }
 
-// nodeName is what tells two nodes apart: the address in the rings, and with
-// nodes_by: port the port as well.
+// nodeName returns a node's unique name: its ring address, including the port with nodes_by:
+// port.
 func nodeName(spec fleet.Cluster, ip string, number int) string {
 	if spec.NodesBy == "port" {
 		return net.JoinHostPort(canonical(ip), strconv.Itoa(number))
@@ -136,7 +136,7 @@ func nodeName(spec fleet.Cluster, ip string, number int) string {
 	return canonical(ip)
 }
 
-// canonical is the one spelling of an address; host names become lower case.
+// canonical normalizes an IP address, or lowercases a host name.
 func canonical(ip string) string {
 	if a, err := netip.ParseAddr(ip); err == nil {
 		return a.String()
@@ -144,7 +144,7 @@ func canonical(ip string) string {
 	return strings.ToLower(ip)
 }
 
-// compareNodes orders addresses by number, names by text behind them.
+// compareNodes orders IP addresses numerically, then host names alphabetically.
 func compareNodes(a, b string) int {
 	x, okX := addrPort(a)
 	y, okY := addrPort(b)

@@ -16,12 +16,11 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// TestObject is an object that is written, read back and deleted to see whether a
-// cluster does that. Its name says what is in it, so that whoever finds it after an
-// accident can tell whether it is whole.
+// TestObject is an object that is written, read back and deleted to check that a cluster
+// works. Its content is derived from its name, so it can still be verified after a crash.
 type TestObject struct {
 	Policy    string `json:"policy,omitempty"` // "" for the default one
-	Container string `json:"container"`        // made when it is not there, and stays
+	Container string `json:"container"`        // created if needed, and never deleted
 	Name      string `json:"object"`
 }
 
@@ -34,8 +33,8 @@ const (
 	containerLag = 15 * time.Second
 )
 
-// NewTestObject names an object that nobody has, in the container "ringside-health"
-// (with a policy: "ringside-health-POLICY").
+// NewTestObject returns a TestObject with a random name in the container "ringside-health",
+// or "ringside-health-POLICY" if policy is set.
 func NewTestObject(policy string) TestObject {
 	o := TestObject{Policy: policy, Container: "ringside-health", Name: "check-" + rand.Text()}
 	if policy != "" {
@@ -44,10 +43,10 @@ func NewTestObject(policy string) TestObject {
 	return o
 }
 
-// Path is "container/object".
+// Path returns "container/object".
 func (o TestObject) Path() string { return o.Container + "/" + o.Name }
 
-// content is 4 KiB that only the name decides.
+// content returns 4 KiB derived from the name.
 func (o TestObject) content() []byte {
 	out := make([]byte, 0, testBytes)
 	for sum := sha256.Sum256([]byte(o.Name)); len(out) < testBytes; sum = sha256.Sum256(sum[:]) {
@@ -56,13 +55,12 @@ func (o TestObject) content() []byte {
 	return out
 }
 
-// WriteTest makes the container of a test object where there is none, and writes the
-// object. It expires by itself within an hour should it never be deleted. took is
-// the time of the write alone.
+// WriteTest writes a test object, creating its container if needed. The object expires after
+// an hour in case it is never deleted. took covers only the write.
 func (c *Cluster) WriteTest(ctx context.Context, o TestObject) (took time.Duration, err error) {
 	pause := retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 	for first := time.Now(); ; {
-		err = c.ask(ctx, "make container "+o.Container, func(ctx context.Context, sc *gophercloud.ServiceClient) error {
+		err = c.ask(ctx, "create container "+o.Container, func(ctx context.Context, sc *gophercloud.ServiceClient) error {
 			return containers.Create(ctx, sc, o.Container, containers.CreateOpts{StoragePolicy: o.Policy}).Err
 		})
 		if err != nil {
@@ -81,10 +79,10 @@ func (c *Cluster) WriteTest(ctx context.Context, o TestObject) (took time.Durati
 	}
 }
 
-// HasTest reports whether the cluster has a test object, whatever is in it.
+// HasTest reports whether a test object exists, regardless of its content.
 func (c *Cluster) HasTest(ctx context.Context, o TestObject) (bool, error) {
 	there := false
-	err := c.ask(ctx, "look for "+o.Path(), func(ctx context.Context, sc *gophercloud.ServiceClient) error {
+	err := c.ask(ctx, "check for "+o.Path(), func(ctx context.Context, sc *gophercloud.ServiceClient) error {
 		_, err := download(ctx, sc, o)
 		if there = err == nil; gophercloud.ResponseCodeIs(err, 404) {
 			return nil
@@ -94,20 +92,20 @@ func (c *Cluster) HasTest(ctx context.Context, o TestObject) (bool, error) {
 	return there, err
 }
 
-// ReadTest reads a test object back and compares it with what was written.
+// ReadTest reads a test object back and verifies its content.
 func (c *Cluster) ReadTest(ctx context.Context, o TestObject) (took time.Duration, err error) {
 	began := time.Now()
 	err = c.ask(ctx, "read back "+o.Path(), func(ctx context.Context, sc *gophercloud.ServiceClient) error {
 		got, err := download(ctx, sc, o)
 		if err == nil && !bytes.Equal(got, o.content()) {
-			err = &reason{Garbled, "what came back is not what was written", "stop writing to this cluster and find out why"}
+			err = &reason{Garbled, "data corruption: the object read back differs", "stop writing to this cluster and investigate"}
 		}
 		return err
 	})
 	return time.Since(began), err
 }
 
-// DeleteTest deletes a test object; one that is gone already is no error.
+// DeleteTest deletes a test object. It is not an error if the object does not exist.
 func (c *Cluster) DeleteTest(ctx context.Context, o TestObject) (took time.Duration, err error) {
 	began := time.Now()
 	err = c.ask(ctx, "delete "+o.Path(), func(ctx context.Context, sc *gophercloud.ServiceClient) error {
@@ -128,9 +126,8 @@ func (c *Cluster) ask(ctx context.Context, op string, call func(context.Context,
 	return c.api.session.do(ctx, op, call)
 }
 
-// download reads the newest copy that the cluster finds. It is a GET where a HEAD
-// would do: Swift 2.30 sends a stray chunk after the answer to a HEAD of what is not
-// there, which costs the connection.
+// download reads the newest copy of o. It is also used where HEAD would do, because Swift
+// 2.30 sends a stray chunk after a 404 response to HEAD, which breaks the connection.
 func download(ctx context.Context, sc *gophercloud.ServiceClient, o TestObject) ([]byte, error) {
 	res := objects.Download(ctx, sc, o.Container, o.Name, objects.DownloadOpts{Newest: true})
 	if res.Err != nil {
@@ -139,7 +136,7 @@ func download(ctx context.Context, sc *gophercloud.ServiceClient, o TestObject) 
 	defer res.Body.Close()
 	b, err := bound.All(res.Body, testBytes)
 	if bound.Of(err) != nil {
-		return nil, nil // it is there, and not what was written
+		return nil, nil // it exists but is not what was written
 	}
 	return b, err
 }

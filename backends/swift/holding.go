@@ -8,9 +8,9 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// Filling reports a disk that holds much less than others of its weight: it was
-// replaced or added, and gets its data. Disks are never equally full, so one counts
-// that lacks a fifth, and a hundredth of its size.
+// Filling reports whether the disk holds much less than others of its weight, as a new or
+// replaced disk does. Disks are never equally full, so it must be short by both 20% of its
+// expected data and 1% of its size.
 func (d *DeviceView) Filling() bool {
 	_, known := d.Fullness()
 	return known && d.State == DeviceOK && d.below(fillingBelow) && float64(d.Expected-d.Usage.Used) > fillingLeast*float64(d.Usage.Size)
@@ -25,10 +25,10 @@ func (d *DeviceView) below(part float64) bool {
 	return d.Expected > 0 && float64(d.Usage.Used) < part*float64(d.Expected)
 }
 
-// hold says of each disk whether it has what the rings put on it. Recon does not tell.
-// A disk has it when every other node has finished a replication pass that began after
-// the disk was there. Until then one that was exchanged under our eyes lacks it, and one
-// that holds much less than the others. Where all disks are nearly empty nobody knows.
+// hold infers whether each disk has the data the rings assign to it, which recon does not
+// report. A disk has its data once every other node has completed a replication pass that
+// started after the disk appeared. Until then, a disk that we saw replaced, or that holds
+// much less than the others, lacks it. If all disks are nearly empty, the answer is unknown.
 func (o *Overview) hold() {
 	accused := map[string]bool{}
 	for _, n := range o.Nodes {
@@ -52,7 +52,7 @@ func (o *Overview) hold() {
 		if _, known := d.Fullness(); !known || d.State != DeviceOK || d.Parts == 0 || d.Weight == 0 {
 			continue
 		}
-		// One that was full of something else and was tidied up began with its data.
+		// A disk that was merely cleared of unrelated files still has its data.
 		anew := d.Usage.Anew && (d.Expected == 0 || d.below(fillingBelow) && float64(d.Usage.Began) < float64(d.Expected)/2)
 		if !anew && !d.Filling() && !d.below(0.5) {
 			continue
@@ -71,7 +71,7 @@ func (o *Overview) hold() {
 	}
 }
 
-// Lacks says in words what a disk lacks, "" when it has its data.
+// Lacks explains why the disk may lack data. It returns "" if the disk has its data.
 func (d *DeviceView) Lacks() string {
 	if d.Data != Down && d.Data != Unknown {
 		return ""
@@ -81,20 +81,20 @@ func (d *DeviceView) Lacks() string {
 		text = "not every node has replicated since it was replaced or emptied"
 	}
 	if d.Expected > 0 {
-		text = fmt.Sprintf("holds %.0f %% of what disks of its weight hold; ", 100*float64(d.Usage.Used)/float64(d.Expected)) + text
+		text = fmt.Sprintf("holds %.0f %% of the data expected for its weight; ", 100*float64(d.Usage.Used)/float64(d.Expected)) + text
 	}
 	return text
 }
 
-// oldest is when the last finished passes of a ring's nodes began: the oldest of them,
-// and the oldest of all other nodes. A time of zero is not known.
+// oldest holds the two earliest start times among the last completed passes of a ring's
+// nodes. A zero time means unknown.
 type oldest struct {
 	node      *NodeView
 	at, other time.Time
 }
 
-// except is the oldest of all nodes but one: what a node itself sends says nothing of
-// what it got.
+// except returns the earliest time among all nodes but n. A node's own passes only send
+// data, so they say nothing about what it has received.
 func (o oldest) except(n *NodeView) time.Time {
 	if o.node == n {
 		return o.other
@@ -120,8 +120,8 @@ func (o *Overview) oldestPass(r ring.Named) (out oldest) {
 	return out
 }
 
-// Unhealed reports a node that put copies in quarantine which are not back: not every
-// other node has replicated since.
+// Unhealed reports whether n has quarantined copies that may not have been replaced yet,
+// because not every other node has replicated since.
 func (o *Overview) Unhealed(n *NodeView) bool {
 	return n.Facts != nil && n.Facts.Quarantined.Value.New() > 0 && slices.ContainsFunc(o.Rings.Rings, func(r ring.Named) bool {
 		return n.InRing(r.Name) && !o.oldestPass(r).except(n).After(n.Facts.Quarantined.Value.Rose)
@@ -135,8 +135,8 @@ func (n *NodeView) InRing(name string) bool {
 	})
 }
 
-// PassBegan is when the last finished pass of a ring's daemon began. What a node told
-// before it fell silent stays true.
+// PassBegan returns the start of the node's last completed pass for ring r. The answer
+// remains valid after the node goes silent.
 func (n *NodeView) PassBegan(r ring.Named) (at time.Time, known bool) {
 	switch {
 	case n.Facts == nil:

@@ -15,11 +15,11 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// recon is what a node may answer. One with a hundred disks sends 20 KB.
+// recon limits the size of a node's response. A node with 100 disks sends 20 KB.
 var recon = bound.Rule{Most: 1 << 20}
 
-// newClient makes a client that keeps one connection to each port. It takes no
-// HTTP proxy from the environment: storage networks are not reached through one.
+// newClient returns a client that keeps one connection per port. It ignores proxy
+// environment variables, since storage networks are reached directly.
 func newClient(t *tls.Config, answers bound.Rule) *http.Client {
 	return &http.Client{
 		Transport: bound.NewTransport(&http.Transport{
@@ -27,14 +27,14 @@ func newClient(t *tls.Config, answers bound.Rule) *http.Client {
 			TLSClientConfig:     t,
 			TLSHandshakeTimeout: 5 * time.Second,
 			MaxIdleConnsPerHost: 1,
-			IdleConnTimeout:     50 * time.Second, // Swift's own is 60 s
+			IdleConnTimeout:     50 * time.Second, // Swift's is 60 s
 			DisableCompression:  true,
 		}, answers.Always),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
 
-// tlsConfig reads what the fleet says about the proxies' certificates.
+// tlsConfig builds the TLS configuration for the proxies.
 func tlsConfig(t *fleet.TLS) (*tls.Config, error) {
 	if t == nil {
 		return nil, nil
@@ -43,17 +43,17 @@ func tlsConfig(t *fleet.TLS) (*tls.Config, error) {
 	if t.CA != "" {
 		pem, err := fleet.ReadOwn(t.CA)
 		if err != nil {
-			return nil, &reason{BadTLS, "tls.ca cannot be read: " + fleet.Clean(err.Error()), ""}
+			return nil, &reason{BadTLS, "cannot read tls.ca: " + fleet.Clean(err.Error()), ""}
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, &reason{BadTLS, t.CA + " holds no certificate", "it must be a PEM file"}
+			return nil, &reason{BadTLS, t.CA + " contains no certificate", "it must be a PEM file"}
 		}
 	}
 	return c, nil
 }
 
-// answer is one answer to a GET, and when the question went out and it came back.
+// An answer is an HTTP response with the times of the request and the reply.
 type answer struct {
 	code       int
 	body       []byte
@@ -61,7 +61,7 @@ type answer struct {
 	sent, read time.Time
 }
 
-// request sends one request and reads its answer, all within the limit.
+// request sends a request and reads the whole response within limit.
 func request(ctx context.Context, cl *http.Client, method, url string, limit time.Duration) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -78,7 +78,7 @@ func request(ctx context.Context, cl *http.Client, method, url string, limit tim
 	res, err := cl.Do(req)
 	if err != nil {
 		if ctx.Err() == context.DeadlineExceeded {
-			return a, fmt.Errorf("no answer in %v: %w", limit, context.DeadlineExceeded)
+			return a, fmt.Errorf("no answer in %s: %w", fleet.Span(limit), context.DeadlineExceeded)
 		}
 		return a, err
 	}
@@ -92,7 +92,7 @@ func request(ctx context.Context, cl *http.Client, method, url string, limit tim
 	return a, nil
 }
 
-// get is a GET that must be answered with 200.
+// get sends a GET request and requires a 200 response.
 func get(ctx context.Context, cl *http.Client, url string, limit time.Duration) (answer, error) {
 	a, err := request(ctx, cl, http.MethodGet, url, limit)
 	if err == nil && a.code != http.StatusOK {
@@ -101,11 +101,11 @@ func get(ctx context.Context, cl *http.Client, url string, limit time.Duration) 
 	return a, err
 }
 
-// clock reads the server's time of an answer to recon/time.
+// clock computes the clock skew from a recon/time response.
 func clock(a answer) (Clock, error) {
 	t, ok, err := parseTime(a.body)
 	if err != nil || !ok {
-		return Clock{}, errors.Join(&reason{Garbled, "the answer is no time", "does another program listen there?"}, err)
+		return Clock{}, errors.Join(&reason{Garbled, "the response is not a timestamp", "check that Swift is listening on that port"}, err)
 	}
 	round := a.read.Sub(a.sent)
 	return Clock{Skew: t.Sub(a.sent.Add(round / 2)), Round: round}, nil

@@ -13,9 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// memory is what the nodes of a cluster said before, and which version each ring file
-// was, kept in a file between two processes. Without a file it lasts as long as the
-// process.
+// memory holds the nodes' history and the known ring versions. It is saved to a file between
+// runs; without a path, it lasts only as long as the process.
 type memory struct {
 	path string
 	mu   sync.Mutex
@@ -24,15 +23,15 @@ type memory struct {
 
 type remembered struct {
 	Nodes    map[string]*past
-	Versions map[string]map[string]int // as those of Rings
+	Versions map[string]map[string]int // see Rings.Versions
 }
 
-// saveEvery is how often a console writes its memory down.
+// saveEvery is how often Watch saves the history.
 const saveEvery = 5 * time.Minute
 
-// Remember makes the clusters keep in a directory what changes are told from: what lay
-// in quarantine, waiting updates, and what each disk held. Two configurations may call
-// different clusters by one name.
+// Remember makes the clusters save their history in dir: quarantine counts, pending updates
+// and disk usage. File names include a hash of the ring location, because two configurations
+// may use the same name for different clusters.
 func (s *Set) Remember(dir string) {
 	for _, c := range s.clusters {
 		h := fnv.New32a()
@@ -41,7 +40,7 @@ func (s *Set) Remember(dir string) {
 	}
 }
 
-// load reads the file. One that is missing or damaged is a beginning.
+// load reads the file. If it is missing or corrupt, the history starts empty.
 func (m *memory) load() {
 	var was remembered
 	if m.path == "" {
@@ -56,7 +55,7 @@ func (m *memory) load() {
 	m.remembered = was
 }
 
-// of is the past of a node.
+// of returns a node's history.
 func (m *memory) of(node string) *past {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -69,8 +68,8 @@ func (m *memory) of(node string) *past {
 	return m.Nodes[node]
 }
 
-// save writes what is known of the nodes that the rings have. What cannot be written is
-// lost with the process, and the next one begins anew.
+// save writes the history of the nodes in the rings. Errors are ignored: the next process
+// just starts afresh.
 func (m *memory) save(r *Rings, places []*place) {
 	if m.path == "" {
 		return

@@ -19,24 +19,24 @@ import (
 
 // place is a storage node as the rings describe it.
 type place struct {
-	node    string // its name in readings: the address
-	address string // IP or name
-	// replication is the address under which others replicate to it, "" when its
-	// devices have several.
+	node    string // its name in readings
+	address string // IP address or host name
+	// replication is the address that other nodes replicate to, or "" if its devices use
+	// several.
 	replication string
-	ports       []port // the one to ask recon at first
+	ports       []port // preferred recon port first
 	ec          bool   // some policy is erasure-coded
-	relinking   bool   // a partition power is being changed
+	relinking   bool   // a partition power change is in progress
 }
 
-// port is one port of a node and what the rings expect there.
+// port is a port on a node and the kinds of server the rings expect there.
 type port struct {
 	number int
 	kinds  []Kind
 }
 
-// turns are the ports in the order in which they are asked for a sign of life: the one
-// that answered last, then one of each other kind of server, then the rest.
+// turns returns the ports in probing order: the one that answered last, then one for each
+// other kind of server, then the rest.
 func (p *place) turns(last int) []port {
 	rank, seen := map[int]int{}, map[string]bool{}
 	if !slices.ContainsFunc(p.ports, func(o port) bool { return o.number == last }) {
@@ -62,22 +62,22 @@ func (p *place) has(k Kind) bool {
 	return k == "" || slices.ContainsFunc(p.ports, func(o port) bool { return slices.Contains(o.kinds, k) })
 }
 
-// node watches one storage node: one question at a time, each with a hard limit. A
-// node that misses one is silent and is then asked a single question at growing
-// intervals, so that two dozen hanging nodes cost nothing and hold up nobody.
+// node polls one storage node, one request at a time, each with a hard timeout. After a
+// timeout the node counts as silent and gets only a single probe, with backoff, so dozens of
+// hung nodes cost little and delay nothing else.
 type node struct {
 	cluster *Cluster
 	place   atomic.Pointer[place]
-	refresh chan struct{} // a token: ask everything now
-	wake    chan struct{} // a token: look what is due
+	refresh chan struct{} // signals: run all checks now
+	wake    chan struct{} // signals: run any checks that are due
 	looked  atomic.Bool
 
-	// Of watch's goroutine.
-	facts   Node // reported as copies; what its fields point to is never changed
-	port    int  // the port that answers
+	// Owned by the watch goroutine.
+	facts   Node // reported as shallow copies, so referenced data is never modified
+	port    int  // the port that last answered
 	due     []time.Time
-	servers map[int]time.Time // when a port's server is to be asked again
-	slow    []int             // for each check: how often in a row it timed out on a living node
+	servers map[int]time.Time // when to probe each port next
+	slow    []int             // per check: consecutive timeouts while the node was up
 	past    *past
 }
 
@@ -89,7 +89,7 @@ func (c *Cluster) newNode(p *place) *node {
 	return n
 }
 
-// watch reports the node until ctx is done.
+// watch polls the node until ctx is done.
 func (n *node) watch(ctx context.Context, report func(fleet.Reading)) {
 	back := retry.Backoff{Min: 2 * time.Second, Max: 30 * time.Second}
 	for {
@@ -118,7 +118,7 @@ func (n *node) watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// read is one sweep and its report.
+// read runs one sweep and reports the result.
 func (n *node) read(ctx context.Context, report func(fleet.Reading)) (next time.Duration, err error) {
 	began := time.Now()
 	next, err = n.sweep(ctx)
@@ -134,8 +134,8 @@ func (n *node) read(ctx context.Context, report func(fleet.Reading)) (next time.
 	return next, err
 }
 
-// sweep asks what is due and says when something is due again. An error means that
-// the node gave no sign of life.
+// sweep runs the checks that are due and returns the time until the next one. An error means
+// the node is unreachable.
 func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 	p := n.place.Load()
 	leave := enter(ctx, n.cluster.probes)
@@ -151,7 +151,7 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 		return 0, ctx.Err()
 	}
 	defer leave()
-	stalled := false // one time-out of the disks is enough: the rest of them waits for the next sweep
+	stalled := false // after one disk timeout, other disk checks wait for the next sweep
 	for i, c := range checks {
 		if !p.has(c.kind) || c.ec && !p.ec || c.looked && !n.looked.Load() {
 			continue
@@ -170,7 +170,7 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 		switch {
 		case timedOut(err) && (c.disks || n.port == asked):
 			stalled = true
-		case n.port != asked: // it was that server, not the question
+		case n.port != asked: // the server was at fault, not the check
 			n.due[i], n.slow[i] = time.Time{}, 0
 		}
 	}
@@ -181,31 +181,30 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 	return n.nextDue(p), nil
 }
 
-// doubt is the part of its time after which one server's silence is not taken for that
-// of its node, and mostAsked how many servers of a node are asked at once then.
+// If a server has not answered within 1/doubt of the timeout, the node's other servers are
+// probed too, up to mostAsked at once.
 const (
 	doubt     = 4
 	mostAsked = 3
 )
 
-// sign is what one port said to the question for the time.
+// A sign is one port's response to a probe.
 type sign struct {
 	port   int
 	answer answer
 	clock  Clock
 	err    error
-	silent bool // as opposed to a wrong answer, whose sender is up, whatever it is
+	silent bool // no response at all; even a wrong one shows that something is up
 }
 
-// alive finds a port of the node that answers, and reads the node's clock there. The
-// one that answered last comes first; when it refuses or hesitates, others are asked
-// beside it. So a server that hangs does not take its node along, and a node that hangs
-// costs the time of one question.
+// alive finds a port that answers and reads the node's clock from it. It tries the last good
+// port first, and others in parallel if that one fails or is slow. A hung server therefore
+// does not mark its node as down, and a hung node costs only one timeout.
 func (n *node) alive(ctx context.Context, p *place) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cluster.limit())
 	defer cancel()
 	turns, asked := p.turns(n.port), 0
-	signs := make(chan sign, len(turns)) // whoever answers too late finds room
+	signs := make(chan sign, len(turns)) // buffered so that late probes do not block
 	ask := func(upTo int) {
 		for ; asked < min(upTo, len(turns)) && ctx.Err() == nil; asked++ {
 			number := turns[asked].number
@@ -235,8 +234,8 @@ func (n *node) alive(ctx context.Context, p *place) error {
 	return failed
 }
 
-// found notes which port answered and which did not. Those that were not waited for are
-// asked again soon.
+// found records which port answered and which did not. Ports whose probes were abandoned are
+// retried soon.
 func (n *node) found(s sign, missed []sign, asked []port) {
 	for _, o := range asked {
 		delete(n.servers, o.number)
@@ -250,7 +249,7 @@ func (n *node) found(s sign, missed []sign, asked []port) {
 	n.answered(s.port, s.answer)
 }
 
-// probe asks one port for the time.
+// probe requests the time from one port.
 func (n *node) probe(ctx context.Context, p *place, number int) sign {
 	s := sign{port: number}
 	s.answer, s.err = get(ctx, n.cluster.storage, p.url(number, "recon/time"), n.cluster.limit())
@@ -261,8 +260,8 @@ func (n *node) probe(ctx context.Context, p *place, number int) sign {
 	return s
 }
 
-// check asks one question. Its error is a sign of trouble with the node itself; an
-// answer that makes no sense is only noted.
+// check runs one check. It returns an error only if the node itself may be down; a malformed
+// response is just recorded.
 func (n *node) check(ctx context.Context, p *place, i int) error {
 	c := checks[i]
 	every := c.every
@@ -274,7 +273,7 @@ func (n *node) check(ctx context.Context, p *place, i int) error {
 	if err == nil {
 		r := &reader{node: &n.facts, at: a.read, skew: n.facts.Clock.Value.Skew, past: n.past, hear: n.cluster.rings.hear}
 		if err = c.read(r, a.body); err != nil {
-			err = &reason{Garbled, "the answer cannot be read: " + fleet.Clean(err.Error()), "which version of Swift is that?"}
+			err = &reason{Garbled, "cannot parse the response: " + fleet.Clean(err.Error()), "check the node's Swift version"}
 		}
 	}
 	if err == nil {
@@ -291,9 +290,9 @@ func (n *node) check(ctx context.Context, p *place, i int) error {
 	return err
 }
 
-// askServers looks whether the node's other ports answer, and what they say they
-// are, all at once: each is a process of its own. The port that answers recon is up;
-// what it is, recon does not say.
+// askServers probes the node's ports concurrently, since each is a separate process, and
+// records each server's type. The recon port is known to be up, but recon does not report
+// its type.
 func (n *node) askServers(ctx context.Context, p *place) {
 	signs := make(chan sign, len(p.ports))
 	asked := 0
@@ -316,17 +315,17 @@ func (n *node) askServers(ctx context.Context, p *place) {
 		back := n.server(s.port).Up.Err != nil
 		n.answered(s.port, s.answer)
 		if back && s.port == p.ports[0].number {
-			n.port = s.port // where recon is asked when all is well
+			n.port = s.port // return to the preferred recon port
 		}
 	}
 }
 
-// answered and missed keep what is known of one port.
+// answered and missed record the state of one port.
 func (n *node) answered(number int, a answer) {
 	s := n.server(number)
 	says, _, _ := strings.Cut(fleet.Clean(a.header.Get("Server")), "/")
 	if says == "" {
-		says = s.Up.Value // recon answers without that header
+		says = s.Up.Value // recon responses lack this header
 	}
 	s.Up = Seen[string]{Value: says, At: a.read}
 	n.setServer(s)
@@ -357,7 +356,7 @@ func (n *node) setServer(s Server) {
 	n.facts.Servers = list
 }
 
-// serversOf is what is known of the ports that the rings name now.
+// serversOf returns the state of the ports currently in the rings.
 func (n *node) serversOf(p *place) []Server {
 	out := make([]Server, len(p.ports))
 	for i, o := range p.ports {
@@ -367,7 +366,7 @@ func (n *node) serversOf(p *place) []Server {
 	return out
 }
 
-// nextDue is the time until something is due.
+// nextDue returns the time until the next check is due.
 func (n *node) nextDue(p *place) time.Duration {
 	next := time.Now().Add(pace(livenessEvery))
 	for i, c := range checks {
@@ -375,7 +374,7 @@ func (n *node) nextDue(p *place) time.Duration {
 			next = n.due[i]
 		}
 	}
-	return max(time.Second, time.Until(next)) // what is due within a second is asked together
+	return max(time.Second, time.Until(next)) // batch checks that are due within a second
 }
 
 func (n *node) url(p *place, path string) string { return p.url(n.port, path) }

@@ -9,69 +9,67 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Entry is the latest of one source, as the watch store keeps it.
+// Entry is the latest state of one source, as kept by the watch store.
 type Entry struct {
-	Facts any       // last good facts, nil when there never were any
+	Facts any       // last good facts; nil if none
 	At    time.Time // when they were read
-	Err   error     // the latest attempt's error, nil when it worked
-	Since time.Time // when the present run of failures began
+	Err   error     // error from the latest attempt, if any
+	Since time.Time // start of the current streak of failures
 }
 
-// Input is what Join looks at.
+// Input is the input to Join.
 type Input struct {
 	Fleet   *fleet.Fleet
 	Cluster fleet.Cluster
 	Read    func(source string) (Entry, bool)
 	Now     time.Time
-	Memo    *Memo // of the Join before, to save work; may be nil
+	Memo    *Memo // optional cache from the previous Join
 }
 
-// StaleAfter is the age from which on facts of a node or proxy are old although no
-// attempt to read them failed: a running source reports several times within it.
+// StaleAfter is the age at which a node's or proxy's facts become stale even if no poll has
+// failed. A running source reports several times in this period.
 const StaleAfter = 90 * time.Second
 
-// State of a node, a proxy, a server or a device.
+// State is the state of a node, proxy, server or device.
 type State string
 
-// States. What is Unknown was not read, or gave no answer that says something: it is
-// neither up nor down.
+// States. Unknown means there has been no usable response; it is neither up nor down.
 const (
 	Up      State = "up"
 	Down    State = "down"
 	Unknown State = "unknown"
 )
 
-// Overview is one cluster as it is known at one moment: the rings joined with what
-// every node said. Everything that the rings name is in it, whether it answered or
-// not. It is immutable.
+// Overview is a snapshot of one cluster: the rings joined with every node's reports. It
+// includes everything in the rings, whether or not it answered. It is immutable.
 type Overview struct {
 	Cluster fleet.Cluster
 	Now     time.Time
 
-	Rings    *Rings // nil when they were never read: then there are no nodes either
+	Rings    *Rings // nil if never read, in which case there are no nodes
 	RingsErr error
-	RingsAt  time.Time // when they were last known to be so
+	RingsAt  time.Time // when the rings were last checked
 
-	API   *API // nil when it was never read
+	API   *API // nil if never read
 	APIAt time.Time
-	// APIErr is why the API does not answer; APISince since when.
+	// APIErr is the API's current error, and APISince is when it started failing.
 	APIErr   error
 	APISince time.Time
 
-	Nodes   []*NodeView   // by address
-	Devices []*DeviceView // by node, then name
+	Nodes   []*NodeView   // sorted by address
+	Devices []*DeviceView // sorted by node, then name
 	Proxies []*ProxyView
 	Strays  []Stray
 	Files   []Agreement // account, container, object rings, swift.conf
 
-	// Policies are the rings with what is off in them: account and container first.
+	// Policies has one entry per ring, account and container first.
 	Policies []*PolicyView
 
-	// MountCheckOff: no node has a single mounted disk, so the disks are plain
-	// directories (mount_check = false) and "unmounted" means nothing.
+	// MountCheckOff is set if no node has a mounted disk. The disks are then plain
+	// directories (mount_check = false) and "unmounted" is meaningless.
 	MountCheckOff bool
-	// NobodyAnswers: not one node does, which looks like our own network. They are
-	// unknown then, not down.
+	// NobodyAnswers is set if every node is unreachable. That points to our own network, so
+	// the nodes count as unknown, not down.
 	NobodyAnswers bool
 
 	Clock       ClockView
@@ -81,34 +79,34 @@ type Overview struct {
 	Capacity    Capacity
 	Quarantine  QuarantineView
 	Async       AsyncView
-	Versions    []VersionView // of Swift, the most common one first
+	Versions    []VersionView // Swift versions, most common first
 }
 
 // NodeView is one storage node.
 type NodeView struct {
 	Name         string // address in the rings
-	Host         string // name of the host in the fleet, "" when none has that address
-	Region, Zone int    // of its first device
+	Host         string // host name in the fleet; "" if no host has this address
+	Region, Zone int    // taken from its first device
 	State        State
 	Why          string    // why it is not Up
-	Facts        *Node     // last known, nil when it never answered
+	Facts        *Node     // last known; nil if it never answered
 	At           time.Time // when Facts were read
 	Err          error
-	Since        time.Time // since when it does not answer
+	Since        time.Time // when it stopped answering
 	Devices      []*DeviceView
-	Drift        time.Duration // of its clock, against most nodes
+	Drift        time.Duration // clock offset from the median node
 	DriftKnown   bool
-	StaleRings   []string // names of rings that differ from the majority's, or are missing
-	ConfDiffers  bool     // its swift.conf is not the majority's
-	Accuser      bool     // it reports failures with most other nodes, so its own disk is the suspect
+	StaleRings   []string // rings that are missing or differ from the majority's
+	ConfDiffers  bool     // its swift.conf differs from the majority's
+	Accuser      bool     // it fails to replicate to most nodes, so its own disks are suspect
 
 	place *place
 }
 
-// Label is the host's name, or the address when it is not known.
+// Label returns the host name if known, or else the address.
 func (n *NodeView) Label() string { return cmp.Or(n.Host, n.Name) }
 
-// Target names the node for plans and problems.
+// Target returns the node's target for use in plans and problems.
 func (o *Overview) Target(n *NodeView) fleet.Target {
 	return fleet.Target{Kind: fleet.KindNode, Scope: o.Cluster.Name, Name: n.Label(), Site: o.Cluster.Site, Environment: o.Cluster.Environment}
 }
@@ -118,13 +116,13 @@ type ProxyView struct {
 	Address string
 	State   State
 	Why     string
-	Facts   *Proxy // nil when it never answered
+	Facts   *Proxy // nil if it never answered
 	At      time.Time
 	Err     error
 	Since   time.Time
 }
 
-// Count is a number of things by state. Total is all of them, whoever answered.
+// Count counts items by state. Total includes those that did not answer.
 type Count struct{ Total, Up, Down, Unknown int }
 
 func (c *Count) add(s State) {
@@ -155,7 +153,7 @@ func (o *Overview) ProxyCount() (c Count) {
 	return c
 }
 
-// DeviceCount counts the devices of the rings.
+// DeviceCount counts the devices in the rings.
 func (o *Overview) DeviceCount() (c Count) {
 	for _, d := range o.Devices {
 		c.add(d.State.up())
@@ -163,7 +161,7 @@ func (o *Overview) DeviceCount() (c Count) {
 	return c
 }
 
-// Node finds a node by its address in the rings, or by the name of its host.
+// Node finds a node by ring address or host name.
 func (o *Overview) Node(name string) (*NodeView, bool) {
 	i := slices.IndexFunc(o.Nodes, func(n *NodeView) bool { return n.Name == canonical(name) || n.Host == name && name != "" })
 	if i < 0 {
@@ -172,8 +170,8 @@ func (o *Overview) Node(name string) (*NodeView, bool) {
 	return o.Nodes[i], true
 }
 
-// NodesOf are the nodes of a host: one, or none, or several when it has several
-// addresses in the rings.
+// NodesOf returns a host's nodes. There can be several if the host has several addresses in
+// the rings.
 func (o *Overview) NodesOf(host string) (out []*NodeView) {
 	for _, n := range o.Nodes {
 		if n.Host == host && host != "" {
@@ -183,7 +181,7 @@ func (o *Overview) NodesOf(host string) (out []*NodeView) {
 	return out
 }
 
-// Policy finds a policy, "account" or "container" by the name of its ring or its own.
+// Policy finds a ring by its own name, such as "account", or by its policy's name.
 func (o *Overview) Policy(name string) (*PolicyView, bool) {
 	for _, p := range o.Policies {
 		if p.Ring.Name == name || p.Ring.Title() == name {
@@ -193,8 +191,7 @@ func (o *Overview) Policy(name string) (*PolicyView, bool) {
 	return nil, false
 }
 
-// Join makes the overview. It reads nothing but its input, and the same input gives
-// the same overview.
+// Join builds an Overview. It is deterministic and does no I/O.
 func Join(in Input) *Overview {
 	o := &Overview{Cluster: in.Cluster, Now: in.Now}
 	if e, ok := in.Read(RingsSource(in.Cluster.Name)); ok {
@@ -224,22 +221,22 @@ func Join(in Input) *Overview {
 	return o
 }
 
-// judge says what an entry means for whatever reported it.
+// judge derives a node's or proxy's state from its entry.
 func judge(e Entry, known bool, now time.Time) (State, string) {
 	switch {
 	case !known || e.Facts == nil && e.Err == nil:
-		return Unknown, "not asked yet"
+		return Unknown, "not polled yet"
 	case gone(e.Err):
 		return Down, why(e.Err)
 	case e.Err != nil:
 		return Unknown, why(e.Err)
 	case now.Sub(e.At) > StaleAfter:
-		return Unknown, "nothing heard since " + e.At.Format(time.TimeOnly)
+		return Unknown, "no report since " + e.At.Format(time.TimeOnly)
 	}
 	return Up, ""
 }
 
-// why is the reason of an error without the place, which stands beside it.
+// why returns an error's reason without its location, which is shown separately.
 func why(err error) string {
 	if e, ok := err.(*fleet.Error); ok {
 		return e.Why
@@ -255,7 +252,7 @@ func (o *Overview) proxies(in Input) {
 		p := &ProxyView{Address: address, At: e.At, Err: e.Err, Since: e.Since}
 		p.State, p.Why = judge(e, known, in.Now)
 		if p.Facts, _ = e.Facts.(*Proxy); p.Facts != nil && p.State == Up && !p.Facts.Healthy.Value {
-			p.State, p.Why = Down, "it answers that it is not healthy: taken out of service?"
+			p.State, p.Why = Down, "reports itself unhealthy; it may have been taken out of service"
 		}
 		o.Proxies = append(o.Proxies, p)
 	}
@@ -278,7 +275,7 @@ func (o *Overview) nodes(in Input) {
 	if tried > 1 && tried == len(o.Nodes) {
 		o.NobodyAnswers = true
 		for _, n := range o.Nodes {
-			n.State, n.Why = Unknown, n.Why+"; no node answers, which looks like the network of this machine"
+			n.State, n.Why = Unknown, n.Why+"; no node answers: check this machine's network"
 		}
 	}
 }

@@ -8,15 +8,14 @@ import (
 	"ringside/backends/fleet"
 )
 
-// What the background daemons say of their last passes. The units are those of
-// whoever wrote the figure.
+// The background daemons report the duration of a pass in different units.
 const (
 	unitSecond = time.Second // account and container replication, sharding, sweeps, audits
 	unitMinute = time.Minute // object replication and reconstruction
 )
 
-// parseReplication reads the pass of one kind of server. Object replication came
-// first and has its figures twice, under an old and a new name.
+// parseReplication parses the last pass for one kind of server. For historical reasons,
+// object replication reports its figures under both an old and a new name.
 func parseReplication(b []byte, kind Kind, skew time.Duration) (Replication, bool, error) {
 	var v struct {
 		Time       number `json:"replication_time"`
@@ -94,7 +93,7 @@ func parseUpdater(b []byte, kind Kind, skew time.Duration) (Updater, bool, error
 	return u, ok, err
 }
 
-// field reads one key of an object; absence is no error.
+// field decodes one key of a JSON object. A missing key is not an error.
 func field(v map[string]json.RawMessage, name string, to any) error {
 	if raw, ok := v[name]; ok {
 		return json.Unmarshal(raw, to)
@@ -119,8 +118,8 @@ func parseAuditor(b []byte, kind Kind, skew time.Duration) (Auditor, bool, error
 	return a, took.ok || since.ok, err
 }
 
-// parseObjectAuditor reads the auditor's figures. One that runs a process for each
-// disk has them one level deeper, by the names of the disks: they are added up.
+// parseObjectAuditor parses the object auditor's statistics. An auditor with one process per
+// disk nests them under the disk names; these are summed.
 func parseObjectAuditor(b json.RawMessage, skew time.Duration) (Auditor, bool, error) {
 	if len(b) == 0 || string(b) == "null" {
 		return Auditor{}, false, nil
@@ -196,7 +195,7 @@ func parseRelinker(b []byte) (Relinker, bool, error) {
 		r.Total += d.Total.count()
 		r.Errors += d.Stats.Errors.count()
 		for _, p := range d.Policies {
-			r.Step = max(r.Step, fleet.Clean(p.Step)) // "relink" when some disks are still there
+			r.Step = max(r.Step, fleet.Clean(p.Step)) // "relink" wins if any disk is still at that step
 		}
 	}
 	return r, v.Devices != nil, nil

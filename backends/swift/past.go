@@ -5,43 +5,40 @@ import (
 	"time"
 )
 
-// past is what one node said before, as far as changes are told from it. It outlives
-// the process (memory), so that a command that looks for a second tells the same as a
-// console that has watched for a week.
+// past is the history of one node, used to detect changes. It is persisted (see memory), so
+// a one-shot command reports the same changes as a long-running console.
 type past struct {
 	mu         sync.Mutex
 	Quarantine marks[Quarantined]
-	Total      int64     // that lay in quarantine at the last look
-	Rose       time.Time // when that was last seen to be more than before
+	Total      int64     // quarantine count at the last poll
+	Rose       time.Time // when Total last increased
 	Async      marks[int64]
 	Disks      map[string]*disk
 }
 
-// halfDay is how far a mark lies back at least, once there is one: changes are told
-// against half a day to a day ago.
+// halfDay is the rotation period of marks, so the baseline is 12 to 24 hours old.
 const halfDay = 12 * time.Hour
 
-// mark is how something was at a moment.
+// A mark is a timestamped value.
 type mark[T any] struct {
 	At  time.Time
 	Was T
 }
 
-// marks keep how something was half a day to a day ago, or when it was seen first.
+// marks tracks a baseline: the value 12 to 24 hours ago, or the first one seen.
 type marks[T any] struct{ Old, New mark[T] }
 
 func (m *marks[T]) add(at time.Time, v T) {
 	now := mark[T]{at, v}
 	switch {
-	case m.Old.At.IsZero(), m.New.At.After(at.Add(time.Minute)): // the first, or a clock was set back
+	case m.Old.At.IsZero(), m.New.At.After(at.Add(time.Minute)): // first value, or the clock went backwards
 		m.Old, m.New = now, now
 	case at.Sub(m.New.At) >= halfDay:
 		m.Old, m.New = m.New, now
 	}
 }
 
-// quarantined compares with what lay there before. Whoever empties a quarantine begins
-// a new count.
+// quarantined compares a count with its baseline, which resets if the count drops.
 func (p *past) quarantined(now Quarantined, at time.Time) Quarantine {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -57,8 +54,8 @@ func (p *past) quarantined(now Quarantined, at time.Time) Quarantine {
 	return Quarantine{Quarantined: now, Before: p.Quarantine.Old.Was, Since: p.Quarantine.Old.At, Rose: p.Rose}
 }
 
-// async compares with the cron job's figure of before. The same figure read twice is
-// one: the job has not run in between.
+// async compares a count with its baseline. Equal timestamps mean the cron job has not run
+// again, so there is nothing to compare.
 func (p *past) async(a Async) Async {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -69,25 +66,25 @@ func (p *past) async(a Async) Async {
 	return a
 }
 
-// apart says whether two moments differ by more than clocks can drift between two
-// looks: both were put onto our clock, by a skew that is known to some milliseconds.
+// apart reports whether two times differ by more than measurement error. Both were adjusted
+// by a clock skew that is only accurate to a few milliseconds.
 func apart(a, b time.Time) bool { return a.Sub(b).Abs() > time.Second }
 
-// paceLeast is the shortest time over which the pace of a disk is measured.
+// paceLeast is the minimum period for measuring a disk's fill rate.
 const paceLeast = 10 * time.Minute
 
-// disk is what one disk held before.
+// disk is the history of one disk.
 type disk struct {
 	Size, Used int64
-	Since      time.Time // since when this disk is there, as far as we saw
-	Anew       bool      // another one, or an emptied one, was there before
-	Began      int64     // what it held then
+	Since      time.Time // when this disk was first seen
+	Anew       bool      // it was replaced or emptied at Since
+	Began      int64     // Used at Since
 	Held       marks[int64]
 }
 
-// usage adds to a reading how fast the disk fills, and since when it is this one. A
-// disk of another size, or with less than half of what it held, was exchanged or
-// emptied, also when nobody saw it unmounted.
+// usage adds the fill rate and first-seen time to a reading. A disk whose size changed or
+// whose usage fell by more than half counts as replaced or emptied, even if it was never
+// seen unmounted.
 func (p *past) usage(u Usage, at time.Time) Usage {
 	if !u.Mounted {
 		return u

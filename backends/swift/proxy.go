@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	proxyEvery     = 20 * time.Second // is it up?
+	proxyEvery     = 20 * time.Second // health check
 	proxyRareEvery = 90 * time.Second // rings and swift.conf
 )
 
-// proxy watches one proxy server.
+// proxy polls one proxy server.
 type proxy struct {
 	cluster *Cluster
 	url     string // "http://proxy:8080"
@@ -24,7 +24,7 @@ type proxy struct {
 
 	facts  Proxy
 	client *http.Client // nil before the first request
-	rare   time.Time    // when rings and swift.conf are due
+	rare   time.Time    // when to check the rings and swift.conf next
 }
 
 func (c *Cluster) newProxy(url string) *proxy {
@@ -32,7 +32,7 @@ func (c *Cluster) newProxy(url string) *proxy {
 	return &proxy{cluster: c, url: url, refresh: make(chan struct{}, 1), facts: Proxy{Cluster: c.spec.Name, Address: address, Insecure: insecure(c.spec, url)}}
 }
 
-// insecure says why a connection is not verified.
+// insecure returns the reason a connection is unverified, or "".
 func insecure(spec fleet.Cluster, url string) string {
 	if spec.TLS != nil && spec.TLS.SkipVerify && strings.HasPrefix(url, "https:") {
 		return "the certificate is not checked (tls.skip_verify)"
@@ -68,7 +68,7 @@ func (p *proxy) close() {
 	}
 }
 
-// read asks the proxy and reports it.
+// read polls the proxy once and reports the result.
 func (p *proxy) read(ctx context.Context, report func(fleet.Reading)) error {
 	began := time.Now()
 	err := p.ask(ctx)
@@ -84,7 +84,7 @@ func (p *proxy) read(ctx context.Context, report func(fleet.Reading)) error {
 	return err
 }
 
-// ask asks what is due. An error means that the proxy is not up.
+// ask runs the checks that are due. An error means the proxy is not up.
 func (p *proxy) ask(ctx context.Context) error {
 	if p.client == nil {
 		t, err := tlsConfig(p.cluster.spec.TLS)
@@ -97,7 +97,7 @@ func (p *proxy) ask(ctx context.Context) error {
 	if err != nil {
 		return p.fail("GET healthcheck", err)
 	}
-	// 503 is the answer of a proxy that was taken out of service by hand.
+	// A proxy that was manually taken out of service returns 503.
 	p.facts.Healthy = Seen[bool]{Value: a.code == http.StatusOK, At: a.read}
 	if time.Now().Before(p.rare) {
 		return nil
@@ -120,7 +120,7 @@ func (p *proxy) version(ctx context.Context) {
 	p.facts.Version.Err = p.fail("GET info", err)
 }
 
-// recon reads what means something in a proxy's recon, where it has one.
+// recon reads the useful parts of the proxy's recon, if it has recon.
 func (p *proxy) recon(ctx context.Context) {
 	a, err := get(ctx, p.client, p.url+"/recon/time", p.cluster.limit())
 	if err == nil {
@@ -129,7 +129,7 @@ func (p *proxy) recon(ctx context.Context) {
 			p.facts.Clock = Seen[Clock]{Value: c, At: a.read}
 		}
 	}
-	if err != nil { // without recon in its pipeline a proxy takes the path for an account
+	if err != nil { // without recon, the proxy treats the path as an account
 		err = p.fail("GET recon/time", &reason{Rejected, "no recon: " + explain(err).why, "add the recon filter to the proxy's pipeline to see its rings"})
 		p.facts.Clock.Err, p.facts.RingMD5.Err, p.facts.SwiftConf.Err = err, err, err
 		return
@@ -157,7 +157,7 @@ func (p *proxy) fail(op string, err error) error {
 	return p.cluster.fail("proxy "+p.facts.Address, op, err)
 }
 
-// info is what a proxy's /info says without a login.
+// info is the public part of a proxy's /info response.
 type info struct {
 	Version  string
 	Policies []PolicyInfo

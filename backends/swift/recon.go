@@ -16,13 +16,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Everything here reads one answer of recon: pure functions from bytes to facts.
-// A second result of false means null: the daemon never ran, or its cache file is
-// broken; the two look the same.
+// The parsers in this file are pure functions from a recon response to facts. A false second
+// result means the value was null: either the daemon never ran or its cache file is broken.
+// The two cannot be distinguished.
 
-var errShape = errors.New("the answer has an unknown shape")
+var errShape = errors.New("unexpected response format")
 
-// number is any JSON number, null or absent. Python writes some counts as floats.
+// number is a JSON number that may be null or absent. Python writes some counts as floats.
 type number struct {
 	v  float64
 	ok bool
@@ -34,13 +34,13 @@ func (n *number) UnmarshalJSON(b []byte) error {
 	}
 	v, err := strconv.ParseFloat(string(b), 64)
 	if err != nil || math.IsInf(v, 0) {
-		return fmt.Errorf("%w: %.20s is no number", errShape, b)
+		return fmt.Errorf("%w: %.20s is not a number", errShape, b)
 	}
 	n.v, n.ok = v, true
 	return nil
 }
 
-// count is a number of things; what no counter can hold is unknown.
+// count returns n as a count, or 0 if it is not a valid one.
 func (n number) count() int64 {
 	if !n.counts() {
 		return 0
@@ -48,10 +48,10 @@ func (n number) count() int64 {
 	return int64(n.v)
 }
 
-// counts says whether the number counts something.
+// counts reports whether n is a valid count.
 func (n number) counts() bool { return n.ok && n.v >= 0 && n.v <= 1<<53 }
 
-// span is a duration in the given unit; ok is false when there is none.
+// span returns n as a duration in the given unit, and whether it is valid.
 func (n number) span(unit time.Duration) (time.Duration, bool) {
 	if !n.ok || n.v < 0 || n.v*unit.Seconds() > 1e9 {
 		return 0, false
@@ -59,7 +59,7 @@ func (n number) span(unit time.Duration) (time.Duration, bool) {
 	return time.Duration(n.v * float64(unit)), true
 }
 
-// moment is a time in seconds since 1970 on the node's clock, put onto ours.
+// moment converts a Unix time on the node's clock to our clock.
 func (n number) moment(skew time.Duration) (time.Time, bool) {
 	if !n.ok || n.v <= 0 || n.v > 1e11 {
 		return time.Time{}, false
@@ -101,7 +101,7 @@ func parseDirectories(b []byte) (Directories, bool, error) {
 	return Directories{}, false, nil
 }
 
-// mounted is true, false, or the error that asking gave.
+// mounted is a JSON value that is true, false or an error message.
 type mounted struct {
 	yes   bool
 	fault string
@@ -113,7 +113,7 @@ func (m *mounted) UnmarshalJSON(b []byte) error {
 	}
 	var text string
 	if err := json.Unmarshal(b, &text); err != nil {
-		return fmt.Errorf("%w: mounted is neither true nor false nor text", errShape)
+		return fmt.Errorf("%w: mounted is not a boolean or a string", errShape)
 	}
 	m.fault = cmp.Or(fleet.Clean(text), "error")
 	return nil
@@ -136,7 +136,7 @@ func parseUnmounted(b []byte) ([]Mount, bool, error) {
 	return out, true, nil
 }
 
-// size is a number of bytes, or "" for a disk that is not mounted.
+// size is a byte count. Recon reports "" for an unmounted disk.
 type size struct{ number }
 
 func (s *size) UnmarshalJSON(b []byte) error {
@@ -197,8 +197,8 @@ func parseAsync(b []byte, skew time.Duration) (Async, bool, error) {
 	return a, v.Pending.counts(), nil
 }
 
-// parseRingMD5 names rings by their file: "/etc/swift/object-1.ring.gz" is
-// "object-1". A file that the node cannot read has null, which becomes "".
+// parseRingMD5 returns checksums keyed by ring name, so "/etc/swift/object-1.ring.gz"
+// becomes "object-1". A file the node cannot read is reported as null, which becomes "".
 func parseRingMD5(b []byte) (map[string]string, bool, error) {
 	var v map[string]*string
 	if err := json.Unmarshal(b, &v); err != nil || v == nil {
@@ -220,7 +220,7 @@ func parseConfMD5(b []byte) (string, bool, error) {
 	if err := json.Unmarshal(b, &v); err != nil {
 		return "", false, err
 	}
-	for _, sum := range v { // there is exactly one, whatever swift_dir says
+	for _, sum := range v { // there is exactly one, regardless of swift_dir
 		if sum != nil {
 			return fleet.Clean(*sum), true, nil
 		}
@@ -248,7 +248,7 @@ func parseMemory(b []byte) (Memory, bool, error) {
 	return Memory{total, available}, ok && known, nil
 }
 
-// kilobytes reads "24684084 kB" into bytes.
+// kilobytes converts a string such as "24684084 kB" to bytes.
 func kilobytes(s string) (int64, bool) {
 	n, err := strconv.ParseInt(strings.TrimSuffix(s, " kB"), 10, 44)
 	return n << 10, err == nil && n >= 0

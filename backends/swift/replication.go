@@ -6,35 +6,35 @@ import (
 	"time"
 )
 
-// ReplicationView is how the passes of one kind of daemon stand. The age of the
-// oldest finished pass is the most useful single figure of a cluster: data is as
-// safe as it was then.
+// ReplicationView summarizes the passes of one kind of daemon. The age of the oldest
+// completed pass is a cluster's most useful single figure: data is only known to be fully
+// replicated as of that time.
 type ReplicationView struct {
 	Kind      Kind
 	Erasure   bool // reconstruction of erasure-coded policies; Kind is Object
-	Nodes     int  // that have such a server
-	Known     int  // that told when their last pass ended
-	Never     int  // that say null: the daemon never ran, or its cache is broken
+	Nodes     int  // nodes with this kind of server
+	Known     int  // nodes that reported the end of their last pass
+	Never     int  // nodes that reported null: the daemon never ran, or its cache is broken
 	Oldest    *NodeView
-	OldestAt  time.Time // when the oldest of the last passes ended; zero when Known is 0
+	OldestAt  time.Time // when Oldest's last pass ended; zero if Known is 0
 	Longest   time.Duration
-	Failures  int64 // in the last passes
+	Failures  int64 // summed over the last passes
 	Failing   int   // nodes whose last pass had failures
-	Synced    int64 // partitions or databases sent in the last passes: not 0 while data moves
+	Synced    int64 // partitions or databases sent in the last passes; nonzero while data moves
 	Attempted int64
 }
 
-// Victim is a device that others fail to replicate to. Reporters that accuse almost
-// everybody do not count: there the reporter's own disk is the suspect.
+// Victim is a device that other nodes fail to replicate to. Nodes that fail with most of the
+// cluster are ignored, since their own disks are the likely cause.
 type Victim struct {
-	Node      *NodeView // nil when the rings have no such node
+	Node      *NodeView // nil if the node is not in the rings
 	Address   string
 	Device    string
 	Reporters int
 	Failures  int64
 }
 
-// pass is what both kinds of passes have in common.
+// pass holds the fields common to replication and reconstruction passes.
 type pass struct {
 	last     time.Time
 	took     time.Duration
@@ -93,8 +93,8 @@ func (o *Overview) passes(k Kind, erasure bool, of func(*Node) (pass, bool, bool
 	return v
 }
 
-// victims judges replication failures by their spread: a device that many accuse is
-// broken; a node that accuses most of the cluster has a broken disk itself.
+// victims attributes replication failures. A device that many nodes fail to reach is broken;
+// a node that fails to reach most of the cluster has a broken disk itself.
 func (o *Overview) victims() {
 	type key struct{ address, device string }
 	found := map[key]*Victim{}
@@ -137,8 +137,7 @@ func (o *Overview) victims() {
 	})
 }
 
-// nodeAt finds the node with an address, which is also its replication address
-// wherever the two networks are one.
+// nodeAt returns the node with the given storage or replication address.
 func (o *Overview) nodeAt(address string) *NodeView {
 	for _, n := range o.Nodes {
 		if n.place.address == address || n.place.replication == address {

@@ -20,21 +20,21 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// Rings is what the ring files and swift.conf say. It is immutable once reported.
+// Rings holds the parsed ring files and swift.conf. It is immutable once reported.
 type Rings struct {
 	Cluster string
 	From    string               // "/etc/swift", "sw001:/etc/swift"
-	Rings   []ring.Named         // those that could be read: account, container, policies by index
-	Changed map[string]time.Time // when a ring's file was written, by ring name
-	Broken  []Broken             // files that could not be read; a ring that was read before stays in Rings
-	Conf    *ring.Conf           // nil without a swift.conf that can be read: then every policy counts as replicated
+	Rings   []ring.Named         // readable rings: account, container, then policies by index
+	Changed map[string]time.Time // modification times, by ring name
+	Broken  []Broken             // unreadable files; a previously read ring also stays in Rings
+	Conf    *ring.Conf           // nil without a readable swift.conf; all policies then count as replicated
 	ConfMD5 string               // "" without a swift.conf
 	Notices []string
 
-	Builders map[string]*ring.Builder // by ring name, where the builder files are beside the rings
+	Builders map[string]*ring.Builder // by ring name, for builder files found next to the rings
 
-	// Versions of ring files that are known, by ring name and MD5: those that were
-	// seen while watching, and those in the builder's backups.
+	// Versions maps ring name and MD5 to version, for files seen while watching or found in
+	// the builder's backups.
 	Versions map[string]map[string]int
 
 	once  sync.Once
@@ -56,18 +56,18 @@ func (r *Rings) Ring(name string) (ring.Named, bool) {
 	return ring.Named{}, false
 }
 
-// Poll times: ring files on this machine are looked at often, those behind ssh
-// rarely, and at once when the nodes have others.
+// Local ring files are polled often. Remote ones are polled rarely, but also as soon as a
+// node reports an unknown checksum.
 const (
 	localEvery   = 10 * time.Second
 	remoteEvery  = 10 * time.Minute
-	remoteAgain  = 30 * time.Second // the shortest time between two fetches
+	remoteAgain  = 30 * time.Second // minimum time between fetches
 	remoteLimit  = 60 * time.Second
 	maxRingFile  = 64 << 20
 	maxRingFiles = 64
 )
 
-// ringFileName are the files that are read: rings, and the builders beside them.
+// ringFileName matches the names of ring and builder files.
 var ringFileName = regexp.MustCompile(`^((?:account|container|object)(?:-[1-9][0-9]{0,5})?)\.(ring\.gz|builder)$`)
 
 func isRing(name string) bool {
@@ -75,25 +75,25 @@ func isRing(name string) bool {
 	return m != nil && m[2] == "ring.gz"
 }
 
-// file is one file as a listing shows it: the stamp changes when its content does.
+// file is an entry in a listing. Its stamp changes whenever its content does.
 type file struct {
 	name    string
 	stamp   string
-	changed time.Time // when it was written; zero when the listing does not tell
+	changed time.Time // modification time; zero if the listing lacks it
 }
 
-// content is a file that was read, or why it could not be.
+// content is the result of reading a file.
 type content struct {
 	data    []byte
 	changed time.Time
 	err     error
 }
 
-// store is where ring files are: a directory, or a host behind ssh.
+// A store is a source of ring files: a local directory or a remote host.
 type store interface {
 	list(ctx context.Context) ([]file, error)
 	read(ctx context.Context, names []string) (map[string]content, error)
-	backup(name, md5 string) (version int, found bool) // of a ring file of the past
+	backup(name, md5 string) (version int, found bool) // looks up an older ring file
 }
 
 // ringWatch reads the ring files when they change.
@@ -107,8 +107,8 @@ type ringWatch struct {
 	stamps map[string]string
 
 	mu    sync.Mutex
-	shown *Rings                     // now, for other goroutines
-	heard map[string]map[string]bool // MD5s that nodes have and no known file has, by ring
+	shown *Rings                     // copy of now for other goroutines
+	heard map[string]map[string]bool // unrecognized MD5s reported by nodes, by ring
 	fresh bool                       // heard has grown
 }
 
@@ -125,11 +125,11 @@ func newRingWatch(c *Cluster) *ringWatch {
 	return w
 }
 
-// watch reports the rings until ctx is done, and calls changed for each new picture.
+// watch polls the rings until ctx is done, calling changed with each new Rings.
 func (w *ringWatch) watch(ctx context.Context, report func(fleet.Reading), changed func(*Rings)) {
 	back := retry.Backoff{Min: time.Second, Max: time.Minute}
 	if w.cluster.spec.Rings.SSH != "" {
-		back.Min = 5 * time.Second // a login each
+		back.Min = 5 * time.Second // each attempt is an ssh login
 	}
 	for ctx.Err() == nil {
 		before := w.now
@@ -147,7 +147,7 @@ func (w *ringWatch) watch(ctx context.Context, report func(fleet.Reading), chang
 		select {
 		case <-ctx.Done():
 		case <-w.refresh:
-			if w.every == remoteEvery { // nodes ask all at once when a ring was pushed
+			if w.every == remoteEvery { // coalesce the burst of requests after a ring push
 				_ = sleep(ctx, remoteAgain/10)
 			}
 		case <-timer.C:
@@ -167,8 +167,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// read looks for changes and reports. The error is nil when there is something to
-// report, however much of it is broken.
+// read checks for changes and reports the result. It returns an error only if there is no
+// usable ring at all.
 func (w *ringWatch) read(ctx context.Context, report func(fleet.Reading)) (*Rings, error) {
 	began := time.Now()
 	err := w.update(ctx)
@@ -187,7 +187,7 @@ func (w *ringWatch) from() string {
 	return strings.TrimPrefix(w.cluster.spec.Rings.SSH+":"+w.cluster.spec.Rings.Path, ":")
 }
 
-// update reads what has changed into a new picture.
+// update rereads the files that changed and builds a new Rings.
 func (w *ringWatch) update(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
 	defer cancel()
@@ -196,10 +196,10 @@ func (w *ringWatch) update(ctx context.Context) error {
 		return err
 	}
 	if !slices.ContainsFunc(files, func(f file) bool { return isRing(f.name) }) {
-		return &reason{BadFile, "there is no *.ring.gz", "is that the directory of the ring files?"}
+		return &reason{BadFile, "no *.ring.gz files found", "check the path to the ring files"}
 	}
 	if len(files) > maxRingFiles {
-		return &reason{BadFile, fmt.Sprintf("there are more than %d ring files", maxRingFiles), ""}
+		return &reason{BadFile, fmt.Sprintf("more than %d ring files", maxRingFiles), ""}
 	}
 	var fresh []string
 	stamps := map[string]string{}
@@ -218,9 +218,9 @@ func (w *ringWatch) update(ctx context.Context) error {
 		return err
 	}
 	now := w.build(stamps, contents)
-	if len(now.Rings) == 0 { // one damaged file holds up no other, but these are all
+	if len(now.Rings) == 0 { // damaged files are tolerated unless they all are
 		b := now.Broken[len(now.Broken)-1]
-		return &reason{BadFile, "no ring file is whole: " + b.Name + ": " + b.Why, "copy them from a node"}
+		return &reason{BadFile, "all ring files are damaged: " + b.Name + ": " + b.Why, "copy them from a node"}
 	}
 	w.now, w.stamps = now, stamps
 	w.findVersions(wanted)
@@ -230,15 +230,15 @@ func (w *ringWatch) update(ctx context.Context) error {
 	return nil
 }
 
-// seen is the last picture, nil before the first.
+// seen returns the latest Rings, or nil if there is none yet.
 func (w *ringWatch) seen() *Rings {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.shown
 }
 
-// build makes the picture of the files that are there now: the contents that were
-// read, and the rest as before.
+// build returns a Rings for the current files, parsing those in contents and reusing the
+// rest.
 func (w *ringWatch) build(stamps map[string]string, contents map[string]content) *Rings {
 	old := w.now
 	if old == nil {
@@ -269,7 +269,7 @@ func (w *ringWatch) build(stamps map[string]string, contents map[string]content)
 	if r.Conf != nil {
 		for _, p := range r.Conf.Policies {
 			if _, there := stamps[p.RingName()+".ring.gz"]; !there {
-				r.Broken = append(r.Broken, Broken{p.RingName() + ".ring.gz", "there is none, and swift.conf has a policy " + p.Name})
+				r.Broken = append(r.Broken, Broken{p.RingName() + ".ring.gz", "missing, but swift.conf defines policy " + p.Name})
 			}
 		}
 	}
@@ -279,8 +279,8 @@ func (w *ringWatch) build(stamps map[string]string, contents map[string]content)
 	return r
 }
 
-// addRing adds a ring as it was read now, or as it was known before. One that cannot
-// be read any more stays as it was.
+// addRing adds a ring, parsing it if fresh. If it is unchanged or has become unreadable, the
+// previous version is kept.
 func (r *Rings) addRing(old *Rings, file, name string, c content, fresh bool) {
 	before, known := old.Ring(name)
 	parsed, written := before.Ring, old.Changed[name]
@@ -295,7 +295,7 @@ func (r *Rings) addRing(old *Rings, file, name string, c content, fresh bool) {
 		return
 	}
 	n, err := ring.Name(parsed, name, r.Conf)
-	if err != nil { // it is not what swift.conf says; what it is, is worth seeing all the same
+	if err != nil { // it contradicts swift.conf but is still worth showing
 		r.Notices = append(r.Notices, fleet.Clean(err.Error()))
 	}
 	r.Rings = append(r.Rings, n)
@@ -306,7 +306,7 @@ func (r *Rings) addRing(old *Rings, file, name string, c content, fresh bool) {
 	r.Versions[name][parsed.File().MD5] = parsed.Version()
 }
 
-// parse reads a file that is there, or says why it could not be read.
+// parse parses a file's content, or returns the error from reading it.
 func parse[T any](name string, c content, read func(string, []byte) (*T, error)) (*T, error) {
 	if c.err != nil {
 		return nil, c.err
@@ -334,7 +334,7 @@ func (w *ringWatch) buildConf(r, old *Rings, stamps map[string]string, contents 
 	c, fresh := contents[confName]
 	switch {
 	case !there:
-		r.Notices = append(r.Notices, "there is no swift.conf that can be read: policies count as replicated, and paths cannot be looked up")
+		r.Notices = append(r.Notices, "cannot read swift.conf: policies are assumed to be replicated, and paths cannot be located")
 	case !fresh:
 		r.Conf, r.ConfMD5 = old.Conf, old.ConfMD5
 	case c.err != nil:
@@ -346,7 +346,7 @@ func (w *ringWatch) buildConf(r, old *Rings, stamps map[string]string, contents 
 		conf, err := ring.ParseConf(confName, c.data)
 		if err != nil {
 			r.Broken = append(r.Broken, Broken{confName, fleet.Clean(err.Error())})
-			conf = old.Conf // the policies are those of before, if we know them
+			conf = old.Conf // keep the previous policies, if any
 		}
 		r.Conf = conf
 	}
@@ -355,8 +355,8 @@ func (w *ringWatch) buildConf(r, old *Rings, stamps map[string]string, contents 
 	}
 }
 
-// hear takes the ring MD5s of a node. One that no known file has is of a ring that
-// was just pushed, or is in the builder's backups: both are looked for, once.
+// hear records a node's ring MD5s. An unrecognized one belongs either to a newly pushed ring
+// or to a builder backup, so it triggers one search of both.
 func (w *ringWatch) hear(sums map[string]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -377,14 +377,14 @@ func (w *ringWatch) hear(sums map[string]string) {
 	}
 }
 
-// heardMore reports whether something was heard that was not looked for yet.
+// heardMore reports whether there are new MD5s to search for.
 func (w *ringWatch) heardMore() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.fresh
 }
 
-// unknown returns what was heard, when something was since the last call.
+// unknown returns the unrecognized MD5s, or nil if none were added since the last call.
 func (w *ringWatch) unknown() map[string][]string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -399,7 +399,7 @@ func (w *ringWatch) unknown() map[string][]string {
 	return out
 }
 
-// findVersions looks for the versions of rings by their MD5s.
+// findVersions looks up ring versions by MD5 in the backups.
 func (w *ringWatch) findVersions(wanted map[string][]string) {
 	for name, sums := range wanted {
 		for _, sum := range sums {
@@ -413,15 +413,15 @@ func (w *ringWatch) findVersions(wanted map[string][]string) {
 	}
 }
 
-// fileTrouble puts an error about files into words.
+// fileTrouble explains a file system error.
 func fileTrouble(path string, err error) error {
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, fs.ErrNotExist):
-		return &reason{BadFile, path + " does not exist", `see "rings" of the cluster`}
+		return &reason{BadFile, path + " does not exist", `check the cluster's "rings" setting`}
 	case errors.Is(err, fs.ErrPermission):
-		return &reason{BadFile, "permission denied on " + path, "ring files are usually readable by all, swift.conf by the group swift"}
+		return &reason{BadFile, "permission denied on " + path, "ring files are usually world-readable, but swift.conf only by group swift"}
 	}
 	return &reason{BadFile, fleet.Clean(err.Error()), ""}
 }

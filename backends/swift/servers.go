@@ -5,16 +5,16 @@ import (
 	"strings"
 )
 
-// Dead are servers of one kind that do not answer on a node that does: its other
-// servers tell how its disks are, and what this one keeps there is out of reach.
+// Dead describes unresponsive servers of one kind on a node that is otherwise up. The other
+// servers still report on the disks, but this kind's data is unreachable.
 type Dead struct {
 	Kinds []Kind
 	Ports []int
-	Of    int // ports on which the rings expect such a server there
+	Of    int // total number of ports where the rings expect this kind
 	Why   string
 }
 
-// String is "object server", or with a port for each disk "2 of 24 object servers".
+// String returns "object server" or, with one port per disk, "2 of 24 object servers".
 func (d Dead) String() string {
 	words := make([]string, len(d.Kinds))
 	for i, k := range d.Kinds {
@@ -27,7 +27,7 @@ func (d Dead) String() string {
 	return name
 }
 
-// Says is the whole sentence.
+// Says returns a full sentence, such as "object server does not answer".
 func (d Dead) Says() string {
 	if len(d.Ports) > 1 {
 		return d.String() + " do not answer"
@@ -35,7 +35,7 @@ func (d Dead) Says() string {
 	return d.String() + " does not answer"
 }
 
-// Dead lists the servers of a node that do not answer although the node does.
+// Dead returns the unresponsive servers on a node that is up.
 func (n *NodeView) Dead() (out []Dead) {
 	if n.State != Up || n.Facts == nil {
 		return nil
@@ -62,7 +62,7 @@ func (n *NodeView) Dead() (out []Dead) {
 	return out
 }
 
-// ServerCount counts the servers that the rings expect, of all kinds and nodes.
+// ServerCount counts all the servers that the rings expect.
 func (o *Overview) ServerCount() (c Count) {
 	for _, n := range o.Nodes {
 		for _, p := range n.place.ports {
@@ -79,7 +79,7 @@ func (o *Overview) ServerCount() (c Count) {
 	return c
 }
 
-// serverAt is the state of what listens on a port of a node that answers.
+// serverAt returns the state of the server on a port. The node must be up.
 func (n *NodeView) serverAt(number int) State {
 	for _, s := range n.Facts.Servers {
 		switch {
@@ -93,8 +93,8 @@ func (n *NodeView) serverAt(number int) State {
 	return Up
 }
 
-// gone reports an error that means that nobody is there, as opposed to one of our own
-// side or an answer that says nothing.
+// gone reports whether err means the server is down, as opposed to a local problem or an
+// unusable response.
 func gone(err error) bool {
 	switch TroubleOf(err) {
 	case Silent, Refused, Other:

@@ -19,18 +19,18 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// session is a login at the API. The token is kept until the cluster refuses it.
+// A session is an API login. Its token is reused until the cluster rejects it.
 type session struct {
 	cluster *Cluster
 
 	mu         sync.Mutex
 	client     *http.Client
-	service    *gophercloud.ServiceClient // nil: not logged in
+	service    *gophercloud.ServiceClient // nil if not logged in
 	unverified string                     // why a cloud's certificate is not checked
 }
 
-// do runs a call with a login. A token that is refused is replaced once: tokens end
-// after a day, and at once when the proxy's cache is emptied.
+// do runs call with a login. If the token is rejected, it logs in again and retries once:
+// tokens expire after a day, or as soon as the proxy's cache is flushed.
 func (s *session) do(ctx context.Context, op string, call func(context.Context, *gophercloud.ServiceClient) error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*apiLimit)
 	defer cancel()
@@ -48,7 +48,8 @@ func (s *session) do(ctx context.Context, op string, call func(context.Context, 
 	return s.cluster.fail("api", op, code(err))
 }
 
-// loggedIn returns the login, a new one when there is none but the refused one.
+// loggedIn returns the current login. It logs in again if there is none or it is the refused
+// one.
 func (s *session) loggedIn(ctx context.Context, refused *gophercloud.ServiceClient) (sc *gophercloud.ServiceClient, fresh bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -64,11 +65,11 @@ func (s *session) loggedIn(ctx context.Context, refused *gophercloud.ServiceClie
 	return s.service, true, err
 }
 
-// tempauth logs in as tempauth (v1) wants it.
+// tempauth logs in with tempauth (v1).
 func (s *session) tempauth(ctx context.Context) (*gophercloud.ServiceClient, error) {
 	cred := s.cluster.login
 	if cred == nil {
-		return nil, &reason{NoSecret, "there is no credential " + s.cluster.spec.Auth.TempAuth, ""}
+		return nil, &reason{NoSecret, "no credential named " + s.cluster.spec.Auth.TempAuth, ""}
 	}
 	key, err := cred.Secret(ctx)
 	if err != nil {
@@ -84,10 +85,10 @@ func (s *session) tempauth(ctx context.Context) (*gophercloud.ServiceClient, err
 	return swauth.NewObjectStorageV1(ctx, pc, swauth.AuthOpts{User: cred.Username, Key: key})
 }
 
-// quoted finds the values that a reader of YAML puts into its errors.
+// quoted matches the values that the YAML parser quotes in its errors.
 var quoted = regexp.MustCompile("`[^`]*`|'[^']*'")
 
-// keystone logs in as clouds.yaml says.
+// keystone logs in with the settings in clouds.yaml.
 func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, error) {
 	files, err := cloudFiles(os.Getenv)
 	if err != nil {
@@ -121,7 +122,7 @@ func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, err
 	return sc, nil
 }
 
-// login names the login for people.
+// login returns the login's display name.
 func (s *session) login() string {
 	if a := s.cluster.spec.Auth; a.Cloud != "" {
 		return "cloud " + a.Cloud
@@ -129,7 +130,7 @@ func (s *session) login() string {
 	return s.cluster.login.Username
 }
 
-// http returns the client that talks to the API.
+// http returns the HTTP client for the API.
 func (s *session) http() (*http.Client, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -155,7 +156,7 @@ func (s *session) close() {
 	}
 }
 
-// listing is what the API may answer: a list of 10,000 containers has 2 MB.
+// listing limits an API response. A list of 10,000 containers takes 2 MB.
 var listing = bound.Rule{Most: 32 << 20, Within: apiLimit}
 
 // firstPage returns one page of a list.

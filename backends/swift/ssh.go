@@ -20,13 +20,13 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// remote is ring files on a host behind ssh: listed by their MD5, fetched as one
-// tar when that changed. The system's ssh is used, so ~/.ssh/config, agents and
-// known_hosts apply, and it asks no question behind the screen.
+// remote is a store for ring files on another host. It lists them by MD5 and fetches changed
+// ones as one tar archive. It runs the system's ssh in batch mode, so ~/.ssh/config, agents
+// and known_hosts apply, and ssh never prompts.
 type remote struct {
 	ssh  fleet.SSH
 	path string
-	conf string // path of swift.conf, "" for the one beside the rings
+	conf string // path of swift.conf; "" means next to the rings
 }
 
 const maxTar = 256 << 20
@@ -59,7 +59,7 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 	if len(names) == 0 {
 		return out, nil
 	}
-	command := "cd -- " + quote(r.path) + " || exit 9; tar -chf - --" // what it cannot read is missing in it
+	command := "cd -- " + quote(r.path) + " || exit 9; tar -chf - --" // unreadable files are omitted
 	for _, name := range names {
 		if name == confName {
 			name = r.confPath()
@@ -75,13 +75,13 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 		if errors.Is(err, io.EOF) {
 			for _, name := range names {
 				if _, came := out[name]; !came {
-					out[name] = content{err: &reason{BadFile, "it cannot be read there", "ring files are usually readable by all"}}
+					out[name] = content{err: &reason{BadFile, "unreadable on the remote host", "ring files are usually world-readable"}}
 				}
 			}
 			return out, nil
 		}
 		if err != nil {
-			return nil, &reason{Garbled, "the ring files did not arrive whole: " + fleet.Clean(err.Error()), ""}
+			return nil, &reason{Garbled, "the ring files arrived incomplete: " + fleet.Clean(err.Error()), ""}
 		}
 		name := path.Base(h.Name)
 		if "/"+strings.TrimPrefix(h.Name, "/") == r.confPath() {
@@ -92,23 +92,23 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 		}
 		b, err := bound.All(t, maxRingFile)
 		if err != nil {
-			return nil, &reason{Garbled, "the ring files did not arrive whole: " + fleet.Clean(err.Error()), ""}
+			return nil, &reason{Garbled, "the ring files arrived incomplete: " + fleet.Clean(err.Error()), ""}
 		}
 		out[name] = content{data: b, changed: h.ModTime}
 	}
 }
 
-// backup knows nothing: the backups of a builder are not fetched.
+// backup never finds anything, because remote backups are not fetched.
 func (r *remote) backup(string, string) (int, bool) { return 0, false }
 
-// quote makes one word for a shell.
+// quote quotes s as a single shell word.
 func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
 
-// run runs a command on the host and returns at most so many bytes of its output.
-// RINGSIDE_SSH names another program than ssh.
+// run runs a command on the host and returns up to limit bytes of output. RINGSIDE_SSH
+// overrides the ssh program.
 func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, error) {
 	if strings.HasPrefix(r.ssh.Address, "-") || strings.HasPrefix(r.ssh.User, "-") {
-		return nil, &reason{Other, "the ssh target could be misread as an option", "no dash in front"}
+		return nil, &reason{Other, "the ssh target could be misread as an option", "remove the leading dash"}
 	}
 	args := []string{"-T",
 		"-o", "BatchMode=yes",
@@ -124,7 +124,7 @@ func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, er
 	out, complaint := bound.NewOutput(limit), bound.NewOutput(4<<10)
 	cmd := exec.CommandContext(ctx, cmp.Or(os.Getenv("RINGSIDE_SSH"), "ssh"), args...)
 	cmd.Stdout, cmd.Stderr = out, complaint
-	cmd.WaitDelay = time.Second // a ProxyJump's ssh may hold the pipes open for longer
+	cmd.WaitDelay = time.Second // a ProxyJump's ssh may keep the pipes open
 	err := cmd.Run()
 	var exit *exec.ExitError
 	switch {
@@ -133,26 +133,26 @@ func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, er
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.As(err, &exit) && exit.ExitCode() == 9:
-		return nil, &reason{BadFile, r.path + " does not exist there, or cannot be entered", `see "rings" of the cluster`}
+		return nil, &reason{BadFile, r.path + " is missing or inaccessible on the remote host", `check the cluster's "rings" setting`}
 	case errors.As(err, &exit):
 		return nil, r.says(complaint.String())
 	}
-	return nil, &reason{Other, "ssh cannot be started: " + fleet.Clean(err.Error()), "is an OpenSSH client installed?"}
+	return nil, &reason{Other, "cannot start ssh: " + fleet.Clean(err.Error()), "install an OpenSSH client"}
 }
 
-// sshSays explains what ssh prints when it gives up; HOST is the host's address.
+// sshSays maps ssh's error messages to explanations. HOST stands for the host's address.
 var sshSays = []struct {
 	text    string
 	trouble Trouble
 	why     string
 	hint    string
 }{
-	{"REMOTE HOST IDENTIFICATION HAS CHANGED", BadLogin, "the host key of HOST has changed", "somebody may be in between; if the host was reinstalled: ssh-keygen -R HOST"},
-	{"Host key verification failed", BadLogin, "the host key of HOST is not known", "connect once by hand and compare the fingerprint: ssh HOST"},
-	{"Permission denied (", BadLogin, "HOST does not let us in: permission denied", "is the key in the agent, and allowed there? try: ssh HOST"},
-	{"Could not resolve hostname", Unreachable, "the host HOST is not known", "check the address"},
-	{"Connection refused", Refused, "HOST turns connections down", "is sshd running there?"},
-	{"timed out", Silent, "no answer from HOST", "is the host up, and the network?"},
+	{"REMOTE HOST IDENTIFICATION HAS CHANGED", BadLogin, "the host key of HOST has changed", "this could be a man-in-the-middle attack; if the host was reinstalled: ssh-keygen -R HOST"},
+	{"Host key verification failed", BadLogin, "the host key of HOST is unknown", "connect once by hand and compare the fingerprint: ssh HOST"},
+	{"Permission denied (", BadLogin, "HOST refused the login: permission denied", "check that the key is in the agent and authorized there; try: ssh HOST"},
+	{"Could not resolve hostname", Unreachable, "cannot resolve HOST", "check the address"},
+	{"Connection refused", Refused, "HOST refused the connection", "check that sshd is running"},
+	{"timed out", Silent, "no answer from HOST", "check the host and the network"},
 }
 
 func (r *remote) says(text string) error {
@@ -163,5 +163,5 @@ func (r *remote) says(text string) error {
 		}
 	}
 	lines := strings.Split(strings.TrimSpace(fleet.CleanLines(text)), "\n")
-	return &reason{Other, "ssh to " + r.ssh.Address + ": " + cmp.Or(lines[len(lines)-1], "it failed without a word"), ""}
+	return &reason{Other, "ssh to " + r.ssh.Address + ": " + cmp.Or(lines[len(lines)-1], "failed without an error message"), ""}
 }

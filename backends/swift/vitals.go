@@ -28,16 +28,16 @@ func (o *Overview) versions() {
 	})
 }
 
-// ClockView compares the clocks of the nodes with each other, and with ours.
+// ClockView compares the nodes' clocks with each other and with ours.
 type ClockView struct {
-	Known  int           // nodes that told their time
-	Ours   time.Duration // our clock minus that of most nodes
-	Worst  *NodeView     // with the largest drift; nil when Known is 0
-	Within time.Duration // how exactly drift is known: half of the slowest answer
+	Known  int           // nodes that reported their time
+	Ours   time.Duration // our clock minus the nodes' median
+	Worst  *NodeView     // the node with the largest drift; nil if Known is 0
+	Within time.Duration // accuracy of the drift: half the slowest round trip
 }
 
-// clocks judges the nodes' clocks by the median, so that our own clock being wrong
-// does not make every node wrong.
+// clocks measures each node's drift from the median, so that an error in our own clock does
+// not make every node look wrong.
 func (o *Overview) clocks() {
 	var skews []time.Duration
 	for _, n := range o.Nodes {
@@ -51,7 +51,7 @@ func (o *Overview) clocks() {
 	}
 	slices.Sort(skews)
 	var median time.Duration
-	if len(skews) > 2 { // of two nobody knows which is right: ours decides
+	if len(skews) > 2 { // two nodes have no majority, so our clock decides
 		median = skews[len(skews)/2]
 	}
 	o.Clock.Ours = -median
@@ -66,12 +66,12 @@ func (o *Overview) clocks() {
 	}
 }
 
-// QuarantineView is what the auditors put aside.
+// QuarantineView summarizes what the auditors have quarantined.
 type QuarantineView struct {
-	Known  int // nodes that told
+	Known  int // nodes that reported
 	Total  int64
-	New    int64       // since this process looked first
-	Rising []*NodeView // nodes where something came, the most first
+	New    int64       // added in the last 12 to 24 hours
+	Rising []*NodeView // nodes with new items, most first
 }
 
 func (o *Overview) quarantine() {
@@ -93,14 +93,14 @@ func (o *Overview) quarantine() {
 	})
 }
 
-// AsyncView is the container updates that wait, as the cron jobs counted them.
+// AsyncView summarizes the pending container updates, as counted by the cron jobs.
 type AsyncView struct {
-	Known   int       // nodes that told
-	Unknown int       // nodes with object servers that did not: swift-recon-cron is not installed, or they are silent
-	Pending int64     // of the known
-	Oldest  time.Time // the oldest of the counts
-	Most    *NodeView // with the most pending; nil when nothing is
-	Rising  int       // nodes where the last count is higher than the one before
+	Known   int       // nodes that reported
+	Unknown int       // object nodes that did not: silent, or without swift-recon-cron
+	Pending int64     // summed over the nodes that reported
+	Oldest  time.Time // time of the oldest count
+	Most    *NodeView // the node with the most pending; nil if none are pending
+	Rising  int       // nodes whose count is above its baseline
 }
 
 func (o *Overview) async() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -60,7 +61,7 @@ func (s *Screen) lagFacts(g *page, p *pair) {
 	if f.Swept.IsZero() {
 		g.plain("compared", "first comparison running")
 	} else {
-		g.plain("compared", g.dot(screen.Since(p.Entry.At, now)+" ago", nextLook(f, now), fmt.Sprintf("%d requests", f.Requests)))
+		g.plain("compared", g.dot(screen.Since(p.Entry.At, now)+" ago", nextLook(f, now), fleet.Count(f.Requests, "request")))
 	}
 	switch {
 	case f.LastMatch.IsZero():
@@ -101,7 +102,7 @@ func (s *Screen) moveFacts(g *page, p *pair) {
 
 // howFar formats progress as "1 of 3 tags, 43.1 of 81.2 MB, 6s left".
 func (s *Screen) howFar(p syncs.Progress) string {
-	text := fmt.Sprintf("%d of %s", p.Ended, plural(p.Tags, "tag"))
+	text := fmt.Sprintf("%d of %s", p.Ended, fleet.Count(p.Tags, "tag"))
 	if p.Total > 0 {
 		text += fmt.Sprintf(", %s of %s", syncs.Size(p.Done), syncs.Size(p.Total))
 	}

@@ -42,13 +42,6 @@ func short(digest string) string {
 	return digest[:min(len(digest), 7)]
 }
 
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprint(n, " ", one, "s")
-}
-
 // few joins up to most names and counts the rest.
 func few(names []string, most int) string {
 	if len(names) <= most {

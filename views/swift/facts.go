@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/backends/swift"
 	"ringside/views/screen"
@@ -231,9 +232,9 @@ func disagreement(o *swift.Overview, a *swift.Agreement) string {
 func behind(g *swift.Group) string {
 	switch {
 	case g.Behind > 0:
-		return plural(g.Behind, "version") + " behind"
+		return fleet.Count(g.Behind, "version") + " behind"
 	case g.Behind < 0:
-		return plural(-g.Behind, "version") + " ahead"
+		return fleet.Count(-g.Behind, "version") + " ahead"
 	}
 	return "with a different file"
 }
@@ -265,7 +266,7 @@ func (p *page) replicationFacts(o *swift.Overview) {
 			look = warn
 		}
 		if r.Failing > 0 {
-			text += fmt.Sprintf(", failures on %s", plural(r.Failing, "node"))
+			text += fmt.Sprintf(", failures on %s", fleet.Count(r.Failing, "node"))
 		}
 		p.fact(look, name, text+of(r.Known, r.Nodes)+never(r))
 	}
@@ -275,9 +276,9 @@ func (p *page) replicationFacts(o *swift.Overview) {
 		if v.Node != nil {
 			name = v.Node.Label()
 		}
-		text := fmt.Sprintf("%s/%s looks healthy, but replication to it fails from %s", name, v.Device, plural(v.Reporters, "node"))
+		text := fmt.Sprintf("%s/%s looks healthy, but replication to it fails from %s", name, v.Device, fleet.Count(v.Reporters, "node"))
 		if n := len(list) - 1; n > 0 {
-			text += "; same for " + plural(n, "other disk")
+			text += "; same for " + fleet.Count(n, "other disk")
 		}
 		p.fact(warn, "suspect", text)
 	}
@@ -304,7 +305,7 @@ func never(r swift.ReplicationView) string {
 	if r.Never == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", never ran or cache broken on %s", plural(r.Never, "node"))
+	return fmt.Sprintf(", never ran or cache broken on %s", fleet.Count(r.Never, "node"))
 }
 
 func (p *page) asyncFact(o *swift.Overview) {
@@ -318,7 +319,7 @@ func (p *page) asyncFact(o *swift.Overview) {
 		text += fmt.Sprintf(", most on %s (%d)", a.Most.Label(), a.Most.Facts.Async.Value.Pending)
 	}
 	if a.Rising > 0 {
-		look, text = warn, text+fmt.Sprintf(", rising on %s", plural(a.Rising, "node"))
+		look, text = warn, text+fmt.Sprintf(", rising on %s", fleet.Count(a.Rising, "node"))
 	}
 	if !a.Oldest.IsZero() {
 		text += ", oldest count " + screen.Since(a.Oldest, o.Now) + " old"

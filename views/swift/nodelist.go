@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/backends/swift"
 	"ringside/views/kit"
@@ -132,7 +133,7 @@ func nodeFoot(s *Screen, n *node) (string, kit.Style) {
 	if n.suspect != "" {
 		return n.label + ": " + n.suspect, t.Warn
 	}
-	parts := []string{n.Name, zone(n.NodeView), fmt.Sprintf("%d disks", len(n.Devices))}
+	parts := []string{n.Name, zone(n.NodeView), fleet.Count(len(n.Devices), "disk")}
 	if v := n.Facts.Version.Value; v != "" {
 		parts = append(parts, "Swift "+v)
 	}

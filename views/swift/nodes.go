@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/backends/swift"
 	"ringside/views/kit"
@@ -186,7 +187,7 @@ func ringTrouble(n *node) string {
 	case f.missing > 0:
 		return names + " missing or unreadable"
 	case f.behind > 0:
-		return names + " " + plural(f.behind, "version") + " behind"
+		return names + " " + fleet.Count(f.behind, "version") + " behind"
 	}
 	return names + " differs from the majority"
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
@@ -126,7 +127,7 @@ func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
 	} else {
 		text := fmt.Sprintf("%s of %s used (%s)", size(k.Used), size(k.Size), percent(float64(k.Used)/float64(k.Size)))
 		if k.Unknown > 0 {
-			text += fmt.Sprintf(", %s unknown", plural(k.Unknown, "disk"))
+			text += fmt.Sprintf(", %s unknown", fleet.Count(k.Unknown, "disk"))
 		}
 		p.plain("raw", text)
 		if d := k.Fullest; d != nil {
@@ -170,12 +171,12 @@ func recovery(r swift.Recovery) (string, sign) {
 	}
 	var parts []string
 	if n := len(r.Filling); n > 0 {
-		parts = append(parts, plural(n, "disk")+" filling: "+few(labels(r.Filling), 3))
+		parts = append(parts, fleet.Count(n, "disk")+" filling: "+few(labels(r.Filling), 3))
 	}
 	if n := len(r.Draining); n > 0 {
-		parts = append(parts, plural(n, "disk")+" draining: "+few(labels(r.Draining), 3))
+		parts = append(parts, fleet.Count(n, "disk")+" draining: "+few(labels(r.Draining), 3))
 	}
-	text := strings.Join(parts, ", ") + fmt.Sprintf("; about %s (%s) to move", plural(int(r.Parts), "partition"), size(r.Bytes))
+	text := strings.Join(parts, ", ") + fmt.Sprintf("; about %s (%s) to move", fleet.Count(r.Parts, "partition"), size(r.Bytes))
 	left, known := r.Left()
 	switch {
 	case r.Over == 0:
@@ -217,7 +218,7 @@ func (p *page) api(o *swift.Overview) {
 	}
 	p.plain("account", login)
 	if t := a.Totals; t.Known() {
-		p.plain("holds", p.dot(plural(int(t.Value.Containers), "container"), plural(int(t.Value.Objects), "object"), size(t.Value.Bytes), "read "+screen.Since(t.At, o.Now)+" ago"))
+		p.plain("holds", p.dot(fleet.Count(t.Value.Containers, "container"), fleet.Count(t.Value.Objects, "object"), size(t.Value.Bytes), "read "+screen.Since(t.At, o.Now)+" ago"))
 	}
 	if a.Insecure != "" {
 		p.fact(warn, "not secure", a.Insecure)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/backends/swift"
 	"ringside/views/kit"
@@ -53,7 +54,7 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 		title += fmt.Sprintf(" v%d", r.Version())
 	}
 	p.head(title)
-	parts := []string{fmt.Sprintf("%d partitions", r.Partitions()), scheme(r), plural(v.Devices.Total, "device")}
+	parts := []string{fmt.Sprintf("%d partitions", r.Partitions()), scheme(r), fleet.Count(v.Devices.Total, "device")}
 	if x, ok := f.known[r.Ring]; ok {
 		parts = append(parts, "balance "+number(x.balance)+"%", "dispersion "+number(x.dispersion)+"%")
 	} else {
@@ -142,11 +143,11 @@ func members(list []string) string {
 	}
 	switch nodes := len(list) - proxies; {
 	case proxies == 0:
-		return plural(nodes, "node")
+		return fleet.Count(nodes, "node")
 	case nodes == 0:
-		return plural(proxies, "proxy")
+		return fleet.Count(proxies, "proxy")
 	default:
-		return fmt.Sprintf("%d + %s", nodes, plural(proxies, "proxy"))
+		return fmt.Sprintf("%d + %s", nodes, fleet.Count(proxies, "proxy"))
 	}
 }
 

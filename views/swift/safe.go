@@ -7,6 +7,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/fleet"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 	"ringside/views/kit"
@@ -111,9 +112,9 @@ func (s *Screen) takeSafest(m safest) tea.Cmd {
 	}
 	s.unmark()
 	s.nodes.SetMarks(m.safe.Hosts)
-	text := plural(len(m.safe.Hosts), "node") + " can go down together (the largest set)"
+	text := fleet.Count(len(m.safe.Hosts), "node") + " can go down together (the largest set)"
 	if !m.safe.Largest() {
-		text = fmt.Sprintf("%s can go down together (largest set found; the limit is %d)", plural(len(m.safe.Hosts), "node"), m.safe.AtMost)
+		text = fmt.Sprintf("%s can go down together (largest set found; the limit is %d)", fleet.Count(len(m.safe.Hosts), "node"), m.safe.AtMost)
 	}
 	return tea.Batch(toast(false, text), s.rethink())
 }

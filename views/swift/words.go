@@ -41,16 +41,6 @@ func span(least, most int) string {
 	return fmt.Sprintf("%d-%d", least, most)
 }
 
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	if one == "proxy" {
-		return fmt.Sprint(n, " proxies")
-	}
-	return fmt.Sprint(n, " ", one, "s")
-}
-
 // few joins up to most names with spaces and counts the rest. several does the same with
 // commas, for items that contain spaces.
 func few(names []string, most int) string     { return some(names, most, " ") }

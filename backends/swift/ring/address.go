@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// canonical is the one spelling of an address; host names become lower case.
+// canonical normalizes an IP address, or lowercases a host name.
 func canonical(ip string) string {
 	if a, err := netip.ParseAddr(ip); err == nil {
 		return a.String()
@@ -16,8 +16,8 @@ func canonical(ip string) string {
 	return strings.ToLower(ip)
 }
 
-// compareIP orders addresses, with or without a port, by their numbers; names come
-// after them, by text.
+// compareIP orders IP addresses numerically, then host names alphabetically. Either may have
+// a port.
 func compareIP(a, b string) int {
 	hostA, portA := splitPort(a)
 	hostB, portB := splitPort(b)
@@ -34,7 +34,7 @@ func compareIP(a, b string) int {
 	return cmp.Or(strings.Compare(hostA, hostB), portA-portB)
 }
 
-// splitPort cuts a port off an address; 0: there is none.
+// splitPort splits an address into host and port. The port is 0 if absent.
 func splitPort(address string) (host string, port int) {
 	h, p, err := net.SplitHostPort(address)
 	n, errPort := strconv.Atoi(p)

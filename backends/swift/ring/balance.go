@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// worstBalance is what Swift says of a device that has partitions and no weight.
+// worstBalance is the balance Swift reports for a zero-weight device that has partitions.
 const worstBalance = 999.99
 
-// Balance is by how many per cent the device furthest from its share by weight is
-// away from it: Swift's definition (RingBuilder.get_balance).
+// Balance returns the largest percentage by which any device deviates from its share by
+// weight, as defined by Swift's RingBuilder.get_balance.
 func (r *Ring) Balance() float64 {
 	worst, weight := 0.0, r.Weight()
 	for _, d := range r.spec.Devices {
@@ -20,7 +20,7 @@ func (r *Ring) Balance() float64 {
 	return worst
 }
 
-// balanceOf is a device's balance where so many replicas go to one unit of weight.
+// balanceOf returns a device's balance, given the replicas per unit of weight.
 func (r *Ring) balanceOf(d *Device, perWeight float64) float64 {
 	switch {
 	case d.Weight > 0:
@@ -31,7 +31,7 @@ func (r *Ring) balanceOf(d *Device, perWeight float64) float64 {
 	return 0
 }
 
-// Weight is the sum of all weights.
+// Weight returns the sum of all device weights.
 func (r *Ring) Weight() float64 {
 	sum := 0.0
 	for _, d := range r.spec.Devices {
@@ -42,20 +42,19 @@ func (r *Ring) Weight() float64 {
 	return sum
 }
 
-// Dispersion is the percentage of replicas that are closer together than they
-// need be: 100 times the replicas above what a tier may have, those of the worst
-// tier of each partition, by all replicas. Tiers are region, zone, server and
-// device; a tier may have its parent's maximum divided by the number of siblings
-// with a weight, rounded up (RingBuilder._build_dispersion_graph).
+// Dispersion returns the percentage of replicas that are placed closer together than
+// necessary. For each partition, it counts the excess replicas in the worst tier: region,
+// zone, server or device. A tier's limit is its parent's limit divided by the number of
+// weighted siblings, rounded up (see RingBuilder._build_dispersion_graph).
 //
-// Swift's own figure is wrong for fractional replica counts, up to 2.38 at least:
-// it looks only at the partitions that have a replica in every row.
+// Swift's own figure is wrong for fractional replica counts, at least through 2.38, because
+// it considers only partitions that have a replica in every row.
 func (r *Ring) Dispersion() float64 { return r.dispersion(r.Replicas()) }
 
 func (r *Ring) dispersion(replicas float64) float64 {
 	allowed := r.allowed(replicas)
 	levels := r.levelsToLookAt(allowed)
-	var count [4][]uint8 // replicas of one partition, by level and domain
+	var count [4][]uint8 // one partition's replicas, by level and domain
 	for level := range count {
 		count[level] = make([]uint8, r.tiers[level].count)
 	}
@@ -92,16 +91,16 @@ func (r *Ring) dispersion(replicas float64) float64 {
 	return 100 * float64(close) / (float64(len(rows[0])) * replicas)
 }
 
-// lookAt is a level of tiers at which replicas can be too close together.
+// lookAt is a tier level at which replicas can be too close together.
 type lookAt struct {
 	level int
-	// apartIsEnough is true when replicas in different domains of this level can
-	// break no rule of a finer one.
+	// apartIsEnough is true if replicas in different domains at this level cannot violate a
+	// limit at any finer level.
 	apartIsEnough bool
 }
 
-// levelsToLookAt leaves out the levels at which nothing can be wrong: where every
-// domain may have all replicas, and devices when none has a partition twice.
+// levelsToLookAt returns the levels worth checking. It skips those where every domain may
+// hold all replicas, and the device level if no device has a partition twice.
 func (r *Ring) levelsToLookAt(allowed [4][]uint8) []lookAt {
 	var out []lookAt
 	least := [4]uint8{maxRows, maxRows, maxRows, maxRows}
@@ -123,8 +122,8 @@ func (r *Ring) levelsToLookAt(allowed [4][]uint8) []lookAt {
 	return out
 }
 
-// allowed is the most replicas of a partition that each domain should have, by
-// level. A domain without weight should have none.
+// allowed returns the maximum replicas of a partition for each domain, by level. A domain
+// with no weight is allowed none.
 func (r *Ring) allowed(replicas float64) [4][]uint8 {
 	var out [4][]uint8
 	parent := map[domain]float64{{}: replicas}

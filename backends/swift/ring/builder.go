@@ -9,23 +9,23 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Builder is what a .builder file knows more than the ring that it writes.
+// Builder is a parsed .builder file, which holds more than the ring it produces.
 type Builder struct {
 	File          string
-	ID            string // "" before Swift 2.15, or never saved since
+	ID            string // "" if last saved by Swift before 2.15
 	PartPower     int
 	NextPartPower int
 	Replicas      float64
 	MinPartHours  int
 	Version       int
-	Changed       bool    // devices were changed since the last rebalance
-	Overload      float64 // 0.1: 10 %
+	Changed       bool    // devices have changed since the last rebalance
+	Overload      float64 // 0.1 means 10%
 	Dispersion    float64 // as of the last rebalance; see Ring.Dispersion
 	Devices       []*Device
-	Removing      []int     // ids that go with the next rebalance
-	LastMoves     time.Time // to which the ages of the partitions' moves refer; zero: never, or pretended
-	ring          *Ring     // nil: never rebalanced
-	sinceMove     []uint8   // hours from a partition's last move to LastMoves, by partition
+	Removing      []int     // IDs to be removed at the next rebalance
+	LastMoves     time.Time // reference time for the ages of moves; zero if never moved, or reset
+	ring          *Ring     // nil if never rebalanced
+	sinceMove     []uint8   // hours from each partition's last move to LastMoves
 }
 
 // LoadBuilder reads a .builder file.
@@ -37,7 +37,7 @@ func LoadBuilder(path string) (*Builder, error) {
 	return ParseBuilder(path, data)
 }
 
-// ParseBuilder reads the bytes of a .builder file. The name is for errors.
+// ParseBuilder parses the contents of a .builder file. The name is used in errors.
 func ParseBuilder(name string, data []byte) (*Builder, error) {
 	v, err := unpickle(data)
 	var at *FormatError
@@ -46,7 +46,7 @@ func ParseBuilder(name string, data []byte) (*Builder, error) {
 		return nil, at
 	}
 	if err == nil && v.kind != isDict {
-		err = fmt.Errorf("the pickle is %v and not the dict of a builder", v.kind)
+		err = fmt.Errorf("the pickle is %v, not a builder dict", v.kind)
 	}
 	if err == nil {
 		var b *Builder
@@ -58,7 +58,7 @@ func ParseBuilder(name string, data []byte) (*Builder, error) {
 	return nil, &FormatError{name, "", -1, err}
 }
 
-// fields reads the values of a dict and remembers the first that is not right.
+// fields reads values from a dict and records the first error.
 type fields struct {
 	dict map[string]pickled
 	err  error
@@ -74,7 +74,7 @@ func (f *fields) get(key string, kinds ...valueKind) (pickled, bool) {
 			return v, true
 		}
 	}
-	f.err = fmt.Errorf("%s is %v and not %v", key, v.kind, kinds[0])
+	f.err = fmt.Errorf("%s is %v, not %v", key, v.kind, kinds[0])
 	return pickled{}, false
 }
 
@@ -111,7 +111,7 @@ func (f *fields) text(key string) string {
 	return ""
 }
 
-// list returns the items of a list that are no plain numbers.
+// list returns the items of a list, which must not be a list of plain numbers.
 func (f *fields) list(key string) []pickled {
 	v, ok := f.get(key, isList)
 	if ok && len(v.ints) > 0 {
@@ -127,7 +127,7 @@ func newBuilder(dict map[string]pickled) (*Builder, error) {
 	f := &fields{dict: dict}
 	for _, key := range []string{"part_power", "parts", "replicas", "devs", "min_part_hours", "version"} {
 		if _, there := dict[key]; !there {
-			return nil, fmt.Errorf("it has no %s: it is no builder", key)
+			return nil, fmt.Errorf("missing %s: not a builder file", key)
 		}
 	}
 	b := &Builder{
@@ -144,11 +144,11 @@ func newBuilder(dict map[string]pickled) (*Builder, error) {
 	case f.err != nil:
 		return nil, f.err
 	case b.PartPower < 0 || b.PartPower > maxPartPower:
-		return nil, fmt.Errorf("a partition power of %d is not between 0 and %d", b.PartPower, maxPartPower)
+		return nil, fmt.Errorf("partition power %d is not between 0 and %d", b.PartPower, maxPartPower)
 	case f.int("parts") != 1<<b.PartPower:
-		return nil, fmt.Errorf("it has %d partitions and a partition power of %d", f.int("parts"), b.PartPower)
+		return nil, fmt.Errorf("%d partitions do not match partition power %d", f.int("parts"), b.PartPower)
 	case !(b.Replicas >= 0 && b.Replicas <= maxRows):
-		return nil, fmt.Errorf("%g replicas are not between 0 and %d", b.Replicas, maxRows)
+		return nil, fmt.Errorf("replica count %g is not between 0 and %d", b.Replicas, maxRows)
 	case b.MinPartHours < 0 || b.MinPartHours > 1<<20:
 		return nil, fmt.Errorf("min_part_hours is %d", b.MinPartHours)
 	}
@@ -166,11 +166,11 @@ func newBuilder(dict map[string]pickled) (*Builder, error) {
 	return b, err
 }
 
-// devices reads the devices and those that are to be removed.
+// devices reads the device list and the pending removals.
 func (b *Builder) devices(f *fields) {
 	list := f.list("devs")
 	if len(list) > maxDevices {
-		f.err = fmt.Errorf("%d device ids are more than %d", len(list), maxDevices)
+		f.err = fmt.Errorf("%d device IDs exceed the limit of %d", len(list), maxDevices)
 		return
 	}
 	for id, v := range list {
@@ -180,7 +180,7 @@ func (b *Builder) devices(f *fields) {
 			continue
 		case isDict:
 		default:
-			f.err = fmt.Errorf("device %d is %v and not a dict", id, v.kind)
+			f.err = fmt.Errorf("device %d is %v, not a dict", id, v.kind)
 			return
 		}
 		d, err := builderDevice(id, v.dict)
@@ -192,7 +192,7 @@ func (b *Builder) devices(f *fields) {
 	}
 	for _, v := range f.list("_remove_devs") {
 		if v.kind != isDict {
-			f.err = fmt.Errorf("_remove_devs holds %v", v.kind)
+			f.err = fmt.Errorf("_remove_devs contains %v", v.kind)
 			return
 		}
 		g := &fields{dict: v.dict}
@@ -201,7 +201,7 @@ func (b *Builder) devices(f *fields) {
 	}
 }
 
-// builderDevice reads a device, and what builders of old versions leave out.
+// builderDevice reads a device, with defaults for fields that old builders omit.
 func builderDevice(id int, dict map[string]pickled) (*Device, error) {
 	f := &fields{dict: dict}
 	j := deviceJSON{
@@ -221,15 +221,15 @@ func builderDevice(id int, dict map[string]pickled) (*Device, error) {
 	return d, f.err
 }
 
-// moves reads the hours since each partition's last move: an array, or a list
-// after a change of the partition power.
+// moves reads the hours since each partition's last move. They are stored as an array, or as
+// a list after a partition power change.
 func (b *Builder) moves(f *fields) {
 	v, ok := f.get("_last_part_moves", isList)
 	if !ok {
 		return
 	}
 	if v.items != nil || len(v.ints) != 1<<b.PartPower {
-		f.err = fmt.Errorf("_last_part_moves has not one number for each of %d partitions", 1<<b.PartPower)
+		f.err = fmt.Errorf("_last_part_moves does not have one number for each of %d partitions", 1<<b.PartPower)
 		return
 	}
 	b.sinceMove = make([]uint8, len(v.ints))
@@ -238,8 +238,8 @@ func (b *Builder) moves(f *fields) {
 	}
 }
 
-// rows reads the assignments. A row that is empty is a fraction too small for a
-// partition.
+// rows reads the assignments. An empty last row means the fractional replica is too small to
+// cover any partition.
 func (b *Builder) rows(f *fields) [][]uint16 {
 	list := f.list("_replica2part2dev")
 	if f.err == nil {
@@ -251,7 +251,7 @@ func (b *Builder) rows(f *fields) [][]uint16 {
 	var rows [][]uint16
 	for i, v := range list {
 		if v.kind != isList || v.items != nil {
-			f.err = fmt.Errorf("replica %d is not an array of device ids", i)
+			f.err = fmt.Errorf("replica %d is not an array of device IDs", i)
 			return nil
 		}
 		if len(v.ints) == 0 && i == len(list)-1 && i > 0 {

@@ -2,28 +2,27 @@ package ring
 
 import "math"
 
-// Disk is what a device's file system has, in bytes.
+// Disk is the size and usage of a device's file system, in bytes.
 type Disk struct{ Size, Used int64 }
 
-// Capacity is how much data fits into a ring. Data is what clients store: bytes on
-// disks by replicas, or by an erasure code's overhead.
+// Capacity is how much data a ring can hold. Data means what clients store: raw bytes
+// divided by the replica count or erasure code overhead.
 type Capacity struct {
-	Raw, Used      int64   // bytes of the disks that are known
-	Known, Unknown int     // devices with replicas or a weight, by whether their disk is known
-	Usable         int64   // data that fits until the first disk is full, if the ring had its disks alone and they were empty
-	Free           int64   // data that still fits until the first disk is full
-	First          *Device // the disk that will be full first; nil: none is known
-	Balanced       int64   // Usable if replicas lay exactly by weight
-	PerHost        int64   // data that one more machine like the mean of the others adds, after rebalancing
+	Raw, Used      int64   // raw bytes on the known disks
+	Known, Unknown int     // devices with replicas or weight, by whether their size is known
+	Usable         int64   // data that fits before a disk fills, given empty, unshared disks
+	Free           int64   // additional data that fits before a disk fills
+	First          *Device // the disk that will fill up first; nil if unknown
+	Balanced       int64   // Usable if replicas were placed exactly by weight
+	PerHost        int64   // data added by one more average host, after rebalancing
 }
 
-// Capacity computes how much fits from the disks of the devices and the share of
-// the replicas that each has. A disk counts as full at a fraction of its size (0.9:
-// 90 %). Where disks are unknown the figures are of the known ones, and Usable and
-// Free are upper bounds.
+// Capacity computes the ring's capacity from each device's disk and share of the replicas. A
+// disk counts as full at the given fraction of its size, such as 0.9. Unknown disks are
+// ignored, which makes Usable and Free upper bounds.
 //
-// PerHost is by weight alone: where too few zones keep replicas from moving to a
-// new machine, it adds less.
+// PerHost considers only weight. A new host adds less if there are too few zones for
+// replicas to move to it.
 func (r *Ring) Capacity(q Quorum, full float64, disk func(*Device) (Disk, bool)) Capacity {
 	overhead := q.Overhead(r.Replicas())
 	weight, hosts := r.Weight(), 0
@@ -53,7 +52,7 @@ func (r *Ring) Capacity(q Quorum, full float64, disk func(*Device) (Disk, bool))
 		if r.parts[id] == 0 {
 			continue
 		}
-		share := float64(r.parts[id]) / float64(r.slots) * overhead // bytes on this disk for a byte of data
+		share := float64(r.parts[id]) / float64(r.slots) * overhead // bytes on this disk per byte of data
 		usable = min(usable, room/share)
 		if left := max(0, room-float64(x.Used)) / share; left < free {
 			free, c.First = left, d
@@ -66,7 +65,7 @@ func (r *Ring) Capacity(q Quorum, full float64, disk func(*Device) (Disk, bool))
 	return c
 }
 
-// whole is a number of bytes; 0 for what is not known.
+// whole converts x to a byte count, or 0 if it is not finite.
 func whole(x float64) int64 {
 	if !(x < math.MaxInt64/2) {
 		return 0
@@ -74,9 +73,8 @@ func whole(x float64) int64 {
 	return int64(x)
 }
 
-// MoveBytes estimates the bytes that a change moves: for each replica that goes,
-// the mean of those on its disk. Replicas on disks that are not known are counted
-// in unknown.
+// MoveBytes estimates how many bytes a change moves, using the mean replica size on each
+// source disk. unknown counts the replicas on disks of unknown size.
 func (d *Diff) MoveBytes(disk func(*Device) (Disk, bool)) (bytes int64, unknown int) {
 	for _, x := range d.Devices {
 		if x.Out == 0 {

@@ -15,13 +15,13 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Conf is what swift.conf says that the rings do not: the storage policies, and
-// the secrets without which no path can be looked up.
+// Conf is a parsed swift.conf: the storage policies and the hash secrets needed to locate
+// paths.
 type Conf struct {
 	File     string
-	Policies []Policy // by index; at least one
+	Policies []Policy // sorted by index; never empty
 	Hash     Hash
-	Notices  []string // worth telling, no errors
+	Notices  []string // warnings
 }
 
 // Policy is one storage policy.
@@ -35,7 +35,7 @@ type Policy struct {
 	Quorum     Quorum
 }
 
-// RingName is the name of a policy's ring: "object" or "object-1".
+// RingName returns the name of the policy's ring, such as "object" or "object-1".
 func (p Policy) RingName() string {
 	if p.Index == 0 {
 		return "object"
@@ -43,14 +43,14 @@ func (p Policy) RingName() string {
 	return fmt.Sprintf("object-%d", p.Index)
 }
 
-// Hash holds the secret prefix and suffix of the hash of a path. It prints as
-// nothing that gives them away.
+// Hash holds the secret prefix and suffix used to hash paths. Formatting it does not reveal
+// them.
 type Hash struct{ prefix, suffix []byte }
 
-// NewHash makes a Hash of swift_hash_path_prefix and swift_hash_path_suffix.
+// NewHash returns a Hash for swift_hash_path_prefix and swift_hash_path_suffix.
 func NewHash(prefix, suffix []byte) Hash { return Hash{slices.Clone(prefix), slices.Clone(suffix)} }
 
-// Known reports whether there is a prefix or a suffix: Swift wants one of them.
+// Known reports whether h has a prefix or a suffix. Swift requires at least one.
 func (h Hash) Known() bool { return len(h.prefix)+len(h.suffix) > 0 }
 
 // String hides the secrets.
@@ -68,8 +68,8 @@ func LoadConf(path string) (*Conf, error) {
 	return ParseConf(path, data)
 }
 
-// ParseConf reads the bytes of a swift.conf as Swift does. Errors have file and
-// line, and never a secret.
+// ParseConf parses a swift.conf the way Swift does. Errors include the file and line, but
+// never a secret.
 func ParseConf(file string, data []byte) (*Conf, error) {
 	sections, err := parseINI(file, string(data))
 	if err != nil {
@@ -98,15 +98,15 @@ func ParseConf(file string, data []byte) (*Conf, error) {
 	return c, c.complete()
 }
 
-// quoted warns of quotes around a secret: Swift takes them as a part of it, and
-// one node that differs from the others quarantines all that it has.
+// quoted warns about quotes around a secret. Swift treats them as part of the value, and a
+// node whose secret differs from the others' quarantines all its data.
 func (c *Conf) quoted(s section, key, value string) {
 	if n := len(value); n > 1 && (value[0] == '"' || value[0] == '\'') && value[0] == value[n-1] {
-		c.Notices = append(c.Notices, fmt.Sprintf("%s:%d: %s has quotes, which Swift takes as a part of it", c.File, s.options[key].line, key))
+		c.Notices = append(c.Notices, fmt.Sprintf("%s:%d: %s has quotes, which Swift treats as part of the value", c.File, s.options[key].line, key))
 	}
 }
 
-// policy reads a [storage-policy:N].
+// policy parses a [storage-policy:N] section.
 func policy(file, index string, s section) (p Policy, err error) {
 	fail := func(key, format string, args ...any) error {
 		line := s.line
@@ -121,7 +121,7 @@ func policy(file, index string, s section) (p Policy, err error) {
 		return fleet.Clean(v)
 	}
 	if p.Index, err = strconv.Atoi(strings.TrimSpace(index)); err != nil || p.Index < 0 {
-		return p, fail("", "the index is no number")
+		return p, fail("", "the index is not a number")
 	}
 	p.Name, p.Default, p.Deprecated = text("name"), isTrue(text("default")), isTrue(text("deprecated"))
 	for alias := range strings.SplitSeq(text("aliases"), ",") {
@@ -134,7 +134,7 @@ func policy(file, index string, s section) (p Policy, err error) {
 	case err != nil:
 		return p, err
 	case p.Name == "":
-		return p, fail("name", "it has no name")
+		return p, fail("name", "missing name")
 	case kind == "" || kind == "replication":
 		return p, nil
 	case kind != "erasure_coding":
@@ -147,7 +147,7 @@ func policy(file, index string, s section) (p Policy, err error) {
 			v = "1"
 		}
 		if n[i], err = strconv.Atoi(v); err != nil {
-			return p, fail(key, "%s is no number", key)
+			return p, fail(key, "%s is not a number", key)
 		}
 	}
 	p.ErasureOf = text("ec_type")
@@ -165,7 +165,7 @@ func isTrue(s string) bool {
 	return slices.Contains([]string{"true", "1", "yes", "on", "t", "y"}, strings.ToLower(s))
 }
 
-// complete checks the policies together and adds what Swift assumes.
+// complete validates the set of policies and applies Swift's defaults.
 func (c *Conf) complete() error {
 	if len(c.Policies) == 0 {
 		c.Policies = []Policy{{Name: "Policy-0", Default: true}}
@@ -173,7 +173,7 @@ func (c *Conf) complete() error {
 	slices.SortStableFunc(c.Policies, func(a, b Policy) int { return a.Index - b.Index })
 	for i, p := range c.Policies {
 		if i > 0 && p.Index == c.Policies[i-1].Index {
-			return fmt.Errorf("%s: there are two storage policies %d", c.File, p.Index)
+			return fmt.Errorf("%s: duplicate storage policy %d", c.File, p.Index)
 		}
 		if strings.HasPrefix(p.ErasureOf, "flat_xor") {
 			c.Notices = append(c.Notices, fmt.Sprintf("policy %s: %s may need more than %d fragments to read: unreadable counts are a lower bound", p.Name, p.ErasureOf, p.Quorum.Read()))
@@ -183,13 +183,13 @@ func (c *Conf) complete() error {
 		c.Policies[0].Default = true
 	}
 	if c.Policies[0].Index != 0 {
-		return fmt.Errorf("%s: there is no storage policy 0, which Swift wants", c.File)
+		return fmt.Errorf("%s: missing storage policy 0, which Swift requires", c.File)
 	}
 	return nil
 }
 
-// Sum is the hash of an account, a container or an object: MD5 of the prefix, the
-// path and the suffix (swift.common.utils.hash_path). "" leaves a part out.
+// Sum returns the hash of an account, container or object: the MD5 of prefix, path and
+// suffix (swift.common.utils.hash_path). Empty parts are omitted.
 func (h Hash) Sum(account, container, object string) ([16]byte, error) {
 	switch {
 	case account == "":
@@ -197,7 +197,7 @@ func (h Hash) Sum(account, container, object string) ([16]byte, error) {
 	case object != "" && container == "":
 		return [16]byte{}, errors.New("an object needs a container")
 	case !h.Known():
-		return [16]byte{}, errors.New("without swift_hash_path_prefix and _suffix of swift.conf no path can be looked up")
+		return [16]byte{}, errors.New("cannot locate paths without swift_hash_path_prefix and _suffix from swift.conf")
 	}
 	var b bytes.Buffer
 	b.Write(h.prefix)
@@ -210,7 +210,7 @@ func (h Hash) Sum(account, container, object string) ([16]byte, error) {
 	return md5.Sum(b.Bytes()), nil
 }
 
-// PartitionOf is the partition that a hash falls into: its first bits.
+// PartitionOf returns the partition for a hash, taken from its leading bits.
 func (r *Ring) PartitionOf(sum [16]byte) int {
 	return int(uint64(binary.BigEndian.Uint32(sum[:4])) >> (32 - r.spec.PartPower))
 }

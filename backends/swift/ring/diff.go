@@ -6,31 +6,31 @@ import (
 	"slices"
 )
 
-// Change is what happened to a device between two rings.
+// Change is how a device differs between two rings.
 type Change string
 
-// Changes of devices. Kept is none.
+// Device changes. Kept means unchanged.
 const (
 	Kept        Change = "kept"
 	Added       Change = "added"
 	Removed     Change = "removed"
 	Reweighted  Change = "reweighted"
-	Readdressed Change = "readdressed" // the same id with another address, name or place
+	Readdressed Change = "readdressed" // same ID, but a different address, name or zone
 )
 
-// Diff is what the second of two rings moves.
+// Diff describes the data movement caused by replacing one ring with another.
 type Diff struct {
 	OldVersion, NewVersion int
-	Partitions             int          // of the new ring
-	Slots                  int          // replicas of the new ring
-	Moved                  int          // replicas that come to a device that did not have them
-	Moving                 []int        // partitions by the number of their replicas that move
-	BelowQuorum            int          // partitions that keep fewer replicas in place than a write wants: until the move is done they rely on handoffs
-	Devices                []DeviceDiff // all of both rings, by id
-	Hosts                  []HostDiff   // by address
+	Partitions             int          // in the new ring
+	Slots                  int          // replicas in the new ring
+	Moved                  int          // replicas that move to a different device
+	Moving                 []int        // partition counts, indexed by how many of their replicas move
+	BelowQuorum            int          // partitions that rely on handoffs for a write quorum during the move
+	Devices                []DeviceDiff // all devices in either ring, sorted by ID
+	Hosts                  []HostDiff   // sorted by address
 }
 
-// SeveralMoving is the number of partitions of which more than one replica moves.
+// SeveralMoving returns the number of partitions with more than one replica moving.
 func (d *Diff) SeveralMoving() int {
 	n := 0
 	for k, count := range d.Moving {
@@ -41,15 +41,15 @@ func (d *Diff) SeveralMoving() int {
 	return n
 }
 
-// DeviceDiff is what happens to one disk.
+// DeviceDiff describes the change to one disk.
 type DeviceDiff struct {
-	Old, New           *Device // nil where the ring does not have it
+	Old, New           *Device // nil if absent from that ring
 	Change             Change
 	OldParts, NewParts int
-	In, Out            int // replicas that come and go
+	In, Out            int // replicas gained and lost
 }
 
-// Device is the newest that is known of the disk.
+// Device returns New, or Old if the disk was removed.
 func (d DeviceDiff) Device() *Device {
 	if d.New != nil {
 		return d.New
@@ -57,28 +57,28 @@ func (d DeviceDiff) Device() *Device {
 	return d.Old
 }
 
-// HostDiff is what happens to one machine.
+// HostDiff describes the change to one host.
 type HostDiff struct {
 	IP                 string
 	OldParts, NewParts int
 	In, Out            int
 }
 
-// Compare says what has to move when a ring is replaced. With an erasure code the
-// position of a device counts, as it says which fragment it holds; otherwise a
-// replica that only changes its position stays where it is.
+// Compare reports what must move when old is replaced by new. With erasure coding, a
+// device's position matters because it determines the fragment; otherwise a replica that
+// only changes position does not move.
 //
-// A disk is known by its address and name, so one that was taken out and put back
-// under another id has not moved. One that keeps its id and changes its address or
-// name is taken for the same disk: it is told as readdressed, because nobody can
-// see in a ring whether the data came along.
+// Disks are identified by address and name, so one that was removed and re-added under a
+// different ID has not moved. One that keeps its ID but changes address or name is treated
+// as the same disk and reported as Readdressed, since a ring cannot show whether the data
+// came with it.
 //
-// The new ring may have twice the partitions of the old one, or four times and so
-// on, after a change of the partition power: that alone moves nothing.
+// After a partition power change, the new ring has a power-of-two multiple of the old ring's
+// partitions. That alone moves nothing.
 func Compare(old, new *Ring, q Quorum) (*Diff, error) {
 	shift := new.PartPower() - old.PartPower()
 	if shift < 0 {
-		return nil, fmt.Errorf("the new ring has fewer partitions than the old one (2^%d and 2^%d): are they in the right order?", new.PartPower(), old.PartPower())
+		return nil, fmt.Errorf("the new ring has fewer partitions than the old one (2^%d and 2^%d): check the order of the arguments", new.PartPower(), old.PartPower())
 	}
 	d := &Diff{
 		OldVersion: old.Version(), NewVersion: new.Version(), Partitions: new.Partitions(), Slots: new.Slots(),
@@ -106,13 +106,13 @@ func trimZeros(list []int) []int {
 	return list
 }
 
-// disks numbers the physical disks of two rings.
+// disks numbers the physical disks across two rings.
 type disks struct {
-	old, new []int // by device id; -1 for none
+	old, new []int // indexed by device ID; -1 if none
 	count    int
 }
 
-// match finds which devices of two rings are one disk.
+// match pairs up the devices in two rings that are the same disk.
 func match(old, new *Ring) disks {
 	type place struct{ ip, name string }
 	at := func(d *Device) place { return place{canonical(d.IP), d.Name} }
@@ -135,7 +135,8 @@ func match(old, new *Ring) disks {
 		if d == nil {
 			continue
 		}
-		// The same id and place first, or two ids of one place would be swapped.
+		// Match on both ID and location first, so that two IDs at one location are not
+		// swapped.
 		if o := old.Device(id); o != nil && at(o) == at(d) {
 			m.new[id] = m.old[id]
 			taken[m.new[id]] = true
@@ -165,7 +166,7 @@ func match(old, new *Ring) disks {
 	return m
 }
 
-// comparison counts what comes to and goes from every disk.
+// comparison counts the replicas moving to and from each disk.
 type comparison struct {
 	old, new *Ring
 	shift    int
@@ -173,8 +174,8 @@ type comparison struct {
 	in, out  []int
 }
 
-// still reports whether every replica of a partition is on the same disk as before,
-// which is so for nearly all of them.
+// still reports whether all of a partition's replicas are on the same disks as before, which
+// is the common case.
 func (c *comparison) still(p int) bool {
 	old, new := c.old.spec.Rows, c.new.spec.Rows
 	if len(old) != len(new) {

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Kind is what a ring places.
+// Kind is the type of data a ring places.
 type Kind string
 
 // Kinds of rings.
@@ -22,18 +22,18 @@ const (
 	Object    Kind = "object"
 )
 
-// Named is a ring of a cluster with what swift.conf says about it.
+// Named is a ring together with its name and its policy from swift.conf.
 type Named struct {
 	*Ring
 	Name   string // "account", "container", "object", "object-1"
 	Kind   Kind
-	Policy Policy // of an object ring
-	// Assumed is true when no swift.conf tells the policy: the ring is taken for a
-	// replicated one.
+	Policy Policy // object rings only
+	// Assumed is true if swift.conf does not define the policy, in which case the ring is
+	// treated as replicated.
 	Assumed bool
 }
 
-// Title names the ring for people: "account", or the name of the policy.
+// Title returns the ring's display name: its policy's name, or a name such as "account".
 func (n Named) Title() string {
 	if n.Kind == Object && n.Policy.Name != "" {
 		return n.Policy.Name
@@ -41,21 +41,20 @@ func (n Named) Title() string {
 	return n.Name
 }
 
-// Quorum is that of the ring's policy.
+// Quorum returns the quorum of the ring's policy.
 func (n Named) Quorum() Quorum { return n.Policy.Quorum }
 
-// Dir is what a directory as /etc/swift holds.
+// Dir is the contents of a directory such as /etc/swift.
 type Dir struct {
 	Path    string
-	Conf    *Conf // nil: there is no swift.conf
+	Conf    *Conf // nil if there is no swift.conf
 	Rings   []Named
-	Notices []string // worth telling, no errors
+	Notices []string // warnings
 }
 
-// LoadDir reads the rings of a directory, and the policies of its swift.conf, or
-// of the one that is given. A directory without rings is an error, and so is a
-// ring that cannot be read: half a cluster gives wrong answers. What could be read
-// is returned with the error, for those who show it as such.
+// LoadDir reads the rings in dir and the policies in conf, which defaults to the swift.conf
+// in dir. It is an error if there are no rings or any ring is unreadable, because a partial
+// cluster gives wrong answers. Whatever could be read is returned along with the error.
 func LoadDir(dir, conf string) (*Dir, error) {
 	out := &Dir{Path: dir}
 	entries, err := os.ReadDir(dir)
@@ -87,7 +86,7 @@ func LoadDir(dir, conf string) (*Dir, error) {
 		}
 		switch n, err := Name(r, name, out.Conf); {
 		case errors.Is(err, errNoPolicy):
-			out.Notices = append(out.Notices, fmt.Sprintf("%v: it is left out", err))
+			out.Notices = append(out.Notices, fmt.Sprintf("%v: skipped", err))
 		case err != nil:
 			errs = append(errs, err)
 		default:
@@ -98,24 +97,23 @@ func LoadDir(dir, conf string) (*Dir, error) {
 	out.tell()
 	err = errors.Join(errs...)
 	if err == nil && len(out.Rings) == 0 {
-		err = fmt.Errorf("%s holds no rings: account.ring.gz, container.ring.gz, object.ring.gz, object-N.ring.gz", dir)
+		err = fmt.Errorf("%s contains no rings; expected account.ring.gz, container.ring.gz, object.ring.gz, object-N.ring.gz", dir)
 	}
 	return out, err
 }
 
-// order puts object rings by their policy after account and container.
+// order sorts account first, then container, then object rings by policy.
 func (n Named) order() int {
 	return slices.Index([]Kind{Account, Container, Object}, n.Kind)*1_000_000 + n.Policy.Index
 }
 
-// errNoPolicy is that of an object ring whose policy is not in swift.conf.
-var errNoPolicy = errors.New("it is of no storage policy")
+// errNoPolicy means that an object ring's policy is not in swift.conf.
+var errNoPolicy = errors.New("no matching storage policy")
 
 var ringNames = regexp.MustCompile(`^(account|container|object|object-([1-9][0-9]*))$`)
 
-// Name gives a ring what swift.conf says about it; without one an object ring is
-// taken for a replicated one. A name that Swift does not know is that of an object
-// ring of no policy.
+// Name attaches a name and a policy from conf to r. If conf is nil, object rings are assumed
+// to be replicated. An unrecognized name is treated as an object ring with no policy.
 func Name(r *Ring, name string, conf *Conf) (Named, error) {
 	n := Named{Ring: r, Name: name, Kind: Object, Assumed: true}
 	m := ringNames.FindStringSubmatch(name)
@@ -141,10 +139,10 @@ func Name(r *Ring, name string, conf *Conf) (Named, error) {
 	return n, nil
 }
 
-// tell collects what is worth knowing.
+// tell collects the directory's warnings.
 func (d *Dir) tell() {
 	if d.Conf == nil {
-		d.Notices = append(d.Notices, fmt.Sprintf("%s has no swift.conf: object rings are taken as replicated, and paths cannot be looked up", d.Path))
+		d.Notices = append(d.Notices, fmt.Sprintf("%s has no swift.conf: object rings are assumed to be replicated, and paths cannot be located", d.Path))
 		return
 	}
 	d.Notices = append(d.Notices, d.Conf.Notices...)

@@ -7,10 +7,9 @@ import (
 	"strconv"
 )
 
-// Handoffs yields the devices that take what the primaries of a partition do not,
-// in the order in which Swift tries them (Ring.get_more_nodes): first those in
-// regions, then in zones, then on servers that have no replica yet, then the
-// rest. Devices without partitions are never asked.
+// Handoffs yields a partition's handoff devices in the order Swift tries them
+// (Ring.get_more_nodes): first from unused regions, then unused zones, then unused servers,
+// then the rest. Devices with no partitions are never yielded.
 func (r *Ring) Handoffs(part int) iter.Seq[*Device] {
 	return func(yield func(*Device) bool) {
 		var buffer [maxRows]uint16
@@ -40,11 +39,11 @@ func (r *Ring) Handoffs(part int) iter.Seq[*Device] {
 	}
 }
 
-// walk is what handoffs have been to, by level and domain.
+// walk tracks the domains that handoffs have used, by level.
 type walk struct {
 	r    *Ring
 	used [4][]bool
-	left [4]int // domains with partitions that were not yet used
+	left [4]int // unused domains that have partitions
 }
 
 func (r *Ring) newWalk() *walk {
@@ -62,7 +61,7 @@ func (r *Ring) newWalk() *walk {
 	return w
 }
 
-// take marks all domains of a device as used.
+// take marks all of a device's domains as used.
 func (w *walk) take(id uint16) {
 	for level, t := range w.r.tiers {
 		if d := t.of[id]; !w.used[level][d] {
@@ -72,9 +71,9 @@ func (w *walk) take(id uint16) {
 	}
 }
 
-// walkOrder yields the partitions in which handoffs are looked for: from one that
-// depends on the partition, in steps that keep the number of looks at 65,536, and
-// around. As in Swift, where the way around begins at the step and not at 0.
+// walkOrder yields the partitions to search for handoffs. It starts at an offset derived
+// from part, strides so as to visit at most 65,536, and wraps around. As in Swift, the
+// wrapped pass starts from the stride, not from 0.
 func (r *Ring) walkOrder(part int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		parts := r.Partitions()

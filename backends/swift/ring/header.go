@@ -9,7 +9,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// deviceJSON is a device as a ring file has it.
+// deviceJSON is a device as stored in a ring file.
 type deviceJSON struct {
 	ID              *int    `json:"id"`
 	Region          *int    `json:"region"`
@@ -23,11 +23,11 @@ type deviceJSON struct {
 	Meta            string  `json:"meta"`
 }
 
-// decodeDevices reads the list of devices; null stands for a removed one.
+// decodeDevices decodes the device list, in which null marks a removed device.
 func decodeDevices(text json.RawMessage) ([]*Device, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	if t, err := d.Token(); err != nil || t != json.Delim('[') {
-		return nil, fmt.Errorf("the devices are no list")
+		return nil, fmt.Errorf("the devices are not a list")
 	}
 	var out []*Device
 	for id := 0; d.More(); id++ {
@@ -47,7 +47,7 @@ func decodeDevices(text json.RawMessage) ([]*Device, error) {
 	return out, nil
 }
 
-// device applies what files of old versions leave out.
+// device converts j, with defaults for fields that old files omit.
 func (j *deviceJSON) device(id int) *Device {
 	d := &Device{
 		ID: id, Region: 1, Zone: j.Zone, IP: fleet.Clean(j.IP), Port: j.Port, ReplicationIP: fleet.Clean(j.ReplicationIP),
@@ -68,7 +68,7 @@ func (j *deviceJSON) device(id int) *Device {
 	return d
 }
 
-// jsonOffset is where in the text an error of encoding/json is.
+// jsonOffset returns the input offset of an encoding/json error.
 func jsonOffset(err error) int64 {
 	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError

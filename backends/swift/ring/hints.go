@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// Hints is what a builder says about the next rebalance.
+// Hints describes what to expect from a builder's next rebalance.
 type Hints struct {
 	MinPartHours int
-	Wait         time.Duration // until the builder lets go of partitions that have moved; 0: now
-	LastMoves    time.Time     // zero: never
+	Wait         time.Duration // time until recently moved partitions may move again
+	LastMoves    time.Time     // zero if never
 	Movable      int           // partitions that may move now
-	Away         int           // replicas beyond the share by weight of their device: at least so many would move
-	Balance      float64       // as the weights are now
-	Dispersion   float64       // as the ring is now
-	Overload     float64       // 0.1: 10 %
-	Pending      []Pending     // devices that the ring file does not have as the builder has them
-	Behind       int           // versions that the ring file is behind; negative: it is ahead of the builder
-	Obsolete     bool          // the ring file is not what the builder would write
+	Away         int           // replicas above their device's share; at least this many would move
+	Balance      float64       // with the current weights
+	Dispersion   float64       // with the current assignments
+	Overload     float64       // 0.1 means 10%
+	Pending      []Pending     // devices that differ between the builder and the ring file
+	Behind       int           // versions by which the ring file lags the builder; negative if ahead
+	Obsolete     bool          // the ring file differs from what the builder would write
 }
 
-// Pending is a change of a device that is in the builder and not in the ring file.
+// Pending is a device change that is in the builder but not yet in the ring file.
 type Pending struct {
-	Device *Device // as the builder has it; of a removed one, as the ring has it
+	Device *Device // from the builder, or from the ring if removed
 	Change Change
 	Was    float64 // weight in the ring file
 	Weight float64 // weight in the builder
 }
 
-// Hints compares the builder with the ring file that is in use; nil leaves that
-// out. A builder that was never rebalanced has no ring and no figures.
+// Hints compares the builder with r, the ring in use, which may be nil. A builder that was
+// never rebalanced has no balance or dispersion.
 func (b *Builder) Hints(r *Ring, now time.Time) Hints {
 	h := Hints{MinPartHours: b.MinPartHours, LastMoves: b.LastMoves, Overload: b.Overload, Wait: b.Wait(now), Movable: b.movable(now)}
 	if b.ring != nil {
@@ -50,8 +50,8 @@ func (b *Builder) Hints(r *Ring, now time.Time) Hints {
 	return h
 }
 
-// Wait is how long the builder still holds partitions that have moved; 0: it lets go of
-// them. swift-ring-builder calls it remaining.
+// Wait returns the time until recently moved partitions may move again, or 0 if they already
+// can. swift-ring-builder shows it as "remaining".
 func (b *Builder) Wait(now time.Time) time.Duration {
 	if b.LastMoves.IsZero() {
 		return 0
@@ -60,7 +60,7 @@ func (b *Builder) Wait(now time.Time) time.Duration {
 	return max(0, time.Duration(b.MinPartHours)*time.Hour-elapsed)
 }
 
-// movable counts the partitions whose last move is min_part_hours ago.
+// movable counts the partitions that last moved at least min_part_hours ago.
 func (b *Builder) movable(now time.Time) int {
 	hours := 0
 	if !b.LastMoves.IsZero() {

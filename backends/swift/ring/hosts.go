@@ -7,31 +7,30 @@ import (
 	"strconv"
 )
 
-// HostKey says what tells two machines of a ring apart.
+// A HostKey returns the name of the host that a device belongs to.
 type HostKey func(*Device) string
 
-// ByIP takes all devices of an address for one machine, whatever their ports: a
-// server may serve every disk at a port of its own.
+// ByIP identifies hosts by IP address alone, since a server may use a separate port for each
+// disk.
 func ByIP(d *Device) string { return canonical(d.IP) }
 
-// ByAddress tells machines apart by address and port, for clusters whose nodes
-// share an address.
+// ByAddress identifies hosts by IP address and port, for clusters whose nodes share an
+// address.
 func ByAddress(d *Device) string { return net.JoinHostPort(canonical(d.IP), strconv.Itoa(d.Port)) }
 
-// Host is a machine.
+// Host is a machine and its devices in one ring.
 type Host struct {
-	Name         string // as its HostKey has it: an address
-	Region, Zone int    // of its first device
-	Devices      []int  // ids, ascending
+	Name         string // as returned by the HostKey
+	Region, Zone int    // taken from its first device
+	Devices      []int  // IDs, ascending
 	Parts        int    // replicas assigned
 	Weight       float64
 }
 
-// Hosts returns the machines by IP, in the order of HostsBy. The slice is shared:
-// it must not be changed.
+// Hosts returns the result of HostsBy(ByIP). The slice is shared and must not be modified.
 func (r *Ring) Hosts() []Host { return r.hosts }
 
-// HostsBy groups the devices to machines, by region, zone and name.
+// HostsBy groups the devices into hosts, sorted by region, zone and name.
 func (r *Ring) HostsBy(key HostKey) []Host {
 	var out []Host
 	at := map[string]int{}
@@ -56,10 +55,10 @@ func (r *Ring) HostsBy(key HostKey) []Host {
 	return out
 }
 
-// noHost marks a device of none of the machines.
+// noHost marks a device that belongs to none of the given hosts.
 const noHost = 1<<16 - 1
 
-// hostIndex is the index of a device's machine, by device id.
+// hostIndex maps each device ID to the index of its host.
 func (r *Ring) hostIndex(hosts []Host) []uint16 {
 	out := slices.Repeat([]uint16{noHost}, len(r.spec.Devices))
 	for i, h := range hosts {

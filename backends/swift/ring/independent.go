@@ -2,7 +2,7 @@ package ring
 
 import "math/bits"
 
-// bitset is a set of small numbers.
+// bitset is a set of small integers.
 type bitset []uint64
 
 func newBitset(n int) bitset       { return make(bitset, (n+63)/64) }
@@ -28,7 +28,7 @@ func (b bitset) len() (n int) {
 	return n
 }
 
-// first is the smallest number of the set, -1 of an empty one.
+// first returns the smallest element, or -1 if the set is empty.
 func (b bitset) first() int {
 	for i, w := range b {
 		if w != 0 {
@@ -38,11 +38,10 @@ func (b bitset) first() int {
 	return -1
 }
 
-// independent searches a largest set of vertices of which no two are joined:
-// branch and bound, where groups of vertices that are all joined to each other
-// bound what can still be gained (as in Tomita's algorithms for cliques, on the
-// complement). It gives up after so many steps; then what it has is a good set
-// and the bound says how much larger one might be.
+// independent searches for a maximum independent set by branch and bound. A greedy partition
+// into cliques bounds what each branch can gain (Tomita's maximum clique algorithm, on the
+// complement graph). If it runs out of steps, it returns the best set so far and an upper
+// bound.
 type independent struct {
 	joined []bitset
 	steps  int
@@ -50,8 +49,8 @@ type independent struct {
 	chosen []int
 }
 
-// search looks among the vertices of a set. It returns the best set found, or the
-// one that is given if none is larger, and a bound that no set exceeds.
+// search returns the largest independent set it finds within among, or known if none is
+// larger, along with an upper bound on the size.
 func (s *independent) search(among bitset, known []int) (best []int, atMost int) {
 	s.best = known
 	_, groups := s.group(among)
@@ -59,7 +58,7 @@ func (s *independent) search(among bitset, known []int) (best []int, atMost int)
 		atMost = groups[len(groups)-1]
 	}
 	s.expand(among)
-	if s.steps > 0 { // it came to its end
+	if s.steps > 0 { // the search was exhaustive
 		atMost = len(s.best)
 	}
 	return s.best, max(atMost, len(s.best))
@@ -89,9 +88,8 @@ func (s *independent) expand(among bitset) {
 	}
 }
 
-// group deals the vertices into groups whose members are all joined: of each at
-// most one can be chosen. It returns the vertices group by group, and for each the
-// number of groups up to its own.
+// group partitions the vertices into cliques, each of which can contribute at most one
+// vertex. It returns the vertices in clique order and each one's 1-based clique number.
 func (s *independent) group(among bitset) (order, groups []int) {
 	left, fit := newBitset(len(s.joined)), newBitset(len(s.joined))
 	left.copyFrom(among)

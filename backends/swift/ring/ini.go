@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// section is one part of an ini file: its name, and its options with lower-case
-// names, those of [DEFAULT] included.
+// section is a section of an INI file. Option names are lowercased, and options from
+// [DEFAULT] are included.
 type section struct {
 	name    string
 	line    int
@@ -21,16 +21,15 @@ type option struct {
 
 const defaultSection = "DEFAULT"
 
-// parseINI reads a file as Python's ConfigParser does, because what Swift makes
-// of a line is what counts: nothing but spaces is taken off a value, quotes
-// belong to it, an indented line continues the one before, a later option
-// overrides an earlier one.
+// parseINI parses a file the way Python's ConfigParser does, so that it sees what Swift
+// sees: only whitespace is trimmed from values, quotes are kept, an indented line continues
+// the previous one, and later options override earlier ones.
 func parseINI(file, text string) ([]section, error) {
 	var out []section
 	var defaults = map[string]option{}
 	var in map[string]option
-	var last string // the option that a line continues which is further in
-	var indent int  // of that option
+	var last string // the option that an indented line would continue
+	var indent int  // that option's indentation
 	at := map[string]int{}
 	for i, raw := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
 		fail := func(format string, args ...any) error {
@@ -47,7 +46,7 @@ func parseINI(file, text string) ([]section, error) {
 		case line[0] == '[':
 			name, _, closed := strings.Cut(line[1:], "]")
 			if !closed {
-				return nil, fail("a section without its ]")
+				return nil, fail("missing ] in section header")
 			}
 			last = ""
 			if name == defaultSection {
@@ -60,11 +59,11 @@ func parseINI(file, text string) ([]section, error) {
 			}
 			in = out[at[name]].options
 		case in == nil:
-			return nil, fail("an option before the first [section]")
+			return nil, fail("option before the first [section]")
 		default:
 			key, value, is := cutAny(line, "=:")
 			if key = strings.ToLower(strings.TrimSpace(key)); !is || key == "" {
-				return nil, fail("neither a [section] nor option = value")
+				return nil, fail("expected [section] or option = value")
 			}
 			in[key] = option{strings.TrimSpace(value), i + 1}
 			last, indent = key, further
@@ -80,7 +79,7 @@ func parseINI(file, text string) ([]section, error) {
 	return out, nil
 }
 
-// cutAny cuts at the first of several characters.
+// cutAny is like strings.Cut, but cuts at the first of any of chars.
 func cutAny(s, chars string) (before, after string, found bool) {
 	if i := strings.IndexAny(s, chars); i >= 0 {
 		return s[:i], s[i+1:], true
@@ -90,8 +89,8 @@ func cutAny(s, chars string) (before, after string, found bool) {
 
 var reference = regexp.MustCompile(`%\(([^)]*)\)s|%%|%`)
 
-// get returns the value of an option with its %(references)s resolved; "" when
-// there is none. The error tells no value.
+// get returns an option's value with %(references)s resolved, or "" if it is not set. Errors
+// never include the value.
 func (s section) get(file, key string) (string, error) {
 	o, there := s.options[key]
 	if !there {
@@ -100,18 +99,18 @@ func (s section) get(file, key string) (string, error) {
 	r := resolver{options: s.options, left: maxReferences}
 	value := r.resolve(o.value)
 	if r.why != "" {
-		return "", fmt.Errorf("%s:%d: %s: %s: Swift does not start with this file", file, o.line, key, r.why)
+		return "", fmt.Errorf("%s:%d: %s: %s: Swift will not start with this file", file, o.line, key, r.why)
 	}
 	return value, nil
 }
 
-// Bounds of what references can make of a file.
+// Limits on reference expansion.
 const (
 	maxReferences = 100
 	maxValue      = 64 << 10
 )
 
-// resolver replaces references; why says what is wrong with them.
+// resolver expands references. why holds the first error.
 type resolver struct {
 	options map[string]option
 	left    int
@@ -120,7 +119,7 @@ type resolver struct {
 
 func (r *resolver) resolve(value string) string {
 	if len(value) > maxValue {
-		r.why = "it is too long"
+		r.why = "value too long"
 	}
 	if r.why != "" {
 		return ""
@@ -130,16 +129,16 @@ func (r *resolver) resolve(value string) string {
 		case m == "%%":
 			return "%"
 		case m == "%":
-			r.why = "a lone %, which must be written %%"
+			r.why = "a lone % must be written as %%"
 			return ""
 		case r.left == 0:
-			r.why = "too many references, or one to itself"
+			r.why = "too many references, or a circular one"
 			return ""
 		}
 		r.left--
 		o, there := r.options[strings.ToLower(m[2:len(m)-2])]
 		if !there {
-			r.why = "it refers to an option that is not there"
+			r.why = "reference to an undefined option"
 			return ""
 		}
 		return r.resolve(o.value)

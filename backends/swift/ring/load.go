@@ -12,17 +12,17 @@ import (
 	"os"
 )
 
-// Limits of a file. The largest rings known are below 10 MB.
+// File size limits. The largest known rings are under 10 MB.
 const (
-	maxFile   = 256 << 20 // as it is on disk
-	maxHeader = 32 << 20  // unpacked JSON; with 65,536 devices it has about 16 MB
+	maxFile   = 256 << 20 // size on disk
+	maxHeader = 32 << 20  // decompressed JSON; about 16 MB for 65,536 devices
 )
 
-// FormatError says what is wrong with a ring or builder file, and where.
+// FormatError describes a malformed ring or builder file.
 type FormatError struct {
 	File   string
-	Place  string // what the offset counts: "the file", "the unpacked data", "section swift/ring/devices"
-	Offset int64  // -1: none
+	Place  string // what Offset is relative to, such as "the file" or "section swift/ring/devices"
+	Offset int64  // -1 if not applicable
 	Err    error
 }
 
@@ -44,17 +44,17 @@ func Load(path string) (*Ring, error) {
 	return Parse(path, data)
 }
 
-// readFile reads a file of a size that a ring or a builder may have. It looks
-// before it opens: to open a pipe would wait for a writer.
+// readFile reads a ring or builder file, up to maxFile bytes. It calls Stat first, because
+// opening a named pipe would block.
 func readFile(path string) ([]byte, error) {
 	info, err := os.Stat(path)
 	switch {
 	case err != nil:
 		return nil, err
 	case !info.Mode().IsRegular():
-		return nil, &FormatError{path, "", -1, errors.New("it is not a regular file")}
+		return nil, &FormatError{path, "", -1, errors.New("not a regular file")}
 	case info.Size() > maxFile:
-		return nil, &FormatError{path, "", -1, fmt.Errorf("%d bytes are more than the %d that a ring or builder may have", info.Size(), maxFile)}
+		return nil, &FormatError{path, "", -1, fmt.Errorf("%d bytes exceed the limit of %d for a ring or builder", info.Size(), maxFile)}
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -64,13 +64,13 @@ func readFile(path string) ([]byte, error) {
 	data := make([]byte, 0, info.Size()+1)
 	b := bytes.NewBuffer(data)
 	if n, err := io.Copy(b, io.LimitReader(f, maxFile+1)); err != nil || n > maxFile {
-		return nil, errors.Join(err, fmt.Errorf("%s: %d bytes were read", path, n))
+		return nil, errors.Join(err, fmt.Errorf("%s: stopped reading after %d bytes", path, n))
 	}
 	return b.Bytes(), nil
 }
 
-// Parse reads the bytes of a .ring.gz file, format 1 or 2. The name is for
-// errors. The data is not kept.
+// Parse parses a .ring.gz file in format 1 or 2. The name is used in errors. Parse does not
+// retain data.
 func Parse(name string, data []byte) (*Ring, error) {
 	spec, format, err := parse(data)
 	var at *FormatError
@@ -96,16 +96,16 @@ func parse(data []byte) (spec Spec, format int, err error) {
 	packed := bytes.NewReader(data)
 	z, err := gzip.NewReader(packed)
 	if err != nil {
-		return spec, 0, &FormatError{"", "the file", 0, fmt.Errorf("this is no gzip file: %w", err)}
+		return spec, 0, &FormatError{"", "the file", 0, fmt.Errorf("not a gzip file: %w", err)}
 	}
 	z.Multistream(false)
-	s := &source{r: z, place: "the unpacked data"}
-	head, err := s.take(len(magic)+2, "the magic R1NG and the format's number")
+	s := &source{r: z, place: "the decompressed data"}
+	head, err := s.take(len(magic)+2, "the R1NG magic and format number")
 	if err != nil {
 		return spec, 0, err
 	}
 	if string(head[:len(magic)]) != magic {
-		return spec, 0, s.fail(0, "%q is not the magic %q of a ring file (rings of Swift 1.7 and older are not read)", head[:len(magic)], magic)
+		return spec, 0, s.fail(0, "bad magic %q, want %q (rings from Swift 1.7 and older are not supported)", head[:len(magic)], magic)
 	}
 	switch format = int(binary.BigEndian.Uint16(head[len(magic):])); format {
 	case 1:
@@ -116,7 +116,7 @@ func parse(data []byte) (spec Spec, format int, err error) {
 	case 2:
 		spec, err = parseV2(data)
 	default:
-		err = s.fail(int64(len(magic)), "ring format %d is not known; 1 and 2 are", format)
+		err = s.fail(int64(len(magic)), "ring format %d is not supported; 1 and 2 are", format)
 	}
 	return spec, format, err
 }

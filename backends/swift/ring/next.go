@@ -1,8 +1,7 @@
 package ring
 
-// Next says, for each machine of the list, what would be added to WhatIf(off) if
-// it went off as well: partitions newly degraded, newly below quorum and newly
-// unreadable, and replicas newly off. It looks at every partition once.
+// Next returns, for each host, how much WhatIf(off) would increase if that host also went
+// down. It makes a single pass over the partitions.
 func (r *Ring) Next(hosts []Host, off Off, q Quorum) []Counts {
 	n := &next{r: r, q: q, of: r.hostIndex(hosts), off: off, words: make([]uint64, len(hosts)), out: make([]Counts, len(hosts))}
 	for i := range n.out {
@@ -33,10 +32,10 @@ type next struct {
 	q     Quorum
 	of    []uint16
 	off   Off
-	words []uint64 // verdicts by machine, not yet in out
+	words []uint64 // verdicts by host, not yet added to out
 	out   []Counts
 	ids   [maxRows]uint16
-	at    [maxRows]uint16 // the machine of a replica that is on, noHost for the others
+	at    [maxRows]uint16 // each replica's host, or noHost if it is down
 }
 
 func (n *next) flush() {
@@ -46,7 +45,7 @@ func (n *next) flush() {
 	}
 }
 
-// look judges a partition with each of its machines off in turn.
+// look evaluates a partition with each of its hosts down in turn.
 func (n *next) look(ids []uint16) {
 	gone := 0
 	for i, id := range ids {
@@ -74,8 +73,7 @@ func (n *next) look(ids []uint16) {
 	}
 }
 
-// verdict judges the partition with so many replicas off, those of a machine
-// among them.
+// verdict evaluates a partition with gone replicas down, including those on host.
 func (n *next) verdict(ids []uint16, gone int, host uint16) uint64 {
 	if n.q.copies <= 1 {
 		return n.q.verdict(len(ids), gone, len(ids)-gone)

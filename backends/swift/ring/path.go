@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// SplitPath cuts a path into account, container and object: AUTH_a/c/o, with or
-// without the /v1/ of a URL in front. An object may have slashes.
+// SplitPath splits a path such as AUTH_a/c/o into account, container and object. A leading
+// /v1/ is ignored. The object name may contain slashes.
 func SplitPath(text string) (account, container, object string, err error) {
 	rest := strings.TrimPrefix(text, "/")
 	if _, after, is := strings.Cut(rest, "/"); is && version.MatchString(rest) {
@@ -22,15 +22,14 @@ func SplitPath(text string) (account, container, object string, err error) {
 	}
 	account, container, object = parts[0], parts[1], parts[2]
 	if account == "" || container == "" && object != "" {
-		err = fmt.Errorf("%q is no ACCOUNT, ACCOUNT/CONTAINER or ACCOUNT/CONTAINER/OBJECT", text)
+		err = fmt.Errorf("%q is not ACCOUNT, ACCOUNT/CONTAINER or ACCOUNT/CONTAINER/OBJECT", text)
 	}
 	return account, container, object, err
 }
 
 var version = regexp.MustCompile(`^v1(\.0)?/`)
 
-// DataDir is the directory of a ring's data on a device: accounts, containers,
-// objects, objects-1.
+// DataDir returns the ring's data directory on a device, such as "accounts" or "objects-1".
 func (n Named) DataDir() string {
 	if n.Kind == Object {
 		return "objects" + strings.TrimPrefix(n.Policy.RingName(), "object")
@@ -38,14 +37,14 @@ func (n Named) DataDir() string {
 	return string(n.Kind) + "s"
 }
 
-// DiskPath is where a hash is kept on a device, below the server's devices
-// directory, usually /srv/node.
+// DiskPath returns the path of a hash on a device. root is the server's devices directory,
+// usually /srv/node.
 func (n Named) DiskPath(root string, d *Device, sum [16]byte) string {
 	text := hex.EncodeToString(sum[:])
 	return path.Join(root, d.Name, n.DataDir(), strconv.Itoa(n.PartitionOf(sum)), text[len(text)-3:], text)
 }
 
-// Place is what a path on a disk says.
+// Place is a parsed disk path.
 type Place struct {
 	Ring   string // "account", "container", "object", "object-1"
 	Device string
@@ -55,8 +54,8 @@ type Place struct {
 
 var diskPath = regexp.MustCompile(`(?:^|/)([^/]+)/(account|container|object)s((?:-[1-9][0-9]*)?)/([0-9]+)/([0-9a-f]{3})/([0-9a-f]{32})(?:/|$)`)
 
-// ParseDiskPath reads the path of a file or directory on a storage node, as it is
-// in Swift's logs: /srv/node/sdb/objects-1/1234/5f2/<hash>/<timestamp>.data.
+// ParseDiskPath parses a path on a storage node, as seen in Swift's logs:
+// /srv/node/sdb/objects-1/1234/5f2/<hash>/<timestamp>.data.
 func ParseDiskPath(text string) (Place, bool) {
 	m := diskPath.FindStringSubmatch(text)
 	if m == nil || m[5] != m[6][29:] || m[3] != "" && m[2] != "object" {

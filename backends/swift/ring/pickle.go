@@ -7,12 +7,12 @@ import (
 	"math"
 )
 
-// A builder file is a Python pickle: a program for a small stack machine. This
-// machine knows the 27 instructions that a dict of numbers, texts, lists and
-// arrays needs (protocol 2, pickletools.py), and one global, array.array, which
-// it does not call. Whatever else a file asks for is refused by name.
+// A builder file is a Python pickle, which is a program for a small stack machine. This
+// implementation supports only the 27 opcodes needed for a dict of numbers, strings, lists
+// and arrays (protocol 2; see pickletools.py), and one global, array.array, which it never
+// calls. Anything else is rejected by name.
 
-// valueKind is what a value on the stack is.
+// valueKind is the type of a value on the stack.
 type valueKind uint8
 
 const (
@@ -27,10 +27,10 @@ const (
 )
 
 func (k valueKind) String() string {
-	return [...]string{"None", "a bool", "an int", "a float", "a text", "a list", "a dict", "the type array"}[k]
+	return [...]string{"None", "a bool", "an int", "a float", "a string", "a list", "a dict", "the array type"}[k]
 }
 
-// pickled is one value. Numbers are in bits; the rest is in the object.
+// pickled is a single value. Numbers are stored in bits, everything else in object.
 type pickled struct {
 	kind valueKind
 	bits uint64
@@ -40,33 +40,33 @@ type pickled struct {
 func (v pickled) int() int64     { return int64(v.bits) }
 func (v pickled) float() float64 { return math.Float64frombits(v.bits) }
 
-// object is a text, or a container that may grow after others refer to it.
+// object is a string, or a container that may grow after being referenced.
 type object struct {
 	text  string
-	ints  []int32   // of a list of small numbers only
-	items []pickled // of any other list
+	ints  []int32   // for a list of only small integers
+	items []pickled // for any other list
 	dict  map[string]pickled
 }
 
-// Bounds of a pickle. Numbers in lists are cheap, and millions; all else is
-// counted.
+// Limits on a pickle. Integers in lists are cheap and number in the millions, so they are
+// exempt; everything else is counted.
 const (
 	maxStack   = 1 << 16
 	maxObjects = 1 << 21
 )
 
-// unpickler runs a pickle.
+// unpickler executes a pickle.
 type unpickler struct {
 	data    []byte
 	at      int
 	stack   []pickled
-	marks   []int // heights of the stack
+	marks   []int // stack height at each mark
 	memo    map[uint32]pickled
 	objects int
 	done    bool
 }
 
-// unpickle returns the value of a pickle.
+// unpickle decodes a pickle.
 func unpickle(data []byte) (pickled, error) {
 	u := &unpickler{data: data, memo: map[uint32]pickled{}}
 	for !u.done {
@@ -78,7 +78,7 @@ func unpickle(data []byte) (pickled, error) {
 		switch {
 		case err != nil:
 		case len(u.stack) > maxStack:
-			err = fmt.Errorf("more than %d values are in hand", maxStack)
+			err = fmt.Errorf("more than %d values on the stack", maxStack)
 		case u.objects > maxObjects:
 			err = fmt.Errorf("more than %d objects", maxObjects)
 		}
@@ -87,35 +87,35 @@ func unpickle(data []byte) (pickled, error) {
 		}
 	}
 	if len(u.stack) != 1 || u.at != len(data) {
-		return pickled{}, &FormatError{"", "the pickle", int64(u.at), fmt.Errorf("%d values are left, %d bytes follow", len(u.stack), len(data)-u.at)}
+		return pickled{}, &FormatError{"", "the pickle", int64(u.at), fmt.Errorf("%d values left on the stack, %d trailing bytes", len(u.stack), len(data)-u.at)}
 	}
 	return u.stack[0], nil
 }
 
-// run does one instruction.
+// run executes one opcode.
 func (u *unpickler) run(code byte) error {
 	if f := instructions[code]; f != nil {
 		return f(u)
 	}
 	if name := refused[code]; name != "" {
-		return fmt.Errorf("the instruction %s is refused: no builder needs it", name)
+		return fmt.Errorf("opcode %s is not allowed in a builder", name)
 	}
-	return fmt.Errorf("the instruction 0x%02x is refused: no builder needs it", code)
+	return fmt.Errorf("opcode 0x%02x is not allowed in a builder", code)
 }
 
-// refused names instructions that are known and not wanted.
+// refused names the known opcodes that are not allowed.
 var refused = map[byte]string{
 	0x93: "STACK_GLOBAL", 0x95: "FRAME", 'i': "INST", 'o': "OBJ", 0x81: "NEWOBJ", 0x92: "NEWOBJ_EX", 'b': "BUILD",
 	'P': "PERSID", 'Q': "BINPERSID", 0x82: "EXT1", 0x83: "EXT2", 0x84: "EXT4", 'd': "DICT", 'l': "LIST", 'I': "INT",
 	'L': "LONG", 'F': "FLOAT", 'S': "STRING", 'V': "UNICODE", '0': "POP", '1': "POP_MARK", '2': "DUP", 'g': "GET", 'p': "PUT",
 }
 
-// instructions are those that are run.
+// instructions implements the allowed opcodes.
 var instructions = [256]func(*unpickler) error{
 	0x80: func(u *unpickler) error { // PROTO
 		b, err := u.take(1)
 		if err == nil && b[0] != 2 {
-			err = fmt.Errorf("pickle protocol %d is not 2, which Swift writes", b[0])
+			err = fmt.Errorf("pickle protocol %d is not supported; Swift writes protocol 2", b[0])
 		}
 		return err
 	},
@@ -169,10 +169,10 @@ var instructions = [256]func(*unpickler) error{
 	'R': (*unpickler).reduce,
 }
 
-// take returns the next bytes.
+// take consumes the next n bytes.
 func (u *unpickler) take(n int) ([]byte, error) {
 	if n < 0 || n > len(u.data)-u.at {
-		return nil, fmt.Errorf("%d bytes are wanted and %d are left", n, len(u.data)-u.at)
+		return nil, fmt.Errorf("need %d bytes, only %d left", n, len(u.data)-u.at)
 	}
 	u.at += n
 	return u.data[u.at-n : u.at], nil
@@ -194,14 +194,14 @@ func (u *unpickler) push(v pickled) error {
 	return nil
 }
 
-// pop takes the n topmost values, which must be above the last mark.
+// pop removes the top n values, which must be above the last mark.
 func (u *unpickler) pop(n int) ([]pickled, error) {
 	floor := 0
 	if len(u.marks) > 0 {
 		floor = u.marks[len(u.marks)-1]
 	}
 	if n > len(u.stack)-floor {
-		return nil, fmt.Errorf("%d values are wanted and %d are in hand", n, len(u.stack)-floor)
+		return nil, fmt.Errorf("need %d values, only %d on the stack", n, len(u.stack)-floor)
 	}
 	top := u.stack[len(u.stack)-n:]
 	u.stack = u.stack[:len(u.stack)-n]
@@ -216,10 +216,10 @@ func (u *unpickler) mark() error {
 	return nil
 }
 
-// sinceMark takes the last mark away and counts the values above it.
+// sinceMark pops the last mark and returns the number of values above it.
 func (u *unpickler) sinceMark() (int, error) {
 	if len(u.marks) == 0 {
-		return 0, fmt.Errorf("there is no mark")
+		return 0, fmt.Errorf("no mark on the stack")
 	}
 	at := u.marks[len(u.marks)-1]
 	u.marks = u.marks[:len(u.marks)-1]
@@ -238,14 +238,14 @@ func (u *unpickler) number(width int) error {
 	return u.push(pickled{kind: isInt, bits: uint64(v)})
 }
 
-// long reads a LONG1: two's complement, little-endian, of up to 8 bytes.
+// long reads a LONG1: a little-endian two's complement integer of up to 8 bytes.
 func (u *unpickler) long() error {
 	n, err := u.length(1)
 	if err != nil {
 		return err
 	}
 	if n > 8 {
-		return fmt.Errorf("a number of %d bytes", n)
+		return fmt.Errorf("%d-byte integer is too large", n)
 	}
 	b, err := u.take(int(n))
 	if err != nil {
@@ -284,7 +284,7 @@ func (u *unpickler) object(kind valueKind, o *object) error {
 	return u.push(pickled{kind: kind, object: o})
 }
 
-// tuple makes a list of the n topmost values.
+// tuple replaces the top n values with a list of them.
 func (u *unpickler) tuple(n int) error {
 	values, err := u.pop(n)
 	if err != nil {
@@ -295,7 +295,7 @@ func (u *unpickler) tuple(n int) error {
 	return u.object(isList, o)
 }
 
-// extend appends the n topmost values to the list below them.
+// extend appends the top n values to the list below them.
 func (u *unpickler) extend(n int) error {
 	values, err := u.pop(n)
 	if err != nil {
@@ -309,8 +309,8 @@ func (u *unpickler) extend(n int) error {
 	return nil
 }
 
-// extend appends values; it returns how many of the list are not small numbers
-// kept as such.
+// extend appends values and returns how many items were newly stored in items rather than in
+// the compact ints.
 func (o *object) extend(values []pickled) (costly int) {
 	if o.items == nil {
 		before := len(o.ints)
@@ -333,16 +333,15 @@ func (o *object) extend(values []pickled) (costly int) {
 	return len(values)
 }
 
-// set puts the n topmost values, keys and values in turn, into the dict below
-// them. Keys that are no texts are those of the dispersion graph, which nothing
-// needs: they are left out.
+// set stores the top n values, alternating keys and values, in the dict below them.
+// Non-string keys occur only in the dispersion graph, which is unused, so they are dropped.
 func (u *unpickler) set(n int) error {
 	values, err := u.pop(n)
 	if err != nil {
 		return err
 	}
 	if n%2 != 0 {
-		return fmt.Errorf("a key without its value")
+		return fmt.Errorf("dict key without a value")
 	}
 	dict, err := u.top(isDict)
 	if err != nil {
@@ -357,14 +356,14 @@ func (u *unpickler) set(n int) error {
 	return nil
 }
 
-// top is the object on top of the stack.
+// top returns the object on top of the stack.
 func (u *unpickler) top(kind valueKind) (*object, error) {
 	if len(u.stack) == 0 {
-		return nil, fmt.Errorf("nothing is in hand where %v is wanted", kind)
+		return nil, fmt.Errorf("the stack is empty, want %v", kind)
 	}
 	v := u.stack[len(u.stack)-1]
 	if v.kind != kind {
-		return nil, fmt.Errorf("%v is in hand where %v is wanted", v.kind, kind)
+		return nil, fmt.Errorf("found %v on the stack, want %v", v.kind, kind)
 	}
 	return v.object, nil
 }
@@ -375,7 +374,7 @@ func (u *unpickler) put(width int) error {
 		return err
 	}
 	if len(u.stack) == 0 {
-		return fmt.Errorf("nothing is in hand to remember")
+		return fmt.Errorf("nothing on the stack to memoize")
 	}
 	u.objects++
 	u.memo[n] = u.stack[len(u.stack)-1]
@@ -389,18 +388,18 @@ func (u *unpickler) get(width int) error {
 	}
 	v, known := u.memo[n]
 	if !known {
-		return fmt.Errorf("number %d was never remembered", n)
+		return fmt.Errorf("memo entry %d is not defined", n)
 	}
 	return u.push(v)
 }
 
-// global lets array.array through and nothing else.
+// global accepts only array.array.
 func (u *unpickler) global() error {
 	var name [2]string
 	for i := range name {
 		end := bytes.IndexByte(u.data[u.at:], '\n')
 		if end < 0 || end > 256 {
-			return fmt.Errorf("a global without a name")
+			return fmt.Errorf("global without a name")
 		}
 		b, err := u.take(end + 1)
 		if err != nil {
@@ -409,24 +408,23 @@ func (u *unpickler) global() error {
 		name[i] = string(b[:end])
 	}
 	if name != [2]string{"array", "array"} {
-		return fmt.Errorf("the global %q of module %q is refused: a builder needs array.array only", name[1], name[0])
+		return fmt.Errorf("global %q from module %q is not allowed: a builder needs only array.array", name[1], name[0])
 	}
 	return u.push(pickled{kind: isArrayType})
 }
 
-// reduce makes an array of its type code and its list, which is all that an array
-// is made of: the list itself.
+// reduce evaluates array(typecode, list), representing the result as the list itself.
 func (u *unpickler) reduce() error {
 	v, err := u.pop(2)
 	if err != nil {
 		return err
 	}
 	if v[0].kind != isArrayType || v[1].kind != isList || len(v[1].items) != 2 {
-		return fmt.Errorf("a call that is not array(type, list)")
+		return fmt.Errorf("only calls to array(type, list) are allowed")
 	}
 	code, list := v[1].items[0], v[1].items[1]
 	if code.kind != isText || list.kind != isList || list.items != nil {
-		return fmt.Errorf("an array that is not made of a type and a list of numbers")
+		return fmt.Errorf("array arguments must be a type code and a list of numbers")
 	}
 	return u.push(list)
 }

@@ -2,29 +2,29 @@ package ring
 
 import "fmt"
 
-// Quorum says how many replicas of a partition Swift wants for what. The zero
-// value is that of replicated policies and of account and container rings.
+// Quorum describes how many replicas of a partition Swift needs for reads and writes. The
+// zero value applies to replicated policies and to account and container rings.
 type Quorum struct {
-	data, parity, copies int // of an erasure code; zero for replication
+	data, parity, copies int // erasure code parameters; zero for replication
 }
 
-// maxFragments bounds an erasure code: the libraries know at most 32 fragments,
-// the ring at most 255 replicas.
+// maxFragments limits an erasure code. The libraries support at most 32 fragments, and a
+// ring at most 255 replicas.
 const maxFragments = 255
 
-// ErasureCoded is the quorum of a policy with so many data and parity fragments,
-// each kept so many times (1 without duplication).
+// ErasureCoded returns the quorum for a policy with the given numbers of data and parity
+// fragments. copies is the duplication factor, normally 1.
 func ErasureCoded(data, parity, copies int) (Quorum, error) {
 	if data < 1 || parity < 1 || copies < 1 || data > maxFragments || parity > maxFragments || copies > maxFragments || (data+parity)*copies > maxFragments {
-		return Quorum{}, fmt.Errorf("an erasure code of %d+%d fragments, each %d times, cannot be", data, parity, copies)
+		return Quorum{}, fmt.Errorf("invalid erasure code: %d+%d fragments with duplication factor %d", data, parity, copies)
 	}
 	return Quorum{data, parity, copies}, nil
 }
 
-// Erasure reports whether the quorum is that of an erasure code.
+// Erasure reports whether q is for an erasure-coded policy.
 func (q Quorum) Erasure() bool { return q.data > 0 }
 
-// String tells the scheme: "replicated", "ec 4+2", "ec 4+2 x2".
+// String describes the scheme: "replicated", "ec 4+2", "ec 4+2 x2".
 func (q Quorum) String() string {
 	switch {
 	case !q.Erasure():
@@ -35,13 +35,12 @@ func (q Quorum) String() string {
 	return fmt.Sprintf("ec %d+%d", q.data, q.parity)
 }
 
-// Replicas is how many replicas the ring of the policy must have; 0: any number.
+// Replicas returns the replica count the policy's ring must have, or 0 for any.
 func (q Quorum) Replicas() int { return (q.data + q.parity) * q.copies }
 
-// Write is how many of n primaries must be on for a write to need no handoff.
-// Replicated: floor((n+1)/2), Swift's quorum_size. Erasure coded: one fragment
-// more than the data, times the copies; pyeclib's min_parity_fragments_needed is
-// 1 for every code it knows.
+// Write returns how many of n primaries must be up for a write to need no handoffs. For
+// replication this is Swift's quorum_size, floor((n+1)/2). For erasure coding it is (data+1)
+// * copies, since pyeclib's min_parity_fragments_needed is 1 for every code it supports.
 func (q Quorum) Write(n int) int {
 	if q.Erasure() {
 		return (q.data + 1) * q.copies
@@ -49,8 +48,8 @@ func (q Quorum) Write(n int) int {
 	return (n + 1) / 2
 }
 
-// Read is how many different replicas, or fragments, a read needs. Codes that
-// are not of maximum distance (flat_xor_hd) may need more.
+// Read returns how many distinct replicas or fragments a read needs. Non-MDS codes such as
+// flat_xor_hd may need more.
 func (q Quorum) Read() int {
 	if q.Erasure() {
 		return q.data
@@ -58,8 +57,7 @@ func (q Quorum) Read() int {
 	return 1
 }
 
-// Overhead is how many bytes are kept for a byte of data in a ring of so many
-// replicas.
+// Overhead returns the raw bytes stored per byte of data, given the ring's replica count.
 func (q Quorum) Overhead(replicas float64) float64 {
 	if q.Erasure() {
 		return replicas / float64(q.data)
@@ -67,5 +65,5 @@ func (q Quorum) Overhead(replicas float64) float64 {
 	return replicas
 }
 
-// fragments is the number of different fragments; 0 for replication.
+// fragments returns the number of distinct fragments, or 0 for replication.
 func (q Quorum) fragments() int { return q.data + q.parity }

@@ -1,9 +1,9 @@
-// Package ring reads OpenStack Swift's ring and builder files and answers what
-// follows from them alone: where things are, how evenly and how far apart, what
-// a set of devices that is off leaves of every partition, what a new ring moves.
+// Package ring parses and analyzes OpenStack Swift ring and builder files. It computes where
+// data is placed, how balanced and dispersed it is, which partitions are affected when
+// devices go down, and what a new ring would move.
 //
-// It is arithmetic on bytes: no network, no clock, no goroutine. A Ring never
-// changes once it is made, so any number of readers may share it.
+// The package uses no network, clock or goroutines. A Ring is immutable and safe for
+// concurrent use.
 package ring
 
 import (
@@ -11,41 +11,40 @@ import (
 	"slices"
 )
 
-// Limits of a ring. What is beyond them is refused: no cluster has it, and a
-// file that claims it is broken or means harm.
+// Ring limits. No real cluster exceeds them, so a file that does is corrupt or malicious.
 const (
 	maxPartPower = 26      // 67 million partitions
 	maxRows      = 255     // replicas
 	maxSlots     = 1 << 28 // partitions times replicas: 512 MiB
-	maxDevices   = 1 << 16 // ids
+	maxDevices   = 1 << 16 // device IDs
 )
 
-// Device is one disk of a ring.
+// Device is a disk in a ring.
 type Device struct {
 	ID              int
 	Region, Zone    int
-	IP              string // address or host name, as the ring has it
+	IP              string // IP address or host name, as written in the ring
 	Port            int
 	ReplicationIP   string
 	ReplicationPort int
-	Name            string // below the server's devices directory: sdb1
+	Name            string // name in the server's devices directory, such as sdb1
 	Weight          float64
 	Meta            string
 }
 
-// String names a device as Swift's tools do: r1z2-10.0.0.1:6200/sdb1.
+// String formats the device as Swift's tools do: r1z2-10.0.0.1:6200/sdb1.
 func (d *Device) String() string {
 	return fmt.Sprintf("r%dz%d-%s:%d/%s", d.Region, d.Zone, d.IP, d.Port, d.Name)
 }
 
-// Spec is what a ring is made of.
+// Spec is the raw contents of a ring.
 type Spec struct {
 	PartPower     int
-	NextPartPower int // 0: no change of the partition power is under way
-	Version       int // 0: the file has none
+	NextPartPower int // 0 unless a partition power change is in progress
+	Version       int // 0 if the file has none
 	Devices       []*Device
-	// Rows are the device ids by replica, then by partition. Only the last row may
-	// be shorter than the number of partitions: a fractional replica count.
+	// Rows holds device IDs, indexed by replica and then partition. With a fractional
+	// replica count, the last row is shorter than the others.
 	Rows [][]uint16
 }
 
@@ -53,23 +52,23 @@ type Spec struct {
 type Ring struct {
 	spec    Spec
 	file    File
-	parts   []int // replicas assigned, by device id
-	slots   int   // of all devices
+	parts   []int // replicas assigned, by device ID
+	slots   int   // total replicas across all devices
 	hosts   []Host
 	tiers   [4]tier // region, zone, server, device
-	doubled []int   // partitions that have a device twice
+	doubled []int   // partitions assigned to the same device twice
 }
 
-// File says where a ring was read from.
+// File describes the file a ring was read from.
 type File struct {
 	Name   string
-	MD5    string // of the file's bytes, as Swift's recon shows it
+	MD5    string // of the raw file, as reported by recon
 	Size   int    // bytes
-	Format int    // 1 or 2; 0 for a ring that was not read from a ring file
+	Format int    // 1 or 2; 0 if not read from a ring file
 }
 
-// New checks a ring and makes it. It keeps the slices of the Spec: they must not
-// be changed any more.
+// New validates s and returns a Ring. It retains the slices in s, so the caller must not
+// modify them afterwards.
 func New(s Spec) (*Ring, error) {
 	if err := s.check(); err != nil {
 		return nil, err
@@ -87,21 +86,21 @@ func New(s Spec) (*Ring, error) {
 func (s *Spec) check() error {
 	switch {
 	case s.PartPower < 0 || s.PartPower > maxPartPower:
-		return fmt.Errorf("a partition power of %d is not between 0 and %d", s.PartPower, maxPartPower)
+		return fmt.Errorf("partition power %d is not between 0 and %d", s.PartPower, maxPartPower)
 	case s.NextPartPower < 0 || s.NextPartPower > maxPartPower+1:
-		return fmt.Errorf("a next partition power of %d is not between 0 and %d", s.NextPartPower, maxPartPower+1)
+		return fmt.Errorf("next partition power %d is not between 0 and %d", s.NextPartPower, maxPartPower+1)
 	case len(s.Rows) == 0:
-		return fmt.Errorf("no partition is assigned: the builder was never rebalanced")
+		return fmt.Errorf("no partitions are assigned: the builder was never rebalanced")
 	case len(s.Rows) > maxRows:
-		return fmt.Errorf("%d replicas are more than %d", len(s.Rows), maxRows)
+		return fmt.Errorf("%d replicas exceed the limit of %d", len(s.Rows), maxRows)
 	case len(s.Devices) > maxDevices:
-		return fmt.Errorf("%d device ids are more than %d", len(s.Devices), maxDevices)
+		return fmt.Errorf("%d device IDs exceed the limit of %d", len(s.Devices), maxDevices)
 	}
 	parts := 1 << s.PartPower
 	for i, row := range s.Rows {
 		last := i > 0 && i == len(s.Rows)-1
 		if len(row) > parts || len(row) < parts && !last || len(row) == 0 {
-			return fmt.Errorf("replica %d has %d partitions, the ring %d", i, len(row), parts)
+			return fmt.Errorf("replica %d has %d partitions, want %d", i, len(row), parts)
 		}
 	}
 	for id, d := range s.Devices {
@@ -118,26 +117,26 @@ func (s *Spec) check() error {
 func (d *Device) check(id int) error {
 	switch {
 	case d.ID != id:
-		return fmt.Errorf("it says that its id is %d", d.ID)
+		return fmt.Errorf("mismatched ID %d", d.ID)
 	case d.IP == "":
-		return fmt.Errorf("it has no ip")
+		return fmt.Errorf("missing ip")
 	case d.Name == "":
-		return fmt.Errorf("it has no device name")
+		return fmt.Errorf("missing device name")
 	case !(d.Weight >= 0 && d.Weight <= 1e15):
-		return fmt.Errorf("its weight is %g", d.Weight)
+		return fmt.Errorf("invalid weight %g", d.Weight)
 	case d.Port < 0 || d.Port > 65535 || d.ReplicationPort < 0 || d.ReplicationPort > 65535:
-		return fmt.Errorf("its ports are %d and %d", d.Port, d.ReplicationPort)
+		return fmt.Errorf("invalid ports %d and %d", d.Port, d.ReplicationPort)
 	}
 	return nil
 }
 
-// count counts the replicas of every device, and refuses an id that is none.
+// count counts each device's replicas and rejects invalid device IDs.
 func (r *Ring) count() error {
 	n := make([]int32, len(r.spec.Devices))
 	for _, row := range r.spec.Rows {
 		for _, id := range row {
 			if int(id) >= len(n) {
-				return r.stray(int(id), "the ring has %d device ids", len(n))
+				return r.stray(int(id), "the ring has only %d device IDs", len(n))
 			}
 			n[id]++
 		}
@@ -153,7 +152,7 @@ func (r *Ring) count() error {
 	return nil
 }
 
-// stray tells where an id is assigned that is no device.
+// stray returns an error locating the first assignment to an invalid device ID.
 func (r *Ring) stray(id int, why string, args ...any) error {
 	for replica, row := range r.spec.Rows {
 		if part := slices.Index(row, uint16(id)); part >= 0 {
@@ -163,11 +162,11 @@ func (r *Ring) stray(id int, why string, args ...any) error {
 	return nil
 }
 
-// findDoubled finds the partitions that have a device twice, which old versions
-// of Swift could make: such a device is one primary node and not two.
+// findDoubled finds the partitions assigned to the same device twice, which old versions of
+// Swift could produce. Such a device counts as one primary, not two.
 func (r *Ring) findDoubled() {
 	rows := r.spec.Rows
-	if len(rows) == 3 && len(rows[2]) == len(rows[0]) { // what most rings have
+	if len(rows) == 3 && len(rows[2]) == len(rows[0]) { // fast path for the common case
 		a, b, c := rows[0], rows[1][:len(rows[0])], rows[2][:len(rows[0])]
 		for p, id := range a {
 			if id == b[p] || id == c[p] || b[p] == c[p] {
@@ -176,7 +175,7 @@ func (r *Ring) findDoubled() {
 		}
 		return
 	}
-	last := make([]int32, len(r.spec.Devices)) // partition+1 in which a device was met
+	last := make([]int32, len(r.spec.Devices)) // 1 + the last partition each device was seen in
 	for p := range rows[0] {
 		for _, row := range rows[:r.ReplicaCount(p)] {
 			if last[row[p]] == int32(p+1) {
@@ -188,32 +187,32 @@ func (r *Ring) findDoubled() {
 	}
 }
 
-// File says where the ring was read from.
+// File describes the file the ring was read from.
 func (r *Ring) File() File { return r.file }
 
-// Version of the builder that wrote the ring: it rises by one with each change.
-// 0: the file has none.
+// Version returns the version of the builder that wrote the ring, which increases by one
+// with each change. It is 0 if the file has none.
 func (r *Ring) Version() int { return r.spec.Version }
 
-// PartPower is the logarithm of the number of partitions.
+// PartPower returns the base-2 logarithm of the number of partitions.
 func (r *Ring) PartPower() int { return r.spec.PartPower }
 
-// NextPartPower is set while the partition power is being changed; 0: it is not.
+// NextPartPower returns the target of a partition power change in progress, or 0.
 func (r *Ring) NextPartPower() int { return r.spec.NextPartPower }
 
-// Partitions is the number of partitions.
+// Partitions returns the number of partitions.
 func (r *Ring) Partitions() int { return len(r.spec.Rows[0]) }
 
-// Rows is the number of replicas, a partial one counted in full.
+// Rows returns the replica count, rounded up.
 func (r *Ring) Rows() int { return len(r.spec.Rows) }
 
-// Replicas is the number of replicas, which may be fractional.
+// Replicas returns the replica count, which may be fractional.
 func (r *Ring) Replicas() float64 { return float64(r.slots) / float64(r.Partitions()) }
 
-// Slots is the number of replicas of all partitions together.
+// Slots returns the total number of replicas across all partitions.
 func (r *Ring) Slots() int { return r.slots }
 
-// Device returns a device by its id; nil when there is none (any more).
+// Device returns the device with the given ID, or nil if there is none.
 func (r *Ring) Device(id int) *Device {
 	if id < 0 || id >= len(r.spec.Devices) {
 		return nil
@@ -221,7 +220,7 @@ func (r *Ring) Device(id int) *Device {
 	return r.spec.Devices[id]
 }
 
-// Devices returns all devices, by ascending id.
+// Devices returns all devices in ID order.
 func (r *Ring) Devices() []*Device {
 	out := make([]*Device, 0, len(r.spec.Devices))
 	for _, d := range r.spec.Devices {
@@ -232,7 +231,7 @@ func (r *Ring) Devices() []*Device {
 	return out
 }
 
-// Parts is the number of replicas that a device has; 0 for no device.
+// Parts returns the number of replicas on a device, or 0 for an unknown ID.
 func (r *Ring) Parts(id int) int {
 	if id < 0 || id >= len(r.parts) {
 		return 0
@@ -240,8 +239,8 @@ func (r *Ring) Parts(id int) int {
 	return r.parts[id]
 }
 
-// ReplicaCount is how many replicas a partition has: Rows, or one less in a
-// ring with a fractional number.
+// ReplicaCount returns a partition's number of replicas. This is Rows, or possibly one less
+// if the replica count is fractional.
 func (r *Ring) ReplicaCount(part int) int {
 	if last := len(r.spec.Rows) - 1; part >= len(r.spec.Rows[last]) {
 		return last
@@ -249,8 +248,8 @@ func (r *Ring) ReplicaCount(part int) int {
 	return len(r.spec.Rows)
 }
 
-// Primaries returns the devices of a partition in the order of their replicas,
-// each once: the position of a device is its index as a primary node.
+// Primaries returns a partition's distinct devices in replica order. A device's position is
+// its index as a primary node.
 func (r *Ring) Primaries(part int) []*Device {
 	var ids [maxRows]uint16
 	var out []*Device
@@ -260,7 +259,7 @@ func (r *Ring) Primaries(part int) []*Device {
 	return out
 }
 
-// primaries appends the ids of a partition's devices, each once.
+// primaries appends the IDs of a partition's distinct devices.
 func (r *Ring) primaries(part int, to []uint16) []uint16 {
 	for _, row := range r.spec.Rows {
 		if part < len(row) && !slices.Contains(to, row[part]) {

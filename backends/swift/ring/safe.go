@@ -6,29 +6,27 @@ import (
 	"slices"
 )
 
-// Layer is one ring of a cluster, with what is off in it now.
+// Layer is one of a cluster's rings, with the devices currently down in it.
 type Layer struct {
 	Ring   *Ring
 	Quorum Quorum
-	Off    Off // nil: nothing
+	Off    Off // may be nil
 }
 
-// Safe is a set of machines that may go off together, besides what is off
-// already: no partition of any ring goes below its primary quorum that is not
-// below it now, and none that is below it becomes unreadable.
+// Safe is a set of hosts that can go down together, on top of those already down, without
+// putting any more partitions below primary quorum or making any more unreadable.
 type Safe struct {
-	Hosts  []string // by region, zone and name
-	AtMost int      // no larger set exists than this; equal to len(Hosts): it is a largest one
+	Hosts  []string // sorted by region, zone and name
+	AtMost int      // upper bound on the size of any safe set
 }
 
-// Largest reports whether no larger set exists.
+// Largest reports whether the set is known to be as large as possible.
 func (s Safe) Largest() bool { return len(s.Hosts) == s.AtMost }
 
-// SafeHosts finds as many machines as it can that may go off together. The set is
-// right for certain: it is built against the rings partition by partition. That
-// it is the largest is proven only where AtMost says so: the question is one of
-// those that no quick method answers for every ring (a largest independent set),
-// and the search is cut off so that an answer takes a fraction of a second.
+// SafeHosts returns the largest safe set it can find. The set is always safe, since it is
+// checked against every partition, but it is only proven maximal if Largest reports true.
+// The problem is NP-hard (maximum independent set), so the search is cut off after a
+// fraction of a second.
 func SafeHosts(layers []Layer, by HostKey) Safe {
 	p := newSafeProblem(layers, by)
 	best := p.greedy()
@@ -57,26 +55,26 @@ func SafeHosts(layers []Layer, by HostKey) Safe {
 	return out
 }
 
-// Bounds of the search, so that it ends well below a second: steps where pairs
-// are all there is to know, and replicas looked at otherwise.
+// Limits that keep the search well under a second: steps for a pairwise problem, and
+// replicas examined otherwise.
 const (
 	searchSteps = 20_000
 	searchWork  = 40_000_000
 )
 
-// safeProblem is the question over all rings of a cluster. A partition has room
-// for so many more primaries off; machines that alone, or two together, exceed it
-// are known beforehand.
+// safeProblem is the search state across all of a cluster's rings. Each partition can afford
+// to lose a certain number of primaries. The hosts and pairs of hosts that exceed that
+// number are precomputed.
 type safeProblem struct {
 	hosts   []Host
-	allowed bitset   // machines that may go off alone and are not off already
-	joined  []bitset // pairs that must not go off together
-	// pairwise is true when that is all there is to know: no partition has room for
-	// two of its machines and not for all of them.
+	allowed bitset   // hosts that are up and safe to take down alone
+	joined  []bitset // pairs that must not go down together
+	// pairwise is true if allowed and joined fully describe the problem: no partition can
+	// afford to lose two of its hosts without affording all of them.
 	pairwise bool
-	room     [][]uint8   // by layer and partition: primaries that may still go off; 255: any number
-	has      [][][]int32 // by layer and machine: its partitions, once per replica that is on
-	work     int         // replicas that may still be looked at
+	room     [][]uint8   // by layer and partition: primaries it can still lose, or anyNumber
+	has      [][][]int32 // by layer and host: its partitions, once per replica that is up
+	work     int         // remaining budget, in replicas examined
 }
 
 func newSafeProblem(layers []Layer, by HostKey) *safeProblem {
@@ -111,7 +109,7 @@ func newSafeProblem(layers []Layer, by HostKey) *safeProblem {
 	return p
 }
 
-// addLayer finds the room of every partition of a ring and what exceeds it.
+// addLayer computes the room of each partition in a ring, and the hosts that exceed it.
 func (p *safeProblem) addLayer(l Layer, at map[string]int, by HostKey) {
 	r := l.Ring
 	of := make([]int, len(r.spec.Devices))
@@ -126,7 +124,7 @@ func (p *safeProblem) addLayer(l Layer, at map[string]int, by HostKey) {
 		has[at[h.Name]] = make([]int32, 0, h.Parts)
 	}
 	var buffer [maxRows]uint16
-	var hosts, counts [maxRows]int // machines of a partition with replicas that are on
+	var hosts, counts [maxRows]int // the partition's hosts that have replicas up
 	for part := range room {
 		ids := r.primaries(part, buffer[:0])
 		room[part] = roomOf(ids, l)
@@ -150,11 +148,11 @@ func (p *safeProblem) addLayer(l Layer, at map[string]int, by HostKey) {
 	p.room, p.has = append(p.room, room), append(p.has, has)
 }
 
-// anyNumber is the room of a partition that nothing can make worse.
+// anyNumber is the room of a partition that cannot get any worse.
 const anyNumber = 255
 
-// roomOf is how many more primaries of a partition may go off. A partition below
-// quorum already must stay readable.
+// roomOf returns how many more primaries a partition can lose. A partition already below
+// quorum must stay readable.
 func roomOf(ids []uint16, l Layer) uint8 {
 	on := 0
 	for _, id := range ids {
@@ -182,7 +180,7 @@ func roomOf(ids []uint16, l Layer) uint8 {
 	return anyNumber
 }
 
-// judge marks the machines of one partition that alone or in pairs exceed its room.
+// judge marks the hosts and pairs of hosts that exceed one partition's room.
 func (p *safeProblem) judge(hosts, counts []int, room int) {
 	all := 0
 	for i, a := range hosts {
@@ -203,8 +201,8 @@ func (p *safeProblem) judge(hosts, counts []int, room int) {
 	}
 }
 
-// mass is a bound: machines with few replicas first, until the room of all
-// partitions of some ring is used up.
+// mass returns an upper bound on the set size. It takes the smallest hosts first until some
+// ring's total room is used up.
 func (p *safeProblem) mass() int {
 	most := len(p.hosts)
 	for layer, room := range p.room {
@@ -233,7 +231,7 @@ func (p *safeProblem) mass() int {
 	return most
 }
 
-// take lets a machine go off if no partition forbids it.
+// take marks a host as down, if every partition allows it, and reports whether it did.
 func (p *safeProblem) take(h int) bool {
 	p.work--
 	for layer, has := range p.has {
@@ -276,7 +274,7 @@ func (p *safeProblem) giveLayer(layer, h int) {
 	}
 }
 
-// able lists the machines that may go off alone.
+// able returns the hosts that are safe to take down alone.
 func (p *safeProblem) able() []int {
 	var out []int
 	for h := range p.hosts {
@@ -287,9 +285,9 @@ func (p *safeProblem) able() []int {
 	return out
 }
 
-// greedy tries each zone as the one to begin with, because replicas are in
-// different zones where they can be: the machines of one zone seldom share a
-// partition. Then it tries the order of the fewest conflicts.
+// greedy tries starting from each zone, because replicas are spread across zones and so
+// hosts in one zone rarely share a partition. It then tries the hosts with the fewest
+// conflicts first.
 func (p *safeProblem) greedy() (best []int) {
 	order := p.able()
 	place := func(h int) [2]int { return [2]int{p.hosts[h].Region, p.hosts[h].Zone} }
@@ -306,7 +304,7 @@ func (p *safeProblem) greedy() (best []int) {
 	return p.try(order, best)
 }
 
-// draw tries orders by lot, the same ones every time.
+// draw tries random orders, with a fixed seed.
 func (p *safeProblem) draw(best []int, work int) []int {
 	order := p.able()
 	lot := rand.New(rand.NewPCG(1, uint64(len(order))))
@@ -317,7 +315,7 @@ func (p *safeProblem) draw(best []int, work int) []int {
 	return best
 }
 
-// try takes machines in an order, and returns them if they are more than the best.
+// try takes hosts in the given order and returns the larger of the result and best.
 func (p *safeProblem) try(order, best []int) []int {
 	var got []int
 	for _, h := range order {
@@ -334,7 +332,7 @@ func (p *safeProblem) try(order, best []int) []int {
 	return best
 }
 
-// exhaust looks through all sets, as far as the work goes.
+// exhaust searches all sets within the work budget and reports whether it finished.
 func (p *safeProblem) exhaust(best []int, work int) ([]int, bool) {
 	p.work = work
 	order := p.able()

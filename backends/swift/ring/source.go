@@ -9,8 +9,8 @@ import (
 	"slices"
 )
 
-// source reads bytes in order and knows where it is. Whatever lengths a file
-// claims, memory grows only with the bytes that are there.
+// source is a reader that tracks its offset. It allocates only for bytes actually read,
+// whatever lengths the file claims.
 type source struct {
 	r     io.Reader
 	place string
@@ -21,8 +21,7 @@ func (s *source) fail(at int64, format string, args ...any) error {
 	return &FormatError{"", s.place, at, fmt.Errorf(format, args...)}
 }
 
-// fill reads until b is full or the data ends. The error is io.EOF for an orderly
-// end only.
+// fill reads until b is full or the data ends. It returns io.EOF only for a clean end.
 func (s *source) fill(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var got int
@@ -46,7 +45,7 @@ func (s *source) take(n int, what string) ([]byte, error) {
 		if errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
-		return nil, s.fail(start, "%s: %d of %d bytes are there: %w", what, got, n, err)
+		return nil, s.fail(start, "%s: got %d of %d bytes: %w", what, got, n, err)
 	}
 	return b.Bytes(), nil
 }
@@ -54,7 +53,7 @@ func (s *source) take(n int, what string) ([]byte, error) {
 // rowStep is how many bytes of a row are read at a time.
 const rowStep = 64 << 10
 
-// row reads n device ids of so many bytes each; fewer where the data ends.
+// row reads n device IDs of the given width, or fewer if the data ends.
 func (s *source) row(n, width int, order binary.ByteOrder, replica int) ([]uint16, error) {
 	out := make([]uint16, 0, min(n, 1<<20))
 	buffer := make([]byte, min(n*width, rowStep))
@@ -63,9 +62,9 @@ func (s *source) row(n, width int, order binary.ByteOrder, replica int) ([]uint1
 		got, err := s.fill(buffer[:min(len(buffer), (n-len(out))*width)])
 		switch {
 		case err != nil && err != io.EOF:
-			return nil, s.fail(s.at, "replica %d: the packed data is damaged: %w", replica, err)
+			return nil, s.fail(s.at, "replica %d: the compressed data is corrupt: %w", replica, err)
 		case got%width != 0:
-			return nil, s.fail(s.at, "replica %d ends within a device id", replica)
+			return nil, s.fail(s.at, "replica %d ends in the middle of a device ID", replica)
 		case got == 0:
 			return out, nil
 		}
@@ -78,9 +77,9 @@ func (s *source) row(n, width int, order binary.ByteOrder, replica int) ([]uint1
 	return out, nil
 }
 
-// decodeIDs decodes device ids of so many bytes each.
+// decodeIDs decodes device IDs of the given width in bytes.
 func decodeIDs(to []uint16, b []byte, width int, order binary.ByteOrder) error {
-	if width == 2 && order == binary.LittleEndian { // nearly every file: worth a loop of its own
+	if width == 2 && order == binary.LittleEndian { // fast path for nearly every file
 		for i := range to {
 			to[i] = binary.LittleEndian.Uint16(b[2*i:])
 		}
@@ -97,23 +96,23 @@ func decodeIDs(to []uint16, b []byte, width int, order binary.ByteOrder) error {
 			id = order.Uint64(at)
 		}
 		if id >= maxDevices {
-			return fmt.Errorf("device id %d is more than %d", id, maxDevices-1)
+			return fmt.Errorf("device ID %d exceeds the limit of %d", id, maxDevices-1)
 		}
 		to[i] = uint16(id)
 	}
 	return nil
 }
 
-// end makes sure that nothing follows and that the packed data is whole. A file
-// that was cut off would otherwise look like a ring with fewer replicas, and
-// Swift's own reader takes it for one.
+// end verifies that there is no trailing data and that the compressed stream is complete.
+// Otherwise a truncated file would look like a ring with fewer replicas, which is how
+// Swift's own reader treats it.
 func (s *source) end() error {
 	var one [1]byte
 	switch n, err := s.fill(one[:]); {
 	case n > 0:
-		return s.fail(s.at-1, "more data follows the last replica")
+		return s.fail(s.at-1, "unexpected data after the last replica")
 	case err != io.EOF:
-		return s.fail(s.at, "the packed data is damaged: %w", err)
+		return s.fail(s.at, "the compressed data is corrupt: %w", err)
 	}
 	return nil
 }

@@ -8,26 +8,26 @@ import (
 	"strings"
 )
 
-// Target names devices as people do:
+// Target selects devices. It has one of these forms:
 //
-//	10.0.0.17            all devices of a host; * stands for any characters
+//	10.0.0.17            all devices of a host; * matches any characters
 //	10.0.0.17:sdb        one of its devices, or those at a port: 10.0.0.17:6201
 //	[fd00::17]:sdb       the same with an IPv6 address
-//	zone=2  zone=r1z2    the devices of a zone, of one region's
-//	region=1             the devices of a region
-//	device=74            by id
+//	zone=2  zone=r1z2    the devices in a zone, optionally of one region
+//	region=1             the devices in a region
+//	device=74            by ID
 type Target struct {
 	text  string
 	match func(*Device) bool
 }
 
-// String is what was written.
+// String returns the text t was parsed from.
 func (t Target) String() string { return t.text }
 
-// Match reports whether a device is meant.
+// Match reports whether t selects d.
 func (t Target) Match(d *Device) bool { return t.match(d) }
 
-// ParseTarget reads what names devices.
+// ParseTarget parses a Target.
 func ParseTarget(text string) (Target, error) {
 	t := Target{text: text}
 	key, value, isKey := strings.Cut(text, "=")
@@ -43,7 +43,7 @@ func ParseTarget(text string) (Target, error) {
 		r, z, _ := strings.Cut(value[1:], "z")
 		n, err := strconv.Atoi(r)
 		if err != nil || n <= 0 {
-			return t, fmt.Errorf("%q: a zone is a number, or as r1z2 that of a region", text)
+			return t, fmt.Errorf("%q: a zone must be a number, or a region and zone such as r1z2", text)
 		}
 		region, value = n, z
 	}
@@ -59,19 +59,19 @@ func ParseTarget(text string) (Target, error) {
 	case "device":
 		t.match = func(d *Device) bool { return d.ID == n }
 	default:
-		return t, fmt.Errorf("%q: what can be named is HOST, HOST:DEVICE, zone=N, zone=rNzN, region=N, device=ID", text)
+		return t, fmt.Errorf("%q: expected one of HOST, HOST:DEVICE, zone=N, zone=rNzN, region=N, device=ID", text)
 	}
 	return t, nil
 }
 
-// splitTarget cuts HOST:DEVICE. The colons of an IPv6 address belong to it, in
-// brackets or not.
+// splitTarget splits HOST:DEVICE. The colons in an IPv6 address are part of the host, with
+// or without brackets.
 func splitTarget(text string) (host, device string, err error) {
 	switch rest, bracket := strings.CutPrefix(text, "["); {
 	case bracket:
 		h, d, closed := strings.Cut(rest, "]")
 		if !closed || d != "" && !strings.HasPrefix(d, ":") {
-			err = fmt.Errorf("%q: an IPv6 address with a device is [ADDRESS]:DEVICE", text)
+			err = fmt.Errorf("%q: write an IPv6 address and device as [ADDRESS]:DEVICE", text)
 		}
 		host, device = h, strings.TrimPrefix(d, ":")
 	default:
@@ -86,16 +86,16 @@ func splitTarget(text string) (host, device string, err error) {
 		}
 		host, device = text[:at], text[at+1:]
 		if device == "" {
-			err = fmt.Errorf("%q: the device after the colon is missing", text)
+			err = fmt.Errorf("%q: missing device after the colon", text)
 		}
 	}
 	if host == "" && err == nil {
-		err = errors.New("a target without a host")
+		err = errors.New("the target has no host")
 	}
 	return host, device, err
 }
 
-// likeHost compares addresses by what they mean, and patterns by their text.
+// likeHost compares addresses in canonical form, and patterns as text.
 func likeHost(pattern, ip string) bool {
 	if strings.Contains(pattern, "*") {
 		return like(strings.ToLower(pattern), canonical(ip))
@@ -103,7 +103,7 @@ func likeHost(pattern, ip string) bool {
 	return canonical(pattern) == canonical(ip)
 }
 
-// like matches a text in which * stands for any characters.
+// like reports whether text matches pattern, in which * matches any characters.
 func like(pattern, text string) bool {
 	parts := strings.Split(pattern, "*")
 	if len(parts) == 1 {
@@ -124,7 +124,7 @@ func like(pattern, text string) bool {
 	return true
 }
 
-// Select is the set of the devices that any of the targets names.
+// Select returns the devices that match any of the targets.
 func (r *Ring) Select(targets []Target) Off {
 	off := r.NewOff()
 	for id, d := range r.spec.Devices {

@@ -1,20 +1,20 @@
 package ring
 
-// tier is one level of failure domains: regions, zones, servers or devices.
-// Servers are told apart by region, zone and IP, as Swift does.
+// tier is one level of failure domains: regions, zones, servers or devices. As in Swift, a
+// server is identified by region, zone and IP.
 type tier struct {
-	of    []uint16 // domain, by device id
+	of    []uint16 // domain, by device ID
 	count int
 }
 
-// domain is the path to a failure domain; fields below its level are zero.
+// domain identifies a failure domain. Fields below its level are zero.
 type domain struct {
 	region, zone int
 	ip           string
 	device       int
 }
 
-// path is the domain of a device at a level: 0 region, 1 zone, 2 server, 3 device.
+// path returns the device's domain at a level: 0 region, 1 zone, 2 server, 3 device.
 func (d *Device) path(level int) domain {
 	out := domain{region: d.Region}
 	if level >= 1 {
@@ -24,7 +24,7 @@ func (d *Device) path(level int) domain {
 		out.ip = d.IP
 	}
 	if level >= 3 {
-		out.device = d.ID + 1 // never the zero of a shorter path
+		out.device = d.ID + 1 // nonzero, to differ from a server's path
 	}
 	return out
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// headerV1 is the JSON of a version 1 ring. Pointers tell absent from zero.
+// headerV1 is the JSON header of a version 1 ring. Pointers distinguish absent from zero.
 type headerV1 struct {
 	ByteOrder     string          `json:"byteorder"`
 	Devices       json.RawMessage `json:"devs"`
@@ -16,17 +16,17 @@ type headerV1 struct {
 	NextPartPower *int            `json:"next_part_power"`
 }
 
-// parseV1 reads what follows the magic of a version 1 ring: a u32 big-endian
-// length, JSON, then a row of u16 device ids per replica (swift/common/ring/ring.py,
-// deserialize_v1).
+// parseV1 parses a version 1 ring after the magic: a big-endian uint32 length, the JSON
+// header, then one row of uint16 device IDs per replica (see deserialize_v1 in
+// swift/common/ring/ring.py).
 func parseV1(s *source) (spec Spec, err error) {
-	b, err := s.take(4, "the length of the header")
+	b, err := s.take(4, "the header length")
 	if err != nil {
 		return spec, err
 	}
 	length := binary.BigEndian.Uint32(b)
 	if length > maxHeader {
-		return spec, s.fail(s.at-4, "a header of %d bytes is more than %d", length, maxHeader)
+		return spec, s.fail(s.at-4, "a header of %d bytes exceeds the limit of %d", length, maxHeader)
 	}
 	start := s.at
 	text, err := s.take(int(length), "the header")
@@ -35,7 +35,7 @@ func parseV1(s *source) (spec Spec, err error) {
 	}
 	var h headerV1
 	if err := json.Unmarshal(text, &h); err != nil {
-		return spec, s.fail(start+jsonOffset(err), "the header is no JSON of a ring: %w", err)
+		return spec, s.fail(start+jsonOffset(err), "invalid JSON in the header: %w", err)
 	}
 	order, rows, err := h.check()
 	if err != nil {
@@ -52,11 +52,11 @@ func parseV1(s *source) (spec Spec, err error) {
 			return spec, err
 		}
 		if len(row) == 0 && i == rows-1 && i > 0 {
-			break // a fraction too small for a partition
+			break // fractional replica too small to cover any partition
 		}
 		spec.Rows = append(spec.Rows, row)
 		if len(row) < 1<<spec.PartPower && i < rows-1 {
-			return spec, s.fail(s.at, "replica %d of %d has %d of %d partitions: the data ends there", i, rows, len(row), 1<<spec.PartPower)
+			return spec, s.fail(s.at, "replica %d of %d has %d of %d partitions: the data is truncated", i, rows, len(row), 1<<spec.PartPower)
 		}
 	}
 	return spec, s.end()
@@ -65,12 +65,12 @@ func parseV1(s *source) (spec Spec, err error) {
 // check returns the byte order and the number of rows.
 func (h *headerV1) check() (order binary.ByteOrder, rows int, err error) {
 	switch h.ByteOrder {
-	case "", "little": // before Swift 2.12 the order was that of the writer: x86
+	case "", "little": // before 2.12, Swift wrote native byte order; assume x86
 		order = binary.LittleEndian
 	case "big":
 		order = binary.BigEndian
 	default:
-		return nil, 0, fmt.Errorf("the byteorder %q is neither little nor big", h.ByteOrder)
+		return nil, 0, fmt.Errorf("byteorder %q is neither little nor big", h.ByteOrder)
 	}
 	if err := checkShift(h.PartShift); err != nil {
 		return nil, 0, err
@@ -81,24 +81,24 @@ func (h *headerV1) check() (order binary.ByteOrder, rows int, err error) {
 	return order, *h.Rows, checkSize(32-*h.PartShift, *h.Rows)
 }
 
-// checkShift checks the part_shift of a header.
+// checkShift validates a header's part_shift.
 func checkShift(shift *int) error {
 	switch {
 	case shift == nil:
 		return fmt.Errorf("the header has no part_shift")
 	case *shift > 32 || *shift < 32-maxPartPower:
-		return fmt.Errorf("a part_shift of %d is not between %d and 32", *shift, 32-maxPartPower)
+		return fmt.Errorf("part_shift %d is not between %d and 32", *shift, 32-maxPartPower)
 	}
 	return nil
 }
 
-// checkSize refuses more replicas than a ring may have.
+// checkSize rejects a ring with too many replicas.
 func checkSize(partPower, rows int) error {
 	switch {
 	case rows < 0 || rows > maxRows:
-		return fmt.Errorf("%d replicas are not between 0 and %d", rows, maxRows)
+		return fmt.Errorf("replica count %d is not between 0 and %d", rows, maxRows)
 	case rows<<partPower > maxSlots:
-		return fmt.Errorf("%d replicas of %d partitions are more than %d together", rows, 1<<partPower, maxSlots)
+		return fmt.Errorf("%d replicas of %d partitions exceed the limit of %d in total", rows, 1<<partPower, maxSlots)
 	}
 	return nil
 }

@@ -2,24 +2,24 @@ package ring
 
 import "slices"
 
-// Counts are what a set of devices that is off leaves of a ring's partitions. The
-// figures nest: unreadable is a part of below quorum, which is a part of degraded.
+// Counts describes the effect on a ring's partitions when some devices are down. The counts
+// nest: Unreadable is a subset of BelowQuorum, which is a subset of Degraded.
 type Counts struct {
-	Partitions  int // of the ring
-	Degraded    int // at least one primary is off
-	BelowQuorum int // fewer primaries are on than a write wants: it relies on handoffs; with an erasure code it may be refused
-	Unreadable  int // no replica, or too few different fragments, are on
-	ReplicasOff int // replicas on devices that are off
+	Partitions  int // total in the ring
+	Degraded    int // at least one primary is down
+	BelowQuorum int // writes rely on handoffs, or may be refused if erasure-coded
+	Unreadable  int // no replica is up, or too few distinct fragments
+	ReplicasOff int // replicas on devices that are down
 }
 
-// Verdicts of one partition, and how many of each in one word: up to 2^21-1.
+// Partition verdicts, packed so that one word can count up to 2^21-1 of each.
 const (
 	degraded    uint64 = 1
 	belowQuorum uint64 = 1 << 21
 	unreadable  uint64 = 1 << 42
 	verdictMask uint64 = 1<<21 - 1
 
-	maxRun = 1 << 20 // partitions that are counted into one word
+	maxRun = 1 << 20 // maximum partitions counted in one word
 )
 
 func (c *Counts) add(word uint64, sign int) {
@@ -28,8 +28,8 @@ func (c *Counts) add(word uint64, sign int) {
 	c.Unreadable += sign * int(word>>42)
 }
 
-// verdict judges a partition with n primaries of which so many are off, and with
-// so many different fragments on. Copies of one fragment are one.
+// verdict evaluates a partition with n primaries, off of them down, and fragmentsOn distinct
+// fragments up. Copies of a fragment count once.
 func (q Quorum) verdict(n, off, fragmentsOn int) (word uint64) {
 	if off > 0 {
 		word |= degraded
@@ -43,12 +43,12 @@ func (q Quorum) verdict(n, off, fragmentsOn int) (word uint64) {
 	return word
 }
 
-// WhatIf counts what is left when the devices of the set are off, each partition
-// judged by the replicas that it has. It allocates nothing: it is meant to be
-// asked again with every key press (2^18 partitions of 3 replicas: half a millisecond).
+// WhatIf counts the partitions affected when the devices in off are down. It does not
+// allocate and is fast enough to call on every key press: half a millisecond for 2^18
+// partitions with 3 replicas.
 //
-// Devices that are neither on nor off for certain are the caller's to decide:
-// counted as on the figures are "at least", counted as off "at most".
+// The caller decides how to treat devices in an unknown state. Counting them as up gives a
+// lower bound; counting them as down gives an upper bound.
 func (r *Ring) WhatIf(off Off, q Quorum) Counts {
 	var table [maxDevices]uint8
 	c := Counts{Partitions: r.Partitions()}
@@ -78,17 +78,16 @@ func (r *Ring) WhatIf(off Off, q Quorum) Counts {
 	return c
 }
 
-// judge counts the verdicts of the partitions from lo up to hi, all of which have
-// every row.
+// judge sums the verdicts of the partitions in [lo, hi), which must be present in every row.
 func judge(rows [][]uint16, lo, hi int, off *[maxDevices]uint8, q Quorum) (word uint64) {
 	if q.copies > 1 {
 		return judgeCopies(rows, lo, hi, off, q)
 	}
-	var verdicts [256]uint64 // by the number that is off
+	var verdicts [256]uint64 // indexed by the number of replicas down
 	for k := range len(rows) + 1 {
 		verdicts[k] = q.verdict(len(rows), k, len(rows)-k)
 	}
-	if len(rows) == 3 { // what most rings have
+	if len(rows) == 3 { // fast path for the common case
 		a, b, c := rows[0][lo:hi], rows[1][lo:hi], rows[2][lo:hi]
 		b, c = b[:len(a)], c[:len(a)]
 		for i, id := range a {
@@ -107,7 +106,7 @@ func judge(rows [][]uint16, lo, hi int, off *[maxDevices]uint8, q Quorum) (word 
 	return word
 }
 
-// countOff counts, for each of the partitions from lo on, the rows that are off.
+// countOff sets n[i] to the number of replicas of partition lo+i that are down.
 func countOff(n []uint8, rows [][]uint16, lo int, off *[maxDevices]uint8) {
 	clear(n)
 	for _, row := range rows {
@@ -118,10 +117,10 @@ func countOff(n []uint8, rows [][]uint16, lo int, off *[maxDevices]uint8) {
 	}
 }
 
-// judgeCopies is judge for an erasure code whose fragments are kept several
-// times: replica i holds fragment i mod (data+parity).
+// judgeCopies is like judge, for an erasure code with duplicated fragments. Replica i holds
+// fragment i mod (data+parity).
 func judgeCopies(rows [][]uint16, lo, hi int, off *[maxDevices]uint8, q Quorum) (word uint64) {
-	var block, lost, gone [4096]uint8 // replicas off, fragments lost, all copies of this fragment off
+	var block, lost, gone [4096]uint8 // replicas down, fragments lost, all copies of this fragment down
 	for ; lo < hi; lo += len(block) {
 		n, lost := block[:min(len(block), hi-lo)], lost[:min(len(block), hi-lo)]
 		countOff(n, rows, lo, off)
@@ -149,32 +148,31 @@ func judgeCopies(rows [][]uint16, lo, hi int, off *[maxDevices]uint8, q Quorum) 
 	return word
 }
 
-// judgeRows judges one partition as judge does: a device that is in it twice
-// counts twice.
+// judgeRows evaluates one partition the way judge does, counting a doubled device twice.
 func (r *Ring) judgeRows(part int, off *[maxDevices]uint8, q Quorum) uint64 {
 	return judge(r.spec.Rows[:r.ReplicaCount(part)], part, part+1, off, q)
 }
 
-// PartState is what is left of one partition.
+// PartState is the availability of one partition.
 type PartState struct {
 	Part      int
-	Primaries int // different devices that have it
-	On        int // of them
-	Fragments int // different fragments on; equal to On without an erasure code
+	Primaries int // distinct primary devices
+	On        int // primaries that are up
+	Fragments int // distinct fragments that are up; equal to On if replicated
 
 	word uint64
 }
 
-// Degraded reports whether a primary is off.
+// Degraded reports whether any primary is down.
 func (s PartState) Degraded() bool { return s.word&degraded != 0 }
 
 // BelowQuorum reports whether a write relies on handoffs.
 func (s PartState) BelowQuorum() bool { return s.word&belowQuorum != 0 }
 
-// Unreadable reports whether what is on is not enough to read.
+// Unreadable reports whether too few primaries are up to read.
 func (s PartState) Unreadable() bool { return s.word&unreadable != 0 }
 
-// Part judges one partition.
+// Part returns the state of one partition.
 func (r *Ring) Part(part int, off Off, q Quorum) PartState {
 	var buffer [maxRows]uint16
 	ids := r.primaries(part, buffer[:0])
@@ -198,9 +196,9 @@ func (r *Ring) Part(part int, off Off, q Quorum) PartState {
 	return s
 }
 
-// Worst returns the degraded partitions with the least left, at most limit of them:
-// unreadable ones first, then those below quorum, then the degraded ones, and in
-// each the ones with the most primaries off first, then by number.
+// Worst returns up to limit degraded partitions, worst first: unreadable, then below quorum,
+// then merely degraded. Within each class they are sorted by most primaries down, then by
+// partition number.
 func (r *Ring) Worst(off Off, q Quorum, limit int) []PartState {
 	var found [3][maxRows + 1][]PartState
 	kind := func(word uint64) int {
@@ -236,7 +234,7 @@ func (r *Ring) Worst(off Off, q Quorum, limit int) []PartState {
 	return out[:min(limit, len(out))]
 }
 
-// gone counts the replicas of a partition that are off.
+// gone counts a partition's replicas that are down.
 func (r *Ring) gone(part int, off Off) (n int) {
 	for _, row := range r.spec.Rows {
 		if part < len(row) && off.Has(int(row[part])) {
