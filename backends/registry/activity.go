@@ -10,21 +10,21 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Activity is what a sync moves just now; the source "registry/NAME/activity"
-// reports it as *Activity while something moves, and once more when it ends.
+// Activity describes a sync's transfers in progress. The source "registry/NAME/activity"
+// reports it while transfers are running, and once more when they end.
 type Activity struct {
 	Sync      string
-	Transfers []Transfer    // running ones, oldest first
-	Rate      float64       // bytes a second to the target, over the last second
-	History   []float64     // the same once a second, oldest first, at most ActivityLen
-	Sent      int64         // bytes to the target since the program was started
-	ETA       time.Duration // until the running transfers are through; 0 when nobody knows
+	Transfers []Transfer    // in progress, oldest first
+	Rate      float64       // bytes per second to the target, over the last second
+	History   []float64     // Rate sampled once a second, oldest first; at most ActivityLen
+	Sent      int64         // bytes sent to the target since the program started
+	ETA       time.Duration // time left for the running transfers; 0 if unknown
 }
 
-// ActivityLen is how many samples a history holds.
+// ActivityLen is the maximum number of samples in a history.
 const ActivityLen = 120
 
-// Transfer is one blob or manifest on its way.
+// Transfer is a blob or manifest being copied.
 type Transfer struct {
 	Repository, Tag string // at the source
 	Digest          string
@@ -33,24 +33,24 @@ type Transfer struct {
 	Began           time.Time
 }
 
-// TransferState is where a transfer stands.
+// TransferState is the state of a Transfer.
 type TransferState string
 
-// States of a transfer. The last three are ends.
+// Transfer states. The last three are final.
 const (
-	Checking TransferState = "checking" // does the target have it?
-	Waiting  TransferState = "waiting"  // for its turn on the line
+	Checking TransferState = "checking" // checking whether the target has it
+	Waiting  TransferState = "waiting"  // queued behind other transfers
 	Sending  TransferState = "sending"
-	Retrying TransferState = "retrying" // after a failure that may pass
-	Present  TransferState = "present"  // it was there
-	Mounted  TransferState = "mounted"  // taken from another repository of the target
+	Retrying TransferState = "retrying" // after a transient failure
+	Present  TransferState = "present"  // the target already had it
+	Mounted  TransferState = "mounted"  // mounted from another repository on the target
 	Sent     TransferState = "sent"
 )
 
-// Over says that nothing more comes of the transfer.
+// Over reports whether s is a final state.
 func (s TransferState) Over() bool { return s == Present || s == Mounted || s == Sent }
 
-// activity collects the transfers of a sync.
+// activity tracks a sync's transfers.
 type activity struct {
 	name string
 	wake chan struct{}
@@ -64,7 +64,8 @@ func newActivity(name string) *activity {
 	return &activity{name: name, wake: make(chan struct{}, 1), running: map[*Transfer]bool{}}
 }
 
-// begin adds a transfer. The caller changes it only through update and ends it.
+// begin adds a transfer. The caller must modify it only through update, and call end when
+// done.
 func (a *activity) begin(t Transfer) *Transfer {
 	a.mu.Lock()
 	a.running[&t] = true
@@ -90,7 +91,7 @@ func (a *activity) end(t *Transfer) {
 	a.mu.Unlock()
 }
 
-// snapshot copies what is running.
+// snapshot returns a copy of the running transfers and the total bytes sent.
 func (a *activity) snapshot() (running []Transfer, sent int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -101,11 +102,11 @@ func (a *activity) snapshot() (running []Transfer, sent int64) {
 	return running, a.sent
 }
 
-// activityEvery is how often a running sync is reported, and 4 of them are a
-// sample of its history.
+// activityEvery is the reporting interval during transfers. Four intervals make one history
+// sample.
 const activityEvery = 250 * time.Millisecond
 
-// watch reports while something moves. While nothing does, it sleeps.
+// watch reports while transfers are running and sleeps otherwise.
 func (a *activity) watch(ctx context.Context, source string, report func(fleet.Reading)) {
 	var history []float64
 	for {
@@ -120,13 +121,13 @@ func (a *activity) watch(ctx context.Context, source string, report func(fleet.R
 	}
 }
 
-// follow reports until nothing moves any more; nil when ctx is done.
+// follow reports until all transfers end and returns the new history, or nil if ctx is done.
 func (a *activity) follow(ctx context.Context, source string, history []float64, report func(fleet.Reading)) []float64 {
 	tick := time.NewTicker(activityEvery)
 	defer tick.Stop()
 	_, last := a.snapshot()
 	const window = int(time.Second / activityEvery)
-	recent := make([]int64, 0, window) // bytes of each tick
+	recent := make([]int64, 0, window) // bytes sent in each tick
 	for n := 1; ; n++ {
 		select {
 		case <-ctx.Done():
@@ -146,7 +147,7 @@ func (a *activity) follow(ctx context.Context, source string, history []float64,
 		rate := float64(sum) / (float64(len(recent)) * activityEvery.Seconds())
 		if n%window == 0 {
 			history = append(history, rate)
-			history = slices.Clone(history[max(0, len(history)-ActivityLen):]) // readers have the old one
+			history = slices.Clone(history[max(0, len(history)-ActivityLen):]) // readers still hold the old slice
 		}
 		out := &Activity{Sync: a.name, Transfers: running, Rate: rate, History: slices.Clip(history), Sent: sent}
 		if left := unsent(running); rate > 0 && left > 0 {

@@ -16,14 +16,14 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Limits of one blob's transfer.
+// Timing of a blob transfer.
 const (
-	stallLimit  = 60 * time.Second // without a byte
+	stallLimit  = 60 * time.Second // without any data
 	reportEvery = 100 * time.Millisecond
 )
 
-// blob brings one blob to the target: it is there, it is mounted from a sister,
-// or it is sent. A blob that several images share is brought by the first one.
+// blob makes sure the target has a blob, by mounting it from a sister repository or
+// uploading it if needed. If several images share the blob, only the first copies it.
 func (r *run) blob(ctx context.Context, d descriptor.Descriptor) error {
 	c := r.copier
 	key := r.TargetRepository + " " + string(d.Digest)
@@ -37,7 +37,7 @@ func (r *run) blob(ctx context.Context, d descriptor.Descriptor) error {
 		}
 		c.mu.Unlock()
 		select {
-		case <-other: // it is there now, or it is our turn to try
+		case <-other: // either it is there now, or it is our turn to try
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -51,7 +51,7 @@ func (r *run) blob(ctx context.Context, d descriptor.Descriptor) error {
 	b := &delivery{run: r, desc: d, upload: upload{size: d.Size}}
 	b.transfer = c.activity.begin(Transfer{Repository: r.Repository, Tag: r.Tag, Digest: string(d.Digest), Size: d.Size, State: Checking, Began: time.Now()})
 	defer c.activity.end(b.transfer)
-	b.tell(*b.transfer) // at once, so that the sum is known
+	b.tell(*b.transfer) // report early, so that the total size is known
 	select {
 	case c.slots <- struct{}{}:
 	case <-ctx.Done():
@@ -61,13 +61,13 @@ func (r *run) blob(ctx context.Context, d descriptor.Descriptor) error {
 	return b.bring(ctx)
 }
 
-// delivery is one blob on its way.
+// delivery is the state of one blob being copied.
 type delivery struct {
 	*run
 	desc      descriptor.Descriptor
 	transfer  *Transfer
-	mountFrom string // repository of the target that the next attempt mounts from
-	upload    upload // what the target has of it already
+	mountFrom string // target repository that the next attempt mounts from
+	upload    upload // progress of an interrupted upload
 	told      time.Time
 }
 
@@ -78,7 +78,7 @@ func (b *delivery) state(s TransferState) {
 
 func (b *delivery) bring(ctx context.Context) error {
 	if b.copier.sisters.has(string(b.desc.Digest), b.TargetRepository) {
-		b.present() // an image that was copied just now has it too
+		b.present() // shared with an image that was just copied
 		return nil
 	}
 	there, err := b.look(ctx)
@@ -87,7 +87,7 @@ func (b *delivery) bring(ctx context.Context) error {
 	}
 	back := retry.Backoff{}
 	began := time.Now()
-	best := int64(0) // how far the target got
+	best := int64(0) // furthest offset the target has reached
 	for i := 1; ; i++ {
 		sent, err := b.attempt(ctx)
 		if err == nil {
@@ -97,13 +97,13 @@ func (b *delivery) bring(ctx context.Context) error {
 		if b.upload.from > best {
 			best, i = b.upload.from, 1
 		}
-		expired := fleet.TroubleOf(err) == NoLogin && i == 1                                           // a token, while the blob waited for its turn
-		again := passing(err) || expired || lostUpload(err) || b.upload.from > 0 && b.upload.at == nil // from the start
+		expired := fleet.TroubleOf(err) == NoLogin && i == 1                                           // the token expired while the blob was queued
+		again := passing(err) || expired || lostUpload(err) || b.upload.from > 0 && b.upload.at == nil // or a resume failed: restart
 		if ctx.Err() != nil || !again || i >= maxAttempts {
 			return err
 		}
 		if fleet.TroubleOf(err) == Limited && time.Since(began) < b.copier.options.Patience {
-			i-- // it told us to come again
+			i-- // rate limiting does not count as an attempt
 		}
 		b.count(func(s *Result) { s.Retries++ })
 		b.copier.activity.update(b.transfer, func(t *Transfer) { t.State, t.Done = Retrying, 0 })
@@ -111,7 +111,7 @@ func (b *delivery) bring(ctx context.Context) error {
 		if !back.Wait(ctx) {
 			return err
 		}
-		// The registry may have got all of it before the line broke.
+		// The registry may have received all of it before the connection broke.
 		if there, err := b.head(ctx); there || err != nil && !passing(err) {
 			return err
 		}
@@ -119,17 +119,17 @@ func (b *delivery) bring(ctx context.Context) error {
 }
 
 const (
-	// shortQueue is how many bytes may be ahead of a blob whose upload is opened
-	// already, with a token and at a place that do not last for ever.
+	// shortQueue is the most bytes that may be queued ahead of a blob for its upload to be
+	// opened early, since tokens and upload URLs expire.
 	shortQueue = 64 << 20
-	// surely is the size from which on a blob is not sent without knowing that it
-	// is not there.
+	// surely is the size above which a blob is only sent after confirming that the target
+	// lacks it.
 	surely = 256 << 10
 )
 
-// look finds out whether the blob need not be sent, unless the upload will: it can
-// begin with a mount from a sister or, to tell whether the blob is there, from its
-// own repository.
+// look reports whether the target already has the blob. It skips the check if the upload
+// will do it anyway, by starting with a mount from a sister or from the blob's own
+// repository.
 func (b *delivery) look(ctx context.Context) (there bool, err error) {
 	mounts, short := b.to.mounts.get(), b.copier.line.ahead() <= shortQueue
 	sister := b.sister(ctx)
@@ -148,14 +148,14 @@ func (b *delivery) look(ctx context.Context) (there bool, err error) {
 	return b.head(ctx)
 }
 
-// mount asks the target to take the blob from one of its repositories.
+// mount asks the target to mount the blob from another of its repositories.
 func (b *delivery) mount(ctx context.Context, from string) error {
 	return b.to.do(ctx, "mount a blob in "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc *regclient.RegClient) error {
 		return rc.BlobMount(ctx, b.to.ref(from, ""), b.to.ref(b.TargetRepository, ""), b.desc)
 	})
 }
 
-// head asks for the blob and books it when it is there.
+// head checks whether the target has the blob, and records it if so.
 func (b *delivery) head(ctx context.Context) (bool, error) {
 	there, err := b.exists(ctx)
 	if there {
@@ -165,7 +165,7 @@ func (b *delivery) head(ctx context.Context) (bool, error) {
 }
 
 func (b *delivery) exists(ctx context.Context) (bool, error) {
-	err := b.to.do(ctx, "look for a blob of "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc *regclient.RegClient) error {
+	err := b.to.do(ctx, "check for a blob in "+b.TargetRepository, b.patient(&b.target), func(ctx context.Context, rc *regclient.RegClient) error {
 		rd, err := rc.BlobHead(ctx, b.to.ref(b.TargetRepository, ""), b.desc)
 		if err == nil {
 			rd.Close()
@@ -184,7 +184,7 @@ func (b *delivery) present() {
 	b.state(Present)
 }
 
-// sister is another repository of the target that has the blob.
+// sister returns another repository on the target that has the blob, or "".
 func (b *delivery) sister(ctx context.Context) string {
 	if b.from == b.to && b.Repository != b.TargetRepository {
 		return b.Repository
@@ -192,7 +192,7 @@ func (b *delivery) sister(ctx context.Context) string {
 	return b.copier.sisters.find(ctx, string(b.desc.Digest), b.desc.Size, b.TargetRepository, &b.source)
 }
 
-// attempt mounts or sends the blob. sent is how many bytes went out.
+// attempt mounts or uploads the blob. sent is the number of bytes uploaded.
 func (b *delivery) attempt(outer context.Context) (sent int64, err error) {
 	ctx, cancel := context.WithCancelCause(outer)
 	defer cancel(nil)
@@ -202,13 +202,13 @@ func (b *delivery) attempt(outer context.Context) (sent int64, err error) {
 	if body.unsure() && b.copier.early.Add(1) <= earlyLooks {
 		body.lookEarly()
 	}
-	if up.mount == "" { // it will be sent
+	if up.mount == "" { // it will be uploaded
 		b.state(Waiting)
 		if body.turn, err = b.copier.line.enter(ctx, b.desc.Size); err != nil {
 			return 0, err
 		}
 	}
-	err = b.to.do(ctx, "send a blob of "+b.TargetRepository, up, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = b.to.do(ctx, "upload a blob to "+b.TargetRepository, up, func(ctx context.Context, rc *regclient.RegClient) error {
 		_, err := rc.BlobPut(ctx, b.to.ref(b.TargetRepository, ""), b.desc, body)
 		return err
 	})
@@ -219,9 +219,9 @@ func (b *delivery) attempt(outer context.Context) (sent int64, err error) {
 	case bodyErr == errThere:
 		b.present()
 		return 0, nil
-	case fleet.TroubleOf(cause) != "": // nothing moved, or another part of the image failed
+	case fleet.TroubleOf(cause) != "": // it stalled, or another part of the image failed
 		return sent, cause
-	case bodyErr != nil: // the source's trouble, not the target's
+	case bodyErr != nil: // the source failed, not the target
 		return sent, bodyErr
 	default:
 		return sent, err
@@ -238,7 +238,7 @@ func (b *delivery) attempt(outer context.Context) (sent int64, err error) {
 	return sent, nil
 }
 
-// mounted books a blob that the target took from one of its repositories.
+// mounted records a successful mount.
 func (b *delivery) mounted(from string) {
 	b.to.mounts.learn(mountsWork)
 	if from == b.TargetRepository {
@@ -250,28 +250,27 @@ func (b *delivery) mounted(from string) {
 	b.state(Mounted)
 }
 
-// probe finds out, once per registry and with a blob that is surely there, whether
-// a mount tells that.
+// probe tests, once per registry, whether mounts work, using a blob known to exist.
 func (b *delivery) probe(ctx context.Context) {
 	if b.to.mounts.probe() && b.mount(ctx, b.TargetRepository) == nil {
 		b.to.mounts.learn(mountsWork)
 	}
 }
 
-// errThere breaks an upload off whose blob turned out to be there.
-var errThere = errors.New("the blob is there")
+// errThere aborts an upload when the blob turns out to exist.
+var errThere = errors.New("the blob already exists")
 
-// content is the blob's bytes on their way from the source to the target. It opens
-// the source when the target begins to read, which it does not after a mount.
-// It has no Seek: an upload that fails starts over from here, not in the library.
+// content streams a blob from the source to the target. It opens the source on the first
+// Read, which never comes if a mount succeeds. It deliberately lacks Seek, so that failed
+// uploads are retried here and not in the library.
 type content struct {
 	*delivery
 	ctx    context.Context
 	cancel context.CancelCauseFunc
-	mount  string         // repository that the target was asked to mount from, and did not
-	looked chan existence // the answer of lookEarly, nil without one
+	mount  string         // repository the target was asked to mount from
+	looked chan existence // result of lookEarly; nil if not called
 
-	mu     sync.Mutex // the HTTP client may still read when its answer is there
+	mu     sync.Mutex // the HTTP client may still call Read after the response arrives
 	opened bool
 	turn   *turn
 	rd     io.ReadCloser
@@ -293,7 +292,7 @@ func (c *content) open() error {
 	if err := c.sure(); err != nil {
 		return err
 	}
-	op := "read a blob of " + c.Repository
+	op := "read a blob from " + c.Repository
 	in := c.patient(&c.source)
 	in.from = c.upload.from
 	c.turn.passed(int(in.from))
@@ -301,28 +300,28 @@ func (c *content) open() error {
 	if err != nil {
 		return c.from.fail(op, in, err)
 	}
-	// Not by do: its call has to outlive the opening.
+	// Bypass do, because the call must outlive this function.
 	whole, err := client.BlobGet(withCall(c.ctx, in), c.from.ref(c.Repository, ""), c.desc)
 	if err != nil {
 		return c.from.fail(op, in, err)
 	}
 	c.rd = &failing{whole, func(err error) error { return c.from.fail(op, in, err) }}
 	if c.upload.from > 0 {
-		// The library checks the digest of whole blobs; of this one the target does.
+		// The library can only verify whole blobs, so the target verifies this one.
 		c.rd = &failing{whole.Response().Body, func(err error) error { return c.from.fail(op, in, err) }}
 		if _, err := io.CopyN(io.Discard, c.rd, in.from); err != nil {
 			return err
 		}
 	}
 	c.stall = time.AfterFunc(stallLimit, func() {
-		c.cancel(c.to.fail("send a blob of "+c.TargetRepository, &call{}, &reason{Silent, "nothing moved for " + stallLimit.String(), "is the network slow, or cut?"}))
+		c.cancel(c.to.fail("upload a blob to "+c.TargetRepository, &call{}, &reason{Silent, "no data for " + fleet.Span(stallLimit), "check the network"}))
 	})
 	return nil
 }
 
-// unsure says that a refused mount would not tell whether a blob is there: one from
-// a sister never does, one from its own repository only where mounts work. A small
-// blob is sent rather than looked for.
+// unsure reports whether a refused mount would leave it unclear that the blob is absent.
+// Only a mount from its own repository settles that, and only where mounts work. Small blobs
+// are cheaper to upload than to check for.
 func (c *content) unsure() bool {
 	return c.mount != "" && c.desc.Size >= surely && (c.mount != c.TargetRepository || c.to.mounts.get() != mountsWork)
 }
@@ -332,9 +331,9 @@ type existence struct {
 	err   error
 }
 
-// earlyLooks is how many blobs, the first ones, are looked for while their upload
-// is opened: the line waits for them. By the time of the others it is mostly known
-// whether mounts work.
+// earlyLooks is how many of the first blobs are checked for while their upload is opening,
+// so as not to stall the line. By the time later blobs start, it is usually known whether
+// mounts work.
 const earlyLooks = 2
 
 func (c *content) lookEarly() {
@@ -345,7 +344,7 @@ func (c *content) lookEarly() {
 	})
 }
 
-// sure makes sure that the blob is not there after a mount was refused.
+// sure confirms that the blob is absent after a refused mount.
 func (c *content) sure() error {
 	if !c.unsure() {
 		return nil
@@ -399,11 +398,11 @@ func (c *content) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// pass books n bytes and waits until all limits let them go.
+// pass records n bytes and waits until all bandwidth limits allow them.
 func (c *content) pass(n int) {
 	c.sent += int64(n)
 	for _, p := range []*pace{c.copier.bandwidth, c.from.down, c.to.bandwidth} {
-		_ = p.wait(c.ctx, n) // when ctx is done, the next read says so
+		_ = p.wait(c.ctx, n) // if ctx is done, the next read reports it
 	}
 	c.turn.passed(n)
 	t := c.copier.activity.update(c.transfer, func(t *Transfer) { t.Done = c.upload.from + c.sent })
@@ -413,8 +412,7 @@ func (c *content) pass(n int) {
 	}
 }
 
-// close ends the transfer and says how far it came, and what the source's trouble
-// was if it had any.
+// close ends the transfer and returns the bytes sent and any error from the source.
 func (c *content) close() (sent int64, err error) {
 	c.cancel(nil)
 	c.mu.Lock()
@@ -436,7 +434,7 @@ func (c *content) close() (sent int64, err error) {
 	return c.sent, err
 }
 
-// failing puts the errors of a reader into words.
+// failing is a reader that wraps its errors with an explanation.
 type failing struct {
 	io.ReadCloser
 	words func(error) error

@@ -7,31 +7,31 @@ import (
 	"time"
 )
 
-// call is one operation of ours at a registry. It rides in the context through
-// the library down to the transport, which leaves there what it saw.
+// A call is one operation on a registry. It travels in the context through the library to
+// the transport, which records in it what happened.
 type call struct {
-	mount    string        // repository that an upload may mount its blob from
-	patience time.Duration // how long to wait in all when the registry asks for it
-	stats    *Stats        // what the operation cost, nil when nobody counts
-	upload   *upload       // of the blob that is sent; nil for other calls
-	bare     bool          // an upload that begins asks for no mount, whatever the library does
-	from     int64         // where the read of a blob begins
-	subject  string        // of the manifest that is written, when we keep its list of referrers ourselves
+	mount    string        // repository an upload may mount its blob from
+	patience time.Duration // total time to wait if the registry asks us to
+	stats    *Stats        // optional request and byte counters
+	upload   *upload       // the blob being uploaded; nil for other calls
+	bare     bool          // strip the mount request that the library adds to an upload
+	from     int64         // offset at which to start reading a blob
+	subject  string        // the manifest's subject, if we maintain its referrers list ourselves
 
 	mu     sync.Mutex
 	seen   attempt
 	waited time.Duration
-	kept   int64 // bytes of lists
-	over   bool  // the transport gave up, whatever the library still tries
+	kept   int64 // bytes of list pages read so far
+	over   bool  // the transport gave up; further retries by the library fail
 
 	unlisted bool // the registry cannot list referrers
 }
 
-// attempt is how a request failed.
+// attempt describes a failed request.
 type attempt struct {
 	status int
-	says   string   // the registry's own words, clean
-	codes  []string // and those for programs
+	says   string   // the registry's error message, sanitized
+	codes  []string // the registry's error codes
 	wait   time.Duration
 	err    error
 }
@@ -42,7 +42,7 @@ func withCall(ctx context.Context, c *call) context.Context {
 	return context.WithValue(ctx, callKey{}, c)
 }
 
-// callOf never returns nil.
+// callOf returns the call in ctx. It never returns nil.
 func callOf(ctx context.Context) *call {
 	if c, ok := ctx.Value(callKey{}).(*call); ok {
 		return c
@@ -62,7 +62,7 @@ func (c *call) saw(a attempt) {
 	c.seen = a
 }
 
-// giveUp ends all further attempts of the call.
+// giveUp prevents any further attempts.
 func (c *call) giveUp() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -75,10 +75,10 @@ func (c *call) gaveUp() bool {
 	return c.over
 }
 
-// errGaveUp is what the library gets; what was seen before says why.
-var errGaveUp = errors.New("given up")
+// errGaveUp is returned to the library after giveUp. The last attempt holds the real cause.
+var errGaveUp = errors.New("gave up")
 
-// mayWait says whether the patience is long enough for one more wait, and books it.
+// mayWait reports whether a wait of d fits in the remaining patience, and deducts it if so.
 func (c *call) mayWait(d time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,11 +89,11 @@ func (c *call) mayWait(d time.Duration) bool {
 	return true
 }
 
-// pageCost is what a page of a list counts for besides its bytes: each may name a next
-// one, for ever. 10,000 tags in pages of 50 are 200.
+// pageCost is charged per list page on top of its size, so that an endless chain of pages
+// hits the limit. 10,000 tags at 50 per page take 200 pages.
 const pageCost = 16 << 10
 
-// mayKeep says whether there is room for more of a list, and books it.
+// mayKeep adds n to the size of a list and reports whether it is still within the limit.
 func (c *call) mayKeep(n int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -101,7 +101,7 @@ func (c *call) mayKeep(n int64) bool {
 	return c.kept <= maxDocument
 }
 
-// Stats counts what was spent at one registry.
+// Stats counts the requests and bytes exchanged with one registry.
 type Stats struct {
 	mu       sync.Mutex
 	requests int
@@ -127,7 +127,7 @@ func (s *Stats) bytes(up, down int64) {
 	s.mu.Unlock()
 }
 
-// Sum is how many requests were sent and how many bytes of bodies went each way.
+// Sum returns the number of requests and the body bytes sent and received.
 func (s *Stats) Sum() (requests int, up, down int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

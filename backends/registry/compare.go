@@ -8,7 +8,7 @@ import (
 	"ringside/backends/fleet/match"
 )
 
-// seen is what one side said of a tag: its digest, nothing, or why that is not known.
+// seen is one side's result for a tag: a digest, "" if absent, or an error.
 type seen struct {
 	digest string
 	err    error
@@ -16,7 +16,7 @@ type seen struct {
 
 func (s seen) there() bool { return s.digest != "" }
 
-// compare judges one tag by both sides; ok is false when neither has it.
+// compare compares a tag on both sides. ok is false if neither has it.
 func compare(name string, source, target seen) (t Tag, ok bool) {
 	t = Tag{Name: name, Source: source.digest, Target: target.digest}
 	t.Subject, _, _ = digestTag(name)
@@ -26,7 +26,7 @@ func compare(name string, source, target seen) (t Tag, ok bool) {
 	case target.err != nil:
 		t.State, t.Why = Unknown, target.err.Error()
 	case source.there() && target.there() && source.digest == target.digest:
-		t.State, t.Target = Equal, t.Source // one string instead of two
+		t.State, t.Target = Equal, t.Source // share the string
 	case source.there() && target.there():
 		t.State = Moved
 	case source.there():
@@ -39,9 +39,9 @@ func compare(name string, source, target seen) (t Tag, ok bool) {
 	return t, true
 }
 
-// remember gives tags the time since when they are as they are, and reuses the
-// old strings, so that a look that finds nothing new keeps no memory. Both lists
-// are sorted. first says that there was no look before.
+// remember sets each tag's Since from the previous sweep and reuses the old strings, so that
+// a sweep that finds no changes retains no new memory. Both lists must be sorted. first
+// means there was no previous sweep.
 func remember(tags, before []Tag, now time.Time, first bool) {
 	for i := range tags {
 		t := &tags[i]
@@ -67,10 +67,9 @@ func remember(tags, before []Tag, now time.Time, first bool) {
 	}
 }
 
-// A digest tag names the image that it belongs to: "sha256-HEX.sig" is how cosign
-// kept signatures before there were referrers, "sha256-HEX" alone is the list of
-// referrers where the registry keeps none (distribution specification, "Referrers
-// Tag Schema").
+// digestTag parses a tag that names the image it belongs to. "sha256-HEX.sig" is how cosign
+// stored signatures before referrers existed. A bare "sha256-HEX" is the referrers list on
+// registries without the referrers API (distribution specification, "Referrers Tag Schema").
 func digestTag(tag string) (subject, kind string, ok bool) {
 	rest, ok := strings.CutPrefix(tag, "sha256-")
 	if !ok || len(rest) < 64 || strings.Trim(rest[:64], "0123456789abcdef") != "" {

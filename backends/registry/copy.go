@@ -14,18 +14,18 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Options say how a copier works.
+// Options configures a Copier.
 type Options struct {
-	Platforms []string      // only these of images that have several; nil for all
-	Referrers bool          // signatures and what else refers to an image go with it
-	Bandwidth int64         // bytes a second, beside the limits of the registries; 0 for none
-	Sisters   []Sister      // other repositories of the target that may have blobs in common
-	Patience  time.Duration // how long to wait in all for a registry that asks for it; 0 for 5 minutes
+	Platforms []string      // platforms to copy from multi-platform images; nil for all
+	Referrers bool          // also copy signatures and other referrers
+	Bandwidth int64         // bytes per second, on top of the registries' limits; 0 for no limit
+	Sisters   []Sister      // other target repositories that may share blobs
+	Patience  time.Duration // total time to wait if a registry asks us to; 0 means 5 minutes
 }
 
-// Copier copies between two registries. It remembers which repository of the
-// target has which blob, so use one for all that is copied together. Copies may
-// run side by side: they share its line.
+// Copier copies images between two registries. It remembers which target repository has
+// which blob, so related copies should share one Copier. It is safe for concurrent use;
+// concurrent copies share one transfer queue.
 type Copier struct {
 	from, to  *Registry
 	options   Options
@@ -33,18 +33,18 @@ type Copier struct {
 	line      *line
 	sisters   *sisters
 	activity  *activity
-	slots     chan struct{} // blobs that are looked for or wait at a time
-	early     atomic.Int32  // blobs that were looked for while their upload was opened
+	slots     chan struct{} // limits the blobs being checked or queued at once
+	early     atomic.Int32  // blobs checked for while their upload was opening
 
 	mu      sync.Mutex
-	sending map[string]chan struct{} // blobs of a target repository that somebody is sending
-	listed  map[string]*lister       // tags of source repositories, for digest tags
-	there   map[string]bool          // manifests and digest tags that it brought to target repositories
-	fresh   map[string]bool          // target repositories that had nothing; set before the first copy
-	failing int                      // copies in a row that ended with an error of the registry's own
+	sending map[string]chan struct{} // blobs being uploaded, by target repository and digest
+	listed  map[string]*lister       // source tag lists, for finding digest tags
+	there   map[string]bool          // manifests and digest tags already copied
+	fresh   map[string]bool          // empty target repositories; set before the first copy
+	failing int                      // consecutive copies that failed with a server error
 }
 
-// NewCopier prepares copies from one registry to another, which may be the same.
+// NewCopier returns a Copier between two registries, which may be the same.
 func NewCopier(from, to *Registry, o Options) *Copier {
 	o.Patience = cmp.Or(o.Patience, 5*time.Minute)
 	return &Copier{
@@ -55,22 +55,22 @@ func NewCopier(from, to *Registry, o Options) *Copier {
 	}
 }
 
-// Fresh says that a repository of the target has nothing yet, so that nobody looks for
-// what can only be there when this copier brought it.
+// Fresh marks a target repository as empty, which skips existence checks for anything c did
+// not copy itself.
 func (c *Copier) Fresh(repository string) { c.fresh[repository] = true }
 
-// Copier prepares copies of the sync, as it is configured. They show in its
-// Activity. What it last saw equal on both sides are sisters.
+// Copier returns a Copier with the sync's configuration. Its transfers appear in the sync's
+// Activity. Images that are equal on both sides in f serve as sisters.
 func (s *Sync) Copier(f *Facts) *Copier {
 	c := NewCopier(s.from, s.to, Options{Platforms: s.spec.Platforms, Referrers: s.spec.Referrers, Bandwidth: s.spec.Bandwidth, Sisters: equalOnes(f)})
 	c.activity = s.activity
 	return c
 }
 
-// newestTags is of how many tags of a repository the blobs are known.
+// newestTags is how many tags per repository are searched for shared blobs.
 const newestTags = 5
 
-// equalOnes lists the newest images of every repository that both sides have.
+// equalOnes returns the newest images in each repository that both sides have.
 func equalOnes(f *Facts) (out []Sister) {
 	if f == nil {
 		return nil
@@ -92,35 +92,35 @@ func equalOnes(f *Facts) (out []Sister) {
 // Job is one tag to copy.
 type Job struct {
 	Repository, Tag             string // at the source; Tag may be a digest
-	TargetRepository, TargetTag string // "" for the same
-	Digest                      string // what the source is expected to have; "" for whatever it has
-	// Behind says that the target was just seen without the Digest.
+	TargetRepository, TargetTag string // "" means the same as the source
+	Digest                      string // expected source digest; "" for any
+	// Behind means the target is already known not to have Digest.
 	Behind bool
-	// Deep looks for signatures also when the image is there already. They may come
-	// later than the image.
+	// Deep checks for signatures even if the image is already present, since they may be
+	// added later.
 	Deep bool
 }
 
-// Result is what a copy did and cost.
+// Result summarizes a copy.
 type Result struct {
 	Digest         string
 	Equal          bool  // there was nothing to do
-	Manifests      int   // sent
-	Blobs          int   // sent
-	Sent           int64 // bytes of them
-	Wasted         int64 // bytes that were sent for nothing before a failure
-	Mounted        int   // blobs taken from other repositories of the target
+	Manifests      int   // manifests uploaded
+	Blobs          int   // blobs uploaded
+	Sent           int64 // bytes in those blobs
+	Wasted         int64 // bytes lost to failed attempts
+	Mounted        int   // blobs mounted from other target repositories
 	MountedBytes   int64
-	Present        int // blobs that were there
+	Present        int // blobs the target already had
 	PresentBytes   int64
 	Retries        int
-	SourceMoved    bool // the tag moved at the source while it was copied
+	SourceMoved    bool // the source tag changed during the copy
 	SourceRequests int
 	TargetRequests int
 	Took           time.Duration
 }
 
-// run is one copy.
+// run is the state of one copy.
 type run struct {
 	Job
 	copier   *Copier
@@ -133,9 +133,9 @@ type run struct {
 	result         Result
 }
 
-// Copy copies one tag with everything below it. The tag at the target changes
-// last, so it shows the old image or the new one and never half of one. report is
-// told about every blob, one call at a time; it must return quickly and may be nil.
+// Copy copies a tag and everything it references. The target tag is written last, so it
+// always points to a complete image, old or new. If report is not nil, it is called serially
+// with each blob's progress and must return quickly.
 func (c *Copier) Copy(ctx context.Context, job Job, report func(Transfer)) (Result, error) {
 	began := time.Now()
 	job.TargetRepository = cmp.Or(job.TargetRepository, job.Repository)
@@ -156,8 +156,8 @@ func (c *Copier) Copy(ctx context.Context, job Job, report func(Transfer)) (Resu
 	return r.result, err
 }
 
-// Alone says that the failure of a copy is no reason to leave the others: it is what a
-// registry says of one tag. Some answer 500 to what they do not take.
+// Alone reports whether err affects only one tag, so that other copies should continue. Some
+// registries return 500 for content they do not accept.
 func (c *Copier) Alone(err error) bool {
 	switch fleet.TroubleOf(err) {
 	case Rejected, Missing, Mismatch, Other:
@@ -170,7 +170,7 @@ func (c *Copier) Alone(err error) bool {
 	return false
 }
 
-// patient is a call that waits when a registry asks for it.
+// patient returns a call that waits when the registry asks it to.
 func (r *run) patient(s *Stats) *call { return &call{patience: r.copier.options.Patience, stats: s} }
 
 func (r *run) copy(ctx context.Context) error {
@@ -208,7 +208,7 @@ func (r *run) copy(ctx context.Context) error {
 	return r.verify(ctx)
 }
 
-// heads asks both sides for the tag.
+// heads returns the tag's digest on both sides.
 func (r *run) heads(ctx context.Context) (source, target string, err error) {
 	var sourceErr, targetErr error
 	both(func() {
@@ -221,7 +221,7 @@ func (r *run) heads(ctx context.Context) (source, target string, err error) {
 	return source, target, firstOf(sourceErr, targetErr)
 }
 
-// verify compares what the tag is now on both sides.
+// verify rechecks the tag on both sides after a copy.
 func (r *run) verify(ctx context.Context) error {
 	var source, target string
 	var sourceErr, targetErr error
@@ -237,7 +237,7 @@ func (r *run) verify(ctx context.Context) error {
 	}
 	if target != r.result.Digest {
 		return r.to.fail("copy "+name(r.TargetRepository, r.TargetTag), &call{}, &reason{Mismatch,
-			"the tag is now " + Short(target) + " instead of " + Short(r.result.Digest), "does another tool write to it? skopeo sync rewrites indexes"})
+			"the tag is now " + Short(target) + " instead of " + Short(r.result.Digest), "another tool may be writing to it: skopeo sync rewrites indexes"})
 	}
 	r.result.SourceMoved = r.result.SourceMoved || IsMissing(sourceErr) || sourceErr == nil && source != r.result.Digest
 	if sourceErr != nil && !IsMissing(sourceErr) {
@@ -246,14 +246,14 @@ func (r *run) verify(ctx context.Context) error {
 	return nil
 }
 
-// lister lists the tags of a source repository once, for all who ask.
+// lister caches the tag list of a source repository.
 type lister struct {
 	once sync.Once
 	tags []string
 	err  error
 }
 
-// digestTags lists the digest tags of an image at the source.
+// digestTags returns an image's digest tags at the source.
 func (r *run) digestTags(ctx context.Context, digest string) ([]string, error) {
 	c := r.copier
 	c.mu.Lock()
@@ -266,12 +266,12 @@ func (r *run) digestTags(ctx context.Context, digest string) ([]string, error) {
 	l.once.Do(func() {
 		l.tags, l.err = r.from.tags(ctx, r.Repository, &r.source)
 		if l.err != nil && !passing(l.err) && ctx.Err() == nil {
-			l.err = nil // it lists none for us, so there are none to copy
+			l.err = nil // the tags cannot be listed, so there are none to copy
 		}
 	})
 	if l.err != nil {
 		c.mu.Lock()
-		delete(c.listed, r.Repository) // somebody else may have more luck
+		delete(c.listed, r.Repository) // let the next caller retry
 		c.mu.Unlock()
 		return nil, l.err
 	}
@@ -287,7 +287,7 @@ func (r *run) digestTags(ctx context.Context, digest string) ([]string, error) {
 	return out, nil
 }
 
-// send puts a manifest at the target.
+// send uploads a manifest to the target.
 func (r *run) send(ctx context.Context, n *node, reference string) error {
 	c := r.patient(&r.target)
 	c.subject = n.subject
@@ -301,14 +301,14 @@ func (r *run) send(ctx context.Context, n *node, reference string) error {
 	return err
 }
 
-// brought says whether this copier put a manifest there, with everything below it.
+// brought reports whether c has already copied a manifest and everything it references.
 func (c *Copier) brought(repository, digest string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.there[repository+" "+digest]
 }
 
-// claim books a manifest or a digest tag as brought, and says whether that is news.
+// claim marks a manifest or digest tag as copied and reports whether it was not already.
 func (c *Copier) claim(repository, reference string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -329,7 +329,7 @@ func (r *run) count(f func(*Result)) {
 	f(&r.result)
 }
 
-// tell reports a transfer.
+// tell reports a transfer's progress.
 func (r *run) tell(t Transfer) {
 	if r.report == nil {
 		return

@@ -21,19 +21,19 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// login is what to show a registry. The zero value is nobody.
+// login holds the credentials for a registry. The zero value is anonymous.
 type login struct{ username, password, token string }
 
-// hubServer is how Docker's configuration calls Docker Hub.
+// hubServer is Docker Hub's key in Docker's config file.
 const hubServer = "https://index.docker.io/v1/"
 
-// loginFor reads the credential of a registry: the fleet's own when it names one,
-// otherwise what "docker login" left.
+// loginFor returns a registry's credentials: from the fleet if configured there, and
+// otherwise from "docker login".
 func loginFor(ctx context.Context, spec fleet.Registry, credentials map[string]fleet.Credential) (login, error) {
 	if spec.Credential != "" {
 		c, ok := credentials[spec.Credential]
 		if !ok {
-			return login{}, &reason{NoSecret, fmt.Sprintf("there is no credential %q", spec.Credential), ""}
+			return login{}, &reason{NoSecret, fmt.Sprintf("no credential named %q", spec.Credential), ""}
 		}
 		secret, err := c.Secret(ctx)
 		if err != nil {
@@ -42,17 +42,17 @@ func loginFor(ctx context.Context, spec fleet.Registry, credentials map[string]f
 		return login{username: c.Username, password: secret}, nil
 	}
 	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), config.Dir())
-	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // it names programs to run
-		return login{}, &reason{NoSecret, "Docker's config.json cannot be read: " + fleet.Clean(err.Error()), ""}
+	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // the file names programs to run
+		return login{}, &reason{NoSecret, "cannot read Docker's config.json: " + fleet.Clean(err.Error()), ""}
 	}
 	file, err := config.Load(dir)
 	if err != nil {
-		return login{}, &reason{NoSecret, "Docker's config.json cannot be read: " + fleet.Clean(err.Error()), ""}
+		return login{}, &reason{NoSecret, "cannot read Docker's config.json: " + fleet.Clean(err.Error()), ""}
 	}
 	return dockerLogin(ctx, file, spec.Address)
 }
 
-// serverNames are the keys under which a registry may be in Docker's file.
+// serverNames returns the keys a registry may have in Docker's config file.
 func serverNames(address string) []string {
 	if address == hub {
 		return []string{hubServer, "index.docker.io", hub, hubHost}
@@ -82,30 +82,30 @@ func dockerLogin(ctx context.Context, file *configfile.ConfigFile, address strin
 	return login{}, nil
 }
 
-// helperLimit bounds a credential helper; some ask a cloud.
+// Limits on a credential helper. Some call a cloud API.
 const (
 	helperLimit = 10 * time.Second
-	maxHelper   = 1 << 20 // bytes of its answer; a token has some KB
+	maxHelper   = 1 << 20 // bytes of output; a token is a few KB
 )
 
-// helperName is what a helper may be called: the file could name anything.
+// helperName matches valid helper names. The config file could contain anything.
 var helperName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*$`)
 
-// askHelper runs docker-credential-HELPER get, which reads the server's name and
-// writes JSON (github.com/docker/docker-credential-helpers). Docker's own library
-// for it lets helpers write to the terminal and takes no context.
+// askHelper runs "docker-credential-HELPER get", which reads a server name and writes JSON
+// (github.com/docker/docker-credential-helpers). Docker's own client library is not used
+// because it lets helpers write to the terminal and takes no context.
 func askHelper(ctx context.Context, helper, server string) (login, error) {
 	broken := func(why string) error {
 		return &reason{NoSecret, "the credential helper " + fleet.Clean(helper) + " " + why, "try: docker-credential-" + fleet.Clean(helper) + " get"}
 	}
 	if !helperName.MatchString(helper) {
-		return login{}, broken("has an impossible name")
+		return login{}, broken("has an invalid name")
 	}
 	ctx, cancel := context.WithTimeout(ctx, helperLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "docker-credential-"+helper, "get")
 	cmd.Stdin = strings.NewReader(server)
-	out := bound.NewOutput(maxHelper) // what it says on its error output may quote the secret
+	out := bound.NewOutput(maxHelper) // stderr is discarded, since it may contain the secret
 	cmd.Stdout = out
 	cmd.WaitDelay = time.Second // a grandchild may keep the pipes open
 	err := cmd.Run()
@@ -113,11 +113,11 @@ func askHelper(ctx context.Context, helper, server string) (login, error) {
 	case errors.Is(err, exec.ErrNotFound):
 		return login{}, broken("is not installed")
 	case ctx.Err() == context.DeadlineExceeded:
-		return login{}, broken(fmt.Sprintf("gave no answer within %v", helperLimit))
+		return login{}, broken("did not answer within " + fleet.Span(helperLimit))
 	case ctx.Err() != nil:
 		return login{}, ctx.Err()
 	case err != nil:
-		// The protocol has no code for "none stored", only words on standard output.
+		// The protocol signals "not found" only by a message on stdout.
 		if said := out.String(); strings.Contains(said, "credentials not found") || strings.Contains(said, "no credentials") {
 			return login{}, nil
 		}
@@ -125,7 +125,7 @@ func askHelper(ctx context.Context, helper, server string) (login, error) {
 	}
 	var got struct{ Username, Secret string }
 	if b, err := out.All(); err != nil || json.Unmarshal(b, &got) != nil {
-		return login{}, broken("did not answer in JSON")
+		return login{}, broken("did not return JSON")
 	}
 	if got.Username == "<token>" {
 		return login{token: hush.Add(got.Secret)}, nil

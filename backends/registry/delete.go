@@ -12,17 +12,16 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Deleted says how a tag was deleted.
+// Deleted describes a deleted tag.
 type Deleted struct {
-	Digest string // that it pointed to; its manifest stays until the registry cleans up
-	How    string // in words
+	Digest string // what the tag pointed to; the manifest remains until garbage collection
+	How    string // human-readable description
 }
 
-// DeleteTag deletes one tag and leaves every other tag of the same image alone.
-// (Deleting by digest, which is all that docker-registry 2.8 can do, takes all
-// tags of an image away, and an image out of the indexes that hold it.) expect is
-// the digest that the tag is known to have: when it points elsewhere by now,
-// nothing is deleted.
+// DeleteTag deletes one tag without affecting other tags of the same image. (Deleting by
+// digest, which is all docker-registry 2.8 supports, would remove all of an image's tags and
+// break the indexes that include it.) If expect is set and the tag points to a different
+// digest, nothing is deleted.
 func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string) (Deleted, error) {
 	op := "delete " + name(repository, tag)
 	digest, err := r.Digest(ctx, repository, tag)
@@ -31,14 +30,14 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 	}
 	out := Deleted{Digest: digest}
 	if expect != "" && expect != digest {
-		return out, r.fail(op, &call{}, &reason{Mismatch, "it is now " + Short(digest) + " instead of " + Short(expect), "look again before deleting it"})
+		return out, r.fail(op, &call{}, &reason{Mismatch, "it is now " + Short(digest) + " instead of " + Short(expect), "check it before you delete it"})
 	}
 	err = r.deleteReference(ctx, op, repository, tag)
 	switch fleet.TroubleOf(err) {
 	case "":
 		out.How = "the tag"
-	case Rejected, Missing, Unsupported: // not in the registry's protocol
-		out.How = "the tag, by way of an empty image: this registry deletes only by digest"
+	case Rejected, Missing, Unsupported: // the registry cannot delete by tag
+		out.How = "the tag, via an empty image: this registry deletes only by digest"
 		err = r.replaceAndDelete(ctx, op, repository, tag)
 	}
 	if err != nil {
@@ -46,7 +45,7 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 	}
 	if now, err := r.Digest(ctx, repository, tag); !IsMissing(err) {
 		if err == nil {
-			err = r.fail(op, &call{}, &reason{Rejected, "the registry said yes, but the tag is still there as " + Short(now), ""})
+			err = r.fail(op, &call{}, &reason{Rejected, "the registry accepted the delete, but the tag still points to " + Short(now), ""})
 		}
 		return out, err
 	}
@@ -58,19 +57,19 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 func (r *Registry) deleteReference(ctx context.Context, op, repository, reference string) error {
 	return r.do(ctx, op, reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
 		ref := r.ref(repository, "")
-		ref.Digest = reference // the library puts it into the path as it is
+		ref.Digest = reference // the library puts this in the path verbatim
 		return rc.ManifestDelete(ctx, ref)
 	})
 }
 
-// replaceAndDelete gives the tag to an image of its own and deletes that one. Where
-// deletes are switched off that would destroy the tag, so it asks first; and what
-// cannot be finished is undone.
+// replaceAndDelete points the tag at a placeholder image and deletes that. This would
+// destroy the tag if deletes were disabled, so it checks that first, and restores the tag on
+// failure.
 func (r *Registry) replaceAndDelete(ctx context.Context, op, repository, tag string) error {
 	err := r.deleteReference(ctx, op, repository, madeUpDigest())
 	if !IsMissing(err) {
 		if fleet.TroubleOf(err) == Unsupported || err == nil {
-			return r.fail(op, &call{}, &reason{Unsupported, "the registry does not delete", "its configuration may allow it: storage.delete.enabled"})
+			return r.fail(op, &call{}, &reason{Unsupported, "the registry does not allow deletes", "set storage.delete.enabled in its configuration"})
 		}
 		return err
 	}
@@ -87,13 +86,13 @@ func (r *Registry) replaceAndDelete(ctx context.Context, op, repository, tag str
 	return err
 }
 
-// restore gives a tag its image back, also when we were told to stop.
+// restore points a tag back at its image, even if ctx is cancelled.
 func (r *Registry) restore(ctx context.Context, repository, tag string, m manifest.Manifest) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lookLimit)
 	defer cancel()
 	_ = r.do(ctx, "restore "+name(repository, tag), reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
 		return rc.ManifestPut(ctx, r.ref(repository, tag), m)
-	}) // the error that led here is the one to tell
+	}) // the caller reports the original error
 }
 
 func madeUpDigest() string {

@@ -14,8 +14,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Digests looks tags up, by one HEAD for each, side by side. One that is gone
-// meanwhile is left out.
+// Digests resolves tags concurrently, with one HEAD request each. Tags that no longer exist
+// are omitted.
 func (r *Registry) Digests(ctx context.Context, repository string, tags []string) (map[string]string, error) {
 	out := make(map[string]string, len(tags))
 	var mu sync.Mutex
@@ -36,16 +36,16 @@ func (r *Registry) Digests(ctx context.Context, repository string, tags []string
 	return out, failed
 }
 
-// Described is a tag as a registry has it.
+// Described holds the details of a tag in a registry.
 type Described struct {
 	Digest    string    `json:"digest"`
 	MediaType string    `json:"media_type"`
-	Size      int64     `json:"size"` // bytes of all blobs and manifests of the platforms, shared ones once
+	Size      int64     `json:"size"` // bytes in all platforms' blobs and manifests, counting shared blobs once
 	Platforms []string  `json:"platforms,omitempty"`
 	Read      time.Time `json:"read"`
 }
 
-// Describe reads what a tag or digest is: its platforms and its size.
+// Describe returns the platforms and size of a tag or digest.
 func (r *Registry) Describe(ctx context.Context, repository, reference string) (Described, error) {
 	m, err := r.manifestOf(ctx, repository, reference, reading(nil))
 	if err != nil {
@@ -87,21 +87,21 @@ func (r *Registry) Describe(ctx context.Context, repository, reference string) (
 	return out, nil
 }
 
-// maxConfig is the size up to which an image's configuration is read.
+// maxConfig is the size of the largest image configuration that is read.
 const maxConfig = 4 << 20
 
-// platformOf reads the platform of a single image off its configuration; nil when
-// it does not tell.
+// platformOf returns the platform in a single image's configuration, or nil if there is
+// none.
 func (r *Registry) platformOf(ctx context.Context, repository string, m manifest.Manifest) []string {
 	c, err := r.config(ctx, repository, m)
-	if err != nil || c.OS == "" { // what cannot be read has no platform that is known
+	if err != nil || c.OS == "" { // an unreadable configuration means an unknown platform
 		return nil
 	}
 	return []string{fleet.Clean(c.Platform.String())}
 }
 
-// Labels reads the labels of an image off its configuration, before anybody has pulled
-// it. Of one for several platforms they are those of the first.
+// Labels returns an image's labels without pulling it. For a multi-platform image, it uses
+// the first platform.
 func (r *Registry) Labels(ctx context.Context, repository, reference string) (map[string]string, error) {
 	m, err := r.manifestOf(ctx, repository, reference, reading(nil))
 	if err != nil {
@@ -130,7 +130,7 @@ func (r *Registry) Labels(ctx context.Context, repository, reference string) (ma
 	return out, nil
 }
 
-// config reads the configuration of a single image; an empty one of what is no image.
+// config reads a single image's configuration. It is empty if m is not an image.
 func (r *Registry) config(ctx context.Context, repository string, m manifest.Manifest) (out v1.Image, err error) {
 	image, ok := m.(manifest.Imager)
 	if !ok {

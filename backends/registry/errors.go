@@ -11,63 +11,63 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
 )
 
-// Trouble is a kind of failure of a registry.
+// Trouble is a category of failure.
 type Trouble = fleet.Trouble
 
-// Troubles. Only Missing says something about what a registry holds.
+// Failure categories. Only Missing says anything about a registry's contents.
 const (
-	Silent      Trouble = "silent"      // no answer in time
-	Refused     Trouble = "refused"     // nobody listens, or the host is not known
-	BadTLS      Trouble = "TLS"         // the certificate is not trusted, or no TLS there
-	NoLogin     Trouble = "login"       // user name, password or token are not accepted
-	Forbidden   Trouble = "forbidden"   // logged in, but not allowed to do this
-	NoSecret    Trouble = "no secret"   // our own credential could not be read
-	Limited     Trouble = "limited"     // 429: it asks for patience
+	Silent      Trouble = "silent"      // timed out
+	Refused     Trouble = "refused"     // nothing is listening, or no such host
+	BadTLS      Trouble = "TLS"         // untrusted certificate, or no TLS
+	NoLogin     Trouble = "login"       // user name, password or token rejected
+	Forbidden   Trouble = "forbidden"   // logged in, but not authorized
+	NoSecret    Trouble = "no secret"   // the credential could not be read
+	Limited     Trouble = "limited"     // 429: rate limited
 	Failing     Trouble = "failing"     // 5xx
-	Missing     Trouble = "missing"     // there is no such tag, manifest, blob or repository
-	Unsupported Trouble = "unsupported" // this registry cannot do that
-	Broken      Trouble = "broken"      // the connection ended under the transfer
-	Mismatch    Trouble = "mismatch"    // content is not what its digest says
-	Rejected    Trouble = "rejected"    // it answered with an error of its own
-	Cancelled   Trouble = "cancelled"   // we gave up
+	Missing     Trouble = "missing"     // no such tag, manifest, blob or repository
+	Unsupported Trouble = "unsupported" // the registry does not support the operation
+	Broken      Trouble = "broken"      // the connection was lost mid-transfer
+	Mismatch    Trouble = "mismatch"    // content does not match its digest
+	Rejected    Trouble = "rejected"    // the registry returned some other error
+	Cancelled   Trouble = "cancelled"   // the caller gave up
 	Other       Trouble = "trouble"
 )
 
-// IsMissing says that there is no such tag, manifest, blob or repository.
+// IsMissing reports whether err means that a tag, manifest, blob or repository does not
+// exist.
 func IsMissing(err error) bool { return fleet.TroubleOf(err) == Missing }
 
-// refusal is the cause of an error that a registry answered with.
+// refusal wraps an error response from a registry.
 type refusal struct {
 	error
-	codes   []string // its own, such as MANIFEST_BLOB_UNKNOWN
-	project bool     // a Harbor that lacks the project
+	codes   []string // error codes, such as MANIFEST_BLOB_UNKNOWN
+	project bool     // Harbor reported a missing project
 }
 
 func (r *refusal) Unwrap() error { return r.error }
 
-// coded says whether a registry refused something with one of these codes of its own.
+// coded reports whether err is an error response with one of the given codes.
 func coded(err error, codes ...string) bool {
 	var r *refusal
 	return errors.As(err, &r) && slices.ContainsFunc(codes, func(c string) bool { return slices.Contains(r.codes, c) })
 }
 
-// lacksParts says that a registry refused a manifest because something that it
-// names is not there (distribution specification, error codes).
+// lacksParts reports whether a registry rejected a manifest because it references missing
+// content (distribution specification, error codes).
 func lacksParts(err error) bool { return coded(err, partUnknown, "BLOB_UNKNOWN") }
 
 const partUnknown = "MANIFEST_BLOB_UNKNOWN"
 
-// lostUpload says that a registry does not know an upload any more, as docker-registry
-// 2.8 does after a connection broke within a piece. A new upload may work.
+// lostUpload reports whether the registry has forgotten an upload, as docker-registry 2.8
+// does when a connection breaks mid-chunk. A new upload may succeed.
 func lostUpload(err error) bool { return coded(err, "BLOB_UPLOAD_UNKNOWN", "BLOB_UPLOAD_INVALID") }
 
-// passing says that the same attempt may work a moment later.
+// passing reports whether err is transient.
 func passing(err error) bool {
 	switch fleet.TroubleOf(err) {
 	case Silent, Refused, Limited, Failing, Broken:
@@ -76,8 +76,8 @@ func passing(err error) bool {
 	return false
 }
 
-// fail puts an error into words. What the transport saw under a call says more
-// than what the library makes of it.
+// fail wraps err in a *fleet.Error with an explanation and a hint. It prefers what the
+// transport recorded in c, which is more specific than the library's error.
 func (r *Registry) fail(op string, c *call, err error) error {
 	if err == nil {
 		return nil
@@ -95,9 +95,9 @@ func (r *Registry) fail(op string, c *call, err error) error {
 		return out
 	case errors.As(err, &rs), errors.As(seen.err, &rs):
 	case bound.Of(err) != nil:
-		rs = &reason{Rejected, bound.Of(err).Error(), "is that a registry?"}
+		rs = &reason{Rejected, bound.Of(err).Error(), "check that the address points to a registry"}
 	case isDigestMismatch(err):
-		rs = &reason{Mismatch, "the content is not what its digest says", "the copy was dropped; is a proxy on the way changing content?"}
+		rs = &reason{Mismatch, "the content does not match its digest", "the copy was discarded; a proxy may be changing content"}
 	case seen.status >= 400:
 		rs = statusReason(seen)
 		out.Err = &refusal{err, seen.codes, lacksProject(seen)}
@@ -110,7 +110,7 @@ func (r *Registry) fail(op string, c *call, err error) error {
 	return out
 }
 
-// reason is a failure in words, for places that know more than a status.
+// reason is an explained failure, for cases that an HTTP status does not describe.
 type reason struct {
 	trouble   Trouble
 	why, hint string
@@ -118,16 +118,15 @@ type reason struct {
 
 func (r *reason) Error() string { return r.why }
 
-// statuses are the words for answers. The registry's own message is added to
-// those that end in a colon.
+// statuses explains HTTP error statuses. The registry's own message is appended.
 var statuses = map[int]reason{
-	http.StatusUnauthorized:          {NoLogin, "the login is not accepted", "docker login, or check the registry's credential"},
-	http.StatusForbidden:             {Forbidden, "not allowed", "does the repository exist, and may this user write there?"},
-	http.StatusNotFound:              {Missing, "not there", ""},
-	http.StatusMethodNotAllowed:      {Unsupported, "the registry does not offer that", ""},
-	http.StatusTooManyRequests:       {Limited, "too many requests for this registry", "give it a rate or less concurrency"},
-	http.StatusRequestEntityTooLarge: {Rejected, "too large for the registry, or for a proxy before it", "raise the proxy's limit (nginx: client_max_body_size)"},
-	http.StatusRequestTimeout:        {Silent, "the registry gave up waiting for us", ""},
+	http.StatusUnauthorized:          {NoLogin, "login rejected", "run docker login, or check the registry's credential"},
+	http.StatusForbidden:             {Forbidden, "not allowed", "check that the repository exists and this user may write to it"},
+	http.StatusNotFound:              {Missing, "not found", ""},
+	http.StatusMethodNotAllowed:      {Unsupported, "the registry does not support this", ""},
+	http.StatusTooManyRequests:       {Limited, "too many requests for this registry", "set a rate limit or lower the concurrency"},
+	http.StatusRequestEntityTooLarge: {Rejected, "too large for the registry, or for a proxy in front of it", "raise the proxy's limit (nginx: client_max_body_size)"},
+	http.StatusRequestTimeout:        {Silent, "the registry timed out", ""},
 	http.StatusInsufficientStorage:   {Failing, "the registry's disk is full", ""},
 }
 
@@ -136,7 +135,7 @@ func statusReason(a attempt) *reason {
 	switch {
 	case known:
 	case a.status >= 500 && !slices.Contains(a.codes, partUnknown):
-		rs = reason{Failing, fmt.Sprintf("the registry fails (%d %s)", a.status, http.StatusText(a.status)), ""}
+		rs = reason{Failing, fmt.Sprintf("server error (%d %s)", a.status, http.StatusText(a.status)), ""}
 	default:
 		rs = reason{Rejected, fmt.Sprintf("refused (%d %s)", a.status, http.StatusText(a.status)), ""}
 	}
@@ -147,18 +146,18 @@ func statusReason(a attempt) *reason {
 		rs.why += ": " + a.says
 	}
 	if a.wait > 0 {
-		rs.why += fmt.Sprintf("; it asks to wait %v", a.wait.Round(time.Second))
+		rs.why += "; retry after " + fleet.Span(a.wait)
 	}
 	return &rs
 }
 
-// lacksProject recognises Harbor, which turns everybody away from a project that is not
-// there as if the login were wrong.
+// lacksProject recognizes Harbor's response for a missing project, which looks like a login
+// failure.
 func lacksProject(a attempt) bool {
 	return a.status == http.StatusUnauthorized && strings.HasPrefix(a.says, "project ") && strings.Contains(a.says, " not found")
 }
 
-// connectionReason puts a failure to reach address into words.
+// connectionReason explains a failure to reach address.
 func connectionReason(address string, err error) *reason {
 	var (
 		dns     *net.DNSError
@@ -170,33 +169,34 @@ func connectionReason(address string, err error) *reason {
 	has := func(words string) bool { return strings.Contains(err.Error(), words) }
 	switch {
 	case errors.As(err, &dns):
-		return &reason{Refused, "the host of " + address + " is not known: " + fleet.Clean(dns.Err), "check the address"}
+		return &reason{Refused, "cannot resolve " + address + ": " + fleet.Clean(dns.Err), "check the address"}
 	case errors.As(err, &unknown):
-		return &reason{BadTLS, "the certificate of " + address + " is not trusted: unknown authority", "name its authority as ca"}
+		return &reason{BadTLS, "the certificate of " + address + " is not trusted: unknown CA", "set ca to its CA file"}
 	case errors.As(err, &host):
-		return &reason{BadTLS, "the certificate of " + address + " is for another name: " + fleet.Clean(host.Error()), "fix the address"}
+		return &reason{BadTLS, "the certificate of " + address + " is for a different name: " + fleet.Clean(host.Error()), "fix the address"}
 	case errors.As(err, &invalid):
 		return &reason{BadTLS, "the certificate of " + address + " is not valid: " + fleet.Clean(invalid.Error()), "renew it"}
 	case has("server gave HTTP response to HTTPS client"), has("first record does not look like a TLS handshake"):
-		return &reason{BadTLS, address + " does not speak TLS", "plain_http: true says that this is meant"}
+		return &reason{BadTLS, address + " does not speak TLS", "if you want plain HTTP, set plain_http: true"}
 	case has("remote error: tls"), has("tls: "):
 		return &reason{BadTLS, "TLS with " + address + " failed: " + fleet.Clean(err.Error()), ""}
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timeout) && timeout.Timeout(), has("timeout awaiting response headers"):
-		return &reason{Silent, "no answer from " + address, "is the host up, and the network?"}
+		return &reason{Silent, "no answer from " + address, "check the host and the network"}
 	case errors.Is(err, syscall.ECONNREFUSED), has("connection refused"), has("actively refused"):
-		return &reason{Refused, address + " turns connections down", "is the registry running, and listening there?"}
+		return &reason{Refused, address + " refused the connection", "check that the registry is running and listening on that port"}
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
-		return &reason{Refused, "there is no way to " + address, "is the network up?"}
+		return &reason{Refused, "no route to " + address, "check the network"}
 	case has("malformed HTTP response"):
-		return &reason{BadTLS, "the answer of " + address + " is not HTTP", "does the registry expect TLS?"}
+		return &reason{BadTLS, "the response from " + address + " is not HTTP", "check whether the registry expects TLS"}
 	case brokenConnection(err):
 		return &reason{Broken, address + " closed the connection", ""}
 	}
 	return &reason{Other, fleet.Clean(err.Error()), ""}
 }
 
-// brokenConnection says that the connection ended under the call. The HTTP client
-// has words of its own, without a type, for one that ended before the request.
+// brokenConnection reports whether the connection was lost during a call. It has to match
+// strings, because net/http uses untyped errors for a connection that closed before the
+// request.
 func brokenConnection(err error) bool {
 	for _, is := range []error{io.EOF, io.ErrUnexpectedEOF, net.ErrClosed, syscall.ECONNRESET, syscall.EPIPE} {
 		if errors.Is(err, is) {

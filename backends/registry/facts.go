@@ -11,33 +11,33 @@ import (
 // State is how a tag at the target compares with the source.
 type State string
 
-// States of a tag. What could not be read is Unknown, never Gone.
+// Tag states. A tag that could not be read is Unknown, never Gone.
 const (
 	Equal   State = "equal"   // both digests are the same
-	Gone    State = "missing" // the source has it, the target does not
+	Gone    State = "missing" // only the source has it
 	Moved   State = "moved"   // both have it, with different digests
 	Extra   State = "extra"   // only the target has it
-	Unknown State = "unknown" // one of the sides could not be read
+	Unknown State = "unknown" // one side could not be read
 )
 
-// Facts is what was last seen of a sync; the source "registry/NAME" reports it as
-// *Facts. It is shared between readers and never changed.
+// Facts is the result of comparing a sync's registries, as reported by the source
+// "registry/NAME". It is shared between readers and must not be modified.
 type Facts struct {
-	Sync, Environment string // as in the fleet
+	Sync, Environment string // from the fleet configuration
 	From, To          Side
 
 	Repositories []*Repository // sorted by name
 	Counts       Counts
-	LastMatch    time.Time // when the target last had everything; zero when that was not seen
-	Swept        time.Time // when everything was last looked at; zero during the first look
-	Next         time.Time // when everything will be looked at again
-	Requests     int       // of the last full look, on both sides
+	LastMatch    time.Time // when the target last had everything; zero if never seen
+	Swept        time.Time // time of the last full sweep; zero during the first
+	Next         time.Time // time of the next full sweep
+	Requests     int       // made by the last full sweep, to both sides
 
-	picks func(repository, tag string) bool // what belongs to the sync
+	picks func(repository, tag string) bool // reports whether a tag belongs to the sync
 }
 
-// NewFacts makes the facts of a sync from what was found. picks says which tags
-// belong to it.
+// NewFacts returns the Facts for a sync's repositories. picks reports whether a tag belongs
+// to the sync.
 func NewFacts(sync string, from, to Side, repositories []*Repository, picks func(repository, tag string) bool) *Facts {
 	return &Facts{Sync: sync, From: from, To: to, Repositories: repositories, Counts: count(repositories), picks: picks}
 }
@@ -45,16 +45,16 @@ func NewFacts(sync string, from, to Side, repositories []*Repository, picks func
 // Side is one registry of a sync.
 type Side struct {
 	Registry, Address, Site string
-	Insecure                string // why the connection is not verified, "" when it is
+	Insecure                string // why the connection is unverified; "" if verified
 }
 
-// Counts says how many tags are in which state.
+// Counts is the number of tags in each state.
 type Counts struct{ Equal, Missing, Moved, Extra, Unknown int }
 
-// Behind is how many tags the target still needs.
+// Behind returns the number of tags that need copying.
 func (c Counts) Behind() int { return c.Missing + c.Moved }
 
-// Tags is how many there are.
+// Tags returns the total number of tags.
 func (c Counts) Tags() int { return c.Equal + c.Missing + c.Moved + c.Extra + c.Unknown }
 
 func (c *Counts) add(s State) {
@@ -74,24 +74,24 @@ func (c *Counts) add(s State) {
 
 // Repository is one repository of a sync.
 type Repository struct {
-	Name    string    // at the source
-	Target  string    // its name at the target
-	Tags    []Tag     // sorted: versions by precedence, then names
-	Checked time.Time // when it was looked at; zero when that is still to come
+	Name    string    // name at the source
+	Target  string    // name at the target
+	Tags    []Tag     // sorted by version precedence, then by name
+	Checked time.Time // when it was last compared; zero if never
 }
 
 // Tag is one tag on both sides.
 type Tag struct {
-	Name           string // a digest for what refers to an image and has no tag
-	Subject        string // digest of the image that it belongs to: a signature and the like
+	Name           string // a digest, for an untagged referrer
+	Subject        string // for a signature or other referrer, the digest of its image
 	State          State
-	Source, Target string    // digests, "" where there is none or it is unknown
+	Source, Target string    // digests; "" if absent or unknown
 	Since          time.Time // when State was first seen
-	Older          bool      // it was so at the first look, and may be older than Since
-	Why            string    // Unknown: what went wrong, in words
+	Older          bool      // State dates from the first sweep, so it may predate Since
+	Why            string    // the error message, if State is Unknown
 }
 
-// Repository returns a repository by its name at the source.
+// Repository returns the repository with the given source name.
 func (f *Facts) Repository(name string) (*Repository, bool) {
 	i, found := slices.BinarySearchFunc(f.Repositories, name, func(r *Repository, name string) int { return strings.Compare(r.Name, name) })
 	if !found {
@@ -100,7 +100,7 @@ func (f *Facts) Repository(name string) (*Repository, bool) {
 	return f.Repositories[i], true
 }
 
-// Find returns a tag of a repository of the source.
+// Find returns a tag, given its source repository.
 func (f *Facts) Find(repository, tag string) (Tag, bool) {
 	r, ok := f.Repository(repository)
 	if !ok {
@@ -113,7 +113,7 @@ func (f *Facts) Find(repository, tag string) (Tag, bool) {
 	return r.Tags[i], true
 }
 
-// count sums the states up.
+// count counts the tags in each state.
 func count(repositories []*Repository) (c Counts) {
 	for _, r := range repositories {
 		for i := range r.Tags {

@@ -6,29 +6,27 @@ import (
 	"sync"
 )
 
-// A line bounds how many bytes are on the way at a time. Of what was begun, all is
-// lost when the program is killed or the network breaks, so blobs are sent one
-// after the other (or so many at a time as there are streams), small ones
-// together. That costs no time as long as the next one is ready when the last one
-// ends: it may open, which takes an answer of each registry and a first few bytes,
-// while little is left of the one before it.
+// A line is a transfer queue that limits the bytes in flight. Unfinished uploads are lost if
+// the program is killed or the network fails, so blobs are sent one at a time per stream,
+// except that small ones go together. To avoid gaps, the next transfer may open (a round
+// trip to each registry, plus its first few bytes) when the previous one is nearly done.
 type line struct {
 	streams int
 
 	mu      sync.Mutex
-	open    []*turn       // that have bytes left, in the order in which they send
-	wait    []waiting     // who wants to open, in order
-	changed chan struct{} // closed and replaced when an open one leaves
+	open    []*turn       // transfers with bytes left, in sending order
+	wait    []waiting     // transfers waiting to open, in order
+	changed chan struct{} // closed and replaced when an open transfer leaves
 }
 
-// Bytes of the line.
+// Thresholds for the line, in bytes.
 const (
-	lookahead = 4 << 20   // left of open transfers when the next one may open
-	together  = 256 << 10 // small blobs that go at the same time
-	firstPart = 16 << 10  // that a transfer may send before its turn, so that its request is under way; fills the write buffer
+	lookahead = 4 << 20   // the next transfer may open when this much is left
+	together  = 256 << 10 // total size of small blobs that are sent together
+	firstPart = 16 << 10  // sent before a transfer's turn to get its request started; fills the write buffer
 )
 
-// turn is one transfer's place on the line.
+// A turn is one transfer's place in the line.
 type turn struct {
 	line *line
 	size int64
@@ -44,7 +42,7 @@ func newLine(streams int) *line {
 	return &line{streams: max(1, streams), changed: make(chan struct{})}
 }
 
-// enter waits until a transfer of so many bytes may open.
+// enter waits until a transfer of the given size may open.
 func (l *line) enter(ctx context.Context, size int64) (*turn, error) {
 	l.mu.Lock()
 	t := &turn{line: l, size: size}
@@ -67,12 +65,12 @@ func (l *line) enter(ctx context.Context, size int64) (*turn, error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		l.wait = slices.DeleteFunc(l.wait, func(w waiting) bool { return w.ready == ready })
-		l.next() // it may have been our turn
+		l.next() // we may already have been woken
 		return nil, ctx.Err()
 	}
 }
 
-// ahead is how many bytes go before a transfer that would enter now.
+// ahead returns the number of bytes queued ahead of a new transfer.
 func (l *line) ahead() (n int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -82,7 +80,7 @@ func (l *line) ahead() (n int64) {
 	return n + l.left()
 }
 
-// left is how many bytes of the open transfers are still to be sent.
+// left returns the unsent bytes of the open transfers.
 func (l *line) left() (n int64) {
 	for _, t := range l.open {
 		n += t.size - t.sent
@@ -90,14 +88,14 @@ func (l *line) left() (n int64) {
 	return n
 }
 
-// room says whether a transfer of that size may open: at once, as the next one
-// when little is left, or with others that are small.
+// room reports whether a transfer of the given size may open: a stream is free, the current
+// transfers are nearly done, or all of them are small.
 func (l *line) room(size int64) bool {
 	left := l.left()
 	return len(l.open) < l.streams || len(l.open) == l.streams && left <= lookahead || left+size <= together
 }
 
-// next wakes who waits first, when there is room. It opens by itself.
+// next wakes the first waiter if there is room. The waiter adds itself to open.
 func (l *line) next() {
 	if len(l.wait) > 0 && l.room(l.wait[0].size) {
 		close(l.wait[0].ready)
@@ -105,7 +103,7 @@ func (l *line) next() {
 	}
 }
 
-// allow says how many of n bytes may be sent now; it waits when that is none.
+// allow blocks until some of n bytes may be sent and returns how many.
 func (t *turn) allow(ctx context.Context, n int) (int, error) {
 	for {
 		may, changed := t.may(int64(n))
@@ -124,7 +122,7 @@ func (t *turn) may(n int64) (may int64, changed chan struct{}) {
 	l := t.line
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if t.sent >= t.size { // what follows is the end of the blob
+	if t.sent >= t.size { // only EOF is left to read
 		return n, nil
 	}
 	sum := int64(0)
@@ -137,9 +135,8 @@ func (t *turn) may(n int64) (may int64, changed chan struct{}) {
 	return min(n, firstPart-t.sent), l.changed
 }
 
-// passed books n bytes that were sent. After the last one the line is free,
-// though the target's answer is still to come: it has the blob, whatever becomes
-// of us.
+// passed records n bytes as sent. The last byte frees the line without waiting for the
+// response, since the target then has the blob whatever happens to us.
 func (t *turn) passed(n int) {
 	l := t.line
 	l.mu.Lock()
@@ -150,7 +147,7 @@ func (t *turn) passed(n int) {
 	l.next()
 }
 
-// end gives the place up, also of a transfer that failed.
+// end releases the turn, whether or not the transfer succeeded.
 func (t *turn) end() {
 	l := t.line
 	l.mu.Lock()

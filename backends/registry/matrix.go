@@ -14,55 +14,55 @@ import (
 type Running struct {
 	Engine, Site, Environment string
 	Container, ID             string
-	Image, Tag                string    // "registry.tyo.example:5000/team/web", "1.9.2"; Tag "" when it was named otherwise
-	Digest                    string    // repository digest of the image, "" when the engine knows none
-	Created                   time.Time // of the container; zero when that is not known
+	Image, Tag                string    // "registry.tyo.example:5000/team/web", "1.9.2"; Tag is "" if not run by tag
+	Digest                    string    // the image's repository digest; "" if the engine has none
+	Created                   time.Time // when the container was created; zero if unknown
 }
 
-// Row is one tag, everywhere.
+// Row is one tag across all registries and engines.
 type Row struct {
 	Repository, Tag string // at the source
-	Cells           []Cell // in the order of Columns
-	In              []In   // in the order of the syncs
+	Cells           []Cell // in column order
+	In              []In   // in sync order
 	Running         []Run  // sorted by site, engine, container
 }
 
-// In is a tag as one sync sees it.
+// In is a tag as seen by one sync.
 type In struct {
 	Sync       *Facts
 	Repository *Repository
 	*Tag
 }
 
-// Cell is a tag at one registry.
+// Cell is a tag in one registry.
 type Cell struct {
-	Digest string // "" when the registry does not have the tag, or that is not known
+	Digest string // "" if the tag is absent or unknown
 	Known  bool
 }
 
-// Run is one container that runs a tag which belongs to a sync.
+// Run is a container that runs a synced tag.
 type Run struct {
 	Running
-	Registry   string // that its image is from
-	Repository string // at the source of the sync
+	Registry   string // where its image came from
+	Repository string // name at the sync's source
 	State      RunState
 }
 
-// RunState compares what a container runs with what its tag is in its registry.
+// RunState is how a container's image compares with its tag in the registry.
 type RunState string
 
 // States of a container's image.
 const (
-	Runs      RunState = "same"    // its registry has the same image under that tag
-	RunsMoved RunState = "moved"   // its registry has another image under that tag
-	RunsGone  RunState = "gone"    // its registry does not have the tag any more
-	RunsOther RunState = "unknown" // one of the two digests is not known, or what is there now
+	Runs      RunState = "same"    // the tag points to the same image
+	RunsMoved RunState = "moved"   // the tag points to a different image
+	RunsGone  RunState = "gone"    // the tag no longer exists
+	RunsOther RunState = "unknown" // a digest is unknown, or the comparison is out of date
 )
 
-// Join says of every container whose image belongs to a sync how it compares with
-// its registry. Of several syncs that look there the last look counts; what was made
-// after it and is not the same may have been pushed since, so nothing is said of it.
-// It is pure, and looks each container up: it costs little however many tags there are.
+// Join compares each container that runs a synced image with its registry. If several syncs
+// cover the image, the latest sweep wins. A mismatched container created after that sweep is
+// RunsOther, since its image may have been pushed in between. Join does no I/O and looks up
+// only each container's tag, so it stays cheap with many tags.
 func Join(syncs []*Facts, registries []fleet.Registry, running []Running) (out []Run) {
 	for _, r := range running {
 		if r.Tag == "" {
@@ -95,7 +95,7 @@ func Join(syncs []*Facts, registries []fleet.Registry, running []Running) (out [
 	return out
 }
 
-// compare says how a container's image compares with its tag.
+// compare compares a container's image with its tag in a registry.
 func (r Running) compare(c Cell) RunState {
 	switch {
 	case c.Known && c.Digest == "":
@@ -108,7 +108,7 @@ func (r Running) compare(c Cell) RunState {
 	return RunsMoved
 }
 
-// cell is a tag on one side. Of the zero tag it is known that it is not there.
+// cell returns one side of the tag. The zero Tag is known to be absent.
 func (t Tag) cell(source bool) Cell {
 	digest := t.Target
 	if source {
@@ -117,9 +117,9 @@ func (t Tag) cell(source bool) Cell {
 	return Cell{digest, t.State != Unknown || digest != ""}
 }
 
-// Matrix joins what syncs found with what engines run: a row for every tag, with
-// its digest at every registry. columns are the registries of the cells. It is
-// pure. Containers whose image belongs to no sync are in no row.
+// Matrix joins the syncs' results with the running containers. It returns one row per tag,
+// and the registry name for each column of cells. Containers whose images belong to no sync
+// are omitted. Matrix does no I/O.
 func Matrix(syncs []*Facts, registries []fleet.Registry, running []Running) (columns []string, rows []Row) {
 	m := &joiner{column: map[string]int{}, at: map[[2]string]int{}}
 	for _, f := range syncs {
@@ -152,12 +152,12 @@ func Matrix(syncs []*Facts, registries []fleet.Registry, running []Running) (col
 }
 
 type joiner struct {
-	column map[string]int    // of a registry
-	at     map[[2]string]int // of a repository's tag in rows
+	column map[string]int    // column index, by registry
+	at     map[[2]string]int // row index, by repository and tag
 	rows   []Row
 }
 
-// row is the row of a tag. It is good until the next one.
+// row returns a tag's row, adding it if needed. The pointer is valid until the next call.
 func (m *joiner) row(repository, tag string) *Row {
 	key := [2]string{repository, tag}
 	i, known := m.at[key]
@@ -169,8 +169,8 @@ func (m *joiner) row(repository, tag string) *Row {
 	return &m.rows[i]
 }
 
-// nowhere books that the registries of the syncs that would have found a tag do not
-// have it.
+// nowhere marks a tag as known to be absent from the registries of every sync that covers
+// it.
 func (m *joiner) nowhere(row *Row, syncs []*Facts) {
 	for _, f := range syncs {
 		if f.covers(row.Repository, row.Tag) {
@@ -193,15 +193,15 @@ func (m *joiner) add(f *Facts) {
 	}
 }
 
-// learn keeps what is known: two syncs may look at the same registry.
+// learn sets c unless it is already known. Two syncs may cover the same registry.
 func (c *Cell) learn(new Cell) {
 	if !c.Known {
 		*c = new
 	}
 }
 
-// SplitImage tells which registry of the fleet an image is from, by the names that
-// engines use, and its repository there. registry is "" when it is none of them.
+// SplitImage splits an image name, as an engine reports it, into a fleet registry and a
+// repository. registry is "" if the host is not in the fleet.
 func SplitImage(image string, registries []fleet.Registry) (registry, repository string) {
 	host, rest := splitImage(image)
 	for _, r := range registries {
@@ -212,7 +212,7 @@ func SplitImage(image string, registries []fleet.Registry) (registry, repository
 	return "", rest
 }
 
-// splitImage takes the name of an image apart as Docker does.
+// splitImage splits an image name the way Docker does.
 func splitImage(image string) (host, repository string) {
 	host, repository, ok := strings.Cut(image, "/")
 	switch {
@@ -224,8 +224,7 @@ func splitImage(image string) (host, repository string) {
 	return strings.ToLower(host), repository
 }
 
-// sourceOf is the repository of the source that a repository of one of the two
-// registries is.
+// sourceOf maps a repository on either side of the sync to its source name.
 func (f *Facts) sourceOf(registry, repository string) (source string, ok bool) {
 	switch registry {
 	case f.From.Registry:
@@ -240,8 +239,8 @@ func (f *Facts) sourceOf(registry, repository string) (source string, ok bool) {
 	return "", false
 }
 
-// covers says whether a tag belongs to the sync. One of a repository that the
-// registries did not name is not known to be gone.
+// covers reports whether a tag belongs to the sync and its repository has been compared.
+// Otherwise its absence means nothing.
 func (f *Facts) covers(repository, tag string) bool {
 	if f.picks == nil || !f.picks(repository, tag) {
 		return false

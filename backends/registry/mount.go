@@ -2,9 +2,9 @@ package registry
 
 import "sync"
 
-// mounting is what was learnt about mounts at a registry. A mount of a blob from
-// its own repository tells, in one request, whether it is there, and opens an
-// upload when it is not: but only where mounts work.
+// mounting tracks whether mounts work on a registry. Where they do, mounting a blob from its
+// own repository is a shortcut: one request either confirms that it exists or opens an
+// upload.
 type mounting struct {
 	mu    sync.Mutex
 	state mountState
@@ -14,8 +14,8 @@ type mountState uint8
 
 const (
 	mountsUnknown mountState = iota
-	mountsWork               // one was granted
-	mountsFail               // one was refused of a blob that is there
+	mountsWork               // a mount succeeded
+	mountsFail               // a mount of an existing blob was refused
 )
 
 func (m *mounting) get() mountState {
@@ -30,13 +30,13 @@ func (m *mounting) learn(s mountState) {
 	m.state = s
 }
 
-// probe says whether the caller is the one to find out.
+// probe reports whether the caller should test if mounts work.
 func (m *mounting) probe() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.state != mountsUnknown {
 		return false
 	}
-	m.state = mountsFail // until that is known, no one else asks or trusts
+	m.state = mountsFail // assume failure meanwhile, so that no other caller probes
 	return true
 }

@@ -6,17 +6,16 @@ import (
 	"time"
 )
 
-// pace lets so many units a second pass, for everybody who shares it. The nil
-// pace lets all pass.
+// pace is a shared rate limiter, in units per second. A nil pace has no limit.
 type pace struct {
 	rate  float64
-	burst float64 // units that may pass at once after a pause
+	burst float64 // units allowed at once after an idle period
 
 	mu   sync.Mutex
-	free time.Time // when everything that was let pass is paid for
+	free time.Time // when all the units granted so far are paid off
 }
 
-// newPace returns nil when there is no limit.
+// newPace returns a limiter for rate, or nil if there is no limit.
 func newPace(rate int64) *pace {
 	if rate <= 0 {
 		return nil
@@ -24,7 +23,7 @@ func newPace(rate int64) *pace {
 	return &pace{rate: float64(rate), burst: float64(rate) / 8}
 }
 
-// wait returns when n units may pass.
+// wait blocks until n units are available.
 func (p *pace) wait(ctx context.Context, n int) error {
 	if p == nil || n <= 0 {
 		return ctx.Err()
@@ -44,7 +43,7 @@ func (p *pace) time(n float64) time.Duration {
 	return time.Duration(n / p.rate * float64(time.Second))
 }
 
-// sleep waits for d, or until ctx is done, which is its error.
+// sleep waits for d. If ctx is done first, it returns ctx.Err().
 func sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return ctx.Err()
@@ -59,13 +58,13 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// gate is closed while a registry asks to be left alone. Every request waits for it.
+// A gate holds back all requests while a registry has asked us to wait.
 type gate struct {
 	mu    sync.Mutex
 	until time.Time
 }
 
-// close keeps requests back for at least d from now on.
+// close closes the gate for at least d.
 func (g *gate) close(d time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -74,7 +73,7 @@ func (g *gate) close(d time.Duration) {
 	}
 }
 
-// left is how long the gate is still closed.
+// left returns the time until the gate opens.
 func (g *gate) left() time.Duration {
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -11,17 +11,17 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// pusher brings manifests to the target, what they need before them.
+// pusher copies manifests to the target, dependencies first.
 type pusher struct {
 	*run
 	walk *walk
 
 	mu    sync.Mutex
 	done  map[*node]*pushed
-	asked map[string]bool // digests whose referrers were looked for
+	asked map[string]bool // digests whose referrers have been requested
 }
 
-// transfer brings everything to the target, the tag last.
+// transfer copies everything to the target, writing the tag last.
 func (p *pusher) transfer(ctx context.Context, root *node) error {
 	jobs := []func(context.Context) error{func(ctx context.Context) error { return p.below(ctx, root) }}
 	if p.copier.options.Referrers {
@@ -33,7 +33,7 @@ func (p *pusher) transfer(ctx context.Context, root *node) error {
 	return p.put(ctx, root, p.TargetTag)
 }
 
-// sideBySide runs jobs side by side. The first failure ends them all.
+// sideBySide runs jobs concurrently. The first failure cancels the rest.
 func sideBySide(ctx context.Context, jobs []func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -51,13 +51,13 @@ func sideBySide(ctx context.Context, jobs []func(context.Context) error) error {
 	return context.Cause(ctx)
 }
 
-// pushed is a manifest that somebody brings, for those who wait for it.
+// pushed is a manifest copy in progress that others can wait for.
 type pushed struct {
 	ready chan struct{}
 	err   error
 }
 
-// once brings a manifest by its digest, whoever asks first.
+// once copies a manifest by digest. Later callers wait for the first.
 func (p *pusher) once(ctx context.Context, n *node) error {
 	p.mu.Lock()
 	d := p.done[n]
@@ -84,8 +84,8 @@ func (p *pusher) once(ctx context.Context, n *node) error {
 	return d.err
 }
 
-// below brings what a manifest needs: its blobs and the manifests in it. Of an index that
-// is there platforms may have been left out.
+// below copies a manifest's blobs and child manifests. It descends even into an existing
+// index, which may be missing some platforms.
 func (p *pusher) below(ctx context.Context, n *node) error {
 	var jobs []func(context.Context) error
 	for _, child := range n.children {
@@ -99,12 +99,12 @@ func (p *pusher) below(ctx context.Context, n *node) error {
 	return sideBySide(ctx, jobs)
 }
 
-// maxAttempts is how often a manifest or a blob is tried when it fails for a
-// reason that may pass. Waiting on request of a registry is no attempt.
+// maxAttempts is how many times a manifest or blob is tried on transient errors. Waiting at
+// the registry's request does not count.
 const maxAttempts = 6
 
-// put writes a manifest under a tag or its digest. Everything below it is there,
-// unless the target lost a blob meanwhile: then that is brought once more.
+// put writes a manifest under a tag or digest. Its dependencies must already be present. If
+// the target has lost a blob in the meantime, put copies it once more.
 func (p *pusher) put(ctx context.Context, n *node, reference string) error {
 	back := retry.Backoff{}
 	again := false
@@ -122,14 +122,14 @@ func (p *pusher) put(ctx context.Context, n *node, reference string) error {
 				return err
 			}
 		case !passing(err) || fleet.TroubleOf(err) == Failing || i >= maxAttempts || !back.Wait(ctx):
-			return err // of an answer that may pass the transport was not content with the first
+			return err // the transport has already retried server errors
 		default:
 			p.count(func(s *Result) { s.Retries++ })
 		}
 	}
 }
 
-// lost brings the blobs of a manifest again, without trust in mounts.
+// lost copies a manifest's blobs again, without relying on mounts.
 func (p *pusher) lost(ctx context.Context, n *node) error {
 	p.to.mounts.learn(mountsFail)
 	for _, b := range n.blobs {
@@ -141,7 +141,7 @@ func (p *pusher) lost(ctx context.Context, n *node) error {
 	return nil
 }
 
-// learn remembers where the blobs of a manifest are.
+// learn records that the target repository has a manifest's blobs.
 func (p *pusher) learn(n *node) {
 	for _, b := range n.blobs {
 		p.copier.sisters.learn(p.TargetRepository, string(b.Digest))
@@ -151,8 +151,8 @@ func (p *pusher) learn(n *node) {
 	}
 }
 
-// referrers brings what refers to an image or to one of its parts, and what refers to
-// that: a list of contents may be signed itself. What the source has lost is left out.
+// referrers recursively copies the referrers of an image and its children; an SBOM, for
+// example, may itself be signed. Referrers missing from the source are skipped.
 func (p *pusher) referrers(ctx context.Context, n *node) error {
 	p.mu.Lock()
 	again := p.asked[n.digest]
@@ -190,7 +190,7 @@ func (p *pusher) referrers(ctx context.Context, n *node) error {
 	}
 	for _, t := range tags {
 		if !p.copier.claim(p.TargetRepository, t) {
-			continue // another tag has the same image
+			continue // already claimed by another tag of the same image
 		}
 		if err := unlessMissing(p.digestTag(ctx, t)); err != nil {
 			p.copier.forget(p.TargetRepository, t)
@@ -207,8 +207,7 @@ func unlessMissing(err error) error {
 	return err
 }
 
-// digestTag brings an image that belongs to another one by the name of its tag, and what
-// refers to it in turn.
+// digestTag copies a digest tag and its own referrers.
 func (p *pusher) digestTag(ctx context.Context, tag string) error {
 	target := ""
 	if !p.copier.fresh[p.TargetRepository] {
@@ -243,13 +242,13 @@ func (p *pusher) digestTag(ctx context.Context, tag string) error {
 	return p.referrers(ctx, n)
 }
 
-// note keeps the digest of a copy that began without one.
+// note records the result's digest if the job did not specify one.
 func (p *pusher) note(n *node) {
 	p.count(func(s *Result) { s.Digest = cmp.Or(s.Digest, n.digest) })
 }
 
-// list brings the referrers that a list names, then the list as it is. Where the target
-// lists more, signed there perhaps, its own list is added to instead.
+// list copies the referrers in a list, then the list itself, unchanged. If the target's list
+// has extra entries, such as signatures made there, it is appended to instead.
 func (p *pusher) list(ctx context.Context, n *node, tag string, there bool) error {
 	if there {
 		theirs, err := p.to.listed(ctx, p.TargetRepository, tag, p.patient(&p.target))
@@ -282,7 +281,7 @@ func (p *pusher) list(ctx context.Context, n *node, tag string, there bool) erro
 	return nil
 }
 
-// firstOf is the first error of two.
+// firstOf returns the first non-nil error.
 func firstOf(a, b error) error {
 	if a != nil {
 		return a

@@ -9,9 +9,9 @@ import (
 	"github.com/regclient/regclient/types/manifest"
 )
 
-// referrers lists what refers to a digest, where the registry can tell (distribution
-// specification, "Listing Referrers"). Others have the list as a tag, which is copied as
-// one: then there is nothing here, and after the first answer nobody asks again.
+// referrers lists a digest's referrers using the referrers API (distribution specification,
+// "Listing Referrers"). Registries without it keep the list in a tag, which is copied like
+// any other. For those, referrers returns nothing and stops asking after the first response.
 func (r *Registry) referrers(ctx context.Context, repository, digest string, c *call) (out []string, err error) {
 	if !r.lists.Load() {
 		r.asking.Lock()
@@ -20,7 +20,7 @@ func (r *Registry) referrers(ctx context.Context, repository, digest string, c *
 	if r.unlisted.Load() {
 		return nil, nil
 	}
-	err = r.do(ctx, "list what refers to "+name(repository, digest), c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, "list the referrers of "+name(repository, digest), c, func(ctx context.Context, rc *regclient.RegClient) error {
 		l, err := rc.ReferrerList(ctx, r.ref(repository, digest))
 		if err == nil && len(l.Tags) == 0 {
 			for _, d := range l.Descriptors {
@@ -37,7 +37,7 @@ func (r *Registry) referrers(ctx context.Context, repository, digest string, c *
 	return out, unlessMissing(err)
 }
 
-// listed is what a list of referrers that is kept as a tag names.
+// listed returns the digests in a referrers list that is stored as a tag.
 func (r *Registry) listed(ctx context.Context, repository, reference string, c *call) (out []string, err error) {
 	m, err := r.manifestOf(ctx, repository, reference, c)
 	if index, ok := m.(manifest.Indexer); err == nil && ok {
@@ -49,22 +49,22 @@ func (r *Registry) listed(ctx context.Context, repository, reference string, c *
 	return out, err
 }
 
-// isList recognises a list of referrers that is kept as a tag.
+// isList reports whether tag names a referrers list.
 func isList(tag string) bool {
 	_, kind, ok := digestTag(tag)
 	return ok && kind == ""
 }
 
-// Refers says whether a tag is a list of referrers or, named by its digest, one of them.
+// Refers reports whether tag names a referrers list, or a referrer by digest.
 func Refers(tag string) bool { return isList(tag) || IsDigest(tag) }
 
-// Lists says whether a tag is a list of referrers and the target's names all that the
-// source's does.
+// Lists reports whether tag is a referrers list and the target's copy includes all of the
+// source's entries.
 func (s *Sync) Lists(ctx context.Context, repository, tag string) bool {
 	return isList(tag) && s.sweep().listsAll(ctx, repository, tag)
 }
 
-// listsReferrers notes an answer that says whether a registry can list referrers.
+// listsReferrers records whether resp shows that the registry lacks the referrers API.
 func (c *call) listsReferrers(resp *http.Response) {
 	if resp.Request == nil || !strings.Contains(resp.Request.URL.Path, "/referrers/") {
 		return

@@ -1,7 +1,7 @@
-// Package registry talks to container registries by the OCI distribution protocol
-// 1.1 and Docker's registry API v2: it compares them, copies between them and
-// deletes tags. It is the only package that imports the registry library, and the
-// border at which every string from a registry is checked.
+// Package registry is a client for container registries that speak OCI distribution 1.1 or
+// Docker's registry API v2. It compares registries, copies between them and deletes tags. It
+// is the only package that imports the registry library, and it validates every string it
+// receives from a registry.
 package registry
 
 import (
@@ -26,51 +26,51 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Docker Hub's name in references, and the host that answers for it.
+// Docker Hub's name in image references, and its API host.
 const (
 	hub     = "docker.io"
 	hubHost = "registry-1.docker.io"
 )
 
-// Registry is one container registry. Its methods may be called from any
-// goroutine; every error they return is an *fleet.Error.
+// Registry is a client for one container registry. Its methods are safe for concurrent use,
+// and every error they return is a *fleet.Error.
 type Registry struct {
 	spec        fleet.Registry
 	credentials map[string]fleet.Credential
-	bandwidth   *pace // in each direction, shared by all syncs
+	bandwidth   *pace // one per direction, shared by all syncs
 	down        *pace
 
 	mu     sync.Mutex
-	client *regclient.RegClient // nil before the first use and after a login failed
+	client *regclient.RegClient // nil before first use and after a failed login
 	line   *transport
 	mounts mounting
 
-	whole    atomic.Bool // it refused an index of which platforms were left out
-	lists    atomic.Bool // it can list referrers
-	unlisted atomic.Bool // it cannot
-	asking   sync.Mutex  // who asks while neither is known
+	whole    atomic.Bool // it rejected an index with missing platforms
+	lists    atomic.Bool // it supports the referrers API
+	unlisted atomic.Bool // it does not support the referrers API
+	asking   sync.Mutex  // serializes requests until one of those is known
 }
 
-// New prepares a registry; nothing is opened before the first call.
+// New returns a Registry for spec. It does not open any connections.
 func New(spec fleet.Registry, credentials map[string]fleet.Credential) *Registry {
 	return &Registry{spec: spec, credentials: credentials, bandwidth: newPace(spec.Bandwidth), down: newPace(spec.Bandwidth)}
 }
 
-// Spec returns the registry as the fleet names it.
+// Spec returns the registry's configuration.
 func (r *Registry) Spec() fleet.Registry { return r.spec }
 
-// Insecure says why the connection is not verified, "" when it is.
+// Insecure returns the reason the connection is unverified, or "".
 func (r *Registry) Insecure() string {
 	switch {
 	case r.spec.PlainHTTP:
-		return "plain HTTP: everybody on the way can read and change images"
+		return "plain HTTP: anyone on the network can read and change images"
 	case r.spec.SkipVerify:
 		return "the certificate is not checked"
 	}
 	return ""
 }
 
-// Close drops idle connections. The registry can be used again.
+// Close closes idle connections. The registry remains usable.
 func (r *Registry) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,8 +87,8 @@ func hostname(spec fleet.Registry) string {
 	return spec.Address
 }
 
-// open returns the client. It is made with the credentials of the moment: those
-// of clouds change by the hour.
+// open returns the client, creating it if needed. It reads the credentials each time it
+// does, because cloud credentials expire within hours.
 func (r *Registry) open(ctx context.Context) (*regclient.RegClient, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -107,8 +107,8 @@ func (r *Registry) open(ctx context.Context) (*regclient.RegClient, error) {
 	host := config.HostNewName(r.spec.Address)
 	host.Name, host.Hostname = r.spec.Address, hostname(r.spec)
 	host.User, host.Pass, host.Token = who.username, who.password, who.token
-	host.RepoAuth = true       // otherwise one token would have to name every repository
-	host.ReqConcurrent = 10000 // the transport has the limits
+	host.RepoAuth = true       // otherwise one token would have to cover every repository
+	host.ReqConcurrent = 10000 // the transport enforces the limits
 	host.BlobChunk, host.BlobMax = r.spec.Chunk, r.spec.Chunk
 	if host.BlobMax == 0 {
 		host.BlobMax = -1
@@ -122,13 +122,13 @@ func (r *Registry) open(ctx context.Context) (*regclient.RegClient, error) {
 		regclient.WithUserAgent("ringside"),
 		regclient.WithRegOpts(
 			reg.WithHTTPClient(&http.Client{Transport: r.line}),
-			reg.WithRetryLimit(2), // for logins; the transport does the rest
+			reg.WithRetryLimit(2), // for logins; the transport handles other retries
 			reg.WithDelay(time.Millisecond, time.Millisecond),
 		))
 	return r.client, nil
 }
 
-// do runs one operation of the library.
+// do runs one library operation.
 func (r *Registry) do(ctx context.Context, op string, c *call, f func(context.Context, *regclient.RegClient) error) error {
 	client, err := r.open(ctx)
 	if err == nil {
@@ -143,31 +143,31 @@ func (r *Registry) do(ctx context.Context, op string, c *call, f func(context.Co
 	err = r.fail(op, c, err)
 	if fleet.TroubleOf(err) == NoLogin {
 		r.mu.Lock()
-		r.client = nil // the next call reads the credential again
+		r.client = nil // reread the credential on the next call
 		r.mu.Unlock()
 	}
 	return err
 }
 
-// readPatience is how long a read waits in all when the registry asks for it.
+// readPatience is the total time a read waits if the registry asks it to.
 const readPatience = 30 * time.Second
 
 func reading(stats *Stats) *call { return &call{patience: readPatience, stats: stats} }
 
-// Names of repositories and tags are used in further requests, so those that the
-// distribution specification does not allow are left out.
+// Repository and tag names are used in later requests, so any that the distribution
+// specification does not allow are dropped.
 var (
 	repositoryName = regexp.MustCompile(`^[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*$`)
 	tagName        = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$`)
 	digestText     = regexp.MustCompile(`^[a-z0-9]+(?:[.+_-][a-z0-9]+)*:[0-9a-f]{32,128}$`)
 )
 
-// IsDigest says whether a reference is a digest and not a tag.
+// IsDigest reports whether reference is a digest rather than a tag.
 func IsDigest(reference string) bool { return digestText.MatchString(reference) }
 
-const maxNames = 1_000_000 // of one listing
+const maxNames = 1_000_000 // per listing
 
-// ref names a tag or a digest of a repository.
+// ref returns a reference to a tag or digest in a repository.
 func (r *Registry) ref(repository, reference string) ref.Ref {
 	out := ref.Ref{Scheme: "reg", Registry: r.spec.Address, Repository: repository}
 	if IsDigest(reference) {
@@ -179,7 +179,7 @@ func (r *Registry) ref(repository, reference string) ref.Ref {
 	return out
 }
 
-// Ping asks whether the registry answers and lets us in.
+// Ping checks that the registry is reachable and accepts the login.
 func (r *Registry) Ping(ctx context.Context) error {
 	return r.do(ctx, "connect", reading(nil), func(ctx context.Context, rc *regclient.RegClient) error {
 		_, err := rc.Ping(ctx, r.ref("", ""))
@@ -187,8 +187,8 @@ func (r *Registry) Ping(ctx context.Context) error {
 	})
 }
 
-// repositories lists what the registry has, sorted as it sends them. Many
-// registries do not tell: the error is then Unsupported or Forbidden.
+// repositories returns the registry's catalog, in the order received. Many registries do not
+// offer one, and fail with Unsupported or Forbidden.
 func (r *Registry) repositories(ctx context.Context, stats *Stats) (names []string, err error) {
 	const page = 1000
 	last := ""
@@ -204,8 +204,8 @@ func (r *Registry) repositories(ctx context.Context, stats *Stats) (names []stri
 			if err != nil {
 				return err
 			}
-			// A page may be shorter than asked for; the header tells the last one
-			// (distribution: catalog, pagination).
+			// A page may be shorter than requested, so only the Link header marks the last
+			// one (distribution: catalog, pagination).
 			if h, err := list.RawHeaders(); err == nil {
 				more = strings.Contains(h.Get("Link"), "next")
 			}
@@ -259,14 +259,14 @@ func (r *Registry) tags(ctx context.Context, repository string, stats *Stats) (t
 	return tags, err
 }
 
-// Digest returns what a tag points to, by one HEAD with the full list of types
-// that may be there: with a shorter one a registry says 404 of what it has.
+// Digest returns the digest a tag points to. Its HEAD request accepts every manifest type,
+// since a registry returns 404 for a type that is not listed.
 func (r *Registry) Digest(ctx context.Context, repository, tag string) (string, error) {
 	return r.digest(ctx, repository, tag, reading(nil))
 }
 
 func (r *Registry) digest(ctx context.Context, repository, reference string, c *call) (digest string, err error) {
-	op := "look at " + name(repository, reference)
+	op := "look up " + name(repository, reference)
 	err = r.do(ctx, op, c, func(ctx context.Context, rc *regclient.RegClient) error {
 		m, err := rc.ManifestHead(ctx, r.ref(repository, reference), regclient.WithManifestRequireDigest())
 		if err == nil {
@@ -275,18 +275,18 @@ func (r *Registry) digest(ctx context.Context, repository, reference string, c *
 		return err
 	})
 	if fleet.TroubleOf(err) == NoLogin {
-		// The answer to a HEAD has no words, and some registries mean something else.
+		// A HEAD response has no message, and some registries use 401 for "not found".
 		if _, why := r.manifestOf(ctx, repository, reference, c); IsMissing(why) {
 			err = why
 		}
 	}
 	if err == nil && !IsDigest(digest) {
-		err = r.fail(op, c, &reason{Rejected, "it answered without a digest", ""})
+		err = r.fail(op, c, &reason{Rejected, "the response has no digest", ""})
 	}
 	return digest, err
 }
 
-// name writes a reference for people: "team/web:1.9.2" or "team/web@sha256:…".
+// name formats a reference for display: "team/web:1.9.2" or "team/web@sha256:…".
 func name(repository, reference string) string {
 	if IsDigest(reference) {
 		return repository + "@" + Short(reference)
@@ -294,7 +294,7 @@ func name(repository, reference string) string {
 	return repository + ":" + reference
 }
 
-// Short is the beginning of a digest, enough to tell images apart: "sha256:1f0c…".
+// Short abbreviates a digest for display: "sha256:1f0c…".
 func Short(digest string) string {
 	if i := strings.IndexByte(digest, ':'); i >= 0 && len(digest) > i+13 {
 		return digest[:i+13]

@@ -20,8 +20,8 @@ import (
 	"ringside/backends/fleet/match"
 )
 
-// regsync is the configuration of regclient's regsync, version 1, as far as it has
-// a meaning here (github.com/regclient/regclient, docs/regsync.md).
+// regsync is the relevant subset of a version 1 regsync configuration
+// (github.com/regclient/regclient, docs/regsync.md).
 type regsync struct {
 	Version  int            `yaml:"version"`
 	Creds    []regsyncCred  `yaml:"creds"`
@@ -73,10 +73,9 @@ type regsyncFilter struct {
 
 const maxRegsync = 1 << 20
 
-// ImportRegsync reads a configuration of regsync and says the same in ours: the
-// registries, the syncs and their credentials. notices tell what has no
-// counterpart here; what they are about is left out. Passwords that are written in
-// the file are never taken over.
+// ImportRegsync converts a regsync configuration to registries, syncs and credentials.
+// Unsupported settings are skipped and described in notices. Passwords written in the file
+// are never copied.
 func ImportRegsync(r io.Reader) (f *fleet.Fleet, notices []string, err error) {
 	src, err := bound.All(r, maxRegsync)
 	if bound.Of(err) != nil {
@@ -87,15 +86,15 @@ func ImportRegsync(r io.Reader) (f *fleet.Fleet, notices []string, err error) {
 	}
 	var c regsync
 	if err := yaml.NewDecoder(bytes.NewReader(src)).Decode(&c); err != nil {
-		// The reader's words show lines of the file, which may hold a password.
+		// The parser's errors quote lines from the file, which may contain a password.
 		var e interface{ GetToken() *token.Token }
 		if errors.As(err, &e) && e.GetToken() != nil && e.GetToken().Position != nil {
-			return nil, nil, fmt.Errorf("line %d cannot be read as a configuration of regsync", e.GetToken().Position.Line)
+			return nil, nil, fmt.Errorf("line %d is not valid regsync configuration", e.GetToken().Position.Line)
 		}
-		return nil, nil, errors.New("it cannot be read as a configuration of regsync")
+		return nil, nil, errors.New("not a valid regsync configuration")
 	}
 	if c.Version != 1 {
-		return nil, nil, fmt.Errorf("version %d of regsync's configuration is not known; 1 is", c.Version)
+		return nil, nil, fmt.Errorf("version %d of regsync's configuration is not supported; use version 1", c.Version)
 	}
 	im := &importer{fleet: &fleet.Fleet{Credentials: map[string]fleet.Credential{}}, defaults: c.Defaults}
 	for _, cred := range c.Creds {
@@ -117,7 +116,7 @@ func (im *importer) note(format string, args ...any) {
 	im.notices = append(im.notices, fleet.Clean(fmt.Sprintf(format, args...)))
 }
 
-// registry returns the registry of an address, added when it is new.
+// registry returns the registry with the given address, adding it if needed.
 func (im *importer) registry(address string) *fleet.Registry {
 	address = strings.ToLower(address)
 	if address == "index.docker.io" || address == hubHost || address == hubServer {
@@ -133,7 +132,7 @@ func (im *importer) registry(address string) *fleet.Registry {
 	return &im.fleet.Registries[len(im.fleet.Registries)-1]
 }
 
-// fromEnv is how regsync takes a value from the environment.
+// fromEnv matches regsync's template for an environment variable.
 var fromEnv = regexp.MustCompile(`^\{\{ *env +"([A-Za-z_][A-Za-z0-9_]*)" *\}\}$`)
 
 func templated(s string) bool { return strings.Contains(s, "{{") }
@@ -148,7 +147,7 @@ func (im *importer) cred(c regsyncCred) {
 	if c.RegCert != "" && !strings.Contains(c.RegCert, "-----BEGIN") {
 		r.CA = c.RegCert
 	} else if c.RegCert != "" {
-		im.note("registry %s: its certificate is written in the file; save it and name that file as ca", r.Name)
+		im.note("registry %s: its certificate is inline; save it to a file and set ca to its path", r.Name)
 	}
 	r.Rate = int(c.ReqPerSec)
 	if c.ReqConcurrent > 0 {
@@ -162,21 +161,21 @@ func (im *importer) cred(c regsyncCred) {
 		r.Credential = r.Name
 		im.fleet.Credentials[r.Name] = fleet.Credential{Name: r.Name, Username: c.User, Password: fleet.Secret{Env: m[1]}}
 	case c.Pass != "" || c.Token != "" || templated(c.User):
-		im.note("registry %s: its password is written in the file and was not taken over; use docker login, or a credential with env, file or command", r.Name)
+		im.note("registry %s: its password is in the file and was not copied; use docker login, or a credential with env, file or command", r.Name)
 	case c.CredHelper != "":
-		im.note("registry %s: name the helper %s in Docker's config.json (credHelpers); it is asked from there", r.Name, c.CredHelper)
+		im.note("registry %s: add the helper %s to credHelpers in Docker's config.json", r.Name, c.CredHelper)
 	}
 }
 
-// entry takes over one entry of the list.
+// entry imports one sync entry.
 func (im *importer) entry(n int, e regsyncEntry) {
 	where := fmt.Sprintf("sync %d (%s)", n, e.Source)
 	switch {
 	case templated(e.Source) || templated(e.Target):
-		im.note("%s: templates have no counterpart; add it by hand", where)
+		im.note("%s: templates are not supported; add it by hand", where)
 		return
 	case strings.Contains(e.Source, "://") || strings.Contains(e.Target, "://"):
-		im.note("%s: only registries can be kept in sync, not directories", where)
+		im.note("%s: only registries can be synced, not directories", where)
 		return
 	}
 	s := fleet.Sync{Name: fmt.Sprintf("sync-%d", n), Referrers: true}
@@ -199,12 +198,12 @@ func (im *importer) entry(n int, e regsyncEntry) {
 		}
 		s.Tags = im.tags(where, e)
 	default:
-		im.note("%s: the type %q is not known", where, e.Type)
+		im.note("%s: type %q is not supported", where, e.Type)
 		return
 	}
 	if e.Type == "image" {
 		if fromTag = cmp.Or(fromTag, "latest"); fromTag != cmp.Or(toTag, "latest") {
-			im.note("%s: a tag cannot get another name in a sync; copy it by hand", where)
+			im.note("%s: a sync cannot rename a tag; copy it by hand", where)
 			return
 		}
 		s.Tags = []string{fromTag}
@@ -218,8 +217,8 @@ func (im *importer) entry(n int, e regsyncEntry) {
 	im.fleet.Syncs = append(im.fleet.Syncs, s)
 }
 
-// tags joins the filters of an entry. Several sets are alternatives, and what one
-// of them leaves out may be in another, which has no counterpart.
+// tags merges an entry's filters. In regsync, one tag set may include what another excludes;
+// that cannot be expressed here.
 func (im *importer) tags(where string, e regsyncEntry) []string {
 	var out, not []string
 	for _, set := range append([]regsyncFilter{e.Tags}, e.TagSets...) {
@@ -234,16 +233,16 @@ func (im *importer) tags(where string, e regsyncEntry) []string {
 		}
 	}
 	if len(e.TagSets) > 0 && not != nil {
-		im.note("%s: what one of its tagSets leaves out is left out of all of them", where)
+		im.note("%s: tags that one tagSet excludes are excluded from all", where)
 	}
 	return append(out, not...)
 }
 
-// wholeName is a regular expression that is a plain name.
+// wholeName matches a regular expression that is just a literal name.
 var wholeName = regexp.MustCompile(`^[A-Za-z0-9_/-]+$`)
 
-// expressions says a filter in patterns of ours: regular expressions that match a
-// whole name, and ranges of versions.
+// expressions converts a filter to our patterns: anchored regular expressions and version
+// ranges.
 func expressions(f regsyncFilter) (out []string) {
 	write := func(re string) string {
 		if wholeName.MatchString(re) {
@@ -261,7 +260,7 @@ func expressions(f regsyncFilter) (out []string) {
 	return out
 }
 
-// rest takes over what every type of entry has.
+// rest imports the settings common to all entry types.
 func (im *importer) rest(where string, e regsyncEntry, s *fleet.Sync) {
 	own, d := e.Common, im.defaults
 	if own.Interval == "" && own.Schedule == "" {
@@ -278,10 +277,10 @@ func (im *importer) rest(where string, e regsyncEntry, s *fleet.Sync) {
 		there bool
 		what  string
 	}{
-		{cmp.Or(own.Platform, d.Platform) != "", "platform would replace the image by a part of it, under another digest; the whole image is kept in sync"},
-		{cmp.Or(own.Backup, d.Backup) != "", "backups of tags that change have no counterpart"},
-		{len(own.MediaTypes)+len(d.MediaTypes) > 0, "mediaTypes have no counterpart; everything is kept in sync"},
-		{len(e.Hooks) > 0, "hooks have no counterpart"},
+		{cmp.Or(own.Platform, d.Platform) != "", "platform is ignored: it would change the digest, so the whole image is synced"},
+		{cmp.Or(own.Backup, d.Backup) != "", "backups of changed tags are not supported"},
+		{len(own.MediaTypes)+len(d.MediaTypes) > 0, "mediaTypes are not supported; everything is synced"},
+		{len(e.Hooks) > 0, "hooks are not supported"},
 	} {
 		if left.there {
 			im.note("%s: %s", where, left.what)
@@ -293,22 +292,22 @@ func (im *importer) when(where, interval, schedule string, s *fleet.Sync) {
 	if interval != "" {
 		t, err := time.ParseDuration(interval)
 		if err != nil || t < time.Minute || t > 31*24*time.Hour {
-			im.note("%s: an interval of %s is not between 1m and 744h", where, interval)
+			im.note("%s: interval %s is not between 1m and 744h", where, interval)
 		} else {
 			s.Every = t
 		}
 	}
 	if schedule != "" && s.Every == 0 {
 		if _, err := cron.Parse(schedule); err != nil {
-			im.note("%s: the schedule %q: %v", where, schedule, err)
+			im.note("%s: schedule %q: %v", where, schedule, err)
 		} else {
 			s.Schedule = schedule
 		}
 	}
 }
 
-// splitReference takes "host:port/team/web:1.9.2" apart; without a host it is
-// Docker Hub's.
+// splitReference splits a reference such as "host:port/team/web:1.9.2". The host defaults to
+// Docker Hub.
 func splitReference(s string, registry bool) (host, repository, tag string) {
 	if registry {
 		host, repository, _ = strings.Cut(s, "/")

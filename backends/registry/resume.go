@@ -8,25 +8,25 @@ import (
 	"strings"
 )
 
-// upload is what is known of a blob's upload that broke off. Many registries keep what
-// they got (distribution specification, "Resuming an Upload"): the next attempt asks how
-// much that is and sends the rest. The library begins each attempt anew, so this is done
-// beneath it.
+// upload is the state of an interrupted blob upload. Many registries keep the bytes they
+// received (distribution specification, "Resuming an Upload"), so the next attempt asks for
+// the offset and sends the rest. The library always starts over, so this is done in the
+// transport.
 type upload struct {
 	size int64
-	at   *url.URL // where to ask; nil: nothing to go on with
-	from int64    // bytes that the registry has when an attempt begins
+	at   *url.URL // the upload's URL; nil if there is nothing to resume
+	from int64    // bytes the registry has at the start of an attempt
 }
 
-// worthResuming is the size from which on a registry is asked what it has of a blob.
+// worthResuming is the minimum blob size for resuming an upload.
 const worthResuming = 256 << 10
 
-// sends says whether a request brings the blob's bytes, all of them in one go.
+// sends reports whether req uploads the whole blob in one request.
 func (u *upload) sends(req *http.Request) bool {
 	return u != nil && u.size >= worthResuming && req.Method == http.MethodPut && req.ContentLength == u.size && strings.Contains(req.URL.Path, "/uploads/")
 }
 
-// broke keeps the place of an upload that ended with an error or an answer that may pass.
+// broke saves the upload's URL if it failed with a network error or a transient status.
 func (u *upload) broke(req *http.Request, resp *http.Response) {
 	if resp != nil && resp.StatusCode < 500 && resp.StatusCode != http.StatusRequestTimeout && resp.StatusCode != http.StatusTooManyRequests {
 		return
@@ -38,13 +38,13 @@ func (u *upload) broke(req *http.Request, resp *http.Response) {
 	u.at = &at
 }
 
-// goOn turns a request that sends a blob into one that sends what is missing of it, when
-// an earlier one broke off and the registry still has its part.
+// goOn rewrites an upload request to send only the missing bytes, if an earlier attempt was
+// interrupted and the registry kept its data.
 func (t *transport) goOn(req *http.Request, c *call) *http.Request {
 	u := c.upload
 	at := u.at
 	u.at, u.from = nil, 0
-	if at == nil || at.Host != req.URL.Host { // the login is for this host only
+	if at == nil || at.Host != req.URL.Host { // the credentials are only for this host
 		return req
 	}
 	ask := req.Clone(req.Context())
@@ -57,7 +57,7 @@ func (t *transport) goOn(req *http.Request, c *call) *http.Request {
 	resp.Body.Close()
 	_, end, _ := strings.Cut(resp.Header.Get("Range"), "-")
 	last, err := strconv.ParseInt(end, 10, 64)
-	// "0-0" is how registries say that there is nothing yet.
+	// Registries use "0-0" to mean that nothing was received.
 	if err != nil || resp.StatusCode >= 300 || last <= 0 || last >= u.size {
 		return req
 	}
@@ -78,9 +78,9 @@ func (t *transport) goOn(req *http.Request, c *call) *http.Request {
 	return rest
 }
 
-// partly makes the answer to a read that began at c.from look like that of a whole one,
-// which is all that the library takes. What stays in c.from has to be skipped: the
-// registry sends from the start nevertheless.
+// partly disguises a partial response starting at c.from as a full one, which is all the
+// library accepts. If the registry ignored the range, c.from stays set and the caller must
+// skip that many bytes.
 func partly(resp *http.Response, body *download, c *call) {
 	if resp.StatusCode == http.StatusPartialContent && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", c.from)) {
 		resp.StatusCode = http.StatusOK

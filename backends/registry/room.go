@@ -19,9 +19,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Refused asks which repositories of the target, that have nothing yet, would take no
-// upload: some registries make none by themselves. It begins an upload of each and
-// cancels it.
+// Refused returns an error for each of the given empty target repositories that would reject
+// an upload; some registries do not create repositories on demand. It tests each by starting
+// an upload and cancelling it.
 func (s *Sync) Refused(ctx context.Context, repositories []string) map[string]error {
 	out := map[string]error{}
 	var mu sync.Mutex
@@ -37,13 +37,13 @@ func (s *Sync) Refused(ctx context.Context, repositories []string) map[string]er
 	return out
 }
 
-// takes begins an upload. The error is one that tells of the repository, or nil.
+// takes starts an upload. It returns only errors that are specific to the repository.
 func (r *Registry) takes(ctx context.Context, repository string) error {
 	ref := r.ref(repository, "")
 	nobodys := descriptor.Descriptor{Size: 1}
 	nobodys.Digest = nobodys.DigestAlgo().FromString(rand.Text())
 	c := reading(nil)
-	c.bare = true // some registries refuse a mount where they take an upload
+	c.bare = true // some registries refuse mounts but accept uploads
 	err := r.do(ctx, "write to "+repository, c, func(ctx context.Context, rc *regclient.RegClient) error {
 		err := rc.BlobMount(ctx, ref, ref, nobodys)
 		if errors.Is(err, errs.ErrMountReturnedLocation) {
@@ -66,38 +66,38 @@ func (r *Registry) takes(ctx context.Context, repository string) error {
 	case Forbidden, NoLogin:
 		return err
 	}
-	return nil // whatever it is will show, and may have passed by then
+	return nil // any other error is transient or will surface during the copy
 }
 
-// LacksProject says that a registry is a Harbor without the project of a repository,
-// which CreateProject makes.
+// LacksProject reports whether err comes from a Harbor registry that lacks the repository's
+// project. CreateProject fixes that.
 func LacksProject(err error) bool {
 	var r *refusal
 	return errors.As(err, &r) && r.project
 }
 
-// Project is the project that Harbor keeps a repository in.
+// Project returns the Harbor project that a repository belongs to.
 func Project(repository string) string {
 	project, _, _ := strings.Cut(repository, "/")
 	return project
 }
 
-// HasProject asks a Harbor for a project.
+// HasProject reports whether a Harbor registry has a project.
 func (r *Registry) HasProject(ctx context.Context, project string) (bool, error) {
-	err := r.harbor(ctx, "look for project "+project, http.MethodHead, "?project_name="+project, nil)
+	err := r.harbor(ctx, "check for project "+project, http.MethodHead, "?project_name="+project, nil)
 	if IsMissing(err) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// CreateProject makes a private project at a Harbor.
+// CreateProject creates a private project in a Harbor registry.
 func (r *Registry) CreateProject(ctx context.Context, project string) error {
 	return r.harbor(ctx, "create project "+project, http.MethodPost, "",
 		map[string]any{"project_name": project, "metadata": map[string]string{"public": "false"}})
 }
 
-// harbor sends a request to Harbor's own API, with the login of the registry.
+// harbor sends a request to Harbor's own API, using the registry's login.
 func (r *Registry) harbor(ctx context.Context, op, method, query string, body any) error {
 	c := reading(nil)
 	return r.do(ctx, op, c, func(ctx context.Context, _ *regclient.RegClient) error {
@@ -132,7 +132,7 @@ func (r *Registry) harbor(ctx context.Context, op, method, query string, body an
 		}
 		resp.Body.Close()
 		if resp.StatusCode >= 300 {
-			return fmt.Errorf("it answered %s", resp.Status)
+			return fmt.Errorf("unexpected status %s", resp.Status)
 		}
 		return nil
 	})

@@ -8,29 +8,27 @@ import (
 	"github.com/regclient/regclient/types/mediatype"
 )
 
-// Sister is another repository of the target that may have blobs in common with
-// what is copied: its name there, its name at the source, and the digests of
-// images that both sides have.
+// Sister is another target repository that may share blobs with the image being copied. It
+// holds the repository's name on each side and the digests of images that both sides have.
 type Sister struct {
 	Repository, Source string
 	Digests            []string
 }
 
-// sisters knows which repository of the target has a blob: from manifests that
-// were copied, and, once something large is to be sent, from those of images that
-// other repositories have on both sides. They are read at the source, which has
-// the same ones and costs the line nothing.
+// sisters tracks which target repository has each blob. It learns from copied manifests and,
+// once a large blob needs uploading, from the manifests of the sisters' images. Those are
+// read from the source, which has identical copies, to spare the link to the target.
 type sisters struct {
 	from *Registry
 
 	mu     sync.Mutex
-	where  map[string]string // blob to repository of the target
+	where  map[string]string // target repository, by blob digest
 	unread []Sister
-	read   chan struct{} // closed when unread was read; nil before somebody began
+	read   chan struct{} // closed once unread has been read; nil until reading starts
 }
 
 const (
-	worthReading  = 1 << 20 // bytes to send from which on reading manifests pays
+	worthReading  = 1 << 20 // minimum blob size that justifies reading manifests
 	maxSisterRead = 2000    // manifests
 	sistersAtOnce = 8
 )
@@ -47,7 +45,7 @@ func (s *sisters) learn(repository string, blobs ...string) {
 	}
 }
 
-// has says whether a repository of the target is known to have the blob.
+// has reports whether a target repository is known to have the blob.
 func (s *sisters) has(blob, repository string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +58,7 @@ func (s *sisters) forget(blob string) {
 	delete(s.where, blob)
 }
 
-// find returns a repository other than this one that has the blob, "" when none is known.
+// find returns another repository that has the blob, or "" if none is known.
 func (s *sisters) find(ctx context.Context, blob string, size int64, repository string, stats *Stats) string {
 	s.mu.Lock()
 	where := s.where[blob]
@@ -91,7 +89,7 @@ func (s *sisters) find(ctx context.Context, blob string, size int64, repository 
 	return where
 }
 
-// readAll reads the sisters' manifests. What cannot be read is no sister.
+// readAll reads the sisters' manifests, ignoring any that fail.
 func (s *sisters) readAll(ctx context.Context, all []Sister, stats *Stats) {
 	type job struct {
 		Sister

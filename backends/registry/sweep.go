@@ -12,33 +12,33 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Limits of looking at a sync.
+// Limits on a sweep.
 const (
-	lookLimit = 15 * time.Second // one HEAD, the wait for its turn included
-	listLimit = 60 * time.Second // one listing, all of its pages
-	inARow    = 3                // failures of a whole registry until a look is given up
+	lookLimit = 15 * time.Second // for one HEAD request, including time in the queue
+	listLimit = 60 * time.Second // for all the pages of one listing
+	inARow    = 3                // consecutive registry-wide failures that abort a sweep
 )
 
-// sweep is one look at a sync.
+// A sweep is one comparison of a sync's registries.
 type sweep struct {
 	*Sync
 	stats    Stats
 	from, to side
-	slots    chan struct{} // one per goroutine that waits for an answer
+	slots    chan struct{} // limits the goroutines waiting for responses
 }
 
-// side counts the failures of one registry, to tell one that is down from a tag
-// that cannot be read.
+// side counts one registry's failures, to distinguish an outage from a single unreadable
+// tag.
 type side struct {
 	*Registry
 	mu     sync.Mutex
 	good   int
-	row    int // failures since the last good answer
+	row    int // consecutive failures
 	gaveUp error
 }
 
-// judge books the end of a request. Its error is set once the registry as a whole
-// does not answer: then there is no point in going on.
+// judge records the result of a request. It returns an error once the whole registry appears
+// to be down, in which case the sweep should stop.
 func (s *side) judge(err error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,9 +59,9 @@ func (s *side) judge(err error) error {
 	return s.gaveUp
 }
 
-// look compares the repositories of the source that the sync picks, and only picks
-// unless it is nil, and hands each to found as soon as it is done, from several
-// goroutines. An error means that one of the registries as a whole could not be read.
+// look compares the sync's repositories, filtered by only if it is not nil. It calls found
+// with each result, possibly concurrently. An error means that a whole registry is
+// unreadable.
 func (s *Sync) look(ctx context.Context, only func(repository string) bool, found func(*Repository)) (requests int, err error) {
 	w := s.sweep()
 	names, err := w.names(ctx)
@@ -74,7 +74,7 @@ func (s *Sync) look(ctx context.Context, only func(repository string) bool, foun
 	return w.run(ctx, names, found)
 }
 
-// lookAt is look for repositories that are known.
+// lookAt is like look, for the named repositories.
 func (s *Sync) lookAt(ctx context.Context, names []string, found func(*Repository)) (requests int, err error) {
 	return s.sweep().run(ctx, names, found)
 }
@@ -105,7 +105,7 @@ func (w *sweep) run(ctx context.Context, names []string, found func(*Repository)
 
 const repositoriesAtOnce = 8
 
-// each calls f for 0 to n-1, so many at a time, and waits for all.
+// each calls f for 0 through n-1, atOnce at a time, and waits for all calls to return.
 func each(n, atOnce int, f func(int)) {
 	var wg sync.WaitGroup
 	next := make(chan int)
@@ -125,11 +125,11 @@ func each(n, atOnce int, f func(int)) {
 	wg.Wait()
 }
 
-// both runs two functions side by side.
+// both runs two functions concurrently.
 func both(f, g func()) { each(2, 2, func(i int) { []func(){f, g}[i]() }) }
 
-// names lists the repositories of the source that the sync picks, as its patterns
-// or the registries name them. Those that only the target still has are among them.
+// names returns the source names of the sync's repositories, from its patterns or from the
+// catalogs. It includes repositories that exist only on the target.
 func (w *sweep) names(ctx context.Context) ([]string, error) {
 	if exact, ok := w.repositories.Exact(); ok {
 		exact = slices.Clone(exact)
@@ -141,7 +141,7 @@ func (w *sweep) names(ctx context.Context) ([]string, error) {
 	var source, target []string
 	var err error
 	both(func() { source, err = w.from.repositories(ctx, &w.stats) },
-		func() { target, _ = w.to.repositories(ctx, &w.stats) }) // only for what is too much there
+		func() { target, _ = w.to.repositories(ctx, &w.stats) }) // only needed to find extra repositories
 	if err != nil {
 		return nil, err
 	}
@@ -184,16 +184,16 @@ func (w *sweep) repository(ctx context.Context, name string) (*Repository, error
 	return r, nil
 }
 
-// listing is the tags that one side has. Without a list, every tag may be there.
+// listing is one side's tag list. Without a list, any tag may exist.
 type listing struct {
 	names []string
-	has   map[string]bool // nil: not known
+	has   map[string]bool // nil if unknown
 	err   error
 }
 
 func (l listing) may(tag string) bool { return l.has == nil || l.has[tag] }
 
-// lists lists the tags of both sides, unless the sync names them all.
+// lists lists the tags on both sides, unless the sync names its tags explicitly.
 func (w *sweep) lists(ctx context.Context, r *Repository) (source, target listing, err error) {
 	if exact, ok := w.tags.Exact(); ok {
 		return listing{names: exact}, listing{names: exact}, nil
@@ -219,16 +219,15 @@ func (w *sweep) list(ctx context.Context, s *side, repository string) (l listing
 		l.has[t] = true
 	}
 	if IsMissing(l.err) {
-		l.err = nil // a repository that is not there has no tags
+		l.err = nil // a missing repository has no tags
 	}
 	return l
 }
 
-// belongings adds what belongs to the images that were found, such as signatures, and
-// what belongs to that in turn.
+// belongings recursively adds the signatures and other referrers of the images found.
 func (w *sweep) belongings(ctx context.Context, r *Repository, source, target listing) error {
 	if _, exact := w.tags.Exact(); exact && slices.ContainsFunc(r.Tags, func(t Tag) bool { return t.State == Equal }) {
-		source = w.list(ctx, &w.from, r.Name) // of an image that is to be copied they are found then
+		source = w.list(ctx, &w.from, r.Name) // images that need copying get their referrers during the copy
 	}
 	seen := map[string]bool{}
 	for found, depth := r.Tags, 0; len(found) > 0 && depth < maxDepth; depth++ {
@@ -240,8 +239,9 @@ func (w *sweep) belongings(ctx context.Context, r *Repository, source, target li
 		for i, list := range [][]string{source.names, target.names} {
 			for _, t := range list {
 				subject, kind, ok := digestTag(t)
-				// A target that keeps lists of referrers as tags has them whatever the source does.
-				// Without a choice of tags, those of images without a tag belong to the sync, too.
+				// Skip the target's referrers lists, which it may keep as tags even if the
+				// source does not. If the sync has no tag filter, include the referrers of
+				// untagged images too.
 				if ok && !seen[t] && (i == 0 || kind != "") && (subjects[subject] || i == 0 && w.spec.Tags == nil) {
 					seen[t] = true
 					names = append(names, t)
@@ -267,7 +267,7 @@ func (w *sweep) belongings(ctx context.Context, r *Repository, source, target li
 	return nil
 }
 
-// listsAll says that the target's list of referrers names all that the source's does.
+// listsAll reports whether the target's referrers list includes all of the source's entries.
 func (w *sweep) listsAll(ctx context.Context, repository, tag string) bool {
 	ctx, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
@@ -279,8 +279,8 @@ func (w *sweep) listsAll(ctx context.Context, repository, tag string) bool {
 	return err == nil && !slices.ContainsFunc(ours, func(d string) bool { return !slices.Contains(theirs, d) })
 }
 
-// referrers asks a source that can tell what refers to images that are there on both
-// sides. late is what the target lacks of it.
+// referrers uses the source's referrers API, if it has one, on the images that are equal on
+// both sides. late holds the referrers that the target lacks.
 func (w *sweep) referrers(ctx context.Context, r *Repository, images []Tag, asked map[string]bool) (late, there []Tag, err error) {
 	var subjects []string
 	for _, t := range images {
@@ -317,7 +317,7 @@ func (w *sweep) referrers(ctx context.Context, r *Repository, images []Tag, aske
 	return late, there, err
 }
 
-// heads compares tags by one HEAD per side that has them.
+// heads compares tags, with one HEAD request to each side that lists them.
 func (w *sweep) heads(ctx context.Context, r *Repository, tags []string, source, target listing) ([]Tag, error) {
 	slices.Sort(tags)
 	tags = slices.Compact(tags)
@@ -367,7 +367,7 @@ func (w *sweep) heads(ctx context.Context, r *Repository, tags []string, source,
 	return kept, nil
 }
 
-// head asks one side for one tag. down is set when the registry as a whole is.
+// head resolves one tag on one side. down is set if the whole registry is down.
 func (w *sweep) head(ctx context.Context, s *side, repository, tag string, l listing) (out seen, down error) {
 	if l.err != nil {
 		return seen{err: l.err}, nil
@@ -382,6 +382,6 @@ func (w *sweep) head(ctx context.Context, s *side, repository, tag string, l lis
 	if IsMissing(out.err) {
 		out = seen{}
 	}
-	out.digest = strings.Clone(out.digest) // not a part of a header
+	out.digest = strings.Clone(out.digest) // do not retain the response header
 	return out, down
 }

@@ -8,23 +8,23 @@ import (
 	"ringside/backends/fleet/match"
 )
 
-// Sync is one sync of the fleet: a watch.Source (with Refresh) that compares both
-// registries, and the copier between them.
+// Sync is one configured sync. It is a watch.Source, with Refresh, that compares the two
+// registries, and it provides the Copier between them.
 type Sync struct {
 	spec         fleet.Sync
 	from, to     *Registry
 	repositories match.Patterns
 	tags         match.Patterns
-	refresh      chan struct{} // a token: look at everything now
-	wake         chan struct{} // a token: touched has changed
+	refresh      chan struct{} // signals: run a full sweep now
+	wake         chan struct{} // signals: touched has changed
 	activity     *activity
 
 	mu      sync.Mutex
-	touched map[string]bool // repositories to look at now
+	touched map[string]bool // repositories to recheck now
 	latest  *Facts          // as last reported
 }
 
-// NewSync joins a sync with its registries.
+// NewSync returns a Sync between two registries.
 func NewSync(spec fleet.Sync, from, to *Registry) (*Sync, error) {
 	s := &Sync{spec: spec, from: from, to: to, refresh: make(chan struct{}, 1), wake: make(chan struct{}, 1), touched: map[string]bool{}}
 	s.activity = newActivity(spec.Name)
@@ -38,23 +38,23 @@ func NewSync(spec fleet.Sync, from, to *Registry) (*Sync, error) {
 	return s, nil
 }
 
-// Spec returns the sync as the fleet names it.
+// Spec returns the sync's configuration.
 func (s *Sync) Spec() fleet.Sync { return s.spec }
 
-// From is the registry the images come from.
+// From returns the source registry.
 func (s *Sync) From() *Registry { return s.from }
 
-// To is the registry they go to.
+// To returns the target registry.
 func (s *Sync) To() *Registry { return s.to }
 
-// Name is the name of the source: "registry/tyo-sha".
+// Name returns the watch source name, such as "registry/tyo-sha".
 func (s *Sync) Name() string { return "registry/" + s.spec.Name }
 
-// Refresh asks for a look at everything now.
+// Refresh requests an immediate full sweep.
 func (s *Sync) Refresh() { poke(s.refresh) }
 
-// Touched asks for a look at one repository of the source now, after something
-// was done to it.
+// Touched requests an immediate recheck of a repository after a change to it. It takes the
+// source name.
 func (s *Sync) Touched(repository string) {
 	s.mu.Lock()
 	s.touched[repository] = true
@@ -69,12 +69,12 @@ func poke(c chan struct{}) {
 	}
 }
 
-// Picks says whether a repository and tag of the source belong to the sync.
+// Picks reports whether a source repository and tag belong to the sync.
 func (s *Sync) Picks(repository, tag string) bool {
 	return s.repositories.Match(repository) && s.tags.Match(tag)
 }
 
-// Set is the registries and syncs of a fleet, by name.
+// Set holds a fleet's registries and syncs by name.
 type Set struct {
 	registries []*Registry
 	syncs      []*Sync
@@ -82,9 +82,8 @@ type Set struct {
 	syncByName map[string]*Sync
 }
 
-// NewSet prepares the registries and syncs of a fleet; nothing is opened before
-// the first call. A sync whose registries the fleet lacks is an error, which a
-// configuration that was read cannot have.
+// NewSet returns the registries and syncs of f. It does not open any connections. It fails
+// if a sync names an unknown registry, which cannot happen with a validated configuration.
 func NewSet(f *fleet.Fleet) (*Set, error) {
 	s := &Set{byName: map[string]*Registry{}, syncByName: map[string]*Sync{}}
 	for _, spec := range f.Registries {
@@ -107,19 +106,19 @@ func NewSet(f *fleet.Fleet) (*Set, error) {
 	return s, nil
 }
 
-// Registry finds a registry by its name in the fleet.
+// Registry returns the registry with the given name.
 func (s *Set) Registry(name string) (*Registry, bool) { r, ok := s.byName[name]; return r, ok }
 
-// Sync finds a sync by its name in the fleet.
+// Sync returns the sync with the given name.
 func (s *Set) Sync(name string) (*Sync, bool) { y, ok := s.syncByName[name]; return y, ok }
 
-// Registries returns the registries in the order of the fleet.
+// Registries returns the registries in configuration order.
 func (s *Set) Registries() []*Registry { return s.registries }
 
-// Syncs returns the syncs in the order of the fleet.
+// Syncs returns the syncs in configuration order.
 func (s *Set) Syncs() []*Sync { return s.syncs }
 
-// Close drops idle connections.
+// Close closes idle connections.
 func (s *Set) Close() error {
 	for _, r := range s.registries {
 		r.Close()

@@ -23,29 +23,29 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Limits of talking to a registry.
+// Limits on requests to a registry.
 const (
 	dialLimit    = 10 * time.Second
-	answerLimit  = 20 * time.Second // for a request without a body, the wait for its turn not included
-	storeLimit   = 5 * time.Minute  // from the last byte of a body to the answer: a registry checks the digest of a large blob meanwhile
-	maxDocument  = 32 << 20         // bytes of anything that is no blob
-	maxReplay    = 8 << 20          // bytes of a body that is kept so that it can be sent again
-	maxRetries   = 4                // of one request that failed for a passing reason
-	longestAsked = 10 * time.Minute // a longer Retry-After is taken for this
+	answerLimit  = 20 * time.Second // for a request without a body, excluding time in the queue
+	storeLimit   = 5 * time.Minute  // from the end of a body to the response; verifying a large blob is slow
+	maxDocument  = 32 << 20         // bytes in any response other than a blob
+	maxReplay    = 8 << 20          // bytes of a request body buffered for retries
+	maxRetries   = 4                // per request, on transient errors
+	longestAsked = 10 * time.Minute // cap on Retry-After
 	nearLimit    = 5 * time.Millisecond
 	nearBuffer   = 256 << 10
 )
 
-// transport is the one way to a registry. It keeps to the registry's limits,
-// waits when it is asked to, sends again what can be sent again, goes on with
-// downloads that broke off, counts, and leaves its findings in the call.
+// transport carries all requests to a registry. It enforces the registry's limits, honours
+// Retry-After, retries replayable requests, resumes interrupted downloads, and records
+// statistics and failures in the call.
 type transport struct {
 	spec  fleet.Registry
 	base  *bound.Transport
-	slots chan struct{} // one per request that waits for its answer
+	slots chan struct{} // limits the requests awaiting a response
 	rate  *pace
 	gate  gate
-	basic atomic.Pointer[string] // an Authorization that was accepted
+	basic atomic.Pointer[string] // last accepted Basic Authorization header
 }
 
 func newTransport(spec fleet.Registry) (*transport, error) {
@@ -53,11 +53,11 @@ func newTransport(spec fleet.Registry) (*transport, error) {
 	if spec.CA != "" {
 		pem, err := fleet.ReadOwn(spec.CA)
 		if err != nil {
-			return nil, &reason{BadTLS, "its authority cannot be read: " + fleet.Clean(err.Error()), "check ca"}
+			return nil, &reason{BadTLS, "its CA file cannot be read: " + fleet.Clean(err.Error()), "check the ca setting"}
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, &reason{BadTLS, spec.CA + " holds no certificate", "check ca"}
+			return nil, &reason{BadTLS, spec.CA + " contains no certificate", "check the ca setting"}
 		}
 	}
 	concurrency := max(1, spec.Concurrency)
@@ -74,23 +74,23 @@ func newTransport(spec fleet.Registry) (*transport, error) {
 			DisableCompression:    true,
 			WriteBufferSize:       firstPart,
 			ReadBufferSize:        64 << 10,
-		}, bound.Rule{Kind: bound.Free}.Always), // receive knows blobs from documents
+		}, bound.Rule{Kind: bound.Free}.Always), // once and receive apply the size limits
 	}, nil
 }
 
-// RoundTrip sends a request, again when that can help, and returns an answer.
+// RoundTrip sends a request, retrying if that might help.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	c := callOf(req.Context())
 	if c.gaveUp() {
 		return nil, errGaveUp
 	}
 	if req.URL.Scheme != "https" && !t.spec.PlainHTTP {
-		err := &reason{BadTLS, "it sends us to an address without TLS", "is its realm or its storage set up with http://?"}
+		err := &reason{BadTLS, "it redirects to an address without TLS", "check whether its realm or storage URL uses http://"}
 		c.saw(attempt{err: err})
 		return nil, err
 	}
 	if u := c.upload; u != nil && u.at != nil && req.Method == http.MethodDelete {
-		return nil, errGaveUp // the library cancels an upload that we go on with
+		return nil, errGaveUp // stop the library from cancelling an upload we will resume
 	}
 	req = t.dress(req, c)
 	sends := c.upload.sends(req)
@@ -122,7 +122,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			return t.receive(resp, req, c), nil
 		}
 		if n == maxRetries && resp.StatusCode != http.StatusTooManyRequests {
-			c.giveUp() // or the library begins anew
+			c.giveUp() // otherwise the library would start over
 			return t.receive(resp, req, c), nil
 		}
 		if !c.mayWait(wait) {
@@ -136,15 +136,15 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
-// silentOrTold says that another attempt at once is of no use: nothing answered for
-// a long time, or we know better.
+// silentOrTold reports whether an immediate retry is pointless, because err is a timeout or
+// one of our own errors.
 func silentOrTold(err error) bool {
 	var r *reason
 	var n net.Error
 	return errors.As(err, &r) || errors.As(err, &n) && n.Timeout()
 }
 
-// dress adds to a request what the library does not know.
+// dress adds the parameters and headers that the library does not support.
 func (t *transport) dress(req *http.Request, c *call) *http.Request {
 	q := req.URL.Query()
 	mount := c.mount != "" && req.Method == http.MethodPost && q.Has("mount") && !q.Has("from")
@@ -173,23 +173,23 @@ func (t *transport) dress(req *http.Request, c *call) *http.Request {
 	return req
 }
 
-// dial connects. From a registry that is near, little is read ahead: bytes that
-// wait here for their turn at the target are lost when the program is killed. From
-// one that is far away they have to be on the way early.
+// dial connects to a registry. A nearby one gets a small read buffer, because bytes buffered
+// here are wasted if the program is killed. A distant one needs the default buffer to keep
+// the link full.
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	began := time.Now()
 	conn, err := (&net.Dialer{Timeout: dialLimit, KeepAlive: 15 * time.Second}).DialContext(ctx, network, address)
 	if tcp, ok := conn.(*net.TCPConn); ok && time.Since(began) < nearLimit {
-		_ = tcp.SetReadBuffer(nearBuffer) // it works without, too
+		_ = tcp.SetReadBuffer(nearBuffer) // best effort
 	}
 	return conn, err
 }
 
-// host is where the registry itself answers, which a token server need not be.
+// host returns the registry's own host. Its token server may be elsewhere.
 func (t *transport) host() string { return hostname(t.spec) }
 
-// replayable says whether a request can be sent again, and returns its body when
-// it was kept for that.
+// replayable reports whether a request can be resent, and returns its body if it had to be
+// buffered.
 func replayable(req *http.Request) (ok bool, body []byte, err error) {
 	switch {
 	case req.Body == nil || req.Body == http.NoBody:
@@ -202,13 +202,13 @@ func replayable(req *http.Request) (ok bool, body []byte, err error) {
 	return false, nil, nil
 }
 
-// once sends a request when the registry's limits let it pass.
+// once sends a request as soon as the registry's limits allow.
 func (t *transport) once(req *http.Request, c *call) (*http.Response, error) {
 	ctx := req.Context()
 	for left := t.gate.left(); left > 0; left = t.gate.left() {
-		left += rand.N(left/4 + time.Millisecond) // not all at the same moment
+		left += rand.N(left/4 + time.Millisecond) // jitter
 		if !c.mayWait(left) {
-			return nil, &reason{Limited, fmt.Sprintf("it asked to be left alone for another %v", left.Round(time.Second)), ""}
+			return nil, &reason{Limited, "rate limited for another " + fleet.Span(left), ""}
 		}
 		if err := sleep(ctx, left); err != nil {
 			return nil, err
@@ -237,7 +237,7 @@ func (t *transport) once(req *http.Request, c *call) (*http.Response, error) {
 	return resp, nil
 }
 
-// answer sends a request. One without a body has to be answered soon.
+// answer sends a request. Requests without a body time out after answerLimit.
 func (t *transport) answer(req *http.Request) (*http.Response, error) {
 	if req.Body != nil && req.Body != http.NoBody {
 		return t.base.RoundTrip(req)
@@ -249,7 +249,7 @@ func (t *transport) answer(req *http.Request) (*http.Response, error) {
 		if err == nil {
 			resp.Body.Close()
 		}
-		return nil, &reason{Silent, fmt.Sprintf("no answer from %s within %v", t.spec.Address, answerLimit), "is the host up, and the network?"}
+		return nil, &reason{Silent, fmt.Sprintf("no answer from %s within %s", t.spec.Address, fleet.Span(answerLimit)), "check the host and the network"}
 	}
 	if err != nil {
 		cancel()
@@ -259,7 +259,7 @@ func (t *transport) answer(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// ending frees what a request holds when its body is closed.
+// ending cancels a request's context when its body is closed.
 type ending struct {
 	io.ReadCloser
 	cancel context.CancelFunc
@@ -270,18 +270,18 @@ func (e *ending) Close() error {
 	return e.ReadCloser.Close()
 }
 
-// judge says whether an answer is worth another attempt, and after how long.
+// judge reports whether to retry after resp, and how long to wait first.
 func (t *transport) judge(resp *http.Response, c *call, back *retry.Backoff) (wait time.Duration, again bool) {
 	a := attempt{status: resp.StatusCode}
 	if a.status < 400 || resp.Request != nil && resp.Request.Method == http.MethodDelete && strings.Contains(resp.Request.URL.Path, "/uploads/") {
-		return 0, false // and what failed before is still what matters
+		return 0, false // keep the earlier failure, if any
 	}
 	c.listsReferrers(resp)
 	a.codes, a.says = said(resp)
 	a.wait = retryAfter(resp.Header.Get("Retry-After"))
 	c.saw(a)
 	if slices.Contains(a.codes, partUnknown) {
-		return 0, false // docker-registry answers 500, and will again
+		return 0, false // docker-registry returns 500 for this, but it is permanent
 	}
 	switch a.status {
 	case http.StatusTooManyRequests:
@@ -299,8 +299,8 @@ func (t *transport) judge(resp *http.Response, c *call, back *retry.Backoff) (wa
 	return 0, false
 }
 
-// said reads the registry's own explanation and its codes off an error answer and leaves
-// the body readable: the first message that says something, clean, on one line.
+// said extracts the error codes and the first useful message from an error response, leaving
+// the body readable. The message is sanitized to a single line.
 func said(resp *http.Response) (codes []string, message string) {
 	body := bound.Start(resp.Body, 64<<10)
 	resp.Body.Close()
@@ -335,8 +335,7 @@ func said(resp *http.Response) (codes []string, message string) {
 	return codes, message
 }
 
-// retryAfter reads the header of that name: seconds, or a date (RFC 9110 section
-// 10.2.3).
+// retryAfter parses a Retry-After header: seconds or a date (RFC 9110, section 10.2.3).
 func retryAfter(s string) time.Duration {
 	if s == "" {
 		return 0
@@ -350,12 +349,12 @@ func retryAfter(s string) time.Duration {
 	return min(max(d, 0), longestAsked)
 }
 
-// receive prepares an answer's body: documents are bounded, blobs go on after a
-// broken connection.
+// receive wraps a response body: documents get a size limit, and blobs resume after a broken
+// connection.
 func (t *transport) receive(resp *http.Response, req *http.Request, c *call) *http.Response {
-	resp.Header.Del("Retry-After") // was obeyed; the library would wait once more
+	resp.Header.Del("Retry-After") // already honoured; the library would wait again
 	if c.subject != "" && req.Method == http.MethodPut && resp.StatusCode < 300 {
-		resp.Header.Set("OCI-Subject", c.subject) // or the library adds to the list, too
+		resp.Header.Set("OCI-Subject", c.subject) // otherwise the library would update the list too
 	}
 	switch {
 	case isBlob(req, resp):
@@ -367,24 +366,24 @@ func (t *transport) receive(resp *http.Response, req *http.Request, c *call) *ht
 	case req.Method != http.MethodHead:
 		list := strings.HasSuffix(req.URL.Path, "/tags/list")
 		if list {
-			c.mayKeep(pageCost) // the body's end finds out
+			c.mayKeep(pageCost) // Read enforces the limit
 		}
 		resp.Body = &document{resp.Body, c, list}
 	}
 	return resp
 }
 
-// isBlob recognises the content of a blob, which is as long as it says.
+// isBlob reports whether resp is a blob's content with a known length.
 func isBlob(req *http.Request, resp *http.Response) bool {
 	return req.Method == http.MethodGet && resp.StatusCode < 300 && resp.ContentLength > 0 && asksBlob(req)
 }
 
-// asksBlob recognises a blob at the registry, or where it sent us for its content.
+// asksBlob reports whether req fetches a blob, directly or through a redirect.
 func asksBlob(req *http.Request) bool {
 	return strings.Contains(req.URL.Path, "/blobs/sha") || req.Response != nil && asksBlob(first(req))
 }
 
-// first is the request that redirects began with.
+// first returns the original request in a chain of redirects.
 func first(req *http.Request) *http.Request {
 	for req.Response != nil && req.Response.Request != nil && req.Response.Request != req {
 		req = req.Response.Request
@@ -394,11 +393,11 @@ func first(req *http.Request) *http.Request {
 	return &r
 }
 
-// document is a body that has to fit into memory.
+// document is a response body that must fit in memory.
 type document struct {
 	io.ReadCloser
 	call *call
-	list bool // a page of a list, of which the library keeps all
+	list bool // a page of a list; the library retains every page
 }
 
 func (d *document) Read(p []byte) (int, error) {
@@ -410,14 +409,14 @@ func (d *document) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// download is a blob's body. When the connection breaks, it asks for the rest.
+// download is a blob's body. If the connection breaks, it requests the rest.
 type download struct {
 	io.ReadCloser
 	t         *transport
 	req       *http.Request
 	call      *call
 	at, left  int64
-	fruitless int // attempts in a row that brought nothing
+	fruitless int // consecutive attempts that yielded no data
 	back      retry.Backoff
 }
 
@@ -447,7 +446,7 @@ func (d *download) Read(p []byte) (int, error) {
 	return 0, nil
 }
 
-// resume opens the rest of the blob. Its error is why that failed.
+// resume requests the rest of the blob.
 func (d *download) resume(cause error) error {
 	d.ReadCloser.Close()
 	for ; d.fruitless < maxRetries; d.fruitless++ {
@@ -463,7 +462,7 @@ func (d *download) resume(cause error) error {
 		}
 		if resp.StatusCode == http.StatusPartialContent && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", d.at)) {
 			d.ReadCloser = resp.Body
-			d.fruitless++ // until it brings a byte
+			d.fruitless++ // reset by the first byte read
 			return nil
 		}
 		if _, again := d.t.judge(resp, d.call, &d.back); !again {
@@ -472,15 +471,15 @@ func (d *download) resume(cause error) error {
 		}
 		resp.Body.Close()
 	}
-	if errors.Is(cause, io.EOF) { // would pass for the end of the blob
+	if errors.Is(cause, io.EOF) { // would be mistaken for the end of the blob
 		cause = io.ErrUnexpectedEOF
 	}
 	return &brokenOff{cause}
 }
 
-// brokenOff is a download that ended early. The library would try again by itself
-// when it saw the cause.
+// brokenOff wraps the error from an interrupted download. Given the bare cause, the library
+// would retry on its own.
 type brokenOff struct{ cause error }
 
-func (b *brokenOff) Error() string { return "the download broke off: " + b.cause.Error() }
+func (b *brokenOff) Error() string { return "the download was interrupted: " + b.cause.Error() }
 func (b *brokenOff) Unwrap() error { return b.cause }

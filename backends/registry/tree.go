@@ -15,29 +15,29 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Bounds of one image, which is somebody else's data.
+// Limits on one image, which is untrusted input.
 const (
-	maxDepth     = 4    // indexes in indexes
-	maxManifests = 2000 // of one image, with what refers to it
+	maxDepth     = 4    // nested indexes
+	maxManifests = 2000 // per image, including referrers
 )
 
-// node is one manifest of an image, with what has to be there before it.
+// node is one of an image's manifests and its dependencies.
 type node struct {
 	digest   string
 	size     int64
 	manifest manifest.Manifest
 	children []*node
 	blobs    []descriptor.Descriptor
-	there    bool // the target has it, and so everything below it
+	there    bool // the target has it, and therefore its dependencies
 	odd      *particular
-	subject  string // what it refers to, when the list that names it is copied as well
+	subject  string // its subject, if its referrers list is also being copied
 
-	ready chan struct{} // closed when it was read
+	ready chan struct{} // closed once it has been read
 	err   error
 }
 
-// blobsOf lists the blobs that a manifest names. Those that have URLs may be kept
-// elsewhere (image specification: non-distributable layers).
+// blobsOf returns the blobs that a manifest references. Those with URLs may be stored
+// elsewhere (image specification, non-distributable layers).
 func blobsOf(m manifest.Manifest) []descriptor.Descriptor {
 	image, ok := m.(manifest.Imager)
 	if !ok {
@@ -51,16 +51,16 @@ func blobsOf(m manifest.Manifest) []descriptor.Descriptor {
 	return append(out, layers...)
 }
 
-// emptyBlob is the digest of nothing.
+// emptyBlob is the digest of empty content.
 const emptyBlob = "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
-// known completes what a manifest says of its blobs: of those with URLs the source need
-// not have any, and the oldest manifests name no sizes.
+// known fills in gaps in blob descriptors. It drops blobs with URLs that the source lacks,
+// and looks up the sizes that the oldest manifests omit.
 func (w *walk) known(ctx context.Context, blobs []descriptor.Descriptor) (out []descriptor.Descriptor, err error) {
 	for _, b := range blobs {
 		if len(b.URLs) > 0 || b.Size == 0 && b.Digest != emptyBlob {
 			elsewhere := len(b.URLs) > 0
-			b.URLs = nil // or the library asks there
+			b.URLs = nil // otherwise the library would follow them
 			size, err := w.from.blobSize(ctx, w.Repository, b, w.patient(&w.source))
 			if elsewhere && IsMissing(err) {
 				continue
@@ -75,9 +75,9 @@ func (w *walk) known(ctx context.Context, blobs []descriptor.Descriptor) (out []
 	return out, nil
 }
 
-// blobSize asks for the size of a blob.
+// blobSize returns the size of a blob.
 func (r *Registry) blobSize(ctx context.Context, repository string, b descriptor.Descriptor, c *call) (size int64, err error) {
-	err = r.do(ctx, "look for a blob of "+repository, c, func(ctx context.Context, rc *regclient.RegClient) error {
+	err = r.do(ctx, "check for a blob in "+repository, c, func(ctx context.Context, rc *regclient.RegClient) error {
 		rd, err := rc.BlobHead(ctx, r.ref(repository, ""), b)
 		if err == nil {
 			size = rd.GetDescriptor().Size
@@ -88,16 +88,16 @@ func (r *Registry) blobSize(ctx context.Context, repository string, b descriptor
 	return size, err
 }
 
-// walk reads an image's manifests at the source.
+// walk reads an image's manifests from the source.
 type walk struct {
 	*run
 	mu    sync.Mutex
 	nodes map[string]*node
-	given map[string]manifest.Manifest // that were read by their tag
+	given map[string]manifest.Manifest // manifests already fetched by tag
 }
 
-// asSeen reads the image by its tag, which tells whether that has moved on since its
-// digest was seen.
+// asSeen fetches the image by tag, which also detects whether the tag has moved since its
+// digest was read.
 func (w *walk) asSeen(ctx context.Context) error {
 	m, err := w.from.manifestOf(ctx, w.Repository, w.Tag, w.patient(&w.source))
 	if unlessMissing(err) != nil {
@@ -109,7 +109,7 @@ func (w *walk) asSeen(ctx context.Context) error {
 	return nil
 }
 
-// tagged reads what the source has under a tag that the target does not have.
+// tagged reads a source tag that the target lacks.
 func (w *walk) tagged(ctx context.Context, tag string) (*node, error) {
 	m, err := w.from.manifestOf(ctx, w.Repository, tag, w.patient(&w.source))
 	if err != nil {
@@ -122,12 +122,12 @@ func (w *walk) tagged(ctx context.Context, tag string) (*node, error) {
 	return w.node(ctx, digest, 1, true)
 }
 
-// node reads one manifest and everything below it. top says that the target is
-// known not to have this one.
+// node reads a manifest and everything it references. top means the target is known not to
+// have it.
 func (w *walk) node(ctx context.Context, digest string, depth int, top bool) (*node, error) {
 	w.mu.Lock()
 	n := w.nodes[digest]
-	if n != nil { // a digest cannot be below itself, so waiting ends
+	if n != nil { // digests cannot form a cycle, so this cannot deadlock
 		w.mu.Unlock()
 		select {
 		case <-n.ready:
@@ -145,12 +145,12 @@ func (w *walk) node(ctx context.Context, digest string, depth int, top bool) (*n
 	return n, n.err
 }
 
-// read fills a node in.
+// read fills in a node.
 func (w *walk) read(ctx context.Context, n *node, depth int, top, many bool) error {
 	digest := n.digest
 	if many || depth > maxDepth {
 		return w.from.fail("read "+name(w.Repository, digest), &call{},
-			&reason{Rejected, fmt.Sprintf("the image has more than %d manifests, or more than %d levels of them", maxManifests, maxDepth), ""})
+			&reason{Rejected, fmt.Sprintf("the image has more than %d manifests, or more than %d levels of nesting", maxManifests, maxDepth), ""})
 	}
 	if !top && w.copier.brought(w.TargetRepository, digest) {
 		n.there = true
@@ -174,7 +174,7 @@ func (w *walk) read(ctx context.Context, n *node, depth int, top, many bool) err
 		return err
 	}
 	if got := string(n.manifest.GetDescriptor().Digest); got != digest {
-		return w.from.fail("read "+name(w.Repository, digest), &call{}, &reason{Mismatch, "it answered with " + Short(got), ""})
+		return w.from.fail("read "+name(w.Repository, digest), &call{}, &reason{Mismatch, "got a different manifest: " + Short(got), ""})
 	}
 	n.size = n.manifest.GetDescriptor().Size
 	var err error
@@ -196,7 +196,7 @@ func (w *walk) read(ctx context.Context, n *node, depth int, top, many bool) err
 	return w.checkSizes(n)
 }
 
-// children reads what an index names.
+// children reads the entries of an index.
 func (w *walk) children(ctx context.Context, n *node, index manifest.Indexer, depth int) error {
 	entries, err := index.GetManifestList()
 	if err != nil {
@@ -209,7 +209,7 @@ func (w *walk) children(ctx context.Context, n *node, index manifest.Indexer, de
 			n.odd = partial
 		case isManifest(e.MediaType):
 			manifests = append(manifests, e)
-		default: // caches of builds keep their layers in an index
+		default: // build caches list their layers in an index
 			n.blobs = append(n.blobs, e)
 		}
 	}
@@ -229,27 +229,27 @@ func (w *walk) children(ctx context.Context, n *node, index manifest.Indexer, de
 	return nil
 }
 
-// particular is what a registry may refuse of a manifest, in words.
+// particular explains a feature of a manifest that a registry may reject.
 type particular struct{ why, hint string }
 
 var (
-	partial = &particular{"it takes images with all of their platforms only",
+	partial = &particular{"it only accepts images with all their platforms",
 		"remove platforms: from the sync; distribution 3 can allow it: validation.manifests.indexes.platforms"}
-	linked = &particular{"it takes no image of which a layer has URLs", "distribution can allow it: validation.manifests.urls.allow"}
-	old    = &particular{"it takes no image in the format of Docker before 1.10", "push the image again with a newer Docker"}
+	linked = &particular{"it does not accept images whose layers have URLs", "distribution can allow it: validation.manifests.urls.allow"}
+	old    = &particular{"it does not accept the image format of Docker before 1.10", "push the image again with a newer Docker"}
 )
 
-// refuses is the error of a registry that takes no such manifest.
+// refuses returns the error for a registry that rejects such a manifest.
 func (r *run) refuses(what string, p *particular, err error) error {
 	if p == partial {
-		r.to.whole.Store(true) // the next ones need not be sent
+		r.to.whole.Store(true) // fail later copies early
 	}
 	return &fleet.Error{Where: "registry " + r.to.spec.Name, Op: "write " + what, Trouble: Rejected, Why: p.why, Hint: p.hint, Err: err}
 }
 
 const manifestsAtOnce = 8
 
-// wanted says whether a platform is to be copied.
+// wanted reports whether a platform should be copied.
 func (w *walk) wanted(p *platform.Platform) bool {
 	if len(w.copier.options.Platforms) == 0 || p == nil {
 		return true
@@ -265,13 +265,13 @@ func (w *walk) wanted(p *platform.Platform) bool {
 func (w *walk) checkSizes(n *node) error {
 	for _, b := range n.blobs {
 		if b.Size < 0 || b.Digest.Validate() != nil {
-			return w.from.fail("read "+name(w.Repository, n.digest), &call{}, &reason{Rejected, "it names a blob without a proper digest or size", ""})
+			return w.from.fail("read "+name(w.Repository, n.digest), &call{}, &reason{Rejected, "it references a blob with an invalid digest or size", ""})
 		}
 	}
 	return nil
 }
 
-// targetHas asks the target for a manifest by digest.
+// targetHas reports whether the target has a manifest.
 func (r *run) targetHas(ctx context.Context, digest string) (bool, error) {
 	if r.copier.fresh[r.TargetRepository] {
 		return false, nil

@@ -13,11 +13,11 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Pace of watching.
+// Polling intervals.
 const (
 	sweepEvery   = time.Minute
-	sweepPerTime = 20          // requests a second that looking may cost on average; many tags are looked at less often
-	firstReports = time.Second // how often the first look, which may take long, tells how far it is
+	sweepPerTime = 20          // average request budget per second; large syncs are swept less often
+	firstReports = time.Second // progress interval during the first sweep, which may be slow
 )
 
 // Watch reports the sync as *Facts under Name, and its running transfers as
@@ -40,7 +40,7 @@ func (s *Sync) Watch(ctx context.Context, report func(fleet.Reading)) {
 			back.Reset()
 			slow.Reset()
 		case lasting(err):
-			wait = slow.Next() // a login that fails too often gets locked
+			wait = slow.Next() // repeated login failures can lock the account
 		default:
 			wait = back.Next()
 		}
@@ -50,7 +50,7 @@ func (s *Sync) Watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// lasting says that trying again soon will not help, or does harm.
+// lasting reports whether retrying soon would be useless or harmful.
 func lasting(err error) bool {
 	switch fleet.TroubleOf(err) {
 	case NoLogin, Forbidden, NoSecret, BadTLS, Limited, Unsupported:
@@ -59,16 +59,16 @@ func lasting(err error) bool {
 	return false
 }
 
-// watcher keeps what is known of a sync between looks.
+// watcher holds a sync's state between sweeps.
 type watcher struct {
 	*Sync
 	report func(fleet.Reading)
 	byName map[string]*Repository
 	facts  Facts
-	ever   bool // a full look worked
+	ever   bool // a full sweep has succeeded
 }
 
-// all looks at everything and says when to look again.
+// all runs a full sweep and returns the time until the next one.
 func (w *watcher) all(ctx context.Context) (next time.Duration, err error) {
 	began := time.Now()
 	var mu sync.Mutex
@@ -97,7 +97,7 @@ func (w *watcher) all(ctx context.Context) (next time.Duration, err error) {
 		}
 	}
 	next = max(sweepEvery, time.Duration(requests)*time.Second/sweepPerTime)
-	next += rand.N(next / 5) // two consoles need not look at the same moment
+	next += rand.N(next / 5) // jitter, so that consoles do not sweep in lockstep
 	w.ever = true
 	w.facts.Requests, w.facts.Swept = requests, time.Now()
 	w.facts.Next = w.facts.Swept.Add(next)
@@ -105,7 +105,7 @@ func (w *watcher) all(ctx context.Context) (next time.Duration, err error) {
 	return next, nil
 }
 
-// take stores a repository that was looked at.
+// take stores the result for one repository.
 func (w *watcher) take(r *Repository, now time.Time, first bool) {
 	var before []Tag
 	if old := w.byName[r.Name]; old != nil {
@@ -116,7 +116,7 @@ func (w *watcher) take(r *Repository, now time.Time, first bool) {
 	w.byName[r.Name] = r
 }
 
-// tell reports what is known.
+// tell reports the current facts.
 func (w *watcher) tell(began time.Time) {
 	f := w.facts
 	f.Sync, f.Environment = w.spec.Name, w.spec.Environment
@@ -143,8 +143,8 @@ func (r *Registry) side() Side {
 	return Side{Registry: r.spec.Name, Address: r.spec.Address, Site: r.spec.Site, Insecure: r.Insecure()}
 }
 
-// pause waits for the next full look. Meanwhile it looks at repositories that
-// were touched. It says whether to go on.
+// pause waits for the next full sweep, rechecking touched repositories in the meantime. It
+// reports whether to continue.
 func (w *watcher) pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -158,13 +158,13 @@ func (w *watcher) pause(ctx context.Context, d time.Duration) bool {
 			return true
 		case <-w.wake:
 			if !w.some(ctx) {
-				return ctx.Err() == nil // something is wrong: the full look tells what
+				return ctx.Err() == nil // a full sweep will report the error
 			}
 		}
 	}
 }
 
-// some looks at the repositories that were touched, and says whether that worked.
+// some rechecks the touched repositories and reports whether it succeeded.
 func (w *watcher) some(ctx context.Context) bool {
 	w.Sync.mu.Lock()
 	var names []string
@@ -191,10 +191,10 @@ func (w *watcher) some(ctx context.Context) bool {
 	return err == nil
 }
 
-// onceLimit bounds a single look at all tags of a sync.
+// onceLimit is the timeout for Read.
 const onceLimit = 5 * time.Minute
 
-// Read compares once and reports it as Watch does.
+// Read compares the registries once and reports the result as Watch does.
 func (s *Sync) Read(ctx context.Context, report func(fleet.Reading)) {
 	ctx, cancel := fleet.Within(ctx, onceLimit)
 	defer cancel()
@@ -209,12 +209,11 @@ func (s *Sync) Read(ctx context.Context, report func(fleet.Reading)) {
 	report(r)
 }
 
-// Compare looks at everything once and returns it, for who does not watch.
+// Compare compares all repositories once and returns the result.
 func (s *Sync) Compare(ctx context.Context) (*Facts, error) { return s.Look(ctx, nil) }
 
-// Look compares the repositories of the source that only picks, nil for all, now.
-// It changes nothing of what Watch knows. An error means that one of the registries
-// could not be read.
+// Look compares the source repositories selected by only, or all of them if only is nil. It
+// does not affect Watch. An error means that one of the registries is unreadable.
 func (s *Sync) Look(ctx context.Context, only func(repository string) bool) (*Facts, error) {
 	began := time.Now()
 	var mu sync.Mutex
@@ -237,7 +236,7 @@ func (s *Sync) Look(ctx context.Context, only func(repository string) bool) (*Fa
 	return f, nil
 }
 
-// Latest is what the running Watch last reported, nil before.
+// Latest returns the facts that Watch last reported, or nil if there are none yet.
 func (s *Sync) Latest() *Facts {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,8 +1,8 @@
-// Peers copies one image with another library, for a comparison in one run:
+// Peers copies one image using another library, for side-by-side benchmarks:
 //
 //	peers crane|regclient SOURCE TARGET
 //
-// It prints the seconds that the copy took, the start of the program not included.
+// It prints the duration of the copy in seconds, excluding program startup.
 package main
 
 import (
