@@ -1,5 +1,5 @@
-// Package labtest runs tests that wait for a lab, for other processes or for a screen
-// rather than for a processor.
+// Package labtest runs tests that mostly wait for a lab, another process or a screen, rather
+// than use the CPU.
 package labtest
 
 import (
@@ -7,11 +7,11 @@ import (
 	"testing"
 )
 
-// together is how many parallel tests of a package run at a time, unless -parallel says
-// otherwise. Go's own choice is the number of cores, and leaves them idle.
+// together is the default for -parallel. Go's default is the number of cores, which leaves
+// them idle in these tests.
 const together = "16"
 
-// Run runs the tests of a package from its TestMain and returns the exit code.
+// Run runs a package's tests from TestMain and returns the exit code.
 func Run(m *testing.M) int {
 	flag.Parse()
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {

@@ -52,16 +52,16 @@ func (r *Registry) blob(name, digest string) blob {
 	return r.library.find(digest)
 }
 
-// upload is a blob that is on its way in.
+// upload is a blob upload in progress.
 type upload struct {
 	name   string
 	sum    hash.Hash
-	body   bytes.Buffer // left empty when the content is known from elsewhere
+	body   bytes.Buffer // left empty if the library already has the content
 	size   int64
-	broken bool // a piece was cut, and the registry forgets such uploads
+	broken bool // a chunk was interrupted and Options.Forgets is set
 }
 
-// begin answers a request to upload, by a mount when it can.
+// begin starts an upload, or mounts the blob if it can.
 func (r *Registry) begin(w http.ResponseWriter, q *http.Request, name, _ string) {
 	digest, from := q.FormValue("mount"), q.FormValue("from")
 	if digest != "" && from != "" && !r.opts.NoMount && r.blob(from, digest) != nil {
@@ -82,8 +82,7 @@ func (r *Registry) begin(w http.ResponseWriter, q *http.Request, name, _ string)
 	r.at(w, id, u, http.StatusAccepted)
 }
 
-// at tells how far an upload is (distribution specification, "Pushing a blob in
-// chunks").
+// at writes an upload's progress (distribution specification, "Pushing a blob in chunks").
 func (r *Registry) at(w http.ResponseWriter, id string, u *upload, status int) {
 	h := w.Header()
 	h.Set("Location", fmt.Sprintf("/v2/%s/blobs/uploads/%s?at=%d", u.name, id, u.size))
@@ -92,7 +91,7 @@ func (r *Registry) at(w http.ResponseWriter, id string, u *upload, status int) {
 	w.WriteHeader(status)
 }
 
-// upload finds an upload, and answers 404 without one.
+// upload returns the upload with the given ID, or responds with 404 and returns nil.
 func (r *Registry) upload(w http.ResponseWriter, id string) *upload {
 	r.mu.Lock()
 	u := r.uploads[id]
@@ -129,7 +128,7 @@ func (r *Registry) patch(w http.ResponseWriter, q *http.Request, _, id string) {
 	r.at(w, id, u, http.StatusAccepted)
 }
 
-// receive takes a body in. It keeps the bytes only when they may be needed.
+// receive reads a request body into u. It stores the bytes only if keep is set.
 func (r *Registry) receive(u *upload, q *http.Request, keep bool) error {
 	buf := make([]byte, lineUnit)
 	for {

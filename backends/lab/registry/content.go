@@ -9,21 +9,21 @@ import (
 	"sync"
 )
 
-// blob is the content of a digest, wherever it comes from.
+// A blob is content that is either stored or generated.
 type blob interface {
 	size() int64
-	// open reads the content from an offset on.
+	// open returns a reader that starts at the given offset.
 	open(from int64) io.Reader
 }
 
-// stored is content that somebody sent.
+// stored is content that a client uploaded.
 type stored []byte
 
 func (s stored) size() int64               { return int64(len(s)) }
 func (s stored) open(from int64) io.Reader { return bytes.NewReader(s[from:]) }
 
-// generated is content that is computed when it is read: so many bytes of noise,
-// which no compression makes smaller, as those of a real layer.
+// generated is pseudorandom content computed on read. Like a real layer, it is
+// incompressible.
 type generated struct {
 	seed   uint64
 	length int64
@@ -43,7 +43,7 @@ func (n *noise) Read(p []byte) (int, error) {
 	}
 	p = p[:min(int64(len(p)), n.length-n.at)]
 	done := 0
-	for n.at%8 == 0 && len(p)-done >= 8 { // whole words, which is nearly all
+	for n.at%8 == 0 && len(p)-done >= 8 { // fast path for whole words
 		binary.LittleEndian.PutUint64(p[done:], mix(n.seed, uint64(n.at/8)))
 		done += 8
 		n.at += 8
@@ -58,7 +58,7 @@ func (n *noise) Read(p []byte) (int, error) {
 	return done, nil
 }
 
-// mix is SplitMix64's finisher, one 64-bit word of noise.
+// mix returns one pseudorandom 64-bit word, using the SplitMix64 finalizer.
 func mix(a, b uint64) uint64 {
 	x := a ^ (b+1)*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -71,14 +71,14 @@ func digestOf(b []byte) string {
 	return "sha256:" + hex.EncodeToString(h[:])
 }
 
-// seedOf makes a seed of words.
+// seedOf derives a seed from a string.
 func seedOf(words string) uint64 {
 	h := sha256.Sum256([]byte(words))
 	return binary.LittleEndian.Uint64(h[:])
 }
 
-// Library is the content that several registries share: what one of them has in
-// memory need not be there twice. It may be used from any goroutine.
+// Library holds blobs that several registries share, to save memory. It is safe for
+// concurrent use.
 type Library struct {
 	mu    sync.Mutex
 	blobs map[string]blob // by digest
@@ -101,7 +101,7 @@ func (l *Library) find(digest string) blob {
 	return l.blobs[digest]
 }
 
-// Layer is a layer made of noise. Layers of one name and size are one blob.
+// Layer is a generated layer. Layers with the same name and size are the same blob.
 type Layer struct {
 	Name string
 	Size int64
@@ -117,15 +117,15 @@ func (l *Library) layer(y Layer) string {
 	return digest
 }
 
-// DigestOf computes a layer's digest. Build looks it up where it is known.
+// DigestOf computes a layer's digest. Build uses a precomputed one if available.
 func DigestOf(y Layer) string { return generated{seedOf("layer " + y.Name), y.Size}.digest() }
 
-// Known is the digests that Build need not compute.
+// Known returns the precomputed layer digests.
 func Known() map[Layer]string { return digests }
 
-// digest reads the whole content.
+// digest hashes the whole content.
 func (g generated) digest() string {
 	h := sha256.New()
-	_, _ = io.Copy(h, g.open(0)) // neither side fails
+	_, _ = io.Copy(h, g.open(0)) // cannot fail
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
 }

@@ -5,15 +5,15 @@ import (
 	"sync"
 )
 
-// Counts is what a registry was asked for.
+// Counts holds a registry's request statistics.
 type Counts struct {
 	Requests map[string]int // by kind: "manifest HEAD", "blob GET", "upload POST", "mount", "tags", …
-	Up, Down int64          // bytes of bodies
-	Mounted  int            // mounts that were granted
-	Peak     int            // most requests at one time
+	Up, Down int64          // body bytes
+	Mounted  int            // successful mounts
+	Peak     int            // maximum concurrent requests
 }
 
-// Total is the number of all requests.
+// Total returns the total number of requests.
 func (c Counts) Total() (n int) {
 	for _, k := range c.Requests {
 		n += k
@@ -57,7 +57,7 @@ func (c *counter) mounted() {
 	c.counts.Mounted++
 }
 
-// Counts returns what was counted since the last reset.
+// Counts returns the statistics since the last Reset.
 func (r *Registry) Counts() Counts {
 	r.seen.mu.Lock()
 	defer r.seen.mu.Unlock()
@@ -66,7 +66,7 @@ func (r *Registry) Counts() Counts {
 	return out
 }
 
-// Reset begins counting anew.
+// Reset clears the statistics.
 func (r *Registry) Reset() {
 	r.seen.mu.Lock()
 	defer r.seen.mu.Unlock()

@@ -1,7 +1,7 @@
 package registry
 
-// digests are those of the demo's layers, so that nothing has to be computed
-// before it is read. TestDigests of package lab writes and checks them.
+// digests holds the precomputed digests of the demo's layers, so that no content is
+// generated until it is read. TestDigests in package lab writes and checks them.
 var digests = map[Layer]string{
 	{"base linux/amd64", 18874368}:                     "sha256:ccb957eb7c348c709a9c7f83cbda65863cd4e9dcd83a332365932191a9a45d88",
 	{"base linux/arm64", 18874368}:                     "sha256:88b33961b6f3cc96722c35b14af7a453b6217425d2887e08e30361c08791e307",

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Media types that are used here, as in the image specification.
+// Media types from the OCI image specification.
 const (
 	typeIndex    = "application/vnd.oci.image.index.v1+json"
 	typeManifest = "application/vnd.oci.image.manifest.v1+json"
@@ -15,23 +15,23 @@ const (
 	typeEmpty    = "application/vnd.oci.empty.v1+json"
 )
 
-// Image says what an image is made of.
+// Image describes an image to build.
 type Image struct {
-	Name      string               // part of its configuration, so that two names give two digests
-	Platforms []string             // "linux/amd64"; of several the image is an index
+	Name      string               // included in the configuration, so different names give different digests
+	Platforms []string             // such as "linux/amd64"; more than one produces an index
 	Layers    func(string) []Layer // by platform
-	Signed    bool                 // a signature refers to it, and another one to that
-	Labels    map[string]string    // further ones
+	Signed    bool                 // add a signature, and a signature of that signature
+	Labels    map[string]string    // extra labels
 }
 
-// Built is an image as the bytes of its manifests.
+// Built holds the manifests of a built image.
 type Built struct {
 	Digest    string
 	manifests []manifest // children before parents, referrers last
 	blobs     []string
 }
 
-// Layers are the digests of all layers, those of the first platform first.
+// Layers returns the digests of all layers, in platform order.
 func (b Built) Layers() (digests []string) {
 	for _, m := range b.manifests {
 		for _, y := range m.doc.Layers {
@@ -41,7 +41,7 @@ func (b Built) Layers() (digests []string) {
 	return digests
 }
 
-// Referrers are the digests of what refers to the image.
+// Referrers returns the digests of the image's referrers.
 func (b Built) Referrers() (digests []string) {
 	for _, m := range b.manifests {
 		if m.doc.Subject != nil {
@@ -72,7 +72,7 @@ type document struct {
 	Annotations   map[string]string `json:"annotations,omitempty"`
 }
 
-// Build makes an image and adds its content to the library.
+// Build builds an image and adds its content to the library.
 func (l *Library) Build(img Image) Built {
 	var b Built
 	var children []descriptor
@@ -116,7 +116,7 @@ func (l *Library) Build(img Image) Built {
 	return b
 }
 
-// sign adds a manifest that refers to another one.
+// sign adds a signature manifest that refers to subject.
 func (b *Built) sign(l *Library, subject descriptor) descriptor {
 	empty := l.small(typeEmpty, []byte("{}"))
 	payload := l.small("application/vnd.dev.cosign.simplesigning.v1+json", marshal(map[string]string{"signs": subject.Digest}))

@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// labToken is what the registry's token server hands out.
+// labToken is the token that the registry's token server issues.
 const labToken = "lab-token"
 
-// admit answers 401 to who has not logged in, and says whether the request goes on.
+// admit reports whether a request is authenticated. If not, it responds with 401.
 func (r *Registry) admit(w http.ResponseWriter, q *http.Request) bool {
 	l := r.opts.Login
 	if l == nil || q.URL.Path == "/token" {
@@ -43,7 +43,7 @@ func (l *Login) right(q *http.Request) bool {
 	return ok && subtle.ConstantTimeCompare([]byte(user+"\x00"+password), []byte(l.Username+"\x00"+l.Password)) == 1
 }
 
-// token is the registry's token server (distribution: token authentication).
+// token serves the token endpoint (distribution: token authentication).
 func (r *Registry) token(w http.ResponseWriter, q *http.Request) {
 	l := r.opts.Login
 	user, password := q.FormValue("username"), q.FormValue("password")

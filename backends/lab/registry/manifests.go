@@ -16,7 +16,7 @@ func (r *Registry) getManifest(w http.ResponseWriter, q *http.Request, name, ref
 		m, ok = p.find(reference)
 	}
 	r.mu.Unlock()
-	// As registries do, an index is not there for who does not take one.
+	// Like a real registry, return 404 if the client does not accept the media type.
 	if !ok || !r.opts.AnyType && !accepts(q, m.mediaType) {
 		code := "MANIFEST_UNKNOWN"
 		if p == nil {

@@ -6,10 +6,10 @@ import (
 	"time"
 )
 
-// pace lets so many bytes a second pass, over all connections together.
+// pace limits bandwidth across all connections, in bytes per second.
 type pace struct {
 	mu   sync.Mutex
-	rate int64 // 0: no limit
+	rate int64 // 0 means no limit
 	free time.Time
 }
 
@@ -19,7 +19,7 @@ func (p *pace) set(rate int64) {
 	p.rate = rate
 }
 
-// wait returns when n bytes may pass, or when ctx is done.
+// wait blocks until n bytes are allowed or ctx is done.
 func (p *pace) wait(ctx context.Context, n int) {
 	p.mu.Lock()
 	if p.rate <= 0 {
@@ -36,7 +36,7 @@ func (p *pace) wait(ctx context.Context, n int) {
 	sleep(ctx, time.Until(until))
 }
 
-// sleep waits and says whether ctx is still alive.
+// sleep waits for d. It returns false if ctx is done first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil

@@ -1,7 +1,7 @@
-// Package registry is an OCI registry made of memory that speaks the distribution
-// protocol 1.1 over real connections: manifests, blobs with ranges, uploads whole
-// and in pieces, mounts, listings by pages, referrers, deletes. Its line can be
-// slow and far, and it breaks on demand.
+// Package registry implements an in-memory OCI registry that serves distribution 1.1 over
+// real connections: manifests, ranged blob reads, monolithic and chunked uploads, mounts,
+// pagination, referrers and deletes. It can simulate latency, limited bandwidth and
+// failures.
 package registry
 
 import (
@@ -16,36 +16,36 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Options says what a registry is like. The zero value is one that is near, takes
-// everything from everybody and knows all of the protocol.
+// Options configures a registry. The zero value has no latency, requires no login and
+// supports the whole protocol.
 type Options struct {
 	Name      string
-	Latency   time.Duration // of every request
-	Bandwidth int64         // bytes a second in each direction, shared by all connections; 0 for no limit
-	Page      int           // most entries of one page of a listing; 0 for 1000
+	Latency   time.Duration // added to every request
+	Bandwidth int64         // bytes per second each way, shared by all connections; 0 for no limit
+	Page      int           // maximum entries per page of a listing; 0 means 1000
 	TLS       *tls.Config   // nil for plain HTTP
 	Login     *Login        // nil for none
 
-	NoReferrers bool // it does not know the referrers API (before distribution 1.1)
-	NoTagDelete bool // only digests can be deleted
-	NoDelete    bool // nothing can
-	NoPages     bool // tags are listed on one page (docker-registry 2.8)
-	AnyType     bool // a manifest is answered whatever types are accepted (distribution 3)
-	NoMount     bool // a mount is always answered with an upload
-	NoCatalog   bool // it does not tell which repositories it has
-	Forgets     bool // an upload whose piece was cut is gone (docker-registry 2.8)
-	Partial     bool // it takes indexes of which parts are missing
-	NoCreate    bool // a repository has to be made before it is written to (ECR)
-	Projects    bool // the first part of its name has to be (Harbor)
+	NoReferrers bool // no referrers API (before distribution 1.1)
+	NoTagDelete bool // only deletes by digest are allowed
+	NoDelete    bool // no deletes are allowed
+	NoPages     bool // tag lists are not paginated (docker-registry 2.8)
+	AnyType     bool // the Accept header is ignored for manifests (distribution 3)
+	NoMount     bool // a mount request always starts an upload
+	NoCatalog   bool // repositories cannot be listed
+	Forgets     bool // an interrupted chunk discards its upload (docker-registry 2.8)
+	Partial     bool // indexes may reference missing manifests
+	NoCreate    bool // a repository must be created before it is written to (ECR)
+	Projects    bool // a repository's project must be created first (Harbor)
 }
 
-// Login is who may come in.
+// Login holds the credentials that a registry accepts.
 type Login struct {
 	Username, Password string
-	Token              bool // by a token of the registry's own server instead of with every request
+	Token              bool // use token authentication instead of basic authentication
 }
 
-// Registry is a running registry. What it holds survives Stop and Start.
+// Registry is a running registry. Its contents survive Stop and Resume.
 type Registry struct {
 	opts    Options
 	library *Library
@@ -55,7 +55,7 @@ type Registry struct {
 	up      *pace // to the registry
 	down    *pace
 
-	power   sync.Mutex // one Start or Stop at a time
+	power   sync.Mutex // serializes Stop and Resume
 	address string
 	server  *http.Server // nil while stopped
 	served  sync.WaitGroup
@@ -67,7 +67,7 @@ type Registry struct {
 	serial       int
 }
 
-// Start starts a registry on a free port of the loopback address.
+// Start starts a registry on a free loopback port.
 func Start(l *Library, o Options) (*Registry, error) {
 	o.Page = cmp.Or(o.Page, 1000)
 	r := &Registry{opts: o, library: l, address: "127.0.0.1:0", repositories: map[string]*repository{}, uploads: map[string]*upload{}, projects: map[string]bool{},
@@ -80,13 +80,13 @@ func Start(l *Library, o Options) (*Registry, error) {
 	return r, nil
 }
 
-// Name is the registry's name.
+// Name returns the registry's name.
 func (r *Registry) Name() string { return r.opts.Name }
 
-// Address is host:port.
+// Address returns the registry's host:port.
 func (r *Registry) Address() string { return r.address }
 
-// Resume starts a stopped registry at the same address again.
+// Resume restarts a stopped registry at the same address.
 func (r *Registry) Resume() error {
 	r.power.Lock()
 	defer r.power.Unlock()
@@ -97,7 +97,7 @@ func (r *Registry) Resume() error {
 	if err != nil {
 		return err
 	}
-	r.address = ln.Addr().String() // the port that the system chose, kept from now on
+	r.address = ln.Addr().String() // keep the assigned port for restarts
 	if r.opts.TLS != nil {
 		ln = tls.NewListener(ln, r.opts.TLS)
 	}
@@ -106,12 +106,12 @@ func (r *Registry) Resume() error {
 	r.served.Add(1)
 	safe.Go("lab registry "+r.opts.Name, func() {
 		defer r.served.Done()
-		_ = server.Serve(ln) // always ends with ErrServerClosed, by Stop
+		_ = server.Serve(ln) // returns ErrServerClosed after Stop
 	})
 	return nil
 }
 
-// Stop cuts every connection and closes the port. What was being uploaded stays.
+// Stop closes the listener and all connections. Partial uploads are kept.
 func (r *Registry) Stop() {
 	r.power.Lock()
 	defer r.power.Unlock()
@@ -124,7 +124,7 @@ func (r *Registry) Stop() {
 	r.server = nil
 }
 
-// Shape changes how far away the registry is.
+// Shape sets the registry's latency and bandwidth.
 func (r *Registry) Shape(latency time.Duration, bandwidth int64) {
 	r.wrong.setLatency(latency)
 	r.up.set(bandwidth)
@@ -133,7 +133,7 @@ func (r *Registry) Shape(latency time.Duration, bandwidth int64) {
 
 type connKey struct{}
 
-// connContext lets a handler cut its own connection.
+// connContext lets a handler close its own connection.
 func connContext(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }

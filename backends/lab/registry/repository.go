@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// manifest is a manifest or index as it was sent.
+// manifest is a manifest or index, exactly as uploaded.
 type manifest struct {
 	mediaType string
 	body      []byte
@@ -16,7 +16,7 @@ type manifest struct {
 
 func newManifest(mediaType string, body []byte) manifest {
 	m := manifest{mediaType: mediaType, body: body, digest: digestOf(body)}
-	_ = json.Unmarshal(body, &m.doc) // what cannot be read names nothing
+	_ = json.Unmarshal(body, &m.doc) // an invalid manifest references nothing
 	return m
 }
 
@@ -24,7 +24,7 @@ func newManifest(mediaType string, body []byte) manifest {
 type repository struct {
 	blobs     map[string]bool // digests
 	manifests map[string]manifest
-	tags      map[string]string // to digests
+	tags      map[string]string // tag to digest
 }
 
 func newRepository() *repository {
@@ -40,7 +40,7 @@ func (p *repository) find(reference string) (manifest, bool) {
 	return m, ok
 }
 
-// missing lists what a manifest names and the repository does not have.
+// missing returns the digests that a manifest references but the repository lacks.
 func (p *repository) missing(d document) (out []string) {
 	need := slices.Clone(d.Layers)
 	if d.Config != nil {
@@ -68,7 +68,7 @@ func (p *repository) tagNames() []string {
 	return names
 }
 
-// untag takes a digest's manifest away with all of its tags.
+// untag removes a manifest and all of its tags.
 func (p *repository) untag(digest string) {
 	delete(p.manifests, digest)
 	for t, d := range p.tags {
@@ -78,7 +78,7 @@ func (p *repository) untag(digest string) {
 	}
 }
 
-// referrers lists the manifests whose subject is a digest.
+// referrers lists the manifests whose subject is digest.
 func (p *repository) referrers(digest, artifactType string) []descriptor {
 	out := []descriptor{}
 	for _, m := range p.manifests {
@@ -101,7 +101,7 @@ func (r *Registry) repository(name string) *repository {
 	return p
 }
 
-// Push gives a tag to an image, as somebody's CI does.
+// Push stores an image under a tag, as a CI job would.
 func (r *Registry) Push(name, tag string, b Built) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -115,7 +115,7 @@ func (r *Registry) Push(name, tag string, b Built) {
 	p.tags[tag] = b.Digest
 }
 
-// Lose takes a blob away, as a clean-up does that runs at the wrong time.
+// Lose removes a blob, simulating a badly timed garbage collection.
 func (r *Registry) Lose(name, digest string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -124,7 +124,7 @@ func (r *Registry) Lose(name, digest string) {
 	}
 }
 
-// Untag takes a tag away, and only that.
+// Untag removes a tag but keeps its manifest.
 func (r *Registry) Untag(name, tag string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,7 +133,7 @@ func (r *Registry) Untag(name, tag string) {
 	}
 }
 
-// Digest finds what a tag points to; a digest is its own when the repository has it.
+// Digest resolves a tag or digest that exists in the repository.
 func (r *Registry) Digest(name, reference string) (digest string, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -160,7 +160,7 @@ func (r *Registry) Tags(name string) []string {
 	return nil
 }
 
-// Raw returns the bytes of a manifest by tag or digest, nil when there is none.
+// Raw returns the bytes of a manifest by tag or digest, or nil if there is none.
 func (r *Registry) Raw(name, reference string) []byte {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -172,8 +172,8 @@ func (r *Registry) Raw(name, reference string) []byte {
 	return nil
 }
 
-// Broken lists the tags, as "repository:tag", below which something is missing.
-// A registry that checks manifests has none.
+// Broken returns the tags, as "repository:tag", that reference missing content. A registry
+// that validates manifests has none.
 func (r *Registry) Broken() (out []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// room says whether a repository may be written to, and answers when not: some registries
-// want it, or Harbor its project, to be made first.
+// room reports whether the request's repository is usable, and writes an error if not. Some
+// registries require the repository, or for Harbor its project, to be created first.
 func (r *Registry) room(w http.ResponseWriter, q *http.Request) bool {
 	name, _, found := strings.Cut(strings.TrimPrefix(q.URL.Path, "/v2/"), "/blobs/")
 	if !found {
@@ -34,7 +34,7 @@ func (r *Registry) room(w http.ResponseWriter, q *http.Request) bool {
 	return true
 }
 
-// project is Harbor's API for projects, as far as it is used.
+// project implements the subset of Harbor's project API that Ringside uses.
 func (r *Registry) project(w http.ResponseWriter, q *http.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

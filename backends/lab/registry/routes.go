@@ -15,7 +15,7 @@ import (
 
 var silent = log.New(io.Discard, "", 0)
 
-// route is one endpoint below /v2/NAME/. The path's last part is the reference.
+// A route is an endpoint under /v2/NAME/. The last path element is the reference.
 type route struct {
 	pattern *regexp.Regexp
 	kind    string
@@ -45,7 +45,7 @@ func (r *Registry) routes() *http.ServeMux {
 	mux.HandleFunc("/api/v2.0/projects", r.project)
 	mux.HandleFunc("/v2/{$}", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_, _ = io.WriteString(w, "{}") // fails only when the client has gone
+		_, _ = io.WriteString(w, "{}") // fails only if the client has disconnected
 	})
 	mux.HandleFunc("/v2/_catalog", r.catalog)
 	mux.HandleFunc("/v2/", func(w http.ResponseWriter, q *http.Request) {
@@ -67,7 +67,7 @@ func (r *Registry) routes() *http.ServeMux {
 	return mux
 }
 
-// kindOf names a request for the counters and the faults.
+// kindOf classifies a request for counting and fault injection.
 func kindOf(q *http.Request) string {
 	switch q.URL.Path {
 	case "/token":
@@ -92,7 +92,7 @@ func kindOf(q *http.Request) string {
 	return "other"
 }
 
-// handle is the border: counters, the line, faults, the login, then the routes.
+// handle counts a request, applies latency, faults and authentication, and then routes it.
 func (r *Registry) handle(w http.ResponseWriter, q *http.Request) {
 	kind := kindOf(q)
 	r.seen.enter(kind)
@@ -115,7 +115,7 @@ func (r *Registry) handle(w http.ResponseWriter, q *http.Request) {
 	r.mux.ServeHTTP(w, q)
 }
 
-// incoming is the body of a request as it comes over the line.
+// incoming is a request body subject to the bandwidth limit and faults.
 type incoming struct {
 	io.ReadCloser
 	r *Registry
@@ -137,10 +137,10 @@ func (b *incoming) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// lineUnit is how many bytes take their turn on the line together.
+// lineUnit is the chunk size for bandwidth limiting.
 const lineUnit = 32 << 10
 
-// send copies content over the line.
+// send writes content, subject to the bandwidth limit and faults.
 func (r *Registry) send(w http.ResponseWriter, q *http.Request, content io.Reader) {
 	buf := make([]byte, lineUnit)
 	for {
@@ -164,14 +164,14 @@ func (r *Registry) send(w http.ResponseWriter, q *http.Request, content io.Reade
 	}
 }
 
-// hangUp cuts the connection under a request.
+// hangUp closes a request's connection.
 func hangUp(q *http.Request) {
 	if c, ok := q.Context().Value(connKey{}).(net.Conn); ok {
 		c.Close()
 	}
 }
 
-// fail answers with an error as the protocol has it.
+// fail writes an error response in the protocol's format.
 func fail(w http.ResponseWriter, status int, code, message string) {
 	answer(w, status, map[string]any{"errors": []any{map[string]string{"code": code, "message": message}}})
 }
@@ -181,10 +181,10 @@ func answer(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // fails only when the client has gone
+	_, _ = w.Write(body) // fails only if the client has disconnected
 }
 
-// catalog lists the repositories that have a tag.
+// catalog lists the repositories that have at least one tag.
 func (r *Registry) catalog(w http.ResponseWriter, q *http.Request) {
 	if r.opts.NoCatalog {
 		fail(w, http.StatusUnauthorized, "UNAUTHORIZED", "the catalog is not for you")
@@ -215,7 +215,7 @@ func (r *Registry) listTags(w http.ResponseWriter, q *http.Request, name, _ stri
 	answer(w, http.StatusOK, map[string]any{"name": name, "tags": tags})
 }
 
-// page cuts one page of a sorted list and links the next one.
+// page returns one page of a sorted list and sets the Link header for the next.
 func (r *Registry) page(w http.ResponseWriter, q *http.Request, all []string) []string {
 	n, err := strconv.Atoi(q.FormValue("n"))
 	if err != nil || n < 1 || n > r.opts.Page {

@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// trouble is what is wrong with a registry just now.
+// trouble holds a registry's active faults.
 type trouble struct {
 	mu       sync.Mutex
 	latency  time.Duration
-	hung     chan struct{} // closed when the hanging ends; nil when it does not hang
+	hung     chan struct{} // closed when the hang ends; nil if not hung
 	refusals []*refusal
 	cuts     []*cut
 	ask      func(kind string) int
@@ -21,8 +21,8 @@ type trouble struct {
 type refusal struct {
 	pattern string
 	status  int
-	after   time.Duration // of Retry-After; 0 for no such header
-	left    int           // negative: for ever
+	after   time.Duration // Retry-After value; 0 omits the header
+	left    int           // negative means forever
 }
 
 type cut struct {
@@ -30,7 +30,7 @@ type cut struct {
 	left int64 // bytes until the connection breaks
 }
 
-// Hang makes the registry take requests and never answer; bodies stall.
+// Hang makes the registry accept requests but never respond. Transfers in progress stall.
 func (r *Registry) Hang(on bool) {
 	t := &r.wrong
 	t.mu.Lock()
@@ -44,9 +44,9 @@ func (r *Registry) Hang(on bool) {
 	}
 }
 
-// Refuse makes requests of a kind ("blob GET", "manifest *", "*") fail so many
-// times, for ever when times is negative. With 429 or 503, Retry-After is sent
-// when after is not zero.
+// Refuse fails the given number of requests of a kind ("blob GET", "manifest *", "*"), or
+// all of them if times is negative. A nonzero after is sent as Retry-After, for use with 429
+// or 503.
 func (r *Registry) Refuse(kind string, status int, after time.Duration, times int) (end func()) {
 	t := &r.wrong
 	f := &refusal{kind, status, after, times}
@@ -60,10 +60,10 @@ func (r *Registry) Refuse(kind string, status int, after time.Duration, times in
 	}
 }
 
-// CutUp breaks one connection after so many more bytes of uploads were read.
+// CutUp breaks one connection after that many more bytes have been uploaded.
 func (r *Registry) CutUp(after int64) { r.wrong.cut(true, after) }
 
-// CutDown breaks one connection after so many more bytes of blobs were sent.
+// CutDown breaks one connection after that many more bytes have been downloaded.
 func (r *Registry) CutDown(after int64) { r.wrong.cut(false, after) }
 
 func (t *trouble) cut(up bool, after int64) {
@@ -72,8 +72,8 @@ func (t *trouble) cut(up bool, after int64) {
 	t.cuts = append(t.cuts, &cut{up, after})
 }
 
-// allow says how many of n bytes pass before a cut: fewer than n means that the
-// connection has to break after them.
+// allow returns how many of n bytes may be transferred. If that is less than n, the caller
+// must then break the connection.
 func (t *trouble) allow(up bool, n int) int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -97,7 +97,7 @@ func (t *trouble) setLatency(d time.Duration) {
 	t.latency = d
 }
 
-// pass lets a request in, late or never.
+// pass delays a request and reports whether it should still be served.
 func (t *trouble) pass(ctx context.Context) bool {
 	t.mu.Lock()
 	d := t.latency
@@ -105,7 +105,7 @@ func (t *trouble) pass(ctx context.Context) bool {
 	return sleep(ctx, d) && t.stall(ctx)
 }
 
-// stall waits while the registry hangs and says whether ctx is still alive.
+// stall blocks while the registry is hung. It returns false if ctx is done.
 func (t *trouble) stall(ctx context.Context) bool {
 	for {
 		t.mu.Lock()
@@ -122,7 +122,7 @@ func (t *trouble) stall(ctx context.Context) bool {
 	}
 }
 
-// wake ends a hanging, so that a stopped registry leaves nothing waiting.
+// wake ends a hang, so that a stopped registry leaves no goroutines blocked.
 func (t *trouble) wake() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -132,8 +132,8 @@ func (t *trouble) wake() {
 	}
 }
 
-// OnRequest asks f about every request, by its kind, before it is served: a status
-// other than 0 is the answer. The calls come one at a time. nil ends it.
+// OnRequest sets a hook that is called serially with the kind of each request. If f returns
+// a nonzero status, the request fails with it. A nil f removes the hook.
 func (r *Registry) OnRequest(f func(kind string) int) {
 	r.wrong.mu.Lock()
 	defer r.wrong.mu.Unlock()

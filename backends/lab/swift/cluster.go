@@ -18,38 +18,37 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Options says what a cluster is made of.
+// Options configures a cluster.
 type Options struct {
-	Name        string // "objects" when ""
+	Name        string // default "objects"
 	Site        string
 	Environment string
-	Nodes       []string // names of the hosts, in the order of their addresses; nil for sw001 to sw120
-	Disks       int      // of each node; 5 when 0
-	Zones       int      // 4 when 0
-	PartPower   int      // of the object ring; 14 when 0
-	Dir         string   // where ring files, swift.conf and the key go; "" for a temporary directory that Close removes
+	Nodes       []string // host names in address order; default sw001 to sw120
+	Disks       int      // per node; default 5
+	Zones       int      // default 4
+	PartPower   int      // for the object ring; default 14
+	Dir         string   // for ring files, swift.conf and the key; default is a temporary directory that Close removes
 	Seed        uint64
-	Speed       float64          // of the story: 1 is real time, 0 means that nothing happens by itself
-	Calm        bool             // nothing is wrong at the beginning
+	Speed       float64          // speed of the story: 1 is real time, 0 freezes it
+	Calm        bool             // start with no problems
 	Now         func() time.Time // nil for time.Now
-	// Powered says whether a host has power; nil: all have. A node of a host without
-	// power is silent.
+	// Powered reports whether a host has power. A node without power is silent. If nil, all
+	// hosts have power.
 	Powered func(host string) bool
-	// ByPort gives all nodes one address and each its own port, as where only
-	// 127.0.0.1 exists.
+	// ByPort gives all nodes the same address and different ports, for systems where only
+	// 127.0.0.1 is available.
 	ByPort bool
 }
 
-// Login of the lab's proxy.
+// Credentials for the lab's proxy.
 const (
 	User = "admin:admin"
 	key  = "lab-key"
 )
 
-// Cluster is a Swift cluster made of memory: every node answers recon over HTTP on
-// an address of its own, a proxy answers the API, and real ring files lie in a
-// directory. It costs nothing while nobody asks: what is told is computed from the
-// clock.
+// Cluster is an in-memory Swift cluster. Each node serves recon over HTTP on its own
+// address, a proxy serves the API, and real ring files are written to a directory. Responses
+// are computed from the clock, so an idle cluster costs nothing.
 type Cluster struct {
 	opts    Options
 	dir     string
@@ -61,20 +60,20 @@ type Cluster struct {
 	conf    string      // swift.conf
 	confMD5 string
 
-	mu  sync.Mutex // guards what faults change, in nodes and rings
+	mu  sync.Mutex // guards the fault state in nodes and rings
 	ask int        // requests so far
 }
 
-// ringFile is one ring in its present and its last version.
+// ringFile is a ring and the checksum of its previous version.
 type ringFile struct {
 	name   string
 	ring   *Ring
 	md5    string
-	oldMD5 string         // two versions behind; "" when there is none
+	oldMD5 string         // two versions behind; "" if none
 	parts  map[string]int // replicas by "node/device"
 }
 
-// conf of the made-up cluster. Its secrets are the lab's own.
+// swiftConf is the simulated cluster's swift.conf. Its secrets are dummies.
 const swiftConf = `# The lab's cluster.
 [swift-hash]
 swift_hash_path_prefix = lab
@@ -97,7 +96,8 @@ const (
 	archive = "object-1"
 )
 
-// Start makes the rings and starts every server. All accept when it returns.
+// Start builds the rings and starts all servers. They are accepting connections when it
+// returns.
 func Start(o Options) (*Cluster, error) {
 	o.Name = cmp.Or(o.Name, "objects")
 	o.Disks, o.Zones, o.PartPower = cmp.Or(o.Disks, 5), cmp.Or(o.Zones, 4), cmp.Or(o.PartPower, 14)
@@ -113,7 +113,7 @@ func Start(o Options) (*Cluster, error) {
 	if c.dir == "" {
 		dir, err := os.MkdirTemp("", "ringside-lab-swift-")
 		if err != nil {
-			return nil, fmt.Errorf("lab: no directory for the ring files: %w", err)
+			return nil, fmt.Errorf("lab: cannot create a directory for the ring files: %w", err)
 		}
 		c.dir, c.ownDir = dir, true
 	}
@@ -144,8 +144,8 @@ func (c *Cluster) start() error {
 // listen opens the listeners of all nodes and the proxy.
 func (c *Cluster) listen() error {
 	if !c.opts.ByPort {
-		// Every process has a network of its own in 127.0.0.0/8, where all addresses
-		// are local on Linux. Elsewhere only 127.0.0.1 is.
+		// Each process uses its own subnet of 127.0.0.0/8. On Linux the whole range is
+		// local; elsewhere only 127.0.0.1 is.
 		for try := range 8 {
 			net := fmt.Sprintf("127.%d", 64+(os.Getpid()+17*try)%180)
 			err := c.listenAt(net+".255.1:0", func(i int) string {
@@ -161,7 +161,7 @@ func (c *Cluster) listen() error {
 	return c.listenAt("127.0.0.1:0", func(int) string { return "127.0.0.1:0" })
 }
 
-// listenAt opens the proxy, and node i at address(i).
+// listenAt opens the proxy's listener, and node i's at address(i).
 func (c *Cluster) listenAt(proxy string, address func(i int) string) error {
 	c.nodes = nil
 	for i, name := range c.opts.Nodes {
@@ -187,8 +187,8 @@ func (c *Cluster) stopListening() {
 	}
 }
 
-// makeRings makes the rings and writes them, the version before into backups/ as
-// swift-ring-builder does.
+// makeRings builds and writes the rings. Like swift-ring-builder, it keeps the previous
+// version in backups/.
 func (c *Cluster) makeRings() error {
 	for _, dir := range []string{c.dir, filepath.Join(c.dir, "backups")} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -208,7 +208,7 @@ func (c *Cluster) makeRings() error {
 		power    int
 		version  int
 		seed     uint64
-		age      time.Duration // since it was pushed
+		age      time.Duration // time since it was pushed
 	}{
 		{"account", 3, small, 1214, 1, 50 * time.Hour}, {"container", 3, small, 1216, 2, 50 * time.Hour},
 		{gold, 3, c.opts.PartPower, 1231, 3, 4 * time.Hour}, {archive, 6, c.opts.PartPower - 3, 608, 4, 75 * time.Hour},
@@ -226,7 +226,7 @@ func (c *Cluster) makeRings() error {
 				return
 			}
 			f := &ringFile{name: s.name}
-			if s.name == gold { // two steps: a weight was set, then rebalanced
+			if s.name == gold { // two changes: set a weight, then rebalance
 				if f.oldMD5, err = writeRing(r, filepath.Join(c.dir, "backups", "1795392131."+s.name+".ring.gz")); err == nil {
 					r, err = r.Change(c.opts.Seed+5, func(d []*Device) []*Device { d[0].Weight *= 0.9; return d })
 				}
@@ -262,11 +262,11 @@ func writeRing(r *Ring, path string) (sum string, err error) {
 type both [2]interface{ Write([]byte) (int, error) }
 
 func (b both) Write(p []byte) (int, error) {
-	_, _ = b[1].Write(p) // a hash
+	_, _ = b[1].Write(p) // a hash; cannot fail
 	return b[0].Write(p)
 }
 
-// use takes a ring as the present one.
+// use makes r the current ring.
 func (f *ringFile) use(r *Ring) {
 	f.ring, f.parts = r, map[string]int{}
 	counts := make([]int, len(r.Devices))
@@ -292,8 +292,7 @@ func (c *Cluster) devices() []*Device {
 
 func (c *Cluster) keyFile() string { return filepath.Join(c.dir, "key") }
 
-// Fleet adds the cluster to a fleet, and to each host the address of its node. A
-// host that the fleet does not have is added.
+// Fleet adds the cluster to f and each node's address to its host, creating hosts as needed.
 func (c *Cluster) Fleet(f *fleet.Fleet) {
 	spec := fleet.Cluster{
 		Name: c.opts.Name, Site: c.opts.Site, Environment: c.opts.Environment, Rings: fleet.RingFiles{Path: c.dir},
@@ -317,7 +316,7 @@ func (c *Cluster) Fleet(f *fleet.Fleet) {
 	}
 }
 
-// Address is what the rings call a node: its IP, or IP and port where all have one IP.
+// Address returns a node's ring address: its IP, or IP:port with ByPort.
 func (c *Cluster) Address(name string) string {
 	n := c.must(name)
 	if c.opts.ByPort {
@@ -327,20 +326,20 @@ func (c *Cluster) Address(name string) string {
 	return host
 }
 
-// Dir is where the ring files are.
+// Dir returns the directory containing the ring files.
 func (c *Cluster) Dir() string { return c.dir }
 
-// Requests is how many requests the nodes were asked so far.
+// Requests returns the number of requests the nodes have received.
 func (c *Cluster) Requests() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ask
 }
 
-// Connections is how many connections a node accepted so far.
+// Connections returns the number of connections a node has accepted.
 func (c *Cluster) Connections(node string) int { return int(c.must(node).accepted.Load()) }
 
-// must finds a node by the name of its host. A test that names none is mistaken.
+// must returns the node with the given host name. It panics if there is none.
 func (c *Cluster) must(name string) *storageNode {
 	for _, n := range c.nodes {
 		if n.name == name {
@@ -350,7 +349,7 @@ func (c *Cluster) must(name string) *storageNode {
 	panic(fmt.Sprintf("lab: cluster %s has no node %q", c.opts.Name, name))
 }
 
-// Close stops everything and waits for it: no goroutine and no file stays.
+// Close stops all servers, waits for them to exit, and removes temporary files.
 func (c *Cluster) Close() error {
 	c.stopListening()
 	if c.ownDir {
@@ -359,10 +358,10 @@ func (c *Cluster) Close() error {
 	return nil
 }
 
-// now is the cluster's time.
+// now returns the cluster's current time.
 func (c *Cluster) now() time.Time { return c.opts.Now() }
 
-// age is how long the story has gone on, at the lab's speed.
+// age returns the elapsed story time, scaled by Speed.
 func (c *Cluster) age() time.Duration {
 	return time.Duration(float64(c.now().Sub(c.began)) * c.opts.Speed)
 }

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// diskState is what has become of a disk.
+// diskState is the condition of a simulated disk.
 type diskState string
 
 const (
 	mounted   diskState = "mounted"
 	unmounted diskState = "unmounted"
 	broken    diskState = "broken" // I/O errors
-	gone      diskState = "gone"   // not even its directory
+	gone      diskState = "gone"   // even its directory is missing
 )
 
-// disk is one data disk of a node. What it holds is computed from the clock.
+// disk is a node's data disk. Its usage is computed from the clock.
 type disk struct {
 	node *storageNode
 	name string
@@ -23,18 +23,18 @@ type disk struct {
 
 	// Guarded by the cluster's mutex.
 	state  diskState
-	filled float64       // used part at the beginning of the story
-	grow   time.Duration // time in which it goes from empty to full; 0: it does not grow
-	fate   *fate         // what the story does with it, nil for nothing
+	filled float64       // fraction used at the start of the story
+	grow   time.Duration // time to go from empty to full; 0 means no growth
+	fate   *fate         // scripted failure, if any
 	full   bool
 }
 
-// fate is a disk that fails and is replaced, again and again.
+// fate scripts a disk that repeatedly fails and is replaced.
 type fate struct {
-	ails, dies, back, whole, every time.Duration // moments of one round
+	ails, dies, back, whole, every time.Duration // offsets within one cycle
 }
 
-// diskNow is a disk at one moment.
+// diskNow is a snapshot of a disk.
 type diskNow struct {
 	state  diskState
 	used   int64
@@ -50,7 +50,7 @@ func newDisk(n *storageNode, i int) *disk {
 	return d
 }
 
-// at computes the disk at a moment. The cluster's mutex is held.
+// at returns the disk's state at a given time. The cluster's mutex must be held.
 func (d *disk) at(now time.Time) diskNow {
 	s := diskNow{state: d.state}
 	part := d.filled
@@ -65,7 +65,7 @@ func (d *disk) at(now time.Time) diskNow {
 			s.errors = int((t - f.ails) / (5 * time.Second))
 		case t < f.back:
 			s.state, s.errors = broken, int((t-f.ails)/(5*time.Second))
-		case t < f.whole: // replaced: the others fill it again
+		case t < f.whole: // replaced and refilling
 			part *= float64(t-f.back) / float64(f.whole-f.back)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// storageNode is one storage node: account, container and object server on one port.
+// storageNode is a node whose account, container and object servers share one port.
 type storageNode struct {
 	server
 	cluster *Cluster
@@ -17,23 +17,23 @@ type storageNode struct {
 	index   int
 	disks   []*disk
 
-	// What faults and the story change, guarded by the cluster's mutex.
-	conf    string          // MD5 of a swift.conf that differs, "" for the right one
-	stale   map[string]bool // rings of which it has the version before
-	missing map[string]bool // rings that it does not have
-	skew    time.Duration   // of its clock
+	// Changed by faults and the story; guarded by the cluster's mutex.
+	conf    string          // MD5 of a mismatched swift.conf; "" if it matches
+	stale   map[string]bool // rings it has the previous version of
+	missing map[string]bool // rings it lacks
+	skew    time.Duration   // clock skew
 	late    time.Duration   // added to the age of its object replication
-	fails   map[string]int  // checks that answer with this status
-	stuck   map[string]bool // checks that never answer although the node is well
+	fails   map[string]int  // HTTP status to return, by check
+	stuck   map[string]bool // checks that hang although the node is healthy
 	async   int             // pending updates
-	rot     map[string]int  // quarantined, by policy index, "containers", "accounts"
-	strays  []string        // further directories below /srv/node
+	rot     map[string]int  // quarantine counts, by policy index, "containers" or "accounts"
+	strays  []string        // extra directories under /srv/node
 	version string
 }
 
 const swiftVersion = "2.33.0"
 
-// handler answers recon as Swift's middleware does.
+// handler serves recon the way Swift's middleware does.
 func (n *storageNode) handler() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := n.cluster
@@ -41,7 +41,7 @@ func (n *storageNode) handler() http.Handler {
 		c.ask++
 		c.mu.Unlock()
 		if c.opts.Powered != nil && !c.opts.Powered(n.name) {
-			<-r.Context().Done() // there is nobody
+			<-r.Context().Done() // powered off: never respond
 			return
 		}
 		w.Header().Set("Server", "object-server/"+n.cluster.versionOf(n))
@@ -71,7 +71,7 @@ func (n *storageNode) handler() http.Handler {
 			http.Error(w, "Invalid path: "+r.URL.Path, http.StatusNotFound)
 		default:
 			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(body) // fails only when the client has gone
+			_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 		}
 	})
 }
@@ -84,7 +84,7 @@ func (c *Cluster) versionOf(n *storageNode) string {
 
 type object = map[string]any
 
-// answers are the checks, each computed from the clock. The cluster's mutex is held.
+// answers computes each check's response from the clock. The cluster's mutex must be held.
 var answers = map[string]func(*storageNode, time.Time) any{
 	"time":    func(n *storageNode, now time.Time) any { return stamp(now.Add(n.skew)) },
 	"version": func(n *storageNode, _ time.Time) any { return object{"version": n.version} },
@@ -225,24 +225,24 @@ var answers = map[string]func(*storageNode, time.Time) any{
 	},
 }
 
-// ioError is what Python says of a disk that cannot be read.
+// ioError returns Python's error message for an unreadable disk.
 func ioError(d *disk) string { return "[Errno 5] Input/output error: '/srv/node/" + d.name + "'" }
 
 func stamp(t time.Time) float64 { return float64(t.UnixMicro()) / 1e6 }
 
-// stamp is a moment on the node's own clock.
+// stamp returns t as a timestamp on the node's own clock.
 func (n *storageNode) stamp(t time.Time) float64 { return stamp(t.Add(n.skew)) }
 
 func round2(f float64) float64 { return math.Round(f*100) / 100 }
 
-// wave is a number from 0 to 1 that is the same for the same node and purpose.
+// wave returns a deterministic pseudorandom number in [0, 1) for a node and purpose.
 func wave(n *storageNode, purpose uint64) float64 {
 	x := (n.cluster.opts.Seed + uint64(n.index)*0x9e3779b97f4a7c15 + purpose*0xbf58476d1ce4e5b9) * 0x94d049bb133111eb
 	x ^= x >> 31
 	return float64(x>>11) / (1 << 53)
 }
 
-// pass is when the last pass of that length ended: each node is at another point.
+// pass returns when the last pass of the given length ended. Each node has its own phase.
 func (n *storageNode) pass(now time.Time, length time.Duration) (last time.Time, took time.Duration) {
 	phase := time.Duration(wave(n, uint64(length)) * float64(length))
 	return now.Add(-phase), length - length/9
@@ -291,10 +291,10 @@ func (n *storageNode) replication(now time.Time, kind string, length, unit time.
 	return out
 }
 
-// host is the node's IP.
+// host returns the node's IP.
 func (n *storageNode) host() string { return n.address[:strings.LastIndexByte(n.address, ':')] }
 
-// failing are the disks that other nodes cannot replicate to.
+// failing returns the disks that other nodes cannot replicate to.
 func (c *Cluster) failing(now time.Time) (out []*disk) {
 	for _, n := range c.nodes {
 		for _, d := range n.disks {

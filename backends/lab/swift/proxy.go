@@ -14,9 +14,8 @@ import (
 	"time"
 )
 
-// proxy is the cluster's proxy: tempauth, one account, and recon in its pipeline.
-// Objects are kept in memory, in small number: it is there for logins, totals and
-// the health object.
+// proxy is the cluster's proxy, with tempauth, one account and recon. It stores only a few
+// objects, in memory: enough for logins, totals and the test object.
 type proxy struct {
 	server
 	cluster *Cluster
@@ -26,14 +25,14 @@ type proxy struct {
 	issued     int
 	logins     int
 	containers map[string]*container
-	broken     int // answer everything below the account with this status; 0: no
+	broken     int // if nonzero, the status for every request to the account
 	garbled    bool
 }
 
 type container struct {
 	policy  string
 	objects map[string][]byte
-	// A made-up container has figures and no objects.
+	// Sample containers have totals but no objects.
 	count, bytes int64
 }
 
@@ -59,37 +58,35 @@ func newProxy(c *Cluster) *proxy {
 
 func (p *proxy) url() string { return "http://" + p.address }
 
-// Forget makes the proxy refuse every token that it gave out, as when memcached
-// restarts. Logins counts how often somebody logged in.
+// Forget invalidates all issued tokens, as a memcached restart would.
 func (c *Cluster) Forget() {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
 	clear(c.proxy.tokens)
 }
 
-// Logins is how often somebody logged in so far.
+// Logins returns the number of successful logins.
 func (c *Cluster) Logins() int {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
 	return c.proxy.logins
 }
 
-// FailAPI makes the proxy answer with a status to everything below the account; 0
-// ends it. Garble makes objects come back as something else.
+// FailAPI makes every request to the account fail with status. Zero restores normal service.
 func (c *Cluster) FailAPI(status int) {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
 	c.proxy.broken = status
 }
 
-// Garble makes objects come back as something else than was written.
+// Garble makes the proxy return corrupted objects.
 func (c *Cluster) Garble(on bool) {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
 	c.proxy.garbled = on
 }
 
-// HangProxy makes the proxy accept connections and never answer.
+// HangProxy makes the proxy accept connections but never respond.
 func (c *Cluster) HangProxy(on bool) { c.proxy.hang(on) }
 
 func (p *proxy) handler() http.Handler {
@@ -288,7 +285,7 @@ func (p *proxy) object(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Objects names the objects of a container, for tests.
+// Objects returns the names of a container's objects, for tests.
 func (c *Cluster) Objects(name string) []string {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
@@ -304,5 +301,5 @@ func (c *Cluster) Objects(name string) []string {
 
 func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(v) // fails only when the client has gone
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client has disconnected
 }

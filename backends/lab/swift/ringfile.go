@@ -13,8 +13,8 @@ import (
 	"io"
 )
 
-// WriteV1 writes the ring as a .ring.gz file of format 1, as all versions of
-// Swift since 1.8 read it. Equal rings give equal bytes.
+// WriteV1 writes the ring as a .ring.gz file in format 1, which Swift has read since 1.8.
+// The output is deterministic.
 func (r *Ring) WriteV1(w io.Writer) error {
 	header := map[string]any{
 		"byteorder": "little", "devs": r.Devices, "part_shift": 32 - r.PartPower, "replica_count": len(r.Rows), "version": r.Version,
@@ -42,8 +42,8 @@ func (r *Ring) WriteV1(w io.Writer) error {
 	return z.Close()
 }
 
-// WriteV2 writes the ring as a .ring.gz file of format 2, which Swift knows since
-// 2.36: sections that can be unpacked one by one, and an index of them.
+// WriteV2 writes the ring as a .ring.gz file in format 2, which Swift has read since 2.36.
+// It consists of independently compressed sections and an index.
 func (r *Ring) WriteV2(w io.Writer) error {
 	f := &fileV2{}
 	f.packed.WriteString("\x1f\x8b\x08\x00\x00\x00\x00\x00\x02\xff")
@@ -94,27 +94,27 @@ func (r *Ring) WriteV2(w io.Writer) error {
 			return err
 		}
 	}
-	f.packed.WriteString("\x01\x00\x00\xff\xff") // the last block, empty
+	f.packed.WriteString("\x01\x00\x00\xff\xff") // empty final block
 	f.packed.Write(binary.LittleEndian.AppendUint32(nil, f.sum))
 	f.packed.Write(binary.LittleEndian.AppendUint32(nil, uint32(f.plain)))
 	_, err = f.packed.WriteTo(w)
 	return err
 }
 
-// blobV2 puts the length before the data.
+// blobV2 prefixes data with its length.
 func blobV2(data []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(nil, uint64(len(data))), data...)
 }
 
-// fileV2 is a gzip file in the making: how long it is, packed and plain.
+// fileV2 is a gzip file being written, with its uncompressed length and checksum.
 type fileV2 struct {
 	packed bytes.Buffer
 	plain  int
 	sum    uint32
 }
 
-// flush packs data so that a reader can begin after it: a new compressor knows
-// nothing of what came before.
+// flush compresses data with a fresh compressor, so that a reader can start at any flush
+// boundary.
 func (f *fileV2) flush(level int, data []byte) error {
 	z, err := flate.NewWriter(&f.packed, level)
 	if err != nil {

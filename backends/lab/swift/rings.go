@@ -1,4 +1,4 @@
-// Package swift is the part of the lab that is a Swift cluster.
+// Package swift simulates a Swift cluster for the lab.
 package swift
 
 import (
@@ -10,7 +10,7 @@ import (
 	"slices"
 )
 
-// Device is one disk of a made-up ring, as ring files have it.
+// Device is a disk in a generated ring, in the ring file's JSON format.
 type Device struct {
 	ID              int     `json:"id"`
 	Region          int     `json:"region"`
@@ -24,26 +24,26 @@ type Device struct {
 	Meta            string  `json:"meta"`
 }
 
-// Ring is a made-up ring: believable, not one that Swift's builder would make.
+// Ring is a generated ring. It is plausible, but not what Swift's builder would produce.
 type Ring struct {
 	PartPower     int
-	NextPartPower int // 0: none is under way
+	NextPartPower int // 0 unless a change is in progress
 	Version       int
-	Devices       []*Device  // by id; nil for a removed one
-	Rows          [][]uint16 // device ids by replica and partition
+	Devices       []*Device  // indexed by ID; nil for removed devices
+	Rows          [][]uint16 // device IDs by replica and partition
 }
 
-// RingSpec says what a ring is made of.
+// RingSpec describes a ring to generate.
 type RingSpec struct {
-	Devices   []*Device // by id; nil for none
+	Devices   []*Device // indexed by ID; nil for unused IDs
 	Replicas  float64   // a fraction gives a short last row
 	PartPower int
 	Version   int
 	Seed      uint64 // the same seed gives the same ring
 }
 
-// Servers makes devices: so many servers with so many disks each, dealt to the
-// zones in turn. The address of a server comes from its number, from 0 on.
+// Servers returns the devices for a number of identical servers, assigned to zones
+// round-robin. address is called with each server's zero-based index.
 func Servers(servers, disks, zones int, address func(server int) (ip string, port int)) []*Device {
 	var out []*Device
 	for s := range servers {
@@ -58,13 +58,12 @@ func Servers(servers, disks, zones int, address func(server int) (ip string, por
 	return out
 }
 
-// MakeRing assigns every replica: by weight to the last partition, and as far
-// apart as the weights allow. 2^18 partitions of 3 replicas on 600 devices take a
-// fraction of a second.
+// MakeRing assigns all replicas exactly by weight, and as far apart as the weights allow. It
+// takes a fraction of a second for 2^18 partitions with 3 replicas on 600 devices.
 func MakeRing(s RingSpec) (*Ring, error) {
 	parts := 1 << s.PartPower
 	if s.PartPower < 0 || s.PartPower > 24 || s.Replicas < 1 || s.Replicas > 255 {
-		return nil, fmt.Errorf("lab: no ring of 2^%d partitions and %g replicas", s.PartPower, s.Replicas)
+		return nil, fmt.Errorf("lab: cannot build a ring with 2^%d partitions and %g replicas", s.PartPower, s.Replicas)
 	}
 	r := &Ring{PartPower: s.PartPower, Version: s.Version, Devices: s.Devices}
 	for left := s.Replicas; left > 0; left-- {
@@ -75,9 +74,9 @@ func MakeRing(s RingSpec) (*Ring, error) {
 	return r, r.assign(s.Seed)
 }
 
-// Change makes the next version of a ring: the devices are changed by the
-// function (weight 0 drains one, nil removes one), and only what has to move is
-// moved, where possible one replica of a partition at a time.
+// Change returns the next version of the ring after change edits its devices: weight 0
+// drains a device and nil removes it. It moves as few replicas as it can, and only one per
+// partition where possible.
 func (r *Ring) Change(seed uint64, change func(devices []*Device) []*Device) (*Ring, error) {
 	next := &Ring{PartPower: r.PartPower, NextPartPower: r.NextPartPower, Version: r.Version + 2}
 	for _, d := range r.Devices {
@@ -93,15 +92,15 @@ func (r *Ring) Change(seed uint64, change func(devices []*Device) []*Device) (*R
 	return next, next.assign(seed)
 }
 
-// nobody marks a replica that is not assigned, as in Swift's builder.
+// nobody marks an unassigned replica, as in Swift's builder.
 const nobody = math.MaxUint16
 
-// node is one failure domain: the cluster, a region, a zone, a server, a device.
+// node is a failure domain: the cluster, a region, a zone, a server or a device.
 type node struct {
 	children []*node
-	device   int // of a leaf
-	want     int // replicas that it should still get
-	has      int // of the partition in hand
+	device   int // for leaves only
+	want     int // replicas it still needs
+	has      int // replicas it has of the current partition
 }
 
 // assign gives every device its share.
@@ -111,7 +110,7 @@ func (r *Ring) assign(seed uint64) error {
 		return err
 	}
 	order := a.rand.Perm(1 << r.PartPower)
-	for pass := range 2 { // the second takes what one move per partition left over
+	for pass := range 2 { // the second pass lifts the limit of one move per partition
 		for _, part := range order {
 			a.release(part, pass == 0)
 		}
@@ -126,13 +125,13 @@ type assigner struct {
 	*Ring
 	rand  *rand.Rand
 	root  *node
-	paths [][]*node // from the cluster down to a device, by id
+	paths [][]*node // path from the root to each device, by ID
 }
 
 func (r *Ring) newAssigner(seed uint64) (*assigner, error) {
 	a := &assigner{Ring: r, rand: rand.New(rand.NewPCG(seed, 0x72696e67)), root: &node{}, paths: make([][]*node, len(r.Devices))}
 	if len(r.Devices) >= nobody {
-		return nil, fmt.Errorf("lab: %d devices are too many", len(r.Devices))
+		return nil, fmt.Errorf("lab: too many devices (%d)", len(r.Devices))
 	}
 	type key [4]any
 	known := map[key]*node{}
@@ -161,14 +160,14 @@ func (r *Ring) newAssigner(seed uint64) (*assigner, error) {
 		a.paths[id] = path
 	}
 	if live < len(r.Rows) {
-		return nil, errors.New("lab: a ring needs as many devices with a weight as it has replicas")
+		return nil, errors.New("lab: a ring needs at least as many weighted devices as replicas")
 	}
 	a.share()
 	return a, nil
 }
 
-// share sets what every device should get: its part by weight, whole replicas by
-// the largest remainder, less what it has.
+// share sets how many more replicas each device needs: its share by weight, rounded by
+// largest remainder, minus what it already has.
 func (a *assigner) share() {
 	slots, weight := 0, 0.0
 	for _, row := range a.Rows {
@@ -215,8 +214,8 @@ func (a *assigner) add(id, want int) {
 	}
 }
 
-// release takes replicas away from devices that are gone or have too many; one
-// per partition if asked to.
+// release unassigns a partition's replicas from removed or overfull devices. If one is set,
+// it stops after the first overfull device.
 func (a *assigner) release(part int, one bool) {
 	for _, row := range a.Rows {
 		if part >= len(row) || row[part] == nobody {
@@ -236,7 +235,7 @@ func (a *assigner) release(part int, one bool) {
 	}
 }
 
-// place assigns the replicas of a partition that nobody has.
+// place assigns a partition's unassigned replicas.
 func (a *assigner) place(part int) {
 	for _, row := range a.Rows {
 		if part < len(row) && row[part] != nobody {
@@ -263,13 +262,13 @@ func (a *assigner) hold(id uint16, n int) {
 	}
 }
 
-// pick goes down from the cluster: at each level to the domain that has the
-// fewest replicas of the partition, and of these to one that wants the most.
+// pick descends from the root to a device. At each level it chooses the domain with the
+// fewest replicas of the partition, breaking ties by greatest need.
 func (a *assigner) pick() uint16 {
 	at := a.root
 	for len(at.children) > 0 {
 		var best *node
-		const few = 8 // of so many children all are looked at, of more two by lot
+		const few = 8 // with more children than this, sample two at random
 		list := at.children
 		if len(list) > few {
 			x, y := list[a.rand.IntN(len(list))], list[a.rand.IntN(len(list))]
@@ -288,7 +287,7 @@ func (a *assigner) pick() uint16 {
 	return uint16(at.device)
 }
 
-// better compares two domains of one parent.
+// better returns the preferable of two sibling domains.
 func better(x, y *node) *node {
 	switch {
 	case x == nil:
@@ -309,5 +308,5 @@ func better(x, y *node) *node {
 	return x
 }
 
-// taken reports whether a device has the partition already.
+// taken reports whether n is a device that already has the partition.
 func (n *node) taken() bool { return len(n.children) == 0 && n.has > 0 }

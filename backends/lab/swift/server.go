@@ -10,19 +10,19 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// server is an HTTP server that can be stopped, and hang, and go on.
+// server is an HTTP server that can be stopped, hung and restarted.
 type server struct {
-	address  string       // what it listens on
-	accepted atomic.Int64 // connections so far
+	address  string       // listen address
+	accepted atomic.Int64 // connections accepted
 
 	mu       sync.Mutex
-	listener net.Listener // opened, not yet served
-	http     *http.Server // nil while it is stopped
+	listener net.Listener // opened but not yet serving
+	http     *http.Server // nil while stopped
 	done     chan struct{}
-	hung     chan struct{} // closed when the hanging ends; nil when it does not hang
+	hung     chan struct{} // closed when the hang ends; nil if not hung
 }
 
-// open begins to accept. The address is kept: a server that was stopped opens it again.
+// open starts listening. It records the address so that a restart can reuse it.
 func (s *server) open(address string) error {
 	ln, err := net.Listen("tcp", address)
 	if err != nil {
@@ -45,11 +45,11 @@ func (s *server) serve(h http.Handler) {
 	s.listener = nil
 	safe.Go("lab swift "+s.address, func() {
 		defer close(done)
-		_ = server.Serve(ln) // always ends with ErrServerClosed
+		_ = server.Serve(ln) // always returns ErrServerClosed
 	})
 }
 
-// gate holds every request back for as long as the server hangs.
+// gate blocks requests while the server is hung.
 func (s *server) gate(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.wait(r.Context()) {
@@ -92,7 +92,7 @@ func (s *server) running() bool {
 	return s.http != nil
 }
 
-// close stops the server: its port refuses, every connection is cut.
+// close stops the server, closing its listener and all connections.
 func (s *server) close() {
 	s.mu.Lock()
 	server, ln, done := s.http, s.listener, s.done

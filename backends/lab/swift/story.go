@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// story sets what is special about the cluster when it starts. Nodes are named by
-// their place, so that a small cluster of a test has a part of it.
+// story sets up the cluster's initial problems. They are assigned by node number, so a small
+// test cluster gets a subset.
 func (c *Cluster) story() {
 	for _, n := range c.nodes {
 		n.stale, n.missing, n.fails, n.stuck, n.rot = map[string]bool{}, map[string]bool{}, map[string]int{}, map[string]bool{}, map[string]int{}
@@ -25,7 +25,7 @@ func (c *Cluster) story() {
 	}
 }
 
-// tales are by the number of the node.
+// tales maps node numbers to their initial problems.
 var tales = map[int]func(*storageNode){
 	5: func(n *storageNode) { n.disks[1].filled, n.disks[1].grow = 0.962, 80*24*time.Hour }, // three days from full
 	9: func(n *storageNode) { n.strays = []string{"lost+found"} },
@@ -42,13 +42,13 @@ var tales = map[int]func(*storageNode){
 	103: func(n *storageNode) { n.stale[gold] = true },
 }
 
-// Hang makes a node accept connections and never answer.
+// Hang makes a node accept connections but never respond.
 func (c *Cluster) Hang(node string, on bool) { c.must(node).hang(on) }
 
-// Stop ends the servers of a node: its port refuses. Go starts them again.
+// Stop stops a node's servers, so that connections are refused. Go restarts them.
 func (c *Cluster) Stop(node string) { c.must(node).close() }
 
-// Go starts a node that was stopped.
+// Go restarts a stopped node.
 func (c *Cluster) Go(node string) error {
 	n := c.must(node)
 	if n.running() {
@@ -61,35 +61,35 @@ func (c *Cluster) Go(node string) error {
 	return nil
 }
 
-// change runs f with what faults change locked.
+// change runs f with the fault state locked.
 func (c *Cluster) change(f func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f()
 }
 
-// Fail makes checks of a node answer with a status; 0 ends it.
+// Fail makes one of a node's checks return status. Zero restores it.
 func (c *Cluster) Fail(node, check string, status int) {
 	n := c.must(node)
 	c.change(func() { n.fails[check] = status })
 }
 
-// Stick makes one check of a node never answer, as with a dying disk.
+// Stick makes one of a node's checks hang, as a failing disk would.
 func (c *Cluster) Stick(node, check string, on bool) {
 	n := c.must(node)
 	c.change(func() { n.stuck[check] = on })
 }
 
-// Unmount takes a disk away, leaving its directory; Mount brings it back.
+// Unmount unmounts a disk, leaving its directory. Mount undoes it.
 func (c *Cluster) Unmount(node, disk string) { c.setDisk(node, disk, unmounted) }
 
-// Remove takes a disk and its directory away.
+// Remove removes a disk and its directory.
 func (c *Cluster) Remove(node, disk string) { c.setDisk(node, disk, gone) }
 
-// Break gives a disk I/O errors.
+// Break makes a disk return I/O errors.
 func (c *Cluster) Break(node, disk string) { c.setDisk(node, disk, broken) }
 
-// Mount brings a disk back as it was.
+// Mount restores a disk with its previous contents.
 func (c *Cluster) Mount(node, disk string) { c.setDisk(node, disk, mounted) }
 
 func (c *Cluster) setDisk(node, name string, s diskState) {
@@ -102,25 +102,25 @@ func (n *storageNode) disk(name string) *disk {
 	return n.disks[i]
 }
 
-// Fill makes a disk full; Empty makes it as good as new.
+// Fill sets whether a disk is full.
 func (c *Cluster) Fill(node, disk string, on bool) {
 	d := c.must(node).disk(disk)
 	c.change(func() { d.full = on })
 }
 
-// Empty puts a new disk in the place of one: it holds nothing and fills slowly.
+// Empty replaces a disk with an empty one that fills slowly.
 func (c *Cluster) Empty(node, disk string) {
 	d := c.must(node).disk(disk)
 	c.change(func() { d.filled = 0 })
 }
 
-// Stray makes a directory below /srv/node that no ring knows.
+// Stray creates a directory under /srv/node that is not in any ring.
 func (c *Cluster) Stray(node, name string) {
 	n := c.must(node)
 	c.change(func() { n.strays = append(n.strays, name) })
 }
 
-// Drift gives a node a swift.conf of its own.
+// Drift gives a node a mismatched swift.conf.
 func (c *Cluster) Drift(node string, on bool) {
 	n := c.must(node)
 	c.change(func() {
@@ -131,32 +131,32 @@ func (c *Cluster) Drift(node string, on bool) {
 	})
 }
 
-// Quarantine puts objects of a policy ("0", "1"), or "containers" or "accounts",
-// aside on a node.
+// Quarantine adds to a node's quarantine count. what is a policy index ("0", "1"),
+// "containers" or "accounts".
 func (c *Cluster) Quarantine(node, what string, more int) {
 	n := c.must(node)
 	c.change(func() { n.rot[what] += more })
 }
 
-// Stale gives a node the object ring of two versions ago; Lose takes a ring away.
+// Stale gives a node an object ring that is two versions old.
 func (c *Cluster) Stale(node string, on bool) {
 	n := c.must(node)
 	c.change(func() { n.stale[gold] = on })
 }
 
-// Lose takes a ring file away from a node.
+// Lose removes a ring file from a node.
 func (c *Cluster) Lose(node, ring string, on bool) {
 	n := c.must(node)
 	c.change(func() { n.missing[ring] = on })
 }
 
-// Skew sets a node's clock off.
+// Skew offsets a node's clock.
 func (c *Cluster) Skew(node string, d time.Duration) {
 	n := c.must(node)
 	c.change(func() { n.skew = d })
 }
 
-// Late makes a node's object replication older.
+// Late makes a node's last object replication pass older by d.
 func (c *Cluster) Late(node string, d time.Duration) {
 	n := c.must(node)
 	c.change(func() { n.late = d })
@@ -168,8 +168,7 @@ func (c *Cluster) Async(node string, pending int) {
 	c.change(func() { n.async = pending })
 }
 
-// Fault is something a presenter can break. Toggle breaks it, or mends it when it is
-// broken.
+// Fault is something a presenter can break. Toggle alternately breaks and repairs it.
 type Fault struct {
 	ID, Title string
 	Toggle    func() error
@@ -191,7 +190,7 @@ func (c *Cluster) Faults() []Fault {
 	at := func(i int) string { return c.nodes[min(i, len(c.nodes)-1)].name }
 	first := at(0)
 	add("hang", "hang storage node "+first, func(on bool) error { c.Hang(first, on); return nil })
-	add("zone", "stop the storage nodes of zone 2", func(on bool) (err error) {
+	add("zone", "stop the storage nodes in zone 2", func(on bool) (err error) {
 		for _, n := range c.nodes {
 			if n.index%c.opts.Zones != 1 {
 				continue
@@ -205,7 +204,7 @@ func (c *Cluster) Faults() []Fault {
 		return err
 	})
 	third := at(2)
-	add("unmount", "unmount d1 of "+third, func(on bool) error {
+	add("unmount", "unmount d1 on "+third, func(on bool) error {
 		if on {
 			c.Unmount(third, "d1")
 		} else {
@@ -214,7 +213,7 @@ func (c *Cluster) Faults() []Fault {
 		return nil
 	})
 	fourth := at(3)
-	add("suffix", "a wrong swift.conf on "+fourth+", whose auditor quarantines everything", func(on bool) error {
+	add("suffix", "put a wrong swift.conf on "+fourth+": its auditor quarantines everything", func(on bool) error {
 		c.Drift(fourth, on)
 		if on {
 			c.Quarantine(fourth, "0", 88)
@@ -222,8 +221,8 @@ func (c *Cluster) Faults() []Fault {
 		return nil
 	})
 	sixth := at(5)
-	add("stale", "an old object ring on "+sixth, func(on bool) error { c.Stale(sixth, on); return nil })
-	add("clock", "the clock of "+sixth+" is 90 s ahead", func(on bool) error {
+	add("stale", "put an old object ring on "+sixth, func(on bool) error { c.Stale(sixth, on); return nil })
+	add("clock", "set the clock of "+sixth+" 90 s ahead", func(on bool) error {
 		if on {
 			c.Skew(sixth, 90*time.Second)
 		} else {
@@ -231,6 +230,6 @@ func (c *Cluster) Faults() []Fault {
 		}
 		return nil
 	})
-	add("login", "the proxy forgets every token", func(bool) error { c.Forget(); return nil })
+	add("login", "make the proxy forget all tokens", func(bool) error { c.Forget(); return nil })
 	return out
 }
