@@ -62,9 +62,9 @@ func (e *Engine) restart(a *answer, r *http.Request, c *instance) {
 	a.done()
 }
 
-// halt asks the process to end and makes it after the grace period, as docker
-// stop does. The lock is held on entry and on return, not in between: what was
-// begun goes on when the client that asked leaves.
+// halt signals the process and kills it after the grace period, as docker stop does. The
+// lock must be held, and is released while waiting. The stop continues even if the client
+// disconnects.
 func (e *Engine) halt(r *http.Request, c *instance) {
 	c.manual = true
 	if c.state == restarting {
@@ -99,7 +99,7 @@ func (e *Engine) halt(r *http.Request, c *instance) {
 	e.await(r, c, func() bool { return c.life != life })
 }
 
-// await releases the lock until the condition holds or the request is over.
+// await releases the lock and waits until ok returns true or the request ends.
 func (e *Engine) await(r *http.Request, c *instance, ok func() bool) {
 	for !ok() {
 		changed := c.change()
@@ -116,7 +116,7 @@ func (e *Engine) await(r *http.Request, c *instance, ok func() bool) {
 
 var signals = map[string]int{"HUP": 1, "INT": 2, "QUIT": 3, "KILL": 9, "USR1": 10, "USR2": 12, "TERM": 15, "WINCH": 28}
 
-// signalNumber is 0 for what is no signal.
+// signalNumber returns the number of a signal, or 0 if s is not one.
 func signalNumber(s string) int {
 	if n, err := strconv.Atoi(s); err == nil && n > 0 && n < 65 {
 		return n
@@ -171,7 +171,7 @@ func (e *Engine) unpause(a *answer, _ *http.Request, c *instance) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if c.state != paused {
-		a.fail(http.StatusInternalServerError, "Container "+c.id+" is not paused") // no conflict to dockerd
+		a.fail(http.StatusInternalServerError, "Container "+c.id+" is not paused") // dockerd returns 500 here, not 409
 		return
 	}
 	e.thaw(c)
@@ -180,7 +180,8 @@ func (e *Engine) unpause(a *answer, _ *http.Request, c *instance) {
 
 var validName = regexp.MustCompile(`^/?[a-zA-Z0-9][a-zA-Z0-9_.-]+$`)
 
-// freeName says why a container may not get the name; status 0 when it may.
+// freeName returns the error for an unusable container name, or status 0 if the name is
+// free.
 func (e *Engine) freeName(name string) (status int, message string) {
 	if !validName.MatchString(name) {
 		return http.StatusBadRequest, fmt.Sprintf("Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed", name)
@@ -243,10 +244,10 @@ func (e *Engine) whyNotRemoved(c *instance) string {
 	return fmt.Sprintf("cannot remove container %q: container is %s: %sremoving or force remove", "/"+c.name, c.state, first)
 }
 
-// forget removes a container that does not run.
+// forget removes a container that is not running.
 func (e *Engine) forget(c *instance) {
 	if c.state == removing {
-		return // a fleeting one went with its end
+		return // already removed on exit (--rm)
 	}
 	c.life++
 	c.state = removing

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// agenda is what an engine has to do later. Its moments are real time, whatever
-// clock the engine shows.
+// agenda is a heap of an engine's scheduled tasks. It uses real time, regardless of the
+// engine's clock.
 type agenda struct {
 	items []appointment
-	poke  chan struct{} // a token when the first item changed
+	poke  chan struct{} // signals that the earliest item changed
 }
 
 type appointment struct {
@@ -30,8 +30,8 @@ func (a *agenda) Pop() any {
 	return x
 }
 
-// after has f called d from now by the life loop. The lock is held, here and
-// when f runs.
+// after schedules f to run on the engine's loop after d. The lock must be held, and is also
+// held when f runs.
 func (e *Engine) after(d time.Duration, f func()) {
 	at := time.Now().Add(d)
 	heap.Push(&e.agenda, appointment{at, f})
@@ -43,7 +43,7 @@ func (e *Engine) after(d time.Duration, f func()) {
 	}
 }
 
-// live keeps the appointments until ctx is done. It sleeps while there are none.
+// live runs scheduled tasks until ctx is done.
 func (e *Engine) live(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -16,25 +16,25 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Release is what is special about one tag of a service's image.
+// Release describes the behaviour of one tag of a service's image.
 type Release struct {
-	Ill       bool              // it never gets healthy
-	Dies      bool              // it ends a moment after its start
-	Errors    int               // percent of the requests that it answers with 500
-	SickAfter int               // requests of users after which it falls ill; 0: never
-	Slow      time.Duration     // before every answer
-	Labels    map[string]string // of the image
+	Ill       bool              // never becomes healthy
+	Dies      bool              // exits right after starting
+	Errors    int               // percentage of requests that return 500
+	SickAfter int               // becomes unhealthy after this many user requests; 0 means never
+	Slow      time.Duration     // delay before every response
+	Labels    map[string]string // image labels
 }
 
-// previewHeader marks requests that are not of users.
+// previewHeader marks test requests, as opposed to user traffic.
 const previewHeader = "X-Ops-Preview"
 
-// app is a container that really answers on a loopback address while it runs:
+// An app is a real HTTP server on a loopback address that runs along with its container:
 //
 //	/healthz     200 while it is healthy, else 503
 //	/slow?ms=N   after N milliseconds
-//	/stream      upgrades, and then writes a byte every 20 ms
-//	else         its name and version
+//	/stream      upgrades, then writes a byte every 20 ms
+//	other        its name and version
 type app struct {
 	engine  *Engine
 	c       *instance
@@ -42,16 +42,16 @@ type app struct {
 	version string
 	release Release
 	server  *http.Server
-	ctx     context.Context // ends with the app
+	ctx     context.Context // cancelled when the app stops
 	cancel  context.CancelFunc
-	served  atomic.Int64 // requests of users
+	served  atomic.Int64 // user requests
 
 	mu      sync.Mutex
 	streams map[net.Conn]bool
 }
 
-// bind makes a container with a loopback address answer there; nothing happens when
-// it does already. The engine's lock is held.
+// bind starts a container's app, if it has a loopback address and is not already serving.
+// The engine's lock must be held.
 func (e *Engine) bind(c *instance) error {
 	if c.serves == "" || c.app != nil {
 		return nil
@@ -71,12 +71,12 @@ func (e *Engine) bind(c *instance) error {
 	e.lab.apps.Add(1)
 	safe.Go("lab app "+c.name, func() {
 		defer e.lab.apps.Done()
-		_ = a.server.Serve(ln) // always ends with ErrServerClosed, by unbind
+		_ = a.server.Serve(ln) // returns ErrServerClosed after unbind
 	})
 	return nil
 }
 
-// unbind cuts every connection of a container. The engine's lock is held.
+// unbind stops a container's app and closes its connections. The engine's lock must be held.
 func (e *Engine) unbind(c *instance) {
 	a := c.app
 	if a == nil {
@@ -135,7 +135,7 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// awake waits while the container is paused, and says whether it goes on.
+// awake blocks while the container is paused and reports whether to continue.
 func (a *app) awake(ctx context.Context) bool {
 	for {
 		a.engine.mu.Lock()
@@ -157,7 +157,7 @@ func (a *app) awake(ctx context.Context) bool {
 
 func (a *app) wait(d time.Duration) bool { return d <= 0 || sleep(a.ctx, d) }
 
-// stream takes the connection over and keeps it busy until one side leaves.
+// stream hijacks the connection and writes to it until either side closes.
 func (a *app) stream(w http.ResponseWriter, r *http.Request) {
 	protocol := r.Header.Get("Upgrade")
 	if protocol == "" {
@@ -203,7 +203,7 @@ func (a *app) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// labelsOf are the labels of an image.
+// labelsOf returns an image's labels.
 func (l *Lab) labelsOf(img *image) map[string]string {
 	return l.releaseOf(img.repo, cmp.Or(l.tagOf(img.repo, img.digest), "latest")).Labels
 }

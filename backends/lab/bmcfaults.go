@@ -7,17 +7,17 @@ import (
 	"ringside/backends/lab/bmc"
 )
 
-// bmcTroubles is what a presenter can do to the demo's BMCs and their hosts.
+// bmcTroubles lists the faults a presenter can inject into the demo's BMCs and hosts.
 var bmcTroubles = []struct {
 	host, id, title string
 	set             func(b *bmc.BMC, on bool) error
 }{
 	{"sw023", "silence", "silence the BMC of sw023", fault(bmc.Silent)},
-	{"sw028", "refuse", "close the BMC's port of sw028", fault(bmc.Refused)},
-	{"sw034", "sessions", "take every session slot of the BMC of sw034", fault(bmc.SessionsFull)},
-	{"sw046", "password", "change the password of the BMC of sw046", fault(bmc.WrongPassword)},
-	{"sw075", "certificate", "show a certificate of an unknown authority at the BMC of sw075", fault(bmc.UnknownCA)},
-	{"sw056", "slow", "slow the BMC of sw056 down to 3 s an answer", func(b *bmc.BMC, on bool) error {
+	{"sw028", "refuse", "close the BMC port of sw028", fault(bmc.Refused)},
+	{"sw034", "sessions", "use up all BMC sessions of sw034", fault(bmc.SessionsFull)},
+	{"sw046", "password", "change the BMC password of sw046", fault(bmc.WrongPassword)},
+	{"sw075", "certificate", "give the BMC of sw075 an untrusted certificate", fault(bmc.UnknownCA)},
+	{"sw056", "slow", "delay BMC responses from sw056 by 3 s", func(b *bmc.BMC, on bool) error {
 		d := time.Duration(0)
 		if on {
 			d = 3 * time.Second
@@ -29,12 +29,12 @@ var bmcTroubles = []struct {
 		b.Restart(0)
 		return nil
 	}},
-	{"sw070", "starting", "let the BMC of sw070 say that it starts", fault(bmc.Starting)},
-	{"sw081", "stuck", "let the power of sw081 ignore every command", fault(bmc.Stuck)},
-	{"sw086", "deaf", "let the operating system of sw086 ignore a soft off", fault(bmc.NeverSoftOff)},
-	{"sw094", "fan", "stop a fan of sw094", fault(bmc.FanFault)},
-	{"sw097", "supply", "fail a power supply of sw097", fault(bmc.SupplyFault)},
-	{"sw054", "cut", "cut the power of sw054, or press its button", func(b *bmc.BMC, on bool) error {
+	{"sw070", "starting", "make the BMC of sw070 report that it is starting", fault(bmc.Starting)},
+	{"sw081", "stuck", "make sw081 ignore power commands", fault(bmc.Stuck)},
+	{"sw086", "deaf", "make sw086 ignore shutdown requests", fault(bmc.NeverSoftOff)},
+	{"sw094", "fan", "stop a fan in sw094", fault(bmc.FanFault)},
+	{"sw097", "supply", "fail a power supply in sw097", fault(bmc.SupplyFault)},
+	{"sw054", "cut", "cut power to sw054, or turn it back on", func(b *bmc.BMC, on bool) error {
 		if on {
 			b.Cut()
 		} else {

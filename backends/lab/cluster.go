@@ -6,16 +6,15 @@ import (
 	"ringside/backends/lab/swift"
 )
 
-// demoCluster is the demo's Swift cluster: 120 nodes, which are the first 120 hosts.
-// Its six zones are as many as the widest policy has fragments, so that nodes of one
-// zone share no partition: while sw017 and sw089 are off, which are of one zone, the
-// others of that zone may go as well, and any other may not.
+// demoCluster returns the demo's Swift cluster, which runs on the first 120 hosts. It has
+// six zones, one per fragment of the widest policy, so nodes in the same zone share no
+// partitions. sw017 and sw089 are down and in the same zone, so the rest of that zone is
+// safe to take down and no other node is.
 func demoCluster() *swift.Options {
 	return &swift.Options{Name: "objects", Site: "tokyo", Environment: "production", Zones: 6}
 }
 
-// startCluster starts the Swift cluster. Its nodes are as alive as their hosts: who
-// takes a host's power away takes its disks out of the cluster.
+// startCluster starts the Swift cluster. Powering off a host takes its node down.
 func (l *Lab) startCluster() (err error) {
 	o := l.opts.Swift
 	if o == nil {
@@ -34,7 +33,7 @@ func (l *Lab) startCluster() (err error) {
 	return err
 }
 
-// Swift is the Swift cluster; nil when there is none.
+// Swift returns the Swift cluster, or nil if there is none.
 func (l *Lab) Swift() *swift.Cluster { return l.cluster }
 
 func (l *Lab) swiftFaults() (out []Fault) {

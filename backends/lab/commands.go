@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// builtin are the commands that exist only inside a shell.
+// builtin is the set of commands that exist only inside a shell.
 var builtin = map[string]bool{"exit": true, "cd": true, "export": true, "command": true, "type": true, "help": true}
 
-// commands are what the toy shell knows; each returns an exit code. The map is
-// filled in init because some commands look into it.
+// commands implements the toy shell's commands. Each returns an exit code. The map is filled
+// in init to avoid an initialization cycle.
 var commands map[string]func(s *shell, argv []string) int
 
 func init() {
@@ -58,7 +58,7 @@ func exit(s *shell, argv []string) int {
 }
 
 func help(s *shell, _ []string) int {
-	return say("a container of the lab knows: "+strings.Join(slices.Sorted(maps.Keys(commands)), " ")+"\n")(s, nil)
+	return say("commands in this lab container: "+strings.Join(slices.Sorted(maps.Keys(commands)), " ")+"\n")(s, nil)
 }
 
 func env(s *shell, argv []string) int {
@@ -83,7 +83,7 @@ func export(s *shell, argv []string) int {
 	return 0
 }
 
-// which finds a command: "command -v", "type" and "which".
+// which implements "command -v", "type" and "which".
 func which(s *shell, argv []string) int {
 	name := argv[len(argv)-1]
 	base := path.Base(name)
@@ -96,7 +96,7 @@ func which(s *shell, argv []string) int {
 	return say("/bin/"+base+"\n")(s, nil)
 }
 
-// test knows -x, -e, -f, -n and -z, and whether a shell is a terminal's (-t).
+// test supports -x, -e, -f, -n, -z and -t.
 func test(s *shell, argv []string) int {
 	if len(argv) < 3 {
 		return 1
@@ -168,7 +168,7 @@ func cd(s *shell, argv []string) int {
 	return 0
 }
 
-// file is the content of the few files there are, "" of all others.
+// file returns the content of one of the few simulated files, or "" for any other.
 func (s *shell) file(p string) string {
 	e, c := s.engine, s.exec.container
 	switch s.path(p) {
@@ -279,7 +279,7 @@ func sleepInside(s *shell, argv []string) int {
 	return 0
 }
 
-// killInside ends the container when its first process is meant.
+// killInside implements kill. Only PID 1 exists, and killing it stops the container.
 func killInside(s *shell, argv []string) int {
 	if len(argv) < 2 || argv[len(argv)-1] != "1" {
 		s.echo(s.name + ": kill: no such process\n")

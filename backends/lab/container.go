@@ -12,7 +12,7 @@ import (
 	"github.com/docker/go-units"
 )
 
-// The states of the Engine API.
+// Container states in the Engine API.
 const (
 	created    = "created"
 	running    = "running"
@@ -23,61 +23,61 @@ const (
 	dead       = "dead"
 )
 
-// The health states of the Engine API.
+// Health states in the Engine API.
 const (
 	healthy   = "healthy"
 	unhealthy = "unhealthy"
 	starting  = "starting"
 )
 
-// instance is one container. The engine's lock guards it. It is kept small:
-// what can be computed is computed when somebody asks.
+// An instance is a container, guarded by the engine's lock. It stays small by computing
+// whatever it can on demand.
 type instance struct {
-	spec    *ContainerSpec // shared, never written to
+	spec    *ContainerSpec // shared; never modified
 	id      string
 	name    string
-	image   string // as it was named
+	image   string // the reference it was created with
 	imageID string
 	created time.Time
 	seed    uint64
 
 	state    string
 	health   string // "" without a health check
-	failing  int    // failed probes in a row
+	failing  int    // consecutive failed probes
 	started  time.Time
 	ended    time.Time
 	exitCode int
 	oom      bool
-	restarts int // by the restart policy
-	backoff  int // how often in a row it had to wait
+	restarts int // restarts by the restart policy
+	backoff  int // consecutive restart delays
 	manual   bool
-	again    bool // it is being restarted
+	again    bool // a restart is in progress
 	pid      int
-	life     int // grows with every change of fate; appointments of an older one are void
+	life     int // incremented on each start and exit, to void older scheduled tasks
 
-	files     map[string]int64 // as in the spec, and those written since
+	files     map[string]int64 // from the spec, plus any written since
 	policy    string
 	nanoCPUs  int64
 	memory    int64
 	swap      int64
 	pausedAt  time.Time
-	frozen    time.Duration // paused time of this run
-	charged   time.Duration // CPU time that the present load does not account for
-	runs      []span        // when it ran, for its log; the last maxRuns
-	written   []line        // log lines that were not computed
-	writtenNo int           // lines ever written
+	frozen    time.Duration // time spent paused in this run
+	charged   time.Duration // CPU time not explained by the current load
+	runs      []span        // the last maxRuns periods it ran, for its log
+	written   []line        // explicitly written log lines
+	writtenNo int           // total lines ever written
 	flooded   bool
 	doomed    bool          // crashes after every start
-	serves    string        // loopback address at which it really answers while it runs
-	app       *app          // while it does
-	changed   chan struct{} // closed at the next change; nil while nobody waits
+	serves    string        // loopback address its app listens on
+	app       *app          // non-nil while serving
+	changed   chan struct{} // closed on the next change; nil if there are no waiters
 }
 
-type span struct{ from, to time.Time } // to is zero while it lasts
+type span struct{ from, to time.Time } // to is zero while it is ongoing
 
 const maxRuns = 16
 
-// adopt takes a described container in, as it has been for a while.
+// adopt adds a container from a spec, backdated as if it had existed for a while.
 func (e *Engine) adopt(spec *ContainerSpec) *instance {
 	now := e.now()
 	age := cmp.Or(spec.Age, time.Hour)
@@ -124,12 +124,12 @@ func (e *Engine) adopt(spec *ContainerSpec) *instance {
 		spec.Ports = []PortSpec{{IP: at.Addr().String(), Public: at.Port(), Private: 8080}}
 	}
 	if c.up() {
-		_ = e.bind(c) // a port that somebody else took a moment ago shows as a server that is down
+		_ = e.bind(c) // if the port was just taken, the server simply appears down
 	}
 	return c
 }
 
-// find looks a container up by name, ID or the beginning of an ID.
+// find looks up a container by name, ID or ID prefix.
 func (e *Engine) find(ref string) *instance {
 	ref = strings.TrimPrefix(ref, "/")
 	if c := e.names[ref]; c != nil {
@@ -155,10 +155,10 @@ func (e *Engine) nextPID() int {
 	return 1000 + e.serial*7
 }
 
-// up says whether it has processes.
+// up reports whether the container has processes.
 func (c *instance) up() bool { return c.state == running || c.state == paused }
 
-// wake tells everybody who waits that something changed.
+// wake notifies all waiters of a change.
 func (c *instance) wake() {
 	if c.changed != nil {
 		close(c.changed)
@@ -166,7 +166,7 @@ func (c *instance) wake() {
 	}
 }
 
-// change is closed at the next change of the container or its log.
+// change returns a channel that is closed on the next change to the container or its log.
 func (c *instance) change() <-chan struct{} {
 	if c.changed == nil {
 		c.changed = make(chan struct{})
@@ -174,7 +174,7 @@ func (c *instance) change() <-chan struct{} {
 	return c.changed
 }
 
-// status is the state in the engine's own words.
+// status returns the status text as Docker formats it.
 func (c *instance) status(now time.Time) string {
 	up := units.HumanDuration(max(0, now.Sub(c.started)))
 	ago := units.HumanDuration(max(0, now.Sub(c.ended)))
@@ -201,7 +201,7 @@ func (c *instance) status(now time.Time) string {
 	return fmt.Sprintf("Exited (%d) %s ago", c.exitCode, ago)
 }
 
-// labels are the container's own and those of Compose.
+// labels returns the container's labels, including Compose's.
 func (c *instance) labels() map[string]string {
 	m := make(map[string]string, len(c.spec.Labels)+6)
 	for k, v := range c.spec.Labels {
@@ -228,13 +228,13 @@ func (c *instance) networks() []string {
 	return []string{"bridge"}
 }
 
-// bridged says whether it has network interfaces of its own.
+// bridged reports whether the container has its own network interfaces.
 func (c *instance) bridged() bool {
 	mode := c.networks()[0]
 	return mode != "none" && mode != "host"
 }
 
-// published says whether it has addresses, and so published ports, now.
+// published reports whether the container currently has addresses and published ports.
 func (c *instance) published() bool { return c.up() && c.bridged() }
 
 func (c *instance) command() []string {

@@ -12,12 +12,12 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// create makes a container that is not started: enough of the request is read
-// for records (a name and labels) and for simple programs.
+// create creates a container without starting it. It reads enough of the request for record
+// containers (a name and labels) and simple programs.
 func (e *Engine) create(a *answer, r *http.Request) {
 	var req container.CreateRequest
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil || req.Config == nil {
-		a.fail(http.StatusBadRequest, "invalid JSON: the body is no container configuration")
+		a.fail(http.StatusBadRequest, "invalid JSON: the body is not a container configuration")
 		return
 	}
 	name := strings.TrimPrefix(r.URL.Query().Get("name"), "/")

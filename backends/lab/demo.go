@@ -13,8 +13,7 @@ const (
 	china = "registry.sha.example:5000/"
 )
 
-// kinds are what the demo's services are made of. A row of the catalogue names a
-// kind and changes what is special about it.
+// kinds are the templates for the demo's containers. Each row names one and may modify it.
 var kinds = map[string]ContainerSpec{
 	"web": {
 		Image: "team/web", Command: []string{"nginx", "-g", "daemon off;"}, Logs: "nginx", LogRate: 3, Policy: "unless-stopped", Takes: 300 * time.Millisecond,
@@ -71,8 +70,8 @@ var kinds = map[string]ContainerSpec{
 	},
 }
 
-// row is one container of the demo. The image of a kind whose image has no tag
-// is the team's own and comes from the site's registry with the row's tag.
+// A row is one of the demo's containers. If its kind's image has no tag, the image comes
+// from the site's registry with the row's tag.
 type row struct {
 	project, service, kind, tag string
 	age, up                     time.Duration
@@ -153,7 +152,7 @@ var demoEngines = []struct {
 	}},
 }
 
-// What is special about some rows.
+// Modifiers for rows.
 
 func published(public uint16) func(*ContainerSpec) {
 	return func(s *ContainerSpec) {
@@ -191,8 +190,7 @@ func japanese(s *ContainerSpec) {
 	s.Labels = map[string]string{"owner": "田中", "purpose": "新しい画面の評価 🎌", "ringside.until": "2030-01-31"}
 }
 
-// Demo is the fleet of ringside demo: two sites, five engines, forty-one
-// containers.
+// Demo returns the engines for ringside demo: two sites, five engines and 41 containers.
 func Demo() []EngineOptions {
 	out := make([]EngineOptions, len(demoEngines))
 	for i, d := range demoEngines {
@@ -204,8 +202,8 @@ func Demo() []EngineOptions {
 	return out
 }
 
-// demoServices are the services of the demo. The first has both colours up, so that
-// it can be swapped at once; every act can be tried with the tags below.
+// demoServices are the demo's services. The first has both colours running, so it can be
+// swapped immediately. The tags below exercise every action.
 var demoServices = []ServiceOptions{
 	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8},
 	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5},
@@ -221,7 +219,7 @@ var demoReleases = map[string]Release{
 	tokyo + "team/api:1.4.1":     {},
 }
 
-// colour makes a container one of a service's.
+// colour makes a container one colour of a service.
 func colour(service, colour, run string, more ...func(*ContainerSpec)) func(*ContainerSpec) {
 	return func(s *ContainerSpec) {
 		for _, f := range more {

@@ -15,45 +15,45 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Engine is one Docker Engine. Its state survives Stop and Start, as the disk of
-// a real one does.
+// Engine is a simulated Docker Engine. Like a real one, it keeps its state across Stop and
+// Start.
 type Engine struct {
 	lab     *Lab
 	opts    EngineOptions
 	id      string
-	api     int // newest minor version of the API: 41 for 1.41
+	api     int // newest supported API minor version: 41 for 1.41
 	network string
-	socket  string // the socket's file, "" with tcp
-	address string // what it listens on
+	socket  string // socket path; "" for TCP
+	address string // listen address
 	mux     *http.ServeMux
 	booted  time.Time
 
-	follows sync.Mutex // one change of its host at a time
-	power   sync.Mutex // one Stop or Start at a time
+	follows sync.Mutex // serializes reactions to host power changes
+	power   sync.Mutex // serializes Stop and Start
 	serving *serving   // nil while stopped; guarded by power
-	died    bool       // it was stopped before; guarded by power
+	died    bool       // it has been stopped before; guarded by power
 
-	wrong trouble // the faults that are on
+	wrong trouble // active faults
 
 	mu         sync.Mutex // guards everything below
 	containers map[string]*instance
 	names      map[string]*instance
 	order      []*instance // oldest first
 	images     imageStore
-	made       []string // networks
+	made       []string // explicitly created networks
 	execs      map[string]*execution
 	events     eventLog
 	agenda     agenda
-	serial     int    // of everything that needs an identity
-	free       *int64 // bytes left for images; nil: the engine does not tell
+	serial     int    // counter for generating IDs
+	free       *int64 // bytes free for images; nil if not reported
 }
 
-// serving is the time between a Start and a Stop.
+// serving holds the state between a Start and a Stop.
 type serving struct {
 	server *http.Server
 	ctx    context.Context // done when the engine is stopped
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // the accept loop, the life loop and every request
+	wg     sync.WaitGroup // the accept loop, the task loop and every request
 
 	mu       sync.Mutex
 	hijacked map[net.Conn]bool
@@ -89,7 +89,7 @@ func newEngine(l *Lab, n int, o EngineOptions) *Engine {
 	return e
 }
 
-// enter counts a request in, unless the engine is being stopped.
+// enter registers a request. It returns false if the engine is stopping.
 func (s *serving) enter() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,15 +100,15 @@ func (s *serving) enter() bool {
 	return true
 }
 
-// Address is where the engine is reached: unix:///… or tcp://127.0.0.1:….
+// Address returns the engine's address: unix:///… or tcp://127.0.0.1:….
 func (e *Engine) Address() string { return e.network + "://" + e.address }
 
-// Name is the engine's name in the fleet.
+// Name returns the engine's name in the fleet.
 func (e *Engine) Name() string { return e.opts.Name }
 
-// Start brings a stopped engine back; nothing happens when it runs. Containers
-// whose restart policy says so start again unless they lived on (LiveRestore).
-// It panics when the socket cannot be opened again, which no test can mend.
+// Start restarts a stopped engine and does nothing to a running one. Without LiveRestore,
+// containers restart according to their policy. It panics if the socket cannot be reopened,
+// since a test cannot recover from that.
 func (e *Engine) Start() {
 	if err := e.serve(); err != nil {
 		panic("lab: " + err.Error())
@@ -134,7 +134,7 @@ func (e *Engine) serve() error {
 		e.mu.Unlock()
 	}
 	if got := ln.Addr().String(); got != e.address {
-		e.address = got // the port that the system chose, kept from now on
+		e.address = got // keep the assigned port for restarts
 	}
 	s := &serving{hijacked: map[net.Conn]bool{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -146,7 +146,7 @@ func (e *Engine) serve() error {
 	s.wg.Add(2)
 	safe.Go("lab "+e.opts.Name, func() {
 		defer s.wg.Done()
-		_ = s.server.Serve(ln) // always ends with ErrServerClosed, by Stop
+		_ = s.server.Serve(ln) // returns ErrServerClosed after Stop
 	})
 	safe.Go("lab life "+e.opts.Name, func() {
 		defer s.wg.Done()
@@ -155,8 +155,8 @@ func (e *Engine) serve() error {
 	return nil
 }
 
-// Stop kills the engine: every connection is cut and the socket goes. Nothing
-// happens when it is stopped already.
+// Stop kills the engine, closing all connections and the socket. It does nothing if the
+// engine is already stopped.
 func (e *Engine) Stop() {
 	e.power.Lock()
 	defer e.power.Unlock()
@@ -178,15 +178,15 @@ func (e *Engine) Stop() {
 	e.died = true
 }
 
-// Running says whether the engine is started.
+// Running reports whether the engine is running.
 func (e *Engine) Running() bool {
 	e.power.Lock()
 	defer e.power.Unlock()
 	return e.serving != nil
 }
 
-// fileName makes a socket's file name of an engine's name, short because the
-// whole path has to fit into 107 bytes.
+// fileName derives a socket name from an engine's name. It is short because the whole path
+// must fit in 107 bytes.
 func fileName(name string, n int) string {
 	s := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// keptEvents is how far back an engine remembers, as dockerd does.
+// keptEvents is the size of the event history, as in dockerd.
 const keptEvents = 256
 
 type eventLog struct {
@@ -17,7 +17,7 @@ type eventLog struct {
 	listeners map[*listener]bool
 }
 
-// event is an event on the wire. Status, ID and From left the API with 1.52.
+// event is an event in wire format. Status, ID and From were removed in API 1.52.
 type event struct {
 	Status   string `json:"status,omitempty"`
 	ID       string `json:"id,omitempty"`
@@ -35,14 +35,14 @@ type actor struct {
 	Attributes map[string]string
 }
 
-// listener is one event stream. What does not fit into its buffer is lost to it,
-// as with dockerd.
+// A listener is one event stream. As in dockerd, events that overflow its buffer are
+// dropped.
 type listener struct {
 	ch  chan event
 	cut chan struct{} // closed by CutEvents
 }
 
-// emit tells of something that happened to a container.
+// emit publishes a container event.
 func (e *Engine) emit(c *instance, action string, more map[string]string) {
 	attributes := c.labels()
 	attributes["name"], attributes["image"] = c.name, c.image
@@ -66,7 +66,7 @@ func (e *Engine) publish(ev event) {
 	}
 }
 
-// CutEvents ends every open event stream now, as a proxy that loses patience.
+// CutEvents closes all open event streams, as a proxy timeout would.
 func (e *Engine) CutEvents() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -143,10 +143,10 @@ func (e *Engine) streamEvents(a *answer, r *http.Request) {
 	}
 }
 
-// event says whether an event stream with these filters shows ev.
+// event reports whether ev passes the filters.
 func (f filters) event(ev event) bool {
 	action := ev.Action
-	if i := strings.IndexByte(action, ':'); i >= 0 { // "exec_start: sh" and "health_status: healthy" have a family name
+	if i := strings.IndexByte(action, ':'); i >= 0 { // "exec_start: sh" also matches "exec_start"
 		if !f.has("event", ev.Action) && !f.has("event", action[:i]) {
 			return false
 		}
@@ -164,8 +164,8 @@ func (f filters) event(ev event) bool {
 	return f.has("image", ev.Actor.Attributes["image"])
 }
 
-// parseMoment reads seconds since 1970 with up to nine decimals; what is not
-// given or not understood is the zero time.
+// parseMoment parses a Unix time with up to nine decimals. It returns the zero time if s is
+// empty or invalid.
 func parseMoment(s string) time.Time {
 	sec, frac, _ := strings.Cut(s, ".")
 	n, err := strconv.ParseInt(sec, 10, 64)

@@ -17,12 +17,12 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// execution is a command in a running container. The engine's lock guards it.
+// An execution is a command run in a container, guarded by the engine's lock.
 type execution struct {
 	id        string
 	container *instance
 	request   container.ExecCreateRequest
-	life      int // of the container, in which it began
+	life      int // the container's life when it started
 	begun     bool
 	running   bool
 	exitCode  int
@@ -67,7 +67,7 @@ func whyNoExec(c *instance) (status int, message string) {
 
 func (e *Engine) startExec(a *answer, r *http.Request) {
 	var req container.ExecStartRequest
-	_ = json.NewDecoder(r.Body).Decode(&req) // an empty body is the default
+	_ = json.NewDecoder(r.Body).Decode(&req) // an empty body means the defaults
 	e.mu.Lock()
 	x, status, message := e.begin(r.PathValue("id"), req)
 	e.mu.Unlock()
@@ -95,8 +95,8 @@ func (e *Engine) startExec(a *answer, r *http.Request) {
 		return
 	}
 	defer release()
-	// The request's own context ends when the client closes its half of the
-	// connection, which is no reason to stop.
+	// Do not use the request's context: it is cancelled when the client half-closes the
+	// connection, which should not stop the command.
 	ctx := a.serving.ctx
 	output := execWriter{e, ctx, conn, x.request.Tty}
 	e.session(ctx, x, input, output, func() { _ = conn.SetReadDeadline(time.Unix(1, 0)) })
@@ -105,7 +105,7 @@ func (e *Engine) startExec(a *answer, r *http.Request) {
 	}
 }
 
-// begin marks an execution as running. The lock is held.
+// begin marks an execution as running. The lock must be held.
 func (e *Engine) begin(id string, req container.ExecStartRequest) (x *execution, status int, message string) {
 	x = e.execs[id]
 	if x == nil {
@@ -125,7 +125,7 @@ func (e *Engine) begin(id string, req container.ExecStartRequest) (x *execution,
 	return x, 0, ""
 }
 
-// session runs the command. The end of the container interrupts its reading.
+// session runs the command, interrupting its input if the container exits.
 func (e *Engine) session(ctx context.Context, x *execution, input io.Reader, output io.Writer, interrupt func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
@@ -148,7 +148,7 @@ func (e *Engine) session(ctx context.Context, x *execution, input io.Reader, out
 	watching.Wait()
 }
 
-// untilDeath waits for the end of the container's given life, or of ctx.
+// untilDeath waits until the container's given life ends or ctx is done.
 func (e *Engine) untilDeath(ctx context.Context, c *instance, life int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -204,8 +204,8 @@ func (e *Engine) inspectExec(a *answer, r *http.Request) {
 	a.json(http.StatusOK, v)
 }
 
-// execWriter writes a command's output: from a terminal raw, with CR LF as a
-// terminal's driver makes them; otherwise in frames. It stalls with the engine.
+// execWriter writes a command's output: raw with CRLF line endings for a terminal, and
+// framed otherwise. It stalls while the engine is hung.
 type execWriter struct {
 	engine *Engine
 	ctx    context.Context

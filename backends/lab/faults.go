@@ -8,17 +8,16 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Fault is something a presenter can break. Toggle breaks it, or mends it when
-// it is broken.
+// Fault is something a presenter can break. Toggle alternately breaks and repairs it.
 type Fault struct {
 	ID, Title string
 	Toggle    func() error
 }
 
-// Faults lists what can be broken in the running lab.
+// Faults returns the faults available in the running lab.
 func (l *Lab) Faults() []Fault { return l.faults }
 
-// toggle makes a fault of something that is on or off.
+// toggle returns a Fault that alternates between set(true) and set(false).
 func (l *Lab) toggle(id, title string, set func(on bool) error) Fault {
 	on := false
 	return Fault{id, title, func() error {
@@ -48,7 +47,7 @@ func (l *Lab) presenterFaults() []Fault {
 				e.Start()
 			}
 		})
-		add("slow/"+name, "slow engine "+name+" down to 2 s an answer", func(on bool) {
+		add("slow/"+name, "delay responses from engine "+name+" by 2 s", func(on bool) {
 			if on {
 				e.Slow(2 * time.Second)
 			} else {
@@ -58,30 +57,30 @@ func (l *Lab) presenterFaults() []Fault {
 		add("cut/"+name, "cut the event streams of "+name, func(bool) { e.CutEvents() })
 	}
 	for _, r := range l.registries {
-		add("hang/registry-"+r.site, "hang the registry of "+r.site, r.Hang)
+		add("hang/registry-"+r.site, "hang the registry in "+r.site, r.Hang)
 		var patient func()
-		add("limit/registry-"+r.site, "make the registry of "+r.site+" answer 429", func(on bool) {
+		add("limit/registry-"+r.site, "make the registry in "+r.site+" return 429", func(on bool) {
 			if on {
 				patient = r.Refuse("*", http.StatusTooManyRequests, 2*time.Second, -1)
 			} else {
 				patient()
 			}
 		})
-		add("cut/registry-"+r.site, "cut the next transfers of "+r.site+" after 1 MB", func(bool) { r.CutUp(1 << 20); r.CutDown(1 << 20) })
-		add("kill/registry-"+r.site, "kill and revive the registry of "+r.site, func(on bool) {
+		add("cut/registry-"+r.site, "cut the next transfers in "+r.site+" after 1 MB", func(bool) { r.CutUp(1 << 20); r.CutDown(1 << 20) })
+		add("kill/registry-"+r.site, "kill and revive the registry in "+r.site, func(on bool) {
 			if on {
 				r.Stop()
 			} else if err := r.Resume(); err != nil {
-				panic("lab: " + err.Error()) // its port was taken meanwhile: no presenter can mend that
+				panic("lab: " + err.Error()) // its port was taken, which is unrecoverable
 			}
 		})
 	}
 	if len(l.registries) > 0 {
 		near := l.registries[0]
-		add("moved/web", "push team/web:1.9.1 again in Tokyo, another image than production runs", func(on bool) {
+		add("moved/web", "push a different image as team/web:1.9.1 in Tokyo", func(on bool) {
 			near.Push("team/web", "1.9.1", l.library.Build(teamImage(pushed{"team/web", "1.9.1"}, map[bool]int{true: 1}[on])))
 		})
-		add("gone/worker", "lose team/worker:3.1.7 in Tokyo, which production runs", func(on bool) {
+		add("gone/worker", "delete team/worker:3.1.7 in Tokyo while production runs it", func(on bool) {
 			if on {
 				near.Untag("team/worker", "3.1.7")
 			} else {
@@ -99,25 +98,25 @@ func (l *Lab) presenterFaults() []Fault {
 		})
 	}
 	if e, c := l.service("worker"); c != nil {
-		add("crash/worker", "crash loop of "+c.name+" on "+e.opts.Name, func(on bool) { e.CrashLoop(c.name, on) })
+		add("crash/worker", "crash-loop "+c.name+" on "+e.opts.Name, func(on bool) { e.CrashLoop(c.name, on) })
 	}
 	if e, c := l.service("web"); c != nil {
 		add("flood/logs", "flood the log of "+c.name+" on "+e.opts.Name, func(on bool) { e.Flood(c.name, on) })
 	}
 	for _, s := range l.services {
 		for _, p := range s.proxies {
-			add("refuse/"+p.name, "the proxy "+p.name+" refuses every change", func(on bool) {
+			add("refuse/"+p.name, "make proxy "+p.name+" refuse changes", func(on bool) {
 				p.Refuse(map[bool]string{true: "Permission denied"}[on])
 			})
-			add("deaf/"+p.name, "the proxy "+p.name+" accepts changes and does nothing", p.Deafen)
-			add("hand/"+p.name, "somebody switches "+p.name+" by hand", func(bool) { p.switchByHand(s.host, s.backend(fleet.Blue), s.backend(fleet.Green)) })
+			add("deaf/"+p.name, "make proxy "+p.name+" accept changes but ignore them", p.Deafen)
+			add("hand/"+p.name, "switch "+p.name+" by hand", func(bool) { p.switchByHand(s.host, s.backend(fleet.Blue), s.backend(fleet.Green)) })
 		}
 	}
 	return append(append(out, l.bmcFaults()...), l.swiftFaults()...)
 }
 
-// service finds the first running container of a Compose service; an API that
-// is to be made ill has to be well.
+// service returns the first running container of a Compose service. For "api" it must also
+// be healthy, so that a fault can make it unhealthy.
 func (l *Lab) service(service string) (*Engine, *instance) {
 	for _, e := range l.engines {
 		e.mu.Lock()
@@ -132,7 +131,7 @@ func (l *Lab) service(service string) (*Engine, *instance) {
 	return nil, nil
 }
 
-// must finds a container by name or ID. A test that names none is mistaken.
+// must finds a container by name or ID. It panics if there is none.
 func (e *Engine) must(ref string) *instance {
 	c := e.find(ref)
 	if c == nil {
@@ -141,8 +140,8 @@ func (e *Engine) must(ref string) *instance {
 	return c
 }
 
-// Add creates a container as described and returns its ID. It is new: unlike
-// those an engine starts with, it announces itself.
+// Add creates a container and returns its ID. Unlike the engine's initial containers, it
+// emits events.
 func (e *Engine) Add(spec ContainerSpec) string {
 	e.lab.mu.Lock()
 	e.lab.stock(spec.image())
@@ -157,8 +156,8 @@ func (e *Engine) Add(spec ContainerSpec) string {
 	return c.id
 }
 
-// Remove removes a container by force. Like the other acts below it panics when
-// there is none.
+// Remove force-removes a container. Like the other methods below that take a name, it panics
+// if there is no such container.
 func (e *Engine) Remove(name string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -170,27 +169,24 @@ func (e *Engine) Remove(name string) {
 	e.forget(c)
 }
 
-// SetSpace makes the engine tell how many bytes it has left for images, as some storage
-// drivers do.
+// SetSpace makes the engine report its free space for images, as some storage drivers do.
 func (e *Engine) SetSpace(free int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.free = &free
 }
 
-// SetHealth sets the health that the health check reports: healthy, unhealthy,
-// starting, or "" for none.
+// SetHealth sets a container's health: healthy, unhealthy, starting, or "" for none.
 func (e *Engine) SetHealth(name, health string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.setHealth(e.must(name), health)
 }
 
-// Crash ends a container by itself with exit code 1; its restart policy decides
-// what follows. One that does not run is left alone.
+// Crash makes a running container exit with code 1. Its restart policy then applies.
 func (e *Engine) Crash(name string) { e.end(name, 1, false) }
 
-// OOM ends a container for want of memory.
+// OOM simulates an out-of-memory kill of a container.
 func (e *Engine) OOM(name string) { e.end(name, 137, true) }
 
 func (e *Engine) end(name string, code int, oom bool) {
@@ -203,8 +199,8 @@ func (e *Engine) end(name string, code int, oom bool) {
 	}
 }
 
-// CrashLoop makes a container crash a second after every start, as long as it
-// is on and the container has a restart policy.
+// CrashLoop sets whether a container crashes one second after every start. It only loops if
+// the container has a restart policy.
 func (e *Engine) CrashLoop(name string, on bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

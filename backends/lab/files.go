@@ -12,7 +12,8 @@ import (
 	"github.com/moby/moby/api/types/volume"
 )
 
-// mountOf is the mount that holds a file, nil when it is in the container's own layer.
+// mountOf returns the mount containing file, or nil if it is in the container's writable
+// layer.
 func (c *instance) mountOf(file string) *MountSpec {
 	for i, m := range c.spec.Mounts {
 		if file == m.Target || strings.HasPrefix(file, m.Target+"/") {
@@ -22,7 +23,7 @@ func (c *instance) mountOf(file string) *MountSpec {
 	return nil
 }
 
-// layerSize is how much the container wrote into its own layer.
+// layerSize returns the size of the container's writable layer.
 func (c *instance) layerSize() (n int64) {
 	for file, size := range c.files {
 		if c.mountOf(file) == nil {
@@ -32,8 +33,7 @@ func (c *instance) layerSize() (n int64) {
 	return n
 }
 
-// unpack writes the files of a tar archive, as `docker cp` sends it. Only their names and
-// sizes are kept.
+// unpack extracts a tar archive sent by `docker cp`. It keeps only names and sizes.
 func (e *Engine) unpack(a *answer, r *http.Request, c *instance) {
 	files := map[string]int64{}
 	for t := tar.NewReader(r.Body); ; {
@@ -51,7 +51,7 @@ func (e *Engine) unpack(a *answer, r *http.Request, c *instance) {
 	a.WriteHeader(http.StatusOK)
 }
 
-// Write lets a container write a file of so many bytes. It panics when there is no such
+// Write adds a file of the given size to a container. It panics if there is no such
 // container.
 func (e *Engine) Write(name, file string, size int64) {
 	e.mu.Lock()
@@ -66,11 +66,11 @@ func (c *instance) keep(files map[string]int64) {
 	maps.Copy(c.files, files)
 }
 
-// imageDirectories are those that nearly every image has.
+// imageDirectories are directories that nearly every image has.
 var imageDirectories = []string{"/etc", "/home", "/opt", "/root", "/run", "/srv", "/tmp", "/usr", "/usr/lib", "/var", "/var/cache", "/var/lib", "/var/log", "/var/tmp"}
 
-// changes lists what differs from the image: files, the directories above them, and the
-// places of mounts.
+// changes lists the differences from the image: files, their parent directories, and mount
+// points.
 func (e *Engine) changes(a *answer, _ *http.Request, c *instance) {
 	kinds := map[string]container.ChangeType{}
 	e.mu.Lock()
@@ -80,7 +80,7 @@ func (e *Engine) changes(a *answer, _ *http.Request, c *instance) {
 		}
 	}
 	for _, m := range c.spec.Mounts {
-		if !c.started.IsZero() { // the start makes them
+		if !c.started.IsZero() { // mount points are created on first start
 			kinds[m.Target] = container.ChangeAdd
 		}
 	}
@@ -100,7 +100,7 @@ func (e *Engine) changes(a *answer, _ *http.Request, c *instance) {
 	a.json(http.StatusOK, out)
 }
 
-// diskUsage tells the sizes of volumes, and of nothing else.
+// diskUsage reports volume sizes only.
 func (e *Engine) diskUsage(a *answer, _ *http.Request) {
 	volumes := map[string]*volume.Volume{}
 	e.mu.Lock()

@@ -9,7 +9,7 @@ import (
 	"ringside/backends/lab/bmc"
 )
 
-// demoHosts is the demo's 240 servers in ranges of what they are for.
+// demoHosts divides the demo's 240 servers into ranges by role.
 var demoHosts = []struct {
 	first, last       int
 	site, environment string
@@ -29,7 +29,7 @@ var demoHosts = []struct {
 	{237, 240, "shanghai", "development", []string{"compute"}},
 }
 
-// demoStories is what is special about some hosts.
+// demoStories customizes individual hosts.
 var demoStories = map[int]func(*bmc.Spec){
 	12:  func(s *bmc.Spec) { s.Events = 380 },
 	17:  func(s *bmc.Spec) { s.Off = true },
@@ -41,10 +41,10 @@ var demoStories = map[int]func(*bmc.Spec){
 	204: func(s *bmc.Spec) { s.Faults = []bmc.Fault{bmc.FanFault} },
 }
 
-// rackSize is how many servers stand in a rack.
+// rackSize is the number of servers in a rack.
 const rackSize = 20
 
-// DemoHosts is the fleet of ringside demo: sw001 to sw240, a fifth of them with
+// DemoHosts returns the hosts for ringside demo: sw001 to sw240, a fifth of them with
 // Redfish.
 func DemoHosts() []bmc.Spec {
 	out := bmc.Many(demoHosts[len(demoHosts)-1].last)
@@ -69,8 +69,8 @@ func DemoHosts() []bmc.Spec {
 	return out
 }
 
-// follow is told that a host's operating system came or went: its engines stop
-// and start with it.
+// follow is called when a host boots or shuts down, and starts or stops its engines to
+// match.
 func (l *Lab) follow(host string) {
 	for _, e := range l.engines {
 		if e.opts.Host != host {
@@ -87,7 +87,7 @@ func (l *Lab) follow(host string) {
 			defer l.wg.Done()
 			e.follows.Lock()
 			defer e.follows.Unlock()
-			if l.bmcs.Host(host).Running() { // by now
+			if l.bmcs.Host(host).Running() { // it may have changed again
 				e.Start()
 			} else {
 				e.Stop()

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// hash derives 32 bytes from the lab's seed, the engine and the parts: every
-// identity and every whim of the lab comes from here, so a seed repeats a fleet.
+// hash derives 32 bytes from the lab's seed, the engine's name and parts. All IDs and random
+// choices come from it, so a seed reproduces a fleet.
 func (e *Engine) hash(parts ...string) [32]byte {
 	return sha256.Sum256(fmt.Appendf(nil, "%d\x00%s\x00%s", e.lab.opts.Seed, e.opts.Name, strings.Join(parts, "\x00")))
 }
@@ -21,7 +21,7 @@ func (e *Engine) hexID(parts ...string) string {
 	return hex.EncodeToString(h[:])
 }
 
-// digestOf is an identity that is the same on every engine, as a registry's is.
+// digestOf returns a digest that, like a registry's, is the same on every engine.
 func digestOf(parts ...string) string {
 	h := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return "sha256:" + hex.EncodeToString(h[:])
@@ -33,8 +33,8 @@ func uuidOf(h [32]byte) string {
 
 func base36(n int) string { return strconv.FormatInt(int64(n), 36) }
 
-// mix is a fast hash of two numbers (SplitMix64's finisher), for whims that are
-// computed thousands of times per read.
+// mix is a fast hash of two numbers (the SplitMix64 finalizer), for random values needed
+// thousands of times per read.
 func mix(a, b uint64) uint64 {
 	x := a ^ (b+1)*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -42,14 +42,14 @@ func mix(a, b uint64) uint64 {
 	return x ^ x>>31
 }
 
-// unit makes a number in [0, 1) of a hash.
+// unit maps a hash to [0, 1).
 func unit(h uint64) float64 { return float64(h>>11) / (1 << 53) }
 
-// seedOf is a container's own seed for mix.
+// seedOf derives a container's seed for mix.
 func seedOf(h [32]byte) uint64 { return binary.LittleEndian.Uint64(h[:]) }
 
-// minor is the minor number of an API version: 41 for "1.41". What is no
-// version is the newest of all.
+// minor returns the minor number of an API version: 41 for "1.41". An invalid version counts
+// as the newest.
 func minor(api string) int {
 	_, m, ok := strings.Cut(api, ".")
 	n, err := strconv.Atoi(m)

@@ -17,16 +17,16 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 )
 
-// image is an image on an engine. Tags move from one to another.
+// image is an image on an engine. Its tags are stored separately, since they can move.
 type image struct {
 	id     string // "sha256:…"
-	digest string // of the manifest in the registry, "" when it never was in one
-	repo   string // of the digest
+	digest string // manifest digest; "" if it was never in a registry
+	repo   string // repository the digest belongs to
 	size   int64
 	made   time.Time
 }
 
-// imageStore is what an engine has pulled.
+// imageStore holds an engine's images.
 type imageStore struct {
 	engine *Engine
 	byID   map[string]*image
@@ -37,7 +37,7 @@ func newImageStore(e *Engine) imageStore {
 	return imageStore{engine: e, byID: map[string]*image{}, tags: map[string]*image{}}
 }
 
-// split takes a reference apart; a missing tag is "latest" unless there is a digest.
+// split parses an image reference. The tag defaults to "latest" unless there is a digest.
 func split(ref string) (repo, tag, digest string) {
 	repo, digest, _ = strings.Cut(ref, "@")
 	if i := strings.LastIndexByte(repo, ':'); i > strings.LastIndexByte(repo, '/') {
@@ -49,7 +49,7 @@ func split(ref string) (repo, tag, digest string) {
 	return repo, tag, digest
 }
 
-// add makes the image that the registry has under the reference present.
+// add adds the image that ref points to in the registry, unless it is already present.
 func (s *imageStore) add(ref string) *image {
 	if img := s.find(ref); img != nil {
 		return img
@@ -72,7 +72,7 @@ func (s *imageStore) add(ref string) *image {
 	return img
 }
 
-// find looks an image up by tag, digest, ID or the beginning of an ID.
+// find looks up an image by tag, digest, ID or ID prefix.
 func (s *imageStore) find(ref string) *image {
 	repo, tag, dig := split(ref)
 	if img := s.tags[repo+":"+tag]; img != nil && dig == "" {
@@ -87,8 +87,8 @@ func (s *imageStore) find(ref string) *image {
 	return nil
 }
 
-// nameOf is how a list names a container's image: by the name it was created
-// with, or by ID when that name has moved on to another image.
+// nameOf returns a container's image as the list shows it: the name it was created with, or
+// the ID if that name now refers to a different image.
 func (s *imageStore) nameOf(c *instance) string {
 	repo, tag, dig := split(c.image)
 	if img := s.tags[repo+":"+tag]; dig != "" || img != nil && img.id == c.imageID {
@@ -217,7 +217,7 @@ func (e *Engine) imageEvent(action, id, name string) {
 	e.publish(event{Status: action, ID: id, Type: "image", Action: action, Actor: actor{id, map[string]string{"name": name}}})
 }
 
-// inspectDistribution tells what the registry has, as seen from the engine.
+// inspectDistribution returns the registry's descriptor for an image.
 func (e *Engine) inspectDistribution(a *answer, r *http.Request) {
 	ref := strings.TrimSuffix(r.PathValue("ref"), "/json")
 	repo, tag, dig := split(ref)

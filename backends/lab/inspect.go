@@ -13,7 +13,7 @@ import (
 	"github.com/moby/moby/api/types/storage"
 )
 
-// mountPoint and endpoint are parts of both the list and the inspection.
+// mountPoint and endpoint appear in both list and inspect responses.
 type mountPoint struct {
 	Type        string
 	Name        string `json:",omitempty"`
@@ -61,7 +61,8 @@ func (c *instance) mountPoints() []mountPoint {
 	return out
 }
 
-// endpoints are the container's network attachments, with addresses of its own while it is up.
+// endpoints returns the container's network attachments. They have addresses only while it
+// is up.
 func (c *instance) endpoints(api int) map[string]endpoint {
 	out := map[string]endpoint{}
 	for i, name := range c.networks() {
@@ -175,8 +176,7 @@ func (e *Engine) inspection(c *instance) container.InspectResponse {
 
 func (h *HealthSpec) interval() time.Duration { return cmp.Or(h.Interval, 10*time.Second) }
 
-// healthLog computes the last five probes: they were made at every interval
-// since the start, and only the failing ones differ.
+// healthLog synthesizes the last five probes, assuming one per interval since the start.
 func (e *Engine) healthLog(c *instance) *container.Health {
 	h := &container.Health{Status: container.HealthStatus(c.health), FailingStreak: c.failing, Log: []*container.HealthcheckResult{}}
 	interval, now := c.spec.Health.interval(), e.now()
@@ -195,7 +195,7 @@ func (e *Engine) healthLog(c *instance) *container.Health {
 	return h
 }
 
-// moment writes a time as the API does; one that never was is the year 1.
+// moment formats a time as the API does. The zero time appears as year 1.
 func moment(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
 func restartPolicy(s string) container.RestartPolicy {

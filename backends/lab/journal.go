@@ -13,27 +13,25 @@ type line struct {
 	text   string
 }
 
-// Bounds of a log: computed lines reach this far back from its end, and this
-// many written lines are kept.
+// Log limits: how far back generated lines go, and how many written lines are kept.
 const (
 	keptLog     = time.Hour
 	keptWritten = 5000
 )
 
-// journal is a container's log at one moment: computed lines from the clock, and
-// the lines that were written. Time is divided into slots of equal width, and
-// each slot has one entry at a moment within it; a slot's number and the seed
-// decide what it says, so any part of the log can be read without the rest.
+// A journal is a snapshot of a container's log: lines generated from the clock plus lines
+// explicitly written. Time is divided into equal slots with one entry each. An entry depends
+// only on its slot number and the seed, so any part of the log can be read without the rest.
 type journal struct {
-	spans   []span // when it logged, oldest first; each has an end
-	author  author // nil when nothing is computed
-	width   int64  // of a slot, in nanoseconds
+	spans   []span // periods it was logging, oldest first; all closed
+	author  author // nil if no lines are generated
+	width   int64  // slot width in nanoseconds
 	seed    uint64
-	open    bool // more will come
+	open    bool // more lines will follow
 	written []line
 }
 
-// journal takes a snapshot of the computed log. The lock is held.
+// journal takes a snapshot of the generated log. The lock must be held.
 func (e *Engine) journal(c *instance) journal {
 	j := journal{seed: c.seed, author: authors[c.spec.Logs]}
 	if j.author == nil {
@@ -41,7 +39,7 @@ func (e *Engine) journal(c *instance) journal {
 	}
 	speed, now := e.lab.opts.Speed, e.now()
 	if speed <= 0 {
-		now = e.booted // what was logged before is there, and nothing follows by itself
+		now = e.booted // keep the earlier lines but generate no new ones
 		speed = 1
 	} else {
 		j.open = c.state == running
@@ -71,12 +69,12 @@ func (e *Engine) journal(c *instance) journal {
 	return j
 }
 
-// slotTime is the moment of a slot's entry.
+// slotTime returns the time of a slot's entry.
 func (j *journal) slotTime(k int64) time.Time {
 	return time.Unix(0, k*j.width+int64(unit(mix(j.seed, uint64(k)))*0.9*float64(j.width)))
 }
 
-// slots are the first and last slot that may have an entry between two moments.
+// slots returns the first and last slots that may have an entry between two times.
 func (j *journal) slots(s span, from, to time.Time) (first, last int64) {
 	if s.from.After(from) {
 		from = s.from
@@ -90,7 +88,7 @@ func (j *journal) slots(s span, from, to time.Time) (first, last int64) {
 	return from.UnixNano() / j.width, to.UnixNano() / j.width
 }
 
-// entry is what slot k says, if it says it within the span and the moments.
+// entry returns slot k's lines, if they fall within s and between from and to.
 func (j *journal) entry(k int64, s span, from, to time.Time) []line {
 	at := j.slotTime(k)
 	if at.Before(s.from) || at.After(s.to) || at.Before(from) || at.After(to) {
@@ -99,14 +97,13 @@ func (j *journal) entry(k int64, s span, from, to time.Time) []line {
 	return j.author(mix(j.seed, uint64(k)^0x5bd1e995), at)
 }
 
-// each calls yield for every line from one moment to another, both included,
-// oldest first, until yield returns false. A zero from is the beginning.
+// each calls yield for every line in [from, to], oldest first, until yield returns false. A
+// zero from means the beginning.
 func (j *journal) each(from, to time.Time, yield func(line) bool) {
 	j.merge(from, to, slices.DeleteFunc(j.written, func(l line) bool { return l.at.Before(from) || l.at.After(to) }), yield)
 }
 
-// merge yields the computed lines between two moments and all the written ones
-// in the order of time.
+// merge yields the generated lines between two times and all of written, in time order.
 func (j *journal) merge(from, to time.Time, written []line, yield func(line) bool) {
 	for _, s := range j.spans {
 		for k, last := j.slots(s, from, to); k <= last; k++ {
@@ -130,8 +127,8 @@ func (j *journal) merge(from, to time.Time, written []line, yield func(line) boo
 	}
 }
 
-// last returns the last n wanted lines between two moments, oldest first. What
-// it computes does not grow with the length of the log.
+// last returns the last n wanted lines between two times, oldest first. Its cost does not
+// depend on the length of the log.
 func (j *journal) last(n int, from, to time.Time, wanted func(line) bool) []line {
 	var out []line // newest first
 	for i := len(j.spans) - 1; i >= 0 && len(out) < n; i-- {
@@ -154,8 +151,7 @@ func (j *journal) last(n int, from, to time.Time, wanted func(line) bool) []line
 	return out[max(0, len(out)-n):]
 }
 
-// untilNext is how long a follower can sleep after now: until the next entry, or
-// until it is woken.
+// untilNext returns how long a follower can sleep before the next generated entry.
 func (j *journal) untilNext(now time.Time) time.Duration {
 	if !j.open {
 		return time.Hour
@@ -167,8 +163,8 @@ func (j *journal) untilNext(now time.Time) time.Duration {
 	return j.slotTime(k).Sub(now) + time.Millisecond
 }
 
-// Log writes text to a container's log, now, a line for every line of it. The
-// stream is "stdout" or "stderr". It panics when there is no such container.
+// Log appends the lines of text to a container's log. stream is "stdout" or "stderr". It
+// panics if there is no such container.
 func (e *Engine) Log(name, stream, text string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -182,7 +178,7 @@ func streamNumber(s string) byte {
 	return stdout
 }
 
-// write adds lines to a log. The lock is held.
+// write appends lines to a log. The lock must be held.
 func (e *Engine) write(c *instance, stream byte, text string) {
 	now := e.now()
 	for s := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {

@@ -1,14 +1,11 @@
-// Package lab is an embedded fleet: Docker Engines made of memory that speak the
-// real Engine HTTP API on sockets of their own, and servers whose management
-// controllers speak IPMI and Redfish (package bmc below), and a Swift cluster that
-// answers recon on them (package swift below), and registries of the images (package
-// registry below). Everything that watches or acts goes
-// through the same client and the same bytes as with the real thing, and faults can
-// be switched on: an engine that hangs, dies, refuses or cuts.
+// Package lab simulates a fleet in memory: Docker Engines that serve the real Engine API on
+// their own sockets, servers with IPMI and Redfish BMCs (package bmc), a Swift cluster on
+// those servers (package swift), and image registries (package registry). Ringside talks to
+// it with the same clients and wire protocols as to real systems. Faults can be injected,
+// such as an engine that hangs, dies, refuses requests or drops connections.
 //
-// The lab costs nothing while nobody asks. Logs and statistics are computed from
-// the clock when they are read, and one loop per engine sleeps until the next
-// moment at which something is due.
+// An idle lab costs nothing. Logs and statistics are computed from the clock on read, and
+// each engine has one loop that sleeps until its next scheduled task.
 package lab
 
 import (
@@ -26,18 +23,18 @@ import (
 	"ringside/backends/lab/swift"
 )
 
-// Options says what a lab is made of.
+// Options configures a lab.
 type Options struct {
-	Dir      string             // where the sockets go; "" for a temporary directory that Close removes
+	Dir      string             // for sockets; default is a temporary directory that Close removes
 	Engines  []EngineOptions    // nil for the demo's two sites
-	Services []ServiceOptions   // of these engines; the demo has its own
-	Releases map[string]Release // what is special about an image, by "repository:tag"
-	Sites    bool               // the demo's registries for these engines, near ones, without the demo's builds; the demo has them anyway
-	Seed     uint64             // the same seed gives the same identities, logs and fates
-	Speed    float64            // of life: 1 is real time, 10 is ten times as fast, 0 means nothing happens by itself
-	Now      func() time.Time   // what the engines take for the time; nil for time.Now
-	Hosts    []bmc.Spec         // servers with BMCs; with Engines nil, nil for the demo's 240
-	Swift    *swift.Options     // a Swift cluster, with the lab's Seed, Speed and Now; with Engines nil, nil for the demo's
+	Services []ServiceOptions   // services on Engines; the demo has its own
+	Releases map[string]Release // image behaviour, by "repository:tag"
+	Sites    bool               // add the demo's registries, without latency or builds; implied for the demo
+	Seed     uint64             // the same seed gives the same IDs, logs and events
+	Speed    float64            // 1 is real time, 10 is ten times as fast, 0 freezes the simulation
+	Now      func() time.Time   // the engines' clock; nil for time.Now
+	Hosts    []bmc.Spec         // servers with BMCs; defaults to the demo's 240 if Engines is nil
+	Swift    *swift.Options     // uses the lab's Seed, Speed and Now; defaults to the demo's if Engines is nil
 }
 
 // Lab is a running fleet of engines.
@@ -46,29 +43,29 @@ type Lab struct {
 	ownDir   string // removed on Close
 	engines  []*Engine
 	services []*labService
-	blocks   []net.Listener // that keep the services' ports
-	apps     sync.WaitGroup // containers that really answer
+	blocks   []net.Listener // reserve the services' ports
+	apps     sync.WaitGroup // running apps
 	bmcs     *bmc.BMCs
-	cluster  *swift.Cluster // nil when there is none
+	cluster  *swift.Cluster // nil if there is none
 
 	faults []Fault
-	wg     sync.WaitGroup // engines that follow their hosts
+	wg     sync.WaitGroup // engines reacting to host power changes
 
 	library    *registry.Library
 	registries []siteRegistry
-	authority  string // file with the registries' certificate
+	authority  string // path of the registries' CA certificate
 	building   sync.WaitGroup
-	stopBuilds func() // nil when nothing is built
+	stopBuilds func() // nil if no builds are running
 
 	mu           sync.Mutex
 	closed       bool
-	repositories map[string]bool            // that the registry has
+	repositories map[string]bool            // repositories in the simulated registry
 	pushes       map[string]int             // by "repository:tag"
-	tags         map[string]map[string]bool // that were named, by repository
-	lacks        map[string]bool            // "repository:tag" that the registry does not have
+	tags         map[string]map[string]bool // known tags, by repository
+	lacks        map[string]bool            // "repository:tag" references missing from the registry
 }
 
-// Start starts the engines. Their sockets accept when it returns.
+// Start starts a lab. Its servers are accepting connections when it returns.
 func Start(o Options) (*Lab, error) {
 	demo := o.Engines == nil
 	if demo {
@@ -87,7 +84,7 @@ func Start(o Options) (*Lab, error) {
 	if o.Dir == "" {
 		dir, err := os.MkdirTemp("", "ringside-lab-")
 		if err != nil {
-			return nil, fmt.Errorf("lab: no directory for the sockets: %w", err)
+			return nil, fmt.Errorf("lab: cannot create a directory for the sockets: %w", err)
 		}
 		l.opts.Dir, l.ownDir = dir, dir
 	}
@@ -110,7 +107,7 @@ func Start(o Options) (*Lab, error) {
 	}
 	if err := l.prepareServices(); err != nil {
 		l.Close()
-		return nil, fmt.Errorf("lab: no ports for the services: %w", err)
+		return nil, fmt.Errorf("lab: cannot allocate ports for the services: %w", err)
 	}
 	for i, eo := range o.Engines {
 		e := newEngine(l, i, eo)
@@ -166,10 +163,10 @@ func (l *Lab) Fleet() *fleet.Fleet {
 	return f
 }
 
-// BMC finds the BMC of a host by the host's name; nil when there is none.
+// BMC returns the named host's BMC, or nil if there is none.
 func (l *Lab) BMC(host string) *bmc.BMC { return l.bmcs.Host(host) }
 
-// Engine finds an engine by name; nil when there is none.
+// Engine returns the named engine, or nil if there is none.
 func (l *Lab) Engine(name string) *Engine {
 	for _, e := range l.engines {
 		if e.opts.Name == name {
@@ -179,7 +176,7 @@ func (l *Lab) Engine(name string) *Engine {
 	return nil
 }
 
-// Engines names the engines in the order they were given.
+// Engines returns the engines' names in configuration order.
 func (l *Lab) Engines() []string {
 	names := make([]string, len(l.engines))
 	for i, e := range l.engines {
@@ -188,7 +185,7 @@ func (l *Lab) Engines() []string {
 	return names
 }
 
-// Close stops everything and waits for it: no goroutine and no file stays.
+// Close stops everything, waits for all goroutines to exit, and removes the lab's files.
 func (l *Lab) Close() error {
 	if l.stopBuilds != nil {
 		l.stopBuilds()

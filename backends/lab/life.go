@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// Everything here runs with the engine's lock held.
+// Everything in this file requires the engine's lock.
 
 // run starts the container's process.
 func (e *Engine) run(c *instance) {
-	if err := e.bind(c); err != nil { // dockerd leaves such a container where it was
+	if err := e.bind(c); err != nil { // dockerd leaves such a container's state unchanged
 		e.write(c, stderr, err.Error()+"\n")
 		return
 	}
@@ -36,7 +36,7 @@ func (e *Engine) run(c *instance) {
 	c.wake()
 }
 
-// die ends the container's process; the restart policy decides what follows.
+// die ends the container's process and applies its restart policy.
 func (e *Engine) die(c *instance, code int, oom bool) {
 	if c.state == paused {
 		e.thaw(c)
@@ -62,8 +62,8 @@ func (e *Engine) die(c *instance, code int, oom bool) {
 	}
 }
 
-// applyPolicy starts an ended container again after 100 ms, doubled for every
-// run that lasted less than ten seconds, up to a minute: as Docker does.
+// applyPolicy restarts an exited container if its policy says so. As in Docker, the delay
+// starts at 100 ms and doubles for each run shorter than ten seconds, up to a minute.
 func (e *Engine) applyPolicy(c *instance) {
 	name, limit, _ := strings.Cut(c.policy, ":")
 	tries, _ := strconv.Atoi(limit)
@@ -82,7 +82,7 @@ func (e *Engine) applyPolicy(c *instance) {
 	e.later(c, wait, func() { e.run(c) })
 }
 
-// thaw ends a pause.
+// thaw unpauses a container.
 func (e *Engine) thaw(c *instance) {
 	c.state = running
 	c.frozen += e.now().Sub(c.pausedAt)
@@ -90,7 +90,7 @@ func (e *Engine) thaw(c *instance) {
 	c.wake()
 }
 
-// setHealth is what a health check found.
+// setHealth records the result of a health check.
 func (e *Engine) setHealth(c *instance, health string) {
 	if c.health == health {
 		return
@@ -105,7 +105,7 @@ func (e *Engine) setHealth(c *instance, health string) {
 	c.wake()
 }
 
-// later is after for as long as the container's present life lasts.
+// later is like after, but skips f if the container has started or exited since.
 func (e *Engine) later(c *instance, d time.Duration, f func()) {
 	life := c.life
 	e.after(d, func() {
@@ -115,7 +115,7 @@ func (e *Engine) later(c *instance, d time.Duration, f func()) {
 	})
 }
 
-// paced is a duration at the lab's speed of life.
+// paced scales d by the lab's speed.
 func (e *Engine) paced(d time.Duration) time.Duration {
 	if s := e.lab.opts.Speed; s > 0 {
 		return time.Duration(float64(d) / s)
@@ -123,8 +123,7 @@ func (e *Engine) paced(d time.Duration) time.Duration {
 	return d
 }
 
-// fate plans what will happen to a container that just started, or that ran
-// when the lab started, if nobody intervenes.
+// fate schedules the scripted events for a running container.
 func (e *Engine) fate(c *instance) {
 	if c.doomed {
 		e.later(c, time.Second, func() {
@@ -136,7 +135,7 @@ func (e *Engine) fate(c *instance) {
 		return
 	}
 	l := c.spec.Life
-	whim := func(n uint64, d time.Duration) time.Duration { // d, give or take a fifth
+	whim := func(n uint64, d time.Duration) time.Duration { // d, plus or minus 20%
 		return e.paced(time.Duration(float64(d) * (0.8 + 0.4*unit(mix(c.seed+uint64(c.life), n)))))
 	}
 	if l.CrashEvery > 0 {
@@ -163,7 +162,7 @@ func (e *Engine) fate(c *instance) {
 	}
 }
 
-// ail makes a container unhealthy for a while, again and again.
+// ail makes a container unhealthy periodically.
 func (e *Engine) ail(c *instance, first, every, lasts time.Duration) {
 	e.later(c, first, func() {
 		e.setHealth(c, unhealthy)
@@ -174,9 +173,8 @@ func (e *Engine) ail(c *instance, first, every, lasts time.Duration) {
 	})
 }
 
-// recover is what an engine does before it listens again. Unless they live on,
-// it ends the containers of its predecessor, and starts those whose policy says
-// so. Events and executions of the time before are forgotten.
+// recover simulates a daemon restart. Without LiveRestore, it stops all containers and
+// restarts those whose policy says so. Earlier events and executions are discarded.
 func (e *Engine) recover() {
 	e.events = eventLog{}
 	e.execs = map[string]*execution{}

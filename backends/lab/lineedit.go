@@ -11,8 +11,8 @@ import (
 
 var errInterrupted = errors.New("interrupted")
 
-// readLine reads a line. On a terminal it is what the terminal's driver and the
-// shell do together: prompt, echo, ^H, ^U, ^C, ^D and the line before.
+// readLine reads a line. On a terminal it provides a prompt, echo, ^H, ^U, ^C, ^D and one
+// line of history.
 func (s *shell) readLine() (string, error) {
 	if !s.exec.request.Tty {
 		text, err := s.in.ReadString('\n')
@@ -55,7 +55,7 @@ func (s *shell) readLine() (string, error) {
 			}
 		case b >= 0x20:
 			text += string([]byte{b})
-			if utf8.ValidString(text) { // a character of several bytes is echoed whole
+			if utf8.ValidString(text) { // echo multibyte characters only when complete
 				_, n := utf8.DecodeLastRuneInString(text)
 				s.echo(text[len(text)-n:])
 			}
@@ -63,7 +63,7 @@ func (s *shell) readLine() (string, error) {
 	}
 }
 
-// echo ignores errors: a terminal that has gone shows at the next read.
+// echo ignores write errors, since the next read detects a closed terminal.
 func (s *shell) echo(text string) { _, _ = io.WriteString(s.out, text) }
 
 func (s *shell) rubOut(text string, n int) string {
@@ -75,7 +75,7 @@ func (s *shell) rubOut(text string, n int) string {
 	return text
 }
 
-// escape reads the rest of a key's escape sequence and returns its last byte.
+// escape consumes the rest of an escape sequence and returns its final byte.
 func (s *shell) escape() byte {
 	b, err := s.in.ReadByte()
 	if err != nil || b != '[' && b != 'O' {

@@ -13,9 +13,8 @@ import (
 	"time"
 )
 
-// summary is one container in GET /containers/json. It is spelled out rather
-// than taken from the API module because that has fields which old engines never
-// sent.
+// summary is one container in GET /containers/json. It is defined here because the API
+// module's type has fields that old engines never sent.
 type summary struct {
 	ID         string `json:"Id"`
 	Names      []string
@@ -97,10 +96,10 @@ func (e *Engine) summary(c *instance, now time.Time, api int, size bool) summary
 	return s
 }
 
-// filters are the API's: by term, the wanted values.
+// filters maps each API filter term to its accepted values.
 type filters map[string]map[string]bool
 
-// parseFilters reads {"term":{"value":true}} and the older {"term":["value"]}.
+// parseFilters parses {"term":{"value":true}} and the older {"term":["value"]}.
 func parseFilters(s string) (filters, error) {
 	f := filters{}
 	if s == "" {
@@ -123,13 +122,13 @@ func parseFilters(s string) (filters, error) {
 	return f, nil
 }
 
-// has says whether the term is free or wants just this value.
+// has reports whether term is unfiltered or accepts value.
 func (f filters) has(term, value string) bool {
 	return len(f[term]) == 0 || f[term][value]
 }
 
-// labels says whether all wanted labels ("key" or "key=value") are there and
-// none of the unwanted.
+// labels reports whether all required labels ("key" or "key=value") are present and no
+// excluded ones are.
 func (f filters) labels(labels map[string]string) bool {
 	match := func(want string) bool {
 		key, value, exact := strings.Cut(want, "=")
@@ -173,8 +172,8 @@ func (f filters) any(term string, match func(string) bool) bool {
 	return false
 }
 
-// nameMatches matches as Docker does: by regular expression, with and without
-// the leading slash.
+// nameMatches matches as Docker does: by regular expression, with or without the leading
+// slash.
 func nameMatches(want, name string) bool {
 	re, err := regexp.Compile(want)
 	return err == nil && (re.MatchString(name) || re.MatchString("/"+name))

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// logWanted is what a client asked of a log.
+// logWanted holds the parameters of a logs request.
 type logWanted struct {
 	stdout, stderr, timestamps, follow bool
 	since, until                       time.Time
@@ -66,8 +66,8 @@ func (w logWanted) wants(l line) bool {
 	return l.stream == stdout && w.stdout || l.stream == stderr && w.stderr
 }
 
-// follow writes what comes after the moment and the number of written lines,
-// until the container ends or the client leaves.
+// follow streams the lines after from, and after the first seen written lines, until the
+// container exits or the client disconnects.
 func (e *Engine) follow(r *http.Request, c *instance, out logWriter, from time.Time, seen int) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -76,7 +76,7 @@ func (e *Engine) follow(r *http.Request, c *instance, out logWriter, from time.T
 		now := e.now()
 		over := !c.up() || !out.until.IsZero() && now.After(out.until)
 		j := e.journal(c)
-		// Written lines are told by number: a clock may stand still between two.
+		// Track written lines by count, since the clock may not advance between them.
 		written := slices.Clone(c.written[max(0, len(c.written)-(c.writtenNo-seen)):])
 		seen = c.writtenNo
 		changed := c.change()
@@ -101,23 +101,22 @@ func (e *Engine) follow(r *http.Request, c *instance, out logWriter, from time.T
 	}
 }
 
-// logWriter writes lines as dockerd does: raw from a terminal, otherwise in
-// frames with a header that names the stream and the length.
+// logWriter writes lines as dockerd does: raw for a terminal, and otherwise in frames whose
+// header gives the stream and length.
 type logWriter struct {
 	*bufio.Writer
 	logWanted
 	raw bool
 }
 
-// The streams, as the frames' headers number them.
+// Stream numbers in frame headers.
 const (
 	stdout = 1
 	stderr = 2
 )
 
-// maxFrame is how dockerd's json-file driver cuts long lines. Every piece is a
-// frame, and has a timestamp when timestamps are wanted; only the last ends with
-// a newline.
+// maxFrame is the size at which dockerd's json-file driver splits long lines. Each piece is
+// a frame with its own timestamp, if requested. Only the last ends in a newline.
 const maxFrame = 16 << 10
 
 func (w logWriter) line(l line) error {
@@ -146,7 +145,7 @@ func (w logWriter) line(l line) error {
 	}
 }
 
-// writeFrame writes one piece of a stream, with a header unless it is raw.
+// writeFrame writes one piece of a stream, with a header unless raw is set.
 func writeFrame(w io.Writer, stream byte, s string, raw bool) error {
 	if !raw {
 		header := [8]byte{stream}

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// author writes one entry of a log: one line or several that belong together.
-// The whim is the only source of variety, so the same whim reads the same.
+// An author generates one log entry of one or more lines. whim is its only source of
+// randomness, so the output is deterministic.
 type author func(whim uint64, at time.Time) []line
 
 var authors = map[string]author{
@@ -22,7 +22,7 @@ var authors = map[string]author{
 	"colour":   colourLog,
 }
 
-// pick takes one of the words; n keeps picks of one whim apart.
+// pick chooses one of words. n distinguishes several picks from the same whim.
 func pick(whim uint64, n uint64, words ...string) string {
 	return words[mix(whim, n)%uint64(len(words))]
 }
@@ -117,7 +117,7 @@ func cronLog(whim uint64, at time.Time) []line {
 	return out(at, fmt.Sprintf("%s job=%s %s", at.Format(time.RFC3339), pick(whim, 1, "rotate-reports", "close-carts", "send-digest", "在庫確認"), pick(whim, 2, "started", "finished in 1.2s", "finished in 0.4s", "nothing to do")))
 }
 
-// colourLog is what a development server writes to a terminal.
+// colourLog imitates a development server's terminal output.
 func colourLog(whim uint64, at time.Time) []line {
 	code := pick(whim, 1, "32", "32", "32", "33", "31")
 	word := map[string]string{"32": "ready", "33": "warn ", "31": "error"}[code]
@@ -125,7 +125,7 @@ func colourLog(whim uint64, at time.Time) []line {
 		pick(whim, 2, "compiled src/pages/index.tsx", "hot reload 🔥 src/cart.ts", "GET /api/v1/orders", "画面を更新しました"), whim%900))
 }
 
-// lastWords are what a program says before it crashes.
+// lastWords logs a crash message.
 func (e *Engine) lastWords(c *instance) {
 	name := cmp.Or(c.spec.Service, c.name)
 	if c.spec.Logs == "" {

@@ -9,8 +9,8 @@ import (
 	"github.com/moby/moby/api/types/network"
 )
 
-// networkNames are the networks of an engine: the predefined ones, and those that
-// some container is in. The lock is held.
+// networkNames returns the engine's networks: predefined, created, or in use by a container.
+// The lock must be held.
 func (e *Engine) networkNames() []string {
 	names := map[string]bool{"bridge": true, "host": true, "none": true}
 	for _, n := range e.made {
@@ -50,7 +50,7 @@ func (e *Engine) createNetwork(a *answer, r *http.Request) {
 	a.json(http.StatusCreated, network.CreateResponse{ID: digestOf("network", req.Name)[7:]})
 }
 
-// connect attaches a container to one more network.
+// connect attaches a container to an additional network.
 func (e *Engine) connect(a *answer, r *http.Request) {
 	var req struct{ Container string }
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil {

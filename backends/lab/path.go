@@ -10,8 +10,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// statPath says whether a file is in a container. The lab's containers have
-// their shells and commands in /bin, and little else.
+// statPath stats a file in a container. Lab containers have their shells and commands in
+// /bin, and little else.
 func (e *Engine) statPath(a *answer, r *http.Request, c *instance) {
 	p := r.URL.Query().Get("path")
 	s := &shell{spec: c.spec, dir: "/", engine: e, exec: &execution{container: c}}

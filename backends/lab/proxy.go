@@ -24,30 +24,29 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Proxy stands in front of services as HAProxy does: it forwards requests by a map of
-// hosts to backends, lets a header pick a colour for a preview, and is told what to do
-// through HAProxy's runtime API. The map's file is read when it starts and when it
-// reloads.
+// Proxy simulates HAProxy in front of a service. It routes requests using a map of hosts to
+// backends, lets a header select a colour for test requests, and is controlled through
+// HAProxy's runtime API. It reads the map file on start and on reload.
 type Proxy struct {
 	lab     *Lab
 	name    string
 	mapFile string
-	network string // of the runtime socket
+	network string // network of the runtime socket
 	socket  string
-	address string // where users come: 127.0.0.1:…
+	address string // frontend address: 127.0.0.1:…
 
 	mu       sync.Mutex
 	colours  map[string]string // host to backend
 	backends map[string]*backend
-	refusal  string // answer to every change
-	deaf     bool   // accepts changes and does nothing
-	closed   bool   // its rule for previews does not let us in
-	pid      int    // of the process that took over, which nobody here can see; 0: none did
+	refusal  string // if set, the error returned for every change
+	deaf     bool   // accepts changes but ignores them
+	closed   bool   // ignores the preview header
+	pid      int    // PID of the process that took over, not visible locally; 0 if none
 	hung     chan struct{}
 	running  *proxying
 }
 
-// proxying is the time between a start and a stop.
+// proxying holds the state between a start and a stop.
 type proxying struct {
 	front *http.Server
 	admin net.Listener
@@ -56,21 +55,21 @@ type proxying struct {
 	wg    sync.WaitGroup
 }
 
-// backend is the servers of one colour with their counters.
+// A backend holds the servers and counters of one colour.
 type backend struct {
 	name    string
 	servers []string
 	turn    atomic.Int64
-	open    atomic.Int64    // sessions now
-	classes [6]atomic.Int64 // answers by class of status; 0: other
+	open    atomic.Int64    // current sessions
+	classes [6]atomic.Int64 // responses by status class; 0 is other
 
 	mu      sync.Mutex
 	checked time.Time
 	up      []bool
 }
 
-// checkEvery is how long a check of a server counts. Checks are made when somebody
-// asks, so that an idle lab does nothing.
+// checkEvery is how long a health check result is cached. Checks run on demand, so an idle
+// lab does no work.
 const checkEvery = 200 * time.Millisecond
 
 func newProxy(l *Lab, name string, backends map[string][]string, colours map[string]string) (*Proxy, error) {
@@ -130,7 +129,8 @@ func (p *Proxy) start() error {
 	return nil
 }
 
-// Stop kills the proxy: every connection is cut. Nothing happens when it is stopped.
+// Stop kills the proxy and closes all connections. It does nothing if the proxy is already
+// stopped.
 func (p *Proxy) Stop() {
 	p.mu.Lock()
 	r := p.running
@@ -145,24 +145,24 @@ func (p *Proxy) Stop() {
 	r.wg.Wait()
 }
 
-// Start brings a stopped proxy back; it reads its map's file anew. It panics when its
-// addresses cannot be opened again, which no test can mend.
+// Start restarts a stopped proxy, rereading its map file. It panics if its addresses cannot
+// be reopened, since a test cannot recover from that.
 func (p *Proxy) Start() {
 	if err := p.start(); err != nil {
 		panic("lab: " + err.Error())
 	}
 }
 
-// Reload reads the map's file again, as a reload of HAProxy does.
+// Reload rereads the map file, as an HAProxy reload does.
 func (p *Proxy) Reload() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.readMap()
 }
 
-// TakeOver lets a new process begin, as a reload of HAProxy does: it counts from 0, and
-// the streams of the one before go on without being counted. Neither can be seen from
-// here, as if the proxy ran in a container.
+// TakeOver simulates the new process started by an HAProxy reload. Its counters start at 0,
+// and the old process's streams continue uncounted. Neither process is visible locally, as
+// if the proxy ran in a container.
 func (p *Proxy) TakeOver() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -172,29 +172,29 @@ func (p *Proxy) TakeOver() {
 	}
 }
 
-// Refuse makes every change answer an error; "" ends it.
+// Refuse makes every change fail with message. An empty message restores normal service.
 func (p *Proxy) Refuse(message string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.refusal = message
 }
 
-// Deafen makes the proxy accept changes and do nothing.
+// Deafen makes the proxy accept changes but ignore them.
 func (p *Proxy) Deafen(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.deaf = on
 }
 
-// ClosePreviews makes the proxy take previews for requests of users, as one does whose
-// rule names other machines only.
+// ClosePreviews makes the proxy treat test requests as user traffic, as it would if its
+// preview rule allowed only other machines.
 func (p *Proxy) ClosePreviews() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
 }
 
-// Hang makes the runtime API accept connections and never answer.
+// Hang makes the runtime API accept connections but never respond.
 func (p *Proxy) Hang(on bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -207,8 +207,8 @@ func (p *Proxy) Hang(on bool) {
 	}
 }
 
-// switchByHand sends a host to the other of two backends, past every plan and only in
-// the running proxy.
+// switchByHand flips a host between two backends, bypassing any plan and without updating
+// the map file.
 func (p *Proxy) switchByHand(host, one, other string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -218,13 +218,12 @@ func (p *Proxy) switchByHand(host, one, other string) {
 	p.colours[host] = one
 }
 
-// Name is the proxy's name in the lab; MapFile and URL are where its map and its
-// users' side are.
+// Name, MapFile and URL return the proxy's name, map file path and frontend URL.
 func (p *Proxy) Name() string    { return p.name }
 func (p *Proxy) MapFile() string { return p.mapFile }
 func (p *Proxy) URL() string     { return "http://" + p.address }
 
-// Live is the backend that a host has in the running proxy.
+// Live returns the backend that the running proxy uses for a host.
 func (p *Proxy) Live(host string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -258,7 +257,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	b := p.backends[name]
 	if b != nil {
-		b.open.Add(1) // before the map can change: who waits for the sessions to end must see it
+		b.open.Add(1) // under the lock, so that a drain after a map change sees this session
 		defer b.open.Add(-1)
 	}
 	p.mu.Unlock()
@@ -269,8 +268,8 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b.forward(w, r)
 }
 
-// upstreams makes a connection of its own for each request: none is closed under
-// one by a server that goes.
+// upstreams uses a new connection for each request, so that a stopping server cannot close a
+// reused one.
 var upstreams = &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}
 
 func (b *backend) forward(w http.ResponseWriter, r *http.Request) {
@@ -300,7 +299,7 @@ func (b *backend) forward(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// pick chooses a server that is up, in turn; "" when all are down.
+// pick returns the next healthy server in round-robin order, or "" if all are down.
 func (b *backend) pick() string {
 	up := b.check()
 	n := int(b.turn.Add(1))
@@ -312,7 +311,7 @@ func (b *backend) pick() string {
 	return ""
 }
 
-// check asks the servers for their health, at most every checkEvery.
+// check returns the servers' health, rechecking at most once per checkEvery.
 func (b *backend) check() []bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -329,14 +328,14 @@ func (b *backend) check() []bool {
 			res.Body.Close()
 			up[i] = res.StatusCode == http.StatusOK
 		case errors.As(err, &slow) && slow.Timeout():
-			up[i] = b.up[i] // a machine out of breath is no server that is down
+			up[i] = b.up[i] // a timeout means the machine is busy, not that the server is down
 		}
 	}
 	b.checked, b.up = time.Now(), up
 	return up
 }
 
-// administer serves the runtime API: one connection for one line of commands.
+// administer serves the runtime API. Each connection carries one line of commands.
 func (p *Proxy) administer(r *proxying) {
 	for {
 		conn, err := r.admin.Accept()
@@ -376,7 +375,7 @@ func (p *Proxy) awake(ctx context.Context) bool {
 	}
 }
 
-// command answers one command as HAProxy 2.6 does.
+// command responds to one command as HAProxy 2.6 does.
 func (p *Proxy) command(f []string) string {
 	word := func(i int) string {
 		if i < len(f) {
@@ -418,7 +417,7 @@ func (p *Proxy) command(f []string) string {
 	return "Unknown command: '" + fleet.Clean(strings.Join(f, " ")) + "', but maybe one of the following ones is a better match:\n  show map\n  set map\n  show stat\n"
 }
 
-// stat is the statistics of one backend and its servers, or of all.
+// stat returns the statistics of one backend and its servers, or of all backends.
 func (p *Proxy) stat(only string) string {
 	if _, known := p.backends[only]; only != "" && !known {
 		return "No such proxy.\n"

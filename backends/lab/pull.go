@@ -11,12 +11,11 @@ import (
 	"strings"
 )
 
-// Engines of the demo pull from the registry of a site (registries.go). Every other
-// repository is in a registry that has each one that some engine started with, and
-// every tag of it except "missing" and what Lack takes away.
+// The demo's engines pull from their site's registry (see registries.go). All other images
+// come from a simulated registry. It has every repository that an engine started with, and
+// every tag except "missing" and those removed by Lack.
 
-// Push gives a tag in the registry a new image: the next pull of the reference
-// brings another digest.
+// Push points a tag at a new image, so that the next pull gets a different digest.
 func (l *Lab) Push(ref string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -29,7 +28,7 @@ func (l *Lab) Push(ref string) {
 	}
 }
 
-// Lack takes a tag out of the registry, with its digest, as where a sync is behind.
+// Lack removes a tag and its digest from the registry, as if a sync were behind.
 func (l *Lab) Lack(ref string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -37,7 +36,7 @@ func (l *Lab) Lack(ref string) {
 	l.lacks[repo+":"+tag] = true
 }
 
-// stock puts a repository into the registry.
+// stock adds a repository to the registry.
 func (l *Lab) stock(ref string) {
 	repo, tag, _ := split(ref)
 	l.repositories[repo] = true
@@ -49,7 +48,7 @@ func (l *Lab) stock(ref string) {
 	}
 }
 
-// manifestDigest is what a tag points to in the registry that has it.
+// manifestDigest returns the digest a tag points to in its registry.
 func (l *Lab) manifestDigest(repo, tag string) string {
 	if r, repository, ok := l.registryOf(repo); ok {
 		if digest, ok := r.Digest(repository, tag); ok {
@@ -61,8 +60,7 @@ func (l *Lab) manifestDigest(repo, tag string) string {
 	return digestOf("manifest", repo, tag, strconv.Itoa(l.pushes[repo+":"+tag]))
 }
 
-// tagOf finds the tag of a digest among the releases and what was pushed; "" when it
-// is no tag's any more.
+// tagOf returns a known tag that points to digest, or "" if there is none.
 func (l *Lab) tagOf(repo, digest string) string {
 	l.mu.Lock()
 	tags := slices.Collect(maps.Keys(l.tags[repo]))
@@ -75,7 +73,7 @@ func (l *Lab) tagOf(repo, digest string) string {
 	return ""
 }
 
-// refuses says why the registry does not give a tag or a digest, "" when it does.
+// refuses returns the registry's error message for a tag or digest, or "" if it exists.
 func (l *Lab) refuses(repo, reference string) string {
 	named := reference
 	if strings.HasPrefix(reference, "sha256:") {
@@ -98,7 +96,7 @@ func (l *Lab) refuses(repo, reference string) string {
 	return ""
 }
 
-// progress is one message of a pull on the wire.
+// progress is a pull progress message in wire format.
 type progress struct {
 	Status string          `json:"status,omitempty"`
 	Detail *progressDetail `json:"progressDetail,omitempty"`
@@ -111,8 +109,8 @@ type progressDetail struct {
 	Total   int64 `json:"total,omitempty"`
 }
 
-// pull brings an image over a believable time, layer by layer side by side. The
-// image appears at the end; a client that leaves before ends the pull.
+// pull simulates a pull, with layers downloading in parallel over a realistic time. The
+// image appears only at the end; disconnecting earlier aborts the pull.
 func (e *Engine) pull(a *answer, r *http.Request) {
 	q := r.URL.Query()
 	if q.Get("fromSrc") != "" {
@@ -167,7 +165,7 @@ func (e *Engine) pull(a *answer, r *http.Request) {
 	say(progress{Status: "Status: Downloaded newer image for " + ref})
 }
 
-// download reports the layers of an image as they arrive and says whether all did.
+// download emits progress for an image's layers and reports whether they all completed.
 func (e *Engine) download(r *http.Request, ref string, say func(progress) bool) bool {
 	const steps = 12
 	whim := seedOf(e.hash("pull", ref))
@@ -214,7 +212,7 @@ func bar(done, total int64) string {
 	return fmt.Sprintf("[%s>%s] %.2fMB/%.2fMB", strings.Repeat("=", n), strings.Repeat(" ", 50-n), float64(done)/1e6, float64(total)/1e6)
 }
 
-// importImage makes an image that no registry has, of nothing.
+// importImage creates an empty image that is not in any registry.
 func (e *Engine) importImage(a *answer, repo, tag string) {
 	e.mu.Lock()
 	e.serial++

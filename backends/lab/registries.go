@@ -24,10 +24,10 @@ import (
 	"ringside/backends/lab/registry"
 )
 
-// The demo has a registry at each site. Tokyo's is where the builds go; Shanghai's
-// is far away and gets what it needs from there.
+// The demo has a registry at each site. Builds are pushed to Tokyo's. Shanghai's is far away
+// and syncs from Tokyo's.
 
-// siteRegistry is a registry and the name by which engines know it.
+// siteRegistry is a registry and the name that engines use for it.
 type siteRegistry struct {
 	*registry.Registry
 	name string // "registry.tyo.example:5000"
@@ -43,34 +43,34 @@ var siteRegistries = []struct {
 	{strings.TrimSuffix(china, "/"), "shanghai", 80 * time.Millisecond, 6 << 20},
 }
 
-// pushed is an image that builds have made: team/REPOSITORY:TAG.
+// pushed identifies a built image: team/REPOSITORY:TAG.
 type pushed struct{ repository, tag string }
 
-// history are images that no engine runs any more, or not yet.
+// history lists images that no engine runs.
 var history = []pushed{
 	{"team/web", "1.8.0"}, {"team/web", "1.9.0"}, {"team/api", "3.1.7"}, {"team/billing", "5.0.1"}, {"team/jobs", "2.0.3"},
 }
 
-// behind are those that Shanghai does not have: the newest release and what only
-// Tokyo's tests use.
+// behind lists the images that Shanghai lacks: the newest release, and one used only by
+// Tokyo's tests.
 var behind = []pushed{{"team/web", "1.9.2"}, {"team/worker", "0.9.0"}}
 
-// stale is a tag that was pushed again and is still the old image in Shanghai.
+// stale is a tag that was re-pushed in Tokyo but still has the old image in Shanghai.
 var stale = pushed{"team/jobs", "2.0.3"}
 
-// onlyThere is a tag that Shanghai still has and Tokyo has not.
+// onlyThere is a tag that Shanghai has but Tokyo no longer does.
 var onlyThere = pushed{"team/web", "1.7.4"}
 
-// Sizes of layers, in bytes: what all images have, what those of a repository
-// have, and what is an image's own, which depends on its tag.
+// Layer sizes in bytes: shared by all images, shared within a repository, and unique to an
+// image (varied by tag).
 const (
 	baseLayer = 18 << 20
 	repoLayer = 7 << 20
 	ownLayer  = 2 << 20
-	newLayer  = 12 << 20 // of what Shanghai does not have: a sync takes a while to look at
+	newLayer  = 12 << 20 // for images Shanghai lacks, so that a sync lasts long enough to watch
 )
 
-// teamImage describes an image of the team; round tells rebuilds apart.
+// teamImage describes one of the team's images. round distinguishes rebuilds.
 func teamImage(p pushed, round int) registry.Image {
 	name := p.repository + ":" + p.tag
 	if round > 0 {
@@ -87,15 +87,14 @@ func teamImage(p pushed, round int) registry.Image {
 		}}
 }
 
-// build makes an image of the team for the registries.
+// build builds one of the team's images for the registries.
 func (l *Lab) build(p pushed, round int) registry.Built {
 	img := teamImage(p, round)
 	img.Labels = l.releaseOf(tokyo+p.repository, p.tag).Labels
 	return l.library.Build(img)
 }
 
-// releaseOf is what is special about a tag. It is the same in the registries of all
-// sites.
+// releaseOf returns a tag's Release, which is the same at every site.
 func (l *Lab) releaseOf(repo, tag string) Release {
 	if _, repository, ok := l.registryOf(repo); ok {
 		repo = tokyo + repository
@@ -103,8 +102,8 @@ func (l *Lab) releaseOf(repo, tag string) Release {
 	return l.opts.Releases[repo+":"+tag]
 }
 
-// teamImages lists what the demo's containers run, the history, and the releases that
-// a presenter can deploy.
+// teamImages returns the images that the demo's containers run, the history, and the
+// releases a presenter can deploy.
 func teamImages() []pushed {
 	seen := map[pushed]bool{}
 	var out []pushed
@@ -132,8 +131,8 @@ func teamImages() []pushed {
 	return out
 }
 
-// startRegistries starts the demo's registries and fills them. In the demo Shanghai is
-// far away.
+// startRegistries starts and fills the registries. In the demo, Shanghai's has high latency
+// and limited bandwidth.
 func (l *Lab) startRegistries(demo bool) error {
 	authority, conf, err := authority()
 	if err != nil {
@@ -181,14 +180,14 @@ func (l *Lab) startRegistries(demo bool) error {
 	return nil
 }
 
-// Pace of the builds: a release candidate comes every few minutes, and a while
-// later somebody else's job brings it to Shanghai.
+// A release candidate is built every few minutes, and an outside job copies it to Shanghai a
+// little later.
 const (
 	buildEvery   = 3 * time.Minute
 	buildArrives = 100 * time.Second
 )
 
-// builds pushes release candidates, so that the lag changes by itself.
+// builds pushes release candidates, so that the lag varies over time.
 func (l *Lab) builds(ctx context.Context) {
 	pace := func(d time.Duration) time.Duration { return time.Duration(float64(d) / l.opts.Speed) }
 	for n := 2; ; n++ {
@@ -205,7 +204,7 @@ func (l *Lab) builds(ctx context.Context) {
 	}
 }
 
-// Registry finds a registry of the demo by its site; nil when there is none.
+// Registry returns a site's registry, or nil if there is none.
 func (l *Lab) Registry(site string) *registry.Registry {
 	for _, r := range l.registries {
 		if r.site == site {
@@ -215,8 +214,7 @@ func (l *Lab) Registry(site string) *registry.Registry {
 	return nil
 }
 
-// registryOf finds the registry that an image's repository is in, and its name
-// there.
+// registryOf returns the registry that holds repo, and the repository's name in it.
 func (l *Lab) registryOf(repo string) (r siteRegistry, repository string, ok bool) {
 	host, repository, _ := strings.Cut(repo, "/")
 	for _, r := range l.registries {
@@ -238,7 +236,7 @@ func (l *Lab) fleetRegistries(f *fleet.Fleet) {
 	}
 }
 
-// authority makes a certificate for the loopback address that signs itself.
+// authority creates a self-signed certificate for the loopback address.
 func authority() (certificate []byte, conf *tls.Config, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

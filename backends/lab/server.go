@@ -14,7 +14,7 @@ import (
 
 // route is one endpoint of the Engine API.
 type route struct {
-	pattern string // of http.ServeMux, without a version
+	pattern string // http.ServeMux pattern, without the version prefix
 	serve   func(*Engine, *answer, *http.Request)
 }
 
@@ -58,7 +58,7 @@ var routes = []route{
 
 	{"GET /images/json", (*Engine).listImages},
 	{"POST /images/create", (*Engine).pull},
-	{"GET /images/{ref...}", (*Engine).inspectImage}, // a reference contains slashes: …/json is cut off there
+	{"GET /images/{ref...}", (*Engine).inspectImage}, // references contain slashes, so the handler strips /json
 	{"DELETE /images/{ref...}", (*Engine).removeImage},
 	{"GET /distribution/{ref...}", (*Engine).inspectDistribution},
 
@@ -76,7 +76,8 @@ func (e *Engine) routes() *http.ServeMux {
 	return mux
 }
 
-// with looks up the container that the path names and answers 404 without one.
+// with wraps a handler to look up the container in the path, responding with 404 if there is
+// none.
 func with(serve func(*Engine, *answer, *http.Request, *instance)) func(*Engine, *answer, *http.Request) {
 	return func(e *Engine, a *answer, r *http.Request) {
 		id := r.PathValue("id")
@@ -93,7 +94,7 @@ func with(serve func(*Engine, *answer, *http.Request, *instance)) func(*Engine, 
 
 var versionPrefix = regexp.MustCompile(`^/v1\.([0-9]+)/`)
 
-// handle is the border of an engine: faults, the API version, then the routes.
+// handle applies faults, checks the API version, and routes a request.
 func (e *Engine) handle(s *serving, w http.ResponseWriter, r *http.Request) {
 	if !s.enter() {
 		return
@@ -101,8 +102,8 @@ func (e *Engine) handle(s *serving, w http.ResponseWriter, r *http.Request) {
 	defer s.wg.Done()
 	a := &answer{ResponseWriter: w, engine: e, serving: s, request: r, api: e.api}
 
-	// The body is read first: only then does net/http notice that a client gave
-	// up, which a hanging engine has to.
+	// Read the body first. Only then does net/http detect a client disconnect, which a hung
+	// engine relies on.
 	body, err := io.ReadAll(io.LimitReader(r.Body, 8<<20))
 	if err != nil {
 		return
@@ -149,18 +150,18 @@ type answer struct {
 	engine  *Engine
 	serving *serving
 	request *http.Request
-	api     int // minor version the client asked for
+	api     int // API minor version that the client requested
 }
 
 // Unwrap lets http.ResponseController flush and hijack.
 func (a *answer) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
-// stream begins an endless answer. Every write to it goes out at once, and waits
-// for as long as the engine hangs.
+// stream starts a streaming response. Each write is flushed immediately, and blocks while
+// the engine is hung.
 func (a *answer) stream(contentType string) io.Writer {
 	a.Header().Set("Content-Type", contentType)
 	a.WriteHeader(http.StatusOK)
-	_ = http.NewResponseController(a.ResponseWriter).Flush() // a client that has gone shows at the first write
+	_ = http.NewResponseController(a.ResponseWriter).Flush() // the first write detects a disconnected client
 	return streaming{a}
 }
 
@@ -182,17 +183,17 @@ func (a *answer) json(status int, v any) {
 	a.WriteHeader(status)
 	enc := json.NewEncoder(a)
 	enc.SetEscapeHTML(false)
-	_ = enc.Encode(v) // fails only when the client has gone
+	_ = enc.Encode(v) // fails only if the client has disconnected
 }
 
-// fail answers with an error in the API's form.
+// fail writes an error response in the API's format.
 func (a *answer) fail(status int, message string) {
 	if status == http.StatusNotModified {
-		a.WriteHeader(status) // has no body
+		a.WriteHeader(status) // 304 has no body
 		return
 	}
 	if a.api < 24 {
-		http.Error(a, message, status) // as it was before errors were JSON
+		http.Error(a, message, status) // old API versions return plain text
 		return
 	}
 	a.json(status, map[string]string{"message": message})
@@ -200,8 +201,8 @@ func (a *answer) fail(status int, message string) {
 
 func (a *answer) done() { a.WriteHeader(http.StatusNoContent) }
 
-// hijack takes the connection over after switching protocols. The caller calls
-// release in the end.
+// hijack takes over the connection and switches protocols. The caller must call release when
+// done.
 func (a *answer) hijack(contentType string) (conn net.Conn, input io.Reader, release func(), err error) {
 	conn, rw, err := http.NewResponseController(a.ResponseWriter).Hijack()
 	if err != nil {
@@ -211,7 +212,7 @@ func (a *answer) hijack(contentType string) (conn net.Conn, input io.Reader, rel
 	s.mu.Lock()
 	s.hijacked[conn] = true
 	s.mu.Unlock()
-	if s.ctx.Err() != nil { // stopped just before it was in the table
+	if s.ctx.Err() != nil { // stopped just before the connection was registered
 		conn.Close()
 	}
 	fmt.Fprintf(conn, "HTTP/1.1 101 UPGRADED\r\nContent-Type: %s\r\nConnection: Upgrade\r\nUpgrade: tcp\r\nApi-Version: %s\r\n\r\n", contentType, a.engine.opts.API)

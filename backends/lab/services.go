@@ -19,20 +19,19 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// ServiceOptions describes a service of two colours behind proxies of the lab. Its
-// containers, those that an engine starts with and those made later, really answer on
-// loopback ports while they run.
+// ServiceOptions describes a blue-green service behind lab proxies. Its containers, whether
+// initial or created later, serve real HTTP on loopback ports while they run.
 type ServiceOptions struct {
 	Name    string
 	Engines []string
 	Image   string            // repository
-	Images  map[string]string // the same by site, where it differs
-	Live    fleet.Colour      // at the start; default blue
+	Images  map[string]string // per-site overrides of Image
+	Live    fleet.Colour      // initial colour; default blue
 	Proxies int               // default 1
-	Rate    float64           // requests a second of steady traffic; 0: none
-	Gate    fleet.Gate        // zero fields: of a default gate at /healthz
-	Health  time.Duration     // interval of the health check in the Compose file, default 1 s
-	Compose string            // more lines of the service in the Compose file, indented by four
+	Rate    float64           // background traffic in requests per second; 0 for none
+	Gate    fleet.Gate        // zero fields default to a gate on /healthz
+	Health  time.Duration     // health check interval in the Compose file; default 1 s
+	Compose string            // extra lines for the service in the Compose file, indented four spaces
 	Verify  time.Duration     // default 10 s
 	Drain   time.Duration     // default 10 s
 	Hold    time.Duration     // default 30 min
@@ -49,10 +48,10 @@ type labService struct {
 	done    chan struct{}
 }
 
-// nobody reads what net/http has to say about connections that broke.
+// nobody discards net/http's log messages about broken connections.
 var nobody = log.New(io.Discard, "", 0)
 
-// prepareServices chooses ports; the engines are started after that.
+// prepareServices allocates ports. It must run before the engines start.
 func (l *Lab) prepareServices() error {
 	for _, o := range l.opts.Services {
 		o.Live = cmp.Or(o.Live, fleet.Blue)
@@ -75,18 +74,17 @@ func (l *Lab) prepareServices() error {
 	return nil
 }
 
-// Ports of services are above those of BMCs and below those that the system gives to
-// outgoing connections: a port that is free now must still be free when a container is
-// started. They are dealt in blocks, and who listens on the first port of one has the
-// others: so labs of several processes keep out of each other's way.
+// Service ports lie above the BMCs' ports and below the ephemeral range, because a port that
+// is free now must still be free when a container starts. They are allocated in blocks.
+// Listening on a block's first port reserves the rest, so labs in different processes do not
+// collide.
 const (
 	firstPort = 30_000
 	portCount = 2_700
 	portBlock = 16
 )
 
-// freePorts returns ports of the loopback address that are this lab's until it is
-// closed.
+// freePorts reserves n loopback ports until the lab is closed.
 func (l *Lab) freePorts(n int) (out []int, err error) {
 	for tries := 0; len(out) < n && tries < 500; tries++ {
 		first := firstPort + portBlock*rand.IntN(portCount/portBlock)
@@ -158,8 +156,8 @@ services:
 %s`, s.Name, s.Image, s.Health, s.Compose), 0o644)
 }
 
-// steady asks the service, through each of its proxies in turn, for as long as the lab
-// lives.
+// steady sends background traffic to the service, round-robin across its proxies, until the
+// lab is closed.
 func (s *labService) steady() {
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stop, s.done = cancel, make(chan struct{})
@@ -217,7 +215,7 @@ func (l *Lab) stopServices() {
 	}
 }
 
-// Proxies are the proxies of a service, in the order in which they are switched.
+// Proxies returns a service's proxies in switch order.
 func (l *Lab) Proxies(service string) []*Proxy {
 	for _, s := range l.services {
 		if s.Name == service {
@@ -227,8 +225,8 @@ func (l *Lab) Proxies(service string) []*Proxy {
 	return nil
 }
 
-// servesAt is where a container that an engine starts with answers: the address of
-// its colour when it is one of a service.
+// servesAt returns the address for an initial container that belongs to a service, based on
+// its colour, or "" for any other container.
 func (l *Lab) servesAt(engine string, labels map[string]string) string {
 	for _, s := range l.services {
 		if s.Name != labels["ringside.service"] {

@@ -12,9 +12,8 @@ import (
 	"strings"
 )
 
-// shell is a toy: enough of sh to look around in a container that does not
-// exist. It has words, quotes, variables, ;, && and ||, and throws away what is
-// redirected.
+// shell is a toy sh, just enough to look around a simulated container. It supports words,
+// quotes, variables, ;, && and ||. Redirected output is discarded.
 type shell struct {
 	ctx    context.Context
 	engine *Engine
@@ -23,12 +22,12 @@ type shell struct {
 	in     *bufio.Reader
 	out    io.Writer
 	env    map[string]string
-	names  []string // of env, in order
+	names  []string // keys of env, in order
 	dir    string
 	name   string // sh, ash or bash
 	last   int    // exit code of the last command
 	over   bool   // exit was called
-	before string // the line before, for the up key
+	before string // previous line, for the up arrow key
 }
 
 func newShell(ctx context.Context, e *Engine, x *execution, in io.Reader, out io.Writer) *shell {
@@ -61,8 +60,8 @@ func (s *shell) shells() []string {
 	return []string{"sh", "ash"}
 }
 
-// command runs what an exec request names, without a shell around it. What is
-// not there is reported in the stream, as dockerd does.
+// command runs an exec request's command directly, without a shell. Like dockerd, it reports
+// a missing command in the output stream.
 func (s *shell) command(argv []string) int {
 	name := path.Base(argv[0])
 	if slices.Contains(s.shells(), name) {
@@ -82,7 +81,7 @@ func (s *shell) command(argv []string) int {
 	return 127
 }
 
-// asShell is sh [-c script], or a session.
+// asShell runs sh -c script, or an interactive session.
 func (s *shell) asShell(name string, args []string) int {
 	s.name = name
 	for i, a := range args {
@@ -112,7 +111,7 @@ func (s *shell) prompt() string {
 	return s.dir + " # "
 }
 
-// script runs the commands of a line or of several and returns the last code.
+// script runs one or more lines and returns the last exit code.
 func (s *shell) script(text string) int {
 	skip := false
 	for _, st := range parse(text, s.variable) {
@@ -162,15 +161,15 @@ func (s *shell) simple(st statement) int {
 	return 127
 }
 
-// statement is a simple command and what joins it to the next.
+// A statement is a simple command and the operator that follows it.
 type statement struct {
 	words  []string
 	then   string // "", ";", "&&", "||"
-	silent bool   // its output goes to a file
+	silent bool   // its output is redirected
 }
 
-// parse splits a script into statements. Variables are expanded outside single
-// quotes. An unclosed quote ends with the text.
+// parse splits a script into statements, expanding variables outside single quotes. An
+// unclosed quote runs to the end of the text.
 func parse(text string, variable func(string) string) []statement {
 	var out []statement
 	var cur statement
@@ -244,7 +243,7 @@ func parse(text string, variable func(string) string) []statement {
 	return out
 }
 
-// dropNumber takes the file descriptor off a redirection such as 2>.
+// dropNumber strips the file descriptor from a redirection such as 2>.
 func dropNumber(word *strings.Builder, inWord *bool) string {
 	fd := word.String()
 	if fd == "1" || fd == "2" {
@@ -255,8 +254,8 @@ func dropNumber(word *strings.Builder, inWord *bool) string {
 	return ""
 }
 
-// expand reads a variable at the start of s, which is a $, and says how long its
-// name was, the $ included.
+// expand expands the variable at the start of s, which must begin with $. It returns the
+// value and the number of bytes consumed.
 func expand(s string, variable func(string) string) (value string, n int) {
 	if strings.HasPrefix(s, "$?") {
 		return variable("?"), 2

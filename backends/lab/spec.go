@@ -5,62 +5,62 @@ import (
 	"time"
 )
 
-// EngineOptions describes one engine. Only Name is needed.
+// EngineOptions describes an engine. Only Name is required.
 type EngineOptions struct {
 	Name, Site, Environment string
-	Host                    string // that it runs on, "" when the fleet does not say
+	Host                    string // host it runs on; "" if unspecified
 
-	Version string // of the engine, default "28.5.1"
-	API     string // newest API version it speaks, default "1.51"; "1.41" is Engine 20.10
+	Version string // engine version; default "28.5.1"
+	API     string // newest supported API version; default "1.51" ("1.41" is Engine 20.10)
 	CPUs    int    // default 8
 	Memory  int64  // bytes, default 32 GiB
 
 	Containers  []ContainerSpec
-	Images      []string      // present besides those of the containers
-	PullTakes   time.Duration // how long a pull lasts, default 3 s
-	LiveRestore bool          // containers survive a restart of the engine
+	Images      []string      // in addition to the containers' images
+	PullTakes   time.Duration // duration of a pull; default 3 s
+	LiveRestore bool          // containers survive an engine restart
 }
 
-// ContainerSpec describes one container. Only Name is needed; several containers
-// may share the slices and maps in it, which are never written to.
+// ContainerSpec describes a container. Only Name is required. Its slices and maps are never
+// modified, so specs may share them.
 type ContainerSpec struct {
-	Name    string // anything at all: a lab may be hostile where Docker is not
+	Name    string // not validated, so tests can use names that Docker would reject
 	Image   string // default "busybox:1.36"
 	Command []string
 	Env     []string
 	Labels  map[string]string
 	TTY     bool
-	Shells  []string // the shells it has, default sh and ash; an empty slice that is not nil: none
+	Shells  []string // installed shells; nil means sh and ash, empty means none
 
-	Project, Service string // Compose labels follow from these
+	Project, Service string // used for the Compose labels
 	Ports            []PortSpec
 	Mounts           []MountSpec
-	Files            map[string]int64 // that it wrote, in its own layer or a volume, with their bytes
+	Files            map[string]int64 // sizes of files it has written, in its own layer or a volume
 	Networks         []string         // default Project_default, or bridge
 
 	State    string        // running (default), paused, exited, created, restarting, dead
-	Age      time.Duration // since it was created, default an hour
-	Up       time.Duration // since it started (or, not running, since it ended), default Age
-	ExitCode int           // of the end before now, when it is not running
+	Age      time.Duration // time since creation; default one hour
+	Up       time.Duration // time since it started, or exited if not running; default Age
+	ExitCode int           // last exit code, if not running
 	OOM      bool
 	Restarts int
 
-	Fleeting bool   // started with --rm: removed when it ends
+	Fleeting bool   // started with --rm, so removed on exit
 	Policy   string // restart policy: no (default), always, unless-stopped, on-failure, on-failure:3
 	CPUs     float64
 	Memory   int64         // limit in bytes, 0 for none
-	Takes    time.Duration // from SIGTERM to the end; longer than the grace period means SIGKILL
+	Takes    time.Duration // time from SIGTERM to exit; killed if longer than the grace period
 	OnTerm   int           // exit code after SIGTERM, default 0
 	Health   *HealthSpec
 	Load     Load
-	Logs     string // whose logs it writes: nginx, go, java, postgres, redis, rabbit, cron, colour; "" for none
+	Logs     string // log style: nginx, go, java, postgres, redis, rabbit, cron, colour; "" for none
 	LogRate  float64
 	Life     Life
 }
 
 func (s *ContainerSpec) image() string { return cmp.Or(s.Image, "busybox:1.36") }
 
-// PortSpec is one exposed port; Public 0 is not published.
+// PortSpec is an exposed port. If Public is 0, it is not published.
 type PortSpec struct {
 	Public, Private uint16
 	Protocol        string // default tcp
@@ -70,8 +70,8 @@ type PortSpec struct {
 // MountSpec is one mount.
 type MountSpec struct {
 	Type     string // bind or volume (default)
-	Name     string // of the volume
-	Source   string // of a bind
+	Name     string // for a volume
+	Source   string // for a bind mount
 	Target   string
 	ReadOnly bool
 }
@@ -81,25 +81,25 @@ type MountSpec struct {
 type HealthSpec struct {
 	Test     []string
 	Interval time.Duration // default 10 s
-	Status   string        // at the start of the lab, default healthy
+	Status   string        // initial status; default healthy
 }
 
-// Load is how hard a container works; zero values are modest defaults.
+// Load is a container's resource usage. Zero fields get modest defaults.
 type Load struct {
 	CPU    float64 // cores on average
 	Memory int64   // bytes
-	Leak   int64   // bytes gained per hour of uptime; at the limit it is killed for want of memory
+	Leak   int64   // bytes leaked per hour of uptime; OOM-killed at the limit
 	Net    float64 // bytes per second
 	Disk   float64 // bytes per second
 	PIDs   int
 }
 
-// Life is what happens to a container by itself. Zero durations never happen.
+// Life scripts what happens to a container on its own. A zero duration disables the event.
 type Life struct {
-	CrashEvery     time.Duration // uptime before it dies of itself
+	CrashEvery     time.Duration // uptime before it crashes
 	CrashCode      int
 	UnhealthyEvery time.Duration
 	UnhealthyFor   time.Duration
-	RunEvery       time.Duration // of a job that ends with exit code 0
+	RunEvery       time.Duration // for a recurring job that exits with code 0
 	RunFor         time.Duration
 }

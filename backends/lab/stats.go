@@ -8,8 +8,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// stats answers with one sample at once (one-shot), with one that has a sample
-// before it a second later, or with a sample a second until the client leaves.
+// stats responds with one immediate sample (one-shot), one sample paired with another from a
+// second earlier, or a stream of one sample per second.
 func (e *Engine) stats(a *answer, r *http.Request, c *instance) {
 	q := r.URL.Query()
 	stream := q.Get("stream") == "" || truthy(q.Get("stream"))
@@ -38,7 +38,8 @@ func (e *Engine) stats(a *answer, r *http.Request, c *instance) {
 	}
 }
 
-// sample is one reading; of a container that does not run there is only its name.
+// sample returns one reading. For a container that is not running, it holds only the name
+// and ID.
 func (e *Engine) sample(c *instance) (container.StatsResponse, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -65,7 +66,7 @@ func (e *Engine) sample(c *instance) (container.StatsResponse, bool) {
 		s.MemoryStats.Limit = uint64(c.memory)
 		s.MemoryStats.Usage = uint64(min(u.memory+u.cache, c.memory))
 	}
-	inactive := "inactive_file" // what a client takes off the usage
+	inactive := "inactive_file" // clients subtract this from the usage
 	if e.cgroup() == "1" {
 		inactive = "total_inactive_file"
 		s.MemoryStats.MaxUsage = s.MemoryStats.Usage
@@ -88,7 +89,7 @@ func (e *Engine) sample(c *instance) (container.StatsResponse, bool) {
 	return s, true
 }
 
-// blkioWord is the operation's name as the host's cgroup version writes it.
+// blkioWord returns an operation's name as the host's cgroup version spells it.
 func (e *Engine) blkioWord(op string) string {
 	if e.cgroup() == "1" {
 		return op

@@ -39,11 +39,10 @@ func (e *Engine) version(a *answer, _ *http.Request) {
 	})
 }
 
-// old says whether the engine is of the age of Docker 20.10, before it began to
-// answer as engines do today.
+// old reports whether the engine behaves like Docker 20.10 rather than a current version.
 func (e *Engine) old() bool { return e.api < 44 }
 
-// oldestAPI is the oldest minor version that the engine still speaks.
+// oldestAPI returns the oldest API minor version that the engine supports.
 func (e *Engine) oldestAPI() int {
 	switch {
 	case e.old():
@@ -54,7 +53,7 @@ func (e *Engine) oldestAPI() int {
 	return 44
 }
 
-// cgroup is the cgroup version of the host: hosts with an old engine are old.
+// cgroup returns the host's cgroup version. Old engines run on cgroup v1.
 func (e *Engine) cgroup() string {
 	if e.old() {
 		return "1"
@@ -98,8 +97,7 @@ func (e *Engine) info(a *answer, _ *http.Request) {
 	a.json(http.StatusOK, v)
 }
 
-// tree lays an answer out as a tree, from which the fields can be taken that the
-// API module knows and an older engine does not.
+// tree converts v to a map, so that fields an older engine lacks can be deleted.
 func tree(v any) (t map[string]any) {
 	b, err := json.Marshal(v)
 	if err == nil {
@@ -111,5 +109,5 @@ func tree(v any) (t map[string]any) {
 	return t
 }
 
-// now is the engine's clock.
+// now returns the engine's current time.
 func (e *Engine) now() time.Time { return e.lab.opts.Now() }

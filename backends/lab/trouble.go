@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// trouble is what is wrong with an engine just now, and how often it was asked.
+// trouble holds an engine's active faults and call counts.
 type trouble struct {
 	mu       sync.Mutex
-	hung     chan struct{} // closed when the hanging ends; nil when it does not hang
+	hung     chan struct{} // closed when the hang ends; nil if not hung
 	slow     time.Duration
 	refusals []*refusal
 	calls    map[string]int
@@ -21,11 +21,11 @@ type refusal struct {
 	pattern string
 	status  int
 	message string
-	left    int // negative: for ever
+	left    int // negative means forever
 }
 
-// Hang makes the engine accept connections and never answer; streams that are
-// open stall. Switched off, everything goes on where it stood.
+// Hang makes the engine accept connections but never respond. Open streams stall. When the
+// hang ends, everything resumes where it left off.
 func (e *Engine) Hang(on bool) {
 	t := &e.wrong
 	t.mu.Lock()
@@ -39,17 +39,16 @@ func (e *Engine) Hang(on bool) {
 	}
 }
 
-// Slow delays every answer; 0 ends it.
+// Slow delays every response by d. Zero restores normal speed.
 func (e *Engine) Slow(d time.Duration) {
 	e.wrong.mu.Lock()
 	defer e.wrong.mu.Unlock()
 	e.wrong.slow = d
 }
 
-// Refuse makes calls answer an error: those whose method and path without API
-// version match the pattern, in which * stands for anything ("POST
-// /containers/*/stop", "GET *"). It holds for so many times, for ever when times
-// is negative, and until the returned function is called.
+// Refuse fails the calls whose method and unversioned path match pattern, in which * matches
+// anything ("POST /containers/*/stop", "GET *"). It applies the given number of times, or
+// indefinitely if times is negative, until end is called.
 func (e *Engine) Refuse(pattern string, status int, message string, times int) (end func()) {
 	t := &e.wrong
 	r := &refusal{pattern, status, message, times}
@@ -63,7 +62,8 @@ func (e *Engine) Refuse(pattern string, status int, message string, times int) (
 	}
 }
 
-// Calls says how often each endpoint was called: "GET /containers/{id}/stats".
+// Calls returns the number of calls to each endpoint, keyed like "GET
+// /containers/{id}/stats".
 func (e *Engine) Calls() map[string]int {
 	e.wrong.mu.Lock()
 	defer e.wrong.mu.Unlock()
@@ -79,7 +79,7 @@ func (t *trouble) count(pattern string) {
 	t.calls[pattern]++
 }
 
-// pass lets a request in, late or never.
+// pass delays a request by any active faults. It returns an error if ctx is done first.
 func (t *trouble) pass(ctx context.Context) error {
 	t.mu.Lock()
 	slow := t.slow
@@ -90,7 +90,7 @@ func (t *trouble) pass(ctx context.Context) error {
 	return t.stall(ctx)
 }
 
-// stall waits until the engine does not hang.
+// stall blocks while the engine is hung.
 func (t *trouble) stall(ctx context.Context) error {
 	for {
 		t.mu.Lock()
@@ -121,7 +121,7 @@ func (t *trouble) refusal(call string) (status int, message string) {
 	return 0, ""
 }
 
-// wildcard matches s against a pattern in which * stands for anything.
+// wildcard reports whether s matches pattern, in which * matches anything.
 func wildcard(pattern, s string) bool {
 	parts := strings.Split(pattern, "*")
 	if len(parts) == 1 {

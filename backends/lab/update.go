@@ -8,8 +8,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// update changes limits and restart policy. Zero means "as it was", and the
-// rules are dockerd's: limits can be moved, but not taken away again.
+// update changes a container's limits and restart policy. As in dockerd, zero means
+// unchanged, so a limit can be changed but not removed.
 func (e *Engine) update(a *answer, r *http.Request, c *instance) {
 	var u container.UpdateConfig
 	if err := json.NewDecoder(r.Body).Decode(&u); err != nil {
@@ -26,7 +26,7 @@ func (e *Engine) update(a *answer, r *http.Request, c *instance) {
 		now, speed := e.now(), e.lab.opts.Speed
 		before := c.usage(now, speed).cpu
 		c.nanoCPUs = u.NanoCPUs
-		c.charged += before - c.usage(now, speed).cpu // a counter never runs backwards
+		c.charged += before - c.usage(now, speed).cpu // keep the counter monotonic
 	}
 	if u.MemorySwap != 0 {
 		c.swap = u.MemorySwap

@@ -5,24 +5,23 @@ import (
 	"time"
 )
 
-// usage is what a container has used since it started and what it uses now.
+// usage holds a container's cumulative and current resource usage.
 type usage struct {
-	cpu            time.Duration // of all cores together
+	cpu            time.Duration // summed over all cores
 	memory, cache  int64         // bytes
 	rx, tx         uint64        // bytes since the start
 	read, written  uint64        // bytes since the start
-	periods, throt uint64        // of the CPU limit
+	periods, throt uint64        // CPU limit periods: total and throttled
 }
 
-// The waves that make a load look alive: none a multiple of another, so that the
-// sum does not repeat while somebody watches. Amplitudes add up to less than one,
-// so a counter never runs backwards.
+// waves make the load look alive. No period is a multiple of another, so the sum does not
+// visibly repeat. The amplitudes add up to less than 1, so counters never decrease.
 var waves = []struct{ period, amplitude float64 }{
 	{613, 0.35}, {97, 0.2}, {31, 0.15}, {11.3, 0.1}, {4.7, 0.08}, {2.3, 0.06},
 }
 
-// swing is the load's deviation at moment t in seconds, between -1 and 1; and
-// swung is its integral from 0 to t. The seed shifts the waves.
+// swing returns the load's deviation at t seconds, between -1 and 1. swung returns its
+// integral from 0 to t. The seed sets the phases.
 func swing(seed uint64, t float64) (v float64) {
 	for i, w := range waves {
 		v += w.amplitude * math.Sin(2*math.Pi*(t/w.period+unit(mix(seed, uint64(i)))))
@@ -39,9 +38,8 @@ func swung(seed uint64, t float64) (v float64) {
 	return v
 }
 
-// usage computes what the container used at the moment now from the time it ran,
-// without any state: reading twice costs twice, not reading costs nothing. At
-// speed 0 it uses a steady amount.
+// usage computes the container's usage at now from its uptime. It keeps no state, so it
+// costs nothing unless it is read. At speed 0 the load is constant.
 func (c *instance) usage(now time.Time, speed float64) usage {
 	if !c.up() {
 		return usage{}
@@ -51,7 +49,7 @@ func (c *instance) usage(now time.Time, speed float64) usage {
 	}
 	t := max(0, (now.Sub(c.started) - c.frozen).Seconds())
 	l := c.load()
-	v, sum := 0.0, 0.0 // deviation now, and its integral
+	v, sum := 0.0, 0.0 // current deviation and its integral
 	if speed > 0 {
 		v, sum = swing(c.seed, t*speed), swung(c.seed, t*speed)/speed
 	}
@@ -71,7 +69,8 @@ func (c *instance) usage(now time.Time, speed float64) usage {
 	return u
 }
 
-// load is the container's average load, with defaults, within its CPU limit.
+// load returns the container's average load, with defaults applied and capped by its CPU
+// limit.
 func (c *instance) load() Load {
 	l := c.spec.Load
 	if l.CPU == 0 {
@@ -99,7 +98,7 @@ func (c *instance) pids() int {
 	return 1 + int(mix(c.seed, 104)%12)
 }
 
-// untilFull is how long it takes until a leak reaches the memory limit.
+// untilFull returns the time until a leak reaches the memory limit.
 func (c *instance) untilFull(now time.Time, speed float64) (time.Duration, bool) {
 	l := c.load()
 	if l.Leak <= 0 || c.memory <= 0 || speed <= 0 {

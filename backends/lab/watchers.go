@@ -10,8 +10,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// wait answers when the container does not run (the default), has ended once
-// more, or is gone. The headers go out at once, as with dockerd.
+// wait responds when the container is not running (the default), next exits, or is removed.
+// As in dockerd, the headers are sent immediately.
 func (e *Engine) wait(a *answer, r *http.Request, c *instance) {
 	out := a.stream("application/json")
 	e.mu.Lock()
@@ -33,7 +33,7 @@ func (e *Engine) wait(a *answer, r *http.Request, c *instance) {
 	}
 }
 
-// resize accepts the size of a terminal that nobody is attached to.
+// resize accepts and ignores a terminal size.
 func (e *Engine) resize(a *answer, _ *http.Request, c *instance) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -61,7 +61,7 @@ func (e *Engine) top(a *answer, _ *http.Request, c *instance) {
 	}
 }
 
-// processes are the container's, as ps -ef on the host shows them.
+// processes returns the container's processes as ps -ef on the host shows them.
 func (e *Engine) processes(c *instance) [][]string {
 	tty := "?"
 	if c.spec.TTY {
