@@ -87,7 +87,7 @@ func unpickle(data []byte) (pickled, error) {
 		}
 	}
 	if len(u.stack) != 1 || u.at != len(data) {
-		return pickled{}, &FormatError{"", "the pickle", int64(u.at), fmt.Errorf("%d values left on the stack, %d trailing bytes", len(u.stack), len(data)-u.at)}
+		return pickled{}, &FormatError{"", "the pickle", int64(u.at), fmt.Errorf("values left on the stack: %d, trailing bytes: %d", len(u.stack), len(data)-u.at)}
 	}
 	return u.stack[0], nil
 }
@@ -172,7 +172,7 @@ var instructions = [256]func(*unpickler) error{
 // take consumes the next n bytes.
 func (u *unpickler) take(n int) ([]byte, error) {
 	if n < 0 || n > len(u.data)-u.at {
-		return nil, fmt.Errorf("need %d bytes, only %d left", n, len(u.data)-u.at)
+		return nil, fmt.Errorf("bytes needed: %d, left: %d", n, len(u.data)-u.at)
 	}
 	u.at += n
 	return u.data[u.at-n : u.at], nil
@@ -201,7 +201,7 @@ func (u *unpickler) pop(n int) ([]pickled, error) {
 		floor = u.marks[len(u.marks)-1]
 	}
 	if n > len(u.stack)-floor {
-		return nil, fmt.Errorf("need %d values, only %d on the stack", n, len(u.stack)-floor)
+		return nil, fmt.Errorf("values needed: %d, on the stack: %d", n, len(u.stack)-floor)
 	}
 	top := u.stack[len(u.stack)-n:]
 	u.stack = u.stack[:len(u.stack)-n]
