@@ -181,7 +181,7 @@ func TestObjectNeverStays(t *testing.T) {
 		steps  string
 		says   string
 	}{
-		"other bytes come back": {"before read", func(_ *rig, l *lab.Cluster) { l.Garble(true) }, actions.Failed, "rfn", "what came back is not what was written"},
+		"other bytes come back": {"before read", func(_ *rig, l *lab.Cluster) { l.Garble(true) }, actions.Failed, "rfn", "the object read back differs"},
 		"cancelled in the read": {"before read", func(r *rig, _ *lab.Cluster) { r.Cancel(r.Live()[0].ID) }, actions.Cancelled, "", ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -131,8 +131,8 @@ func TestDigests(t *testing.T) {
 		return
 	}
 	slices.Sort(lines)
-	text := "package registry\n\n// digests are those of the demo's layers, so that nothing has to be computed\n" +
-		"// before it is read. TestDigests of package lab writes and checks them.\nvar digests = map[Layer]string{\n" + strings.Join(lines, "\n") + "\n}\n"
+	text := "package registry\n\n// digests holds the precomputed digests of the demo's layers, so that no content is\n" +
+		"// generated until it is read. TestDigests in package lab writes and checks them.\nvar digests = map[Layer]string{\n" + strings.Join(lines, "\n") + "\n}\n"
 	src, err := format.Source([]byte(text))
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,7 @@ func TestDelete(t *testing.T) {
 			one := r.push("team/web", "1", kib)
 			r.a.Push("team/web", "live", one)
 			two := r.push("team/web", "2", kib)
-			if _, err := r.from.DeleteTag(r.ctx, "team/web", "1", two.Digest); fleet.TroubleOf(err) != Mismatch || !strings.Contains(err.Error(), "look again before deleting it") {
+			if _, err := r.from.DeleteTag(r.ctx, "team/web", "1", two.Digest); fleet.TroubleOf(err) != Mismatch || !strings.Contains(err.Error(), "check it before you delete it") {
 				t.Errorf("another digest: %v", err)
 			}
 			got, err := r.from.DeleteTag(r.ctx, "team/web", "1", one.Digest)

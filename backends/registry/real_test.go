@@ -340,7 +340,7 @@ func TestRealSister(t *testing.T) {
 }
 
 func TestRealDelete(t *testing.T) {
-	for name, how := range map[string]string{"A": "the tag, by way of an empty image: this registry deletes only by digest", "C": "the tag"} {
+	for name, how := range map[string]string{"A": "the tag, via an empty image: this registry deletes only by digest", "C": "the tag"} {
 		address := real(t, name)
 		ctx := within(t, time.Minute)
 		repository := fresh("delete")

@@ -103,9 +103,9 @@ syncs:
 		t.Error("the password was taken over")
 	}
 	for _, n := range []string{
-		"registry 10.0.0.9-5000: its password is written in the file and was not taken over", "name the helper docker-credential-pass in Docker's config.json",
-		"sync 1 (registry.tyo.example:5000/team/web): backups of tags", "sync 2 (redis:7.4): an interval of 10s is not between", "sync 3 (redis:7): a tag cannot get another name",
-		"sync 4 (registry.tyo.example:5000): platform would replace", "sync 5 (ocidir:///x): only registries",
+		"registry 10.0.0.9-5000: its password is in the file and was not copied", "add the helper docker-credential-pass to credHelpers in Docker's config.json",
+		"sync 1 (registry.tyo.example:5000/team/web): backups of changed tags", "sync 2 (redis:7.4): interval 10s is not between", "sync 3 (redis:7): a sync cannot rename a tag",
+		"sync 4 (registry.tyo.example:5000): platform is ignored", "sync 5 (ocidir:///x): only registries",
 	} {
 		if !strings.Contains(all, n) {
 			t.Errorf("not told: %s\n%s", n, all)
@@ -114,7 +114,7 @@ syncs:
 }
 
 func TestImportBadRegsync(t *testing.T) {
-	for src, want := range map[string]string{"version: 2": "version 2", "": "cannot be read", "version: 1\ncreds: {pass: hunter2}": "line 2 cannot be read", "version: [": "line 1 cannot be read"} {
+	for src, want := range map[string]string{"version: 2": "version 2", "": "not a valid regsync configuration", "version: 1\ncreds: {pass: hunter2}": "line 2 is not valid", "version: [": "line 1 is not valid"} {
 		_, _, err := ImportRegsync(strings.NewReader(src))
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("%q: %v", src, err)

@@ -92,7 +92,7 @@ func TestGivesUp(t *testing.T) {
 	r.push("team/web", "1", 200*kib)
 	end := r.b.Refuse("upload PUT", http.StatusBadGateway, 0, -1)
 	_, err := r.copier(Options{}).Copy(r.ctx, Job{Repository: "team/web", Tag: "1"}, nil)
-	if fleet.TroubleOf(err) != Failing || !strings.Contains(err.Error(), "registry shanghai: send a blob of team/web: the registry fails (502 Bad Gateway)") {
+	if fleet.TroubleOf(err) != Failing || !strings.Contains(err.Error(), "registry shanghai: upload a blob to team/web: server error (502 Bad Gateway)") {
 		t.Error(err)
 	}
 	if _, ok := r.b.Digest("team/web", "1"); ok {
@@ -122,10 +122,10 @@ func TestPatience(t *testing.T) {
 		r := newRig(t, lab.Options{}, lab.Options{})
 		r.b.Refuse("*", http.StatusTooManyRequests, 10*time.Minute, -1)
 		_, err := r.to.Digest(r.ctx, "team/web", "1")
-		if fleet.TroubleOf(err) != Limited || !strings.Contains(err.Error(), "too many requests for this registry; it asks to wait 10m0s") {
+		if fleet.TroubleOf(err) != Limited || !strings.Contains(err.Error(), "too many requests for this registry; retry after 10 min") {
 			t.Error(err)
 		}
-		if _, err = r.to.Digest(r.ctx, "team/web", "2"); fleet.TroubleOf(err) != Limited || !strings.Contains(err.Error(), "it asked to be left alone for another") {
+		if _, err = r.to.Digest(r.ctx, "team/web", "2"); fleet.TroubleOf(err) != Limited || !strings.Contains(err.Error(), "rate limited for another") {
 			t.Error(err)
 		}
 	})
@@ -155,11 +155,11 @@ func TestTroubles(t *testing.T) {
 		trouble Trouble
 		says    string
 	}{
-		{spec(func(s *fleet.Registry) { s.Address = nobody }), Refused, "turns connections down (is the registry running, and listening there?)"},
-		{spec(func(s *fleet.Registry) { s.PlainHTTP = false }), BadTLS, "does not speak TLS (plain_http: true says that this is meant)"},
-		{spec(func(s *fleet.Registry) { s.CA = "/nonexistent" }), BadTLS, "its authority cannot be read"},
-		{spec(func(s *fleet.Registry) { s.Credential = "x" }), NoSecret, `there is no credential "x"`},
-		{spec(func(s *fleet.Registry) { s.Address = "nowhere.invalid:5000" }), Refused, "the host of nowhere.invalid:5000 is not known"},
+		{spec(func(s *fleet.Registry) { s.Address = nobody }), Refused, "refused the connection (check that the registry is running and listening on that port)"},
+		{spec(func(s *fleet.Registry) { s.PlainHTTP = false }), BadTLS, "does not speak TLS (if you want plain HTTP, set plain_http: true)"},
+		{spec(func(s *fleet.Registry) { s.CA = "/nonexistent" }), BadTLS, "its CA file cannot be read"},
+		{spec(func(s *fleet.Registry) { s.Credential = "x" }), NoSecret, `no credential named "x"`},
+		{spec(func(s *fleet.Registry) { s.Address = "nowhere.invalid:5000" }), Refused, "cannot resolve nowhere.invalid:5000"},
 	} {
 		if err := digest(c.spec); fleet.TroubleOf(err) != c.trouble || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%s: %v", fleet.TroubleOf(err), err)
@@ -208,7 +208,7 @@ func TestTLS(t *testing.T) {
 	s := r.spec(r.a)
 	s.PlainHTTP = false
 	_, err := New(s, nil).Digest(r.ctx, "team/web", "1")
-	if fleet.TroubleOf(err) != BadTLS || !strings.Contains(err.Error(), "is not trusted: unknown authority (name its authority as ca)") {
+	if fleet.TroubleOf(err) != BadTLS || !strings.Contains(err.Error(), "is not trusted: unknown CA (set ca to its CA file)") {
 		t.Error(err)
 	}
 	skip := s

@@ -107,7 +107,7 @@ func TestCompareTroubles(t *testing.T) {
 	end := r.b.Refuse("manifest HEAD", http.StatusForbidden, 0, -1)
 	f := r.compare(named)
 	wants(t, "one tag cannot be read", states(f), "team/web 1=unknown")
-	if why := f.Repositories[0].Tags[0].Why; !strings.Contains(why, "registry shanghai: look at team/web:1: not allowed") {
+	if why := f.Repositories[0].Tags[0].Why; !strings.Contains(why, "registry shanghai: look up team/web:1: not allowed") {
 		t.Error(why)
 	}
 	end()

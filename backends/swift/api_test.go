@@ -59,7 +59,7 @@ func TestTestObject(t *testing.T) {
 	has(true)
 	w.lab.Garble(true)
 	has(true)
-	if _, err := w.ReadTest(t.Context(), o); TroubleOf(err) != Garbled || !strings.Contains(err.Error(), "what came back is not what was written") {
+	if _, err := w.ReadTest(t.Context(), o); TroubleOf(err) != Garbled || !strings.Contains(err.Error(), "the object read back differs") {
 		t.Errorf("%v", err)
 	}
 	w.lab.Garble(false)
@@ -286,8 +286,8 @@ func TestSSH(t *testing.T) {
 	}
 
 	for text, want := range map[string]string{
-		"ops@sw001: Permission denied (publickey).\n":         "ssh: sw001 does not let us in",
-		"Host key verification failed.\r\n":                   "the host key of sw001 is not known",
+		"ops@sw001: Permission denied (publickey).\n":         "ssh: sw001 refused the login",
+		"Host key verification failed.\r\n":                   "the host key of sw001 is unknown",
 		"kex_exchange_identification: \x1b[31mred\x1b[0m\r\n": "ssh to sw001: kex_exchange_identification: red",
 	} {
 		if err := os.WriteFile(dir+"/say", []byte(text), 0o644); err != nil {
@@ -301,7 +301,7 @@ func TestSSH(t *testing.T) {
 		t.Fatal(err)
 	}
 	spec.Rings.Path = "/nowhere/it's"
-	if err := New(w.fleet, spec).Sweep(t.Context(), func(fleet.Reading) {}); err == nil || !strings.Contains(err.Error(), "does not exist there") {
+	if err := New(w.fleet, spec).Sweep(t.Context(), func(fleet.Reading) {}); err == nil || !strings.Contains(err.Error(), "is missing or inaccessible on the remote host") {
 		t.Errorf("%v", err)
 	}
 }

@@ -254,7 +254,7 @@ func TestFaults(t *testing.T) {
 		{"no recon", func(w *world) { w.lab.Fail("sw002", "time", 404) }, func(t *testing.T, o *Overview) bool {
 			n := o.mustNode(t, "sw002") // something answers there: not down, but nobody knows how its disks are
 			f := o.Policies[2].Figures
-			return n.State == Unknown && strings.Contains(n.Why, "no recon") && f.AtLeast.Degraded == 0 && f.AtMost.Degraded > 0 && o.Policies[2].Maybe.Len() == 3
+			return n.State == Unknown && strings.Contains(n.Why, "recon not found") && f.AtLeast.Degraded == 0 && f.AtMost.Degraded > 0 && o.Policies[2].Maybe.Len() == 3
 		}},
 		{"unmounted", func(w *world) { w.lab.Unmount("sw003", "d2") }, func(t *testing.T, o *Overview) bool {
 			d := o.mustDevice(t, "sw003/d2")
@@ -262,7 +262,7 @@ func TestFaults(t *testing.T) {
 		}},
 		{"no directory", func(w *world) { w.lab.Remove("sw003", "d2") }, func(t *testing.T, o *Overview) bool {
 			d := o.mustDevice(t, "sw003/d2")
-			return d.State == Absent && d.Why == "there is no /srv/node/d2" && d.Usage == nil
+			return d.State == Absent && d.Why == "missing directory /srv/node/d2" && d.Usage == nil
 		}},
 		{"I/O errors", func(w *world) { w.lab.Break("sw003", "d2") }, func(t *testing.T, o *Overview) bool {
 			d := o.mustDevice(t, "sw003/d2")
@@ -579,7 +579,7 @@ func TestRingsChange(t *testing.T) {
 
 func TestNoRings(t *testing.T) {
 	f := &fleet.Fleet{Clusters: []fleet.Cluster{{Name: "a", Rings: fleet.RingFiles{Path: t.TempDir()}}, {Name: "b", Rings: fleet.RingFiles{Path: t.TempDir() + "/x"}}}}
-	for i, want := range []string{"there is no *.ring.gz", "does not exist"} {
+	for i, want := range []string{"no *.ring.gz files found", "does not exist"} {
 		err := New(f, f.Clusters[i]).Sweep(t.Context(), func(fleet.Reading) {})
 		if err == nil || !strings.Contains(err.Error(), want) || TroubleOf(err) != BadFile {
 			t.Errorf("%v", err)

@@ -127,7 +127,7 @@ func TestSwiftProbe(t *testing.T) {
 		}
 	}
 	b.lab.Swift().Garble(true)
-	if r := b.line(t, "swift probe objects --yes"); r.code != ExitFailed || !strings.Contains(r.err+r.out, "what came back is not what was written") || len(b.lab.Swift().Objects("ringside-health")) > 0 {
+	if r := b.line(t, "swift probe objects --yes"); r.code != ExitFailed || !strings.Contains(r.err+r.out, "the object read back differs") || len(b.lab.Swift().Objects("ringside-health")) > 0 {
 		t.Errorf("%+v, left %v", r, b.lab.Swift().Objects("ringside-health"))
 	}
 }

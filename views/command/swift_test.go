@@ -107,9 +107,9 @@ func TestSwiftExitCodes(t *testing.T) {
 	}{
 		{"rings --rings " + dir, ExitDone, ""},
 		{"rings --rings " + dir + "/none", ExitUsage, "use --rings DIR"},
-		{"rings --rings " + empty, ExitUsage, "holds no rings"},
-		{"rings --rings " + broken, ExitUsage, "byte 0 of the file: this is no gzip file"},
-		{"rings --rings " + assumed, ExitDone, "taken as replicated"},
+		{"rings --rings " + empty, ExitUsage, "contains no rings"},
+		{"rings --rings " + broken, ExitUsage, "byte 0 of the file: not a gzip file"},
+		{"rings --rings " + assumed, ExitDone, "assumed to be replicated"},
 		{"what-if --rings " + dir + " --down 10.0.0.1", ExitDone, ""},
 		{"what-if --rings " + dir + " --down 10.0.0.1,10.0.0.2 --fail-on below-quorum", ExitBlocked, ""},
 		{"what-if --rings " + assumed + " --down 10.0.0.1 --fail-on below-quorum", ExitDone, ""},
@@ -185,7 +185,7 @@ func TestSwiftRings(t *testing.T) {
 	}
 	// A builder that cannot be read does not hide the rings.
 	write(t, filepath.Join(dir, "object.builder"), "\x80\x02cposix\nsystem\n.")
-	if r := swiftRun(t, "rings", "--rings", dir); r.code != ExitFailed || !strings.Contains(r.err, `the global "system" of module "posix" is refused`) || !strings.Contains(r.out, "object") {
+	if r := swiftRun(t, "rings", "--rings", dir); r.code != ExitFailed || !strings.Contains(r.err, `global "system" from module "posix" is not allowed`) || !strings.Contains(r.out, "object") {
 		t.Errorf("%+v", r)
 	}
 	if all, _ := rings(t); len(decode(t, swiftRun(t, "rings", "--rings", all, "-o", "json").out)) != 4 {

@@ -199,7 +199,7 @@ func TestSyncImport(t *testing.T) {
 	}
 	r := b.run(t, "sync", "import", file)
 	f, err := fleet.Parse("x", []byte(r.out))
-	if r.code != ExitDone || err != nil || len(f.Syncs) != 1 || len(f.Registries) != 2 || !strings.Contains(r.err, "was not taken over") || strings.Contains(r.out+r.err, "hunter2") {
+	if r.code != ExitDone || err != nil || len(f.Syncs) != 1 || len(f.Registries) != 2 || !strings.Contains(r.err, "was not copied") || strings.Contains(r.out+r.err, "hunter2") {
 		t.Errorf("%+v, %v", r, err)
 	}
 	if r := b.run(t, "sync", "import", filepath.Join(t.TempDir(), "none")); r.code != ExitUsage {

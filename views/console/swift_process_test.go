@@ -30,7 +30,7 @@ func TestATestObjectFromTheScreen(t *testing.T) {
 	s.Press("4")
 	s.See("8 of 8 up")
 	s.Press("H")
-	s.See("Write a test object with the policy", "archive")
+	s.See("Policy for the test object", "archive")
 	s.Press("down", "enter")
 	s.See("write ringside-health-archive/check-", "read it back", "with policy archive", "enter runs it")
 	confirm(s, "succeeded", "enter close")

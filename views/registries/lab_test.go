@@ -85,7 +85,7 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 	r.Await("a run", "◐ syncing", "0 of 1 tag")
 	r.page(transfersPage)
 	r.Await("its bars", "copy 1 tag", "sending", "B/s", "left", "team/web:1")
-	r.Await("its end", "nothing is on its way", "sent since this console was started")
+	r.Await("its end", "no transfers", "sent since this console started")
 	r.page(tagsPage)
 	r.Await("both sides", "● equal   team/web:1")
 	if a, _ := near.Digest("team/web", "1"); a == "" || !strings.Contains(r.Frame(), short(a)) {

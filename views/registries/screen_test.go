@@ -45,7 +45,7 @@ func TestSyncNow(t *testing.T) {
 	r.wants(of(actions.Args{"only": "team/jobs:2.0.3"}))
 	r.Press("y").pick("all of team/jobs")
 	r.wants(of(actions.Args{"repository": "team/jobs"}))
-	r.Press("y").pick("all of the sync")
+	r.Press("y").pick("the whole sync")
 	r.wants(of(nil))
 	r.Press("enter").See("Registries › team/jobs:2.0.3"[len("Registries › "):])
 	r.Press("y").pick("team/jobs:2.0.3")
@@ -60,7 +60,7 @@ func TestSyncNow(t *testing.T) {
 	for _, name := range []string{"team/web:1.8.0", "team/web:0.9"} {
 		r = newRobot(t, w, 140, 37).page(tagsPage)
 		r.screen.tags.Show(name)
-		r.Press("y").refused("no sync brings it")
+		r.Press("y").refused("no sync copies it")
 	}
 }
 
@@ -86,36 +86,36 @@ func TestCopyAndDelete(t *testing.T) {
 	r.screen.tags.Show("team/web:1.9.1") // the same everywhere: no question
 	r.Press("A").wants(screen.Act{Action: "tag.copy", Targets: []fleet.Target{w.tag("tokyo", "team/web:1.9.1")}})
 	r.screen.tags.Show("team/web:0.9")
-	r.Press("A").refused("no registry is known to have team/web:0.9")
-	r.Press("M").refused("no registry is known to have team/web:0.9")
+	r.Press("A").refused("no registry has team/web:0.9")
+	r.Press("M").refused("no registry has team/web:0.9")
 
 	// The target may know the repository by another name.
 	r.screen.tags.Show("team/api:3.2.0")
 	r.Press("M").pick("from shanghai")
 	r.wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("shanghai", "mirror/api:3.2.0")}})
-	r.Press("M").pick("from all of them")
+	r.Press("M").pick("from all registries")
 	r.wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("tokyo", "team/api:3.2.0"), w.tag("shanghai", "mirror/api:3.2.0")}})
 	r.screen.tags.Show("team/web:1.8.0") // at one place only
 	r.Press("delete").wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("shanghai", "team/web:1.8.0")}})
-	r.Press("space", "space", "A").refused("a copy takes one tag")
+	r.Press("space", "space", "A").refused("copy works on one tag")
 
 	r.Press("esc").page(syncsPage)
 	for _, id := range []keymap.ID{keymap.ActCopyTag, keymap.ActDeleteTag} {
 		r.Run(r.screen.Do(id))
-		r.refused("they are on the page Tags")
+		r.refused("open the Tags tab to pick a tag")
 	}
 }
 
 func TestCancel(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 80, 21)
-	r.Press("x").refused("nothing is going on")
+	r.Press("x").refused("no run to cancel")
 	w = syncing()
 	for _, page := range []int{syncsPage, tagsPage, transfersPage, historyPage} {
 		r = newRobot(t, w, 80, 21).page(page)
 		r.Press("x").wants(screen.RunAct{Run: "r3", What: "cancel"})
 	}
-	r.Press("down", "x").refused("this run is over")
+	r.Press("down", "x").refused("this run has finished")
 	second := w.runs[0]
 	second.ID, second.Title = "r4", "sync tyo-osa: copy 1 tag"
 	w.runs = append([]actions.RunRecord{second}, w.runs...)
@@ -148,14 +148,14 @@ func TestShow(t *testing.T) {
 	r.Run(r.screen.Do(keymap.Open)) // kept until there is something to open
 	r.world = w
 	r.Tick()
-	r.See("● equal  team/web:1.9.1", "tokyo-1/web-blue", "shanghai has another one now")
+	r.See("● equal  team/web:1.9.1", "tokyo-1/web-blue", "shanghai has a different image now")
 }
 
 // A subject that nobody has any more does not swallow the keys.
 func TestShowOfWhatIsGone(t *testing.T) {
 	r := newRobot(t, troubled(), 80, 21)
 	r.Run(r.screen.Show("tag/tokyo/team/web:7"))
-	r.refused("tokyo/team/web:7 is not known any more")
+	r.refused("tokyo/team/web:7 no longer exists")
 	r.Press("tab").See("[Tags]")
 
 	r = newRobot(t, newWorld(), 80, 21) // nothing is read: it may come
@@ -165,7 +165,7 @@ func TestShowOfWhatIsGone(t *testing.T) {
 	}
 	r.world = troubled()
 	r.Tick()
-	r.refused("is not known any more")
+	r.refused("no longer exists")
 	r.Press("tab").See("[Tags]")
 }
 
@@ -193,7 +193,7 @@ func TestOpenAndBack(t *testing.T) {
 	if r.screen.Back() {
 		t.Error("the first page is left for another one")
 	}
-	r.Press("tab", "enter").See("nowhere  team/web:0.9", "none         no registry has it")
+	r.Press("tab", "enter").See("nowhere  team/web:0.9", "none         not in any registry")
 	r.Press("/").Text("tokyo").Press("enter").See("only tokyo").Miss("osaka")
 	r.Press("esc", "esc").See("[Tags]")
 	r.page(historyPage).Press("enter").wants(screen.Go{Screen: "runs", Subject: "r2", Open: "detail"})
@@ -241,12 +241,12 @@ func TestSort(t *testing.T) {
 func TestCopyMenu(t *testing.T) {
 	r := newRobot(t, troubled(), 140, 37).page(tagsPage)
 	r.screen.tags.Show("team/jobs:2.0.3")
-	for title, want := range map[string]string{"name": "team/jobs:2.0.3", "reference at tokyo": "registry.tyo.example:5000/team/jobs:2.0.3", "digest at shanghai": digest("d"), "digest that tokyo-1 runs": digest("d")} {
+	for title, want := range map[string]string{"name": "team/jobs:2.0.3", "reference in tokyo": "registry.tyo.example:5000/team/jobs:2.0.3", "digest in shanghai": digest("d"), "digest running on tokyo-1": digest("d")} {
 		r.Press("c").pick(title)
 		r.wants(screen.Copy{What: title, Text: want})
 	}
 	r.Press("enter", "c").pick("this text")
-	if c := r.Last().(screen.Copy); !strings.Contains(c.Text, "Run by") {
+	if c := r.Last().(screen.Copy); !strings.Contains(c.Text, "Running on") {
 		t.Errorf("copied %q", c.Text)
 	}
 	r = newRobot(t, troubled(), 140, 37).Press("c")
@@ -288,11 +288,11 @@ func TestDeployedSinceTheLook(t *testing.T) {
 	e.Facts.(*docker.Facts).Containers[0].Created = noon.Add(-10 * time.Second)
 	r := newRobot(t, w, 140, 37).page(tagsPage)
 	r.screen.tags.Show("team/web:2.0.0")
-	r.See("▌ ? unknown team/web:2.0.0", "? 1 of 1 unknown", "team/web:2.0.0: no registry had it when they were looked at last")
-	r.Press("enter").See("? none         no registry had it when they were looked at last")
+	r.See("▌ ? unknown team/web:2.0.0", "? 1 of 1 unknown", "team/web:2.0.0: missing from all registries at the last check")
+	r.Press("enter").See("? none         missing from all registries at the last check")
 	r.Press("esc")
 	r.screen.tags.Show("team/web:0.9")
-	r.See("team/web:0.9: no registry has it")
+	r.See("team/web:0.9: not in any registry")
 }
 
 // A tag that its source lost while it is run is missing there, not only too much at the
@@ -303,7 +303,7 @@ func TestLostAtTheSource(t *testing.T) {
 	r := newRobot(t, w, 80, 21)
 	r.screen.Show("tag/tokyo/team/web:1.8.0")
 	r.See("▌ ○ extra   team/web:1.8.0    ! -                     8888888  ✗ 1 run 8888888")
-	r.Press("enter").See("! tokyo        not there", "tokyo does not have it any more")
+	r.Press("enter").See("! tokyo        missing", "tokyo no longer has it")
 }
 
 // A picture in which nothing of registries changed keeps the list as it is; the ages

@@ -97,10 +97,10 @@ func troubled() *world {
 	moved := tagged("2.0.3", registry.Moved, "c", "d", 3*time.Hour)
 	moved.Older = true
 	unknown := tagged("3.1.7", registry.Unknown, "e", "", 5*time.Minute)
-	unknown.Why = "registry shanghai: look at team/worker:3.1.7: not allowed"
+	unknown.Why = "registry shanghai: look up team/worker:3.1.7: not allowed"
 	w.compared(0, func(f *registry.Facts) {
 		f.LastMatch = ago(14 * time.Minute)
-		f.To.Insecure = "plain HTTP: everybody on the way can read and change images"
+		f.To.Insecure = "plain HTTP: anyone on the network can read and change images"
 	},
 		repository("team/api", "mirror/api", tagged("3.2.0", registry.Equal, "a", "a", time.Hour), tagged("3.3.0", registry.Gone, "b", "", 2*time.Minute)),
 		repository("team/jobs", "team/jobs", moved),
@@ -113,7 +113,7 @@ func troubled() *world {
 		"old registry.tyo.example:5000/team/web:0.9 9", "jobs registry.tyo.example:5000/team/jobs:2.0.3 d", "db postgres:16 7")
 	w.ran("shanghai-1", "production", "api registry.sha.example:5000/mirror/api:3.2.0 a", "web registry.sha.example:5000/team/web:1.9.1 0", "next registry.sha.example:5000/team/web:1.9.2 ")
 	w.runs = []actions.RunRecord{
-		{ID: "r2", Kind: "sync.run", Title: "sync tyo-sha: copy 1 tag", Status: actions.Failed, Error: "shanghai: the registry fails (502 Bad Gateway)", Actor: actions.Actor{User: "aoi", Host: "ops1"}, Created: ago(2 * time.Hour), Ended: ago(2*time.Hour - time.Minute),
+		{ID: "r2", Kind: "sync.run", Title: "sync tyo-sha: copy 1 tag", Status: actions.Failed, Error: "shanghai: server error (502 Bad Gateway)", Actor: actions.Actor{User: "aoi", Host: "ops1"}, Created: ago(2 * time.Hour), Ended: ago(2*time.Hour - time.Minute),
 			Targets: []fleet.Target{w.sync(0)}, Steps: []actions.StepRecord{{Name: "copy team/web:1.9.1 to shanghai", Target: w.tag("shanghai", "team/web:1.9.1"), Status: actions.Failed, Done: 5e6, Total: 81e6, Unit: "bytes"}}},
 		{ID: "r1", Kind: "tag.delete", Title: "delete shanghai/team/web:1.7.0", Status: actions.Succeeded, Actor: actions.Actor{User: "ren", Host: "ops2"}, Created: ago(50 * time.Hour), Ended: ago(50 * time.Hour), Steps: []actions.StepRecord{{Status: actions.Succeeded}}},
 		{ID: "r0", Kind: "power.off", Title: "shut sw001 down", Status: actions.Succeeded, Created: ago(60 * time.Hour)},
@@ -155,7 +155,7 @@ func syncing() *world {
 // unread is before the first answer, and one registry that does not.
 func unread() *world {
 	w := newWorld()
-	w.store.Put(fleet.Reading{Source: "registry/tyo-osa", At: ago(3 * time.Minute), Err: &fleet.Error{Where: "registry osaka", Op: "list repositories", Trouble: registry.Refused, Why: "registry.osa.example turns connections down"}})
+	w.store.Put(fleet.Reading{Source: "registry/tyo-osa", At: ago(3 * time.Minute), Err: &fleet.Error{Where: "registry osaka", Op: "list repositories", Trouble: registry.Refused, Why: "registry.osa.example refused the connection"}})
 	return w
 }
 

@@ -31,10 +31,10 @@ func TestNodes(t *testing.T) {
 		"sw005":     {warn, "up", "d2 unmounted"},
 		"sw006":     {warn, "up", "d1 absent"},
 		"sw007":     {warn, "up", "ring object 2 versions behind"},
-		"sw008":     {warn, "up", "its swift.conf differs and its quarantine rises: stop its auditors"},
+		"sw008":     {warn, "up", "stop its auditors: swift.conf differs and quarantine is growing"},
 		"sw009":     {good, "up", ""},
-		"sw010":     {warn, "up", "its last replication pass ended 5h ago"},
-		"sw011":     {warn, "up", "its clock is off by +1m"},
+		"sw010":     {warn, "up", "last replication pass ended 5h ago"},
+		"sw011":     {warn, "up", "clock is off by +1m"},
 		"sw012":     {warn, "up", "ring object-1 missing or unreadable"},
 		"10.0.0.16": {good, "up", ""},
 	} {
@@ -85,11 +85,11 @@ func TestDisks(t *testing.T) {
 		"sw003/d1":         {bad, "silent", "no answer in 2s"},
 		"sw004/d1":         {unsure, "unknown", "404 where recon should be"},
 		"sw005/d2":         {bad, "unmounted", "nothing is mounted there"},
-		"sw006/d1":         {bad, "absent", "there is no /srv/node/d1"},
-		"sw006/backup":     {warn, "stray", "a directory that no ring knows; nothing is mounted there"},
-		"sw009/d3":         {warn, "ok", "96% full, full in 2d at its present pace"},
-		"sw009/d4":         {busy, "filling", "holds 16 % of what disks of its weight hold; not every node has replicated since it was first seen"},
-		"sw013/d1":         {busy, "draining", "weight 0, and the rings still have 6 replicas on it"},
+		"sw006/d1":         {bad, "absent", "missing directory /srv/node/d1"},
+		"sw006/backup":     {warn, "stray", "not in any ring, and nothing is mounted there"},
+		"sw009/d3":         {warn, "ok", "96% full, 100% in 2d at this rate"},
+		"sw009/d4":         {busy, "filling", "holds 16 % of the data expected for its weight; not every node has replicated since it was first seen"},
+		"sw013/d1":         {busy, "draining", "weight 0, but still holds 6 replicas"},
 		"sw006/lost+found": {},
 	} {
 		d := disks[name]
@@ -210,7 +210,7 @@ func TestMeanings(t *testing.T) {
 		w.silence(n)
 	}
 	text := strings.Join(meanings(w.overview()), "\n")
-	for _, want := range []string{"writes rely on handoffs", "erasure code: writes may be refused", "unreadable: too little is on"} {
+	for _, want := range []string{"writes rely on handoffs", "(erasure code): writes may be refused", "unreadable: too few copies are up"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not said: %s", want, text)
 		}
@@ -226,7 +226,7 @@ func TestNobodyAnswers(t *testing.T) {
 	for name := range w.nodes {
 		w.silence(name)
 	}
-	newRobot(t, w, 80, 21).See("? nodes", "nobody answers", "0-64").Miss("✗ nodes")
+	newRobot(t, w, 80, 21).See("? nodes", "no node answers", "0-64").Miss("✗ nodes")
 }
 
 func TestRecovery(t *testing.T) {
@@ -235,10 +235,10 @@ func TestRecovery(t *testing.T) {
 	}
 	for want, r := range map[string]swift.Recovery{
 		"": {},
-		"1 disk filling: n1/d1; about 12 partitions (3.0T) to move; too early to say how fast":            {Filling: []*swift.DeviceView{d("d1")}, Parts: 12, Bytes: 3 << 40},
-		"1 disk filling: n1/d1; about 12 partitions (3.0G) to move, falling, about 51m left at this pace": {Filling: []*swift.DeviceView{d("d1")}, Parts: 12, Bytes: 3 << 30, Rate: 1 << 20, Over: time.Minute},
-		"2 disks draining: n1/d1 n1/d2; about 1 partition (3.0G) to move, rising":                         {Draining: []*swift.DeviceView{d("d1"), d("d2")}, Parts: 1, Bytes: 3 << 30, Rate: -5, Over: time.Minute},
-		"1 disk filling: n1/d1, 1 disk draining: n1/d2; about 1 partition (3.0G) to move, standing still": {Filling: []*swift.DeviceView{d("d1")}, Draining: []*swift.DeviceView{d("d2")}, Parts: 1, Bytes: 3 << 30, Over: time.Minute},
+		"1 disk filling: n1/d1; about 12 partitions (3.0T) to move; too early for an estimate":              {Filling: []*swift.DeviceView{d("d1")}, Parts: 12, Bytes: 3 << 40},
+		"1 disk filling: n1/d1; about 12 partitions (3.0G) to move, shrinking, about 51m left at this rate": {Filling: []*swift.DeviceView{d("d1")}, Parts: 12, Bytes: 3 << 30, Rate: 1 << 20, Over: time.Minute},
+		"2 disks draining: n1/d1 n1/d2; about 1 partition (3.0G) to move, growing":                           {Draining: []*swift.DeviceView{d("d1"), d("d2")}, Parts: 1, Bytes: 3 << 30, Rate: -5, Over: time.Minute},
+		"1 disk filling: n1/d1, 1 disk draining: n1/d2; about 1 partition (3.0G) to move, stalled":          {Filling: []*swift.DeviceView{d("d1")}, Draining: []*swift.DeviceView{d("d2")}, Parts: 1, Bytes: 3 << 30, Over: time.Minute},
 	} {
 		if got, _ := recovery(r); got != want {
 			t.Errorf("%q, want %q", got, want)
@@ -271,7 +271,7 @@ func TestLocate(t *testing.T) {
 			t.Errorf("%q is in %q (%v), want %q", text, g, err, want)
 		}
 	}
-	for text, want := range map[string]string{"": "nothing", "600": "partitions 0 to 511", "-1": "partitions 0 to 511", "silver 3": `no ring "silver"`, "/": "is no ACCOUNT", "a//o": "is no ACCOUNT"} {
+	for text, want := range map[string]string{"": "enter something", "600": "partitions 0 to 511", "-1": "partitions 0 to 511", "silver 3": `no ring named "silver"`, "/": "is not ACCOUNT", "a//o": "is not ACCOUNT"} {
 		if _, err := locate(w.rings, text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}

@@ -22,18 +22,18 @@ func TestWhatIfFollowsTheMarks(t *testing.T) {
 	r := newRobot(t, w, 80, 21).page(nodesPage)
 	r.Miss("If ")
 	r.Press("space", "space")
-	r.See("If 2 nodes go off, besides what is off now")
+	r.See("If 2 nodes go down, on top of what is down now")
 	want, _ := w.overview().WhatIf(swift.Selection{Nodes: []string{"sw001", "sw002"}})
 	gold := want[2]
 	r.See(fmt.Sprintf("%s → %s", span(gold.Now.AtLeast.Degraded, gold.Now.AtMost.Degraded), span(gold.Then.AtLeast.Degraded, gold.Then.AtMost.Degraded)))
 	r.page(disksPage).Press("end", "up", "space")
-	r.See("If 2 nodes and 1 disk go off")
+	r.See("If 2 nodes and 1 disk go down")
 	r.Press("i").Miss("If 2 nodes").Press("i").See("If 2 nodes")
 	r.Press("esc").Miss("If 2 nodes")
 	if n := len(r.screen.nodes.Marked()) + len(r.screen.disks.Marked()); n > 0 {
 		t.Errorf("esc left %d marks", n)
 	}
-	r.page(nodesPage).Press("home", "space").See("If sw001 (4 disks) goes off")
+	r.page(nodesPage).Press("home", "space").See("If sw001 (4 disks) goes down")
 }
 
 // The screen does not wait for an answer: what was known is shown until it is there,
@@ -47,7 +47,7 @@ func TestWhatIfIsWorkedOutBeside(t *testing.T) {
 	if len(r.Held) != 1 {
 		t.Fatalf("%d questions are worked out at once", len(r.Held))
 	}
-	if !strings.Contains(before, "If sw001") || !strings.Contains(r.Frame(), "If 4 nodes go off") {
+	if !strings.Contains(before, "If sw001") || !strings.Contains(r.Frame(), "If 4 nodes go down") {
 		t.Error("the question is not the one that is asked")
 	}
 	stale := r.Frame()
@@ -279,7 +279,7 @@ func TestProbe(t *testing.T) {
 	run.Status, run.Steps[1] = actions.Failed, step(actions.Failed, "read it back: 503 Service Unavailable", "")
 	see("✗ test object", "503 Service Unavailable")
 	run.Status = actions.Running
-	see("left half way")
+	see("unfinished")
 }
 
 // Several clusters: one is looked at, the others are a key away, and marks and
@@ -306,12 +306,12 @@ func TestBeforeAnythingIsRead(t *testing.T) {
 	fresh := calm(t, 4, 2)
 	fresh.fleet.Clusters[0].Name = "other"
 	r := newRobot(t, &world{fleet: fresh.fleet, store: empty.store, now: noon}, 80, 21)
-	r.See("reading the ring files of other").page(nodesPage).See("no ring is read yet").Miss("● 0 up of 0 ·")
+	r.See("reading the ring files for other").page(nodesPage).See("the rings are not loaded").Miss("● 0 up of 0 ·")
 	w.fleet.Clusters[0].Name = "broken"
 	w.put(swift.RingsSource("broken"), nil, &fleet.Error{Where: "cluster broken: rings", Trouble: swift.BadFile, Why: "object.ring.gz: unexpected end", Hint: "copy it again"})
-	newRobot(t, w, 80, 21).See("unexpected end", "without ring files nobody knows which nodes there are")
+	newRobot(t, w, 80, 21).See("unexpected end", "the nodes are unknown until ring files are read")
 	none := newRobot(t, &world{fleet: &fleet.Fleet{}, store: w.store, now: noon}, 80, 21)
-	none.See("no Swift cluster is known")
+	none.See("no Swift cluster found")
 	for range pages { // no key falls over nothing
 		none.Press("tab")
 		for _, k := range []string{"L", "H", "C", "c", "w", "down", "end"} {

@@ -91,21 +91,21 @@ func TestConfNotices(t *testing.T) {
 
 func TestBadConf(t *testing.T) {
 	for text, says := range map[string]string{
-		"x = 1\n":  "swift.conf:1: an option before the first [section]",
-		"[a\n":     "swift.conf:1: a section without its ]",
-		"[a]\nx\n": "swift.conf:2: neither a [section] nor option = value",
+		"x = 1\n":  "swift.conf:1: option before the first [section]",
+		"[a\n":     "swift.conf:1: missing ] in section header",
+		"[a]\nx\n": "swift.conf:2: expected [section] or option = value",
 		"[swift-hash]\nswift_hash_path_suffix = s3cr3t%\n":                                                                     "swift.conf:2: swift_hash_path_suffix: a lone %",
-		"[swift-hash]\nswift_hash_path_prefix = %(s3cr3t)s\n":                                                                  "refers to an option that is not there",
+		"[swift-hash]\nswift_hash_path_prefix = %(s3cr3t)s\n":                                                                  "reference to an undefined option",
 		"[swift-hash]\na = %(a)s%(a)s\nswift_hash_path_prefix = %(a)s\n":                                                       "too many references",
-		"[storage-policy:x]\nname = x\n":                                                                                       "swift.conf:1: storage policy x: the index is no number",
-		"[storage-policy:-1]\nname = x\n":                                                                                      "the index is no number",
-		"[storage-policy:0]\ndefault = yes\n":                                                                                  "swift.conf:1: storage policy 0: it has no name",
+		"[storage-policy:x]\nname = x\n":                                                                                       "swift.conf:1: storage policy x: the index is not a number",
+		"[storage-policy:-1]\nname = x\n":                                                                                      "the index is not a number",
+		"[storage-policy:0]\ndefault = yes\n":                                                                                  "swift.conf:1: storage policy 0: missing name",
 		"[storage-policy:0]\nname = x\npolicy_type = magic\n":                                                                  `swift.conf:3: storage policy 0: "magic" is neither`,
-		"[storage-policy:0]\nname = x\npolicy_type = erasure_coding\nec_num_data_fragments = four\n":                           "swift.conf:4: storage policy 0: ec_num_data_fragments is no number",
-		"[storage-policy:0]\nname = x\npolicy_type = erasure_coding\nec_num_data_fragments = 4\n":                              "swift.conf:1: storage policy 0: ec_num_parity_fragments is no number",
-		"[storage-policy:0]\nname = x\npolicy_type = erasure_coding\nec_num_data_fragments = 0\nec_num_parity_fragments = 2\n": "an erasure code of 0+2 fragments",
-		"[storage-policy:0]\nname = x\n[storage-policy:00]\nname = y\n":                                                        "two storage policies 0",
-		"[storage-policy:1]\nname = x\n":                                                                                       "there is no storage policy 0",
+		"[storage-policy:0]\nname = x\npolicy_type = erasure_coding\nec_num_data_fragments = four\n":                           "swift.conf:4: storage policy 0: ec_num_data_fragments is not a number",
+		"[storage-policy:0]\nname = x\npolicy_type = erasure_coding\nec_num_data_fragments = 4\n":                              "swift.conf:1: storage policy 0: ec_num_parity_fragments is not a number",
+		"[storage-policy:0]\nname = x\npolicy_type = erasure_coding\nec_num_data_fragments = 0\nec_num_parity_fragments = 2\n": "invalid erasure code: 0+2 fragments",
+		"[storage-policy:0]\nname = x\n[storage-policy:00]\nname = y\n":                                                        "duplicate storage policy 0",
+		"[storage-policy:1]\nname = x\n":                                                                                       "missing storage policy 0",
 	} {
 		_, err := ring.ParseConf("swift.conf", []byte(text))
 		if err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "s3cr3t") {
@@ -125,7 +125,7 @@ func TestLoadDir(t *testing.T) {
 	if _, err := ring.LoadDir(filepath.Join(dir, "none"), ""); !os.IsNotExist(err) {
 		t.Error(err)
 	}
-	if _, err := ring.LoadDir(dir, ""); err == nil || !strings.Contains(err.Error(), "holds no rings") {
+	if _, err := ring.LoadDir(dir, ""); err == nil || !strings.Contains(err.Error(), "contains no rings") {
 		t.Error(err)
 	}
 	two := pack(header(nil), []uint16{0, 2, 0, 2}, []uint16{2, 0, 2, 0})
@@ -154,7 +154,7 @@ func TestLoadDir(t *testing.T) {
 	if err != nil || len(d.Rings) != 4 || d.Rings[3].Title() != "thin" || d.Rings[3].Quorum().String() != "ec 1+1" || d.Rings[3].Assumed {
 		t.Fatalf("%v, %v", d, err)
 	}
-	if got := strings.Join(d.Notices, "\n"); !strings.Contains(got, "object-3.ring.gz: it is of no storage policy") || !strings.Contains(got, "policy later has no ring") {
+	if got := strings.Join(d.Notices, "\n"); !strings.Contains(got, "object-3.ring.gz: no matching storage policy") || !strings.Contains(got, "policy later has no ring") {
 		t.Error(got)
 	}
 	// What cannot be read is an error; what can is there all the same.

@@ -120,47 +120,47 @@ func TestBadFiles(t *testing.T) {
 		data []byte
 		says string
 	}{
-		"empty":                 {nil, "at byte 0 of the file: this is no gzip file"},
-		"no gzip":               {[]byte("R1NG"), "no gzip file"},
-		"short":                 {zip([]byte("R1N")), "at byte 0 of the unpacked data: the magic R1NG and the format's number: 3 of 6 bytes"},
-		"pickle":                {zip([]byte("\x80\x02}q\x01.")), "not the magic"},
-		"format 3":              {zip([]byte("R1NG\x00\x03")), "at byte 4 of the unpacked data: ring format 3 is not known"},
-		"no header":             {zip([]byte("R1NG\x00\x01\xff\xff\xff\xff")), "at byte 6 of the unpacked data: a header of 4294967295 bytes"},
-		"header cut":            {zip([]byte("R1NG\x00\x01\x00\x00\x01\x00{")), "at byte 10 of the unpacked data: the header: 1 of 256 bytes"},
-		"no JSON":               {pack("{'a'}"), "at byte 12 of the unpacked data: the header is no JSON"},
-		"not an object":         {pack("[]"), "no JSON of a ring"},
+		"empty":                 {nil, "at byte 0 of the file: not a gzip file"},
+		"no gzip":               {[]byte("R1NG"), "not a gzip file"},
+		"short":                 {zip([]byte("R1N")), "at byte 0 of the decompressed data: the R1NG magic and format number: got 3 of 6 bytes"},
+		"pickle":                {zip([]byte("\x80\x02}q\x01.")), "bad magic"},
+		"format 3":              {zip([]byte("R1NG\x00\x03")), "at byte 4 of the decompressed data: ring format 3 is not supported"},
+		"no header":             {zip([]byte("R1NG\x00\x01\xff\xff\xff\xff")), "at byte 6 of the decompressed data: a header of 4294967295 bytes"},
+		"header cut":            {zip([]byte("R1NG\x00\x01\x00\x00\x01\x00{")), "at byte 10 of the decompressed data: the header: got 1 of 256 bytes"},
+		"no JSON":               {pack("{'a'}"), "at byte 12 of the decompressed data: invalid JSON in the header"},
+		"not an object":         {pack("[]"), "invalid JSON in the header"},
 		"no part_shift":         {pack(header(object{"part_shift": nil})), "no part_shift"},
-		"part_shift 3":          {pack(header(object{"part_shift": 3})), "a part_shift of 3 is not between 6 and 32"},
-		"part_shift 33":         {pack(header(object{"part_shift": 33})), "part_shift of 33"},
+		"part_shift 3":          {pack(header(object{"part_shift": 3})), "part_shift 3 is not between 6 and 32"},
+		"part_shift 33":         {pack(header(object{"part_shift": 33})), "part_shift 33 is not"},
 		"no replica_count":      {pack(header(object{"replica_count": nil})), "no replica_count"},
-		"many replicas":         {pack(header(object{"replica_count": 256})), "256 replicas"},
-		"negative replicas":     {pack(header(object{"replica_count": -1})), "-1 replicas"},
-		"more than memory":      {pack(header(object{"replica_count": 255, "part_shift": 8})), "more than 268435456 together"},
+		"many replicas":         {pack(header(object{"replica_count": 256})), "replica count 256"},
+		"negative replicas":     {pack(header(object{"replica_count": -1})), "replica count -1"},
+		"more than memory":      {pack(header(object{"replica_count": 255, "part_shift": 8})), "limit of 268435456 in total"},
 		"no replicas":           {pack(header(object{"replica_count": 0})), "never rebalanced"},
 		"byteorder":             {pack(header(object{"byteorder": "middle"}), row, other), `byteorder "middle"`},
-		"devs no list":          {pack(header(object{"devs": object{}}), row, other), "the devices are no list"},
-		"no devs":               {pack(header(object{"devs": nil}), row, other), "the devices are no list"},
+		"devs no list":          {pack(header(object{"devs": object{}}), row, other), "the devices are not a list"},
+		"no devs":               {pack(header(object{"devs": nil}), row, other), "the devices are not a list"},
 		"device a number":       {pack(header(object{"devs": []any{7}}), row, other), "device 0: "},
-		"other id":              {pack(header(object{"devs": []any{device(1)}}), row, other), "device 0: it says that its id is 1"},
-		"no ip":                 {pack(header(object{"devs": []any{with(device(0), "ip", "")}}), row, other), "device 0: it has no ip"},
-		"no name":               {pack(header(object{"devs": []any{with(device(0), "device", "\x1b[2J")}}), row, other), "no device name"},
-		"negative weight":       {pack(header(object{"devs": []any{with(device(0), "weight", -1)}}), row, other), "its weight is -1"},
+		"other id":              {pack(header(object{"devs": []any{device(1)}}), row, other), "device 0: mismatched ID 1"},
+		"no ip":                 {pack(header(object{"devs": []any{with(device(0), "ip", "")}}), row, other), "device 0: missing ip"},
+		"no name":               {pack(header(object{"devs": []any{with(device(0), "device", "\x1b[2J")}}), row, other), "missing device name"},
+		"negative weight":       {pack(header(object{"devs": []any{with(device(0), "weight", -1)}}), row, other), "invalid weight -1"},
 		"port":                  {pack(header(object{"devs": []any{with(device(0), "port", 70000)}}), row, other), "70000"},
 		"removed device":        {pack(header(nil), row, []uint16{2, 0, 1, 0}), "replica 1 of partition 2 is on device 1: that device was removed"},
-		"no such device":        {pack(header(nil), row, []uint16{2, 0, 9, 0}), "replica 1 of partition 2 is on device 9: the ring has 3 device ids"},
+		"no such device":        {pack(header(nil), row, []uint16{2, 0, 9, 0}), "replica 1 of partition 2 is on device 9: the ring has only 3 device IDs"},
 		"short first row":       {pack(header(nil), row[:3]), "replica 0 of 2 has 3 of 4 partitions"},
 		"no rows":               {pack(header(nil)), "replica 0 of 2 has 0 of 4"},
-		"half an id":            {zip(append(unzip(good), 7)), "more data follows"},
-		"odd end":               {zip(unzip(good)[:len(unzip(good))-1]), "replica 1 ends within a device id"},
-		"more rows than told":   {pack(header(nil), row, other, row), "more data follows the last replica"},
-		"cut":                   {good[:len(good)-12], "the packed data is damaged"},
-		"without its trailer":   {good[:len(good)-8], "the packed data is damaged"},
+		"half an id":            {zip(append(unzip(good), 7)), "unexpected data after"},
+		"odd end":               {zip(unzip(good)[:len(unzip(good))-1]), "replica 1 ends in the middle of a device ID"},
+		"more rows than told":   {pack(header(nil), row, other, row), "unexpected data after the last replica"},
+		"cut":                   {good[:len(good)-12], "the compressed data is corrupt"},
+		"without its trailer":   {good[:len(good)-8], "the compressed data is corrupt"},
 		"bytes after the end":   {append(slices.Clone(good), good...), "bytes follow the ring"},
-		"next power":            {pack(header(object{"next_part_power": 77}), row, other), "next partition power of 77"},
-		"deep JSON":             {pack(strings.Repeat("[", 20000)), "no JSON of a ring"},
-		"weight not a number":   {pack(`{"devs":[{"id":0,"weight":NaN}],"part_shift":32,"replica_count":1}`), "no JSON of a ring"},
+		"next power":            {pack(header(object{"next_part_power": 77}), row, other), "next partition power 77"},
+		"deep JSON":             {pack(strings.Repeat("[", 20000)), "invalid JSON in the header"},
+		"weight not a number":   {pack(`{"devs":[{"id":0,"weight":NaN}],"part_shift":32,"replica_count":1}`), "invalid JSON in the header"},
 		"many devices":          {pack(fmt.Sprintf(`{"devs":[%snull],"part_shift":32,"replica_count":1}`, strings.Repeat("null,", 65536))), "more than 65536 devices"},
-		"format 2 and no index": {zip([]byte("R1NG\x00\x02")), "the file: it ends before its index"},
+		"format 2 and no index": {zip([]byte("R1NG\x00\x02")), "the file: the file ends before the index"},
 	} {
 		r, err := ring.Parse("x.ring.gz", c.data)
 		var at *ring.FormatError
@@ -261,8 +261,8 @@ func TestBadV2(t *testing.T) {
 		change func([]byte) []byte
 		says   string
 	}{
-		"cut":                  {func(b []byte) []byte { return b[:len(b)-1] }, "the offset of the index cannot be read"},
-		"index past the end":   {func(b []byte) []byte { b[len(b)-31+10] = 0xff; return b }, "the index is said to be at byte"},
+		"cut":                  {func(b []byte) []byte { return b[:len(b)-1] }, "cannot read the index offset"},
+		"index past the end":   {func(b []byte) []byte { b[len(b)-31+10] = 0xff; return b }, "is outside the file"},
 		"index somewhere else": {func(b []byte) []byte { b[len(b)-31+12] ^= 1; return b }, "the index"},
 	} {
 		_, err := ring.Parse("x", c.change(slices.Clone(data)))
@@ -290,7 +290,7 @@ func TestReadFile(t *testing.T) {
 		func(p string) error { _, err := ring.Load(p); return err },
 		func(p string) error { _, err := ring.LoadBuilder(p); return err },
 	} {
-		if err := load(big); err == nil || !strings.Contains(err.Error(), "1099511627776 bytes are more than") {
+		if err := load(big); err == nil || !strings.Contains(err.Error(), "1099511627776 bytes exceed the limit of") {
 			t.Error(err)
 		}
 	}

@@ -269,7 +269,7 @@ func TestCompare(t *testing.T) {
 	if d := compare(double, ring.Quorum{}); d.Moved != 0 || d.Partitions != 8 {
 		t.Errorf("%+v", d)
 	}
-	if _, err := ring.Compare(double, old, ring.Quorum{}); err == nil || !strings.Contains(err.Error(), "right order") {
+	if _, err := ring.Compare(double, old, ring.Quorum{}); err == nil || !strings.Contains(err.Error(), "order of the arguments") {
 		t.Error(err)
 	}
 	// A disk that comes back under another id has not moved; a new address is told.
