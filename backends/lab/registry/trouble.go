@@ -81,7 +81,7 @@ func (t *trouble) allow(up bool, n int) int {
 		if c.up != up {
 			continue
 		}
-		if c.left > int64(n) {
+		if c.left >= int64(n) {
 			c.left -= int64(n)
 			return n
 		}
