@@ -250,7 +250,7 @@ func TestRooms(t *testing.T) {
 	r = newRig(t, lab.Options{Name: "shanghai", NoCreate: true}, nil)
 	r.push("team/web", "1")
 	r.push("team/api", "1")
-	const why = "shanghai/team/web takes no copy, so it is left out: not there: The repository with name 'team/web' does not exist in the registry with id '1' (create it first)"
+	const why = "shanghai/team/web takes no copy, so it is left out: not found: The repository with name 'team/web' does not exist in the registry with id '1' (create it first)"
 	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"repository": "team/web"}); err == nil || !strings.Contains(err.Error(), why) {
 		t.Errorf("nothing can be copied: %v", err)
 	}

@@ -110,7 +110,7 @@ func (s *Screen) runFact(g *page, r registry.Run) {
 	if r.Digest == "" {
 		digest = "runs an image without a digest"
 	}
-	says := map[registry.RunState]string{registry.Runs: "same as in " + r.Registry, registry.RunsMoved: r.Registry + " has a different image now",
+	says := map[registry.RunState]string{registry.Runs: "same as in " + r.Registry, registry.RunsMoved: r.Registry + " has a different image",
 		registry.RunsGone: r.Registry + " no longer has it", registry.RunsOther: "cannot be compared"}[r.State]
 	if e, _ := s.snap.State.Entry("docker/" + r.Engine); s.silent[r.Engine] {
 		says += "; engine last read " + screen.Since(e.At, s.snap.Now) + " ago"

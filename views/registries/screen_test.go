@@ -148,7 +148,7 @@ func TestShow(t *testing.T) {
 	r.Run(r.screen.Do(keymap.Open)) // kept until there is something to open
 	r.world = w
 	r.Tick()
-	r.See("● equal  team/web:1.9.1", "tokyo-1/web-blue", "shanghai has a different image now")
+	r.See("● equal  team/web:1.9.1", "tokyo-1/web-blue", "shanghai has a different image")
 }
 
 // A subject that nobody has any more does not swallow the keys.
