@@ -433,7 +433,7 @@ func TestSwiftRows(t *testing.T) {
 	}
 	unread := swifted(screen.Snapshot{Now: noon}, true)
 	unread.Clusters[0].Rings, unread.Clusters[0].RingsErr = nil, errors.New("no such directory")
-	if r := of("swift").Read(unread).Rows[0]; r.Sign != glance.Bad || r.Cells[1] != "its rings cannot be read" {
+	if r := of("swift").Read(unread).Rows[0]; r.Sign != glance.Bad || r.Cells[1] != "cannot read rings" {
 		t.Errorf("a cluster without rings is %+v", r)
 	}
 	node := fleet.Target{Kind: fleet.KindNode, Scope: "objects", Name: "sw017"}
