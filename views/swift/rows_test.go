@@ -237,7 +237,7 @@ func TestRecovery(t *testing.T) {
 		"": {},
 		"1 disk filling: n1/d1; about 12 partitions (3.0T) to move; too early for an estimate":              {Filling: []*swift.DeviceView{d("d1")}, Parts: 12, Bytes: 3 << 40},
 		"1 disk filling: n1/d1; about 12 partitions (3.0G) to move, shrinking, about 51m left at this rate": {Filling: []*swift.DeviceView{d("d1")}, Parts: 12, Bytes: 3 << 30, Rate: 1 << 20, Over: time.Minute},
-		"2 disks draining: n1/d1 n1/d2; about 1 partition (3.0G) to move, growing":                           {Draining: []*swift.DeviceView{d("d1"), d("d2")}, Parts: 1, Bytes: 3 << 30, Rate: -5, Over: time.Minute},
+		"2 disks draining: n1/d1 n1/d2; about 1 partition (3.0G) to move, growing":                          {Draining: []*swift.DeviceView{d("d1"), d("d2")}, Parts: 1, Bytes: 3 << 30, Rate: -5, Over: time.Minute},
 		"1 disk filling: n1/d1, 1 disk draining: n1/d2; about 1 partition (3.0G) to move, stalled":          {Filling: []*swift.DeviceView{d("d1")}, Draining: []*swift.DeviceView{d("d2")}, Parts: 1, Bytes: 3 << 30, Over: time.Minute},
 	} {
 		if got, _ := recovery(r); got != want {
