@@ -95,8 +95,7 @@ func TestList(t *testing.T) {
 	r.wantErr(err, cerrdefs.IsNotFound, "No such container: nobody")
 }
 
-// TestActs does everything to a container that the API can do, and reads the
-// events that tell of it.
+// TestActs runs every container operation in the API and checks the resulting events.
 func TestActs(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, EngineOptions{}, ContainerSpec{Name: "web", Policy: "always", Labels: map[string]string{"a": "b"}},
@@ -105,8 +104,8 @@ func TestActs(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		do   func() error
-		want string // the events
-		is   string // the state after
+		want string // expected events
+		is   string // expected final state
 	}{
 		{"stop", func() error {
 			_, err := r.cl.ContainerStop(r.ctx, "web", client.ContainerStopOptions{Timeout: &ten})
@@ -154,7 +153,7 @@ func TestActs(t *testing.T) {
 		if err := tt.do(); err != nil {
 			t.Fatalf("%s: %v", tt.name, err)
 		}
-		r.Add(ContainerSpec{Name: "mark-" + strings.ReplaceAll(tt.name, " ", "-"), State: created}) // ends the list of events
+		r.Add(ContainerSpec{Name: "mark-" + strings.ReplaceAll(tt.name, " ", "-"), State: created}) // marks the end of the events
 		want := strings.TrimSpace(tt.want + " create")
 		if got := actions(next(len(strings.Fields(want)))); got != want {
 			t.Errorf("%s: events %q, want %q", tt.name, got, want)
@@ -230,7 +229,7 @@ func transport(e *Engine) *http.Transport {
 	return &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dialEngine(ctx, e) }}
 }
 
-// TestMarker: of many creations of one name exactly one wins.
+// TestMarker checks that exactly one of many concurrent creates with the same name wins.
 func TestMarker(t *testing.T) {
 	r := newRig(t, EngineOptions{Images: []string{"ops-lease:1"}})
 	results := make(chan error, 20)

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// The demo's Swift nodes are its hosts: without power a node is silent, and the
-// fleet joins both by address.
+// The demo's Swift nodes run on its hosts: a powered-off node is silent, and the fleet
+// matches them by address.
 func TestSwiftNodesAreHosts(t *testing.T) {
 	t.Parallel()
 	l, err := Start(Options{Seed: 1})
@@ -23,7 +23,7 @@ func TestSwiftNodesAreHosts(t *testing.T) {
 	client := &http.Client{Timeout: 500 * time.Millisecond}
 	answers := func(host string) bool {
 		address := l.Swift().Address(host)
-		if _, _, err := net.SplitHostPort(address); err != nil { // else all nodes share one address
+		if _, _, err := net.SplitHostPort(address); err != nil { // otherwise all nodes share one address
 			address = net.JoinHostPort(address, "6200")
 		}
 		res, err := client.Get("http://" + address + "/recon/time")

@@ -25,10 +25,9 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// TestLikeTheRealOne does the same to a container of the lab and to one of a real
-// engine and compares everything that the engines answer: the events' names and
-// attributes, the statuses and words of refusals, the frames of the log, and the
-// keys and types of the JSON. The lab may leave keys out, but not invent any.
+// TestLikeTheRealOne runs the same operations against the lab and a real engine and compares
+// the responses: event names and attributes, error statuses and messages, log frames, and
+// JSON keys and types. The lab may omit keys but must not invent any.
 func TestLikeTheRealOne(t *testing.T) {
 	address := os.Getenv("RINGSIDE_TEST_ENGINE_A")
 	path, ok := strings.CutPrefix(address, "unix://")
@@ -57,7 +56,7 @@ func TestLikeTheRealOne(t *testing.T) {
 	}
 }
 
-// compare says where the lab's JSON has keys or types that the real one has not.
+// compare reports JSON keys or types that the lab has but the real engine does not.
 func compare(t *testing.T, where string, fake, real any) {
 	t.Helper()
 	switch f := fake.(type) {
@@ -95,7 +94,7 @@ func compare(t *testing.T, where string, fake, real any) {
 	}
 }
 
-// exactly is a text that has to be the same on both sides.
+// exactly is a string that must be identical on both sides.
 type exactly string
 
 // side is one of the two engines.
@@ -123,7 +122,7 @@ func newSide(t *testing.T, socket string) *side {
 	}}}
 }
 
-// call makes a bare request and returns the status and the body.
+// call makes a raw request and returns the status and body.
 func (s *side) call(method, path string) (int, []byte) {
 	s.Helper()
 	req, err := http.NewRequestWithContext(s.Context(), method, "http://engine"+path, nil)
@@ -151,14 +150,14 @@ func (s *side) tree(path string) (v any) {
 	return v
 }
 
-// refused is the status and message, with identities taken out.
+// refused returns an error's status and message, with IDs removed.
 func (s *side) refused(method, path string) exactly {
 	s.Helper()
 	status, b := s.call(method, path)
 	return exactly(fmt.Sprintf("%d %s", status, strings.NewReplacer(s.id, "ID", s.name, "NAME").Replace(strings.TrimSpace(string(b)))))
 }
 
-// record plays the script on one side.
+// record runs the script against one side.
 func (s *side) record() map[string]any {
 	t, ctx := s.T, s.Context()
 	must := func(what string, err error) {
@@ -267,7 +266,7 @@ func (s *side) update(r container.Resources) exactly {
 	return exactly(strings.ReplaceAll(fmt.Sprint(err), s.id, "ID"))
 }
 
-// exec runs a command and says how it ended.
+// exec runs a command and returns its outcome.
 func (s *side) exec(argv ...string) exactly {
 	x, err := s.cl.ExecCreate(s.Context(), s.name, client.ExecCreateOptions{AttachStdout: true, AttachStderr: true, Cmd: argv})
 	if err != nil {
@@ -283,8 +282,7 @@ func (s *side) exec(argv ...string) exactly {
 	return exactly(fmt.Sprintf("missing %v, exit code %d, %v", strings.Contains(string(text), "no such file or directory"), in.ExitCode, err))
 }
 
-// frames reads a log's frames: stream, length without the timestamp, and the
-// length of the timestamp that each begins with.
+// frames describes a log's frames: stream, payload length and timestamp length.
 func (s *side) frames(path string) exactly {
 	_, b := s.call(http.MethodGet, path)
 	var out []string
@@ -298,7 +296,7 @@ func (s *side) frames(path string) exactly {
 	return exactly(strings.Join(out, " "))
 }
 
-// events looks back: the sequence of the container's own, and each one's shape.
+// events records the sequence of the container's past events and the shape of each.
 func (s *side) events(since time.Time, out map[string]any) {
 	filters := url.QueryEscape(`{"container":["` + s.id + `"]}`)
 	_, b := s.call(http.MethodGet, fmt.Sprintf("/events?since=%d&until=%d&filters=%s", since.Unix(), time.Now().Unix()+1, filters))
@@ -310,7 +308,7 @@ func (s *side) events(since time.Time, out map[string]any) {
 		}
 		action := v["Action"].(string)
 		if v["Type"] != "container" || strings.HasPrefix(action, "exec_") || strings.HasPrefix(action, "health_status") || action == "attach" {
-			continue // a real engine's health checks are executions
+			continue // a real engine's health checks show up as execs
 		}
 		names = append(names, action)
 		out["event "+action] = v
@@ -318,8 +316,7 @@ func (s *side) events(since time.Time, out map[string]any) {
 	out["events"] = exactly(strings.Join(names, " "))
 }
 
-// hostPort is a port that was free, the same for the real engine and for the lab's: both
-// have to tell it alike.
+// hostPort is a free port, shared by both engines so that their responses match.
 var hostPort = sync.OnceValue(func() string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

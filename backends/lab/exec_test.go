@@ -11,8 +11,7 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// runExec runs a command without a terminal and returns what it wrote and its
-// exit code.
+// runExec runs a command without a terminal and returns its output and exit code.
 func (r *rig) runExec(input string, argv ...string) (string, int) {
 	r.Helper()
 	x, err := r.cl.ExecCreate(r.ctx, "web", client.ExecCreateOptions{AttachStdin: true, AttachStdout: true, AttachStderr: true, Cmd: argv, Env: []string{"GREETING=hi"}})
@@ -25,7 +24,7 @@ func (r *rig) runExec(input string, argv ...string) (string, int) {
 	}
 	defer a.Close()
 	_ = a.Conn.SetDeadline(time.Now().Add(60 * time.Second))
-	_, _ = io.WriteString(a.Conn, input) // a command that does not read may be over already
+	_, _ = io.WriteString(a.Conn, input) // a command that does not read may have exited already
 	_ = a.CloseWrite()
 	var out bytes.Buffer
 	if _, err := stdcopy.StdCopy(&out, &out, a.Reader); err != nil {
@@ -70,7 +69,7 @@ func TestExec(t *testing.T) {
 	}
 }
 
-// TestTerminal types at a shell as a person does.
+// TestTerminal types into an interactive shell.
 func TestTerminal(t *testing.T) {
 	r := newRig(t, EngineOptions{}, ContainerSpec{Name: "web"})
 	x, err := r.cl.ExecCreate(r.ctx, "web", client.ExecCreateOptions{TTY: true, AttachStdin: true, AttachStdout: true, Cmd: []string{"sh"}, ConsoleSize: client.ConsoleSize{Height: 40, Width: 140}})
@@ -116,7 +115,7 @@ func TestTerminal(t *testing.T) {
 	}
 }
 
-// TestTerminalEnds: a shell does not outlive its container.
+// TestTerminalEnds checks that a shell does not outlive its container.
 func TestTerminalEnds(t *testing.T) {
 	r := newRig(t, EngineOptions{}, ContainerSpec{Name: "web"})
 	x, err := r.cl.ExecCreate(r.ctx, "web", client.ExecCreateOptions{TTY: true, AttachStdin: true, AttachStdout: true, Cmd: []string{"sh"}})
@@ -139,7 +138,7 @@ func TestTerminalEnds(t *testing.T) {
 	}
 }
 
-// FuzzParse: no script makes the toy shell's parser fail or lose its place.
+// FuzzParse checks that the toy shell's parser handles any script.
 func FuzzParse(f *testing.F) {
 	for _, s := range []string{`a "b $c" 'd' && e || f; g 2>&1 >x`, "$", "${", "'", "\\", ">&", "a#b #c\nd"} {
 		f.Add(s)

@@ -9,8 +9,8 @@ import (
 	"ringside/backends/lab/bmc"
 )
 
-// TestDemoHosts: 240 servers of two sites, each with a BMC of its own, and those
-// that the engines run on.
+// TestDemoHosts checks the demo's 240 servers at two sites, their BMCs, and the engines'
+// hosts.
 func TestDemoHosts(t *testing.T) {
 	t.Parallel()
 	l, err := Start(Options{})
@@ -53,7 +53,7 @@ func TestDemoHosts(t *testing.T) {
 	}
 }
 
-// TestEnginesFollowTheirHosts: without power there is no engine.
+// TestEnginesFollowTheirHosts checks that powering off a host stops its engine.
 func TestEnginesFollowTheirHosts(t *testing.T) {
 	t.Parallel()
 	l, err := Start(Options{Speed: 100, Engines: []EngineOptions{{Name: "e", Host: "sw001"}, {Name: "other"}}, Hosts: bmc.Many(1)})
@@ -80,7 +80,7 @@ func TestEnginesFollowTheirHosts(t *testing.T) {
 	b.Cut() // its engine may still be stopping when the lab closes
 }
 
-// TestBMCFaults switches every fault of the presenter on and off again.
+// TestBMCFaults toggles every presenter fault on and off.
 func TestBMCFaults(t *testing.T) {
 	t.Parallel()
 	l, err := Start(Options{Speed: 100})

@@ -13,7 +13,7 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// rig is one engine of a lab and the real client that talks to it.
+// rig is a lab engine and a real client connected to it.
 type rig struct {
 	*testing.T
 	*Engine
@@ -86,7 +86,7 @@ func (r *rig) until(what string, ok func() bool) {
 	}
 }
 
-// listen collects the actions of events until it is asked for them.
+// listen collects events and returns a function that retrieves them.
 func (r *rig) listen(f client.Filters) func(n int) []events.Message {
 	r.Helper()
 	res := r.cl.Events(r.ctx, client.EventsListOptions{Filters: f})
@@ -161,7 +161,7 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-// TestNothingStays starts and closes labs with streams open and faults on.
+// TestNothingStays checks for leaks when closing labs with open streams and active faults.
 func TestNothingStays(t *testing.T) {
 	before := runtime.NumGoroutine()
 	for range 5 {

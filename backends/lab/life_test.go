@@ -17,7 +17,7 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// TestPolicies: what the restart policy makes of an end.
+// TestPolicies checks how each restart policy handles an exit.
 func TestPolicies(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, EngineOptions{},
@@ -42,7 +42,7 @@ func TestPolicies(t *testing.T) {
 	}
 	r.CrashLoop("looping", true)
 	r.until("looping restarts", func() bool { return r.inspect("looping").RestartCount >= 2 })
-	r.until("it is listed as restarting", func() bool { // longer each time
+	r.until("it is listed as restarting", func() bool { // the delay grows each time
 		return len(r.list(client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("status", "restarting")})) == 1
 	})
 	r.CrashLoop("looping", false)
@@ -54,7 +54,7 @@ func TestPolicies(t *testing.T) {
 	}
 }
 
-// TestLife: at speed the things happen that the demo promises.
+// TestLife checks that the demo's scripted events happen.
 func TestLife(t *testing.T) {
 	t.Parallel()
 	r := newRigOf(t, Options{Speed: 2000, Engines: []EngineOptions{{Name: "e"}}})
@@ -209,8 +209,8 @@ func TestWildcard(t *testing.T) {
 	}
 }
 
-// BenchmarkMany measures ten thousand containers: memory each, and the time to
-// list two thousand of them through the client.
+// BenchmarkMany measures memory per container with 10,000 containers, and the time to list
+// 2,000 of them through the client.
 func BenchmarkMany(b *testing.B) {
 	var before, after runtime.MemStats
 	runtime.GC()

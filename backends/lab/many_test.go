@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// many is n running containers, spread over an engine for every two thousand.
-// Nothing happens to them by itself. They share what they have in common, so
-// that ten thousand of them fit into a few megabytes.
+// many returns engines with n idle running containers, 2,000 per engine. The specs share
+// their common data, so 10,000 fit in a few megabytes.
 func many(n int) []EngineOptions {
 	const crowd = 2000
 	kindNames := []string{"web", "api", "worker", "db", "cache", "queue"}

@@ -16,7 +16,7 @@ import (
 	"ringside/backends/lab/registry"
 )
 
-// The demo's registries are there at once: nothing is computed before it is read.
+// The demo's registries start instantly, because content is generated on read.
 func TestRegistries(t *testing.T) {
 	began := time.Now()
 	l, err := Start(Options{Seed: 1})
@@ -49,7 +49,7 @@ func TestRegistries(t *testing.T) {
 		t.Errorf("%v is %s and %s", stale, a, b)
 	}
 
-	// Engines run what their registry has.
+	// Engines run the images that their registry has.
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	for _, name := range l.Engines() {
@@ -84,7 +84,7 @@ func TestRegistries(t *testing.T) {
 	}
 }
 
-// layers are those of everything the demo's registries hold at the start.
+// layers returns all the layers in the demo's registries at startup.
 func layers() map[registry.Layer]bool {
 	out := map[registry.Layer]bool{}
 	add := func(p pushed, round int) {
@@ -102,8 +102,8 @@ func layers() map[registry.Layer]bool {
 	return out
 }
 
-// The digests in backends/lab/registry/digests.go are those of the layers, and
-// there is one for each. RINGSIDE_UPDATE=1 writes the file.
+// TestDigests checks that backends/lab/registry/digests.go has the right digest for every
+// layer. RINGSIDE_UPDATE=1 rewrites the file.
 func TestDigests(t *testing.T) {
 	t.Parallel()
 	all := layers()
@@ -142,7 +142,7 @@ func TestDigests(t *testing.T) {
 	}
 }
 
-// The lag grows and shrinks by itself.
+// The lag grows and shrinks on its own.
 func TestBuilds(t *testing.T) {
 	t.Parallel()
 	l, err := Start(Options{Seed: 1, Speed: 2000})

@@ -17,7 +17,7 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// readLogs returns what the client reads of a log, by stream.
+// readLogs returns a log as the client reads it, by stream.
 func (r *rig) readLogs(name string, o client.ContainerLogsOptions) (string, string) {
 	r.Helper()
 	res, err := r.cl.ContainerLogs(r.ctx, name, o)
@@ -77,8 +77,7 @@ func TestWrittenLogs(t *testing.T) {
 	}
 }
 
-// TestComputedLogs: any part of a log reads the same as in the whole, whoever
-// reads and whenever.
+// TestComputedLogs checks that any part of a log matches the whole, whenever it is read.
 func TestComputedLogs(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -107,7 +106,7 @@ func TestComputedLogs(t *testing.T) {
 }
 
 func TestFollow(t *testing.T) {
-	now := time.Now() // a clock that stands still loses no line
+	now := time.Now() // no lines are lost with a frozen clock
 	r := newRigOf(t, Options{Now: func() time.Time { return now }, Engines: []EngineOptions{{Name: "e", Containers: []ContainerSpec{{Name: "a"}}}}})
 	r.Log("a", "stdout", "before")
 	res, err := r.cl.ContainerLogs(r.ctx, "a", client.ContainerLogsOptions{ShowStdout: true, Follow: true, Tail: "1"})
@@ -138,7 +137,7 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-// TestFollowComputed: a log that flows by itself flows to a follower.
+// TestFollowComputed checks that a follower receives generated lines.
 func TestFollowComputed(t *testing.T) {
 	r := newRigOf(t, Options{Speed: 50, Engines: []EngineOptions{{Name: "e", Containers: []ContainerSpec{{Name: "a", Logs: "nginx", LogRate: 2}}}}})
 	res, err := r.cl.ContainerLogs(r.ctx, "a", client.ContainerLogsOptions{ShowStdout: true, ShowStderr: true, Follow: true, Tail: "0", Timestamps: true})

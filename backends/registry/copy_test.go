@@ -40,8 +40,8 @@ func TestCopy(t *testing.T) {
 	t.Logf("delta: %+v\n%v", res, r.b.Counts().Requests)
 }
 
-// What another repository of the target has is mounted: because it was copied
-// before, or because both sides have an image there.
+// Blobs in another target repository are mounted, whether they were just copied or belong to
+// an image that both sides have.
 func TestSisters(t *testing.T) {
 	t.Parallel()
 	const size = 2 << 20
@@ -63,8 +63,7 @@ func TestSisters(t *testing.T) {
 	wants(t, "mounted without having copied", res.Mounted, 2)
 }
 
-// Registries that do not mount get everything, and a blob that is there already
-// is not sent for want of knowing.
+// A registry without mounts gets every blob it lacks, but none that it already has.
 func TestWithoutMounts(t *testing.T) {
 	r := newRig(t, lab.Options{}, lab.Options{NoMount: true})
 	r.push("team/web", "1", 300*kib)
@@ -79,7 +78,7 @@ func TestWithoutMounts(t *testing.T) {
 	wants(t, "mounted", res.Mounted, 0)
 }
 
-// A target that cleaned up meanwhile gets once more what it lost.
+// A blob that the target garbage-collected mid-copy is sent again.
 func TestLostBlob(t *testing.T) {
 	r := newRig(t, lab.Options{}, lab.Options{})
 	r.push("team/web", "1", 100*kib)
@@ -88,7 +87,7 @@ func TestLostBlob(t *testing.T) {
 	r.copy(c, "team/web", "1")
 	r.b.Lose("team/web", built.Layers()[0])
 	res := r.copy(c, "team/web", "2")
-	if res.Blobs != 5 { // four that are new, and the lost one
+	if res.Blobs != 5 { // four new ones and the lost one
 		t.Errorf("%+v", res)
 	}
 }
@@ -103,7 +102,7 @@ func TestReferrers(t *testing.T) {
 			c := r.copier(Options{Referrers: true})
 			r.copy(c, "team/web", "1")
 			img.Signed = true
-			r.a.Push("team/web", "1", r.lib.Build(img)) // signed later: the image is the same
+			r.a.Push("team/web", "1", r.lib.Build(img)) // same image, signed later
 			sig := r.lib.Build(lab.Image{Name: "sig", Platforms: twoPlatforms[:1], Layers: func(string) []lab.Layer { return []lab.Layer{{Name: "sig", Size: 100}} }})
 			tag := "sha256-" + plain.Digest[len("sha256:"):] + ".sig"
 			r.a.Push("team/web", tag, sig)
@@ -115,7 +114,7 @@ func TestReferrers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !res.Equal || res.Manifests != 3 { // two signatures, and one of a signature
+			if !res.Equal || res.Manifests != 3 { // two signatures and a signature of a signature
 				t.Errorf("Deep: %+v", res)
 			}
 			r.same("team/web", tag)
@@ -137,7 +136,7 @@ func TestCopyAs(t *testing.T) {
 	if d, _ := r.b.Digest("mirror/web", "live"); d != built.Digest {
 		t.Error(d)
 	}
-	// Within one registry nothing is sent: blobs are mounted, or there already.
+	// A copy within one registry uploads nothing: blobs are mounted or already present.
 	r.a.Reset()
 	same := NewCopier(r.from, r.from, Options{})
 	for _, to := range []string{"team/web", "team/other"} {
@@ -166,7 +165,7 @@ func TestDigestGuard(t *testing.T) {
 	}
 }
 
-// Cancelling ends a copy at once, wherever it is, and the tag is not there.
+// Cancelling stops a copy immediately at any stage, and leaves no tag.
 func TestCancel(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, lab.Options{}, lab.Options{Bandwidth: 1 << 20})
@@ -188,7 +187,7 @@ func TestCancel(t *testing.T) {
 func TestBandwidth(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, lab.Options{}, lab.Options{})
-	r.push("team/web", "1", 500*kib) // 3 MB in all
+	r.push("team/web", "1", 500*kib) // 3 MB in total
 	began := time.Now()
 	r.copy(r.copier(Options{Bandwidth: 2 << 20}), "team/web", "1")
 	if took := time.Since(began); took < 1100*time.Millisecond {

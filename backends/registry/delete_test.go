@@ -43,13 +43,13 @@ func TestDelete(t *testing.T) {
 	}
 }
 
-// A delete that cannot be finished leaves the tag as it was.
+// A failed delete leaves the tag unchanged.
 func TestDeleteIsUndone(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, lab.Options{NoTagDelete: true}, lab.Options{})
 	one := r.push("team/web", "1", kib)
-	// The first two deletes are that of the tag and the question whether deletes
-	// work; the third is the library's own, and the fourth that of the empty image.
+	// The deletes are, in order: the tag, the check that deletes work, the library's own
+	// attempt, and the empty image.
 	deletes := 0
 	r.a.OnRequest(func(kind string) int {
 		if kind == "manifest DELETE" {
@@ -80,8 +80,7 @@ func TestDigests(t *testing.T) {
 	}
 }
 
-// The labels of an image are read without a pull, whether it is for one platform or
-// several.
+// Labels are read without a pull, from both single- and multi-platform images.
 func TestLabels(t *testing.T) {
 	r := newRig(t, lab.Options{}, lab.Options{})
 	for _, platforms := range [][]string{{"linux/amd64"}, {"linux/arm64", "linux/amd64"}} {

@@ -17,7 +17,7 @@ func TestEndlessRegistry(t *testing.T) {
 	t.Parallel()
 	text := strings.Repeat("x", 32<<10)
 	for name, c := range map[string]struct {
-		next        bool // every page names a next one
+		next        bool // every page links to another
 		first, more string
 		want        string
 		requests    int64
@@ -57,7 +57,7 @@ func TestEndlessRegistry(t *testing.T) {
 	}
 }
 
-// 10,000 tags in pages of 50 are a registry like any other.
+// 10,000 tags in pages of 50 are within the limits.
 func TestManyTags(t *testing.T) {
 	t.Parallel()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -32,11 +32,11 @@ func TestMatrix(t *testing.T) {
 		runs("e3", "reg.sha:5000/team/web", "2", "sha256:w2"),
 		runs("e3", "reg.sha:5000/team/web", "3", "sha256:w3"),
 		runs("e3", "reg.sha:5000/mirror/api", "1", "sha256:a1"),
-		runs("e4", "reg.tyo:5000/team/web", "0.9", "sha256:w9"),    // nobody has it any more
+		runs("e4", "reg.tyo:5000/team/web", "0.9", "sha256:w9"),    // no longer in any registry
 		runs("e4", "reg.tyo:5000/team/web", "dev-x", "sha256:w9"),  // not part of the sync
-		runs("e4", "reg.tyo:5000/team/other", "1", "sha256:w9"),    // a repository nobody named
-		runs("e4", "reg.tyo:5000/team/web", "", "sha256:w9"),       // named by digest
-		runs("e4", "elsewhere.example/team/web", "1", "sha256:w1"), // another registry
+		runs("e4", "reg.tyo:5000/team/other", "1", "sha256:w9"),    // not in any sync
+		runs("e4", "reg.tyo:5000/team/web", "", "sha256:w9"),       // run by digest
+		runs("e4", "elsewhere.example/team/web", "1", "sha256:w1"), // a different registry
 		runs("e5", "reg.tyo:5000/team/web", "1", ""),
 	})
 	var out []string
@@ -84,8 +84,8 @@ func TestSplitImage(t *testing.T) {
 	}
 }
 
-// What was deployed since a registry was looked at is not known to be gone or another
-// image; the last of several looks at a registry counts.
+// A container deployed after the last sweep is unknown, not gone or moved. The latest sweep
+// of a registry wins.
 func TestJoinKnowsWhenItLooked(t *testing.T) {
 	noon := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	looked := func(to string, at time.Time, tags ...Tag) *Facts {

@@ -16,10 +16,10 @@ import (
 	lab "ringside/backends/lab/registry"
 )
 
-// shelf is a repository full of what registries hold besides plain images.
+// shelf is a repository of unusual content that registries may hold.
 type shelf struct {
 	blobs     map[string][]byte
-	manifests []shelved // what is named before what names it
+	manifests []shelved // dependencies first
 }
 
 type shelved struct {
@@ -36,7 +36,7 @@ func (s *shelf) blob(mediaType, content string) map[string]any {
 // put writes a manifest under a tag, or under its digest when tag is "".
 func (s *shelf) put(tag, mediaType string, v map[string]any) map[string]any {
 	v["schemaVersion"] = 2
-	body, _ := json.MarshalIndent(v, "", "   ") // as Docker does; the bytes have to stay
+	body, _ := json.MarshalIndent(v, "", "   ") // indented as Docker does; the bytes must be preserved
 	d := digestBytes(body)
 	if tag == "" {
 		tag = d
@@ -54,12 +54,12 @@ const (
 	docker      = "application/vnd.docker."
 )
 
-// tagOf names what belongs to a digest.
+// tagOf returns the digest tag for a descriptor.
 func tagOf(d map[string]any, suffix string) string {
 	return strings.Replace(d["digest"].(string), ":", "-", 1) + suffix
 }
 
-// oddities fills a shelf with so many families of 16 tags each.
+// oddities fills a shelf with the given number of families of 16 tags each.
 func oddities(families int) *shelf {
 	s := &shelf{blobs: map[string][]byte{}}
 	type m = map[string]any
@@ -68,7 +68,8 @@ func oddities(families int) *shelf {
 		image := func(tag string, layers ...m) m {
 			return s.put(tag, ociManifest, m{"config": s.blob(ociConfig, `{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[]},"n":"`+n+tag+`"}`), "layers": layers})
 		}
-		// artifact refers to subject, and is listed as the registries have it that know no API for that.
+		// artifact adds a referrer of subject, listed as on registries without the referrers
+		// API.
 		artifact := func(kind, content string, subject m) m {
 			d := s.put("", ociManifest, m{"mediaType": ociManifest, "artifactType": kind, "config": s.blob(ociEmpty, "{}"), "layers": []m{s.blob(kind, content+n)}, "subject": subject})
 			d["artifactType"] = kind
@@ -77,11 +78,11 @@ func oddities(families int) *shelf {
 		layer := s.blob(ociLayer, string(archive("layer"+n, 2000)))
 		plain := image("v1."+n, layer)                                                                                     // without mediaType
 		s.put("latest-"+n, ociManifest, m{"config": s.blob(ociConfig, "{}"), "layers": []m{layer, layer}})                 // the same layer twice
-		image("empty." + n)                                                                                                // no layer
-		image("nothing_"+n, s.blob("application/vnd.oci.image.layer.v1.tar", ""))                                          // a layer of no bytes
+		image("empty." + n)                                                                                                // no layers
+		image("nothing_"+n, s.blob("application/vnd.oci.image.layer.v1.tar", ""))                                          // an empty layer
 		image("_"+strings.Repeat("Long.Name-", 12)+n, layer)                                                               // nearly 128 characters
-		image("sha256-"+n+".sig", layer)                                                                                   // no digest tag
-		s.put("docker"+n, docker+"distribution.manifest.v2+json", m{"mediaType": docker + "distribution.manifest.v2+json", // as docker push
+		image("sha256-"+n+".sig", layer)                                                                                   // not a digest tag
+		s.put("docker"+n, docker+"distribution.manifest.v2+json", m{"mediaType": docker + "distribution.manifest.v2+json", // like docker push
 			"config": s.blob(docker+"container.image.v1+json", `{"os":"linux","n":`+n+`}`), "layers": []m{s.blob(docker+"image.rootfs.diff.tar.gzip", string(archive("docker"+n, 100)))}})
 		s.put("chart-1.0.0_"+n, ociManifest, m{"config": s.blob("application/vnd.cncf.helm.config.v1+json", `{"name":"c`+n+`"}`),
 			"layers": []m{s.blob("application/vnd.cncf.helm.chart.content.v1.tar+gzip", string(archive("chart"+n, 100)))}})
@@ -89,9 +90,9 @@ func oddities(families int) *shelf {
 		attested := image("", s.blob("application/vnd.in-toto+json", "attestation"+n))
 		attested["platform"] = m{"os": "unknown", "architecture": "unknown"}
 		inner := s.put("", ociIndex, m{"mediaType": ociIndex, "manifests": []m{plain, attested}})
-		index := s.put("index"+n, ociIndex, m{"mediaType": ociIndex, "manifests": []m{inner, attested, plain}, "annotations": m{"a": "é <&>"}}) // in another
+		index := s.put("index"+n, ociIndex, m{"mediaType": ociIndex, "manifests": []m{inner, attested, plain}, "annotations": m{"a": "é <&>"}}) // nested index
 		s.put("none"+n, ociIndex, m{"manifests": []m{}})
-		// Signatures: by the name of their tag, and as referrers; of a list of contents, too.
+		// Signatures, both as digest tags and as referrers, including of an SBOM.
 		image(tagOf(plain, ".sig"), s.blob("application/vnd.dev.cosign.simplesigning.v1+json", "signed"+n))
 		contents := artifact("application/spdx+json", "contents", index)
 		signature := artifact("application/vnd.dev.cosign.artifact.sig.v1+json", "signature", contents)
@@ -102,7 +103,7 @@ func oddities(families int) *shelf {
 	return s
 }
 
-// push fills a repository by plain requests of our own and returns its tags.
+// push fills a repository using raw requests and returns its tags.
 func (s *shelf) push(t testing.TB, address, repository string) (tags []string) {
 	t.Helper()
 	pushBlobs(t, address, repository, s.blobs)
@@ -119,7 +120,7 @@ func (s *shelf) push(t testing.TB, address, repository string) (tags []string) {
 	return tags
 }
 
-// differs names the first manifest that a registry does not have byte for byte.
+// differs returns the first manifest that a registry does not have byte for byte.
 func (s *shelf) differs(t testing.TB, address, repository string) string {
 	t.Helper()
 	for _, m := range s.manifests {
@@ -131,7 +132,7 @@ func (s *shelf) differs(t testing.TB, address, repository string) string {
 	return ""
 }
 
-// syncOdd brings a whole repository as "ringside sync run" does, and says what it cost.
+// syncOdd copies a whole repository as "ringside sync run" does, and reports the cost.
 func syncOdd(t *testing.T, from, to *Registry, repository string) (behind, requests int) {
 	t.Helper()
 	ctx := within(t, 5*time.Minute)
@@ -178,7 +179,7 @@ func testOdd(t *testing.T, families int, a, b string) (repository string) {
 	return repository
 }
 
-// Whatever a registry may hold arrives byte for byte, signatures of signatures included.
+// All content arrives byte for byte, including signatures of signatures.
 func TestOdd(t *testing.T) {
 	t.Parallel()
 	for name, o := range map[string][2]lab.Options{
@@ -192,7 +193,7 @@ func TestOdd(t *testing.T) {
 	}
 }
 
-// The same between real registries. RINGSIDE_TEST_ODD=33 makes 500 tags of it.
+// TestRealOdd is like TestOdd, between real registries. RINGSIDE_TEST_ODD=33 uses 500 tags.
 func TestRealOdd(t *testing.T) {
 	t.Parallel()
 	families, _ := strconv.Atoi(os.Getenv("RINGSIDE_TEST_ODD"))

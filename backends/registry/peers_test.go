@@ -14,14 +14,14 @@ import (
 	"ringside/backends/fleet"
 )
 
-// A contest is one way of copying that is measured.
+// A contest is one copy method to measure.
 type contest struct {
 	name string
 	copy func(t *testing.T, from, to string, repositories []string, tag string) time.Duration
 }
 
-// ours copies as "ringside sync run" does: it compares, then copies what is
-// missing. A single tag that is named needs no comparison.
+// ours copies as "ringside sync run" does: it compares, then copies what is missing. A
+// single named tag needs no comparison.
 func ours(t *testing.T, from, to string, repositories []string, tag string) time.Duration {
 	t.Helper()
 	ctx := within(t, 2*time.Minute)
@@ -78,10 +78,9 @@ func program(argv func(source, target string) []string, printsTime bool) func(*t
 	}
 }
 
-// TestRealPeers measures copies of the same images by us and by others, in one
-// run: at 80 ms a request and 20 MB/s to the target. Set RINGSIDE_TEST_PEERS to
-// the number of rounds. Requests and bytes are exact and are checked; the time is
-// checked with room for a busy machine.
+// TestRealPeers compares our copier with other tools on the same images, at 80 ms per
+// request and 20 MB/s to the target. Set RINGSIDE_TEST_PEERS to the number of rounds. It
+// checks request and byte counts, and times with some slack for a busy machine.
 func TestRealPeers(t *testing.T) {
 	rounds, _ := strconv.Atoi(os.Getenv("RINGSIDE_TEST_PEERS"))
 	if rounds == 0 {
@@ -134,7 +133,7 @@ func TestRealPeers(t *testing.T) {
 				}
 				a.reset()
 				b.reset()
-				os.RemoveAll(filepath.Join(cache, "containers")) // skopeo's memory of blobs
+				os.RemoveAll(filepath.Join(cache, "containers")) // skopeo's blob cache
 				took := c.copy(t, a.address(), b.address(), repositories, "v1")
 				ra, _, down := a.counts()
 				rb, up, _ := b.counts()
@@ -163,8 +162,8 @@ func TestRealPeers(t *testing.T) {
 		us := costs[cell]["ringside"]
 		for _, c := range contests[1:] {
 			k := costs[cell][c.name]
-			// How many blobs are looked for before one was mounted depends on which
-			// comes first; the time is the table's to tell.
+			// The number of blob checks before the first mount depends on timing. Durations
+			// are reported in the table.
 			if us.requests > k.requests+k.requests/5 || us.up > k.up+64<<10 {
 				t.Errorf("%s: %d requests and %d bytes, but %s needs %d and %d", cell, us.requests, us.up, c.name, k.requests, k.up)
 			}

@@ -16,14 +16,14 @@ import (
 	"time"
 )
 
-// proxy stands before a real registry: it counts, delays, shapes, cuts and refuses.
+// proxy sits in front of a real registry to count, delay, throttle, cut and refuse requests.
 type proxy struct {
 	server *httptest.Server
 	pass   *httputil.ReverseProxy
 
 	mu       sync.Mutex
-	delay    time.Duration // of every request
-	rate     float64       // bytes a second in each direction, shared by all connections; 0 for no limit
+	delay    time.Duration // added to every request
+	rate     float64       // bytes per second each way, shared by all connections; 0 for no limit
 	free     [2]time.Time
 	cuts     [2]int64 // bytes until a connection breaks; 0 for never
 	refusals int      // requests to answer with 429 and Retry-After: 1
@@ -33,8 +33,7 @@ type proxy struct {
 	peak     int
 }
 
-// queue is what the line makes up for when this machine was late, as the queue
-// of a router does.
+// queue is how much scheduling delay the link absorbs, like a router's buffer.
 const queue = 50 * time.Millisecond
 
 const (
@@ -44,13 +43,13 @@ const (
 
 type connection struct{}
 
-// newProxy starts a proxy before host:port.
+// newProxy starts a proxy in front of host:port.
 func newProxy(t testing.TB, to string) *proxy {
 	t.Helper()
 	p := &proxy{kinds: map[string]int{}}
 	p.pass = &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(&url.URL{Scheme: "http", Host: to})
-		r.Out.Host = r.In.Host // registries build their Locations of it
+		r.Out.Host = r.In.Host // registries build Location headers from it
 	}}
 	p.pass.Transport = &http.Transport{MaxIdleConnsPerHost: 64, DisableCompression: true}
 	p.pass.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
@@ -60,7 +59,7 @@ func newProxy(t testing.TB, to string) *proxy {
 	}
 	p.server = httptest.NewUnstartedServer(p)
 	p.server.Config.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
-		_ = c.(*net.TCPConn).SetWriteBuffer(64 << 10) // bytes count as passed when they are on the way, not in our memory
+		_ = c.(*net.TCPConn).SetWriteBuffer(64 << 10) // so that counted bytes are on the wire, not in a buffer
 		return context.WithValue(ctx, connection{}, c)
 	}
 	p.server.Config.ErrorLog = discard
@@ -96,8 +95,8 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	}
 	if q.Body != nil && q.Body != http.NoBody {
 		q.Body = &passage{q.Body, p, q, upward}
-		// As a registry does: what was received whole is kept, also when the client
-		// is gone by then. What was not ends with the error of its body.
+		// Like a registry, keep a fully received upload even if the client has disconnected.
+		// A partial one fails with its body's error.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(q.Context()), time.Minute)
 		defer cancel()
 		q = q.WithContext(ctx)
@@ -105,7 +104,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	p.pass.ServeHTTP(w, q)
 }
 
-// passage is a body on its way through the proxy.
+// passage is a body passing through the proxy.
 type passage struct {
 	io.ReadCloser
 	p   *proxy
@@ -150,7 +149,7 @@ func (b *passage) Read(buf []byte) (int, error) {
 	return n, err
 }
 
-// quiet waits until the registry has dealt with what it got.
+// quiet waits until the registry has processed everything it received.
 func (p *proxy) quiet(t *testing.T) {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
@@ -166,7 +165,7 @@ func (p *proxy) quiet(t *testing.T) {
 	}
 }
 
-// counts says what went through since the last reset.
+// counts returns the traffic since the last reset.
 func (p *proxy) counts() (requests int, up, down int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

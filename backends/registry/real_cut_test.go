@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// brokenTag watches a tag at a registry: whenever it is there, everything below it
-// has to be. It returns what it saw when stop is called.
+// brokenTag polls a tag and checks that, whenever it exists, so does everything it
+// references. Calling stop returns what it found.
 func brokenTag(t *testing.T, address, repository, tag string) (stop func() (looks int, broken string)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	type seen struct {
@@ -84,9 +84,9 @@ func TestRealHelper(t *testing.T) {
 	}
 }
 
-// At twenty random points a download breaks, an upload breaks, or the program is
-// killed. The next run completes, all bytes together are at most one blob above
-// what has to be sent, and the tag is never there without its blobs.
+// TestRealCuts breaks a download, breaks an upload, or kills the program at 20 random
+// points. The next run must complete, waste at most one blob in total, and never expose the
+// tag without its blobs.
 func TestRealCuts(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
@@ -121,7 +121,7 @@ func TestRealCuts(t *testing.T) {
 			if err := img.whole(t, realB, repository); err != nil {
 				t.Fatal(err)
 			}
-			for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) { // until it has seen the whole one
+			for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) { // until it has seen the complete image
 				if looks, broken := stop(); broken != "" || looks > 0 || time.Now().After(deadline) {
 					if broken != "" || looks == 0 {
 						t.Errorf("%d looks; the tag was there without %s", looks, broken)
@@ -133,9 +133,9 @@ func TestRealCuts(t *testing.T) {
 			}
 			_, up, _ := b.counts()
 			_, _, down := a.counts()
-			// Manifests, and the first part of every blob that was about to be sent.
+			// Allow for manifests and the first part of each queued blob.
 			slack := int64(20<<10 + fleetConcurrency*firstPart)
-			// What the kernel had taken for a reader that was killed counts as read.
+			// Bytes buffered by the kernel for a killed reader count as read.
 			ahead := map[string]int64{"kill": socketBuffers}[kind]
 			if up > img.total+img.largest+slack || down > img.total+img.largest+slack+ahead {
 				t.Errorf("up %d, down %d of %d, largest blob %d", up, down, img.total, img.largest)
@@ -148,11 +148,11 @@ func TestRealCuts(t *testing.T) {
 
 const (
 	fleetConcurrency = 10
-	socketBuffers    = 4 << 20 // of the proxy's connections to the reader, both ends together
+	socketBuffers    = 4 << 20 // for the proxy's connections to the reader, both ends combined
 )
 
-// killed runs a copy in a process of its own and kills it (SIGKILL) after so many
-// bytes of uploads.
+// killed runs a copy in a separate process and sends it SIGKILL after at bytes have been
+// uploaded.
 func killed(t *testing.T, b *proxy, at int64, from, to, repository string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], "-test.run", "^TestRealHelper$")
@@ -179,8 +179,8 @@ func killed(t *testing.T, b *proxy, at int64, from, to, repository string) {
 	<-ended
 }
 
-// A registry that can go on with a broken upload (C) gets what it lacks, in pieces and in
-// one go; one that cannot (B) gets the blob again.
+// A registry that can resume uploads (C) gets only the missing bytes, chunked or not. One
+// that cannot (B) gets the whole blob again.
 func TestRealResume(t *testing.T) {
 	t.Parallel()
 	img := newRealImage("v1", 6<<20, false, "chunks")

@@ -12,8 +12,8 @@ import (
 	lab "ringside/backends/lab/registry"
 )
 
-// The lab's registry answers as real ones do: the same requests, one after the
-// other, get the same statuses.
+// The lab's registry returns the same statuses as real ones for the same sequence of
+// requests.
 func TestLabIsLikeReal(t *testing.T) {
 	for name, o := range map[string]lab.Options{
 		"A": {NoReferrers: true, NoTagDelete: true, NoPages: true},
@@ -35,7 +35,7 @@ func TestLabIsLikeReal(t *testing.T) {
 	}
 }
 
-// conversation sends a list of requests and writes down the answers.
+// conversation sends a series of requests and records the responses.
 func conversation(t *testing.T, address, repository string) (out []string) {
 	t.Helper()
 	base := "http://" + address + "/v2/" + repository

@@ -37,14 +37,14 @@ func real(t testing.TB, name string) string {
 	return a
 }
 
-// realImage is an image of tar archives, as builders make them.
+// realImage is an image with real tar layers.
 type realImage struct {
 	tag       string
 	top       string // digest
 	blobs     map[string][]byte
-	manifests []realManifest // children first, the image itself before what refers to it
+	manifests []realManifest // children first, then the image, then its referrers
 	largest   int64
-	total     int64 // bytes of blobs
+	total     int64 // total blob bytes
 }
 
 type realManifest struct {
@@ -58,7 +58,7 @@ func digestBytes(b []byte) string {
 	return "sha256:" + hex.EncodeToString(h[:])
 }
 
-// archive is a gzipped tar with one file of noise. The same words give the same bytes.
+// archive returns a gzipped tar with one pseudorandom file, seeded by words.
 func archive(words string, size int) []byte {
 	h := sha256.Sum256([]byte(words))
 	noise := rand.NewChaCha8(h)
@@ -72,8 +72,8 @@ func archive(words string, size int) []byte {
 	return out.Bytes()
 }
 
-// newRealImage makes an image for two platforms. layers names the layers of each;
-// equal names are equal layers. refers adds a signature.
+// newRealImage builds a two-platform image. layers names the layers; equal names give equal
+// layers. refers adds a signature.
 func newRealImage(tag string, size int, refers bool, layers ...string) *realImage {
 	img := &realImage{tag: tag, blobs: map[string][]byte{}}
 	blob := func(mediaType string, b []byte) map[string]any {
@@ -120,7 +120,7 @@ func newRealImage(tag string, size int, refers bool, layers ...string) *realImag
 	return img
 }
 
-// pushBlobs puts blobs at a registry by plain requests of our own.
+// pushBlobs uploads blobs using raw requests.
 func pushBlobs(t testing.TB, address, repository string, blobs map[string][]byte) {
 	t.Helper()
 	for digest, b := range blobs {
@@ -139,7 +139,7 @@ func pushBlobs(t testing.TB, address, repository string, blobs map[string][]byte
 	}
 }
 
-// push puts an image at a registry.
+// push uploads an image to a registry.
 func (img *realImage) push(t testing.TB, address, repository string) {
 	t.Helper()
 	pushBlobs(t, address, repository, img.blobs)
@@ -156,7 +156,7 @@ func (img *realImage) push(t testing.TB, address, repository string) {
 			list = append(list, map[string]any{"mediaType": m.mediaType, "digest": m.digest, "size": len(m.body), "artifactType": "application/vnd.example.signature"})
 		}
 	}
-	if list != nil { // neither of the registries has the referrers API: they keep a list as a tag
+	if list != nil { // neither registry has the referrers API, so the list is a tag
 		const typ = "application/vnd.oci.image.index.v1+json"
 		body, _ := json.Marshal(map[string]any{"schemaVersion": 2, "mediaType": typ, "manifests": list})
 		if resp := request(t, "PUT", "http://"+address+"/v2/"+repository+"/manifests/"+strings.Replace(img.top, ":", "-", 1), typ, body); resp.StatusCode != http.StatusCreated {
@@ -190,8 +190,8 @@ func request(t testing.TB, method, url, contentType string, body []byte) *http.R
 	return resp
 }
 
-// whole says whether everything of an image is at a registry, byte for byte; the
-// error names the first thing that is not.
+// whole checks that a registry has the whole image, byte for byte. The error names the first
+// mismatch.
 func (img *realImage) whole(t testing.TB, address, repository string) error {
 	t.Helper()
 	base := "http://" + address + "/v2/" + repository
@@ -214,7 +214,7 @@ func (img *realImage) whole(t testing.TB, address, repository string) error {
 	return nil
 }
 
-// skopeoDigest is the digest of what an independent tool reads.
+// skopeoDigest returns the digest that skopeo reads, as an independent check.
 func skopeoDigest(t testing.TB, address, repository, tag string) string {
 	t.Helper()
 	program, err := exec.LookPath("skopeo")
@@ -241,7 +241,7 @@ func within(t testing.TB, d time.Duration) context.Context {
 	return ctx
 }
 
-// fresh is a repository that no other run has used.
+// fresh returns a repository name that no other run has used.
 func fresh(name string) string { return fmt.Sprintf("%s-%d/app", name, time.Now().UnixNano()) }
 
 func TestRealCopy(t *testing.T) {
@@ -263,14 +263,14 @@ func TestRealCopy(t *testing.T) {
 			if d := skopeoDigest(t, b, repository, "v1"); d != img.top || d != skopeoDigest(t, a, repository, "v1") {
 				t.Errorf("skopeo reads %s, and we copied %s", d, img.top)
 			}
-			if res.Manifests != 5 || res.Blobs != 8 { // the list of referrers is one
+			if res.Manifests != 5 || res.Blobs != 8 { // including the referrers list
 				t.Errorf("%+v", res)
 			}
 			res, err = copier.Copy(ctx, Job{Repository: repository, Tag: "v1"}, nil)
 			if err != nil || !res.Equal || res.SourceRequests != 1 || res.TargetRequests != 1 {
 				t.Errorf("nothing to do: %+v, %v", res, err)
 			}
-			// The list of referrers at the target names what was copied.
+			// The target's referrers list includes what was copied.
 			resp := request(t, "GET", "http://"+b+"/v2/"+repository+"/manifests/"+strings.Replace(img.top, ":", "-", 1), "", nil)
 			if list, _ := io.ReadAll(resp.Body); !bytes.Contains(list, []byte(img.manifests[3].digest)) {
 				t.Errorf("the list of referrers: %s %s", resp.Status, list)
@@ -279,7 +279,7 @@ func TestRealCopy(t *testing.T) {
 	}
 }
 
-// A registry behind TLS with an authority of its own and a password.
+// TestRealLogin uses a registry with TLS, a private CA and a password.
 func TestRealLogin(t *testing.T) {
 	a, d := real(t, "A"), real(t, "D")
 	ctx := within(t, time.Minute)
@@ -306,7 +306,7 @@ func TestRealLogin(t *testing.T) {
 	}
 }
 
-// What a sister repository at the target has is not sent again.
+// Blobs in a sister repository on the target are not uploaded again.
 func TestRealSister(t *testing.T) {
 	for _, target := range []string{"B", "C"} {
 		a, b := real(t, "A"), real(t, target)
@@ -323,7 +323,7 @@ func TestRealSister(t *testing.T) {
 			t.Fatal(err)
 		}
 		before.reset()
-		// Another process: all it knows is that both sides have the image of app.
+		// Simulate a new process, which knows only that both sides have the app image.
 		to = plain("b", before.address())
 		copier := NewCopier(from, to, Options{Sisters: []Sister{{Repository: app, Source: app, Digests: []string{img.top}}}})
 		res, err := copier.Copy(ctx, Job{Repository: api, Tag: "v1"}, nil)

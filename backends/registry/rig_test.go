@@ -11,7 +11,7 @@ import (
 	lab "ringside/backends/lab/registry"
 )
 
-// rig is two registries of the lab and the library between them.
+// rig is two lab registries and their shared library.
 type rig struct {
 	*testing.T
 	lib  *lab.Library
@@ -49,8 +49,8 @@ func (r *rig) spec(reg *lab.Registry) fleet.Registry {
 
 var twoPlatforms = []string{"linux/amd64", "linux/arm64"}
 
-// image has a base that all images share, a layer of its repository and one of
-// its own, for two platforms.
+// image returns a two-platform image with a shared base layer, a per-repository layer and a
+// unique layer.
 func image(repository, tag string, size int64) lab.Image {
 	return lab.Image{Name: repository + ":" + tag, Platforms: twoPlatforms, Layers: func(p string) []lab.Layer {
 		return []lab.Layer{{Name: "base " + p, Size: size}, {Name: repository + " " + p, Size: size}, {Name: repository + ":" + tag + " " + p, Size: size}}
@@ -75,7 +75,7 @@ func (r *rig) copy(c *Copier, repository, tag string) Result {
 	return res
 }
 
-// same checks that both sides have the same bytes all the way down.
+// same checks that both sides have identical content, recursively.
 func (r *rig) same(repository, tag string) {
 	r.Helper()
 	da, _ := r.a.Digest(repository, tag)

@@ -24,8 +24,8 @@ import (
 	lab "ringside/backends/lab/registry"
 )
 
-// Wherever one connection breaks, the copy goes on where it stood: a download always, an
-// upload unless the registry forgets it. Then what is sent for nothing is less than a blob.
+// A copy resumes wherever a connection breaks: downloads always, and uploads unless the
+// registry forgets them. In that case less than one blob is wasted.
 func TestCuts(t *testing.T) {
 	t.Parallel()
 	const size = 600 * kib
@@ -58,8 +58,8 @@ func TestCuts(t *testing.T) {
 	}
 }
 
-// In pieces too: a registry that forgets the upload gets the blob again, one that
-// goes on with it at most a piece.
+// With chunked uploads, a registry that forgets the upload gets the whole blob again, and
+// one that resumes gets at most one extra chunk.
 func TestCutsInPieces(t *testing.T) {
 	t.Parallel()
 	const size, chunk = 3 << 20, 1 << 20
@@ -84,8 +84,8 @@ func TestCutsInPieces(t *testing.T) {
 	}
 }
 
-// A blob that breaks off again and again, and a registry that is away, end the
-// copy with words; the next run sends only what is missing.
+// A blob that keeps failing, or a registry that is down, ends the copy with a clear error.
+// The next run sends only what is missing.
 func TestGivesUp(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, lab.Options{}, lab.Options{})
@@ -181,7 +181,7 @@ func TestTroubles(t *testing.T) {
 	}
 }
 
-// certificate makes an authority and a certificate for the loopback address.
+// certificate creates a CA and a certificate for the loopback address.
 func certificate(t *testing.T) (ca string, conf *tls.Config) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -220,15 +220,15 @@ func TestTLS(t *testing.T) {
 	if _, err := New(s, nil).Digest(r.ctx, "team/web", "1"); err != nil || New(s, nil).Insecure() != "" {
 		t.Errorf("%v; insecure: %q", err, New(s, nil).Insecure())
 	}
-	if os.Chown(ca, 65534, 65534) == nil { // only root can give files away
+	if os.Chown(ca, 65534, 65534) == nil { // only root can chown
 		if _, err := New(s, nil).Digest(r.ctx, "team/web", "1"); err == nil || !strings.Contains(err.Error(), "it belongs to ") {
 			t.Errorf("an authority that a stranger chose: %v", err)
 		}
 	}
 }
 
-// The login comes from the fleet, from Docker's file or from a helper, and works
-// with every request or by a token.
+// Credentials come from the fleet, Docker's config file or a helper, and work with basic or
+// token authentication.
 func TestLogins(t *testing.T) {
 	for _, token := range []bool{false, true} {
 		t.Run(fmt.Sprintf("token=%v", token), func(t *testing.T) { testLogins(t, token) })
@@ -289,7 +289,7 @@ func testLogins(t *testing.T, token bool) {
 		t.Errorf("store: %v", err)
 	}
 
-	// A copy with mounts needs rights on two repositories at once.
+	// A copy with mounts needs access to two repositories at once.
 	credentials := map[string]fleet.Credential{"lab": {Username: "ci", Password: fleet.Secret{Env: "LAB_SECRET"}}}
 	a, b := r.spec(r.a), r.spec(r.b)
 	a.Credential, b.Credential = "lab", "lab"

@@ -26,7 +26,7 @@ func (r *rig) sync(change func(*fleet.Sync)) *Sync {
 	return s
 }
 
-// states writes facts as "team/web 1=equal 2=missing; …".
+// states formats facts as "team/web 1=equal 2=missing; …".
 func states(f *Facts) string {
 	var out []string
 	for _, r := range f.Repositories {
@@ -65,18 +65,18 @@ func TestCompare(t *testing.T) {
 	}
 	r.push("other/x", "1", kib)
 	for _, reg := range []*lab.Registry{r.a, r.b} {
-		reg.Push("team/web", "sha256-"+strings.Repeat("0", 64)+".sig", one) // of no image here
+		reg.Push("team/web", "sha256-"+strings.Repeat("0", 64)+".sig", one) // belongs to no image here
 	}
 	r.a.Push("team/web", "sha256-"+one.Digest[7:]+".sig", one)
 
 	r.reset()
 	f := r.compare(r.sync(nil))
-	nobodys := " sha256-" + strings.Repeat("0", 64) + ".sig=equal" // all tags are asked for
+	nobodys := " sha256-" + strings.Repeat("0", 64) + ".sig=equal" // included because there is no tag filter
 	wants(t, "all", states(f), "team/gone 1=extra; team/r0 1=missing; team/r1 1=missing; team/r2 1=missing; team/r3 1=missing; team/r4 1=missing; "+
 		"team/web 1.9.1=equal 1.10.0=moved 1.10.1=missing old=extra"+nobodys+" sha256-"+one.Digest[7:]+".sig=missing")
 	wants(t, "counts", f.Counts, Counts{Equal: 2, Missing: 7, Moved: 1, Extra: 2})
-	// One HEAD for a tag that one side has, two for one that both have, and one question
-	// for what refers to an image that both have.
+	// Expect one HEAD per tag per side that has it, and one referrers request per image that
+	// both sides have.
 	wants(t, "source", r.a.Counts().Requests, "map[catalog:3 manifest HEAD:10 referrers:1 tags:8]") // team/web has two pages
 	wants(t, "target", r.b.Counts().Requests, "map[catalog:1 manifest HEAD:5 tags:8]")
 	wants(t, "requests", f.Requests, 36)
@@ -147,7 +147,7 @@ func (r *rig) watch(s *Sync) *collect {
 	return c
 }
 
-// facts returns the latest facts, nil before or after a failure.
+// facts returns the latest facts, or nil if there are none or the last sweep failed.
 func (c *collect) facts() *Facts {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -188,7 +188,7 @@ func TestWatch(t *testing.T) {
 		t.Error("the match was not seen")
 	}
 
-	// A failed look keeps the time since when things are as they are.
+	// A failed sweep preserves each tag's Since.
 	before, _ := f.Find("team/web", "3")
 	r.b.Stop()
 	s.Refresh()
@@ -237,7 +237,7 @@ func TestActivity(t *testing.T) {
 	}
 }
 
-// BenchmarkSweep looks at 5,000 tags in 200 repositories that are equal.
+// BenchmarkSweep compares 5,000 equal tags in 200 repositories.
 func BenchmarkSweep(b *testing.B) {
 	lib := lab.NewLibrary()
 	var regs []*lab.Registry

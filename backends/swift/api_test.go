@@ -63,7 +63,7 @@ func TestTestObject(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	w.lab.Garble(false)
-	for range 2 { // also when it is gone already
+	for range 2 { // deleting twice is fine
 		if _, err := w.DeleteTest(t.Context(), o); err != nil {
 			t.Error(err)
 		}
@@ -80,7 +80,7 @@ func TestTestObject(t *testing.T) {
 
 func second[T any](_ T, err error) error { return err }
 
-// A refused token is replaced, once for each refusal and not before.
+// The session logs in again once per rejected token, and not otherwise.
 func TestLoginAgain(t *testing.T) {
 	w := newWorld(t, small())
 	for range 3 {
@@ -101,7 +101,7 @@ func TestLoginAgain(t *testing.T) {
 	}
 }
 
-// The key is in no error, and a wrong one is not tried again at once.
+// The key never appears in an error, and a wrong one is not retried immediately.
 func TestWrongKey(t *testing.T) {
 	w := newWorld(t, small())
 	path := filepath.Join(t.TempDir(), "key")
@@ -129,7 +129,7 @@ func TestWrongKey(t *testing.T) {
 	}
 }
 
-// TestKeystone logs in as clouds.yaml says, against a Keystone that knows one user.
+// TestKeystone logs in using clouds.yaml, against a fake Keystone with one user.
 func TestKeystone(t *testing.T) {
 	w := newWorld(t, small())
 	logins := 0
@@ -151,7 +151,7 @@ func TestKeystone(t *testing.T) {
 			return
 		}
 		logins++
-		// The lab's proxy knows no Keystone: it gets a token of its own.
+		// The lab's proxy does not support Keystone, so fetch one of its own tokens.
 		req, _ := http.NewRequest("GET", w.spec.Proxies[0]+"/auth/v1.0", nil)
 		req.Header.Set("X-Auth-User", "admin:admin")
 		key, _ := os.ReadFile(filepath.Join(w.lab.Dir(), "key"))
@@ -220,7 +220,7 @@ func TestInsecure(t *testing.T) {
 	}
 }
 
-// TLS to the proxy: the authority of the configuration is trusted, a stranger is not.
+// TLS to the proxy trusts the configured CA and no other.
 func TestProxyTLS(t *testing.T) {
 	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/info" {
@@ -251,8 +251,8 @@ func TestProxyTLS(t *testing.T) {
 	}
 }
 
-// TestSSH fetches rings through a program that stands for ssh: it runs the command
-// here, and fails as the test says.
+// TestSSH fetches rings through a fake ssh, which runs the command locally and fails on
+// request.
 func TestSSH(t *testing.T) {
 	w := newWorld(t, small())
 	dir := t.TempDir()
@@ -276,7 +276,7 @@ func TestSSH(t *testing.T) {
 	if len(lines) != 2 || !strings.HasPrefix(lines[0], "-T -o BatchMode=yes ") || !strings.Contains(lines[0], " -l ops -p 2222 -- sw001 cd -- '") {
 		t.Errorf("%d calls:\n%s", len(lines), said)
 	}
-	for range 2 { // at the second nothing has changed: one list and no fetch
+	for range 2 { // nothing changed the second time, so it lists but does not fetch
 		if err := c.rings.update(t.Context()); err != nil {
 			t.Fatal(err)
 		}

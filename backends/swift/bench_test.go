@@ -9,14 +9,14 @@ import (
 	lab "ringside/backends/lab/swift"
 )
 
-// BenchmarkSweep reads everything of 200 nodes once, at the limit of 2 s that a node
-// has by default: with none, 20 and 60 of them hanging.
+// BenchmarkSweep sweeps 200 nodes with the default 2 s timeout, with 0, 20 and 60 of them
+// hung.
 func BenchmarkSweep(b *testing.B) {
 	o := lab.Options{Calm: true, Disks: 4, PartPower: 10}
 	for n := range 200 {
 		o.Nodes = append(o.Nodes, fmt.Sprintf("sw%03d", n+1))
 	}
-	var quiet time.Duration // what a sweep takes when nobody hangs
+	var quiet time.Duration // sweep duration with no hung nodes
 	for _, hung := range []int{0, 20, 60} {
 		b.Run(fmt.Sprintf("200/%d_hung", hung), func(b *testing.B) {
 			w := newWorld(b, o)
@@ -54,7 +54,7 @@ func BenchmarkSweep(b *testing.B) {
 	}
 }
 
-// BenchmarkJoin makes the overview of the demo: 120 nodes, 600 disks, four rings.
+// BenchmarkJoin builds the demo's overview: 120 nodes, 600 disks, four rings.
 func BenchmarkJoin(b *testing.B) {
 	w := newWorld(b, lab.Options{Speed: 1})
 	w.sweep()

@@ -18,7 +18,7 @@ import (
 	lab "ringside/backends/lab/swift"
 )
 
-// world is a cluster of the lab, watched.
+// world is a lab cluster and a client watching it.
 type world struct {
 	*Cluster
 	t       testing.TB
@@ -30,7 +30,7 @@ type world struct {
 	changed chan struct{}
 }
 
-// small is a cluster that a test can break: eight nodes in four zones.
+// small returns a cluster for tests to break: eight nodes in four zones.
 func small() lab.Options {
 	o := lab.Options{Name: "objects", Site: "tokyo", Environment: "production", Disks: 3, PartPower: 8, Calm: true}
 	for n := range 8 {
@@ -52,12 +52,12 @@ func newWorld(t testing.TB, o lab.Options) *world {
 	return w
 }
 
-// Agree reports whether all who told have the same file and none is missing.
+// Agree reports whether all reporting members have the same file and none lacks it.
 func (a Agreement) Agree() bool {
 	return len(a.Groups) <= 1 && len(a.Missing) == 0 && len(a.Unreadable) == 0
 }
 
-// put keeps a reading as the watch store does.
+// put stores a reading as the watch store does.
 func (w *world) put(r fleet.Reading) {
 	w.mu.Lock()
 	e := w.entries[r.Source]
@@ -92,7 +92,7 @@ func (w *world) sweep() *Overview {
 	return w.overview()
 }
 
-// watch begins to watch until the test ends.
+// watch starts watching until the test ends.
 func (w *world) watch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -100,7 +100,7 @@ func (w *world) watch() {
 	w.t.Cleanup(func() { cancel(); <-done })
 }
 
-// until waits for a condition of the overview, asking everything again.
+// until refreshes repeatedly until the overview meets a condition.
 func (w *world) until(what string, is func(*Overview) bool) *Overview {
 	w.t.Helper()
 	limit := time.After(60 * time.Second)
@@ -109,7 +109,7 @@ func (w *world) until(what string, is func(*Overview) bool) *Overview {
 		if o := w.overview(); is(o) {
 			return o
 		}
-		if time.Since(asked) > 200*time.Millisecond { // a real server has other things to do as well
+		if time.Since(asked) > 200*time.Millisecond { // do not overload a real server
 			w.Refresh()
 			asked = time.Now()
 		}
@@ -122,7 +122,7 @@ func (w *world) until(what string, is func(*Overview) bool) *Overview {
 	}
 }
 
-// explain ends the test with what is known instead of what was waited for.
+// explain fails the test and dumps the current state.
 func (w *world) explain(what string) {
 	w.t.Helper()
 	o := w.overview()
@@ -195,7 +195,7 @@ func TestCalmCluster(t *testing.T) {
 				}
 			}
 			for _, a := range o.Files {
-				want := 9 // with the proxy
+				want := 9 // including the proxy
 				if !a.Agree() || a.OursDiffers() || len(a.Unknown) > 0 || len(a.Groups) != 1 || len(a.Groups[0].Members) != want {
 					t.Errorf("%+v", a)
 				}
@@ -234,7 +234,7 @@ func TestCalmCluster(t *testing.T) {
 	}
 }
 
-// Each fault is seen where the facts say it shows, and nowhere else.
+// Each fault shows up where it does in a real cluster, and nowhere else.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -252,7 +252,7 @@ func TestFaults(t *testing.T) {
 			return o.mustNode(t, "sw002").State == Down && TroubleOf(o.mustNode(t, "sw002").Err) == Refused
 		}},
 		{"no recon", func(w *world) { w.lab.Fail("sw002", "time", 404) }, func(t *testing.T, o *Overview) bool {
-			n := o.mustNode(t, "sw002") // something answers there: not down, but nobody knows how its disks are
+			n := o.mustNode(t, "sw002") // it responds, so it is not down, but its disks are unknown
 			f := o.Policies[2].Figures
 			return n.State == Unknown && strings.Contains(n.Why, "recon not found") && f.AtLeast.Degraded == 0 && f.AtMost.Degraded > 0 && o.Policies[2].Maybe.Len() == 3
 		}},
@@ -297,7 +297,8 @@ func TestFaults(t *testing.T) {
 		}},
 		{"clock", func(w *world) { w.lab.Skew("sw007", 90*time.Second) }, func(t *testing.T, o *Overview) bool {
 			n := o.Clock.Worst
-			// Its replication is as old as before: its times are put onto our clock.
+			// Its replication age is unchanged, because its times are converted to our
+			// clock.
 			return n.Host == "sw007" && (n.Drift-90*time.Second).Abs() < time.Second && o.Clock.Ours.Abs() < time.Second &&
 				n.Facts.Replication.Object.Value.Last.Before(time.Now())
 		}},
@@ -331,7 +332,7 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// A node that comes back is asked everything again.
+// A node that recovers gets a full sweep.
 func TestRecovers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())
@@ -346,8 +347,8 @@ func TestRecovers(t *testing.T) {
 	w.until("the return", allUp)
 }
 
-// A node is asked everything over one connection, however often. On a busy machine the
-// next question may come before net/http has the connection back, and opens another.
+// All requests to a node reuse one connection. On a busy machine, a request may start before
+// net/http has the connection back and open another.
 func TestOneConnection(t *testing.T) {
 	w := newWorld(t, small())
 	w.watch()
@@ -362,8 +363,7 @@ func TestOneConnection(t *testing.T) {
 	}
 }
 
-// Nodes that hang hold up nobody: those that are well have all answered while the others
-// are still waited for.
+// Hung nodes delay nothing: the healthy ones all report before the hung ones time out.
 func TestHungNodesHoldUpNobody(t *testing.T) {
 	t.Parallel()
 	o := lab.Options{Calm: true, Disks: 2, PartPower: 8}
@@ -395,11 +395,11 @@ func TestHungNodesHoldUpNobody(t *testing.T) {
 	}
 }
 
-// Recon is asked at another port of a node while the object server is down or hangs, and
-// at the object server again when it is back.
+// Recon falls back to another port while the object server is down or hung, and returns to
+// it when it recovers.
 func TestOtherPort(t *testing.T) {
 	t.Parallel()
-	var hung atomic.Pointer[string] // the address of the one that hangs
+	var hung atomic.Pointer[string] // address of the hung server
 	serve := func(at string) *httptest.Server {
 		ln, err := net.Listen("tcp", at)
 		if err != nil {
@@ -430,13 +430,13 @@ func TestOtherPort(t *testing.T) {
 	n := c.newNode(&place{node: "127.0.0.1", address: "127.0.0.1", ports: []port{{number, []Kind{Object}}, {portOf(container), []Kind{Container}}}})
 	for _, step := range []struct {
 		do   func()
-		down bool // the object server
+		down bool // whether the object server is down
 		asks string
 	}{
 		{func() {}, false, at},
 		{func() { object.Close() }, true, container.Listener.Addr().String()},
 		{func() {}, true, container.Listener.Addr().String()},
-		{func() { object = serve(at) }, false, container.Listener.Addr().String()}, // seen to be back at the end of a sweep
+		{func() { object = serve(at) }, false, container.Listener.Addr().String()}, // recovery is detected at the end of a sweep
 		{func() {}, false, at},
 		{func() { hung.Store(&at) }, true, container.Listener.Addr().String()},
 		{func() { hung.Store(nil) }, false, container.Listener.Addr().String()},
@@ -455,7 +455,7 @@ func TestOtherPort(t *testing.T) {
 	object.Close()
 }
 
-// A sweep does not wait longer for the API than for a node.
+// A sweep waits no longer for the API than for a node.
 func TestSweepWithHungProxy(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())
@@ -466,7 +466,7 @@ func TestSweepWithHungProxy(t *testing.T) {
 	}
 }
 
-// When no node answers it is our own network: nothing is called down.
+// If no node answers, our own network is the likely cause, so none is reported down.
 func TestNobodyAnswers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())
@@ -480,7 +480,7 @@ func TestNobodyAnswers(t *testing.T) {
 	}
 }
 
-// Facts that nobody renews become unknown, not down.
+// Stale facts become unknown, not down.
 func TestStale(t *testing.T) {
 	w := newWorld(t, small())
 	w.sweep()
@@ -490,7 +490,7 @@ func TestStale(t *testing.T) {
 	}
 }
 
-// Disks that are plain directories are not mounted anywhere: that is no fault.
+// It is not a fault if all disks are plain directories.
 func TestMountCheckOff(t *testing.T) {
 	w := newWorld(t, small())
 	for _, h := range w.fleet.Hosts {
@@ -522,7 +522,7 @@ func TestWhatIf(t *testing.T) {
 	if w := gold(Selection{Zones: []Zone{{1, 1}, {1, 2}, {1, 3}, {1, 4}}}); w.Then.AtLeast.Unreadable != 256 {
 		t.Errorf("everything: %+v", w)
 	}
-	// What is down already is in both, and counts once.
+	// A device that is already down is in both figures and counts once.
 	w.lab.Unmount("sw001", "d1")
 	o = w.sweep()
 	if w := gold(Selection{Nodes: []string{"sw001"}}); w.Devices != 2 || w.Now.AtLeast.Degraded == 0 {
@@ -533,7 +533,7 @@ func TestWhatIf(t *testing.T) {
 	}
 }
 
-// The demo's story is seen.
+// The demo's scripted problems are detected.
 func TestStory(t *testing.T) {
 	t.Parallel()
 	o := lab.Options{Speed: 1}
@@ -548,7 +548,8 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// Rings are read again when their files change; one that breaks keeps the last good.
+// Rings are reread when their files change. A corrupt file leaves the last good ring in
+// place.
 func TestRingsChange(t *testing.T) {
 	w := newWorld(t, small())
 	w.watch()
@@ -587,7 +588,7 @@ func TestNoRings(t *testing.T) {
 	}
 }
 
-// Who looks at a node has its memory read.
+// Looking at a node polls its memory.
 func TestLook(t *testing.T) {
 	w := newWorld(t, small())
 	w.watch()

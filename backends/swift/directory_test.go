@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// swift-ring-builder writes a backup of each ring with its time in the name, and the
-// name is in the gzip header: the MD5 that nodes tell is that of the other name.
+// swift-ring-builder puts a timestamp in each backup's name, and the name is in the gzip
+// header. Nodes report the MD5 of the file with the deployed name.
 func TestAsDeployed(t *testing.T) {
 	packed := func(name, comment string) []byte {
 		var b bytes.Buffer

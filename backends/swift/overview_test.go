@@ -11,14 +11,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Whoever most members agree with is right; of equal groups the one that has what we
-// have, then the newest.
+// The largest group is the majority. Ties go to our copy, then to the newest.
 func TestAgreement(t *testing.T) {
 	versions := map[string]int{"old": 9, "new": 11}
 	for _, c := range []struct {
 		name string
 		ours string
-		told map[string]string // "-" has none, "" cannot read it, absent: silent
+		told map[string]string // "-" if missing, "" if unreadable, absent if silent
 		want string
 	}{
 		{"all the same", "new", map[string]string{"a": "new", "b": "new", "c": "new"}, "new v11 behind 0: a b c"},
@@ -63,7 +62,7 @@ func TestAgreement(t *testing.T) {
 	}
 }
 
-// What an entry of the store says of whoever reported it.
+// TestJudge checks the state derived from each kind of store entry.
 func TestJudge(t *testing.T) {
 	fail := func(trouble Trouble) error { return &fleet.Error{Trouble: trouble, Why: "because"} }
 	for _, c := range []struct {
@@ -78,7 +77,7 @@ func TestJudge(t *testing.T) {
 		{Entry{Err: fail(Refused)}, true, Down},
 		{Entry{Err: errors.New("reset")}, true, Down},
 		{Entry{Err: fail(Unreachable)}, true, Unknown}, // our own network
-		{Entry{Err: fail(Rejected)}, true, Unknown},    // something answers there
+		{Entry{Err: fail(Rejected)}, true, Unknown},    // something responded
 		{Entry{Err: fail(Garbled)}, true, Unknown},
 	} {
 		if got, why := judge(c.e, c.known, t0); got != c.want || (got != Up) != (why != "") {
@@ -87,7 +86,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// Nodes of one clock: ours is judged by theirs when there are three, and not before.
+// With three or more nodes that agree, it is our clock that counts as wrong.
 func TestClocks(t *testing.T) {
 	node := func(name string, skew time.Duration) *NodeView {
 		return &NodeView{Name: name, State: Up, Facts: &Node{Clock: Seen[Clock]{At: t0, Value: Clock{Skew: skew, Round: 4 * time.Millisecond}}}}
@@ -104,8 +103,8 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-// A node that accuses most of the cluster is itself the suspect, as recorded from a
-// node whose own disk was not mounted.
+// A node that fails with most of the cluster is itself the suspect. The data was recorded
+// from a node with an unmounted disk.
 func TestAccuser(t *testing.T) {
 	failing := func(file string) PerKind[Replication] {
 		r, ok, err := parseReplication(sample(t, file, "replication/object"), Object, 0)
@@ -131,7 +130,7 @@ func TestAccuser(t *testing.T) {
 	}
 }
 
-// A cluster without its rings has no nodes, and says why.
+// A cluster without rings has no nodes, and reports why.
 func TestJoinWithoutRings(t *testing.T) {
 	f := &fleet.Fleet{Clusters: []fleet.Cluster{{Name: "a", Proxies: []string{"http://p:8080"}}}}
 	o := Join(Input{Fleet: f, Cluster: f.Clusters[0], Now: t0, Read: func(source string) (Entry, bool) {

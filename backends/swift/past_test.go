@@ -10,7 +10,7 @@ var t0 = time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 
 func minutes(n int) time.Time { return t0.Add(time.Duration(n) * time.Minute) }
 
-// Quarantine only grows until somebody empties it: what is told is what came lately.
+// Quarantine only grows until it is cleared, so only recent additions are reported.
 func TestQuarantineBaseline(t *testing.T) {
 	var p past
 	for i, c := range []struct {
@@ -25,7 +25,7 @@ func TestQuarantineBaseline(t *testing.T) {
 		{4, 2, 0, minutes(4), time.Time{}}, // emptied
 		{5, 3, 1, minutes(4), minutes(5)},
 		{13 * 60, 3, 1, minutes(4), minutes(5)},
-		{26 * 60, 3, 0, minutes(13 * 60), minutes(5)}, // it is no news any more
+		{26 * 60, 3, 0, minutes(13 * 60), minutes(5)}, // no longer recent
 	} {
 		q := p.quarantined(Quarantined{Objects: c.count}, minutes(c.at))
 		if q.New() != c.fresh || !q.Since.Equal(c.since) || !q.Rose.Equal(c.rose) || q.Total() != c.count {
@@ -34,11 +34,11 @@ func TestQuarantineBaseline(t *testing.T) {
 	}
 }
 
-// The cron job's figure is compared with the first one, later with that of half a day
-// ago, however often it is read.
+// The count is compared with the first one seen, and later with the one from 12 hours ago,
+// however often it is read.
 func TestAsyncBefore(t *testing.T) {
 	var p past
-	jitter := 3 * time.Millisecond // of the skew between two looks
+	jitter := 3 * time.Millisecond // variation in skew between polls
 	for i, c := range []struct {
 		pending int64
 		counted time.Time
@@ -59,7 +59,7 @@ func TestAsyncBefore(t *testing.T) {
 	}
 }
 
-// How fast a disk fills, how far ahead that is believed, and when another disk is there.
+// TestPace checks the fill rate, its extrapolation limit, and detection of a replaced disk.
 func TestPace(t *testing.T) {
 	const gb = 1 << 30
 	var p past
@@ -70,8 +70,8 @@ func TestPace(t *testing.T) {
 		what   string
 		minute int
 		used   int64
-		pace   float64 // GB a minute
-		full   int     // minutes; 0: nobody knows
+		pace   float64 // GB per minute
+		full   int     // minutes; 0 if unknown
 		since  int
 		anew   bool
 	}{

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// An object server is dead: the node's other servers answer recon, so the node is up
-// and only its object devices are off.
+// With only the object server dead, the other servers answer recon. The node is up and only
+// its object devices are down.
 func realDead(t *testing.T, r *rig, w *world) {
 	r.rig("stop", "n4", "object")
 	o := w.until("the dead server", func(o *Overview) bool {
@@ -27,15 +27,15 @@ func realDead(t *testing.T, r *rig, w *world) {
 	if s := o.mustNode(t, "n4").Facts.Servers[0]; TroubleOf(s.Up.Err) != Refused || s.Kinds[0] != Object || container.Off.Len() != 0 || container.Figures.AtLeast.Degraded != 0 {
 		t.Errorf("%+v, container off %d", s, container.Off.Len())
 	}
-	// swift-recon says that all four are well, and of its figures only that three
-	// reported: a dead host leaves its denominators. We are right, the port refuses.
+	// swift-recon calls all four healthy and drops the dead one from its totals. We are
+	// right: the port refuses connections.
 	if text := r.recon("object", "--validate-servers"); !strings.Contains(text, "4/4 hosts ok, 0 error[s]") {
 		t.Errorf("swift-recon has learned:\n%s", text)
 	}
 	if text := r.recon("object", "--unmounted", "--quarantined"); !strings.Contains(text, "Failed: 0.0%, no_result: 0, reported: 3") {
 		t.Errorf("swift-recon has learned:\n%s", text)
 	}
-	// The others' replicators fail with its two disks, and with nobody else's.
+	// The other nodes' replicators fail on its two disks and no others.
 	r.rig("once", "n1", "object-replicator")
 	o = w.until("the victims", func(o *Overview) bool { return len(o.Victims) > 0 })
 	for _, v := range o.Victims {
@@ -48,7 +48,7 @@ func realDead(t *testing.T, r *rig, w *world) {
 	w.until("no victims", func(o *Overview) bool { return len(o.Victims) == 0 })
 }
 
-// A whole host is dead: the figures are those that the what-if predicted.
+// With a whole host dead, the figures match the what-if prediction.
 func realHostDead(t *testing.T, r *rig, w *world) {
 	o := w.until("a healthy cluster", fourUp)
 	predicted, unknown := o.WhatIf(Selection{Nodes: []string{"n2"}})
@@ -65,15 +65,15 @@ func realHostDead(t *testing.T, r *rig, w *world) {
 			t.Errorf("%s: predicted %+v, came %+v", p.Ring.Title(), predicted[i].Then, p.Figures)
 		}
 	}
-	// Below quorum of gold and container does not mean that writes fail.
+	// Being below quorum for gold and container does not make writes fail.
 	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil {
 		t.Error(err)
 	}
 	r.rig("start", "n2", "object", "container", "account", "rsync")
 }
 
-// Servers that hang accept connections and say nothing. Everything else goes on: one
-// look tells the server that hangs from its node, as a console does.
+// Hung servers accept connections but never respond. Everything else continues, and a single
+// sweep distinguishes a hung server from a hung node, as the console does.
 func realHung(t *testing.T, r *rig, w *world) {
 	r.rig("pause", "n3", "object")
 	if n := r.world(t).sweep().mustNode(t, "n3"); n.State != Up || len(n.Dead()) != 1 || n.Dead()[0].Kinds[0] != Object {
@@ -85,8 +85,7 @@ func realHung(t *testing.T, r *rig, w *world) {
 	if n := o.mustNode(t, "n3"); TroubleOf(n.Err) != Silent || o.NodeCount().Up != 3 {
 		t.Errorf("%v %+v", n.Err, o.NodeCount())
 	}
-	// A sweep takes the limit of one question, not of all: swift-recon --all never
-	// returns here (facts 4).
+	// A sweep takes one timeout, not one per request. swift-recon --all never returns here.
 	began := time.Now()
 	if err := New(w.fleet, w.spec).Sweep(t.Context(), w.put); err != nil {
 		t.Error(err)
@@ -111,7 +110,7 @@ func realUnmounted(t *testing.T, r *rig, w *world) {
 	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil { // through handoffs
 		t.Error(err)
 	}
-	// Its own replicator fails with everybody: the accuser is the suspect.
+	// Its own replicator fails with every node, which makes it the suspect.
 	r.rig("once", "n1", "object-replicator")
 	w.until("the accuser", func(o *Overview) bool { return o.mustNode(t, "n1").Accuser && len(o.Victims) == 0 })
 	r.rig("mount", "n1", "d2")
@@ -119,7 +118,7 @@ func realUnmounted(t *testing.T, r *rig, w *world) {
 	w.until("no accuser", func(o *Overview) bool { return !o.mustNode(t, "n1").Accuser })
 }
 
-// A device without even a directory is in no list of recon: only the ring knows it.
+// A device with no directory appears only in the ring, never in recon.
 func realNoDirectory(t *testing.T, r *rig, w *world) {
 	r.rig("unmount", "n2", "d1")
 	at := r.root("n2", "/srv/node/d1")
@@ -130,14 +129,14 @@ func realNoDirectory(t *testing.T, r *rig, w *world) {
 	if o.DeviceCount().Down != 1 {
 		t.Errorf("%+v", o.DeviceCount())
 	}
-	// swift-recon does not know the rings' devices: it sees nothing. We are right.
+	// swift-recon does not know the rings' devices, so it misses this.
 	if text := r.recon("object", "--unmounted"); strings.Contains(text, "Not mounted") {
 		t.Errorf("swift-recon has learned:\n%s", text)
 	}
 	r.rig("mount", "n2", "d1")
 }
 
-// A stray directory is no fault, and swift-recon calls it an unmounted disk.
+// A stray directory is not a fault, although swift-recon calls it an unmounted disk.
 func realStray(t *testing.T, r *rig, w *world) {
 	at := r.root("n3", "/srv/node/lost+found")
 	if err := os.Mkdir(at, 0o755); err != nil {
@@ -160,12 +159,12 @@ func realStray(t *testing.T, r *rig, w *world) {
 
 func realFull(t *testing.T, r *rig, w *world) {
 	at := r.root("n4", "/srv/node/d1/filler")
-	r.in("n4", "dd", "if=/dev/zero", "of=/srv/node/d1/filler", "bs=1M") // until there is no room
+	r.in("n4", "dd", "if=/dev/zero", "of=/srv/node/d1/filler", "bs=1M") // until the disk is full
 	w.until("the full disk", func(o *Overview) bool {
 		d := o.mustDevice(t, "n4/d1")
 		return d.Usage != nil && d.Usage.Avail == 0 && o.Capacity.Fullest == d && o.Capacity.Policies[0].Free == 0 && o.Capacity.Policies[0].First == d
 	})
-	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil { // 507 of that disk, and a handoff
+	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil { // that disk returns 507, so a handoff is used
 		t.Error(err)
 	}
 	if err := os.Remove(at); err != nil {
@@ -174,8 +173,8 @@ func realFull(t *testing.T, r *rig, w *world) {
 	w.until("room again", func(o *Overview) bool { return o.mustDevice(t, "n4/d1").Usage.Avail > 0 })
 }
 
-// A disk was exchanged: it holds less than the others for its weight, and the
-// estimate of what is missing is about its share.
+// A replaced disk holds less than its weight suggests, and the estimated shortfall is about
+// its share.
 func realReplaced(t *testing.T, r *rig, w *world) {
 	for _, n := range rigNodes {
 		for _, d := range []string{"d1", "d2"} {
@@ -205,7 +204,7 @@ func realReplaced(t *testing.T, r *rig, w *world) {
 	w.until("nothing to recover", func(o *Overview) bool { return len(o.Recovery.Filling) == 0 })
 }
 
-// A ring that did not reach a node, then one that did not reach the proxy.
+// A ring push misses a node, and then another misses the proxy.
 func realStaleRing(t *testing.T, r *rig, w *world) {
 	r.rig("rebalance", "object", "--except", "n3")
 	o := w.until("the stale ring", func(o *Overview) bool {
@@ -225,9 +224,9 @@ func realStaleRing(t *testing.T, r *rig, w *world) {
 	r.rig("push", "object", "n3")
 	w.until("one ring", func(o *Overview) bool { return len(o.file(t, "object").Groups) == 1 })
 
-	// Now the proxy, where swift-recon runs, has the old one: it calls every node
-	// wrong. We see that the proxy is alone with it. A second picture, that has not
-	// seen the old file itself, finds its version in the builder's backups.
+	// Now the proxy, where swift-recon runs, has the old ring, so swift-recon calls every
+	// node wrong. We see that only the proxy differs. A second client that never saw the old
+	// file finds its version in the builder's backups.
 	r.rig("rebalance", "object", "--except", "proxy")
 	text := r.recon("object", "--md5")
 	if !strings.Contains(text, "0/4 hosts matched, 4 error[s]") {
@@ -241,8 +240,8 @@ func realStaleRing(t *testing.T, r *rig, w *world) {
 	r.rig("push", "object", "proxy")
 }
 
-// A weight was set and not rebalanced: only the builder knows. And a rebalance just
-// after another one is refused, for as long as we say.
+// A weight change without a rebalance is visible only in the builder. A second rebalance is
+// refused for as long as we predict.
 func realBuilder(t *testing.T, r *rig, w *world) {
 	o := w.until("a builder that agrees with its ring", func(o *Overview) bool {
 		p, _ := o.Policy("container")
@@ -272,7 +271,8 @@ func realBuilder(t *testing.T, r *rig, w *world) {
 	}
 }
 
-// A node without a ring file "matches" in swift-recon. It has devices in that ring.
+// swift-recon says a node without a ring file "matches", even though it has devices in that
+// ring.
 func realNoRing(t *testing.T, r *rig, w *world) {
 	if err := os.Remove(filepath.Join(r.dir, "etc", "n3", "object-2.ring.gz")); err != nil {
 		t.Fatal(err)
@@ -288,7 +288,7 @@ func realNoRing(t *testing.T, r *rig, w *world) {
 	w.until("the ring", func(o *Overview) bool { return o.file(t, "object-2").Agree() })
 }
 
-// A comment in swift.conf: it differs, and nothing else happens.
+// A comment in swift.conf makes it differ, with no other effect.
 func realConf(t *testing.T, r *rig, w *world) {
 	back := r.edit(filepath.Join(r.dir, "etc", "n4", "swift.conf"), func(s string) string { return s + "# by hand\n" })
 	o := w.until("the difference", func(o *Overview) bool { return o.mustNode(t, "n4").ConfDiffers })
@@ -317,8 +317,8 @@ func realClock(t *testing.T, r *rig, w *world) {
 	w.until("the right time", func(o *Overview) bool { return o.mustNode(t, "n4").Drift.Abs() < time.Second })
 }
 
-// Container servers of two nodes are away: every PUT leaves an update behind for each
-// container replica that it cannot reach. Recon knows that only after its cron job.
+// With two container servers down, each PUT leaves a pending update for every unreachable
+// container replica. Recon sees them only after its cron job runs.
 func realAsync(t *testing.T, r *rig, w *world) {
 	r.rig("stop", "n1", "container")
 	r.rig("stop", "n2", "container")
@@ -356,8 +356,8 @@ func realAsync(t *testing.T, r *rig, w *world) {
 	w.until("no updates", func(o *Overview) bool { return o.Async.Pending == 0 && o.Async.Known == 4 })
 }
 
-// Rotten files are put aside by the auditors, and counted by policy. The count stays
-// when replication has repaired them.
+// The auditors quarantine corrupt files, counted by policy. The count remains after
+// replication has repaired them.
 func realCorrupt(t *testing.T, r *rig, w *world) {
 	damage := func(node, pattern string, change func(path string) error) {
 		t.Helper()
@@ -398,20 +398,21 @@ func realCorrupt(t *testing.T, r *rig, w *world) {
 	if o.Quarantine.New != 2 || q.New() != 2 || q.Rose.IsZero() || q.Objects != 1 || o.mustNode(t, "n3").ConfDiffers {
 		t.Errorf("%+v %+v", o.Quarantine, q)
 	}
-	// swift-recon agrees on the totals. By policy it counts only the nodes where the
-	// policy has a quarantine at all: "avg: 1.0, reported: 1" of four. We count all.
+	// swift-recon agrees on the totals. Per policy, it counts only the nodes that have a
+	// quarantine for it ("avg: 1.0, reported: 1" out of four), whereas we count all.
 	if text := r.recon("object", "--quarantined"); !strings.Contains(text, "[quarantined_objects] low: 0, high: 1, avg: 0.2, total: 1,") ||
 		!strings.Contains(text, "[quarantined_objects_0] low: 1, high: 1, avg: 1.0, total: 1, Failed: 0.0%, no_result: 0, reported: 1") ||
 		!strings.Contains(text, "[quarantined_containers] low: 0, high: 1, avg: 0.2, total: 1,") {
 		t.Errorf("swift-recon:\n%s", text)
 	}
-	// Emptied, the count begins anew.
+	// Clearing the quarantine resets the baseline.
 	r.in("n3", "sh", "-c", "rm -rf /srv/node/*/quarantined")
 	w.until("an empty quarantine", func(o *Overview) bool { return o.Quarantine.Total == 0 && o.Quarantine.New == 0 })
 	r.rig("once", "n1", "object-replicator", "container-replicator")
 }
 
-// A partition power change: the ring tells the next power, the relinker its work.
+// During a partition power change, the ring has the next power and the relinker reports its
+// progress.
 func realPartPower(t *testing.T, r *rig, w *world) {
 	r.builder("object-2", "prepare_increase_partition_power")
 	r.builder("object-2", "write_ring")
@@ -429,11 +430,11 @@ func realPartPower(t *testing.T, r *rig, w *world) {
 	})
 }
 
-// The deadly slip: quotes around the hash suffix on one node. Its auditor puts aside
-// all that the node has. swift.conf differs and the quarantine rises: the pair.
+// The worst mistake: quotes around the hash suffix on one node. Its auditor quarantines
+// everything, so swift.conf differs and the quarantine grows.
 func realHashSuffix(t *testing.T, r *rig, w *world) {
-	// An object is a hash directory: two fragments of one may lie in it, and it is put
-	// aside as a whole.
+	// An object is a hash directory. It may hold two fragments and is quarantined as a
+	// whole.
 	files, _ := filepath.Glob(r.root("n2", "/srv/node/*/objects*/*/*/*/*.data"))
 	found := map[string]bool{}
 	for _, f := range files {
@@ -449,7 +450,7 @@ func realHashSuffix(t *testing.T, r *rig, w *world) {
 	if q.Objects != int64(len(found)) || len(found) < 12 {
 		t.Errorf("%d of %d objects are in quarantine", q.Objects, len(found))
 	}
-	// The auditor's own figure is not what it put aside (facts 2.3).
+	// The auditor's own count does not match what it quarantined.
 	if a := o.mustNode(t, "n2").Facts.Auditor.Object; a.Known() && a.Value.Quarantined == q.Objects {
 		t.Log("the auditor's figure happens to be right")
 	}

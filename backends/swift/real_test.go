@@ -23,14 +23,14 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// rig is the real cluster of .ci/swift: Swift as Debian has it, four nodes with two
-// disks each, policies gold (3 replicas), ec42 (4+2) and silver2x (2 replicas).
+// rig is the real cluster from .ci/swift: Debian's Swift on four nodes with two disks each,
+// with policies gold (3 replicas), ec42 (4+2) and silver2x (2 replicas).
 type rig struct {
 	t      testing.TB
 	dir    string
 	script string
 	net    string
-	pids   map[string]int // of the nodes' namespaces
+	pids   map[string]int // PIDs of the nodes' namespaces
 }
 
 var rigNodes = []string{"n1", "n2", "n3", "n4"}
@@ -72,18 +72,18 @@ func (r *rig) rig(command string, args ...string) string {
 	return string(out)
 }
 
-// in runs a command inside a node, whatever it returns.
+// in runs a command inside a node, ignoring its exit code.
 func (r *rig) in(node string, args ...string) string {
 	out, _ := exec.Command(r.script, append([]string{"in", r.dir, node}, args...)...).CombinedOutput()
 	return string(out)
 }
 
-// recon asks swift-recon, on the proxy's node as an operator would.
+// recon runs swift-recon on the proxy's node, as an operator would.
 func (r *rig) recon(args ...string) string {
 	return r.in("proxy", append([]string{"swift-recon"}, args...)...)
 }
 
-// ip is a node's address.
+// ip returns a node's address.
 func (r *rig) ip(node string) string {
 	if node == "proxy" {
 		return r.net + ".10"
@@ -91,12 +91,12 @@ func (r *rig) ip(node string) string {
 	return r.net + "." + node[1:]
 }
 
-// root is a path of a node, seen from outside.
+// root maps a path inside a node to the path outside it.
 func (r *rig) root(node, path string) string {
 	return fmt.Sprintf("/proc/%d/root%s", r.pids[node], path)
 }
 
-// builder runs swift-ring-builder; its exit code 1 is a warning.
+// builder runs swift-ring-builder. Exit code 1 is only a warning.
 func (r *rig) builder(ring string, args ...string) string {
 	r.t.Helper()
 	cmd := exec.Command("swift-ring-builder", append([]string{filepath.Join(r.dir, "rings", ring+".builder")}, args...)...)
@@ -107,7 +107,7 @@ func (r *rig) builder(ring string, args ...string) string {
 	return string(out)
 }
 
-// edit changes a file and returns how to change it back.
+// edit changes a file and returns a function that restores it.
 func (r *rig) edit(path string, change func(string) string) (back func()) {
 	r.t.Helper()
 	old, err := os.ReadFile(path)
@@ -156,7 +156,7 @@ func serversUp(o *Overview) bool {
 	return true
 }
 
-// put writes objects of a size into a container of a policy.
+// putObjects writes objects of a given size to a container with a given policy.
 func (w *world) putObjects(t testing.TB, container, policy string, count, size int) {
 	t.Helper()
 	err := w.api.session.do(t.Context(), "fill", func(ctx context.Context, sc *gophercloud.ServiceClient) error {
@@ -176,8 +176,8 @@ func (w *world) putObjects(t testing.TB, container, policy string, count, size i
 	}
 }
 
-// TestReal runs against a real cluster, each part mending what it broke. Where our
-// figures differ from those of Swift's own tools, the part says who is right and why.
+// TestReal runs against a real cluster. Each subtest repairs what it broke. Where our
+// figures differ from those of Swift's tools, it explains which is right.
 func TestReal(t *testing.T) {
 	r := realRig(t)
 	w := r.world(t)
@@ -208,7 +208,7 @@ func TestReal(t *testing.T) {
 	}
 }
 
-// Before any daemon ran, recon answers null: that is unknown, not 0.
+// Before any daemon has run, recon returns null, which means unknown, not 0.
 func realCold(t *testing.T, r *rig, w *world) {
 	o := w.until("four nodes", fourUp)
 	if o.Replication[0].Known > 0 {
@@ -243,8 +243,7 @@ func realCold(t *testing.T, r *rig, w *world) {
 	}
 }
 
-// An object is written and read in every policy, and a token that memcached lost is
-// replaced.
+// An object is written and read in every policy, and a token lost by memcached is replaced.
 func realObject(t *testing.T, r *rig, w *world) {
 	for _, policy := range []string{"", "gold", "ec42", "silver2x"} {
 		_, put, get, del, err := checkObject(t.Context(), w.Cluster, policy)
@@ -270,13 +269,13 @@ func realObject(t *testing.T, r *rig, w *world) {
 		t.Errorf("%v", list)
 	}
 	a, err := w.Ping(t.Context())
-	// The rig's password is the account's name, and therefore masked in it.
+	// The rig's password equals the account name, so that gets masked.
 	if err != nil || a.Version != "2.30.1" || a.Account != "AUTH_"+hush.Masked || len(a.Policies) != 3 || !a.Policies[0].Default {
 		t.Errorf("%+v, %v", a, err)
 	}
 }
 
-// After one pass of the daemons recon has figures, with the units as documented.
+// After one pass of the daemons, recon reports figures in the documented units.
 func realWarm(t *testing.T, r *rig, w *world) {
 	began := time.Now()
 	r.rig("once", "all", "object-updater", "container-updater", "account-replicator", "container-replicator", "object-replicator", "object-reconstructor", "recon-cron")
@@ -290,7 +289,7 @@ func realWarm(t *testing.T, r *rig, w *world) {
 		return o.Async.Known == 4
 	})
 	for _, v := range o.Replication {
-		// A pass that is told in minutes and read in seconds would be 60 times as long.
+		// Confusing minutes and seconds would be off by a factor of 60.
 		if v.Failures != 0 || v.Longest <= 0 || v.Longest > took || v.OldestAt.Before(began) || v.OldestAt.After(time.Now()) {
 			t.Errorf("%s: %+v (the passes took %v)", v.Kind, v, took)
 		}
@@ -302,7 +301,7 @@ func realWarm(t *testing.T, r *rig, w *world) {
 	w.until("the account's totals", func(o *Overview) bool { return o.API.Totals.Value.Objects >= 48 })
 }
 
-// The same cluster in the eyes of swift-recon and swift-ring-builder.
+// realTools compares our view with swift-recon's and swift-ring-builder's.
 func realTools(t *testing.T, r *rig, w *world) {
 	o := w.until("a healthy cluster", fourUp)
 	text := r.recon("object", "--md5", "--quarantined", "--diskusage", "--async", "--swift-versions", "--time")
@@ -321,8 +320,8 @@ func realTools(t *testing.T, r *rig, w *world) {
 			t.Errorf("%+v", a)
 		}
 	}
-	// swift-recon adds up the disks of all nodes, as we do. Replicas of both are read
-	// at different moments, so the used bytes may differ by what was written between.
+	// Like us, swift-recon sums the disks of all nodes. The two read at different times, so
+	// the used bytes may differ by whatever was written in between.
 	m := regexp.MustCompile(`space used: (\d+) of (\d+)`).FindStringSubmatch(text)
 	if m == nil {
 		t.Fatalf("no disk usage:\n%s", text)

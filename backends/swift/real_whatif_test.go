@@ -10,9 +10,9 @@ import (
 
 var missingCopies = regexp.MustCompile(`# (Object|Container) partition (\d+) missing (\d+) cop`)
 
-// Hosts are stopped for real, and swift-dispersion-report, which asks every primary
-// of a fifth of the partitions, misses exactly what was predicted from the rings, in
-// each partition.
+// realWhatIf stops real hosts. swift-dispersion-report, which queries every primary of a
+// fifth of the partitions, must find exactly the missing copies that we predicted for each
+// partition.
 func realWhatIf(t *testing.T, r *rig, w *world) {
 	o := w.until("a healthy cluster", fourUp)
 	policies := []string{"gold", "ec42"}
@@ -62,8 +62,8 @@ func realWhatIf(t *testing.T, r *rig, w *world) {
 	}
 }
 
-// expectAll checks the other direction: as many partitions miss n copies among those
-// looked at as the report says, none was left out.
+// expectAll checks the converse: the report omits no sampled partition that is missing
+// copies.
 func expectAll(t *testing.T, down []string, name string, r ring.Named, off ring.Off, checked int, missing map[int]int) {
 	t.Helper()
 	if len(missing) > checked {
@@ -75,13 +75,13 @@ func expectAll(t *testing.T, down []string, name string, r ring.Named, off ring.
 			degraded++
 		}
 	}
-	if degraded == r.Partitions() && len(missing) != checked { // every partition is hit, so each one looked at must be
+	if degraded == r.Partitions() && len(missing) != checked { // all partitions are affected, so all sampled ones must be
 		t.Errorf("%v down, %s: all partitions are degraded, but only %d of %d miss copies", down, name, len(missing), checked)
 	}
 }
 
-// dispersion runs swift-dispersion-report on the objects of a policy: how many
-// partitions it looked at, and the missing copies by partition.
+// dispersion runs swift-dispersion-report on a policy's objects. It returns the number of
+// partitions checked and the missing copies by partition.
 func (r *rig) dispersion(policy string) (checked int, missing map[int]int) {
 	text := r.in("proxy", "swift-dispersion-report", "-p", "--object-only", "-P", policy, "/etc/swift/dispersion.conf")
 	missing = map[int]int{}

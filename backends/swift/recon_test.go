@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// sample reads one recorded answer of a real node: testdata/recon/FILE, which maps
-// paths below /recon/ to bodies exactly as they were sent.
+// sample returns a response recorded from a real node. testdata/recon/FILE maps paths under
+// /recon/ to the exact response bodies.
 func sample(t testing.TB, file, path string) []byte {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join("testdata", "recon", file+".json"))
@@ -29,12 +29,12 @@ func sample(t testing.TB, file, path string) []byte {
 	return all[path]
 }
 
-// unix is a moment as recon writes it.
+// unix converts a recon timestamp.
 func unix(s float64) time.Time { return time.Unix(0, int64(s*1e6)*1000) }
 
 func near(a, b time.Time) bool { return a.Sub(b).Abs() < time.Millisecond }
 
-// TestRecorded reads what Swift 2.30.1 sent. Times are moved by a skew of 90 s.
+// TestRecorded parses responses from Swift 2.30.1, with a clock skew of 90 s.
 func TestRecorded(t *testing.T) {
 	const skew = 90 * time.Second
 	for _, c := range []struct {
@@ -103,7 +103,7 @@ func kind[T any](parse func([]byte, Kind, time.Duration) (T, bool, error), k Kin
 	return func(b []byte) (any, bool, error) { v, ok, err := parse(b, k, 0); return v, ok, err }
 }
 
-// Object replication and reconstruction write minutes, everything else seconds.
+// Object replication and reconstruction report minutes; everything else reports seconds.
 func TestUnits(t *testing.T) {
 	object, _, _ := parseReplication(sample(t, "healthy", "replication/object"), Object, 0)
 	account, _, _ := parseReplication(sample(t, "healthy", "replication/account"), Account, 0)
@@ -155,8 +155,8 @@ func TestFailureNodes(t *testing.T) {
 	}
 }
 
-// What the samples do not have: shapes that Swift's source can send, and bytes from
-// somebody who means harm.
+// TestOddAnswers covers what the samples do not: other shapes that Swift can send, and
+// malicious input.
 func TestOddAnswers(t *testing.T) {
 	for _, c := range []struct {
 		what  string
@@ -215,7 +215,7 @@ func FuzzRecon(f *testing.F) {
 		for _, c := range checks {
 			if c.path == path {
 				r := &reader{node: &Node{}, at: time.Now(), past: &past{}, hear: func(map[string]string) {}}
-				_ = c.read(r, body) // it must not panic, whatever comes
+				_ = c.read(r, body) // must not panic on any input
 				if text := fmt.Sprintf("%+v", r.node); strings.ContainsRune(text, 0x1b) {
 					t.Errorf("an escape came through: %q", text)
 				}

@@ -7,8 +7,8 @@ import (
 	"ringside/backends/impact"
 )
 
-// A cursor key and the frame after it, with 5,000 tags in 200 repositories and 1,000
-// containers. Budget: 0.3 ms.
+// One cursor key plus a frame, with 5,000 tags in 200 repositories and 1,000 containers.
+// Budget: 0.3 ms.
 func BenchmarkKeyAndView(b *testing.B) {
 	for _, page := range []int{syncsPage, tagsPage} {
 		for _, size := range sizes {
@@ -23,7 +23,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 	}
 }
 
-// The same with all of them marked, and with a filter.
+// The same with all tags marked, and with a filter.
 func BenchmarkKeyAndViewMarked(b *testing.B) {
 	r := newRobot(b, many(5000), 80, 21).page(tagsPage).Press("/").Text("state:missing").Press("enter", "*")
 	for b.Loop() {
@@ -32,7 +32,7 @@ func BenchmarkKeyAndViewMarked(b *testing.B) {
 	}
 }
 
-// A letter of a filter and the frame after it, over 5,000 tags.
+// One filter keystroke plus a frame, over 5,000 tags.
 func BenchmarkFilterKey(b *testing.B) {
 	r := newRobot(b, many(5000), 80, 21).page(tagsPage).Press("/").Text("app0")
 	for b.Loop() {
@@ -41,8 +41,8 @@ func BenchmarkFilterKey(b *testing.B) {
 	}
 }
 
-// A tick in which nothing changed, one with other containers, and the joining of tags
-// with containers that comes before it, once per change and not in the screen.
+// Measures an idle tick, a tick with changed containers, and the join of tags with
+// containers, which runs once per change outside the screen.
 func BenchmarkRefresh(b *testing.B) {
 	w := many(5000)
 	r := newRobot(b, w, 80, 21).page(tagsPage)

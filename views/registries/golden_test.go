@@ -9,7 +9,7 @@ import (
 
 var sizes = []struct{ w, h int }{{80, 21}, {140, 37}}
 
-// places are what to look at, each from a fresh screen.
+// places are the states to capture, each starting from a fresh screen.
 var places = map[string]struct {
 	world func() *world
 	visit func(*robot)
@@ -39,7 +39,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// Any size must do: the console decides what is too small.
+// Every size must work, since only the console decides what is too small.
 func TestFramesKeepTheirSize(t *testing.T) {
 	for name, place := range places {
 		for _, w := range []*world{place.world(), {fleet: &fleet.Fleet{}, store: unread().store, now: noon}} {

@@ -17,9 +17,8 @@ import (
 	"ringside/views/screen"
 )
 
-// The screen against two registries of the lab: a lag is seen, y brings it, its bars
-// are seen while it moves, and then both sides are the same. A run that is cancelled by
-// x leaves no half of an image.
+// Against two lab registries: the screen shows a lag, y copies the tags with progress bars,
+// and both sides end up equal. Cancelling a run with x leaves no partial image.
 func TestSyncsAgainstTheLab(t *testing.T) {
 	lib := lab.NewLibrary()
 	start := func(o lab.Options) *lab.Registry {
@@ -61,7 +60,7 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 
 	r := newRobot(t, w, 100, 30)
 	r.Fresh = func() { w.now, w.runs = time.Now(), runner.Live() }
-	// carryOut does what the console does with what the screen asked for.
+	// carryOut handles the screen's request as the console would.
 	carryOut := func() {
 		t.Helper()
 		switch m := r.Last().(type) {

@@ -14,7 +14,7 @@ import (
 	"ringside/views/screen"
 )
 
-// wants compares what was asked of the console last.
+// wants checks the screen's last request to the console.
 func (r *robot) wants(want any) {
 	r.T.Helper()
 	if !reflect.DeepEqual(r.Last(), want) {
@@ -51,12 +51,12 @@ func TestSyncNow(t *testing.T) {
 	r.Press("y").pick("team/jobs:2.0.3")
 	r.wants(of(actions.Args{"only": "team/jobs:2.0.3"}))
 
-	// Marks in two repositories are named one by one.
+	// Marked tags in two repositories are listed individually.
 	r = newRobot(t, w, 140, 37).page(tagsPage).Press("/").Text("state:missing").Press("enter", "*", "y")
 	r.pick("these 2 tags")
 	r.wants(of(actions.Args{"only": "team/web:1.9.2,team/api:3.3.0"}))
 
-	// What only the target has, or nobody, cannot be brought.
+	// A tag that the source lacks cannot be copied.
 	for _, name := range []string{"team/web:1.8.0", "team/web:0.9"} {
 		r = newRobot(t, w, 140, 37).page(tagsPage)
 		r.screen.tags.Show(name)
@@ -64,7 +64,7 @@ func TestSyncNow(t *testing.T) {
 	}
 }
 
-// A tag that several syncs have is brought by the one that is chosen.
+// If a tag is in several syncs, the chosen one copies it.
 func TestSyncNowAsksWhich(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37).page(tagsPage)
@@ -83,19 +83,19 @@ func TestCopyAndDelete(t *testing.T) {
 	r.screen.tags.Show("team/jobs:2.0.3") // two images
 	r.Press("A").pick("from shanghai")
 	r.wants(screen.Act{Action: "tag.copy", Targets: []fleet.Target{w.tag("shanghai", "team/jobs:2.0.3")}})
-	r.screen.tags.Show("team/web:1.9.1") // the same everywhere: no question
+	r.screen.tags.Show("team/web:1.9.1") // identical everywhere, so no menu
 	r.Press("A").wants(screen.Act{Action: "tag.copy", Targets: []fleet.Target{w.tag("tokyo", "team/web:1.9.1")}})
 	r.screen.tags.Show("team/web:0.9")
 	r.Press("A").refused("no registry has team/web:0.9")
 	r.Press("M").refused("no registry has team/web:0.9")
 
-	// The target may know the repository by another name.
+	// The repository may have a different name on the target.
 	r.screen.tags.Show("team/api:3.2.0")
 	r.Press("M").pick("from shanghai")
 	r.wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("shanghai", "mirror/api:3.2.0")}})
 	r.Press("M").pick("from all registries")
 	r.wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("tokyo", "team/api:3.2.0"), w.tag("shanghai", "mirror/api:3.2.0")}})
-	r.screen.tags.Show("team/web:1.8.0") // at one place only
+	r.screen.tags.Show("team/web:1.8.0") // in only one registry
 	r.Press("delete").wants(screen.Act{Action: "tag.delete", Targets: []fleet.Target{w.tag("shanghai", "team/web:1.8.0")}})
 	r.Press("space", "space", "A").refused("copy works on one tag")
 
@@ -124,7 +124,7 @@ func TestCancel(t *testing.T) {
 	r.wants(screen.RunAct{Run: "r4", What: "cancel"})
 }
 
-// Attention leads to the right line, also when it is not known yet.
+// Show jumps to the right row, even if it has not appeared yet.
 func TestShow(t *testing.T) {
 	w := troubled()
 	for subject, want := range map[string]string{
@@ -145,20 +145,20 @@ func TestShow(t *testing.T) {
 	}
 	r := newRobot(t, newWorld(), 80, 21)
 	r.screen.Show("tag/tokyo/team/web:1.9.1")
-	r.Run(r.screen.Do(keymap.Open)) // kept until there is something to open
+	r.Run(r.screen.Do(keymap.Open)) // deferred until there is something to open
 	r.world = w
 	r.Tick()
 	r.See("● equal  team/web:1.9.1", "tokyo-1/web-blue", "shanghai has a different image")
 }
 
-// A subject that nobody has any more does not swallow the keys.
+// A subject that no longer exists does not swallow keys.
 func TestShowOfWhatIsGone(t *testing.T) {
 	r := newRobot(t, troubled(), 80, 21)
 	r.Run(r.screen.Show("tag/tokyo/team/web:7"))
 	r.refused("tokyo/team/web:7 no longer exists")
 	r.Press("tab").See("[Tags]")
 
-	r = newRobot(t, newWorld(), 80, 21) // nothing is read: it may come
+	r = newRobot(t, newWorld(), 80, 21) // nothing read yet, so it may still appear
 	r.Run(r.screen.Show("tag/tokyo/team/web:7"))
 	if r.Last() != nil {
 		t.Errorf("given up before anything was read: %+v", r.Last())
@@ -169,7 +169,7 @@ func TestShowOfWhatIsGone(t *testing.T) {
 	r.Press("tab").See("[Tags]")
 }
 
-// The problems of registries lead here, each to its subject.
+// Each registry problem leads to its subject on this screen.
 func TestProblemsHaveTheirLine(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37)
@@ -271,7 +271,7 @@ func TestSelection(t *testing.T) {
 	r.page(tagsPage)
 	r.screen.tags.Show("team/jobs:2.0.3")
 	want(w.tag("tokyo", "team/jobs:2.0.3"))
-	r.screen.tags.Show("team/web:1.8.0") // the source has it no more
+	r.screen.tags.Show("team/web:1.8.0") // no longer at the source
 	want(w.tag("shanghai", "team/web:1.8.0"))
 	r.screen.tags.Show("team/web:0.9")
 	want()
@@ -279,8 +279,7 @@ func TestSelection(t *testing.T) {
 	want()
 }
 
-// What was deployed since the registries were looked at is not known to be anywhere:
-// it is not said to be lost.
+// A tag deployed after the last sweep is unknown, not lost.
 func TestDeployedSinceTheLook(t *testing.T) {
 	w := troubled()
 	w.ran("tokyo-2", "production", "web registry.tyo.example:5000/team/web:2.0.0 3")
@@ -295,8 +294,7 @@ func TestDeployedSinceTheLook(t *testing.T) {
 	r.See("team/web:0.9: not in any registry")
 }
 
-// A tag that its source lost while it is run is missing there, not only too much at the
-// target.
+// A running tag that the source lost is missing there, not just extra on the target.
 func TestLostAtTheSource(t *testing.T) {
 	w := troubled()
 	w.ran("tokyo-2", "production", "web registry.tyo.example:5000/team/web:1.8.0 8")
@@ -306,8 +304,7 @@ func TestLostAtTheSource(t *testing.T) {
 	r.Press("enter").See("! tokyo        missing", "tokyo no longer has it")
 }
 
-// A picture in which nothing of registries changed keeps the list as it is; the ages
-// go on all the same.
+// A snapshot with no registry changes keeps the list, but ages still advance.
 func TestOnlyWhatChangedIsMadeAnew(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37).page(tagsPage)

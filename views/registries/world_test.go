@@ -21,7 +21,7 @@ import (
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
-// world is registries, engines and runs made by hand.
+// world holds hand-built registries, engines and runs.
 type world struct {
 	fleet  *fleet.Fleet
 	store  *watch.Store
@@ -46,7 +46,7 @@ func newWorld() *world {
 	return w
 }
 
-// compared puts what a sync found: repositories with their tags.
+// compared stores a sync's result.
 func (w *world) compared(sync int, change func(*registry.Facts), repositories ...*registry.Repository) {
 	spec := w.fleet.Syncs[sync]
 	side := func(name string) registry.Side { return registry.Side{Registry: name, Site: name} }
@@ -73,7 +73,7 @@ func tagged(name string, s registry.State, source, target string, for_ time.Dura
 	return t
 }
 
-// ran puts an engine with containers: "NAME IMAGE DIGEST", the digest "" for none.
+// ran stores an engine with containers, each "NAME IMAGE DIGEST". The digest is optional.
 func (w *world) ran(engine, environment string, containers ...string) {
 	f := &docker.Facts{Engine: engine, Site: "tokyo"}
 	for _, c := range containers {
@@ -91,7 +91,7 @@ func (w *world) ran(engine, environment string, containers ...string) {
 	w.store.Put(fleet.Reading{Source: "docker/" + engine, At: ago(2 * time.Second), Facts: f})
 }
 
-// troubled has a case of everything.
+// troubled returns a world with one of every case.
 func troubled() *world {
 	w := newWorld()
 	moved := tagged("2.0.3", registry.Moved, "c", "d", 3*time.Hour)
@@ -129,8 +129,8 @@ func (w *world) tag(at, name string) fleet.Target {
 	return impact.TagTarget(r, repository, tag)
 }
 
-// syncing adds a run of the first sync that is going on: of its three tags one is
-// there, one is on its way and one has not begun.
+// syncing adds an active run of the first sync, with one tag done, one in progress and one
+// waiting.
 func syncing() *world {
 	w := troubled()
 	step := func(name string, s actions.Status, done, total int64) actions.StepRecord {
@@ -152,14 +152,14 @@ func syncing() *world {
 	return w
 }
 
-// unread is before the first answer, and one registry that does not.
+// unread returns a world with no results yet and one unreachable registry.
 func unread() *world {
 	w := newWorld()
 	w.store.Put(fleet.Reading{Source: "registry/tyo-osa", At: ago(3 * time.Minute), Err: &fleet.Error{Where: "registry osaka", Op: "list repositories", Trouble: registry.Refused, Why: "registry.osa.example refused the connection"}})
 	return w
 }
 
-// stale had everything once; now its target cannot be read.
+// stale returns a world that was in sync but whose target is now unreadable.
 func stale() *world {
 	w := troubled()
 	w.store.Put(fleet.Reading{Source: "registry/tyo-sha", At: noon, Err: errors.New("registry shanghai: no answer")})
@@ -168,7 +168,7 @@ func stale() *world {
 	return w
 }
 
-// many has so many tags in repositories of 25.
+// many returns a world with the given number of tags, 25 per repository.
 func many(tags int) *world {
 	w := newWorld()
 	w.fleet.Syncs = w.fleet.Syncs[:1]
@@ -200,7 +200,7 @@ func (w *world) snapshot() screen.Snapshot {
 	return s
 }
 
-// robot drives a screen as the console does, commands included.
+// robot drives a screen as the console does, including running commands.
 type robot struct {
 	screentest.Robot[*robot]
 	world  *world
@@ -214,7 +214,7 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	return r
 }
 
-// page goes to a page.
+// page switches to a page.
 func (r *robot) page(page int) *robot {
 	for r.screen.tab != page {
 		r.Press("tab")
@@ -222,7 +222,7 @@ func (r *robot) page(page int) *robot {
 	return r
 }
 
-// pick picks an entry of the menu that was opened last, by its title.
+// pick selects an entry in the open menu by title.
 func (r *robot) pick(title string) {
 	r.T.Helper()
 	o, ok := r.Last().(screen.Overlay)
@@ -246,7 +246,7 @@ func (r *robot) pick(title string) {
 	r.T.Fatalf("no %q in\n%s", title, frame)
 }
 
-// problems are the subjects of what is wrong with registries.
+// problems returns the subjects of the registry problems.
 func problems(w *world) (out []fleet.Target) {
 	for _, p := range impact.Registries(w.fleet, w.store.State(), w.now) {
 		out = append(out, p.Subject)

@@ -8,7 +8,7 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// A cursor key and the frame after it, with 200 nodes of 10 disks. Budget: 0.3 ms.
+// One cursor key plus a frame, with 200 nodes of 10 disks each. Budget: 0.3 ms.
 func BenchmarkKeyAndView(b *testing.B) {
 	for _, page := range []int{nodesPage, disksPage} {
 		for _, size := range sizes {
@@ -23,8 +23,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 	}
 }
 
-// A mark and the frame after it: the answer to what if is worked out beside the
-// screen and is not in it.
+// One mark plus a frame. The what-if runs in the background and is not included.
 func BenchmarkMarkAndView(b *testing.B) {
 	r := newRobot(b, calm(b, 200, 10), 80, 21).page(nodesPage)
 	r.Hold = true
@@ -35,7 +34,7 @@ func BenchmarkMarkAndView(b *testing.B) {
 	}
 }
 
-// A letter of a filter and the frame after it, over 2,000 disks.
+// One filter keystroke plus a frame, over 2,000 disks.
 func BenchmarkFilterKey(b *testing.B) {
 	r := newRobot(b, calm(b, 200, 10), 80, 21).page(disksPage).Press("/").Text("sw0")
 	for b.Loop() {
@@ -44,7 +43,7 @@ func BenchmarkFilterKey(b *testing.B) {
 	}
 }
 
-// A tick: the same 200 nodes of 10 disks joined anew, without the joining.
+// One tick with a new overview of the same 200 nodes, excluding the Join.
 func BenchmarkRefresh(b *testing.B) {
 	w := calm(b, 200, 10)
 	r := newRobot(b, w, 80, 21).page(nodesPage)
@@ -55,8 +54,8 @@ func BenchmarkRefresh(b *testing.B) {
 	}
 }
 
-// The answer to what if: the figures of all rings with the marked nodes off, and
-// what each further node would do.
+// The what-if computation: all rings' figures with the marked nodes down, and the effect of
+// each additional node.
 func BenchmarkAnswer(b *testing.B) {
 	small := calm(b, 120, 5)
 	big := calm(b, 120, 5)

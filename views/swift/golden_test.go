@@ -9,7 +9,7 @@ import (
 
 var sizes = []struct{ w, h int }{{80, 21}, {140, 37}}
 
-// places are what to look at, each from a fresh screen.
+// places are the states to capture, each starting from a fresh screen.
 var places = map[string]func(*robot){
 	"overview": func(r *robot) {},
 	"more":     func(r *robot) { r.Press("end") },
@@ -35,7 +35,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// Any size must do: the console decides what is too small.
+// Every size must work, since only the console decides what is too small.
 func TestFramesKeepTheirSize(t *testing.T) {
 	worlds := map[string]*world{"troubled": troubled(t), "nothing": {fleet: &fleet.Fleet{}}}
 	for what, w := range worlds {

@@ -12,8 +12,8 @@ import (
 	"ringside/keymap"
 )
 
-// The screen against the lab's cluster, which speaks recon and the API over HTTP:
-// what is broken there is seen.
+// The screen shows faults injected into the lab's cluster, which serves recon and the API
+// over HTTP.
 func TestAgainstTheLab(t *testing.T) {
 	l, err := lab.Start(lab.Options{Dir: t.TempDir(), Calm: true, PartPower: 9, Nodes: []string{"sw001", "sw002", "sw003", "sw004", "sw005", "sw006", "sw007", "sw008"}})
 	if err != nil {

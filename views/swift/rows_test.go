@@ -13,7 +13,7 @@ import (
 	"ringside/views/kit"
 )
 
-// What each node is said to be: in a word, by its sign, and why.
+// TestNodes checks each node's state, sign and reason.
 func TestNodes(t *testing.T) {
 	o := troubled(t).overview()
 	nodes := map[string]*node{}
@@ -61,7 +61,7 @@ func TestNodes(t *testing.T) {
 
 func TestDisks(t *testing.T) {
 	w := troubled(t)
-	w.rings.Rings = w.rings.Rings[:2:2] // of account and container rings only, with a drained disk
+	w.rings.Rings = w.rings.Rings[:2:2] // only account and container rings, with a drained disk
 	for i := range w.rings.Rings {
 		w.rings.Rings[i].Ring = drained(t, w.rings.Rings[i].Ring, "10.0.0.13", "d1")
 	}
@@ -111,7 +111,7 @@ func TestDisks(t *testing.T) {
 	}
 }
 
-// drained is a ring with the weight of a device taken away before the rebalance.
+// drained returns a ring with one device's weight set to zero but not rebalanced.
 func drained(t *testing.T, r *ring.Ring, ip, name string) *ring.Ring {
 	t.Helper()
 	spec := ring.Spec{PartPower: r.PartPower(), Version: r.Version()}
@@ -200,7 +200,7 @@ func usedOf(d *disk) float64 {
 	return part
 }
 
-// Writes never simply fail: the words are those of what was measured.
+// The legend never says that writes simply fail; it matches Swift's measured behaviour.
 func TestMeanings(t *testing.T) {
 	w := calm(t, 16, 4)
 	if got := meanings(w.overview()); got != nil {
@@ -220,7 +220,7 @@ func TestMeanings(t *testing.T) {
 	}
 }
 
-// A cluster of which no node answers is not down: it is our own network.
+// If no node answers, the screen blames our own network, not the cluster.
 func TestNobodyAnswers(t *testing.T) {
 	w := calm(t, 16, 4)
 	for name := range w.nodes {
@@ -281,7 +281,7 @@ func TestLocate(t *testing.T) {
 	if _, err := locate(&swift.Rings{Rings: w.rings.Rings, Conf: &bare}, "AUTH_a"); err == nil || !strings.Contains(err.Error(), "swift.conf") {
 		t.Errorf("without a hash suffix: %v", err)
 	}
-	// The primaries are those of the ring, with the state that they have.
+	// The primaries match the ring and show their current state.
 	o := w.overview()
 	for _, v := range o.Policies {
 		for part := range v.Ring.Partitions() {

@@ -15,8 +15,8 @@ import (
 	"ringside/views/screen"
 )
 
-// What is marked is taken down in the figures: with what is down already, and as
-// the backend works it out.
+// Marked items count as down, on top of what is already down, and the figures match the
+// backend's.
 func TestWhatIfFollowsTheMarks(t *testing.T) {
 	w := troubled(t)
 	r := newRobot(t, w, 80, 21).page(nodesPage)
@@ -36,8 +36,8 @@ func TestWhatIfFollowsTheMarks(t *testing.T) {
 	r.page(nodesPage).Press("home", "space").See("If sw001 (4 disks) goes down")
 }
 
-// The screen does not wait for an answer: what was known is shown until it is there,
-// one question is worked out at a time, and the last one is answered.
+// The screen never waits for a what-if. It shows the previous answer meanwhile, computes one
+// at a time, and ends on the latest question.
 func TestWhatIfIsWorkedOutBeside(t *testing.T) {
 	r := newRobot(t, troubled(t), 80, 21).page(nodesPage)
 	r.Press("space")
@@ -61,7 +61,7 @@ func TestWhatIfIsWorkedOutBeside(t *testing.T) {
 	if figuresOf(r.Frame()) == figuresOf(before) {
 		t.Error("the figures did not change")
 	}
-	// To unmark costs nothing: the answer without marks is known.
+	// Unmarking is free, because the answer with no marks is cached.
 	r.Hold = true
 	r.Press("esc")
 	if !r.screen.ask.current() || r.screen.ask.asked.asks() {
@@ -74,8 +74,8 @@ func figuresOf(frame string) string {
 	return panel
 }
 
-// A picture in which nothing that matters changed asks for no new answer; one in
-// which a node went down does.
+// A snapshot triggers a new what-if only if something relevant changed, such as a node going
+// down.
 func TestWhatIfAsksOnlyWhenItMust(t *testing.T) {
 	w := calm(t, 16, 4)
 	r := newRobot(t, w, 80, 21).page(nodesPage).Press("space")
@@ -91,8 +91,8 @@ func TestWhatIfAsksOnlyWhenItMust(t *testing.T) {
 	}
 }
 
-// In a calm cluster every single node is safe; the largest set is marked, and is
-// safe indeed.
+// In a healthy cluster every single node is safe, and so is the largest set that gets
+// marked.
 func TestSafe(t *testing.T) {
 	w := calm(t, 16, 4)
 	r := newRobot(t, w, 140, 37).page(nodesPage)
@@ -128,8 +128,7 @@ func TestSafe(t *testing.T) {
 	}
 }
 
-// With rings of replicas only, all nodes of a zone are safe together, and n walks
-// through those that are.
+// With only replicated rings, a whole zone is safe, and n steps through the safe nodes.
 func TestNextSafeWalks(t *testing.T) {
 	w := calm(t, 16, 4)
 	w.rings.Rings = w.rings.Rings[:3]
@@ -154,7 +153,7 @@ func TestNextSafeWalks(t *testing.T) {
 	}
 }
 
-// Acts are for hosts.
+// Actions apply to hosts.
 func TestActsAreOnHosts(t *testing.T) {
 	r := newRobot(t, troubled(t), 80, 21).page(nodesPage)
 	r.Press("X")
@@ -166,7 +165,7 @@ func TestActsAreOnHosts(t *testing.T) {
 	if m, ok := r.Last().(screen.Menu); !ok || len(m.Targets) != 2 || len(r.screen.Selection()) != 2 {
 		t.Errorf("a asks for %+v, the selection is %v", r.Last(), r.screen.Selection())
 	}
-	r.Press("end", "space", "X") // sw016 is no host of the fleet
+	r.Press("end", "space", "X") // sw016 is not a host in the fleet
 	if m, ok := r.Last().(screen.Toast); !ok || !m.Bad || !strings.Contains(m.Text, "10.0.0.16") || r.screen.Selection() != nil {
 		t.Errorf("a node without a host: %+v", r.Last())
 	}
@@ -180,7 +179,7 @@ func TestActsAreOnHosts(t *testing.T) {
 	}
 }
 
-// Every way in leads to its place, also before anything is known.
+// Show reaches every kind of subject, even before anything has been read.
 func TestShow(t *testing.T) {
 	r := newRobot(t, troubled(t), 80, 21)
 	r.screen.Show("node/objects/sw007")
@@ -198,7 +197,7 @@ func TestShow(t *testing.T) {
 
 	w := troubled(t)
 	known := w.store
-	w.store = calm(t, 4, 2).store // another picture at first
+	w.store = calm(t, 4, 2).store // start with a different snapshot
 	late := newRobot(t, w, 80, 21)
 	late.screen.Show("node/objects/sw011")
 	late.screen.Do(keymap.Open)
@@ -239,8 +238,7 @@ func TestBackLeavesStepByStep(t *testing.T) {
 	}
 }
 
-// The key asks for the policy and leads to a plan; what the newest run came to stays
-// on screen.
+// The key asks for a policy and opens a plan. The latest result stays on screen.
 func TestProbe(t *testing.T) {
 	w := troubled(t)
 	r := newRobot(t, w, 80, 21)
@@ -282,8 +280,8 @@ func TestProbe(t *testing.T) {
 	see("unfinished")
 }
 
-// Several clusters: one is looked at, the others are a key away, and marks and
-// lookups of one mean nothing in another.
+// One cluster is shown at a time, a key switches between them, and marks and lookups do not
+// carry over.
 func TestClusters(t *testing.T) {
 	w := troubled(t)
 	second := w.fleet.Clusters[0]
@@ -299,7 +297,7 @@ func TestClusters(t *testing.T) {
 	newRobot(t, calm(t, 4, 2), 80, 21).Press("C")
 }
 
-// Nothing is claimed before it is known.
+// The screen claims nothing before it has data.
 func TestBeforeAnythingIsRead(t *testing.T) {
 	w := calm(t, 4, 2)
 	empty := &world{fleet: w.fleet, store: w.store, now: noon}
@@ -312,7 +310,7 @@ func TestBeforeAnythingIsRead(t *testing.T) {
 	newRobot(t, w, 80, 21).See("unexpected end", "the nodes are unknown until ring files are read")
 	none := newRobot(t, &world{fleet: &fleet.Fleet{}, store: w.store, now: noon}, 80, 21)
 	none.See("no Swift cluster found")
-	for range pages { // no key falls over nothing
+	for range pages { // no key may panic without data
 		none.Press("tab")
 		for _, k := range []string{"L", "H", "C", "c", "w", "down", "end"} {
 			none.Press(k)

@@ -18,7 +18,7 @@ import (
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
-// world is a cluster made by hand: real rings, and what its nodes said.
+// world is a hand-built cluster: real rings and canned node reports.
 type world struct {
 	t     testing.TB
 	fleet *fleet.Fleet
@@ -44,8 +44,7 @@ ec_num_parity_fragments = 2
 
 const sum, oldSum, otherSum = "8b5379e0aa", "6f28d9fbaa", "c07c2af4aa"
 
-// calm is a cluster in which all is well: so many nodes sw001, sw002… with so many
-// disks of 8 TiB, in four zones.
+// calm returns a healthy cluster in four zones, with nodes sw001, sw002… and 8 TiB disks.
 func calm(t testing.TB, nodes, disks int) *world {
 	w := &world{t: t, store: watch.NewStore(), nodes: map[string]*swift.Node{}, now: noon, fleet: &fleet.Fleet{}}
 	w.fleet.Clusters = []fleet.Cluster{{Name: "objects", Site: "tokyo", Environment: "production", Proxies: []string{"http://proxy:8080"}}}
@@ -107,7 +106,7 @@ func sums(object string) map[string]string {
 
 const diskSize = 8 << 40
 
-// node makes a node on which all is well.
+// node adds a healthy node.
 func (w *world) node(i, disks int) {
 	n := &swift.Node{Cluster: "objects", Node: address(i), Version: seen("2.33.0"), Clock: seen(swift.Clock{Skew: time.Duration(i%3) * time.Millisecond, Round: 2 * time.Millisecond}),
 		Unmounted: seen([]swift.Mount{}), Quarantined: seen(swift.Quarantine{Since: noon.Add(-time.Hour)}), Async: seen(swift.Async{Pending: int64(i % 4), Counted: noon.Add(-2 * time.Minute)}),
@@ -133,7 +132,7 @@ func (w *world) put(source string, facts any, err error) {
 	w.store.Put(fleet.Reading{Source: source, At: w.now.Add(-3 * time.Second), Facts: facts, Err: err})
 }
 
-// change puts a node's facts anew.
+// change updates a node's facts.
 func (w *world) change(name string, f func(*swift.Node)) {
 	n := *w.nodes[name]
 	f(&n)
@@ -146,7 +145,7 @@ func (w *world) silence(name string) {
 	w.put(swift.NodeSource("objects", w.nodes[name].Node), nil, &fleet.Error{Where: "cluster objects: node " + name, Op: "GET recon/time", Trouble: swift.Silent, Why: "no answer in 2s"})
 }
 
-// troubled has a case of every trouble.
+// troubled returns a cluster with one of every problem.
 func troubled(t testing.TB) *world {
 	w := calm(t, 16, 4)
 	w.silence("sw003")
@@ -175,7 +174,7 @@ func troubled(t testing.TB) *world {
 		n.RingMD5 = seen(map[string]string{"account": sum, "container": sum, "object": sum})
 		n.Async = swift.Seen[swift.Async]{Null: true, At: noon}
 	})
-	w.fleet.Hosts = w.fleet.Hosts[:15] // sw016 is no host of the fleet
+	w.fleet.Hosts = w.fleet.Hosts[:15] // sw016 is not a host in the fleet
 	return w
 }
 
@@ -189,7 +188,7 @@ func (w *world) snapshot() screen.Snapshot {
 
 func (w *world) overview() *swift.Overview { return w.snapshot().Clusters[0] }
 
-// robot drives a screen as the console does, commands included.
+// robot drives a screen as the console does, including running commands.
 type robot struct {
 	screentest.Robot[*robot]
 	world  *world
@@ -203,7 +202,7 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	return r
 }
 
-// page goes to a page.
+// page switches to a page.
 func (r *robot) page(page int) *robot {
 	for r.screen.tab != page {
 		r.Press("tab")

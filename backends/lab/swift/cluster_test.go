@@ -44,8 +44,7 @@ func ask(t testing.TB, c *Cluster, node, path string) (int, []byte) {
 	return res.StatusCode, b
 }
 
-// The answers have the shapes of those that were recorded from Swift: the same keys,
-// the same types.
+// Responses have the same keys and types as those recorded from Swift.
 func TestAnswersLikeSwift(t *testing.T) {
 	c := start(t, few())
 	recorded := map[string]map[string]json.RawMessage{}
@@ -75,8 +74,8 @@ func TestAnswersLikeSwift(t *testing.T) {
 			}
 		}
 	}
-	// What the recorded nodes had not done yet is null there, and bare paths are not
-	// asked for.
+	// The recordings have null for daemons that had not run yet, and bare paths are never
+	// requested.
 	compare("a", "healthy", "replication", "auditor/account", "auditor/container", "expirer/object", "driveaudit", "mem", "sharding")
 	c.Unmount("b", "d2")
 	compare("b", "faults/unmounted")
@@ -86,7 +85,7 @@ func TestAnswersLikeSwift(t *testing.T) {
 	}
 }
 
-// shape is a JSON value with its keys and without what differs from node to node.
+// shape reduces a JSON value to its keys and types.
 func shape(b []byte) string {
 	var v any
 	if err := json.Unmarshal(b, &v); err != nil {
@@ -125,8 +124,8 @@ func shape(b []byte) string {
 	return walk(v)
 }
 
-// A node that is stopped refuses and comes back at its address; one that hangs, or
-// whose host has no power, says nothing.
+// A stopped node refuses connections and restarts at the same address. A hung or powered-off
+// node never responds.
 func TestStopAndHang(t *testing.T) {
 	var mu sync.Mutex
 	off := ""
@@ -172,7 +171,7 @@ func TestStopAndHang(t *testing.T) {
 	}
 }
 
-// The demo's disk fails, is replaced, fills up again, and is as before.
+// The demo's disk fails, is replaced, and refills to its previous level.
 func TestFate(t *testing.T) {
 	now := time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 	c := start(t, Options{Speed: 1, PartPower: 8, Now: func() time.Time { return now }})
@@ -199,7 +198,7 @@ func TestFate(t *testing.T) {
 	}
 }
 
-// Faults break and mend again.
+// Faults can be switched on and off again.
 func TestPresenterFaults(t *testing.T) {
 	c := start(t, few())
 	picture := func() string {
@@ -238,7 +237,7 @@ func TestPresenterFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 		after := picture()
-		if f.ID == "swift/clock" { // the clock of a real machine is never quite right again
+		if f.ID == "swift/clock" { // the original skew was not exactly zero
 			continue
 		}
 		if after != before {
@@ -247,7 +246,7 @@ func TestPresenterFaults(t *testing.T) {
 	}
 }
 
-// Nothing stays: no file, no port.
+// Close leaves no files or ports behind.
 func TestClose(t *testing.T) {
 	c, err := Start(few())
 	if err != nil {

@@ -28,14 +28,14 @@ func read(t testing.TB, r *Ring, write func(*Ring, *bytes.Buffer) error) *ring.R
 func v1(r *Ring, b *bytes.Buffer) error { return r.WriteV1(b) }
 func v2(r *Ring, b *bytes.Buffer) error { return r.WriteV2(b) }
 
-// TestRings reads made-up rings with the ring reader, which is tested against
-// Swift's own: they are balanced and dispersed as good rings are.
+// TestRings checks that generated rings are well balanced and dispersed. It uses package
+// ring, which is tested against Swift.
 func TestRings(t *testing.T) {
 	for _, c := range []struct {
 		servers, disks, zones, power int
 		replicas, balance            float64
 	}{
-		{120, 5, 4, 12, 3, 3}, // 20.48 replicas a device
+		{120, 5, 4, 12, 3, 3}, // 20.48 replicas per device
 		{60, 5, 4, 10, 14, 2},
 		{39, 4, 3, 10, 6, 2},
 		{12, 2, 3, 10, 2.5, 1},
@@ -78,8 +78,8 @@ func same(a, b *ring.Ring) bool {
 	return a.Partitions() == b.Partitions() && a.Rows() == b.Rows() && a.Version() == b.Version()
 }
 
-// TestChange drains a server, removes a disk and adds a server: the new ring is as
-// good as the old one, and only partitions that must move more than one replica.
+// TestChange drains a server, removes a disk and adds a server. The new ring must be as good
+// as the old, and move more than one replica of a partition only if it has to.
 func TestChange(t *testing.T) {
 	made, err := MakeRing(RingSpec{Devices: servers(24, 4, 4), Replicas: 3, PartPower: 12, Version: 7, Seed: 1})
 	if err != nil {

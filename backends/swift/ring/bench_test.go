@@ -9,8 +9,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// file makes the ring file of the benchmarks: 120 servers of 5 disks in 4 zones,
-// 3 replicas.
+// file builds the ring file for the benchmarks: 120 servers with 5 disks each, 4 zones, 3
+// replicas.
 func file(tb testing.TB, power int) []byte {
 	tb.Helper()
 	made, err := lab.MakeRing(lab.RingSpec{
@@ -36,7 +36,7 @@ func load(tb testing.TB, data []byte) *ring.Ring {
 	return r
 }
 
-// zoneOff is the set of all devices of a zone.
+// zoneOff returns the set of all devices in a zone.
 func zoneOff(r *ring.Ring, zone int) ring.Off {
 	off := r.NewOff()
 	for _, d := range r.Devices() {

@@ -12,7 +12,7 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// pickle writes the subset of the protocol that a builder is made of.
+// pickle encodes v using the subset of the protocol that builders use.
 func pickle(v any) []byte { return append(append([]byte{0x80, 2}, pickleValue(v)...), '.') }
 
 type array []int
@@ -59,10 +59,11 @@ func pickleValue(v any) (b []byte) {
 	panic("no such value in a builder")
 }
 
-// raw is a piece of a pickle as it is.
+// raw is a pickle fragment that is written verbatim.
 type raw string
 
-// builder is one of 4 partitions with 2 replicas on devices 0 and 2, with changes.
+// builder returns a builder with 4 partitions and 2 replicas on devices 0 and 2, with
+// changes applied.
 func builder(changes object) object {
 	dev := func(id int) object { return with(device(id), "parts", 4) }
 	b := object{
@@ -134,13 +135,13 @@ func TestBadBuilders(t *testing.T) {
 	}
 }
 
-// TestPickleBounds: many small things that refer to each other cost little.
+// TestPickleBounds checks that many small cross-referencing objects cannot exhaust memory.
 func TestPickleBounds(t *testing.T) {
 	for name, c := range map[string]struct{ piece, says string }{
 		"values":  {"N", "values on the stack"},
 		"marks":   {"(", "marks"},
-		"objects": {"]q\x00a", "objects"},           // a list that is appended to the one below it
-		"memo":    {"r\x00\x00\x00\x00", "objects"}, // remembered again and again
+		"objects": {"]q\x00a", "objects"},           // a list appended to the one below it
+		"memo":    {"r\x00\x00\x00\x00", "objects"}, // memoized repeatedly
 	} {
 		data := append([]byte("\x80\x02]]"), strings.Repeat(c.piece, 3<<20)...)
 		if _, err := ring.ParseBuilder(name, data); err == nil || !strings.Contains(err.Error(), c.says) {
@@ -149,7 +150,8 @@ func TestPickleBounds(t *testing.T) {
 	}
 }
 
-// TestCutBuilder cuts and bends a builder at every byte: never a panic.
+// TestCutBuilder truncates and corrupts a builder at every byte and checks that nothing
+// panics.
 func TestCutBuilder(t *testing.T) {
 	data, err := os.ReadFile("testdata/later.builder")
 	if err != nil {

@@ -50,7 +50,7 @@ func TestConf(t *testing.T) {
 	if deep.Name != "deep" || fmt.Sprint(deep.Aliases) != "[cold archive]" || deep.Quorum.String() != "ec 10+4" || !deep.Deprecated || deep.Default || deep.RingName() != "object-1" || deep.ErasureOf != "liberasurecode_rs_vand" {
 		t.Errorf("%+v", deep)
 	}
-	// md5("pre-x/a/c/o" + "\"5%") by md5sum.
+	// The expected value is md5sum of "pre-x/a/c/o" + "\"5%".
 	sum, err := c.Hash.Sum("a", "c", "o")
 	if want := "3f61890ac3d36bdf7f6064e7766f9ae9"; err != nil || hex.EncodeToString(sum[:]) != want {
 		t.Errorf("%x, not %s (%v)", sum, want, err)
@@ -157,7 +157,7 @@ func TestLoadDir(t *testing.T) {
 	if got := strings.Join(d.Notices, "\n"); !strings.Contains(got, "object-3.ring.gz: no matching storage policy") || !strings.Contains(got, "policy later has no ring") {
 		t.Error(got)
 	}
-	// What cannot be read is an error; what can is there all the same.
+	// An unreadable ring is an error, but the readable ones are still returned.
 	put("container.ring.gz", []byte("broken"))
 	put("other.conf", []byte(strings.Replace(conf, "parity_fragments = 1", "parity_fragments = 2", 1)))
 	d, err = ring.LoadDir(dir, filepath.Join(dir, "other.conf"))

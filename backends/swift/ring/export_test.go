@@ -1,10 +1,10 @@
 package ring
 
-// Ring is the ring that the builder would write; nil when it was never rebalanced.
+// Ring returns the ring the builder would write, or nil if it was never rebalanced.
 func (b *Builder) Ring() *Ring { return b.ring }
 
-// Missing counts the partitions by how many of their primaries are off: element 2
-// is what swift-dispersion-report calls missing_2.
+// Missing counts partitions by how many primaries are down. Element 2 is what
+// swift-dispersion-report calls missing_2.
 func (r *Ring) Missing(off Off) []int {
 	out := make([]int, r.Rows()+1)
 	for p := range r.Partitions() {

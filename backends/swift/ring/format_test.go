@@ -18,7 +18,7 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// TestLater reads one ring in all files that a later version of Swift writes.
+// TestLater reads one ring in every format that a newer Swift writes.
 func TestLater(t *testing.T) {
 	rows := [][]int{{2, 3, 3, 4, 0, 1, 1, 0, 3, 1, 1, 4, 2, 0, 4, 1}, {4, 2, 2, 3, 1, 2, 0, 2, 1, 3, 4, 3, 1, 2, 2, 3}, {3, 4, 1, 2, 4, 3, 4, 4}}
 	check := func(name string, r *ring.Ring) {
@@ -61,7 +61,7 @@ func TestLater(t *testing.T) {
 	check("builder", b.Ring())
 }
 
-// pack makes a format 1 file of a header and what follows it.
+// pack builds a format 1 file from a header and rows.
 func pack(header any, rows ...[]uint16) []byte {
 	text, isText := header.(string)
 	if !isText {
@@ -92,8 +92,8 @@ func device(id int) object {
 	return object{"id": id, "region": 1, "zone": 1, "ip": "10.0.0.1", "port": 6200, "device": fmt.Sprint("d", id), "weight": 1.0}
 }
 
-// header is that of 4 partitions and 3 devices, of which device 1 was removed, with
-// changes.
+// header returns a header for 4 partitions and 3 devices, with device 1 removed and changes
+// applied.
 func header(changes object) object {
 	h := object{"byteorder": "little", "devs": []any{device(0), nil, device(2)}, "part_shift": 30, "replica_count": 2, "version": 3}
 	for k, v := range changes {
@@ -111,7 +111,7 @@ func with(d object, key string, value any) object {
 	return d
 }
 
-// TestBadFiles: what is wrong is told with its place, whatever is wrong.
+// TestBadFiles checks that each kind of corruption is reported with its location.
 func TestBadFiles(t *testing.T) {
 	row := []uint16{0, 2, 0, 2}
 	other := []uint16{2, 0, 2, 0}
@@ -185,7 +185,7 @@ func unzip(data []byte) []byte {
 	return b.Bytes()
 }
 
-// TestGoodFiles: what old and other writers do differently.
+// TestGoodFiles covers the variations of older and third-party writers.
 func TestGoodFiles(t *testing.T) {
 	row, other := []uint16{0, 2, 0, 2}, []uint16{2, 0, 2, 0}
 	swapped := []uint16{0, 2 << 8, 0, 2 << 8}
@@ -211,8 +211,8 @@ func TestGoodFiles(t *testing.T) {
 	}
 }
 
-// TestCut cuts and flips files of both formats at every byte: never a ring of
-// other contents, never a panic.
+// TestCut truncates and corrupts files of both formats at every byte. None may panic or
+// parse as a different ring.
 func TestCut(t *testing.T) {
 	made, err := lab.MakeRing(lab.RingSpec{Devices: lab.Servers(6, 1, 3, func(s int) (string, int) { return fmt.Sprintf("10.0.0.%d", s+1), 6200 }), Replicas: 2.5, PartPower: 5, Version: 3, Seed: 1})
 	if err != nil {
@@ -251,7 +251,7 @@ func alike(a, b *ring.Ring) bool {
 	return true
 }
 
-// TestBadV2 changes single things in the parts of a format 2 file.
+// TestBadV2 corrupts individual parts of a format 2 file.
 func TestBadV2(t *testing.T) {
 	data, err := os.ReadFile("testdata/later.v2.ring.gz")
 	if err != nil {
@@ -272,7 +272,7 @@ func TestBadV2(t *testing.T) {
 	}
 }
 
-// TestReadFile refuses what is no file of a ring before reading it.
+// TestReadFile checks that unsuitable files are rejected before being read.
 func TestReadFile(t *testing.T) {
 	dir := t.TempDir()
 	if _, err := ring.Load(dir); err == nil || !strings.Contains(err.Error(), "not a regular file") {
@@ -296,7 +296,7 @@ func TestReadFile(t *testing.T) {
 	}
 }
 
-// TestLies: a file that claims to be large costs what there is of it and no more.
+// TestLies checks that memory use depends on a file's actual size, not its claimed size.
 func TestLies(t *testing.T) {
 	const most = 16 << 20
 	for name, data := range map[string][]byte{

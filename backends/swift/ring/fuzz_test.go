@@ -12,8 +12,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// seed gives the files of small rings to a fuzz target, unpacked as well, because
-// nobody finds a changed byte behind a checksum.
+// seed adds small ring files to a fuzz target, decompressed as well, because a fuzzer cannot
+// get mutations past a checksum.
 func seed(f *testing.F, add func(data []byte)) {
 	for _, replicas := range []float64{2, 2.5, 6} {
 		m, err := lab.MakeRing(lab.RingSpec{Devices: lab.Servers(7, 1, 3, func(s int) (string, int) { return fmt.Sprintf("10.0.0.%d", s+1), 6200 }), Replicas: replicas, PartPower: 3, Version: 3, Seed: 1})
@@ -36,10 +36,10 @@ func seed(f *testing.F, add func(data []byte)) {
 	}
 }
 
-// use asks a ring everything: none of it may panic, whatever the ring is.
+// use calls every method of a ring. None may panic.
 func use(t *testing.T, r *ring.Ring) {
 	if r.Partitions() > 1<<12 || r.Rows() > 32 {
-		return // it is right, and would only take long
+		return // valid, but too slow to fuzz
 	}
 	ec, _ := ring.ErasureCoded(2, 1, 2)
 	for _, q := range []ring.Quorum{{}, ec} {
@@ -86,7 +86,7 @@ func use(t *testing.T, r *ring.Ring) {
 	}
 }
 
-// FuzzRing reads files as they are.
+// FuzzRing fuzzes raw files.
 func FuzzRing(f *testing.F) {
 	seed(f, func(data []byte) { f.Add(data) })
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -96,7 +96,7 @@ func FuzzRing(f *testing.F) {
 	})
 }
 
-// FuzzUnpacked reads format 1 behind the packing.
+// FuzzUnpacked fuzzes the decompressed contents of format 1.
 func FuzzUnpacked(f *testing.F) {
 	seed(f, func(data []byte) { f.Add(unzip(data)) })
 	f.Fuzz(func(t *testing.T, plain []byte) {

@@ -16,9 +16,8 @@ import (
 	lab "ringside/backends/lab/swift"
 )
 
-// BenchmarkAgainstPython times Swift's own code and ours on the same ring files,
-// one after the other, and holds us to what was promised. All times are of CPU, so
-// that a busy machine does not decide:
+// BenchmarkAgainstPython times Swift's code and ours on the same ring files and enforces the
+// promised speedups. It uses CPU time, so machine load does not matter:
 //
 //	go test ./backends/swift/ring -run xxx -bench AgainstPython -benchtime 1x
 func BenchmarkAgainstPython(b *testing.B) {
@@ -86,7 +85,7 @@ func againstPython(b *testing.B, power int) {
 	for _, x := range []struct {
 		name         string
 		ours, python float64
-		least        float64 // times as fast
+		least        float64 // minimum speedup
 	}{
 		{"load", ours.Load, python.Load, 1}, {"counts", ours.Counts, python.Counts, 1},
 		{"what-if", ours.WhatIf, python.WhatIf, 50}, {"dispersion", ours.Dispersion, python.Dispersion, 100},
@@ -103,7 +102,7 @@ func againstPython(b *testing.B, power int) {
 	b.ReportMetric(float64(ours.PeakKB), "peak-kB")
 }
 
-// best is the least CPU time of several runs, in milliseconds.
+// best returns the lowest CPU time of several runs, in milliseconds.
 func best(times int, f func()) float64 {
 	least := time.Hour
 	for range times {
@@ -114,7 +113,7 @@ func best(times int, f func()) float64 {
 	return float64(least) / float64(time.Millisecond)
 }
 
-// cpu is the CPU time that this process has had.
+// cpu returns the CPU time this process has used.
 func cpu() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -123,7 +122,7 @@ func cpu() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// ownPeak is the peak memory of a process that loads the ring and nothing else.
+// ownPeak returns the peak memory of a process that only loads the ring.
 func ownPeak(b *testing.B, path string) int {
 	c := exec.Command(os.Args[0])
 	c.Env = append(os.Environ(), peakOf+"="+path)

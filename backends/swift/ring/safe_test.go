@@ -10,7 +10,7 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// made makes a ring of servers with so many disks each, dealt to the zones.
+// made builds a ring of identical servers spread across zones.
 func made(tb testing.TB, servers, disks, zones, power int, replicas float64, seed uint64) *ring.Ring {
 	tb.Helper()
 	m, err := lab.MakeRing(lab.RingSpec{
@@ -23,7 +23,7 @@ func made(tb testing.TB, servers, disks, zones, power int, replicas float64, see
 	return rebuilt(tb, m)
 }
 
-// rebuilt makes our ring of the lab's.
+// rebuilt converts a lab ring to a ring.Ring.
 func rebuilt(tb testing.TB, m *lab.Ring) *ring.Ring {
 	tb.Helper()
 	s := ring.Spec{PartPower: m.PartPower, Version: m.Version, Rows: m.Rows}
@@ -50,7 +50,7 @@ func erasure(tb testing.TB, data, parity, copies int) ring.Quorum {
 	return q
 }
 
-// offWith is what is off with some machines on top.
+// offWith returns the layer's down devices plus those of the named hosts.
 func offWith(l ring.Layer, names []string) ring.Off {
 	off := l.Ring.NewOff()
 	off.Merge(l.Off)
@@ -64,8 +64,8 @@ func offWith(l ring.Layer, names []string) ring.Off {
 	return off
 }
 
-// harm reports whether machines make a partition newly go below quorum, or one
-// that is below it unreadable, looking at every partition.
+// harm reports, by brute force, whether losing the hosts would put another partition below
+// quorum or make one already below it unreadable.
 func harm(layers []ring.Layer, names []string) bool {
 	for _, l := range layers {
 		before, after := l.Off, offWith(l, names)
@@ -79,8 +79,8 @@ func harm(layers []ring.Layer, names []string) bool {
 	return false
 }
 
-// TestSafeHosts compares with all sets of machines, on rings small enough to try
-// them all, with several rings at once and with devices off already.
+// TestSafeHosts compares SafeHosts with an exhaustive search on small rings, including
+// several rings at once and devices already down.
 func TestSafeHosts(t *testing.T) {
 	codes := []struct {
 		replicas float64
@@ -130,7 +130,7 @@ func TestSafeHosts(t *testing.T) {
 	}
 }
 
-// anyOn reports whether every machine has a device that is on.
+// anyOn reports whether every named host has a device that is up.
 func anyOn(layers []ring.Layer, names []string) bool {
 	for _, name := range names {
 		on := false
@@ -146,8 +146,8 @@ func anyOn(layers []ring.Layer, names []string) bool {
 	return true
 }
 
-// TestSafeHostsAtScale: a whole zone of a well dispersed ring may go off, and that
-// no more can is proven. With an erasure code it is not proven, but safe.
+// TestSafeHostsAtScale checks that a whole zone of a well-dispersed ring is safe and proven
+// maximal. With erasure coding the result is safe but not proven.
 func TestSafeHostsAtScale(t *testing.T) {
 	replicated := ring.Layer{Ring: made(t, 120, 5, 4, 14, 3, 1)}
 	if got := ring.SafeHosts([]ring.Layer{replicated}, ring.ByIP); len(got.Hosts) != 30 || !got.Largest() || harm([]ring.Layer{replicated}, got.Hosts) {
@@ -159,7 +159,7 @@ func TestSafeHostsAtScale(t *testing.T) {
 	}
 }
 
-// TestNext compares with WhatIf for each machine in turn.
+// TestNext compares Next with WhatIf for each host in turn.
 func TestNext(t *testing.T) {
 	for i, c := range []struct {
 		replicas float64

@@ -8,7 +8,7 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// small is a ring of 4 partitions and 2 replicas on 2 servers with 2 disks each.
+// small returns a ring with 4 partitions and 2 replicas on 2 servers with 2 disks each.
 func small(t *testing.T, changes ...func(*ring.Spec)) *ring.Ring {
 	t.Helper()
 	s := ring.Spec{PartPower: 2, Version: 4, Rows: [][]uint16{{0, 1, 0, 1}, {2, 3, 3, 2}}}
@@ -118,7 +118,8 @@ func TestQuorum(t *testing.T) {
 	}
 }
 
-// TestDoubled: a device that has a partition twice is one primary, as for Swift.
+// TestDoubled checks that a device with a partition twice counts as one primary, as in
+// Swift.
 func TestDoubled(t *testing.T) {
 	r := small(t, func(s *ring.Spec) { s.Rows = [][]uint16{{0, 1, 0, 1}, {0, 3, 3, 2}, {2, 2, 2, 3}} })
 	off := r.NewOff()
@@ -137,7 +138,7 @@ func TestDoubled(t *testing.T) {
 	}
 }
 
-// TestWhatIfAllocatesNothing: it is asked with every key press.
+// WhatIf must not allocate, because it runs on every key press.
 func TestWhatIfAllocatesNothing(t *testing.T) {
 	r := made(t, 12, 2, 3, 10, 3, 1)
 	off := zoneOff(r, 1)
@@ -180,7 +181,7 @@ func TestWorst(t *testing.T) {
 			}
 		}
 	}
-	for _, h := range r.Hosts()[8:10] { // of zone 3
+	for _, h := range r.Hosts()[8:10] { // zone 3
 		for _, id := range h.Devices {
 			off.Add(id)
 		}
@@ -205,13 +206,13 @@ func TestCapacity(t *testing.T) {
 	const size = 1000
 	used := map[int]int64{0: 500, 1: 400, 2: 400, 3: 300}
 	disk := func(d *ring.Device) (ring.Disk, bool) { return ring.Disk{Size: size, Used: used[d.ID]}, true }
-	// Each disk has 2 of 8 replicas: half a byte for a byte of data kept twice.
+	// Each disk has 2 of 8 replicas, so it stores half a byte per byte of data.
 	c := r.Capacity(ring.Quorum{}, 0.9, disk)
 	want := ring.Capacity{Raw: 4 * size, Used: 1600, Known: 4, Usable: 1800, Free: 800, First: r.Device(0), Balanced: 1800, PerHost: 900}
 	if c != want {
 		t.Errorf("%+v, not %+v", c, want)
 	}
-	// A small disk with the same share limits all.
+	// A small disk with an equal share limits the whole ring.
 	c = r.Capacity(ring.Quorum{}, 1, func(d *ring.Device) (ring.Disk, bool) {
 		if d.ID == 3 {
 			return ring.Disk{Size: 100}, true
@@ -221,14 +222,15 @@ func TestCapacity(t *testing.T) {
 	if c.Usable != 200 || c.Free != 200 || c.First != r.Device(3) || c.Known != 3 || c.Unknown != 1 {
 		t.Errorf("%+v", c)
 	}
-	// An erasure code 1+1 has the overhead of two replicas; nothing known is 0.
+	// A 1+1 erasure code has the overhead of two replicas. With no known disks, the result
+	// is 0.
 	if e := r.Capacity(erasure(t, 1, 1, 1), 0.9, disk); e.Usable != 1800 {
 		t.Errorf("%+v", e)
 	}
 	if n := r.Capacity(ring.Quorum{}, 1, func(*ring.Device) (ring.Disk, bool) { return ring.Disk{}, false }); n != (ring.Capacity{Unknown: 4}) {
 		t.Errorf("%+v", n)
 	}
-	// A full disk leaves nothing.
+	// One full disk means no free space.
 	used[2] = size
 	if c := r.Capacity(ring.Quorum{}, 0.9, disk); c.Free != 0 || c.First != r.Device(2) {
 		t.Errorf("%+v", c)
@@ -255,7 +257,7 @@ func TestCompare(t *testing.T) {
 	if d := compare(turned, erasure(t, 1, 1, 1)); d.Moved != 8 || d.SeveralMoving() != 4 || d.BelowQuorum != 4 {
 		t.Errorf("fragments changed places: %+v", d)
 	}
-	// The partition power went up: every partition is two now, on the same devices.
+	// After a partition power increase, each partition becomes two on the same devices.
 	double := small(t, func(s *ring.Spec) {
 		s.PartPower = 3
 		for i, row := range s.Rows {
@@ -272,7 +274,7 @@ func TestCompare(t *testing.T) {
 	if _, err := ring.Compare(double, old, ring.Quorum{}); err == nil || !strings.Contains(err.Error(), "order of the arguments") {
 		t.Error(err)
 	}
-	// A disk that comes back under another id has not moved; a new address is told.
+	// A disk re-added under a different ID has not moved. A new address is reported.
 	other := small(t, func(s *ring.Spec) {
 		back := *s.Devices[3]
 		back.ID = 4
@@ -285,7 +287,7 @@ func TestCompare(t *testing.T) {
 	if d.Moved != 0 || d.Devices[0].Change != ring.Readdressed || d.Devices[3].Change != ring.Kept || d.Devices[3].New.ID != 4 {
 		t.Errorf("%+v", d)
 	}
-	// Drained and replaced: what goes out comes in.
+	// When a disk is drained and replaced, replicas out equal replicas in.
 	moved := small(t, func(s *ring.Spec) {
 		s.Devices[1].Weight = 0
 		s.Devices = append(s.Devices, &ring.Device{ID: 4, Region: 1, Zone: 3, IP: "10.0.0.3", Port: 6200, Name: "d0", Weight: 100})
@@ -309,7 +311,7 @@ func TestCompare(t *testing.T) {
 	}
 }
 
-// TestBalanceOfNothing: rings in which nothing has a weight.
+// TestBalanceOfNothing covers rings in which every weight is zero.
 func TestBalanceOfNothing(t *testing.T) {
 	r := small(t, func(s *ring.Spec) {
 		for _, d := range s.Devices {

@@ -16,11 +16,10 @@ import (
 	"time"
 )
 
-// python is the interpreter that sees Debian's Swift.
+// python is the interpreter that can import Debian's Swift.
 const python = "/usr/bin/python3"
 
-// needSwift skips a test where Swift's own code is missing, and fails it where it
-// must not be.
+// needSwift skips a test if Swift is not installed, or fails it if Swift is required.
 func needSwift(tb testing.TB) {
 	tb.Helper()
 	if err := swiftThere(); err != nil {
@@ -54,7 +53,7 @@ func ask[T any](tb testing.TB, args ...string) (answer T) {
 	return all.Answer
 }
 
-// theirs is what Swift makes of one ring.
+// theirs is Swift's analysis of one ring.
 type theirs struct {
 	File, MD5  string
 	Partitions int
@@ -109,8 +108,8 @@ type pair struct {
 	}
 }
 
-// peakOf makes the test's program load a ring and print its peak memory, which a
-// process that did other things before cannot tell.
+// peakOf makes the test binary load a ring and print its peak memory, which requires a fresh
+// process.
 const peakOf = "RINGSIDE_PEAK_OF"
 
 func printPeak(path string) int {
@@ -168,9 +167,8 @@ func (x theirs) quorum(t *testing.T) Quorum {
 	return q
 }
 
-// TestAsSwift compares everything that a ring alone tells with Swift's own code,
-// on random rings with regions, zones, weights of 0, removed devices, fractional
-// replica counts and erasure codes.
+// TestAsSwift compares all our ring computations with Swift's, on random rings with regions,
+// zones, zero weights, removed devices, fractional replica counts and erasure codes.
 func TestAsSwift(t *testing.T) {
 	dir, pairs := randomRings(t)
 	hash := NewHash([]byte("pre\xff"), []byte(`suf"x`))
@@ -225,7 +223,7 @@ func (x theirs) compare(t *testing.T, r *Ring, hash Hash) (kind string) {
 	case x.Replicas != math.Trunc(x.Replicas):
 		kind = "fractional"
 	}
-	// Where Swift is wrong: see Dispersion.
+	// Swift is wrong for fractional replica counts; see Dispersion.
 	if kind != "fractional" && !near(r.Dispersion(), x.SwiftDispersion) {
 		t.Errorf("dispersion %f, swift-ring-builder says %f", r.Dispersion(), x.SwiftDispersion)
 	}
@@ -313,7 +311,7 @@ func TestBuilderAsSwift(t *testing.T) {
 	}
 }
 
-// TestCompareAsSwift counts what each change of the random rings moved.
+// TestCompareAsSwift checks what each change to the random rings moved.
 func TestCompareAsSwift(t *testing.T) {
 	dir, pairs := randomRings(t)
 	for _, p := range pairs {
