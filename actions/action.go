@@ -11,32 +11,31 @@ import (
 	"ringside/backends/watch"
 )
 
-// Action is something an operator can start. One declaration gives the menu and
-// palette entry, the help line, the command-line command and the docs line.
+// Action is an operation that an operator can start. One declaration provides the menu and
+// palette entry, the help line, the CLI command and the documentation.
 type Action struct {
 	ID     string // "container.stop"; also the Kind of its plans
-	Verb   string // "stop": the command's name and the menu's word
+	Verb   string // "stop": the command name and menu label
 	Title  string // "Stop containers"
 	Help   string // one sentence for help and docs
-	Takes  string // kind of target: fleet.KindContainer
-	Many   bool   // takes several targets at once
-	Urgent bool   // its plans run although the ledger is broken
+	Takes  string // target kind, such as fleet.KindContainer
+	Many   bool   // accepts multiple targets
+	Urgent bool   // its plans run even if the ledger is broken
 	Args   []Arg
 
-	// Why says why the action makes no sense for the targets just now, judged
-	// from the state alone; "" means that it can be tried.
+	// Why returns the reason the action does not currently apply to the targets, or "" if it
+	// does. It uses only cached state.
 	Why func(env *Env, targets []fleet.Target) string
-	// Build makes the plan's Title, Params and Steps, looking at the world.
+	// Build reads the current state and fills in the plan's Title, Params and Steps.
 	Build func(ctx context.Context, env *Env, targets []fleet.Target, args Args) (*Plan, error)
-	// Rebuild makes the same plan again from Params, to resume or roll back.
+	// Rebuild recreates the plan from Params, for a resume or rollback.
 	Rebuild func(ctx context.Context, env *Env, params json.RawMessage) (*Plan, error)
-	// Next says what the end of a run suggests; nil: nothing ever.
+	// Next, if non-nil, suggests a follow-up to a finished run.
 	Next func(run RunRecord) (Next, bool)
 }
 
-// Next is a follow-up that the end of a run suggests, such as to cut the power of
-// hosts that did not shut down. It is only offered: its plan is made, checked and
-// confirmed as any other.
+// Next is a suggested follow-up to a finished run, such as forcing off hosts that did not
+// shut down. It is only an offer: its plan is built, checked and confirmed like any other.
 type Next struct {
 	Action  string
 	Targets []fleet.Target
@@ -44,50 +43,50 @@ type Next struct {
 	Why     string // "3 hosts are still on"
 }
 
-// Arg is one argument: a flag on the command line, a field in the console.
+// Arg is an argument of an action: a flag on the command line, a field in the console.
 type Arg struct {
 	Name     string // "timeout"
 	Help     string
 	Default  string
 	Required bool
-	Flag     bool                    // true or false, no text
-	Check    func(text string) error // nil: any text
-	// Suggest fills the field in the console, such as the present name for a
-	// rename; nil: Default.
+	Flag     bool                    // boolean; takes no value
+	Check    func(text string) error // nil accepts any text
+	// Suggest prefills the field in the console, for example with the current name for a
+	// rename. If nil, Default is used.
 	Suggest func(env *Env, targets []fleet.Target) string
-	// Choices offers values in the console, such as the tags that are known, from the
-	// state alone; another one can always be typed. nil: none.
+	// Choices, if non-nil, returns values for the console to offer, such as known tags. It
+	// uses only cached state. The user can always type a different value.
 	Choices func(env *Env, targets []fleet.Target) []Choice
-	// More asks servers for further values, while those of Choices are shown; nil: none.
+	// More, if non-nil, queries servers for additional values while Choices are shown.
 	More func(ctx context.Context, env *Env, targets []fleet.Target) []Choice
 }
 
-// Choice is a value that is offered for an argument, with what is known of it.
+// Choice is a suggested value for an argument, with a short description.
 type Choice struct{ Value, Note string }
 
-// Args are argument values by name; an absent one has its Default.
+// Args holds argument values by name. Missing arguments take their Default.
 type Args map[string]string
 
-// Env is what actions, guards and plans may use.
+// Env holds the dependencies of actions, guards and plans.
 type Env struct {
 	Fleet  *fleet.Fleet
-	State  func() *watch.State // latest picture of the world as watched
+	State  func() *watch.State // returns the latest snapshot
 	Ledger Ledger
 	Actor  Actor
 	Now    func() time.Time
 }
 
-// Guard checks a plan over all systems before it runs.
+// Guard checks a plan against all systems before it runs.
 type Guard struct {
 	Name  string
 	Check func(ctx context.Context, env *Env, plan *Plan) []Finding
 
-	// Advises marks a guard that takes its time and never blocks: it is asked when a plan
-	// is made, and not again when it starts.
+	// Advises marks a slow guard that never blocks. It runs when a plan is built, but not
+	// again when the plan starts.
 	Advises bool
 }
 
-// Registry holds the actions and the guards of a program.
+// Registry holds a program's actions and guards.
 type Registry struct {
 	actions map[string]Action
 	order   []string
@@ -99,21 +98,22 @@ func NewRegistry(guards ...Guard) *Registry {
 	return &Registry{actions: map[string]Action{}, guards: guards}
 }
 
-// Add registers actions in the order in which menus show them.
+// Add registers actions. Menus list them in registration order.
 func (r *Registry) Add(actions ...Action) {
 	for _, a := range actions {
 		if _, ok := r.actions[a.ID]; ok {
-			panic("actions: two actions with id " + a.ID)
+			panic("actions: duplicate action ID " + a.ID)
 		}
 		r.actions[a.ID] = a
 		r.order = append(r.order, a.ID)
 	}
 }
 
-// Get returns one action.
+// Get returns the action with the given ID.
 func (r *Registry) Get(id string) (Action, bool) { a, ok := r.actions[id]; return a, ok }
 
-// All returns the actions in the order of registration; takes "" for every kind.
+// All returns the actions for one target kind, in registration order. If takes is "", it
+// returns every action.
 func (r *Registry) All(takes string) []Action {
 	var out []Action
 	for _, id := range r.order {
@@ -124,18 +124,18 @@ func (r *Registry) All(takes string) []Action {
 	return out
 }
 
-// Build makes a checked plan: the action's own part, the guards' findings and
-// the confirmation that its risk asks for. It changes nothing.
+// Build returns a checked plan: the action's steps, the guards' findings and the
+// confirmation required for its risk. It has no side effects.
 func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fleet.Target, args Args) (*Plan, error) {
 	a, ok := r.actions[id]
 	if !ok {
-		return nil, fmt.Errorf("there is no action %q", id)
+		return nil, fmt.Errorf("unknown action %q", id)
 	}
 	if len(targets) == 0 {
 		return nil, fmt.Errorf("%s: no target given", a.Verb)
 	}
 	if len(targets) > 1 && !a.Many {
-		return nil, fmt.Errorf("%s takes one target, %d were given", a.Verb, len(targets))
+		return nil, fmt.Errorf("%s takes one target, got %d", a.Verb, len(targets))
 	}
 	full, err := a.complete(args)
 	if err != nil {
@@ -149,16 +149,16 @@ func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fle
 	return p, nil
 }
 
-// Rebuild makes the plan of a recorded run again, checked anew: to go on with it,
-// or to take its steps back.
+// Rebuild recreates and rechecks the plan of a recorded run, in order to resume it or roll
+// it back.
 func (r *Registry) Rebuild(ctx context.Context, env *Env, run RunRecord, undo bool) (*Plan, error) {
 	a, ok := r.actions[run.Kind]
 	if !ok {
-		return nil, fmt.Errorf("run %s is of kind %q, which this version of ringside does not know", run.ID, run.Kind)
+		return nil, fmt.Errorf("run %s is a %q run, which this version of ringside does not support", run.ID, run.Kind)
 	}
 	p, err := a.Rebuild(ctx, env, run.Params)
 	if err != nil {
-		return nil, fmt.Errorf("run %s cannot be rebuilt: %w", run.ID, err)
+		return nil, fmt.Errorf("cannot read the plan of run %s: %w", run.ID, err)
 	}
 	p.Undo = undo
 	p.Findings = append(p.Findings, Fold(since(ctx, env, run, undo))...)
@@ -166,7 +166,7 @@ func (r *Registry) Rebuild(ctx context.Context, env *Env, run RunRecord, undo bo
 	return p, nil
 }
 
-// Next says what the end of a run suggests, if anything.
+// Next returns the suggested follow-up to a finished run, if any.
 func (r *Registry) Next(run RunRecord) (Next, bool) {
 	a, ok := r.actions[run.Kind]
 	if !ok || a.Next == nil || run.Status != Failed && run.Status != RolledBack {
@@ -182,7 +182,7 @@ func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
 	p.Confirm = confirmation(p)
 }
 
-// findings asks the guards; at the start of a plan, those that may block it.
+// findings runs the guards. If start is set, it runs only those that can block.
 func (r *Registry) findings(ctx context.Context, env *Env, p *Plan, start bool) (out []Finding) {
 	for _, g := range r.guards {
 		if !start || !g.Advises {
@@ -205,7 +205,7 @@ func (a Action) complete(args Args) (Args, error) {
 			v = x.Default
 		}
 		if v == "" && x.Required {
-			return nil, fmt.Errorf("%s: %s is missing: %s", a.Verb, x.Name, x.Help)
+			return nil, fmt.Errorf("%s: %s is required: %s", a.Verb, x.Name, x.Help)
 		}
 		if v != "" && x.Check != nil {
 			if err := x.Check(v); err != nil {
@@ -217,8 +217,7 @@ func (a Action) complete(args Args) (Args, error) {
 	return full, nil
 }
 
-// ArgumentError says that an argument of an action is missing or wrong; nothing was
-// read or changed.
+// ArgumentError reports a missing or invalid argument. Nothing was read or changed.
 type ArgumentError struct{ Err error }
 
 func (e *ArgumentError) Error() string { return e.Err.Error() }

@@ -7,11 +7,11 @@ import (
 	"ringside/backends/fleet"
 )
 
-// ManyTargets is the number of targets from which on the count must be typed.
+// ManyTargets is the number of targets above which the user must type the count.
 const ManyTargets = 10
 
-// confirmation derives how a plan is confirmed from what it would touch.
-// An environment nobody named is treated with the care of a verification one.
+// confirmation chooses how a plan must be confirmed, based on what it affects. An unnamed
+// environment is treated like a verification environment.
 func confirmation(p *Plan) Confirm {
 	word := strconv.Itoa(len(p.Targets))
 	if len(p.Targets) == 1 {
@@ -42,7 +42,7 @@ func confirmation(p *Plan) Confirm {
 	case all == "development":
 		return Confirm{Enter, "", "development"}
 	case all == "":
-		return Confirm{Yes, "", "environment not known"}
+		return Confirm{Yes, "", "unknown environment"}
 	}
 	return Confirm{Yes, "", all}
 }

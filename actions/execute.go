@@ -12,38 +12,38 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// run is one execution of a plan, forward or back.
+// run is one execution of a plan, either forward or as a rollback.
 type run struct {
 	r      *Runner
 	id     string
 	plan   *Plan
 	undo   bool
-	ctx    context.Context // of the steps; ends by Cancel
+	ctx    context.Context // passed to steps; cancelled by Cancel
 	cancel context.CancelFunc
-	done   chan struct{} // closed when the end is recorded
-	halted chan struct{} // closed when no new step is started any more
+	done   chan struct{} // closed once the outcome is recorded
+	halted chan struct{} // closed once no new steps may start
 
 	mu       sync.Mutex
-	rec      RunRecord  // Steps are changed in place, under mu
-	pic      *RunRecord // immutable copy of rec, nil when it is out of date
-	stop     Status     // why no new step is started: Failed, Cancelled, Interrupted, or ""
+	rec      RunRecord  // Steps are modified in place, under mu
+	pic      *RunRecord // immutable copy of rec; nil if stale
+	stop     Status     // why no new steps start: Failed, Cancelled, Interrupted, or ""
 	failures int
-	unsure   int      // failures that say nothing about other steps, such as those that are only a question
-	waits    bool     // a step was left while it waited for the world
-	handled  int      // steps this execution dealt with
-	returned bool     // it undid steps at once (Step.Together)
-	acts     int      // steps of which this execution began Do or Undo
-	stuck    []string // steps that cannot be undone and whose effect stays
-	broken   error    // the ledger's, which ended the run
-	refused  error    // the mutex's, for which it never began
-	lost     error    // why an urgent run is not recorded, or not any more
-	absent   bool     // the ledger never had this run
-	standing []string // steps that were to be undone at once and could not be
+	unsure   int      // failures that do not count towards StopAt, such as unknown outcomes
+	waits    bool     // a step was abandoned while waiting for its effect
+	handled  int      // steps processed by this execution
+	returned bool     // steps were rolled back automatically (Step.Together)
+	acts     int      // steps whose Do or Undo this execution called
+	stuck    []string // steps that cannot be undone and remain in effect
+	broken   error    // the ledger error that ended the run
+	refused  error    // the mutex error that kept the run from starting
+	lost     error    // why an urgent run is not, or no longer, being recorded
+	absent   bool     // the run was never written to the ledger
+	standing []string // steps whose automatic rollback failed
 }
 
-// newRun makes a run from what the ledger has of it. Steps that an earlier
-// execution did not start, or took back, wait again; one that it ran keeps its
-// record until this execution comes to it.
+// newRun creates a run from its ledger record. Steps that an earlier execution did not
+// start, or rolled back, become pending again. Steps that it ran keep their records until
+// this execution reaches them.
 func newRun(r *Runner, p *Plan, rec RunRecord, undo bool) *run {
 	ctx, cancel := context.WithCancel(context.Background())
 	rec.Steps, rec.Back = slices.Clone(rec.Steps), undo
@@ -57,14 +57,13 @@ func newRun(r *Runner, p *Plan, rec RunRecord, undo bool) *run {
 	return &run{r: r, id: rec.ID, plan: p, undo: undo, ctx: ctx, cancel: cancel, done: make(chan struct{}), halted: make(chan struct{}), rec: rec}
 }
 
-// ran reports whether the step may have had an effect of its own: one that was
-// skipped was there before, or never started, and one may have failed before it
-// was begun.
+// ran reports whether the step itself may have had an effect. A skipped step was either
+// already done or never started, and a step can fail before it acts.
 func (s StepRecord) ran() bool {
 	return s.Acted && (s.Status == Running || s.Status == Succeeded || s.Status == Sent || s.Status == Failed)
 }
 
-// execute runs the stages one after another, each with its lanes side by side.
+// execute runs the stages in sequence, and the lanes of each stage in parallel.
 func (x *run) execute() {
 	defer close(x.done)
 	defer x.cancel()
@@ -115,7 +114,7 @@ func (x *run) begun() int {
 	return x.acts
 }
 
-// todo lists the steps to look at: all of them forward; back those that ran.
+// todo returns the steps to process: all of them, or for a rollback those that ran.
 func (x *run) todo() (out []int) {
 	if x.undo {
 		return x.rec.ToUndo()
@@ -126,8 +125,8 @@ func (x *run) todo() (out []int) {
 	return out
 }
 
-// stages groups steps by stage and then by target. The order within is kept, so
-// that a reversed list comes out as a plan that runs backwards.
+// stages groups steps by stage and then by target. It preserves order, so a reversed list
+// yields a plan that runs backwards.
 func (x *run) stages(steps []int) (out [][][]int) {
 	type key struct {
 		stage  int
@@ -155,7 +154,7 @@ func (x *run) stages(steps []int) (out [][][]int) {
 	return out
 }
 
-// stage runs lanes side by side, in their order, and waits for them.
+// stage starts lanes in order, runs them in parallel and waits for them to finish.
 func (x *run) stage(lanes [][]int) {
 	workers := min(max(1, x.plan.Parallel), x.r.opts.Parallel, len(lanes))
 	next := make(chan []int)
@@ -174,7 +173,7 @@ func (x *run) stage(lanes [][]int) {
 	}
 	close(next)
 	wg.Wait()
-	// A stage needs all of the one before it, whatever StopAt allowed within; a wave
+	// A stage requires the whole previous stage to succeed, regardless of StopAt. A wave
 	// does not.
 	if x.failed() && !x.plan.Waves {
 		x.halt(Failed)
@@ -189,7 +188,7 @@ func (x *run) lane(steps []int) {
 	}
 }
 
-// halt stops the start of new steps; the first reason counts.
+// halt prevents new steps from starting. The first reason wins.
 func (x *run) halt(why Status) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -232,7 +231,7 @@ func (x *run) picture() RunRecord {
 	return *x.pic
 }
 
-// change changes the record and returns a copy of step i as it is now.
+// change applies f to step i and returns a copy of the updated step.
 func (x *run) change(i int, f func(*StepRecord)) StepRecord {
 	x.mu.Lock()
 	f(&x.rec.Steps[i])
@@ -243,14 +242,14 @@ func (x *run) change(i int, f func(*StepRecord)) StepRecord {
 	return s
 }
 
-// finish gives the steps that were not started their status, and records the end.
+// finish sets the status of steps that never started and records the outcome.
 func (x *run) finish(todo int) {
 	x.mu.Lock()
 	end := x.verdict(todo)
 	var rest []StepRecord
 	for i := range x.rec.Steps {
 		s := &x.rec.Steps[i]
-		if end.status == RolledBack && (s.Status == Succeeded || s.Status == Running) && !s.Acted { // it only looked
+		if end.status == RolledBack && (s.Status == Succeeded || s.Status == Running) && !s.Acted { // read-only step
 			s.Status = RolledBack
 			rest = append(rest, *s)
 			continue
@@ -275,7 +274,7 @@ func (x *run) finish(todo int) {
 	err := x.record(rest...)
 	x.unlock(&end)
 	if lost := x.unrecorded(); lost != nil {
-		end.note(fmt.Sprintf("this run is not recorded: %v", lost))
+		end.note(fmt.Sprintf("this run was not recorded: %v", lost))
 	}
 	if err == nil && !x.absent {
 		err = x.r.end(end)
@@ -284,7 +283,7 @@ func (x *run) finish(todo int) {
 		x.r.mu.Lock()
 		x.r.unended = append(x.r.unended, end)
 		x.r.mu.Unlock()
-		end.note(fmt.Sprintf("its end could not be recorded, so its locks stay until it can be, or until ringside ends: %v", err))
+		end.note(fmt.Sprintf("could not record the result; the targets stay locked until a retry succeeds or ringside quits: %v", err))
 	}
 	x.mu.Lock()
 	x.rec.Status, x.rec.Error, x.rec.Ended, x.rec.Alive, x.pic = end.status, end.message, end.at, false, nil
@@ -292,16 +291,16 @@ func (x *run) finish(todo int) {
 	x.r.changed()
 }
 
-// verdict says how the run ended and what to do next. The caller holds mu.
+// verdict returns the run's outcome and what to do next. The caller must hold mu.
 func (x *run) verdict(todo int) ending {
 	end := ending{run: x.id, status: Succeeded, at: x.r.env.Now()}
 	count := x.rec.Tally()
 	left := todo - x.handled
-	so := count.String() + ". See the steps, then resume it or roll it back."
+	so := count.String() + ". Resume the run or roll it back."
 	switch {
 	case x.undo:
 		end.status = RolledBack
-		so = count.String() + ". See the steps, then roll it back again or resume it."
+		so = count.String() + ". Retry the rollback or resume the run."
 	case len(x.standing) > 0:
 		so = "Could not roll back automatically: " + named(x.standing) + ". " + so
 	case x.returned:
@@ -311,28 +310,28 @@ func (x *run) verdict(todo int) ending {
 	case x.refused != nil:
 		end.status, end.message = Failed, "not started: "+x.refused.Error()
 	case x.broken != nil:
-		end.status, end.message = Failed, fmt.Sprintf("stopped, because the ledger cannot record: %v. %s", x.broken, so)
+		end.status, end.message = Failed, fmt.Sprintf("stopped: cannot write to the ledger: %v. %s", x.broken, so)
 	case x.waits:
-		end.status, end.message = Interrupted, "Ringside was told to end. "+so
+		end.status, end.message = Interrupted, "Ringside was stopped. "+so
 	case x.stop == Cancelled && (left > 0 || x.failures > 0):
 		end.status, end.message = Cancelled, so
 	case x.failures > 0:
 		end.status, end.message = Failed, so
 	case x.stop == Interrupted && left > 0:
-		end.status, end.message = Interrupted, "Ringside was told to end. "+so
+		end.status, end.message = Interrupted, "Ringside was stopped. "+so
 	case len(x.stuck) > 0:
-		end.status, end.message = Failed, fmt.Sprintf("%d of %d steps cannot be undone and stay: %s", len(x.stuck), count.All, named(x.stuck))
+		end.status, end.message = Failed, fmt.Sprintf("%d of %d steps cannot be undone: %s", len(x.stuck), count.All, named(x.stuck))
 	case count.Sent > 0:
-		end.status, end.message = Sent, count.String()+". Look whether it happened."
+		end.status, end.message = Sent, count.String()+". Check whether it worked."
 	}
 	return end
 }
 
-// ledgerTimeout bounds one write to the ledger.
+// ledgerTimeout is the timeout for a single ledger write.
 const ledgerTimeout = 10 * time.Second
 
-// record writes steps to the ledger; the first write that fails ends the run: no
-// step may run unrecorded. A cancelled run still records.
+// record writes steps to the ledger. The first failed write ends the run, because no step
+// may run unrecorded. It keeps working after the run is cancelled.
 func (x *run) record(steps ...StepRecord) error {
 	if len(steps) == 0 || x.unrecorded() != nil {
 		return nil
@@ -357,7 +356,7 @@ func (x *run) record(steps ...StepRecord) error {
 	return err
 }
 
-// unrecorded is why an urgent run goes on without being recorded; nil when it is.
+// unrecorded returns the reason an urgent run is not being recorded, or nil.
 func (x *run) unrecorded() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Guards returns the checks that hold for every plan.
+// Guards returns the checks that apply to every plan.
 func Guards() []Guard {
 	return []Guard{
 		{Name: "environment", Check: environments},
@@ -21,8 +21,8 @@ func Guards() []Guard {
 	}
 }
 
-// environments tells when a plan reaches over an environment's border: most often
-// a filter that caught more than was meant.
+// environments warns when a plan spans environments, which usually means that a filter
+// matched more than intended.
 func environments(_ context.Context, _ *Env, p *Plan) []Finding {
 	names := map[string][]string{}
 	for _, t := range p.Targets {
@@ -34,39 +34,39 @@ func environments(_ context.Context, _ *Env, p *Plan) []Finding {
 	var parts []string
 	for env, targets := range names {
 		if env == "" {
-			env = "an environment not known"
+			env = "an unknown environment"
 		}
 		parts = append(parts, fmt.Sprintf("%d in %s (%s)", len(targets), env, few(targets)))
 	}
 	slices.Sort(parts)
-	return []Finding{{Guard: "environment", Level: Warn, Text: fmt.Sprintf("the targets are in %d environments: %s", len(names), strings.Join(parts, ", "))}}
+	return []Finding{{Guard: "environment", Level: Warn, Text: fmt.Sprintf("the targets span %d environments: %s", len(names), strings.Join(parts, ", "))}}
 }
 
 func count(_ context.Context, _ *Env, p *Plan) []Finding {
 	if len(p.Targets) <= ManyTargets {
 		return nil
 	}
-	return []Finding{{Guard: "count", Level: Note, Text: fmt.Sprintf("%d targets at once: leave out those that are not meant", len(p.Targets))}}
+	return []Finding{{Guard: "count", Level: Note, Text: fmt.Sprintf("%d targets: check that you mean all of them", len(p.Targets))}}
 }
 
-// holds blocks what somebody asked to leave alone.
+// holds blocks plans whose targets are on hold.
 func holds(ctx context.Context, env *Env, p *Plan) []Finding {
 	out := Held(ctx, env, p.Targets)
 	if p.Urgent && len(out) == 1 && out[0].Subject == "" {
-		out[0].Level = Warn // a ledger that cannot be read blocks no way back
+		out[0].Level = Warn // an unreadable ledger must not block a rollback
 	}
 	return out
 }
 
-// Held finds the holds on targets, for plans that touch more than they name as their
-// targets. A hold that cannot be read blocks too.
+// Held returns findings for the holds on targets. It is for plans that affect more than
+// their declared targets. Failing to read the holds also blocks.
 func Held(ctx context.Context, env *Env, targets []fleet.Target) (out []Finding) {
 	if env.Ledger == nil {
 		return nil // nothing starts without a ledger
 	}
 	all, err := env.Ledger.Holds(ctx)
 	if err != nil {
-		return []Finding{{Guard: "hold", Level: Block, Text: fmt.Sprintf("holds cannot be read: %v", err)}}
+		return []Finding{{Guard: "hold", Level: Block, Text: fmt.Sprintf("cannot read holds: %v", err)}}
 	}
 	if len(all) > 0 {
 		Resolve(ctx, env, targets...)
@@ -81,19 +81,19 @@ func Held(ctx context.Context, env *Env, targets []fleet.Target) (out []Finding)
 				continue
 			}
 			f := Finding{Guard: "hold", Level: Block, Subject: h.Target.String(),
-				Text: fmt.Sprintf("%s asked to leave it alone %s: %s; leave it out, or release the hold", h.By, h.until(now), h.Why)}
+				Text: fmt.Sprintf("put on hold by %s %s: %s; skip it or release the hold", h.By, h.until(now), h.Why)}
 			if h.Account == "" {
 				out = append(out, f)
 				break
 			}
-			f.Subject = t.String() // they may call it otherwise
+			f.Subject = t.String() // the other account may use a different name
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-// covers reports whether a hold is on a target by the names of one configuration.
+// covers reports whether the hold applies to t, comparing names from one configuration.
 func (h Hold) covers(f *fleet.Fleet, t fleet.Target) bool {
 	if t.Key() == h.Target.Key() {
 		return true
@@ -112,7 +112,7 @@ func (h Hold) covers(f *fleet.Fleet, t fleet.Target) bool {
 	return false
 }
 
-// place is where a target is, as far as the fleet tells; "" for what it does not.
+// place is a target's location according to the fleet. Unknown fields are empty.
 type place struct {
 	engine, site string
 	host         fleet.Host
@@ -140,7 +140,7 @@ func placeOf(f *fleet.Fleet, t fleet.Target) place {
 
 func (h Hold) until(now time.Time) string {
 	if h.Until.IsZero() {
-		return "until the hold is released"
+		return "until released"
 	}
 	layout := time.TimeOnly
 	if h.Until.Sub(now) > 12*time.Hour {
@@ -149,8 +149,8 @@ func (h Hold) until(now time.Time) string {
 	return "until " + h.Until.Local().Format(layout)
 }
 
-// locks tells early that another run has a target; what counts is the lock at the
-// start of the run.
+// locks gives early warning that another run has locked a target. The authoritative check
+// happens when the run starts.
 func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 	if env.Ledger == nil {
 		return nil
@@ -161,29 +161,29 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 	case errors.As(err, &alone):
 		out = append(out, Finding{Guard: "lock", Level: Note, Text: alone.Error()})
 	case err != nil:
-		return []Finding{{Guard: "lock", Level: Warn, Text: fmt.Sprintf("locks cannot be read: %v", err)}}
+		return []Finding{{Guard: "lock", Level: Warn, Text: fmt.Sprintf("cannot read locks: %v", err)}}
 	}
 	if len(held) > 0 {
 		Resolve(ctx, env, p.Targets...)
 	}
 	for _, l := range held {
-		// Nobody can end a run of another account, or know that it is what it says.
-		level, hint := Warn, "wait for it, or leave the target out"
+		// We can neither stop another account's run nor verify what it claims to be.
+		level, hint := Warn, "wait, or skip this target"
 		if l.Account != "" {
-			level, hint = Block, "wait for it, or ask there; an override goes past it"
+			level, hint = Block, "wait, ask its owner, or override"
 		}
 		for _, t := range p.Targets {
 			if l.Concerns(env, t) {
 				out = append(out, Finding{Guard: "lock", Level: level, Subject: t.String(),
-					Text: fmt.Sprintf("%q works on it: %s; %s", l.Title, l.Holder(), hint)})
+					Text: fmt.Sprintf("locked by %q: %s; %s", l.Title, l.Holder(), hint)})
 			}
 		}
 	}
 	return out
 }
 
-// Fold joins findings that differ in their subject alone, so that what holds for
-// two hundred hosts is said once, with "sw[001-200]" as its subject.
+// Fold merges findings that differ only in their subject, so that a finding about 200 hosts
+// appears once, with the subject "sw[001-200]".
 func Fold(list []Finding) (out []Finding) {
 	at := map[Finding]int{}
 	subjects := map[int][]string{}
@@ -206,7 +206,7 @@ func Fold(list []Finding) (out []Finding) {
 	return out
 }
 
-// few names the first three.
+// few lists the first three names and counts the rest.
 func few(names []string) string {
 	if len(names) > 3 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)

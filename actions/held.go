@@ -12,35 +12,36 @@ func (e *HeldError) Error() string {
 	return fmt.Sprintf("%s is locked by %s: %s", e.Target, e.Lock.Holder(), e.Lock.Title)
 }
 
-// AloneError says why locks and holds count for this account only, and not for all
-// accounts of the machine.
+// AloneError explains why locks and holds apply only to this account, rather than to all
+// accounts on the machine.
 type AloneError struct{ Why error }
 
 func (e *AloneError) Error() string {
-	return fmt.Sprintf("locks hold for this account only: %v", e.Why)
+	return fmt.Sprintf("locks apply to this account only: %v", e.Why)
 }
 
 func (e *AloneError) Unwrap() error { return e.Why }
 
-// Concerns reports whether a lock is on a target, whatever its holder calls it.
+// Concerns reports whether the lock applies to t, even if its holder uses another name.
 func (l Lock) Concerns(env *Env, t fleet.Target) bool {
 	return l.Account == "" && l.Target == t.Key() || l.Keys.Meet(KeysOf(env, t))
 }
 
-// Concerns reports whether a hold is on a target: on itself, or on what it is on or
-// in, such as its engine, host, rack or site.
+// Concerns reports whether the hold applies to t, either directly or through its engine,
+// host, rack or site.
 func (h Hold) Concerns(env *Env, t fleet.Target) bool {
 	return h.Account == "" && h.covers(env.Fleet, t) && !h.elsewhere(env) || h.Keys.Meet(KeysOf(env, t)) || h.Keys.Meet(CarriersOf(env, t))
 }
 
-// elsewhere reports whether this configuration gives the name of what is held to another
-// thing: an address says what a thing is, and not its name. Sites and racks are their names.
+// elsewhere reports whether this configuration uses the held target's name for something
+// else. Targets are identified by address, not name, except for sites and racks.
 func (h Hold) elsewhere(env *Env) bool {
 	place := h.Target.Kind == fleet.KindSite || h.Target.Kind == fleet.KindRack
 	return h.Keys != nil && !place && Identified(env, h.Target) && !h.Keys.Meet(KeysOf(env, h.Target))
 }
 
-// Holder says who holds the lock: "aoi on ops-1 (console, pid 4711) since 12:04:31, run 01J…".
+// Holder describes the lock's holder: "aoi on ops-1 (console, pid 4711) since 12:04:31, run
+// 01J…".
 func (l Lock) Holder() string {
 	at := l.Actor.Console
 	if l.Actor.PID > 0 {

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// NewID returns an ID for a run: 13 characters, of which the first nine are the
-// time in milliseconds, so that IDs sort by time, and four are random. The alphabet
-// is Crockford's base32, which no one misreads on the phone.
+// NewID returns a 13-character run ID. The first nine characters encode the time in
+// milliseconds, so IDs sort by time; the last four are random. The alphabet is Crockford's
+// base32, which is easy to read out over the phone.
 func NewID(at time.Time) string {
 	const alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
 	var id [13]byte

@@ -16,15 +16,14 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Keys say what a target is, whatever a configuration calls it: every address that
-// reaches it, and its own IDs. They are hashes, so that nobody learns an address from
-// them who does not have it. Always sorted.
+// Keys identify a target independently of its configured name, by all of its addresses and
+// its own IDs. Keys are hashes, so they do not reveal addresses. They are always sorted.
 //
-// A key that begins with "~" stands for a part of a thing, such as one of the systems
-// behind a BMC: two parts are different things, a part and the whole are not.
+// A key that starts with "~" denotes part of a resource, such as one of the systems behind a
+// BMC. Two different parts do not match, but a part matches the whole.
 type Keys []string
 
-// Meet reports whether two lists of keys are about one thing.
+// Meet reports whether k and other identify the same resource.
 func (k Keys) Meet(other Keys) bool {
 	if len(k) > len(other) {
 		k, other = other, k
@@ -36,16 +35,16 @@ func (k Keys) Meet(other Keys) bool {
 	})
 }
 
-// way is one way to a target, or an ID of its own.
+// way is one address or ID of a target.
 type way struct {
-	kind string // "bmc", "ssh", "engine"…: ways of two kinds are never the same
-	host string // name or IP address; "" where none is needed
+	kind string // "bmc", "ssh", "engine"…; different kinds never match
+	host string // name or IP address; empty if not needed
 	rest string // port, path, ID
-	part string // the part of it that is meant; "": all of it
+	part string // the part referred to; empty for the whole
 }
 
-// waysTo is the one place that says what identifies a target. What is not in it, or
-// not in the fleet, goes by its name.
+// waysTo defines what identifies each kind of target. Targets of other kinds, and targets
+// missing from the fleet, are identified by name.
 var waysTo = map[string]func(*Env, fleet.Target) []way{
 	fleet.KindHost:      hostWays,
 	fleet.KindEngine:    engineWays,
@@ -74,11 +73,11 @@ func ways(env *Env, t fleet.Target) []way {
 	return []way{{kind: t.Kind, rest: t.Key()}}
 }
 
-// Identified reports whether the fleet says more of a target than a name.
+// Identified reports whether the fleet identifies t by more than its name.
 func Identified(env *Env, t fleet.Target) bool { return len(found(env, t)) > 0 }
 
-// KeysOf returns what identifies the targets. It asks nobody: what names stand for is
-// known from the last Resolve.
+// KeysOf returns the keys that identify the targets. It does no I/O: host names are resolved
+// using the results of the last Resolve.
 func KeysOf(env *Env, targets ...fleet.Target) Keys {
 	var all []way
 	for _, t := range targets {
@@ -87,7 +86,7 @@ func KeysOf(env *Env, targets ...fleet.Target) Keys {
 	return keys(all)
 }
 
-// CarriersOf returns what identifies that on which the targets run: engines and hosts.
+// CarriersOf returns the keys of the engines and hosts that the targets run on.
 func CarriersOf(env *Env, targets ...fleet.Target) Keys {
 	var all []way
 	for _, t := range targets {
@@ -96,8 +95,8 @@ func CarriersOf(env *Env, targets ...fleet.Target) Keys {
 	return keys(all)
 }
 
-// Resolve looks up, within a second, what the host names in the addresses of targets
-// stand for, so that a name and an IP address are seen to be the same.
+// Resolve looks up the host names in the targets' addresses, so that a name matches its IP
+// address. It takes at most a second.
 func Resolve(ctx context.Context, env *Env, targets ...fleet.Target) {
 	var hosts []string
 	for _, t := range targets {
@@ -133,7 +132,7 @@ func hash(parts ...string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// plain writes a host name or an IP address in the one way that counts.
+// plain returns the canonical form of a host name or IP address.
 func plain(host string) string {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.Unmap().String()
@@ -141,7 +140,7 @@ func plain(host string) string {
 	return strings.ToLower(strings.TrimSuffix(host, "."))
 }
 
-// port writes a port; "" for one that everybody means who names none.
+// port formats a port number. It returns "" for a default port.
 func port(n int, usual ...int) string {
 	if n == 0 || slices.Contains(usual, n) {
 		return ""
@@ -152,7 +151,7 @@ func port(n int, usual ...int) string {
 func hostWays(env *Env, t fleet.Target) (out []way) {
 	h, _ := env.Fleet.Host(t.Name)
 	if b := h.BMC; b != nil {
-		// One BMC answers IPMI and Redfish, each at its own port.
+		// One BMC serves both IPMI and Redfish, on different ports.
 		out = append(out, way{"bmc", b.Address, port(b.Port, 623, 443, 80), b.System})
 	}
 	if s := h.SSH; s != nil {
@@ -164,7 +163,7 @@ func hostWays(env *Env, t fleet.Target) (out []way) {
 	return out
 }
 
-// engineWays are an engine's own ID, once it told it, and its address.
+// engineWays returns an engine's address and, once reported, its ID.
 func engineWays(env *Env, t fleet.Target) (out []way) {
 	id := t.ID
 	if env.State != nil {
@@ -192,7 +191,7 @@ func engineWays(env *Env, t fleet.Target) (out []way) {
 	return append(out, way{kind: "engine", host: u.Hostname(), rest: u.Port() + local(path)})
 }
 
-// local writes a path of a machine: /var/run is /run everywhere.
+// local normalizes a file path: /var/run is the same as /run.
 func local(path string) string {
 	if rest, ok := strings.CutPrefix(path, "/var/run/"); ok {
 		return "/run/" + rest
@@ -200,14 +199,14 @@ func local(path string) string {
 	return path
 }
 
-// engineHost is the host that an engine's address names.
+// engineHost returns the host named in an engine's address.
 func engineHost(e fleet.Engine) []way {
 	u, err := url.Parse(docker.Address(e))
 	if err != nil || u.Hostname() == "" {
 		return nil
 	}
 	if ip, err := netip.ParseAddr(u.Hostname()); u.Scheme == "tcp" && (err == nil && ip.IsLoopback() || u.Hostname() == "localhost") {
-		return nil // a tunnel, most often
+		return nil // usually a tunnel
 	}
 	p := 0
 	if u.Scheme == "ssh" {
@@ -227,7 +226,7 @@ func imageWays(env *Env, t fleet.Target) []way {
 	return within(engineWays(env, fleet.Target{Name: t.Scope}), "image", t.Name)
 }
 
-// carriers are the ways to what a target runs on: its engine and its host.
+// carriers returns the addresses of a target's engine and host.
 func carriers(env *Env, t fleet.Target) (out []way) {
 	if env.Fleet == nil {
 		return nil
@@ -245,7 +244,7 @@ func carriers(env *Env, t fleet.Target) (out []way) {
 	return append(append(out, engineHost(e)...), hostWays(env, fleet.Target{Name: e.Host})...)
 }
 
-// within names a thing in another one by the ways to that one.
+// within identifies a resource by its name and its parent's addresses.
 func within(in []way, kind, name string) (out []way) {
 	for _, w := range in {
 		out = append(out, way{kind: kind, host: w.host, rest: w.rest + "\x00" + name})
@@ -253,7 +252,7 @@ func within(in []way, kind, name string) (out []way) {
 	return out
 }
 
-// siteWays are those to all hosts and engines of a site, or of a rack in one.
+// siteWays returns the addresses of all hosts and engines in a site or rack.
 func siteWays(env *Env, t fleet.Target) (out []way) {
 	in := func(site, rack string) bool {
 		return t.Kind == fleet.KindSite && site == t.Name || t.Kind == fleet.KindRack && site == t.Scope && rack == t.Name
@@ -272,7 +271,7 @@ func siteWays(env *Env, t fleet.Target) (out []way) {
 	return out
 }
 
-// serviceWays are what is switched when users are moved.
+// serviceWays identifies a service by the proxy settings that a swap changes.
 func serviceWays(env *Env, t fleet.Target) (out []way) {
 	s, _ := env.Fleet.Service(t.Name)
 	for _, x := range s.Traffic {
@@ -290,7 +289,7 @@ func serviceWays(env *Env, t fleet.Target) (out []way) {
 	return out
 }
 
-// at is a way by an address that is a path, host:port or a URL.
+// at returns the way for an address, which may be a path, host:port or URL.
 func at(kind, address string, more ...string) way {
 	rest := strings.Join(more, "\x00")
 	if u, err := url.Parse(address); err == nil && u.Host != "" {
@@ -302,8 +301,8 @@ func at(kind, address string, more ...string) way {
 	return way{kind: kind, rest: local(address) + "\x00" + rest}
 }
 
-// registryWays are the names of a registry. Several can have one IP address, so that
-// only names tell them apart.
+// registryWays returns a registry's names. Several registries can share an IP address, so
+// only their names distinguish them.
 func registryWays(env *Env, name string) (out []way) {
 	r, ok := env.Fleet.Registry(name)
 	if !ok {

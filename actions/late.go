@@ -6,11 +6,11 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Late is a proxy that missed a switch because it did not answer: its users may still
-// have the colour from before. It is put right when it answers again.
+// Late is a proxy that missed a switch because it was unreachable. Its users may still be on
+// the previous colour. It is corrected once it responds again.
 type Late struct {
 	Proxy fleet.Target `json:"proxy"` // Scope is its service
-	Want  fleet.Colour `json:"want"`  // what its users should get
-	Why   string       `json:"why"`   // it did not answer
+	Want  fleet.Colour `json:"want"`  // the colour its users should be on
+	Why   string       `json:"why"`   // why it was unreachable
 	Since time.Time    `json:"since"`
 }

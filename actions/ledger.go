@@ -7,32 +7,31 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Ledger is where runs, holds and locks are kept. It is safe for several
-// consoles on one machine; package ledger implements it on SQLite.
+// Ledger stores runs, holds and locks. It is safe for concurrent use by several consoles on
+// one machine. Package ledger implements it with SQLite.
 type Ledger interface {
-	// Begin records a run with all its steps and takes the locks of its targets,
-	// both or neither. When a lock is held it returns a *HeldError.
+	// Begin atomically records a run with all its steps and locks its targets. If a target
+	// is already locked, it returns a *HeldError.
 	Begin(ctx context.Context, run RunRecord) error
-	// Adopt makes actor the owner of a run that nobody runs now, atomically, and
-	// takes its locks, to resume it or, with back, to roll it back. The reason and the override
-	// of the approval are recorded where there are any. It returns the run with its
-	// steps as they were left, and fails when a living process still runs it.
+	// Adopt atomically makes actor the owner of an inactive run and takes its locks, in
+	// order to resume it or, if back is set, roll it back. It records the approval's reason
+	// and override, if any, and returns the run with its steps as they were left. It fails
+	// if a live process is still executing the run.
 	Adopt(ctx context.Context, id string, actor Actor, a Approval, back bool) (RunRecord, error)
-	// Step records the state of steps, all or none; it returns when that is on disk,
-	// and fails when the run belongs to another process by now.
+	// Step atomically records the state of steps and returns once it is on disk. It fails if
+	// another process has taken over the run.
 	Step(ctx context.Context, run string, steps ...StepRecord) error
-	// SaveLog keeps the end of a log that a step of a run is about to remove, in place of
-	// what it kept before.
+	// SaveLog stores the tail of a log that a step is about to remove, replacing any log
+	// that the step saved earlier.
 	SaveLog(ctx context.Context, run string, step int, lines []string) error
-	// End records how a run ended and gives its locks back.
+	// End records a run's outcome and releases its locks.
 	End(ctx context.Context, run string, status Status, message string, at time.Time) error
-	// Run returns one run by its ID or an unambiguous prefix of it, with the logs that its
-	// steps saved.
+	// Run returns the run with the given ID or unique ID prefix, including saved logs.
 	Run(ctx context.Context, id string) (RunRecord, error)
 	// Runs returns runs, newest first, without saved logs.
 	Runs(ctx context.Context, q RunQuery) ([]RunRecord, error)
-	// Locks returns the locks that are held by living processes. An *AloneError comes
-	// with those of this account.
+	// Locks returns the locks held by live processes. With an *AloneError, it still returns
+	// this account's locks.
 	Locks(ctx context.Context) ([]Lock, error)
 
 	Hold(ctx context.Context, h Hold) error
@@ -44,23 +43,23 @@ type Ledger interface {
 	Unacknowledge(ctx context.Context, problem string) error
 	Acks(ctx context.Context) ([]Ack, error)
 
-	// Late returns the proxies that missed a switch, oldest first; SetLate replaces
-	// those of one service.
+	// Late returns the proxies that missed a switch, oldest first. SetLate replaces the list
+	// for one service.
 	Late(ctx context.Context) ([]Late, error)
 	SetLate(ctx context.Context, service string, list []Late) error
 	Close() error
 }
 
-// RunQuery selects runs; zero fields select everything.
+// RunQuery filters runs. Zero fields match everything.
 type RunQuery struct {
 	Limit      int
 	Unfinished bool
-	Target     string // key of a target
+	Target     string // target key
 	Kind       string
-	Since      time.Time // begun or ended since then; of other accounts, too
+	Since      time.Time // started or ended since this time, including other accounts' runs
 }
 
-// Lock is one target's lock.
+// Lock is a lock on one target.
 type Lock struct {
 	Target string // fleet.Target.Key
 	Run    string
@@ -68,25 +67,25 @@ type Lock struct {
 	Actor  Actor
 	Since  time.Time
 
-	Account string // that runs it, where it is another one than ours
-	Keys    Keys   // what is locked, whatever a configuration calls it; nil: Target says it
+	Account string // the owning account, if not ours
+	Keys    Keys   // identifies the target regardless of its name; if nil, Target is used
 }
 
-// HeldError says that a target is locked by another run.
+// HeldError reports that a target is locked by another run.
 type HeldError struct {
 	Target fleet.Target
 	Lock   Lock
 }
 
-// Hold is "leave this alone": who, why, until when.
+// Hold is a request to leave a target alone: who made it, why, and until when.
 type Hold struct {
 	Target fleet.Target `json:"target"`
 	By     string       `json:"by"`
 	Why    string       `json:"why"`
 	Since  time.Time    `json:"since"`
-	Until  time.Time    `json:"until,omitzero"` // zero: until it is released
+	Until  time.Time    `json:"until,omitzero"` // zero means until released
 
-	Account string `json:"account,omitempty"` // whose hold it is, where it is another one than ours
-	Keys    Keys   `json:"-"`                 // what is held, whatever a configuration calls it; nil: Target says it
-	On      Keys   `json:"-"`                 // what that runs on
+	Account string `json:"account,omitempty"` // the owning account, if not ours
+	Keys    Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used
+	On      Keys   `json:"-"`                 // identifies what the target runs on
 }

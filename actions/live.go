@@ -8,11 +8,11 @@ import (
 	"time"
 )
 
-// kept is how many ended runs of this process are kept for Live.
+// kept is the number of finished runs that Live retains.
 const kept = 100
 
-// Live returns the runs of this process, newest first: immutable copies, shared
-// between callers for as long as nothing changed.
+// Live returns this process's runs, newest first. The copies are immutable and are shared
+// between callers until something changes.
 func (r *Runner) Live() []RunRecord {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -25,7 +25,7 @@ func (r *Runner) Live() []RunRecord {
 	return r.live
 }
 
-// changed throws the picture away and tells whoever looks.
+// changed invalidates the cached snapshot and notifies the observer.
 func (r *Runner) changed() {
 	r.mu.Lock()
 	r.live = nil
@@ -33,7 +33,8 @@ func (r *Runner) changed() {
 	r.opts.Changed()
 }
 
-// forget drops the oldest ended runs; the ledger has them. The caller holds mu.
+// forget drops the oldest finished runs, which remain in the ledger. The caller must hold
+// mu.
 func (r *Runner) forget() {
 	n := 0
 	r.runs = slices.DeleteFunc(r.runs, func(x *run) bool {
@@ -53,11 +54,11 @@ func (r *Runner) find(id string) (*run, bool) {
 	return nil, false
 }
 
-// Wait waits until a run of this process has ended and returns it.
+// Wait waits for one of this process's runs to finish and returns it.
 func (r *Runner) Wait(ctx context.Context, id string) (RunRecord, error) {
 	x, ok := r.find(id)
 	if !ok {
-		return RunRecord{}, fmt.Errorf("run %s is not a run of this process", id)
+		return RunRecord{}, fmt.Errorf("run %s does not belong to this process", id)
 	}
 	select {
 	case <-x.done:
@@ -67,8 +68,8 @@ func (r *Runner) Wait(ctx context.Context, id string) (RunRecord, error) {
 	}
 }
 
-// Cancel starts no new step of the run and cancels the running ones; the run is
-// recorded as cancelled, each step with what was observed.
+// Cancel cancels the run's active steps and prevents new ones from starting. The run is
+// recorded as cancelled, along with the observed state of each step.
 func (r *Runner) Cancel(id string) {
 	if x, ok := r.find(id); ok {
 		x.halt(Cancelled)
@@ -76,7 +77,7 @@ func (r *Runner) Cancel(id string) {
 	}
 }
 
-// Busy reports whether a run of this process is going on.
+// Busy reports whether this process has a run in progress.
 func (r *Runner) Busy() bool { return len(r.going()) > 0 }
 
 func (r *Runner) going() []*run {
@@ -85,12 +86,12 @@ func (r *Runner) going() []*run {
 	return slices.DeleteFunc(slices.Clone(r.runs), (*run).ended)
 }
 
-// Interrupt starts no new steps and waits until the running ones reached their
-// end or deadline, or only wait for a state that the world reaches by itself; the runs
-// are recorded as interrupted and can be resumed. A step that only looks is left when two
-// thirds of the time of ctx are over: users of a release that nobody watches any more are
-// taken back in the rest. The error names the runs that were still in a step when ctx was
-// done: the ledger has those steps as running.
+// Interrupt prevents new steps from starting and waits until each running step finishes,
+// times out, or is only waiting for its effect to appear. The runs are recorded as
+// interrupted and can be resumed. Read-only steps are abandoned two thirds of the way to
+// ctx's deadline, which leaves time to roll back a release that is no longer being watched.
+// The error lists the runs that were still in a step when ctx was done; the ledger shows
+// those steps as running.
 func (r *Runner) Interrupt(ctx context.Context) error {
 	r.gate.Lock()
 	r.stopping = true
@@ -109,7 +110,7 @@ func (r *Runner) Interrupt(ctx context.Context) error {
 		case <-x.done:
 		case <-ctx.Done():
 			if !x.ended() {
-				errs = append(errs, fmt.Errorf("run %s (%s) was still in a step when time was up: look at it with `ringside runs show %[1]s`, then resume it or roll it back", x.id, x.picture().Title))
+				errs = append(errs, fmt.Errorf("run %s (%s) did not stop in time: check it with `ringside runs show %[1]s`, then resume it or roll it back", x.id, x.picture().Title))
 			}
 		}
 	}

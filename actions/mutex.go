@@ -6,21 +6,20 @@ import (
 	"time"
 )
 
-// Mutex keeps the consoles of other machines away from a plan's targets while it
-// runs; the ledger's locks hold for one machine only.
+// Mutex locks a plan's targets against consoles on other machines while the plan runs. The
+// ledger's locks cover only one machine.
 type Mutex interface {
-	// Lock takes it for a run, and is content when the run has it already. When
-	// another run has it the error is a *HeldError.
+	// Lock acquires the mutex for a run. It succeeds if the run already holds it, and
+	// returns a *HeldError if another run does.
 	Lock(ctx context.Context, run RunRecord) error
-	// Unlock gives it back; what is gone already is fine.
+	// Unlock releases the mutex. It succeeds if the mutex is already released.
 	Unlock(ctx context.Context, run RunRecord) error
 }
 
-// mutexTimeout bounds the taking and the giving back of a Mutex.
+// mutexTimeout is the timeout for acquiring or releasing a Mutex.
 const mutexTimeout = 20 * time.Second
 
-// lock takes the plan's mutex. A run that does not get it ends before its first
-// step.
+// lock acquires the plan's mutex. If that fails, the run ends before its first step.
 func (x *run) lock(ctx context.Context) error {
 	if x.plan.Mutex == nil {
 		return nil
@@ -31,8 +30,8 @@ func (x *run) lock(ctx context.Context) error {
 	return x.refused
 }
 
-// unlock gives the mutex back. A run that was interrupted keeps it: it is to be gone
-// on with, and nobody should come in between.
+// unlock releases the mutex. An interrupted run keeps it, so that no other run can intervene
+// before it is resumed.
 func (x *run) unlock(end *ending) {
 	if x.plan.Mutex == nil || x.refused != nil || end.status == Interrupted {
 		return
@@ -40,6 +39,6 @@ func (x *run) unlock(end *ending) {
 	ctx, cancel := context.WithTimeout(context.Background(), mutexTimeout)
 	defer cancel()
 	if err := x.plan.Mutex.Unlock(ctx, x.picture()); err != nil {
-		end.note(fmt.Sprintf("the lock on its targets could not be given back: %v", err))
+		end.note(fmt.Sprintf("could not unlock its targets: %v", err))
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// names remembers what host names stand for.
+// names is a DNS cache.
 type names struct {
 	mu sync.Mutex
 	of map[string]answer
@@ -22,25 +22,25 @@ type answer struct {
 	at  time.Time
 }
 
-// known is shared by all of a process: names mean the same to all of its plans.
+// known is process-wide, so all plans resolve names the same way.
 var known = names{of: map[string]answer{}}
 
-// Limits of looking names up. A name that is not known in time is only a name: locks
-// need it where two configurations write one address in two ways.
+// DNS lookup limits. A name that does not resolve in time is compared as text. Locks need
+// the result only when two configurations write the same address differently.
 const (
 	lookupLimit = time.Second
 	lookupAgain = 5 * time.Minute
-	lookupMost  = 32 // at once
+	lookupMost  = 32 // concurrent lookups
 )
 
-// addresses are the IP addresses that a name had when it was last looked up.
+// addresses returns the cached IP addresses of host.
 func (n *names) addresses(host string) []string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return slices.Clone(n.of[plain(host)].ips)
 }
 
-// resolve looks up the names that are not known yet, or not for long any more.
+// resolve looks up the hosts whose cache entries are missing or expired.
 func (n *names) resolve(ctx context.Context, hosts []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 	defer cancel()
@@ -53,7 +53,7 @@ func (n *names) resolve(ctx context.Context, hosts []string) {
 			defer wg.Done()
 			defer func() { <-turn }()
 			if ctx.Err() != nil {
-				return // the next plan goes on with it
+				return // the next plan will retry
 			}
 			ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 			a := answer{at: time.Now()}
@@ -63,7 +63,7 @@ func (n *names) resolve(ctx context.Context, hosts []string) {
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			if len(a.ips) == 0 {
-				a.ips = n.of[host].ips // what it was is a better guess than nothing
+				a.ips = n.of[host].ips // a stale answer is better than none
 			}
 			n.of[host] = a
 		})

@@ -1,6 +1,6 @@
-// Package actions is what people do: every change is a Plan that is built from
-// data, checked by guards, confirmed, and run step by step with each step
-// recorded before and after. It paints nothing.
+// Package actions runs changes. Every change is a Plan that is built from data, checked by
+// guards, confirmed, and run step by step. Each step is recorded before and after it runs.
+// The package does no rendering.
 package actions
 
 import (
@@ -12,115 +12,114 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Plan is an intended change. Kind and Params alone rebuild it: a run that was
-// killed is resumed by building the plan again and asking each step Done.
+// Plan is an intended change. It can be rebuilt from Kind and Params alone: a killed run is
+// resumed by rebuilding its plan and calling each step's Done.
 type Plan struct {
-	ID       string          // of its run, where the plan has to know it beforehand; "": the runner chooses
-	Kind     string          // id of the action: "container.stop"
+	ID       string          // run ID, if the plan needs it in advance; if empty, the runner chooses
+	Kind     string          // action ID: "container.stop"
 	Title    string          // "stop 3 containers on 2 engines"
 	Params   json.RawMessage // everything Rebuild needs; no secrets
 	Targets  []fleet.Target
 	Findings []Finding
 	Steps    []Step
 	Confirm  Confirm
-	Sides    *Sides // what is and what will be, for whoever confirms it; nil: the steps say it all
-	Parallel int    // lanes that run at once within a stage; at least 1
-	StopAt   int    // stop starting new steps after so many failures; 0: at the first
+	Sides    *Sides // before-and-after comparison for the confirmation; optional
+	Parallel int    // lanes that run concurrently within a stage; at least 1
+	StopAt   int    // stop starting steps after this many failures; 0 means 1
 
-	// Waves says that the stages only set the pace and need nothing of one another:
-	// one starts although steps of the one before failed, as far as StopAt allows.
+	// Waves means that the stages are independent and only set the pace. A stage starts even
+	// if steps in the previous one failed, up to the StopAt limit.
 	Waves bool
-	Pause time.Duration // between two stages of which the first changed something
+	Pause time.Duration // delay after a stage that changed something
 
-	// Harmless says that the plan touches nothing that anybody uses, and takes back what
-	// it does: unless a guard warns, one key confirms it in production too.
+	// Harmless means that the plan affects nothing in use and cleans up after itself. Unless
+	// a guard warns, a single key confirms it, even in production.
 	Harmless bool
 
-	// Urgent is for the way back: users wait, so it runs although a broken ledger cannot
-	// record it, and says so.
+	// Urgent marks a rollback that users are waiting for. The plan runs, with a warning,
+	// even if the ledger is broken and cannot record it.
 	Urgent bool
 
-	Undo bool // made by Rebuild to take the steps back: guards judge that
+	Undo bool // set by Rebuild for a rollback, so that guards check the reverse change
 
-	// Restored says what holds again once the steps that hold together were undone:
-	// "Users are on green 1.9.2."
+	// Restored describes the state after a Together group is rolled back: "Users are on
+	// green 1.9.2."
 	Restored string
 
-	Mutex Mutex // held while it runs, against consoles of other machines; nil: none
+	Mutex Mutex // held during the run to exclude consoles on other machines; optional
 }
 
-// Sides are two states side by side.
+// Sides compares two states side by side.
 type Sides struct {
-	Titles [2]string // "users have", "users will have"
+	Titles [2]string // "live now", "live after"
 	Rows   []SideRow
 }
 
-// SideRow is one value of both.
+// SideRow is one row of the comparison.
 type SideRow struct {
 	Name   string
 	Values [2]string
 }
 
-// Step is one part of a plan. Steps of one stage that share a target form a lane
-// and run one after another; lanes run side by side, up to Plan.Parallel. A stage
-// starts when the one before it has ended without failure.
+// Step is one part of a plan. Steps in a stage that share a target form a lane and run in
+// sequence. Up to Plan.Parallel lanes run concurrently. A stage starts once the previous one
+// has succeeded.
 type Step struct {
 	Target  fleet.Target
 	Stage   int
 	Name    string        // "stop tokyo-1/web"
-	Timeout time.Duration // of Do or Undo; 0: DefaultStepTimeout
-	Pace    time.Duration // longest pause between two looks at the world while it waits; 0: a second
+	Timeout time.Duration // for Do or Undo; 0 means DefaultStepTimeout
+	Pace    time.Duration // maximum polling interval while waiting; 0 means one second
 
-	// Once marks an effect that cannot be told from outside, such as a restart of a
-	// machine: a step that an earlier execution began is not done again. It ends as
-	// failed where nobody saw it end, so that a human decides.
+	// Once marks a step whose effect cannot be observed, such as a reboot. If an earlier
+	// execution started the step, it is not repeated. If its outcome was never recorded, it
+	// fails, leaving the decision to the operator.
 	Once bool
-	// Begun looks, for a step of which an earlier execution was killed, whether its effect
-	// came about since the plan was made; nil: nothing can tell.
+	// Begun, if non-nil, reports whether the step has taken effect since the plan was built.
+	// It is called when an earlier execution of the step was killed.
 	Begun func(context.Context) (bool, error)
-	// Looks marks a step that changes nothing: there is nothing to take back, and whoever
-	// resumes the run looks again.
+	// Looks marks a read-only step. It has nothing to undo and is repeated on resume.
 	Looks bool
-	// Together groups steps that hold as a whole or not at all: when one of a group
-	// fails, or the run is stopped within it, those that ran are undone at once. Other
-	// steps of the same stages have to be no part of it. "": none.
+	// Together names an all-or-nothing group of steps. If one of them fails, or the run is
+	// stopped partway through, those that ran are undone immediately. Other steps in the
+	// same stages must stay out of the group. Empty means no group.
 	Together string
-	// Done looks at the world: is the effect already there? It may return an
-	// Observed, what it saw, or with true an Unconfirmed; any other error means that it
-	// could not look.
+	// Done reports whether the step's effect is already in place. It may return an Observed
+	// describing the current state or, along with true, an Unconfirmed. Any other error
+	// means that the state could not be read.
 	Done func(context.Context) (bool, error)
 	Do   func(context.Context, Progress) error
-	// Undo takes the effect back; nil: cannot be undone, and the plan says so
-	// before it starts, with Final as the reason.
+	// Undo reverses the effect. If nil, the step cannot be undone, and the plan warns about
+	// that before it starts, giving Final as the reason.
 	Undo  func(context.Context, Progress) error
 	Final string
-	// Undone looks whether the effect is gone, where that takes its time and is more
-	// than not to be Done any more; nil: it is gone when Done says no.
+	// Undone reports whether the effect has been reversed, for steps where that takes time
+	// and is not simply the opposite of Done. If nil, Done is negated.
 	Undone func(context.Context) (bool, error)
 
-	Removes *Removal // the container that it removes, for guards that tell what is lost with it
+	Removes *Removal // the container this step removes, so guards can report what is lost
 }
 
-// Removal is a container that goes away for good.
+// Removal describes a container that is permanently removed.
 type Removal struct {
-	Container fleet.Target // with its name where its ID is not known yet
-	Volumes   bool         // its anonymous volumes go as well
-	Back      bool         // Undo removes it, not Do
+	Container fleet.Target // identified by name if its ID is not known yet
+	Volumes   bool         // its anonymous volumes are removed too
+	Back      bool         // removed by Undo rather than Do
 }
 
-// Observed is what a look at the world saw, in a few words: "still running".
+// Observed is a short description of the state that a check found: "still running".
 type Observed string
 
 func (o Observed) Error() string { return string(o) }
 
-// Unconfirmed is what a look says where a request was accepted and nothing outside can
-// show its effect, and why: the step ends as Sent, never as done.
+// Unconfirmed explains why the effect of an accepted request cannot be verified. A step
+// whose check returns it ends as Sent, never as Succeeded.
 type Unconfirmed string
 
 func (u Unconfirmed) Error() string { return string(u) }
 
-// NothingDone wraps an error of Do or Undo that is certain to have changed nothing:
-// the request was refused, or never sent.
+// NothingDone marks an error from Do or Undo as having changed nothing, because the request
+// was refused or never sent.
 func NothingDone(err error) error {
 	if err == nil {
 		return nil
@@ -128,9 +127,8 @@ func NothingDone(err error) error {
 	return &nothingDone{err}
 }
 
-// LeftOut wraps why a step could not be done and yet must not stop the run: on the way
-// back, what does not answer never keeps the rest from its place. The step ends as
-// skipped, with this reason.
+// LeftOut marks an error that must not stop the run: during a rollback, one unreachable
+// target must not hold up the others. The step is skipped, with err as the reason.
 func LeftOut(err error) error { return &leftOut{err} }
 
 type leftOut struct{ err error }
@@ -143,7 +141,7 @@ type nothingDone struct{ err error }
 func (n *nothingDone) Error() string { return n.err.Error() }
 func (n *nothingDone) Unwrap() error { return n.err }
 
-// Alone wraps an error of Do that says nothing about other steps: it does not count
+// Alone marks an error from Do as unrelated to other steps, so that it does not count
 // towards StopAt.
 func Alone(err error) error { return &alone{err} }
 
@@ -152,26 +150,25 @@ type alone struct{ err error }
 func (a *alone) Error() string { return a.err.Error() }
 func (a *alone) Unwrap() error { return a.err }
 
-// DefaultStepTimeout bounds a step that names no limit of its own.
+// DefaultStepTimeout applies to steps that do not set a Timeout.
 const DefaultStepTimeout = 60 * time.Second
 
-// Progress is how a running step tells what it does.
+// Progress lets a running step report its progress.
 type Progress interface {
-	// Log adds one line of output; it is cleaned and recorded.
+	// Log adds a line of output, which is sanitized and recorded.
 	Log(format string, args ...any)
-	// Amount sets how much is done of how much, in units ("bytes", "layers").
-	// A total of 0 means that nobody knows.
+	// Amount reports progress in the given unit ("bytes", "layers"). A total of 0 means
+	// unknown.
 	Amount(done, total int64, unit string)
-	// SaveLog keeps the end of a log that the step is about to remove. It returns when
-	// that is on disk.
+	// SaveLog stores the tail of a log that the step is about to remove. It returns once the
+	// lines are on disk.
 	SaveLog(lines []string) error
 }
 
-// Level of a finding.
+// Level is the severity of a finding.
 type Level uint8
 
-// Levels, in rising order. A Block can only be overridden with a reason, which
-// is recorded.
+// Levels, in increasing severity. Overriding a Block requires a reason, which is recorded.
 const (
 	Note Level = iota + 1
 	Warn
@@ -182,11 +179,11 @@ var levels = [...]string{"", "note", "warn", "block"}
 
 func (l Level) String() string { return levels[min(int(l), len(levels)-1)] }
 
-// MarshalText writes the level as its name, in the ledger and in JSON output.
+// MarshalText encodes the level as its name, for the ledger and JSON output.
 func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
 
-// UnmarshalText reads a level's name. One that this version does not know counts
-// as a Warn: a human looks at it, and an old run can still be read.
+// UnmarshalText parses a level name. An unknown name becomes Warn, so that the run stays
+// readable and the finding still gets attention.
 func (l *Level) UnmarshalText(text []byte) error {
 	*l = Warn
 	if i := slices.Index(levels[:], string(text)); i > 0 {
@@ -195,25 +192,25 @@ func (l *Level) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Finding is what a guard said about a plan.
+// Finding is a guard's remark about a plan.
 type Finding struct {
 	Guard   string `json:"guard"` // "environment", "hold", "lock", "stale"
 	Level   Level  `json:"level"`
-	Subject string `json:"subject,omitempty"` // whom it concerns: "tokyo-1/web"
-	Text    string `json:"text"`              // what, and what to do about it
+	Subject string `json:"subject,omitempty"` // the affected target: "tokyo-1/web"
+	Text    string `json:"text"`              // the problem and what to do about it
 }
 
-// ConfirmKind says how much a human must do before a plan runs.
+// ConfirmKind is what the user must do to confirm a plan.
 type ConfirmKind uint8
 
-// Kinds, in rising order of risk.
+// Confirmation kinds, in order of increasing risk.
 const (
 	Enter   ConfirmKind = iota + 1 // press enter
 	Yes                            // type yes
 	TypeOut                        // type Word
 )
 
-// Confirm is the confirmation a plan asks for.
+// Confirm is the confirmation that a plan requires.
 type Confirm struct {
 	Kind ConfirmKind
 	Word string // TypeOut only: the target's name, or the count

@@ -9,16 +9,16 @@ import (
 	"ringside/backends/fleet"
 )
 
-// progress implements Progress for one running step: at once in memory, in the
-// ledger at most every second.
+// progress implements Progress for one running step. It updates memory immediately and the
+// ledger at most once a second.
 type progress struct {
 	run     *run
 	index   int
-	closed  bool      // under run.mu: the step has ended, late words do not count
-	written time.Time // under run.mu
+	closed  bool      // guarded by run.mu; the step has ended, so ignore further updates
+	written time.Time // guarded by run.mu
 }
 
-// Bounds of a step's output.
+// Limits on a step's output.
 const (
 	maxLines = 200
 	maxLine  = 4 << 10 // bytes
@@ -67,7 +67,7 @@ func (p *progress) change(f func(*StepRecord)) {
 	x.mu.Unlock()
 	x.r.changed()
 	if due {
-		_ = x.record(s) // the run remembers that it failed, and ends after this step
+		_ = x.record(s) // on failure, the run stores the error and stops after this step
 	}
 }
 
@@ -77,15 +77,15 @@ func (p *progress) close() {
 	p.run.mu.Unlock()
 }
 
-// appendLine adds a cleaned line; the oldest lines go when there are too many.
-// Pictures share the array: it is only ever written behind their end.
+// appendLine appends a sanitized line, dropping the oldest lines if there are too many.
+// Snapshots share the backing array, which is only ever written past their length.
 func appendLine(lines []string, line string) []string {
 	line = fleet.Clean(line)
 	if len(line) > maxLine {
 		line = strings.ToValidUTF8(line[:maxLine], "") + "..."
 	}
 	if len(lines) >= maxLines {
-		lines = append([]string{"... earlier lines were not kept"}, lines[maxLines/2:]...)
+		lines = append([]string{"... earlier lines dropped"}, lines[maxLines/2:]...)
 	}
 	return append(lines, line)
 }

@@ -6,9 +6,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Quiet lists the hosts of a fleet that are on hold, by name, with the reason: by
-// a hold of their own, or of their rack or site. A hold of another account blocks plans
-// but silences nothing: anybody on the machine could hide an outage otherwise.
+// Quiet maps the name of each host on hold to the reason for the hold, which may be on the
+// host, its rack or its site. Another account's hold blocks plans but does not silence
+// alerts; otherwise anyone on the machine could hide an outage.
 func Quiet(f *fleet.Fleet, holds []Hold, now time.Time) map[string]string {
 	out := map[string]string{}
 	env := &Env{Fleet: f}

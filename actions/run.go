@@ -8,66 +8,66 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Status of a run or a step.
+// Status is the status of a run or step.
 type Status string
 
-// Statuses. A run that is Pending or Running in the ledger while the process
-// that ran it is gone is unfinished: it is offered for resume or rollback.
+// Statuses. A run that the ledger shows as Pending or Running after its process has exited
+// is unfinished, and can be resumed or rolled back.
 const (
 	Pending     Status = "pending"
 	Running     Status = "running"
 	Succeeded   Status = "done"
-	Sent        Status = "sent, not confirmed" // accepted, and nothing can show whether it had its effect
-	Skipped     Status = "skipped"             // step: the effect was already there
+	Sent        Status = "sent, not confirmed" // accepted, but the effect cannot be verified
+	Skipped     Status = "skipped"             // step: already done
 	NotStarted  Status = "not started"         // step: an earlier one failed
 	Failed      Status = "failed"              // run: at least one step failed
-	Cancelled   Status = "cancelled"           // run: by a human; step: not started because of it
-	Interrupted Status = "interrupted"         // run: reached a safe point after SIGHUP or SIGTERM, can be resumed
+	Cancelled   Status = "cancelled"           // run: cancelled by the user; step: not started as a result
+	Interrupted Status = "interrupted"         // run: stopped at a safe point after SIGHUP or SIGTERM; resumable
 	RolledBack  Status = "rolled back"
 )
 
-// Final reports whether a run of this status needs nothing more.
+// Final reports whether s is a terminal status.
 func (s Status) Final() bool {
 	return s == Succeeded || s == Sent || s == Failed || s == Cancelled || s == RolledBack
 }
 
-// Actor is who runs a plan.
+// Actor identifies who runs a plan.
 type Actor struct {
-	User    string `json:"user"` // login name, with the person behind it: "ops (mika)"
+	User    string `json:"user"` // login name and the person using it: "ops (mika)"
 	Host    string `json:"host"`
 	PID     int    `json:"pid"`
-	Started int64  `json:"started"` // start time of the process, to tell a reused PID (Linux: clock ticks since boot)
+	Started int64  `json:"started"` // process start time, to detect PID reuse (Linux: clock ticks since boot)
 	Session string `json:"session"` // unique per process
 	Console string `json:"console"` // "console" or "command"
 
-	Person string `json:"person,omitempty"` // who sits behind a shared login, as far as is known
-	From   string `json:"from,omitempty"`   // address from which the login came
+	Person string `json:"person,omitempty"` // the person using a shared login, if known
+	From   string `json:"from,omitempty"`   // remote address of the login
 }
 
-// Named writes an account with the person behind it: "ops (mika)". People name
-// themselves as they like, so that it is kept short and plain.
+// Named formats an account and the person using it: "ops (mika)". The person's name is
+// self-chosen, so it is sanitized and truncated.
 func Named(account, person string) string {
 	person = strings.TrimSpace(strings.NewReplacer("(", "", ")", "").Replace(fleet.Clean(person)))
 	if r := []rune(person); len(r) > 40 {
 		person = string(r[:40])
 	}
-	// "mika@laptop" of the account mika says nothing more.
+	// For the account mika, "mika@laptop" adds nothing.
 	if name, _, _ := strings.Cut(person, "@"); name == account || person == "" {
 		return account
 	}
 	return account + " (" + person + ")"
 }
 
-// RunRecord is one execution of a plan as the ledger keeps it, and as screens
-// show it while it runs. It is a copy: nothing in it changes.
+// RunRecord is an immutable snapshot of one execution of a plan, as stored in the ledger and
+// shown on screen.
 type RunRecord struct {
 	ID       string          `json:"id"` // sorts by time
 	Kind     string          `json:"kind"`
 	Title    string          `json:"title"`
 	Params   json.RawMessage `json:"params"`
 	Actor    Actor           `json:"actor"`
-	Earlier  []Actor         `json:"earlier,omitempty"`  // who ran it before it was resumed or rolled back
-	Reason   string          `json:"reason,omitempty"`   // given where a word had to be typed
+	Earlier  []Actor         `json:"earlier,omitempty"`  // owners before it was resumed or rolled back
+	Reason   string          `json:"reason,omitempty"`   // entered with a typed confirmation
 	Override string          `json:"override,omitempty"` // why a Block was overridden
 	Status   Status          `json:"status"`
 	Error    string          `json:"error,omitempty"`
@@ -76,15 +76,15 @@ type RunRecord struct {
 	Targets  []fleet.Target  `json:"targets"`
 	Findings []Finding       `json:"findings,omitempty"`
 	Steps    []StepRecord    `json:"steps"`
-	Back     bool            `json:"back,omitempty"` // it was last run to take its steps back
-	Alive    bool            `json:"alive"`          // the process that runs it is there
+	Back     bool            `json:"back,omitempty"` // its latest execution was a rollback
+	Alive    bool            `json:"alive"`          // its process is still alive
 
-	// Keys say what a run of another account has changed, whose steps nobody else knows;
-	// nil while it goes on, and for ours.
+	// Keys identify what another account's run changed, since its steps are private. Keys is
+	// nil for our own runs and for runs in progress.
 	Keys Keys `json:"-"`
 
-	// Resting is when the next stage starts, while a run pauses between two. Only
-	// Live tells it; the ledger does not.
+	// Resting is the start time of the next stage while the run pauses between stages. It is
+	// set only by Live and is not stored in the ledger.
 	Resting time.Time `json:"-"`
 }
 
@@ -103,13 +103,13 @@ type StepRecord struct {
 	Total   int64        `json:"progress_total,omitempty"`
 	Unit    string       `json:"progress_unit,omitempty"`
 	Undoing bool         `json:"undoing,omitempty"`
-	Acted   bool         `json:"acted,omitempty"` // it was begun: it may have had its effect
-	Saw     string       `json:"saw,omitempty"`   // what the last look saw instead of the effect: "still on"
+	Acted   bool         `json:"acted,omitempty"` // it started, so it may have had an effect
+	Saw     string       `json:"saw,omitempty"`   // state found by the last check, if not yet done: "still on"
 	Final   string       `json:"final,omitempty"` // why it cannot be undone
-	Log     []string     `json:"log,omitempty"`   // end of the log of what it removed; only Ledger.Run reads it
+	Log     []string     `json:"log,omitempty"`   // tail of the removed container's log; loaded only by Ledger.Run
 }
 
-// Changed lists the targets of the steps that had an effect, one for each step.
+// Changed returns the target of each step that had an effect.
 func (r *RunRecord) Changed() (out []fleet.Target) {
 	for _, s := range r.Steps {
 		if s.Status == Succeeded || s.Status == Sent || r.Back && s.Status == RolledBack {
@@ -119,5 +119,5 @@ func (r *RunRecord) Changed() (out []fleet.Target) {
 	return out
 }
 
-// Unfinished reports whether the run was left half way by a process that is gone.
+// Unfinished reports whether the run's process exited before completing it.
 func (r RunRecord) Unfinished() bool { return !r.Status.Final() && !r.Alive }

@@ -13,78 +13,79 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Errors of Start, Resume and Rollback. In all of these cases nothing was started.
+// Errors returned by Start, Resume and Rollback. In every case, nothing was started.
 var (
-	ErrReadOnly     = errors.New("ringside runs read-only: nothing was started")
-	ErrBlocked      = errors.New("a guard blocks the plan: nothing was started")
+	ErrReadOnly     = errors.New("ringside is read-only: nothing was started")
+	ErrBlocked      = errors.New("a check blocks the plan: nothing was started")
 	ErrNotConfirmed = errors.New("the plan was not confirmed: nothing was started")
-	ErrNothingToDo  = errors.New("there is nothing to do")
+	ErrNothingToDo  = errors.New("nothing to do")
 	ErrStopping     = errors.New("ringside is shutting down: nothing was started")
-	ErrNoLedger     = errors.New("there is no ledger to record it in: nothing was started")
-	// ErrBrokenLedger is in every error of a ledger whose file or disk is at fault.
+	ErrNoLedger     = errors.New("no ledger to record the run: nothing was started")
+	// ErrBrokenLedger is wrapped by every error caused by the ledger's file or disk.
 	ErrBrokenLedger = errors.New("the ledger cannot be used")
 
-	// ErrNoWay says that there is nothing to go to: no release in the other colour, no step
-	// to undo. After ErrNothingToDo the wish is fulfilled, after this it is not.
+	// ErrNoWay means that there is nothing to switch or roll back to: no release in the idle
+	// colour, or no step to undo. Unlike ErrNothingToDo, it means that the request was not
+	// met.
 	ErrNoWay = errors.New("nothing was changed")
 )
 
-// Options say how a Runner works.
+// Options configures a Runner.
 type Options struct {
 	ReadOnly bool
-	Parallel int    // upper bound of lanes at once for every plan; 0: DefaultParallel
-	Changed  func() // called when the picture of a run changed; must not block
+	Parallel int    // maximum concurrent lanes for any plan; 0 means DefaultParallel
+	Changed  func() // called when a run's state changes; must not block
 }
 
-// DefaultParallel bounds the lanes at once where nobody says otherwise. Plans ask
-// for fewer; those of hosts, which mostly wait, for the most.
+// DefaultParallel is the default limit on concurrent lanes. Most plans ask for fewer; host
+// plans, which mostly wait, ask for the most.
 const DefaultParallel = 64
 
-// Approval is what a human gave so that a plan may run.
+// Approval is the user's permission to run a plan.
 type Approval struct {
 	Confirmed bool   // Plan.Confirm was satisfied
 	Reason    string // recorded
 	Override  string // why a Block is overridden; recorded
 
-	plan *Plan // that was approved, of a run that is adopted
+	plan *Plan // the approved plan, when adopting a run
 }
 
-// Past reports whether the override goes past another run.
+// Past reports whether the approval overrides the given run's lock.
 func (a Approval) Past(run string) bool {
 	return a.plan != nil && past(a.Override, a.plan.Findings, run)
 }
 
-// Past reports whether the override of a run goes past another one.
+// Past reports whether r overrides the given run's lock.
 func (r RunRecord) Past(run string) bool { return past(r.Override, r.Findings, run) }
 
-// past: whoever gave the override has seen that run in the plan.
+// past reports whether the user saw run's lock in the plan and overrode it.
 func past(override string, seen []Finding, run string) bool {
 	return override != "" && slices.ContainsFunc(seen, func(f Finding) bool {
 		return strings.HasSuffix(f.Guard, "lock") && f.Level == Block && strings.Contains(f.Text, run)
 	})
 }
 
-// Runner runs plans in the background and records every step in the ledger before
-// and after it ran. Its methods may be called from any goroutine.
+// Runner runs plans in the background and records each step in the ledger before and after
+// it runs. It is safe for concurrent use.
 type Runner struct {
 	env  *Env
 	reg  *Registry
 	opts Options
 
-	gate     sync.RWMutex    // held for reading while a run starts, so that Interrupt misses none
-	stopping bool            // under gate
-	leaving  context.Context // ends with Interrupt
+	gate     sync.RWMutex    // read-locked while a run starts, so that Interrupt sees every run
+	stopping bool            // guarded by gate
+	leaving  context.Context // cancelled by Interrupt
 	leave    context.CancelFunc
-	overdue  context.Context // ends when looks have had their time after that
+	overdue  context.Context // cancelled when the grace period for read-only steps expires
 	hurry    context.CancelFunc
 
 	mu      sync.Mutex
 	runs    []*run      // newest first
-	live    []RunRecord // what Live returns, nil when it is out of date
-	unended []ending    // ends that the ledger did not take yet
+	live    []RunRecord // cached result of Live; nil if stale
+	unended []ending    // outcomes not yet written to the ledger
 }
 
-// ending is the end of a run that is still to be recorded.
+// ending is a run outcome waiting to be recorded.
 type ending struct {
 	run     string
 	status  Status
@@ -92,7 +93,7 @@ type ending struct {
 	at      time.Time
 }
 
-// note adds something to know.
+// note appends text to the message.
 func (e *ending) note(text string) { e.message = strings.TrimPrefix(e.message+"; "+text, "; ") }
 
 // NewRunner returns a runner; env.Ledger must be set before the first Start.
@@ -109,18 +110,18 @@ func NewRunner(env *Env, reg *Registry, o Options) *Runner {
 	return r
 }
 
-// Start records the run, takes its locks and runs it in the background. ctx
-// bounds the checks, the recording and the taking of locks only. When it returns an
-// error nothing was started: one of the above, a *HeldError, or the ledger's.
+// Start records the run, takes its locks and runs it in the background. ctx applies only to
+// checking, recording and locking. If Start returns an error, nothing was started; the error
+// is one of those above, a *HeldError, or a ledger error.
 func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error) {
 	if err := r.allowed(p, a); err != nil {
 		return "", err
 	}
-	// The plan may have waited in its dialog: a guard that blocks now and did not
-	// then has not been seen by the human, so no override covers it.
+	// The plan may have been waiting in its dialog. The user has not seen any block that
+	// appeared since then, so no override covers it.
 	for _, f := range r.reg.findings(ctx, r.env, p, true) {
 		if f.Level == Block && !slices.Contains(p.Findings, f) {
-			return "", fmt.Errorf("%w; it came up after the plan was made: %s: %s", ErrBlocked, f.Subject, f.Text)
+			return "", fmt.Errorf("%w; new since the plan was made: %s: %s", ErrBlocked, f.Subject, f.Text)
 		}
 	}
 	now := r.env.Now()
@@ -132,9 +133,8 @@ func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error)
 	return r.launch(ctx, p, rec.ID, false, func() (RunRecord, error) { return rec, r.env.Ledger.Begin(ctx, rec) })
 }
 
-// Resume adopts a run that did not reach its end and goes on with it: its plan is
-// rebuilt, and a step whose effect is there already is not done again. A
-// block of today needs an override of today.
+// Resume adopts an incomplete run and continues it. It rebuilds the plan and skips steps
+// that are already done. Earlier overrides do not carry over.
 func (r *Runner) Resume(ctx context.Context, id string, a Approval) (string, error) {
 	p, rec, err := r.rebuild(ctx, id, false)
 	if err != nil {
@@ -150,9 +150,8 @@ func (r *Runner) Resume(ctx context.Context, id string, a Approval) (string, err
 	return r.launch(ctx, p, rec.ID, false, func() (RunRecord, error) { return r.env.Ledger.Adopt(ctx, rec.ID, r.env.Actor, a, false) })
 }
 
-// Rollback adopts a run that nobody runs now and undoes, in reverse order, the
-// steps that it ran and whose effect is there. Steps that it found done before it
-// came are left alone.
+// Rollback adopts an inactive run and undoes, in reverse order, the steps that it ran and
+// that are still in effect. Steps that the run found already done are left alone.
 func (r *Runner) Rollback(ctx context.Context, id string, a Approval) (string, error) {
 	p, rec, err := r.rebuild(ctx, id, true)
 	if err != nil {
@@ -168,7 +167,7 @@ func (r *Runner) Rollback(ctx context.Context, id string, a Approval) (string, e
 	return r.launch(ctx, p, rec.ID, true, func() (RunRecord, error) { return r.env.Ledger.Adopt(ctx, rec.ID, r.env.Actor, a, true) })
 }
 
-// allowed is what every way to start a run asks first.
+// allowed performs the checks common to Start, Resume and Rollback.
 func (r *Runner) allowed(p *Plan, a Approval) error {
 	switch {
 	case r.opts.ReadOnly:
@@ -185,8 +184,7 @@ func (r *Runner) allowed(p *Plan, a Approval) error {
 	return nil
 }
 
-// rebuild reads a run and makes its plan again. It only looks; the run is adopted
-// after that.
+// rebuild loads a run and recreates its plan. It does not adopt the run.
 func (r *Runner) rebuild(ctx context.Context, id string, undo bool) (*Plan, RunRecord, error) {
 	if r.opts.ReadOnly {
 		return nil, RunRecord{}, ErrReadOnly
@@ -206,7 +204,7 @@ func (r *Runner) rebuild(ctx context.Context, id string, undo bool) (*Plan, RunR
 		return s.Name == was.Name && s.Stage == was.Stage && s.Target.Key() == was.Target.Key()
 	})
 	if !same {
-		return nil, rec, fmt.Errorf("run %s was made by a version of ringside that plans %q in other steps; nothing was started: look at its targets and make a new plan", rec.ID, rec.Kind)
+		return nil, rec, fmt.Errorf("run %s comes from a version of ringside with different steps for %q; nothing was started: check its targets and make a new plan", rec.ID, rec.Kind)
 	}
 	return p, rec, nil
 }
@@ -240,8 +238,8 @@ func (r *Runner) launch(ctx context.Context, p *Plan, id string, undo bool, reco
 	return id, nil
 }
 
-// settle tries again to record ends that the ledger did not take, as when the
-// disk was full: until then their locks are held.
+// settle retries recording outcomes that failed to save, for example because the disk was
+// full. Those runs keep their locks until it succeeds.
 func (r *Runner) settle() {
 	r.mu.Lock()
 	open := r.unended
@@ -256,15 +254,15 @@ func (r *Runner) settle() {
 	}
 }
 
-// end records the end of a run; its context is its own, since a run that was
-// cancelled ends too.
+// end records a run's outcome. It uses its own context, so that cancelled runs are recorded
+// too.
 func (r *Runner) end(e ending) error {
 	ctx, cancel := context.WithTimeout(context.Background(), ledgerTimeout)
 	defer cancel()
 	return r.env.Ledger.End(ctx, e.run, e.status, e.message, e.at)
 }
 
-// pending are the records of a plan's steps before anything ran.
+// pending returns the initial records for a plan's steps.
 func pending(p *Plan) []StepRecord {
 	out := make([]StepRecord, len(p.Steps))
 	for i, s := range p.Steps {
@@ -272,7 +270,7 @@ func pending(p *Plan) []StepRecord {
 		if s.Undo == nil {
 			out[i].Final = s.Final
 			if s.Final == "" {
-				out[i].Final = "it has no way back"
+				out[i].Final = "this step has no undo"
 			}
 		}
 	}

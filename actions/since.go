@@ -8,16 +8,16 @@ import (
 	"ringside/backends/fleet"
 )
 
-// since warns of what other runs, of any account of the machine, did to the targets of a
-// run after it began. To go on with it, or to roll it back, would change what somebody
-// decided later.
+// since warns about changes that other runs, from any account on the machine, made to a
+// run's targets after it started. Resuming or rolling back the run would overwrite someone's
+// later decision.
 func since(ctx context.Context, env *Env, run RunRecord, undo bool) (out []Finding) {
 	if env.Ledger == nil {
 		return nil
 	}
 	later, err := env.Ledger.Runs(ctx, RunQuery{Since: run.Created})
 	if err != nil {
-		return nil // the guards say what is wrong with the ledger
+		return nil // the guards report ledger errors
 	}
 	open := map[string]fleet.Target{}
 	for _, s := range run.Steps {
@@ -32,10 +32,10 @@ func since(ctx context.Context, env *Env, run RunRecord, undo bool) (out []Findi
 			why = ": " + r.Reason
 		}
 		out = append(out, Finding{Guard: "since", Level: Warn, Subject: t.String(),
-			Text: fmt.Sprintf("changed after this run began: %q by %s at %s%s", r.Title, r.Actor.User, r.Created.Local().Format(time.DateTime), why)})
+			Text: fmt.Sprintf("changed after this run started: %q by %s at %s%s", r.Title, r.Actor.User, r.Created.Local().Format(time.DateTime), why)})
 	}
-	var all Keys              // of the targets, once they are needed
-	for _, r := range later { // newest first: the last change of a target is the one that counts
+	var all Keys              // the targets' keys, computed lazily
+	for _, r := range later { // newest first; only the latest change to a target matters
 		if r.ID == run.ID {
 			continue
 		}

@@ -11,16 +11,14 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// lastLook is how long a step whose own time is over may still look at the world:
-// what is recorded is what is there, not what was hoped for. Whoever cancelled
-// does not wait as long.
+// lastLook is the extra time that a timed-out step gets for a final state check, so that the
+// ledger records what actually happened. A cancelled step gets less.
 const (
 	lastLook      = 5 * time.Second
 	cancelledLook = 250 * time.Millisecond
 )
 
-// step brings one step to its end, forward or back, and says whether the lane may
-// go on.
+// step runs or undoes one step and reports whether the lane may continue.
 func (x *run) step(i int) bool {
 	s := x.plan.Steps[i]
 	limit := s.Timeout
@@ -35,7 +33,7 @@ func (x *run) step(i int) bool {
 	}
 
 	began := x.r.env.Now()
-	earlier := x.rec.Steps[i] // only this lane changes the step
+	earlier := x.rec.Steps[i] // only this lane modifies the step
 	ran := earlier.ran()
 	if s.Once && ran && !x.undo {
 		return x.once(ctx, i, earlier)
@@ -48,7 +46,7 @@ func (x *run) step(i int) bool {
 	x.saw(i, err)
 	switch {
 	case blind(err):
-		return x.result(i, Failed, fmt.Errorf("%s: the present state cannot be read, so nothing was changed: %w", s.Name, err))
+		return x.result(i, Failed, fmt.Errorf("%s: nothing was changed: cannot read the current state: %w", s.Name, err))
 	case there == !x.undo:
 		return x.already(i, ran)
 	case x.undo && s.Undo == nil:
@@ -61,7 +59,7 @@ func (x *run) step(i int) bool {
 	was = x.change(i, func(r *StepRecord) { r.Acted = ran || !s.Looks })
 	if err := x.record(was); err != nil {
 		x.change(i, func(r *StepRecord) {
-			r.Status, r.Acted, r.Error = Pending, ran, fmt.Sprintf("%s: not run, because it could not be recorded: %v", s.Name, err)
+			r.Status, r.Acted, r.Error = Pending, ran, fmt.Sprintf("%s: not run: cannot write to the ledger: %v", s.Name, err)
 		})
 		return false
 	}
@@ -76,7 +74,7 @@ func (x *run) step(i int) bool {
 	err = act(ctx, p)
 	if s.Looks && err != nil && x.r.overdue.Err() != nil {
 		p.close()
-		return x.leave(i, "not finished, since Ringside was told to end")
+		return x.leave(i, "not finished: Ringside was stopped")
 	}
 	var left *leftOut
 	if errors.As(err, &left) {
@@ -88,7 +86,7 @@ func (x *run) step(i int) bool {
 	err = x.settled(ctx, x.ctx, s, p, err, x.undo)
 	p.close()
 	if errors.Is(err, errLeft) {
-		return x.leave(i, "was asked for, and may still come about: Ringside ended while it waited for it")
+		return x.leave(i, "requested, and may still take effect: Ringside was stopped while waiting")
 	}
 	if err != nil && nothing && !ran {
 		x.change(i, func(r *StepRecord) { r.Acted = false })
@@ -105,11 +103,11 @@ func (x *run) step(i int) bool {
 	return x.result(i, Succeeded, nil)
 }
 
-// errLeft: Ringside was told to end while a step waited for the world.
-var errLeft = errors.New("left while it waited")
+// errLeft means that Ringside was stopped while a step was waiting for its effect.
+var errLeft = errors.New("interrupted while waiting")
 
-// leave leaves a step that did its part as if the process had been killed there: who
-// resumes the run looks what became of it.
+// leave abandons a step that has sent its request, as if the process had been killed at that
+// point. Resuming the run checks the outcome.
 func (x *run) leave(i int, why string) bool {
 	s := x.change(i, func(r *StepRecord) { r.Error = r.Name + ": " + why })
 	x.mu.Lock()
@@ -120,8 +118,8 @@ func (x *run) leave(i int, why string) bool {
 	return false
 }
 
-// once deals with a step that must not be done a second time and that an earlier
-// execution began. Where that one saw it end, nothing is to do.
+// once handles a step that must not be repeated and that an earlier execution started. If
+// that execution saw it finish, there is nothing to do.
 func (x *run) once(ctx context.Context, i int, earlier StepRecord) bool {
 	if earlier.Status == Succeeded || earlier.Status == Sent {
 		x.mu.Lock()
@@ -138,18 +136,18 @@ func (x *run) once(ctx context.Context, i int, earlier StepRecord) bool {
 	x.mu.Lock()
 	x.unsure++
 	x.mu.Unlock()
-	why := fmt.Errorf("%s: not done again: it was begun before, and whether it had its effect cannot be told from outside; look at %s, then decide", earlier.Name, earlier.Target)
+	why := fmt.Errorf("%s: not repeated: an earlier attempt may have worked; check %s, then decide", earlier.Name, earlier.Target)
 	switch {
-	case strings.HasPrefix(earlier.Error, why.Error()): // asked before, and not answered
+	case strings.HasPrefix(earlier.Error, why.Error()): // already reported by an earlier resume
 		why = errors.New(earlier.Error)
 	case earlier.Error != "":
-		why = fmt.Errorf("%w. It ended with: %s", why, earlier.Error)
+		why = fmt.Errorf("%w. Last error: %s", why, earlier.Error)
 	}
 	return x.result(i, Failed, why)
 }
 
-// look looks whether the effect is there, on the way back also whether it is all
-// gone.
+// look reports whether the step's effect is in place. During a rollback, a partly undone
+// effect still counts.
 func look(ctx context.Context, s Step, back bool) (there bool, seen error) {
 	if back && s.Undone != nil {
 		gone, seen := s.Undone(ctx)
@@ -158,7 +156,7 @@ func look(ctx context.Context, s Step, back bool) (there bool, seen error) {
 	return s.Done(ctx)
 }
 
-// saw keeps what a look at the world saw instead of the effect.
+// saw stores the state observed by a check that did not find the effect.
 func (x *run) saw(i int, seen error) {
 	var o Observed
 	if errors.As(seen, &o); x.rec.Steps[i].Saw == string(o) || seen != nil && o == "" {
@@ -167,25 +165,24 @@ func (x *run) saw(i int, seen error) {
 	x.change(i, func(r *StepRecord) { r.Saw = fleet.Clean(string(o)) })
 }
 
-// already ends a step that needs nothing. Forward, an effect of a step that an
-// earlier execution ran is counted as that step's own, so that a rollback takes
-// it back.
+// already completes a step that has nothing to do. If an earlier execution ran the step, the
+// effect is credited to the step, so that a rollback undoes it.
 func (x *run) already(i int, ran bool) bool {
-	status, line := Skipped, "already there"
+	status, line := Skipped, "already done"
 	switch {
 	case x.undo:
-		status, line = RolledBack, "its effect is not there: nothing to undo"
+		status, line = RolledBack, "nothing to undo"
 	case ran:
-		status, line = Succeeded, "found done"
+		status, line = Succeeded, "done by an earlier attempt"
 	}
 	x.change(i, func(r *StepRecord) { r.Output = appendLine(r.Output, line) })
 	return x.result(i, status, nil)
 }
 
-// settled waits until the world shows the effect, or shows it gone on the way
-// back: accepted is not done. When the act itself failed, one look decides: an
-// answer that was lost on the way does not make the effect undone. Where nothing can
-// show it, the error is an Unconfirmed. base is ctx without the step's own time.
+// settled polls until the effect appears or, in a rollback, disappears: an accepted request
+// is not necessarily done. If the request itself failed, a single check decides, since a
+// lost response does not mean that nothing happened. If the effect cannot be verified, the
+// error is an Unconfirmed. base is ctx without the step's timeout.
 func (x *run) settled(ctx, base context.Context, s Step, p *progress, acted error, back bool) error {
 	var there bool
 	var seen error
@@ -196,7 +193,7 @@ func (x *run) settled(ctx, base context.Context, s Step, p *progress, acted erro
 	pause := retry.Backoff{Min: max(50*time.Millisecond, pace/10), Max: pace}
 	waiting, leave := context.WithCancel(ctx)
 	defer leave()
-	if s.Together == "" && (!s.Once || s.Begun != nil) { // others could not be taken up again
+	if s.Together == "" && (!s.Once || s.Begun != nil) { // other steps cannot be resumed
 		defer context.AfterFunc(x.r.leaving, leave)()
 	}
 	for acted == nil {
@@ -222,50 +219,50 @@ func (x *run) settled(ctx, base context.Context, s Step, p *progress, acted erro
 	x.saw(p.index, seen)
 	if !blind(seen) && there == !back {
 		if acted != nil {
-			p.Log("it answered with an error, but the effect is there: %v", acted)
+			p.Log("the request returned an error, but it worked: %v", acted)
 		}
 		return unconfirmed(seen)
 	}
 	var nothing *nothingDone
 	if seen == nil && errors.As(acted, &nothing) {
-		return cause(ctx, base, acted) // it changed nothing, and says why
+		return cause(ctx, base, acted) // nothing changed, and the error explains why
 	}
 	return fmt.Errorf("%w; %s", cause(ctx, base, acted), observed(there, seen))
 }
 
-// cause says why a step failed, in the order of what a human would ask first.
+// cause returns the most relevant reason for a step's failure.
 func cause(ctx, base context.Context, acted error) error {
 	switch {
 	case base.Err() != nil:
-		return errors.New("cancelled while it ran")
+		return errors.New("cancelled while running")
 	case acted != nil && ctx.Err() != nil:
-		return fmt.Errorf("not done within its time: %w", acted)
+		return fmt.Errorf("timed out: %w", acted)
 	case acted != nil:
 		return acted
 	}
-	return errors.New("accepted, but not done within its time")
+	return errors.New("accepted, but not finished in time")
 }
 
-// observed says what the last look saw.
+// observed describes the result of the last check.
 func observed(there bool, seen error) string {
 	switch {
 	case blind(seen):
-		return fmt.Sprintf("what is there now cannot be read: %v", seen)
+		return fmt.Sprintf("cannot read the current state: %v", seen)
 	case seen != nil:
 		return "now: " + seen.Error()
 	case there:
-		return "now: its effect is still there"
+		return "now: not undone yet"
 	}
-	return "now: the effect is not there"
+	return "now: not done yet"
 }
 
-// blind reports whether a look at the world failed, rather than saw something else.
+// blind reports whether err is a failure to read the state, rather than an observation.
 func blind(err error) bool {
 	var o Observed
 	return err != nil && !errors.As(err, &o) && unconfirmed(err) == nil
 }
 
-// unconfirmed is the Unconfirmed in what a look saw, or nil.
+// unconfirmed returns the Unconfirmed wrapped in seen, or nil.
 func unconfirmed(seen error) error {
 	var u Unconfirmed
 	if errors.As(seen, &u) {
@@ -274,8 +271,8 @@ func unconfirmed(seen error) error {
 	return nil
 }
 
-// result records how a step ended and says whether its lane may go on. A result
-// that cannot be recorded ends the run; in memory the step keeps what happened.
+// result records a step's outcome and reports whether its lane may continue. If the write
+// fails, the run ends, but the in-memory record keeps the outcome.
 func (x *run) result(i int, status Status, why error) bool {
 	s := x.change(i, func(r *StepRecord) {
 		r.Status, r.Ended = status, x.r.env.Now()

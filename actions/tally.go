@@ -6,17 +6,17 @@ import (
 	"strings"
 )
 
-// Tally counts the steps of a run. It is the only count: screens, the command line and
-// JSON show it. Of a run that goes back, the steps count that had an effect.
+// Tally counts the steps of a run by outcome. The console, the CLI and JSON output all use
+// it. For a rollback, it counts only steps that had an effect.
 type Tally struct {
-	All        int // steps that the run is about
-	Good       int // their effect is there; on the way back it is gone
-	Sent       int // accepted, and nothing shows the effect
+	All        int // total steps counted
+	Good       int // done or, in a rollback, undone
+	Sent       int // accepted, but not verifiable
 	Failed     int
-	RolledBack int // forward only: undone at once, since others failed
-	Stays      int // on the way back only: cannot be undone
+	RolledBack int // forward only: undone automatically because other steps failed
+	Stays      int // rollback only: cannot be undone
 	Running    int
-	NotStarted int // or not yet
+	NotStarted int // includes pending steps
 
 	back bool
 }
@@ -51,7 +51,7 @@ func (r *RunRecord) Tally() Tally {
 	return t
 }
 
-// String says it for people: "6 of 10 steps succeeded, 1 failed, 3 not started".
+// String returns a summary such as "6 of 10 steps succeeded, 1 failed, 3 not started".
 func (t Tally) String() string {
 	text := t.Short()
 	for _, x := range []struct {
@@ -65,8 +65,8 @@ func (t Tally) String() string {
 	return text
 }
 
-// Order lists the steps that the run is about by their index, as they run: all of them
-// forward; on the way back, last first, those that had an effect.
+// Order returns step indexes in execution order. For a rollback, it returns only the steps
+// that had an effect, last first.
 func (r *RunRecord) Order() []int {
 	out := make([]int, 0, len(r.Steps))
 	for i, s := range r.Steps {
@@ -80,7 +80,7 @@ func (r *RunRecord) Order() []int {
 	return out
 }
 
-// Short is the beginning of it: "6 of 10 steps succeeded".
+// Short returns the first part of String: "6 of 10 steps succeeded".
 func (t Tally) Short() string {
 	noun, did := "steps", "succeeded"
 	if t.All == 1 {
@@ -92,7 +92,7 @@ func (t Tally) Short() string {
 	return fmt.Sprintf("%d of %d %s %s", t.Good, t.All, noun, did)
 }
 
-// ToUndo are the steps that a rollback takes back, by their index, the last one first.
+// ToUndo returns the indexes of the steps that a rollback would undo, last first.
 func (r *RunRecord) ToUndo() (out []int) {
 	for i, s := range slices.Backward(r.Steps) {
 		if s.ran() {
@@ -102,26 +102,25 @@ func (r *RunRecord) ToUndo() (out []int) {
 	return out
 }
 
-// Again says why the run cannot be resumed, or with back not be rolled back; nil when it
-// can.
+// Again returns an error if the run cannot be resumed or, if back is set, rolled back.
 func (r *RunRecord) Again(back bool) error {
 	switch {
 	case !back && (r.Status == Succeeded || r.Status == Sent):
-		return fmt.Errorf("run %s has done all of its steps: %w", r.ID, ErrNothingToDo)
+		return fmt.Errorf("run %s is complete: %w", r.ID, ErrNothingToDo)
 	case back && r.Status == RolledBack:
-		return fmt.Errorf("run %s was rolled back already: %w", r.ID, ErrNothingToDo)
-	case back && !r.CanUndo() && !r.Unfinished(): // one that broke off is ended by it
-		return fmt.Errorf("there is nothing to roll back, %w: run %s did nothing that can be undone", ErrNoWay, r.ID)
+		return fmt.Errorf("run %s is already rolled back: %w", r.ID, ErrNothingToDo)
+	case back && !r.CanUndo() && !r.Unfinished(): // a rollback closes an unfinished run
+		return fmt.Errorf("nothing to roll back; %w: run %s did nothing that can be undone", ErrNoWay, r.ID)
 	}
 	return nil
 }
 
-// CanUndo says whether any of the steps to undo has a way back.
+// CanUndo reports whether any step that ran can be undone.
 func (r *RunRecord) CanUndo() bool {
 	return slices.ContainsFunc(r.Steps, func(s StepRecord) bool { return s.ran() && s.Final == "" })
 }
 
-// named lists steps in an error, the rest counted.
+// named lists the first few steps for an error message and counts the rest.
 func named(steps []string) string {
 	const most = 3
 	if n := len(steps) - most; n > 0 {

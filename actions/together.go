@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// takeBack undoes, in reverse order, the steps of every group that was begun and did
-// not come to its end: they hold together or not at all. It does so whatever stopped
-// the run, a cancel included. Effects that were there before the run stay.
+// takeBack undoes, in reverse order, the steps of every partly completed Together group. It
+// does so however the run was stopped, even by cancellation. Effects that predate the run
+// are left in place.
 func (x *run) takeBack() {
 	for _, group := range x.halfDone() {
 		for i, s := range slices.Backward(x.plan.Steps) {
@@ -21,8 +21,9 @@ func (x *run) takeBack() {
 	}
 }
 
-// halfDone names the groups of which some step ran and some did not succeed. Whoever stops a
-// way back while it is only watched does not want to return to what users were taken from.
+// halfDone returns the groups in which some steps ran and some did not succeed. Stopping a
+// rollback during its watch phase does not count: the operator does not want users sent back
+// to the release they just left.
 func (x *run) halfDone() (out []string) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -41,8 +42,8 @@ func (x *run) halfDone() (out []string) {
 	return out
 }
 
-// stepBack undoes one step of a group. One that failed keeps its error: it is why the
-// others went back.
+// stepBack undoes one step of a group. A failed step keeps its error, which explains why the
+// others were rolled back.
 func (x *run) stepBack(i int) {
 	s := x.plan.Steps[i]
 	limit := s.Timeout
@@ -57,7 +58,7 @@ func (x *run) stepBack(i int) {
 	err := x.record(now)
 	p := &progress{run: x, index: i, written: now.Started}
 	if err == nil {
-		p.Log("rolled back automatically: a step that belongs to it failed, or the run was stopped")
+		p.Log("rolled back automatically: a related step failed or the run was stopped")
 		err = x.settled(ctx, base, s, p, s.Undo(ctx, p), true)
 		if unconfirmed(err) != nil {
 			err = nil
@@ -73,12 +74,12 @@ func (x *run) stepBack(i int) {
 		r.Ended = x.r.env.Now()
 		switch {
 		case err != nil:
-			r.Status, r.Error = Failed, strings.TrimPrefix(fmt.Sprintf("%s; could not be rolled back: %v", was.Error, err), "; ")
+			r.Status, r.Error = Failed, strings.TrimPrefix(fmt.Sprintf("%s; could not roll back: %v", was.Error, err), "; ")
 		case was.Status == Failed:
 			r.Status, r.Error, r.Acted, r.Undoing = Failed, was.Error, false, false
 		default:
 			r.Status = RolledBack
 		}
 	})
-	_ = x.record(now) // the run ends here anyway, and says that it could not record
+	_ = x.record(now) // the run ends here anyway and reports the write error
 }

@@ -18,15 +18,15 @@ import (
 	"ringside/backends/watch"
 )
 
-// offered is what is known of one tag of a service's image.
+// offered describes one tag of a service's image.
 type offered struct {
 	in     []string // registries that have it
-	lack   []string // registries that are known not to have it
+	lack   []string // registries known to lack it
 	on     []string // engines that run it
-	colour []string // of the service itself: "blue is live"
+	colour []string // its role in this service: "live", "in blue"
 }
 
-// imagesOf are the repositories of a service, each once.
+// imagesOf returns a service's distinct repositories.
 func imagesOf(s fleet.Service) []string {
 	images := []string{s.Image}
 	for _, image := range s.Images {
@@ -38,8 +38,8 @@ func imagesOf(s fleet.Service) []string {
 	return images
 }
 
-// tags asks the registries of the configuration what they have, the newest release first.
-// A registry that does not tell is no loss: a tag can be typed.
+// tags lists the tags in the configured registries, newest first. Registry errors are
+// ignored, since the user can still type a tag.
 func (d *deployment) tags(ctx context.Context, env *actions.Env, targets []fleet.Target) (out []actions.Choice) {
 	s, err := service.Find(env, targets[0])
 	if err != nil {
@@ -66,8 +66,8 @@ func (d *deployment) tags(ctx context.Context, env *actions.Env, targets []fleet
 	return out
 }
 
-// choices offers the tags that are known, the newest release first: those that the
-// registries have as far as a sync reads them, and those that run anywhere.
+// choices returns the known tags, newest first: those that syncs have seen in registries and
+// those running on any engine.
 func choices(env *actions.Env, targets []fleet.Target) (out []actions.Choice) {
 	s, err := service.Find(env, targets[0])
 	if err != nil || env.State == nil {
@@ -130,7 +130,7 @@ func newestFirst(s fleet.Service, tags []actions.Choice) {
 
 var early = regexp.MustCompile(`(?i)[0-9][-._]?(rc|alpha|beta|pre|dev|snapshot|nightly)`)
 
-// later puts what is not released yet behind the releases, for production.
+// later returns a sort key that puts pre-releases last in production.
 func later(environment, tag string) int {
 	if environment == "production" && early.MatchString(tag) {
 		return 1
@@ -138,8 +138,8 @@ func later(environment, tag string) int {
 	return 0
 }
 
-// inRegistry tells of the tags of a repository that syncs have seen whether a registry
-// has them. What could not be read is not told.
+// inRegistry calls tell for each tag of a repository that syncs have seen, with whether the
+// named registry has it. Tags that could not be read are skipped.
 func inRegistry(state *watch.State, name, repository string, tell func(tag string, has bool)) {
 	if name == "" {
 		return
@@ -158,7 +158,7 @@ func inRegistry(state *watch.State, name, repository string, tell func(tag strin
 	}
 }
 
-// note says where a tag is, and which of the service's registries lack it.
+// note describes where a tag is and which of the service's registries lack it.
 func (o *offered) note() string {
 	parts, lack := slices.Clone(o.colour), slices.DeleteFunc(o.lack, func(r string) bool { return slices.Contains(o.in, r) })
 	switch {

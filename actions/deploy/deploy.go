@@ -1,6 +1,5 @@
-// Package deploy holds the action that brings a release into the colour of a service
-// that is not live: on every engine of it, up to the gate, and on demand through the
-// swap as well.
+// Package deploy implements the deploy action. It deploys a release to a service's idle
+// colour on every engine, runs the gate, and optionally swaps.
 package deploy
 
 import (
@@ -17,43 +16,44 @@ import (
 	"ringside/backends/impact"
 )
 
-// params are what a deploy needs to be rebuilt.
+// params holds everything needed to rebuild a deploy plan.
 type params struct {
 	Run       string         `json:"run"`
 	Service   string         `json:"service"`
 	Colour    fleet.Colour   `json:"colour"`
 	Release   impact.Release `json:"release"`
 	Migration bool           `json:"migration,omitempty"` // the release contains a contract migration
-	Stamp     string         `json:"stamp,omitempty"`     // environment of the image, as it was seen; "" when it has none or was not seen
-	Sync      []syncs.Bring  `json:"sync,omitempty"`      // brought to registries first
+	Stamp     string         `json:"stamp,omitempty"`     // the image's environment label at planning time; empty if absent or unread
+	Sync      []syncs.Bring  `json:"sync,omitempty"`      // tags to copy to registries first
 	Places    []place        `json:"places"`
-	Ways      []service.Way  `json:"ways,omitempty"` // in which the gate asks the release
-	Swap      *swap.Params   `json:"swap,omitempty"` // nil: the deploy alone
+	Ways      []service.Way  `json:"ways,omitempty"` // how the gate reaches the release
+	Swap      *swap.Params   `json:"swap,omitempty"` // nil to deploy without swapping
 	Takeover  []string       `json:"takeover,omitempty"`
-	Silent    []string       `json:"silent,omitempty"` // proxies that did not answer when the plan was made
-	Behind    []string       `json:"behind,omitempty"` // that missed a switch: their users leave the colour first
+	Silent    []string       `json:"silent,omitempty"` // proxies unreachable at planning time
+	Behind    []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the colour first
 }
 
-// place is the deploy on one engine.
+// place holds the deploy's parameters for one engine.
 type place struct {
 	Engine     string         `json:"engine"`
 	Repository string         `json:"repository"`
-	Sum        string         `json:"sum"`                 // of the container as the Compose file described it
-	Stop       []fleet.Target `json:"stop,omitempty"`      // containers that run in the colour now
-	Leftovers  []fleet.Target `json:"leftovers,omitempty"` // that do not run, of earlier deploys
+	Sum        string         `json:"sum"`                 // checksum of the container spec from the Compose file
+	Stop       []fleet.Target `json:"stop,omitempty"`      // containers currently running in the colour
+	Leftovers  []fleet.Target `json:"leftovers,omitempty"` // stopped containers from earlier deploys
 }
 
-// Actions returns the action. Where a registry lacks the release, r brings it there.
+// Actions returns the deploy action. It uses r to copy the release to registries that lack
+// it.
 func Actions(w service.World, r syncs.Registries) []actions.Action {
 	d := &deployment{w, r}
 	return []actions.Action{{
 		ID: "service.deploy", Verb: "deploy", Title: "Deploy a release", Takes: fleet.KindService,
-		Help: "Bring a release into the colour of a service that is not live, up to the gate; with swap, move the users as well.",
+		Help: "Deploy a release to a service's idle colour and test it. With swap, also switch the users.",
 		Args: []actions.Arg{
-			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Help: "what to deploy: TAG, REPOSITORY:TAG or REPOSITORY@DIGEST"},
-			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "bring it to registries that lack it first, by the syncs of the configuration"},
-			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap to it when it has passed the gate"},
-			{Name: "contract-migration", Flag: true, Default: "false", Check: checkBool, Help: "the release contains a contract migration: what runs before it will not work after it"},
+			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Help: "image to deploy: TAG, REPOSITORY:TAG or REPOSITORY@DIGEST"},
+			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},
+			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap if the gate passes"},
+			{Name: "contract-migration", Flag: true, Default: "false", Check: checkBool, Help: "the release includes a contract migration: older releases will not work after it"},
 		},
 		Why:   func(*actions.Env, []fleet.Target) string { return "" },
 		Build: d.build, Rebuild: d.rebuild,
@@ -70,7 +70,7 @@ type deployment struct {
 func (d *deployment) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 	var p params
 	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read its parameters: %w", err)
 	}
 	s, err := service.Find(env, fleet.Target{Name: p.Service})
 	if err != nil {
@@ -79,9 +79,10 @@ func (d *deployment) rebuild(_ context.Context, env *actions.Env, raw json.RawMe
 	return d.plan(env, s, p)
 }
 
-// plan makes the plan from its parameters alone: first what registries lack, then the
-// image and a container on every engine, so that nothing that runs is touched before all
-// have both; then the old holder makes room; then the gate; then the users.
+// plan builds the plan from its parameters alone. It syncs the registries, then pulls the
+// image and creates a container on every engine, so that nothing running is touched until
+// all engines are ready. It then replaces the old container, runs the gate, and switches
+// users.
 func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -132,9 +133,9 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 
 // Stages of a deploy.
 const (
-	stageSync    = iota // registries that lack the image
-	stagePrepare        // image and container
-	stageStart          // room, start, health
+	stageSync    = iota // copy the image to registries that lack it
+	stagePrepare        // pull the image, create the container
+	stageStart          // stop the old container, start the new one, check its health
 	stageGate
 )
 

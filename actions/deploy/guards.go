@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Guards returns the check that no deploy, resumed or taken back, touches the colour that
-// users have by now. One that also swaps moves them away first.
+// Guards returns a check that stops a resumed or rolled-back deploy from touching a colour
+// that has since gone live. A deploy that also swaps moves users away first.
 func Guards(w service.World) []actions.Guard {
 	return []actions.Guard{{Name: "live", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) []actions.Finding {
 		var p params
@@ -19,7 +19,7 @@ func Guards(w service.World) []actions.Guard {
 		}
 		s, err := service.Find(env, fleet.Target{Name: p.Service})
 		if err == nil {
-			err = service.Used(ctx, service.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan moves the users of those behind itself
+			err = service.Used(ctx, service.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan itself switches the proxies that are behind
 		}
 		if err == nil {
 			return nil

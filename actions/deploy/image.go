@@ -15,13 +15,13 @@ var (
 	digestSyntax = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 )
 
-// wanted is the image that somebody asked for.
+// wanted is the requested image.
 type wanted struct {
-	repository  string // "" when only a tag or a digest was given
-	tag, digest string // at least one of them
+	repository  string // empty if only a tag or digest was given
+	tag, digest string // at least one is set
 }
 
-// parseImage reads TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or
+// parseImage parses TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or
 // REPOSITORY:TAG@DIGEST.
 func parseImage(text string) (w wanted, err error) {
 	rest, digest, pinned := strings.Cut(strings.TrimSpace(text), "@")
@@ -30,7 +30,7 @@ func parseImage(text string) (w wanted, err error) {
 	case i > strings.LastIndexByte(rest, '/'):
 		w.repository, w.tag = rest[:i], rest[i+1:]
 		if w.tag == "" {
-			return w, errors.New("it has no tag after the colon")
+			return w, errors.New("missing tag after the colon")
 		}
 	case strings.Contains(rest, "/") || pinned:
 		w.repository = rest
@@ -39,19 +39,19 @@ func parseImage(text string) (w wanted, err error) {
 	}
 	switch {
 	case pinned && !digestSyntax.MatchString(w.digest):
-		return w, errors.New("a digest is sha256: and 64 hexadecimal digits")
+		return w, errors.New("a digest must be sha256: followed by 64 hex digits")
 	case w.tag != "" && !tagSyntax.MatchString(w.tag):
-		return w, errors.New("that is no tag")
+		return w, errors.New("not a valid tag")
 	case w.tag == "" && w.digest == "":
-		return w, errors.New("which one? Give a tag or a digest: " + w.repository + ":TAG")
+		return w, errors.New("missing tag or digest: use " + w.repository + ":TAG")
 	}
 	return w, nil
 }
 
 func checkImage(text string) error { _, err := parseImage(text); return err }
 
-// fits checks that an image belongs to a service: the repository of any of its
-// engines may be named.
+// fits checks that the image belongs to s. The repository of any of the service's engines is
+// accepted.
 func (w wanted) fits(s fleet.Service) error {
 	known := []string{s.Image}
 	for _, image := range s.Images {
@@ -64,7 +64,7 @@ func (w wanted) fits(s fleet.Service) error {
 	return nil
 }
 
-// ref is the image in a repository, as a registry is asked for it.
+// ref returns the reference used to request the image from a registry.
 func (w wanted) ref(repository string) string {
 	if w.digest != "" {
 		return repository + "@" + w.digest
@@ -72,7 +72,7 @@ func (w wanted) ref(repository string) string {
 	return repository + ":" + w.tag
 }
 
-// asked is the image for people and labels.
+// asked returns the image name for display and labels.
 func (w wanted) asked(repository string) string {
 	if w.tag != "" {
 		return repository + ":" + w.tag

@@ -18,11 +18,11 @@ import (
 	"ringside/backends/impact"
 )
 
-// askLimit bounds everything that is asked of one engine for a plan; its registry may
-// be far away.
+// askLimit is the total timeout for querying one engine during planning. Its registry may be
+// far away.
 const askLimit = 20 * time.Second
 
-// look is what is found out before a deploy.
+// look holds the results of the pre-deploy checks.
 type look struct {
 	service.Tell
 	*deployment
@@ -32,25 +32,25 @@ type look struct {
 	want   wanted
 	colour fleet.Colour
 	p      params
-	found  []found           // by place
-	labels map[string]string // of the image, where no engine has it
+	found  []found           // indexed like places
+	labels map[string]string // the image's labels, if no engine has the image
 }
 
-// found is what one engine was asked for.
+// found holds the results of querying one engine.
 type found struct {
 	engine   *docker.Engine
-	err      error // it does not answer
+	err      error // the engine is unreachable
 	digest   string
-	resolve  error        // of the registry
-	bring    *syncs.Bring // the sync that would bring its registry another digest of the tag
-	asked    error        // a sync could not be asked
-	has      bool         // the engine has the image already
+	resolve  error        // registry error
+	bring    *syncs.Bring // the sync that would update the tag in its registry
+	asked    error        // error querying a sync
+	has      bool         // the engine already has the image
 	labels   map[string]string
-	size     int64 // of the image that is live there; 0: not known
+	size     int64 // size of the live image there; 0 if unknown
 	free     int64
 	freeOK   bool
-	networks []string // that are missing
-	needs    []string // what is wrong with what it depends on
+	networks []string // missing networks
+	needs    []string // unmet dependencies
 	spec     docker.Spec
 	compose  error
 }
@@ -75,9 +75,9 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 	}
 	l.colour = now.Live.Other()
 	if now.Colour(l.colour).Empty() {
-		l.Silent(now, actions.Warn, "nothing is tried through it, and its users stay where they are until it is back")
+		l.Silent(now, actions.Warn, "no test requests go through it, and its users stay where they are until it is back")
 	} else {
-		l.Silent(now, actions.Block, fmt.Sprintf("users who arrive there may still have %s, which this deploy replaces", l.colour))
+		l.Silent(now, actions.Block, fmt.Sprintf("its users may still be on %s, which this deploy replaces", l.colour))
 	}
 	l.p = params{Run: actions.NewID(env.Now()), Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
 		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
@@ -106,13 +106,13 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 		plan.Findings = l.Findings
 		if p := l.p; p.Swap == nil {
 			was, _ := l.st.Colour(l.st.Live).Release()
-			plan.Sides = service.Sides(service.Side{Title: "users have", Colour: l.st.Live, Release: was}, service.Side{Title: "to be deployed", Colour: p.Colour, Release: p.Release})
+			plan.Sides = service.Sides(service.Side{Title: "live now", Colour: l.st.Live, Release: was}, service.Side{Title: "to deploy", Colour: p.Colour, Release: p.Release})
 		}
 	}
 	return plan, err
 }
 
-// ask asks every engine side by side.
+// ask queries all engines concurrently.
 func (l *look) ask(ctx context.Context) {
 	l.found = make([]found, len(l.s.Engines))
 	var wg sync.WaitGroup
@@ -174,8 +174,8 @@ func (l *look) repository(engine string) string {
 	return l.s.Repository(e)
 }
 
-// Describe reads what the container of a colour looks like on one engine. What a run
-// adds, its image and labels, comes later.
+// Describe returns the container spec for a colour on one engine. The run adds its image and
+// labels later.
 func Describe(ctx context.Context, s fleet.Service, engine string, c fleet.Colour) (docker.Spec, error) {
 	at := s.Ports.On(engine)
 	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: s.Compose.Service, Vars: map[string]string{
@@ -193,13 +193,13 @@ func Describe(ctx context.Context, s fleet.Service, engine string, c fleet.Colou
 		port = in.Port
 	}
 	if port == 0 {
-		return docker.Spec{}, fmt.Errorf("%s: service %s names no port: write ports: [\"PORT\"] there, or ports: {container: PORT} in ringside.yaml", s.Compose.File, s.Compose.Service)
+		return docker.Spec{}, fmt.Errorf("%s: service %s has no port: add ports: [\"PORT\"] there, or ports: {container: PORT} in ringside.yaml", s.Compose.File, s.Compose.Service)
 	}
 	spec := in.Spec.Clone()
 	return spec, spec.Publish(at.IP, at.Port(c), port)
 }
 
-// needs looks for the containers that the service depends on.
+// needs checks the containers that the service depends on.
 func needs(ctx context.Context, e *docker.Engine, list []docker.Need) (wrong []string, err error) {
 	for _, n := range list {
 		found, err := e.Labelled(ctx, "com.docker.compose.project="+n.Project, "com.docker.compose.service="+n.Service)
@@ -216,13 +216,13 @@ func needs(ctx context.Context, e *docker.Engine, list []docker.Need) (wrong []s
 			return c.State == docker.Running
 		})
 		if !ok {
-			wrong = append(wrong, fmt.Sprintf("%s/%s is not there as the Compose file wants it (%s)", n.Project, n.Service, n.Condition))
+			wrong = append(wrong, fmt.Sprintf("%s/%s does not meet the Compose file's condition (%s)", n.Project, n.Service, n.Condition))
 		}
 	}
 	return wrong, nil
 }
 
-// judge makes findings of what was asked, and fills the places of the plan.
+// judge turns the query results into findings and fills in the plan's places.
 func (l *look) judge(sync bool) error {
 	if err := l.judgeImage(sync); err != nil {
 		return err
@@ -235,13 +235,13 @@ func (l *look) judge(sync bool) error {
 		}
 		p.Sum = f.spec.Sum(l.p.Run)
 		if f.err != nil {
-			l.Add("engine", actions.Block, name, "cannot be asked: %v; take it out of the service, or wait for it", f.err)
+			l.Add("engine", actions.Block, name, "does not answer: %v; wait for it, or remove it from the service", f.err)
 		}
 		for _, n := range f.networks {
 			if _, own := f.spec.Own[n]; own {
-				l.Add("network", actions.Note, name, "has no network %s yet: it is made first, as docker compose up does", n)
+				l.Add("network", actions.Note, name, "has no network %s yet: it will be created, as docker compose up does", n)
 			} else {
-				l.Add("network", actions.Block, name, "has no network %s: docker network create %[1]s, or bring its Compose project up", n)
+				l.Add("network", actions.Block, name, "has no network %s: run docker network create %[1]s, or start its Compose project", n)
 			}
 		}
 		for _, n := range f.needs {
@@ -261,23 +261,23 @@ func (l *look) judge(sync bool) error {
 	return nil
 }
 
-// Room that an image needs at least.
+// leastFree is the minimum free disk space required for an image.
 const leastFree = 256 << 20
 
 func (l *look) judgeSpace(name string, f found) {
 	switch need := max(f.size, leastFree); {
 	case f.has || f.err != nil:
 	case !f.freeOK:
-		l.Add("disk", actions.Note, name, "how much room it has for images is not known")
+		l.Add("disk", actions.Note, name, "free disk space is unknown")
 	case f.free < need:
-		l.Add("disk", actions.Block, name, "has %d MiB left for images, and one like the live one takes up to %d: make room first (docker image prune)", f.free>>20, need>>20)
+		l.Add("disk", actions.Block, name, "disk too full: %d MiB free, the image may need %d; free some space first (docker image prune)", f.free>>20, need>>20)
 	case f.free < 2*need:
-		l.Add("disk", actions.Warn, name, "has only %d MiB left for images, and one like the live one takes up to %d", f.free>>20, need>>20)
+		l.Add("disk", actions.Warn, name, "disk nearly full: %d MiB free, the image may need %d", f.free>>20, need>>20)
 	}
 }
 
-// holders notes what is in the colour now: what runs makes room, what does not is
-// removed.
+// holders records the containers now in the colour. Running ones will be stopped; the others
+// will be removed.
 func (l *look) holders(p *place, i int) {
 	at := l.st.Colour(l.colour).Places[i]
 	list := at.Others
@@ -294,8 +294,8 @@ func (l *look) holders(p *place, i int) {
 	}
 }
 
-// replaced tells what a deploy takes away: a rollback that is still kept, and sessions
-// that are still open on the colour.
+// replaced warns about what the deploy destroys: a colour kept for rollback, and any
+// sessions still open on it.
 func (l *look) replaced(ctx context.Context) error {
 	old := l.st.Colour(l.colour)
 	if old.Empty() {
@@ -312,7 +312,7 @@ func (l *look) replaced(ctx context.Context) error {
 	for _, h := range all {
 		for _, p := range l.p.Places {
 			if slices.ContainsFunc(p.Stop, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
-				l.Add("hold", actions.Warn, h.Target.String(), "%s: %s until %s; this deploy takes its place", h.By, h.Why, until(h))
+				l.Add("hold", actions.Warn, h.Target.String(), "%s: %s until %s; this deploy replaces it", h.By, h.Why, until(h))
 				return nil
 			}
 		}
@@ -322,7 +322,7 @@ func (l *look) replaced(ctx context.Context) error {
 
 func until(h actions.Hold) string {
 	if h.Until.IsZero() {
-		return "it is released"
+		return "released"
 	}
 	return h.Until.Local().Format(time.TimeOnly)
 }

@@ -18,8 +18,8 @@ import (
 	"ringside/backends/registry"
 )
 
-// askSyncs asks, side by side, whether a sync brings the tag to registries that lack
-// it. Registries that all have the same are not asked.
+// askSyncs checks, concurrently, whether a sync can copy the tag to the registries that lack
+// it. It does nothing if all registries agree.
 func (l *look) askSyncs(ctx context.Context) {
 	if l.want.tag == "" || !l.differ() {
 		return
@@ -28,7 +28,7 @@ func (l *look) askSyncs(ctx context.Context) {
 		bring *syncs.Bring
 		err   error
 	}
-	answers := map[string]*answer{} // by repository: the engines of a site have one
+	answers := map[string]*answer{} // by repository, which a site's engines share
 	var wg sync.WaitGroup
 	for i, f := range l.found {
 		repository := l.repository(l.s.Engines[i])
@@ -51,7 +51,7 @@ func (l *look) askSyncs(ctx context.Context) {
 	}
 }
 
-// differ says whether some registry lacks the image, or has another one.
+// differ reports whether any registry lacks the image or has a different one.
 func (l *look) differ() bool {
 	digest := ""
 	for _, f := range l.found {
@@ -66,15 +66,16 @@ func (l *look) differ() bool {
 	return false
 }
 
-// theDigest is what all engines are to get, and where it is known from: what was asked
-// for by digest, what a registry has that is not behind, or what a sync would bring.
+// theDigest returns the digest to deploy on all engines, and its source. In order of
+// preference, that is the requested digest, the digest in an up-to-date registry, or the
+// digest that a sync would copy.
 func (l *look) theDigest() (digest, from string) {
 	if l.want.digest != "" {
 		return l.want.digest, ""
 	}
 	for i, f := range l.found {
 		if f.resolve == nil && f.digest != "" && f.bring == nil {
-			return f.digest, "that of " + l.s.Engines[i]
+			return f.digest, "the registry of " + l.s.Engines[i]
 		}
 	}
 	for _, f := range l.found {
@@ -85,9 +86,9 @@ func (l *look) theDigest() (digest, from string) {
 	return "", ""
 }
 
-// askLabels reads the image's labels in the first registry of the fleet that has it,
-// unless an engine has the image. A registry that does not answer is no finding: the
-// labels are looked at again when the image is pulled.
+// askLabels reads the image's labels from the first registry that has it, unless an engine
+// already has the image. An unreachable registry is not a finding, because the labels are
+// checked again after the pull.
 func (l *look) askLabels(ctx context.Context) {
 	digest, _ := l.theDigest()
 	if slices.ContainsFunc(l.found, func(f found) bool { return f.has }) {
@@ -112,10 +113,10 @@ func (l *look) askLabels(ctx context.Context) {
 	}
 }
 
-// judgeStamp refuses what is stamped for another environment.
+// judgeStamp blocks an image labelled for a different environment.
 func (l *look) judgeStamp(labels map[string]string) {
 	stamp := labels[fleet.LabelEnvironment]
-	if why := misplaced(stamp, l.s.Environment); stamp != "" && why != "" && l.p.Stamp != stamp { // once, not for every engine
+	if why := misplaced(stamp, l.s.Environment); stamp != "" && why != "" && l.p.Stamp != stamp { // report once, not per engine
 		l.Add("stamp", actions.Block, l.p.Release.Image, "%s", why)
 	}
 	if stamp != "" {
@@ -123,15 +124,15 @@ func (l *look) judgeStamp(labels map[string]string) {
 	}
 }
 
-// judgeImage makes sure that every engine gets the same digest, and that it may. sync:
-// what registries lack is brought there first.
+// judgeImage checks that every engine will get the same digest and that the image is allowed
+// here. If sync is set, the image is first copied to registries that lack it.
 func (l *look) judgeImage(sync bool) error {
 	digest, from := l.theDigest()
 	if digest == "" && !slices.ContainsFunc(l.found, func(f found) bool { return f.err != nil || f.asked != nil || !docker.IsUnknownImage(f.resolve) }) {
-		return fmt.Errorf("deploy: no engine can get %s, and nothing was changed: the registry does not have it; push it there, or check the tag", l.p.Release.Image)
+		return fmt.Errorf("deploy: no engine can pull %s; nothing was changed: the registry does not have it; push it or check the tag", l.p.Release.Image)
 	}
 	if digest == "" {
-		errs := []error{fmt.Errorf("deploy: no engine can get %s, and nothing was changed", l.p.Release.Image)}
+		errs := []error{fmt.Errorf("deploy: no engine can pull %s; nothing was changed", l.p.Release.Image)}
 		for i, f := range l.found {
 			errs = append(errs, fmt.Errorf("%s: %w", l.s.Engines[i], errors.Join(f.err, f.resolve, f.asked)))
 		}
@@ -145,14 +146,14 @@ func (l *look) judgeImage(sync bool) error {
 	}
 	l.judgeStamp(l.labels)
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest", actions.Note, l.s.Name, "users have %s; %s will be %s", service.Holds(l.st.Live, was), l.colour, service.Named(l.p.Release))
+	l.Add("digest", actions.Note, l.s.Name, "users are on %s; %s becomes %s", service.Holds(l.st.Live, was), l.colour, service.Named(l.p.Release))
 	if was.Digest == digest {
-		l.Add("digest", actions.Note, l.s.Name, "that is what users have already")
+		l.Add("digest", actions.Note, l.s.Name, "users already have this release")
 	}
 	return nil
 }
 
-// judgeRegistry tells whether the registry of one engine gives it the release.
+// judgeRegistry checks that an engine's registry will serve it the release.
 func (l *look) judgeRegistry(engine string, f found, from string, sync bool) {
 	digest, ref := l.p.Release.Digest, l.want.ref(l.repository(engine))
 	var level actions.Level
@@ -161,42 +162,42 @@ func (l *look) judgeRegistry(engine string, f found, from string, sync bool) {
 	case f.engine == nil || f.err != nil || f.resolve == nil && f.digest == digest:
 		return
 	case f.resolve != nil && f.has:
-		l.Add("registry", actions.Note, engine, "has the image; its registry was not asked: %v", f.resolve)
+		l.Add("registry", actions.Note, engine, "has the image; its registry could not be checked: %v", f.resolve)
 		return
 	case f.brings(digest) && f.bring.Was == "":
 		level, text = l.offer(f.bring, sync, fmt.Sprintf("%s:%s is not in %s yet", f.bring.Repository, f.bring.Tag, f.bring.To))
 	case f.brings(digest):
-		level, text = l.offer(f.bring, sync, fmt.Sprintf("%s:%s is still sha256 %s in %s, and %s in %s", f.bring.Repository, f.bring.Tag, service.Short(f.bring.Was), f.bring.To, service.Short(digest), f.bring.From))
+		level, text = l.offer(f.bring, sync, fmt.Sprintf("%s:%s is still sha256 %s in %s, but %s in %s", f.bring.Repository, f.bring.Tag, service.Short(f.bring.Was), f.bring.To, service.Short(digest), f.bring.From))
 	case docker.IsDenied(f.resolve):
-		level, text = actions.Block, fmt.Sprintf("%s is not in its registry, or your login there may not read it: push it there, or docker login %s", ref, host(l.repository(engine)))
+		level, text = actions.Block, fmt.Sprintf("%s is not in its registry, or your login cannot read it: push it, or run docker login %s", ref, host(l.repository(engine)))
 	case docker.IsUnknownImage(f.resolve):
 		level, text = actions.Block, fmt.Sprintf("%s is not in its registry yet (%s): sync first, or push it there", ref, host(l.repository(engine)))
 	case f.resolve != nil:
-		level, text = actions.Block, fmt.Sprintf("cannot ask its registry: %v", f.resolve)
+		level, text = actions.Block, fmt.Sprintf("cannot query its registry: %v", f.resolve)
 	default:
-		level, text = actions.Block, fmt.Sprintf("gets another image: its registry has sha256 %s under %s, and %s has %s: sync first", service.Short(f.digest), ref, from, service.Short(digest))
+		level, text = actions.Block, fmt.Sprintf("would get a different image: its registry has sha256 %s for %s, but %s has %s: sync first", service.Short(f.digest), ref, from, service.Short(digest))
 	}
 	if f.asked != nil {
-		text += fmt.Sprintf("; whether a sync brings it is not known: %v", f.asked)
+		text += fmt.Sprintf("; cannot tell if a sync copies it: %v", f.asked)
 	}
 	l.Add("registry", level, engine, "%s", text)
 }
 
 func (f found) brings(digest string) bool { return f.bring != nil && f.bring.Digest == digest }
 
-// offer makes a sync the first step, or says that it can be.
+// offer adds the sync as the first step if sync is set, and otherwise suggests it.
 func (l *look) offer(b *syncs.Bring, sync bool, lag string) (actions.Level, string) {
 	if !sync {
-		return actions.Block, fmt.Sprintf("%s: the sync %s brings it; deploy with sync (--sync), which does that first", lag, b.Sync.Name)
+		return actions.Block, fmt.Sprintf("%s: sync %s can copy it first: deploy with sync (--sync)", lag, b.Sync.Name)
 	}
 	if !slices.ContainsFunc(l.p.Sync, func(x syncs.Bring) bool { return x.Sync.Key() == b.Sync.Key() && x.Repository == b.Repository }) {
 		l.p.Sync = append(l.p.Sync, *b)
 	}
-	return actions.Note, fmt.Sprintf("%s: the sync %s brings it first", lag, b.Sync.Name)
+	return actions.Note, fmt.Sprintf("%s: sync %s copies it first", lag, b.Sync.Name)
 }
 
-// around is what the plan touches beside the service: its engines, and the syncs that
-// bring the image.
+// around returns what the plan affects besides the service: its engines and the syncs that
+// copy the image.
 func (l *look) around() []fleet.Target {
 	out := swap.Around(l.env, l.s)
 	for _, b := range l.p.Sync {
@@ -213,12 +214,11 @@ func host(repository string) string {
 	return "docker.io"
 }
 
-// misplaced says why an image that is stamped for one environment does not belong
-// into another, "" when it does: what is stamped for anything but production must not
-// get there.
+// misplaced returns why an image labelled stamp may not run in environment, or "" if it may.
+// Production accepts no label other than production.
 func misplaced(stamp, environment string) string {
 	if environment == "production" && stamp != "production" {
-		return fmt.Sprintf("the image is stamped for %s, and this is production", stamp)
+		return fmt.Sprintf("the image is labelled for %s, but this is production", stamp)
 	}
 	return ""
 }

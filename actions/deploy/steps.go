@@ -14,7 +14,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// pullLimit bounds one pull: gigabytes over a slow line.
+// pullLimit is the timeout for one pull, which may move gigabytes over a slow link.
 const pullLimit = 30 * time.Minute
 
 // on is a deploy on one engine.
@@ -29,26 +29,26 @@ type on struct {
 
 func (o on) name() string { return service.Container(o.s.Name, o.p.Colour, o.p.Run) }
 
-// target is the new container; its steps form one lane.
+// target returns the new container, whose steps form one lane.
 func (o on) target() fleet.Target {
 	return service.ContainerTarget(o.s, o.place.Engine, "", o.name())
 }
 
-// pinned is the image by its digest.
+// pinned returns the image reference by digest.
 func (o on) pinned() string { return o.place.Repository + "@" + o.p.Release.Digest }
 
 func (o on) steps() []actions.Step {
 	steps := []actions.Step{o.pull(), o.create()}
 	for _, t := range o.place.Leftovers {
-		st := service.Remove(o.Engine, t, "remove "+t.String()+", which an earlier deploy left")
-		steps = append(steps, stays(st)) // a rollback brings the holder before this run back, and not that before it
+		st := service.Remove(o.Engine, t, "remove "+t.String()+" (left by an earlier deploy)")
+		steps = append(steps, stays(st)) // a rollback restores only the immediately preceding container
 	}
 	for i := range steps {
 		steps[i].Stage, steps[i].Target = stagePrepare, o.target()
 	}
 	begin := len(steps)
 	for _, t := range o.place.Stop {
-		steps = append(steps, service.Stop(o.World, o.Engine, o.s, o.p.Colour, t, "stop "+t.String()+", whose place it takes"))
+		steps = append(steps, service.Stop(o.World, o.Engine, o.s, o.p.Colour, t, "stop "+t.String()+" (to be replaced)"))
 	}
 	steps = append(steps, o.start(), o.healthy())
 	for i := begin; i < len(steps); i++ {
@@ -57,11 +57,11 @@ func (o on) steps() []actions.Step {
 	return steps
 }
 
-// pull fetches the image by its digest. It stays when the deploy is rolled back: an
-// image does no harm, and is there for the next attempt.
+// pull pulls the image by digest. A rollback leaves the image in place: it is harmless and
+// speeds up the next attempt.
 func (o on) pull() actions.Step {
 	return stays(actions.Step{
-		Name: fmt.Sprintf("get %s on %s", o.ref(), o.place.Engine), Timeout: pullLimit,
+		Name: fmt.Sprintf("pull %s on %s", o.ref(), o.place.Engine), Timeout: pullLimit,
 		Done: func(ctx context.Context) (bool, error) {
 			img, err := o.ImageOf(ctx, o.pinned())
 			if docker.IsNotFound(err) {
@@ -85,8 +85,7 @@ func (o on) pull() actions.Step {
 	})
 }
 
-// stays makes a step whose effect a rollback leaves as it is, since nothing depends on
-// it.
+// stays makes a rollback leave the step's effect in place, since nothing depends on it.
 func stays(s actions.Step) actions.Step {
 	s.Final = ""
 	s.Undo = func(context.Context, actions.Progress) error { return nil }
@@ -94,24 +93,24 @@ func stays(s actions.Step) actions.Step {
 	return s
 }
 
-// stamped refuses an image that turned out to be meant for another environment. What
-// was known when the plan was made was judged then, and may have been overridden.
+// stamped rejects an image that turns out to be labelled for a different environment. A
+// label known at planning time was checked then, and may have been overridden.
 func (o on) stamped(img docker.ImageFacts) error {
 	stamp := img.Labels[fleet.LabelEnvironment]
 	if why := misplaced(stamp, o.s.Environment); stamp != "" && stamp != o.p.Stamp && why != "" {
-		return fmt.Errorf("%s: plan it again, where this can be overridden", why)
+		return fmt.Errorf("%s: make a new plan to override this", why)
 	}
 	return nil
 }
 
 func fullDisk(err error) string {
 	if strings.Contains(err.Error(), "no space left") {
-		return ": make room on the engine's disk (docker image prune), then resume the run"
+		return ": free disk space on the engine (docker image prune), then resume the run"
 	}
 	return ""
 }
 
-// ref names the image for people.
+// ref returns the image name for display.
 func (o on) ref() string {
 	if o.p.Release.Version != "" {
 		return o.place.Repository + ":" + o.p.Release.Version
@@ -119,8 +118,8 @@ func (o on) ref() string {
 	return o.place.Repository + " " + service.Short(o.p.Release.Digest)
 }
 
-// create makes the container. Its name holds the run, so that a run that goes on
-// finds its own and no other.
+// create creates the container. Its name includes the run ID, so a resumed run finds only
+// its own container.
 func (o on) create() actions.Step {
 	return actions.Step{
 		Name: "create " + o.target().String(), Removes: &actions.Removal{Container: o.target(), Volumes: true, Back: true},
@@ -131,11 +130,11 @@ func (o on) create() actions.Step {
 			}
 			spec, err := o.spec(ctx)
 			if err != nil {
-				return true, nil // it was made as it was described then
+				return true, nil // it was created from the spec at that time
 			}
 			for _, n := range spec.NetworkNames() {
 				if !slices.Contains(c.Networks, n) {
-					return false, actions.Observed("it is not in network " + n)
+					return false, actions.Observed("not attached to network " + n)
 				}
 			}
 			return true, nil
@@ -147,14 +146,14 @@ func (o on) create() actions.Step {
 			}
 			made, err := o.MakeNetworks(ctx, spec)
 			for _, n := range made {
-				pr.Log("made network %s", n)
+				pr.Log("created network %s", n)
 			}
 			if err != nil {
 				return err
 			}
 			_, warnings, err := o.Create(ctx, o.name(), spec)
 			for _, w := range warnings {
-				pr.Log("the engine warns: %s", w)
+				pr.Log("engine warning: %s", w)
 			}
 			if err != nil && !docker.IsConflict(err) {
 				return fmt.Errorf("%w%s", err, fullDisk(err))
@@ -182,7 +181,7 @@ func (o on) create() actions.Step {
 	}
 }
 
-// mine reads the container of this run; nil when there is none.
+// mine returns this run's container, or nil if there is none.
 func (o on) mine(ctx context.Context) (*docker.Container, error) {
 	c, err := o.Get(ctx, o.name())
 	if docker.IsNotFound(err) {
@@ -191,8 +190,8 @@ func (o on) mine(ctx context.Context) (*docker.Container, error) {
 	return c, err
 }
 
-// spec is the container as the Compose file describes it, with what makes it one of
-// this run. A file that changed since the plan was confirmed is not followed.
+// spec returns the container spec from the Compose file, plus this run's image and labels.
+// It fails if the file has changed since the plan was confirmed.
 func (o on) spec(ctx context.Context) (docker.Spec, error) {
 	spec, err := Describe(ctx, o.s, o.place.Engine, o.p.Colour)
 	if err != nil {
@@ -216,10 +215,10 @@ func (o on) spec(ctx context.Context) (docker.Spec, error) {
 	return spec, nil
 }
 
-// start starts the container. One that ended at once was started: why it ended is the
-// next step's affair. A run that goes on starts it again.
+// start starts the container. One that exits immediately still counts as started; the next
+// step reports why it exited. A resumed run starts it again.
 func (o on) start() actions.Step {
-	started := false // one lane, no race
+	started := false // used by a single lane, so no race
 	return actions.Step{
 		Name: "start " + o.target().String(), Timeout: 2*time.Minute + o.s.Drain,
 		Done: func(ctx context.Context) (bool, error) {
@@ -266,7 +265,7 @@ func (o on) start() actions.Step {
 	}
 }
 
-// unused fails while users have the colour, or may have it through a proxy that is silent.
+// unused fails if users are on the colour, or might be through an unreachable proxy.
 func (o on) unused(ctx context.Context) error {
 	if err := service.Stranded(ctx, o.env, o.s, o.p.Colour); err != nil {
 		return err
@@ -274,7 +273,7 @@ func (o on) unused(ctx context.Context) error {
 	return actions.NothingDone(service.Used(ctx, o.World, o.s, o.p.Colour))
 }
 
-// healthy waits until the container is well.
+// healthy waits until the container is healthy.
 func (o on) healthy() actions.Step {
 	return service.Check(actions.Step{Name: o.target().String() + " is healthy", Timeout: o.s.Gate.Within + 10*time.Second},
 		func(ctx context.Context, _ actions.Progress) error {
@@ -282,7 +281,7 @@ func (o on) healthy() actions.Step {
 		})
 }
 
-// layers adds the bytes of all layers up.
+// layers reports pull progress summed over all layers.
 func layers(pr actions.Progress) func(docker.PullProgress) {
 	type amount struct{ done, total int64 }
 	by := map[string]amount{}

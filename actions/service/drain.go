@@ -14,12 +14,12 @@ import (
 	"ringside/backends/traffic"
 )
 
-// drainPace is the pause between two looks at what is still open.
+// drainPace is the interval for polling open sessions.
 const drainPace = 250 * time.Millisecond
 
-// Drain waits until a colour has no open request or stream in any of the proxies, for
-// as long as it gets. What is open then is no failure: it is told, and whoever takes
-// the colour away cuts it. What cannot be seen gets all the time there is.
+// Drain waits up to limit for a colour's open requests and streams to finish on all proxies.
+// Any that remain are logged rather than treated as a failure; they are cut when the colour
+// is removed. If sessions cannot be counted, Drain waits the full limit.
 func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c fleet.Colour, limit time.Duration) error {
 	over := time.After(limit)
 	most := int64(0)
@@ -37,9 +37,9 @@ func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c
 			return ctx.Err()
 		case <-over:
 			if unseen == "" {
-				pr.Log("%d sessions are still open on %s after %v", left, c, limit)
+				pr.Log("%d sessions still open on %s after %v", left, c, limit)
 			} else {
-				pr.Log("open streams on %s cannot be seen, so it got all of its %v: %s", c, limit, unseen)
+				pr.Log("cannot count open streams on %s, so waited the full %v: %s", c, limit, unseen)
 			}
 			return nil
 		case <-time.After(drainPace):
@@ -47,7 +47,7 @@ func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c
 	}
 }
 
-// sessions adds up the open sessions of a colour; unseen is why that is not known.
+// sessions returns a colour's total open sessions. If the total is unknown, unseen says why.
 func sessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (sum int64, unseen string) {
 	for _, x := range proxies {
 		v, err := x.Look(ctx)
@@ -55,14 +55,14 @@ func sessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (su
 		case err != nil:
 			return 0, err.Error()
 		case v.Side(c).Sessions < 0:
-			return 0, cmp.Or(v.Unseen, x.Spec().Name+" does not tell")
+			return 0, cmp.Or(v.Unseen, x.Spec().Name+" does not report them")
 		}
 		sum += int64(v.Side(c).Sessions)
 	}
 	return sum, ""
 }
 
-// Cut warns of the requests and streams that end when a colour is taken away.
+// Cut warns about the requests and streams that removing a colour will cut.
 func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
 	runs := func(p impact.Place) bool { return p.Container != nil && p.Container.State == docker.Running }
 	if c.Sessions == 0 || !slices.ContainsFunc(c.Places, runs) {
@@ -78,8 +78,8 @@ func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
 			if p.View.Side(c.Colour).Sessions >= 0 {
 				continue
 			}
-			why = cmp.Or(p.View.Unseen, "it does not tell")
+			why = cmp.Or(p.View.Unseen, "the proxy does not report them")
 		}
-		t.Add("sessions", actions.Warn, st.Name+"/"+p.Name, "streams that are still open on %s will be cut, and cannot be seen: %s", c.Colour, why)
+		t.Add("sessions", actions.Warn, st.Name+"/"+p.Name, "any streams still open on %s will be cut; cannot count them: %s", c.Colour, why)
 	}
 }

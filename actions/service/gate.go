@@ -20,35 +20,35 @@ import (
 	"ringside/backends/traffic"
 )
 
-// pace of looks and previews of a gate.
+// Polling intervals of a gate.
 const (
 	gatePace    = 200 * time.Millisecond
 	previewPace = 50 * time.Millisecond
-	endedPace   = 500 * time.Millisecond // looks whether a container has ended
+	endedPace   = 500 * time.Millisecond // checks whether a container has exited
 )
 
-// Gate is what a colour must do before it may get users: be up in every proxy, and
-// answer well so many times in a row, in every way in which it can be asked itself.
+// Gate is the test that a colour must pass before it gets users. It must be up in every
+// proxy and give Times good responses in a row over each of Ways.
 type Gate struct {
 	World   World
 	Service fleet.Service
 	Colour  fleet.Colour
 	Digest  string
 	Times   int
-	Ways    []Way // none: what it answers is not checked, and the plan has warned
-	Partial bool  // an engine does not answer, and somebody decided that the others will do
+	Ways    []Way // if empty, responses are not checked, and the plan warns about it
+	Partial bool  // an engine is unreachable, and the user accepted running on the others
 }
 
-// Step makes the gate a step. It is a look only.
+// Step returns the gate as a read-only step.
 func (g Gate) Step(stage int) actions.Step {
-	name := fmt.Sprintf("gate of %s: %d good previews in a row", g.Colour, g.Times)
+	name := fmt.Sprintf("gate of %s: %d good test requests in a row", g.Colour, g.Times)
 	if len(g.Ways) == 0 {
-		name = fmt.Sprintf("gate of %s: its answers are not checked", g.Colour)
+		name = fmt.Sprintf("gate of %s: responses not checked", g.Colour)
 	}
 	return Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: g.Service.Gate.Within + 10*time.Second, Name: name}, g.pass)
 }
 
-// pass waits for good answers, but not for those of a container that has ended.
+// pass waits for good responses, but fails early if a container exits.
 func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	ctx, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
 	defer cancel()
@@ -68,19 +68,19 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	<-watched
 	var over *endedError
 	if err != nil && errors.As(context.Cause(ctx), &over) {
-		return fmt.Errorf("%s does not pass the gate: %w", g.Colour, over)
+		return fmt.Errorf("%s failed the gate: %w", g.Colour, over)
 	}
 	return err
 }
 
-// endedError is a container that ended while its gate waited for it.
+// endedError reports a container that exited during the gate.
 type endedError struct{ text string }
 
 func (e *endedError) Error() string { return e.text }
 
-// ended finds an engine on which the colour does not run any more, with what the newest
-// container of it said last. restarts are those of the looks before, by container: one that
-// the engine starts again and again has ended too.
+// ended returns an error if the colour has stopped running on any engine, including the last
+// log lines of its newest container. restarts holds each container's restart count from
+// earlier polls, so that a crash loop also counts as an exit.
 func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 	for _, name := range g.Service.Engines {
 		e, ok := g.World.Engine(name)
@@ -89,11 +89,11 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 		}
 		list, err := e.Labelled(ctx, fleet.LabelService+"="+g.Service.Name, fleet.LabelColour+"="+string(g.Colour))
 		if err == nil && len(list) == 0 && !g.Partial {
-			return &endedError{fmt.Sprintf("there is no %s container on %s", g.Colour, name)}
+			return &endedError{fmt.Sprintf("no %s container on %s", g.Colour, name)}
 		}
 		for _, c := range list {
 			if before, seen := restarts[c.ID]; seen && c.Restarts > before {
-				return &endedError{fmt.Sprintf("%s/%s ended, and the engine restarted it%s", name, c.Name, lastWords(ctx, e, c.ID))}
+				return &endedError{fmt.Sprintf("%s/%s exited and was restarted%s", name, c.Name, lastWords(ctx, e, c.ID))}
 			}
 			restarts[c.ID] = c.Restarts
 		}
@@ -104,7 +104,7 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 			return strings.Compare(a.Labels[fleet.LabelRun], b.Labels[fleet.LabelRun])
 		})
 		if c.State == docker.Exited || c.State == docker.Dead {
-			return &endedError{fmt.Sprintf("%s/%s ended with exit code %d%s", name, c.Name, c.ExitCode, lastWords(ctx, e, c.ID))}
+			return &endedError{fmt.Sprintf("%s/%s exited with code %d%s", name, c.Name, c.ExitCode, lastWords(ctx, e, c.ID))}
 		}
 	}
 	return nil
@@ -113,7 +113,7 @@ func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 	proxies := g.World.Proxies(g.Service.Name)
 	if len(proxies) == 0 {
-		return errors.New("the service has no proxy in the configuration any more")
+		return errors.New("the service no longer has a proxy configured")
 	}
 	for _, x := range proxies {
 		checked, err := g.ready(ctx, x)
@@ -123,7 +123,7 @@ func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 		p.Log("%s: %s", x.Spec().Name, checked)
 	}
 	if len(g.Ways) == 0 {
-		p.Log("not checked: what %s answers", g.Colour)
+		p.Log("responses from %s not checked", g.Colour)
 	}
 	if err := g.askAll(ctx, p); err != nil {
 		return err
@@ -134,9 +134,9 @@ func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 	return nil
 }
 
-// ready waits until a proxy finds the colour up.
+// ready waits until a proxy reports the colour as up.
 func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err error) {
-	why := "it was not looked at"
+	why := "not checked"
 	var side traffic.Side
 	for {
 		v, err := x.Look(ctx)
@@ -145,24 +145,24 @@ func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err 
 			ok, reason := side.Ready()
 			switch {
 			case ok && side.Checked():
-				return fmt.Sprintf("its own checks find %s up", g.Colour), nil
+				return fmt.Sprintf("its health checks report %s up", g.Colour), nil
 			case ok:
-				return fmt.Sprintf("it does not check %s itself", g.Colour), nil
+				return fmt.Sprintf("it has no health check for %s", g.Colour), nil
 			case g.Partial && side.Serves():
-				return fmt.Sprintf("it finds a part of %s up: %s", g.Colour, reason), nil
+				return fmt.Sprintf("it reports %s partly up: %s", g.Colour, reason), nil
 			}
 			why = reason
 		} else if ctx.Err() == nil {
 			why = err.Error()
 		}
 		if !pause(ctx, gatePace) {
-			return "", fmt.Errorf("%s does not pass the gate: %s after %v: %s", g.Colour, x.Spec().Name, g.Service.Gate.Within, why+g.elsewhere(ctx, side))
+			return "", fmt.Errorf("%s failed the gate: %s after %v: %s", g.Colour, x.Spec().Name, g.Service.Gate.Within, why+g.elsewhere(ctx, side))
 		}
 	}
 }
 
-// elsewhere says that the containers of the colour are published where a proxy does not
-// look for them, "" when they are not.
+// elsewhere returns a hint if the colour's containers are published at an address that the
+// proxy does not use, and "" otherwise.
 func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
 	defer cancel()
@@ -185,7 +185,7 @@ func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 	return ""
 }
 
-// askAll asks in all ways side by side. What goes wrong in several is one cause.
+// askAll tests all ways concurrently. Identical failures are reported once.
 func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
 	var wg sync.WaitGroup
 	var good atomic.Int64
@@ -194,9 +194,9 @@ func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
 		wg.Add(1)
 		safe.Go("ask "+way.String(), func() {
 			defer wg.Done()
-			slowest, err := g.ask(ctx, way, func(n int) { p.Amount(good.Add(int64(n)), int64(len(g.Ways)*g.Times), "previews") })
+			slowest, err := g.ask(ctx, way, func(n int) { p.Amount(good.Add(int64(n)), int64(len(g.Ways)*g.Times), "requests") })
 			if errs[i] = err; err == nil {
-				p.Log("%s %s: %d good previews, the slowest %v", g.Colour, way, g.Times, slowest.Round(time.Millisecond))
+				p.Log("%s %s: %d good test requests, slowest %v", g.Colour, way, g.Times, slowest.Round(time.Millisecond))
 			}
 		})
 	}
@@ -218,15 +218,15 @@ func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
 	for i, c := range causes {
 		causes[i] = fmt.Sprintf("%s (%s)", c, strings.Join(ways[c], ", "))
 	}
-	return fmt.Errorf("%s does not pass the gate: %s", g.Colour, strings.Join(causes, "; "))
+	return fmt.Errorf("%s failed the gate: %s", g.Colour, strings.Join(causes, "; "))
 }
 
-// ask asks in one way until so many answers in a row were good; one that is not begins
-// the count anew. count is told how the row grows and shrinks.
+// ask sends test requests over one way until Times in a row succeed. A failure resets the
+// streak. count is called with each change in the streak's length.
 func (g Gate) ask(ctx context.Context, way Way, count func(int)) (slowest time.Duration, err error) {
 	x, err := way.open(ctx, g.World, g.Service, g.Colour)
 	if err != nil {
-		return 0, fmt.Errorf("it cannot be asked: %w", err)
+		return 0, fmt.Errorf("cannot send test requests: %w", err)
 	}
 	defer x.close()
 	row, last := 0, ""
@@ -250,22 +250,22 @@ func (g Gate) ask(ctx context.Context, way Way, count func(int)) (slowest time.D
 		}
 	}
 	if last == "" {
-		last = fmt.Sprintf("too few answers within %v", g.Service.Gate.Within)
+		last = fmt.Sprintf("too few responses within %v", g.Service.Gate.Within)
 	}
 	return 0, errors.New(last)
 }
 
-// judgeAnswer says what is wrong with an answer, "" when it is good.
+// judgeAnswer returns what is wrong with a response, or "" if it is good.
 func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
 	switch {
 	case err != nil:
 		return err.Error()
 	case a.Cached:
-		return fmt.Sprintf("GET %s was answered by a cache", g.Path)
+		return fmt.Sprintf("GET %s was served from a cache", g.Path)
 	case a.Status != g.Status:
-		return fmt.Sprintf("GET %s answered %d, not %d", g.Path, a.Status, g.Status)
+		return fmt.Sprintf("GET %s returned %d, expected %d", g.Path, a.Status, g.Status)
 	case g.Latency > 0 && a.Took > g.Latency:
-		return fmt.Sprintf("GET %s took %v, more than %v", g.Path, a.Took.Round(time.Millisecond), g.Latency)
+		return fmt.Sprintf("GET %s took %v, over the limit of %v", g.Path, a.Took.Round(time.Millisecond), g.Latency)
 	}
 	return ""
 }
@@ -283,29 +283,29 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 	cmd.Env = append(os.Environ(), "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
 		"RINGSIDE_ADDRESSES="+strings.Join(addresses, " "))
 	err := cmd.Run()
-	said := strings.TrimSpace(fleet.CleanLines(out.String())) // before it is cut: half a secret is not recognised
+	said := strings.TrimSpace(fleet.CleanLines(out.String())) // redact before truncating: half a secret would not be recognized
 	said = strings.ToValidUTF8(said[max(0, len(said)-2000):], "")
 	if said != "" {
 		p.Log("%s", said)
 	}
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("not done within %v", g.Service.Gate.Within)
+		err = fmt.Errorf("timed out after %v", g.Service.Gate.Within)
 	}
 	if err != nil {
-		return fmt.Errorf("the gate's command %s: %w", argv[0], err)
+		return fmt.Errorf("gate command %s: %w", argv[0], err)
 	}
 	return nil
 }
 
-// Healthy waits until a container is up and well, by what it does while it is watched:
-// how often it ended before that does not count. One that ends now is told at once, one
-// that is unhealthy may still get well: both with what its health check said and its
-// last words.
+// Healthy waits until a container is running and healthy. Restarts from before the call are
+// ignored. If the container exits, Healthy fails immediately; if it is unhealthy, it gets
+// until the timeout to recover. Errors include the health check output and the last log
+// lines.
 func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	why, more := "it was not looked at", false
-	var first *docker.Container // as it was when the watch began
+	why, more := "not checked", false
+	var first *docker.Container // state at the first poll
 	var up, started time.Time
 	for {
 		c, err := e.Get(ctx, name)
@@ -318,15 +318,15 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 		switch {
 		case docker.IsNotFound(err):
 			return fmt.Errorf("%s is gone", name)
-		case err != nil && ctx.Err() != nil: // the time was over; what was seen before is the reason
+		case err != nil && ctx.Err() != nil: // timed out; report the previous observation
 		case err != nil:
 			why = err.Error()
 		case c.State == docker.Exited || c.State == docker.Dead || c.State == docker.Restarting && c.Restarts > first.Restarts:
-			return fmt.Errorf("%s ended with exit code %d%s", name, c.ExitCode, lastWords(ctx, e, name))
+			return fmt.Errorf("%s exited with code %d%s", name, c.ExitCode, lastWords(ctx, e, name))
 		case c.Restarts > first.Restarts:
-			return fmt.Errorf("%s ended, and the engine restarted it%s", name, lastWords(ctx, e, name))
+			return fmt.Errorf("%s exited and was restarted%s", name, lastWords(ctx, e, name))
 		case c.State == docker.Restarting:
-			why, more = fmt.Sprintf("it ended with exit code %d, and the engine restarts it", c.ExitCode), true
+			why, more = fmt.Sprintf("it exited with code %d and is restarting", c.ExitCode), true
 		case c.State != docker.Running:
 			why = fmt.Sprintf("%s is %s", name, c.State)
 		case c.Health == docker.Healthy:
@@ -335,7 +335,7 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 			why, more = "it is unhealthy", true
 		case c.Health == docker.Starting:
 			why, more = "its health check has not passed yet", true
-		default: // without a health check, staying up for a while must do
+		default: // without a health check, settle for staying up a while
 			steady := steadyFor
 			if c.Restarts > 0 {
 				steady = min(steadyAgain, within/2)
@@ -343,7 +343,7 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 			if time.Since(up) >= steady {
 				return nil
 			}
-			why = "it is up for less than " + steady.String()
+			why = "it has been up for less than " + steady.String()
 		}
 		if !pause(ctx, gatePace) {
 			if more {
@@ -354,14 +354,14 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 	}
 }
 
-// How long a container without a health check must run, and one that the engine had to
-// restart before: after ten seconds Docker itself takes a loop of restarts for over.
+// Minimum uptime for a container without a health check. One that has restarted before needs
+// ten seconds, after which Docker itself considers a crash loop over.
 const (
 	steadyFor   = time.Second
 	steadyAgain = 10 * time.Second
 )
 
-// lastWords are the last lines of a container's log.
+// lastWords returns the last lines of a container's log.
 func lastWords(ctx context.Context, e *docker.Engine, name string) string {
 	const lines = 4
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
@@ -371,10 +371,10 @@ func lastWords(ctx context.Context, e *docker.Engine, name string) string {
 	if err != nil || len(said) == 0 {
 		return ""
 	}
-	return "; its last words: " + strings.Join(said, " | ")
+	return "; last log lines: " + strings.Join(said, " | ")
 }
 
-// probeSaid is what the last health check said.
+// probeSaid returns the result of the last health check.
 func probeSaid(ctx context.Context, e *docker.Engine, name string) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer cancel()
@@ -384,9 +384,9 @@ func probeSaid(ctx context.Context, e *docker.Engine, name string) string {
 	}
 	last := d.HealthLog[len(d.HealthLog)-1]
 	if out := strings.TrimSpace(fleet.Clean(last.Output)); out != "" {
-		return fmt.Sprintf(": its check says %q", out)
+		return fmt.Sprintf(": health check output %q", out)
 	}
-	return fmt.Sprintf(": its check ends with %d", last.ExitCode)
+	return fmt.Sprintf(": health check exited with code %d", last.ExitCode)
 }
 
 func pause(ctx context.Context, d time.Duration) bool {

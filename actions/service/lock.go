@@ -15,14 +15,14 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// lockImage is an image of nothing, of which the marker containers are made.
+// lockImage is the empty image from which marker containers are created.
 const lockImage = "ringside-lock:1"
 
-// lockFor is how long a marker is taken for that of a living run. A run that dies
-// leaves its marker behind; after that time others may take it over.
+// lockFor is how long a marker is assumed to belong to a live run. A run that dies leaves
+// its marker behind; after this long, others may take it over.
 const lockFor = 2 * time.Hour
 
-// Labels of a marker beside fleet.LabelLock and fleet.LabelRun.
+// Marker labels, in addition to fleet.LabelLock and fleet.LabelRun.
 const (
 	lockTitle   = "ringside.lock.title"
 	lockUser    = "ringside.lock.user"
@@ -32,25 +32,25 @@ const (
 	lockSince   = "ringside.lock.since"
 )
 
-// Lock is an actions.Mutex: a marker container of one name on every engine of a
-// service that answers, never started. Of several who create it exactly one gets it.
-// It is advisory: `docker container prune` removes it, so every step still looks at
-// the world.
+// Lock is an actions.Mutex implemented as a marker container, never started, on each of a
+// service's reachable engines. The marker has a fixed name, so only one creator can succeed.
+// The lock is advisory: `docker container prune` removes it, so every step still checks the
+// current state.
 type Lock struct {
 	World   World
 	Service fleet.Service
-	// Takeover are the IDs of markers that may be removed, as the human saw them when
-	// the plan was made.
+	// Takeover lists the IDs of markers that may be removed, as shown to the user in the
+	// plan.
 	Takeover []string
-	// Back is for the way back: users do not wait until an engine answers that could
-	// hold the lock. On this machine the ledger keeps others away.
+	// Back is set for rollbacks, which proceed even if no engine is reachable to hold the
+	// lock. The ledger still excludes other runs on this machine.
 	Back bool
 }
 
 func (l Lock) name() string { return "ringside-lock-" + l.Service.Name }
 
-// engines in one order for everybody, so that two who come at once do not each get
-// half.
+// engines returns the engines in a fixed order, so that two concurrent callers cannot each
+// lock half of them.
 func (l Lock) engines() []string { return slices.Sorted(slices.Values(l.Service.Engines)) }
 
 // Lock implements actions.Mutex.
@@ -66,29 +66,29 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 		var held *actions.HeldError
 		switch {
 		case errors.As(err, &held):
-			_ = l.Unlock(ctx, run) // what was got of the others
+			_ = l.Unlock(ctx, run) // release the markers acquired so far
 			return err
 		case err != nil:
-			silent = append(silent, err) // an engine that is down must not keep people from rolling back
+			silent = append(silent, err) // a down engine must not prevent a rollback
 		default:
 			got++
 		}
 	}
 	if got == 0 && !l.Back {
-		return fmt.Errorf("service %s cannot be locked on any of its engines: %w", l.Service.Name, errors.Join(silent...))
+		return fmt.Errorf("cannot lock service %s on any of its engines: %w", l.Service.Name, errors.Join(silent...))
 	}
 	return nil
 }
 
-// marker is what one engine has of the lock.
+// marker is the state of the lock on one engine.
 type marker struct {
 	engine *docker.Engine
-	is     *docker.Container // nil: none
-	err    error             // it does not answer
+	is     *docker.Container // nil if there is no marker
+	err    error             // the engine is unreachable
 }
 
-// read asks all engines at once, so that one which hangs costs no more than its own
-// time; the order is that of engines.
+// read queries all engines concurrently, so that a hung engine costs only one timeout.
+// Results are in the order of l.engines.
 func (l Lock) read(ctx context.Context) []marker {
 	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
 	defer cancel()
@@ -113,7 +113,7 @@ func (l Lock) read(ctx context.Context) []marker {
 	return out
 }
 
-// take creates the marker on one engine, which has just answered.
+// take creates the marker on an engine that has just responded.
 func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*AnswerLimit)
 	defer cancel()
@@ -133,7 +133,7 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 		c, err := e.Get(ctx, l.name())
 		switch {
 		case docker.IsNotFound(err):
-			continue // given back in this moment
+			continue // just released
 		case err != nil:
 			return err
 		case c.Labels[fleet.LabelRun] == run.ID:
@@ -145,12 +145,12 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 			return err
 		}
 	}
-	return fmt.Errorf("engine %s: the marker %s comes and goes", e.Spec().Name, l.name())
+	return fmt.Errorf("engine %s: the lock container %s keeps changing", e.Spec().Name, l.name())
 }
 
 func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	var s docker.Spec
-	s.Config.Image, s.Config.Cmd = lockImage, []string{"locked"} // an engine wants a command, though it never runs
+	s.Config.Image, s.Config.Cmd = lockImage, []string{"locked"} // the engine requires a command, though it never runs
 	s.Host.NetworkMode = "none"
 	for k, v := range map[string]string{
 		fleet.LabelLock: l.Service.Name, fleet.LabelRun: run.ID, lockTitle: run.Title, lockUser: run.Actor.User, lockHost: run.Actor.Host,
@@ -161,7 +161,7 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	return s
 }
 
-// heldBy reads who holds a marker.
+// heldBy returns the lock described by a marker's labels.
 func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
 	pid, _ := strconv.Atoi(c.Labels[lockPID])
 	since, err := time.Parse(time.RFC3339, c.Labels[lockSince])
@@ -189,14 +189,14 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 	return errors.Join(errs...)
 }
 
-// Locks tells who else holds the service, and returns the markers that the plan may
-// take over: those of runs that are known to be dead, those that are too old, and the
-// rest with an override.
+// Locks adds a finding for each other run that has locked the service. It returns the
+// markers that the plan may take over: those of dead runs, expired ones and, given an
+// override, the rest.
 func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Service) (takeover []string) {
 	seen := map[string]bool{}
 	for _, m := range (Lock{World: w, Service: s}).read(ctx) {
 		if m.is == nil {
-			continue // none there, or an engine that tells about itself elsewhere
+			continue // no marker, or an engine error that is reported elsewhere
 		}
 		takeover = append(takeover, m.is.ID)
 		lock := heldBy(s, m.is)
@@ -205,30 +205,30 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 		}
 		seen[lock.Run] = true
 		level, what := judge(ctx, env, lock)
-		t.Add("service lock", level, s.Name, "%q holds it: %s; %s", lock.Title, lock.Holder(), what)
+		t.Add("service lock", level, s.Name, "locked by %q: %s; %s", lock.Title, lock.Holder(), what)
 	}
 	return takeover
 }
 
-// judge says how much a marker counts. This machine's ledger knows whether its own
-// runs live; of another machine only the age of the marker is known.
+// judge returns the finding level and advice for a marker. The ledger knows whether local
+// runs are alive; for other machines, only the marker's age is known.
 func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level, string) {
 	if env.Ledger != nil && l.Actor.Host == env.Actor.Host {
 		if run, err := env.Ledger.Run(ctx, l.Run); err == nil && run.ID == l.Run {
 			if run.Alive && !run.Status.Final() {
-				return actions.Block, "wait for it, or end that process; an override goes past it"
+				return actions.Block, "wait, stop that process, or override"
 			}
-			return actions.Note, "it has ended without giving the lock back, which is taken over"
+			return actions.Note, "that run has ended; taking over its lock"
 		}
 	}
 	if time.Since(l.Since) > lockFor {
-		return actions.Warn, fmt.Sprintf("that is more than %v ago, and the lock is taken over", lockFor)
+		return actions.Warn, fmt.Sprintf("the lock is more than %v old; taking it over", lockFor)
 	}
-	return actions.Block, "ask there; an override takes the lock over"
+	return actions.Block, "ask them, or override to take over the lock"
 }
 
-// Busy says who works on a service now, here or on another machine; "" when nobody
-// does. The marker of a run that is known to be dead does not count.
+// Busy describes who has locked a service, on this machine or another. It returns "" if no
+// one has. Markers of runs known to be dead are ignored.
 func Busy(ctx context.Context, env *actions.Env, w World, s fleet.Service) (holder string, err error) {
 	if env.Ledger != nil {
 		held, err := env.Ledger.Locks(ctx)

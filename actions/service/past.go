@@ -10,7 +10,7 @@ import (
 	"ringside/backends/impact"
 )
 
-// Runs are the newest runs on a service. A ledger that cannot be read is like an empty one.
+// Runs returns a service's most recent runs. An unreadable ledger counts as empty.
 func Runs(ctx context.Context, env *actions.Env, s fleet.Service) []actions.RunRecord {
 	if env.Ledger == nil {
 		return nil
@@ -21,9 +21,9 @@ func Runs(ctx context.Context, env *actions.Env, s fleet.Service) []actions.RunR
 	return runs
 }
 
-// Gates finds by the run that deployed a release the step that was its last gate: of that
-// run, or of a swap to it. runs are the newest first; one that is not among them says
-// nothing.
+// Gates maps the ID of each run that deployed a release to that release's latest gate step,
+// from either the deploy or a later swap. runs must be sorted newest first. Releases with no
+// gate in runs are omitted.
 func Gates(runs []actions.RunRecord) map[string]*actions.StepRecord {
 	out := map[string]*actions.StepRecord{}
 	for i := range runs {
@@ -42,7 +42,7 @@ func Gates(runs []actions.RunRecord) map[string]*actions.StepRecord {
 	return out
 }
 
-// deployedBy is the run that deployed the release of which a run asked the gate.
+// deployedBy returns the ID of the run that deployed the release that r tested.
 func deployedBy(r *actions.RunRecord) string {
 	if r.Kind == "service.deploy" {
 		return r.ID
@@ -50,7 +50,7 @@ func deployedBy(r *actions.RunRecord) string {
 	var p struct {
 		Will impact.Release `json:"will"`
 	}
-	if json.Unmarshal(r.Params, &p) != nil { // of another version
+	if json.Unmarshal(r.Params, &p) != nil { // written by a different version
 		return ""
 	}
 	return p.Will.Run

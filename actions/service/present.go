@@ -16,25 +16,24 @@ import (
 	"ringside/backends/traffic"
 )
 
-// AnswerLimit is how long a proxy or an engine may take for one answer where users wait
-// for the rest.
+// AnswerLimit is the timeout for one proxy or engine request while users are waiting.
 const AnswerLimit = 3 * time.Second
 
-// Present is a service as its proxies have it that answer. Those that do not are named
-// in Silent: nobody else waits for them.
+// Present is the state of a service according to its reachable proxies. Unreachable proxies
+// are listed in Silent, so that later steps do not wait for them.
 type Present struct {
-	impact.Service              // Live is what those have that answer and missed no switch
-	Meant          fleet.Colour // what all users should have
-	Silent         []string     // proxies that do not answer
-	Deaf           []string     // engines that do not
-	Behind         []string     // proxies that answer again and still have the colour from before a switch
+	impact.Service              // Live comes from reachable proxies that missed no switch
+	Meant          fleet.Colour // the colour that all users should be on
+	Silent         []string     // unreachable proxies
+	Deaf           []string     // unreachable engines
+	Behind         []string     // proxies that are reachable again but still on the previous colour
 }
 
-// Now reads a service afresh and sorts out which of its proxies can be relied on.
+// Now reads a service's current state and determines which proxies are reliable.
 func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Present {
 	missed := missedBy(ctx, env, s.Name)
 	p := Present{Service: Look(ctx, w, s)}
-	for _, x := range p.Blue.Places { // the engines are the same for both colours
+	for _, x := range p.Blue.Places { // both colours have the same engines
 		if x.Err != nil {
 			p.Deaf = append(p.Deaf, x.Engine)
 		}
@@ -54,10 +53,10 @@ func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Presen
 	case len(sure) > 0:
 		p.Live, p.Why = impact.Live(sure)
 		p.Meant = p.Live
-	case len(late) > 0: // users have what these have, whatever was meant
+	case len(late) > 0: // these proxies decide what users get, whatever was intended
 		p.Live, p.Why = impact.Live(late)
 		p.Meant = missed[late[0].Name]
-	default: // nobody answers, and Look says so
+	default: // no proxy is reachable, which Look reports
 		for _, want := range missed {
 			p.Meant = want
 		}
@@ -66,14 +65,13 @@ func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Presen
 		if x.View.Live != p.Meant || !x.View.Agrees() {
 			p.Behind = append(p.Behind, x.Name)
 		} else if i := slices.IndexFunc(w.Proxies(s.Name), func(y *traffic.Proxy) bool { return y.Spec().Name == x.Name }); i >= 0 {
-			_ = Switched(env, s, w.Proxies(s.Name)[i], p.Meant, nil) // it is where it should be: off the list
+			_ = Switched(env, s, w.Proxies(s.Name)[i], p.Meant, nil) // it has caught up; remove it from the list
 		}
 	}
 	return p
 }
 
-// missedBy are the proxies of a service that missed a switch, with the colour that
-// their users should have.
+// missedBy maps each of a service's proxies that missed a switch to its intended colour.
 func missedBy(ctx context.Context, env *actions.Env, service string) map[string]fleet.Colour {
 	out := map[string]fleet.Colour{}
 	if env.Ledger == nil {
@@ -81,7 +79,7 @@ func missedBy(ctx context.Context, env *actions.Env, service string) map[string]
 	}
 	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
 	defer cancel()
-	all, _ := env.Ledger.Late(ctx) // a ledger that cannot be read keeps nobody from going back
+	all, _ := env.Ledger.Late(ctx) // an unreadable ledger must not block a rollback
 	for _, x := range all {
 		if x.Proxy.Scope == service {
 			out[x.Proxy.Name] = x.Want
@@ -90,41 +88,41 @@ func missedBy(ctx context.Context, env *actions.Env, service string) map[string]
 	return out
 }
 
-// Stranded says which proxies may still send users to a colour that they should have
-// left; nil for none. What would take the colour away is then left out.
+// Stranded returns an error if a proxy that missed a switch may still send users to c. The
+// error is a LeftOut, so a step that would remove the colour is skipped.
 func Stranded(ctx context.Context, env *actions.Env, s fleet.Service, c fleet.Colour) error {
 	for _, x := range s.Traffic {
 		if missedBy(ctx, env, s.Name)[x.Name] == c.Other() {
-			return actions.LeftOut(fmt.Errorf("%s stays: users who arrive at %s may still have it; when that answers again, ringside retire %s removes it", c, x.Name, s.Name))
+			return actions.LeftOut(fmt.Errorf("keeping %s: %s may still send users to it; once that proxy is back, run: ringside retire %s", c, x.Name, s.Name))
 		}
 	}
 	return nil
 }
 
-// Used says that users have a colour now, through any proxy that answers; nil when they
-// have not. Nobody may stop or remove it then.
+// Used returns an error if any reachable proxy sends users to c. Such a colour must not be
+// stopped or removed.
 func Used(ctx context.Context, w World, s fleet.Service, c fleet.Colour) error {
 	proxies := w.Proxies(s.Name)
 	for i, v := range Views(ctx, proxies) {
 		if v != nil && v.Live == c {
-			return fmt.Errorf("users have %s now, through %s; move them away first: ringside swap %s", c, proxies[i].Spec().Name, s.Name)
+			return fmt.Errorf("users are on %s through %s; move them away first: ringside swap %s", c, proxies[i].Spec().Name, s.Name)
 		}
 	}
 	return nil
 }
 
-// switched guards the list of late proxies: those that do not answer are dealt with side by
-// side, and the lock of their service keeps other processes away.
+// switched guards the list of late proxies, since unreachable proxies are handled
+// concurrently. The service lock excludes other processes.
 var switched sync.Mutex
 
-// Switched notes that users of a proxy should have a colour from now on: with why it
-// did not answer the proxy is put on the list of late ones, and without it is taken off.
-// The others on the list are to follow the same colour.
+// Switched records that a proxy's users should now be on want. If why is non-nil, the proxy
+// is added to the late list; otherwise it is removed. The other late proxies are updated to
+// follow the same colour.
 func Switched(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Colour, why error) error {
 	if env.Ledger == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), AnswerLimit) // also when the run was cancelled
+	ctx, cancel := context.WithTimeout(context.Background(), AnswerLimit) // must work even if the run was cancelled
 	defer cancel()
 	switched.Lock()
 	defer switched.Unlock()
@@ -151,8 +149,8 @@ func Switched(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Co
 	return env.Ledger.SetLate(ctx, s.Name, next)
 }
 
-// Without is a world in which some proxies and engines are not there: those that do not
-// answer, so that nobody waits for them.
+// Without is a World that omits unreachable proxies and engines, so that callers do not wait
+// for them.
 type Without struct {
 	World
 	Silent []string // proxies
@@ -177,7 +175,8 @@ func (w Without) Proxies(service string) (out []*traffic.Proxy) {
 	return out
 }
 
-// Views looks at proxies side by side; nil for one that does not answer at once.
+// Views reads proxies concurrently. The result is nil for any that does not respond within
+// AnswerLimit.
 func Views(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
 	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
 	defer cancel()
@@ -194,8 +193,8 @@ func Views(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
 	return out
 }
 
-// Silent tells which proxies do not answer, with what that means for users: effect is
-// in words, "users who arrive there stay on green until it is back".
+// Silent adds a finding for each unreachable proxy. effect describes the impact on users:
+// "its users stay on green until it is back".
 func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 	for _, x := range p.Proxies {
 		if x.View == nil {
@@ -204,12 +203,12 @@ func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 	}
 }
 
-// few names some things in a sentence.
+// few joins names for use in a sentence.
 func few(names []string) string { return strings.Join(names, ", ") }
 
-// Mark puts what the ledger knows into pictures of services: releases that failed their
-// last gate, and late proxies. What is live is then what the others have: one that is known
-// to be late hides nothing.
+// Mark annotates services with information from the ledger: releases that failed their last
+// gate, and late proxies. A proxy known to be late is ignored when determining the live
+// colour.
 func Mark(list []impact.Service, late []actions.Late, runs []actions.RunRecord) {
 	gates := Gates(runs)
 	for i := range list {

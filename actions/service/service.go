@@ -1,6 +1,5 @@
-// Package service is what plans on services have in common: a fresh look at both
-// colours, the lock that other machines see, the gate, and the checks over engines
-// and proxies.
+// Package service provides what all service plans share: reading both colours, the
+// cross-machine lock, the gate, and checks of engines and proxies.
 package service
 
 import (
@@ -21,14 +20,14 @@ import (
 	"ringside/backends/traffic"
 )
 
-// World finds what services are made of.
+// World provides access to the engines and proxies of services.
 type World interface {
 	Engine(name string) (*docker.Engine, bool)
 	Proxies(service string) []*traffic.Proxy
 }
 
-// readLimit bounds the first reading of an engine or a proxy, which may have to be
-// reached through ssh; one that does not answer in that time would not act either.
+// readLimit is the timeout for the first read of an engine or proxy, which may go over SSH.
+// One that takes longer would not complete an action either.
 const readLimit = 5 * time.Second
 
 // Find returns the service that a target names.
@@ -38,11 +37,10 @@ func Find(env *actions.Env, t fleet.Target) (fleet.Service, error) {
 			return s, nil
 		}
 	}
-	return fleet.Service{}, fmt.Errorf("there is no service %q in the configuration any more", t.Name)
+	return fleet.Service{}, fmt.Errorf("service %q is no longer in the configuration", t.Name)
 }
 
-// Look reads a service afresh, whatever a screen showed: its containers on every
-// engine and what its proxies say, side by side.
+// Look reads a service's containers and proxies concurrently, bypassing cached state.
 func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -86,17 +84,17 @@ func containers(ctx context.Context, w World, engine, service string) ([]*docker
 	return e.Labelled(ctx, fleet.LabelService+"="+service)
 }
 
-// Container names the container of a colour that a run makes.
+// Container returns the name of the container that a run creates for a colour.
 func Container(service string, c fleet.Colour, run string) string {
 	return fmt.Sprintf("%s-%s-%s", service, c, run)
 }
 
-// ContainerTarget names it as a step's target.
+// ContainerTarget returns a service's container as a step target.
 func ContainerTarget(s fleet.Service, engine string, id, name string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindContainer, Scope: engine, ID: id, Name: name, Environment: s.Environment}
 }
 
-// Tell adds findings to a plan in the making.
+// Tell collects findings while a plan is being built.
 type Tell struct{ Findings []actions.Finding }
 
 // Add adds one finding.
@@ -104,32 +102,32 @@ func (t *Tell) Add(guard string, level actions.Level, subject, format string, ar
 	t.Findings = append(t.Findings, actions.Finding{Guard: guard, Level: level, Subject: subject, Text: fmt.Sprintf(format, args...)})
 }
 
-// Proxies judges what those proxies say that answer: they must agree, among one another
-// and with what they keep. Those that are behind are put right by the plan.
+// Proxies checks that the reachable proxies agree with each other and with their saved
+// configs. Proxies that missed a switch are corrected by the plan.
 func (t *Tell) Proxies(st Present) {
 	for _, p := range st.Proxies {
 		subject := st.Name + "/" + p.Name
 		switch {
 		case p.View == nil:
-			continue // Silent tells
+			continue // reported by Silent
 		case !p.View.Agrees() && !slices.Contains(st.Behind, p.Name):
-			t.Add("proxy", actions.Block, subject, "has %s live and keeps %s for its next start: run ringside services settle %s first", p.View.LiveName, p.View.KeptName, st.Name)
+			t.Add("proxy", actions.Block, subject, "sends users to %s, but its saved config says %s: first run ringside services settle %s", p.View.LiveName, p.View.KeptName, st.Name)
 		}
 		if p.View.Insecure != "" {
 			t.Add("proxy", actions.Note, subject, "%s", p.View.Insecure)
 		}
 	}
 	if len(st.Behind) > 0 {
-		t.Add("proxy", actions.Note, st.Name, "%s missed the last switch: this plan sends its users to the same colour as all others", few(st.Behind))
+		t.Add("proxy", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", few(st.Behind))
 	}
 	if st.Live == "" && st.Settled() {
-		t.Add("proxy", actions.Block, st.Name, "no colour is live everywhere: %s; resume or roll back the run that left it so, or switch by hand", st.Why)
+		t.Add("proxy", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
 	}
 }
 
-// Addresses checks that the proxies send a colour to where its containers are
-// published: a gate could otherwise be passed by something else. On engines that are open,
-// the container has the network of its host and listens where it wants.
+// Addresses checks that the proxies route a colour to where its containers are published;
+// otherwise another program could pass the gate. On the engines listed in open, the
+// container uses host networking and may listen on any address.
 func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 	for _, p := range st.Proxies {
 		if p.View == nil {
@@ -145,7 +143,7 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 			}
 		}
 		if len(side.Servers) == 0 && p.Kind == "haproxy" {
-			t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "has no backend %s with a server: add it to its configuration and reload it", side.Name)
+			t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "its backend %s is missing or has no server: add it to the proxy's configuration and reload", side.Name)
 		}
 		if known == 0 {
 			continue
@@ -156,14 +154,14 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 				t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml", side.Name, port, e, c)
 			} else if why := astray(side, at.IP, port); why != "" && !slices.Contains(open, e) {
 				t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "%s", why)
-				break // one thing to write, for all engines
+				break // one fix covers all engines
 			}
 		}
 	}
 }
 
-// astray says why a proxy cannot reach what is published at an address, and what to write;
-// "" when nothing speaks against it.
+// astray explains why a proxy cannot reach a published address, and how to fix it. It
+// returns "" if it finds no problem.
 func astray(side traffic.Side, ip, port string) string {
 	here, err := netip.ParseAddr(ip)
 	if err != nil || here.IsUnspecified() {
@@ -176,7 +174,7 @@ func astray(side traffic.Side, ip, port string) string {
 			continue
 		}
 		there, err := netip.ParseAddr(host)
-		if srv.State == traffic.Up || err != nil || there.Unmap() == here.Unmap() { // a name may mean any address
+		if srv.State == traffic.Up || err != nil || there.Unmap() == here.Unmap() { // a host name could resolve to any address
 			return ""
 		}
 		wants = srv.Address
@@ -184,10 +182,10 @@ func astray(side traffic.Side, ip, port string) string {
 	if wants == "" {
 		return ""
 	}
-	return fmt.Sprintf("%s sends users to %s, and the port is published on %s only: write ip: 0.0.0.0 beside the ports in ringside.yaml, or the address of the host that the proxy uses", side.Name, wants, net.JoinHostPort(ip, port))
+	return fmt.Sprintf("%s sends users to %s, but the port is published only on %s: add ip: 0.0.0.0, or the address that the proxy uses, next to the ports in ringside.yaml", side.Name, wants, net.JoinHostPort(ip, port))
 }
 
-// Costs tells what a switch of these proxies costs users.
+// Costs adds findings about how switching these proxies affects users.
 func (t *Tell) Costs(st impact.Service) {
 	for _, p := range st.Proxies {
 		if p.View == nil {
@@ -206,7 +204,7 @@ func (t *Tell) Costs(st impact.Service) {
 	}
 }
 
-// Short is the beginning of a digest, for people.
+// Short abbreviates a digest for display.
 func Short(digest string) string {
 	_, hex, ok := strings.Cut(digest, ":")
 	if !ok {
@@ -215,7 +213,7 @@ func Short(digest string) string {
 	return hex[:min(12, len(hex))]
 }
 
-// Named names a release: "1.9.2 (sha256 0123456789ab)".
+// Named formats a release: "1.9.2 (sha256 0123456789ab)".
 func Named(r impact.Release) string {
 	switch {
 	case r == (impact.Release{}):
@@ -228,7 +226,7 @@ func Named(r impact.Release) string {
 	return fmt.Sprintf("%s (sha256 %s)", r.Version, Short(r.Digest))
 }
 
-// Holds names a colour with its release: "blue 1.9.2 (sha256 0123456789ab)".
+// Holds formats a colour and its release: "blue 1.9.2 (sha256 0123456789ab)".
 func Holds(c fleet.Colour, r impact.Release) string {
 	if r == (impact.Release{}) {
 		return string(c) + ", which is empty"
@@ -236,10 +234,9 @@ func Holds(c fleet.Colour, r impact.Release) string {
 	return string(c) + " " + Named(r)
 }
 
-// Check makes a step that only looks: it changes nothing, so there is nothing to take
-// back, and it is made again by whoever resumes the run.
+// Check returns a read-only step. It has nothing to undo and is repeated on resume.
 func Check(s actions.Step, do func(context.Context, actions.Progress) error) actions.Step {
-	passed := false // one lane, no race
+	passed := false // used by a single lane, so no race
 	s.Looks = true
 	s.Done = func(context.Context) (bool, error) { return passed, nil }
 	s.Do = func(ctx context.Context, p actions.Progress) error {

@@ -9,14 +9,14 @@ import (
 	"ringside/backends/impact"
 )
 
-// Side is one colour with what is in it, as a plan puts it beside the other.
+// Side is a colour and its release, as shown in a plan's comparison.
 type Side struct {
-	Title   string // "users have now"
+	Title   string // "live now"
 	Colour  fleet.Colour
 	Release impact.Release
 }
 
-// Sides puts two colours side by side, both digests whole.
+// Sides compares two colours, showing both digests in full.
 func Sides(a, b Side) *actions.Sides {
 	s := &actions.Sides{Titles: [2]string{a.Title, b.Title}}
 	row := func(name string, f func(Side) string) {

@@ -11,11 +11,11 @@ import (
 	"ringside/backends/fleet"
 )
 
-// stopLimit is how long a stop may take: the container's own grace period is not
-// known, and the engine keeps to it.
+// stopLimit is the timeout for a stop. It is generous because the engine honours the
+// container's own grace period, which we do not know.
 const stopLimit = 3 * time.Minute
 
-// get reads a container; nil when it is gone.
+// get returns a container, or nil if it does not exist.
 func get(ctx context.Context, e *docker.Engine, t fleet.Target) (*docker.Container, error) {
 	ref := t.ID
 	if ref == "" {
@@ -34,8 +34,8 @@ func runs(c *docker.Container) bool {
 	return c != nil && (c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting)
 }
 
-// Stop stops a container that is there, once its colour has drained; the way back
-// starts it again.
+// Stop returns a step that drains a colour and then stops its container. Undo starts the
+// container again.
 func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Target, name string) actions.Step {
 	return actions.Step{
 		Target: t, Name: name, Timeout: stopLimit + s.Drain,
@@ -58,7 +58,7 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			err := e.Start(ctx, t.ID)
 			if docker.IsNotFound(err) {
-				pr.Log("it was removed in the meantime")
+				pr.Log("already removed")
 				return nil
 			}
 			return err
@@ -70,7 +70,7 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 	}
 }
 
-// Remove removes a container by force.
+// Remove returns a step that force-removes a container.
 func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 	return actions.Step{
 		Target: t, Name: name, Final: "the container is removed; its image stays", Removes: &actions.Removal{Container: t},

@@ -21,8 +21,8 @@ import (
 	"ringside/backends/traffic"
 )
 
-// Way is how a colour that has no users is asked so that nobody else can have answered:
-// at its own address on an engine, or through a proxy whose answers say who gave them.
+// Way is a route for test requests that can only be answered by the idle colour: either its
+// own address on an engine, or a proxy whose responses identify the colour.
 type Way struct {
 	Engine string `json:"engine,omitempty"`
 	Proxy  string `json:"proxy,omitempty"`
@@ -35,27 +35,27 @@ func (w Way) String() string {
 	return "on " + w.Engine
 }
 
-// asker asks one colour in one way.
+// asker sends test requests to one colour over one Way.
 type asker struct {
 	ask   func(context.Context) (traffic.Answer, error)
 	close func()
 }
 
-// open makes a way ready to be used.
+// open returns an asker for w.
 func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Colour) (asker, error) {
 	if w.Proxy != "" {
 		i := slices.IndexFunc(world.Proxies(s.Name), func(x *traffic.Proxy) bool { return x.Spec().Name == w.Proxy })
 		if i < 0 {
-			return asker{}, fmt.Errorf("%s is not in the configuration any more", w.Proxy)
+			return asker{}, fmt.Errorf("%s is no longer in the configuration", w.Proxy)
 		}
 		x := world.Proxies(s.Name)[i]
 		return asker{func(ctx context.Context) (traffic.Answer, error) {
 			a, err := x.Preview(ctx, c, s.Gate.Path)
 			if err == nil && a.By == "" && a.Status >= 500 {
-				return a, fmt.Errorf("GET %s answered %d, as when no container is there", s.Gate.Path, a.Status)
+				return a, fmt.Errorf("GET %s returned %d; the container may be missing", s.Gate.Path, a.Status)
 			}
 			if err == nil && a.By != c {
-				err = fmt.Errorf("the preview was answered by %s, not by %s", cmp.Or(string(a.By), "nobody knows whom"), c)
+				err = fmt.Errorf("the test request was answered by %s, not by %s", cmp.Or(string(a.By), "an unknown server"), c)
 			}
 			return a, err
 		}, func() {}}, nil
@@ -80,15 +80,15 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 	return asker{func(ctx context.Context) (traffic.Answer, error) {
 		a, err := ask(ctx, s.Gate.Path)
 		if err != nil && inside > 0 {
-			err = fmt.Errorf("%w; in the container, does the program listen on port %d, and not on 127.0.0.1 only?", err, inside)
+			err = fmt.Errorf("%w; check that the container listens on port %d, and not only on 127.0.0.1", err, inside)
 		}
 		return a, err
 	}, door.Close}, nil
 }
 
-// owns makes sure that a container of the colour has the address: another program that
-// answers there says nothing about it. inside is its port in the container; 0: the
-// container has the network of its host.
+// owns checks that the address belongs to one of the colour's containers, since a response
+// from another program proves nothing. inside is the container port, or 0 with host
+// networking.
 func owns(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour, at netip.AddrPort) (inside uint16, err error) {
 	list, err := e.Labelled(ctx, fleet.LabelService+"="+s.Name, fleet.LabelColour+"="+string(c))
 	if err != nil {
@@ -110,7 +110,7 @@ func owns(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour
 	return 0, fmt.Errorf("no %s container has the address %s", c, at)
 }
 
-// userHost is the name that users ask for.
+// userHost returns the host name that users request.
 func userHost(s fleet.Service, otherwise string) string {
 	for _, t := range s.Traffic {
 		if u, err := url.Parse(t.URL); t.Host != "" || err == nil && u.Host != "" {
@@ -120,12 +120,12 @@ func userHost(s fleet.Service, otherwise string) string {
 	return otherwise
 }
 
-// waysLimit bounds the search for ways: a plan waits for it.
+// waysLimit is the timeout for Ways, which delays planning.
 const waysLimit = 3 * time.Second
 
-// Ways finds out how the colour that is not live can be asked, by asking the live one.
-// What does not work there is no way to judge the other; blind says why, by engine or
-// proxy.
+// Ways determines how to reach the idle colour by trying each route on the live one. A route
+// that fails there cannot be used to test the idle colour; blind gives the reason for each
+// such engine or proxy.
 func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind map[string]string) {
 	ctx, cancel := context.WithTimeout(ctx, waysLimit)
 	defer cancel()
@@ -166,13 +166,13 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 	return ways, blind
 }
 
-// wayAt asks the live colour at its own address on an engine.
+// wayAt tests the live colour at its own address on an engine.
 func wayAt(ctx context.Context, w World, st impact.Service, live impact.Place) (Way, error) {
 	way := Way{Engine: live.Engine}
 	switch c := live.Container; {
 	case live.Err != nil:
 		return way, live.Err
-	case c == nil || c.State != docker.Running || c.Health == docker.Unhealthy: // it could not tell
+	case c == nil || c.State != docker.Running || c.Health == docker.Unhealthy: // a test would prove nothing
 		return way, reachable(w, st, live.Engine)
 	}
 	x, err := way.open(ctx, w, st.Service, st.Live)
@@ -181,8 +181,8 @@ func wayAt(ctx context.Context, w World, st impact.Service, live impact.Place) (
 	}
 	defer x.close()
 	a, err := x.ask(ctx)
-	if err == nil && a.Status != st.Gate.Status && a.Status < 500 { // a sick one would answer 5xx
-		err = fmt.Errorf("GET %s answers %d at the address of %s, which is live: users come another way", st.Gate.Path, a.Status, st.Live)
+	if err == nil && a.Status != st.Gate.Status && a.Status < 500 { // an unhealthy server would return 5xx
+		err = fmt.Errorf("GET %s returns %d directly from live %s: users must take a different route", st.Gate.Path, a.Status, st.Live)
 	}
 	return way, err
 }
@@ -200,43 +200,43 @@ func reachable(w World, st impact.Service, engine string) error {
 	return err
 }
 
-// wayThrough finds out whether a proxy's answers say which colour gave them: without a
-// preview that is the live one, and with a preview of the other it is not.
+// wayThrough checks that a proxy's responses identify the colour: a normal request must
+// reach the live colour, and a preview of the idle colour must not.
 func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error {
 	if !x.Asks() {
-		return errors.New("it has no url, so nothing can be asked through it")
+		return errors.New("it has no url, so no test requests can go through it")
 	}
 	a, err := x.Probe(ctx, st.Gate.Path)
 	switch {
 	case err != nil:
 		return err
 	case a.By == "" && a.Status >= 500:
-		return fmt.Errorf("GET %s answers %d, as when no %s container is there", st.Gate.Path, a.Status, st.Live)
+		return fmt.Errorf("GET %s returns %d; the %s container may be missing", st.Gate.Path, a.Status, st.Live)
 	case a.By == "":
-		return fmt.Errorf("its answers do not say which colour gave them (header %s)", fleet.ColourHeader)
+		return fmt.Errorf("its responses do not identify the colour (header %s)", fleet.ColourHeader)
 	case a.By != st.Live:
-		return fmt.Errorf("its answers say that %s gave them, and %s is live", a.By, st.Live)
+		return fmt.Errorf("its responses come from %s, but %s is live", a.By, st.Live)
 	}
 	if a, err = x.Preview(ctx, st.Live.Other(), st.Gate.Path); err == nil && a.By == st.Live {
-		return fmt.Errorf("a preview from here reaches %s, which users have: its rule for %s must let this machine in", st.Live, x.Spec().Preview)
+		return fmt.Errorf("test requests from here reach live %s: its rule for %s must allow this machine", st.Live, x.Spec().Preview)
 	}
 	return nil
 }
 
-// Gate finds the ways in which a gate can ask the colour that is not live, and tells
-// what users would get untested.
+// Gate returns the ways in which a gate can test the idle colour, and adds a finding for any
+// engines that would go live untested.
 func (t *Tell) Gate(ctx context.Context, w World, st impact.Service, level actions.Level) []Way {
 	ways, blind := Ways(ctx, w, st)
 	places := slices.DeleteFunc(slices.Clone(st.Engines), func(e string) bool { return blind[e] == "" })
 	if len(places) == 0 || slices.ContainsFunc(ways, func(w Way) bool { return w.Proxy != "" }) {
 		return ways
 	}
-	t.Add("gate", level, st.Name, "users get %s on %s untested, since nobody can ask it before: %s; see Previews in docs/services.md",
+	t.Add("gate", level, st.Name, "%s on %s goes live untested, because test requests cannot reach it: %s; see Previews in docs/services.md",
 		st.Live.Other(), strings.Join(places, " and "), Reasons(blind))
 	return ways
 }
 
-// Reasons puts what Ways found in the way into one sentence.
+// Reasons joins the reasons returned by Ways into one sentence.
 func Reasons(blind map[string]string) string {
 	var out []string
 	for _, name := range slices.Sorted(maps.Keys(blind)) {
@@ -245,8 +245,8 @@ func Reasons(blind map[string]string) string {
 	return strings.Join(out, "; ")
 }
 
-// Taken refuses an address on which somebody else answers. Engines see to that for
-// published ports, and not for containers in the network of the host.
+// Taken returns an error if another program responds at the colour's address. Engines check
+// this for published ports, but not for containers that use host networking.
 func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colour) error {
 	at, err := netip.ParseAddrPort(s.Ports.On(e.Spec().Name).Address(c))
 	if err != nil {
@@ -254,13 +254,13 @@ func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colou
 	}
 	door, err := e.Door(at)
 	if err != nil {
-		return nil // nobody else asks it there either
+		return nil // the gate cannot reach it there either
 	}
 	defer door.Close()
 	ctx, cancel := context.WithTimeout(ctx, waysLimit)
 	defer cancel()
 	if _, err := traffic.At(door.Dial, at.String())(ctx, s.Gate.Path); err == nil {
-		return fmt.Errorf("another program answers at %s already: stop it, or give %s another port", at, c)
+		return fmt.Errorf("another program is already listening on %s: stop it, or give %s a different port", at, c)
 	}
 	return nil
 }

@@ -14,10 +14,10 @@ import (
 	"ringside/backends/impact"
 )
 
-// ahead finds the release that makes a rollback no way back: the colour that is not live
-// got it after the live one was deployed. Users never had it, or were just brought back
-// from it. A deploy goes to the colour without users, so an older release there is what
-// they had before. IDs of runs sort by time.
+// ahead returns the idle colour's release if it was deployed after the live one, in which
+// case a rollback would move users forward. Users have either never been on it or were just
+// rolled back from it. Deploys go to the idle colour, so an older release there is the one
+// that users had before. Run IDs sort by time.
 func ahead(ctx context.Context, env *actions.Env, st service.Present) (next impact.Release, ok bool) {
 	now, _ := st.Colour(st.Live).Release()
 	for _, p := range st.Colour(st.Live.Other()).Places {
@@ -31,10 +31,10 @@ func ahead(ctx context.Context, env *actions.Env, st service.Present) (next impa
 	return next, false
 }
 
-// swapped says whether users were last moved by a swap from one release to another, however
-// that ended. Then the first one is what they had, also where it is the newer one.
+// swapped reports whether the last run that moved users was a swap between the given
+// releases, whatever its outcome. If so, from is their previous release, even if newer.
 func swapped(ctx context.Context, env *actions.Env, st service.Present, from, to impact.Release) bool {
-	for _, r := range service.Runs(ctx, env, st.Service.Service) { // a broken ledger is like an empty one: an override is still a way
+	for _, r := range service.Runs(ctx, env, st.Service.Service) { // a broken ledger counts as empty; the user can still override
 		if r.Kind != "service.swap" && r.Kind != "service.rollback" {
 			continue
 		}
@@ -44,9 +44,9 @@ func swapped(ctx context.Context, env *actions.Env, st service.Present, from, to
 	return false
 }
 
-// presume takes what users had last for live where no proxy answers, so that the way back
-// is open then, too: what they should have by the list of late proxies, or by the last run
-// that moved them.
+// presume infers the live colour when no proxy is reachable, so that a rollback is still
+// possible. It uses the list of late proxies or, failing that, the last run that moved
+// users.
 func presume(ctx context.Context, env *actions.Env, st *service.Present) {
 	if len(st.Silent) < len(st.Proxies) {
 		return
@@ -59,9 +59,9 @@ func presume(ctx context.Context, env *actions.Env, st *service.Present) {
 		}
 		var p struct {
 			move
-			Swap move // of a deploy
+			Swap move // set for a deploy
 		}
-		_ = json.Unmarshal(r.Params, &p) // one of another version says nothing
+		_ = json.Unmarshal(r.Params, &p) // ignore params written by a different version
 		switched := slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
 			return s.Target.Kind == fleet.KindProxy && s.Status == actions.Succeeded
 		})
@@ -71,12 +71,12 @@ func presume(ctx context.Context, env *actions.Env, st *service.Present) {
 	}
 }
 
-// forward blocks a rollback that would send users to a newer release, and says what else
-// can be done.
+// forward blocks a rollback that would send users to a newer release, and suggests
+// alternatives.
 func forward(t *service.Tell, st service.Present, next impact.Release) {
 	now, _ := st.Colour(st.Live).Release()
 	to := st.Live.Other()
-	text := fmt.Sprintf("this is no way back: %s %s was deployed after %s %s, which users have", to, version(next), st.Live, version(now))
+	text := fmt.Sprintf("not a rollback: %s %s was deployed after live %s %s", to, version(next), st.Live, version(now))
 	for _, p := range st.Colour(to).Places {
 		i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return c.Labels[fleet.LabelRun] < now.Run })
 		if i >= 0 {

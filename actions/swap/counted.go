@@ -2,17 +2,18 @@ package swap
 
 import "ringside/backends/traffic"
 
-// counted is what a proxy has counted of a colour since it started: users, previews and
-// earlier releases together. Only the difference of two of them says how a release does.
+// counted holds a proxy's counters for one colour since the proxy started. They include test
+// requests and earlier releases, so only the difference between two readings says anything
+// about a release.
 type counted struct {
-	Requests int64 `json:"requests"` // -1: not known
+	Requests int64 `json:"requests"` // -1 if unknown
 	Errors   int64 `json:"errors"`
 }
 
 func countedBy(s traffic.Side) counted { return counted{s.Requests, s.Errors} }
 
-// since is what came after an earlier count; false where the proxy does not count, or
-// began anew.
+// since returns the change since an earlier reading. It returns false if the proxy has no
+// counters or they were reset.
 func (c counted) since(before counted) (counted, bool) {
 	gone := counted{c.Requests - before.Requests, c.Errors - before.Errors}
 	return gone, min(c.Requests, c.Errors, before.Requests, before.Errors, gone.Requests, gone.Errors) >= 0

@@ -15,8 +15,8 @@ import (
 	"ringside/backends/traffic"
 )
 
-// moving is what the steps of one plan that move users know of one another: which
-// proxies were left out, because they did not answer.
+// moving is the state shared by the steps of a plan that moves users: which proxies were
+// skipped because they were unreachable.
 type moving struct {
 	service.World
 	env     *actions.Env
@@ -31,7 +31,7 @@ type moving struct {
 	seen    impact.Service
 }
 
-// there are the proxies that were not left out.
+// there returns the proxies that were not skipped.
 func (m *moving) there() (out []*traffic.Proxy) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -43,16 +43,16 @@ func (m *moving) there() (out []*traffic.Proxy) {
 	return out
 }
 
-// switchStep switches one proxy. It is done when users get the new colour and would
-// after a reload too; it is undone when the same holds for the old one.
+// switchStep returns a step that switches one proxy. It is done when both the running proxy
+// and its saved config use the new colour, and undone when both use the old one.
 //
-// Forward, all proxies switch or none, except those that were known to be silent. On the
-// way back, a rollback or the undoing of a swap, each goes for itself: one that does not
-// answer is put on the list of late proxies, and nobody waits for it.
+// A swap switches all proxies or none, apart from those already known to be unreachable. In
+// a rollback, or when undoing a swap, each proxy is switched independently: an unreachable
+// one is added to the late list and does not delay the others.
 func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	name := x.Spec().Name
 	free := m.p.Back || slices.Contains(m.p.Silent, name)
-	var silent error // how the last look ended; one lane, no race
+	var silent error // error from the last check; used by a single lane, so no race
 	at := func(want fleet.Colour, free bool) func(context.Context) (bool, error) {
 		return func(ctx context.Context) (bool, error) {
 			ctx, cancel := context.WithTimeout(ctx, service.AnswerLimit)
@@ -64,10 +64,10 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 			case err != nil:
 				return false, err
 			case v.Live == want && v.Agrees():
-				_ = service.Switched(m.env, m.s, x, want, nil) // else it is taken off the list by the next plan
+				_ = service.Switched(m.env, m.s, x, want, nil) // on failure, the next plan removes it from the list
 				return true, nil
 			}
-			return false, actions.Observed(fmt.Sprintf("%s has %s live and keeps %s", name, v.LiveName, v.KeptName))
+			return false, actions.Observed(fmt.Sprintf("%s sends users to %s; its saved config says %s", name, v.LiveName, v.KeptName))
 		}
 	}
 	move := func(from, to fleet.Colour, free bool) func(context.Context, actions.Progress) error {
@@ -76,7 +76,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 			if err == nil {
 				err = x.Switch(ctx, from, to)
 			} else if !slices.Contains(m.there(), x) {
-				return actions.LeftOut(err) // told before
+				return actions.LeftOut(err) // already reported
 			}
 			var moved *traffic.MovedError
 			switch {
@@ -86,7 +86,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 				err = actions.NothingDone(err)
 			case free && m.force(ctx, x, to):
 				_ = service.Switched(m.env, m.s, x, to, err)
-				return actions.LeftOut(fmt.Errorf("users have %s now, but a reload of %s would take them back; when that is mended, run: ringside services settle %s: %w", to, name, m.s.Name, err))
+				return actions.LeftOut(fmt.Errorf("users are on %s, but reloading %s would switch them back; once that is fixed, run: ringside services settle %s: %w", to, name, m.s.Name, err))
 			case free:
 				m.late(pr, x, to, err)
 			}
@@ -117,28 +117,28 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	}
 }
 
-// force switches a running proxy whose saved configuration is out of reach.
+// force switches a running proxy whose saved config is inaccessible.
 func (m *moving) force(ctx context.Context, x *traffic.Proxy, to fleet.Colour) bool {
 	ctx, cancel := context.WithTimeout(ctx, service.AnswerLimit)
 	defer cancel()
 	return x.Force(ctx, to) == nil
 }
 
-// late puts a proxy on the list of late ones, and says what becomes of its users.
+// late adds a proxy to the late list and logs what that means for its users.
 func (m *moving) late(pr actions.Progress, x *traffic.Proxy, to fleet.Colour, why error) {
 	name := x.Spec().Name
 	if x.Leave(to) == nil {
-		pr.Log("%s has %s in its saved configuration now, and starts with it", name, to)
+		pr.Log("%s will start with %s: its saved config was updated", name, to)
 	}
 	if err := service.Switched(m.env, m.s, x, to, why); err != nil {
-		pr.Log("users who arrive at %s may stay on %s; when it answers again, run: ringside services settle %s. This could not be recorded: %v", name, to.Other(), m.s.Name, err)
+		pr.Log("users of %s may stay on %s; once it is back, run: ringside services settle %s. Could not record this: %v", name, to.Other(), m.s.Name, err)
 		return
 	}
-	pr.Log("users who arrive at %s may stay on %s until it answers again; then an open console switches it, or run: ringside services settle %s", name, to.Other(), m.s.Name)
+	pr.Log("users of %s may stay on %s until it is back; an open console will then switch it, or run: ringside services settle %s", name, to.Other(), m.s.Name)
 }
 
-// Follow sends the users of proxies that missed a switch to the colour that all others
-// have. Taking the run back leaves them there.
+// Follow returns steps that switch the named late proxies to the live colour. Rolling back
+// the run does not switch them back.
 func Follow(env *actions.Env, w service.World, s fleet.Service, names []string, live fleet.Colour) ([]actions.Step, error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -149,7 +149,7 @@ func Follow(env *actions.Env, w service.World, s fleet.Service, names []string, 
 	var out []actions.Step
 	for _, x := range proxies {
 		st := m.switchStep(x)
-		st.Name, st.Together = fmt.Sprintf("switch %s to %s, as all others", x.Spec().Name, live), ""
+		st.Name, st.Together = fmt.Sprintf("switch %s to %s, like the others", x.Spec().Name, live), ""
 		st.Undo = func(context.Context, actions.Progress) error { return nil }
 		st.Undone = func(context.Context) (bool, error) { return true, nil }
 		out = append(out, st)
@@ -157,11 +157,12 @@ func Follow(env *actions.Env, w service.World, s fleet.Service, names []string, 
 	return out, err
 }
 
-// upLimit is how long the colour that users go back to may take to be found up.
+// upLimit is how long a rollback waits for the previous colour to be up.
 const upLimit = 10 * time.Second
 
-// upStep is the gate of a way back: some proxy finds a server of the colour up. Users
-// had it before, so more is not asked for, and nothing that is silent stands in the way.
+// upStep is the gate for a rollback: any proxy must report a server of the colour as up.
+// That is enough for a release that was live before, and unreachable proxies cannot block
+// it.
 func (m *moving) upStep() actions.Step {
 	return service.Check(actions.Step{Target: m.s.Target(), Name: fmt.Sprintf("check that %s is up", m.p.To), Timeout: upLimit + 5*time.Second}, func(ctx context.Context, pr actions.Progress) error {
 		ctx, cancel := context.WithTimeout(ctx, upLimit)
@@ -193,8 +194,8 @@ func (m *moving) upStep() actions.Step {
 	})
 }
 
-// drainStep waits until the old colour has no session left, for as long as it gets.
-// Streams that go on stay until the colour is retired.
+// drainStep waits, up to the drain timeout, for the old colour's sessions to finish.
+// Remaining streams stay open until the colour is retired.
 func (m *moving) drainStep() actions.Step {
 	return service.Check(actions.Step{Target: m.s.Target(), Name: fmt.Sprintf("drain %s", m.p.From), Timeout: m.p.Drain + 15*time.Second},
 		func(ctx context.Context, pr actions.Progress) error {

@@ -14,7 +14,7 @@ import (
 	"ringside/backends/impact"
 )
 
-// retired is what a retire needs to be rebuilt.
+// retired holds everything needed to rebuild a retire plan.
 type retired struct {
 	Run        string         `json:"run"`
 	Service    string         `json:"service"`
@@ -23,27 +23,27 @@ type retired struct {
 	Containers []doomed       `json:"containers"`
 	Holds      []actions.Hold `json:"holds,omitempty"`
 	Takeover   []string       `json:"takeover,omitempty"`
-	Silent     []string       `json:"silent,omitempty"` // proxies that did not answer when the plan was made
-	Behind     []string       `json:"behind,omitempty"` // that missed a switch: their users leave the old colour first
+	Silent     []string       `json:"silent,omitempty"` // proxies unreachable at planning time
+	Behind     []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the old colour first
 }
 
-// doomed is one container that is removed.
+// doomed is a container to be removed.
 type doomed struct {
 	fleet.Target
 	Running bool `json:"running"`
 }
 
-// retire removes the colour that is not live, and what earlier deploys left of both.
+// retire removes the idle colour, and leftovers from earlier deploys in either colour.
 func retire(w service.World) actions.Action {
 	return actions.Action{
 		ID: "service.retire", Verb: "retire", Title: "Retire the old colour", Takes: fleet.KindService,
-		Help: "Stop and remove the colour of a service that is not live, and give up the rollback to it.",
+		Help: "Remove a service's idle colour. After this you cannot roll back to it.",
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			st := watched(env, targets)
 			if st.Live == "" || !known(&st.Blue) || !known(&st.Green) || !st.Colour(st.Live.Other()).Empty() || leftovers(st.Colour(st.Live)) {
 				return ""
 			}
-			return fmt.Sprintf("%s is live, and there is nothing else of %s", st.Live, st.Name)
+			return fmt.Sprintf("%s is live, and the other colour of %s is empty", st.Live, st.Name)
 		},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
 			s, err := service.Find(env, targets[0])
@@ -55,7 +55,7 @@ func retire(w service.World) actions.Action {
 		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p retired
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			s, err := service.Find(env, fleet.Target{Name: p.Service})
 			if err != nil {
@@ -66,7 +66,7 @@ func retire(w service.World) actions.Action {
 	}
 }
 
-// leftovers says whether earlier deploys left anything of a colour.
+// leftovers reports whether a colour has containers left by earlier deploys.
 func leftovers(c *impact.ColourState) bool {
 	return slices.ContainsFunc(c.Places, func(p impact.Place) bool { return len(p.Others) > 0 })
 }
@@ -80,13 +80,13 @@ func buildRetire(ctx context.Context, env *actions.Env, w service.World, s fleet
 	}
 	old := st.Colour(st.Live.Other())
 	if !old.Empty() {
-		t.Silent(st, actions.Block, fmt.Sprintf("users who arrive there may still have %s, and get nothing once it is gone", old.Colour))
+		t.Silent(st, actions.Block, fmt.Sprintf("its users may still be on %s and would lose service", old.Colour))
 	}
 	p := retired{Run: actions.NewID(env.Now()), Service: s.Name, Live: st.Live, Silent: st.Silent, Behind: st.Behind}
 	p.Release, _ = old.Release()
 	for _, place := range old.Places {
 		if place.Err != nil {
-			t.Add("engine", actions.Block, place.Engine, "cannot be read, so what it has of %s stays: %v", old.Colour, place.Err)
+			t.Add("engine", actions.Block, place.Engine, "cannot be read, so its %s containers stay: %v", old.Colour, place.Err)
 		}
 		if place.Container != nil {
 			p.add(s, place, place.Container)
@@ -103,18 +103,18 @@ func buildRetire(ctx context.Context, env *actions.Env, w service.World, s fleet
 		}
 	}
 	if len(p.Containers) == 0 {
-		return nil, fmt.Errorf("retire: %w: %s is live, and there is nothing else of %s", actions.ErrNothingToDo, st.Live, s.Name)
+		return nil, fmt.Errorf("retire: %w: %s is live, and the other colour of %s is empty", actions.ErrNothingToDo, st.Live, s.Name)
 	}
 	var err error
 	if p.Holds, err = holdsOn(ctx, env, old); err != nil {
 		return nil, err
 	}
 	if !old.Empty() {
-		t.Add("digest", actions.Note, s.Name, "%s %s goes; users have %s", old.Colour, service.Named(p.Release), st.Live)
+		t.Add("digest", actions.Note, s.Name, "removes %s %s; users stay on %s", old.Colour, service.Named(p.Release), st.Live)
 	}
 	for _, h := range p.Holds {
 		if h.Until.IsZero() || h.Until.After(env.Now()) {
-			t.Add("hold", actions.Warn, h.Target.String(), "%s until %s: after this there is no rollback", h.Why, h.Until.Local().Format(time.TimeOnly))
+			t.Add("hold", actions.Warn, h.Target.String(), "%s until %s: after this you cannot roll back", h.Why, h.Until.Local().Format(time.TimeOnly))
 			break
 		}
 	}
@@ -170,18 +170,18 @@ func planRetire(env *actions.Env, w service.World, s fleet.Service, p retired) (
 	return plan, nil
 }
 
-// stillLive makes sure that users are where they were when the plan was made: a
-// colour must not go while somebody swaps to it.
+// stillLive checks that the live colour has not changed since planning, so that a colour is
+// not removed while someone is swapping to it.
 func stillLive(env *actions.Env, w service.World, s fleet.Service, p retired) actions.Step {
-	return service.Check(actions.Step{Target: s.Target(), Name: fmt.Sprintf("see that users have %s", p.Live)},
+	return service.Check(actions.Step{Target: s.Target(), Name: fmt.Sprintf("check that users are on %s", p.Live)},
 		func(ctx context.Context, _ actions.Progress) error {
 			st := service.Now(ctx, env, w, s)
 			for _, x := range st.Proxies {
 				if x.View == nil && slices.Contains(p.Silent, x.Name) {
-					continue // somebody decided that it does not count
+					continue // the user chose to ignore this proxy
 				}
 				if x.View == nil || x.View.Live != p.Live || !x.View.Agrees() {
-					return fmt.Errorf("users do not have %s everywhere: %s", p.Live, orLive(x))
+					return fmt.Errorf("not all users are on %s: %s", p.Live, orLive(x))
 				}
 			}
 			return nil
@@ -193,7 +193,7 @@ func orLive(x impact.ProxyState) string {
 	case x.View == nil:
 		return x.Name + " does not answer"
 	case !x.View.Agrees():
-		return fmt.Sprintf("%s has %s live and keeps %s", x.Name, x.View.LiveName, x.View.KeptName)
+		return fmt.Sprintf("%s sends users to %s, but its saved config says %s", x.Name, x.View.LiveName, x.View.KeptName)
 	}
-	return fmt.Sprintf("%s has %s live", x.Name, x.View.LiveName)
+	return fmt.Sprintf("%s sends users to %s", x.Name, x.View.LiveName)
 }

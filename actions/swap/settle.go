@@ -11,26 +11,26 @@ import (
 	"ringside/backends/fleet"
 )
 
-// settled is what a settle needs to be rebuilt.
+// settled holds everything needed to rebuild a settle plan.
 type settled struct {
 	Run      string       `json:"run,omitempty"`
 	Service  string       `json:"service"`
 	Proxies  []string     `json:"proxies"`
-	Behind   []string     `json:"behind,omitempty"` // that missed a switch
-	Live     fleet.Colour `json:"live,omitempty"`   // what their users should have
+	Behind   []string     `json:"behind,omitempty"` // proxies that missed a switch
+	Live     fleet.Colour `json:"live,omitempty"`   // the colour their users should be on
 	Takeover []string     `json:"takeover,omitempty"`
 }
 
-// settle sends the users of proxies that missed a switch to the colour that all others
-// have, and makes what proxies keep for their next start follow what they have live: the
-// running proxy is the truth. Without it the next reload would switch by itself.
+// settle switches late proxies to the live colour and updates each proxy's saved config to
+// match the running proxy, which is the source of truth. Otherwise the next reload would
+// switch users unexpectedly.
 func settle(w service.World) actions.Action {
 	return actions.Action{
-		ID: "service.settle", Verb: "settle", Title: "Settle the proxies", Takes: fleet.KindService,
-		Help: "Switch proxies that missed a switch because they did not answer, and make their files say what is live, so that a reload changes nothing.",
+		ID: "service.settle", Verb: "settle", Title: "Save the live colour", Takes: fleet.KindService,
+		Help: "Update proxies that missed a switch, and save the live colour in their config files so that a reload does not switch users.",
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			if st := watched(env, targets); len(st.Proxies) > 0 && st.Settled() {
-				return "every proxy keeps what it has live"
+				return "all saved configs match the live colour"
 			}
 			return ""
 		},
@@ -45,20 +45,20 @@ func settle(w service.World) actions.Action {
 			for _, x := range st.Proxies {
 				switch {
 				case x.View == nil:
-					t.Add("proxy", actions.Warn, s.Name+"/"+x.Name, "cannot be read, and is left out: %v", x.Err)
+					t.Add("proxy", actions.Warn, s.Name+"/"+x.Name, "cannot be read; skipped: %v", x.Err)
 				case slices.Contains(st.Behind, x.Name) && st.Meant != "":
 					p.Behind = append(p.Behind, x.Name)
-					t.Add("proxy", actions.Note, s.Name+"/"+x.Name, "missed the last switch: its users have %s and will have %s", x.View.LiveName, st.Meant)
+					t.Add("proxy", actions.Note, s.Name+"/"+x.Name, "missed the last switch: its users move from %s to %s", x.View.LiveName, st.Meant)
 				case !x.View.Agrees():
 					p.Proxies = append(p.Proxies, x.Name)
-					t.Add("proxy", actions.Note, s.Name+"/"+x.Name, "has %s live and keeps %s: it will keep %[1]s", x.View.LiveName, x.View.KeptName)
+					t.Add("proxy", actions.Note, s.Name+"/"+x.Name, "sends users to %s, but its saved config says %s: will save %[1]s", x.View.LiveName, x.View.KeptName)
 				}
 			}
 			if len(p.Proxies)+len(p.Behind) == 0 && len(t.Findings) > 0 {
 				return nil, fmt.Errorf("settle: nothing was changed: %s %s", t.Findings[0].Subject, t.Findings[0].Text)
 			}
 			if len(p.Proxies)+len(p.Behind) == 0 {
-				return nil, fmt.Errorf("settle: %w: every proxy of %s keeps what it has live", actions.ErrNothingToDo, s.Name)
+				return nil, fmt.Errorf("settle: %w: all saved configs of %s match the live colour", actions.ErrNothingToDo, s.Name)
 			}
 			p.Takeover = t.Locks(ctx, env, w, s)
 			plan, err := planSettle(env, w, s, p)
@@ -70,7 +70,7 @@ func settle(w service.World) actions.Action {
 		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p settled
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			s, err := service.Find(env, fleet.Target{Name: p.Service})
 			if err != nil {
@@ -90,7 +90,7 @@ func planSettle(env *actions.Env, w service.World, s fleet.Service, p settled) (
 	if err != nil {
 		return nil, err
 	}
-	plan := &actions.Plan{ID: p.Run, Kind: "service.settle", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: 1, Title: "settle the proxies of " + s.Name, Steps: steps,
+	plan := &actions.Plan{ID: p.Run, Kind: "service.settle", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: 1, Title: "save the live colour of " + s.Name, Steps: steps,
 		Mutex: service.Lock{World: w, Service: s, Takeover: p.Takeover, Back: true}}
 	if len(p.Proxies) == 0 {
 		return plan, nil
@@ -101,11 +101,11 @@ func planSettle(env *actions.Env, w service.World, s fleet.Service, p settled) (
 	}
 	for _, x := range proxies {
 		plan.Steps = append(plan.Steps, actions.Step{
-			Target: x.Target(s.Environment), Name: fmt.Sprintf("settle %s", x.Spec().Name), Final: "what the file said before was not what users got",
+			Target: x.Target(s.Environment), Name: fmt.Sprintf("settle %s", x.Spec().Name), Final: "the old file did not match the live colour",
 			Done: func(ctx context.Context) (bool, error) {
 				v, err := x.Look(ctx)
 				if err == nil && !v.Agrees() {
-					return false, actions.Observed(fmt.Sprintf("it has %s live and keeps %s", v.LiveName, v.KeptName))
+					return false, actions.Observed(fmt.Sprintf("it sends users to %s, but its saved config says %s", v.LiveName, v.KeptName))
 				}
 				return err == nil, err
 			},

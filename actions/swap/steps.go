@@ -13,15 +13,15 @@ import (
 	"ringside/backends/traffic"
 )
 
-// together is the group of the steps that move users: all of them, or none.
+// together is the all-or-nothing group of steps that move users.
 const together = "users"
 
-// switchLimit bounds the switch of one proxy: a reload takes its time.
+// switchLimit is the timeout for switching one proxy, which may need a slow reload.
 const switchLimit = 45 * time.Second
 
-// Steps are the steps that move users, from the first switch to the hold. stage is
-// the stage of the first of them. Proxies that did not answer when the plan was made
-// come last, side by side: users of the others do not wait for them.
+// Steps returns the steps that move users, from the first switch to the hold, starting at
+// the given stage. Proxies that were unreachable at planning time are switched last, in
+// parallel, so that they do not delay the others.
 func Steps(env *actions.Env, w service.World, s fleet.Service, p Params, stage int) ([]actions.Step, error) {
 	proxies, err := find(w, p)
 	if err != nil {
@@ -53,7 +53,7 @@ func Steps(env *actions.Env, w service.World, s fleet.Service, p Params, stage i
 	for _, x := range proxies {
 		if slices.Contains(p.Silent, x.Spec().Name) {
 			again := m.switchStep(x)
-			again.Name, again.Together = again.Name+", if it answers by then", ""
+			again.Name, again.Together = again.Name+", if it is back by then", ""
 			add(again)
 		}
 	}
@@ -72,7 +72,7 @@ func Steps(env *actions.Env, w service.World, s fleet.Service, p Params, stage i
 	return steps, nil
 }
 
-// free lets a step that only tidies the ledger fail on the way back: users are there.
+// free lets a bookkeeping step fail during a rollback, since users have already moved.
 func (p Params) free(st actions.Step) actions.Step {
 	do := st.Do
 	st.Do = func(ctx context.Context, pr actions.Progress) error {
@@ -85,29 +85,29 @@ func (p Params) free(st actions.Step) actions.Step {
 	return st
 }
 
-// find returns the proxies of the plan, which must all still be configured.
+// find returns the plan's proxies, all of which must still be configured.
 func find(w service.World, p Params) (out []*traffic.Proxy, err error) {
 	all := w.Proxies(p.Service)
 	for _, name := range p.Proxies {
 		i := slices.IndexFunc(all, func(x *traffic.Proxy) bool { return x.Spec().Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("service %s has no proxy %q in the configuration any more", p.Service, name)
+			return nil, fmt.Errorf("service %s no longer has proxy %q configured", p.Service, name)
 		}
 		out = append(out, all[i])
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("service %s has no proxy in the configuration", p.Service)
+		return nil, fmt.Errorf("service %s has no proxy configured", p.Service)
 	}
 	return out, nil
 }
 
-// keptFor is why the old colour is held.
+// keptFor returns the reason for the hold on the old colour.
 func keptFor(p Params) string {
-	return fmt.Sprintf("kept for a rollback of %s (run %s)", p.Service, p.Run)
+	return fmt.Sprintf("kept for rollback of %s (run %s)", p.Service, p.Run)
 }
 
-// holdStep keeps the containers of the old colour alone for a while. A hold that
-// somebody has on one of them already says more, and stays.
+// holdStep puts the old colour's containers on hold for a while. An existing hold on any of
+// them takes precedence and is left unchanged.
 func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 	why := keptFor(p)
 	look := func(ctx context.Context) (ours, free []fleet.Target, err error) {
@@ -124,7 +124,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 		return ours, free, err
 	}
 	return actions.Step{
-		Target: s.Target(), Name: fmt.Sprintf("keep %s for %v", p.From, p.Hold),
+		Target: s.Target(), Name: fmt.Sprintf("keep %s for %v, so you can roll back", p.From, p.Hold),
 		Done: func(ctx context.Context) (bool, error) {
 			_, free, err := look(ctx)
 			return err == nil && len(free) == 0, err
@@ -138,7 +138,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 				}
 			}
 			if err == nil {
-				pr.Log("%s stays for a rollback until %s", p.From, now.Add(p.Hold).Local().Format(time.DateTime))
+				pr.Log("%s kept for rollback until %s", p.From, now.Add(p.Hold).Local().Format(time.DateTime))
 			}
 			return err
 		},
@@ -158,10 +158,10 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 	}
 }
 
-// Release ends holds on containers that are live again, or are given up. The way back
-// makes those anew that would still last.
+// Release returns a step that releases the holds on containers that are live again or being
+// removed. Undo restores the holds that have not expired.
 func Release(env *actions.Env, s fleet.Service, holds []actions.Hold) actions.Step {
-	// Those of other accounts end by themselves: they must not stand in the way back.
+	// Other accounts' holds expire on their own and must not block a rollback.
 	holds = slices.DeleteFunc(slices.Clone(holds), func(h actions.Hold) bool { return h.Account != "" })
 	left := func(ctx context.Context, want func(actions.Hold) bool) (int, error) {
 		all, err := env.Ledger.Holds(ctx)
@@ -175,7 +175,7 @@ func Release(env *actions.Env, s fleet.Service, holds []actions.Hold) actions.St
 	}
 	lasts := func(h actions.Hold) bool { return h.Until.IsZero() || h.Until.After(env.Now()) }
 	return actions.Step{
-		Target: s.Target(), Name: "release what was kept for a rollback",
+		Target: s.Target(), Name: "release the colour kept for rollback",
 		Done: func(ctx context.Context) (bool, error) {
 			n, err := left(ctx, func(actions.Hold) bool { return true })
 			return err == nil && n == 0, err
@@ -202,7 +202,7 @@ func Release(env *actions.Env, s fleet.Service, holds []actions.Hold) actions.St
 			n, err := left(ctx, lasts)
 			for _, h := range holds {
 				if !lasts(h) {
-					n++ // it would be over by now
+					n++ // it would have expired by now
 				}
 			}
 			return err == nil && n == len(holds), err

@@ -1,6 +1,6 @@
-// Package swap holds the actions that move users from one colour of a service to the
-// other: swap, rollback, and what is done with the colour that is left: retire. Settle
-// makes proxies keep what they have live.
+// Package swap implements the actions that move users between a service's colours: swap and
+// rollback. It also implements retire, which removes the old colour, and settle, which saves
+// the live colour in the proxies' configs.
 package swap
 
 import (
@@ -20,26 +20,26 @@ import (
 	"ringside/backends/traffic"
 )
 
-// Actions returns the actions, in the order of menus.
+// Actions returns the package's actions in menu order.
 func Actions(w service.World) []actions.Action {
 	return []actions.Action{
 		(&way{World: w, id: "service.swap", verb: "swap", title: "Swap colours",
-			help: "Send the users of a service to its other colour, watch it for a while, and keep the old colour for a rollback.", hold: true}).action(),
+			help: "Send a service's users to its idle colour, watch for errors, and keep the old colour for rollback.", hold: true}).action(),
 		(&way{World: w, id: "service.rollback", verb: "rollback", title: "Roll back",
-			help: "Send the users of a service back to the colour that they had before, while it is kept running."}).action(),
+			help: "Send a service's users back to the previous colour, while it is still running."}).action(),
 		retire(w),
 		settle(w),
 	}
 }
 
-// way is one of the two directions in which users are moved.
+// way is a direction in which to move users: swap or rollback.
 type way struct {
 	service.World
 	id, verb, title, help string
-	hold                  bool // whether the colour that is left is kept; else it is the way back
+	hold                  bool // keep the old colour; false for a rollback
 }
 
-// Params are what a swap needs to be rebuilt.
+// Params holds everything needed to rebuild a swap plan.
 type Params struct {
 	Run      string         `json:"run"`
 	Service  string         `json:"service"`
@@ -47,23 +47,23 @@ type Params struct {
 	To       fleet.Colour   `json:"to"`
 	Was      impact.Release `json:"was"`
 	Will     impact.Release `json:"will"`
-	Proxies  []string       `json:"proxies"`        // names, in their order
-	Times    int            `json:"times"`          // previews at the gate
-	Ways     []service.Way  `json:"ways,omitempty"` // in which they are made
-	Verify   time.Duration  `json:"verify"`         // nanoseconds, as the other times
+	Proxies  []string       `json:"proxies"`        // names, in switch order
+	Times    int            `json:"times"`          // test requests required by the gate
+	Ways     []service.Way  `json:"ways,omitempty"` // routes for the test requests
+	Verify   time.Duration  `json:"verify"`         // nanoseconds, like the other durations
 	Drain    time.Duration  `json:"drain"`
 	Hold     time.Duration  `json:"hold"`
-	Keep     []fleet.Target `json:"keep,omitempty"`    // containers that are kept for a rollback
-	Release  []actions.Hold `json:"release,omitempty"` // holds that end
+	Keep     []fleet.Target `json:"keep,omitempty"`    // containers to keep for rollback
+	Release  []actions.Hold `json:"release,omitempty"` // holds to release
 	By       string         `json:"by"`
 	Takeover []string       `json:"takeover,omitempty"` // markers of dead runs
-	Silent   []string       `json:"silent,omitempty"`   // proxies that did not answer when the plan was made
-	Deaf     []string       `json:"deaf,omitempty"`     // engines that did not
-	Partial  bool           `json:"partial,omitempty"`  // the new colour may lack some of its servers: an engine does not answer
-	Back     bool           `json:"back,omitempty"`     // the way back: nothing that is broken stops it
+	Silent   []string       `json:"silent,omitempty"`   // proxies unreachable at planning time
+	Deaf     []string       `json:"deaf,omitempty"`     // engines unreachable at planning time
+	Partial  bool           `json:"partial,omitempty"`  // an engine is unreachable, so the new colour may lack some servers
+	Back     bool           `json:"back,omitempty"`     // a rollback, which broken components must not block
 
-	// Before is what each proxy had counted of the old colour when the plan was made. What
-	// came later are answers to users; what came earlier may be previews and other releases.
+	// Before holds each proxy's counters for the old colour at planning time. Later requests
+	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
 }
 
@@ -71,19 +71,19 @@ func (a *way) action() actions.Action {
 	return actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: a.rebuild}
 }
 
-// why judges from the state alone.
+// why uses only cached state.
 func (a *way) why(env *actions.Env, targets []fleet.Target) string {
 	st := watched(env, targets)
 	if st.Live == "" {
 		return ""
 	}
 	if other := st.Colour(st.Live.Other()); other.Empty() && known(other) {
-		return fmt.Sprintf("there is nothing in %s to %s to: deploy first", st.Live.Other(), a.verb)
+		return fmt.Sprintf("%s is empty, nothing to %s to: deploy first", st.Live.Other(), a.verb)
 	}
 	return ""
 }
 
-// watched is a service as the state has it; empty when it is not known there.
+// watched returns a service from the cached state, or the zero value if it is unknown.
 func watched(env *actions.Env, targets []fleet.Target) impact.Service {
 	for _, st := range impact.Services(env.Fleet, env.State()) {
 		if len(targets) == 1 && st.Name == targets[0].Name {
@@ -116,10 +116,10 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if st.Live == "" {
 		return nil, Undecided(a.verb, st, t.Findings)
 	}
-	t.Silent(st, actions.Warn, fmt.Sprintf("users who arrive there stay on %s until it is back; then ringside switches it", st.Live))
+	t.Silent(st, actions.Warn, fmt.Sprintf("its users stay on %s until it is back; Ringside will then switch it", st.Live))
 	to := st.Live.Other()
 	if st.Colour(to).Empty() && known(st.Colour(to)) {
-		return nil, fmt.Errorf("there is nothing to %s to, %w: users are on %s, and %s is empty. Deploy first: ringside deploy %s IMAGE", map[string]string{"swap": "swap", "rollback": "roll back"}[a.verb], actions.ErrNoWay, st.Live, to, s.Name)
+		return nil, fmt.Errorf("nothing to %s to; %w: users are on %s, and %s is empty. Deploy first: ringside deploy %s IMAGE", map[string]string{"swap": "swap", "rollback": "roll back"}[a.verb], actions.ErrNoWay, st.Live, to, s.Name)
 	}
 	p := Prepare(env, st, actions.NewID(env.Now()))
 	p.Will, _ = st.Colour(to).Release()
@@ -137,7 +137,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		}
 	}
 	if g := service.Gates(service.Runs(ctx, env, s))[p.Will.Run]; !p.Back && g != nil && g.Status == actions.Failed {
-		t.Add("gate", actions.Warn, s.Name, "%s %s failed its gate at %s, and is tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), strings.TrimPrefix(g.Error, g.Name+": "))
+		t.Add("gate", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), strings.TrimPrefix(g.Error, g.Name+": "))
 	}
 	if !p.Back {
 		p.Ways = t.Gate(ctx, service.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
@@ -154,7 +154,8 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	return plan, err
 }
 
-// unblocked lets no broken or badly configured part block the way back: it only warns.
+// unblocked downgrades blocks caused by broken or misconfigured components to warnings, so
+// that they cannot prevent a rollback.
 func unblocked(findings []actions.Finding) []actions.Finding {
 	for i, f := range findings {
 		if f.Level == actions.Block && (f.Guard == "proxy" || f.Guard == "digest" || f.Guard == "hold" && f.Subject == "") {
@@ -164,9 +165,9 @@ func unblocked(findings []actions.Finding) []actions.Finding {
 	return findings
 }
 
-// Undecided is the error of a plan for a service of which nobody knows what is live.
+// Undecided returns the error for a service whose live colour is unknown.
 func Undecided(verb string, st service.Present, findings []actions.Finding) error {
-	errs := []error{fmt.Errorf("%s: it cannot be done, and nothing was changed: what is live is not known: %s", verb, st.Why)}
+	errs := []error{fmt.Errorf("%s: nothing was changed: the live colour is unknown: %s", verb, st.Why)}
 	for _, f := range findings {
 		if f.Level == actions.Block {
 			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
@@ -175,7 +176,7 @@ func Undecided(verb string, st service.Present, findings []actions.Finding) erro
 	return errors.Join(errs...)
 }
 
-// Prepare makes the parameters of a swap away from the colour that is live.
+// Prepare returns the parameters for a swap from the live colour to the idle one.
 func Prepare(env *actions.Env, st service.Present, run string) Params {
 	p := Params{Run: run, Service: st.Name, From: st.Live, To: st.Live.Other(), Times: st.Gate.Times,
 		Verify: st.Verify, Drain: st.Drain, Hold: st.Hold, By: env.Actor.User, Silent: st.Silent, Deaf: st.Deaf, Before: map[string]counted{}}
@@ -194,18 +195,18 @@ func Prepare(env *actions.Env, st service.Present, run string) Params {
 	return p
 }
 
-// judge tells what is to be known before users are moved to the colour that is not
-// live and is up already. back: on the way back, part of it is better than nothing.
+// judge adds the findings for moving users to an idle colour that is already running. If
+// back is set, a partly healthy colour is acceptable.
 func judge(t *service.Tell, st service.Present, back bool) {
 	from, to := st.Colour(st.Live), st.Colour(st.Live.Other())
 	was, _ := from.Release()
 	will, same := to.Release()
-	t.Add("digest", actions.Note, st.Name, "users have %s; they will have %s", service.Holds(from.Colour, was), service.Holds(to.Colour, will))
+	t.Add("digest", actions.Note, st.Name, "users move from %s to %s", service.Holds(from.Colour, was), service.Holds(to.Colour, will))
 	if was.Digest != "" && was.Digest == will.Digest {
 		t.Add("digest", actions.Note, st.Name, "both colours have the same digest")
 	}
 	if !same {
-		t.Add("digest", actions.Block, st.Name, "the engines have different releases in %s: deploy again, so that all users get the same", to.Colour)
+		t.Add("digest", actions.Block, st.Name, "the engines run different releases in %s: deploy again", to.Colour)
 	}
 	if ok, why := to.Up(); !ok {
 		level, serves := actions.Block, ""
@@ -222,8 +223,9 @@ func judge(t *service.Tell, st service.Present, back bool) {
 	t.Costs(st.Service)
 }
 
-// serving are the engines on which a colour is well, or, where none says so, the servers
-// that a proxy finds up: containers go on running while their engine is silent.
+// serving returns the engines on which a colour is healthy. If there are none, it returns
+// the servers that a proxy reports as up, since containers keep running while their engine
+// is unreachable.
 func serving(st service.Present, c *impact.ColourState) (out []string) {
 	if out = c.Serving(); len(out) > 0 || stopped(c) { // a proxy's checks lag behind
 		return out
@@ -241,18 +243,18 @@ func serving(st service.Present, c *impact.ColourState) (out []string) {
 	return out
 }
 
-// Migrations tells whether there is a way back, and that there is none from what is
-// live. contract: the release that becomes live contains a contract migration.
+// Migrations adds findings for contract migrations, which make it unsafe to leave either the
+// new release or the live one. contract is set if the new release includes one.
 func Migrations(t *service.Tell, st impact.Service, contract bool) {
 	if contract {
-		t.Add("migration", actions.Warn, st.Name, "the new release contains a contract migration: once users are on it, an instant rollback is not safe")
+		t.Add("migration", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration")
 	}
 	if st.Colour(st.Live).Migration() {
-		t.Add("migration", actions.Block, st.Name, "%s, which is live, came with a contract migration: what ran before it may not work any more", st.Live)
+		t.Add("migration", actions.Block, st.Name, "%s (live) included a contract migration: the older release may no longer work", st.Live)
 	}
 }
 
-// Around are the engines of a service, for holds on them or on where they are.
+// Around returns a service's engines, to check for holds on them or their locations.
 func Around(env *actions.Env, s fleet.Service) (out []fleet.Target) {
 	for _, name := range s.Engines {
 		if e, ok := env.Fleet.Engine(name); ok {
@@ -262,7 +264,7 @@ func Around(env *actions.Env, s fleet.Service) (out []fleet.Target) {
 	return out
 }
 
-// holdsOn finds the holds on the containers of a colour.
+// holdsOn returns the holds on a colour's containers.
 func holdsOn(ctx context.Context, env *actions.Env, c *impact.ColourState) (out []actions.Hold, err error) {
 	if env.Ledger == nil {
 		return nil, nil
@@ -288,7 +290,7 @@ func holdsOn(ctx context.Context, env *actions.Env, c *impact.ColourState) (out 
 func (a *way) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 	var p Params
 	if err := json.Unmarshal(raw, &p); err != nil {
-		return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read its parameters: %w", err)
 	}
 	s, err := service.Find(env, fleet.Target{Name: p.Service})
 	if err != nil {
@@ -297,7 +299,7 @@ func (a *way) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) 
 	return a.plan(env, s, p)
 }
 
-// plan makes the plan from its parameters alone.
+// plan builds the plan from its parameters alone.
 func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -316,7 +318,8 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 		Mutex: service.Lock{World: locked, Service: s, Takeover: p.Takeover, Back: p.Back}}, nil
 }
 
-// gate is what the new colour must pass: the whole gate, or on the way back a look.
+// gate returns the check that the new colour must pass: the full gate for a swap, or a quick
+// check for a rollback.
 func gate(w service.World, s fleet.Service, p Params) actions.Step {
 	if !p.Back {
 		g := service.Gate{World: service.Without{World: w, Silent: p.Silent}, Service: s, Colour: p.To, Digest: p.Will.Digest, Times: p.Times, Ways: p.Ways, Partial: p.Partial}
@@ -325,14 +328,14 @@ func gate(w service.World, s fleet.Service, p Params) actions.Step {
 	return (&moving{World: w, s: s, p: p}).upStep()
 }
 
-// Restored says where users are once their switch was undone.
+// Restored describes where users are after the switch is undone.
 func Restored(p Params) string {
 	return strings.TrimSpace(fmt.Sprintf("Users are on %s %s", p.From, version(p.Was))) + "."
 }
 
-// Sides puts what users have beside what they will have.
+// Sides compares the live release with the one that will replace it.
 func Sides(p Params) *actions.Sides {
-	return service.Sides(service.Side{Title: "users have", Colour: p.From, Release: p.Was}, service.Side{Title: "users will have", Colour: p.To, Release: p.Will})
+	return service.Sides(service.Side{Title: "live now", Colour: p.From, Release: p.Was}, service.Side{Title: "live after", Colour: p.To, Release: p.Will})
 }
 
 func version(r impact.Release) string {

@@ -10,17 +10,18 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// tendPace is the pause between two looks at the list of late proxies.
+// tendPace is the interval for polling the list of late proxies.
 const tendPace = 3 * time.Second
 
-// Tend settles services whose proxies missed a switch, as soon as these answer again,
-// until ctx is done. Whoever confirmed the switch was told so; the run is recorded as all
-// others are. The state says who answers, so that nothing more is asked of them.
+// Tend settles services whose proxies missed a switch as soon as those proxies are reachable
+// again. It runs until ctx is done. The user agreed to this when confirming the switch, and
+// the run is recorded like any other. Reachability comes from cached state, so Tend sends no
+// extra requests.
 func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start func(context.Context, *actions.Plan, actions.Approval) (string, error)) {
-	wait := map[string]*retry.Backoff{} // by service: one that cannot be settled is not tried all the time
+	wait := map[string]*retry.Backoff{} // per-service backoff, to avoid constant retries
 	next := map[string]time.Time{}
 	for {
-		late, _ := env.Ledger.Late(ctx) // one that cannot be read is read again
+		late, _ := env.Ledger.Late(ctx) // on error, retry at the next poll
 		for _, l := range late {
 			s, known := env.Fleet.Service(l.Proxy.Scope)
 			if !known || !answers(env, l) || time.Now().Before(next[s.Name]) {
@@ -35,7 +36,7 @@ func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start fu
 				delete(wait, s.Name)
 			}
 			if err == nil && !p.Blocked() {
-				_, _ = start(ctx, p, actions.Approval{Confirmed: true, Reason: l.Proxy.Name + " answers again and had missed a switch"}) // what fails is recorded, and tried again
+				_, _ = start(ctx, p, actions.Approval{Confirmed: true, Reason: l.Proxy.Name + " is back after missing a switch"}) // failures are recorded and retried
 			}
 		}
 		select {
@@ -46,7 +47,7 @@ func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start fu
 	}
 }
 
-// answers says whether a proxy was read since it missed the switch.
+// answers reports whether a proxy has been read successfully since it missed the switch.
 func answers(env *actions.Env, l actions.Late) bool {
 	e, ok := env.State().Entry("traffic/" + l.Proxy.Scope + "/" + l.Proxy.Name)
 	return ok && e.Err == nil && e.At.After(l.Since)

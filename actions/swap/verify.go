@@ -14,26 +14,26 @@ import (
 	"ringside/backends/traffic"
 )
 
-// Pace and patience of watching a swap.
+// Polling interval and thresholds for watching a swap.
 const (
 	verifyPace  = 500 * time.Millisecond
-	patience    = 3  // looks or probes in a row that may fail before that is a failure
-	enough      = 20 // answers of which a share of errors is made
-	enoughAtEnd = 5  // and when the time is over
+	patience    = 3  // consecutive failed checks or probes that count as a failure
+	enough      = 20 // minimum requests for computing an error rate
+	enoughAtEnd = 5  // the same, once the watch period is over
 )
 
-// step watches the new colour with its users for a while. It belongs to the switches: when
-// it fails they are taken back.
+// step watches the new colour under live traffic. It is grouped with the switches, so they
+// are undone if it fails.
 func (v *verifying) step() actions.Step {
 	st := service.Check(actions.Step{Target: v.s.Target(), Name: fmt.Sprintf("watch %s for %v", v.p.To, v.p.Verify), Timeout: v.p.Verify + time.Minute}, v.watch)
 	st.Together = together
 	return st
 }
 
-// verdict makes a way back fail that led to what is not well either, or not known to be.
-// Users stay where they are.
+// verdict fails a rollback if the restored colour is also unhealthy, or its health is
+// unknown. Users are not moved again.
 func (v *verifying) verdict() actions.Step {
-	return service.Check(actions.Step{Target: v.s.Target(), Name: fmt.Sprintf("check what users got from %s", v.p.To)},
+	return service.Check(actions.Step{Target: v.s.Target(), Name: fmt.Sprintf("check the error rate of %s", v.p.To)},
 		func(context.Context, actions.Progress) error { return v.ill })
 }
 
@@ -42,28 +42,28 @@ type verifying struct {
 	s       fleet.Service
 	p       Params
 	there   func() []*traffic.Proxy
-	proxies []*traffic.Proxy // those that were switched
+	proxies []*traffic.Proxy // the proxies that were switched
 
-	first    map[string]counted // of the new colour, by proxy, when it got its users
+	first    map[string]counted // the new colour's counters when it went live, by proxy
 	restarts map[string]int     // by container ID: a crash between two checks shows only here
-	base     float64            // percent of errors of the old colour
-	blind    int                // looks in a row that failed
-	bad      int                // probes in a row that failed
-	down     int                // looks in a row that found some of its servers down
-	ill      error              // what was found at the end and moves nobody
+	base     float64            // the old colour's error rate, in percent
+	blind    int                // consecutive failed checks
+	bad      int                // consecutive failed probes
+	down     int                // consecutive checks that found some servers down
+	ill      error              // problem found at the end; does not move users
 }
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	v.first, v.restarts = map[string]counted{}, map[string]int{}
 	if v.proxies = v.there(); len(v.proxies) == 0 {
-		return fmt.Errorf("no proxy could be switched. When one answers again, an open console sends its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
+		return fmt.Errorf("no proxy could be switched. Once one is back, an open console will send its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
 	}
-	began := time.Now() // monotonic: a clock that jumps changes nothing
+	began := time.Now() // monotonic, so clock changes have no effect
 	for {
 		past := time.Since(began)
 		over := past >= v.p.Verify
 		if err := v.look(ctx, over); err != nil {
-			return fmt.Errorf("%s did not hold: %w", v.p.To, err)
+			return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
 		}
 		pr.Amount(int64(min(past, v.p.Verify).Seconds()), int64(v.p.Verify.Seconds()), "seconds")
 		if over {
@@ -78,19 +78,19 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	}
 }
 
-// look looks once at everything that may go wrong.
+// look runs every check once.
 func (v *verifying) look(ctx context.Context, last bool) error {
 	for _, x := range v.proxies {
 		view, err := x.Look(ctx)
 		if err != nil {
 			if v.blind++; v.blind >= patience && !v.p.Back {
-				return fmt.Errorf("it cannot be watched: %w", err)
+				return fmt.Errorf("cannot watch it: %w", err)
 			}
 			continue
 		}
 		v.blind = 0
 		if view.Live != v.p.To {
-			return fmt.Errorf("somebody switched %s by hand: it has %s live", x.Spec().Name, view.LiveName)
+			return fmt.Errorf("someone switched %s by hand: %s is live there", x.Spec().Name, view.LiveName)
 		}
 		if err := v.servers(view.Side(v.p.To)); err != nil {
 			return err
@@ -103,13 +103,13 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 		}
 	}
 	if v.p.Back {
-		return nil // where users are served at all, they do not return to what they were taken from
+		return nil // as long as users are served, do not return them to the release they left
 	}
 	return v.health(ctx)
 }
 
-// servers judges what a proxy finds of the new colour. While another server takes
-// the users, one that is down for a moment is no reason to move them all.
+// servers checks a proxy's view of the new colour's servers. A server that is briefly down
+// does not trigger a rollback while another one is serving.
 func (v *verifying) servers(side traffic.Side) error {
 	ok, why := side.Ready()
 	if ok {
@@ -127,7 +127,7 @@ func (v *verifying) servers(side traffic.Side) error {
 	return errors.New(why)
 }
 
-// failures compares the errors that users got with what the old colour had.
+// failures compares the new colour's error rate with the old colour's.
 func (v *verifying) failures(proxy string, view *traffic.View, last bool) error {
 	now := countedBy(view.Side(v.p.To))
 	first, seen := v.first[proxy]
@@ -142,23 +142,23 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 	}
 	gone, ok := now.since(first)
 	if !ok {
-		v.first[proxy] = now // the proxy was restarted and counts anew, or does not count
+		v.first[proxy] = now // the proxy restarted and reset its counters, or has none
 		return nil
 	}
 	if gone.Requests < enough && !(last && gone.Requests >= enoughAtEnd) {
 		return nil
 	}
 	if share := gone.percent(); share > v.allowed() {
-		return fmt.Errorf("%.1f %% of its answers are errors (%d of %d through %s); the old colour had %.1f %%, and %d more are allowed",
+		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, the limit is %d more",
 			share, gone.Errors, gone.Requests, proxy, v.base, v.s.Gate.Errors)
 	}
 	return nil
 }
 
-// allowed is the percentage of errors with which a colour holds.
+// allowed returns the highest acceptable error rate, in percent.
 func (v *verifying) allowed() float64 { return v.base + float64(v.s.Gate.Errors) }
 
-// probe asks as a user would.
+// probe sends a request as a user would.
 func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 	if !x.Asks() {
 		return nil
@@ -177,11 +177,11 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("GET %s through %s answered %d, not %d", v.s.Gate.Path, x.Spec().Name, a.Status, v.s.Gate.Status)
+	return fmt.Errorf("GET %s through %s returned %d, expected %d", v.s.Gate.Path, x.Spec().Name, a.Status, v.s.Gate.Status)
 }
 
-// health asks the engines how the containers are. An engine that does not answer is
-// no reason to move users: the proxies know whether they are served.
+// health checks the containers on each engine. An unreachable engine does not trigger a
+// rollback, since the proxies know whether users are being served.
 func (v *verifying) health(ctx context.Context) error {
 	for _, name := range v.s.Engines {
 		e, ok := v.Engine(name)
@@ -208,20 +208,21 @@ func (v *verifying) health(ctx context.Context) error {
 			}
 		}
 		if running == 0 {
-			return fmt.Errorf("no %s container runs on %s any more", v.p.To, name)
+			return fmt.Errorf("%s is no longer running on %s", v.p.To, name)
 		}
 	}
 	return nil
 }
 
-// summary says what was seen in all. On the way back errors move nobody: the verdict has them.
+// summary describes the whole watch period. During a rollback, errors do not move users;
+// verdict reports them instead.
 func (v *verifying) summary(ctx context.Context) string {
 	var sum counted
 	for _, x := range v.proxies {
 		view, err := x.Look(ctx)
 		if err != nil {
-			text := x.Spec().Name + " does not answer: how its users fare is not known"
-			if !slices.Contains(v.p.Silent, x.Spec().Name) { // which the plan has said
+			text := x.Spec().Name + " does not answer: its error rate is unknown"
+			if !slices.Contains(v.p.Silent, x.Spec().Name) { // otherwise the plan already warned about it
 				v.ill = errors.New(text)
 			}
 			return text
@@ -229,13 +230,13 @@ func (v *verifying) summary(ctx context.Context) string {
 		first, seen := v.first[x.Spec().Name]
 		gone, ok := countedBy(view.Side(v.p.To)).since(first)
 		if !seen || !ok {
-			return fmt.Sprintf("%s held for %v", v.p.To, v.p.Verify)
+			return fmt.Sprintf("%s healthy for %v", v.p.To, v.p.Verify)
 		}
 		sum.Requests, sum.Errors = sum.Requests+gone.Requests, sum.Errors+gone.Errors
 	}
 	if v.p.Back && sum.Requests >= enoughAtEnd && sum.percent() > v.allowed() {
-		v.ill = fmt.Errorf("users are back on %s, and %.0f %% of its answers are errors (%d of %d): it is not well either", v.p.To, sum.percent(), sum.Errors, sum.Requests)
+		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", v.p.To, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
 	}
-	return fmt.Sprintf("%s held for %v: %d answers, %d errors", v.p.To, v.p.Verify, sum.Requests, sum.Errors)
+	return fmt.Sprintf("%s healthy for %v: %d requests, %d errors", v.p.To, v.p.Verify, sum.Requests, sum.Errors)
 }
