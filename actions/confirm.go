@@ -38,18 +38,11 @@ func confirmation(p *Plan) Confirm {
 	case len(p.Targets) > ManyTargets:
 		return Confirm{TypeOut, word, fmt.Sprintf("%d targets", len(p.Targets))}
 	case warns > 0:
-		return Confirm{TypeOut, word, warnings(warns)}
+		return Confirm{TypeOut, word, fleet.Count(warns, "warning")}
 	case all == "development":
 		return Confirm{Enter, "", "development"}
 	case all == "":
 		return Confirm{Yes, "", "unknown environment"}
 	}
 	return Confirm{Yes, "", all}
-}
-
-func warnings(n int) string {
-	if n == 1 {
-		return "1 warning"
-	}
-	return fmt.Sprintf("%d warnings", n)
 }

@@ -1,10 +1,9 @@
-// Package container holds the actions on containers: start, stop, restart, kill,
-// pause, unpause, remove, rename, limits, pull.
+// Package container implements the container actions: start, stop, restart, kill, pause,
+// unpause, remove, rename, limits and pull.
 //
-// Each act is one entry of the table in acts.go. A plan is made in two parts: look
-// reads every target afresh and writes what it saw into Params; steps makes the
-// steps from Params alone, so that a run whose process was killed is rebuilt from
-// its record.
+// Each action is an entry in the table in acts.go. A plan is built in two phases: look reads
+// the current state of every target into Params, and plan derives the steps from Params
+// alone. That lets a killed run be rebuilt from its record.
 package container
 
 import (
@@ -19,12 +18,12 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Engines finds an engine by its name in the fleet; docker.Set is one.
+// Engines looks up engines by name. It is implemented by docker.Set.
 type Engines interface {
 	Engine(name string) (*docker.Engine, bool)
 }
 
-// Actions returns the actions on containers, in the order of menus.
+// Actions returns the container actions in menu order.
 func Actions(engines Engines) []actions.Action {
 	var out []actions.Action
 	for _, a := range acts {
@@ -33,29 +32,29 @@ func Actions(engines Engines) []actions.Action {
 	return append(out, pullOfContainers(engines), pullOnEngines(engines))
 }
 
-// act is one entry of the table. Where a function takes params, seen is the
-// target's part of them.
+// act defines one container action. In functions that take both, seen is the target's entry
+// in params.
 type act struct {
 	verb, title, help string
-	one               bool // takes one target only
+	one               bool // takes a single target
 	args              []actions.Arg
-	parse             func(actions.Args, *params) error // nil: no arguments
-	text              func(params) string               // after the targets in titles: " to web-2"
+	parse             func(actions.Args, *params) error // nil if there are no arguments
+	text              func(params) string               // follows the targets in titles: " to web-2"
 
-	there  func(*docker.Container) string                    // why nothing is to do, "" when there is
-	same   func(*docker.Container, params) string            // the same, where arguments decide; may be nil
-	cannot func(*docker.Container, params) string            // why it is left out; may be nil
-	notes  func(*docker.Container, params) []actions.Finding // what else to know; may be nil
-	done   func(c *docker.Container, s seen, p params) bool  // c is nil when it is gone
+	there  func(*docker.Container) string                    // why there is nothing to do, or ""
+	same   func(*docker.Container, params) string            // like there, but depends on the arguments; may be nil
+	cannot func(*docker.Container, params) string            // why the target is skipped; may be nil
+	notes  func(*docker.Container, params) []actions.Finding // extra findings; may be nil
+	done   func(c *docker.Container, s seen, p params) bool  // c is nil if the container is gone
 	do     func(context.Context, call) error                 // one request
-	undo   func(context.Context, call) error                 // nil: Final says why
-	final  string                                            // why there is no way back
-	limit  func(params) time.Duration                        // nil: the default
-	ends   func(params) bool                                 // the container stops; nil: never
-	blind  func(params) bool                                 // the effect cannot be seen from outside; may be nil
+	undo   func(context.Context, call) error                 // if nil, final says why
+	final  string                                            // why it cannot be undone
+	limit  func(params) time.Duration                        // step timeout; nil for the default
+	ends   func(params) bool                                 // whether the container stops; nil means never
+	blind  func(params) bool                                 // whether the effect is unobservable; may be nil
 }
 
-// call is what do and undo work with.
+// call is the argument to do and undo.
 type call struct {
 	*docker.Engine
 	seen
@@ -63,7 +62,7 @@ type call struct {
 	actions.Progress
 }
 
-// params are a plan's parameters as the ledger keeps them.
+// params holds a plan's parameters as stored in the ledger.
 type params struct {
 	Targets  []seen         `json:"targets"`
 	Timeout  *time.Duration `json:"timeout,omitempty"` // nanoseconds
@@ -75,8 +74,8 @@ type params struct {
 	Memory   *int64         `json:"memory,omitempty"` // bytes
 }
 
-// seen is a target and what was there when the plan was made: what Done compares
-// with, and what Undo goes back to.
+// seen is a target and its state at planning time, which Done compares against and Undo
+// restores.
 type seen struct {
 	fleet.Target
 	State     docker.State `json:"state"`
@@ -85,7 +84,7 @@ type seen struct {
 	Fleeting  bool         `json:"fleeting,omitempty"` // the engine removes it when it stops
 	NanoCPUs  int64        `json:"was_nano_cpus,omitempty"`
 	MemLimit  int64        `json:"was_memory,omitempty"`     // bytes
-	AllCPUs   int64        `json:"host_nano_cpus,omitempty"` // what the host has; 0: not known
+	AllCPUs   int64        `json:"host_nano_cpus,omitempty"` // host capacity; 0 if unknown
 	AllMemory int64        `json:"host_memory,omitempty"`
 }
 
@@ -115,18 +114,18 @@ func (a act) action(engines Engines) actions.Action {
 		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p params
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			return a.plan(engines, p)
 		},
 	}
 }
 
-// parallel is how many containers are worked on at once: enough to hide the ten
-// seconds of a stop, few enough not to load an engine.
+// parallel is the number of containers handled concurrently: enough to overlap the
+// ten-second stop timeouts, but not enough to overload an engine.
 const parallel = 8
 
-// plan makes the plan from its parameters alone.
+// plan builds the plan from its parameters alone.
 func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -149,7 +148,7 @@ func (a act) plan(engines Engines, p params) (*actions.Plan, error) {
 }
 
 func (a act) step(e *docker.Engine, s seen, p params) actions.Step {
-	sent := false // for acts whose effect cannot be seen from outside; one lane, no race
+	sent := false // for unobservable effects; used by a single lane, so no race
 	name := a.verb + " " + s.Target.String()
 	if a.text != nil {
 		name += a.text(p)
@@ -198,7 +197,7 @@ func (a act) step(e *docker.Engine, s seen, p params) actions.Step {
 	return step
 }
 
-// subject says how many of what: "tokyo-1/web", "3 containers on 2 engines".
+// subject describes the targets: "tokyo-1/web", "3 containers on 2 engines".
 func subject(targets []fleet.Target, noun string) string {
 	if len(targets) == 1 {
 		return targets[0].String()
@@ -213,7 +212,7 @@ func subject(targets []fleet.Target, noun string) string {
 	return fmt.Sprintf("%d %ss on %d engines", len(targets), noun, len(engines))
 }
 
-// describe says in words what is there.
+// describe returns a short description of a container's state.
 func describe(c *docker.Container) string {
 	switch {
 	case c == nil:

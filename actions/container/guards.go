@@ -13,12 +13,12 @@ import (
 	"ringside/backends/watch"
 )
 
-// Guards returns the checks that concern containers.
+// Guards returns the checks for container plans.
 func Guards(engines Engines) []actions.Guard {
 	return []actions.Guard{{Name: "dependents", Check: dependents}, {Name: "services", Check: colours}, remains.Guard(engines)}
 }
 
-// colours tells whose users lose their service with the targets.
+// colours reports the services whose users would be affected by losing the targets.
 func colours(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	effect, ok := takesAway[p.Kind]
 	if !ok || env.Fleet == nil || len(env.Fleet.Services) == 0 {
@@ -30,26 +30,26 @@ func colours(_ context.Context, env *actions.Env, p *actions.Plan) (out []action
 	}
 	for _, l := range impact.LiveLoss(impact.Services(env.Fleet, env.State()), planned, effect) {
 		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
-		_ = f.Level.UnmarshalText([]byte(l.Level)) // one that is not known counts as a warning
+		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 		if p.Kind == "container.restart" && f.Level == actions.Block {
-			f.Level = actions.Warn // it comes back by itself
+			f.Level = actions.Warn // the outage is temporary
 		}
 		out = append(out, f)
 	}
 	return out
 }
 
-// takesAway says, by kind of plan, what becomes of a container that others need.
+// takesAway describes each kind of plan's effect on a container that others depend on.
 var takesAway = map[string]string{
-	"container.stop":    "goes away",
-	"container.kill":    "goes away",
-	"container.remove":  "goes away",
-	"container.pause":   "stops answering",
-	"container.restart": "is away for a moment",
+	"container.stop":    "goes down",
+	"container.kill":    "goes down",
+	"container.remove":  "goes down",
+	"container.pause":   "is paused",
+	"container.restart": "restarts",
 }
 
-// dependents names the services of the same Compose project that say they need a
-// target, still run, and are not part of the plan.
+// dependents reports running services in the same Compose project that depend on a target
+// and are not part of the plan.
 func dependents(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	effect, ok := takesAway[p.Kind]
 	if !ok {
@@ -72,7 +72,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) (out []act
 			}
 			f := actions.Finding{Guard: "dependents", Level: actions.Warn, Subject: facts.Engine + "/" + c.Name}
 			who := fmt.Sprintf("%s is needed by %s in project %s", c.Service, strings.Join(users, ", "), c.Project)
-			if f.Text = fmt.Sprintf("%s, still running, and %s: act there as well, or expect errors", who, effect); others > 0 {
+			if f.Text = fmt.Sprintf("%s, which stays up while this one %s: include it, or expect errors", who, effect); others > 0 {
 				f.Level, f.Text = actions.Note, fmt.Sprintf("%s; still running after this: %d", who, others)
 			}
 			out = append(out, f)
@@ -81,8 +81,8 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) (out []act
 	return out
 }
 
-// around finds the running services of c's project that depend on its service, and
-// counts the running containers of the same service; those in the plan do not count.
+// around returns the running services in c's project that depend on c's service, and the
+// number of other running containers of that service. It ignores planned containers.
 func around(facts *docker.Facts, c *docker.Container, planned map[string]bool) (users []string, others int) {
 	for _, o := range facts.Containers {
 		switch {
@@ -97,7 +97,8 @@ func around(facts *docker.Facts, c *docker.Container, planned map[string]bool) (
 	return users, others
 }
 
-// needs reads Compose's label: "db:service_started:false,cache:service_healthy:true".
+// needs parses Compose's depends_on label:
+// "db:service_started:false,cache:service_healthy:true".
 func needs(label string) (services []string) {
 	for part := range strings.SplitSeq(label, ",") {
 		if name, _, _ := strings.Cut(strings.TrimSpace(part), ":"); name != "" {

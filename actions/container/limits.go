@@ -9,12 +9,12 @@ import (
 	"ringside/backends/docker"
 )
 
-// limits changes the CPU and memory limits of containers while they run.
+// limits changes the CPU and memory limits of running containers.
 var limits = act{
-	verb: "limits", title: "Change limits", help: "Change the CPU and memory limits of containers; they go on running.",
+	verb: "limits", title: "Change limits", help: "Change CPU and memory limits without a restart.",
 	args: []actions.Arg{
-		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: as it is"},
-		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: as it is"},
+		{Name: "cpus", Check: checked(ParseCPUs), Help: "cores, such as 1.5; 0: no limit; empty: unchanged"},
+		{Name: "memory", Check: checked(ParseMemory), Help: "such as 512m or 2GiB; 0: no limit; empty: unchanged"},
 	},
 	parse: func(a actions.Args, p *params) (err error) {
 		if p.NanoCPUs, err = given(a["cpus"], ParseCPUs); err != nil {
@@ -24,7 +24,7 @@ var limits = act{
 			return err
 		}
 		if p.NanoCPUs == nil && p.Memory == nil {
-			return errors.New("give cpus, memory, or both")
+			return errors.New("specify cpus, memory, or both")
 		}
 		return nil
 	},
@@ -41,7 +41,7 @@ var limits = act{
 	there: never, cannot: not(removing),
 	same: func(c *docker.Container, p params) string {
 		if limitIs(c.NanoCPUs, p.NanoCPUs, c.NanoCPUs, 0) && limitIs(c.MemLimit, p.Memory, c.MemLimit, 0) {
-			return "has these limits already"
+			return "already has these limits"
 		}
 		return ""
 	},
@@ -66,14 +66,14 @@ var limits = act{
 func (c call) update(ctx context.Context, change docker.LimitChange) error {
 	warnings, err := c.Update(ctx, c.ID, change)
 	for _, w := range warnings {
-		c.Log("the engine warns: %s", w)
+		c.Log("engine warning: %s", w)
 	}
 	return err
 }
 
-// limitIs compares a limit with the wanted one. An engine cannot take a limit away,
-// so all that its host has counts as none; where that is not known, anything above
-// what was there.
+// limitIs reports whether a limit has the wanted value. An engine cannot remove a limit, so
+// the host's full capacity counts as unlimited. If the capacity is unknown, any value above
+// the previous one does.
 func limitIs(now int64, want *int64, was, all int64) bool {
 	switch {
 	case want == nil || now == *want:

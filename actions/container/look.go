@@ -15,12 +15,12 @@ import (
 	"ringside/backends/watch"
 )
 
-// readLimit bounds the reading of one target; an engine that does not answer in
-// that time would not act either.
+// readLimit is the timeout for reading one target. An engine that takes longer would not
+// complete the action either.
 const readLimit = 5 * time.Second
 
-// look reads every target afresh, whatever the screen showed, and puts those that
-// need a step into p. What it leaves out, and why, are findings.
+// look reads the current state of every target and adds those that need a step to p. It
+// returns a finding for each target that it skips.
 func (a act) look(ctx context.Context, env *actions.Env, engines Engines, targets []fleet.Target, p *params) ([]actions.Finding, error) {
 	var findings []actions.Finding
 	shown := watched(env, targets)
@@ -35,10 +35,10 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			continue
 		}
 		if was := shown[c.ID]; was != nil && was.State != c.State {
-			tell("stale", actions.Note, fmt.Sprintf("was shown as %s, is %s now", was.State, c.State))
+			tell("stale", actions.Note, fmt.Sprintf("was shown as %s but is now %s", was.State, c.State))
 		}
 		if t.Name != c.Name && t.ID != "" && t.ID == c.ID {
-			tell("stale", actions.Note, fmt.Sprintf("is called %s now", c.Name))
+			tell("stale", actions.Note, fmt.Sprintf("is now named %s", c.Name))
 		}
 		t.ID, t.Name = c.ID, c.Name
 		if t.Environment == "" {
@@ -56,7 +56,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			continue
 		}
 		if why := a.cannot(c, *p); why != "" {
-			tell("state", actions.Warn, why+"; it is left out")
+			tell("state", actions.Warn, why+"; skipped")
 			continue
 		}
 		if a.notes != nil {
@@ -74,7 +74,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 	return findings, nil
 }
 
-// nothing is the error of a plan without steps: why each target needs none.
+// nothing returns the error for a plan with no steps, giving the reason for each target.
 func nothing(verb string, findings []actions.Finding) error {
 	var why []string
 	for _, f := range findings {
@@ -83,32 +83,32 @@ func nothing(verb string, findings []actions.Finding) error {
 	err := actions.ErrNothingToDo
 	for _, f := range findings {
 		if f.Level > actions.Note {
-			err = errors.New("it cannot be done, and nothing was changed")
+			err = errors.New("not possible; nothing was changed")
 		}
 	}
 	return fmt.Errorf("%s: %w: %s", verb, err, strings.Join(why, "; "))
 }
 
-// reading is one target as it is now.
+// reading is the current state of one target.
 type reading struct {
 	c        *docker.Container
-	replaced *docker.Container // another container has its name now
+	replaced *docker.Container // the container that now has its name
 	err      error
 }
 
-// trouble says why a target cannot be worked on. One that could not be read blocks:
-// a plan that silently acts on the rest is not what was asked for.
+// trouble returns the finding for a target that cannot be used. An unreadable target blocks
+// the plan: silently acting on the rest is not what the user asked for.
 func (r reading) trouble() (guard string, level actions.Level, text string) {
 	switch {
 	case r.replaced != nil:
-		return "stale", actions.Warn, fmt.Sprintf("was replaced: the name belongs to another container now (%.12s); it is left out", r.replaced.ID)
+		return "stale", actions.Warn, fmt.Sprintf("was replaced by another container (%.12s); skipped", r.replaced.ID)
 	case docker.IsNotFound(r.err):
-		return "stale", actions.Warn, "is gone; it is left out"
+		return "stale", actions.Warn, "is gone; skipped"
 	}
-	return "stale", actions.Block, fmt.Sprintf("cannot be read, so it is left out: %v; unmark it, or override to act on the others", r.err)
+	return "stale", actions.Block, fmt.Sprintf("cannot be read: %v; unmark it, or override to continue with the others", r.err)
 }
 
-// readAll reads the targets side by side, eight at once.
+// readAll reads the targets, up to eight at a time.
 func readAll(ctx context.Context, engines Engines, targets []fleet.Target) []reading {
 	out := make([]reading, len(targets))
 	turn := make(chan struct{}, parallel)
@@ -129,7 +129,7 @@ func readAll(ctx context.Context, engines Engines, targets []fleet.Target) []rea
 func read(ctx context.Context, engines Engines, t fleet.Target) (r reading) {
 	e, ok := engines.Engine(t.Scope)
 	if !ok {
-		return reading{err: fmt.Errorf("there is no engine %q in the fleet", t.Scope)}
+		return reading{err: fmt.Errorf("unknown engine %q", t.Scope)}
 	}
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
@@ -145,8 +145,8 @@ func read(ctx context.Context, engines Engines, t fleet.Target) (r reading) {
 	return r
 }
 
-// why judges from the state alone whether the act makes sense: "" when at least
-// one target can take it, or nothing is known of them.
+// why returns the reason the action does not apply, using only cached state. It returns ""
+// if the action applies to at least one target, or if any target is unknown.
 func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	shown := watched(env, targets)
 	if len(shown) < len(targets) {
@@ -154,7 +154,7 @@ func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	}
 	for _, t := range targets {
 		c := shown[t.ID]
-		// Arguments are not known yet: force may still make a removal possible.
+		// The arguments are not known yet, and force may still allow a removal.
 		why := a.there(c)
 		if why == "" {
 			why = a.cannot(c, params{Force: true})
@@ -169,8 +169,8 @@ func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	return first
 }
 
-// watched finds the targets in the watched state, by ID. Menus ask often: only the
-// targets' own engines are looked through, and not further than needed.
+// watched looks up the targets by ID in the cached state. Menus call it often, so it scans
+// only the targets' engines and stops as soon as it can.
 func watched(env *actions.Env, targets []fleet.Target) map[string]*docker.Container {
 	out := make(map[string]*docker.Container, len(targets))
 	want := make(map[string]map[string]bool) // IDs by engine
@@ -192,8 +192,7 @@ func watched(env *actions.Env, targets []fleet.Target) map[string]*docker.Contai
 	return out
 }
 
-// host is what an engine's host has: cores in billionths and memory in bytes; 0
-// when it is not known.
+// host returns the capacity of an engine's host in nano-CPUs and bytes, or 0 if unknown.
 func host(env *actions.Env, engine string) (nanoCPUs, memory int64) {
 	for _, f := range watch.Latest[*docker.Facts](env.State()) {
 		if f.Engine == engine {

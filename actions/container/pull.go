@@ -14,21 +14,21 @@ import (
 	"ringside/backends/fleet"
 )
 
-// pullLimit bounds one pull: gigabytes over a slow line.
+// pullLimit is the timeout for one pull, which may move gigabytes over a slow link.
 const pullLimit = 30 * time.Minute
 
-// images are the targets of a pull: an image on an engine. The containers that
-// use it are not touched, so they are not locked.
+// images holds the targets of a pull, each an image on an engine. Containers that use the
+// image are unaffected, so they are not locked.
 type images struct {
 	Images []fleet.Target `json:"images"`
 }
 
-// pullOfContainers fetches the images of containers anew, each once per engine.
+// pullOfContainers pulls the containers' images again, once per engine.
 func pullOfContainers(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "container.pull", Verb: "pull", Title: "Pull images", Takes: fleet.KindContainer, Many: true,
-		Help: "Fetch the images of containers anew from their registry; running containers keep the one they have.",
-		Args: []actions.Arg{{Name: "ref", Help: "another image, such as registry.example/team/web:1.9.2; empty: the container's own"}},
+		Help: "Pull the images of containers again; running containers keep their current image.",
+		Args: []actions.Arg{{Name: "ref", Help: "a different image, such as registry.example/team/web:1.9.2; empty: the container's own"}},
 		Why:  func(*actions.Env, []fleet.Target) string { return "" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var out images
@@ -40,7 +40,7 @@ func pullOfContainers(engines Engines) actions.Action {
 				case r.err != nil:
 					guard, level, text = r.trouble()
 				case ref == "" && r.c.Tag == "":
-					guard, level, text = "image", actions.Warn, "was made from an image without a tag: name one with ref; it is left out"
+					guard, level, text = "image", actions.Warn, "its image has no tag: set ref; skipped"
 				case ref == "":
 					ref = r.c.Image + ":" + r.c.Tag
 				}
@@ -63,11 +63,11 @@ func pullOfContainers(engines Engines) actions.Action {
 	}
 }
 
-// pullOnEngines fetches one image on engines, before containers of it are made.
+// pullOnEngines pulls one image on engines, ahead of creating containers from it.
 func pullOnEngines(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "image.pull", Verb: "pull", Title: "Pull an image", Takes: fleet.KindEngine, Many: true,
-		Help: "Fetch an image on engines.",
+		Help: "Pull an image on engines.",
 		Args: []actions.Arg{{Name: "ref", Required: true, Help: "the image, such as registry.example/team/web:1.9.2"}},
 		Why:  func(*actions.Env, []fleet.Target) string { return "" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
@@ -86,13 +86,13 @@ func rebuildPull(kind string, engines Engines) func(context.Context, *actions.En
 	return func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 		var p images
 		if err := json.Unmarshal(raw, &p); err != nil {
-			return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+			return nil, fmt.Errorf("cannot read its parameters: %w", err)
 		}
 		return p.plan(kind, engines)
 	}
 }
 
-// add adds an image on the engine of t, once.
+// add adds an image on t's engine, ignoring duplicates.
 func (p *images) add(t fleet.Target, ref string) {
 	img := fleet.Target{Kind: fleet.KindImage, Scope: t.Scope, Name: ref, Site: t.Site, Environment: t.Environment}
 	if !slices.Contains(p.Images, img) {
@@ -109,20 +109,20 @@ func (p *images) plan(kind string, engines Engines) (*actions.Plan, error) {
 	for _, img := range p.Images {
 		e, ok := engines.Engine(img.Scope)
 		if !ok {
-			return nil, fmt.Errorf("there is no engine %q in the fleet", img.Scope)
+			return nil, fmt.Errorf("unknown engine %q", img.Scope)
 		}
 		plan.Steps = append(plan.Steps, pullStep(e, img))
 	}
 	return plan, nil
 }
 
-// pullStep pulls one image. What the registry has is known only by asking it, so
-// the step is never there before it ran; asking again costs one request.
+// pullStep pulls one image. Only the registry knows whether the image is current, so the
+// step never starts out done; a repeat pull costs one request.
 func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 	digest, pulled := "", false
 	return actions.Step{
 		Target: img, Name: "pull " + img.String(), Timeout: pullLimit,
-		Final: "the image that the tag named before stays under its ID only",
+		Final: "the previous image stays, but loses its tag",
 		Done: func(ctx context.Context) (bool, error) {
 			if !pulled {
 				return false, nil
@@ -145,14 +145,14 @@ func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 			if id, _, err := e.Image(ctx, img.Name); err == nil {
 				pr.Log("image %s", id)
 			} else if !docker.IsNotFound(err) {
-				return errors.Join(errors.New("pulled, but the engine does not show it"), err)
+				return errors.Join(errors.New("pulled, but the engine does not list the image"), err)
 			}
 			return nil
 		},
 	}
 }
 
-// layers adds the bytes of all layers up.
+// layers reports pull progress summed over all layers.
 func layers(pr actions.Progress) func(docker.PullProgress) {
 	type amount struct{ done, total int64 }
 	by := map[string]amount{}

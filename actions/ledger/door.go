@@ -10,8 +10,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// door is the one way into the file: every text that a statement brings passes it,
-// and no secret that is known gets in.
+// door is the only connector to the database. It masks known secrets in every string
+// argument, so that they never reach the file.
 type door struct{ dsn string }
 
 func openDB(dsn string) *sql.DB { return sql.OpenDB(door{dsn}) }
@@ -28,7 +28,7 @@ func (d door) Connect(context.Context) (driver.Conn, error) {
 	return masking{c.(connection)}, nil
 }
 
-// connection is what database/sql uses of SQLite's.
+// connection is the part of SQLite's connection that database/sql uses.
 type connection interface {
 	driver.Conn
 	driver.ConnBeginTx

@@ -7,20 +7,20 @@ import (
 	"ringside/actions"
 )
 
-// Hold keeps a target alone; a second hold on it replaces the first.
+// Hold puts a target on hold, replacing any existing hold on it.
 func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 	_, err := l.write.ExecContext(ctx, "INSERT OR REPLACE INTO holds (key, target, by, why, since, until) VALUES (?,?,?,?,?,?)",
 		h.Target.Key(), text(h.Target), h.By, h.Why, stamp(h.Since), stamp(h.Until))
 	return l.wrap("hold "+h.Target.String(), err)
 }
 
-// Release ends the hold on a target, given by its key; none is fine.
+// Release removes the hold, if any, on the target with the given key.
 func (l *Ledger) Release(ctx context.Context, target string) error {
 	_, err := l.write.ExecContext(ctx, "DELETE FROM holds WHERE key = ?", target)
 	return l.wrap("release "+target, err)
 }
 
-// Holds returns the holds that have not run out, oldest first.
+// Holds returns the unexpired holds, oldest first.
 func (l *Ledger) Holds(ctx context.Context) (out []actions.Hold, err error) {
 	err = each(ctx, l.read, func(scan func(...any) error) error {
 		var h actions.Hold

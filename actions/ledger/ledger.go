@@ -1,5 +1,6 @@
-// Package ledger keeps runs, locks and holds in one SQLite file, safe for several
-// consoles on one machine. It only says how far a run got; the world is the truth.
+// Package ledger stores runs, locks and holds in one SQLite file that several consoles on a
+// machine can share. It records only how far a run got; the managed systems remain the
+// source of truth.
 package ledger
 
 import (
@@ -21,14 +22,14 @@ import (
 // Ledger implements actions.Ledger.
 type Ledger struct {
 	path  string
-	write *sql.DB  // one connection: writers queue here and not in the file's lock
+	write *sql.DB  // a single connection, so writers queue here rather than on the file lock
 	read  *sql.DB  // readers never wait for a writer (WAL)
-	owned sync.Map // run ID → session of the actor that began or adopted it here
+	owned sync.Map // run ID → session of the local actor that started or adopted it
 }
 
-// Path is where the ledger lives: $XDG_STATE_HOME/ringside/ledger.db, or the same
-// below ~/.local/state of this account; "" when there is no home directory. What sudo -E
-// kept of somebody else's is not used.
+// Path returns the ledger's location: $XDG_STATE_HOME/ringside/ledger.db, or the same path
+// under this account's ~/.local/state. It returns "" if there is no home directory. Another
+// user's values preserved by sudo -E are ignored.
 func Path(getenv func(string) string) string {
 	state := getenv("XDG_STATE_HOME")
 	kept := getenv("SUDO_UID") != "" && fleet.OwnHome(state) != state
@@ -45,8 +46,8 @@ func Path(getenv func(string) string) string {
 	return filepath.Join(state, "ringside", "ledger.db")
 }
 
-// Open opens the ledger and creates it when there is none. It refuses a damaged
-// file and one that a newer version wrote, and says what to do about it.
+// Open opens the ledger, creating it if necessary. It rejects a damaged file, or one written
+// by a newer version, with an error that says what to do.
 func Open(ctx context.Context, path string) (*Ledger, error) {
 	l, err := openFile(ctx, path)
 	if err != nil {
@@ -57,10 +58,10 @@ func Open(ctx context.Context, path string) (*Ledger, error) {
 
 func openFile(ctx context.Context, path string) (*Ledger, error) {
 	if path == "" {
-		return nil, errors.New("ledger: there is no home directory; set XDG_STATE_HOME to a directory that can be written")
+		return nil, errors.New("ledger: no home directory; set XDG_STATE_HOME to a writable directory")
 	}
 	if err := prepare(path); err != nil {
-		return nil, fmt.Errorf("ledger %s cannot be written: %w; free the path, or set XDG_STATE_HOME to another directory", path, err)
+		return nil, fmt.Errorf("ledger %s cannot be written: %w; fix the path, or set XDG_STATE_HOME to another directory", path, err)
 	}
 	l := &Ledger{path: path}
 	l.write = openDB(dsn(path, "_txlock=immediate", "_pragma=journal_mode(WAL)", "_pragma=synchronous(FULL)"))
@@ -68,8 +69,8 @@ func openFile(ctx context.Context, path string) (*Ledger, error) {
 	l.read = openDB(dsn(path, "_pragma=query_only(1)"))
 	l.read.SetMaxOpenConns(2)
 
-	// The switch to WAL asks for the whole file and does not queue: consoles that
-	// start at the same moment have to try again.
+	// Switching to WAL needs an exclusive lock and ignores the busy timeout, so consoles
+	// that start simultaneously must retry.
 	ctx, cancel := context.WithTimeout(ctx, busy)
 	defer cancel()
 	pause := retry.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
@@ -86,14 +87,14 @@ func openFile(ctx context.Context, path string) (*Ledger, error) {
 	return l, nil
 }
 
-// Close closes the file. Locks of runs that have not ended stay.
+// Close closes the database. Unfinished runs keep their locks.
 func (l *Ledger) Close() error { return errors.Join(l.read.Close(), l.write.Close()) }
 
-// busy is how long a writer waits for the writers of other processes.
+// busy is how long a writer waits for writers in other processes.
 const busy = 5 * time.Second
 
-// prepare makes the directory and the file so that only their owner can read
-// them; SQLite gives its side files the mode of the main one.
+// prepare creates the directory and the file, readable only by their owner. SQLite gives its
+// auxiliary files the same mode as the main file.
 func prepare(path string) error {
 	dir := filepath.Dir(path)
 	if err := fleet.OwnDir(dir); err != nil {
@@ -117,8 +118,8 @@ func dsn(path string, options ...string) string {
 	return u.String() + "?" + strings.Join(options, "&")
 }
 
-// change runs f in a transaction that holds the write lock from its first moment
-// (BEGIN IMMEDIATE), so what f reads cannot change before it writes.
+// change runs f in a transaction that takes the write lock up front (BEGIN IMMEDIATE), so
+// the data that f reads cannot change before it writes.
 func (l *Ledger) change(ctx context.Context, f func(*sql.Tx) error) error {
 	tx, err := l.write.BeginTx(ctx, nil)
 	if err != nil {

@@ -13,13 +13,13 @@ import (
 	"strings"
 )
 
-// person says who sits behind a login that several people share: as they say
-// themselves, as their ssh key says, or as the account that called sudo.
+// person identifies the person using a shared login, from RINGSIDE_USER, their SSH key, or
+// the account that ran sudo.
 func person(getenv func(string) string, home string) string {
 	return cmp.Or(getenv("RINGSIDE_USER"), sshPerson(getenv("SSH_USER_AUTH"), home), getenv("SUDO_USER"))
 }
 
-// from is the address from which an ssh login came.
+// from returns the remote address of an SSH login.
 func from(getenv func(string) string) string {
 	ip, _, _ := strings.Cut(getenv("SSH_CONNECTION"), " ")
 	if _, err := netip.ParseAddr(ip); err != nil {
@@ -28,9 +28,9 @@ func from(getenv func(string) string) string {
 	return ip
 }
 
-// sshPerson names the key that opened an ssh session. sshd writes it to a file when it
-// has ExposeAuthInfo. The name is the ID in a certificate or the comment in
-// authorized_keys; a key without a name has its fingerprint.
+// sshPerson returns the name of the key that opened an SSH session, which sshd writes to a
+// file if ExposeAuthInfo is set. The name is the certificate ID or the comment in
+// authorized_keys, falling back to the key's fingerprint.
 func sshPerson(file, home string) string {
 	for _, line := range lines(file) {
 		f := strings.Fields(line) // publickey ssh-ed25519 AAAA…
@@ -55,7 +55,7 @@ func sshPerson(file, home string) string {
 	return ""
 }
 
-// lines reads a small file; nothing when there is none.
+// lines returns the lines of a small file, or nil if it cannot be read.
 func lines(path string) (out []string) {
 	if fi, err := os.Stat(path); err != nil || !fi.Mode().IsRegular() {
 		return nil
@@ -72,7 +72,7 @@ func lines(path string) (out []string) {
 	return out
 }
 
-// keyParts is how many values of a key stand in its certificate
+// keyParts is the number of public key fields in each type of certificate
 // (openssh/PROTOCOL.certkeys).
 var keyParts = map[string]int{
 	"ssh-ed25519-cert-v01@openssh.com": 1, "ssh-rsa-cert-v01@openssh.com": 2, "sk-ssh-ed25519-cert-v01@openssh.com": 2,
@@ -80,7 +80,7 @@ var keyParts = map[string]int{
 	"sk-ecdsa-sha2-nistp256-cert-v01@openssh.com": 3,
 }
 
-// certificateID is the name that whoever signed a certificate gave it; "" for a plain key.
+// certificateID returns the key ID set by a certificate's signer, or "" for a plain key.
 func certificateID(blob []byte) string {
 	next := func() string {
 		if len(blob) < 4 || uint64(binary.BigEndian.Uint32(blob)) > uint64(len(blob)-4) {

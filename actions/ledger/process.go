@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// SelfAs describes this process as an actor. The face is "console" or "command"; the name
-// is what the person gave, "" for what the surroundings say.
+// SelfAs returns this process as an actor. face is "console" or "command". name is the
+// person's name; if empty, it is taken from the environment.
 func SelfAs(face, name string) actions.Actor {
 	started, _ := process(os.Getpid())
 	a := actions.Actor{
@@ -42,12 +42,12 @@ var hostname = sync.OnceValue(func() string {
 	return fleet.Clean(h)
 })
 
-// liveness remembers which processes are alive for the time of one query.
+// liveness caches which processes are alive for the duration of one query.
 type liveness map[actions.Actor]bool
 
-// elsewhere is how long a run of another host, whose processes cannot be looked
-// at, counts as alive after its last sign of life. It matters where the state
-// directory is shared, or the host was renamed.
+// elsewhere is how long a run on another host counts as alive after its last write, since
+// its process cannot be checked. This applies when the state directory is shared or the host
+// was renamed.
 const elsewhere = time.Hour
 
 func (l liveness) of(a actions.Actor, touched time.Time) bool {
@@ -58,7 +58,7 @@ func (l liveness) of(a actions.Actor, touched time.Time) bool {
 	if !known {
 		var started int64
 		started, alive = process(a.PID)
-		// A PID that was given to another process has another start time.
+		// A reused PID has a different start time.
 		alive = alive && (started == 0 || a.Started == 0 || started == a.Started)
 		l[a] = alive
 	}

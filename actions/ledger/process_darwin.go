@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// process says whether a process is there, and when it started, in microseconds
-// since 1970; 0 when that cannot be read.
+// process reports whether a process exists, and its start time in Unix microseconds, or 0 if
+// unknown.
 func process(pid int) (started int64, alive bool) {
 	if err := unix.Kill(pid, 0); err != nil && !errors.Is(err, unix.EPERM) {
 		return 0, false

@@ -10,16 +10,15 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// process says whether a process is there, and when it started, in clock ticks
-// since boot (proc_pid_stat(5), field 22); 0 when that cannot be read. A zombie is
-// gone: it runs nothing any more.
+// process reports whether a process exists, and its start time in clock ticks since boot
+// (proc_pid_stat(5), field 22), or 0 if unknown. A zombie counts as dead.
 func process(pid int) (started int64, alive bool) {
 	stat, err := bound.File(fmt.Sprintf("/proc/%d/stat", pid), 64<<10)
 	if err != nil { // gone, or hidden from us (hidepid)
 		err := syscall.Kill(pid, 0)
 		return 0, err == nil || errors.Is(err, syscall.EPERM)
 	}
-	// The second field is the program's name in parentheses and may hold anything.
+	// The second field is the command name in parentheses and may contain any character.
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	if len(fields) < 20 {
 		return 0, true

@@ -6,8 +6,8 @@ import (
 	"golang.org/x/sys/windows"
 )
 
-// process says whether a process is there, and when it started, in nanoseconds
-// since 1970; 0 when that cannot be read.
+// process reports whether a process exists, and its start time in Unix nanoseconds, or 0 if
+// unknown.
 func process(pid int) (started int64, alive bool) {
 	h, err := windows.OpenProcess(windows.PROCESS_QUERY_LIMITED_INFORMATION, false, uint32(pid))
 	if err != nil {

@@ -8,15 +8,15 @@ import (
 	"ringside/actions"
 )
 
-// How long runs are kept: until they are as old as this, or that many are newer.
-// Runs left half way stay until somebody resumes them or rolls them back.
+// Retention limits by age and count. Unfinished runs are kept until someone resumes them or
+// rolls them back.
 const (
-	keepFor    = 400 * 24 * time.Hour // a year, and time to look back at it
+	keepFor    = 400 * 24 * time.Hour // a year, plus time to review it
 	keepRuns   = 10_000
-	pruneBatch = 200 // at once, so that no start waits for years to be tidied up
+	pruneBatch = 200 // per call, so that a large backlog never delays a run
 )
 
-// prune forgets the oldest runs that are not kept any longer, a batch at a time.
+// prune deletes one batch of the oldest expired runs.
 func (l *Ledger) prune(ctx context.Context, now time.Time) error {
 	var old string // JSON list of IDs
 	err := l.read.QueryRowContext(ctx, `SELECT json_group_array(id) FROM (
@@ -26,7 +26,7 @@ func (l *Ledger) prune(ctx context.Context, now time.Time) error {
 		ORDER BY created LIMIT ?)`,
 		now.Add(-keepFor).UnixNano(), keepRuns-1, actions.Pending, actions.Running, actions.Interrupted, pruneBatch).Scan(&old)
 	if err != nil || old == "[]" {
-		return l.wrap("look for old runs", err)
+		return l.wrap("find old runs", err)
 	}
 	err = l.change(ctx, func(tx *sql.Tx) error {
 		for _, where := range []string{"logs WHERE run", "steps WHERE run", "run_targets WHERE run", "runs WHERE id"} {
@@ -36,5 +36,5 @@ func (l *Ledger) prune(ctx context.Context, now time.Time) error {
 		}
 		return nil
 	})
-	return l.wrap("forget old runs", err)
+	return l.wrap("prune old runs", err)
 }

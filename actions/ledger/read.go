@@ -11,7 +11,7 @@ import (
 	"ringside/actions"
 )
 
-// Run returns one run by its ID or an unambiguous prefix of it, with its saved logs.
+// Run returns the run with the given ID or unique ID prefix, including saved logs.
 func (l *Ledger) Run(ctx context.Context, id string) (actions.RunRecord, error) {
 	id = strings.ToLower(strings.TrimSpace(id))
 	if id == "" {
@@ -25,12 +25,12 @@ func (l *Ledger) Run(ctx context.Context, id string) (actions.RunRecord, error) 
 	case len(found) == 0:
 		return actions.RunRecord{}, unknown(id)
 	case len(found) > 1 && found[0].ID != id:
-		return actions.RunRecord{}, fmt.Errorf("several runs begin with %q: %s, %s; give more of the ID", id, found[0].ID, found[1].ID)
+		return actions.RunRecord{}, fmt.Errorf("%q matches several runs: %s, %s; use more of the ID", id, found[0].ID, found[1].ID)
 	}
 	return found[0], l.wrap("read the logs of run "+id, l.logs(ctx, &found[0]))
 }
 
-// logs reads what the steps of a run saved.
+// logs loads the logs saved by a run's steps.
 func (l *Ledger) logs(ctx context.Context, r *actions.RunRecord) error {
 	return each(ctx, l.read, func(scan func(...any) error) error {
 		var step int
@@ -58,7 +58,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 		add("id IN (SELECT run FROM run_targets WHERE target = ?)", q.Target)
 	}
 	limit := -1
-	if q.Unfinished { // whether its process is alive is not known to SQL: the limit comes later
+	if q.Unfinished { // SQL cannot tell whether a process is alive, so apply the limit later
 		add("status IN (?, ?, ?)", actions.Pending, actions.Running, actions.Interrupted)
 	} else if q.Limit > 0 {
 		limit = q.Limit
@@ -77,7 +77,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	return left, nil
 }
 
-// Locks returns the locks that are held by living processes.
+// Locks returns the locks held by live processes.
 func (l *Ledger) Locks(ctx context.Context) ([]actions.Lock, error) {
 	found, err := locks(ctx, l.read, "ORDER BY l.since, l.target")
 	if err != nil {
@@ -97,13 +97,13 @@ type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// load reads runs and their steps in one read transaction, so that they match.
+// load reads runs and their steps in one transaction, so that they are consistent.
 func (l *Ledger) load(ctx context.Context, where string, args ...any) ([]actions.RunRecord, error) {
 	tx, err := l.read.BeginTx(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
-	defer tx.Rollback() // it wrote nothing
+	defer tx.Rollback() // read-only
 	return load(ctx, tx, where, args...)
 }
 
@@ -143,7 +143,7 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 	return runs, err
 }
 
-// heldLock is a lock and whether its process is there.
+// heldLock is a lock and whether its process is alive.
 type heldLock struct {
 	actions.Lock
 	alive bool
@@ -178,7 +178,7 @@ func each(ctx context.Context, q querier, row func(scan func(...any) error) erro
 	return rows.Err()
 }
 
-func unknown(id string) error { return fmt.Errorf("there is no run %q; see `ringside runs list`", id) }
+func unknown(id string) error { return fmt.Errorf("unknown run %q; see `ringside runs list`", id) }
 
 // column reads a JSON column into a value.
 type column struct{ to any }
@@ -194,8 +194,8 @@ func (c column) Scan(v any) error {
 	return json.Unmarshal([]byte(s), c.to)
 }
 
-// text writes a value as a JSON column. The values are plain data of ours, which
-// always can be written; Params are JSON already.
+// text encodes a value for a JSON column. The values are our own plain data, so encoding
+// cannot fail; Params are already JSON.
 func text(v any) string {
 	b, err := json.Marshal(v)
 	if err != nil {

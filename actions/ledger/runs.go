@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Begin records a run with all its steps and takes the locks of its targets, both
-// or neither. When a living process holds a lock it returns an *actions.HeldError.
+// Begin atomically records a run with all its steps and locks its targets. If a live process
+// holds one of the locks, it returns an *actions.HeldError.
 func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 	err := l.change(ctx, func(tx *sql.Tx) error {
 		_, err := tx.ExecContext(ctx, `INSERT INTO runs (id, kind, title, params, actor, session, earlier, reason, override,
@@ -45,12 +45,12 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 	})
 	if err == nil {
 		l.owned.Store(run.ID, run.Actor.Session)
-		_ = l.prune(ctx, time.Now()) // no reason not to run; the next run tries again
+		_ = l.prune(ctx, time.Now()) // not fatal; the next run retries
 	}
 	return l.held(fmt.Sprintf("record the run %q", run.Title), err)
 }
 
-// Adopt makes actor the owner of a run that no living process runs, and takes its
+// Adopt makes actor the owner of a run that no live process is executing, and takes its
 // locks.
 func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a actions.Approval, back bool) (run actions.RunRecord, err error) {
 	err = l.change(ctx, func(tx *sql.Tx) error {
@@ -62,7 +62,7 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 			return unknown(id)
 		}
 		if run = found[0]; run.Alive {
-			return fmt.Errorf("run %s is still being run by %s", id, actions.Lock{Actor: run.Actor, Since: run.Created, Run: id}.Holder())
+			return fmt.Errorf("run %s is still in progress: %s", id, actions.Lock{Actor: run.Actor, Since: run.Created, Run: id}.Holder())
 		}
 		run.Earlier = append(run.Earlier, run.Actor)
 		run.Back = back
@@ -82,7 +82,7 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 	return run, nil
 }
 
-// Step records the state of steps, all or none; it returns when it is on disk.
+// Step atomically records the state of steps and returns once it is on disk.
 func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
 	err := l.change(ctx, func(tx *sql.Tx) error {
 		if err := l.own(ctx, tx, run); err != nil {
@@ -106,7 +106,8 @@ func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepReco
 	return l.wrap("record a step of run "+run, err)
 }
 
-// SaveLog keeps the end of a log that a step removes; it returns when it is on disk.
+// SaveLog stores the tail of a log that a step is about to remove, and returns once it is on
+// disk.
 func (l *Ledger) SaveLog(ctx context.Context, run string, step int, lines []string) error {
 	err := l.change(ctx, func(tx *sql.Tx) error {
 		if err := l.own(ctx, tx, run); err != nil {
@@ -118,7 +119,7 @@ func (l *Ledger) SaveLog(ctx context.Context, run string, step int, lines []stri
 	return l.wrap("save a log with run "+run, err)
 }
 
-// End records how a run ended and gives its locks back.
+// End records a run's outcome and releases its locks.
 func (l *Ledger) End(ctx context.Context, run string, status actions.Status, message string, at time.Time) error {
 	err := l.change(ctx, func(tx *sql.Tx) error {
 		if err := l.own(ctx, tx, run); err != nil {
@@ -136,8 +137,8 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 	return l.wrap("record the end of run "+run, err)
 }
 
-// own leaves a sign of life in a run, and fails when it was never ours or another
-// process adopted it in the meantime.
+// own updates a run's heartbeat. It fails if the run was never ours or another process has
+// adopted it.
 func (l *Ledger) own(ctx context.Context, tx *sql.Tx, run string) error {
 	session, _ := l.owned.Load(run)
 	res, err := tx.ExecContext(ctx, "UPDATE runs SET touched = ? WHERE id = ? AND session = ?", time.Now().UnixNano(), run, session)
@@ -147,12 +148,12 @@ func (l *Ledger) own(ctx context.Context, tx *sql.Tx, run string) error {
 	if n, err := res.RowsAffected(); err != nil || n == 1 {
 		return err
 	}
-	return fmt.Errorf("run %s is not run by this process, or was adopted by another", run)
+	return fmt.Errorf("run %s does not belong to this process, or was taken over by another", run)
 }
 
-// lock takes the locks of a run's targets. A lock whose process is gone, or hangs and is
-// gone past by an override, is taken over, and its run marked as interrupted: it can be
-// resumed or rolled back. A process that wakes up again finds that it is not its own.
+// lock locks a run's targets. It takes over locks whose process is dead or has been
+// overridden, and marks their runs as interrupted, so that they can be resumed or rolled
+// back. If such a process wakes up, it finds that it no longer owns its run.
 func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run string) bool) error {
 	now := time.Now()
 	for _, target := range unique(run.Targets) {
@@ -164,14 +165,14 @@ func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run 
 			if held.Run == run.ID {
 				continue
 			}
-			what := "its process ended half way"
+			what := "its process died"
 			if held.alive {
 				if !past(held.Run) {
 					return &actions.HeldError{Target: target, Lock: held.Lock}
 				}
-				what = "an override went past it"
+				what = "it was overridden"
 			}
-			why := fmt.Sprintf("%s; run %s took over the lock of %s", what, run.ID, target)
+			why := fmt.Sprintf("%s; run %s took over the lock on %s", what, run.ID, target)
 			if _, err := tx.ExecContext(ctx, "UPDATE runs SET status = ?, error = ?, session = '' WHERE id = ? AND status IN (?, ?)",
 				actions.Interrupted, why, held.Run, actions.Pending, actions.Running); err != nil {
 				return err
@@ -184,7 +185,7 @@ func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run 
 	return nil
 }
 
-// unique returns the targets in their order, each key once.
+// unique returns targets with duplicate keys removed, preserving order.
 func unique(targets []fleet.Target) []fleet.Target {
 	seen := map[string]bool{}
 	return slices.DeleteFunc(slices.Clone(targets), func(t fleet.Target) bool {
@@ -194,12 +195,13 @@ func unique(targets []fleet.Target) []fleet.Target {
 	})
 }
 
-// changing are the columns of a step that change while it runs.
+// changing returns the columns of a step that change while it runs.
 func changing(s actions.StepRecord) []any {
 	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw}, 6)
 }
 
-// held passes a *actions.HeldError on as it is: callers look for it.
+// held is like wrap, but returns an *actions.HeldError unchanged, because callers check for
+// it.
 func (l *Ledger) held(doing string, err error) error {
 	var h *actions.HeldError
 	if errors.As(err, &h) {

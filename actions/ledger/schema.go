@@ -6,9 +6,9 @@ import (
 	"fmt"
 )
 
-// migrations bring a ledger from one schema version to the next; the version is
-// SQLite's user_version. One that was released is never edited. Times are Unix
-// nanoseconds, 0 for none; structures are JSON.
+// migrations upgrade the ledger one schema version at a time; the version is SQLite's
+// user_version. Never edit a released migration. Times are Unix nanoseconds, with 0 for
+// unset, and structures are JSON.
 var migrations = []string{`
 CREATE TABLE runs (
 	id       TEXT PRIMARY KEY,
@@ -16,7 +16,7 @@ CREATE TABLE runs (
 	title    TEXT NOT NULL,
 	params   TEXT NOT NULL,
 	actor    TEXT NOT NULL,
-	session  TEXT NOT NULL,             -- of the actor: who may write to this run
+	session  TEXT NOT NULL,             -- the actor's session, which alone may write to this run
 	earlier  TEXT NOT NULL,
 	reason   TEXT NOT NULL,
 	override TEXT NOT NULL,
@@ -24,7 +24,7 @@ CREATE TABLE runs (
 	error    TEXT NOT NULL,
 	created  INTEGER NOT NULL,
 	ended    INTEGER NOT NULL,
-	touched  INTEGER NOT NULL,          -- the last sign of life
+	touched  INTEGER NOT NULL,          -- time of the last write
 	targets  TEXT NOT NULL,
 	findings TEXT NOT NULL
 ) STRICT;
@@ -66,10 +66,10 @@ CREATE TABLE holds (
 	until  INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
 `, `
-CREATE INDEX run_targets_run ON run_targets (run); -- to forget a run
+CREATE INDEX run_targets_run ON run_targets (run); -- for pruning
 CREATE INDEX locks_run ON locks (run);
 `, `
-ALTER TABLE steps ADD COLUMN acted INTEGER NOT NULL DEFAULT 1; -- of old steps nobody knows
+ALTER TABLE steps ADD COLUMN acted INTEGER NOT NULL DEFAULT 1; -- unknown for old steps
 ALTER TABLE steps ADD COLUMN saw TEXT NOT NULL DEFAULT '';
 `, `
 CREATE TABLE late (                 -- proxies that missed a switch
@@ -79,11 +79,11 @@ CREATE TABLE late (                 -- proxies that missed a switch
 	since   INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
 `, `
-ALTER TABLE runs ADD COLUMN back INTEGER NOT NULL DEFAULT 0; -- last run to take its steps back
+ALTER TABLE runs ADD COLUMN back INTEGER NOT NULL DEFAULT 0; -- its latest execution was a rollback
 UPDATE runs SET back = 1 WHERE status = 'rolled back';
 UPDATE steps SET status = 'not started' WHERE status = 'skipped' AND error LIKE 'not started:%';
 `, `
-CREATE TABLE logs (                 -- of what steps removed; apart from them, since lists of runs do without
+CREATE TABLE logs (                 -- logs of removed containers; separate, since run lists omit them
 	run   TEXT NOT NULL REFERENCES runs (id),
 	idx   INTEGER NOT NULL,
 	lines TEXT NOT NULL,
@@ -98,7 +98,7 @@ CREATE TABLE acks (                 -- acknowledged problems
 `}
 
 func (l *Ledger) migrate(ctx context.Context) error {
-	// Nearly every start finds the newest schema and writes nothing.
+	// Usually the schema is current and nothing needs to be written.
 	if v, err := version(l.write.QueryRowContext(ctx, "PRAGMA user_version")); err != nil || v == len(migrations) {
 		return err
 	}
@@ -119,8 +119,8 @@ func (l *Ledger) migrate(ctx context.Context) error {
 	})
 }
 
-// version reads the schema version and refuses one from the future: writing to it
-// could lose what the newer version keeps there.
+// version reads the schema version and rejects a newer one, since writing to it could lose
+// the newer version's data.
 func version(row *sql.Row) (v int, err error) {
 	if err := row.Scan(&v); err != nil {
 		return 0, err

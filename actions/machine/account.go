@@ -14,16 +14,15 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// account is a user of this machine, by the number that the kernel gives.
+// account is a local user, identified by UID.
 type account int
 
 func (a account) ours() bool { return int(a) == os.Getuid() }
 
-// named are the names of accounts that were looked up.
+// named caches account names.
 var named sync.Map // account → func() string
 
-// String is the account's name. Where names come from a server that is slow, it is
-// the number.
+// String returns the account's name, or its UID if the name service is slow.
 func (a account) String() string {
 	look, _ := named.LoadOrStore(a, sync.OnceValue(func() string {
 		found := make(chan string, 1)
@@ -48,7 +47,7 @@ func (a account) String() string {
 	return look.(func() string)()
 }
 
-// with names the person who says to sit behind the account.
+// with returns the account's name and the person who claims to be using it.
 func (a account) with(person string) string { return actions.Named(a.String(), person) }
 
 var hostname = sync.OnceValue(func() string {

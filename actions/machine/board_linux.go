@@ -23,30 +23,30 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// board is where accounts post: directories "ringside-UID" in one that all can
-// write, as /var/tmp. A directory speaks for the account that owns it, and only files of
-// that account in it count. So nobody can speak for another one; where a stranger took
-// the name, "ringside-UID-…" does as well.
+// board is where accounts publish posts: "ringside-UID" directories inside a world-writable
+// one such as /var/tmp. A directory represents the account that owns it, and only that
+// account's files in it count, so no account can impersonate another. If someone else has
+// taken the name, "ringside-UID-…" is used instead.
 //
-// The file of a run is locked by its process for as long as it lives (fcntl(2), open
-// file description locks). Only who may write a file can lock it so, and the kernel
-// frees it with the process, however that ends.
+// A run's process locks its file for as long as it lives (fcntl(2), open file description
+// locks). Taking such a lock requires write access, and the kernel releases it however the
+// process exits.
 type board struct {
 	base string
-	turn chan struct{} // one at a time, so that a disk that hangs does not collect goroutines
+	turn chan struct{} // serializes I/O, so that a hung disk does not pile up goroutines
 }
 
 func newBoard(base string) *board { return &board{base, make(chan struct{}, 1)} }
 
 const (
 	prefix     = "ringside-"
-	unfinished = ".new-" // begins the name of a file that is being written
+	unfinished = ".new-" // name prefix of files still being written
 )
 
-// limit bounds one look at the board, and one post.
+// limit is the timeout for one read of the board, or one post.
 const limit = 2 * time.Second
 
-// do runs f with a deadline: a disk has none.
+// do runs f with a timeout, which file I/O lacks.
 func (b *board) do(ctx context.Context, f func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -63,28 +63,28 @@ func (b *board) do(ctx context.Context, f func() error) error {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		return fmt.Errorf("%s takes too long: see what is named %s* there", b.base, prefix)
+		return fmt.Errorf("%s timed out: check the %s* entries there", b.base, prefix)
 	}
 }
 
-// usable says why this account cannot post; it changes nothing.
+// usable returns an error if this account cannot post. It has no side effects.
 func (b *board) usable() error {
 	fi, err := os.Stat(b.base)
 	if err != nil {
 		return err
 	}
 	if o := owner(fi); !fi.IsDir() || o != 0 && !o.ours() || fi.Mode().Perm()&0o022 != 0 && fi.Mode()&fs.ModeSticky == 0 {
-		return fmt.Errorf("others could change our files in %s: make it a sticky directory of root", b.base)
+		return fmt.Errorf("others could change our files in %s: make it a sticky directory owned by root", b.base)
 	}
 	if unix.Access(b.base, unix.W_OK|unix.X_OK) != nil && !ours(b.usual()) {
-		return fmt.Errorf("%s cannot be written", b.base)
+		return fmt.Errorf("%s is not writable", b.base)
 	}
 	return nil
 }
 
 func (b *board) usual() string { return filepath.Join(b.base, prefix+strconv.Itoa(os.Getuid())) }
 
-// home is the directory of this account, made when there is none.
+// home returns this account's directory, creating it if necessary.
 func (b *board) home() (path string, err error) {
 	if err := b.usable(); err != nil {
 		return "", err
@@ -93,7 +93,7 @@ func (b *board) home() (path string, err error) {
 	if err = os.Mkdir(path, 0o755); errors.Is(err, fs.ErrExist) {
 		err = nil
 	}
-	if err == nil && !ours(path) { // a stranger took the name
+	if err == nil && !ours(path) { // someone else took the name
 		mine, _ := filepath.Glob(path + "-*")
 		mine = slices.DeleteFunc(mine, func(p string) bool { return !ours(p) })
 		if len(mine) > 0 {
@@ -105,7 +105,7 @@ func (b *board) home() (path string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return path, os.Chmod(path, 0o755) // whatever the umask is
+	return path, os.Chmod(path, 0o755) // regardless of the umask
 }
 
 func owner(fi fs.FileInfo) account { return account(fi.Sys().(*syscall.Stat_t).Uid) }
@@ -115,8 +115,8 @@ func ours(path string) bool {
 	return err == nil && fi.IsDir() && owner(fi).ours()
 }
 
-// write posts under a name. The file is complete, and locked where that is asked for,
-// before anybody else can open it.
+// write publishes a post under name. The file is complete, and locked if requested, before
+// anyone else can open it.
 func (b *board) write(name string, p post, locked bool) (f *os.File, path string, err error) {
 	dir, err := b.home()
 	if err != nil {
@@ -153,14 +153,14 @@ func (b *board) write(name string, p post, locked bool) (f *os.File, path string
 	return f, path, nil
 }
 
-// put posts a hold, or what a run has changed; one of the same name is replaced.
+// put posts a hold or a finished run's changes, replacing any post with the same name.
 func (b *board) put(ctx context.Context, name string, p post) error {
 	return b.do(ctx, func() error {
 		f, path, err := b.write(name, p, false)
 		if err != nil {
 			return err
 		}
-		old, _ := filepath.Glob(filepath.Join(filepath.Dir(path), ended+"*")) // the oldest first, as their IDs sort
+		old, _ := filepath.Glob(filepath.Join(filepath.Dir(path), ended+"*")) // oldest first, since IDs sort by time
 		for _, o := range old[:max(0, len(old)-maxEnded)] {
 			os.Remove(o)
 		}
@@ -168,7 +168,7 @@ func (b *board) put(ctx context.Context, name string, p post) error {
 	})
 }
 
-// remove takes a post of this account away.
+// remove deletes one of this account's posts.
 func (b *board) remove(ctx context.Context, name string) error {
 	return b.do(ctx, func() error {
 		mine, _ := filepath.Glob(b.usual() + "*")
@@ -181,9 +181,9 @@ func (b *board) remove(ctx context.Context, name string) error {
 	})
 }
 
-// flock changes the lock on bytes of a file, which need not be there. Both bytes are
-// locked while a run is wanted, the first one alone while it runs: to unlock is all
-// that is left to do then, and nobody can prevent that.
+// flock changes the lock on a byte range, which may extend past the end of the file. Both
+// bytes are locked while a run is waiting to start, and only the first while it runs. The
+// transition is therefore an unlock, which no one can block.
 func flock(f *os.File, kind int16, from, length int64) error {
 	return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind, Start: from, Len: length})
 }
@@ -200,8 +200,8 @@ func stateOf(f *os.File) state {
 	return running
 }
 
-// open opens what a stranger may have put there: it follows no link, enters no other
-// file system, and waits for nobody (a FIFO, a lease).
+// open opens an untrusted file. It does not follow symlinks, cross file systems, or block on
+// a FIFO or lease.
 func open(in *os.File, name string, flags int) (*os.File, error) {
 	flags |= unix.O_RDONLY | unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY | unix.O_CLOEXEC
 	for {
@@ -219,20 +219,20 @@ func open(in *os.File, name string, flags int) (*os.File, error) {
 	}
 }
 
-// starved reports whether an error is none of the file's: what cannot be read for it
-// may count.
+// starved reports whether err is a system failure rather than a problem with the file, in
+// which case the unread post may be valid.
 func starved(err error) bool {
 	return slices.ContainsFunc([]error{unix.EMFILE, unix.ENFILE, unix.ENOMEM, unix.EIO}, func(e error) bool { return errors.Is(err, e) })
 }
 
-// all returns the runs and holds of all accounts that count now.
+// all returns the active runs and holds of all accounts.
 func (b *board) all(ctx context.Context) ([]post, error) { return b.read(ctx, false) }
 
-// past returns what runs of all accounts have changed that are over.
+// past returns the changes made by all accounts' finished runs.
 func (b *board) past(ctx context.Context) ([]post, error) { return b.read(ctx, true) }
 
-// read reads what all accounts have posted. What is not as it should be does not count,
-// and is no error: anybody can put it there.
+// read reads all accounts' posts. Malformed entries are silently ignored, since anyone can
+// create them.
 func (b *board) read(ctx context.Context, past bool) (out []post, err error) {
 	err = b.do(ctx, func() error {
 		if err := b.usable(); err != nil {
@@ -271,8 +271,9 @@ func (b *board) read(ctx context.Context, past bool) (out []post, err error) {
 	return out, nil
 }
 
-// claims reports whether a name is that of a directory of the account in it. It costs
-// little, and for an account that has many nothing: a stranger may make 100,000 of them.
+// claims reports whether name is a directory owned by the account that it names. It must be
+// cheap, since an attacker could create 100,000 entries; once an account has four, the rest
+// are skipped without a system call.
 func claims(base *os.File, name string, dirs map[account]int) bool {
 	rest, ok := strings.CutPrefix(name, prefix)
 	digits, _, _ := strings.Cut(rest, "-")
@@ -317,7 +318,7 @@ func readDir(base *os.File, name string, size map[account]int64, past bool) (out
 			out = append(out, p)
 		}
 		if path := filepath.Join(base.Name(), name, file); over && p.account.ours() && p.Run != "" {
-			os.Rename(path, filepath.Join(filepath.Dir(path), ended+p.Run)) // its process is gone, and may have changed all of it
+			os.Rename(path, filepath.Join(filepath.Dir(path), ended+p.Run)) // its process died and may have changed any of its targets
 		} else if over && p.account.ours() {
 			os.Remove(path)
 		}
@@ -344,15 +345,14 @@ func readFile(dir *os.File, name string, by account, size map[account]int64) (p 
 	if p, err = parse(f, time.Now()); err == nil {
 		p.account, p.state = by, stateOf(f)
 		if fi, err := os.Stat(fmt.Sprintf("/proc/%d", p.PID)); err != nil || owner(fi) != by {
-			p.PID = 0 // nobody shall end the process of somebody else for it
+			p.PID = 0 // do not point the user at another account's process
 		}
 	}
 	return p, err
 }
 
-// take posts a run, unless another one has something of it. Each of two who come at
-// once posts first and looks then, so that one of them sees the other at least; the one
-// that came later gives way.
+// take posts a run unless another run has locked one of its targets. Each contender posts
+// first and then checks, so at least one sees the other. The later one yields.
 func (b *board) take(ctx context.Context, p post, past func(post) bool) (free func(), err error) {
 	var f *os.File
 	var path string
@@ -384,7 +384,7 @@ func (b *board) take(ctx context.Context, p post, past func(post) bool) (free fu
 				free()
 				return nil, &takenError{o}
 			}
-			undecided = true // it gives way when it sees this one, or runs already
+			undecided = true // the other run will yield when it sees ours, or is about to start
 		}
 		if !undecided {
 			return free, flock(f, unix.F_UNLCK, 1, 1)

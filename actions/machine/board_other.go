@@ -7,12 +7,12 @@ import (
 	"errors"
 )
 
-// board is only there on Linux, whose kernel says who has a file locked.
+// board is implemented only on Linux, whose kernel reports who has locked a file.
 type board struct{}
 
 func newBoard(string) *board { return &board{} }
 
-var errLinux = errors.New("other accounts of the machine are seen on Linux only")
+var errLinux = errors.New("sharing locks between accounts is supported only on Linux")
 
 func (*board) put(context.Context, string, post) error { return errLinux }
 func (*board) remove(context.Context, string) error    { return errLinux }

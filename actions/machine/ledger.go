@@ -14,23 +14,23 @@ import (
 	"ringside/actions"
 )
 
-// Place is where accounts of a machine post for one another.
+// Place is the directory where a machine's accounts publish their posts.
 const Place = "/var/tmp"
 
-// Ledger is the ledger of an account, in which the locks and holds of all accounts of
-// the machine count.
+// Ledger wraps one account's ledger so that it also honours the locks and holds of the
+// machine's other accounts.
 type Ledger struct {
 	actions.Ledger
 	board *board
-	env   func() *actions.Env // what identifies targets
+	env   func() *actions.Env // used to identify targets
 
 	mu      sync.Mutex
-	taken   map[string]func() // by run: gives its targets back
-	trouble error             // of the last post
+	taken   map[string]func() // unlock functions, by run ID
+	trouble error             // error from the last post
 	posted  sync.Once
 }
 
-// Share makes the locks and holds of a ledger count for all who post in a directory.
+// Share shares a ledger's locks and holds with all accounts that post in place.
 func Share(own actions.Ledger, place string, env func() *actions.Env) *Ledger {
 	return &Ledger{Ledger: own, board: newBoard(place), env: env, taken: map[string]func(){}}
 }
@@ -50,8 +50,8 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 	return run, err
 }
 
-// take locks the targets of a run for all accounts while it is recorded, and until it
-// ends. Where that cannot be had, which its plan has said, the ledger's own locks are left.
+// take locks a run's targets for all accounts, from before it is recorded until it ends. If
+// sharing is unavailable, as the plan will have noted, only the ledger's own locks apply.
 func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run string) bool, record func() error) error {
 	env := l.env()
 	actions.Resolve(ctx, env, run.Targets...)
@@ -84,7 +84,7 @@ func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run 
 	return nil
 }
 
-// give gives back what a run has taken.
+// give releases a run's shared locks.
 func (l *Ledger) give(run string) {
 	l.mu.Lock()
 	free := l.taken[run]
@@ -95,10 +95,10 @@ func (l *Ledger) give(run string) {
 	}
 }
 
-// failed remembers why the last post did not come about, nil when it did.
+// failed records the result of the last post.
 func (l *Ledger) failed(err error) {
 	if err != nil {
-		slog.Warn("not told to other accounts", "error", err)
+		slog.Warn("could not notify other accounts", "error", err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +115,7 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 	return err
 }
 
-// tell posts what a run has changed, for accounts that resume or roll back an older one.
+// tell posts what a run changed, to warn accounts that resume or roll back an older run.
 func (l *Ledger) tell(ctx context.Context, id string) {
 	run, err := l.Ledger.Run(ctx, id)
 	if changed := run.Changed(); err == nil && len(changed) > 0 {
@@ -145,14 +145,14 @@ func (l *Ledger) Locks(ctx context.Context) ([]actions.Lock, error) {
 	return out, nil
 }
 
-// Runs implements actions.Ledger. Of other accounts it has what runs now, and where a
-// time is given what has ended since; both without steps.
+// Runs implements actions.Ledger. It includes other accounts' active runs and, if q.Since is
+// set, their runs that finished since then. Those runs have no steps.
 func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRecord, error) {
 	out, err := l.Ledger.Runs(ctx, q)
 	if err != nil || q.Unfinished || q.Target != "" || q.Kind != "" {
 		return out, err
 	}
-	all, _ := l.board.all(ctx) // the locks tell why it cannot be read
+	all, _ := l.board.all(ctx) // Locks reports read errors
 	if !q.Since.IsZero() {
 		past, _ := l.board.past(ctx)
 		all = append(all, past...)
@@ -162,7 +162,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 			continue
 		}
 		if _, err := l.Ledger.Run(ctx, p.Run); err == nil {
-			continue // ours, and older than the limit
+			continue // ours, but beyond the limit
 		}
 		r := actions.RunRecord{ID: p.Run, Title: p.Text, Reason: p.Reason, Actor: p.lock().Actor, Status: actions.Running, Alive: true, Created: p.Since}
 		if p.state == gone {
@@ -198,7 +198,7 @@ func holdName(target string) string {
 	return "hold-" + hex.EncodeToString(sum[:16])
 }
 
-// Release implements actions.Ledger. A hold of another account is not ours to release.
+// Release implements actions.Ledger. It cannot release another account's hold.
 func (l *Ledger) Release(ctx context.Context, target string) error {
 	err := l.Ledger.Release(ctx, target)
 	if err == nil {
@@ -207,8 +207,8 @@ func (l *Ledger) Release(ctx context.Context, target string) error {
 	return err
 }
 
-// Holds implements actions.Ledger. What of other accounts cannot be read is told with
-// the locks.
+// Holds implements actions.Ledger. Errors reading other accounts' holds are reported by
+// Locks.
 func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 	out, err := l.Ledger.Holds(ctx)
 	if err != nil {
@@ -229,9 +229,9 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 		}
 	}
 	if env := l.env(); err == nil && env.Fleet != nil {
-		l.posted.Do(func() { // made before there was this, or tidied away with old files
+		l.posted.Do(func() { // repost holds that predate the board or were cleaned up as old files
 			for _, h := range out[:own] {
-				if h.Keys == nil && actions.Identified(env, h.Target) { // by a name alone, nobody else would know it
+				if h.Keys == nil && actions.Identified(env, h.Target) { // a bare name would mean nothing to other accounts
 					l.failed(l.post(ctx, h))
 				}
 			}

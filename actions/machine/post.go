@@ -1,6 +1,6 @@
-// Package machine makes locks and holds count for all accounts of a machine, with
-// nothing installed: every account posts its runs and its holds in a directory that
-// only it can write and everybody can read.
+// Package machine shares locks and holds between all accounts on a machine, with no setup.
+// Each account posts its runs and holds in a directory that everyone can read but only it
+// can write.
 package machine
 
 import (
@@ -16,43 +16,43 @@ import (
 	"ringside/backends/fleet"
 )
 
-// post is one run or one hold as its account tells the others. It has what they need
-// to keep away from it, and to know whom to ask, and no more.
+// post is a run or hold as published to other accounts. It contains only what they need to
+// avoid a conflict and to know whom to ask.
 type post struct {
-	Run     string       `json:"run,omitempty"`    // ID of a run; "" for a hold
-	Text    string       `json:"text"`             // title of the run, or why the hold is there
-	Reason  string       `json:"reason,omitempty"` // of a run that has ended
+	Run     string       `json:"run,omitempty"`    // run ID; empty for a hold
+	Text    string       `json:"text"`             // run title, or reason for the hold
+	Reason  string       `json:"reason,omitempty"` // set for a finished run
 	Person  string       `json:"person,omitempty"`
 	Console string       `json:"console,omitempty"`
 	PID     int          `json:"pid,omitempty"`
 	Since   time.Time    `json:"since"`
 	Until   time.Time    `json:"until,omitzero"`
-	Target  fleet.Target `json:"target,omitzero"` // of a hold, as its account calls it
+	Target  fleet.Target `json:"target,omitzero"` // a hold's target, as named by its account
 	Keys    actions.Keys `json:"keys"`
 	On      actions.Keys `json:"on,omitempty"`
 
-	account account // that owns the file, whatever the file says
+	account account // the file's owner, regardless of its content
 	state   state
 }
 
-// state is how far a run is, as the kernel tells it: no file can claim it.
+// state is a run's progress as reported by the kernel, so a file cannot fake it.
 type state int
 
 const (
-	gone    state = iota // nobody has the file locked
-	wanting              // its process looks whether it may run
+	gone    state = iota // the file is not locked
+	wanting              // its process is checking for conflicts
 	running
 )
 
-// ended begins the name of the file that says what a run has changed; its ID follows.
+// ended is the name prefix of files that list a run's changes. The run ID follows.
 const ended = "past-"
 
-// Bounds of what is read of others.
+// Limits on reading other accounts' posts.
 const (
 	maxPost  = 4 << 20  // bytes; a site has many keys
-	maxPosts = 16 << 20 // bytes of one account
-	maxFiles = 10_000   // of one account
-	maxEnded = 1000     // runs of one account that have ended
+	maxPosts = 16 << 20 // bytes per account
+	maxFiles = 10_000   // per account
+	maxEnded = 1000     // finished runs per account
 	maxText  = 300      // bytes
 	maxKeys  = 100_000
 )
@@ -62,7 +62,7 @@ var (
 	runForm = regexp.MustCompile(`^([0-9a-z]{13})?$`)
 )
 
-// parse reads a post that anybody may have written.
+// parse parses an untrusted post.
 func parse(r io.Reader, now time.Time) (p post, err error) {
 	d := json.NewDecoder(io.LimitReader(r, maxPost))
 	if err := d.Decode(&p); err != nil {
@@ -70,10 +70,10 @@ func parse(r io.Reader, now time.Time) (p post, err error) {
 	}
 	switch {
 	case !runForm.MatchString(p.Run):
-		return p, errors.New("it has no run ID")
+		return p, errors.New("invalid run ID")
 	case len(p.Keys) == 0, len(p.Keys) > maxKeys, len(p.On) > maxKeys,
 		slices.ContainsFunc(slices.Concat(p.Keys, p.On), func(k string) bool { return !keyForm.MatchString(k) }):
-		return p, errors.New("it has no keys")
+		return p, errors.New("missing or invalid keys")
 	}
 	slices.Sort(p.Keys)
 	slices.Sort(p.On)
@@ -86,7 +86,7 @@ func parse(r io.Reader, now time.Time) (p post, err error) {
 	return p, nil
 }
 
-// texts are all parts of a post that people wrote.
+// texts returns pointers to a post's free-text fields.
 func (p *post) texts() []*string {
 	t := &p.Target
 	return []*string{&p.Text, &p.Reason, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
@@ -99,13 +99,13 @@ func short(s string) string {
 	return strings.ToValidUTF8(fleet.Clean(s), "")
 }
 
-// over reports whether a post does not count any more: the process of a run is gone, or
-// the time of a hold.
+// over reports whether a post is obsolete: its run's process has exited, or its hold has
+// expired.
 func (p post) over(now time.Time) bool {
 	return p.Run != "" && p.state == gone || !p.Until.IsZero() && !p.Until.After(now)
 }
 
-// lock is a run of another account, or of another process of ours, as a lock.
+// lock converts another account's or process's run to a Lock.
 func (p post) lock() actions.Lock {
 	l := actions.Lock{Run: p.Run, Title: p.Text, Since: p.Since, Keys: p.Keys,
 		Actor: actions.Actor{User: p.account.with(p.Person), Host: hostname(), PID: p.PID, Console: p.Console}}
@@ -123,7 +123,7 @@ func (p post) hold() actions.Hold {
 	return h
 }
 
-// takenError says that another run has something that a run wants.
+// takenError reports that another run has locked one of a run's targets.
 type takenError struct{ by post }
 
-func (e *takenError) Error() string { return e.by.Text + " has it" }
+func (e *takenError) Error() string { return e.by.Text + " holds the lock" }

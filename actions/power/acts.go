@@ -8,53 +8,53 @@ import (
 	"ringside/backends/bmc"
 )
 
-// acts is the table, in the order of menus.
+// acts lists the host actions in menu order.
 var acts = []act{
 	{
 		verb: "on", title: "Turn hosts on", does: "turn on", surge: true,
-		help: "Turn hosts on, in waves; done is what the BMC shows as on.",
+		help: "Turn hosts on, in waves. Done when the BMC reports them on.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		there: inState("is on already", bmc.On),
+		there: inState("is already on", bmc.On),
 		done:  is(bmc.On), do: turnOn, undo: softOff, undone: is(bmc.Off),
 		next: onNext,
 	},
 	{
 		verb: "off", title: "Shut hosts down", does: "shut down",
-		help: "Ask the operating systems of hosts to shut down and turn off. What is still on after the timeout stays on: forcing it is a plan of its own.",
+		help: "Shut hosts down through their operating system. Hosts still on after the timeout stay on; you can then force them off.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		there: inState("is off already", bmc.Off),
+		there: inState("is already off", bmc.Off),
 		done:  is(bmc.Off), do: softOff, undo: turnOn, undone: is(bmc.On),
 		next: offNext,
 	},
 	{
-		verb: "force", title: "Cut the power of hosts", does: "cut the power of",
-		help: "Cut the power of hosts without a shutdown.",
+		verb: "force", title: "Force hosts off", does: "force off",
+		help: "Cut the power to hosts without a shutdown.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
-		there: inState("is off already", bmc.Off), notes: loses,
+		there: inState("is already off", bmc.Off), notes: loses,
 		done: is(bmc.Off), do: send(bmc.ForceOff), undo: turnOn, undone: is(bmc.On),
 	},
 	{
 		verb: "cycle", title: "Power-cycle hosts", does: "power-cycle", surge: true,
-		help: "Cut the power of hosts and give it back a moment later, in waves.",
+		help: "Turn the power off and on again, in waves.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: both(loses, otherWay),
-		read: readWays(bmc.Cycle), done: restarted, do: restart, once: true, final: "a power cycle cannot be taken back",
+		read: readWays(bmc.Cycle), done: restarted, do: restart, once: true, final: "a power cycle cannot be undone",
 		next: cycleNext("cycle", "power-cycled"),
 	},
 	{
 		verb: "reset", title: "Reset hosts", does: "reset",
-		help: "Reset hosts without a shutdown, as by the button; their power stays on.",
+		help: "Reset hosts without a shutdown, like the reset button. The power stays on.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: both(loses, otherWay),
-		read: readWays(bmc.Reset), done: restarted, do: restart, once: true, final: "a reset cannot be taken back",
+		read: readWays(bmc.Reset), done: restarted, do: restart, once: true, final: "a reset cannot be undone",
 		next: cycleNext("reset", "reset"),
 	},
 	{
 		verb: "restart", title: "Restart hosts", does: "restart", surge: true,
-		help: "Ask the operating systems of hosts to restart, in waves. What does not restart in its time is left as it is.",
+		help: "Restart hosts through their operating system, in waves. Hosts that do not restart in time are not forced.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		cannot: inState("is off: turn it on instead", bmc.Off, bmc.TurningOff), notes: otherWay,
-		read: readWays(bmc.Restart), done: restarted, do: restart, once: true, final: "a restart cannot be taken back",
+		read: readWays(bmc.Restart), done: restarted, do: restart, once: true, final: "a restart cannot be undone",
 		next: cycleNext("reset", "restarted"),
 	},
 	boot,
@@ -64,15 +64,15 @@ var acts = []act{
 	resetBMC,
 }
 
-// both joins what two say of a host.
+// both combines the findings of two functions.
 func both(x, y func(seen, params) []actions.Finding) func(seen, params) []actions.Finding {
 	return func(s seen, p params) []actions.Finding { return append(x(s, p), y(s, p)...) }
 }
 
-// limit is how long the state may take to be observed.
+// limit returns how long to wait for the new state.
 func limit(p params) time.Duration { return p.Timeout }
 
-// inState says text of a host in one of the states.
+// inState returns a function that yields text for a host in one of the states.
 func inState(text string, states ...bmc.Power) func(bmc.Power) string {
 	return func(p bmc.Power) string {
 		for _, s := range states {
@@ -84,17 +84,17 @@ func inState(text string, states ...bmc.Power) func(bmc.Power) string {
 	}
 }
 
-// loses warns of what goes with the power of a running system.
+// loses warns about data loss when a running host loses power.
 func loses(s seen, _ params) []actions.Finding {
 	if s.Power == bmc.Off {
 		return nil
 	}
 	return []actions.Finding{{Guard: "data", Level: actions.Warn,
-		Text: "is not shut down first: what its system has not written to disk is lost, and no way back brings that again"}}
+		Text: "loses data not yet written to disk: there is no shutdown first"}}
 }
 
-// still lists the targets of failed steps of which the last look saw one of the
-// states. A step that is being undone looks for the opposite.
+// still returns the targets of failed steps that were last seen in one of the states.
+// undoing selects steps that were being undone, which wait for the opposite state.
 func still(run actions.RunRecord, undoing bool, states ...actions.Observed) actions.Next {
 	var n actions.Next
 	for _, s := range run.Steps {
@@ -107,26 +107,26 @@ func still(run actions.RunRecord, undoing bool, states ...actions.Observed) acti
 	return n
 }
 
-// offNext offers to force what did not shut down in its time.
+// offNext offers to force off the hosts that did not shut down in time.
 func offNext(run actions.RunRecord) (actions.Next, bool) {
 	n := still(run, false, words[bmc.On], words[bmc.TurningOff])
 	n.Action, n.Why = "power.force", hosts(n)+" still on: cut the power?"
 	return n, true
 }
 
-// onNext does so for a rollback, which shuts down what was turned on.
+// onNext does the same after a rollback, which shuts down the hosts that were turned on.
 func onNext(run actions.RunRecord) (actions.Next, bool) {
 	n := still(run, true, words[bmc.On], words[bmc.TurningOff])
 	n.Action, n.Why = "power.force", hosts(n)+" still on: cut the power?"
 	return n, true
 }
 
-// cycleNext offers to turn on what stayed off, or else to do again what nobody
-// saw the end of: that is never done by itself.
+// cycleNext offers to turn on hosts that stayed off or, if there are none, to retry hosts
+// whose outcome is unknown. Such a retry is never automatic.
 func cycleNext(verb, past string) func(actions.RunRecord) (actions.Next, bool) {
 	return func(run actions.RunRecord) (actions.Next, bool) {
 		n := still(run, false, words[bmc.Off], words[bmc.TurningOff])
-		n.Action, n.Why = "power.on", hosts(n)+" off since: turn on?"
+		n.Action, n.Why = "power.on", hosts(n)+" still off: turn on?"
 		if len(n.Targets) > 0 {
 			return n, true
 		}
@@ -136,10 +136,10 @@ func cycleNext(verb, past string) func(actions.RunRecord) (actions.Next, bool) {
 			}
 		}
 		if deaf := still(run, false, notRestarted); len(deaf.Targets) == len(n.Targets) {
-			n.Action, n.Why = "power."+verb, fmt.Sprintf("%s on and did not restart: %s?", hosts(n), map[bool]string{true: "do it again", false: "reset"}[past != "restarted"])
+			n.Action, n.Why = "power."+verb, fmt.Sprintf("%s on but did not restart: %s?", hosts(n), map[bool]string{true: "retry", false: "reset"}[past != "restarted"])
 			return n, true
 		}
-		n.Action, n.Why = "power."+verb, fmt.Sprintf("nobody saw whether %s: look, and do it again?", were(n, past))
+		n.Action, n.Why = "power."+verb, fmt.Sprintf("cannot confirm that %s: check, then retry?", were(n, past))
 		return n, true
 	}
 }

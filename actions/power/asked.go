@@ -11,7 +11,7 @@ import (
 	"ringside/backends/impact"
 )
 
-// wants says what each kind of run asks of a host, and what its rollback does.
+// wants gives the request that each kind of run makes of a host, and that of its rollback.
 var wants = map[string]struct {
 	verb bmc.Verb
 	want bmc.Power
@@ -25,9 +25,8 @@ var wants = map[string]struct {
 	"power.restart": {bmc.Restart, bmc.On, ""},
 }
 
-// Asks lists the changes of power that runs asked for, in the order of the runs:
-// what is under way, and what was done. A step whose process is gone has no known
-// end; it counts as failed at the moment when it began.
+// Asks returns the power changes that runs requested, finished or not, in run order. A step
+// whose process died has no known end, so it counts as having failed when it started.
 func Asks(runs []actions.RunRecord) []impact.Asked {
 	var out []impact.Asked
 	for i := range runs {
@@ -61,15 +60,15 @@ func asksOf(r *actions.RunRecord) []impact.Asked {
 	return out
 }
 
-// Book is Asks for who looks again and again. It remembers what runs asked for that
-// are not at hand any more: a host that was turned off last week must not look as
-// if nobody had. The zero value is empty; one goroutine uses it.
+// Book is a caching version of Asks for repeated calls. It remembers requests from runs that
+// are no longer passed in, so that a host turned off last week does not look like an
+// unexpected outage. The zero value is ready to use. It is not safe for concurrent use.
 type Book struct {
 	runs map[string]page
 	list []impact.Asked
 }
 
-// page is one run, and what of it tells whether it has changed.
+// page holds one run's requests, and the fields used to detect changes.
 type page struct {
 	status actions.Status
 	alive  bool
@@ -77,12 +76,12 @@ type page struct {
 	asks   []impact.Asked
 }
 
-// keptPerHost is how many requests are remembered of each host: the last ones
-// explain how it is now.
+// keptPerHost is the number of requests remembered per host. The latest few are enough to
+// explain its current state.
 const keptPerHost = 4
 
-// Read takes the runs at hand and returns what was asked for, the newest first.
-// The slice is shared and is the same while nothing changed.
+// Read merges in the given runs and returns all requests, newest first. The slice is shared,
+// and is reused until something changes.
 func (b *Book) Read(runs []actions.RunRecord) []impact.Asked {
 	if b.runs == nil {
 		b.runs = map[string]page{}
@@ -107,7 +106,7 @@ func (b *Book) Read(runs []actions.RunRecord) []impact.Asked {
 	return b.list
 }
 
-// settle makes the list anew and forgets what it has no room for.
+// settle rebuilds the list, dropping requests over the per-host limit.
 func (b *Book) settle() {
 	var all []impact.Asked
 	for _, p := range b.runs {
@@ -126,7 +125,7 @@ func (b *Book) settle() {
 	}
 	for id, p := range b.runs {
 		if !used[id] {
-			p.asks = nil // it stays known, and costs next to nothing
+			p.asks = nil // keep the entry, which is tiny, so the run is not read again
 			b.runs[id] = p
 		}
 	}

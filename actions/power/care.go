@@ -13,10 +13,10 @@ import (
 	"ringside/backends/fleet"
 )
 
-// savedEvents is how many entries of an event log are kept with the run that clears it.
+// savedEvents is the number of event log entries saved with the run that clears the log.
 const savedEvents = 500
 
-// clearEvents empties event logs. What was in them is saved first.
+// clearEvents saves and then clears event logs.
 var clearEvents = act{
 	verb: "clear-sel", title: "Clear event logs", does: "clear the event log of", blind: true,
 	help: "Clear the system event logs of hosts, in waves. The newest 500 entries are saved with the run.",
@@ -27,7 +27,7 @@ var clearEvents = act{
 	},
 	same: func(s seen, _ params) string {
 		if s.Empty {
-			return "has an empty event log already"
+			return "already has an empty event log"
 		}
 		return ""
 	},
@@ -39,7 +39,7 @@ var clearEvents = act{
 		if err != nil {
 			return false, err
 		}
-		return len(list) < 2, actions.Observed("entries are left") // many log that they were cleared
+		return len(list) < 2, actions.Observed("entries remain") // many BMCs log the clearing itself
 	},
 	do: func(ctx context.Context, j *job) error {
 		list, err := j.Events(ctx, savedEvents)
@@ -55,31 +55,31 @@ var clearEvents = act{
 			lines[i] = strings.Join([]string{at, string(e.Severity), e.Sensor, e.Text}, "  ")
 		}
 		if err := j.pr.SaveLog(lines); err != nil {
-			return actions.NothingDone(fmt.Errorf("its entries cannot be saved: %w", err))
+			return actions.NothingDone(fmt.Errorf("cannot save its entries: %w", err))
 		}
 		if err := j.ClearEvents(ctx); err != nil {
 			return err
 		}
 		j.sent = time.Now()
-		j.pr.Log("asked: clear the event log; %d entries are saved with this run", len(list))
+		j.pr.Log("requested: clear the event log; %s saved with this run", fleet.Count(len(list), "entry"))
 		return nil
 	},
-	final: "the entries are gone from the BMC",
+	final: "the entries are deleted from the BMC",
 }
 
-// policies are what a host can do after an outage.
+// policies lists what a host can do when power returns after an outage.
 var policies = []string{string(bmc.StartUp), string(bmc.StayOff), string(bmc.AsBefore)}
 
 var policy = act{
-	verb: "restore-policy", title: "Set what follows an outage", does: "set the restore policy of", blind: true,
-	help:  "Set what hosts do when the power comes back: start (on), stay off (off), or be as before (last).",
+	verb: "restore-policy", title: "Set the power restore policy", does: "set the restore policy of", blind: true,
+	help:  "Set what hosts do when power returns: start (on), stay off (off), or return to their previous state (last).",
 	args:  []actions.Arg{{Name: "policy", Required: true, Check: checkPolicy, Help: strings.Join(policies, ", ")}},
 	parse: func(a actions.Args, p *params) error { p.Policy = bmc.Policy(a["policy"]); return nil },
 	text:  func(p params) string { return " to " + string(p.Policy) },
 	read:  func(ctx context.Context, j *job) (err error) { j.seen.Policy, err = j.Policy(ctx); return err },
 	same: func(s seen, p params) string {
 		if s.Policy == p.Policy {
-			return "is set to " + string(p.Policy) + " already"
+			return "is already set to " + string(p.Policy)
 		}
 		return ""
 	},
@@ -98,22 +98,22 @@ func (j *job) setPolicy(ctx context.Context, p bmc.Policy) error {
 	if err := j.SetPolicy(ctx, p); err != nil {
 		return err
 	}
-	j.pr.Log("asked: %s", p)
+	j.pr.Log("requested: %s", p)
 	return nil
 }
 
 func checkPolicy(text string) error {
 	if !slices.Contains(policies, text) {
-		return errors.New("not one of " + strings.Join(policies, ", "))
+		return errors.New("must be one of " + strings.Join(policies, ", "))
 	}
 	return nil
 }
 
-// resetBMC restarts BMCs. One that was away and answers again has restarted.
+// resetBMC restarts BMCs. A BMC that stops responding and then comes back has restarted.
 var resetBMC = act{
 	verb: "reset-bmc", title: "Restart BMCs", does: "restart the BMC of", blind: true,
-	help:  "Restart the BMCs of hosts, in waves; the hosts themselves go on.",
-	args:  []actions.Arg{{Name: "timeout", Default: "6m", Check: checkTimeout, Help: "how long a BMC may take until it answers again"}},
+	help:  "Restart the BMCs of hosts, in waves; the hosts keep running.",
+	args:  []actions.Arg{{Name: "timeout", Default: "6m", Check: checkTimeout, Help: "how long to wait for each BMC to come back"}},
 	parse: parseTimeout, limit: limit,
 	done: func(ctx context.Context, j *job) (bool, error) {
 		if j.sent.IsZero() {
@@ -122,21 +122,21 @@ var resetBMC = act{
 		switch _, err := j.Status(ctx); {
 		case err != nil:
 			j.dark = true
-			return false, actions.Observed("away: " + fleet.Reason(err))
+			return false, actions.Observed("unreachable: " + fleet.Reason(err))
 		case j.dark:
 			return true, nil
 		case time.Since(j.sent) < 3*settle:
-			return false, actions.Observed("it answers, and was not away yet")
+			return false, actions.Observed("still responding; not restarted yet")
 		}
-		return true, actions.Unconfirmed("the BMC accepted it and was never seen away")
+		return true, actions.Unconfirmed("the BMC accepted it but never stopped responding")
 	},
 	do: func(ctx context.Context, j *job) error {
 		if err := j.RestartBMC(ctx); err != nil {
 			return err
 		}
 		j.sent = time.Now()
-		j.pr.Log("asked: restart the BMC")
+		j.pr.Log("requested: restart the BMC")
 		return nil
 	},
-	once: true, final: "a restart of a BMC cannot be taken back",
+	once: true, final: "a BMC restart cannot be undone",
 }

@@ -11,23 +11,22 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// job is one host's step while it runs: what the parts of an act work with. A
-// step runs in one lane, so nothing here is shared.
+// job is the state of one host's running step, passed to the functions of an act. A step
+// runs in a single lane, so no locking is needed.
 type job struct {
 	Controller
 	seen   seen
 	params params
 
-	pr   actions.Progress // nil before it was begun
-	sent time.Time        // when the request was accepted; zero before
-	was  bmc.Start        // the host's last start before that
-	last bmc.Power        // what the last look saw
-	dark bool             // it was seen without power since, or its BMC was away
-	lit  bool             // what was asked of the light
+	pr   actions.Progress // nil until the step starts
+	sent time.Time        // when the request was accepted; zero until then
+	was  bmc.Start        // the host's last boot before the request
+	last bmc.Power        // result of the last check
+	dark bool             // since the request, the host was seen off or its BMC was unreachable
+	lit  bool             // requested state of the light
 }
 
-// begin runs Do or Undo. An error that says that nothing was changed is passed on
-// as such.
+// begin runs Do or Undo, and wraps errors that changed nothing in NothingDone.
 func (j *job) begin(ctx context.Context, pr actions.Progress, f func(context.Context, *job) error) error {
 	j.pr = pr
 	earlier := j.sent
@@ -38,17 +37,17 @@ func (j *job) begin(ctx context.Context, pr actions.Progress, f func(context.Con
 	return err
 }
 
-// untouched are the troubles after which the host is certain to be as before: the
-// request never reached the BMC, or is one that the BMC does not know.
+// untouched lists the errors that are certain to leave the host unchanged: the request never
+// reached the BMC, or the BMC does not support it.
 var untouched = map[bmc.Trouble]bool{
 	bmc.Refused: true, bmc.WrongPassword: true, bmc.SessionsFull: true, bmc.BadTLS: true,
 	bmc.Unsupported: true, bmc.NoSecret: true,
 }
 
-// errUnknown is a look that learned nothing: unknown is never taken for off.
-var errUnknown = errors.New("the BMC does not tell the power state")
+// errUnknown reports an unknown power state, which is never treated as off.
+var errUnknown = errors.New("the BMC does not report the power state")
 
-// power looks at the power and tells what changed while the step runs.
+// power reads the power state and logs any change while the step is running.
 func (j *job) power(ctx context.Context) (bmc.Power, error) {
 	f, err := j.Status(ctx)
 	switch {
@@ -64,7 +63,7 @@ func (j *job) power(ctx context.Context) (bmc.Power, error) {
 	return f.Power, nil
 }
 
-// saw is a power state in words, as findings, errors and records have it.
+// saw describes a power state for findings, errors and records.
 func saw(p bmc.Power) actions.Observed {
 	if w, ok := words[p]; ok {
 		return w
@@ -74,7 +73,7 @@ func saw(p bmc.Power) actions.Observed {
 
 var words = map[bmc.Power]actions.Observed{bmc.On: "on", bmc.Off: "off", bmc.TurningOn: "turning on", bmc.TurningOff: "turning off"}
 
-// until waits while the host is on its way: a BMC drops what it is asked then.
+// until waits for a power transition to finish, since BMCs drop requests during one.
 func (j *job) until(ctx context.Context, not bmc.Power) (bmc.Power, error) {
 	pause := retry.Backoff{Min: pace / 10, Max: pace}
 	for {
@@ -88,20 +87,20 @@ func (j *job) until(ctx context.Context, not bmc.Power) (bmc.Power, error) {
 	}
 }
 
-// send asks once.
+// send sends one request.
 func (j *job) send(ctx context.Context, v bmc.Verb) error {
 	if err := j.Switch(ctx, v); err != nil {
 		return err
 	}
 	j.sent = time.Now()
-	j.pr.Log("asked: %s", asked[v])
+	j.pr.Log("requested: %s", asked[v])
 	return nil
 }
 
 var asked = map[bmc.Verb]string{bmc.TurnOn: "turn on", bmc.SoftOff: "shut down and turn off (ACPI)", bmc.ForceOff: "cut the power",
-	bmc.Cycle: "power off and on again", bmc.Reset: "reset", bmc.Restart: "restart (by the operating system)"}
+	bmc.Cycle: "power off and on again", bmc.Reset: "reset", bmc.Restart: "restart (through the operating system)"}
 
-// is makes a look for one power state.
+// is returns a check for the given power state.
 func is(want bmc.Power) func(context.Context, *job) (bool, error) {
 	return func(ctx context.Context, j *job) (bool, error) {
 		p, err := j.power(ctx)
@@ -112,8 +111,8 @@ func is(want bmc.Power) func(context.Context, *job) (bool, error) {
 	}
 }
 
-// turn makes a request that is made once a change the other way is over, and not at
-// all when the host is there meanwhile, or on its way.
+// turn returns a function that waits for any opposite transition to finish and then sends v,
+// unless the host has reached or is already heading to the wanted state.
 func turn(v bmc.Verb, to, way, back bmc.Power) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error {
 		p, err := j.until(ctx, back)
@@ -121,30 +120,30 @@ func turn(v bmc.Verb, to, way, back bmc.Power) func(context.Context, *job) error
 			return err
 		}
 		if p == to || p == way {
-			j.pr.Log("it is %s already: not asked again", saw(p))
+			j.pr.Log("already %s: nothing sent", saw(p))
 			return nil
 		}
 		return j.send(ctx, v)
 	}
 }
 
-// Ways to turn.
+// Requests that respect transitions in progress.
 var (
 	turnOn  = turn(bmc.TurnOn, bmc.On, bmc.TurningOn, bmc.TurningOff)
 	softOff = turn(bmc.SoftOff, bmc.Off, bmc.TurningOff, bmc.TurningOn)
 )
 
-// send makes a request of a verb whatever the host is doing.
+// send returns a function that sends v regardless of the host's state.
 func send(v bmc.Verb) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error { return j.send(ctx, v) }
 }
 
-// settle is how long a BMC that has no other way to show a restart gets to show the host
-// without power.
+// settle is how long to wait for a host to show as off, when its BMC has no other way to
+// indicate a restart.
 var settle = 10 * time.Second
 
-// restarted: asked for, on, and seen to have started since, or without power. A BMC that
-// has nothing to show it by leaves it unconfirmed.
+// restarted reports whether the request was sent, the host is on, and it has since been seen
+// to boot or lose power. If the BMC can show neither, the result is Unconfirmed.
 func restarted(ctx context.Context, j *job) (bool, error) {
 	p, err := j.power(ctx)
 	switch {
@@ -163,15 +162,15 @@ func restarted(ctx context.Context, j *job) (bool, error) {
 	case err != nil:
 		return false, err
 	case now.Since(j.was):
-		j.pr.Log("observed: started again")
+		j.pr.Log("observed: restarted")
 		return true, saw(p)
 	case j.was.Shows():
 		return false, notRestarted
 	case time.Since(j.sent) < settle:
 		return false, saw(p)
 	}
-	return true, actions.Unconfirmed("the BMC accepted it and does not show restarts: look at the host")
+	return true, actions.Unconfirmed("the BMC accepted it but does not report restarts: check the host")
 }
 
-// notRestarted is what a host shows that was asked to restart and did not.
-const notRestarted actions.Observed = "on, and not restarted"
+// notRestarted is the state of a host that was asked to restart but did not.
+const notRestarted actions.Observed = "on, but not restarted"

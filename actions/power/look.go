@@ -16,12 +16,12 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// readLimit bounds the reading of one target. It is for BMCs that need seconds for every
-// answer; one that gives none is given up much earlier.
+// readLimit is the timeout for reading one target. It allows for BMCs that take seconds per
+// response; one that does not respond at all fails much sooner.
 const readLimit = 45 * time.Second
 
-// look reads every target afresh, whatever the screen showed, and puts those that
-// need a step into p. What it leaves out, and why, are findings.
+// look reads the current state of every target and adds those that need a step to p. It
+// returns a finding for each target that it skips.
 func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets []fleet.Target, p *params) ([]actions.Finding, error) {
 	var findings []actions.Finding
 	var blind troubles
@@ -39,14 +39,14 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 		r.seen.Target = t
 		now := r.seen.Power
 		if was := shown(env, t.Name); was != "" && was != bmc.Unknown && was != now && !a.blind {
-			tell("stale", actions.Note, fmt.Sprintf("was shown as %s, is %s now", saw(was), saw(now)))
+			tell("stale", actions.Note, fmt.Sprintf("was shown as %s but is now %s", saw(was), saw(now)))
 		}
 		if why := a.needless(r.seen, *p); why != "" {
 			tell("state", actions.Note, why)
 			continue
 		}
 		if a.cannot != nil && a.cannot(now) != "" {
-			tell("state", actions.Warn, a.cannot(now)+"; it is left out")
+			tell("state", actions.Warn, a.cannot(now)+"; skipped")
 			continue
 		}
 		if a.notes != nil {
@@ -63,7 +63,7 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 	return append(findings, inrush(a, *p)...), nil
 }
 
-// needless says why nothing is to do.
+// needless returns the reason there is nothing to do, or "".
 func (a act) needless(s seen, p params) (why string) {
 	if a.there != nil {
 		why = a.there(s.Power)
@@ -74,26 +74,26 @@ func (a act) needless(s seen, p params) (why string) {
 	return why
 }
 
-// nothing is the error of a plan without steps: why each target needs none.
+// nothing returns the error for a plan with no steps, giving the reason for each target.
 func nothing(verb string, findings []actions.Finding) error {
 	var why []string
 	err := actions.ErrNothingToDo
 	for _, f := range findings {
 		why = append(why, f.Subject+" "+f.Text)
 		if f.Level > actions.Note {
-			err = errors.New("it cannot be done, and nothing was changed")
+			err = errors.New("not possible; nothing was changed")
 		}
 	}
 	return fmt.Errorf("%s: %w: %s", verb, err, strings.Join(why, "; "))
 }
 
-// reading is one target as it is now.
+// reading is the current state of one target.
 type reading struct {
 	*job
 	err error
 }
 
-// readAll reads the targets side by side.
+// readAll reads the targets concurrently.
 func (a act) readAll(ctx context.Context, c Controllers, targets []fleet.Target) []reading {
 	out := make([]reading, len(targets))
 	turn := make(chan struct{}, most)
@@ -133,14 +133,13 @@ func (a act) readOne(ctx context.Context, c Controllers, t fleet.Target) reading
 	return reading{j, err}
 }
 
-var errNoBMC = errors.New("it has no BMC in the configuration")
+var errNoBMC = errors.New("no BMC configured")
 
-// troubles are the targets that could not be read, by what an operator would do
-// about it.
+// troubles groups unreadable targets by the fix they need.
 type troubles struct {
 	order []string
 	by    map[string][]fleet.Target
-	why   map[string]string // what all of them say, else the kind
+	why   map[string]string // the message they share, or else the kind of error
 }
 
 func (x *troubles) add(t fleet.Target, err error) {
@@ -161,16 +160,16 @@ func (x *troubles) add(t fleet.Target, err error) {
 	x.by[kind] = append(x.by[kind], t)
 }
 
-// findings warn: the others do not wait for one that cannot, and it counts as a failure
-// in the end.
+// findings returns warnings rather than blocks: an unreadable host does not hold up the
+// others, though it counts as a failure in the end.
 func (x *troubles) findings() (out []actions.Finding) {
 	for _, kind := range x.order {
-		out = append(out, actions.Finding{Guard: "stale", Level: actions.Warn, Subject: fleet.Fold(names(x.by[kind])), Text: "left out: " + x.why[kind]})
+		out = append(out, actions.Finding{Guard: "stale", Level: actions.Warn, Subject: fleet.Fold(names(x.by[kind])), Text: "skipped: " + x.why[kind]})
 	}
 	return out
 }
 
-// shown is the power that the watched state has of a host, "" for none.
+// shown returns a host's cached power state, or "" if there is none.
 func shown(env *actions.Env, host string) bmc.Power {
 	e, _ := env.State().Entry("bmc/" + host)
 	if f, ok := e.Facts.(*bmc.Facts); ok {
@@ -179,12 +178,12 @@ func shown(env *actions.Env, host string) bmc.Power {
 	return ""
 }
 
-// why judges from the state alone whether the act makes sense: "" when at least
-// one target can take it, or nothing is known of them.
+// why returns the reason the action does not apply, using only cached state. It returns ""
+// if the action applies to at least one target, or if any target is unknown.
 func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	for _, t := range targets {
 		if h, ok := env.Fleet.Host(t.Name); ok && h.BMC == nil {
-			first = cmp.Or(first, t.Name+" has no BMC in the configuration")
+			first = cmp.Or(first, t.Name+" has no BMC configured")
 			continue
 		}
 		now, why := shown(env, t.Name), ""
@@ -205,11 +204,11 @@ func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	return first
 }
 
-// surgeOf is how many hosts may start at once without a word about it.
+// surgeOf is the number of hosts that may start at once without a finding.
 const surgeOf = 20
 
-// inrush tells when many hosts start at once: their supplies draw several times
-// the current of a running host, and a breaker takes a rack down.
+// inrush adds a note when many hosts start at once. Their power supplies draw several times
+// the normal current, and a tripped breaker takes down a rack.
 func inrush(a act, p params) []actions.Finding {
 	size := len(p.Targets)
 	if p.Wave > 0 {
@@ -219,10 +218,10 @@ func inrush(a act, p params) []actions.Finding {
 		return nil
 	}
 	return []actions.Finding{{Guard: "inrush", Level: actions.Note,
-		Text: fmt.Sprintf("%d hosts start at once, and draw several times their usual current: smaller waves spare the breakers", size)}}
+		Text: fmt.Sprintf("%d hosts start at once and may trip a breaker: use smaller waves", size)}}
 }
 
-// kinds of plans whose hosts lose their power, forward or on the way back.
+// takesAway reports whether running or rolling back p takes hosts down.
 func takesAway(p *actions.Plan) bool {
 	if p.Undo {
 		return p.Kind == "power.on"

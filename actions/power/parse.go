@@ -8,28 +8,28 @@ import (
 	"ringside/actions"
 )
 
-// patience is how long a host may take where nobody says otherwise: servers need
-// minutes to shut down, and some BMCs half a minute to show it.
+// patience is the default timeout per host. Servers take minutes to shut down, and some BMCs
+// take another 30 seconds to report it.
 const patience = "3m"
 
 var timeoutArg = actions.Arg{Name: "timeout", Default: patience, Check: checkTimeout,
-	Help: "how long a host may take until its BMC shows the change, such as 5m"}
+	Help: "how long to wait for each host, such as 5m"}
 
-// waveArgs are the arguments of every act on many hosts. Where hosts start, the
-// current that they draw then asks for waves.
+// waveArgs returns the arguments common to all multi-host actions. Actions that start hosts
+// use waves by default, to limit inrush current.
 func waveArgs(surge bool) []actions.Arg {
 	wave, pause := "", ""
 	if surge {
 		wave, pause = strconv.Itoa(surgeOf), "10s"
 	}
 	return []actions.Arg{
-		{Name: "wave", Default: wave, Check: checkCount, Help: "hosts that are worked on at once, the next ones after them; empty: no waves"},
-		{Name: "pause", Default: pause, Check: checkPause, Help: "rest between two waves, such as 30s; empty: none"},
-		{Name: "stop-after", Default: "3", Check: checkCount, Help: "start no more hosts after so many failures; empty: at the first"},
+		{Name: "wave", Default: wave, Check: checkCount, Help: "hosts per wave; empty: no waves"},
+		{Name: "pause", Default: pause, Check: checkPause, Help: "pause between waves, such as 30s; empty: none"},
+		{Name: "stop-after", Default: "3", Check: checkCount, Help: "stop after this many failures; empty: at the first"},
 	}
 }
 
-// parseAll reads the act's own arguments and those of waves.
+// parseAll parses the action's own arguments and the wave arguments.
 func (a act) parseAll(args actions.Args, p *params) error {
 	var err error
 	if p.Wave, err = count(args["wave"]); err != nil {
@@ -54,14 +54,14 @@ func parseTimeout(a actions.Args, p *params) (err error) {
 
 func checkTimeout(text string) error { _, err := timeout(text); return err }
 
-// timeout reads a duration, or a bare number of seconds; empty is the default.
+// timeout parses a duration or a bare number of seconds. Empty means the default.
 func timeout(text string) (time.Duration, error) {
 	if text == "" {
 		text = patience
 	}
 	d, err := duration(text)
 	if err != nil || d < time.Second || d > time.Hour {
-		return 0, errors.New("not a time from 1s to 1h: write it like 5m")
+		return 0, errors.New("must be a duration from 1s to 1h, such as 5m")
 	}
 	return d, nil
 }
@@ -74,7 +74,7 @@ func pause(text string) (time.Duration, error) {
 	}
 	d, err := duration(text)
 	if err != nil || d < 0 || d > time.Hour {
-		return 0, errors.New("not a time from 0s to 1h: write it like 30s")
+		return 0, errors.New("must be a duration from 0s to 1h, such as 30s")
 	}
 	return d, nil
 }
@@ -88,21 +88,21 @@ func duration(text string) (time.Duration, error) {
 
 func checkCount(text string) error { _, err := count(text); return err }
 
-// count reads a number of hosts or failures; empty is 0, which stands for none.
+// count parses a number of hosts or failures. Empty yields 0, meaning unset.
 func count(text string) (int, error) {
 	if text == "" {
 		return 0, nil
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > 100_000 {
-		return 0, errors.New("not a number from 1 on")
+		return 0, errors.New("must be a number, at least 1")
 	}
 	return n, nil
 }
 
 func checkBool(text string) error {
 	if text != "true" && text != "false" {
-		return errors.New("neither true nor false")
+		return errors.New("must be true or false")
 	}
 	return nil
 }

@@ -1,10 +1,10 @@
-// Package power holds the actions on the power of hosts: on, off, force, cycle,
-// reset, restart, boot, identify, and on what their BMCs keep.
+// Package power implements the host actions (on, off, force, cycle, reset, restart, boot and
+// identify) and BMC maintenance.
 //
-// Each act is one entry of the table in acts.go. A plan is made in two parts: look
-// reads every target afresh and writes what it saw into Params; plan makes the
-// steps from Params alone, so that a run whose process was killed is rebuilt from
-// its record. Many hosts go in waves, which are the plan's stages.
+// Each action is an entry in the table in acts.go. A plan is built in two phases: look reads
+// the current state of every target into Params, and plan derives the steps from Params
+// alone. That lets a killed run be rebuilt from its record. Large sets of hosts are handled
+// in waves, one stage per wave.
 package power
 
 import (
@@ -18,7 +18,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Controller is what plans need of a BMC; *bmc.Controller is one.
+// Controller is the BMC interface that plans use. It is implemented by *bmc.Controller.
 type Controller interface {
 	Host() fleet.Host
 	Status(ctx context.Context) (*bmc.Facts, error)
@@ -35,12 +35,12 @@ type Controller interface {
 	SetPolicy(ctx context.Context, p bmc.Policy) error
 }
 
-// Controllers finds the BMC of a host by the host's name.
+// Controllers looks up a BMC by host name.
 type Controllers interface {
 	Controller(host string) (Controller, bool)
 }
 
-// Actions returns the actions on the power of hosts, in the order of menus.
+// Actions returns the power actions in menu order.
 func Actions(c Controllers) []actions.Action {
 	var out []actions.Action
 	for _, a := range acts {
@@ -49,63 +49,63 @@ func Actions(c Controllers) []actions.Action {
 	return out
 }
 
-// act is one entry of the table.
+// act defines one power action.
 type act struct {
 	verb, title, help string
-	does              string                            // in titles, before the host: "turn on"
-	args              []actions.Arg                     // beside those of waves
-	parse             func(actions.Args, *params) error // nil: no arguments of its own
-	text              func(params) string               // after the hosts in titles; may be nil
-	surge             bool                              // hosts start, and draw the current of that
-	blind             bool                              // the power state does not matter
+	does              string                            // precedes the hosts in titles: "turn on"
+	args              []actions.Arg                     // in addition to the wave arguments
+	parse             func(actions.Args, *params) error // nil if args is empty
+	text              func(params) string               // follows the hosts in titles; may be nil
+	surge             bool                              // starts hosts, which draws inrush current
+	blind             bool                              // ignores the power state
 
-	there  func(bmc.Power) string                       // why nothing is to do, "" when there is; may be nil
-	same   func(seen, params) string                    // the same, where arguments decide; may be nil
-	cannot func(bmc.Power) string                       // why it is left out; may be nil
-	notes  func(seen, params) []actions.Finding         // what else to know; may be nil
-	read   func(context.Context, *job) error            // reads more of the target into seen; may be nil
-	done   func(context.Context, *job) (bool, error)    // looks
+	there  func(bmc.Power) string                       // why there is nothing to do, or ""; may be nil
+	same   func(seen, params) string                    // like there, but depends on the arguments; may be nil
+	cannot func(bmc.Power) string                       // why the target is skipped; may be nil
+	notes  func(seen, params) []actions.Finding         // extra findings; may be nil
+	read   func(context.Context, *job) error            // reads more of the target's state into seen; may be nil
+	done   func(context.Context, *job) (bool, error)    // checks for the effect
 	do     func(context.Context, *job) error            // one request
-	undo   func(context.Context, *job) error            // nil: final says why
-	undone func(context.Context, *job) (bool, error)    // nil: not done is undone
-	keep   func(params) bool                            // there is no way back with these arguments; may be nil
-	final  string                                       // why there is none
-	once   bool                                         // it restarts hosts: never sent a second time
-	limit  func(params) time.Duration                   // nil: the default
+	undo   func(context.Context, *job) error            // if nil, final says why
+	undone func(context.Context, *job) (bool, error)    // if nil, done is negated
+	keep   func(params) bool                            // whether these arguments rule out an undo; may be nil
+	final  string                                       // why it cannot be undone
+	once   bool                                         // restarts hosts, so is never repeated
+	limit  func(params) time.Duration                   // step timeout; nil for the default
 	next   func(actions.RunRecord) (actions.Next, bool) // may be nil
 }
 
-// params are a plan's parameters as the ledger keeps them.
+// params holds a plan's parameters as stored in the ledger.
 type params struct {
 	Targets   []seen        `json:"targets"`
-	Wave      int           `json:"wave,omitempty"`    // hosts in a wave; 0: no waves
+	Wave      int           `json:"wave,omitempty"`    // hosts per wave; 0 for no waves
 	Pause     time.Duration `json:"pause,omitempty"`   // nanoseconds, between waves
 	StopAfter int           `json:"stop_after"`        // failures
-	Timeout   time.Duration `json:"timeout,omitempty"` // nanoseconds, until the state must be observed
-	Boot      bmc.Boot      `json:"boot,omitzero"`     // asked for
-	Dark      bool          `json:"dark,omitempty"`    // the identify light is to go off
-	Policy    bmc.Policy    `json:"policy,omitempty"`  // asked for
+	Timeout   time.Duration `json:"timeout,omitempty"` // nanoseconds to wait for the new state
+	Boot      bmc.Boot      `json:"boot,omitzero"`     // requested boot override
+	Dark      bool          `json:"dark,omitempty"`    // turn the identify light off
+	Policy    bmc.Policy    `json:"policy,omitempty"`  // requested restore policy
 }
 
-// seen is a target and what was there when the plan was made.
+// seen is a target and its state at planning time.
 type seen struct {
 	fleet.Target
 	Power  bmc.Power  `json:"power,omitempty"`
 	Boot   bmc.Boot   `json:"boot,omitzero"`
 	Light  bool       `json:"light,omitempty"`
 	Policy bmc.Policy `json:"policy,omitempty"`
-	Empty  bool       `json:"empty,omitempty"` // the event log
+	Empty  bool       `json:"empty,omitempty"` // the event log is empty
 	Start  bmc.Start  `json:"start,omitzero"`
-	Asked  bmc.Verb   `json:"asked,omitempty"` // of restarts
-	Ways   []bmc.Way  `json:"ways,omitempty"`  // to restart it, to be tried in turn
+	Asked  bmc.Verb   `json:"asked,omitempty"` // the requested kind of restart
+	Ways   []bmc.Way  `json:"ways,omitempty"`  // restart methods, tried in order
 }
 
-// most is how many hosts are worked on at once. A step mostly waits, and each BMC
-// gets one request every few seconds.
+// most is the number of hosts handled concurrently. Steps mostly wait, and each BMC gets one
+// request every few seconds.
 const most = 64
 
-// pace is the longest pause between two looks at a BMC while a step waits: they
-// are slow machines, and too many questions make some of them crash. Tests hurry.
+// pace is the maximum interval for polling a BMC during a step. BMCs are slow, and some
+// crash under too many requests. Tests shorten it.
 var pace = 3 * time.Second
 
 func (a act) action(c Controllers) actions.Action {
@@ -132,14 +132,14 @@ func (a act) action(c Controllers) actions.Action {
 		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p params
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			return a.plan(c, p)
 		},
 	}
 }
 
-// plan makes the plan from its parameters alone.
+// plan builds the plan from its parameters alone.
 func (a act) plan(c Controllers, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -153,7 +153,7 @@ func (a act) plan(c Controllers, p params) (*actions.Plan, error) {
 	for i, s := range p.Targets {
 		bmc, ok := c.Controller(s.Name)
 		if !ok {
-			return nil, fmt.Errorf("host %s is not in the fleet any more, or has no BMC there", s.Name)
+			return nil, fmt.Errorf("host %s is not in the fleet any more, or has no BMC configured", s.Name)
 		}
 		step := a.step(&job{Controller: bmc, seen: s, params: p})
 		step.Stage = i / size
@@ -200,7 +200,7 @@ func (a act) step(j *job) actions.Step {
 	return step
 }
 
-// subject names the hosts: "sw001", "40 hosts (sw[001-040])".
+// subject describes the hosts: "sw001", "40 hosts (sw[001-040])".
 func subject(targets []fleet.Target) string {
 	if len(targets) == 1 {
 		return targets[0].Name

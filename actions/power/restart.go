@@ -11,10 +11,11 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// nouns are the restarts in findings: "offers no power cycle".
-var nouns = map[bmc.Verb]string{bmc.Cycle: "power cycle", bmc.Reset: "reset", bmc.Restart: "restart by the operating system"}
+// nouns names the kinds of restart in findings: "supports no power cycle".
+var nouns = map[bmc.Verb]string{bmc.Cycle: "power cycle", bmc.Reset: "reset", bmc.Restart: "graceful restart"}
 
-// by says how a host is restarted where that is not what was asked for, "" otherwise.
+// by describes how a host will be restarted if that differs from the request, and returns ""
+// otherwise.
 func (s seen) by() string {
 	if len(s.Ways) == 0 || len(s.Ways[0]) == 1 && s.Ways[0][0] == s.Asked {
 		return ""
@@ -28,8 +29,8 @@ func (s seen) by() string {
 	return "power off, then power on"
 }
 
-// readWays reads how a host can be restarted, and keeps what the BMC tells of the last start,
-// for whoever resumes the run.
+// readWays reads the restart methods that a host supports, and saves the BMC's record of the
+// last boot for use on resume.
 func readWays(v bmc.Verb) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) (err error) {
 		j.seen.Asked = v
@@ -40,17 +41,17 @@ func readWays(v bmc.Verb) func(context.Context, *job) error {
 	}
 }
 
-// otherWay tells how a host is restarted whose BMC does not offer what was asked for.
+// otherWay notes the fallback used when a BMC does not support the requested restart.
 func otherWay(s seen, _ params) []actions.Finding {
 	by := s.by()
 	if by == "" {
 		return nil
 	}
-	return []actions.Finding{{Guard: "way", Level: actions.Note, Text: fmt.Sprintf("its BMC offers no %s: done by %s", nouns[s.Asked], by)}}
+	return []actions.Finding{{Guard: "way", Level: actions.Note, Text: fmt.Sprintf("its BMC supports no %s: using %s", nouns[s.Asked], by)}}
 }
 
-// restart restarts a host by the first way that its BMC takes, and first reads how the last
-// start is told.
+// restart reads the BMC's record of the last boot, then restarts the host with the first
+// method that the BMC accepts.
 func restart(ctx context.Context, j *job) (err error) {
 	if j.was, err = j.Start(ctx); err != nil {
 		return actions.NothingDone(err)
@@ -59,32 +60,32 @@ func restart(ctx context.Context, j *job) (err error) {
 		if err = j.take(ctx, w); err == nil || !j.sent.IsZero() || fleet.TroubleOf(err) != bmc.Unsupported {
 			return err
 		}
-		j.pr.Log("not offered: %s", asked[w[0]])
+		j.pr.Log("not supported: %s", asked[w[0]])
 	}
 	return err
 }
 
-// take makes the requests of one way.
+// take sends the requests for one restart method.
 func (j *job) take(ctx context.Context, w bmc.Way) error {
 	if err := j.send(ctx, w[0]); err != nil || len(w) == 1 {
 		return err
 	}
-	// Whoever cancels from here on must not leave the host without power.
+	// From here on, a cancellation must not leave the host powered off.
 	end, _ := ctx.Deadline()
 	ctx = context.WithoutCancel(ctx)
 	waiting, stop := context.WithDeadline(ctx, end)
 	defer stop()
 	pause := retry.Backoff{Min: pace / 10, Max: pace}
 	for {
-		p, err := j.power(waiting) // one look that fails says nothing: the next one may
+		p, err := j.power(waiting) // one failed check proves nothing; keep polling
 		if p == bmc.Off {
 			break
 		}
 		if !pause.Wait(waiting) {
 			if err != nil {
-				return fmt.Errorf("asked to turn off, and whether it did cannot be read: %w", err)
+				return fmt.Errorf("power-off requested, but cannot read the result: %w", err)
 			}
-			return fmt.Errorf("asked to turn off, and still %s", saw(p))
+			return fmt.Errorf("power-off requested, but the host is still %s", saw(p))
 		}
 	}
 	j.dark = true

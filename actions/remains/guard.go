@@ -17,19 +17,18 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Engines finds an engine by its name in the fleet; docker.Set is one.
+// Engines looks up engines by name. It is implemented by docker.Set.
 type Engines interface {
 	Engine(name string) (*docker.Engine, bool)
 }
 
 const (
-	readLimit = 4 * time.Second // for all containers of a plan: users may wait for it
-	readMost  = 8               // at once
-	harmless  = 1_000_000       // bytes that are only noted
+	readLimit = 4 * time.Second // total for a plan, since users may be waiting
+	readMost  = 8               // concurrent reads
+	harmless  = 1_000_000       // losing fewer bytes than this is only a note
 )
 
-// Guard names the data that goes away with the containers that a plan removes, forward or
-// back.
+// Guard reports the data lost with the containers that a plan, or its rollback, removes.
 func Guard(engines Engines) actions.Guard {
 	return actions.Guard{Name: "data", Advises: true, Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) []actions.Finding {
 		var removed []*actions.Removal
@@ -42,15 +41,15 @@ func Guard(engines Engines) actions.Guard {
 	}}
 }
 
-// lost looks at the containers side by side.
+// lost inspects the containers concurrently.
 func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo bool) []actions.Finding {
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
-	sizes := map[string]func() map[string]int64{} // of volumes, by engine, read once somebody asks
+	sizes := map[string]func() map[string]int64{} // volume sizes by engine, read lazily
 	for _, r := range removed {
 		if e, ok := engines.Engine(r.Container.Scope); ok && sizes[r.Container.Scope] == nil {
 			sizes[r.Container.Scope] = sync.OnceValue(func() map[string]int64 {
-				s, _ := e.VolumeSizes(ctx) // what is missing is told as not known
+				s, _ := e.VolumeSizes(ctx) // missing sizes are reported as unknown
 				return s
 			})
 		}
@@ -61,7 +60,7 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 	for i, r := range removed {
 		e, ok := engines.Engine(r.Container.Scope)
 		if !ok {
-			continue // the plan cannot touch it either
+			continue // the plan cannot reach it either
 		}
 		wg.Add(1)
 		turn <- struct{}{}
@@ -74,9 +73,9 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 			case err != nil:
 				level := actions.Warn
 				if undo {
-					level = actions.Note // the way back asks no more than it must
+					level = actions.Note // keep rollbacks easy to confirm
 				}
-				found[i] = []actions.Finding{{Level: level, Text: "loses all that it wrote outside of volumes; how much that is cannot be read now"}}
+				found[i] = []actions.Finding{{Level: level, Text: "loses everything it wrote outside volumes; cannot read how much"}}
 			default:
 				found[i] = append(layer(left), volumes(left, r.Volumes, sizes[r.Container.Scope])...)
 			}
@@ -89,14 +88,14 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 	return slices.Concat(found...)
 }
 
-// layer tells what a container wrote into its own layer.
+// layer reports the data in a container's writable layer.
 func layer(left docker.Left) []actions.Finding {
 	if left.Written == 0 {
 		return nil
 	}
 	where, more := places(left)
 	if left.Changes != nil && len(where) == 0 {
-		return nil // logs, caches and the like
+		return nil // only logs, caches and the like
 	}
 	amount := size(left.Written)
 	switch {
@@ -105,14 +104,14 @@ func layer(left docker.Left) []actions.Finding {
 	case more:
 		amount = "up to " + amount
 	}
-	f := actions.Finding{Level: grade(left.Written), Text: "loses " + amount + " that is in no volume"}
+	f := actions.Finding{Level: grade(left.Written), Text: "loses " + amount + " stored outside volumes"}
 	if len(where) > 0 {
 		f.Text += ": " + few(where)
 	}
 	return []actions.Finding{f}
 }
 
-// volumes tells what becomes of the volumes that only this container knows.
+// volumes reports what happens to the container's anonymous volumes.
 func volumes(left docker.Left, lose bool, sizes func() map[string]int64) (out []actions.Finding) {
 	for _, name := range slices.SortedFunc(maps.Keys(left.Anonymous), func(a, b string) int {
 		return strings.Compare(left.Anonymous[a], left.Anonymous[b])
@@ -127,13 +126,13 @@ func volumes(left docker.Left, lose bool, sizes func() map[string]int64) (out []
 			out = append(out, actions.Finding{Level: grade(n), Text: fmt.Sprintf("loses its anonymous volume at %s: %s", at, size(n))})
 		default:
 			out = append(out, actions.Finding{Level: actions.Note,
-				Text: fmt.Sprintf("its anonymous volume at %s (%s) stays as %.12s, for `docker volume prune` to delete", at, size(n), name)})
+				Text: fmt.Sprintf("its anonymous volume at %s (%s) stays as %.12s until `docker volume prune` deletes it", at, size(n), name)})
 		}
 	}
 	return out
 }
 
-// grade is how much an amount of lost data matters. What is not known may be much.
+// grade returns the finding level for losing n bytes. An unknown amount may be large.
 func grade(n int64) actions.Level {
 	if n >= 0 && n < harmless {
 		return actions.Note
@@ -143,12 +142,12 @@ func grade(n int64) actions.Level {
 
 func size(n int64) string {
 	if n < 0 {
-		return "size not known"
+		return "size unknown"
 	}
 	return strings.Replace(units.CustomSize("%.1f %s", float64(n), 1000, []string{"bytes", "kB", "MB", "GB", "TB", "PB"}), ".0 ", " ", 1)
 }
 
-// few names the first three.
+// few lists the first three names and counts the rest.
 func few(names []string) string {
 	if len(names) > 3 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)

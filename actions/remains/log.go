@@ -1,5 +1,5 @@
-// Package remains looks after what goes away with a container: the end of its log is
-// saved with the run, and the plan names the data that is nowhere else.
+// Package remains handles what is lost when a container is removed. It saves the tail of the
+// container's log with the run, and warns about data that exists nowhere else.
 package remains
 
 import (
@@ -11,22 +11,22 @@ import (
 	"ringside/backends/docker"
 )
 
-// How much of a log is saved, and how long that may take: users may wait for the removal.
+// Limits on saving a log. Users may be waiting for the removal.
 const (
 	logLines = 200
 	logSize  = 32 << 10 // bytes
 	logLimit = 5 * time.Second
 )
 
-// Remove saves the end of a container's log with the run, and removes the container; with
-// volumes, its anonymous volumes as well. A log that cannot be saved keeps nothing from
-// being removed, and the step says so. Every plan removes containers by this function.
+// Remove saves the tail of a container's log with the run, then removes the container and,
+// if volumes is set, its anonymous volumes. Failing to save the log is reported but does not
+// prevent the removal. All plans remove containers through this function.
 func Remove(ctx context.Context, pr actions.Progress, e *docker.Engine, id string, force, volumes bool) error {
 	SaveLog(ctx, pr, e, id)
 	return e.Remove(ctx, id, force, volumes)
 }
 
-// SaveLog saves the end of a container's log with the run; the step says where it cannot.
+// SaveLog saves the tail of a container's log with the run, and logs any failure.
 func SaveLog(ctx context.Context, pr actions.Progress, e *docker.Engine, id string) {
 	limited, cancel := context.WithTimeout(ctx, logLimit)
 	defer cancel()
@@ -35,7 +35,7 @@ func SaveLog(ctx context.Context, pr actions.Progress, e *docker.Engine, id stri
 		return // the container is gone
 	}
 	if err != nil {
-		pr.Log("the end of its log is lost: %v", err)
+		pr.Log("could not save its last log lines: %v", err)
 	}
 	if len(read) == 0 {
 		return
@@ -48,8 +48,8 @@ func SaveLog(ctx context.Context, pr actions.Progress, e *docker.Engine, id stri
 		}
 	}
 	if err := pr.SaveLog(lines); err != nil {
-		pr.Log("the end of its log is lost: %v", err)
+		pr.Log("could not save its last log lines: %v", err)
 		return
 	}
-	pr.Log("the end of its log is saved with this run")
+	pr.Log("its last log lines are saved with this run")
 }

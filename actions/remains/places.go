@@ -9,11 +9,11 @@ import (
 	"ringside/backends/docker"
 )
 
-// disposable are files that every program may lose: it writes them anew.
+// disposable matches files that programs can recreate.
 var disposable = regexp.MustCompile(`^/(tmp|run|dev|proc|sys|var/(tmp|run|lock|log|cache))(/|$)|/(\.cache|__pycache__|logs?)/|\.(pid|log|pyc|sock|lock)$`)
 
-// places names where a container keeps data of its own, most files first. more is true
-// when it wrote disposable files too.
+// places returns the paths where a container has written data, those with the most files
+// first. more reports whether it also wrote disposable files.
 func places(left docker.Left) (where []string, more bool) {
 	added, parent := map[string]bool{}, map[string]bool{}
 	for _, c := range left.Changes {
@@ -30,7 +30,7 @@ func places(left docker.Left) (where []string, more bool) {
 			count[top(c.Path, added)]++
 		}
 	}
-	// Files beside each other are told by their directory.
+	// Report sibling files by their directory.
 	beside := map[string][]string{}
 	for p := range count {
 		beside[path.Dir(p)] = append(beside[path.Dir(p)], p)
@@ -55,7 +55,7 @@ func places(left docker.Left) (where []string, more bool) {
 	return where, more
 }
 
-// top is the highest directory above a file that is not in the image, or the file.
+// top returns the file's highest ancestor that is not in the image, or the file itself.
 func top(p string, added map[string]bool) string {
 	for dir := path.Dir(p); added[dir] && dir != p; dir = path.Dir(p) {
 		p = dir

@@ -37,9 +37,9 @@ func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c
 			return ctx.Err()
 		case <-over:
 			if unseen == "" {
-				pr.Log("%d sessions still open on %s after %v", left, c, limit)
+				pr.Log("%s still open on %s after %s", fleet.Count(left, "session"), c, fleet.Span(limit))
 			} else {
-				pr.Log("cannot count open streams on %s, so waited the full %v: %s", c, limit, unseen)
+				pr.Log("cannot count open streams on %s, so waited the full %s: %s", c, fleet.Span(limit), unseen)
 			}
 			return nil
 		case <-time.After(drainPace):
@@ -69,7 +69,7 @@ func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
 		return
 	}
 	if c.Sessions > 0 {
-		t.Add("sessions", actions.Warn, st.Name, "%d requests and streams are still open on %s and will be cut", c.Sessions, c.Colour)
+		t.Add("sessions", actions.Warn, st.Name, "%s still open on %s will be cut", fleet.Count(c.Sessions, "session"), c.Colour)
 		return
 	}
 	for _, p := range st.Proxies {

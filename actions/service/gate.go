@@ -41,7 +41,7 @@ type Gate struct {
 
 // Step returns the gate as a read-only step.
 func (g Gate) Step(stage int) actions.Step {
-	name := fmt.Sprintf("gate of %s: %d good test requests in a row", g.Colour, g.Times)
+	name := fmt.Sprintf("gate of %s: %s in a row", g.Colour, fleet.Count(g.Times, "good test request"))
 	if len(g.Ways) == 0 {
 		name = fmt.Sprintf("gate of %s: responses not checked", g.Colour)
 	}
@@ -156,7 +156,7 @@ func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err 
 			why = err.Error()
 		}
 		if !pause(ctx, gatePace) {
-			return "", fmt.Errorf("%s failed the gate: %s after %v: %s", g.Colour, x.Spec().Name, g.Service.Gate.Within, why+g.elsewhere(ctx, side))
+			return "", fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, fleet.Span(g.Service.Gate.Within), why+g.elsewhere(ctx, side))
 		}
 	}
 }
@@ -196,7 +196,7 @@ func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
 			defer wg.Done()
 			slowest, err := g.ask(ctx, way, func(n int) { p.Amount(good.Add(int64(n)), int64(len(g.Ways)*g.Times), "requests") })
 			if errs[i] = err; err == nil {
-				p.Log("%s %s: %d good test requests, slowest %v", g.Colour, way, g.Times, slowest.Round(time.Millisecond))
+				p.Log("%s %s: %s, slowest %s", g.Colour, way, fleet.Count(g.Times, "good test request"), fleet.Span(slowest))
 			}
 		})
 	}
@@ -250,7 +250,7 @@ func (g Gate) ask(ctx context.Context, way Way, count func(int)) (slowest time.D
 		}
 	}
 	if last == "" {
-		last = fmt.Sprintf("too few responses within %v", g.Service.Gate.Within)
+		last = fmt.Sprintf("too few responses within %s", fleet.Span(g.Service.Gate.Within))
 	}
 	return 0, errors.New(last)
 }
@@ -265,7 +265,7 @@ func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
 	case a.Status != g.Status:
 		return fmt.Sprintf("GET %s returned %d, expected %d", g.Path, a.Status, g.Status)
 	case g.Latency > 0 && a.Took > g.Latency:
-		return fmt.Sprintf("GET %s took %v, over the limit of %v", g.Path, a.Took.Round(time.Millisecond), g.Latency)
+		return fmt.Sprintf("GET %s took %s, over the limit of %s", g.Path, fleet.Span(a.Took), fleet.Span(g.Latency))
 	}
 	return ""
 }
@@ -289,7 +289,7 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 		p.Log("%s", said)
 	}
 	if err != nil && ctx.Err() != nil {
-		err = fmt.Errorf("timed out after %v", g.Service.Gate.Within)
+		err = fmt.Errorf("timed out after %s", fleet.Span(g.Service.Gate.Within))
 	}
 	if err != nil {
 		return fmt.Errorf("gate command %s: %w", argv[0], err)
@@ -343,13 +343,13 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 			if time.Since(up) >= steady {
 				return nil
 			}
-			why = "it has been up for less than " + steady.String()
+			why = "it has been up for less than " + fleet.Span(steady)
 		}
 		if !pause(ctx, gatePace) {
 			if more {
 				why += probeSaid(ctx, e, name) + lastWords(ctx, e, name)
 			}
-			return fmt.Errorf("%s is not healthy after %v: %s", name, within, why)
+			return fmt.Errorf("%s is not healthy after %s: %s", name, fleet.Span(within), why)
 		}
 	}
 }

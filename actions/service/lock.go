@@ -222,7 +222,7 @@ func judge(ctx context.Context, env *actions.Env, l actions.Lock) (actions.Level
 		}
 	}
 	if time.Since(l.Since) > lockFor {
-		return actions.Warn, fmt.Sprintf("the lock is more than %v old; taking it over", lockFor)
+		return actions.Warn, fmt.Sprintf("the lock is more than %s old; taking it over", fleet.Span(lockFor))
 	}
 	return actions.Block, "ask them, or override to take over the lock"
 }

@@ -196,7 +196,7 @@ func (t *Tell) Costs(st impact.Service) {
 			if open := p.View.Side(st.Live).Sessions; strings.Contains(n, "cuts every open stream") {
 				level = actions.Warn
 				if open >= 0 {
-					n += fmt.Sprintf("; %d requests and streams are open now", open)
+					n += "; " + fleet.Count(open, "session") + " open now"
 				}
 			}
 			t.Add("proxy", level, st.Name+"/"+p.Name, "%s", n)

@@ -124,7 +124,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 		return ours, free, err
 	}
 	return actions.Step{
-		Target: s.Target(), Name: fmt.Sprintf("keep %s for %v, so you can roll back", p.From, p.Hold),
+		Target: s.Target(), Name: fmt.Sprintf("keep %s for %s, so you can roll back", p.From, fleet.Span(p.Hold)),
 		Done: func(ctx context.Context) (bool, error) {
 			_, free, err := look(ctx)
 			return err == nil && len(free) == 0, err

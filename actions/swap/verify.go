@@ -25,7 +25,7 @@ const (
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
 func (v *verifying) step() actions.Step {
-	st := service.Check(actions.Step{Target: v.s.Target(), Name: fmt.Sprintf("watch %s for %v", v.p.To, v.p.Verify), Timeout: v.p.Verify + time.Minute}, v.watch)
+	st := service.Check(actions.Step{Target: v.s.Target(), Name: fmt.Sprintf("watch %s for %s", v.p.To, fleet.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute}, v.watch)
 	st.Together = together
 	return st
 }
@@ -230,7 +230,7 @@ func (v *verifying) summary(ctx context.Context) string {
 		first, seen := v.first[x.Spec().Name]
 		gone, ok := countedBy(view.Side(v.p.To)).since(first)
 		if !seen || !ok {
-			return fmt.Sprintf("%s healthy for %v", v.p.To, v.p.Verify)
+			return fmt.Sprintf("%s healthy for %s", v.p.To, fleet.Span(v.p.Verify))
 		}
 		sum.Requests, sum.Errors = sum.Requests+gone.Requests, sum.Errors+gone.Errors
 	}
@@ -238,5 +238,5 @@ func (v *verifying) summary(ctx context.Context) string {
 		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", v.p.To, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
 	}
-	return fmt.Sprintf("%s healthy for %v: %d requests, %d errors", v.p.To, v.p.Verify, sum.Requests, sum.Errors)
+	return fmt.Sprintf("%s healthy for %s: %s, %s", v.p.To, fleet.Span(v.p.Verify), fleet.Count(sum.Requests, "request"), fleet.Count(sum.Errors, "error"))
 }

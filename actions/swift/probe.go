@@ -1,9 +1,8 @@
-// Package swift holds the action on Swift clusters: write an object, read it back
-// and delete it, to see whether a cluster takes data.
+// Package swift implements the Swift probe, which checks that a cluster accepts data by
+// writing an object, reading it back and deleting it.
 //
-// The object's name is chosen when the plan is made and is in Params, so that a run
-// whose process was killed finds its object again. What the object holds follows
-// from its name.
+// The object's name is chosen at planning time and stored in Params, so that a killed run
+// can find its object again. The content is derived from the name.
 package swift
 
 import (
@@ -20,7 +19,7 @@ import (
 	"ringside/backends/swift"
 )
 
-// Cluster is what plans need of a Swift cluster; *swift.Cluster is one.
+// Cluster is the Swift interface that plans use. It is implemented by *swift.Cluster.
 type Cluster interface {
 	Spec() fleet.Cluster
 	Ping(ctx context.Context) (*swift.API, error)
@@ -30,33 +29,33 @@ type Cluster interface {
 	DeleteTest(ctx context.Context, o swift.TestObject) (time.Duration, error)
 }
 
-// Clusters finds a cluster by its name in the fleet.
+// Clusters looks up clusters by name.
 type Clusters interface {
 	Cluster(name string) (Cluster, bool)
 }
 
-// Probe is the id of the action.
+// Probe is the action's ID.
 const Probe = "swift.probe"
 
-// stepLimit bounds a step: a proxy tries several nodes with time-outs of its own.
+// stepLimit is the step timeout. A proxy tries several nodes, each with its own timeout.
 const stepLimit = 60 * time.Second
 
-// params are a plan's parameters as the ledger keeps them.
+// params holds a plan's parameters as stored in the ledger.
 type params struct {
 	fleet.Target
 	swift.TestObject
 }
 
-// Actions returns the actions on clusters.
+// Actions returns the cluster actions.
 func Actions(c Clusters) []actions.Action {
 	return []actions.Action{{
 		ID: Probe, Verb: "probe", Title: "Write a test object", Takes: fleet.KindCluster,
-		Help: "Write an object of 4 KiB, read it back, compare it and delete it.",
-		Args: []actions.Arg{{Name: "policy", Help: "storage policy to write with; empty: the default one"}},
+		Help: "Write a 4 KiB object, read it back, verify it and delete it.",
+		Args: []actions.Arg{{Name: "policy", Help: "storage policy to use; empty: the default policy"}},
 		Build: func(ctx context.Context, _ *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			cluster, ok := c.Cluster(targets[0].Name)
 			if !ok {
-				return nil, fmt.Errorf("there is no cluster %q in the fleet", targets[0].Name)
+				return nil, fmt.Errorf("unknown cluster %q", targets[0].Name)
 			}
 			findings, err := look(ctx, cluster, args["policy"])
 			if err != nil {
@@ -72,7 +71,7 @@ func Actions(c Clusters) []actions.Action {
 		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p params
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			cluster, ok := c.Cluster(p.Target.Name)
 			if !ok {
@@ -83,12 +82,12 @@ func Actions(c Clusters) []actions.Action {
 	}}
 }
 
-// look asks the proxy what it offers. That a login is missing or refused is said
+// look queries the proxy's capabilities, so that a missing or refused login is reported
 // before anything is recorded.
 func look(ctx context.Context, c Cluster, policy string) ([]actions.Finding, error) {
 	name := c.Spec().Name
 	if c.Spec().Auth == nil {
-		return nil, fmt.Errorf("cluster %s: nobody is logged in, so nothing can be written: add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME} to it", name)
+		return nil, fmt.Errorf("cluster %s: no login configured: add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME}", name)
 	}
 	api, err := c.Ping(ctx)
 	if err != nil {
@@ -100,14 +99,14 @@ func look(ctx context.Context, c Cluster, policy string) ([]actions.Finding, err
 	}
 	known := slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, policy) })
 	if policy != "" && len(names) > 0 && !known {
-		return nil, &actions.ArgumentError{Err: fmt.Errorf("probe: cluster %s offers no policy %q, but %s", name, policy, strings.Join(names, ", "))}
+		return nil, &actions.ArgumentError{Err: fmt.Errorf("probe: cluster %s has no policy %q; available: %s", name, policy, strings.Join(names, ", "))}
 	}
 	return []actions.Finding{{Guard: "data", Level: actions.Note, Subject: name,
-		Text: fmt.Sprintf("container %s of account %s is made where it is not there, and stays; the object expires by itself within an hour", swift.NewTestObject(policy).Container, api.Account)}}, nil
+		Text: fmt.Sprintf("creates container %s in account %s if it is missing; the test object expires within an hour", swift.NewTestObject(policy).Container, api.Account)}}, nil
 }
 
-// plan makes the plan from its parameters alone. Its steps hold together: whatever
-// ends the run before the last of them, the object goes.
+// plan builds the plan from its parameters alone. The steps form one group, so the object is
+// deleted even if the run ends early.
 func (p params) plan(c Cluster) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -132,9 +131,9 @@ func (p params) write(c Cluster) actions.Step {
 	}
 }
 
-// read cannot be told from outside, and may be done as often as one likes.
+// read has no observable effect and is safe to repeat.
 func (p params) read(c Cluster) actions.Step {
-	equal := false // one lane calls Done and Do
+	equal := false // Done and Do run in the same lane
 	do := timed("read back", p.TestObject, c.ReadTest)
 	return actions.Step{
 		Name: "read it back and compare it", Undo: nothing, Undone: always,
@@ -154,11 +153,11 @@ func (p params) remove(c Cluster) actions.Step {
 	}
 }
 
-// A read and a delete leave nothing behind that would have to be undone.
+// Reads and deletes leave nothing to undo.
 func nothing(context.Context, actions.Progress) error { return nil }
 func always(context.Context) (bool, error)            { return true, nil }
 
-// there makes a step's look: is the object there, or is it not?
+// there returns a check that the object exists, or that it does not.
 func (p params) there(c Cluster, want bool) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		is, err := c.HasTest(ctx, p.TestObject)
@@ -168,13 +167,13 @@ func (p params) there(c Cluster, want bool) func(context.Context) (bool, error) 
 		case is == want:
 			return true, nil
 		case is:
-			return false, actions.Observed("the object is there")
+			return false, actions.Observed("the object exists")
 		}
-		return false, actions.Observed("the object is not there")
+		return false, actions.Observed("the object does not exist")
 	}
 }
 
-// timed makes a step's act, which tells how long it took.
+// timed wraps act as a step function that logs how long it took.
 func timed(what string, o swift.TestObject, act func(context.Context, swift.TestObject) (time.Duration, error)) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, pr actions.Progress) error {
 		took, err := act(ctx, o)
@@ -192,8 +191,8 @@ func milliseconds(d time.Duration) string {
 	return fmt.Sprintf("%.0f s", d.Seconds())
 }
 
-// Result is what a probe came to, in words: "policy gold: written in 12 ms, read back
-// in 3 ms, deleted in 4 ms", or why it failed.
+// Result describes a probe's outcome: "policy gold: written in 12 ms, read back in 3 ms,
+// deleted in 4 ms", or the reason it failed.
 func Result(run actions.RunRecord) string {
 	var p params
 	policy := "the default policy"

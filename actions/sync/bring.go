@@ -12,25 +12,25 @@ import (
 	"ringside/backends/registry"
 )
 
-// Bring is one tag that a sync brings to its target, as the first step of a plan of
-// another kind that needs it there.
+// Bring is a single tag for a sync to copy, as the first step of another kind of plan that
+// needs the tag.
 type Bring struct {
 	Sync       fleet.Target `json:"sync"`
-	From       string       `json:"from"` // registries, by name
+	From       string       `json:"from"` // registry names
 	To         string       `json:"to"`
 	Repository string       `json:"repository"` // at the source
 	Tag        string       `json:"tag"`
 	Digest     string       `json:"digest"`        // at the source
-	Was        string       `json:"was,omitempty"` // at the target, "" for nothing
+	Was        string       `json:"was,omitempty"` // at the target; empty if absent
 }
 
-// bringLimit bounds the question to both registries of a sync.
+// bringLimit is the timeout for querying both registries of a sync.
 const bringLimit = 15 * time.Second
 
-// Behind finds the sync that brings a tag to the registry of an image's repository,
-// "registry.sha.example:5000/team/web", asking both sides afresh. nil: the registry is
-// none of the fleet's, no sync picks the tag, none of their sources has it, or the
-// registry has what the source has. The error is of a sync that could not be asked.
+// Behind returns the sync that would copy a tag to the registry of an image repository such
+// as "registry.sha.example:5000/team/web". It queries both registries directly. It returns
+// nil if the registry is not in the fleet, no sync selects the tag, no source has it, or the
+// registry is up to date. The error reports syncs that could not be queried.
 func Behind(ctx context.Context, f *fleet.Fleet, r Registries, repository, tag string) (*Bring, error) {
 	to, name := registry.SplitImage(repository, f.Registries)
 	if to == "" {
@@ -64,8 +64,8 @@ func Behind(ctx context.Context, f *fleet.Fleet, r Registries, repository, tag s
 	return nil, errors.Join(errs...)
 }
 
-// Step copies the tag as a run of the sync does. The way back leaves it: an image does
-// no harm in a registry, and is there for the next attempt.
+// Step copies the tag the same way a sync run does. A rollback leaves the image in place: it
+// is harmless and speeds up the next attempt.
 func (b Bring) Step(r Registries) (actions.Step, error) {
 	s, ok := r.Sync(b.Sync.Name)
 	if !ok {

@@ -12,7 +12,7 @@ import (
 	"ringside/backends/registry"
 )
 
-// Guards returns the checks that concern registries.
+// Guards returns the checks for registry plans.
 func Guards(r Registries) []actions.Guard {
 	return []actions.Guard{
 		{Name: "running", Check: stillRun},
@@ -22,8 +22,8 @@ func Guards(r Registries) []actions.Guard {
 	}
 }
 
-// takesAway are the tags that a plan takes away or gives to another image, with the
-// digest that they lose.
+// takesAway returns the tags that a plan deletes, and those that it points at a different
+// image.
 func takesAway(p *actions.Plan) (gone, moved []fleet.Target) {
 	for _, s := range p.Steps {
 		switch {
@@ -37,8 +37,8 @@ func takesAway(p *actions.Plan) (gone, moved []fleet.Target) {
 	return gone, moved
 }
 
-// stillRun names the containers that run a tag which goes away. They go on, but a
-// new one on another host gets nothing: for production that blocks.
+// stillRun reports containers that use a tag being deleted. They keep running but cannot be
+// recreated on another host, which blocks the plan in production.
 func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	gone, _ := takesAway(p)
 	if len(gone) == 0 {
@@ -65,12 +65,12 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) (out []actio
 		}
 		slices.Sort(names)
 		out = append(out, actions.Finding{Guard: "running", Level: level, Subject: t.String(),
-			Text: fmt.Sprintf("is run by %s: they go on, but none can be made anew; deploy another tag first", few(names))})
+			Text: fmt.Sprintf("in use by %s: they keep running but cannot be recreated; deploy another tag first", few(names))})
 	}
 	return out
 }
 
-// comesBack tells that a sync brings a deleted tag back.
+// comesBack notes when a sync will restore a deleted tag.
 func comesBack(env *actions.Env, r Registries, p *actions.Plan) (out []actions.Finding) {
 	if p.Kind != "tag.delete" || p.Undo {
 		return nil
@@ -92,14 +92,14 @@ func comesBack(env *actions.Env, r Registries, p *actions.Plan) (out []actions.F
 			}
 			if y, found := f.Find(source, tag); found && y.Source != "" {
 				out = append(out, actions.Finding{Guard: "sync", Level: actions.Note, Subject: t.String(),
-					Text: fmt.Sprintf("sync %s brings it back from %s: delete it there as well", spec.Name, spec.From)})
+					Text: fmt.Sprintf("sync %s will copy it back from %s: delete it there too", spec.Name, spec.From)})
 			}
 		}
 	}
 	return out
 }
 
-// few names the first three.
+// few lists the first three names and counts the rest.
 func few(names []string) string {
 	if len(names) > 3 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)

@@ -15,39 +15,39 @@ import (
 	"ringside/backends/registry"
 )
 
-// runParams are the parameters of a sync's run as the ledger keeps them.
+// runParams holds a sync run's parameters as stored in the ledger.
 type runParams struct {
 	Syncs []syncParams `json:"syncs"`
 	Deep  bool         `json:"deep,omitempty"`
 }
 
-// syncParams is one sync: what is to be copied and deleted.
+// syncParams lists what one sync will copy and delete.
 type syncParams struct {
 	fleet.Target
-	Create []string `json:"create,omitempty"` // projects of the target's Harbor
-	New    []string `json:"new,omitempty"`    // repositories of the target that had nothing
+	Create []string `json:"create,omitempty"` // Harbor projects to create at the target
+	New    []string `json:"new,omitempty"`    // target repositories that were empty
 	Copy   []wanted `json:"copy,omitempty"`
 	Delete []wanted `json:"delete,omitempty"`
 }
 
-// wanted is one tag and the digest that was seen.
+// wanted is a tag and its digest at planning time.
 type wanted struct {
 	Repository string `json:"repository"` // at the source
 	Tag        string `json:"tag"`
-	Digest     string `json:"digest"`        // of the source; of the target for a delete
-	Was        string `json:"was,omitempty"` // what the target had, "" for nothing
+	Digest     string `json:"digest"`        // at the source, or at the target for a delete
+	Was        string `json:"was,omitempty"` // the target's previous digest; empty if absent
 }
 
 func runAction(r Registries) actions.Action {
 	return actions.Action{
 		ID: "sync.run", Verb: "run", Title: "Sync now", Takes: fleet.KindSync, Many: true,
-		Help: "Copy the tags that a sync is behind: missing ones and those that moved.",
+		Help: "Copy missing and moved tags.",
 		Args: []actions.Arg{
-			{Name: "repository", Check: checkRepository, Help: "only repositories of this name or wildcard, as at the source; empty: all"},
-			{Name: "tag", Check: checkTag, Help: "only tags of this name, wildcard or range of versions; empty: all"},
-			{Name: "only", Check: checkOnly, Help: "only these tags, as at the source: REPOSITORY:TAG, with commas between several; empty: all"},
-			{Name: "deep", Flag: true, Default: "false", Help: "look again at everything that refers to images that are there already or to parts of them"},
-			{Name: "delete-extra", Flag: true, Default: "false", Help: "delete tags that the source no longer has, as far as the sync's delete_extra allows"},
+			{Name: "repository", Check: checkRepository, Help: "only these source repositories (name or wildcard); empty: all"},
+			{Name: "tag", Check: checkTag, Help: "only these tags (name, wildcard or version range); empty: all"},
+			{Name: "only", Check: checkOnly, Help: "only these source tags: REPOSITORY:TAG, comma-separated; empty: all"},
+			{Name: "deep", Flag: true, Default: "false", Help: "also copy new signatures and other referrers of images that are already there"},
+			{Name: "delete-extra", Flag: true, Default: "false", Help: "delete tags that the source no longer has, up to the sync's delete_extra limit"},
 		},
 		Why: func(env *actions.Env, targets []fleet.Target) string { return idle(env, r, targets) },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
@@ -61,7 +61,7 @@ func runAction(r Registries) actions.Action {
 			for _, t := range targets {
 				s, ok := r.Sync(t.Name)
 				if !ok {
-					return nil, fmt.Errorf("there is no sync %q in the fleet", t.Name)
+					return nil, fmt.Errorf("unknown sync %q", t.Name)
 				}
 				one, found, note, err := look(ctx, s, t, only, p.Deep, args["delete-extra"] == "true")
 				if err != nil {
@@ -90,14 +90,14 @@ func runAction(r Registries) actions.Action {
 		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p runParams
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			return p.plan(r)
 		},
 	}
 }
 
-// idle says that nothing is to do, when the watched state knows.
+// idle returns a reason if the cached state shows that there is nothing to do.
 func idle(env *actions.Env, r Registries, targets []fleet.Target) string {
 	for _, t := range targets {
 		e, ok := env.State().Entry("registry/" + t.Name)
@@ -107,13 +107,13 @@ func idle(env *actions.Env, r Registries, targets []fleet.Target) string {
 			return ""
 		}
 	}
-	return "the target has everything"
+	return "the target is up to date"
 }
 
-// filter narrows a sync down.
+// filter limits a sync to some repositories and tags.
 type filter struct {
 	repositories, tags match.Patterns
-	only               map[string]map[string]bool // tags by repository; nil: all
+	only               map[string]map[string]bool // tags by repository; nil for all
 }
 
 func newFilter(args actions.Args) (f filter, err error) {
@@ -141,8 +141,8 @@ func (f filter) tag(repository, name string) bool {
 	return (f.tags == nil || f.tags.Match(name)) && (f.only == nil || f.only[repository][name])
 }
 
-// picks are the tags of a repository that the filter lets pass, with what belongs to
-// their images.
+// picks returns a repository's tags that match the filter, plus the tags that refer to their
+// images.
 func (f filter) picks(r *registry.Repository) map[string]bool {
 	names, digests := map[string]bool{}, map[string]bool{}
 	for more := true; more; {
@@ -156,7 +156,7 @@ func (f filter) picks(r *registry.Repository) map[string]bool {
 	return names
 }
 
-// parseOnly reads a list of tags: they are names, whatever they look like.
+// parseOnly parses a list of literal tag names, without wildcards.
 func parseOnly(text string) (map[string]map[string]bool, error) {
 	if text == "" {
 		return nil, nil
@@ -180,7 +180,7 @@ func checkOnly(s string) error { _, err := parseOnly(s); return err }
 func checkRepository(s string) error { _, err := match.ParseRepository(s); return err }
 func checkTag(s string) error        { _, err := match.ParseTag(s); return err }
 
-// look compares both sides afresh. note says what was found when that is nothing.
+// look compares the current state of both registries. note explains an empty result.
 func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, deep, extra bool) (p syncParams, findings []actions.Finding, note string, err error) {
 	p.Target = t
 	ctx, cancel := context.WithTimeout(ctx, lookLimit)
@@ -195,7 +195,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, de
 	equal := 0
 	for _, repository := range facts.Repositories {
 		picked := only.picks(repository)
-		unknown := map[string][]string{} // tags, by why they cannot be compared
+		unknown := map[string][]string{} // tags, grouped by why they cannot be compared
 		for _, y := range repository.Tags {
 			if !picked[y.Name] {
 				continue
@@ -218,25 +218,25 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, de
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(unknown)) {
-			tell("stale", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared, and will not be copied: %s: %s", count(len(unknown[why]), "tag"), few(unknown[why]), why))
+			tell("stale", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", fleet.Count(len(unknown[why]), "tag"), few(unknown[why]), why))
 		}
 	}
 	refused := p.prepare(ctx, s, facts)
 	for _, repository := range slices.Sorted(maps.Keys(refused)) {
-		tell("repository", actions.Warn, s.To().Spec().Name+"/"+repository, "takes no copy, so it is left out: "+fleet.Reason(refused[repository]))
+		tell("repository", actions.Warn, s.To().Spec().Name+"/"+repository, "cannot be pushed to; skipped: "+fleet.Reason(refused[repository]))
 	}
 	switch most := s.Spec().DeleteExtra; {
 	case len(p.Delete) == 0:
 	case most == 0:
-		return p, nil, "", &actions.ArgumentError{Err: fmt.Errorf("sync %s does not delete: its delete_extra is not set", t.Name)}
+		return p, nil, "", &actions.ArgumentError{Err: fmt.Errorf("sync %s cannot delete tags: its delete_extra is not set", t.Name)}
 	case len(p.Delete) > most:
-		tell("delete", actions.Block, t.String(), fmt.Sprintf("%d tags would be deleted, and delete_extra allows %d at a time: is the source complete?", len(p.Delete), most))
+		tell("delete", actions.Block, t.String(), fmt.Sprintf("%d tags would be deleted, but delete_extra allows %d at a time: check that the source is complete", len(p.Delete), most))
 	}
-	return p, findings, fmt.Sprintf("%s: %d tags are equal", t.Name, equal), nil
+	return p, findings, fmt.Sprintf("%s: %s up to date", t.Name, fleet.Count(equal, "tag")), nil
 }
 
-// prepare finds the repositories that the target has yet to get. Those that it would
-// refuse are left out, unless we can make what they lack.
+// prepare finds the repositories that are new to the target. It skips those that the target
+// would reject, unless the missing project can be created.
 func (p *syncParams) prepare(ctx context.Context, s *registry.Sync, facts *registry.Facts) map[string]error {
 	for _, r := range facts.Repositories {
 		wanted := slices.ContainsFunc(p.Copy, func(w wanted) bool { return w.Repository == r.Name })
@@ -257,7 +257,7 @@ func (p *syncParams) prepare(ctx context.Context, s *registry.Sync, facts *regis
 	return refused
 }
 
-// createStep makes a project at the target, a Harbor. The way back leaves it.
+// createStep creates a project in the target Harbor. A rollback leaves it in place.
 func createStep(r *registry.Registry, sync fleet.Target, project string) actions.Step {
 	return actions.Step{
 		Target: sync, Stage: -1, Timeout: createLimit, Name: fmt.Sprintf("create project %s at %s", project, r.Spec().Name),
@@ -267,11 +267,11 @@ func createStep(r *registry.Registry, sync fleet.Target, project string) actions
 	}
 }
 
-// stays and gone take nothing back: what was brought does no harm.
+// stays and gone implement a no-op undo, for copies that are harmless to keep.
 func stays(context.Context, actions.Progress) error { return nil }
 func gone(context.Context) (bool, error)            { return true, nil }
 
-// plan makes the plan from its parameters alone. Deletes come after all copies.
+// plan builds the plan from its parameters alone. Deletes run after all copies.
 func (p runParams) plan(r Registries) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -307,26 +307,19 @@ func (p runParams) plan(r Registries) (*actions.Plan, error) {
 	return plan, nil
 }
 
-// title is "sync tyo-sha: copy 3 tags, delete 1".
+// title returns a title such as "sync tyo-sha: copy 3 tags, delete 1 tag".
 func title(targets []fleet.Target, copies, deletes int) string {
 	var names, what []string
 	for _, t := range targets {
 		names = append(names, t.Name)
 	}
 	if copies > 0 {
-		what = append(what, "copy "+count(copies, "tag"))
+		what = append(what, "copy "+fleet.Count(copies, "tag"))
 	}
 	if deletes > 0 {
-		what = append(what, "delete "+count(deletes, "tag"))
+		what = append(what, "delete "+fleet.Count(deletes, "tag"))
 	}
 	return "sync " + strings.Join(names, ", ") + ": " + strings.Join(what, ", ")
-}
-
-func count(n int, what string) string {
-	if n != 1 {
-		what += "s"
-	}
-	return fmt.Sprintf("%d %s", n, what)
 }
 
 func tagTarget(r *registry.Registry, repository, tag string) fleet.Target {
@@ -334,21 +327,21 @@ func tagTarget(r *registry.Registry, repository, tag string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindTag, Scope: spec.Name, Name: repository + ":" + tag, Site: spec.Site, Environment: spec.Environment}
 }
 
-// copyStep copies one tag. It can be taken back: a tag that was not there is
-// deleted again, one that was another image is that again.
+// copyStep copies one tag. Undo deletes a new tag, or points an existing one back at its
+// previous image.
 func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted, deep bool) actions.Step {
 	to, repository := s.To(), s.Spec().TargetName(w.Repository)
 	deep = deep && w.Was == w.Digest
 	there := digestIs(to, repository, w.Tag, w.Digest)
-	looked, copied := false, false // one lane, no race
+	looked, copied := false, false // used by a single lane, so no race
 	step := actions.Step{
 		Target: tagTarget(to, repository, w.Tag), Timeout: copyLimit,
 		Name: fmt.Sprintf("copy %s:%s to %s", w.Repository, w.Tag, to.Spec().Name),
 		Done: func(ctx context.Context) (bool, error) {
 			switch {
-			case deep && !looked: // what else refers to an image is not seen from outside
-				return false, actions.Observed("its signatures were not looked for")
-			case copied: // and compared a moment ago
+			case deep && !looked: // an image's digest does not cover its referrers
+				return false, actions.Observed("signatures not checked")
+			case copied: // the copy has just verified it
 				copied = false
 				return true, nil
 			}
@@ -378,7 +371,7 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 	switch {
 	case deep:
 		step.Name = fmt.Sprintf("copy the signatures of %s:%s to %s", w.Repository, w.Tag, to.Spec().Name)
-		step.Final = "signatures stay"
+		step.Final = "copied signatures are not removed"
 	case registry.Refers(w.Tag):
 		step.Undo, step.Undone = stays, gone
 	case w.Was == "":
@@ -395,18 +388,18 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 	return step
 }
 
-// retag gives a tag back to an image that the repository still has.
+// retag points a tag back at an image that is still in the repository.
 func retag(ctx context.Context, pr actions.Progress, r *registry.Registry, repository, tag, digest string) error {
 	c := registry.NewCopier(r, r, registry.Options{})
 	res, err := c.Copy(ctx, registry.Job{Repository: repository, Tag: digest, TargetTag: tag}, nil)
 	if err != nil {
 		return errors.New(why(err))
 	}
-	pr.Log("%s:%s is %s again", repository, tag, registry.Short(res.Digest))
+	pr.Log("%s:%s restored to %s", repository, tag, registry.Short(res.Digest))
 	return nil
 }
 
-// after calls f when do is over.
+// after wraps do so that f is called when it returns.
 func after(do func(context.Context, actions.Progress) error, f func()) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, pr actions.Progress) error {
 		defer f()

@@ -1,10 +1,9 @@
-// Package sync holds the actions on registries: bring what a sync is behind, copy a
-// tag under another name, delete tags.
+// Package sync implements the registry actions: run a sync, copy a tag, and delete tags.
 //
-// A plan is made in two parts: look reads both registries afresh and writes what it
-// saw into Params, digests included; steps makes the steps from Params alone, so
-// that a run whose process was killed is rebuilt from its record. What is copied is
-// the image that the plan showed, also when its tag moved on meanwhile.
+// A plan is built in two phases: look reads the current state of both registries into
+// Params, including digests, and plan derives the steps from Params alone. That lets a
+// killed run be rebuilt from its record. A run copies the image that its plan showed, even
+// if the tag has moved since.
 package sync
 
 import (
@@ -18,36 +17,34 @@ import (
 	"ringside/backends/registry"
 )
 
-// Registries finds syncs and registries by their names in the fleet; registry.Set
-// is one.
+// Registries looks up syncs and registries by name. It is implemented by registry.Set.
 type Registries interface {
 	Sync(name string) (*registry.Sync, bool)
 	Registry(name string) (*registry.Registry, bool)
 }
 
-// Actions returns the actions on syncs and tags, in the order of menus.
+// Actions returns the sync and tag actions in menu order.
 func Actions(r Registries) []actions.Action {
 	return []actions.Action{runAction(r), copyAction(r), deleteAction(r)}
 }
 
-// Limits of a plan and its steps.
+// Limits for a plan and its steps.
 const (
-	lookLimit   = 10 * time.Minute // to compare everything of one sync
-	copyLimit   = 24 * time.Hour   // one image over a slow line; a line on which nothing moves ends it much sooner
+	lookLimit   = 10 * time.Minute // for a full comparison of one sync
+	copyLimit   = 24 * time.Hour   // one image over a slow link; a stalled transfer fails much sooner
 	deleteLimit = 2 * time.Minute
 	createLimit = time.Minute
-	tagsAtOnce  = 4 // copies that prepare while one sends
+	tagsAtOnce  = 4 // lets other copies prepare while one is sending
 )
 
-// SplitTag takes the name of a tag's target apart: "team/web:1.9.2", or
-// "team/web@sha256:…" for a digest.
+// SplitTag splits the name of a tag target, such as "team/web:1.9.2" or "team/web@sha256:…".
 func SplitTag(name string) (repository, tag string, err error) {
 	repository, tag, ok := strings.Cut(name, "@")
 	if !ok {
 		last := strings.LastIndexByte(name, '/') + 1
 		i := strings.IndexByte(name[last:], ':')
 		if i < 0 {
-			return "", "", fmt.Errorf("%q names no tag: write REPOSITORY:TAG", name)
+			return "", "", fmt.Errorf("%q has no tag: use REPOSITORY:TAG", name)
 		}
 		repository, tag = name[:last+i], name[last+i+1:]
 	}
@@ -57,23 +54,23 @@ func SplitTag(name string) (repository, tag string, err error) {
 	return repository, tag, nil
 }
 
-// digestIs makes a step's look: is the tag at that digest?
+// digestIs returns a check that the tag points at digest.
 func digestIs(r *registry.Registry, repository, tag, digest string) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		now, err := r.Digest(ctx, repository, tag)
 		switch {
 		case registry.IsMissing(err):
-			return false, actions.Observed("the tag is not there")
+			return false, actions.Observed("the tag does not exist")
 		case err != nil:
 			return false, err
 		case now != digest:
-			return false, actions.Observed("the tag is " + registry.Short(now))
+			return false, actions.Observed("the tag points to " + registry.Short(now))
 		}
 		return true, nil
 	}
 }
 
-// bytesOf adds the bytes of all transfers up.
+// bytesOf reports progress summed over all transfers.
 func bytesOf(pr actions.Progress) func(registry.Transfer) {
 	by := map[string]registry.Transfer{}
 	return func(t registry.Transfer) {
@@ -91,25 +88,25 @@ func bytesOf(pr actions.Progress) func(registry.Transfer) {
 	}
 }
 
-// tell writes down what a copy did.
+// tell logs the result of a copy.
 func tell(pr actions.Progress, r registry.Result) {
 	if r.Equal && r.Manifests == 0 {
-		pr.Log("the target has it already: %s", registry.Short(r.Digest))
+		pr.Log("the target already has it: %s", registry.Short(r.Digest))
 		return
 	}
-	line := fmt.Sprintf("%s: %s sent in %d blobs", registry.Short(r.Digest), megabytes(r.Sent), r.Blobs)
+	line := fmt.Sprintf("%s: %s sent in %s", registry.Short(r.Digest), megabytes(r.Sent), fleet.Count(r.Blobs, "blob"))
 	if r.Mounted > 0 {
 		line += fmt.Sprintf(", %s mounted from other repositories", megabytes(r.MountedBytes))
 	}
 	if r.Present > 0 {
-		line += fmt.Sprintf(", %s there before", megabytes(r.PresentBytes))
+		line += fmt.Sprintf(", %s already there", megabytes(r.PresentBytes))
 	}
 	pr.Log("%s; %d + %d requests", line, r.SourceRequests, r.TargetRequests)
 	if r.Retries > 0 {
-		pr.Log("%d transfers broke off and went on, %s sent twice", r.Retries, megabytes(r.Wasted))
+		pr.Log("%s retried, %s sent twice", fleet.Count(r.Retries, "transfer"), megabytes(r.Wasted))
 	}
 	if r.SourceMoved {
-		pr.Log("the tag moved on at the source meanwhile")
+		pr.Log("the tag changed at the source during the copy")
 	}
 }
 
@@ -120,12 +117,12 @@ func megabytes(n int64) string {
 	return fmt.Sprintf("%.1f MB", float64(n)/1e6)
 }
 
-// nothing is the error of a plan without steps.
+// nothing returns the error for a plan with no steps.
 func nothing(verb string, why []string) error {
 	return fmt.Errorf("%s: %w: %s", verb, actions.ErrNothingToDo, strings.Join(why, "; "))
 }
 
-// why leaves the registry's name out of an error, where it stands in front of it.
+// why returns err's message without its leading "registry ".
 func why(err error) string {
 	return strings.TrimPrefix(fleet.Clean(err.Error()), "registry ")
 }

@@ -12,18 +12,18 @@ import (
 	"ringside/backends/registry"
 )
 
-// copyParams are the parameters of a copy under another name.
+// copyParams holds the parameters for copying a tag.
 type copyParams struct {
 	From   fleet.Target `json:"from"`
 	To     fleet.Target `json:"to"`
 	Digest string       `json:"digest"`
-	Was    string       `json:"was,omitempty"` // what the name was before, "" for nothing
+	Was    string       `json:"was,omitempty"` // the destination's previous digest; empty if absent
 }
 
 func copyAction(r Registries) actions.Action {
 	return actions.Action{
 		ID: "tag.copy", Verb: "copy", Title: "Copy a tag", Takes: fleet.KindTag,
-		Help: "Copy the image of a tag under another name, in its registry or to another one, with its signatures.",
+		Help: "Copy an image and its signatures to another tag, in the same registry or another one.",
 		Args: []actions.Arg{{Name: "to", Required: true, Check: func(s string) error { return checkName(r, s) },
 			Help:    "the new name: TAG, REPOSITORY:TAG, or REGISTRY/REPOSITORY:TAG",
 			Suggest: func(_ *actions.Env, t []fleet.Target) string { return t[0].String() }}},
@@ -36,21 +36,21 @@ func copyAction(r Registries) actions.Action {
 			plan, err := p.plan(r)
 			if err == nil && p.Was != "" {
 				plan.Findings = []actions.Finding{{Guard: "tag", Level: actions.Warn, Subject: p.To.String(),
-					Text: "is another image now (" + registry.Short(p.Was) + "), which loses this name"}}
+					Text: "exists: its current image (" + registry.Short(p.Was) + ") will lose this tag"}}
 			}
 			return plan, err
 		},
 		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p copyParams
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			return p.plan(r)
 		},
 	}
 }
 
-// newName reads the new name of a copy, as seen from the old one.
+// newName parses the destination of a copy, relative to its source.
 func newName(r Registries, from fleet.Target, text string) (registryName, repository, tag string, err error) {
 	registryName, repository = from.Scope, ""
 	if first, rest, ok := strings.Cut(text, "/"); ok {
@@ -64,7 +64,7 @@ func newName(r Registries, from fleet.Target, text string) (registryName, reposi
 	}
 	repository, tag, err = SplitTag(text)
 	if err == nil && registry.IsDigest(tag) {
-		err = fmt.Errorf("%q is a digest: a copy needs the name of a tag", text)
+		err = fmt.Errorf("%q is a digest: copy needs a tag", text)
 	}
 	return registryName, repository, tag, err
 }
@@ -85,7 +85,7 @@ func lookAtCopy(ctx context.Context, r Registries, t fleet.Target, to string) (p
 	}
 	target, ok := r.Registry(name)
 	if !ok {
-		return p, fmt.Errorf("there is no registry %q in the fleet", name)
+		return p, fmt.Errorf("unknown registry %q", name)
 	}
 	p.From, p.To = t, tagTarget(target, newRepository, newTag)
 	if p.Digest, err = from.Digest(ctx, repository, tag); err != nil {
@@ -96,16 +96,16 @@ func lookAtCopy(ctx context.Context, r Registries, t fleet.Target, to string) (p
 	case err != nil && !registry.IsMissing(err):
 		return p, err
 	case p.Was == p.Digest:
-		return p, nothing("copy", []string{p.To.String() + " is that image already"})
+		return p, nothing("copy", []string{p.To.String() + " already points to that image"})
 	}
 	return p, nil
 }
 
-// place finds the registry of a tag.
+// place returns a tag's registry, repository and name.
 func place(r Registries, t fleet.Target) (reg *registry.Registry, repository, tag string, err error) {
 	reg, ok := r.Registry(t.Scope)
 	if !ok {
-		return nil, "", "", fmt.Errorf("there is no registry %q in the fleet", t.Scope)
+		return nil, "", "", fmt.Errorf("unknown registry %q", t.Scope)
 	}
 	repository, tag, err = SplitTag(t.Name)
 	return reg, repository, tag, err
@@ -146,12 +146,12 @@ func (p copyParams) plan(r Registries) (*actions.Plan, error) {
 	return &actions.Plan{Kind: "tag.copy", Title: step.Name, Params: raw, Targets: []fleet.Target{p.To}, Steps: []actions.Step{step}, Parallel: 1}, nil
 }
 
-// deleteParams are the parameters of a delete.
+// deleteParams holds the parameters for deleting tags.
 type deleteParams struct {
 	Tags []doomed `json:"tags"`
 }
 
-// doomed is a tag that goes, with the digest that was seen.
+// doomed is a tag to delete and its digest at planning time.
 type doomed struct {
 	fleet.Target
 	Digest string `json:"digest"`
@@ -172,12 +172,12 @@ func deleteAction(r Registries) actions.Action {
 					return nil, err
 				}
 				if registry.IsDigest(tag) {
-					return nil, &actions.ArgumentError{Err: fmt.Errorf("delete: %s is a digest, and all tags of it would go: name the tags", t)}
+					return nil, &actions.ArgumentError{Err: fmt.Errorf("delete: %s is a digest, which would delete all of its tags: name the tags", t)}
 				}
 				digest, err := reg.Digest(ctx, repository, tag)
 				if registry.IsMissing(err) {
-					notes = append(notes, t.String()+" is not there")
-					findings = append(findings, actions.Finding{Guard: "state", Level: actions.Note, Subject: t.String(), Text: "is not there"})
+					notes = append(notes, t.String()+" does not exist")
+					findings = append(findings, actions.Finding{Guard: "state", Level: actions.Note, Subject: t.String(), Text: "does not exist"})
 					continue
 				}
 				if err != nil {
@@ -197,7 +197,7 @@ func deleteAction(r Registries) actions.Action {
 		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
 			var p deleteParams
 			if err := json.Unmarshal(raw, &p); err != nil {
-				return nil, fmt.Errorf("its parameters cannot be read: %w", err)
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
 			}
 			return p.plan(r)
 		},
@@ -209,7 +209,7 @@ func (p deleteParams) plan(r Registries) (*actions.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	plan := &actions.Plan{Kind: "tag.delete", Params: raw, Parallel: tagsAtOnce, Title: "delete " + count(len(p.Tags), "tag")}
+	plan := &actions.Plan{Kind: "tag.delete", Params: raw, Parallel: tagsAtOnce, Title: "delete " + fleet.Count(len(p.Tags), "tag")}
 	for _, d := range p.Tags {
 		reg, repository, tag, err := place(r, d.Target)
 		if err != nil {
@@ -224,8 +224,8 @@ func (p deleteParams) plan(r Registries) (*actions.Plan, error) {
 	return plan, nil
 }
 
-// deleteStep deletes one tag. The registry keeps the image until it cleans up, so
-// the tag can be given back.
+// deleteStep deletes one tag. The registry keeps the image until garbage collection, so the
+// tag can be restored.
 func deleteStep(r *registry.Registry, t fleet.Target, repository, tag, digest string) actions.Step {
 	return actions.Step{
 		Target: t, Name: fmt.Sprintf("delete %s (%s)", t, registry.Short(digest)), Timeout: deleteLimit,
@@ -237,7 +237,7 @@ func deleteStep(r *registry.Registry, t fleet.Target, repository, tag, digest st
 			case err != nil:
 				return false, err
 			}
-			return false, actions.Observed("the tag is " + registry.Short(now))
+			return false, actions.Observed("the tag points to " + registry.Short(now))
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			return deleted(ctx, pr, r, repository, tag, digest)
@@ -253,6 +253,6 @@ func deleted(ctx context.Context, pr actions.Progress, r *registry.Registry, rep
 	if err != nil {
 		return errors.New(why(err))
 	}
-	pr.Log("deleted %s; its image %s stays until the registry cleans up", d.How, registry.Short(d.Digest))
+	pr.Log("deleted %s; its image %s stays until garbage collection", d.How, registry.Short(d.Digest))
 	return nil
 }

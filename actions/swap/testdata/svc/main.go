@@ -1,6 +1,6 @@
-// Command svc is the service of the tests on real engines: it answers as a release of
-// its own name, and can be one that never gets well, ends at once, falls ill when it
-// has users, or answers with errors.
+// Command svc is the service used by the tests on real engines. It responds with its release
+// name. It can be made to stay unhealthy, exit immediately, turn unhealthy under traffic, or
+// return errors.
 package main
 
 import (
@@ -20,7 +20,7 @@ import (
 
 func main() {
 	listen := flag.String("listen", ":8080", "address")
-	probe := flag.String("probe", "", "ask this URL; exit 0 on 200")
+	probe := flag.String("probe", "", "request this URL; exit 0 on 200")
 	flag.Parse()
 	if *probe != "" {
 		res, err := http.Get(*probe)
@@ -81,7 +81,7 @@ func main() {
 	<-done
 }
 
-// stream upgrades a connection and keeps it busy until the client leaves.
+// stream upgrades a connection and keeps it busy until the client disconnects.
 func stream(w http.ResponseWriter, r *http.Request) {
 	protocol := r.Header.Get("Upgrade")
 	conn, rw, err := http.NewResponseController(w).Hijack()
