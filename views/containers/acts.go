@@ -12,7 +12,7 @@ import (
 	"ringside/views/screen"
 )
 
-const nothing = "there is no container here"
+const nothing = "no container selected"
 
 func targets(items []*item) []fleet.Target {
 	out := make([]fleet.Target, len(items))
@@ -22,7 +22,7 @@ func targets(items []*item) []fleet.Target {
 	return out
 }
 
-// acts offers everything that can be done with the containers.
+// acts opens the action menu for the containers.
 func (s *Screen) acts(items []*item) tea.Cmd {
 	if len(items) == 0 {
 		return toast(true, nothing)
@@ -30,7 +30,7 @@ func (s *Screen) acts(items []*item) tea.Cmd {
 	return screen.Send(screen.Menu{Targets: targets(items)})
 }
 
-// act asks for a plan. The pause key goes on with what is paused.
+// act requests a plan. The pause key resumes containers that are already paused.
 func (s *Screen) act(id keymap.ID, items []*item) tea.Cmd {
 	if len(items) == 0 {
 		return toast(true, nothing)
@@ -51,7 +51,7 @@ func allPaused(items []*item) bool {
 	return true
 }
 
-// clips are what can be copied of a container.
+// clips lists the container fields that can be copied.
 func (s *Screen) clips() []screen.ClipOf[*item] {
 	return []screen.ClipOf[*item]{
 		{Key: "n", Title: "name", Text: func(it *item) string { return it.c.Name }},
@@ -63,8 +63,8 @@ func (s *Screen) clips() []screen.ClipOf[*item] {
 	}
 }
 
-// copyMenu offers what can be copied: first what the place has besides, then of the
-// containers, one line each.
+// copyMenu opens the copy menu: the view's own entries first, then the container fields,
+// with one line per container.
 func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
 		return toast(true, nothing)
@@ -76,8 +76,7 @@ func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	return screen.AskCopy(s.look.Theme, title, append(first, screen.Clips(items, s.clips())...))
 }
 
-// dockerCommand is a line for a shell that shows the container's log, on the
-// engine it runs on.
+// dockerCommand returns a shell command that follows the container's log on its engine.
 func dockerCommand(it *item) string {
 	where := ""
 	switch e := it.src.spec; {
@@ -89,7 +88,7 @@ func dockerCommand(it *item) string {
 	return "docker" + where + " logs -f --tail 100 " + quote(it.c.Name)
 }
 
-// quote makes one word of a POSIX shell.
+// quote quotes s as a single word for a POSIX shell.
 func quote(s string) string {
 	safe := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:@%+=,", r)

@@ -13,8 +13,8 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// columns is every column in order; which are shown is a matter of room. Below
-// wide columns the image is its tag alone.
+// columns lists all columns in order; the width determines which are shown. On screens
+// narrower than wide, the image column shows only the tag.
 var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "state", Title: "STATE", Min: 12, Want: 12}, Cell: stateCell},
 	{Column: kit.Column{Key: "name", Title: "NAME", Min: 13, Want: 22, Flex: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Name} }},
@@ -40,7 +40,7 @@ var columns = []lists.Column[*Screen, *item]{
 
 const engineWidth = 12
 
-// wide is the width from which on images have their names.
+// wide is the minimum width for showing image names.
 const wide = 110
 
 func columnsFor(width int) []lists.Column[*Screen, *item] {
@@ -59,7 +59,7 @@ func columnsFor(width int) []lists.Column[*Screen, *item] {
 	return out
 }
 
-// sign is how a container's state looks: a glyph, a word, a style.
+// sign is the glyph, label and style for a container's state.
 type sign struct {
 	glyph, word string
 	style       kit.Style
@@ -121,8 +121,7 @@ func healthStyle(t *kit.Theme, h docker.Health) kit.Style {
 	return t.Unknown
 }
 
-// none stands where a value makes no sense, the unknown glyph where there is one
-// that nobody knows.
+// none is shown where a value does not apply. Unknown values get the unknown glyph.
 const none = "-"
 
 func (s *Screen) unknown() kit.Cell {
@@ -141,7 +140,7 @@ func tagCell(s *Screen, it *item) kit.Cell {
 	return kit.Cell{Text: shortID(it.c.ImageID), Style: s.look.Theme.Dim}
 }
 
-// imageName is an image without its registry: "web:1.9.1", "web@1f2e3d".
+// imageName returns an image reference without its registry: "web:1.9.1", "web@1f2e3d".
 func imageName(c *docker.Container) string {
 	name := path.Base(c.Image)
 	switch {
@@ -155,7 +154,7 @@ func imageName(c *docker.Container) string {
 	return name
 }
 
-// fullImage is an image with everything that is known of its name.
+// fullImage returns the full image reference.
 func fullImage(c *docker.Container) string {
 	switch {
 	case c.Image == "":
@@ -175,7 +174,7 @@ func projectService(c *docker.Container) string {
 	return strings.TrimSuffix(c.Project+"/"+c.Service, "/")
 }
 
-// shortID is the first twelve digits of a digest or an ID.
+// shortID returns the first twelve digits of a digest or ID.
 func shortID(id string) string {
 	id = id[strings.IndexByte(id, ':')+1:]
 	return id[:min(12, len(id))]
@@ -250,10 +249,10 @@ func limitCell(s *Screen, it *item) kit.Cell {
 	return cell
 }
 
-// tight says that little is left of a limit.
+// tight reports whether usage is at least 90% of the limit.
 func tight(used, limit int64) bool { return used*10 >= limit*9 }
 
-// percent writes a share of one core: 0.4, 12, 250.
+// percent formats a percentage of one core: 0.4, 12, 250.
 func percent(p float64) string {
 	if p < 9.95 {
 		return strconv.FormatFloat(p, 'f', 1, 64)
@@ -261,7 +260,7 @@ func percent(p float64) string {
 	return strconv.FormatFloat(p, 'f', 0, 64)
 }
 
-// size writes bytes in at most five columns, in powers of 1024: 512K, 3.4G.
+// size formats bytes in powers of 1024, in at most five columns: 512K, 3.4G.
 func size(n int64) string {
 	const units = "KMGTPE"
 	if n < 1024 {

@@ -15,17 +15,17 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Reading for the detail.
+// Timing of the detail view's requests.
 const (
-	readLimit = 5 * time.Second  // of one inspect or list of processes
-	beatEvery = 2 * time.Second  // processes are read as often, a failed inspect tried again
-	staleFrom = 10 * time.Second // an inspect older than this is read again
+	readLimit = 5 * time.Second  // timeout for one inspect or process listing
+	beatEvery = 2 * time.Second  // interval for polling processes and retrying a failed inspect
+	staleFrom = 10 * time.Second // inspect results older than this are refreshed
 )
 
-// detail is the place of one container.
+// detail is the detail view of one container.
 type detail struct {
 	s    *Screen
-	item *item // the last that was known
+	item *item // last known state
 	gone bool
 
 	tab    int
@@ -35,7 +35,7 @@ type detail struct {
 	reveal bool
 	w, h   int
 
-	asked  int // number of the latest inspect
+	asked  int // sequence number of the latest inspect
 	facts  *docker.Detail
 	err    error
 	at     time.Time // when facts were read
@@ -45,7 +45,7 @@ type detail struct {
 	closed bool
 }
 
-// Answers of the detail's commands. Late ones are dropped by their number.
+// Results of the detail view's commands. Stale ones are dropped by sequence number.
 type (
 	inspected struct {
 		to     *detail
@@ -68,7 +68,7 @@ func newDetail(s *Screen, it *item) *detail {
 	return d
 }
 
-// inspect reads the container in a command.
+// inspect returns a command that inspects the container.
 func (d *detail) inspect() tea.Cmd {
 	e, ok := d.s.engines(d.item.src.spec.Name)
 	if !ok {
@@ -85,7 +85,7 @@ func (d *detail) inspect() tea.Cmd {
 	}
 }
 
-// processes lists the processes in a command.
+// processes returns a command that lists the container's processes.
 func (d *detail) processes() tea.Cmd {
 	e, ok := d.s.engines(d.item.src.spec.Name)
 	if !ok || d.item.c.State != docker.Running {
@@ -141,7 +141,8 @@ func (d *detail) update(msg tea.Msg) tea.Cmd {
 	return nil
 }
 
-// refresh compares the container with the last picture: a change is read at once.
+// refresh compares the container with the previous snapshot and inspects it immediately if
+// it changed.
 func (d *detail) refresh() tea.Cmd {
 	first := d.asked == 0
 	now, _ := d.s.list().Find(d.item.c.ID)
@@ -169,7 +170,7 @@ func (d *detail) refresh() tea.Cmd {
 	return nil
 }
 
-// fill puts the tab's lines into the pane.
+// fill loads the current tab's lines into the pane.
 func (d *detail) fill() {
 	if d.w > 0 {
 		d.pane.SetLines(tabs[d.tab].lines(d))
@@ -203,7 +204,7 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// turn goes to another tab.
+// turn moves n tabs forward or back.
 func (d *detail) turn(n int) tea.Cmd {
 	d.tab = (d.tab + n + len(tabs)) % len(tabs)
 	d.query = ""
@@ -216,7 +217,7 @@ func (d *detail) turn(n int) tea.Cmd {
 	return nil
 }
 
-// back ends a search.
+// back clears the search.
 func (d *detail) back() bool {
 	if d.query == "" {
 		return false
@@ -264,24 +265,24 @@ func (d *detail) view() string {
 	return b.String()
 }
 
-// foot says how old the text is, and what went wrong.
+// foot shows the age of the data and any error.
 func (d *detail) foot(theme *kit.Theme) string {
 	right := d.pane.Matches()
 	if right != "" {
 		right = "match " + right + "  "
 	}
-	left, style := " reading", theme.Dim
+	left, style := " loading", theme.Dim
 	if d.facts != nil {
 		left = " read " + kit.Age(d.s.now().Sub(d.at)) + " ago"
 	}
 	switch {
 	case d.gone:
-		left, style = " the container was removed;"+strings.TrimPrefix(left, " reading"), theme.Warn
+		left, style = " the container was removed;"+strings.TrimPrefix(left, " loading"), theme.Warn
 		left = strings.TrimSuffix(left, ";")
 	case d.err != nil && d.facts != nil:
-		left, style = left+", trying again: "+fleet.Reason(d.err), theme.Warn
+		left, style = left+", retrying: "+fleet.Reason(d.err), theme.Warn
 	case d.err != nil:
-		left, style = " cannot be read, trying again: "+fleet.Reason(d.err), theme.Warn
+		left, style = " cannot read it, retrying: "+fleet.Reason(d.err), theme.Warn
 	}
 	return style.Paint(kit.Join(left, right, d.w, theme.Glyph.Ellipsis))
 }

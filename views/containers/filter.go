@@ -8,7 +8,7 @@ import (
 	"ringside/views/kit"
 )
 
-// language is what the list's filter understands.
+// language defines the list's filter syntax.
 var language = kit.Language[*item]{
 	Text: func(it *item) string { return it.text },
 	Name: func(it *item) string { return it.name },
@@ -44,7 +44,7 @@ func within(value func(*docker.Container) string) func(*item, string) bool {
 	return func(it *item, text string) bool { return contains(value(it.c), text) }
 }
 
-// begins is for values of which one holds another, as unhealthy does healthy.
+// begins matches by prefix, so that "healthy" does not match "unhealthy".
 func begins(value func(*docker.Container) string) func(*item, string) bool {
 	return func(it *item, text string) bool { return strings.HasPrefix(strings.ToLower(value(it.c)), text) }
 }

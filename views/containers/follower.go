@@ -13,34 +13,34 @@ import (
 	"ringside/views/kit"
 )
 
-// What a follower keeps between two looks at it. A flood that is faster loses
-// its oldest lines, and a note says how many.
+// Limits on what a follower buffers between screen refreshes. Beyond them it drops the
+// oldest lines and adds a note with the count.
 const (
 	keepLines = 5_000
 	keepBytes = 4 << 20
 )
 
-// follower reads one container's log in a goroutine of its own, into a bounded
-// buffer that the screen empties when it is refreshed. It takes the log up again
-// when the container restarts or the engine comes back.
+// follower reads one container's log, in its own goroutine, into a bounded buffer that the
+// screen drains on each refresh. It reconnects when the container restarts or the engine
+// comes back.
 type follower struct {
 	engine engine
 	id     string
-	tail   int // lines of the past at the start
+	tail   int // lines of history to load at the start
 	touch  func()
 	cancel context.CancelFunc
 	ended  chan struct{}
-	again  chan struct{} // a token: the container runs, try now
+	again  chan struct{} // signals that the container is running, so retry now
 
 	mu      sync.Mutex
 	lines   []kit.LogLine
 	bytes   int
 	skipped int
-	last    time.Time // of the newest line read, to go on after it
-	said    string    // the last note, if no line came since: it is not said twice
+	last    time.Time // time of the newest line, to resume from
+	said    string    // the last note, if no line has followed it; avoids repeats
 }
 
-// follow starts to read.
+// follow starts following a container's log.
 func follow(e engine, id string, tail int, touch func()) *follower {
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &follower{engine: e, id: id, tail: tail, touch: touch, cancel: cancel,
@@ -52,11 +52,10 @@ func follow(e engine, id string, tail int, touch func()) *follower {
 	return f
 }
 
-// close ends the goroutine. It does not wait: a read that hangs is not ours to
-// wait for in the screen.
+// close stops the goroutine without waiting for it, so that a hung read cannot block the UI.
 func (f *follower) close() { f.cancel() }
 
-// retry tells a follower whose log ended that the container runs.
+// retry tells a follower whose log has ended that the container is running again.
 func (f *follower) retry() {
 	select {
 	case f.again <- struct{}{}:
@@ -64,8 +63,8 @@ func (f *follower) retry() {
 	}
 }
 
-// followPause is the least time between two reads, so that a log that ends at once is
-// not read in a circle.
+// followPause is the minimum delay between reads. It prevents a busy loop when a log ends
+// immediately.
 const followPause = 500 * time.Millisecond
 
 func (f *follower) run(ctx context.Context) {
@@ -85,7 +84,7 @@ func (f *follower) run(ctx context.Context) {
 		}
 		switch {
 		case docker.IsNotFound(err):
-			f.note("the container is gone: its log ends here")
+			f.note("end of log: the container was removed")
 			return
 		case err != nil:
 			f.fail(err)
@@ -93,8 +92,8 @@ func (f *follower) run(ctx context.Context) {
 				return
 			}
 		default:
-			f.note("the log ended here; it goes on as soon as the container runs")
-			f.drop() // a token from before the end
+			f.note("end of log; it continues when the container runs again")
+			f.drop() // discard a signal sent before the log ended
 			select {
 			case <-ctx.Done():
 				return
@@ -137,7 +136,7 @@ func (f *follower) add(l docker.LogLine) {
 	}
 }
 
-// put stores a line and says whether the buffer was empty.
+// put stores a line and reports whether the buffer was empty.
 func (f *follower) put(l kit.LogLine) (first bool) {
 	first = len(f.lines) == 0
 	f.lines = append(f.lines, l)
@@ -148,8 +147,8 @@ func (f *follower) put(l kit.LogLine) (first bool) {
 	return first
 }
 
-// trim drops the oldest lines down to what is kept. It is called when twice as
-// much has come, so that a line costs the same on average.
+// trim drops the oldest lines to fit the limits. put calls it at twice the limits, so the
+// amortized cost per line is constant.
 func (f *follower) trim() {
 	from := max(0, len(f.lines)-keepLines)
 	for i := range from {
@@ -178,10 +177,10 @@ func (f *follower) note(text string) {
 }
 
 func (f *follower) fail(err error) {
-	f.note("the log broke off: " + fleet.Reason(err) + "; trying again")
+	f.note("lost the log: " + fleet.Reason(err) + "; retrying")
 }
 
-// take empties the buffer.
+// take returns the buffered lines and empties the buffer.
 func (f *follower) take() []kit.LogLine {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -189,7 +188,7 @@ func (f *follower) take() []kit.LogLine {
 	lines := f.lines
 	if f.skipped > 0 && len(lines) > 0 {
 		note := kit.LogLine{At: lines[0].At, Note: true,
-			Text: fmt.Sprintf("%d lines skipped: they came faster than they can be shown", f.skipped)}
+			Text: fmt.Sprintf("%d lines skipped: too many to show", f.skipped)}
 		lines = append([]kit.LogLine{note}, lines...)
 	}
 	f.lines, f.bytes, f.skipped = nil, 0, 0

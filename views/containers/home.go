@@ -14,13 +14,13 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// atHome is the engines with their containers, and below them those in
-// trouble.
+// atHome is the home screen pane: the engines with their containers, followed by the
+// containers with problems.
 var atHome = screen.Glance{
 	Pane: glance.Pane{Heading: true, Why: true, Half: true, Good: 6,
 		Columns: []kit.Column{
 			{Min: 1, Want: 1}, {Title: "ENGINE", Min: 14, Want: 22, Flex: true}, {Title: "SITE", Min: 8, Want: 10, Priority: 3},
-			{Title: "UP", Min: 5, Want: 9, Right: true}, {Title: "TROUBLE", Min: 12, Want: 13}, {Title: "CONTAINERS", Min: 24, Want: 60, Priority: 5}, {Title: "VERSION", Min: 8, Want: 9, Priority: 2},
+			{Title: "UP", Min: 5, Want: 9, Right: true}, {Title: "PROBLEMS", Min: 12, Want: 13}, {Title: "CONTAINERS", Min: 24, Want: 60, Priority: 5}, {Title: "VERSION", Min: 8, Want: 9, Priority: 2},
 			{Title: "SIZE", Min: 11, Want: 11, Priority: 4}, {Title: "AGE", Min: 4, Want: 4, Right: true, Priority: 1}}},
 	Read: func(s screen.Snapshot) glance.Content {
 		rows, n := engines(s)
@@ -40,7 +40,7 @@ var atHome = screen.Glance{
 	},
 }
 
-// engineCensus counts what is watched and how old what is known of it is.
+// engineCensus counts the watched engines and containers, and the age of their data.
 func engineCensus(s screen.Snapshot, n census) glance.Census {
 	c := glance.Census{Source: "engine", All: len(s.Fleet.Engines)}
 	if c.All > 0 {
@@ -53,13 +53,13 @@ func engineCensus(s screen.Snapshot, n census) glance.Census {
 	return c
 }
 
-// strip counts containers by sign: one glyph each, the worst first, so that what
-// is cut off on the right is well.
+// strip counts containers by sign. It is drawn as one glyph per container, worst first, so
+// that only healthy ones are cut off on the right.
 type strip [glance.Unknown + 1]int
 
 var stripOrder = []glance.Sign{glance.Bad, glance.Warn, glance.Busy, glance.Unknown, glance.Off, glance.Good}
 
-// text is at most w columns wide.
+// text renders the strip in at most w columns.
 func (s strip) text(t *kit.Theme, w int) string {
 	var b strings.Builder
 	for _, sign := range stripOrder {
@@ -74,7 +74,7 @@ func (s strip) text(t *kit.Theme, w int) string {
 // census counts the containers of one engine, or of all.
 type census struct {
 	up, all, unhealthy int
-	unknown            int // of all: their engine does not answer now
+	unknown            int // the part of all whose engine is unreachable
 	strip              strip
 }
 
@@ -103,8 +103,8 @@ func signFor(c *docker.Container) glance.Sign {
 	return glance.Off
 }
 
-// engines lists the engines in the order of the fleet: name, site, containers
-// up, trouble, a strip of the containers, version, size, age of what is known.
+// engines returns a row per engine, in fleet order: name, site, containers up, problems,
+// container strip, version, size and data age.
 func engines(s screen.Snapshot) ([]glance.Row, census) {
 	var total census
 	troubled := map[string]int{}
@@ -149,7 +149,7 @@ func engines(s screen.Snapshot) ([]glance.Row, census) {
 			r.Sign, trouble, r.Dim = glance.Warn, "silent", true
 			age = screen.Since(entry.At, s.Now)
 		case troubled[e.Name] > 0:
-			r.Sign, trouble = glance.Warn, fmt.Sprintf("%d in trouble", troubled[e.Name])
+			r.Sign, trouble = glance.Warn, fleet.Count(troubled[e.Name], "problem")
 		}
 		if facts != nil && facts.Insecure != "" && r.Why == "" {
 			r.Why = "not verified: " + facts.Insecure
@@ -160,11 +160,11 @@ func engines(s screen.Snapshot) ([]glance.Row, census) {
 	return out, total
 }
 
-// worstMost is how many containers in trouble the pane lists below the engines.
+// worstMost is the maximum number of problem containers listed below the engines.
 const worstMost = 5
 
-// worst lists the containers that problems are about, in their order, below a
-// heading, in the columns of engines.
+// worst lists the containers that have problems, in problem order, under a heading and in
+// the same columns as the engines.
 func worst(s screen.Snapshot) []glance.Row {
 	byID := map[string]*docker.Container{}
 	var out []glance.Row
@@ -173,7 +173,7 @@ func worst(s screen.Snapshot) []glance.Row {
 			continue
 		}
 		if len(out) == 0 {
-			out = append(out, glance.Row{Key: "worst", Group: "in trouble"})
+			out = append(out, glance.Row{Key: "worst", Group: "problems"})
 			for _, f := range watch.Latest[*docker.Facts](s.State) {
 				for _, c := range f.Containers {
 					byID[c.ID] = c
@@ -198,7 +198,7 @@ func worst(s screen.Snapshot) []glance.Row {
 	return out
 }
 
-// latest is when an engine was read last, or since when it does not answer.
+// latest returns when an engine was last read or, if it never was, when it first failed.
 func latest(e watch.Entry) time.Time {
 	if e.At.IsZero() {
 		return e.Since
@@ -206,7 +206,7 @@ func latest(e watch.Entry) time.Time {
 	return e.At
 }
 
-// bytes is a size in binary units with at most three digits: 31G, 512M.
+// bytes formats a size in binary units with at most three digits: 31G, 512M.
 func bytes(n int64) string {
 	units := "BKMGTP"
 	f, u := float64(n), 0

@@ -16,34 +16,34 @@ import (
 	"ringside/views/kit"
 )
 
-// Bounds of one search through what is not loaded of logs.
+// Limits on one search through log lines that are not loaded.
 const (
 	huntLimit = time.Minute
 	huntMost  = 20_000_000 // lines
-	huntLead  = 5          // lines that are shown before the one that was found
+	huntLead  = 5          // lines of context shown before a match
 )
 
-// hunt looks for a match in what is not loaded: for the newest one before it, or for the
-// first one after it. It keeps nothing of what it reads but times.
+// hunt searches the unloaded part of the logs for the last match before the loaded lines, or
+// the first match after them. It retains only timestamps.
 type hunt struct {
 	cancel context.CancelCauseFunc
 	match  func(string) bool
 	touch  func()
-	ahead  bool         // after what is loaded
-	lines  atomic.Int64 // looked at
+	ahead  bool         // search after the loaded lines
+	lines  atomic.Int64 // lines searched
 
 	mu       sync.Mutex
-	at, lead time.Time // of the best match so far, and of the line from which on it is shown
+	at, lead time.Time // time of the best match so far, and of its first line of context
 }
 
-// hunted is the end of a hunt.
+// hunted is the result of a hunt.
 type hunted struct {
 	of      *hunt
-	reached []time.Time // by stream: everything from there on was looked at; zero: to the end of the log
+	reached []time.Time // per stream, how far the search got; zero for the end of the log
 	err     error
 }
 
-// seek starts a hunt; it goes on where the last one for the same query ended.
+// seek starts a hunt, resuming where the last one for the same query stopped.
 func (l *logs) seek(ahead bool) tea.Cmd {
 	if l.hunt != nil || l.waiting {
 		return nil
@@ -90,7 +90,7 @@ func (l *logs) seek(ahead bool) tea.Cmd {
 	}
 }
 
-// found notes a match if it is better than those of other containers.
+// found records a match if it is closer than those in other containers.
 func (h *hunt) found(at, lead time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -99,14 +99,14 @@ func (h *hunt) found(at, lead time.Time) {
 	}
 }
 
-// beaten says whether there is a match already that is better than any beyond a moment.
+// beaten reports whether a match has been found that is closer than any beyond edge.
 func (h *hunt) beaten(edge time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return !h.at.IsZero() && edge.After(h.at) == h.ahead
 }
 
-// saw counts a line, and wakes the screen from time to time.
+// saw counts a line and periodically wakes the screen.
 func (h *hunt) saw() {
 	switch n := h.lines.Add(1); {
 	case n >= huntMost:
@@ -116,13 +116,13 @@ func (h *hunt) saw() {
 	}
 }
 
-// before looks for the newest match before a moment. Engines read a log from its
-// beginning only, so it is asked for in pieces that are longer and longer ago.
+// before finds the last match before until. Engines can only read a log forwards, so it
+// requests progressively older and longer time windows.
 func (h *hunt) before(ctx context.Context, e engine, c *docker.Container, until time.Time) (time.Time, error) {
 	for from, span := until, pastSpan; ; span *= pastGrow {
 		since := from.Add(-span)
 		var at, lead time.Time
-		var recent [huntLead]time.Time // of the lines before, in a ring
+		var recent [huntLead]time.Time // ring buffer of the preceding lines' times
 		n := 0
 		err := e.Logs(ctx, c.ID, docker.LogOptions{Since: since, Until: until, Stdout: true, Stderr: true}, func(x docker.LogLine) {
 			if !x.At.Before(until) {
@@ -153,7 +153,7 @@ func (h *hunt) before(ctx context.Context, e engine, c *docker.Container, until 
 	}
 }
 
-// after looks for the first match after a moment.
+// after finds the first match after since.
 func (h *hunt) after(ctx context.Context, e engine, c *docker.Container, since time.Time) (time.Time, error) {
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
@@ -177,7 +177,7 @@ func (h *hunt) after(ctx context.Context, e engine, c *docker.Container, since t
 	return time.Time{}, err
 }
 
-// hunted shows what was found, or says how far was looked.
+// hunted shows the match, or reports how far the search got.
 func (l *logs) hunted(m hunted) tea.Cmd {
 	if m.of != l.hunt {
 		return nil
@@ -188,16 +188,16 @@ func (l *logs) hunted(m hunted) tea.Cmd {
 		l.goal = m.of.at
 		return l.from(m.of.lead)
 	}
-	lines := fmt.Sprintf("%d lines", m.of.lines.Load())
+	lines := fleet.Count(m.of.lines.Load(), "line")
 	switch {
-	case m.err == nil && !m.of.ahead && l.apart: // what is shown is not the end
+	case m.err == nil && !m.of.ahead && l.apart: // newer lines are not loaded either
 		return l.seek(true)
 	case m.err == nil && m.of.ahead:
 		l.whole = true
 		return toast(false, "no other match: searched "+lines+", up to now")
 	case m.err == nil:
 		l.whole = true
-		return toast(false, "no earlier match: searched "+lines+", back to the first one")
+		return toast(false, "no earlier match: searched "+lines+", back to the start")
 	}
 	back := time.Time{}
 	for i, st := range l.streams {
@@ -208,9 +208,9 @@ func (l *logs) hunted(m hunted) tea.Cmd {
 			back = m.reached[i]
 		}
 	}
-	text := fmt.Sprintf("no match so far: searched %s", lines)
+	text := fmt.Sprintf("no match yet: searched %s", lines)
 	if !m.of.ahead {
-		text += ", back to " + back.Local().Format(time.DateTime) + "; N goes on"
+		text += ", back to " + back.Local().Format(time.DateTime) + "; N continues"
 	}
 	if !errors.Is(m.err, context.DeadlineExceeded) && !errors.Is(m.err, errStopped) {
 		return toast(true, text+"; "+fleet.Reason(m.err))
@@ -220,7 +220,7 @@ func (l *logs) hunted(m hunted) tea.Cmd {
 
 var errStopped = errors.New("stopped")
 
-// again forgets what an earlier search found out.
+// again resets the progress of the previous search.
 func (l *logs) again() {
 	l.whole = false
 	for _, st := range l.streams {

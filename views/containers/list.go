@@ -16,15 +16,12 @@ import (
 // Key implements lists.Thing.
 func (it *item) Key() string { return it.c.ID }
 
-// kind is the list of containers.
+// kind defines the container list.
 var kind = lists.Kind[*Screen, *item]{
 	Columns: columns, Orders: orders, Equal: equal, Groupings: groupings, Language: language, PlainText: true,
 	Old: func(s *Screen, it *item) bool { _, stale := it.src.stale(s.snap.Now); return stale },
 	Counts: func(s *Screen, all []*item) string {
-		text := fmt.Sprintf("%d containers", len(all))
-		if len(all) == 1 {
-			text = "1 container"
-		}
+		text := fleet.Count(len(all), "container")
 		bullet := s.look.Theme.Glyph.Bullet
 		return strings.TrimSuffix(text+" "+bullet+" "+count(all).text(bullet), " "+bullet+" ")
 	},
@@ -35,16 +32,16 @@ var kind = lists.Kind[*Screen, *item]{
 	Warnings: func(s *Screen) []string {
 		silent := s.list().silent(s.snap.Now)
 		if n := len(silent) - 1; n > 0 {
-			return []string{fmt.Sprintf("%s (and %d more engines)", silent[0], n)}
+			return []string{fmt.Sprintf("%s (and %s)", silent[0], fleet.Count(n, "more engine"))}
 		}
 		return silent
 	},
 }
 
-// headingRoom is what the counts of a heading leave to its name.
+// headingRoom is the width reserved for a group's name in its heading.
 const headingRoom = 28
 
-// list is the place of all containers.
+// list is the view of all containers.
 type list struct {
 	*lists.List[*Screen, *item]
 	s     *Screen
@@ -86,10 +83,11 @@ func (l *list) do(id keymap.ID) tea.Cmd {
 
 func (l *list) update(tea.Msg) tea.Cmd { return nil }
 
-// lookMost bounds how many containers are sampled at once.
+// lookMost is the maximum number of containers sampled at a time.
 const lookMost = 300
 
-// looking are the containers on screen; sorted by what is sampled, all of them.
+// looking returns the containers to sample: those on screen, or all of them if the list is
+// sorted by a sampled value.
 func (l *list) looking() map[string][]string {
 	out := map[string][]string{}
 	n := 0
@@ -104,8 +102,8 @@ func (l *list) looking() map[string][]string {
 	return out
 }
 
-// show puts the cursor on a container, or filters by an engine. It says whether
-// the subject is known.
+// show moves the cursor to a container, or filters by an engine. It reports whether the
+// subject was found.
 func (l *list) show(subject string) bool {
 	kind, rest, _ := strings.Cut(subject, "/")
 	if kind != fleet.KindEngine {
@@ -141,7 +139,7 @@ func (l *list) view() string {
 func (l *list) empty() string {
 	switch {
 	case len(l.parts) == 0:
-		return "no engine is known: add one to ringside.yaml, or start Docker"
+		return "no engines found: add one to ringside.yaml, or start Docker"
 	case !slices.ContainsFunc(l.parts, func(p *part) bool { return p.facts != nil || p.entry.Err != nil }):
 		return "connecting to the engines"
 	}

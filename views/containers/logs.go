@@ -14,15 +14,15 @@ import (
 	"ringside/views/screen"
 )
 
-// Bounds of a log pane, and how much of the past it starts with.
+// Limits of a log pane, and the amount of history it starts with.
 const (
 	logLines = 20_000
 	logBytes = 16 << 20
 	logTail  = 500
-	logsMost = 20 // containers at once
+	logsMost = 20 // containers per pane
 )
 
-// logs is the place of one container's log, or of several merged by time.
+// logs is the view of one container's log, or of several merged by time.
 type logs struct {
 	s       *Screen
 	streams []*stream
@@ -32,30 +32,30 @@ type logs struct {
 	query   string
 	w, h    int
 
-	asked   int       // number of the latest question for older lines
-	waiting bool      // for the answer to it
-	apart   bool      // a piece of the past is shown, nothing is followed
-	end     time.Time // of that piece
+	asked   int       // sequence number of the latest request for older lines
+	waiting bool      // that request is in flight
+	apart   bool      // showing older lines rather than following
+	end     time.Time // time of the last of those lines
 
-	hunt  *hunt     // that is under way
-	whole bool      // everything that is not loaded was searched for the query
-	goal  time.Time // of a match that is being loaded
+	hunt  *hunt     // the search in progress
+	whole bool      // all unloaded lines have been searched for the query
+	goal  time.Time // time of the match being loaded
 }
 
-// stream is one container in the logs. Its item is the last that was known.
+// stream is one container in the log view. item is its last known state.
 type stream struct {
 	item     *item
-	follower *follower // nil while nothing is followed
-	started  time.Time // of the container, as last known
-	name     string    // by which its lines are told from those of the others
-	oldest   time.Time // from then on its lines are loaded; zero while there are none
-	sought   time.Time // from then on there is no match before oldest; zero: it was not searched
+	follower *follower // nil when not following
+	started  time.Time // the container's last known start time
+	name     string    // label that distinguishes its lines
+	oldest   time.Time // lines are loaded from this time on; zero if there are none
+	sought   time.Time // no match between this time and oldest; zero if not searched
 	style    kit.Style
-	silent   bool // the engine does not answer
+	silent   bool // the engine is unreachable
 	gone     bool
 }
 
-// openLogs follows the logs of the containers.
+// openLogs opens a view that follows the containers' logs.
 func (s *Screen) openLogs(items []*item) tea.Cmd {
 	switch {
 	case len(items) == 0:
@@ -81,7 +81,7 @@ func (s *Screen) openLogs(items []*item) tea.Cmd {
 	return s.open(l)
 }
 
-// tellApart names containers as shortly as makes all names different.
+// tellApart returns the shortest names that distinguish the containers.
 func tellApart(items []*item) (names []string) {
 	for _, name := range []func(*item) string{
 		func(it *item) string { return fleet.Spoken(it.c.Name) },
@@ -109,7 +109,7 @@ func (l *logs) follow() {
 	}
 }
 
-// close ends the followers.
+// close stops the followers.
 func (l *logs) close() {
 	for _, st := range l.streams {
 		if st.follower != nil {
@@ -121,12 +121,12 @@ func (l *logs) close() {
 		l.hunt.cancel(errStopped)
 		l.hunt = nil
 	}
-	l.asked++ // answers that are under way are for nobody
+	l.asked++ // discard responses still in flight
 }
 
 func (l *logs) merged() bool { return len(l.streams) > 1 }
 
-// refresh takes what the followers have read since the last tick.
+// refresh collects the lines that the followers have read since the last tick.
 func (l *logs) refresh() tea.Cmd {
 	l.pane.Now = l.s.now()
 	for _, st := range l.streams {
@@ -140,7 +140,7 @@ func (l *logs) refresh() tea.Cmd {
 	return nil
 }
 
-// begin notes from when on lines are loaded.
+// begin records the time of the oldest loaded line.
 func (st *stream) begin(lines []kit.LogLine) {
 	for _, l := range lines {
 		if !l.Note && (st.oldest.IsZero() || l.At.Before(st.oldest)) {
@@ -150,8 +150,7 @@ func (st *stream) begin(lines []kit.LogLine) {
 	}
 }
 
-// look compares a container with what it was at the last tick and returns what
-// there is to say about it.
+// look returns notes about changes to a container since the last tick.
 func (l *logs) look(st *stream) (notes []kit.LogLine) {
 	say := func(text string) {
 		notes = append(notes, kit.LogLine{At: l.s.now(), Text: text, Note: true})
@@ -167,7 +166,7 @@ func (l *logs) look(st *stream) (notes []kit.LogLine) {
 	st.item, st.gone = now, false
 	if now.c.Known && alive(now.c.State) {
 		if !st.started.IsZero() && now.c.Started.After(st.started) {
-			say("the container was started again")
+			say("the container restarted")
 		}
 		st.started = now.c.Started
 	}
@@ -176,7 +175,7 @@ func (l *logs) look(st *stream) (notes []kit.LogLine) {
 		if silent {
 			say("engine " + now.src.spec.Name + " does not answer: " + fleet.Reason(now.src.entry.Err))
 		} else {
-			say("engine " + now.src.spec.Name + " answers again")
+			say("engine " + now.src.spec.Name + " is back")
 		}
 	}
 	if st.follower != nil && !st.silent && alive(now.c.State) {
@@ -185,7 +184,7 @@ func (l *logs) look(st *stream) (notes []kit.LogLine) {
 	return notes
 }
 
-// append adds lines of one container, under its name when there are several.
+// append adds a container's lines, labelled with its name if logs are merged.
 func (l *logs) append(st *stream, lines []kit.LogLine) {
 	if len(lines) > 0 {
 		l.pane.Append(l.named(st, lines))
@@ -245,7 +244,7 @@ func (l *logs) do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// search looks through the lines that are loaded; where none matches, through the others.
+// search searches the loaded lines and, if none match, the rest of the log.
 func (l *logs) search(query string) (tea.Cmd, error) {
 	l.query = query
 	l.again()
@@ -281,7 +280,7 @@ func (l *logs) clear() {
 	l.again()
 }
 
-// back ends or clears, in this order: a search under way, the filter, the search.
+// back undoes the first of these that applies: a running search, the filter, the query.
 func (l *logs) back() bool {
 	switch {
 	case l.hunt != nil:
@@ -301,9 +300,9 @@ func (l *logs) back() bool {
 func (l *logs) copy() tea.Cmd {
 	var first []screen.Clip
 	if top, ok := l.pane.Top(); ok {
-		first = append(first, screen.Clip{Key: "t", Title: "line at the top", Lines: []string{top.Text}})
+		first = append(first, screen.Clip{Key: "t", Title: "top line", Lines: []string{top.Text}})
 	}
-	first = append(first, screen.Clip{Key: "a", Title: "what is on screen", Lines: []string{l.pane.Visible()}, Long: true})
+	first = append(first, screen.Clip{Key: "a", Title: "visible lines", Lines: []string{l.pane.Visible()}, Long: true})
 	return l.s.copyMenu(l.items(), first...)
 }
 
@@ -332,16 +331,15 @@ func (l *logs) resize(w, h int) {
 	l.pane.Resize(w, max(1, h-2))
 }
 
-// view is a line that says whose log it is, the log, and a line that says how it
-// is shown.
+// view renders a header naming the containers, the log, and a status line.
 func (l *logs) view() string {
 	theme := l.s.look.Theme
 	if l.w <= 0 || l.h <= 0 {
 		return ""
 	}
-	l.pane.Empty = "no lines so far"
+	l.pane.Empty = "no lines yet"
 	if l.pane.Len() > 0 {
-		l.pane.Empty = fmt.Sprintf("none of the %d lines that are loaded passes the filter; [ loads older ones, esc or m shows all", l.pane.Len())
+		l.pane.Empty = fmt.Sprintf("no match in %d loaded lines; [ loads older ones, esc or m shows all", l.pane.Len())
 	}
 	out := l.head(theme) + "\n" + l.pane.View() + "\n" + l.prompt.Line(theme, l.w, l.foot(theme))
 	if l.h < 3 {
@@ -372,15 +370,15 @@ func (l *logs) foot(theme *kit.Theme) string {
 	if st := l.pane.Status(); st != "" {
 		left += "  " + st
 	}
-	right := fmt.Sprintf("%d lines ", l.pane.Len())
+	right := fleet.Count(l.pane.Len(), "line") + " "
 	if n := l.pane.Shown(); n != l.pane.Len() {
 		right = fmt.Sprintf("%d of %s", n, right)
 	}
 	if l.hunt != nil {
-		left = fmt.Sprintf(" searching what is not loaded: %d lines so far; esc stops", l.hunt.lines.Load())
+		left = fmt.Sprintf(" searching the full log: %d lines so far; esc stops", l.hunt.lines.Load())
 	}
 	if l.waiting {
-		right = "reading older lines  " + right
+		right = "loading older lines  " + right
 	}
 	return theme.Dim.Paint(kit.Join(left, " "+right, l.w, theme.Glyph.Ellipsis))
 }
@@ -395,13 +393,13 @@ func (l *logs) fileName() string {
 	return fmt.Sprintf("%s-%s.log", name, l.s.now().Local().Format("20060102-150405"))
 }
 
-// headline says in one line which container a place shows and how it is.
+// headline renders a container's name and state in one line.
 func headline(theme *kit.Theme, it *item, gone bool, now time.Time, w int) string {
 	s := signOf(theme, it.c)
 	state := s.style.Paint(s.glyph + " " + s.word)
 	switch age, stale := it.src.stale(now); {
 	case gone:
-		state = theme.Bad.Paint(theme.Glyph.Bad + " removed; this is what was last known")
+		state = theme.Bad.Paint(theme.Glyph.Bad + " removed; showing the last known state")
 	case stale:
 		state = theme.Warn.Paint(theme.Glyph.Stale + " " + s.word + ", stale " + kit.Age(age))
 	case alive(it.c.State) && it.c.Health != "":

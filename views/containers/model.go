@@ -17,9 +17,9 @@ import (
 type item struct {
 	c    *docker.Container
 	src  *source
-	name string // lower case, as the text
-	text string // everywhere that a word of a filter is looked for
-	rank uint8  // of attention
+	name string // lower case, like text
+	text string // the text that plain filter words are matched against
+	rank uint8  // result of attention
 }
 
 func newItem(c *docker.Container, src *source) *item {
@@ -28,22 +28,21 @@ func newItem(c *docker.Container, src *source) *item {
 	return &item{c: c, src: src, text: text, name: text[:strings.IndexByte(text, 0)], rank: uint8(attention(c))}
 }
 
-// target is the container as actions take it.
+// target returns the container as an action target.
 func (it *item) target() fleet.Target {
 	return fleet.Target{Kind: fleet.KindContainer, Scope: it.src.spec.Name, ID: it.c.ID, Name: it.c.Name,
 		Site: it.c.Site, Environment: it.c.Environment}
 }
 
-// part is a source with its items. It lives as long as the engine is in the
-// fleet, so that items can point to it while its entry and facts are replaced.
+// part is a source and its items. It lives as long as the engine is in the fleet, so items
+// can point to it while its entry and facts are replaced.
 type part struct {
 	source
 	lists.Part[*item]
 	items []*item
 }
 
-// read takes a new picture of the world. Only the items of engines with new facts are
-// made and sorted.
+// read loads a new snapshot. It rebuilds and sorts items only for engines with new facts.
 func (l *list) read(f *fleet.Fleet, state *watch.State) {
 	old := map[string]*part{}
 	for _, p := range l.parts {
@@ -77,7 +76,7 @@ func (l *list) read(f *fleet.Fleet, state *watch.State) {
 	}
 }
 
-// read makes the items of new facts and keeps those whose container is the same.
+// read builds items from new facts, reusing those whose container is unchanged.
 func (p *part) read() []*item {
 	if p.facts == nil {
 		return nil
@@ -96,12 +95,12 @@ func (p *part) read() []*item {
 	return items
 }
 
-// tally counts containers by what they mean to a human.
+// tally counts containers by status.
 type tally [len(tallyWords)]int
 
-var tallyWords = [...]string{"up", "unhealthy", "restarting", "failed", "paused", "ended", "stale"}
+var tallyWords = [...]string{"up", "unhealthy", "restarting", "failed", "paused", "exited", "stale"}
 
-// tallyOf is the place in a tally by the rank of attention.
+// tallyOf maps an attention rank to its index in a tally.
 var tallyOf = [...]int{2, 3, 1, 3, 4, 0, 0, 5}
 
 const tallyStale = 6
@@ -117,7 +116,7 @@ func count(items []*item) (t tally) {
 	return t
 }
 
-// text says "3 up · 1 unhealthy".
+// text returns a summary such as "3 up · 1 unhealthy".
 func (t tally) text(bullet string) string {
 	var parts []string
 	for i, n := range t {
@@ -128,7 +127,7 @@ func (t tally) text(bullet string) string {
 	return strings.Join(parts, " "+bullet+" ")
 }
 
-// silent lists the engines that do not answer, with their reasons.
+// silent lists the unreachable engines and their errors.
 func (l *list) silent(now time.Time) (out []string) {
 	for _, p := range l.parts {
 		age, stale := p.stale(now)
@@ -137,7 +136,7 @@ func (l *list) silent(now time.Time) (out []string) {
 		}
 		word := "stale"
 		if p.facts == nil {
-			word = "not reached for"
+			word = "unreachable for"
 		}
 		out = append(out, fmt.Sprintf("%s %s %s: %s", p.spec.Name, word, kit.Age(age), fleet.Reason(p.entry.Err)))
 	}

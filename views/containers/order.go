@@ -11,7 +11,7 @@ import (
 )
 
 var orders = []lists.Order[*item]{
-	{ID: "attention", Letter: "a", Title: "attention: what needs a human first", Number: func(it *item) float64 { return float64(it.rank) }},
+	{ID: "attention", Letter: "a", Title: "problems first", Number: func(it *item) float64 { return float64(it.rank) }},
 	{ID: "name", Letter: "n", Title: "name", Text: func(it *item) string { return it.name }},
 	{ID: "state", Letter: "t", Title: "state", Text: func(it *item) string { return string(it.c.State) }},
 	{ID: "health", Letter: "l", Title: "health", Number: func(it *item) float64 { return float64(healthRank[it.c.Health]) }},
@@ -25,11 +25,11 @@ var orders = []lists.Order[*item]{
 	{ID: "memory", Letter: "m", Title: "memory", Down: true, Number: sampled(func(s *docker.Stats) float64 { return float64(s.Memory) })},
 }
 
-// live are the orders by what changes with every sample.
+// live is the set of sort orders that change with every sample.
 var live = map[string]bool{"cpu": true, "memory": true}
 
-// equal keeps what an order finds equal by name, engine and ID. Most differ in the
-// first: it is not worth to compare them all.
+// equal breaks ties by name, engine and ID. Most names differ, so it skips the other
+// comparisons when it can.
 func equal(a, b *item) int {
 	if c := strings.Compare(a.name, b.name); c != 0 {
 		return c
@@ -37,7 +37,7 @@ func equal(a, b *item) int {
 	return cmp.Or(strings.Compare(a.src.spec.Name, b.src.spec.Name), strings.Compare(a.c.ID, b.c.ID))
 }
 
-// attention ranks containers, what is worst first.
+// attention ranks containers, worst first.
 func attention(c *docker.Container) int {
 	switch {
 	case c.State == docker.Restarting:
@@ -58,7 +58,7 @@ func attention(c *docker.Container) int {
 	return 7
 }
 
-// failed says that a container ended with an error.
+// failed reports whether a container exited with an error.
 func failed(c *docker.Container) bool { return ended(c.State) && c.Known && (c.ExitCode != 0 || c.OOM) }
 
 var healthRank = map[docker.Health]int{docker.Unhealthy: 0, docker.Starting: 1, docker.Healthy: 2, "": 3}

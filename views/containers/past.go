@@ -21,47 +21,47 @@ import (
 	"ringside/views/screen"
 )
 
-// Reading of older lines.
+// Limits on loading older lines.
 const (
-	pastLimit = 10 * time.Second // for one question
-	pastChunk = 500              // lines that "earlier" loads at least, where there are so many
-	pastMost  = 10_000           // lines that one question loads of one container
+	pastLimit = 10 * time.Second // timeout for one request
+	pastChunk = 500              // minimum lines that "earlier" loads, if available
+	pastMost  = 10_000           // maximum lines per container and request
 )
 
-// older is the answer to a question for older lines.
+// older is the response to a request for older lines.
 type older struct {
 	to    *logs
 	asked int
-	since time.Time // of "since"; zero for "earlier"
+	since time.Time // set by "since"; zero for "earlier"
 	parts []past    // by stream
 	err   error
 }
 
-// past is a piece of one container's log.
+// past is a section of one container's log.
 type past struct {
 	lines []kit.LogLine
-	more  bool // there was more than is read at once
+	more  bool // the section was cut off at pastMost
 }
 
-// Pieces in which a log is read backwards: the first one is that long, each next one so
-// many times longer; older than ever is no log.
+// A log is read backwards in growing windows: the first spans pastSpan, and each next one is
+// pastGrow times longer, up to pastEver.
 const (
 	pastSpan = 10 * time.Minute
 	pastGrow = 6
 	pastEver = 100 * 365 * 24 * time.Hour
 )
 
-// earlier loads what came before the oldest line of every container.
+// earlier loads the lines before each container's oldest loaded line.
 func (l *logs) earlier() tea.Cmd {
 	if l.pane.Len() >= logLines {
-		return toast(true, fmt.Sprintf("%d lines are loaded, and there is no room for more: @ goes back to a time", l.pane.Len()))
+		return toast(true, fmt.Sprintf("%d lines loaded, the maximum: press @ to jump to a time", l.pane.Len()))
 	}
 	return l.ask(time.Time{}, func(ctx context.Context, e engine, it *item, until time.Time) (past, error) {
 		return readBefore(ctx, e, it.c, until)
 	})
 }
 
-// since goes back to a time that was typed.
+// since jumps to the time that the user typed.
 func (l *logs) since(text string) (tea.Cmd, error) {
 	at, err := parseSince(text, l.s.now())
 	if err != nil {
@@ -75,14 +75,14 @@ func (l *logs) since(text string) (tea.Cmd, error) {
 	return l.from(at), nil
 }
 
-// from loads what was written from a moment on.
+// from loads the lines written since at.
 func (l *logs) from(at time.Time) tea.Cmd {
 	return l.ask(at, func(ctx context.Context, e engine, it *item, _ time.Time) (past, error) {
 		return readFrom(ctx, e, it.c.ID, at)
 	})
 }
 
-// edge is the moment before which nothing of a log is loaded.
+// edge returns the time before which none of a stream's lines are loaded.
 func (l *logs) edge(st *stream) time.Time {
 	at := st.oldest
 	if at.IsZero() {
@@ -94,7 +94,7 @@ func (l *logs) edge(st *stream) time.Time {
 	return at
 }
 
-// ask reads of every container side by side, in a command with a deadline.
+// ask returns a command that reads all containers concurrently, with a timeout.
 func (l *logs) ask(since time.Time, read func(ctx context.Context, e engine, it *item, until time.Time) (past, error)) tea.Cmd {
 	if l.waiting {
 		return nil
@@ -144,7 +144,7 @@ func (l *logs) update(msg tea.Msg) tea.Cmd {
 	n := l.pane.Len()
 	switch room := logLines - n; {
 	case l.apart && !m.since.IsZero() && m.total() == 0 && m.err == nil:
-		return toast(false, "there is no line from then on")
+		return toast(false, "no lines since that time")
 	case !m.since.IsZero() && m.total() > 0 && (l.apart || m.anyMore() || m.total() > room):
 		l.showPast(m)
 	default:
@@ -163,11 +163,11 @@ func (l *logs) update(msg tea.Msg) tea.Cmd {
 	case m.err != nil:
 		return toast(true, strings.ReplaceAll(m.err.Error(), "\n", "; "))
 	case found || l.apart && !m.since.IsZero():
-		return nil // the screen says it
+		return nil // the result is visible on screen
 	case n <= 0:
-		return toast(false, "there are no older lines")
+		return toast(false, "no older lines")
 	}
-	return toast(false, fmt.Sprintf("%d older lines are loaded", n))
+	return toast(false, "loaded " + fleet.Count(n, "older line"))
 }
 
 func (m older) anyMore() bool {
@@ -181,7 +181,7 @@ func (m older) total() (n int) {
 	return n
 }
 
-// addPast puts lines before those that are loaded.
+// addPast inserts lines before the loaded ones.
 func (l *logs) addPast(m older) {
 	top, _ := l.pane.Top()
 	first, _ := l.pane.First()
@@ -205,14 +205,14 @@ func (l *logs) addPast(m older) {
 	}
 }
 
-// showPast shows a piece of the past instead of what is loaded, as far as the
-// lines of every container reach, and follows nothing.
+// showPast stops following and replaces the loaded lines with an older section. The section
+// ends at the last time for which every container's lines were read.
 func (l *logs) showPast(m older) {
 	l.close()
 	l.apart = true
 	l.clear()
 	var lines []kit.LogLine
-	var end time.Time // of the container that was read the least far
+	var end time.Time // where the first truncated log ends
 	for i, st := range l.streams {
 		p := m.parts[i]
 		if p.more && (end.IsZero() || p.lines[len(p.lines)-1].At.Before(end)) {
@@ -228,14 +228,14 @@ func (l *logs) showPast(m older) {
 	lines = lines[:min(len(lines), logLines-1)]
 	l.end = lines[len(lines)-1].At
 	l.pane.Append(append(lines, kit.LogLine{At: lines[len(lines)-1].At, Note: true,
-		Text: fmt.Sprintf("%d lines are loaded, up to here; f jumps to live", len(lines))}))
+		Text: fmt.Sprintf("%d lines loaded up to here; f jumps to live", len(lines))}))
 }
 
 func byTime(a, b kit.LogLine) int { return a.At.Compare(b.At) }
 
-// readBefore reads the lines before a moment. The engine counts a tail from the
-// end of the log only, so it is asked for ever longer times until there are
-// enough lines, or the container was not there yet.
+// readBefore reads the lines before until. The engine's tail option counts only from the end
+// of the log, so this requests ever longer windows until it has enough lines or passes the
+// container's creation time.
 func readBefore(ctx context.Context, e engine, c *docker.Container, until time.Time) (past, error) {
 	for span := pastSpan; ; span *= pastGrow {
 		since := until.Add(-span)
@@ -255,7 +255,7 @@ func readBefore(ctx context.Context, e engine, c *docker.Container, until time.T
 	}
 }
 
-// readFrom reads from a moment on, as much as is read at once.
+// readFrom reads up to pastMost lines, starting at since.
 func readFrom(ctx context.Context, e engine, id string, since time.Time) (p past, err error) {
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
@@ -267,7 +267,7 @@ func readFrom(ctx context.Context, e engine, id string, since time.Time) (p past
 		}
 		p.lines = append(p.lines, pastLine(x))
 	})
-	if p.more { // the error is that we had enough
+	if p.more { // the error comes from our own cancellation
 		err = nil
 	}
 	return p, err
@@ -277,8 +277,8 @@ func pastLine(x docker.LogLine) kit.LogLine {
 	return kit.LogLine{At: x.At, Err: x.Stream == docker.Stderr, Text: x.Text}
 }
 
-// parseSince reads a time as people write it: how long ago (10m, 2h30m, 3d), a
-// time of the last 24 hours (14:05), or a date.
+// parseSince parses a duration ago (10m, 2h30m, 3d), a time within the last 24 hours
+// (14:05), or a date.
 func parseSince(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	if days, ok := strings.CutSuffix(text, "d"); ok {
@@ -305,7 +305,7 @@ func parseSince(text string, now time.Time) (time.Time, error) {
 			return t, nil
 		}
 	}
-	return time.Time{}, errors.New("no such time; write 10m, 2h, 3d, 14:05 or 2006-01-02")
+	return time.Time{}, errors.New("not a time; use 10m, 2h, 3d, 14:05 or 2006-01-02")
 }
 
 // saveLog writes lines to a new file in the working directory.
@@ -313,14 +313,14 @@ func saveLog(name string, lines []kit.LogLine) tea.Cmd {
 	return func() tea.Msg {
 		path, err := writeLog(name, lines)
 		if err != nil {
-			return screen.Toast{Bad: true, Text: "the log was not saved: " + err.Error()}
+			return screen.Toast{Bad: true, Text: "could not save the log: " + err.Error()}
 		}
-		return screen.Toast{Text: fmt.Sprintf("%d lines saved to %s", len(lines), path)}
+		return screen.Toast{Text: fmt.Sprintf("%s saved to %s", fleet.Count(len(lines), "line"), path)}
 	}
 }
 
-// writeLog makes a file that only its owner can read and never writes over one
-// that is there: it takes another name then.
+// writeLog creates a file that only its owner can read. If the name is taken, it picks
+// another rather than overwrite the file.
 func writeLog(name string, lines []kit.LogLine) (path string, err error) {
 	name = strings.Map(func(r rune) rune {
 		if r == '-' || r == '.' || r == '_' || r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z' {

@@ -1,6 +1,6 @@
-// Package containers is the screen of every container on every engine: the list,
-// one container in detail, logs that follow, and a shell. Rows is the same list
-// as data, for the command line.
+// Package containers implements the containers screen: a list of the containers on all
+// engines, a detail view, live logs and a shell. Rows provides the same list as data for the
+// command line.
 package containers
 
 import (
@@ -17,9 +17,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// Row is one container as data: flat, with stable names. What is not known is
-// null, never zero; "" means that there is none, as of a health check or a
-// Compose project.
+// Row is a flat record of one container, with stable field names. Unknown values are null,
+// never zero. An empty string means absent, as for a health check or Compose project.
 type Row struct {
 	Engine      string `json:"engine"`
 	Site        string `json:"site"`
@@ -29,31 +28,30 @@ type Row struct {
 	Name        string `json:"name"`
 	ID          string `json:"id"`     // 64 hex digits
 	Image       string `json:"image"`  // repository without the tag
-	Tag         string `json:"tag"`    // "" when the image was named by digest
-	Digest      string `json:"digest"` // "sha256:…" in the registry, "" when never pulled or pushed
+	Tag         string `json:"tag"`    // "" if the image was referenced by digest
+	Digest      string `json:"digest"` // registry digest, "sha256:…"; "" if never pulled or pushed
 	State       string `json:"state"`  // created, running, paused, restarting, removing, exited, dead
 	Health      string `json:"health"` // healthy, unhealthy, starting, "" without a health check
 
-	ExitCode *int       `json:"exit_code"` // of the last end; null while it runs or before it ran
+	ExitCode *int       `json:"exit_code"` // of the last exit; null if running or never run
 	Created  *time.Time `json:"created"`
 	Started  *time.Time `json:"started"`
 	Finished *time.Time `json:"finished"`
-	Uptime   *int64     `json:"uptime_seconds"` // null unless it runs
-	Restarts *int       `json:"restarts"`       // by the restart policy since it was created
+	Uptime   *int64     `json:"uptime_seconds"` // null unless running
+	Restarts *int       `json:"restarts"`       // automatic restarts since creation
 	Policy   *string    `json:"policy"`         // restart policy: no, always, unless-stopped, on-failure:3
 
 	CPU         *float64 `json:"cpu_percent"` // of one core: 250 is two and a half cores
 	Memory      *int64   `json:"memory_bytes"`
-	MemoryLimit *int64   `json:"memory_limit_bytes"` // null without a limit of its own
+	MemoryLimit *int64   `json:"memory_limit_bytes"` // null if unlimited
 	Ports       string   `json:"ports"`              // "127.0.0.1:8080->80/tcp, 9000/tcp"
 
-	Age   float64 `json:"age_seconds"` // how long ago the engine said this
-	Stale bool    `json:"stale"`       // the engine does not answer now
-	Error string  `json:"error"`       // why it does not
+	Age   float64 `json:"age_seconds"` // time since the engine reported this
+	Stale bool    `json:"stale"`       // the engine is currently unreachable
+	Error string  `json:"error"`       // why it is unreachable
 }
 
-// Rows lists every container that is known, engines in the order of the fleet,
-// containers by name.
+// Rows returns all known containers, with engines in fleet order and containers by name.
 func Rows(state *watch.State, f *fleet.Fleet, now time.Time) []Row {
 	var out []Row
 	for _, e := range f.Engines {
@@ -69,13 +67,12 @@ func Rows(state *watch.State, f *fleet.Fleet, now time.Time) []Row {
 	return out
 }
 
-// source is what is known of one engine: its last facts, and whether they are
-// still true.
+// source holds an engine's latest facts and whether they are still current.
 type source struct {
 	spec  fleet.Engine
 	entry watch.Entry
-	facts *docker.Facts      // nil before the first answer
-	stats *docker.StatsFacts // of the containers that are looked at; nil before the first
+	facts *docker.Facts      // nil until the first response
+	stats *docker.StatsFacts // for the visible containers; nil until the first sample
 }
 
 func sourceName(engine string) string { return "docker/" + engine }
@@ -90,8 +87,8 @@ func readSource(state *watch.State, e fleet.Engine) source {
 	return s
 }
 
-// stale says how old the facts of an engine are that does not answer; without
-// facts, for how long it has not.
+// stale reports whether the engine is unreachable, and the age of its facts. If it has none,
+// the duration is how long it has been unreachable.
 func (s *source) stale(now time.Time) (time.Duration, bool) {
 	if s.entry.Err == nil {
 		return 0, false
@@ -102,7 +99,7 @@ func (s *source) stale(now time.Time) (time.Duration, bool) {
 	return max(0, now.Sub(s.entry.Since)), true
 }
 
-// stat returns a container's last sample, nil when there is none that is true now.
+// stat returns a container's latest sample, or nil if there is no current one.
 func (s *source) stat(id string) *docker.Stats {
 	if s.stats == nil || s.entry.Err != nil {
 		return nil
@@ -145,13 +142,13 @@ func (s *source) row(c *docker.Container, now time.Time) Row {
 	return r
 }
 
-// JSON is the row as one line.
+// JSON returns the row as one line of JSON.
 func (r Row) JSON() string {
 	var b strings.Builder
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false) // "8080->80/tcp"
 	if err := enc.Encode(r); err != nil {
-		return err.Error() // not reached: a row holds nothing that JSON cannot say
+		return err.Error() // unreachable: a Row always encodes
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }
@@ -163,7 +160,7 @@ func moment(t time.Time) *time.Time {
 	return &t
 }
 
-// alive says that a container has processes.
+// alive reports whether a container in state s has processes.
 func alive(s docker.State) bool { return s == docker.Running || s == docker.Paused }
 
 func ended(s docker.State) bool { return s == docker.Exited || s == docker.Dead }
@@ -175,8 +172,8 @@ func uptime(c *docker.Container, now time.Time) (time.Duration, bool) {
 	return max(0, now.Sub(c.Started)), true
 }
 
-// portList writes ports as `docker ps` does, published ones first, the same port
-// on IPv4 and IPv6 once.
+// portList formats ports like `docker ps`, with published ports first. A port published on
+// both IPv4 and IPv6 is listed once.
 func portList(ports []docker.Port) string {
 	var open, closed []string
 	for _, p := range ports {

@@ -13,12 +13,12 @@ import (
 	"ringside/views/screen"
 )
 
-// Engines finds an engine by its name in the fleet; docker.Set is one.
+// Engines looks up engines by name. It is implemented by docker.Set.
 type Engines interface {
 	Engine(name string) (*docker.Engine, bool)
 }
 
-// engine is what this screen asks of an engine.
+// engine is the part of an engine's API that this screen uses.
 type engine interface {
 	Inspect(ctx context.Context, id string) (*docker.Detail, error)
 	Top(ctx context.Context, id string) (*docker.Processes, error)
@@ -26,25 +26,25 @@ type engine interface {
 	Shell(ctx context.Context, id string, o docker.ShellOptions) (exitCode int, err error)
 }
 
-// Screen is the containers of a fleet: the list, and on top of it the detail or
-// the logs that were opened from it.
+// Screen is the containers screen: the list, with any detail or log views opened from it
+// stacked on top.
 type Screen struct {
-	ReadOnly bool // no shell is opened
+	ReadOnly bool // disables shells
 
 	engines func(name string) (engine, bool)
-	touch   func() // wakes the console for new lines of a log
+	touch   func() // wakes the console when log lines arrive
 	later   func(time.Duration, tea.Msg) tea.Cmd
 
-	places []place // the list, then what was opened on top of it
+	places []place // view stack; the list is at the bottom
 	look   screen.Look
 	snap   screen.Snapshot
 	w, h   int
 
-	wanted string    // subject to go to as soon as it is known
-	then   keymap.ID // and what to do there
+	wanted string    // subject to jump to once it appears
+	then   keymap.ID // key to replay after the jump
 }
 
-// place is one view of the screen. Its methods are those of screen.Screen.
+// place is one view of the screen. Its methods mirror screen.Screen.
 type place interface {
 	scopes() []keymap.Scope
 	typing() bool
@@ -57,15 +57,15 @@ type place interface {
 	refresh() tea.Cmd
 	view() string
 	cursor() *tea.Cursor
-	items() []*item // what an act would work on
+	items() []*item // the targets for an action
 	looking() map[string][]string
 	close()
 }
 
 var _ screen.Screen = (*Screen)(nil)
 
-// New returns the screen. touch is called from other goroutines when there is
-// something to draw that no source reports; it must not block.
+// New returns the screen. touch is called from other goroutines to request a redraw that no
+// source would trigger; it must not block.
 func New(engines Engines, touch func()) *Screen {
 	return newScreen(func(name string) (engine, bool) {
 		e, ok := engines.Engine(name)
@@ -82,7 +82,7 @@ func newScreen(engines func(string) (engine, bool), touch func()) *Screen {
 func (s *Screen) list() *list { return s.places[0].(*list) }
 func (s *Screen) top() place  { return s.places[len(s.places)-1] }
 
-// open puts a place on top.
+// open pushes a view onto the stack.
 func (s *Screen) open(p place) tea.Cmd {
 	s.places = append(s.places, p)
 	p.resize(s.w, s.h)
@@ -90,7 +90,7 @@ func (s *Screen) open(p place) tea.Cmd {
 	return p.refresh()
 }
 
-// leave closes the place on top; the list stays.
+// leave closes the top view, which must not be the list.
 func (s *Screen) leave() {
 	n := len(s.places) - 1
 	s.places[n].close()
@@ -112,9 +112,9 @@ func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Containers"}, Over: len(s.places) > 1}
 }
 
-// Do carries out what works in every place, and hands the rest to the one on top.
+// Do handles the keys common to all views and passes the rest to the top one.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
-	if s.wanted != "" { // what was meant is not known yet: the cursor is on something else
+	if s.wanted != "" { // the target has not appeared yet, so the cursor is elsewhere
 		s.then = id
 		return nil
 	}
@@ -132,7 +132,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return s.top().do(id)
 }
 
-// Back leaves, in this order: something within the place, the place, the screen.
+// Back undoes the innermost state: first within the top view, then the view itself. It
+// returns false when only the list is left.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	if s.top().back() {
@@ -145,10 +146,10 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Update hands an answer to every place: each knows its own.
+// Update passes msg to every view; each picks out its own messages.
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	switch m := msg.(type) {
-	case nil: // a dialog was left without a choice
+	case nil: // a dialog was dismissed
 		return nil
 	case shellWanted:
 		return s.runShell(m.item)
@@ -196,7 +197,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 
 func (s *Screen) Selection() []fleet.Target { return targets(s.top().items()) }
 
-// Show goes to a container or to the containers of an engine, by the target's key.
+// Show jumps to a container, or to an engine's containers, given a target key.
 func (s *Screen) Show(subject string) tea.Cmd {
 	for len(s.places) > 1 {
 		s.leave()
@@ -205,14 +206,14 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	if subject == "" {
 		return nil
 	}
-	s.list().Unmark() // an act that follows means the subject
+	s.list().Unmark() // so that the next action applies to the subject
 	if !s.list().show(subject) {
 		s.wanted = subject
 	}
 	return nil
 }
 
-// Close ends the followers of logs.
+// Close stops following logs.
 func (s *Screen) Close() {
 	for _, p := range s.places {
 		p.close()

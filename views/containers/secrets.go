@@ -7,8 +7,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// shown is what is shown of the container: without its secrets until they are asked
-// for, and nil before it was read.
+// shown returns the container details to display, with secrets masked unless revealed. It
+// returns nil until the container has been inspected.
 func (d *detail) shown() *docker.Detail {
 	if d.reveal && d.facts != nil && d.facts.Plain != nil {
 		return d.facts.Plain
@@ -16,7 +16,7 @@ func (d *detail) shown() *docker.Detail {
 	return d.facts
 }
 
-// environment lists the variables.
+// environment lists the environment variables.
 func (d *detail) environment() []string {
 	if d.facts == nil {
 		return d.waiting()
@@ -38,7 +38,7 @@ func (d *detail) environment() []string {
 	case len(out) == 0:
 		return []string{theme.Dim.Paint("no variables")}
 	case d.reveal:
-		out = append(out, "", theme.Warn.Paint("secrets are shown; v masks them"))
+		out = append(out, "", theme.Warn.Paint("secrets are visible; v masks them"))
 	case hidden > 0:
 		out = append(out, "", theme.Dim.Paint("masked: "+strconv.Itoa(hidden)+"; v shows them"))
 	}

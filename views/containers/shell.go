@@ -17,21 +17,21 @@ import (
 	"ringside/views/screen"
 )
 
-// shellLimit ends a shell that was forgotten.
+// shellLimit is the time after which a forgotten shell is closed.
 const shellLimit = 24 * time.Hour
 
-// shellWanted is the yes to the question before a shell in production.
+// shellWanted is sent when the user confirms a shell in production.
 type shellWanted struct{ item *item }
 
-// shellEnded is the end of a shell.
+// shellEnded is sent when a shell exits.
 type shellEnded struct {
 	name string
 	code int
 	err  error
 }
 
-// shell opens an interactive shell in one container, after a question where the
-// container is in production: nothing that is typed there is a plan.
+// shell opens an interactive shell in one container. In production it asks first, because
+// shell commands bypass plans.
 func (s *Screen) shell(items []*item) tea.Cmd {
 	if len(items) == 0 {
 		return toast(true, nothing)
@@ -39,9 +39,9 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 	it := items[0]
 	switch {
 	case s.ReadOnly:
-		return toast(true, "ringside runs read-only: no shell is opened")
+		return toast(true, "ringside is read-only: no shell")
 	case len(items) > 1:
-		return toast(true, fmt.Sprintf("a shell opens in one container, and %d are chosen", len(items)))
+		return toast(true, fmt.Sprintf("a shell needs one container, but %d are marked", len(items)))
 	case it.src.entry.Err != nil:
 		return toast(true, "engine "+it.src.spec.Name+" does not answer: "+fleet.Reason(it.src.entry.Err))
 	case it.c.State != docker.Running:
@@ -49,8 +49,8 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 	case it.c.Environment != "production":
 		return s.runShell(it)
 	}
-	ask := kit.NewAsk("Shell in production", fmt.Sprintf("%s on %s serves production. What you type there is done at once: there is no plan, no guard and no record of it.",
-		it.c.Name, it.src.spec.Name), "open the shell", "stay here")
+	ask := kit.NewAsk("Shell in production", fmt.Sprintf("%s on %s is production. What you type runs immediately: no plan, no checks, no record.",
+		it.c.Name, it.src.spec.Name), "open shell", "cancel")
 	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
 		if result == true {
 			return shellWanted{it}
@@ -59,7 +59,7 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 	}})
 }
 
-// runShell gives the terminal to the shell until it ends.
+// runShell hands the terminal to the shell until it exits.
 func (s *Screen) runShell(it *item) tea.Cmd {
 	e, ok := s.engines(it.src.spec.Name)
 	if !ok {
@@ -72,14 +72,14 @@ func (s *Screen) runShell(it *item) tea.Cmd {
 func (s *Screen) shellEnded(m shellEnded) tea.Cmd {
 	switch {
 	case m.err != nil:
-		return toast(true, "no shell in "+m.name+": "+fleet.Reason(m.err))
+		return toast(true, "cannot open a shell in "+m.name+": "+fleet.Reason(m.err))
 	case m.code != 0:
-		return toast(false, fmt.Sprintf("the shell in %s ended with exit code %d", m.name, m.code))
+		return toast(false, fmt.Sprintf("the shell in %s exited with code %d", m.name, m.code))
 	}
-	return toast(false, "the shell in "+m.name+" ended")
+	return toast(false, "the shell in "+m.name+" exited")
 }
 
-// shellRun is a shell while it has the terminal; it is a tea.ExecCommand.
+// shellRun is a shell that has taken over the terminal. It implements tea.ExecCommand.
 type shellRun struct {
 	engine          engine
 	id, name, where string
@@ -95,23 +95,23 @@ func (r *shellRun) SetStderr(io.Writer)     {} // a TTY has one stream
 
 type file interface{ Fd() uintptr }
 
-// Run puts the terminal into raw mode, so that every key goes to the shell, and
-// back at the end.
+// Run runs the shell with the terminal in raw mode, so that the shell gets every key, and
+// restores the terminal afterwards.
 func (r *shellRun) Run() error {
 	in, isFile := r.in.(file)
 	out, isScreen := r.out.(file)
 	if !isFile || !isScreen || !term.IsTerminal(in.Fd()) || !term.IsTerminal(out.Fd()) {
-		return errors.New("a shell needs a terminal on both sides, and ringside does not run on one")
+		return errors.New("a shell needs a terminal for input and output, but ringside is not running in one")
 	}
-	fmt.Fprintf(r.out, "\r\nA shell in %s on %s. To leave it: exit, or ctrl+d.\r\n\r\n", r.name, r.where)
+	fmt.Fprintf(r.out, "\r\nShell in %s on %s. To close it, type exit or press ctrl+d.\r\n\r\n", r.name, r.where)
 	before, err := term.MakeRaw(in.Fd())
 	if err != nil {
-		return fmt.Errorf("the terminal does not go into raw mode: %w", err)
+		return fmt.Errorf("cannot switch the terminal to raw mode: %w", err)
 	}
 	defer func() { _ = term.Restore(in.Fd(), before) }()
 	keys, err := cancelreader.NewReader(r.in)
 	if err != nil {
-		return fmt.Errorf("the keyboard cannot be read: %w", err)
+		return fmt.Errorf("cannot read the keyboard: %w", err)
 	}
 	defer keys.Close()
 

@@ -11,7 +11,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// resizes has a token after every change of the terminal's size until ctx is done.
+// resizes returns a channel that is signalled whenever the terminal is resized, until ctx is
+// done.
 func resizes(ctx context.Context) <-chan struct{} {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGWINCH)

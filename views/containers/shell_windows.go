@@ -7,8 +7,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// resizes has a token now and then: Windows sends no signal when the size of a
-// console changes, and setting the same size again does nothing.
+// resizes returns a channel that is signalled every second. Windows has no resize signal,
+// and setting an unchanged size is harmless.
 func resizes(ctx context.Context) <-chan struct{} {
 	out := make(chan struct{}, 1)
 	safe.Go("shell resizes", func() {

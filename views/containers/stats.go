@@ -10,13 +10,13 @@ import (
 	"ringside/views/kit"
 )
 
-// statistics draws the last samples as large as the pane.
+// statistics charts the recent samples, scaled to fill the pane.
 func (d *detail) statistics() []string {
 	theme := d.s.look.Theme
 	st := d.item.src.stat(d.item.c.ID)
 	switch {
 	case !alive(d.item.c.State):
-		return []string{theme.Dim.Paint("there is nothing to measure: the container is " + string(d.item.c.State))}
+		return []string{theme.Dim.Paint("no stats: the container is " + string(d.item.c.State))}
 	case st == nil && d.item.src.entry.Err != nil:
 		return []string{theme.Warn.Paint("the engine does not answer: " + fleet.Reason(d.item.src.entry.Err))}
 	case st == nil:
@@ -56,7 +56,8 @@ func (d *detail) rate(perSecond float64) string {
 	return size(int64(perSecond)) + "/s"
 }
 
-// chart draws samples as columns over several lines. Top 0 takes the largest.
+// chart draws samples as a bar chart several lines high. If top is 0, it scales to the
+// largest sample.
 func chart(t *kit.Theme, samples []float64, width, height int, top float64) []string {
 	if len(samples) > width {
 		samples = samples[len(samples)-width:]
@@ -69,7 +70,7 @@ func chart(t *kit.Theme, samples []float64, width, height int, top float64) []st
 	lines := make([]string, height)
 	for y := range height {
 		var b strings.Builder
-		b.WriteString(strings.Repeat(" ", width-len(samples))) // the newest is at the right edge
+		b.WriteString(strings.Repeat(" ", width-len(samples))) // align the newest sample with the right edge
 		for _, v := range samples {
 			b.WriteString(step(t, v, top, height, height-1-y))
 		}
@@ -78,7 +79,7 @@ func chart(t *kit.Theme, samples []float64, width, height int, top float64) []st
 	return lines
 }
 
-// step is the part of a column that is on one line, counted from below.
+// step returns the glyph for a bar on line y, counting from the bottom.
 func step(t *kit.Theme, v, top float64, height, y int) string {
 	if math.IsNaN(v) || top <= 0 && y > 0 {
 		return " "
@@ -88,7 +89,7 @@ func step(t *kit.Theme, v, top float64, height, y int) string {
 	if top > 0 {
 		filled = int(math.Round(v / top * float64(height*steps)))
 	}
-	filled = max(filled, 1) - y*steps // a sample of zero is seen too
+	filled = max(filled, 1) - y*steps // keep zero samples visible
 	if filled <= 0 {
 		return " "
 	}

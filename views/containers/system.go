@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// System is the Docker Engines of a fleet and their containers.
+// System describes a fleet's Docker engines and containers to the console.
 func System(engines *docker.Set, readOnly bool) screen.System {
 	return screen.System{
 		Sources: watch.Sources(engines.All()),

@@ -14,11 +14,11 @@ import (
 	"ringside/views/kit"
 )
 
-// tab is one page of the detail.
+// tab is one page of the detail view.
 type tab struct {
 	title     string
-	live      bool // drawn anew with every tick
-	processes bool // the processes are read while it is open
+	live      bool // redrawn on every tick
+	processes bool // polls the process list while open
 	lines     func(*detail) []string
 }
 
@@ -27,7 +27,7 @@ var (
 	tabTitles []string
 )
 
-func init() { // set here, since the functions lead back to the table
+func init() { // set in init to avoid an initialization cycle
 	tabs = []tab{
 		{"Overview", true, false, (*detail).overview},
 		{"Env", false, false, (*detail).environment},
@@ -51,12 +51,12 @@ type sheet struct {
 
 func (d *detail) sheet() *sheet { return &sheet{kit.Sheet{Theme: d.s.look.Theme}, d} }
 
-// waiting is what a tab says before there are facts.
+// waiting returns a tab's placeholder text until its data arrives.
 func (d *detail) waiting() []string {
 	if d.err != nil {
 		return []string{d.s.look.Theme.Warn.Paint(fleet.Reason(d.err))}
 	}
-	return []string{d.s.look.Theme.Dim.Paint("reading")}
+	return []string{d.s.look.Theme.Dim.Paint("loading")}
 }
 
 func (d *detail) moment(t time.Time) string {
@@ -71,7 +71,7 @@ func (d *detail) overview() []string {
 	s := d.sheet()
 	state := signOf(theme, c)
 	s.Paint("state", state.glyph+" "+state.word, state.style)
-	if !c.Known { // the engine's own words, which age; better than nothing
+	if !c.Known { // fall back on the engine's status text, though it goes stale
 		s.Add("", c.Status)
 	}
 	if c.Health != "" {
@@ -88,7 +88,7 @@ func (d *detail) overview() []string {
 	if c.Known {
 		s.Add("started", d.moment(c.Started))
 		if !alive(c.State) {
-			s.Add("ended", d.moment(c.Finished))
+			s.Add("exited", d.moment(c.Finished))
 			if ended(c.State) || c.State == docker.Restarting {
 				s.Add("exit code", d.exitCode())
 			}
@@ -109,7 +109,7 @@ func (d *detail) overview() []string {
 			s.probe(f.HealthLog[i])
 		}
 		if len(f.HealthLog) == 0 {
-			s.Dim("it has not run yet")
+			s.Dim("not run yet")
 		}
 	}
 	s.labels(f.Labels)
@@ -131,12 +131,12 @@ func (d *detail) exitCode() string {
 	c := d.item.c
 	out := strconv.Itoa(c.ExitCode)
 	if c.OOM {
-		out += "  killed by the kernel for want of memory"
+		out += "  out of memory (OOM-killed)"
 	}
 	return out
 }
 
-// probe is one run of the health check with its output, one line each.
+// probe adds one health check result and its output.
 func (s *sheet) probe(p docker.HealthProbe) {
 	theme := s.Theme
 	glyph := theme.Good.Paint(theme.Glyph.Good)
@@ -173,9 +173,9 @@ func (d *detail) mounts() []string {
 	theme := d.s.look.Theme
 	s := d.sheet()
 	for _, m := range d.facts.MountList {
-		mode := "read and write"
+		mode := "read-write"
 		if m.ReadOnly {
-			mode = "read only"
+			mode = "read-only"
 		}
 		source := m.Source
 		if m.Name != "" {
@@ -214,15 +214,15 @@ func (d *detail) processList() []string {
 	theme := d.s.look.Theme
 	switch {
 	case d.item.c.State != docker.Running:
-		return []string{theme.Dim.Paint("there are no processes to list: the container is " + string(d.item.c.State))}
+		return []string{theme.Dim.Paint("no processes: the container is " + string(d.item.c.State))}
 	case d.top == nil && d.topErr != nil:
-		return []string{theme.Warn.Paint(fleet.Reason(d.topErr) + "; trying again")}
+		return []string{theme.Warn.Paint(fleet.Reason(d.topErr) + "; retrying")}
 	case d.top == nil:
-		return []string{theme.Dim.Paint("reading")}
+		return []string{theme.Dim.Paint("loading")}
 	}
-	age := fmt.Sprintf("%d processes, read %s ago", len(d.top.Rows), kit.Age(d.s.now().Sub(d.topAt)))
+	age := fmt.Sprintf("%s, read %s ago", fleet.Count(len(d.top.Rows), "process"), kit.Age(d.s.now().Sub(d.topAt)))
 	if d.topErr != nil {
-		age += ", trying again: " + fleet.Reason(d.topErr)
+		age += ", retrying: " + fleet.Reason(d.topErr)
 	}
 	last := len(d.top.Titles) - 1
 	widths := make([]int, len(d.top.Titles))
@@ -253,7 +253,7 @@ func (d *detail) processList() []string {
 	return out
 }
 
-// words joins a command's words so that their borders can be seen.
+// words joins a command's arguments, quoting them where needed.
 func words(list []string) string {
 	out := make([]string, len(list))
 	for i, w := range list {
@@ -278,7 +278,7 @@ func (d *detail) limits() []string {
 	s.usage("CPU", cpu, float64(l.NanoCPUs)/1e9, func(f float64) string { return strconv.FormatFloat(f, 'f', 2, 64) + " cores" })
 	s.usage("memory", memory, float64(l.Memory), func(f float64) string { return size(int64(f)) })
 	s.usage("processes", pids, float64(l.PIDs), func(f float64) string { return strconv.Itoa(int(f)) })
-	s.Head("Further limits")
+	s.Head("Other limits")
 	s.Add("CPU shares", number(l.CPUShares))
 	s.Add("CPU set", l.CPUSet)
 	s.Add("reservation", bytesOrNone(l.MemoryReservation))
@@ -298,7 +298,8 @@ func (d *detail) cgroup() string {
 	return ""
 }
 
-// usage is one line of use against a limit; limit 0 is none, NaN is not known.
+// usage adds a line comparing usage with its limit. A limit of 0 means unlimited; NaN means
+// unknown.
 func (s *sheet) usage(name string, used, limit float64, format func(float64) string) {
 	theme := s.Theme
 	have := theme.Glyph.Unknown
@@ -334,7 +335,7 @@ func bytesOrNone(n int64) string {
 	return size(n)
 }
 
-// raw is the engine's JSON.
+// raw returns the engine's inspect JSON.
 func (d *detail) raw() []string {
 	if d.facts == nil {
 		return d.waiting()

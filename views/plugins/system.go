@@ -1,4 +1,4 @@
-// Package plugins is what people see of monitoring plugins. It is the example of
+// Package plugins displays monitoring plugins. It is the example used in
 // docs/adding-a-system.md.
 package plugins
 
@@ -11,11 +11,11 @@ import (
 	"ringside/views/screen/things"
 )
 
-// System is the monitoring plugins of a fleet.
+// System describes a fleet's monitoring plugins to the console.
 func System(f *fleet.Fleet) screen.System {
 	return things.System(screen.System{
 		Name: "plugins", Room: "services", Kinds: []string{plugin.Kind},
-		About:   "Monitoring plugins: what they say",
+		About:   "Monitoring plugin results",
 		Sources: watch.Sources(plugin.Sources(f)),
 		Things:  all,
 	})

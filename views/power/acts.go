@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-const nothing = "there is no host here"
+const nothing = "no host selected"
 
 func targets(items []*item) []fleet.Target {
 	out := make([]fleet.Target, len(items))
@@ -22,11 +22,11 @@ func targets(items []*item) []fleet.Target {
 
 func toast(bad bool, text string) tea.Cmd { return screen.Send(screen.Toast{Bad: bad, Text: text}) }
 
-// acts are the keys that plan an act; their names are those of the actions.
+// acts is the set of keys that start an action. Each key ID is also the action's ID.
 var acts = map[keymap.ID]bool{keymap.ActOn: true, keymap.ActOff: true, keymap.ActForce: true, keymap.ActCycle: true,
 	keymap.ActReset: true, keymap.ActBoot: true, keymap.ActIdentify: true}
 
-// clips are what can be copied of a host.
+// clips lists the host fields that can be copied.
 func (s *Screen) clips() []screen.ClipOf[*item] {
 	return []screen.ClipOf[*item]{
 		{Key: "n", Title: "name", Text: func(it *item) string { return it.Spec.Name }},
@@ -43,9 +43,8 @@ func (s *Screen) clips() []screen.ClipOf[*item] {
 	}
 }
 
-// copyMenu offers what can be copied: first what the place has besides, then of the
-// hosts, one line each, and their names in one word, as the filter and the command line
-// take them.
+// copyMenu opens the copy menu: the view's own entries first, then the host fields, with one
+// line per host, and finally the names as a range that the filter and CLI accept.
 func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
 		return toast(true, nothing)

@@ -10,8 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// around is what has to do with the host elsewhere: the containers that run on it,
-// and the runs that touched it.
+// around lists what is related to the host: its containers and its recent runs.
 func (d *detail) around(int) []string {
 	s := kit.Sheet{Theme: d.s.look.Theme}
 	for _, e := range d.s.snap.Fleet.Engines {
@@ -23,7 +22,7 @@ func (d *detail) around(int) []string {
 		s.Head("Containers")
 		s.Dim("no engine is configured with host: " + d.item.Spec.Name)
 	}
-	s.Head("Runs that touched it")
+	s.Head("Recent runs")
 	d.runs(&s)
 	return s.Lines
 }
@@ -66,6 +65,6 @@ func (d *detail) runs(s *kit.Sheet) {
 		}
 	}
 	if n == 0 {
-		s.Dim("none of the newest runs")
+		s.Dim("no recent runs")
 	}
 }

@@ -11,12 +11,11 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// hostWidth is the least width of the names of hosts.
+// hostWidth is the minimum width of the host column.
 const hostWidth = 10
 
-// columns is every column in order; which are shown is a matter of room. What is
-// well has no style of its own: what is not stands out, and a move of the cursor
-// costs few bytes.
+// columns lists all columns in order; the width determines which are shown. Healthy values
+// are unstyled, so problems stand out and moving the cursor sends few bytes.
 var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "power", Title: "POWER", Min: 16, Want: 18}, Cell: powerCell},
 	{Column: kit.Column{Key: "host", Title: "HOST", Min: hostWidth, Want: 20, Flex: true}, Cell: func(s *Screen, it *item) kit.Cell {
@@ -42,8 +41,8 @@ var columns = []lists.Column[*Screen, *item]{
 	}},
 }
 
-// none stands where a value makes no sense or is not told, the unknown glyph where
-// nothing was read.
+// none is shown where a value does not apply or is not reported. Values that could not be
+// read get the unknown glyph.
 const none = "-"
 
 func (s *Screen) unknown() kit.Cell {
@@ -81,7 +80,8 @@ func healthStyle(t *kit.Theme, h bmc.Health) kit.Style {
 	return t.Good
 }
 
-// changeCell is "off 12m tanaka"; of a host that cannot be read, what it was last.
+// changeCell shows the last change, as in "off 12m tanaka", or the last known state of an
+// unreadable host.
 func changeCell(s *Screen, it *item) kit.Cell {
 	switch {
 	case it.Facts != nil && !it.Status.Readable():
@@ -99,12 +99,12 @@ func changeCell(s *Screen, it *item) kit.Cell {
 	return kit.Cell{Text: text, Style: style}
 }
 
-// leastAge is the first step of an age that is shown: about the time between two
-// readings of a BMC, so that it does not flicker.
+// leastAge is the smallest age shown. It is about one BMC polling interval, so that the
+// value does not flicker.
 const leastAge = 15 * time.Second
 
-// readCell is the age of what is known, in steps as long as it is fresh: a quiet
-// screen stays still.
+// readCell shows the age of the data. Fresh ages are rounded up to coarse steps, so that an
+// idle screen does not redraw.
 func readCell(s *Screen, it *item) kit.Cell {
 	age, ok := it.Entry.Age(s.snap.Now)
 	switch {
@@ -121,7 +121,7 @@ func driverCell(s *Screen, it *item) kit.Cell {
 	case it.Facts == nil:
 		return s.unknown()
 	case it.Facts.Insecure != "":
-		return kit.Cell{Text: s.look.Theme.Glyph.Warn + " " + it.Facts.Driver, Style: s.look.Theme.Warn} // the foot says why
+		return kit.Cell{Text: s.look.Theme.Glyph.Warn + " " + it.Facts.Driver, Style: s.look.Theme.Warn} // the footer gives the reason
 	}
 	return kit.Cell{Text: it.Facts.Driver, Style: s.look.Theme.Dim}
 }

@@ -13,28 +13,28 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// detail is one host: what is known of it, its sensors, its event log, and what
-// has to do with it. What is not watched is read while it is looked at.
+// detail is the detail view of one host: its overview, sensors, event log and workloads.
+// Data that is not watched in the background is polled only while it is visible.
 type detail struct {
 	s    *Screen
 	item *item
 
 	tab    int
 	page   *lists.Text
-	side   *kit.TextPane // the overview, beside the other pages where there is room
+	side   *kit.TextPane // the overview, shown beside the other pages on wide screens
 	prompt kit.Prompt
 	w, h   int
 
-	ctx    context.Context // of everything that is read for it
+	ctx    context.Context // for all of the view's requests
 	cancel context.CancelFunc
 	reads  [parts]reading
-	insist bool // read although the BMC refuses us: a human asked for it
+	insist bool // the user asked to read even though the BMC is refusing us
 
 	info    bmc.Info
 	boot    bmc.Boot
 	sensors []bmc.Sensor
 	events  []bmc.Event
-	history map[string][]float64 // of each sensor, since the detail was opened
+	history map[string][]float64 // samples per sensor since the view was opened
 }
 
 func newDetail(s *Screen, it *item) *detail {
@@ -49,7 +49,7 @@ func newDetail(s *Screen, it *item) *detail {
 	return d
 }
 
-// start reads what is seen and due. A BMC that refuses us already is left alone.
+// start reads the parts that are visible and due, unless the BMC is already refusing us.
 func (d *detail) start() tea.Cmd {
 	var cmds []tea.Cmd
 	if untouched[trouble(d.item.Entry.Err)] && !d.insist {
@@ -65,7 +65,7 @@ func (d *detail) start() tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// refresh takes a new picture, and reads what could not be read before.
+// refresh loads a new snapshot and reads any parts that were held back.
 func (d *detail) refresh() tea.Cmd {
 	if it, ok := d.s.list.Find(d.item.Spec.Name); ok {
 		d.item = it
@@ -96,7 +96,7 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// turn goes to another page, and reads what is due there.
+// turn moves n pages forward or back, and reads the parts that are due there.
 func (d *detail) turn(n int) tea.Cmd {
 	first := d.first()
 	d.tab = first + (max(d.tab, first)-first+n+len(pages)-first)%(len(pages)-first)
@@ -106,7 +106,7 @@ func (d *detail) turn(n int) tea.Cmd {
 
 func (d *detail) close() { d.cancel() }
 
-// twoPanes is the width from which on the overview stands beside the other pages.
+// twoPanes is the minimum width for showing the overview beside the other pages.
 const (
 	twoPanes  = 120
 	sideWidth = 56
@@ -114,7 +114,7 @@ const (
 
 func (d *detail) wide() bool { return d.w >= twoPanes }
 
-// first is the first page that has a tab: the overview needs none beside the others.
+// first returns the first page that has a tab. The overview has none on wide screens.
 func (d *detail) first() int {
 	if d.wide() {
 		return 1
@@ -122,7 +122,7 @@ func (d *detail) first() int {
 	return 0
 }
 
-// shown are the pages on screen.
+// shown returns the visible pages.
 func (d *detail) shown() []int {
 	if d.wide() {
 		return []int{0, max(1, d.tab)}
@@ -144,7 +144,7 @@ func (d *detail) resize(w, h int) {
 	d.fill()
 }
 
-// pageWidth is the width of the page, its margins not included.
+// pageWidth returns the width of the page, excluding margins.
 func (d *detail) pageWidth() int {
 	if d.wide() {
 		return d.w - sideWidth - 5
@@ -152,7 +152,7 @@ func (d *detail) pageWidth() int {
 	return d.w - 2
 }
 
-// fill puts the lines of the pages into their panes.
+// fill loads the pages' lines into their panes.
 func (d *detail) fill() {
 	if d.w <= 0 {
 		return
@@ -192,7 +192,7 @@ func (d *detail) view() string {
 	return b.String()
 }
 
-// foot says how old the page is, what goes wrong, and what is filtered.
+// foot shows the page's age, any error, and the active filter.
 func (d *detail) foot(open int) string {
 	t := d.s.look.Theme
 	left, style := "", t.Dim
@@ -202,7 +202,7 @@ func (d *detail) foot(open int) string {
 		case r.err != nil && trouble(r.err) != bmc.Unsupported:
 			left, style = " "+next(r.err)+why(r.err), t.Warn
 		case r.busy && r.at.IsZero():
-			left = " reading"
+			left = " loading"
 		case !r.at.IsZero() && left == "":
 			left = " read " + kit.Age(max(0, d.s.snap.Now.Sub(r.at))) + " ago"
 		}
@@ -210,7 +210,7 @@ func (d *detail) foot(open int) string {
 	return style.Paint(kit.Join(left, d.page.Note(), d.w, t.Glyph.Ellipsis))
 }
 
-// headline is the host in one line: its power first.
+// headline renders a host in one line, power state first.
 func headline(t *kit.Theme, it *item, w int) string {
 	sign := it.Status.Kind.Look(t)
 	parts := []string{}

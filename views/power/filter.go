@@ -9,7 +9,7 @@ import (
 	"ringside/views/screen/hosts"
 )
 
-// language is what the list's filter understands, host ranges included.
+// language defines the list's filter syntax, including host ranges.
 var language = kit.Language[*item]{
 	Text: func(it *item) string { return it.text },
 	Name: func(it *item) string { return it.name },
@@ -41,9 +41,9 @@ var language = kit.Language[*item]{
 
 func contains(s, text string) bool { return strings.Contains(strings.ToLower(s), text) }
 
-// hasState takes the words of the list, and those of its counts: state:silent,
-// state:wrong, state:unreadable, state:faulty. "on" is not the beginning of
-// another state, as one would think of state:o.
+// hasState matches by prefix against the states shown in the list and its counts:
+// state:silent, state:wrong, state:unreadable, state:faulty. No other state starts with
+// "on", so state:on is exact, unlike state:o.
 func hasState(it *item, text string) bool {
 	if text == "faulty" || text == "critical" {
 		return it.Status.Health != "" && (text == "faulty" || it.Status.Health == bmc.Critical)
@@ -51,8 +51,8 @@ func hasState(it *item, text string) bool {
 	return strings.HasPrefix(strings.ToLower(it.Status.Word), text) || strings.HasPrefix(hosts.Word(it.Status.Kind), text)
 }
 
-// healthWord is what the BMC says of the health: ok, warning, critical, faulty
-// when it only names faults, none when it says nothing.
+// healthWord returns the health reported by the BMC: ok, warning or critical; faulty if it
+// only lists faults; or none if it reports nothing.
 func healthWord(it *item) string {
 	switch {
 	case it.Facts == nil:

@@ -14,8 +14,8 @@ import (
 	"ringside/views/screen/hosts"
 )
 
-// atHome is the map of all hosts, and below it those that are not as they
-// should be or on their way somewhere.
+// atHome is the home screen pane: a map of all hosts, followed by those that have problems
+// or are changing state.
 var atHome = screen.Glance{
 	Pane: glance.Pane{Half: true, Why: true, Good: 4,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 10, Want: 14}, {Min: 18, Want: 24, Flex: true}, {Title: "PLACE", Min: 10, Want: 14, Priority: 2}, {Min: 4, Want: 4, Right: true, Priority: 1}}},
@@ -35,7 +35,7 @@ var atHome = screen.Glance{
 	},
 }
 
-// hostMap is the map of the hosts as a chart.
+// hostMap adapts the host heat map to a home screen chart.
 type hostMap struct {
 	heat *kit.HeatMap
 }
@@ -61,10 +61,10 @@ func (m hostMap) Draw(t *kit.Theme, w, most int) []string {
 	return m.heat.Lines()
 }
 
-// notableMost is how many hosts the pane lists below the map.
+// notableMost is the maximum number of hosts listed below the map.
 const notableMost = 6
 
-// askedNow is what is asked of hosts now, by host.
+// askedNow returns the requests in progress, by host.
 func askedNow(all []impact.Asked) map[string]impact.Asked {
 	out := map[string]impact.Asked{}
 	for _, a := range all {
@@ -75,8 +75,8 @@ func askedNow(all []impact.Asked) map[string]impact.Asked {
 	return out
 }
 
-// notable lists the hosts that are worth a line, those that change first. One that
-// is off is not: it may be meant so, and where it is not it is a problem.
+// notable lists the hosts that deserve a row, starting with those changing state. Hosts that
+// are off are omitted: either that is intended, or it is reported as a problem.
 func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []glance.Row {
 	var out []glance.Row
 	ranks := map[string]int{}
@@ -86,7 +86,7 @@ func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []
 		since := h.Entry.Since
 		if changing {
 			look, rank, since = glance.Busy, 0, a.At
-			what = string(a.Want) + " asked by " + a.By
+			what = string(a.Want) + " requested by " + a.By
 		}
 		if what == "" {
 			continue
@@ -100,7 +100,7 @@ func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []
 	return out[:min(len(out), notableMost)]
 }
 
-// judge says what is notable of a host, in the order of importance; "" for nothing.
+// judge returns the most important thing to report about a host, or "" if there is none.
 func judge(h hosts.Host) (look glance.Sign, rank int, what string) {
 	switch {
 	case h.Status.Kind == hosts.Unreadable:
@@ -117,7 +117,7 @@ func judge(h hosts.Host) (look glance.Sign, rank int, what string) {
 	return glance.Good, 0, ""
 }
 
-// whyOf is why a host cannot be read, or its faults.
+// whyOf returns a host's read error, or else its faults.
 func whyOf(h hosts.Host) string {
 	switch {
 	case h.Entry.Err != nil:

@@ -14,7 +14,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// kind is the list of hosts.
+// kind defines the host list.
 var kind = lists.Kind[*Screen, *item]{
 	Empty:   "no host has a BMC: add hosts with bmc: {address, credential} to ringside.yaml",
 	Columns: columns, Orders: orders, Groupings: groupings, Language: language, Foot: foot, Hint: "sw[001-040]",
@@ -31,7 +31,7 @@ var kind = lists.Kind[*Screen, *item]{
 	},
 }
 
-// draw is what hosts draw together, as far as their BMCs tell; "" when none does.
+// draw returns the total power draw reported by the hosts' BMCs, or "" if none report it.
 func draw(of []*item) string {
 	watts, hosts := 0.0, 0
 	for _, it := range of {
@@ -44,7 +44,7 @@ func draw(of []*item) string {
 	case hosts == 0:
 		return ""
 	case hosts < len(of):
-		return fmt.Sprintf("%.1f kW by %d", watts/1000, hosts)
+		return fmt.Sprintf("%.1f kW from %d", watts/1000, hosts)
 	}
 	return fmt.Sprintf("%.1f kW", watts/1000)
 }
@@ -56,17 +56,17 @@ func count(items []*item) (t hosts.Tally) {
 	return t
 }
 
-// list is the map of all hosts and the table of those that the filter shows.
+// list is the map of all hosts and the table of those that match the filter.
 type list struct {
 	*lists.List[*Screen, *item]
 	s     *Screen
 	fleet *fleet.Fleet
-	items []*item // in the order of the fleet; an item's place is its index
+	items []*item // in fleet order; an item's place is its index
 	heat  kit.HeatMap
-	signs []kit.HeatSign // of all hosts
+	signs []kit.HeatSign // one per host
 
-	mapped  bool // the map is wanted
-	mapRows int  // that it takes
+	mapped  bool // the map is turned on
+	mapRows int  // height of the map
 }
 
 func newList(s *Screen) *list {
@@ -102,8 +102,8 @@ func (l *list) do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// show puts the cursor on a host, or filters by a site or a rack. It says whether
-// the subject is known.
+// show moves the cursor to a host, or filters by a site or rack. It reports whether the
+// subject was found.
 func (l *list) show(subject string) bool {
 	kind, rest, _ := strings.Cut(subject, "/")
 	scope, name, _ := strings.Cut(rest, "/")
@@ -122,7 +122,7 @@ func (l *list) show(subject string) bool {
 	return true
 }
 
-// refresh takes a new picture of the world.
+// refresh loads a new snapshot.
 func (l *list) refresh() {
 	snap := l.s.snap
 	list := hosts.Read(snap.Fleet, snap.State, snap.Now)
@@ -142,8 +142,8 @@ func (l *list) refresh() {
 	l.fit()
 }
 
-// paint keeps the signs of the map, so that a move of the cursor does not pay for
-// them. What the filter hides has lost its colour.
+// paint caches the map's signs, so that moving the cursor does not recompute them. Hosts
+// hidden by the filter are dimmed.
 func (l *list) paint() {
 	t := l.s.look.Theme
 	for _, it := range l.Shown() {
@@ -170,8 +170,8 @@ func (l *list) restyle() {
 	l.fit()
 }
 
-// fit shares the lines: the map takes at most a third of them, or gives way to
-// counts; the table has the rest.
+// fit divides the height. The map gets at most a third and falls back to counts if that is
+// too little; the table gets the rest.
 func (l *list) fit() {
 	if l.s.w <= 0 || l.s.h <= 0 {
 		return
@@ -195,8 +195,8 @@ func (l *list) view() string {
 	return l.ViewBelow(lines...)
 }
 
-// foot says of the host under the cursor what its line has no room for: above all
-// why it cannot be read, and what to do about it.
+// foot shows details of the selected host that do not fit in its row, especially why it
+// cannot be read and what to do about it.
 func foot(s *Screen, it *item) (string, kit.Style) {
 	if it.Entry.Err != nil {
 		return it.Spec.Name + ": " + why(it.Entry.Err), s.look.Theme.Warn
@@ -204,7 +204,7 @@ func foot(s *Screen, it *item) (string, kit.Style) {
 	return it.Spec.Name + ": " + facts(s.look.Theme, it), s.look.Theme.Text
 }
 
-// facts are a host's faults, how its BMC is reached, and where it stands.
+// facts describes a host's faults, BMC connection and location.
 func facts(t *kit.Theme, it *item) string {
 	var parts []string
 	if it.Facts != nil {

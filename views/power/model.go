@@ -14,29 +14,29 @@ import (
 // item is one host in the list.
 type item struct {
 	hosts.Host
-	place int    // in the fleet
-	name  string // lower case, as the next two
-	text  string // everywhere that a word of a filter is looked for
+	place int    // index in the fleet
+	name  string // lower case, like text and tags
+	text  string // the text that plain filter words are matched against
 	tags  string
 
-	asked   impact.Asked // what is asked for now
+	asked   impact.Asked // the request in progress
 	asking  bool
-	last    change // the last change of power
-	changed bool   // there is one
+	last    change // the last power change
+	changed bool   // last is set
 
-	shown bool // the filter lets it through; used by list.paint
+	shown bool // matches the filter; used by list.paint
 }
 
 // Key implements lists.Thing.
 func (it *item) Key() string { return it.Spec.Name }
 
-// target is the host as actions take it.
+// target returns the host as an action target.
 func (it *item) target() fleet.Target { return impact.HostTarget(*it.Spec) }
 
-// unasked says that the power changed and nobody asked for it.
+// unasked reports whether the last power change was unexpected.
 func (it *item) unasked() bool { return it.changed && !it.last.failed && it.last.by == "" }
 
-// load takes what is known of the host now.
+// load updates the item from the host's current state.
 func (it *item) load(h *hosts.Host, asked []impact.Asked) {
 	same := it.name != "" && it.Status == h.Status && it.Facts == h.Facts
 	it.Host = *h
@@ -54,7 +54,7 @@ func (it *item) load(h *hosts.Host, asked []impact.Asked) {
 	it.text = strings.ToLower(strings.Join(words, "\x00"))
 }
 
-// powerNow is the power in words for people: what is asked for beside what is.
+// powerNow describes the current power state and any request in progress.
 func (it *item) powerNow(arrow string, now time.Time) string {
 	if !it.asking {
 		return it.Status.Word
@@ -62,14 +62,13 @@ func (it *item) powerNow(arrow string, now time.Time) string {
 	return it.Status.Word + " " + arrow + " " + verbs[it.asked.Verb] + " " + kit.Age(now.Sub(it.asked.At))
 }
 
-// verbs are the acts as a change in the list names them. Whether the power was cut
-// or not is told by the run.
+// verbs labels requests in the list. Only the run shows whether a power-off was forced.
 var verbs = map[bmc.Verb]string{bmc.TurnOn: "on", bmc.SoftOff: "off", bmc.ForceOff: "off", bmc.Cycle: "cycle", bmc.Reset: "reset"}
 
-// whose names who is behind a change.
+// whose returns who requested a change, or "unexpected".
 func whose(c change) string {
 	if c.by == "" {
-		return "nobody asked"
+		return "unexpected"
 	}
 	return c.by
 }

@@ -10,8 +10,8 @@ import (
 )
 
 var orders = []lists.Order[*item]{
-	{ID: "fleet", Letter: "f", Title: "fleet: as configured, site by site", Number: func(it *item) float64 { return float64(it.place) }},
-	{ID: "attention", Letter: "a", Title: "attention: what needs a human first", Number: func(it *item) float64 { return float64(attention(it)) }},
+	{ID: "fleet", Letter: "f", Title: "as configured, site by site", Number: func(it *item) float64 { return float64(it.place) }},
+	{ID: "attention", Letter: "a", Title: "problems first", Number: func(it *item) float64 { return float64(attention(it)) }},
 	{ID: "host", Letter: "n", Title: "name", Text: func(it *item) string { return it.name }},
 	{ID: "power", Letter: "p", Title: "power", Text: func(it *item) string { return it.Status.Word }},
 	{ID: "health", Letter: "l", Title: "health, worst first", Number: func(it *item) float64 { return healthRank[it.Status.Health] }},
@@ -30,7 +30,7 @@ var orders = []lists.Order[*item]{
 		}
 		return it.Facts.Driver
 	}},
-	{ID: "read", Letter: "g", Title: "age of the reading, oldest first", Number: func(it *item) float64 {
+	{ID: "read", Letter: "g", Title: "last read, oldest first", Number: func(it *item) float64 {
 		if it.Entry.At.IsZero() {
 			return math.NaN()
 		}
@@ -40,7 +40,7 @@ var orders = []lists.Order[*item]{
 
 var healthRank = map[bmc.Health]float64{bmc.Critical: 0, bmc.Warning: 1, "": 2}
 
-// attention ranks hosts, what is worst first.
+// attention ranks hosts, worst first.
 func attention(it *item) int {
 	switch {
 	case it.changed && it.last.failed:

@@ -12,10 +12,10 @@ import (
 	"ringside/views/screen"
 )
 
-// page is one tab of the detail.
+// page is one tab of the detail view.
 type page struct {
 	title string
-	parts []part // that it shows; they are read while it is seen
+	parts []part // the data it shows, polled while it is visible
 	lines func(d *detail, w int) []string
 }
 
@@ -24,32 +24,32 @@ var (
 	titles []string
 )
 
-func init() { // set here, since the functions lead back to the table
+func init() { // set in init to avoid an initialization cycle
 	pages = []page{
 		{"Overview", []part{infoPart, bootPart}, (*detail).overview},
 		{"Sensors", []part{sensorsPart}, (*detail).sensorList},
 		{"Events", []part{eventsPart}, (*detail).eventList},
-		{"On it", nil, (*detail).around},
+		{"Workloads", nil, (*detail).around},
 	}
 	for _, p := range pages {
 		titles = append(titles, p.title)
 	}
 }
 
-// waiting says why a part is not there: "" when it is.
+// waiting returns the reason a part is unavailable, or "" once it has loaded.
 func (d *detail) waiting(p part, what string) (text string, style kit.Style) {
 	t, r := d.s.look.Theme, d.reads[p]
 	switch refused := d.item.Entry.Err; {
 	case !r.at.IsZero():
 		return "", ""
 	case trouble(r.err) == bmc.Unsupported:
-		return "this BMC does not offer " + what, t.Dim
+		return "this BMC does not support " + what, t.Dim
 	case r.err != nil:
 		return why(r.err), t.Warn
 	case !r.busy && untouched[trouble(refused)]:
-		return "not asked for: " + string(trouble(refused)) + "; r asks all the same", t.Dim
+		return "skipped: " + string(trouble(refused)) + "; r tries anyway", t.Dim
 	}
-	return "reading", t.Dim
+	return "loading", t.Dim
 }
 
 func (d *detail) overview(w int) []string {
@@ -58,7 +58,7 @@ func (d *detail) overview(w int) []string {
 	sign := it.Status.Kind.Look(t)
 	s.Paint("power", sign.Glyph+" "+it.powerNow(t.Glyph.Arrow, now), sign.Style)
 	if it.asking {
-		s.Add("asked by", it.asked.By+t.Dim.Paint("  run "+it.asked.Run))
+		s.Add("requested by", it.asked.By+t.Dim.Paint("  run "+it.asked.Run))
 	}
 	if it.changed {
 		d.lastChange(&s)
@@ -87,13 +87,13 @@ func (d *detail) overview(w int) []string {
 		}
 	}
 	if it.Entry.Err != nil {
-		s.Paint("trouble", why(it.Entry.Err), t.Warn)
+		s.Paint("error", why(it.Entry.Err), t.Warn)
 	}
 	s.Head("BMC")
 	d.connection(&s)
 	d.bootLine(&s)
 	d.infoLines(&s)
-	s.Head("Place")
+	s.Head("Location")
 	s.Add("site, rack", strings.TrimSpace(it.Spec.Site+" "+it.Spec.Rack))
 	s.Add("environment", it.Spec.Environment)
 	s.Add("tags", strings.Join(it.Spec.Tags, " "))
@@ -108,11 +108,11 @@ func (d *detail) lastChange(s *kit.Sheet) {
 	text := c.to + " " + screen.Since(c.at, d.s.snap.Now) + " ago, "
 	switch {
 	case c.failed:
-		text, style = c.to+" failed "+screen.Since(c.at, d.s.snap.Now)+" ago, asked by "+c.by, s.Theme.Bad
+		text, style = c.to+" failed "+screen.Since(c.at, d.s.snap.Now)+" ago, requested by "+c.by, s.Theme.Bad
 	case c.by == "":
-		text, style = text+"nobody asked", s.Theme.Warn
+		text, style = text+"unexpected", s.Theme.Warn
 	default:
-		text += "asked by " + c.by
+		text += "requested by " + c.by
 	}
 	s.Paint("last change", text, style)
 	if c.run != "" {
@@ -140,16 +140,17 @@ func (d *detail) connection(s *kit.Sheet) {
 	}
 }
 
-// bootLine is the boot override. What a BMC does not tell is said to be unknown.
+// bootLine adds the boot override. Anything that the BMC does not report is shown as
+// unknown.
 func (d *detail) bootLine(s *kit.Sheet) {
-	if text, style := d.waiting(bootPart, "a boot override"); text != "" {
+	if text, style := d.waiting(bootPart, "boot override"); text != "" {
 		s.Paint("boot", text, style)
 		return
 	}
 	s.Add("boot", bootWords(d.boot))
 }
 
-var devices = map[bmc.Device]string{bmc.NoDevice: "as the BIOS says, no override", bmc.PXE: "PXE", bmc.Disk: "disk", bmc.CDROM: "CD", bmc.BIOS: "BIOS setup"}
+var devices = map[bmc.Device]string{bmc.NoDevice: "BIOS order, no override", bmc.PXE: "PXE", bmc.Disk: "disk", bmc.CDROM: "CD", bmc.BIOS: "BIOS setup"}
 
 func bootWords(b bmc.Boot) string {
 	text, ok := devices[b.Device]
@@ -165,7 +166,7 @@ func bootWords(b bmc.Boot) string {
 	case b.PersistentKnown:
 		text += ", next boot only"
 	default:
-		text += ", for how long is not told"
+		text += ", duration unknown"
 	}
 	switch {
 	case b.EFIKnown && b.EFI:
@@ -177,7 +178,7 @@ func bootWords(b bmc.Boot) string {
 }
 
 func (d *detail) infoLines(s *kit.Sheet) {
-	if text, style := d.waiting(infoPart, "facts about itself"); text != "" {
+	if text, style := d.waiting(infoPart, "hardware details"); text != "" {
 		s.Paint("hardware", text, style)
 		return
 	}
@@ -191,12 +192,12 @@ func (d *detail) infoLines(s *kit.Sheet) {
 	}
 }
 
-// kinds are the kinds of sensors in the order of the page.
+// kinds lists the sensor kinds in display order.
 var kinds = []struct{ kind, title string }{
-	{"temperature", "Temperatures"}, {"fan", "Fans"}, {"power", "Power"}, {"voltage", "Voltages"}, {"current", "Currents"}, {"other", "Others"},
+	{"temperature", "Temperatures"}, {"fan", "Fans"}, {"power", "Power"}, {"voltage", "Voltages"}, {"current", "Currents"}, {"other", "Other"},
 }
 
-// Widths of the page of sensors.
+// Column widths on the sensors page.
 const (
 	sensorName  = 22
 	sensorValue = 10
@@ -209,7 +210,7 @@ func (d *detail) sensorList(w int) []string {
 		return []string{style.Paint(text)}
 	}
 	if len(d.sensors) == 0 {
-		return []string{t.Dim.Paint("the BMC offers sensors, and has none")}
+		return []string{t.Dim.Paint("the BMC lists no sensors")}
 	}
 	s := kit.Sheet{Theme: t}
 	for _, k := range kinds {
@@ -237,12 +238,11 @@ func knownKind(kind string) bool {
 	return false
 }
 
-// sensor is one line: name, value, state, and how it went since the detail was
-// opened.
+// sensor renders one line: name, value, state, and a sparkline since the view was opened.
 func (d *detail) sensor(x bmc.Sensor, w int) string {
 	t := d.s.look.Theme
 	name := kit.Fit(x.Name, sensorName, false, t.Glyph.Ellipsis) + " "
-	if x.Unit == "" && !x.Absent { // a state in words
+	if x.Unit == "" && !x.Absent { // a discrete sensor
 		return name + x.State
 	}
 	value := t.Dim.Paint(kit.Fit("no reading", sensorValue, true, ""))
@@ -265,8 +265,8 @@ func (d *detail) sensor(x bmc.Sensor, w int) string {
 	return line
 }
 
-// trace draws the last samples between their least and their largest. What moves
-// by less than a twentieth is drawn flat: noise is not to look like news.
+// trace draws recent samples scaled between their minimum and maximum. Variation under 5% is
+// drawn flat, so that noise does not look significant.
 func trace(t *kit.Theme, samples []float64, w int) string {
 	samples = samples[max(0, len(samples)-w):]
 	low, high := math.Inf(1), math.Inf(-1)
@@ -286,7 +286,7 @@ func trace(t *kit.Theme, samples []float64, w int) string {
 	return t.Sparkline(scaled, len(scaled), 1)
 }
 
-// number is a value with its unit: 42 C, 3.31 V, 9600 RPM.
+// number formats a value with its unit: 42 C, 3.31 V, 9600 RPM.
 func number(x bmc.Sensor) string {
 	if math.Abs(x.Value) >= 100 {
 		return strconv.FormatFloat(x.Value, 'f', 0, 64) + " " + x.Unit
@@ -297,7 +297,7 @@ func number(x bmc.Sensor) string {
 
 func (d *detail) eventList(w int) []string {
 	t := d.s.look.Theme
-	if text, style := d.waiting(eventsPart, "an event log"); text != "" {
+	if text, style := d.waiting(eventsPart, "event logs"); text != "" {
 		return []string{style.Paint(text)}
 	}
 	if len(d.events) == 0 {
@@ -308,7 +308,7 @@ func (d *detail) eventList(w int) []string {
 		out = append(out, event(t, e))
 	}
 	if len(d.events) >= eventsMost {
-		out = append(out, t.Dim.Paint(fmt.Sprintf("the newest %d are shown", eventsMost)))
+		out = append(out, t.Dim.Paint(fmt.Sprintf("showing the newest %d", eventsMost)))
 	}
 	return out
 }

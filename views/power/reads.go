@@ -13,7 +13,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// part is something that is read for the detail.
+// part is one kind of data that the detail view loads.
 type part uint8
 
 const (
@@ -24,12 +24,11 @@ const (
 	parts
 )
 
-// eventsMost is how many entries of an event log are read.
+// eventsMost is the maximum number of event log entries to read.
 const eventsMost = 500
 
-// plan says how a part is read: how long it may take, waiting for its turn at the
-// BMC included, and how long after an answer it is read again. A BMC answers one
-// question at a time, and too many of them can bring it down.
+// plan gives each part's timeout, which includes queueing for the BMC, and its polling
+// interval. A BMC handles one request at a time, and too many can crash it.
 var plan = [parts]struct {
 	limit, again time.Duration
 	read         func(context.Context, controller) (any, error)
@@ -40,23 +39,23 @@ var plan = [parts]struct {
 	eventsPart:  {30 * time.Second, 30 * time.Second, func(ctx context.Context, c controller) (any, error) { return c.Events(ctx, eventsMost) }},
 }
 
-// afterError is how long after a failure it is tried again.
+// afterError is the retry delay after a failure.
 const afterError = 15 * time.Second
 
-// untouched are troubles in which another try does harm: accounts get locked, and a
-// full BMC stays full. Only a human tries again.
+// untouched lists the errors for which retrying does harm: accounts get locked, and a BMC
+// with no free sessions stays full. Only the user can retry these.
 var untouched = map[bmc.Trouble]bool{bmc.WrongPassword: true, bmc.SessionsFull: true, bmc.Unsupported: true}
 
-// reading is how far a part is.
+// reading is the load state of a part.
 type reading struct {
-	asked int       // number of the latest attempt; answers to others are late
-	busy  bool      // it is under way
-	due   bool      // it is to be read as soon as it is seen
-	at    time.Time // of the last answer that was no error; zero: there was none
-	err   error     // of the last attempt
+	asked int       // sequence number of the latest attempt; older responses are dropped
+	busy  bool      // a request is in flight
+	due   bool      // read it as soon as it is visible
+	at    time.Time // time of the last successful response; zero if none
+	err   error     // error from the last attempt
 }
 
-// Messages of the detail's own commands.
+// Messages returned by the detail view's commands.
 type (
 	answer struct {
 		to    *detail
@@ -85,7 +84,7 @@ func (d *detail) sees(p part) bool {
 	return false
 }
 
-// read asks the BMC in a command.
+// read returns a command that queries the BMC.
 func (d *detail) read(p part) tea.Cmd {
 	r := &d.reads[p]
 	c, ok := d.s.bmc(d.item.Spec.Name)
@@ -104,7 +103,7 @@ func (d *detail) read(p part) tea.Cmd {
 	}
 }
 
-// take puts an answer in its place and lets it be read again later.
+// take stores a response and schedules the next read.
 func (d *detail) take(m answer) tea.Cmd {
 	r := &d.reads[m.part]
 	if m.asked != r.asked {
@@ -142,7 +141,7 @@ func (d *detail) store(m answer) {
 	}
 }
 
-// historyMost is how many samples of a sensor are kept.
+// historyMost is the number of samples kept per sensor.
 const historyMost = 120
 
 func (d *detail) remember(x bmc.Sensor) {
@@ -154,7 +153,7 @@ func (d *detail) remember(x bmc.Sensor) {
 	d.history[x.Name] = h[max(0, len(h)-historyMost):]
 }
 
-// beat reads a part again, or notes that it is due where it is not seen.
+// beat reads a part again or, if it is not visible, marks it as due.
 func (d *detail) beat(m beat) tea.Cmd {
 	r := &d.reads[m.part]
 	if m.asked != r.asked || r.busy {
@@ -164,7 +163,7 @@ func (d *detail) beat(m beat) tea.Cmd {
 	return d.start()
 }
 
-// trouble is the kind of a failure, "" for none.
+// trouble classifies err. It returns "" for nil.
 func trouble(err error) bmc.Trouble {
 	if err == nil {
 		return ""
@@ -172,18 +171,18 @@ func trouble(err error) bmc.Trouble {
 	return cmp.Or(fleet.TroubleOf(err), bmc.Other)
 }
 
-// next says what happens after a failure.
+// next describes what happens after a failure.
 func next(err error) string {
 	if untouched[trouble(err)] {
-		return "r tries again: "
+		return "press r to retry: "
 	}
-	return "trying again: "
+	return "retrying: "
 }
 
-// why is an error without the host's name, which is said beside it.
+// why formats an error without the host name, which is shown next to it.
 func why(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) && fleet.TroubleOf(err) == "" {
-		return "no answer in time"
+		return "timed out"
 	}
 	return fleet.Reason(err)
 }

@@ -1,6 +1,5 @@
-// Package power is the screen of the hosts' power: a map of all of them, the list
-// and one host in detail with its sensors and its event log. Rows is the same list
-// as data, for the command line.
+// Package power implements the power screen: a map of all hosts, a list, and a detail view
+// with sensors and the event log. Rows provides the same list as data for the command line.
 package power
 
 import (
@@ -17,7 +16,7 @@ import (
 	"ringside/views/screen/hosts"
 )
 
-// Row is one host as data: flat, with stable names. What is not known is null or
+// Row is a flat record of one host, with stable field names. Unknown values are null or
 // "unknown", never off.
 type Row struct {
 	Host        string   `json:"host"`
@@ -27,25 +26,25 @@ type Row struct {
 	Tags        []string `json:"tags"`
 
 	Power       string  `json:"power"`      // on, off, turning_on, turning_off, unknown
-	LastPower   *string `json:"last_power"` // what was read last, while Power is unknown
-	Requested   string  `json:"requested"`  // what a run under way asks for: on, soft, off, cycle, reset
+	LastPower   *string `json:"last_power"` // last known state, while Power is unknown
+	Requested   string  `json:"requested"`  // request in progress: on, soft, off, cycle, reset
 	RequestedBy string  `json:"requested_by"`
 
-	Health     string   `json:"health"` // ok, warning, critical, "" when the BMC does not say
+	Health     string   `json:"health"` // ok, warning, critical; "" if not reported
 	Faults     []string `json:"faults"`
-	Driver     string   `json:"driver"`     // ipmi, redfish, "" before the first answer
-	Unverified string   `json:"unverified"` // why the connection is not verified, "" when it is
+	Driver     string   `json:"driver"`     // ipmi, redfish; "" until the first response
+	Unverified string   `json:"unverified"` // why the connection is not verified; "" if it is
 
-	Was       string     `json:"was"`        // the power before Changed
-	Changed   *time.Time `json:"changed"`    // null when no change was seen
-	ChangedBy *string    `json:"changed_by"` // who asked for it; "" when nobody did, null without a change
+	Was       string     `json:"was"`        // the power state before Changed
+	Changed   *time.Time `json:"changed"`    // null if no change was seen
+	ChangedBy *string    `json:"changed_by"` // who requested it; "" if unexpected, null if no change was seen
 
-	Age     *float64 `json:"age_seconds"` // of what was read last, null when nothing ever was
-	Trouble string   `json:"trouble"`     // silent, wrong password, sessions full…: "" when it can be read
+	Age     *float64 `json:"age_seconds"` // time since the last successful read; null if never read
+	Trouble string   `json:"trouble"`     // silent, wrong password, sessions full…; "" if readable
 	Error   string   `json:"error"`
 }
 
-// Rows lists every host that has a BMC, in the order of the fleet.
+// Rows returns every host that has a BMC, in fleet order.
 func Rows(state *watch.State, f *fleet.Fleet, asked []impact.Asked, now time.Time) []Row {
 	list, by := hosts.Read(f, state, now), byHost(asked)
 	out := make([]Row, len(list))
@@ -85,16 +84,16 @@ func rowOf(h *hosts.Host, asked []impact.Asked, now time.Time) Row {
 	return r
 }
 
-// JSON is the row as one line.
+// JSON returns the row as one line of JSON.
 func (r Row) JSON() string {
 	b, err := json.Marshal(r)
 	if err != nil {
-		return err.Error() // not reached: a row holds nothing that JSON cannot say
+		return err.Error() // unreachable: a Row always encodes
 	}
 	return string(b)
 }
 
-// byHost sorts what was asked for by host, the newest first.
+// byHost groups requests by host, newest first.
 func byHost(asked []impact.Asked) map[string][]impact.Asked {
 	out := map[string][]impact.Asked{}
 	for _, a := range asked {
@@ -108,7 +107,7 @@ func byHost(asked []impact.Asked) map[string][]impact.Asked {
 	return out
 }
 
-// underWay is the change that is asked for now.
+// underWay returns the request in progress, if any.
 func underWay(asked []impact.Asked) (impact.Asked, bool) {
 	i := slices.IndexFunc(asked, func(a impact.Asked) bool { return a.Until.IsZero() })
 	if i < 0 {
@@ -117,17 +116,16 @@ func underWay(asked []impact.Asked) (impact.Asked, bool) {
 	return asked[i], true
 }
 
-// change is the last change of power that was seen, or that was asked for and did
-// not come.
+// change is the last power change that was observed, or that was requested and failed.
 type change struct {
-	to     string // "off"; what was asked for when it failed
+	to     string // "off"; the requested state if it failed
 	at     time.Time
-	by     string // "" when nobody asked
+	by     string // empty if unexpected
 	run    string
 	failed bool
 }
 
-// changeOf tells the last change that was seen and who is behind it.
+// changeOf returns the last observed change and who requested it.
 func changeOf(f *bmc.Facts, asked []impact.Asked) (change, bool) {
 	if f.Changed.IsZero() {
 		return change{}, false
@@ -136,10 +134,10 @@ func changeOf(f *bmc.Facts, asked []impact.Asked) (change, bool) {
 	return change{to: known(f.Power), at: f.Changed, by: a.By, run: a.Run}, true
 }
 
-// known is a power in words.
+// known formats a power state for display.
 func known(p bmc.Power) string { return strings.ReplaceAll(string(p), "_", " ") }
 
-// latest is the last change, or the failure that came after it.
+// latest returns the last change, or a failed request that followed it.
 func latest(f *bmc.Facts, asked []impact.Asked) (change, bool) {
 	var c change
 	ok := false

@@ -13,12 +13,12 @@ import (
 	"ringside/views/screen"
 )
 
-// Controllers finds the controller of a host by the host's name; bmc.Set is one.
+// Controllers looks up a BMC by host name. It is implemented by bmc.Set.
 type Controllers interface {
 	Controller(host string) (*bmc.Controller, bool)
 }
 
-// controller is what this screen asks of a host's BMC while somebody looks at it.
+// controller is the part of a BMC's API that the detail view uses.
 type controller interface {
 	Info(context.Context) (bmc.Info, error)
 	Boot(context.Context) (bmc.Boot, error)
@@ -26,20 +26,19 @@ type controller interface {
 	Events(ctx context.Context, most int) ([]bmc.Event, error) // newest first
 }
 
-// Screen is the power of a fleet: the map and the list, and on top of them the
-// host that was opened.
+// Screen is the power screen: the map and list, or the detail view of one host.
 type Screen struct {
 	bmc   func(host string) (controller, bool)
 	later func(time.Duration, tea.Msg) tea.Cmd
 
 	list   *list
-	detail *detail // nil: the list is shown
+	detail *detail // nil while the list is shown
 	look   screen.Look
 	snap   screen.Snapshot
 	w, h   int
 
-	wanted string    // host to go to as soon as it is known
-	then   keymap.ID // and what to do there
+	wanted string    // host to jump to once it appears
+	then   keymap.ID // key to replay after the jump
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -83,7 +82,7 @@ func (s *Screen) Typing() bool {
 	return s.list.Typing()
 }
 
-// Type takes a key or a paste.
+// Type handles a key press or paste.
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	if s.detail != nil {
 		return s.detail.prompt.Key(msg)
@@ -98,9 +97,9 @@ func (s *Screen) selected() []*item {
 	return s.list.Items()
 }
 
-// Do carries out a key.
+// Do handles a bound key.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
-	if s.wanted != "" { // what was meant is not known yet: the cursor is on something else
+	if s.wanted != "" { // the target has not appeared yet, so the cursor is elsewhere
 		s.then = id
 		return nil
 	}
@@ -120,14 +119,14 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return s.list.do(id)
 }
 
-// open shows a host in detail.
+// open opens the detail view of a host.
 func (s *Screen) open(it *item) tea.Cmd {
 	s.detail = newDetail(s, it)
 	s.detail.resize(s.w, s.h)
 	return s.detail.start()
 }
 
-// leave closes the detail.
+// leave closes the detail view.
 func (s *Screen) leave() {
 	if s.detail != nil {
 		s.detail.close()
@@ -135,7 +134,8 @@ func (s *Screen) leave() {
 	}
 }
 
-// Back leaves, in this order: something within the place, the detail, the screen.
+// Back undoes the innermost state: first within the current view, then the detail view
+// itself. It returns false when there is nothing left to undo.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	if s.detail == nil {
@@ -147,7 +147,7 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Update takes what commands of this screen answered.
+// Update handles the results of this screen's commands.
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	switch m := msg.(type) {
 	case answer:
@@ -178,7 +178,7 @@ func (s *Screen) Restyle(l screen.Look) {
 	}
 }
 
-// Refresh takes a new picture.
+// Refresh loads a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	s.list.refresh()
@@ -210,14 +210,14 @@ func (s *Screen) Cursor() *tea.Cursor {
 	return s.list.Cursor()
 }
 
-// Show goes to a host, or to the hosts of a rack or site, by the target's key.
+// Show jumps to a host, or to the hosts of a rack or site, given a target key.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.leave()
 	s.wanted, s.then = "", ""
 	if subject == "" {
 		return nil
 	}
-	s.list.Unmark() // an act that follows means the subject
+	s.list.Unmark() // so that the next action applies to the subject
 	if !s.list.show(subject) {
 		s.wanted = subject
 	}

@@ -12,7 +12,7 @@ import (
 	"ringside/views/screen"
 )
 
-// System is the hosts of a fleet and their power.
+// System describes a fleet's hosts and their power states to the console.
 func System(bmcs *bmc.Set) screen.System {
 	return screen.System{
 		Sources: watch.Sources(bmcs.All()),
@@ -39,7 +39,7 @@ func System(bmcs *bmc.Set) screen.System {
 		Words: []screen.Word{{Say: "reboot", Action: "power.restart"}, {Say: "shutdown", Action: "power.off"}},
 		Find: func(s *screen.Snapshot) (out []screen.Found) {
 			for _, h := range s.Fleet.Hosts {
-				if h.BMC != nil { // of the others nothing can be seen here
+				if h.BMC != nil { // this screen shows only hosts with a BMC
 					out = append(out, screen.Found{Name: h.Name, Note: strings.TrimSpace("host " + h.Site + " " + h.Rack), Target: impact.HostTarget(h), Addresses: addresses(h)})
 				}
 			}

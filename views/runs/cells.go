@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// sign is how a status looks: its glyph, its style and a word for people.
+// sign is the glyph and style for a status.
 type sign struct {
 	glyph func(kit.Glyphs) string
 	style func(*kit.Theme) kit.Style
@@ -30,11 +30,10 @@ var signs = map[actions.Status]sign{
 	unfinished:          {func(g kit.Glyphs) string { return g.Warn }, func(t *kit.Theme) kit.Style { return t.Warn }},
 }
 
-// unfinished is what people are told instead of the status of a run whose process
-// is gone.
+// unfinished is displayed in place of the status of a run whose process has died.
 const unfinished actions.Status = "unfinished"
 
-// word is a run's status for people.
+// word returns a run's status for display.
 func word(r Row) string {
 	if r.Unfinished {
 		return string(unfinished)
@@ -44,7 +43,7 @@ func word(r Row) string {
 
 func status(t *kit.Theme, s actions.Status) (text string, style kit.Style) {
 	x, ok := signs[s]
-	if !ok { // of a newer version
+	if !ok { // written by a newer version
 		return t.Glyph.Unknown + " " + string(s), t.Unknown
 	}
 	return x.glyph(t.Glyph) + " " + string(s), x.style(t)
@@ -76,7 +75,7 @@ var columns = []lists.Column[*Screen, *item]{
 func (s *Screen) dim(text string) kit.Cell { return kit.Cell{Text: text, Style: s.look.Theme.Dim} }
 
 var orders = []lists.Order[*item]{
-	{ID: "urgency", Letter: "n", Title: "going on, unfinished, newest", Number: func(r *item) float64 { return float64(r.place) }},
+	{ID: "urgency", Letter: "n", Title: "running, unfinished, newest", Number: func(r *item) float64 { return float64(r.place) }},
 	{ID: "status", Letter: "s", Title: "status", Text: func(r *item) string { return word(r.Row) }},
 	{ID: "what", Letter: "w", Title: "what", Text: func(r *item) string { return r.Title }},
 	{ID: "steps", Letter: "t", Title: "steps", Number: func(r *item) float64 { return float64(r.Steps) }},
@@ -91,7 +90,7 @@ var orders = []lists.Order[*item]{
 	}},
 }
 
-// length is a duration as the list shows it: 0.4s, 12s, 3m, "" when not known.
+// length formats a duration for the list: 0.4s, 12s, 3m, or "" if unknown.
 func length(s *float64) string {
 	switch {
 	case s == nil:

@@ -10,8 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// Describe writes everything that is known of a run, one line each, with the styles
-// and glyphs of the theme.
+// Describe renders all details of a run as lines, using the theme's styles and glyphs.
 func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 	x := row(r, now)
 	text, style := status(t, actions.Status(word(x)))
@@ -22,7 +21,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 		}
 	}
 	status := style.Paint(text)
-	if r.Error == "" { // which begins with the count
+	if r.Error == "" { // an error already starts with the count
 		status += t.Dim.Paint("  " + r.Tally().String())
 	}
 	say("status", status)
@@ -43,7 +42,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 	if x.Unfinished {
 		left := " The process that ran it is gone. u resumes it, b rolls it back."
 		if r.Back {
-			left = " The process that rolled it back is gone. b goes on rolling back, u runs its steps again."
+			left = " The process that was rolling it back is gone. b continues the rollback, u reruns its steps."
 		}
 		out = append(out, "", t.Warn.Paint(t.Glyph.Warn+left))
 	}
@@ -107,7 +106,7 @@ func step(t *kit.Theme, s Step, rec actions.StepRecord) []string {
 		under(t.Dim, "cannot be undone: "+s.Final)
 	}
 	if s.Log != "" {
-		out = append(out, "", t.Strong.Paint("  Log before the removal"))
+		out = append(out, "", t.Strong.Paint("  Log before removal"))
 		for l := range strings.SplitSeq(s.Log, "\n") {
 			out = append(out, "  "+l)
 		}

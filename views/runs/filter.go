@@ -6,12 +6,11 @@ import (
 	"ringside/views/kit"
 )
 
-// Match reports whether a run passes a query: words, ~fuzzy, !not and
-// field:value, separated by spaces; all of them must hold. The fields are user,
-// host, status, kind and id.
+// Match reports whether a run matches every term of a query. Terms are words, ~fuzzy, !not
+// and field:value, separated by spaces. The fields are user, host, status, kind and id.
 func Match(r Row, query string) bool { return language.Parse(query).Match(&item{Row: r}) }
 
-// language is what the list's filter understands.
+// language defines the list's filter syntax.
 var language = kit.Language[*item]{
 	Text: func(r *item) string {
 		return strings.ToLower(strings.Join([]string{r.Title, word(r.Row), r.Status, r.User, r.Host, r.Kind, r.ID, r.Reason}, "\x00"))

@@ -1,6 +1,6 @@
-// Package runs is the screen of what was done: every run with who, when, what and
-// how it ended, and one run in detail with its steps and their output. Rows and
-// Steps are the same as data, for the command line.
+// Package runs implements the run history screen: a list of who ran what, when, and with
+// what result, and a detail view with each step's output. Rows and Steps provide the same
+// information as data for the command line.
 package runs
 
 import (
@@ -12,33 +12,33 @@ import (
 	"ringside/actions"
 )
 
-// Row is one run as data: flat, with stable names. What is not known is null.
+// Row is a flat record of one run, with stable field names. Unknown values are null.
 type Row struct {
 	ID         string     `json:"id"`     // sorts by time
 	Status     string     `json:"status"` // pending, running, done, failed, cancelled, interrupted, rolled back
-	Kind       string     `json:"kind"`   // id of the action: container.stop
+	Kind       string     `json:"kind"`   // action ID: container.stop
 	Title      string     `json:"title"`
 	User       string     `json:"user"`
 	Host       string     `json:"host"`    // where ringside ran
 	Console    string     `json:"console"` // console or command
 	Targets    int        `json:"targets"`
-	Steps      int        `json:"steps"`       // of a rollback: those that had an effect
-	Ended      int        `json:"steps_ended"` // succeeded or already there; of a rollback: rolled back
+	Steps      int        `json:"steps"`       // for a rollback, only steps that had an effect
+	Ended      int        `json:"steps_ended"` // succeeded or already done; for a rollback, rolled back
 	Failed     int        `json:"steps_failed"`
 	NotStarted int        `json:"steps_not_started"`
 	Sent       int        `json:"steps_not_confirmed"`
-	Alive      bool       `json:"alive"`      // a process runs it now
-	Unfinished bool       `json:"unfinished"` // left half way: it can be resumed or rolled back
+	Alive      bool       `json:"alive"`      // a live process is executing it
+	Unfinished bool       `json:"unfinished"` // incomplete; can be resumed or rolled back
 	Created    time.Time  `json:"created"`
 	End        *time.Time `json:"ended"`
-	Duration   *float64   `json:"duration_seconds"` // until now while it runs; null when it was left half way
+	Duration   *float64   `json:"duration_seconds"` // elapsed time while running; null if its process died
 	Reason     string     `json:"reason"`
 	Override   string     `json:"override"`
 	Error      string     `json:"error"`
 }
 
-// Rows lists runs: those that are going on first, then the unfinished ones, then
-// the rest, each newest first.
+// Rows returns active runs first, then unfinished ones, then the rest, each group newest
+// first.
 func Rows(list []actions.RunRecord, now time.Time) []Row {
 	out := make([]Row, len(list))
 	for i, r := range list {
@@ -67,7 +67,7 @@ func row(r actions.RunRecord, now time.Time) Row {
 	return out
 }
 
-// class puts first what needs a look.
+// class returns a sort key that puts runs needing attention first.
 func (r Row) class() int {
 	switch {
 	case r.going():
@@ -80,7 +80,7 @@ func (r Row) class() int {
 
 func (r Row) going() bool { return r.Alive && !actions.Status(r.Status).Final() }
 
-// Step is one step of a run as data.
+// Step is a flat record of one step of a run.
 type Step struct {
 	Run      string     `json:"run"`
 	Index    int        `json:"step"`
@@ -93,12 +93,12 @@ type Step struct {
 	Started  *time.Time `json:"started"`
 	Ended    *time.Time `json:"ended"`
 	Duration *float64   `json:"duration_seconds"`
-	Final    string     `json:"final"`  // why it cannot be undone, "" when it can
-	Output   string     `json:"output"` // lines, separated by newlines
-	Log      string     `json:"log"`    // end of the log of the container that it removed, as lines
+	Final    string     `json:"final"`  // why it cannot be undone; "" if it can
+	Output   string     `json:"output"` // newline-separated
+	Log      string     `json:"log"`    // tail of the removed container's log, newline-separated
 }
 
-// Steps lists the steps of a run.
+// Steps returns the steps of a run.
 func Steps(r actions.RunRecord, now time.Time) []Step {
 	out := make([]Step, len(r.Steps))
 	for i, s := range r.Steps {
@@ -115,7 +115,7 @@ func Steps(r actions.RunRecord, now time.Time) []Step {
 	return out
 }
 
-// took is how long something lasted, or lasts while it is alive.
+// took returns a finished interval's duration, or the elapsed time of a live one.
 func took(from, to time.Time, alive bool, now time.Time) (time.Duration, bool) {
 	switch {
 	case from.IsZero():

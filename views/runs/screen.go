@@ -15,16 +15,16 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is the history of runs, and one run of it when it was opened.
+// Screen is the run history screen: the list, or the detail view of one run.
 type Screen struct {
 	look screen.Look
 	snap screen.Snapshot
 	w, h int
 
 	list *lists.List[*Screen, *item]
-	open string // ID of the run that is shown in detail, "" for the list
+	open string // ID of the run in the detail view; empty for the list
 	text *kit.TextPane
-	logs actions.RunRecord // the open run with its saved logs, once they were asked for
+	logs actions.RunRecord // the open run with its saved logs, once requested
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -32,13 +32,13 @@ var _ screen.Screen = (*Screen)(nil)
 // item is one run in the list.
 type item struct {
 	Row
-	place int // in Rows
+	place int // index in Rows
 }
 
 // Key implements lists.Thing.
 func (r *item) Key() string { return r.ID }
 
-var kind = lists.Kind[*Screen, *item]{Empty: "nothing was done yet", Columns: columns, Orders: orders, Language: language, Counts: counts}
+var kind = lists.Kind[*Screen, *item]{Empty: "no runs yet", Columns: columns, Orders: orders, Language: language, Counts: counts}
 
 // New returns the screen.
 func New() *Screen {
@@ -89,7 +89,7 @@ var commands = map[keymap.ID]func(*Screen) tea.Cmd{
 	keymap.ShowLogs:    (*Screen).showLogs,
 }
 
-// current is the ID of the run that is open, or under the cursor.
+// current returns the ID of the open or selected run.
 func (s *Screen) current() string {
 	if it, ok := s.list.Current(); ok && s.open == "" {
 		return it.ID
@@ -97,7 +97,8 @@ func (s *Screen) current() string {
 	return s.open
 }
 
-// Back leaves, in this order: the run, the filter, the marks, the screen.
+// Back closes the open run, or else clears the filter, or else the marks. It returns false
+// when there is nothing left to undo.
 func (s *Screen) Back() bool {
 	if s.open == "" {
 		return s.list.Back()
@@ -106,7 +107,7 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Update takes saved logs.
+// Update receives saved logs.
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	if m, ok := msg.(screen.RunLogs); ok {
 		return s.takeLogs(m.Run)
@@ -114,8 +115,7 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	return nil
 }
 
-// copy copies the IDs of the marked runs or of the one under the cursor; of an
-// open run everything that is shown.
+// copy copies the IDs of the marked or selected runs, or the full text of an open run.
 func (s *Screen) copy() tea.Cmd {
 	if s.open != "" {
 		return screen.Send(screen.Copy{What: "run", Text: s.text.Text()})
@@ -134,7 +134,7 @@ func (s *Screen) copy() tea.Cmd {
 	return screen.Send(screen.Copy{What: what, Text: strings.Join(ids, "\n")})
 }
 
-// act asks the console for something about the run, or says why it makes no sense.
+// act asks the console to act on the run, or shows why the action does not apply.
 func (s *Screen) act(what string) tea.Cmd {
 	r, ok := s.run(s.current())
 	if !ok {
@@ -146,7 +146,7 @@ func (s *Screen) act(what string) tea.Cmd {
 	return screen.Send(screen.RunAct{Run: r.ID, What: what})
 }
 
-// showLogs asks for the logs that the open run saved, or hides them.
+// showLogs requests the open run's saved logs, or hides them.
 func (s *Screen) showLogs() tea.Cmd {
 	if s.logs.ID == s.open {
 		s.logs = actions.RunRecord{}
@@ -162,14 +162,14 @@ func (s *Screen) takeLogs(run actions.RunRecord) tea.Cmd {
 		return nil
 	}
 	if !slices.ContainsFunc(run.Steps, func(r actions.StepRecord) bool { return len(r.Log) > 0 }) {
-		return screen.Send(screen.Toast{Text: "this run saved no logs: it removed no container that had any"})
+		return screen.Send(screen.Toast{Text: "no saved logs: this run removed no container with a log"})
 	}
 	s.logs = run
 	s.fill()
 	return nil
 }
 
-// describe writes the open run, with its logs where they are shown.
+// describe renders the open run, including its logs if they are shown.
 func (s *Screen) describe(r actions.RunRecord) {
 	if s.logs.ID == r.ID {
 		r.Steps = slices.Clone(r.Steps)
@@ -180,19 +180,19 @@ func (s *Screen) describe(r actions.RunRecord) {
 	s.text.SetLines(Describe(s.look.Theme, r, s.snap.Now))
 }
 
-// refused says why something cannot be done about a run now, "" when it can.
+// refused returns the reason an action does not currently apply to a run, or "" if it does.
 func refused(r Row, what string) string {
 	switch {
 	case what == "cancel" && !r.going():
-		return "this run is not going on: there is nothing to cancel"
+		return "nothing to cancel: this run is not running"
 	case what == "cancel":
 		return ""
 	case r.going():
-		return "this run is going on; x cancels it"
+		return "this run is still running; x cancels it"
 	case what == "resume" && r.Status == string(actions.Succeeded):
-		return "this run has done all of its steps"
+		return "this run is complete"
 	case r.Status == string(actions.RolledBack):
-		return "this run was rolled back already"
+		return "this run is already rolled back"
 	}
 	return ""
 }
@@ -206,7 +206,7 @@ func (s *Screen) run(id string) (actions.RunRecord, bool) {
 	return actions.RunRecord{}, false
 }
 
-// Refresh takes a new picture.
+// Refresh loads a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	rows := Rows(snap.Runs, snap.Now)
@@ -219,7 +219,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	return nil
 }
 
-// fill writes the open run anew.
+// fill redraws the open run.
 func (s *Screen) fill() {
 	if r, ok := s.run(s.open); ok {
 		s.describe(r)
@@ -260,12 +260,9 @@ func counts(s *Screen, all []*item) string {
 			left++
 		}
 	}
-	note, bullet := fmt.Sprintf("%d runs", len(all)), s.look.Theme.Glyph.Bullet
-	if len(all) == 1 {
-		note = "1 run"
-	}
+	note, bullet := fleet.Count(len(all), "run"), s.look.Theme.Glyph.Bullet
 	if going > 0 {
-		note += fmt.Sprintf(" %s %d going on", bullet, going)
+		note += fmt.Sprintf(" %s %d running", bullet, going)
 	}
 	if left > 0 {
 		note += fmt.Sprintf(" %s %d unfinished", bullet, left)
@@ -275,12 +272,12 @@ func counts(s *Screen, all []*item) string {
 
 func (s *Screen) Cursor() *tea.Cursor { return s.list.Cursor() }
 
-// Selection is empty: acts work on containers, not on runs.
+// Selection returns nil, since runs are not action targets.
 func (s *Screen) Selection() []fleet.Target { return nil }
 
 func (s *Screen) Looking() map[string][]string { return nil }
 
-// Show opens a run by its ID; "" is the list.
+// Show opens the run with the given ID, or the list if id is empty.
 func (s *Screen) Show(id string) tea.Cmd {
 	s.open = ""
 	if r, ok := s.run(id); ok {
