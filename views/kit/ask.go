@@ -2,8 +2,8 @@ package kit
 
 import tea "charm.land/bubbletea/v2"
 
-// Ask is a question with two answers. Its result is true for yes and nil for
-// anything else; the focus starts on no, so that a stray enter does nothing.
+// Ask is a yes/no dialog. Its result is true for yes and nil otherwise. Focus starts on no,
+// so that a stray enter does nothing.
 type Ask struct {
 	title, body, yes, no string
 
@@ -12,7 +12,7 @@ type Ask struct {
 	theme    *Theme
 }
 
-// NewAsk asks; yes and no are the words on the buttons.
+// NewAsk returns a dialog whose buttons are labelled yes and no.
 func NewAsk(title, body, yes, no string) *Ask {
 	return &Ask{title: title, body: body, yes: yes, no: no, question: Question{Letters: "yYnN"}, theme: NewTheme(true, false)}
 }
@@ -20,16 +20,16 @@ func NewAsk(title, body, yes, no string) *Ask {
 // Restyle sets the theme.
 func (a *Ask) Restyle(t *Theme) { a.theme = t }
 
-// Cursor is nil: there is nothing to type.
+// Cursor returns nil, since there is no text input.
 func (a *Ask) Cursor() *tea.Cursor { return nil }
 
-// Typing is false, for the same reason.
+// Typing returns false, since there is no text input.
 func (a *Ask) Typing() bool { return false }
 
-// Question is always the same.
+// Question returns the dialog's only question.
 func (a *Ask) Question() *Question { return &a.question }
 
-// Update takes y, n, the arrows, tab, enter and esc.
+// Update handles y, n, the arrow keys, tab, enter and esc.
 func (a *Ask) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	k, ok := msg.(tea.KeyPressMsg)
 	if !ok {

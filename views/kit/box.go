@@ -2,8 +2,8 @@ package kit
 
 import "strings"
 
-// Box draws a frame of w×h around body, with a title in its upper line and a note
-// at the right end of it.
+// Box draws a w×h frame around body, with a title on the left of the top border and a note
+// on the right.
 func (t *Theme) Box(title, note, body string, w, h int, focus bool) string {
 	if w < 4 || h < 2 {
 		return strings.Join(Lines(body, max(w, 0), max(h, 0)), "\n")
@@ -25,14 +25,14 @@ func (t *Theme) Box(title, note, body string, w, h int, focus bool) string {
 	return b.String()
 }
 
-// Rule is the upper line of a frame. A title too long is cut, and a note that has
-// no room beside it is left out.
+// Rule draws the top border of a frame. It truncates a long title and omits the note if it
+// does not fit.
 func (t *Theme) Rule(title, note string, w int, focus bool) string {
 	g, border, head := t.Glyph, t.Border, t.Strong
 	if focus {
 		border, head = t.Focus, t.Title
 	}
-	room := w - 4 // corners, and one line beside each
+	room := w - 4 // two corners, each with one dash
 	if room < 0 {
 		return border.Paint(Cut(g.TL+g.H+g.H+g.TR, w, ""))
 	}
@@ -58,9 +58,9 @@ func (t *Theme) Rule(title, note string, w int, focus bool) string {
 	return b.String()
 }
 
-// Dialog is the look of every dialog: a focused frame around the lines, as small
-// as they allow but at most w×h, with the keys in its last line. Lines that do
-// not fit are left out at the end, never the keys.
+// Dialog draws the frame that all dialogs share: as small as the lines allow, at most w×h,
+// with key hints on the last line. If the content does not fit, trailing lines are dropped,
+// but never the hints.
 func (t *Theme) Dialog(title, note string, lines []string, w, h int, keys ...string) string {
 	want := max(Width(title)+Width(note)+6, t.keysWidth(keys)+2)
 	for _, l := range lines {
@@ -76,8 +76,8 @@ func (t *Theme) Dialog(title, note string, lines []string, w, h int, keys ...str
 	return t.Box(title, note, body.String(), inner+2, min(len(lines)+3, h), true)
 }
 
-// Keys renders hints as "enter open  / filter": key and meaning by turns, as many
-// as fit in width.
+// Keys renders as many key hints as fit in width, as in "enter open  / filter". pairs
+// alternates keys and descriptions.
 func (t *Theme) Keys(width int, pairs ...string) string {
 	var b strings.Builder
 	used := 0
@@ -101,7 +101,7 @@ func (t *Theme) Keys(width int, pairs ...string) string {
 	return b.String()
 }
 
-// keysWidth is the room that Keys needs to show all of them.
+// keysWidth returns the width that Keys needs to show all hints.
 func (t *Theme) keysWidth(pairs []string) int {
 	w := -2
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -112,7 +112,7 @@ func (t *Theme) keysWidth(pairs []string) int {
 
 var arrowWords = strings.NewReplacer("↑↓", "up/down", "↑", "up", "↓", "down", "←", "left", "→", "right")
 
-// KeyName is the label of a key without arrows where only ASCII may be shown.
+// KeyName returns a key's label, with arrows spelled out in ASCII mode.
 func (t *Theme) KeyName(label string) string {
 	if t.Glyph.H != ASCII.H {
 		return label

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Sparkline draws the last width samples scaled to top; top 0 takes the largest.
-// NaN, a sample that is not known, is a space.
+// Sparkline draws the last width samples scaled to top, or to the largest sample if top is
+// 0. Unknown samples (NaN) are drawn as spaces.
 func (t *Theme) Sparkline(samples []float64, width int, top float64) string {
 	if width <= 0 {
 		return ""
@@ -38,7 +38,7 @@ func (t *Theme) Sparkline(samples []float64, width int, top float64) string {
 	return b.String()
 }
 
-// Bar draws a share of 0 to 1 over width columns; NaN draws question marks.
+// Bar draws a fraction from 0 to 1 in width columns. NaN is drawn as question marks.
 func (t *Theme) Bar(share float64, width int) string {
 	if width <= 0 {
 		return ""

@@ -7,12 +7,12 @@ import (
 
 const (
 	gutter      = 2 // cursor and mark
-	leastColumn = 4 // to which a column that stays may be cut
+	leastColumn = 4 // minimum width of a priority 0 column
 )
 
-// arrange gives the columns their widths: those of priority 0 and as many others
-// as fit at their least width, then room up to Want in order, the rest to Flex.
-// Once columns are scrolled away, the others come in their order.
+// arrange computes column widths. It places the priority 0 columns and as many others as fit
+// at their minimum width, grows them to Want in order, and gives the rest to the Flex
+// column. When scrolled sideways, it ignores priorities.
 func (t *Table) arrange() {
 	if t.layout != nil && t.laidW == t.w && t.laidN == len(t.Columns) {
 		return
@@ -59,10 +59,10 @@ func (t *Table) arrange() {
 	}
 }
 
-// skipped reports whether a column is scrolled away. The first one never is.
+// skipped reports whether a column is scrolled out of view. The first never is.
 func (t *Table) skipped(column int) bool { return column > 0 && column <= t.skip }
 
-// fits reports whether all columns have room when skip of them are scrolled away.
+// fits reports whether the remaining columns fit when skip of them are scrolled away.
 func (t *Table) fits(skip int) bool {
 	need := gutter - 1
 	for i, c := range t.Columns {

@@ -5,28 +5,28 @@ import (
 	"strings"
 )
 
-// Language is what the filter of a list understands: words, ~fuzzy, !not and
-// field:value, separated by spaces; a row must match all of them.
+// Language defines a list's filter syntax: words, ~fuzzy, !not and field:value, separated by
+// spaces. A row must match every term.
 type Language[T any] struct {
 	Fields []FilterField[T]
-	Text   func(T) string // where a word is looked for, in lower case
-	Name   func(T) string // where ~fuzzy looks, in lower case
-	// Special makes the test of a word that is more than text, such as a range of
-	// names; it returns nil for others. It may be nil.
+	Text   func(T) string // lower-case text that plain words are matched against
+	Name   func(T) string // lower-case text that ~fuzzy is matched against
+	// Special, if non-nil, returns a matcher for a word with special syntax, such as a range
+	// of names, and nil for ordinary words.
 	Special func(word string) func(T) bool
 }
 
-// FilterField is something that a query can name.
+// FilterField is a field that a query can refer to by name.
 type FilterField[T any] struct {
 	Name  string
-	Match func(row T, text string) bool // text is in lower case and not empty
-	// Jumps says that a longer text may match what the beginning of it does not.
+	Match func(row T, text string) bool // text is lower case and non-empty
+	// Jumps means that a longer text may match rows that its prefix does not.
 	Jumps bool
 }
 
-// Filter is a query. The zero Filter matches every row.
+// Filter is a parsed query. The zero Filter matches every row.
 type Filter[T any] struct {
-	Unknown []string // words with a colon whose first part is no field
+	Unknown []string // prefixes before a colon that are not field names
 
 	lang  *Language[T]
 	terms []term[T]
@@ -34,13 +34,12 @@ type Filter[T any] struct {
 
 type term[T any] struct {
 	not, fuzzy bool
-	field      *FilterField[T] // nil: the usual places
-	special    func(T) bool    // nil: text alone
+	field      *FilterField[T] // nil for the default text
+	special    func(T) bool    // nil for plain text
 	text       string
 }
 
-// Parse makes a filter of what was typed. There is no wrong query: what is not
-// understood is looked for as it stands.
+// Parse parses a query. It never fails: anything unrecognized is matched literally.
 func (l *Language[T]) Parse(query string) Filter[T] {
 	f := Filter[T]{lang: l}
 	for word := range strings.FieldsSeq(strings.ToLower(query)) {
@@ -52,7 +51,7 @@ func (l *Language[T]) Parse(query string) Filter[T] {
 			if i := slices.IndexFunc(l.Fields, func(f FilterField[T]) bool { return f.Name == name }); i >= 0 {
 				t.field, t.text = &l.Fields[i], value
 			} else {
-				f.Unknown = append(f.Unknown, name) // web:1.9 is a word too
+				f.Unknown = append(f.Unknown, name) // web:1.9 is also a valid word
 			}
 		}
 		if t.text == "" {
@@ -66,7 +65,7 @@ func (l *Language[T]) Parse(query string) Filter[T] {
 	return f
 }
 
-// Names lists the fields, for people who named another one.
+// Names lists the field names, for use in error messages.
 func (l *Language[T]) Names() string {
 	names := make([]string, len(l.Fields))
 	for i, f := range l.Fields {
@@ -75,7 +74,7 @@ func (l *Language[T]) Names() string {
 	return strings.Join(names, " ")
 }
 
-// Match reports whether a row passes.
+// Match reports whether a row matches the filter.
 func (f Filter[T]) Match(row T) bool {
 	for i := range f.terms {
 		if f.terms[i].match(f.lang, row) == f.terms[i].not {
@@ -97,22 +96,21 @@ func (t *term[T]) match(l *Language[T], row T) bool {
 	return strings.Contains(l.Text(row), t.text)
 }
 
-// subsequence says whether the letters of text are in s in their order: what a
-// fuzzy finder takes for a match, without the ranking, since a list keeps its
-// own order.
+// subsequence reports whether the letters of text appear in s in order. This is fuzzy
+// matching without ranking, since lists keep their own order.
 func subsequence(s, text string) bool {
 	for _, r := range text {
 		i := strings.IndexRune(s, r)
 		if i < 0 {
 			return false
 		}
-		s = s[i+1:] // the rest of a longer rune matches no rune
+		s = s[i+1:] // leftover bytes of a multi-byte rune never match
 	}
 	return true
 }
 
-// Narrows says that everything that f matches, g matched too, as after one more
-// letter: only what is shown needs to be looked at.
+// Narrows reports whether f matches only rows that g also matches, as it does after typing
+// another letter. If so, only the rows already shown need to be rechecked.
 func (f Filter[T]) Narrows(g Filter[T]) bool {
 	n := len(g.terms)
 	if len(f.terms) < n {

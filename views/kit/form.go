@@ -7,19 +7,20 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// Field is one line of a form: a text, or with Flag a yes or no ("true", "false").
+// Field is one line of a form: a text input or, if Flag is set, a checkbox whose value is
+// "true" or "false".
 type Field struct {
 	Name  string // key in the result
 	Title string
 	Help  string
 	Value string
 	Flag  bool
-	Check func(string) error // nil: any text
+	Check func(string) error // nil accepts any text
 }
 
-// Form asks for several values; its result is a map[string]string by field name.
-// It is our own, since the forms of huh draw a cursor of their own that blinks by
-// messages and cannot say where the terminal's cursor belongs.
+// Form prompts for several values. Its result is a map[string]string keyed by field name. We
+// do not use huh, because its forms draw their own cursor, blink it with messages, and
+// cannot report where the terminal cursor belongs.
 type Form struct {
 	title, note string
 	fields      []*field
@@ -35,7 +36,7 @@ type field struct {
 	fault string
 }
 
-// NewForm returns a form; note is said above the fields.
+// NewForm returns a form that shows note above the fields.
 func NewForm(title, note string, fields []Field) *Form {
 	f := &Form{title: title, note: note, theme: NewTheme(true, false)}
 	for _, x := range fields {
@@ -56,17 +57,17 @@ func (f *Form) Restyle(t *Theme) {
 	}
 }
 
-// Cursor is the place of the text cursor, nil on a yes or no.
+// Cursor returns the position of the text cursor, or nil on a checkbox.
 func (f *Form) Cursor() *tea.Cursor { return f.cursor }
 
-// Typing is false on a yes or no.
+// Typing reports whether a text input has focus.
 func (f *Form) Typing() bool { return f.at < len(f.fields) && !f.fields[f.at].Flag }
 
-// Question is nil: what is filled in is planned, not done.
+// Question returns nil, since submitting a form only creates a plan.
 func (f *Form) Question() *Question { return nil }
 
-// Update takes tab and the arrows to go between fields, space to turn a yes or no
-// over, enter for the next field and at the last one for the whole form.
+// Update handles keys. Tab and the arrows move between fields, and space toggles a checkbox.
+// Enter moves to the next field, or submits the form from the last one.
 func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if len(f.fields) == 0 {
 		return nil, nil, true
@@ -111,7 +112,7 @@ func (f *Form) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	return nil, nil, false
 }
 
-// submit gives the values, or goes to the first field that is wrong.
+// submit returns the values, or focuses the first invalid field.
 func (f *Form) submit() (tea.Cmd, any, bool) {
 	values := map[string]string{}
 	for i, x := range f.fields {
@@ -156,8 +157,8 @@ func (x *field) check() {
 	}
 }
 
-// View draws the form. When it is higher than the screen, the fields around the
-// focused one are shown; the help or the fault of that one is always there.
+// View draws the form. If it is taller than the screen, View shows the fields around the
+// focused one, always including that field's help or error.
 func (f *Form) View(w, h int) string {
 	t := f.theme
 	f.cursor = nil
@@ -193,7 +194,7 @@ func (f *Form) View(w, h int) string {
 	return t.Dialog(f.title, "", slices.Concat(note, rows, about), w, h, "enter", enter, "tab", "field", "esc", "cancel")
 }
 
-// about is what is said of the focused field: an empty line and one or two lines.
+// about returns a blank line and up to two lines of help or error for the focused field.
 func (f *Form) about(w int) []string {
 	x, style := f.fields[f.at], f.theme.Dim
 	text := x.Help

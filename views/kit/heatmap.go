@@ -6,68 +6,68 @@ import (
 	"strings"
 )
 
-// HeatMap shows many things at once by one sign each, in groups and in parts of
-// groups: hosts by site and rack. Its signs must differ in shape, since colour
-// may be missing. Things are numbers that mean something to the caller only.
+// HeatMap shows many items as one cell each, arranged in groups and parts, such as hosts by
+// site and rack. Signs must differ in shape, since colour may be unavailable. Items
+// ("things") are integers that only the caller interprets.
 type HeatMap struct {
-	Theme  *Theme                   // for drawing; laying out needs none
-	Sign   func(thing int) HeatSign // how a thing looks now
-	Count  func(group int) string   // what is said of a group whose signs have no room
-	Marked func(thing int) bool     // nil: nothing is marked
-	Cursor int                      // the thing that is highlighted, -1 for none
+	Theme  *Theme                   // needed for drawing, but not for layout
+	Sign   func(thing int) HeatSign // an item's current appearance
+	Count  func(group int) string   // summary of a group whose cells do not fit
+	Marked func(thing int) bool     // nil if nothing is marked
+	Cursor int                      // the highlighted item, or -1
 
 	groups []HeatGroup
 	w      int
 	lines  []heatLine
-	label  int // columns of the names of groups, 0 for no names
+	label  int // width of group names; 0 for none
 }
 
-// HeatSign is one cell: a glyph of one column.
+// HeatSign is one cell. Its glyph is one column wide.
 type HeatSign struct {
 	Glyph string
 	Style Style
 }
 
-// HeatGroup is a line of the map, or several.
+// HeatGroup is a group of items that takes one or more lines of the map.
 type HeatGroup struct {
 	Name  string
 	Parts []HeatPart
 }
 
-// HeatPart is what stands together within a group.
+// HeatPart is a set of items kept together within a group.
 type HeatPart struct {
 	Name   string
 	Things []int
 }
 
-// heatLine is one line as it is laid out.
+// heatLine is one laid-out line.
 type heatLine struct {
 	group  int
-	first  bool // it has the name of its group
-	folded bool // the count stands for the cells
-	more   int  // groups that have no line; the line says so
+	first  bool // shows the group's name
+	folded bool // shows a count instead of cells
+	more   int  // if non-zero, the line reports this many omitted groups
 	runs   []heatRun
 }
 
-// heatRun is cells without a gap, after a name or a gap.
+// heatRun is a contiguous run of cells, preceded by a name or a gap.
 type heatRun struct {
 	before int // spaces
 	name   string
 	things []int
 }
 
-// dense are the ways to lay out a group, from the airiest on.
+// dense lists the layouts for a group, from most spacious to most compact.
 var dense = []struct {
-	names bool // parts have their names
+	names bool // show part names
 	gap   int  // spaces between parts
-	split bool // a part may begin on one line and end on the next
+	split bool // a part may wrap onto the next line
 }{{true, 2, false}, {false, 1, false}, {false, 1, true}, {false, 0, true}}
 
-// SetGroups replaces the things.
+// SetGroups replaces the map's contents.
 func (m *HeatMap) SetGroups(groups []HeatGroup) { m.groups, m.lines = groups, nil }
 
-// Need is how many lines the map takes in w columns when it is as dense as can be,
-// and when it is as airy; 1 for each group, as counts, where w has no room for it.
+// Need returns the height of the most compact and the most spacious layout in w columns. If
+// w is too narrow for cells, both are one line of counts per group.
 func (m *HeatMap) Need(w int) (least, want int) {
 	m.Lay(w, math.MaxInt)
 	want = len(m.lines)
@@ -77,9 +77,8 @@ func (m *HeatMap) Need(w int) (least, want int) {
 	return len(m.lay(len(dense)-1, math.MaxInt)), want
 }
 
-// Lay lays the map out in w columns and at most most lines, and returns the lines
-// that it takes. Cells that have no room, however close they stand, give way to
-// one line of counts for each group.
+// Lay lays out the map within w columns and most lines, and returns its height. If the cells
+// do not fit in any layout, it falls back to one line of counts per group.
 func (m *HeatMap) Lay(w, most int) int {
 	m.w, m.lines = w, nil
 	if m.label = 0; len(m.groups) > 1 || len(m.groups) == 1 && m.groups[0].Name != "" {
@@ -102,7 +101,7 @@ func (m *HeatMap) Lay(w, most int) int {
 	return len(m.lines)
 }
 
-// Things lists the things of a group.
+// Things returns the items in a group.
 func (m *HeatMap) Things(group int) []int {
 	var out []int
 	for _, p := range m.groups[group].Parts {
@@ -111,10 +110,10 @@ func (m *HeatMap) Things(group int) []int {
 	return out
 }
 
-// Folded reports whether counts stand for the cells.
+// Folded reports whether the map shows counts instead of cells.
 func (m *HeatMap) Folded() bool { return len(m.lines) > 0 && m.lines[0].folded }
 
-// room is what a line has for cells.
+// room returns the width available for cells.
 func (m *HeatMap) room() int {
 	if m.label == 0 {
 		return m.w - 2
@@ -122,7 +121,7 @@ func (m *HeatMap) room() int {
 	return m.w - m.label - 3
 }
 
-// lay is nil when the map does not fit.
+// lay returns nil if the map does not fit.
 func (m *HeatMap) lay(level, most int) []heatLine {
 	how, room := dense[level], m.room()
 	if room < 4 {
@@ -172,7 +171,7 @@ func (m *HeatMap) lay(level, most int) []heatLine {
 	return lines
 }
 
-// Lines draws the map as it was laid out, every line w columns wide.
+// Lines draws the current layout. Every line is w columns wide.
 func (m *HeatMap) Lines() []string {
 	out := make([]string, len(m.lines))
 	var b strings.Builder
@@ -213,7 +212,7 @@ func (m *HeatMap) line(b *strings.Builder, l *heatLine) {
 	b.WriteString(spaces(m.w - used))
 }
 
-// cells writes neighbours of one style together.
+// cells writes cells, merging adjacent ones that share a style.
 func (m *HeatMap) cells(b *strings.Builder, things []int) {
 	style, open := Style(""), false
 	for _, i := range things {
@@ -238,5 +237,5 @@ func (m *HeatMap) cells(b *strings.Builder, things []int) {
 	}
 }
 
-// underlined marks a cell in terminals without colour too.
+// underlined keeps marks visible in terminals without colour.
 const underlined Style = "4"

@@ -11,49 +11,49 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// Input is an editor of one line. The editing is that of bubbles; the drawing is
-// ours, since the cursor of bubbles counts runes, not columns, and blinks by
-// messages of its own. The terminal's own cursor does the blinking.
+// Input is a single-line editor. It uses bubbles for editing but draws itself, because the
+// bubbles cursor counts runes rather than columns and sends messages to blink. Input uses
+// the terminal's own cursor instead.
 type Input struct {
 	Prompt      string
 	Placeholder string
 
 	edit  textinput.Model
 	theme *Theme
-	left  int // columns of the value scrolled away on the left
-	x     int // column of the cursor in the last View
+	left  int // horizontal scroll offset, in columns
+	x     int // cursor column in the last View
 }
 
-// inputMost is how many characters a line takes, typed or pasted: more than any name,
-// path or reason has, and few enough to work through at every key.
+// inputMost is the maximum length of typed or pasted input. It is enough for any name, path
+// or reason, and small enough to process on every key press.
 const inputMost = 1000
 
-// NewInput returns an empty line that has no focus yet.
+// NewInput returns an empty, unfocused input.
 func NewInput(prompt, placeholder string) *Input {
 	m := textinput.New()
 	m.Prompt = ""
 	m.SetVirtualCursor(false)
 	m.CharLimit = inputMost
-	// ctrl+v would run a clipboard program without a deadline; terminals paste
-	// by themselves.
+	// ctrl+v would run a clipboard program with no timeout, and terminals handle pasting
+	// anyway.
 	m.KeyMap.Paste = key.NewBinding(key.WithDisabled())
 	return &Input{Prompt: prompt, Placeholder: placeholder, edit: m, theme: NewTheme(true, false)}
 }
 
-// Focus and Blur give and take the focus. The command is always nil; it is there
-// for callers that collect commands.
+// Focus gives the input focus. It always returns nil, for the convenience of callers that
+// collect commands.
 func (i *Input) Focus() tea.Cmd { i.edit.Focus(); return nil }
 
-// Blur takes the focus away: keys do nothing.
+// Blur removes focus, so that keys are ignored.
 func (i *Input) Blur() { i.edit.Blur() }
 
-// Focused reports whether keys reach the line.
+// Focused reports whether the input has focus.
 func (i *Input) Focused() bool { return i.edit.Focused() }
 
-// Value is the text as it stands.
+// Value returns the current text.
 func (i *Input) Value() string { return i.edit.Value() }
 
-// SetValue replaces the text, which is never cut; the cursor goes to its end.
+// SetValue replaces the text, without truncating it, and moves the cursor to the end.
 func (i *Input) SetValue(v string) {
 	v = oneLine(v)
 	i.edit.CharLimit = max(inputMost, utf8.RuneCountInString(v))
@@ -64,11 +64,11 @@ func (i *Input) SetValue(v string) {
 // Restyle sets the theme.
 func (i *Input) Restyle(t *Theme) { i.theme = t }
 
-// Update takes keys and pastes. Other keys than those of editing do nothing.
+// Update handles editing keys and pastes, and ignores other messages.
 func (i *Input) Update(msg tea.Msg) tea.Cmd {
 	switch m := msg.(type) {
 	case tea.PasteMsg:
-		most := utf8.UTFMax * inputMost // the rest is not even read
+		most := utf8.UTFMax * inputMost // ignore the rest without scanning it
 		msg = tea.PasteMsg{Content: oneLine(m.Content[:min(len(m.Content), most)])}
 	case tea.KeyPressMsg:
 		m.Text = oneLine(m.Text)
@@ -80,15 +80,15 @@ func (i *Input) Update(msg tea.Msg) tea.Cmd {
 	return nil
 }
 
-// oneLine makes line ends and tabs spaces, but for the last line's end, and drops what
-// has no place in a line: controls, and the format characters that reorder or hide text.
+// oneLine trims trailing newlines and turns other newlines and tabs into spaces. It drops
+// control characters, and format characters that can reorder or hide text.
 func oneLine(s string) string {
 	s = strings.ReplaceAll(strings.TrimRight(s, "\r\n"), "\r\n", "\n")
 	return strings.Map(func(r rune) rune {
 		switch {
 		case r == '\n' || r == '\r' || r == '\t':
 			return ' '
-		case r == zeroWidthJoiner: // holds emoji together
+		case r == zeroWidthJoiner: // needed for emoji sequences
 			return r
 		case unicode.IsControl(r) || unicode.Is(unicode.Cf, r) || r == unicode.ReplacementChar:
 			return -1
@@ -99,7 +99,7 @@ func oneLine(s string) string {
 
 const zeroWidthJoiner = '\u200d'
 
-// View draws prompt and text, exactly w columns wide.
+// View draws the prompt and text, exactly w columns wide.
 func (i *Input) View(w int) string {
 	prompt := Cut(i.Prompt, max(0, w-2), "")
 	room := w - Width(prompt)
@@ -116,10 +116,10 @@ func (i *Input) View(w int) string {
 	at := Width(string([]rune(value)[:i.edit.Position()]))
 	full := ""
 	if utf8.RuneCountInString(value) >= i.edit.CharLimit {
-		full = Cut(fmt.Sprintf(" %s %d characters at most", i.theme.Glyph.Warn, i.edit.CharLimit), room/2, i.theme.Glyph.Ellipsis)
+		full = Cut(fmt.Sprintf(" %s max %d characters", i.theme.Glyph.Warn, i.edit.CharLimit), room/2, i.theme.Glyph.Ellipsis)
 		room -= Width(full)
 	}
-	// The cursor keeps one column for itself, at the end of the text too.
+	// The cursor needs a column of its own, even at the end of the text.
 	i.left = max(0, min(i.left, Width(value)-room+1))
 	if at < i.left {
 		i.left = at
@@ -131,7 +131,7 @@ func (i *Input) View(w int) string {
 	return head + i.theme.Text.Paint(Fit(cutLeft(value, i.left), room, false, "")) + i.theme.Warn.Paint(full)
 }
 
-// Cursor is the place of the cursor in the line as last drawn, nil without focus.
+// Cursor returns the cursor position as of the last View, or nil if unfocused.
 func (i *Input) Cursor() *tea.Cursor {
 	if !i.Focused() {
 		return nil

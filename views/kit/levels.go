@@ -2,14 +2,14 @@ package kit
 
 import "strings"
 
-// level is a word of a log line that says how bad it is.
+// level describes a severity keyword in a log line.
 type level struct {
 	bad    bool
-	marked bool // only as a value: after one of = " [ as in level=error, "warn", [error]
+	marked bool // counts only after = " or [, as in level=error, "warn", [error]
 }
 
-// levelWords are whole words. In lower case the common ones are ordinary words
-// too ("0 error pages"), so that they count only as a value.
+// levelWords are matched as whole words. The common lower-case ones also occur in ordinary
+// text ("0 error pages"), so they count only when used as a value.
 var levelWords = map[string]level{
 	"EMERG": {bad: true}, "ALERT": {bad: true}, "CRIT": {bad: true}, "CRITICAL": {bad: true}, "FATAL": {bad: true},
 	"PANIC": {bad: true}, "SEVERE": {bad: true}, "ERROR": {bad: true}, "ERR": {bad: true}, "WARN": {}, "WARNING": {},
@@ -19,10 +19,10 @@ var levelWords = map[string]level{
 	"warn": {marked: true}, "warning": {marked: true},
 }
 
-// levelWithin is how many bytes of a line are searched: a level stands early.
+// levelWithin is the number of bytes searched, since levels appear early in a line.
 const levelWithin = 200
 
-// levels returns the first level of a line as a styled span.
+// levels returns a styled span for the first level keyword in a line.
 func levels(t *Theme, text string) []span {
 	for i := 0; i < min(len(text), levelWithin); {
 		if !wordByte(text[i]) {

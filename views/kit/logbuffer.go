@@ -6,35 +6,35 @@ import (
 	"time"
 )
 
-// logBuffer keeps the newest lines of one or several logs in time order, within a
-// bound of lines and bytes. A line has a number that stays while older ones are
-// dropped; only lines that are put in before it move it.
+// logBuffer holds the newest lines of one or more logs in time order, up to a limit on lines
+// and bytes. A line keeps its number when older lines are dropped; the number changes only
+// when lines are inserted before it.
 //
-// Within one source the order of arrival is never changed, whatever its clock
-// does: a line counts as no older than the one before it of the same source.
+// Lines from one source always stay in arrival order, even if its clock goes backwards: each
+// is treated as no older than its predecessor.
 type logBuffer struct {
 	maxLines, maxBytes int
 
-	lines []logEntry // the first head of them are dropped
+	lines []logEntry // entries before index head have been dropped
 	head  int
-	base  int // number of lines[head]
+	base  int // line number of lines[head]
 	bytes int
 
 	names   map[string]uint16
 	sources []logSource
-	nameW   int // columns of the widest name
+	nameW   int // width of the widest name
 
-	shown positions // numbers of the lines that pass the filter, when there is one
+	shown positions // numbers of the lines that match the filter, if any
 	hits  positions // numbers of the shown lines that match the search
 	only  func(*logEntry) bool
 	find  func(*logEntry) bool
 }
 
 type logEntry struct {
-	at    int64 // nanoseconds of the Unix time, 0 when not known
-	order int64 // the time that puts it in its place
+	at    int64 // Unix nanoseconds; 0 if unknown
+	order int64 // sort key
 	text  string
-	from  uint16 // index in sources
+	from  uint16 // index into sources
 	flags logFlags
 }
 
@@ -43,25 +43,25 @@ type logFlags uint8
 const (
 	fromErr logFlags = 1 << iota
 	isNote
-	passes // the filter
-	found  // by the search
+	passes // matches the filter
+	found  // matches the search
 )
 
 type logSource struct {
 	name        string
 	style       Style
-	first, last int64 // order of its oldest and newest line
+	first, last int64 // sort keys of its oldest and newest lines
 }
 
-// entryBytes is what a line costs besides its text.
+// entryBytes is the memory overhead per line.
 const entryBytes = 48
 
 func (b *logBuffer) len() int            { return len(b.lines) - b.head }
-func (b *logBuffer) end() int            { return b.base + b.len() } // number after the last
+func (b *logBuffer) end() int            { return b.base + b.len() } // one past the last line number
 func (b *logBuffer) get(n int) *logEntry { return &b.lines[b.head+n-b.base] }
 
-// count is how many lines pass the filter; nth is the number of the i-th of them;
-// rank is how many of them come before a number.
+// count returns the number of lines that match the filter. nth returns the line number of
+// the i-th match, and rank counts the matches before a line number.
 func (b *logBuffer) count() int {
 	if b.only == nil {
 		return b.len()
@@ -83,9 +83,8 @@ func (b *logBuffer) rank(n int) int {
 	return b.shown.rank(n)
 }
 
-// add puts lines where their time puts them, searching from the end, and returns
-// how many of them pass the filter. Each anchor is the number of a line that is
-// watched: it is corrected when lines are put in before it.
+// add inserts lines in time order, searching from the end, and returns how many match the
+// filter. anchors point to line numbers, which are adjusted for lines inserted before them.
 func (b *logBuffer) add(lines []LogLine, anchors ...*int) (shown int) {
 	batch := make([]logEntry, len(lines))
 	for i, l := range lines {
@@ -124,8 +123,8 @@ func (b *logBuffer) add(lines []LogLine, anchors ...*int) (shown int) {
 	return shown
 }
 
-// addOlder puts older lines in from the front, the newest of them first, as far as
-// there is room, and returns how many.
+// addOlder inserts as many older lines as fit, preferring the newest, and returns the number
+// inserted.
 func (b *logBuffer) addOlder(lines []LogLine, anchors ...*int) int {
 	batch := make([]logEntry, len(lines))
 	for i := len(lines) - 1; i >= 0; i-- {
@@ -182,8 +181,8 @@ func byOrder(x, y logEntry) int {
 	return 0
 }
 
-// merge puts a sorted batch between the n sorted entries at the start of all, which
-// has room for both. Of equal times the batch comes later, or first with older.
+// merge merges a sorted batch into the first n sorted entries of all, which has room for
+// both. On equal times, batch entries go last, or first if older is set.
 func merge(all []logEntry, n int, batch []logEntry, older bool) {
 	i, j := n-1, len(batch)-1
 	for k := len(all) - 1; j >= 0; k-- {
@@ -226,7 +225,7 @@ func (b *logBuffer) source(name string, style Style) uint16 {
 	return i
 }
 
-// line is an entry as it was given.
+// line returns entry n as the original LogLine.
 func (b *logBuffer) line(n int) LogLine {
 	e := b.get(n)
 	s := b.sources[e.from]
@@ -237,7 +236,7 @@ func (b *logBuffer) line(n int) LogLine {
 	return l
 }
 
-// judge asks the filter and the search about a line.
+// judge applies the filter and the search to a line.
 func (b *logBuffer) judge(e *logEntry) {
 	e.flags &^= passes | found
 	if b.only == nil || b.only(e) {
@@ -248,7 +247,7 @@ func (b *logBuffer) judge(e *logEntry) {
 	}
 }
 
-// rejudge asks about all lines again, after the filter or the search changed.
+// rejudge re-evaluates all lines after the filter or search has changed.
 func (b *logBuffer) rejudge() {
 	for i := b.head; i < len(b.lines); i++ {
 		b.judge(&b.lines[i])
@@ -261,7 +260,7 @@ func (b *logBuffer) reindex() {
 	b.index(b.base)
 }
 
-// index writes the lists of shown lines and hits anew from a number on.
+// index rebuilds the lists of shown lines and hits, starting at line number from.
 func (b *logBuffer) index(from int) {
 	if b.only == nil && b.find == nil {
 		return
@@ -282,7 +281,8 @@ func (b *logBuffer) index(from int) {
 	}
 }
 
-// trim drops the oldest lines until the rest is within bounds; the newest stays.
+// trim drops the oldest lines until the buffer is within its limits. It always keeps the
+// newest line.
 func (b *logBuffer) trim() {
 	for b.len() > 1 && (b.len() > b.maxLines || b.bytes > b.maxBytes) {
 		e := &b.lines[b.head]
@@ -301,8 +301,8 @@ func (b *logBuffer) trim() {
 	}
 }
 
-// positions is a rising list of numbers that grows at its end and is dropped from
-// both ends.
+// positions is a sorted list of numbers that grows at the end and can be trimmed at either
+// end.
 type positions struct {
 	all  []int
 	head int
@@ -312,7 +312,7 @@ func (p *positions) len() int      { return len(p.all) - p.head }
 func (p *positions) get(i int) int { return p.all[p.head+i] }
 func (p *positions) add(n int)     { p.all = append(p.all, n) }
 
-// rank is how many come before n.
+// rank returns the number of elements less than n.
 func (p *positions) rank(n int) int { return sort.SearchInts(p.all[p.head:], n) }
 
 func (p *positions) cut(from int) { p.all = p.all[:p.head+p.rank(from)] }

@@ -11,7 +11,7 @@ func (p *LogPane) Resize(w, h int) { p.w, p.h = w, h }
 // Restyle sets the theme.
 func (p *LogPane) Restyle(t *Theme) { p.theme = t; p.laid.reset() }
 
-// Move scrolls by n rows; up pauses following, down to the end takes it up again.
+// Move scrolls by n rows. Scrolling up pauses following; reaching the end resumes it.
 func (p *LogPane) Move(n int) {
 	count := p.buf.count()
 	if count == 0 {
@@ -39,7 +39,7 @@ func (p *LogPane) Move(n int) {
 // Page scrolls by n pages.
 func (p *LogPane) Page(n int) { p.Move(n * max(1, p.h-1)) }
 
-// Jump goes to the first line, or to the last and follows.
+// Jump moves to the first line, or to the last line and resumes following.
 func (p *LogPane) Jump(last bool) {
 	if last {
 		p.SetFollow(true)
@@ -49,8 +49,7 @@ func (p *LogPane) Jump(last bool) {
 	p.set(place{})
 }
 
-// Scroll moves sideways by n steps when lines are not wrapped, as far as the
-// lines on screen reach.
+// Scroll moves unwrapped lines sideways by n steps, up to the widest visible line.
 func (p *LogPane) Scroll(n int) {
 	if p.wrap {
 		return
@@ -63,7 +62,7 @@ func (p *LogPane) Scroll(n int) {
 	p.left = max(0, min(p.left+n*sideways, widest-p.textWidth()))
 }
 
-// Seek pauses and goes to the first shown line at or after a time.
+// Seek pauses and moves to the first shown line at or after t.
 func (p *LogPane) Seek(t time.Time) {
 	p.pause()
 	at := t.UnixNano()
@@ -72,7 +71,7 @@ func (p *LogPane) Seek(t time.Time) {
 	})})
 }
 
-// SetFollow follows the end, or pauses.
+// SetFollow resumes or pauses following.
 func (p *LogPane) SetFollow(on bool) {
 	if !on {
 		p.pause()
@@ -81,7 +80,7 @@ func (p *LogPane) SetFollow(on bool) {
 	p.follow, p.fresh, p.row = true, 0, 0
 }
 
-// Following reports whether the pane follows the end.
+// Following reports whether the pane is following new lines.
 func (p *LogPane) Following() bool { return p.follow }
 
 // SetWrap sets whether long lines are wrapped.
@@ -90,7 +89,7 @@ func (p *LogPane) SetWrap(on bool) { p.wrap, p.left, p.row = on, 0, 0 }
 // Wrapped reports whether long lines are wrapped.
 func (p *LogPane) Wrapped() bool { return p.wrap }
 
-// pause holds what is on screen.
+// pause stops following and keeps the current position.
 func (p *LogPane) pause() {
 	if p.follow {
 		at := p.start()
@@ -99,7 +98,7 @@ func (p *LogPane) pause() {
 	}
 }
 
-// set puts a place at the top of the screen.
+// set scrolls so that at is the top row.
 func (p *LogPane) set(at place) {
 	p.top, p.row = p.buf.end(), 0
 	if at.line < p.buf.count() {
@@ -107,7 +106,7 @@ func (p *LogPane) set(at place) {
 	}
 }
 
-// start is the place at the top of the screen, with no empty rows below the end.
+// start returns the top row, clamped so that there are no empty rows after the end.
 func (p *LogPane) start() place {
 	p.fitLayouts()
 	count := p.buf.count()
@@ -125,7 +124,7 @@ func (p *LogPane) start() place {
 	return at
 }
 
-// visible returns the numbers of the first and the last line on screen.
+// visible returns the numbers of the first and last lines on screen.
 func (p *LogPane) visible() (top, bottom int) {
 	count := p.buf.count()
 	if count == 0 {
@@ -135,27 +134,27 @@ func (p *LogPane) visible() (top, bottom int) {
 	return p.buf.nth(at.line), p.buf.nth(at.down(max(0, p.h-1), count, p.rows).line)
 }
 
-// rows is how many rows the i-th shown line takes.
+// rows returns the height of the i-th shown line.
 func (p *LogPane) rows(i int) int {
 	if !p.wrap {
 		return 1
 	}
 	e := p.buf.get(p.buf.nth(i))
 	w := p.textWidth()
-	if len(e.text) <= w { // bytes are never fewer than columns
+	if len(e.text) <= w { // text is never wider than its length in bytes
 		return 1
 	}
 	return p.laid.get(e.text).rows(w)
 }
 
-// fitLayouts makes the prepared lines those of the present width.
+// fitLayouts invalidates the cached layouts if the width has changed.
 func (p *LogPane) fitLayouts() {
 	if w := p.textWidth(); p.laid.w != w {
 		p.laid.begin(w)
 	}
 }
 
-// Visible is the text on screen: whole lines, without times and names.
+// Visible returns the lines on screen in full, without times or source names.
 func (p *LogPane) Visible() string {
 	if p.buf.count() == 0 {
 		return ""
@@ -169,7 +168,7 @@ func (p *LogPane) Visible() string {
 	return unstyled(lines)
 }
 
-// Top is the line at the top of the screen.
+// Top returns the line at the top of the screen.
 func (p *LogPane) Top() (LogLine, bool) {
 	if p.buf.count() == 0 {
 		return LogLine{}, false

@@ -8,20 +8,20 @@ import (
 	"time"
 )
 
-// LogLine is one line of a log. Text is clean.
+// LogLine is one line of a log. Text must already be sanitized.
 type LogLine struct {
 	At          time.Time
 	Err         bool   // from stderr
-	Source      string // the container's name when several logs are merged
+	Source      string // the container's name, when logs are merged
 	SourceStyle Style
 	Text        string
-	Note        bool // a remark of our own, such as "restarted"
+	Note        bool // added by Ringside, such as "restarted"
 }
 
-// Times is how a log pane shows the time of a line.
+// Times selects how a log pane shows timestamps.
 type Times int
 
-// Modes of Times.
+// Timestamp formats.
 const (
 	TimesNone  Times = iota
 	TimesClock       // 15:04:05
@@ -29,22 +29,22 @@ const (
 	TimesAge         // 3m
 )
 
-// Streams is what a log pane shows of the two streams.
+// Streams selects whether a log pane shows stdout, stderr or both.
 type Streams int
 
-// Modes of Streams.
+// Stream selections.
 const (
 	StreamsBoth Streams = iota
 	StreamsOut
 	StreamsErr
 )
 
-// LogPane shows a log that grows. The cost of a frame, of a key and of a new line
-// does not depend on how many lines are kept; a new filter or search reads all of
-// them once.
+// LogPane displays a growing log. The cost of drawing a frame, handling a key or adding a
+// line is independent of the number of lines kept. Changing the filter or search scans all
+// lines once.
 type LogPane struct {
-	Now   time.Time // for ages; set it when the screen is refreshed
-	Empty string    // said when no line is shown
+	Now   time.Time // used for ages; set it on each refresh
+	Empty string    // placeholder for when no lines are shown
 
 	theme *Theme
 	w, h  int
@@ -52,24 +52,24 @@ type LogPane struct {
 	laid  layouts
 
 	follow  bool
-	top     int // number of the line at the top, while not following
-	row     int // and its row
-	left    int // columns scrolled away when not wrapped
-	fresh   int // lines that came since it was paused
+	top     int // number of the top line, while paused
+	row     int // wrapped row within that line
+	left    int // horizontal scroll offset, when not wrapping
+	fresh   int // lines received since pausing
 	wrap    bool
 	times   Times
 	streams Streams
 
 	query, only string
 	finder      *matcher
-	hit         int // number of the line that was gone to, noHit for none
+	hit         int // line number of the current match, or noHit
 }
 
-// noHit is before every line: older lines have numbers below zero.
+// noHit is less than any line number. Older lines can have negative numbers.
 const noHit = math.MinInt
 
-// NewLogPane returns a pane that follows and keeps the newest lines: at most that
-// many, and about that many bytes.
+// NewLogPane returns a pane that follows new lines. It keeps at most the given number of
+// lines, and roughly the given number of bytes.
 func NewLogPane(lines, bytes int) *LogPane {
 	p := &LogPane{theme: NewTheme(true, false), follow: true, wrap: true, hit: noHit}
 	p.buf.maxLines, p.buf.maxBytes = max(1, lines), bytes
@@ -77,8 +77,7 @@ func NewLogPane(lines, bytes int) *LogPane {
 	return p
 }
 
-// Append adds lines where their time puts them, searching from the end. The order
-// of arrival within a source is kept.
+// Append inserts lines in time order, preserving arrival order within each source.
 func (p *LogPane) Append(lines []LogLine) {
 	n := p.buf.add(lines, &p.top, &p.hit)
 	if !p.follow {
@@ -89,14 +88,14 @@ func (p *LogPane) Append(lines []LogLine) {
 	}
 }
 
-// Prepend adds older lines, the newest of them first, as far as there is room; it
-// returns how many were added. What is on screen stays.
+// Prepend adds as many older lines as fit, preferring the newest, and returns the number
+// added. The view does not move.
 func (p *LogPane) Prepend(lines []LogLine) int {
 	p.pause()
 	return p.buf.addOlder(lines, &p.top, &p.hit)
 }
 
-// Clear drops all lines; the filter, the search and the modes stay.
+// Clear drops all lines but keeps the filter, search and display settings.
 func (p *LogPane) Clear() {
 	old := p.buf
 	p.buf = logBuffer{maxLines: old.maxLines, maxBytes: old.maxBytes, only: old.only, find: old.find}
@@ -104,13 +103,13 @@ func (p *LogPane) Clear() {
 	p.laid.reset()
 }
 
-// Len is how many lines are kept.
+// Len returns the number of lines kept.
 func (p *LogPane) Len() int { return p.buf.len() }
 
-// Shown is how many lines pass the filter.
+// Shown returns the number of lines that match the filter.
 func (p *LogPane) Shown() int { return p.buf.count() }
 
-// First returns the oldest line kept, to ask for what came before it.
+// First returns the oldest line kept, so that callers can load earlier ones.
 func (p *LogPane) First() (LogLine, bool) {
 	if p.buf.len() == 0 {
 		return LogLine{}, false
@@ -118,7 +117,7 @@ func (p *LogPane) First() (LogLine, bool) {
 	return p.buf.line(p.buf.base), true
 }
 
-// Lines returns what is kept and passes the filter.
+// Lines returns the lines that match the filter.
 func (p *LogPane) Lines() []LogLine {
 	out := make([]LogLine, p.buf.count())
 	for i := range out {
@@ -127,9 +126,9 @@ func (p *LogPane) Lines() []LogLine {
 	return out
 }
 
-// Search highlights what matches and, when no match is on screen, goes to the
-// nearest one, older ones first; "" ends it. The query is plain text or a regular
-// expression; capitals matter when it has some.
+// Search highlights matches and, if none is on screen, moves to the nearest one, preferring
+// older lines. The query is plain text or a regular expression, and is case-sensitive only
+// if it contains upper case. An empty query clears the search.
 func (p *LogPane) Search(query string) {
 	p.query, p.hit, p.finder = query, noHit, newMatcher(query)
 	p.laid.find = p.finder
@@ -148,14 +147,14 @@ func (p *LogPane) Search(query string) {
 	p.goTo(max(0, i))
 }
 
-// Next goes to the next matching line, or with n -1 to the one before.
+// Next moves to the next matching line, or to the previous one if n is -1.
 func (p *LogPane) Next(n int) {
 	hits := &p.buf.hits
 	if hits.len() == 0 {
 		return
 	}
 	i := hits.rank(p.hit)
-	if p.hit < p.buf.base { // dropped or never gone to: from the screen's edge
+	if p.hit < p.buf.base { // no current match; start from the edge of the screen
 		top, bottom := p.visible()
 		if i = hits.rank(top) - 1; n < 0 {
 			i = hits.rank(bottom + 1)
@@ -164,15 +163,15 @@ func (p *LogPane) Next(n int) {
 	p.goTo(((i+n)%hits.len() + hits.len()) % hits.len())
 }
 
-// Ends says whether the match that was gone to is the first one that is loaded, and the
-// last one; both are true without any.
+// Ends reports whether the current match is the first and the last one loaded. Both are true
+// if there are no matches.
 func (p *LogPane) Ends() (first, last bool) {
 	hits := &p.buf.hits
 	n := hits.len()
 	return n == 0 || p.hit == hits.get(0), n == 0 || p.hit == hits.get(n-1)
 }
 
-// SeekMatch goes to the first match at or after a time.
+// SeekMatch moves to the first match at or after t.
 func (p *LogPane) SeekMatch(t time.Time) {
 	hits, at := &p.buf.hits, t.UnixNano()
 	if i := sort.Search(hits.len(), func(i int) bool { return p.buf.get(hits.get(i)).order >= at }); i < hits.len() {
@@ -180,7 +179,7 @@ func (p *LogPane) SeekMatch(t time.Time) {
 	}
 }
 
-// goTo brings a hit on screen; following stops when it is not there already.
+// goTo makes hit i current. If it is off screen, goTo pauses and scrolls to it.
 func (p *LogPane) goTo(i int) {
 	p.hit = p.buf.hits.get(i)
 	l := p.laid.get(p.buf.get(p.hit).text)
@@ -196,7 +195,8 @@ func (p *LogPane) goTo(i int) {
 	}
 }
 
-// Matches is "3/17" in lines, "none", or "" without a search.
+// Matches returns the position among matching lines ("3/17"), "none", or "" if there is no
+// search.
 func (p *LogPane) Matches() string {
 	hits := &p.buf.hits
 	switch {
@@ -210,18 +210,18 @@ func (p *LogPane) Matches() string {
 	return fmt.Sprintf("%d/%d", hits.rank(p.hit)+1, hits.len())
 }
 
-// Only shows only lines that match, with a leading ! only those that do not; ""
-// shows all.
+// Only shows only the lines that match query or, if it starts with !, those that do not. An
+// empty query shows all lines.
 func (p *LogPane) Only(query string) { p.only = query; p.refilter() }
 
-// SetStreams sets which streams are shown; remarks are of both.
+// SetStreams sets which streams are shown. Notes belong to both.
 func (p *LogPane) SetStreams(m Streams) { p.streams = m; p.refilter() }
 
 // Streams reports which streams are shown.
 func (p *LogPane) Streams() Streams { return p.streams }
 
-// refilter applies the filter to all lines; the line at the top stays, or the one
-// after it.
+// refilter applies the filter to all lines. The top line stays in place or, if it is now
+// hidden, is replaced by the next shown line.
 func (p *LogPane) refilter() {
 	query, not := strings.CutPrefix(p.only, "!")
 	m, streams := newMatcher(query), p.streams
@@ -245,8 +245,8 @@ func (p *LogPane) SetTimes(m Times) { p.times = m }
 // Times reports how times are shown.
 func (p *LogPane) Times() Times { return p.times }
 
-// Status says in words what is not as in a log that is simply followed: paused
-// and how many lines came since, the filter, the search.
+// Status describes any departure from plain following: paused, with the number of new lines;
+// the filter; and the search.
 func (p *LogPane) Status() string {
 	var parts []string
 	if !p.follow {

@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// The columns before the text: a sign, the time, the source.
+// Widths of the columns before the text: sign, time and source.
 const (
 	signW     = 2
 	mostNameW = 16
-	leastText = 24 // columns the text keeps before time and source are left out
+	leastText = 24 // minimum text width before time and source are dropped
 )
 
 var timesW = map[Times]int{TimesNone: 0, TimesClock: 9, TimesFull: 24, TimesAge: 5}
 
-// columns returns the widths of time and source, each with the space after it.
-// What leaves too little for the text is left out, the source last.
+// columns returns the widths of the time and source columns, including trailing spaces. If
+// the text would be too narrow, it drops the time and then the source.
 func (p *LogPane) columns() (when, name int) {
 	when = timesW[p.times]
 	if p.buf.nameW > 0 {
@@ -103,7 +103,7 @@ func (p *LogPane) draw(b *strings.Builder, n, row int) {
 	p.laid.get(e.text).draw(b, t, drawing{w: p.textWidth(), left: p.left, row: row, wrap: p.wrap, base: base, mark: mark})
 }
 
-// when is a time in the present mode, as this machine's clock tells it.
+// when formats a time in the current mode, in the local time zone.
 func (p *LogPane) when(at int64) string {
 	if at == 0 {
 		return ""
@@ -118,7 +118,7 @@ func (p *LogPane) when(at int64) string {
 	return Age(p.Now.Sub(t))
 }
 
-// Age is a length of time in at most four columns: 3s, 12m, 4h, 2d, 14w.
+// Age formats a duration in at most four columns: 3s, 12m, 4h, 2d, 14w.
 func Age(d time.Duration) string {
 	const day = 24 * time.Hour
 	unit, sign := time.Second, "s"

@@ -6,17 +6,17 @@ import (
 	"unicode"
 )
 
-// matcher finds a query in text. A query is plain text, unless it has one of the
-// signs of regexpSigns and is a regular expression. Capitals matter only when the
-// query has some.
+// matcher finds a query in text. The query is a regular expression if it contains any of
+// regexpSigns, and plain text otherwise. It is case-sensitive only if it contains upper
+// case.
 type matcher struct {
-	text string // lower case when fold
+	text string // lower case if fold is set
 	fold bool
-	re   *regexp.Regexp // nil: plain text
+	re   *regexp.Regexp // nil for plain text
 }
 
-// regexpSigns tell a regular expression from text: brackets and dots are common
-// in what people look for ("[INFO]", "1.2.3"), these are not.
+// regexpSigns distinguish a regular expression from plain text. Brackets and dots are
+// excluded, since they are common in literal searches ("[INFO]", "1.2.3").
 var regexpSigns = []string{"|", ".*", ".+", `\`, "^"}
 
 // newMatcher returns nil for the empty query.
@@ -46,13 +46,13 @@ func newMatcher(query string) *matcher {
 	return &matcher{text: query, fold: fold}
 }
 
-// Matching returns what a search for a query finds in a text.
+// Matching returns a function that reports whether text matches query.
 func Matching(query string) func(text string) bool {
 	m := newMatcher(query)
 	return func(text string) bool { return m != nil && m.in(text) }
 }
 
-var escaped = regexp.MustCompile(`\\.`) // \S is no capital
+var escaped = regexp.MustCompile(`\\.`) // \S does not count as upper case
 
 func (m *matcher) in(text string) bool {
 	if m.re != nil {
@@ -61,7 +61,7 @@ func (m *matcher) in(text string) bool {
 	return m.index(text) >= 0
 }
 
-// index is the first match of a plain query, -1 for none.
+// index returns the offset of the first match of a plain query, or -1.
 func (m *matcher) index(text string) int {
 	if m.fold {
 		return indexFold(text, m.text)
@@ -69,10 +69,10 @@ func (m *matcher) index(text string) int {
 	return strings.Index(text, m.text)
 }
 
-// most is how many matches of one line are highlighted.
+// most is the maximum number of matches highlighted per line.
 const most = 1000
 
-// all returns the matches in text, those of no length left out.
+// all returns the non-empty matches in text.
 func (m *matcher) all(text string) []span {
 	var out []span
 	if m.re != nil {
@@ -95,8 +95,8 @@ func (m *matcher) all(text string) []span {
 	return out
 }
 
-// indexFold is strings.Index for a needle in lower-case ASCII, whatever the case
-// of the ASCII letters in text.
+// indexFold is like strings.Index, but ignores ASCII case in text. needle must be lower-case
+// ASCII.
 func indexFold(text, needle string) int {
 	lower, upper := needle[0], needle[0]
 	if 'a' <= lower && lower <= 'z' {
@@ -105,8 +105,8 @@ func indexFold(text, needle string) int {
 	last := len(text) - len(needle)
 	nextLower, nextUpper := -1, -1
 	for i := 0; i <= last; i++ {
-		// The places of either case are searched with the machine's own
-		// instructions and remembered until they are passed.
+		// Find each case with the vectorized IndexByte, and cache the result until the scan
+		// passes it.
 		if nextLower < i {
 			nextLower = indexByte(text, lower, i)
 		}
@@ -127,7 +127,7 @@ func indexFold(text, needle string) int {
 	return -1
 }
 
-// indexByte is the place of c in text at or after from, len(text) for none.
+// indexByte returns the index of c in text at or after from, or len(text) if absent.
 func indexByte(text string, c byte, from int) int {
 	if i := strings.IndexByte(text[from:], c); i >= 0 {
 		return from + i

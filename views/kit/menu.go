@@ -12,54 +12,54 @@ import (
 // Item is one line of a menu.
 type Item struct {
 	ID    string
-	Key   string // letter that picks it, in menus without a filter
+	Key   string // shortcut letter, in menus without a filter
 	Title string
-	Note  string // dim, at the right end; not searched
-	Why   string // set: it cannot be picked, and this is the reason
+	Note  string // dimmed and right-aligned; not searched
+	Why   string // if set, the item is disabled for this reason
 	Group string // heading above the first item of a group
 }
 
-// MenuOptions say how a menu works.
+// MenuOptions configures a menu.
 type MenuOptions struct {
-	Filter   bool   // typing filters fuzzily, else letters pick
-	Selected string // ID under the cursor at first; "": the first that can be picked
-	Width    int    // wanted columns, frame included; 0: as wide as its items
-	Empty    string // said when there are no items
+	Filter   bool   // typing filters fuzzily; otherwise letters are shortcuts
+	Selected string // ID of the initial selection; defaults to the first enabled item
+	Width    int    // preferred width, including the frame; 0 to fit the items
+	Empty    string // placeholder for when there are no items
 
-	// Typed makes an item of what was typed, for values that are in no list. Unless an
-	// item is called so, it comes first: who types a new one means no other that is
-	// nearly the same. Nil: only items can be picked.
+	// Typed, if non-nil, creates an item from the typed text, for values that are not in the
+	// list. That item comes first unless an existing one matches exactly, so that a new
+	// value is not mistaken for a similar one.
 	Typed func(text string) Item
 }
 
-// Menu offers items; its result is the Item picked. Picking one that cannot be
-// had keeps the menu open and shows why.
+// Menu lets the user pick an item; its result is the chosen Item. Picking a disabled item
+// keeps the menu open and shows the reason.
 type Menu struct {
 	title string
 	items []Item
-	known int // of them; one more is what was typed
+	known int // number of items, excluding the typed one
 	o     MenuOptions
 	theme *Theme
 	input *Input
 
-	wide, tall int  // columns and lines that all items need
-	keyW       int  // columns of the letters
-	someWhy    bool // some items cannot be picked
+	wide, tall int  // size needed to show all items
+	keyW       int  // width of the shortcut column
+	someWhy    bool // some items are disabled
 
 	shown  []match
-	rows   []menuRow // what the list shows: items and headings
-	cursor int       // in shown
-	top    int       // in rows
+	rows   []menuRow // displayed items and headings
+	cursor int       // index into shown
+	top    int       // index into rows
 	page   int       // rows in the last View
 }
 
-// menuRow is an item of shown, or a heading.
+// menuRow is either an index into shown or a heading.
 type menuRow struct {
 	shown int
 	group string
 }
 
-// match is an item that passes the filter and the bytes of its title that did it.
+// match is an item that matches the filter, with the matching byte offsets in its title.
 type match struct {
 	item int
 	hits []int
@@ -70,7 +70,7 @@ func NewMenu(title string, items []Item, o MenuOptions) *Menu {
 	m := &Menu{title: title, items: items, known: len(items), o: o, theme: NewTheme(true, false), page: 10}
 	m.input = NewInput("", "type to filter")
 	if o.Typed != nil {
-		m.input.Placeholder = "choose one, or type another"
+		m.input.Placeholder = "pick one, or type a value"
 		m.items = append(slices.Clip(items), Item{})
 	}
 	m.input.Focus()
@@ -88,7 +88,7 @@ func (m *Menu) Restyle(t *Theme) {
 	m.input.Prompt = t.Glyph.More + " "
 }
 
-// Cursor is the place of the text cursor in a menu with a filter.
+// Cursor returns the position of the text cursor, or nil if the menu has no filter.
 func (m *Menu) Cursor() *tea.Cursor {
 	if !m.o.Filter {
 		return nil
@@ -98,19 +98,19 @@ func (m *Menu) Cursor() *tea.Cursor {
 	return c
 }
 
-// Typing is true in a menu with a filter.
+// Typing reports whether the menu has a filter.
 func (m *Menu) Typing() bool { return m.o.Filter }
 
-// Question is nil: what is picked is planned, not done.
+// Question returns nil, since picking an item only creates a plan.
 func (m *Menu) Question() *Question { return nil }
 
-// MoreItems are items that came later, for one menu.
+// MoreItems is a message that adds items to an open menu.
 type MoreItems struct {
 	Menu  *Menu
 	Items []Item
 }
 
-// add puts items that are new before the last one; what is under the cursor stays there.
+// add inserts new items before the last one, preserving the selection.
 func (m *Menu) add(items []Item) {
 	at := m.current()
 	typed := m.items[m.known:]
@@ -126,7 +126,7 @@ func (m *Menu) add(items []Item) {
 	m.cursor = max(0, slices.IndexFunc(m.shown, func(s match) bool { return m.items[s.item] == at }))
 }
 
-// Update takes arrows and enter, and letters for the filter or to pick.
+// Update handles the arrow keys and enter, and letters as filter text or shortcuts.
 func (m *Menu) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if more, ok := msg.(MoreItems); ok && more.Menu == m {
 		m.add(more.Items)
@@ -166,7 +166,7 @@ func (m *Menu) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 
 type menuMove struct {
 	lines, pages int
-	always       bool // also while typing filters
+	always       bool // also applies in menus with a filter
 }
 
 const far = 1 << 20
@@ -202,8 +202,7 @@ func (m *Menu) selectID(id string) {
 	m.move(0)
 }
 
-// filter keeps the items' own order and their headings without a query; with one
-// the best match comes first.
+// filter ranks items by best match. With no query, it keeps their order and headings.
 func (m *Menu) filter() {
 	m.shown, m.rows = m.shown[:0], m.rows[:0]
 	query := strings.TrimSpace(m.input.Value())
@@ -235,7 +234,7 @@ type titles []Item
 func (t titles) String(i int) string { return t[i].Title }
 func (t titles) Len() int            { return len(t) }
 
-// measure finds what all items need, so that the menu keeps its size while typing.
+// measure sizes the menu for all items, so that it does not resize while filtering.
 func (m *Menu) measure() {
 	m.keyW, m.tall, m.someWhy = 0, 0, m.o.Typed != nil
 	m.wide = max(Width(m.title)+12, Width(m.o.Empty))
@@ -262,7 +261,7 @@ func (m *Menu) measure() {
 	m.tall = max(1, m.tall)
 }
 
-// View draws the menu; only the visible items cost anything.
+// View draws the menu, rendering only the visible items.
 func (m *Menu) View(w, h int) string {
 	t := m.theme
 	keys := []string{"enter", "pick", "esc", "close"}
@@ -300,7 +299,7 @@ func (m *Menu) View(w, h int) string {
 	if len(m.rows) == 0 {
 		text := m.o.Empty
 		if len(m.items) > 0 {
-			text = "nothing matches"
+			text = "no match"
 		}
 		lines = append(lines, t.Dim.Paint(Fit(text, inner, false, t.Glyph.Ellipsis)))
 	}
@@ -310,7 +309,7 @@ func (m *Menu) View(w, h int) string {
 	return t.Dialog(m.title, m.count(), append(lines, below...), w, h, keys...)
 }
 
-// reveal scrolls to the cursor, for the first item to the heading above it too.
+// reveal scrolls to the cursor. For the first item, it also shows the heading above.
 func (m *Menu) reveal() {
 	at := slices.IndexFunc(m.rows, func(r menuRow) bool { return r.group == "" && r.shown == m.cursor })
 	first := at
@@ -323,7 +322,7 @@ func (m *Menu) reveal() {
 	}
 }
 
-// count is "3/17" while the filter hides something.
+// count returns a count such as "3/17" while the filter hides some items.
 func (m *Menu) count() string {
 	if len(m.shown) >= m.known {
 		return ""
@@ -353,7 +352,7 @@ func (m *Menu) line(it Item, hits []int, selected bool, w int) string {
 	var marks []span
 	for _, i := range hits {
 		n, _ := unit(it.Title[i:])
-		if i+n <= len(title) && title[i:i+n] == it.Title[i:i+n] { // not cut away
+		if i+n <= len(title) && title[i:i+n] == it.Title[i:i+n] { // not truncated
 			marks = append(marks, span{i, i + n, t.Key.And("4")})
 		}
 	}

@@ -2,30 +2,30 @@ package kit
 
 import tea "charm.land/bubbletea/v2"
 
-// Overlay is a dialog on top of a screen. The console owns the stack of them and
-// sends keys and pastes to the top one only.
+// Overlay is a dialog on top of a screen. The console keeps a stack of overlays and sends
+// keys and pastes only to the top one.
 type Overlay interface {
-	// Update takes a message. When done is true the overlay is closed and result
-	// goes to whoever opened it; a nil result means that nothing was chosen.
+	// Update handles a message. If done is true, the overlay is closed and result is passed
+	// to whoever opened it. A nil result means that nothing was chosen.
 	Update(tea.Msg) (cmd tea.Cmd, result any, done bool)
-	// View draws the dialog in its own size, at most w×h.
+	// View draws the dialog at its natural size, up to w×h.
 	View(w, h int) string
-	// Cursor is the place of the text cursor within View, nil for none.
+	// Cursor returns the position of the text cursor within View, or nil.
 	Cursor() *tea.Cursor
-	// Typing is true while a text field has the focus. Pasted text goes there, and
-	// nowhere else.
+	// Typing reports whether a text field has focus. Pastes go only to text fields.
 	Typing() bool
-	// Question is what a single key would answer now, nil for nothing that matters.
-	// Another question is another pointer.
+	// Question returns the question that a single key would answer now, or nil if no key has
+	// serious consequences. Distinct questions have distinct pointers.
 	Question() *Question
 	// Restyle is called before the first View and when the theme changes.
 	Restyle(*Theme)
 }
 
-// Question is one whose answer starts something, or stops it. Keys that were meant for
-// elsewhere must not answer it, so the console drops them until it could be read.
+// Question is a prompt whose answer starts or stops something. So that keys meant for
+// something else cannot answer it, the console drops keys until the user has had time to
+// read it.
 type Question struct {
-	Letters string // that mean something to it; whoever types another one is not answering
-	Early   bool   // keys do not count yet: the dialog does not show them
-	Read    bool   // they do, also when the dialog comes to the front again
+	Letters string // valid answer keys; any other letter suggests unrelated typing
+	Early   bool   // keys are still ignored, and the dialog hides its hints
+	Read    bool   // keys are accepted, even after the dialog returns to the front
 }

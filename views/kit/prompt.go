@@ -2,20 +2,20 @@ package kit
 
 import tea "charm.land/bubbletea/v2"
 
-// Prompt asks for one line at the lower edge of a place: a search, a filter, a
-// time. It is closed most of the time; the zero Prompt is closed.
+// Prompt reads one line at the bottom of a view, such as a search, filter or time. The zero
+// Prompt is closed.
 type Prompt struct {
-	input *Input // nil: closed
+	input *Input // nil if closed
 	o     PromptOptions
-	err   error // what is wrong with the line; it is asked for again
+	err   error // why the line was rejected; the prompt stays open
 }
 
-// PromptOptions say what is asked for and who gets it.
+// PromptOptions configures a prompt's text and callbacks.
 type PromptOptions struct {
 	Title, Hint, Value string
-	Live               func(line string)                  // called with every change; may be nil
-	Enter              func(line string) (tea.Cmd, error) // takes the line, or refuses it
-	Esc                func()                             // called when it is left; may be nil
+	Live               func(line string)                  // called on every change; may be nil
+	Enter              func(line string) (tea.Cmd, error) // accepts or rejects the line
+	Esc                func()                             // called on cancel; may be nil
 }
 
 // Open shows the prompt.
@@ -36,7 +36,7 @@ func (p *Prompt) Restyle(t *Theme) {
 	}
 }
 
-// Key takes a key or a paste while the prompt is open.
+// Key handles a key press or paste while the prompt is open.
 func (p *Prompt) Key(msg tea.Msg) tea.Cmd {
 	if k, ok := msg.(tea.KeyPressMsg); ok {
 		switch k.String() {
@@ -63,7 +63,7 @@ func (p *Prompt) Key(msg tea.Msg) tea.Cmd {
 	return cmd
 }
 
-// Line draws the prompt when it is open, else the given text; w columns wide.
+// Line draws the prompt in w columns. If the prompt is closed, it returns otherwise.
 func (p *Prompt) Line(t *Theme, w int, otherwise string) string {
 	if p.input == nil {
 		return otherwise
@@ -75,7 +75,7 @@ func (p *Prompt) Line(t *Theme, w int, otherwise string) string {
 	return Fit(" "+p.input.View(max(1, w-1-Width(wrong)))+t.Bad.Paint(wrong), w, false, "")
 }
 
-// Cursor is the text cursor when the prompt is on line y, nil when it is closed.
+// Cursor returns the text cursor for a prompt on line y, or nil if it is closed.
 func (p *Prompt) Cursor(y int) *tea.Cursor {
 	if p.input == nil {
 		return nil

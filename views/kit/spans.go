@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// span is a styled piece of a text, in bytes.
+// span is a styled byte range of a text.
 type span struct {
 	from, to int
 	style    Style
 }
 
-// paint writes text[from:to] in the base style, with the styles of the spans and,
-// over them, that of the marks. Both lists are in order and do not overlap.
+// paint writes text[from:to] in the base style, overlaid with the spans and then the marks.
+// Each list must be sorted and free of overlaps.
 func paint(b *strings.Builder, text string, from, to int, base Style, spans, marks []span, mark Style) {
 	spans, marks = after(spans, from), after(marks, from)
 	for from < to {
@@ -42,12 +42,12 @@ func paint(b *strings.Builder, text string, from, to int, base Style, spans, mar
 	}
 }
 
-// after drops the spans that end at or before a byte.
+// after drops the spans that end at or before offset from.
 func after(spans []span, from int) []span {
 	return spans[sort.Search(len(spans), func(i int) bool { return spans[i].to > from }):]
 }
 
-// unstyle takes our own styles out of a line and returns them as spans.
+// unstyle strips our own styles from a line and returns them as spans.
 func unstyle(line string) (string, []span) {
 	if strings.IndexByte(line, 0x1b) < 0 {
 		return line, nil

@@ -1,14 +1,14 @@
-// Package kit holds the parts that screens are made of: styles, tables, panes,
-// charts, dialogs. It knows nothing of fleets. Widths are display widths: a
-// Japanese character counts two.
+// Package kit provides the building blocks for screens: styles, tables, panes, charts and
+// dialogs. It is independent of the fleet model. Widths are display widths, so a Japanese
+// character counts as two.
 package kit
 
-// Style is a run of SGR parameters, "" for none. Colours are of the 256-colour
-// palette, which the renderer lowers to what the terminal has; with NO_COLOR
-// only bold, underline and reverse are left.
+// Style is a list of SGR parameters, or "" for none. Colours come from the 256-colour
+// palette, which the renderer downgrades to suit the terminal. With NO_COLOR, only bold,
+// underline and reverse remain.
 type Style string
 
-// Paint returns text in the style; nested styles are not carried on.
+// Paint returns text in style s. The style is not restored after nested styles.
 func (s Style) Paint(text string) string {
 	if text == "" {
 		return ""
@@ -30,7 +30,7 @@ func (s Style) close() string {
 	return "\x1b[m"
 }
 
-// And adds another style's attributes.
+// And returns s combined with t's attributes.
 func (s Style) And(t Style) Style {
 	switch {
 	case s == "":
@@ -41,20 +41,20 @@ func (s Style) And(t Style) Style {
 	return s + ";" + t
 }
 
-// Glyphs are the signs that say a state without colour.
+// Glyphs are the symbols that convey state without colour.
 type Glyphs struct {
 	Good, Warn, Bad, Busy, Off, Paused, Unknown, Stale string
-	Done                                               string // of a step
+	Done                                               string // for steps
 	Cursor, Mark, Up, Down, Fold, Open, More, Bullet   string
-	Spark                                              []string // rising
-	Full, Empty                                        string   // of a bar
-	Lit, Unlit, Barred                                 string   // of a map
-	Arrow                                              string   // from what is to what is asked for
+	Spark                                              []string // lowest to highest
+	Full, Empty                                        string   // for bars
+	Lit, Unlit, Barred                                 string   // for maps
+	Arrow                                              string   // between the current and requested state
 	H, V, TL, TR, BL, BR                               string   // box lines
 	Ellipsis                                           string
 }
 
-// Unicode glyphs are one column wide in every terminal font in use; emoji are not.
+// Unicode glyphs are one column wide in all common terminal fonts, unlike emoji.
 var Unicode = Glyphs{
 	Good: "●", Warn: "!", Bad: "✗", Busy: "◐", Off: "○", Paused: "‖", Unknown: "?", Stale: "~", Done: "✓",
 	Cursor: "▌", Mark: "◆", Up: "▲", Down: "▼", Fold: "▸", Open: "▾", More: "›", Bullet: "·",
@@ -62,7 +62,7 @@ var Unicode = Glyphs{
 	Full:  "█", Empty: "░", Lit: "■", Unlit: "□", Barred: "⊘", Arrow: "→", H: "─", V: "│", TL: "┌", TR: "┐", BL: "└", BR: "┘", Ellipsis: "…",
 }
 
-// ASCII glyphs serve --ascii and terminals without line drawing.
+// ASCII glyphs are for --ascii and terminals without line-drawing characters.
 var ASCII = Glyphs{
 	Good: "*", Warn: "!", Bad: "x", Busy: "%", Off: "o", Paused: "=", Unknown: "?", Stale: "~", Done: "*",
 	Cursor: ">", Mark: "#", Up: "^", Down: "v", Fold: "+", Open: "-", More: ">", Bullet: "-",

@@ -1,37 +1,37 @@
 package kit
 
-// Column of a table.
+// Column describes a table column.
 type Column struct {
 	Key      string // for sorting and settings
 	Title    string
-	Min      int  // least width in columns
-	Want     int  // width it likes to have
-	Priority int  // 0 stays as long as it can; of the others those that fit, lowest first
-	Right    bool // aligned to the right
-	Flex     bool // takes the room that is left
+	Min      int  // minimum width
+	Want     int  // preferred width
+	Priority int  // 0 is kept as long as possible; others are added lowest first
+	Right    bool // right-aligned
+	Flex     bool // takes the remaining width
 }
 
 // Cell is one field of a row.
 type Cell struct {
-	Text  string // clean, one line; may bring styles of its own
+	Text  string // one sanitized line; may contain its own styles
 	Style Style
 }
 
-// Row is one line of a table. A row with a Group is a heading across all columns.
+// Row is one line of a table. A row with a Group is a heading that spans all columns.
 type Row struct {
 	Group string
-	Note  string // right end of a heading
+	Note  string // right-aligned text in a heading
 	Cells []Cell
-	Line  string // a text across all columns after the first, in place of their cells
-	Dim   bool   // the whole line is old or out of play
+	Line  string // text that replaces all cells after the first
+	Dim   bool   // the row is stale or inactive
 }
 
-// Rows is what a table shows. At is called for visible lines only, so the cost of
-// a frame does not grow with Len; it may reuse the cells of the last call.
+// Rows is a table's data source. At is called only for visible lines, so the cost of a frame
+// is independent of Len. At may reuse the cells from its previous call.
 type Rows interface {
 	Len() int
-	Key(i int) string   // identity of a line, kept under the cursor when lines move
-	Heading(i int) bool // whether At has a Group; cheap
+	Key(i int) string   // row identity, which the cursor follows when rows move
+	Heading(i int) bool // whether At(i) has a Group; must be cheap
 	At(i int) Row
 }
 
@@ -39,18 +39,18 @@ type Rows interface {
 type Table struct {
 	Theme   *Theme
 	Columns []Column
-	Marker  bool // show the cursor by a sign only: fewer bytes on slow links
+	Marker  bool // show the cursor as a glyph only, to save bytes on slow links
 	Sort    string
 	Reverse bool
-	Empty   string // said when there are no rows
+	Empty   string // placeholder for when there are no rows
 
 	rows   Rows
 	w, h   int
 	cursor int
 	top    int
-	skip   int // columns scrolled away on the left, beyond the first
+	skip   int // columns after the first that are scrolled out of view
 	key    string
-	moved  bool // by a human; until then the cursor stays on the first line
+	moved  bool // the user has moved the cursor; until then it stays on the first line
 	marks  map[string]bool
 	anchor string // last mark, for ranges
 	layout []placed
@@ -60,7 +60,7 @@ type Table struct {
 
 type placed struct{ column, width int }
 
-// Resize sets the size of the table, its heading line included.
+// Resize sets the size of the table, including its header line.
 func (t *Table) Resize(w, h int) {
 	t.w, t.h, t.layout = w, h, nil
 	for t.skip > 0 && t.fits(t.skip-1) {
@@ -69,9 +69,9 @@ func (t *Table) Resize(w, h int) {
 	t.reveal()
 }
 
-// SetRows replaces the rows. The cursor stays on the line with the same key, or
-// else on the same line number; on the first line as long as nobody moved it, so
-// that a list that fills up does not start in its middle.
+// SetRows replaces the rows. The cursor stays on the row with the same key or, failing that,
+// the same index. Until the user moves it, it stays on the first row, so that a list that is
+// still loading does not start in the middle.
 func (t *Table) SetRows(rows Rows) {
 	t.rows = rows
 	if !t.moved {
@@ -97,7 +97,7 @@ func (t *Table) SetRows(rows Rows) {
 // SetColumns replaces the columns.
 func (t *Table) SetColumns(c []Column) { t.Columns, t.skip, t.layout = c, 0, nil }
 
-// Cursor returns the line under the cursor, -1 when there are no rows.
+// Cursor returns the index of the row under the cursor, or -1 if there are no rows.
 func (t *Table) Cursor() int {
 	if t.rows == nil || t.rows.Len() == 0 {
 		return -1
@@ -108,7 +108,7 @@ func (t *Table) Cursor() int {
 // Key returns the key of the line under the cursor.
 func (t *Table) Key() string { return t.key }
 
-// Select puts the cursor on the line with the key, if there is one.
+// Select moves the cursor to the row with the given key and reports whether it exists.
 func (t *Table) Select(key string) bool {
 	for i := range t.len() {
 		if t.rows.Key(i) == key {
@@ -127,7 +127,7 @@ func (t *Table) Visible() (from, to int) {
 // Move moves the cursor by n lines.
 func (t *Table) Move(n int) { t.steer(t.cursor + n) }
 
-// Page moves by pages.
+// Page moves the cursor by n pages.
 func (t *Table) Page(n int) { t.steer(t.cursor + n*max(1, t.body()-1)) }
 
 // Jump moves to the first line, or to the last.
@@ -139,8 +139,8 @@ func (t *Table) Jump(last bool) {
 	}
 }
 
-// Scroll shows columns that have no room: each step to the right (positive) takes
-// one away on the left, after the first, until all on the right are shown.
+// Scroll scrolls sideways by n columns to reveal those that do not fit. Each positive step
+// hides one column after the first, until the rightmost is visible.
 func (t *Table) Scroll(n int) {
 	for ; n < 0 && t.skip > 0; n++ {
 		t.skip--
@@ -153,7 +153,7 @@ func (t *Table) Scroll(n int) {
 	}
 }
 
-// Mark turns the mark of the cursor's line over and goes down one line.
+// Mark toggles the mark on the current row and moves down one row.
 func (t *Table) Mark() {
 	if t.len() == 0 || t.rows.Heading(t.cursor) {
 		t.Move(1)
@@ -198,7 +198,7 @@ func (t *Table) MarkAll() {
 // Marked reports whether a key is marked.
 func (t *Table) Marked(key string) bool { return t.marks[key] }
 
-// Marks returns the marked keys in no order.
+// Marks returns the marked keys in no particular order.
 func (t *Table) Marks() []string {
 	out := make([]string, 0, len(t.marks))
 	for k := range t.marks {
@@ -207,7 +207,7 @@ func (t *Table) Marks() []string {
 	return out
 }
 
-// SetMarks marks these, and nothing else.
+// SetMarks marks exactly the given keys.
 func (t *Table) SetMarks(keys []string) {
 	t.marks = nil
 	for _, k := range keys {
@@ -215,7 +215,7 @@ func (t *Table) SetMarks(keys []string) {
 	}
 }
 
-// ClearMarks removes all marks and says whether there were any.
+// ClearMarks removes all marks and reports whether there were any.
 func (t *Table) ClearMarks() bool { had := len(t.marks) > 0; t.marks = nil; return had }
 
 func (t *Table) set(key string, on bool) {
@@ -238,7 +238,7 @@ func (t *Table) len() int {
 
 func (t *Table) body() int { return max(1, t.h-1) }
 
-// steer is a move that a human asked for.
+// steer moves the cursor on the user's behalf.
 func (t *Table) steer(to int) {
 	t.moved = true
 	t.move(to)

@@ -6,7 +6,7 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// View renders the heading and the visible lines, exactly w×h.
+// View renders the header and the visible rows, exactly w×h.
 func (t *Table) View() string {
 	if t.w <= 0 || t.h <= 0 {
 		return ""
@@ -55,8 +55,8 @@ func (t *Table) heading(b *strings.Builder) {
 	b.WriteString(t.Theme.Dim.Paint(Cut(line.String(), t.w, "")))
 }
 
-// line writes one row. The line under the cursor is of one style, so that a cursor
-// move writes few bytes; what its colours said is in glyphs and words as well.
+// line writes one row. The selected row uses a single style, so that moving the cursor sends
+// few bytes; glyphs and words convey the same information as its colours.
 func (t *Table) line(b *strings.Builder, i int) {
 	row, key := t.rows.At(i), t.rows.Key(i)
 	selected, flat := i == t.cursor, i == t.cursor && !t.Marker
@@ -119,8 +119,7 @@ func (t *Table) line(b *strings.Builder, i int) {
 	b.WriteString(spaces(t.w - used))
 }
 
-// bare takes the styles out of a cell that brings its own: they would end the
-// one of the line.
+// bare strips a cell's own styles, which would reset the row's style.
 func bare(text string) string {
 	if strings.IndexByte(text, 0x1b) < 0 {
 		return text

@@ -2,8 +2,8 @@ package kit
 
 import "strings"
 
-// Cut shortens text to width columns, with the tail in place of what is lost. A
-// style that is open at the cut is closed.
+// Cut truncates text to width columns, ending it with tail if anything was removed. It
+// closes any style that is open at the cut.
 func Cut(text string, width int, tail string) string {
 	if width <= 0 {
 		return ""
@@ -37,8 +37,8 @@ func Cut(text string, width int, tail string) string {
 	return text
 }
 
-// Fit makes text exactly width columns: cut with an ellipsis, or padded on the
-// right (on the left when right-aligned).
+// Fit truncates or pads text to exactly width columns. It pads on the right, or on the left
+// if right is set.
 func Fit(text string, width int, right bool, tail string) string {
 	if width <= 0 {
 		return ""
@@ -48,7 +48,7 @@ func Fit(text string, width int, right bool, tail string) string {
 		if w > 0 {
 			break
 		}
-		text = text[n:] // a mark without its letter would join what is before it
+		text = text[n:] // a leading combining mark would attach to the preceding text
 	}
 	text = Cut(text, width, tail)
 	pad := width - Width(text)
@@ -59,7 +59,7 @@ func Fit(text string, width int, right bool, tail string) string {
 		return text + spaces(pad)
 	}
 	text = spaces(pad) + text
-	return spaces(width-Width(text)) + text // a mark at the start joined the padding
+	return spaces(width-Width(text)) + text // a leading combining mark may have merged with the padding
 }
 
 const blank = "                                                                                                                                "
@@ -74,8 +74,7 @@ func spaces(n int) string {
 	return strings.Repeat(" ", n)
 }
 
-// Middle shortens text without styles in its middle, where names of images and
-// hosts differ least.
+// Middle truncates unstyled text in the middle, where image and host names differ least.
 func Middle(text string, width int, tail string) string {
 	w := Width(text)
 	if w <= width {
@@ -89,15 +88,15 @@ func Middle(text string, width int, tail string) string {
 	return Cut(text, left, "") + tail + cutLeft(text, w-(width-t-left))
 }
 
-// cutLeft drops the first n columns of text without styles; a wide character cut
-// in half leaves a space.
+// cutLeft drops the first n columns of unstyled text. A wide character that is split becomes
+// a space.
 func cutLeft(text string, n int) string {
 	i, over := at(text, n)
 	return spaces(over) + text[i:]
 }
 
-// at is the byte of text at which column n begins; over is by how many columns
-// the character before it reaches beyond.
+// at returns the byte offset at which column n starts. over is the number of columns by
+// which the preceding character overshoots n.
 func at(text string, n int) (i, over int) {
 	used := 0
 	for i < len(text) && used < n {
@@ -105,7 +104,7 @@ func at(text string, n int) (i, over int) {
 		i += size
 		used += w
 	}
-	for i < len(text) { // what has no width belongs to the character before it
+	for i < len(text) { // zero-width characters belong to the preceding one
 		size, w := unit(text[i:])
 		if w > 0 || n <= 0 {
 			break
@@ -115,8 +114,7 @@ func at(text string, n int) (i, over int) {
 	return i, max(0, used-max(n, 0))
 }
 
-// Join puts left at the left and right at the right end of width columns; the
-// left side gives way.
+// Join aligns left and right at opposite ends of width columns, truncating left first.
 func Join(left, right string, width int, tail string) string {
 	r := Width(right)
 	if r >= width {
@@ -125,7 +123,7 @@ func Join(left, right string, width int, tail string) string {
 	return Fit(left, width-r, false, tail) + right
 }
 
-// Wrap breaks text into lines of at most width columns, between words where it can.
+// Wrap breaks text into lines of at most width columns, between words if possible.
 func Wrap(text string, width int) []string {
 	if width <= 0 {
 		return nil
@@ -137,7 +135,7 @@ func Wrap(text string, width int) []string {
 	return lines
 }
 
-// Lines makes exactly h lines of exactly w columns out of text.
+// Lines splits text into exactly h lines of exactly w columns.
 func Lines(text string, w, h int) []string {
 	out := make([]string, max(h, 0))
 	for i := range out {
@@ -150,8 +148,8 @@ func Lines(text string, w, h int) []string {
 	return out
 }
 
-// Longest returns the first of several texts that fits in width columns, "" when
-// none does. They come from the longest to the shortest.
+// Longest returns the first of texts that fits in width columns, or "" if none does. texts
+// must be ordered from longest to shortest.
 func Longest(texts []string, width int) string {
 	for _, t := range texts {
 		if Width(t) <= width {

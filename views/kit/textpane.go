@@ -6,19 +6,19 @@ import (
 	"strings"
 )
 
-// TextPane shows text of any length, with scrolling, wrapping and a search.
+// TextPane displays text of any length, with scrolling, wrapping and search.
 type TextPane struct {
 	theme *Theme
 	w, h  int
 	lines []string
 	wrap  bool
-	left  int // columns scrolled away when not wrapped
+	left  int // horizontal scroll offset, when not wrapping
 	top   place
 	laid  layouts
 
 	query string
 	hits  []int // lines that match
-	hit   int   // in hits, the one that was gone to
+	hit   int   // index of the current match in hits
 }
 
 // NewTextPane returns an empty pane.
@@ -26,8 +26,8 @@ func NewTextPane() *TextPane {
 	return &TextPane{theme: NewTheme(true, false), laid: layouts{parse: unstyle}}
 }
 
-// SetLines replaces the text. Lines are clean and may carry our own styles. The
-// place stays where it is as far as there are lines.
+// SetLines replaces the text, keeping the scroll position if possible. Lines must be
+// sanitized, but may contain our own styles.
 func (p *TextPane) SetLines(lines []string) {
 	p.lines = lines
 	p.findHits()
@@ -52,7 +52,7 @@ func (p *TextPane) Move(n int) {
 // Page scrolls by n pages.
 func (p *TextPane) Page(n int) { p.Move(n * max(1, p.h-1)) }
 
-// Jump goes to the first line, or to the last.
+// Jump moves to the first or last line.
 func (p *TextPane) Jump(last bool) {
 	p.top = place{}
 	if last {
@@ -60,11 +60,10 @@ func (p *TextPane) Jump(last bool) {
 	}
 }
 
-// sideways is how many columns one step of Scroll moves.
+// sideways is the number of columns per Scroll step.
 const sideways = 8
 
-// Scroll moves sideways by n steps when lines are not wrapped, as far as the
-// lines on screen reach.
+// Scroll moves unwrapped lines sideways by n steps, up to the widest visible line.
 func (p *TextPane) Scroll(n int) {
 	if p.wrap {
 		return
@@ -82,8 +81,8 @@ func (p *TextPane) SetWrap(on bool) { p.wrap, p.left, p.top.row = on, 0, 0 }
 // Wrapped reports whether long lines are wrapped.
 func (p *TextPane) Wrapped() bool { return p.wrap }
 
-// Search highlights what matches and goes to the first match from the top of the
-// screen on, or else to the first of all; "" ends it.
+// Search highlights matches and moves to the first one at or below the top of the screen,
+// wrapping around if necessary. An empty query clears the search.
 func (p *TextPane) Search(query string) {
 	p.query = query
 	p.laid.find = newMatcher(query)
@@ -108,7 +107,7 @@ func (p *TextPane) findHits() {
 	p.hit = max(0, min(p.hit, len(p.hits)-1))
 }
 
-// Next goes to the next matching line, or with n -1 to the one before.
+// Next moves to the next matching line, or to the previous one if n is -1.
 func (p *TextPane) Next(n int) {
 	if len(p.hits) > 0 {
 		p.hit = ((p.hit+n)%len(p.hits) + len(p.hits)) % len(p.hits)
@@ -116,7 +115,7 @@ func (p *TextPane) Next(n int) {
 	}
 }
 
-// reveal brings the line gone to on screen, with its first match.
+// reveal scrolls the current line's first match into view.
 func (p *TextPane) reveal() {
 	p.settle()
 	line := p.laid.get(p.lines[p.hits[p.hit]])
@@ -133,7 +132,8 @@ func (p *TextPane) reveal() {
 	}
 }
 
-// Matches is "3/17" in lines, "none", or "" without a search.
+// Matches returns the position among matching lines ("3/17"), "none", or "" if there is no
+// search.
 func (p *TextPane) Matches() string {
 	switch {
 	case p.query == "":
@@ -144,7 +144,7 @@ func (p *TextPane) Matches() string {
 	return fmt.Sprintf("%d/%d", p.hit+1, len(p.hits))
 }
 
-// Text is the whole text without styles.
+// Text returns the full text without styles.
 func (p *TextPane) Text() string { return unstyled(p.lines) }
 
 func unstyled(lines []string) string {
@@ -157,7 +157,7 @@ func unstyled(lines []string) string {
 	return b.String()
 }
 
-// Position is how far down the screen is: "top", "42%", "end", or "all".
+// Position returns the scroll position: "top", "42%", "end", or "all".
 func (p *TextPane) Position() string {
 	p.settle()
 	low := lowest(len(p.lines), p.h, p.rows)
@@ -179,7 +179,7 @@ func (p *TextPane) rows(line int) int {
 	return p.laid.get(p.lines[line]).rows(max(1, p.w))
 }
 
-// settle keeps the place within the text, with no empty rows below its end.
+// settle clamps the scroll position, so that there are no empty rows after the end.
 func (p *TextPane) settle() {
 	if p.laid.w != p.w {
 		p.laid.begin(p.w)
@@ -222,5 +222,5 @@ func (p *TextPane) View() string {
 	return b.String()
 }
 
-// current is added to the style of the matches in the line that was gone to.
+// current is the extra style for matches in the current line.
 const current Style = "1;4"

@@ -7,7 +7,7 @@ import (
 	"charm.land/lipgloss/v2"
 )
 
-// Theme names every style by what it means.
+// Theme holds the styles, named by purpose.
 type Theme struct {
 	Dark bool
 
@@ -15,12 +15,12 @@ type Theme struct {
 	Good, Warn, Bad, Busy, Off, Unknown     Style
 	Key, Link, Match, Selected, Marked      Style
 	Chrome, Tab, TabActive                  Style
-	Blue, Green                             Style // the colours of a service, and nothing else
+	Blue, Green                             Style // reserved for service colours
 
 	Glyph Glyphs
 }
 
-// NewTheme makes the theme for a dark or light background.
+// NewTheme returns the theme for a dark or light background.
 func NewTheme(dark, ascii bool) *Theme {
 	t := &Theme{Dark: dark, Glyph: Unicode, Strong: sgr(lipgloss.NewStyle().Bold(true)), Match: sgr(lipgloss.NewStyle().Reverse(true))}
 	if ascii {
@@ -30,7 +30,7 @@ func NewTheme(dark, ascii bool) *Theme {
 	for _, c := range []struct {
 		style       *Style
 		bold        bool
-		light, dark string // of the 256-colour palette; after a slash the background
+		light, dark string // 256-colour palette indexes, as "foreground/background"
 	}{
 		{&t.Dim, false, "242", "245"},
 		{&t.Title, true, "24", "80"},
@@ -68,8 +68,8 @@ func palette(index string) color.Color {
 	return lipgloss.Color(index)
 }
 
-// sgr is what a style writes before its text. It is taken once: to render every
-// cell of a table through the style would take most of a frame's time.
+// sgr extracts the SGR parameters of a lipgloss style. It is done once, because rendering
+// every table cell through lipgloss would dominate the frame time.
 func sgr(s lipgloss.Style) Style {
 	before, _, _ := strings.Cut(s.Render("x"), "x")
 	return Style(strings.TrimSuffix(strings.TrimPrefix(before, "\x1b["), "m"))

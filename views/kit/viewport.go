@@ -7,13 +7,13 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// place is a row of text: a line and, when lines are wrapped, which of its rows.
+// place identifies a screen row: a line and, when wrapping, a row within that line.
 type place struct{ line, row int }
 
-// The functions below walk over rows. Rows tells how many a line has; it is asked
-// for lines on the way only, so that no walk depends on the length of the text.
+// The functions below walk over rows. rows returns a line's height and is called only for
+// the lines visited, so the cost is independent of the length of the text.
 
-// up is the place n rows above, at most the first.
+// up returns the place n rows above p, stopping at the first row.
 func (p place) up(n int, rows func(int) int) place {
 	for p.row < n {
 		if p.line == 0 {
@@ -27,7 +27,7 @@ func (p place) up(n int, rows func(int) int) place {
 	return p
 }
 
-// down is the place n rows below, at most the last row of count lines.
+// down returns the place n rows below p, stopping at the last row of count lines.
 func (p place) down(n, count int, rows func(int) int) place {
 	for {
 		left := rows(p.line) - 1 - p.row
@@ -44,7 +44,7 @@ func (p place) down(n, count int, rows func(int) int) place {
 	}
 }
 
-// lowest is the place from which the last of count lines ends in row h.
+// lowest returns the top place at which the last of count lines ends in screen row h.
 func lowest(count, h int, rows func(int) int) place {
 	if count == 0 {
 		return place{}
@@ -56,17 +56,17 @@ func (p place) above(q place) bool {
 	return p.line < q.line || p.line == q.line && p.row < q.row
 }
 
-// laid is a line prepared for drawing: where its rows start and what is styled.
+// laid is a line prepared for drawing, with its row offsets and styles.
 type laid struct {
 	text   string
 	plain  bool
-	starts []int  // of the rows, when wrapped and not plain
-	spans  []span // styles of its own
-	marks  []span // matches of the search
-	used   int    // turn in which it was last drawn
+	starts []int  // row offsets, when wrapped and not plain
+	spans  []span // the line's own styles
+	marks  []span // search matches
+	used   int    // frame in which it was last drawn
 }
 
-// wrapAt computes the starts of the rows of at most w columns.
+// wrapAt computes the row offsets for width w.
 func (l *laid) wrapAt(w int) {
 	l.starts = nil
 	if l.plain = plain(l.text); l.plain {
@@ -85,7 +85,7 @@ func (l *laid) wrapAt(w int) {
 	}
 }
 
-// rows is how many rows the line takes when wrapped at w.
+// rows returns the line's height when wrapped at w.
 func (l *laid) rows(w int) int {
 	if l.plain {
 		return max(1, (len(l.text)+w-1)/w)
@@ -93,7 +93,7 @@ func (l *laid) rows(w int) int {
 	return len(l.starts)
 }
 
-// row is the part of the text in a row.
+// row returns the byte range of row r.
 func (l *laid) row(r, w int) (from, to int) {
 	if l.plain {
 		return min(r*w, len(l.text)), min((r+1)*w, len(l.text))
@@ -105,8 +105,8 @@ func (l *laid) row(r, w int) (from, to int) {
 	return l.starts[r], to
 }
 
-// window is the part of the text in columns left to left+w when it is not wrapped;
-// pad is for a character cut in half, more says that the line goes on.
+// window returns the byte range of an unwrapped line in columns left to left+w. pad
+// compensates for a split wide character, and more reports whether the line continues.
 func (l *laid) window(left, w int) (pad, from, to int, more bool) {
 	if l.plain {
 		from, to = min(left, len(l.text)), min(left+w, len(l.text))
@@ -125,8 +125,8 @@ func (l *laid) window(left, w int) (pad, from, to int, more bool) {
 	return pad, from, to, false
 }
 
-// find is the row of a match and, when lines are not wrapped, how far to scroll
-// sideways from left to see it.
+// find returns the row of a match and, for unwrapped lines, the horizontal offset that makes
+// it visible, given the current offset left.
 func (l *laid) find(m span, wrap bool, w, left int) (row, scroll int) {
 	if wrap {
 		if l.plain {
@@ -153,7 +153,7 @@ func (l *laid) draw(b *strings.Builder, t *Theme, p drawing) {
 		pad, from, to, _ = l.window(p.left, p.w-1)
 	}
 	used := pad + Width(l.text[from:to])
-	if used > p.w { // a wide character where there is one column
+	if used > p.w { // a wide character in a one-column pane
 		b.WriteString(spaces(p.w))
 		return
 	}
@@ -167,15 +167,15 @@ func (l *laid) draw(b *strings.Builder, t *Theme, p drawing) {
 	b.WriteString(spaces(p.w - used))
 }
 
-// drawing says how a row is drawn.
+// drawing holds the parameters for drawing a row.
 type drawing struct {
 	w, left, row int
 	wrap         bool
 	base, mark   Style
 }
 
-// layouts keeps the lines that were drawn lately, so that a frame costs little
-// even when one of them is very long.
+// layouts caches recently drawn lines, so that frames stay cheap even if a line is very
+// long.
 type layouts struct {
 	lines map[string]*laid
 	w     int
@@ -185,7 +185,7 @@ type layouts struct {
 	parse func(string) (text string, styles []span)
 }
 
-// begin starts a frame of width w; what was not drawn for two frames is dropped.
+// begin starts a frame of width w and evicts lines not drawn in the last two frames.
 func (s *layouts) begin(w int) {
 	s.turn++
 	if by := method(); s.lines == nil || s.w != w || s.by != by {
@@ -200,10 +200,10 @@ func (s *layouts) begin(w int) {
 	}
 }
 
-// reset forgets everything: the search or the styles changed.
+// reset clears the cache after the search or styles have changed.
 func (s *layouts) reset() { s.lines = nil }
 
-// get prepares a line.
+// get returns the prepared form of a line.
 func (s *layouts) get(line string) *laid {
 	l := s.lines[line]
 	if l == nil {

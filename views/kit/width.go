@@ -8,11 +8,10 @@ import (
 
 var graphemes atomic.Bool
 
-// SetGraphemes tells how the terminal measures text: by whole characters as the
-// reader sees them (DEC mode 2027), or, as most do, code point by code point. The
-// two differ for emoji that are made of several. Bubble Tea lays out its cells by
-// the same rule, so that the console must call this whenever Bubble Tea switches,
-// on a tea.ModeReportMsg for mode 2027; otherwise frames come apart at such emoji.
+// SetGraphemes sets whether the terminal measures text by grapheme cluster (DEC mode 2027)
+// or, as most do, by code point. The two differ for multi-code-point emoji. Bubble Tea lays
+// out cells by the same rule, so the console must call this whenever Bubble Tea switches, on
+// a tea.ModeReportMsg for mode 2027. Otherwise such emoji misalign the frame.
 func SetGraphemes(on bool) { graphemes.Store(on) }
 
 func method() ansi.Method {
@@ -22,8 +21,7 @@ func method() ansi.Method {
 	return ansi.WcWidth
 }
 
-// Width is the number of columns that text takes on the screen. Escape sequences
-// of our own styles take none.
+// Width returns the display width of text, ignoring our own style sequences.
 func Width(text string) int {
 	if plain(text) {
 		return len(text)
@@ -37,7 +35,7 @@ func Width(text string) int {
 	return total
 }
 
-// plain reports whether every byte of text is one column.
+// plain reports whether every byte of text is one column wide.
 func plain(text string) bool {
 	for i := range len(text) {
 		if c := text[i]; c < 0x20 || c >= 0x7f {
@@ -47,8 +45,8 @@ func plain(text string) bool {
 	return true
 }
 
-// unit is the first indivisible piece of text, which is not empty: its bytes and
-// its columns. A style sequence is one with no columns.
+// unit returns the length and width of the first indivisible piece of text, which must not
+// be empty. A style sequence is a unit of width zero.
 func unit(text string) (bytes, columns int) {
 	c := text[0]
 	switch {
@@ -63,8 +61,8 @@ func unit(text string) (bytes, columns int) {
 	return max(1, len(cluster)), w
 }
 
-// sequence is the length of the style sequence at the start of text; a lone
-// escape is 1.
+// sequence returns the length of the style sequence at the start of text, or 1 for a lone
+// escape.
 func sequence(text string) int {
 	if len(text) < 2 || text[1] != '[' {
 		return 1

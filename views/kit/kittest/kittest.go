@@ -1,5 +1,5 @@
-// Package kittest checks frames in tests: their size, that nothing but styles is
-// in them besides text, and how they look against golden files.
+// Package kittest checks rendered frames in tests: that they have the right size, contain
+// only text and styles, and match their golden files.
 package kittest
 
 import (
@@ -16,10 +16,10 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
-// Golden compares a frame with testdata/NAME.golden of the package under test;
-// with -update it writes the file. Look at the file with cat: it has the colours.
+// Golden compares a frame with testdata/NAME.golden in the package under test. With -update,
+// it writes the file instead. View the file with cat to see its colours.
 func Golden(t testing.TB, name, frame string) {
 	t.Helper()
 	path := filepath.Join("testdata", name+".golden")
@@ -34,7 +34,7 @@ func Golden(t testing.TB, name, frame string) {
 	}
 	want, err := os.ReadFile(path)
 	if err != nil {
-		t.Fatalf("%v; run the test with -update and look at what it writes", err)
+		t.Fatalf("%v; run the test with -update and review the result", err)
 	}
 	if string(want) != frame+"\n" {
 		t.Errorf("%s differs%s\ngot:\n%s\nwant:\n%s", path, firstDifference(frame+"\n", string(want)), Plain(frame), Plain(string(want)))
@@ -51,11 +51,11 @@ func firstDifference(got, want string) string {
 	return fmt.Sprintf(": %d lines, want %d", len(g), len(w))
 }
 
-// Plain is a frame without its styles.
+// Plain returns a frame without its styles.
 func Plain(frame string) string { return ansi.Strip(frame) }
 
-// Check fails unless the frame is exactly h lines of exactly w columns, every
-// line ends in no style, and nothing but styles and printable text is in it.
+// Check fails the test unless the frame is exactly h lines of w columns, contains only
+// styles and printable text, and leaves no style open at the end of a line.
 func Check(t testing.TB, frame string, w, h int) {
 	t.Helper()
 	for _, fault := range Faults(frame, w, h) {
@@ -63,18 +63,19 @@ func Check(t testing.TB, frame string, w, h int) {
 	}
 }
 
-// Within is Check for a dialog, which draws at most w×h: all lines of one width.
+// Within is like Check for a dialog, which may be smaller than w×h. All its lines must have
+// the same width.
 func Within(t testing.TB, frame string, w, h int) {
 	t.Helper()
 	lines := strings.Split(frame, "\n")
 	width := ansi.StringWidth(lines[0])
 	if width > w || len(lines) > h {
-		t.Errorf("%d×%d does not fit into %d×%d", width, len(lines), w, h)
+		t.Errorf("%d×%d does not fit in %d×%d", width, len(lines), w, h)
 	}
 	Check(t, frame, width, len(lines))
 }
 
-// Faults lists what is wrong with a frame.
+// Faults returns the problems with a frame.
 func Faults(frame string, w, h int) []string {
 	var out []string
 	lines := strings.Split(frame, "\n")
@@ -103,7 +104,7 @@ func unclean(line string) string {
 		r, n := utf8.DecodeRuneInString(line[i:])
 		switch {
 		case r == utf8.RuneError && n == 1:
-			return "broken UTF-8"
+			return "invalid UTF-8"
 		case unicode.IsControl(r):
 			return fmt.Sprintf("control character %q", r)
 		}
@@ -115,7 +116,7 @@ func unclean(line string) string {
 	return ""
 }
 
-// sgr is the length of the style sequence at the start of s, 0 for none.
+// sgr returns the length of the style sequence at the start of s, or 0 if there is none.
 func sgr(s string) int {
 	if !strings.HasPrefix(s, "\x1b[") {
 		return 0
@@ -130,7 +131,7 @@ func sgr(s string) int {
 	return 0
 }
 
-// Key makes the message of a key as Bubble Tea names it: "a", "G", "東", "enter",
+// Key returns the key press message for a Bubble Tea key name: "a", "G", "東", "enter",
 // "ctrl+u", "shift+tab".
 func Key(name string) tea.KeyPressMsg {
 	var k tea.KeyPressMsg
