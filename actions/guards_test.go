@@ -47,13 +47,13 @@ func TestGuards(t *testing.T) {
 		{"no ledger yet", nil, []fleet.Target{web}, nil},
 		{"two environments", noted{}, []fleet.Target{web, dev}, []string{"warn environment : 1 in development (tokyo-1/dev), 1 in production (tokyo-1/web)"}},
 		{"many", noted{}, many, []string{"note count : 11 targets"}},
-		{"held", noted{holds: []actions.Hold{hold(web, time.Time{})}}, []fleet.Target{web, web}, []string{"block hold tokyo-1/web: aoi asked to leave it alone until the hold is released: debugging"}},
+		{"held", noted{holds: []actions.Hold{hold(web, time.Time{})}}, []fleet.Target{web, web}, []string{"block hold tokyo-1/web: put on hold by aoi until released: debugging"}},
 		{"held for a time", noted{holds: []actions.Hold{hold(web, now.Add(time.Hour))}}, []fleet.Target{web}, []string{"block hold tokyo-1/web: until " + now.Add(time.Hour).Format(time.TimeOnly)}},
 		{"hold is over", noted{holds: []actions.Hold{hold(web, now.Add(-time.Second))}}, []fleet.Target{web}, nil},
 		{"hold on another", noted{holds: []actions.Hold{hold(dev, time.Time{})}}, []fleet.Target{web}, nil},
 		{"its engine is held", noted{holds: []actions.Hold{hold(engine, time.Time{})}}, []fleet.Target{web}, []string{"block hold tokyo-1: aoi"}},
 		{"locked", noted{locks: []actions.Lock{{Target: web.Key(), Run: "1kx", Title: "stop tokyo-1/web", Actor: actions.Actor{User: "ren", Host: "ops-1", PID: 7}}}},
-			[]fleet.Target{web}, []string{`warn lock tokyo-1/web: "stop tokyo-1/web" works on it: ren on ops-1`}},
+			[]fleet.Target{web}, []string{`warn lock tokyo-1/web: locked by "stop tokyo-1/web": ren on ops-1`}},
 		{"cannot be read", noted{err: errors.New("disk")}, []fleet.Target{web}, []string{"block hold : disk", "warn lock : disk"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -171,13 +171,13 @@ func TestTheWorldDecides(t *testing.T) {
 			Do:   func(context.Context, actions.Progress) error { return nil }}, actions.Succeeded, ""},
 		{"accepted, never done", actions.Step{Timeout: 80 * time.Millisecond,
 			Done: func(context.Context) (bool, error) { return false, actions.Observed("still running") },
-			Do:   func(context.Context, actions.Progress) error { return nil }}, actions.Failed, "accepted, but not done within its time; now: still running"},
+			Do:   func(context.Context, actions.Progress) error { return nil }}, actions.Failed, "accepted, but not finished in time; now: still running"},
 		{"an error, and done", actions.Step{Done: yes,
-			Do: func(context.Context, actions.Progress) error { there.Store(true); return bad }}, actions.Succeeded, "the effect is there: connection reset"},
+			Do: func(context.Context, actions.Progress) error { there.Store(true); return bad }}, actions.Succeeded, "but it worked: connection reset"},
 		{"an error, and not done", actions.Step{Done: yes,
-			Do: func(context.Context, actions.Progress) error { return bad }}, actions.Failed, "connection reset; now: the effect is not there"},
+			Do: func(context.Context, actions.Progress) error { return bad }}, actions.Failed, "connection reset; now: not done yet"},
 		{"too slow", actions.Step{Timeout: 30 * time.Millisecond, Done: yes,
-			Do: func(ctx context.Context, _ actions.Progress) error { <-ctx.Done(); return ctx.Err() }}, actions.Failed, "not done within its time"},
+			Do: func(ctx context.Context, _ actions.Progress) error { <-ctx.Done(); return ctx.Err() }}, actions.Failed, "timed out"},
 		{"cannot look before", actions.Step{
 			Done: func(context.Context) (bool, error) { return false, bad },
 			Do:   func(context.Context, actions.Progress) error { panic("acted blindly") }}, actions.Failed, "nothing was changed: connection reset"},
@@ -221,7 +221,7 @@ func TestCancel(t *testing.T) {
 	}
 	r.Cancel(id)
 	rec := r.ended(t, id, err)
-	if rec.Status != actions.Cancelled || statuses(rec) != "dfc" || !strings.Contains(rec.Steps[1].Error, "cancelled while it ran; now: the effect is not there") {
+	if rec.Status != actions.Cancelled || statuses(rec) != "dfc" || !strings.Contains(rec.Steps[1].Error, "cancelled while running; now: not done yet") {
 		t.Errorf("%s %s: %s", rec.Status, statuses(rec), rec.Steps[1].Error)
 	}
 	if r.Busy() {

@@ -117,7 +117,7 @@ func TestTogetherStuck(t *testing.T) {
 	w, r := newWorld(t, 4, 1)
 	w.From, w.To, w.Fail, w.stuck = 0, 4, 3, 2
 	rec := r.run(t, w.plan())
-	if rec.Status != actions.Failed || statuses(rec) != "rfrf" || w.files() != "1" || !strings.Contains(rec.Error, "Could not roll back automatically: make 1.") || !strings.Contains(rec.Steps[1].Error, "could not be rolled back: it is stuck") {
+	if rec.Status != actions.Failed || statuses(rec) != "rfrf" || w.files() != "1" || !strings.Contains(rec.Error, "Could not roll back automatically: make 1.") || !strings.Contains(rec.Steps[1].Error, "could not roll back: it is stuck") {
 		t.Errorf("%s %s, files %q, %q, %q", rec.Status, statuses(rec), w.files(), rec.Error, rec.Steps[1].Error)
 	}
 }
@@ -180,7 +180,7 @@ func TestMutex(t *testing.T) {
 	}
 	w.at, m.broken = nil, errors.New("no answer")
 	id, err = r.Rollback(t.Context(), p.ID, confirmed)
-	if rec := r.ended(t, id, err); rec.Status != actions.RolledBack || !strings.Contains(rec.Error, "the lock on its targets could not be given back: no answer") {
+	if rec := r.ended(t, id, err); rec.Status != actions.RolledBack || !strings.Contains(rec.Error, "could not unlock its targets: no answer") {
 		t.Errorf("%s %q", rec.Status, rec.Error)
 	}
 }

@@ -163,7 +163,7 @@ func TestOnce(t *testing.T) {
 		}
 		rec, _ = two.Wait(t.Context(), id)
 		e := rec.Steps[1].Error
-		if statuses(rec) != "dfdd" || strings.Count(e, "not done again") != 1 || !strings.Contains(e, lost.Error()) {
+		if statuses(rec) != "dfdd" || strings.Count(e, "not repeated") != 1 || !strings.Contains(e, lost.Error()) {
 			t.Errorf("resume %d: %s: %s", again, statuses(rec), e)
 		}
 		if n, ok := reg.Next(rec); !ok || len(n.Targets) != 1 || n.Targets[0].Name != "lane1" {

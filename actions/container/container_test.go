@@ -107,7 +107,7 @@ func TestBuildOverEngines(t *testing.T) {
 	if p.Title != "stop 2 containers on 2 engines" || len(p.Steps) != 2 || len(p.Targets) != 2 {
 		t.Errorf("%q, %d steps, %d targets", p.Title, len(p.Steps), len(p.Targets))
 	}
-	for _, want := range []string{"note state: is stopped already", "warn stale: is gone", "warn stale: was replaced", "note restart policy:", "warn environment: the targets are in 2 environments"} {
+	for _, want := range []string{"note state: is already stopped", "warn stale: is gone", "warn stale: was replaced", "note restart policy:", "warn environment: the targets span 2 environments"} {
 		if !strings.Contains(said(p.Findings), want) {
 			t.Errorf("no finding %q in\n%s", want, said(p.Findings))
 		}
@@ -157,12 +157,12 @@ func TestBuildRefuses(t *testing.T) {
 		says string
 	}{
 		{"remove", nil, "is running: stop it first, or use force"},
-		{"limits", nil, "give cpus, memory, or both"},
+		{"limits", nil, "specify cpus, memory, or both"},
 		{"limits", actions.Args{"memory": "lots"}, "512m"},
 		{"rename", actions.Args{"name": "a b"}, "letters, digits"},
 		{"rename", nil, "name is missing"},
-		{"rename", actions.Args{"name": web.Name}, "has that name already"},
-		{"kill", actions.Args{"signal": "99"}, "not a signal"},
+		{"rename", actions.Args{"name": web.Name}, "already has that name"},
+		{"kill", actions.Args{"signal": "99"}, "unsupported signal"},
 		{"stop", actions.Args{"timeout": "soon"}, "30s"},
 		{"unpause", nil, "is not paused"},
 	} {
@@ -184,9 +184,9 @@ func TestWhy(t *testing.T) {
 		want    string
 	}{
 		{"stop", []fleet.Target{up}, ""},
-		{"start", []fleet.Target{up}, up.Name + " runs already"},
+		{"start", []fleet.Target{up}, up.Name + " is already running"},
 		{"start", []fleet.Target{up, down}, ""},
-		{"pause", []fleet.Target{down}, down.Name + " does not run"},
+		{"pause", []fleet.Target{down}, down.Name + " is not running"},
 		{"remove", []fleet.Target{up}, ""},
 		{"start", []fleet.Target{unknown}, ""},
 	} {
@@ -293,8 +293,8 @@ func TestDependents(t *testing.T) {
 	store.Put(fleet.Reading{Source: "docker/tokyo-1", At: time.Now(), Facts: &docker.Facts{Engine: "tokyo-1", Containers: all}})
 	env := &actions.Env{State: store.State, Now: time.Now}
 	for _, tt := range []struct{ kind, targets, want string }{
-		{"container.stop", "db1", "warn dependents: db is needed by web in project shop, still running, and goes away: act there as well, or expect errors"},
-		{"container.restart", "db1", "db is needed by web in project shop, still running, and is away for a moment"},
+		{"container.stop", "db1", "warn dependents: db is needed by web in project shop, which stays up while this one goes down: include it, or expect errors"},
+		{"container.restart", "db1", "db is needed by web in project shop, which stays up while this one restarts"},
 		{"container.start", "db1", ""},
 		{"container.stop", "db1 web1 web2", ""},
 		{"container.stop", "db1 web1", "by web in project shop"},
@@ -369,9 +369,9 @@ func TestGuardOfServices(t *testing.T) {
 		target fleet.Target
 		want   string
 	}{
-		{"container.stop", target, "block services: blue v1 is live and goes away with nothing to take its place: its users get nothing; swap to the other colour first"},
-		{"container.restart", target, "warn services: blue v1 is live and is away for a moment with nothing"},
-		{"container.pause", idle, "note services: green v1 is not live; it stops answering: no swap"},
+		{"container.stop", target, "block services: blue v1 is live and goes down with nothing to take its place: its users get nothing; swap to the other colour first"},
+		{"container.restart", target, "warn services: blue v1 is live and restarts with nothing"},
+		{"container.pause", idle, "note services: green v1 is not live; it is paused: no swap"},
 	} {
 		if got := said(r.build(t, c.act, nil, c.target).Findings); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s\nwant %s", c.act, got, c.want)

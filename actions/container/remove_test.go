@@ -58,7 +58,7 @@ func TestRemoveWithoutLog(t *testing.T) {
 	l.Engine("tokyo-1").Refuse("GET /containers/*/logs", 500, "configured logging driver does not support reading", -1)
 	id, err := r.Start(t.Context(), r.build(t, "container.remove", nil, target), confirmed)
 	rec := r.ended(t, id, err)
-	if said := strings.Join(rec.Steps[0].Output, "\n"); rec.Status != actions.Succeeded || !strings.Contains(said, "end of its log is lost") || !strings.Contains(said, "does not support reading") {
+	if said := strings.Join(rec.Steps[0].Output, "\n"); rec.Status != actions.Succeeded || !strings.Contains(said, "could not save its last log lines") || !strings.Contains(said, "does not support reading") {
 		t.Errorf("%s: %s", rec.Status, said)
 	}
 }
@@ -88,7 +88,7 @@ func (r *rig) write(t *testing.T, target fleet.Target, files map[string]int) {
 	}
 }
 
-// Promise (way back): The plan of a removal names the data that is in no volume, and how much it is.
+// Promise (way back): The plan of a removal names the data stored outside volumes, and how much it is.
 func TestRemovalNamesItsData(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -98,8 +98,8 @@ func TestRemovalNamesItsData(t *testing.T) {
 	}{
 		{"nothing", nil, "true", ""},
 		{"data and waste", map[string]int{"/shop/db/main": 2_000_000, "/shop/db/index": 500_000, "/tmp/junk": 1_500_000}, "false",
-			"warn data: loses up to 4 MB that is in no volume: /shop"},
-		{"little", map[string]int{"/settings.json": 2000}, "false", "note data: loses 2 kB that is in no volume: /settings.json"},
+			"warn data: loses up to 4 MB stored outside volumes: /shop"},
+		{"little", map[string]int{"/settings.json": 2000}, "false", "note data: loses 2 kB stored outside volumes: /settings.json"},
 		{"waste", map[string]int{"/tmp/junk": 1_500_000, "/run/app.pid": 4, "/var/log/app/today": 100, "/lib/__pycache__/a.pyc": 100}, "false", ""},
 		{"a volume that goes", map[string]int{"/vol/db": 2_000_000}, "true", "warn data: loses its anonymous volume at /vol: 2 MB"},
 		{"a volume that stays", map[string]int{"/vol/db": 2_000_000}, "false", "note data: its anonymous volume at /vol (2 MB) stays as "},
@@ -121,8 +121,8 @@ func TestRemovalNamesItsData(t *testing.T) {
 // What the engine does not say is not known, never nothing.
 func TestRemovalOfUnknownData(t *testing.T) {
 	for pattern, want := range map[string]string{
-		"GET /containers/*/changes": "warn data: loses 2 MB that is in no volume",
-		"GET /system/df":            "warn data: loses its anonymous volume at /vol: size not known",
+		"GET /containers/*/changes": "warn data: loses 2 MB stored outside volumes",
+		"GET /system/df":            "warn data: loses its anonymous volume at /vol: size unknown",
 	} {
 		l, r := newLab(t)
 		target := r.create(t, 0, docker.Created, map[string]any{"Volumes": map[string]any{"/vol": map[string]any{}}})
@@ -133,7 +133,7 @@ func TestRemovalOfUnknownData(t *testing.T) {
 			t.Errorf("%s: %s", pattern, said(p.Findings))
 		}
 		l.Engine("tokyo-1").Refuse("GET /containers/*/json", 500, "input/output error", -1)
-		if got := said(remains.Guard(r.set).Check(t.Context(), r.env, p)); got != "warn data: loses all that it wrote outside of volumes; how much that is cannot be read now" {
+		if got := said(remains.Guard(r.set).Check(t.Context(), r.env, p)); got != "warn data: loses everything it wrote outside volumes; cannot read how much" {
 			t.Error(got)
 		}
 	}
@@ -151,7 +151,7 @@ func TestStopThatRemoves(t *testing.T) {
 				}
 				r.write(t, target, map[string]int{"/shop": 2_000_000})
 				p := r.build(t, "container."+act, nil, target)
-				if strings.Contains(said(p.Findings), "loses 2 MB that is in no volume: /shop") != gone || strings.Contains(p.Steps[0].Final, "--rm") != gone {
+				if strings.Contains(said(p.Findings), "loses 2 MB stored outside volumes: /shop") != gone || strings.Contains(p.Steps[0].Final, "--rm") != gone {
 					t.Errorf("%s; final: %s", said(p.Findings), p.Steps[0].Final)
 				}
 				id, err := r.Start(t.Context(), p, confirmed)

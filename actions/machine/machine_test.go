@@ -181,7 +181,7 @@ func TestRunOfAnotherAccount(t *testing.T) {
 			l.End(t.Context(), run.ID, actions.Succeeded, "", time.Now())
 		}
 	}
-	if got := findings(t, env, host("db")); len(got) != 1 || !strings.HasPrefix(got[0], `block lock db: "power-cycle sw001" works on it: uid 61001 (mika) on `) {
+	if got := findings(t, env, host("db")); len(got) != 1 || !strings.HasPrefix(got[0], `block lock db: locked by "power-cycle sw001": uid 61001 (mika) on `) {
 		t.Errorf("the plan says %q", got)
 	}
 
@@ -238,7 +238,7 @@ func TestLaterRunsOfAnotherAccount(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := fmt.Sprintf(`changed after this run began: "power-cycle sw001" by uid %d (mika) at `, mika+i)
+		want := fmt.Sprintf(`changed after this run started: "power-cycle sw001" by uid %d (mika) at `, mika+i)
 		if len(p.Findings) != 1 || p.Findings[0].Subject != "db" || !strings.HasPrefix(p.Findings[0].Text, want) || do == "ran" && !strings.HasSuffix(p.Findings[0].Text, ": it smokes") {
 			t.Errorf("%s: %+v", do, p.Findings)
 		}
@@ -251,7 +251,7 @@ func TestHoldOfAnotherAccount(t *testing.T) {
 	place := place(t)
 	l, env := here(t, place, "db")
 	as(t, mika, place, "hold", "sw", "sw001").Process.Kill()
-	want := "block hold db: uid 61001 (mika) asked to leave it alone until the hold is released: new disks; leave it out, or release the hold"
+	want := "block hold db: put on hold by uid 61001 (mika) until released: new disks; skip it or release the hold"
 	if got := findings(t, env, host("db")); len(got) != 1 || got[0] != want {
 		t.Errorf("%q", got)
 	}
@@ -453,7 +453,7 @@ func TestAlone(t *testing.T) {
 		if err := errors.Join(l.Begin(t.Context(), run), l.End(t.Context(), run.ID, actions.Succeeded, "", time.Now())); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		if got := findings(t, env, host("sw001")); len(got) != 1 || !strings.HasPrefix(got[0], "note lock : locks hold for this account only: ") {
+		if got := findings(t, env, host("sw001")); len(got) != 1 || !strings.HasPrefix(got[0], "note lock : locks apply to this account only: ") {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -87,7 +87,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 						}
 					}
 					s := rec.Steps[host]
-					if asks := s.Status == actions.Failed && strings.Contains(s.Error, "not done again"); asks != begun {
+					if asks := s.Status == actions.Failed && strings.Contains(s.Error, "not repeated"); asks != begun {
 						t.Errorf("the step says %s %q", s.Status, s.Error)
 					}
 					if n, ok := r.reg.Next(rec); ok != begun || begun && (n.Action != "power.cycle" || len(n.Targets) != 1) {

@@ -83,19 +83,19 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 		note, sent string
 	}{
 		{"cycle", nil, nil, "", "cycle"},
-		{"cycle", []bmc.Way{{bmc.Reset}}, nil, "its BMC offers no power cycle: done by a reset", "reset"},
-		{"cycle", offOn, nil, "its BMC offers no power cycle: done by power off, then power on", "off, on"},
+		{"cycle", []bmc.Way{{bmc.Reset}}, nil, "its BMC supports no power cycle: using a reset", "reset"},
+		{"cycle", offOn, nil, "its BMC supports no power cycle: using power off, then power on", "off, on"},
 		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // it did not tell
-		{"reset", offOn, nil, "its BMC offers no reset: done by power off, then power on", "off, on"},
+		{"reset", offOn, nil, "its BMC supports no reset: using power off, then power on", "off, on"},
 		{"restart", nil, nil, "", "restart"},
-		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "offers no restart by the operating system: done by a shutdown, then power on", "soft, on"},
+		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "supports no graceful restart: using a shutdown, then power on", "soft, on"},
 	} {
 		t.Run(fmt.Sprint(tt.act, tt.ways), func(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, t.TempDir(), 2, bmc.On)
 			r.bmcs["sw001"].ways, r.bmcs["sw001"].lack, r.bmcs["sw002"].ways = tt.ways, tt.lack, []bmc.Way{}
 			p := r.build(t, tt.act, nil, r.hosts()...)
-			if got := said(p.Findings); !strings.Contains(got, tt.note) || tt.note == "" && strings.Contains(got, "way sw001") || !strings.Contains(got, "warn stale sw002: left out: this BMC offers no way") {
+			if got := said(p.Findings); !strings.Contains(got, tt.note) || tt.note == "" && strings.Contains(got, "way sw001") || !strings.Contains(got, "warn stale sw002: skipped: this BMC offers no way") {
 				t.Error(got)
 			}
 			if rec := r.run(t, p); rec.Status != actions.Succeeded || r.sent("sw001") != tt.sent || r.sent("sw002") != "" || r.powers() != "2 on" {
@@ -229,7 +229,7 @@ func TestSoftOffThatNeverEnds(t *testing.T) {
 	}
 	rec := r.run(t, r.build(t, "off", actions.Args{"timeout": "8s", "stop-after": "9"}, r.hosts()...))
 	s := rec.Steps[6]
-	if rec.Status != actions.Failed || r.powers() != "37 off, 3 on" || s.Saw != "on" || !strings.Contains(s.Error, "accepted, but not done within its time; now: on") {
+	if rec.Status != actions.Failed || r.powers() != "37 off, 3 on" || s.Saw != "on" || !strings.Contains(s.Error, "accepted, but not finished in time; now: on") {
 		t.Fatalf("%s %s: %+v", rec.Status, r.powers(), s)
 	}
 	n, ok := r.reg.Next(rec)
@@ -244,7 +244,7 @@ func TestSoftOffThatNeverEnds(t *testing.T) {
 		t.Errorf("suggested from the ledger: %+v, %v", again, err)
 	}
 	p := r.build(t, "force", n.Args, n.Targets...)
-	if p.Confirm.Kind != actions.TypeOut || !strings.Contains(said(p.Findings), "warn data sw[007-008,033]: is not shut down first") {
+	if p.Confirm.Kind != actions.TypeOut || !strings.Contains(said(p.Findings), "warn data sw[007-008,033]: loses data not yet written to disk") {
 		t.Errorf("%+v\n%s", p.Confirm, said(p.Findings))
 	}
 	if rec = r.run(t, p); rec.Status != actions.Succeeded || r.powers() != "40 off" {
@@ -300,7 +300,7 @@ func TestBuild(t *testing.T) {
 	store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmc.Facts{Power: bmc.On}})
 	r.state = store.State()
 	p := r.build(t, "force", nil, r.hosts()...)
-	for _, want := range []string{"note stale sw001: was shown as on, is off now", "note state sw[001-020]: is off already", "warn data sw[021-030]: is not shut down first"} {
+	for _, want := range []string{"note stale sw001: was shown as on, is off now", "note state sw[001-020]: is already off", "warn data sw[021-030]: loses data not yet written to disk"} {
 		if !strings.Contains(said(p.Findings), want) {
 			t.Errorf("no finding %q in\n%s", want, said(p.Findings))
 		}
@@ -311,7 +311,7 @@ func TestBuild(t *testing.T) {
 	r.bmcs["sw021"].silent, r.bmcs["sw022"].silent = silent("sw021"), silent("sw022")
 	r.bmcs["sw023"].unknown = true
 	p = r.build(t, "force", nil, append(r.hosts(), fleet.Target{Kind: fleet.KindHost, Name: "nobmc"})...)
-	for _, want := range []string{"warn stale sw[021-022]: left out: no answer from 192.0.2.1:623 in 3 tries", "warn stale sw023: left out: the BMC does not tell the power state", "warn stale nobmc: left out: it has no BMC"} {
+	for _, want := range []string{"warn stale sw[021-022]: skipped: no answer from 192.0.2.1:623 in 3 tries", "warn stale sw023: skipped: the BMC does not report the power state", "warn stale nobmc: skipped: no BMC configured"} {
 		if !strings.Contains(said(p.Findings), want) {
 			t.Errorf("no finding %q in\n%s", want, said(p.Findings))
 		}
@@ -342,10 +342,10 @@ func TestBuildRefuses(t *testing.T) {
 		says string
 	}{
 		{"off", actions.Args{"timeout": "soon"}, "5m"}, {"off", actions.Args{"timeout": "0s"}, "5m"}, {"off", actions.Args{"timeout": "2h"}, "5m"},
-		{"on", actions.Args{"wave": "0"}, "from 1 on"}, {"on", actions.Args{"wave": "many"}, "from 1 on"}, {"on", actions.Args{"pause": "-1s"}, "30s"},
-		{"off", actions.Args{"stop-after": "-1"}, "from 1 on"}, {"boot", nil, "device is missing"}, {"boot", actions.Args{"device": "floppy"}, "pxe, disk"},
-		{"boot", actions.Args{"device": "none", "always": "true"}, "no always"}, {"identify", actions.Args{"off": "maybe"}, "true nor false"},
-		{"boot", actions.Args{"device": "none"}, "boot like that already"},
+		{"on", actions.Args{"wave": "0"}, "at least 1"}, {"on", actions.Args{"wave": "many"}, "at least 1"}, {"on", actions.Args{"pause": "-1s"}, "30s"},
+		{"off", actions.Args{"stop-after": "-1"}, "at least 1"}, {"boot", nil, "device is required"}, {"boot", actions.Args{"device": "floppy"}, "pxe, disk"},
+		{"boot", actions.Args{"device": "none", "always": "true"}, "do not apply"}, {"identify", actions.Args{"off": "maybe"}, "true or false"},
+		{"boot", actions.Args{"device": "none"}, "already has this boot setting"},
 	} {
 		if _, err := r.reg.Build(t.Context(), r.env, "power."+tt.act, r.hosts(), tt.args); err == nil || !strings.Contains(err.Error(), tt.says) {
 			t.Errorf("%s %v: %v, want %q", tt.act, tt.args, err, tt.says)
@@ -378,8 +378,8 @@ func TestWhy(t *testing.T) {
 		hosts []string
 		want  string
 	}{
-		{"on", []string{"sw001"}, "sw001 is on already"}, {"on", []string{"sw001", "sw002"}, ""}, {"on", []string{"sw003"}, ""},
-		{"cycle", []string{"sw002"}, "sw002 is off: turn it on instead"}, {"boot", []string{"sw001"}, ""}, {"on", []string{"db1"}, "db1 has no BMC in the configuration"},
+		{"on", []string{"sw001"}, "sw001 is already on"}, {"on", []string{"sw001", "sw002"}, ""}, {"on", []string{"sw003"}, ""},
+		{"cycle", []string{"sw002"}, "sw002 is off: turn it on instead"}, {"boot", []string{"sw001"}, ""}, {"on", []string{"db1"}, "db1 has no BMC configured"},
 	} {
 		a, _ := r.reg.Get("power." + tt.act)
 		if got := a.Why(r.env, r.hosts(tt.hosts...)); got != tt.want {
@@ -410,7 +410,7 @@ func TestWhatRunsThere(t *testing.T) {
 	if err := r.env.Ledger.Hold(t.Context(), actions.Hold{Target: web, By: "aoi", Why: "debugging", Since: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	if p := r.build(t, "off", nil, r.hosts()...); !strings.Contains(said(p.Findings), "block hold sw001: e1/web runs there, and aoi asked to leave it alone: debugging") {
+	if p := r.build(t, "off", nil, r.hosts()...); !strings.Contains(said(p.Findings), "block hold sw001: runs e1/web, put on hold by aoi: debugging") {
 		t.Error(said(p.Findings))
 	}
 	r.bmcs["sw003"].write(state{Power: bmc.Off})
@@ -461,13 +461,13 @@ func TestLostAnswer(t *testing.T) {
 	}
 	rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "2s"}, r.hosts("sw001")...))
 	next, ok := r.reg.Next(rec)
-	if rec.Status != actions.Failed || !rec.Steps[0].Acted || !ok || next.Action != "power.cycle" || !strings.Contains(next.Why, "nobody saw whether sw001 was power-cycled") {
+	if rec.Status != actions.Failed || !rec.Steps[0].Acted || !ok || next.Action != "power.cycle" || !strings.Contains(next.Why, "cannot confirm that sw001 was power-cycled") {
 		t.Errorf("%+v; suggested %+v", rec.Steps, next)
 	}
 	r.bmcs["sw001"].silent = nil
 	id, err := r.Resume(t.Context(), rec.ID, confirmed)
 	rec = r.ended(t, id, err)
-	if !strings.Contains(rec.Steps[0].Error, "not done again") || r.sent("sw001") != "cycle" {
+	if !strings.Contains(rec.Steps[0].Error, "not repeated") || r.sent("sw001") != "cycle" {
 		t.Errorf("resumed: %s, sent %q", rec.Steps[0].Error, r.sent("sw001"))
 	}
 	// Turned down for certain: a resume does it.
@@ -490,7 +490,7 @@ func TestCycleThatStaysOff(t *testing.T) {
 		}
 	}
 	rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "1s"}, r.hosts()...))
-	if n, ok := r.reg.Next(rec); !ok || n.Action != "power.on" || n.Why != "sw001 is off since: turn on?" {
+	if n, ok := r.reg.Next(rec); !ok || n.Action != "power.on" || n.Why != "sw001 is still off: turn on?" {
 		t.Errorf("%+v; suggested %+v", rec.Steps, n)
 	}
 }

@@ -43,7 +43,7 @@ type board struct {
 	refuse  error // verbs are turned down
 	unknown bool  // it does not tell the power
 	plain   bool  // boot flags are not kept, only the device
-	unlit   bool  // it does not tell whether its light is on
+	unlit   bool  // it does not report the light's state
 	mute    bool  // it does not tell of restarts
 	deaf    bool  // it accepts everything and does nothing
 

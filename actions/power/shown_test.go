@@ -23,17 +23,17 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 		next       string // what is offered
 	}{
 		{act: "reset", status: actions.Succeeded},
-		{act: "reset", deaf: true, status: actions.Failed, want: "now: on, and not restarted", next: "sw001 is on and did not restart: do it again?"},
-		{act: "reset", mute: true, status: actions.Sent, want: "does not show restarts"},
-		{act: "reset", deaf: true, mute: true, status: actions.Sent, want: "does not show restarts"},
+		{act: "reset", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on but did not restart: retry?"},
+		{act: "reset", mute: true, status: actions.Sent, want: "does not report restarts"},
+		{act: "reset", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 		{act: "cycle", status: actions.Succeeded},
 		{act: "cycle", mute: true, status: actions.Succeeded}, // seen without power
-		{act: "cycle", deaf: true, status: actions.Failed, want: "now: on, and not restarted", next: "sw001 is on and did not restart: do it again?"},
-		{act: "cycle", deaf: true, mute: true, status: actions.Sent, want: "does not show restarts"},
+		{act: "cycle", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on but did not restart: retry?"},
+		{act: "cycle", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 		{act: "identify", status: actions.Succeeded},
-		{act: "identify", mute: true, status: actions.Sent, want: "does not tell whether its light is on"},
+		{act: "identify", mute: true, status: actions.Sent, want: "does not report the light's state"},
 		{act: "boot", args: actions.Args{"device": "pxe", "always": "true"}, status: actions.Succeeded},
-		{act: "boot", args: actions.Args{"device": "pxe", "always": "true"}, mute: true, status: actions.Sent, want: "keeps pxe and tells no more"},
+		{act: "boot", args: actions.Args{"device": "pxe", "always": "true"}, mute: true, status: actions.Sent, want: "reports only pxe: check the next boot"},
 		{act: "boot", args: actions.Args{"device": "pxe"}, deaf: true, status: actions.Sent, want: "still shows the BIOS order"},
 	} {
 		r := newRig(t, t.TempDir(), 1, bmc.On)

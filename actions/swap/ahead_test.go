@@ -22,11 +22,11 @@ func TestRollbackGoesBack(t *testing.T) {
 		}
 	}
 	r.done(t, "service.deploy", actions.Args{"image": "2"})
-	blocked("deployed and not swapped", "this is no way back: green 2 was deployed after blue 1, which users have. To move users to 2, run: ringside swap web")
+	blocked("deployed and not swapped", "not a rollback: green 2 was deployed after live blue 1. To move users to 2, run: ringside swap web")
 
 	r.done(t, "service.swap", nil)
 	r.done(t, "service.rollback", nil)
-	blocked("rolled back twice", "this is no way back: green 2 ")
+	blocked("rolled back twice", "not a rollback: green 2 ")
 
 	// What users were swapped away from is a way back, whichever release is the newer one.
 	r.done(t, "service.swap", nil)

@@ -55,10 +55,10 @@ func TestRollbackWithDeadParts(t *testing.T) {
 		says  string // the plan
 		list  string
 	}{
-		"nothing":                           {func(*lab.Lab, *rig) {}, "blue blue", "users have green 2", ""},
-		"a proxy is dead":                   {func(l *lab.Lab, r *rig) { l.Proxies("web")[1].Stop() }, "blue green", "warn proxy: web/haproxy-2 does not answer: users who arrive there stay on green until it is back", "haproxy-2 to blue"},
-		"a proxy hangs":                     {func(l *lab.Lab, r *rig) { l.Proxies("web")[0].Hang(true) }, "green blue", "warn proxy: web/haproxy does not answer: users who arrive there stay on green until it is back", "haproxy to blue"},
-		"a proxy refuses":                   {func(l *lab.Lab, r *rig) { l.Proxies("web")[0].Refuse("Permission denied") }, "green blue", "users have green 2", "haproxy to blue"},
+		"nothing":                           {func(*lab.Lab, *rig) {}, "blue blue", "users move from green 2", ""},
+		"a proxy is dead":                   {func(l *lab.Lab, r *rig) { l.Proxies("web")[1].Stop() }, "blue green", "warn proxy: web/haproxy-2 does not answer: its users stay on green until it is back", "haproxy-2 to blue"},
+		"a proxy hangs":                     {func(l *lab.Lab, r *rig) { l.Proxies("web")[0].Hang(true) }, "green blue", "warn proxy: web/haproxy does not answer: its users stay on green until it is back", "haproxy to blue"},
+		"a proxy refuses":                   {func(l *lab.Lab, r *rig) { l.Proxies("web")[0].Refuse("Permission denied") }, "green blue", "users move from green 2", "haproxy to blue"},
 		"an engine is dead":                 {func(l *lab.Lab, r *rig) { l.Engine("tokyo-2").Stop() }, "blue blue", "warn health: web blue is not ready for users: tokyo-2 cannot be read; tokyo-1 would serve all users", ""},
 		"a host is dead":                    {func(l *lab.Lab, r *rig) { r.crash(l, "tokyo-2") }, "blue blue", "tokyo-1 would serve all users", ""},
 		"the disk of a proxy's map is full": {func(l *lab.Lab, r *rig) { unreadable(l.Proxies("web")[1]) }, "blue blue", "haproxy-2 does not answer: ", "haproxy-2 to blue"},
@@ -67,7 +67,7 @@ func TestRollbackWithDeadParts(t *testing.T) {
 			for _, e := range []string{"tokyo-1", "tokyo-2"} {
 				l.Engine(e).Crash("web-green-" + r.Live()[0].ID)
 			}
-		}, "blue blue", "users have green 2", ""},
+		}, "blue blue", "users move from green 2", ""},
 		"a proxy and an engine": {func(l *lab.Lab, r *rig) { l.Proxies("web")[1].Hang(true); l.Engine("tokyo-2").Hang(true) }, "blue green", "tokyo-1 would serve all users", "haproxy-2 to blue"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -125,7 +125,7 @@ func TestRollbackToTheSick(t *testing.T) {
 	r.load(t)
 	r.done(t, "service.deploy", argsOf("service.deploy"))
 	rec := r.act(t, "service.rollback", nil)
-	if rec.Status != actions.Failed || on(l) != "blue" || !strings.Contains(rec.Steps[len(rec.Steps)-1].Error, "it is not well either") {
+	if rec.Status != actions.Failed || on(l) != "blue" || !strings.Contains(rec.Steps[len(rec.Steps)-1].Error, "it is unhealthy too") {
 		t.Errorf("%s, users are on %s\n%s", rec.Status, on(l), steps(rec))
 	}
 }
@@ -172,7 +172,7 @@ func TestSwapWithDeadHost(t *testing.T) {
 	l.Proxies("web")[1].Stop()
 	p := r.build(t, "service.swap", nil)
 	for _, want := range []string{"block health: web green is not ready for users: tokyo-2 cannot be read; tokyo-1 would serve all users",
-		"warn proxy: web/haproxy-2 does not answer: users who arrive there stay on blue until it is back"} {
+		"warn proxy: web/haproxy-2 does not answer: its users stay on blue until it is back"} {
 		if !strings.Contains(said(p.Findings), want) {
 			t.Errorf("no %q in\n%s", want, said(p.Findings))
 		}
@@ -194,7 +194,7 @@ func TestStranded(t *testing.T) {
 	lb2 := l.Proxies("web")[1]
 	lb2.Hang(true)
 	id, err := r.Rollback(t.Context(), rec.ID, confirmed)
-	if rec = r.ended(t, id, err); on(l) != "blue green" || !strings.Contains(steps(rec), "green stays: users who arrive at haproxy-2 may still have it") {
+	if rec = r.ended(t, id, err); on(l) != "blue green" || !strings.Contains(steps(rec), "keeping green: haproxy-2 may still send users to it") {
 		t.Errorf("%s: users are on %s\n%s", rec.Status, on(l), steps(rec))
 	}
 	st := r.look(t)
@@ -202,7 +202,7 @@ func TestStranded(t *testing.T) {
 		t.Errorf("green is gone: %s", why)
 	}
 	p := r.build(t, "service.retire", nil)
-	if want := "block proxy: web/haproxy-2 does not answer: users who arrive there may still have green, and get nothing once it is gone"; !strings.Contains(said(p.Findings), want) {
+	if want := "block proxy: web/haproxy-2 does not answer: its users may still be on green and would lose service"; !strings.Contains(said(p.Findings), want) {
 		t.Errorf("no %q in\n%s", want, said(p.Findings))
 	}
 	lb2.Hang(false)
@@ -256,7 +256,7 @@ func TestRollbackWithoutLedger(t *testing.T) {
 			r.env.Ledger = broken{r.led, reads}
 			l.Proxies("web")[1].Refuse("Permission denied")
 			rec := r.done(t, "service.rollback", nil)
-			if on(l) != "blue green" || !strings.Contains(rec.Error, "this run is not recorded: the disk is full") || !strings.Contains(steps(rec), "run: ringside services settle web") {
+			if on(l) != "blue green" || !strings.Contains(rec.Error, "this run was not recorded: the disk is full") || !strings.Contains(steps(rec), "run: ringside services settle web") {
 				t.Errorf("users are on %s\n%s\n%s", on(l), rec.Error, steps(rec))
 			}
 		})

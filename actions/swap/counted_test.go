@@ -33,7 +33,7 @@ func TestOldErrorsExcuseNothing(t *testing.T) {
 	stop := r.load(t)
 	rec := r.act(t, "service.deploy", actions.Args{"image": "3", "swap": "true"})
 	stop()
-	if out := steps(rec); rec.Status != actions.Failed || !strings.Contains(out, "of its answers are errors") || on(l) != "green" {
+	if out := steps(rec); rec.Status != actions.Failed || !strings.Contains(out, "% errors (") || on(l) != "green" {
 		t.Errorf("%s, users are on %s\n%s", rec.Status, on(l), out)
 	}
 }

@@ -20,10 +20,10 @@ func TestLiveColourIsEmpty(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got := said(r.build(t, "service.deploy", actions.Args{"image": "2"}).Findings); !strings.Contains(got, "users have blue, which is empty; green will be 2 ") {
+	if got := said(r.build(t, "service.deploy", actions.Args{"image": "2"}).Findings); !strings.Contains(got, "users are on blue, which is empty; green becomes 2 ") {
 		t.Error(got)
 	}
-	if _, blind := service.Ways(t.Context(), r.world, r.look(t)); blind["haproxy"] != "GET /healthz answers 503, as when no blue container is there" {
+	if _, blind := service.Ways(t.Context(), r.world, r.look(t)); blind["haproxy"] != "GET /healthz returns 503; the blue container may be missing" {
 		t.Errorf("%q", blind)
 	}
 }

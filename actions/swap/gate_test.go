@@ -42,7 +42,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 			}
 			// What failed is called so wherever it is offered.
 			failed := c.want == actions.Failed
-			if got := said(r.build(t, "service.swap", nil).Findings); strings.Contains(got, "warn gate: web green 2 failed its gate at ") != failed || strings.Contains(got, "tested again: green does not pass the gate") != failed {
+			if got := said(r.build(t, "service.swap", nil).Findings); strings.Contains(got, "warn gate: web green 2 failed its gate at ") != failed || strings.Contains(got, "tested again: green failed the gate") != failed {
 				t.Errorf("the plan of a swap says\n%s", got)
 			}
 			st := []impact.Service{r.look(t)}
@@ -62,13 +62,13 @@ func TestGateThatCannotAsk(t *testing.T) {
 	_, r := newLabOf(t, shape{gate: fleet.Gate{Status: 204}}, // the live colour answers 200 at its own address
 		func(f *fleet.Fleet) { f.Services[0].Traffic[0].URL = "" })
 	p := r.build(t, "service.deploy", actions.Args{"image": "2"})
-	if want := "warn gate: web users get green on tokyo-1 and tokyo-2 untested, since nobody can ask it before: "; !strings.Contains(said(p.Findings), want) || p.Confirm.Kind != actions.TypeOut {
+	if want := "warn gate: web green on tokyo-1 and tokyo-2 goes live untested, because test requests cannot reach it: "; !strings.Contains(said(p.Findings), want) || p.Confirm.Kind != actions.TypeOut {
 		t.Errorf("no %q in\n%s\nasks for %+v", want, said(p.Findings), p.Confirm)
 	}
 	id, err := r.Start(t.Context(), p, confirmed)
 	rec := r.ended(t, id, err)
 	gate := rec.Steps[len(rec.Steps)-1]
-	if out := strings.Join(gate.Output, "\n"); rec.Status != actions.Succeeded || gate.Done != 0 || !strings.Contains(gate.Name, "its answers are not checked") || !strings.Contains(out, "not checked: what green answers") || strings.Contains(out, "good previews") {
+	if out := strings.Join(gate.Output, "\n"); rec.Status != actions.Succeeded || gate.Done != 0 || !strings.Contains(gate.Name, "responses not checked") || !strings.Contains(out, "responses from green not checked") || strings.Contains(out, "good test requests") {
 		t.Errorf("%s\n%s", rec.Status, steps(rec))
 	}
 }
@@ -85,10 +85,10 @@ func TestStreamsThatCannotBeSeen(t *testing.T) {
 	load.Warm(t)
 	l.Proxies("web")[0].TakeOver()
 	rec := r.done(t, "service.swap", nil)
-	if want := "open streams on blue cannot be seen, so it got all of its 700ms: HAProxy counts since its last start or reload"; !strings.Contains(steps(rec), want) {
+	if want := "cannot count open streams on blue, so waited the full 700 ms: HAProxy counts since its last start or reload"; !strings.Contains(steps(rec), want) {
 		t.Errorf("no %q in\n%s", want, steps(rec))
 	}
-	if want := "warn sessions: web/haproxy streams that are still open on blue will be cut, and cannot be seen: "; !strings.Contains(said(r.build(t, "service.retire", nil).Findings), want) {
+	if want := "warn sessions: web/haproxy any streams still open on blue will be cut; cannot count them: "; !strings.Contains(said(r.build(t, "service.retire", nil).Findings), want) {
 		t.Errorf("no %q in\n%s", want, said(r.build(t, "service.retire", nil).Findings))
 	}
 	if res := load.Stop(); res.Cut > 0 {
@@ -113,7 +113,7 @@ func TestGateOfAReleaseThatEnded(t *testing.T) {
 		}
 	})
 	rec := r.act(t, "service.deploy", actions.Args{"image": "2"})
-	if out := steps(rec); rec.Status != actions.Failed || !strings.Contains(out, " ended with exit code ") || !strings.Contains(out, "no such table: orders") {
+	if out := steps(rec); rec.Status != actions.Failed || !strings.Contains(out, " exited with code ") || !strings.Contains(out, "no such table: orders") {
 		t.Errorf("%s\n%s", rec.Status, out)
 	}
 }

@@ -355,7 +355,7 @@ func TestRollbackPastAHungSwap(t *testing.T) {
 	}
 	<-hangs
 	p := r.build(t, "service.rollback", nil)
-	if !p.Blocked() || !strings.Contains(said(p.Findings), "an override goes past it") {
+	if !p.Blocked() || !strings.Contains(said(p.Findings), "or override") {
 		t.Fatalf("no way past it is told\n%s", said(p.Findings))
 	}
 	over := confirmed
@@ -380,7 +380,7 @@ func killEveryUndo(t *testing.T, scene scene) {
 		back := r.ended(t, id, err)
 		complete(t, r, back, actions.RolledBack)
 		for i, s := range back.Steps {
-			if rec.Steps[i].Acted && !slices.Contains(s.Output, "its effect is not there: nothing to undo") { // as of a step that only looks
+			if rec.Steps[i].Acted && !slices.Contains(s.Output, "nothing to undo") { // as of a step that only looks
 				todo = append(todo, i)
 			}
 		}

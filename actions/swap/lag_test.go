@@ -52,13 +52,13 @@ func TestRegistryLag(t *testing.T) {
 	l := newSites(t, shape{})
 	_, r := stage(t, l.Fleet())
 	p := r.build(t, "service.deploy", actions.Args{"image": "1.9.2"})
-	if want := "block registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: the sync tyo-sha brings it; deploy with sync (--sync), which does that first"; !strings.Contains(said(p.Findings), want) {
+	if want := "block registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: sync tyo-sha can copy it first: deploy with sync (--sync)"; !strings.Contains(said(p.Findings), want) {
 		t.Errorf("no %q in\n%s", want, said(p.Findings))
 	}
 
 	args := actions.Args{"image": "1.9.2", "sync": "true", "swap": "true"}
 	p = r.build(t, "service.deploy", args)
-	if want := "note registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: the sync tyo-sha brings it first"; !strings.Contains(said(p.Findings), want) || p.Blocked() {
+	if want := "note registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: sync tyo-sha copies it first"; !strings.Contains(said(p.Findings), want) || p.Blocked() {
 		t.Errorf("no %q in\n%s", want, said(p.Findings))
 	}
 	if s := p.Steps[0]; s.Name != "copy team/web:1.9.2 to shanghai" || s.Stage >= p.Steps[1].Stage {
@@ -107,22 +107,22 @@ func TestRegistryLagFindings(t *testing.T) {
 		"moved": {image: "1.9.1", sync: true, before: func(l *lab.Lab, _ *rig) { l.Push(tokyo + ":1.9.1") },
 			want: "note registry: shanghai-1 team/web:1.9.1 is still sha256 ", first: "copy team/web:1.9.1 to shanghai"},
 		"moved, without sync": {image: "1.9.1", before: func(l *lab.Lab, _ *rig) { l.Push(tokyo + ":1.9.1") },
-			want: " in tokyo: the sync tyo-sha brings it; deploy with sync (--sync), which does that first"},
+			want: " in tokyo: sync tyo-sha can copy it first: deploy with sync (--sync)"},
 		"moved, the lagging engine first": {image: "1.9.1", sync: true, before: func(l *lab.Lab, r *rig) {
 			l.Push(tokyo + ":1.9.1")
 			slices.Reverse(r.fleet.Services[0].Engines)
 		}, want: "note registry: shanghai-1 team/web:1.9.1 is still sha256 ", first: "copy team/web:1.9.1 to shanghai"},
 		"only in shanghai": {sync: true, before: func(_ *lab.Lab, r *rig) { r.fleet.Services[0].Engines = []string{"shanghai-1"} },
-			want: "note registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: the sync tyo-sha brings it first", first: "copy team/web:1.9.2 to shanghai"},
+			want: "note registry: shanghai-1 team/web:1.9.2 is not in shanghai yet: sync tyo-sha copies it first", first: "copy team/web:1.9.2 to shanghai"},
 		"source is silent": {before: func(l *lab.Lab, _ *rig) { l.Registry("tokyo").Stop() },
-			want: "block registry: shanghai-1 " + shanghai + ":1.9.2 is not in its registry yet (registry.sha.example:5000): sync first, or push it there; whether a sync brings it is not known: sync tyo-sha: "},
+			want: "block registry: shanghai-1 " + shanghai + ":1.9.2 is not in its registry yet (registry.sha.example:5000): sync first, or push it there; cannot tell if a sync copies it: sync tyo-sha: "},
 		"not in the sync": {before: func(_ *lab.Lab, r *rig) { r.fleet.Syncs = nil },
 			want: "block registry: shanghai-1 " + shanghai + ":1.9.2 is not in its registry yet (registry.sha.example:5000): sync first, or push it there"},
-		"nowhere": {image: "missing", sync: true, want: "error: deploy: no engine can get " + tokyo + ":missing, and nothing was changed"},
+		"nowhere": {image: "missing", sync: true, want: "error: deploy: no engine can pull " + tokyo + ":missing; nothing was changed"},
 		"sync is held": {sync: true, before: func(_ *lab.Lab, r *rig) {
 			s := fleet.Target{Kind: fleet.KindSync, Name: "tyo-sha", Site: "shanghai"}
 			r.led.Hold(context.Background(), actions.Hold{Target: s, By: "aoi", Why: "line is full", Since: r.env.Now()})
-		}, want: "block hold: tyo-sha aoi asked to leave it alone", first: "copy team/web:1.9.2 to shanghai"},
+		}, want: "block hold: tyo-sha put on hold by aoi", first: "copy team/web:1.9.2 to shanghai"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -163,7 +163,7 @@ func TestStampInRegistry(t *testing.T) {
 	for _, engines := range [][]string{{"tokyo-1", "shanghai-1"}, {"shanghai-1"}} {
 		r.fleet.Services[0].Engines = engines
 		p := r.build(t, "service.deploy", actions.Args{"image": "1.9.2", "sync": "true"})
-		if want := "block stamp: " + tokyo + ":1.9.2 the image is stamped for verification, and this is production"; !p.Blocked() || !strings.Contains(said(p.Findings), want) {
+		if want := "block stamp: " + tokyo + ":1.9.2 the image is labelled for verification, but this is production"; !p.Blocked() || !strings.Contains(said(p.Findings), want) {
 			t.Errorf("%v: no %q in\n%s", engines, want, said(p.Findings))
 		}
 	}

@@ -246,21 +246,21 @@ func TestRealGoesWrong(t *testing.T) {
 		want   string
 		errors bool
 	}{
-		"never healthy":           {image: "ill", real: real{gate: fleet.Gate{Within: 25 * time.Second}}, want: `it is unhealthy: its check says "the probe of http`},
-		"dies at once":            {image: "dies", want: "ended with exit code 7; its last words: cannot connect to db:5432: no such host"},
-		"sick after the switch":   {image: "sick", real: real{verify: 20 * time.Second}, want: "green did not hold: ", errors: true},
-		"errors after the switch": {image: "errors", real: real{verify: 20 * time.Second}, want: "of its answers are errors", errors: true},
+		"never healthy":           {image: "ill", real: real{gate: fleet.Gate{Within: 25 * time.Second}}, want: `it is unhealthy: health check output "the probe of http`},
+		"dies at once":            {image: "dies", want: "exited with code 7; last log lines: cannot connect to db:5432: no such host"},
+		"sick after the switch":   {image: "sick", real: real{verify: 20 * time.Second}, want: "green failed after the switch: ", errors: true},
+		"errors after the switch": {image: "errors", real: real{verify: 20 * time.Second}, want: "% errors (", errors: true},
 		// Every third answer of an engine is an error: of five in a row from two engines at least one.
-		"preview with errors": {image: "errors", real: real{gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "does not pass the gate: "},
-		"errors behind nginx": {image: "errors", real: real{kinds: []string{"nginx"}, gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "does not pass the gate: "},
-		"stamped":             {image: "verification", real: real{environment: "production"}, want: "the image is stamped for verification, and this is production: plan it again, where this can be overridden"},
+		"preview with errors": {image: "errors", real: real{gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "failed the gate: "},
+		"errors behind nginx": {image: "errors", real: real{kinds: []string{"nginx"}, gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "failed the gate: "},
+		"stamped":             {image: "verification", real: real{environment: "production"}, want: "the image is labelled for verification, but this is production: make a new plan to override this"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := openReal(t, c.real)
 			args := actions.Args{"image": c.image, "swap": "true"}
 			if p := r.build(t, "service.deploy", args); p.Blocked() && name == "stamped" {
-				if !strings.Contains(said(p.Findings), "block stamp: "+r.s.Image+":verification the image is stamped for verification, and this is production") {
+				if !strings.Contains(said(p.Findings), "block stamp: "+r.s.Image+":verification the image is labelled for verification, but this is production") {
 					t.Errorf("%s", said(p.Findings))
 				}
 				return // an earlier test had the engines pull it, so that it is known beforehand
@@ -338,7 +338,7 @@ func TestRealPortTaken(t *testing.T) {
 	r := openReal(t, real{})
 	traffictest.StartApp(t, "another", r.s.Ports.On("eng-a").Address(fleet.Green))
 	rec := r.act(t, "service.deploy", actions.Args{"image": "2"})
-	if want := "another program answers at " + r.s.Ports.On("eng-a").Address(fleet.Green) + " already"; rec.Status != actions.Failed || !strings.Contains(steps(rec), want) {
+	if want := "another program is already listening on " + r.s.Ports.On("eng-a").Address(fleet.Green) + ": stop it"; rec.Status != actions.Failed || !strings.Contains(steps(rec), want) {
 		t.Errorf("%s, want %q\n%s", rec.Status, want, steps(rec))
 	}
 }

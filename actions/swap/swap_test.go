@@ -55,7 +55,7 @@ func TestWholeLife(t *testing.T) {
 
 	r.done(t, "service.swap", nil)
 	p := r.build(t, "service.retire", nil)
-	if !strings.Contains(said(p.Findings), "web-blue-1 kept for a rollback of web") || p.Confirm.Kind != actions.TypeOut {
+	if !strings.Contains(said(p.Findings), "web-blue-1 kept for rollback of web") || p.Confirm.Kind != actions.TypeOut {
 		t.Errorf("retire says\n%s\nand asks for %+v", said(p.Findings), p.Confirm)
 	}
 	// The stream that stayed on blue ends with it; requests are all with green.
@@ -115,7 +115,7 @@ func TestDeployReplaces(t *testing.T) {
 	rec := r.done(t, "service.deploy", actions.Args{"image": "3"})
 	l.Engine("tokyo-1").Log("web-green-"+rec.ID, "stderr", "no route to the database")
 	l.Engine("tokyo-1").Write("web-green-"+rec.ID, "/shop/orders", 5_000_000)
-	if back, err := r.reg.Rebuild(t.Context(), r.env, rec, true); err != nil || !strings.Contains(said(back.Findings), "loses 5 MB that is in no volume: /shop") {
+	if back, err := r.reg.Rebuild(t.Context(), r.env, rec, true); err != nil || !strings.Contains(said(back.Findings), "loses 5 MB stored outside volumes: /shop") {
 		t.Errorf("the way back does not name the data that it removes: %v %+v", err, back)
 	}
 	const replaced = "live blue, settled true; blue on tokyo-1: 1 running; blue on tokyo-2: 1 running; green on tokyo-1: 3 running 2 exited; green on tokyo-2: 3 running 2 exited; 0 holds"

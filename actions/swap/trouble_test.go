@@ -55,7 +55,7 @@ func TestGoesWrong(t *testing.T) {
 	}{
 		"never healthy": {shape: shape{releases: web(lab.Release{Ill: true}), gate: fleet.Gate{Within: 4 * time.Second}}, want: "is not healthy after 4s: it is unhealthy"},
 		"dies at once":  {shape: shape{releases: web(lab.Release{Dies: true})}, want: " ended"},
-		"restarts in the gate": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/"}}, want: "ended, and the engine restarted it", at: func(l *lab.Lab, r *rig, point string, i int) {
+		"restarts in the gate": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/"}}, want: "exited and was restarted", at: func(l *lab.Lab, r *rig, point string, i int) {
 			if point == "before" && stepNamed(r, i, "gate") {
 				l.Engine("tokyo-1").CrashLoop("web-green-"+r.Live()[0].ID, true)
 			}
@@ -66,14 +66,14 @@ func TestGoesWrong(t *testing.T) {
 			}
 		}},
 		"preview fails": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/", Within: 4 * time.Second}},
-			want: "green does not pass the gate: GET / answered 500, not 200 (on tokyo-1, on tokyo-2, through haproxy)"},
+			want: "green failed the gate: GET / returned 500, expected 200 (on tokyo-1, on tokyo-2, through haproxy)"},
 		"preview is slow": {shape: shape{releases: web(lab.Release{Slow: 80 * time.Millisecond}), gate: fleet.Gate{Path: "/", Latency: 40 * time.Millisecond, Within: 4 * time.Second}},
 			want: "more than 40ms"},
 		"sick after the switch": {shape: shape{releases: web(lab.Release{SickAfter: 10}), verify: 20 * time.Second}, errors: true,
-			want: "green did not hold: "},
+			want: "green failed after the switch: "},
 		"errors after the switch": {shape: shape{releases: web(lab.Release{Errors: 30}), verify: 20 * time.Second}, errors: true,
-			want: "of its answers are errors"},
-		"dies after the switch": {shape: shape{verify: 20 * time.Second}, errors: true, want: "green did not hold: ",
+			want: "% errors ("},
+		"dies after the switch": {shape: shape{verify: 20 * time.Second}, errors: true, want: "green failed after the switch: ",
 			at: func(l *lab.Lab, r *rig, point string, i int) {
 				if point == "before" && stepNamed(r, i, "watch") {
 					go func() {
@@ -87,10 +87,10 @@ func TestGoesWrong(t *testing.T) {
 			}},
 		"disk full at the pull": {before: func(l *lab.Lab, _ *rig) {
 			l.Engine("tokyo-2").Refuse("POST /images/create", 500, "write /var/lib/docker/tmp/x: no space left on device", -1)
-		}, want: "no space left on device: make room on the engine's disk"},
+		}, want: "no space left on device: free disk space on the engine"},
 		"disk full at the create": {before: func(l *lab.Lab, _ *rig) {
 			l.Engine("tokyo-2").Refuse("POST /containers/create", 500, "mkdir /var/lib/docker/overlay2/x: no space left on device", -1)
-		}, want: "no space left on device: make room on the engine's disk"},
+		}, want: "no space left on device: free disk space on the engine"},
 		"port taken": {at: func(l *lab.Lab, r *rig, point string, i int) {
 			if point == "before" && stepNamed(r, i, "start tokyo-1") {
 				l.Engine("tokyo-1").Refuse("POST /containers/*/start", 500, "driver failed programming external connectivity: port is already allocated", -1)
@@ -102,7 +102,7 @@ func TestGoesWrong(t *testing.T) {
 			want: "HAProxy refused: Permission denied"},
 		"second proxy is deaf": {shape: shape{proxies: 2}, before: func(l *lab.Lab, _ *rig) { l.Proxies("web")[1].Deafen(true) },
 			want: "HAProxy accepted the switch and did not act"},
-		"switched by hand while watched": {shape: shape{verify: 20 * time.Second}, want: "somebody switched haproxy by hand: it has be_web_blue live",
+		"switched by hand while watched": {shape: shape{verify: 20 * time.Second}, want: "someone switched haproxy by hand: be_web_blue is live there",
 			at: func(l *lab.Lab, r *rig, point string, i int) {
 				if point == "before" && stepNamed(r, i, "watch") {
 					for _, f := range l.Faults() {
@@ -189,49 +189,49 @@ func TestFindings(t *testing.T) {
 				if _, err := e.Pull(t.Context(), "team/web:2", nil); err != nil {
 					t.Fatal(err)
 				}
-			}, want: "block stamp: team/web:2 the image is stamped for verification, and this is production"},
-		"not in the registry": {args: actions.Args{"image": "missing"}, want: "error: deploy: no engine can get team/web:missing, and nothing was changed"},
-		"unknown digest":      {args: actions.Args{"image": "team/web@sha256:" + strings.Repeat("ab", 32)}, want: "note digest: web users have blue 1"},
+			}, want: "block stamp: team/web:2 the image is labelled for verification, but this is production"},
+		"not in the registry": {args: actions.Args{"image": "missing"}, want: "error: deploy: no engine can pull team/web:missing; nothing was changed"},
+		"unknown digest":      {args: actions.Args{"image": "team/web@sha256:" + strings.Repeat("ab", 32)}, want: "note digest: web users are on blue 1"},
 		"other repository":    {args: actions.Args{"image": "team/api:2"}, want: `error: deploy: image "team/api:2": service web is deployed from team/web, not from team/api`},
-		"no tag":              {args: actions.Args{"image": "team/web"}, want: "error: deploy: image \"team/web\": which one? Give a tag or a digest: team/web:TAG"},
+		"no tag":              {args: actions.Args{"image": "team/web"}, want: "error: deploy: image \"team/web\": missing tag or digest: use team/web:TAG"},
 		"network":             {shape: shape{compose: "    networks: [back]\nnetworks: {back: {name: back, external: true}}\n"}, want: "declares both network_mode and networks"},
-		"dependency":          {shape: shape{compose: "    depends_on: {db: {condition: service_healthy}}\n  db: {image: postgres}\n"}, want: "block depends_on: tokyo-1 web/db is not there as the Compose file wants it (service_healthy)"},
+		"dependency":          {shape: shape{compose: "    depends_on: {db: {condition: service_healthy}}\n  db: {image: postgres}\n"}, want: "block depends_on: tokyo-1 web/db does not meet the Compose file's condition (service_healthy)"},
 		"refused key":         {shape: shape{compose: "    container_name: web\n"}, want: "container_name of service web cannot be taken: two colours need two names"},
-		"engine silent":       {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").Stop() }, want: "block engine: tokyo-2 cannot be asked: "},
-		"service held":        {before: held(fleet.Target{Kind: fleet.KindService, Name: "web"}), want: "block hold: web aoi asked to leave it alone until the hold is released: new disks"},
-		"engine held":         {before: held(fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-2"}), want: "block hold: tokyo-2 aoi asked to leave it alone"},
-		"site held":           {before: held(fleet.Target{Kind: fleet.KindSite, Name: "tokyo"}), want: "block hold: tokyo aoi asked to leave it alone"},
+		"engine silent":       {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").Stop() }, want: "block engine: tokyo-2 does not answer: "},
+		"service held":        {before: held(fleet.Target{Kind: fleet.KindService, Name: "web"}), want: "block hold: web put on hold by aoi until released: new disks"},
+		"engine held":         {before: held(fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-2"}), want: "block hold: tokyo-2 put on hold by aoi"},
+		"site held":           {before: held(fleet.Target{Kind: fleet.KindSite, Name: "tokyo"}), want: "block hold: tokyo put on hold by aoi"},
 		"disk full": {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").SetSpace(100 << 20) },
-			want: "block disk: tokyo-2 has 100 MiB left for images, and one like the live one takes up to 256: make room first (docker image prune)"},
+			want: "block disk: tokyo-2 disk too full: 100 MiB free, the image may need 256; free some space first (docker image prune)"},
 		"disk nearly full": {before: func(t *testing.T, l *lab.Lab, r *rig) {
 			l.Engine("tokyo-2").SetSpace(roomFor(t, r, "tokyo-2") + 20<<20)
 		},
-			want: "warn disk: tokyo-2 has only "},
-		"disk not known": {want: "note disk: tokyo-1 how much room it has for images is not known"},
+			want: "warn disk: tokyo-2 disk nearly full: "},
+		"disk not known": {want: "note disk: tokyo-1 free disk space is unknown"},
 		"registry denies": {before: func(_ *testing.T, l *lab.Lab, _ *rig) {
 			l.Engine("tokyo-2").Refuse("GET /distribution/*", 401, "unauthorized: authentication required", -1)
-		}, want: "block registry: tokyo-2 team/web:2 is not in its registry, or your login there may not read it: push it there, or docker login docker.io"},
+		}, want: "block registry: tokyo-2 team/web:2 is not in its registry, or your login cannot read it: push it, or run docker login docker.io"},
 		"half switched": {before: func(t *testing.T, l *lab.Lab, r *rig) {
 			p := l.Proxies("web")[0]
 			text, _ := os.ReadFile(p.MapFile())
 			os.WriteFile(p.MapFile(), []byte(strings.ReplaceAll(string(text), "blue", "green")), 0o644)
-		}, want: "block proxy: web/haproxy has be_web_blue live and keeps be_web_green for its next start: run ringside services settle web first"},
-		"proxy silent": {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Proxies("web")[0].Stop() }, want: "error: deploy: it cannot be done, and nothing was changed: what is live is not known: haproxy does not answer"},
+		}, want: "block proxy: web/haproxy sends users to be_web_blue, but its saved config says be_web_green: first run ringside services settle web"},
+		"proxy silent": {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Proxies("web")[0].Stop() }, want: "error: deploy: nothing was changed: the live colour is unknown: haproxy does not answer"},
 		"neither colour": {before: func(t *testing.T, l *lab.Lab, r *rig) {
 			p := l.Proxies("web")[0]
 			text, _ := os.ReadFile(p.MapFile())
 			os.WriteFile(p.MapFile(), []byte(strings.ReplaceAll(string(text), "blue", "maintenance")), 0o644)
 			p.Reload()
-		}, want: "error: deploy: it cannot be done, and nothing was changed: what is live is not known: haproxy: the map sends web.example to be_web_maintenance, which is neither colour"},
+		}, want: "error: deploy: nothing was changed: the live colour is unknown: haproxy: the map sends web.example to be_web_maintenance, which is neither colour"},
 		"wrong port": {before: func(_ *testing.T, _ *lab.Lab, r *rig) {
 			p := r.fleet.Services[0].Ports.Engines["tokyo-1"]
 			p.Green = 7
 			r.fleet.Services[0].Ports.Engines["tokyo-1"] = p
 		}, want: "block proxy: web/haproxy be_web_green has no server with port 7, where tokyo-1 publishes green"},
-		"nothing to swap to":    {act: "service.swap", want: "error: there is nothing to swap to, nothing was changed: users are on blue, and green is empty. Deploy first: ringside deploy web IMAGE"},
-		"nothing to go back to": {act: "service.rollback", want: "error: there is nothing to roll back to, nothing was changed: users are on blue, and green is empty"},
-		"nothing to retire":     {act: "service.retire", want: "error: retire: there is nothing to do: blue is live, and there is nothing else of web"},
-		"nothing to settle":     {act: "service.settle", want: "error: settle: there is nothing to do: every proxy of web keeps what it has live"},
+		"nothing to swap to":    {act: "service.swap", want: "error: nothing to swap to; nothing was changed: users are on blue, and green is empty. Deploy first: ringside deploy web IMAGE"},
+		"nothing to go back to": {act: "service.rollback", want: "error: nothing to roll back to; nothing was changed: users are on blue, and green is empty"},
+		"nothing to retire":     {act: "service.retire", want: "error: retire: nothing to do: blue is live, and the other colour of web is empty"},
+		"nothing to settle":     {act: "service.settle", want: "error: settle: nothing to do: all saved configs of web match the live colour"},
 		"swap to the sick": {act: "service.swap", before: func(t *testing.T, l *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", actions.Args{"image": "2"})
 			l.Engine("tokyo-2").SetHealth(r.look(t).Green.Places[1].Container.Name, "unhealthy")
@@ -239,18 +239,18 @@ func TestFindings(t *testing.T) {
 		"swap to half": {act: "service.swap", before: func(t *testing.T, l *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", actions.Args{"image": "2"})
 			l.Engine("tokyo-2").Remove(r.look(t).Green.Places[1].Container.Name)
-		}, want: "block digest: web the engines have different releases in green"},
+		}, want: "block digest: web the engines run different releases in green"},
 		"no way back from a migration": {act: "service.rollback", before: func(t *testing.T, _ *lab.Lab, r *rig) {
 			p := r.build(t, "service.deploy", actions.Args{"image": "2", "swap": "true", "contract-migration": "true"})
-			if !strings.Contains(said(p.Findings), "warn migration: web the new release contains a contract migration: once users are on it, an instant rollback is not safe") {
+			if !strings.Contains(said(p.Findings), "warn migration: web rollback will not be safe: the new release includes a contract migration") {
 				t.Errorf("no word about the migration\n%s", said(p.Findings))
 			}
 			id, err := r.Start(t.Context(), p, confirmed)
 			r.ended(t, id, err)
-		}, want: "block migration: web green, which is live, came with a contract migration: what ran before it may not work any more"},
+		}, want: "block migration: web green (live) included a contract migration: the older release may no longer work"},
 		"takes a rollback away": {before: func(t *testing.T, _ *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", argsOf("service.deploy"))
-		}, args: actions.Args{"image": "3"}, want: "kept for a rollback of web (run "},
+		}, args: actions.Args{"image": "3"}, want: "kept for rollback of web (run "},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -305,11 +305,11 @@ func TestStamp(t *testing.T) {
 	stamped := shape{environment: "production", releases: map[string]lab.Release{"team/web:2": {Labels: map[string]string{fleet.LabelEnvironment: "verification"}}}}
 	_, r := newLab(t, stamped)
 	rec := r.act(t, "service.deploy", actions.Args{"image": "2"})
-	if want := "the image is stamped for verification, and this is production: plan it again, where this can be overridden"; rec.Status != actions.Failed || !strings.Contains(steps(rec), want) {
+	if want := "the image is labelled for verification, but this is production: make a new plan to override this"; rec.Status != actions.Failed || !strings.Contains(steps(rec), want) {
 		t.Errorf("%s, want %q\n%s", rec.Status, want, steps(rec))
 	}
 	p := r.build(t, "service.deploy", actions.Args{"image": "2"})
-	if !p.Blocked() || !strings.Contains(said(p.Findings), "block stamp: team/web:2 the image is stamped for verification") {
+	if !p.Blocked() || !strings.Contains(said(p.Findings), "block stamp: team/web:2 the image is labelled for verification") {
 		t.Fatalf("%s", said(p.Findings))
 	}
 	id, err := r.Start(t.Context(), p, actions.Approval{Confirmed: true, Override: "the fix cannot wait"})
@@ -347,7 +347,7 @@ func TestTwoOperators(t *testing.T) {
 		t.Errorf("on another machine: %v", err)
 	}
 	p := elsewhere.build(t, "service.rollback", nil)
-	if want := "block service lock: web \"swap web from blue 1 to green 2\" holds it: "; !strings.Contains(said(p.Findings), want) || !p.Blocked() {
+	if want := "block service lock: web locked by \"swap web from blue 1 to green 2\": "; !strings.Contains(said(p.Findings), want) || !p.Blocked() {
 		t.Errorf("no %q in\n%s", want, said(p.Findings))
 	}
 	if rec := one.ended(t, id, nil); rec.Status != actions.Succeeded {
@@ -392,7 +392,7 @@ func TestDeadLock(t *testing.T) {
 	// As another machine sees it.
 	r.env.Actor.Host = "ops-2"
 	q := r.build(t, "service.deploy", actions.Args{"image": "3"})
-	if !q.Blocked() || !strings.Contains(said(q.Findings), "ask there; an override takes the lock over") {
+	if !q.Blocked() || !strings.Contains(said(q.Findings), "ask them, or override to take over the lock") {
 		t.Errorf("%s", said(q.Findings))
 	}
 	run, err := r.Start(t.Context(), q, actions.Approval{Confirmed: true, Override: "their console died"})
@@ -451,7 +451,7 @@ func TestKept(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !p.Blocked() || !strings.Contains(said(p.Findings), "kept for a rollback of web") {
+	if !p.Blocked() || !strings.Contains(said(p.Findings), "kept for rollback of web") {
 		t.Errorf("%s", said(p.Findings))
 	}
 	// The rollback gives them free: they are live again.

@@ -18,15 +18,15 @@ func TestWhy(t *testing.T) {
 	container := func(c string, id string) *docker.Container {
 		return &docker.Container{ID: id, State: docker.Running, Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: c}}
 	}
-	const nothing, settled = "blue is live, and there is nothing else of web", "every proxy keeps what it has live"
+	const nothing, settled = "blue is live, and the other colour of web is empty", "all saved configs match the live colour"
 	for name, c := range map[string]struct {
 		containers             []*docker.Container // nil: the engine is not read
 		live, kept             fleet.Colour        // "": the proxy is not read
 		swap, retire, settling string
 	}{
-		"blue alone": {[]*docker.Container{container("blue", "1")}, "blue", "blue", "there is nothing in green to swap to: deploy first", nothing, settled},
+		"blue alone": {[]*docker.Container{container("blue", "1")}, "blue", "blue", "green is empty, nothing to swap to: deploy first", nothing, settled},
 		"both":       {[]*docker.Container{container("blue", "1"), container("green", "2")}, "blue", "blue", "", "", settled},
-		"leftovers":  {[]*docker.Container{container("blue", "1"), container("blue", "2")}, "blue", "blue", "there is nothing in green to swap to: deploy first", "", settled},
+		"leftovers":  {[]*docker.Container{container("blue", "1"), container("blue", "2")}, "blue", "blue", "green is empty, nothing to swap to: deploy first", "", settled},
 		"half":       {[]*docker.Container{container("blue", "1"), container("green", "2")}, "blue", "green", "", "", ""},
 		"no engine":  {nil, "blue", "blue", "", "", settled},
 		"no proxy":   {[]*docker.Container{container("blue", "1")}, "", "", "", "", ""},

@@ -148,7 +148,7 @@ func TestProbe(t *testing.T) {
 	if p.Title != "write and delete a test object in objects with policy archive" || p.Confirm != (actions.Confirm{Kind: actions.Enter, Why: "production"}) {
 		t.Errorf("%q %+v", p.Title, p.Confirm)
 	}
-	if len(p.Findings) != 1 || p.Findings[0].Level != actions.Note || !strings.Contains(p.Findings[0].Text, "container ringside-health-archive of account AUTH_admin is made where it is not there") {
+	if len(p.Findings) != 1 || p.Findings[0].Level != actions.Note || !strings.Contains(p.Findings[0].Text, "creates container ringside-health-archive in account AUTH_admin if it is missing") {
 		t.Errorf("%+v", p.Findings)
 	}
 	var during []string
@@ -241,13 +241,13 @@ func TestProbeRefused(t *testing.T) {
 		return err
 	}
 	var arg *actions.ArgumentError
-	if err := build(f, "bronze"); !errors.As(err, &arg) || !strings.Contains(err.Error(), `offers no policy "bronze", but gold, archive`) {
+	if err := build(f, "bronze"); !errors.As(err, &arg) || !strings.Contains(err.Error(), `has no policy "bronze"; available: gold, archive`) {
 		t.Errorf("%v", err)
 	}
 	open := *f
 	open.Clusters = []fleet.Cluster{f.Clusters[0]}
 	open.Clusters[0].Auth = nil
-	if err := build(&open, ""); err == nil || !strings.Contains(err.Error(), "nobody is logged in") {
+	if err := build(&open, ""); err == nil || !strings.Contains(err.Error(), "no login configured") {
 		t.Errorf("%v", err)
 	}
 	l.FailAPI(http.StatusServiceUnavailable)

@@ -175,10 +175,10 @@ func TestRun(t *testing.T) {
 	wants(t, "narrowed", steps(p), "copy team/web:2 to shanghai")
 	p = r.plan("sync.run", actions.Args{"only": "team/api:1, team/web:1,team/web:9"}, r.sync())
 	wants(t, "named", steps(p), "copy team/api:1 to shanghai")
-	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"only": "team/api:1,team/web"}); err == nil || !strings.Contains(err.Error(), `"team/web" names no tag: write REPOSITORY:TAG`) {
+	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"only": "team/api:1,team/web"}); err == nil || !strings.Contains(err.Error(), `"team/web" has no tag: use REPOSITORY:TAG`) {
 		t.Errorf("a list with a name that is no tag: %v", err)
 	}
-	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"tag": "1", "repository": "team/web"}); !errors.Is(err, actions.ErrNothingToDo) || !strings.Contains(err.Error(), "tyo-sha: 1 tags are equal") {
+	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"tag": "1", "repository": "team/web"}); !errors.Is(err, actions.ErrNothingToDo) || !strings.Contains(err.Error(), "tyo-sha: 1 tag up to date") {
 		t.Errorf("nothing to do: %v", err)
 	}
 
@@ -250,7 +250,7 @@ func TestRooms(t *testing.T) {
 	r = newRig(t, lab.Options{Name: "shanghai", NoCreate: true}, nil)
 	r.push("team/web", "1")
 	r.push("team/api", "1")
-	const why = "shanghai/team/web takes no copy, so it is left out: not found: The repository with name 'team/web' does not exist in the registry with id '1' (create it first)"
+	const why = "shanghai/team/web cannot be pushed to; skipped: not found: The repository with name 'team/web' does not exist in the registry with id '1' (create it first)"
 	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"repository": "team/web"}); err == nil || !strings.Contains(err.Error(), why) {
 		t.Errorf("nothing can be copied: %v", err)
 	}
@@ -268,7 +268,7 @@ func TestUnreadable(t *testing.T) {
 	}
 	defer r.b.Refuse("tags", 403, 0, -1)()
 	_, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, nil)
-	if err == nil || !strings.Contains(err.Error(), "tyo-sha/team/web 5 tags cannot be compared, and will not be copied: 0, 1, 2 and 2 more: registry shanghai: list the tags of team/web: not allowed") {
+	if err == nil || !strings.Contains(err.Error(), "tyo-sha/team/web 5 tags cannot be compared and will not be copied: 0, 1, 2 and 2 more: registry shanghai: list the tags of team/web: not allowed") {
 		t.Errorf("nothing can be read: %v", err)
 	}
 }
@@ -318,7 +318,7 @@ func TestRunCopiesWhatWasSeen(t *testing.T) {
 	rec := r.run(p)
 	wants(t, "status", rec.Status, actions.Succeeded)
 	r.is(r.b, "team/web:1", one.Digest)
-	if out := strings.Join(rec.Steps[0].Output, "\n"); !strings.Contains(out, "moved on at the source meanwhile") {
+	if out := strings.Join(rec.Steps[0].Output, "\n"); !strings.Contains(out, "changed at the source during the copy") {
 		t.Errorf("output: %s", out)
 	}
 }
@@ -363,11 +363,11 @@ func TestDeleteExtra(t *testing.T) {
 		r.b.Push("team/web", tag, one)
 	}
 	p := r.plan("sync.run", actions.Args{"delete-extra": "true"}, r.sync())
-	wants(t, "too many", findings(p), "block tyo-sha: 3 tags would be deleted, and delete_extra allows 2 at a time: is the source complete?")
+	wants(t, "too many", findings(p), "block tyo-sha: 3 tags would be deleted, but delete_extra allows 2 at a time: check that the source is complete")
 	r.b.Untag("team/web", "old3")
 	r.ran = []*docker.Container{{Engine: "e1", Name: "web", State: docker.Running, Environment: "verification", Image: "shanghai.example/team/web", Tag: "old1"}}
 	p = r.plan("sync.run", actions.Args{"delete-extra": "true"}, r.sync())
-	wants(t, "still run", findings(p), "warn shanghai/team/web:old1: is run by e1/web: they go on, but none can be made anew; deploy another tag first")
+	wants(t, "still run", findings(p), "warn shanghai/team/web:old1: in use by e1/web: they keep running but cannot be recreated; deploy another tag first")
 	wants(t, "deleted", r.run(p).Status, actions.Succeeded)
 	wants(t, "left", r.b.Tags("team/web"), "[1]")
 	r.is(r.b, "team/web:1", one.Digest)
@@ -392,7 +392,7 @@ func TestCopyTag(t *testing.T) {
 		r.is(map[string]*lab.Registry{"tokyo": r.a, "shanghai": r.b}[reg], name, one.Digest)
 	}
 	p := r.plan("tag.copy", actions.Args{"to": "live"}, r.tag("tokyo", "team/web:2"))
-	wants(t, "another image", findings(p), "warn tokyo/team/web:live: is another image now ("+registry.Short(one.Digest)+"), which loses this name")
+	wants(t, "another image", findings(p), "warn tokyo/team/web:live: exists: its current image ("+registry.Short(one.Digest)+") will lose this tag")
 	rec := r.run(p)
 	r.is(r.a, "team/web:live", two.Digest)
 	id, err := r.Rollback(t.Context(), rec.ID, actions.Approval{Confirmed: true, Reason: "test"})
@@ -415,8 +415,8 @@ func TestDeleteTags(t *testing.T) {
 	s, _ := r.set.Sync("tyo-sha")
 	watched(t, s)
 	p := r.plan("tag.delete", nil, r.tag("shanghai", "team/web:1"), r.tag("shanghai", "team/web:none"))
-	wants(t, "findings", findings(p), "block shanghai/team/web:1: is run by e1/web: they go on, but none can be made anew; deploy another tag first\n"+
-		"note shanghai/team/web:none: is not there\nnote shanghai/team/web:1: sync tyo-sha brings it back from tokyo: delete it there as well")
+	wants(t, "findings", findings(p), "block shanghai/team/web:1: in use by e1/web: they keep running but cannot be recreated; deploy another tag first\n"+
+		"note shanghai/team/web:none: does not exist\nnote shanghai/team/web:1: sync tyo-sha will copy it back from tokyo: delete it there too")
 	rec := r.run(p)
 	wants(t, "status", rec.Status, actions.Succeeded)
 	r.is(r.b, "team/web:1", "")
@@ -428,7 +428,7 @@ func TestDeleteTags(t *testing.T) {
 	wants(t, "rolled back", r.wait(id).Status, actions.RolledBack)
 	r.is(r.b, "team/web:1", one.Digest)
 
-	for name, want := range map[string]string{"team/web": "names no tag", "team/web@" + one.Digest: "all tags of it would go"} {
+	for name, want := range map[string]string{"team/web": "has no tag", "team/web@" + one.Digest: "would delete all of its tags"} {
 		if _, err := r.reg.Build(t.Context(), r.env, "tag.delete", []fleet.Target{r.tag("shanghai", name)}, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -186,13 +186,13 @@ func TestPowerOff(t *testing.T) {
 	if r.code != ExitFailed || !strings.Contains(r.err, "2 hosts are still on: cut the power?\n  ringside power force 'sw[003-004]'") {
 		t.Fatalf("%+v", r)
 	}
-	if !strings.Contains(r.out, "sw[001-002,005-010]  done") || !strings.Contains(r.out, "accepted, but not done within its time; now: on") {
+	if !strings.Contains(r.out, "sw[001-002,005-010]  done") || !strings.Contains(r.out, "accepted, but not finished in time; now: on") {
 		t.Errorf("%s", r.out)
 	}
 	if b.powers(t, 10) != 2 {
 		t.Errorf("%d are on", b.powers(t, 10))
 	}
-	if r = b.line(t, "power force sw[003-004] --dry-run"); r.code != ExitPlanned || !strings.Contains(r.out, "is not shut down first") {
+	if r = b.line(t, "power force sw[003-004] --dry-run"); r.code != ExitPlanned || !strings.Contains(r.out, "loses data not yet written to disk") {
 		t.Errorf("%+v", r)
 	}
 	r = b.line(t, "power force sw[003-005] --yes --reason x -o json")
@@ -200,7 +200,7 @@ func TestPowerOff(t *testing.T) {
 	if r.code != ExitDone || b.powers(t, 10) != 0 || len(rows) != 3 || rows[2]["target"] != "sw005" || rows[2]["status"] != "skipped" {
 		t.Errorf("%+v", r)
 	}
-	if r = b.line(t, "power off rack:tokyo/r0 --yes"); r.code != ExitDone || !strings.Contains(r.err, "sw[001-010] is off already") {
+	if r = b.line(t, "power off rack:tokyo/r0 --yes"); r.code != ExitDone || !strings.Contains(r.err, "sw[001-010] is already off") {
 		t.Errorf("%+v", r)
 	}
 	if r = b.line(t, "power status sw001 -o json"); decode(t, r.out)[0]["power"] != "off" {
@@ -255,7 +255,7 @@ func TestPowerOther(t *testing.T) {
 
 		"power restart sw006":                      "asked: shut down and turn off (ACPI)",
 		"power clear-sel sw007":                    "entries are saved with this run",
-		"power restore-policy sw008 --policy last": "is set to last already",
+		"power restore-policy sw008 --policy last": "is already set to last",
 		"power restore-policy sw009 --policy on":   "asked: on",
 	} {
 		all.Go(func() {

@@ -111,7 +111,7 @@ func TestSwiftProbe(t *testing.T) {
 	t.Parallel()
 	b := newStore(t)
 	r := b.line(t, "swift probe objects --policy archive --dry-run")
-	if r.code != ExitPlanned || !strings.Contains(r.out, "container ringside-health-archive of account AUTH_admin is made") || strings.Contains(r.out, "cannot be undone") {
+	if r.code != ExitPlanned || !strings.Contains(r.out, "creates container ringside-health-archive in account AUTH_admin") || strings.Contains(r.out, "cannot be undone") {
 		t.Errorf("dry: %+v", r)
 	}
 	if r := b.line(t, "swift probe objects --yes"); r.code != ExitDone || len(b.lab.Swift().Objects("ringside-health")) > 0 {
@@ -132,7 +132,7 @@ func TestSwiftProbe(t *testing.T) {
 	}
 }
 
-// A power plan says what it takes from the cluster, with what is off already, and
+// A power plan says what it takes from the cluster, with what is already off, and
 // is not done where data would go.
 func TestPowerPlanSeesPartitions(t *testing.T) {
 	t.Parallel()
@@ -178,7 +178,7 @@ func TestDemoHasSafeNodes(t *testing.T) {
 			devices += w.Devices
 		}
 		switch {
-		case devices == 0: // it is off already
+		case devices == 0: // it is already off
 		case falls == 0:
 			safe++
 		default:

@@ -91,8 +91,8 @@ func TestPowerRunIsKilled(t *testing.T) {
 					t.Fatalf("unfinished runs: %v %s", err, out)
 				}
 				out, err = ringside(t, file, home, "runs", "resume", runs[0]["id"].(string), "--yes", "--reason", "go on").CombinedOutput()
-				unsure := strings.Contains(string(out), "not done again")
-				if (err != nil) != unsure || unsure && (act != "cycle" || !strings.Contains(string(out), "nobody saw whether")) {
+				unsure := strings.Contains(string(out), "not repeated")
+				if (err != nil) != unsure || unsure && (act != "cycle" || !strings.Contains(string(out), "cannot confirm that")) {
 					t.Errorf("resumed: %v\n%s", err, out)
 				}
 				for i := range n {

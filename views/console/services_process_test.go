@@ -42,19 +42,19 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.Press("6")
 	s.See("● blue 1", "○ green empty", "healthy")
 	s.Press("s")
-	s.See("there is nothing in green to swap to")
+	s.See("green is empty, nothing to swap to")
 
 	s.Press("d") // tags are known from what runs; another one is typed
 	s.See("deploy web: image", "more options")
 	s.Press("2")
 	s.See("as typed")
 	s.Insist("enter", "What will happen")
-	s.See("users have", "to be deployed")
+	s.See("live now", "to deploy")
 	confirm(s, "✓ gate") // the service's page shows the run: no dialog covers it
 	s.See("GREEN 2 ", " ready ", "s sends them to GREEN 2")
 
 	s.Press("s")
-	s.See("users have", "users will have")
+	s.See("live now", "live after")
 	confirm(s, "✓ switch")
 	live("be_web_green")
 	s.See("✓ keep", "Users are on GREEN 2. b brings them back to BLUE 1 until")

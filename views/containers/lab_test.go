@@ -48,7 +48,7 @@ func TestAgainstTheLab(t *testing.T) {
 		for _, line := range pane.Lines() {
 			notes[line.Text] = line.Note
 		}
-		return notes["engine one answers again"] && notes["the container was started again"]
+		return notes["engine one is back"] && notes["the container restarted"]
 	})
 	r.Press("f", "f")
 	l.Engine("one").Flood("web", true)

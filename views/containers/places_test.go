@@ -78,7 +78,7 @@ func TestActsNameTheirTargets(t *testing.T) {
 		t.Errorf("Z on a paused container asked for %#v", r.Last())
 	}
 	empty := newRobot(t, &world{store: newWorld().store, fleet: &fleet.Fleet{}, now: noon}, nil, 80, 21)
-	empty.See("no engine is known").Press("X", "l", "e", "enter", "c")
+	empty.See("no engines found").Press("X", "l", "e", "enter", "c")
 	if toast, ok := empty.Last().(screen.Toast); !ok || !toast.Bad {
 		t.Errorf("acts on nothing gave %#v", empty.Last())
 	}
@@ -119,7 +119,7 @@ func TestDetail(t *testing.T) {
 	r := newRobot(t, newWorld(), f, 80, 30)
 	open(r)
 	r.See("command       '--token=********' 'serve all'", "read 12s ago").Press("tab").See("API_TOKEN=********", "PIN=********", "PATH=/bin", "masked: 2")
-	r.Press("v").See("API_TOKEN=tok-12345", "secrets are shown").Press("v").See("API_TOKEN=********")
+	r.Press("v").See("API_TOKEN=tok-12345", "secrets are visible").Press("v").See("API_TOKEN=********")
 	r.Press("left", "left").See("[Inspect]", "API_TOKEN=********", "--token=********")
 	if strings.Contains(r.Frame(), "tok-12345") {
 		t.Error("the secret is on screen")
@@ -130,11 +130,11 @@ func TestDetail(t *testing.T) {
 	r.world.now = noon.Add(time.Minute)
 	r.Tick()
 	r.Run(r.screen.Update(beat{r.screen.top().(*detail)}))
-	r.See("read 1m ago, trying again: no answer in time")
+	r.See("read 1m ago, retrying: no answer in time")
 	f.set(func(f *fake) { f.err = nil })
 	r.Run(r.screen.Update(beat{r.screen.top().(*detail)}))
 	r.See("read 1m ago") // the fake's detail is of noon
-	if strings.Contains(r.Frame(), "trying again") {
+	if strings.Contains(r.Frame(), "retrying") {
 		t.Error("the error outlived the answer")
 	}
 
@@ -145,7 +145,7 @@ func TestDetail(t *testing.T) {
 	}
 	r.world.put("tokyo-1")
 	r.Tick()
-	r.See("removed; this is what was last known", "the container was removed")
+	r.See("removed; showing the last known state", "the container was removed")
 	r.Press("esc").See("3 containers")
 	r.Run(r.screen.Update(beat{late.to})) // for a place that is left
 }
@@ -169,7 +169,7 @@ func TestShellAsksAndRefuses(t *testing.T) {
 	r.Press("down", "e")
 	says("cron is exited")
 	r.Press("*", "e")
-	says("and 9 are chosen")
+	says("but 9 are marked")
 	r.Press("esc")
 	r.screen.Show("container/" + idOf("web-green"))
 	r.Press("e")
@@ -181,7 +181,7 @@ func TestShellAsksAndRefuses(t *testing.T) {
 	r.Run(r.screen.Update(shellEnded{name: "api", code: 3}))
 	says("exit code 3")
 	r.Run(r.screen.Update(shellEnded{name: "api", err: &fleet.Error{Where: "engine x", Why: "it has no shell"}}))
-	says("no shell in api: it has no shell")
+	says("cannot open a shell in api: it has no shell")
 	run := &shellRun{in: strings.NewReader(""), out: &strings.Builder{}}
 	if err := run.Run(); err == nil || !strings.Contains(err.Error(), "needs a terminal") {
 		t.Errorf("a shell without a terminal: %v", err)
@@ -195,14 +195,14 @@ func TestLogsFollowAndEnd(t *testing.T) {
 	r := newRobot(t, w, f, 80, 30)
 	r.screen.Show("container/" + idOf("web-blue"))
 	r.Press("l")
-	r.Until("the end of the log", func() bool { return strings.Contains(r.Frame(), "the log ended here") })
+	r.Until("the end of the log", func() bool { return strings.Contains(r.Frame(), "end of log; it continues") })
 	f.set(func(f *fake) {
 		f.ends = false
 		f.log = append(f.log, docker.LogLine{At: noon.Add(time.Second), Text: "back again"})
 	})
 	w.put("tokyo-1", container("web-blue", "x", "1", func(c *docker.Container) { c.Started = noon }))
 	r.Until("the next start", func() bool { return strings.Contains(r.Frame(), "back again") })
-	r.See("the container was started again")
+	r.See("the container restarted")
 	if n := strings.Count(r.Frame(), "GET /39"); n != 1 {
 		t.Errorf("the last line is there %d times after the restart, want once", n)
 	}
@@ -212,7 +212,7 @@ func TestLogsFollowAndEnd(t *testing.T) {
 	w.now = noon.Add(time.Minute)
 	w.put("tokyo-1", container("web-blue", "x", "1", func(c *docker.Container) { c.Started = noon }))
 	r.Tick()
-	r.See("engine tokyo-1 answers again")
+	r.See("engine tokyo-1 is back")
 	w.put("tokyo-1")
 	r.Tick()
 	r.See("the container was removed")
@@ -270,10 +270,10 @@ func TestOlderLines(t *testing.T) {
 	if pane.Len() != 3000 {
 		t.Errorf("%d lines, want all 3000", pane.Len())
 	}
-	if toast, ok := r.Last().(screen.Toast); !ok || toast.Text != "there are no older lines" {
+	if toast, ok := r.Last().(screen.Toast); !ok || toast.Text != "no older lines" {
 		t.Errorf("at the start of the log: %#v", r.Last())
 	}
-	r.Press("@").Text("x").Press("enter").See("since x", "no such time; write 10m") // and is asked again
+	r.Press("@").Text("x").Press("enter").See("since x", "not a time; use 10m") // and is asked again
 	r.Press("backspace").Text("10m").Press("enter")                                 // loaded already
 	if top, _ := pane.Top(); pane.Following() || top.At.Before(r.world.now.Add(-11*time.Minute)) || top.At.After(r.world.now.Add(-9*time.Minute)) {
 		t.Errorf("10m is at %v, following %v", top.At, pane.Following())

@@ -323,7 +323,7 @@ func TestEngineRows(t *testing.T) {
 		t.Error(n)
 	}
 	rows := c.Rows
-	want := []string{"tokyo-1 tokyo 7/8 2 in trouble  29.1.3 16 cpu 64G ", "shanghai-1 shanghai ?/8 no answer  29.1.3 16 cpu 64G 2s"}
+	want := []string{"tokyo-1 tokyo 7/8 2 problems  29.1.3 16 cpu 64G ", "shanghai-1 shanghai ?/8 no answer  29.1.3 16 cpu 64G 2s"}
 	if got := strings.Join(rows[0].Cells, " "); got != want[0] {
 		t.Errorf("%q, want %q", got, want[0])
 	}

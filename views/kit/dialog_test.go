@@ -209,7 +209,7 @@ func TestInputTakesOnlySoMuch(t *testing.T) {
 		for _, w := range []int{1, 10, 30, 78} {
 			kittest.Check(t, in.View(w), w, 1)
 		}
-		if v := kittest.Plain(in.View(78)); !strings.Contains(v, "1000 characters at most") {
+		if v := kittest.Plain(in.View(78)); !strings.Contains(v, "max 1000 characters") {
 			t.Errorf("%s: nothing says that it is full: %s", name, v)
 		}
 		if in.Update(kittest.Key("backspace")); strings.Contains(kittest.Plain(in.View(78)), "at most") {

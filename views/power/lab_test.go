@@ -40,7 +40,7 @@ func TestAgainstTheLab(t *testing.T) {
 	r.Await("the list", "■ 2 on · ? 1 silent · ⊘ 1 unreadable", "⊘ wrong password")
 	for _, host := range []string{"one", "two"} {
 		open(r, host)
-		r.Await(host, "serial", "firmware", "as the BIOS says, no override")
+		r.Await(host, "serial", "firmware", "BIOS order, no override")
 		toTab(r, "Sensors")
 		r.Await(host+"'s sensors", "Temperatures", " C  ok")
 		toTab(r, "Events")
@@ -48,9 +48,9 @@ func TestAgainstTheLab(t *testing.T) {
 		r.Press("esc")
 	}
 	open(r, "four")
-	r.Await("one that refuses us", "wrong password", "r asks all the same")
+	r.Await("one that refuses us", "wrong password", "r tries anyway")
 	r.Press("esc")
 	l.BMC("one").Cut()
 	set.All()[0].Refresh()
-	r.Await("a power cut", "□ 1 off", "nobody asked")
+	r.Await("a power cut", "□ 1 off", "unexpected")
 }

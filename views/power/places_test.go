@@ -157,14 +157,14 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 	r.bmcs.errs[bootPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmc.Unsupported, Why: "no boot options"}
 	r.bmcs.errs[infoPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmc.Silent, Why: "no answer from sw010.bmc.example:623", Hint: "is it plugged in?"}
 	open(r, "sw010")
-	r.See("? silent", "last known    on", "this BMC does not offer a boot override", "hardware      no answer from sw010.bmc.example:623 (is it plugged in?)", "trying again: no answer")
+	r.See("? silent", "last known    on", "this BMC does not support boot override", "hardware      no answer from sw010.bmc.example:623 (is it plugged in?)", "retrying: no answer")
 	// What a BMC does not offer is not asked for again; what failed is.
 	if len(r.beats) != 1 || r.beats[0].(beat).part != infoPart {
 		t.Errorf("to be read again: %v", r.beats)
 	}
 	r.bmcs.errs[infoPart] = nil
 	r.Run(r.screen.Update(r.beats[0]))
-	r.See("Supermicro SSG-6049P").Miss("trying again")
+	r.See("Supermicro SSG-6049P").Miss("retrying")
 	if r.bmcs.reads[bootPart] != 1 {
 		t.Errorf("the boot override was read %d times", r.bmcs.reads[bootPart])
 	}
@@ -172,14 +172,14 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 
 	// A BMC that refuses our password is left alone, lest it locks the account.
 	open(r, "sw011")
-	r.See("trouble       user oncall is refused", "boot          not asked for: wrong password; r asks all the same")
+	r.See("error         user oncall is refused", "boot          skipped: wrong password; r tries anyway")
 	if n := r.bmcs.reads[bootPart]; n != 1 {
 		t.Errorf("%d reads of a BMC that refuses us", n-1)
 	}
 	r.bmcs.errs[bootPart] = &fleet.Error{Where: "bmc sw011", Trouble: bmc.WrongPassword, Why: "user oncall is refused"}
 	r.beats = nil
 	r.Run(r.screen.Do(keymap.Refresh))
-	r.See("r tries again: user oncall is refused", "Supermicro")
+	r.See("press r to retry: user oncall is refused", "Supermicro")
 	if r.bmcs.reads[bootPart] != 2 || len(r.beats) != 1 {
 		t.Errorf("asked for: %d reads, then %v", r.bmcs.reads[bootPart], r.beats)
 	}
@@ -190,7 +190,7 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 	r.Tick()
 	r.See("PXE, next boot only, UEFI")
 
-	if got := bootWords(bmc.Boot{Device: bmc.Disk}); got != "disk, for how long is not told" {
+	if got := bootWords(bmc.Boot{Device: bmc.Disk}); got != "disk, duration unknown" {
 		t.Errorf("flags that are not told: %q", got)
 	}
 }
@@ -201,14 +201,14 @@ func TestEmptyAndNotOffered(t *testing.T) {
 	open(r, "sw001")
 	toTab(r, "Events")
 	r.See("the event log is empty")
-	r.Press("shift+tab").See("the BMC offers sensors, and has none")
+	r.Press("shift+tab").See("the BMC lists no sensors")
 	r.Press("esc")
 	r.bmcs.errs[sensorsPart] = &fleet.Error{Where: "bmc sw001", Trouble: bmc.Unsupported}
 	open(r, "sw001")
 	toTab(r, "Sensors")
-	r.See("this BMC does not offer sensors")
+	r.See("this BMC does not support sensors")
 	toTab(r, "On it")
-	r.See("no engine is configured with host: sw001", "none of the newest runs")
+	r.See("no engine is configured with host: sw001", "no recent runs")
 }
 
 // Sensors are read only while they are seen, one read at a time, and answers for
