@@ -24,7 +24,7 @@ func TestRunAndRollback(t *testing.T) {
 	if rec.Status != actions.Succeeded || statuses(rec) != "dsddd" || w.files() != "01234" {
 		t.Fatalf("%s %s %s, files %s", rec.Status, rec.Error, statuses(rec), w.files())
 	}
-	if got := rec.Steps[1].Output; !slices.Equal(got, []string{"already there"}) {
+	if got := rec.Steps[1].Output; !slices.Equal(got, []string{"already done"}) {
 		t.Errorf("output of the skipped step: %q", got)
 	}
 	if _, err := r.Resume(t.Context(), rec.ID, confirmed); !errors.Is(err, actions.ErrNothingToDo) {
@@ -127,7 +127,7 @@ func TestStopAtFailure(t *testing.T) {
 			if e := rec.Steps[1].Error; !strings.Contains(e, "make 1: no such luck; now: ") {
 				t.Errorf("the step says %q", e)
 			}
-			if !strings.Contains(rec.Error, "resume") {
+			if !strings.Contains(rec.Error, "Resume") {
 				t.Errorf("the run says %q", rec.Error)
 			}
 		})
@@ -180,7 +180,7 @@ func TestTheWorldDecides(t *testing.T) {
 			Do: func(ctx context.Context, _ actions.Progress) error { <-ctx.Done(); return ctx.Err() }}, actions.Failed, "timed out"},
 		{"cannot look before", actions.Step{
 			Done: func(context.Context) (bool, error) { return false, bad },
-			Do:   func(context.Context, actions.Progress) error { panic("acted blindly") }}, actions.Failed, "nothing was changed: connection reset"},
+			Do:   func(context.Context, actions.Progress) error { panic("acted blindly") }}, actions.Failed, "nothing was changed: cannot read the current state: connection reset"},
 		{"cannot look after", actions.Step{Timeout: 80 * time.Millisecond,
 			Done: func(context.Context) (bool, error) {
 				if looks.Add(1) > 1 {
@@ -188,7 +188,7 @@ func TestTheWorldDecides(t *testing.T) {
 				}
 				return false, nil
 			},
-			Do: func(context.Context, actions.Progress) error { return nil }}, actions.Failed, "cannot be read: connection reset"},
+			Do: func(context.Context, actions.Progress) error { return nil }}, actions.Failed, "; cannot read the current state: connection reset"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			there.Store(false)

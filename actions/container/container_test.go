@@ -121,7 +121,7 @@ func TestBuildOverEngines(t *testing.T) {
 	if err := e.Pause(t.Context(), a.ID); err != nil {
 		t.Fatal(err)
 	}
-	if p := r.build(t, "container.unpause", nil, a); !strings.Contains(said(p.Findings), "note stale: was shown as running, is paused now") {
+	if p := r.build(t, "container.unpause", nil, a); !strings.Contains(said(p.Findings), "note stale: was shown as running but is now paused") {
 		t.Errorf("findings: %s", said(p.Findings))
 	}
 
@@ -160,7 +160,7 @@ func TestBuildRefuses(t *testing.T) {
 		{"limits", nil, "specify cpus, memory, or both"},
 		{"limits", actions.Args{"memory": "lots"}, "512m"},
 		{"rename", actions.Args{"name": "a b"}, "letters, digits"},
-		{"rename", nil, "name is missing"},
+		{"rename", nil, "name is required"},
 		{"rename", actions.Args{"name": web.Name}, "already has that name"},
 		{"kill", actions.Args{"signal": "99"}, "unsupported signal"},
 		{"stop", actions.Args{"timeout": "soon"}, "30s"},

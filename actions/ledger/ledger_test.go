@@ -191,7 +191,7 @@ func TestLockIsHeldAndTakenOver(t *testing.T) {
 	// The first owner wakes up and finds that the run is not its own any more.
 	other := open(t, l.path)
 	other.owned.Store(first.ID, first.Actor.Session)
-	if err := other.Step(ctx, first.ID, first.Steps[0]); err == nil || !strings.Contains(err.Error(), "adopted") {
+	if err := other.Step(ctx, first.ID, first.Steps[0]); err == nil || !strings.Contains(err.Error(), "taken over") {
 		t.Errorf("step by the former owner: %v", err)
 	}
 }

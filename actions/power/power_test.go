@@ -54,7 +54,7 @@ func TestActs(t *testing.T) {
 				t.Fatalf("%s %+v; there is %q, sent %q", rec.Status, rec.Steps, shape(b), r.sent("sw001"))
 			}
 			out := strings.Join(rec.Steps[0].Output, "\n")
-			if !strings.Contains(out, "asked: ") || tt.transit && !strings.Contains(out, "observed: turning") {
+			if !strings.Contains(out, "requested: ") || tt.transit && !strings.Contains(out, "observed: turning") {
 				t.Errorf("it tells %q", out)
 			}
 			id, err := r.Rollback(t.Context(), rec.ID, confirmed)
@@ -173,7 +173,7 @@ func TestBoardsThatTellLess(t *testing.T) {
 	b := r.bmcs["sw001"]
 	b.plain, b.unlit = true, true
 	rec := r.run(t, r.build(t, "boot", actions.Args{"device": "pxe", "always": "true"}, r.hosts()...))
-	if out := strings.Join(rec.Steps[0].Output, "\n"); rec.Status != actions.Sent || !strings.Contains(out, "asked: pxe always\nread back: pxe") {
+	if out := strings.Join(rec.Steps[0].Output, "\n"); rec.Status != actions.Sent || !strings.Contains(out, "requested: pxe always\nread back: pxe") {
 		t.Errorf("%s %s", rec.Status, out)
 	}
 	for _, args := range []actions.Args{nil, {"off": "true"}} {
@@ -300,7 +300,7 @@ func TestBuild(t *testing.T) {
 	store.Put(fleet.Reading{Source: "bmc/sw001", At: time.Now(), Facts: &bmc.Facts{Power: bmc.On}})
 	r.state = store.State()
 	p := r.build(t, "force", nil, r.hosts()...)
-	for _, want := range []string{"note stale sw001: was shown as on, is off now", "note state sw[001-020]: is already off", "warn data sw[021-030]: loses data not yet written to disk"} {
+	for _, want := range []string{"note stale sw001: was shown as on but is now off", "note state sw[001-020]: is already off", "warn data sw[021-030]: loses data not yet written to disk"} {
 		if !strings.Contains(said(p.Findings), want) {
 			t.Errorf("no finding %q in\n%s", want, said(p.Findings))
 		}

@@ -34,7 +34,7 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 		{act: "identify", mute: true, status: actions.Sent, want: "does not report the light's state"},
 		{act: "boot", args: actions.Args{"device": "pxe", "always": "true"}, status: actions.Succeeded},
 		{act: "boot", args: actions.Args{"device": "pxe", "always": "true"}, mute: true, status: actions.Sent, want: "reports only pxe: check the next boot"},
-		{act: "boot", args: actions.Args{"device": "pxe"}, deaf: true, status: actions.Sent, want: "still shows the BIOS order"},
+		{act: "boot", args: actions.Args{"device": "pxe"}, deaf: true, status: actions.Sent, want: "still reports the BIOS order"},
 	} {
 		r := newRig(t, t.TempDir(), 1, bmc.On)
 		b := r.bmcs["sw001"]

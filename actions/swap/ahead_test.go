@@ -39,6 +39,7 @@ func TestRollbackGoesBack(t *testing.T) {
 	blocked("the release before was replaced", "To get 1 back into blue, run: ringside runs rollback "+rec.ID+"; then roll back again. To move users to 3")
 	id, err := r.Rollback(t.Context(), rec.ID, confirmed)
 	r.ended(t, id, err)
+	until(t, "blue is up", func() bool { st := r.look(t); ok, _ := st.Blue.Up(); return ok })
 	r.done(t, "service.rollback", nil)
 	r.expect(t, deployed)
 }

@@ -300,7 +300,7 @@ var atOnce = make(chan struct{}, 4)
 // resumed or rolled back; with RINGSIDE_TEST_ALL=1 each of the four (fatesOf), which
 // takes a quarter of an hour. The pull has a test of its own, since engines that have
 // the image skip it.
-func TestRealKilledAtEveryStep(t *testing.T)     { killEveryStep(t, realScene, "get ") }
+func TestRealKilledAtEveryStep(t *testing.T)     { killEveryStep(t, realScene, "pull ") }
 func TestRealUndoKilledAtEveryStep(t *testing.T) { killEveryUndo(t, realScene) }
 
 func TestRealKilledAtThePull(t *testing.T) {
@@ -320,7 +320,7 @@ func TestRealKilledAtThePull(t *testing.T) {
 					}
 				}
 				dir, r := realScene.set(t)
-				if s := r.build(t, "service.deploy", argsOf("service.deploy")).Steps[i]; !strings.HasPrefix(s.Name, "get ") {
+				if s := r.build(t, "service.deploy", argsOf("service.deploy")).Steps[i]; !strings.HasPrefix(s.Name, "pull ") {
 					t.Fatalf("step %d is %s", i, s.Name)
 				}
 				killAndGoOn(t, dir, r, "service.deploy", fmt.Sprint(f.point, " ", i), f.way, atFirst, third(swapped))

@@ -53,14 +53,14 @@ func TestGoesWrong(t *testing.T) {
 		errors bool                                             // some requests may fail: the release answered them so
 		after  func(t *testing.T, l *lab.Lab, r *rig, rec actions.RunRecord)
 	}{
-		"never healthy": {shape: shape{releases: web(lab.Release{Ill: true}), gate: fleet.Gate{Within: 4 * time.Second}}, want: "is not healthy after 4s: it is unhealthy"},
-		"dies at once":  {shape: shape{releases: web(lab.Release{Dies: true})}, want: " ended"},
+		"never healthy": {shape: shape{releases: web(lab.Release{Ill: true}), gate: fleet.Gate{Within: 4 * time.Second}}, want: "is not healthy after 4 s: it is unhealthy"},
+		"dies at once":  {shape: shape{releases: web(lab.Release{Dies: true})}, want: " exited"},
 		"restarts in the gate": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/"}}, want: "exited and was restarted", at: func(l *lab.Lab, r *rig, point string, i int) {
 			if point == "before" && stepNamed(r, i, "gate") {
 				l.Engine("tokyo-1").CrashLoop("web-green-"+r.Live()[0].ID, true)
 			}
 		}},
-		"gone in the gate": {want: "there is no green container on tokyo-2", at: func(l *lab.Lab, r *rig, point string, i int) {
+		"gone in the gate": {want: "no green container on tokyo-2", at: func(l *lab.Lab, r *rig, point string, i int) {
 			if point == "before" && stepNamed(r, i, "gate") {
 				l.Engine("tokyo-2").Remove("web-green-" + r.Live()[0].ID)
 			}
@@ -68,7 +68,7 @@ func TestGoesWrong(t *testing.T) {
 		"preview fails": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/", Within: 4 * time.Second}},
 			want: "green failed the gate: GET / returned 500, expected 200 (on tokyo-1, on tokyo-2, through haproxy)"},
 		"preview is slow": {shape: shape{releases: web(lab.Release{Slow: 80 * time.Millisecond}), gate: fleet.Gate{Path: "/", Latency: 40 * time.Millisecond, Within: 4 * time.Second}},
-			want: "more than 40ms"},
+			want: "over the limit of 40 ms"},
 		"sick after the switch": {shape: shape{releases: web(lab.Release{SickAfter: 10}), verify: 20 * time.Second}, errors: true,
 			want: "green failed after the switch: "},
 		"errors after the switch": {shape: shape{releases: web(lab.Release{Errors: 30}), verify: 20 * time.Second}, errors: true,
@@ -125,7 +125,7 @@ func TestGoesWrong(t *testing.T) {
 			}
 		}},
 		"Compose file changes in mid-run": {at: func(l *lab.Lab, r *rig, point string, i int) {
-			if point == "before" && stepNamed(r, i, "get") {
+			if point == "before" && stepNamed(r, i, "pull") {
 				text, _ := os.ReadFile(r.s.Compose.File)
 				os.WriteFile(r.s.Compose.File, []byte(strings.Replace(string(text), "COLOUR:", "COLOR:", 1)), 0o644)
 			}

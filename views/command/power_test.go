@@ -245,18 +245,18 @@ func TestPowerOther(t *testing.T) {
 	b := newRack(t)
 	var all sync.WaitGroup // they wait more than they work
 	for args, says := range map[string]string{
-		"power cycle sw001":                 "asked: power off and on again",
-		"power reset sw037":                 "asked: reset",
+		"power cycle sw001":                 "requested: power off and on again",
+		"power reset sw037":                 "requested: reset",
 		"power boot sw002 --device pxe":     "read back: pxe once (EFI)",
 		"power boot sw038 --device disk":    "read back: disk once (legacy)",
-		"power identify sw003":              "asked: light on",
-		"power identify sw004 --off":        "asked: light off",
+		"power identify sw003":              "requested: light on",
+		"power identify sw004 --off":        "requested: light off",
 		"power boot sw005 --device bios -y": "read back: bios once (EFI)",
 
-		"power restart sw006":                      "asked: shut down and turn off (ACPI)",
+		"power restart sw006":                      "requested: shut down and turn off (ACPI)",
 		"power clear-sel sw007":                    "entries are saved with this run",
 		"power restore-policy sw008 --policy last": "is already set to last",
-		"power restore-policy sw009 --policy on":   "asked: on",
+		"power restore-policy sw009 --policy on":   "requested: on",
 	} {
 		all.Go(func() {
 			if r := b.line(t, args+" --yes --reason x"); r.code != ExitDone || !strings.Contains(r.err, says) {

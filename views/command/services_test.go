@@ -59,12 +59,12 @@ func TestReleases(t *testing.T) {
 		{"deploy web 2 --yes --reason release", ExitDone, "gate of green: 2 good test requests in a row"},
 		{"swap web --read-only", ExitBlocked, "read-only"},
 		{"containers stop web-blue --yes --reason x", ExitBlocked, "blue 1 is live and goes down with nothing to take its place"},
-		{"swap web --yes --reason release", ExitDone, "watch green for 200ms"},
+		{"swap web --yes --reason release", ExitDone, "watch green for 200 ms"},
 		{"rollback web --yes --reason broken", ExitDone, "switch haproxy to blue"},
 		{"retire web --yes --reason done", ExitDone, "remove prod/web-green-"},
 		{"retire web --yes --reason done", ExitDone, "the other colour of web is empty"},
 		{"services settle web --yes --reason x", ExitDone, "all saved configs of web match the live colour"},
-		{"deploy web 2 --swap --yes --reason release", ExitDone, "keep blue for 30m0s"},
+		{"deploy web 2 --swap --yes --reason release", ExitDone, "keep blue for 30 min, so you can roll back"},
 		{"services history web", ExitDone, ""},
 	} {
 		r := b.run(t, strings.Fields(c.args)...)

@@ -179,7 +179,7 @@ func TestShellAsksAndRefuses(t *testing.T) {
 	r.Press("e")
 	says("read-only")
 	r.Run(r.screen.Update(shellEnded{name: "api", code: 3}))
-	says("exit code 3")
+	says("exited with code 3")
 	r.Run(r.screen.Update(shellEnded{name: "api", err: &fleet.Error{Where: "engine x", Why: "it has no shell"}}))
 	says("cannot open a shell in api: it has no shell")
 	run := &shellRun{in: strings.NewReader(""), out: &strings.Builder{}}

@@ -1,6 +1,7 @@
 package power
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -28,7 +29,9 @@ var language = kit.Language[*item]{
 		}},
 		{Name: "driver", Match: func(it *item, text string) bool { return it.Facts != nil && contains(it.Facts.Driver, text) }},
 		{Name: "bmc", Match: func(it *item, text string) bool { return contains(it.Spec.BMC.Address, text) }},
-		{Name: "by", Match: func(it *item, text string) bool { return it.changed && contains(whose(it.last), text) }},
+		{Name: "by", Match: func(it *item, text string) bool {
+			return it.changed && contains(cmp.Or(it.last.by, "nobody, unexpected"), text)
+		}},
 	},
 	Special: func(word string) func(*item) bool {
 		match := hosts.Ranges(word)

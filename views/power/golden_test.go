@@ -17,7 +17,7 @@ var places = map[string]func(*robot){
 	"overview":  func(r *robot) { open(r, "sw003") },
 	"sensors":   func(r *robot) { open(r, "sw003"); toTab(r, "Sensors"); beatTwice(r) },
 	"events":    func(r *robot) { open(r, "sw003"); toTab(r, "Events") },
-	"around":    func(r *robot) { open(r, "sw003"); toTab(r, "On it") },
+	"around":    func(r *robot) { open(r, "sw003"); toTab(r, "Workloads") },
 }
 
 func open(r *robot, host string) {

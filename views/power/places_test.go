@@ -87,7 +87,7 @@ func TestWattsPerRack(t *testing.T) {
 	}
 	r := newRobot(t, w, 120, 30)
 	r.Press("b", "b")
-	r.See("8 on · 2.4 kW", "8 on · 1.2 kW by 4")
+	r.See("8 on · 2.4 kW", "8 on · 1.2 kW from 4")
 }
 
 // The map shows the cursor's host, the marked ones, and folds where it would take
@@ -207,7 +207,7 @@ func TestEmptyAndNotOffered(t *testing.T) {
 	open(r, "sw001")
 	toTab(r, "Sensors")
 	r.See("this BMC does not support sensors")
-	toTab(r, "On it")
+	toTab(r, "Workloads")
 	r.See("no engine is configured with host: sw001", "no recent runs")
 }
 
