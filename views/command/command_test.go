@@ -148,7 +148,7 @@ func TestExitCodes(t *testing.T) {
 		{"containers stpo", ExitUsage, `did you mean "stop"`},
 		{"--nonsense", ExitUsage, "unknown flag"},
 		{"containers list -o xml", ExitUsage, "table, json, yaml"},
-		{"containers list --filter colour:red", ExitUsage, "no field \"colour\""},
+		{"containers list --filter colour:red", ExitUsage, "unknown field \"colour\""},
 		{"containers list --engine mars", ExitUsage, "dev, test, prod, many"},
 		{"containers stop", ExitUsage, "which containers"},
 		{"containers stop web --all", ExitUsage, "not both"},

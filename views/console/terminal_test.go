@@ -206,7 +206,7 @@ func TestAShellGivesTheScreenBack(t *testing.T) {
 	s.Press("echo hel", "lo-$((1))", "enter")
 	s.See("hello")
 	s.Press("exit 3", "enter")
-	s.See("RINGSIDE", "web-2", "exit code 3")
+	s.See("RINGSIDE", "web-2", "exited with code 3")
 	if !s.Alt() {
 		t.Error("the console did not come back to its screen")
 	}

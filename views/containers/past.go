@@ -167,7 +167,7 @@ func (l *logs) update(msg tea.Msg) tea.Cmd {
 	case n <= 0:
 		return toast(false, "no older lines")
 	}
-	return toast(false, "loaded " + fleet.Count(n, "older line"))
+	return toast(false, "loaded "+fleet.Count(n, "older line"))
 }
 
 func (m older) anyMore() bool {

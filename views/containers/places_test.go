@@ -274,7 +274,7 @@ func TestOlderLines(t *testing.T) {
 		t.Errorf("at the start of the log: %#v", r.Last())
 	}
 	r.Press("@").Text("x").Press("enter").See("since x", "not a time; use 10m") // and is asked again
-	r.Press("backspace").Text("10m").Press("enter")                                 // loaded already
+	r.Press("backspace").Text("10m").Press("enter")                             // loaded already
 	if top, _ := pane.Top(); pane.Following() || top.At.Before(r.world.now.Add(-11*time.Minute)) || top.At.After(r.world.now.Add(-9*time.Minute)) {
 		t.Errorf("10m is at %v, following %v", top.At, pane.Following())
 	}
