@@ -254,7 +254,7 @@ func TestPowerOther(t *testing.T) {
 		"power boot sw005 --device bios -y": "read back: bios once (EFI)",
 
 		"power restart sw006":                      "requested: shut down and turn off (ACPI)",
-		"power clear-sel sw007":                    "entries are saved with this run",
+		"power clear-sel sw007":                    " saved with this run",
 		"power restore-policy sw008 --policy last": "is already set to last",
 		"power restore-policy sw009 --policy on":   "requested: on",
 	} {

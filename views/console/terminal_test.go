@@ -170,7 +170,7 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	s.Press("esc")
 	s.Unsee("enter close")
 	s.Press("3")
-	s.Until("four ended containers", 60*time.Second, func(screen string) bool { return strings.Count(screen, "exited") == 4 })
+	s.Until("four exited containers", 60*time.Second, func(screen string) bool { return strings.Count(screen, "○ exited") == 4 })
 }
 
 func TestHangUpReachesASafePoint(t *testing.T) {
