@@ -50,13 +50,7 @@ var boot = act{
 		}
 		return ""
 	},
-	notes: func(s seen, p params) []actions.Finding {
-		if p.Boot.Persistent || p.Boot.Device == bmc.NoDevice {
-			return nil
-		}
-		return []actions.Finding{{Guard: "boot", Level: actions.Note,
-			Text: "start the host right after this: many BMCs forget a one-time boot device after 60 s"}}
-	},
+	notes: bootNotes,
 	done: func(ctx context.Context, j *job) (bool, error) {
 		b, err := j.Controller.Boot(ctx)
 		if err != nil {
@@ -74,6 +68,21 @@ var boot = act{
 	},
 	do:   func(ctx context.Context, j *job) error { return j.setBoot(ctx, j.params.Boot) },
 	undo: func(ctx context.Context, j *job) error { return j.setBoot(ctx, j.seen.Boot) },
+}
+
+// bootNotes names what may keep a host from booting as asked.
+func bootNotes(s seen, p params) (out []actions.Finding) {
+	note := func(text string) { out = append(out, actions.Finding{Guard: "boot", Level: actions.Note, Text: text}) }
+	if p.Boot.Device == bmc.NoDevice {
+		return nil
+	}
+	if !p.Boot.EFIKnown && !s.Boot.EFIKnown {
+		note("boot mode unknown: over IPMI Ringside asks for EFI unless you choose legacy")
+	}
+	if !p.Boot.Persistent {
+		note("start the host right after this: many BMCs forget a one-time boot device after 60 s")
+	}
+	return out
 }
 
 // setBoot sets the boot device and logs what the BMC reports back.

@@ -256,7 +256,11 @@ func (d *ipmi) connect(ctx context.Context, s *ipmiSession) (err error) {
 			err = errNonsense
 		}
 	}()
-	return s.client.Connect(ctx)
+	err = s.client.Connect(ctx)
+	if s.conn.Told().Stage == rmcp.Established && answered(err, 0) {
+		return nil // the BMC accepted the privilege level without repeating it
+	}
+	return err
 }
 
 // end closes the session: politely, waiting for the BMC to agree, or by telling

@@ -21,7 +21,12 @@ func (d *ipmi) flags(ctx context.Context) (*types.BootOptionParam_BootFlags, err
 	var f types.BootOptionParam_BootFlags
 	err := d.read(ctx, func(ctx context.Context, c *client.Client) error {
 		f = types.BootOptionParam_BootFlags{}
-		return c.GetSystemBootOptionsParamFor(ctx, &f)
+		r, err := c.GetSystemBootOptionsParam(ctx, types.BootOptionParamSelector_BootFlags, 0, 0)
+		if err != nil {
+			return err
+		}
+		data := pad(r.ParamData, 2, 5) // mode and device are in the first two bytes
+		return f.Unpack(data[:min(len(data), 5)])
 	})
 	return &f, err
 }
@@ -55,7 +60,14 @@ func deviceOf(s types.BootDeviceSelector) Device {
 // setBoot sets the flags. Without being told, a BMC drops them when no power
 // command follows within a minute (parameter 3), so it is told first.
 func (d *ipmi) setBoot(ctx context.Context, b Boot) error {
-	efi := b.EFI || !b.EFIKnown // nothing tells how the host starts usually, and few start by the legacy BIOS
+	// IPMI has no way to say "keep the mode". Use that of an override that is set already,
+	// or else EFI, which most hosts use.
+	efi := b.EFI || !b.EFIKnown
+	if !b.EFIKnown && b.Device != NoDevice {
+		if now, err := d.flags(ctx); err == nil && now.BootFlagsValid {
+			efi = bool(now.BIOSBootType)
+		}
+	}
 	want := &types.BootOptionParam_BootFlags{BootFlagsValid: true, Persist: b.Persistent, BIOSBootType: types.BIOSBootType(efi),
 		BootDeviceSelector: ipmiDevices[b.Device]}
 	if b.Device == NoDevice {

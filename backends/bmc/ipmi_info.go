@@ -13,10 +13,9 @@ import (
 )
 
 func (d *ipmi) info(ctx context.Context) (Info, error) {
-	var id *app.GetDeviceIDResponse
-	err := d.read(ctx, func(ctx context.Context, c *client.Client) (err error) {
-		id, err = c.GetDeviceID(ctx)
-		return err
+	var id app.GetDeviceIDResponse
+	err := d.read(ctx, func(ctx context.Context, c *client.Client) error {
+		return c.Exchange(ctx, &app.GetDeviceIDRequest{}, padded{&id, 5, 11})
 	})
 	if err != nil {
 		return Info{}, err

@@ -47,9 +47,9 @@ var chassisFaults = []struct {
 }
 
 func (d *ipmi) chassis(ctx context.Context) (s *chassis.GetChassisStatusResponse, err error) {
-	err = d.read(ctx, func(ctx context.Context, c *client.Client) (err error) {
-		s, err = c.GetChassisStatus(ctx)
-		return err
+	err = d.read(ctx, func(ctx context.Context, c *client.Client) error {
+		s = &chassis.GetChassisStatusResponse{}
+		return c.Exchange(ctx, &chassis.GetChassisStatusRequest{}, padded{s, 1, 3})
 	})
 	return s, err
 }

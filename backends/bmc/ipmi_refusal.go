@@ -46,6 +46,8 @@ func (d *ipmi) refusal(told rmcp.Told, suite int, err error) (other bool, _ erro
 			return false, &reason{trouble: WrongPassword, why: "the second key (K_G) is not the BMC's", hint: "check the credential that bmc.kg names", err: err}
 		}
 		return false, &reason{trouble: WrongPassword, why: "the BMC wants a second key (K_G)", hint: "name the credential that holds it in bmc.kg", err: err}
+	case d.second.Name != "" && told.Stage == rmcp.Acknowledged && !unheard(err):
+		return false, &reason{trouble: WrongPassword, why: "the BMC does not use this second key (K_G)", hint: "remove bmc.kg, or check its credential", err: err}
 	case !unheard(err):
 		return false, &reason{trouble: Rejected, why: "the BMC answers the login, but not as IPMI 2.0 says: " + lastWords(err), hint: "renew its firmware, or use Redfish", err: err}
 	}
@@ -122,6 +124,7 @@ var completions = map[types.CompletionCode]reason{
 	types.CodeInvalidCommandForLUN:                {trouble: Unsupported, why: "this BMC does not know the command"},
 	types.CodeParameterNotSupported:               {trouble: Unsupported, why: "this BMC does not know the parameter"},
 	types.CodeSubFnDisabled:                       {trouble: Unsupported, why: "this function is disabled in the BMC"},
+	types.CodeReservationCanceled:                 {trouble: Rejected, why: "another tool is using the BMC at the same time", hint: "try again"},
 	types.CodeRequestDataFieldInvalid:             {trouble: Rejected, why: "the BMC does not take this value"},
 	types.CodeInsufficientPrivilege:               {trouble: WrongPassword, why: "the account may not do that", hint: "set bmc.privilege, or use an account that may"},
 	types.CodeNotSupported:                        {trouble: Rejected, why: "the BMC cannot do that in the host's present state"},

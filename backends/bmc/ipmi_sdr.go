@@ -70,7 +70,12 @@ func (d *ipmi) records(ctx context.Context) (*sdrCache, error) {
 	cache = &sdrCache{stamp: stamp, names: map[sensorKey]string{}}
 	id := uint16(0)
 	for range maxRecords {
-		sdr, next, err := d.record(ctx, id)
+		var sdr *types.SDR
+		var next uint16
+		err := reserved(ctx, func() (err error) {
+			sdr, next, err = d.record(ctx, id)
+			return err
+		})
 		if err != nil {
 			return nil, err
 		}

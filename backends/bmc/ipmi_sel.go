@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,7 +28,7 @@ const (
 func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 	cache, err := d.records(ctx)
 	switch {
-	case err != nil && troubleOf(err) == Unsupported:
+	case err != nil && (troubleOf(err) == Unsupported || troubleOf(err) == Rejected):
 		cache = &sdrCache{} // no names then
 	case err != nil:
 		return nil, err
@@ -40,7 +41,7 @@ func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 		return nil, err
 	}
 	start := uint16(firstEntry)
-	if last != nil && int(last.RecordID) > most {
+	if int(last.RecordID) > most {
 		start = last.RecordID - uint16(most) + 1
 	}
 	chain, err := d.chain(ctx, start)
@@ -65,16 +66,14 @@ func answered(err error, codes ...types.CompletionCode) bool {
 }
 
 // chain reads entries from id to the end.
-func (d *ipmi) chain(ctx context.Context, id uint16) ([]*types.SEL, error) {
-	var out []*types.SEL
+func (d *ipmi) chain(ctx context.Context, id uint16) ([]selEntry, error) {
+	var out []selEntry
 	for range maxEntries {
 		e, next, err := d.entry(ctx, id)
 		if err != nil {
 			return nil, err
 		}
-		if e != nil {
-			out = append(out, e)
-		}
+		out = append(out, e)
 		if next == lastEntry || next == id {
 			break
 		}
@@ -83,23 +82,34 @@ func (d *ipmi) chain(ctx context.Context, id uint16) ([]*types.SEL, error) {
 	return out, nil
 }
 
-// entry reads one entry; nil when it cannot be taken apart.
-func (d *ipmi) entry(ctx context.Context, id uint16) (e *types.SEL, next uint16, err error) {
+// selEntry is an entry of the event log. If it cannot be parsed, SEL holds only its ID.
+type selEntry struct {
+	*types.SEL
+	raw []byte
+}
+
+func parseEntry(raw []byte) selEntry {
+	e, err := types.ParseSEL(raw)
+	if err != nil {
+		e = &types.SEL{RecordID: binary.LittleEndian.Uint16(pad(raw, 0, 2))}
+	}
+	return selEntry{e, raw}
+}
+
+// entry reads one entry.
+func (d *ipmi) entry(ctx context.Context, id uint16) (e selEntry, next uint16, err error) {
 	err = d.read(ctx, func(ctx context.Context, c *client.Client) error {
 		var r storage.GetSELEntryResponse
 		if err := c.Exchange(ctx, &storage.GetSELEntryRequest{RecordID: id, ReadBytes: 0xff}, &r); err != nil {
 			return err
 		}
-		next = r.NextRecordID
-		if e, err = types.ParseSEL(r.Data); err != nil {
-			e = nil
-		}
+		e, next = parseEntry(r.Data), r.NextRecordID
 		return nil
 	})
 	return e, next, err
 }
 
-func (c *sdrCache) event(e *types.SEL) Event {
+func (c *sdrCache) event(e selEntry) Event {
 	out := Event{ID: fmt.Sprintf("%04x", e.RecordID)}
 	switch {
 	case e.Standard != nil:
@@ -119,6 +129,8 @@ func (c *sdrCache) event(e *types.SEL) Event {
 		out.Text = fmt.Sprintf("vendor event %02x: % x", uint8(e.RecordType), e.OEMTimestamped.OEMDefined)
 	case e.OEMNonTimestamped != nil:
 		out.Text = fmt.Sprintf("vendor event %02x: % x", uint8(e.RecordType), e.OEMNonTimestamped.OEM)
+	default:
+		out.Text = fmt.Sprintf("unreadable entry: % x", e.raw)
 	}
 	return out
 }

@@ -25,12 +25,13 @@ var hardwareLogs = []string{"sel", "systemeventlog", "iml", "log1", "eventlog", 
 var otherLogs = regexp.MustCompile(`audit|security|dump|journal|postcode|hostlog|crash|^(lclog|iel|sl)$`)
 
 type logEntry struct {
-	ID       string `json:"Id"`
-	Created  string `json:"Created"`
-	Severity string `json:"Severity"`
-	Message  string `json:"Message"`
-	Name     string `json:"Name"` // all that some events have
-	Sensor   string `json:"SensorType"`
+	ID        string `json:"Id"`
+	Created   string `json:"Created"`
+	Severity  string `json:"Severity"`
+	Message   string `json:"Message"`
+	MessageID string `json:"MessageId"` // "Registry.1.3.Key"
+	Name      string `json:"Name"`      // all that some events have
+	Sensor    string `json:"SensorType"`
 }
 
 func (e logEntry) event() Event {
@@ -41,7 +42,8 @@ func (e logEntry) event() Event {
 			break
 		}
 	}
-	return Event{ID: fleet.Clean(e.ID), At: at, Sensor: fleet.Clean(e.Sensor), Text: fleet.Clean(cmp.Or(e.Message, e.Name)), Severity: healthOf(e.Severity)}
+	key := e.MessageID[strings.LastIndexByte(e.MessageID, '.')+1:]
+	return Event{ID: fleet.Clean(e.ID), At: at, Sensor: fleet.Clean(e.Sensor), Text: fleet.Clean(cmp.Or(e.Message, key, e.Name)), Severity: healthOf(e.Severity)}
 }
 
 func (d *redfish) events(ctx context.Context, most int) (out []Event, err error) {

@@ -54,13 +54,13 @@ func (d *redfish) start(ctx context.Context) (Start, error) {
 func (d *ipmi) start(ctx context.Context) (Start, error) {
 	const initiated, most = types.SensorType(0x1d), 8
 	last, _, err := d.entry(ctx, lastEntry)
-	if err != nil || last == nil {
+	if err != nil {
 		if t := troubleOf(err); t == Silent || t == Refused {
 			return Start{}, err
 		}
 		return Start{}, nil // there is no log, or nothing in it
 	}
-	chain := []*types.SEL{last}
+	chain := []selEntry{last}
 	if last.RecordID > most {
 		if more, err := d.chain(ctx, last.RecordID-most+1); err == nil {
 			chain = more

@@ -158,6 +158,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 			}
 			return 0, err
 		}
+		n = repairCapabilities(p, n)
 		c.mu.Lock()
 		ok := c.handshake.received(p[:n])
 		if ok {

@@ -46,6 +46,7 @@ type handshake struct {
 
 	k1, k2 []byte
 	seen   window
+	codes  map[string]bool // of all answers so far, while their sequence number has not changed
 }
 
 // Layout of a datagram, in bytes (section 13.6 and table 13-8).
@@ -56,8 +57,12 @@ const (
 	classIPMI     = 0x07
 	format20      = 0x06
 	protected     = 0xc0 // payload type: encrypted and authenticated
+	authenticated = 0x40 // payload type: authenticated only
 	shortestReply = 8    // addresses, checksums, command, completion code
 )
+
+// getCapabilities is the command Get Channel Authentication Capabilities.
+const getCapabilities = 0x38
 
 // sent looks at a datagram of ours.
 func (h *handshake) sent(p []byte) {
@@ -136,13 +141,13 @@ func (h *handshake) accept(p []byte) bool {
 // which is in the format of IPMI 1.5 and comes before there is a session
 // (section 22.13).
 func (h *handshake) capabilities(p []byte) bool {
-	const netFn, command = 0x07, 0x38
+	const netFn = 0x07
 	length := int(p[13])
 	if h.told.Stage >= Capable || p[rmcpHeader] != 0 || len(p) < header15+length || length < shortestReply {
 		return false
 	}
 	b := p[header15 : header15+length]
-	if b[1]>>2 != netFn || b[5] != command || sum(b[:3]) != 0 || sum(b[3:]) != 0 {
+	if b[1]>>2 != netFn || b[5] != getCapabilities || sum(b[:3]) != 0 || sum(b[3:]) != 0 {
 		return false
 	}
 	h.told.Stage = Capable
@@ -197,7 +202,7 @@ func (h *handshake) challenged(body []byte) bool {
 func (h *handshake) reply(p, body []byte) bool {
 	integrity := types.IntegrityAlg(h.suite[1])
 	n, known := crypto.IntegrityAuthCodeLen(integrity)
-	if p[5] != protected|byte(types.PayloadTypeIPMI) || binary.LittleEndian.Uint32(p[6:]) != h.consoleID ||
+	if p[5]&^protected != byte(types.PayloadTypeIPMI) || p[5]&authenticated == 0 || binary.LittleEndian.Uint32(p[6:]) != h.consoleID ||
 		!known || n == 0 || len(p) < header20+len(body)+2+n {
 		return false
 	}
@@ -206,11 +211,14 @@ func (h *handshake) reply(p, body []byte) bool {
 	if err != nil || !bytes.Equal(want, code) {
 		return false
 	}
-	if len(body) < 32 || len(body)%16 != 0 || types.CryptAlg(h.suite[2]) != types.CryptAlg_AES_CBC_128 {
-		return false
+	plain := body // some BMCs sign their answers but do not encrypt them
+	if p[5]&protected == protected {
+		if len(body) < 32 || len(body)%16 != 0 || types.CryptAlg(h.suite[2]) != types.CryptAlg_AES_CBC_128 {
+			return false
+		}
+		plain, err = crypto.DecryptAESPayload(body, h.k2)
 	}
-	plain, err := crypto.DecryptAESPayload(body, h.k2)
-	if err != nil || len(plain) < shortestReply || !h.seen.fresh(binary.LittleEndian.Uint32(p[10:])) {
+	if err != nil || len(plain) < shortestReply || !h.isNew(binary.LittleEndian.Uint32(p[10:]), code) {
 		return false
 	}
 	h.told.Stage = Established

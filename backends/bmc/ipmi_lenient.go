@@ -1,0 +1,41 @@
+package bmc
+
+import (
+	"context"
+	"time"
+
+	"github.com/bougou/go-ipmi/pkg/types"
+
+	"ringside/backends/fleet/retry"
+)
+
+// padded accepts an answer that ends early, as ipmitool does. The first needed bytes must
+// be there; the rest, up to the full length that the library insists on, count as zero.
+type padded struct {
+	types.Response
+	needed, full int
+}
+
+func (p padded) Unpack(data []byte) error { return p.Response.Unpack(pad(data, p.needed, p.full)) }
+
+func pad(data []byte, needed, full int) []byte {
+	if len(data) < needed || len(data) >= full {
+		return data
+	}
+	return append(data[:len(data):len(data)], make([]byte, full-len(data))...)
+}
+
+// reservationTries is how often a read is tried whose reservation was cancelled.
+const reservationTries = 8
+
+// reserved runs a read that needs a reservation. A BMC has only one, so any other tool
+// that reads sensors at the same time cancels ours (section 33.11).
+func reserved(ctx context.Context, read func() error) error {
+	pause := retry.Backoff{Min: 40 * time.Millisecond, Max: time.Second}
+	for try := 1; ; try++ {
+		err := read()
+		if !answered(err, types.CodeReservationCanceled) || try == reservationTries || !pause.Wait(ctx) {
+			return err
+		}
+	}
+}
