@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/regclient/regclient"
@@ -81,4 +82,32 @@ func (c *call) isUnlisted() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.unlisted
+}
+
+// members maps the referrers that the lists among tags name to the digest of their list. A
+// referrer such as an SBOM has no tag, so this is the only way to find its own signature.
+// The lists are read only if the source has digest tags that are not accounted for yet.
+func (w *sweep) members(ctx context.Context, r *Repository, tags []Tag, source listing, accounted func(tag, subject string) bool) map[string]string {
+	open := func(tag string) bool {
+		subject, _, ok := digestTag(tag)
+		return ok && !accounted(tag, subject)
+	}
+	if w.spec.Tags == nil || !slices.ContainsFunc(source.names, open) {
+		return nil
+	}
+	// A list that the target lacks is copied with everything below it.
+	lists := slices.DeleteFunc(slices.Clone(tags), func(t Tag) bool { return !isList(t.Name) || t.State != Equal && t.State != Moved })
+	named := make([][]string, len(lists))
+	each(len(lists), max(1, w.Sync.from.spec.Concurrency), func(i int) {
+		ctx, cancel := context.WithTimeout(ctx, lookLimit)
+		defer cancel()
+		named[i], _ = w.Sync.from.listed(ctx, r.Name, lists[i].Source, reading(&w.stats)) // the next comparison tries again
+	})
+	out := map[string]string{}
+	for i, digests := range named {
+		for _, d := range digests {
+			out[d] = lists[i].Source
+		}
+	}
+	return out
 }

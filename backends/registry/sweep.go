@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -235,6 +236,10 @@ func (w *sweep) belongings(ctx context.Context, r *Repository, source, target li
 		for _, t := range found {
 			subjects[t.Source] = true
 		}
+		listedIn := w.members(ctx, r, found, source, func(tag, subject string) bool { return seen[tag] || subjects[subject] })
+		for digest := range listedIn {
+			subjects[digest] = true
+		}
 		var names []string
 		for i, list := range [][]string{source.names, target.names} {
 			for _, t := range list {
@@ -253,6 +258,7 @@ func (w *sweep) belongings(ctx context.Context, r *Repository, source, target li
 			return err
 		}
 		for i := range tags {
+			tags[i].Subject = cmp.Or(listedIn[tags[i].Subject], tags[i].Subject)
 			if t := &tags[i]; t.State == Moved && isList(t.Name) && w.listsAll(ctx, r.Name, t.Name) {
 				t.State, t.Target = Equal, t.Source
 			}
