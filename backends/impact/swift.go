@@ -48,7 +48,7 @@ type cluster struct {
 // clusterLooks look for one kind of trouble each.
 var clusterLooks = []func(*cluster){
 	unreadRings, lostPartitions, silentNodes, deadServers, badDisks, emptyDisks, fullDisks, driftingConf, staleRings, oldPasses, wrongClocks,
-	waitingUpdates, deafProxies, openLinks,
+	waitingUpdates, failingDaemons, deafProxies, openLinks,
 }
 
 // add notes a problem of the whole cluster. ID tells it from the others.

@@ -28,11 +28,11 @@ func (c check) whenLooked() check { c.looked = true; return c }
 
 // reader stores responses in one node's facts.
 type reader struct {
-	node *Node
-	at   time.Time     // when the response was read
-	skew time.Duration // the node's clock skew
-	past *past
-	hear func(ringMD5 map[string]string)
+	node    *Node
+	at      time.Time     // when the response was read
+	skew    time.Duration // the node's clock skew
+	past    *past
+	cluster *Cluster
 }
 
 // ask returns the check for one field of the facts. If a response cannot be parsed, the
@@ -122,7 +122,10 @@ func (r *reader) usage(b []byte) ([]Usage, bool, error) {
 
 func (r *reader) ringMD5(b []byte) (map[string]string, bool, error) {
 	sums, ok, err := parseRingMD5(b)
-	r.hear(sums)
+	if err == nil {
+		r.cluster.rings.hear(sums)
+		r.cluster.compareSums(r.node.RingMD5.Value, sums)
+	}
 	return sums, ok, err
 }
 

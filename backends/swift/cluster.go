@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/fleet"
@@ -38,6 +39,7 @@ type Cluster struct {
 	memory  *memory
 	probes  chan struct{}
 	sweeps  chan struct{}
+	pushed  atomic.Pointer[time.Time] // when a ring file last changed
 
 	mu     sync.Mutex
 	nodes  map[string]*running // the nodes that Watch is polling, by name
@@ -139,7 +141,11 @@ func (c *Cluster) Watch(ctx context.Context, report func(fleet.Reading)) {
 	if c.api != nil {
 		start("api", func() { c.api.watch(ctx, report) })
 	}
+	var ours map[string]string
 	c.rings.watch(ctx, report, func(r *Rings) {
+		before := ours
+		ours = r.sums()
+		c.compareSums(before, ours)
 		c.setNodes(ctx, r, func(n *node, ctx context.Context) {
 			start("node", func() { n.watch(ctx, report) })
 		})

@@ -265,13 +265,16 @@ func (n *node) probe(ctx context.Context, p *place, number int) sign {
 func (n *node) check(ctx context.Context, p *place, i int) error {
 	c := checks[i]
 	every := c.every
-	if c.path == "relinker" && p.relinking {
+	switch {
+	case c.path == "relinker" && p.relinking:
 		every = relinkEvery
+	case c.path == "ringmd5" && n.cluster.pushing():
+		every = pushEvery
 	}
 	a, err := get(ctx, n.cluster.storage, n.url(p, "recon/"+c.path), n.cluster.limit())
 	n.due[i] = time.Now().Add(pace(every << min(n.slow[i], 4)))
 	if err == nil {
-		r := &reader{node: &n.facts, at: a.read, skew: n.facts.Clock.Value.Skew, past: n.past, hear: n.cluster.rings.hear}
+		r := &reader{node: &n.facts, at: a.read, skew: n.facts.Clock.Value.Skew, past: n.past, cluster: n.cluster}
 		if err = c.read(r, a.body); err != nil {
 			err = &reason{Garbled, "cannot parse the response: " + fleet.Clean(err.Error()), "check the node's Swift version"}
 		}

@@ -99,7 +99,7 @@ func (p *proxy) ask(ctx context.Context) error {
 	}
 	// A proxy that was manually taken out of service returns 503.
 	p.facts.Healthy = Seen[bool]{Value: a.code == http.StatusOK, At: a.read}
-	if time.Now().Before(p.rare) {
+	if time.Now().Before(p.rare) && !p.cluster.pushing() {
 		return nil
 	}
 	p.rare = time.Now().Add(pace(proxyRareEvery))
@@ -138,6 +138,7 @@ func (p *proxy) recon(ctx context.Context) {
 		var sums map[string]string
 		var ok bool
 		if sums, ok, err = parseRingMD5(a.body); err == nil {
+			p.cluster.compareSums(p.facts.RingMD5.Value, sums)
 			p.facts.RingMD5 = Seen[map[string]string]{Value: sums, At: a.read, Null: !ok}
 			p.cluster.rings.hear(sums)
 		}
