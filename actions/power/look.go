@@ -156,6 +156,9 @@ func (x *troubles) add(t fleet.Target, err error) {
 		x.why[kind] = fleet.Reason(err)
 	} else if x.why[kind] != fleet.Reason(err) {
 		x.why[kind] = kind
+		if kind == string(bmc.BadTLS) { // the remedy differs from host to host
+			x.why[kind] += " (ringside power status --each shows why)"
+		}
 	}
 	x.by[kind] = append(x.by[kind], t)
 }

@@ -10,6 +10,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/power"
+	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	view "ringside/views/power"
@@ -209,6 +210,8 @@ func remark(r view.Row, one bool) string {
 	switch {
 	case one && r.Error != "":
 		add(r.Error)
+	case r.Trouble == string(bmc.BadTLS): // the remedy differs from host to host
+		add(r.Trouble + " (add --each to see why)")
 	case r.Error != "":
 		add(r.Trouble)
 	}
