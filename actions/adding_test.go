@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// queue stands for what a backend offers in docs/adding-a-system.md.
+// queue stands in for the backend in docs/adding-a-system.md.
 type queue struct{ paused bool }
 
 func pause(queues map[string]*queue) actions.Action {
@@ -20,7 +20,7 @@ func pause(queues map[string]*queue) actions.Action {
 		p := &actions.Plan{Kind: "queue.pause", Title: "pause queues", Params: params, Targets: targets}
 		for _, t := range targets {
 			q, ok := queues[t.Name]
-			if !ok { // a recorded run may name one that was removed since
+			if !ok { // a recorded run may name a queue that has since been removed
 				return nil, fmt.Errorf("queue %s is not in the fleet any more", t)
 			}
 			p.Steps = append(p.Steps, actions.Step{Target: t, Name: "pause " + t.String(),
@@ -44,7 +44,7 @@ func pause(queues map[string]*queue) actions.Action {
 		}}
 }
 
-// The action of docs/adding-a-system.md can be rolled back, but not where its target is gone.
+// The action in docs/adding-a-system.md can be rolled back, unless its target is gone.
 func TestTheActionOfThePage(t *testing.T) {
 	t.Parallel()
 	queues := map[string]*queue{"in": {}}

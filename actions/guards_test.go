@@ -12,7 +12,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// noted is a ledger of which only the holds and locks are asked.
+// noted is a ledger that implements only holds and locks.
 type noted struct {
 	actions.Ledger
 	holds []actions.Hold

@@ -7,8 +7,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// What two configurations call differently is one thing where it is reached alike, and
-// what they call the same is not.
+// Targets in two configurations match by address, not by name.
 func TestKeysMeet(t *testing.T) {
 	host := func(b *fleet.BMC, s *fleet.SSH, ips ...string) *fleet.Fleet {
 		return &fleet.Fleet{Hosts: []fleet.Host{{Name: "x", BMC: b, SSH: s, IPs: ips}}}

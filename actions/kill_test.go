@@ -19,8 +19,8 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
-// TestMain lets the test binary be a console that dies: with RINGSIDE_TEST_DIE it
-// starts, resumes or rolls back a run in a directory and ends at a given point.
+// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
+// starts, resumes or rolls back a run in a directory and dies at a given point.
 func TestMain(m *testing.M) {
 	if os.Getenv("RINGSIDE_TEST_DIE") == "" {
 		os.Exit(labtest.Run(m))
@@ -33,14 +33,14 @@ func TestMain(m *testing.M) {
 
 const killSteps = 4
 
-// child is the world of the process that dies: one lane, so that "step k" is one
-// moment; a directory for the files and the ledger beside it.
+// child sets up the dying process. It uses one lane, so that "step k" is a single point in
+// time, and keeps the files and the ledger in dir.
 func child(t testing.TB, dir string) (*world, *rig) {
 	w := &world{Dir: filepath.Join(dir, "world"), Steps: killSteps, Lanes: 1, Fail: -1}
 	return w, newRig(t, filepath.Join(dir, "ledger.db"), w, actions.Options{})
 }
 
-// processT is what newRig needs of a test, in a process that is none.
+// processT provides what newRig needs from testing.TB, outside a test.
 type processT struct {
 	testing.TB
 	ctx context.Context
@@ -51,8 +51,8 @@ func (processT) Helper()                    {}
 func (processT) Cleanup(func())             {}
 func (processT) Fatal(args ...any)          { fmt.Println(args...); os.Exit(1) }
 
-// die acts until it comes to the point "before 2", and there it either kills itself
-// or, when do ends in "+wait", waits for a signal like the real program.
+// die runs until it reaches a point such as "before 2". There it kills itself or, if do ends
+// in "+wait", waits for a signal like the real program.
 func die(dir, do, point string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
@@ -73,7 +73,7 @@ func die(dir, do, point string) error {
 		}
 		if !wait {
 			syscall.Kill(os.Getpid(), syscall.SIGKILL)
-			select {} // the signal ends us here
+			select {} // wait for the signal to kill us
 		}
 		fmt.Println("there")
 		<-hups
@@ -107,7 +107,7 @@ func dying(t *testing.T, dir, do, point string) *exec.Cmd {
 	return cmd
 }
 
-// killed runs a process that kills itself at the point.
+// killed runs a process that kills itself at the given point.
 func killed(t *testing.T, dir, do, point string) {
 	t.Helper()
 	out, err := dying(t, dir, do, point).Output()
@@ -117,7 +117,7 @@ func killed(t *testing.T, dir, do, point string) {
 	}
 }
 
-// left finds the one run that the dead process left, as the console does at start.
+// left finds the run that the dead process left behind, as the console does at startup.
 func left(t *testing.T, r *rig) actions.RunRecord {
 	t.Helper()
 	runs, err := r.led.Runs(t.Context(), actions.RunQuery{Unfinished: true})
@@ -127,8 +127,8 @@ func left(t *testing.T, r *rig) actions.RunRecord {
 	return runs[0]
 }
 
-// Killed before and after every single step, a run is resumed to the same end as if
-// nothing had happened, or rolled back to the same beginning, and no step runs twice.
+// A run killed before or after any step resumes to the normal end state, or rolls back to
+// the initial state. No step runs twice.
 func TestKilledAtEveryPoint(t *testing.T) {
 	t.Parallel()
 	for i := range killSteps {
@@ -142,7 +142,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 					killed(t, dir, "start", point)
 					w, r := child(t, dir)
 					was := left(t, r)
-					// A rollback of a run that did nothing has nothing to do; go on with it then.
+					// A run that did nothing cannot be rolled back, so resume it instead.
 					if way == "rollback" && strings.ContainsAny(statuses(was), "Rd") {
 						id, err := r.Rollback(t.Context(), was.ID, confirmed)
 						rec := r.ended(t, id, err)
@@ -162,8 +162,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 	}
 }
 
-// The same for a rollback that is killed: it can be rolled back to its end, or the
-// run resumed to its own.
+// Likewise for a killed rollback: it can be completed, or the run can be resumed.
 func TestRollbackKilledAtEveryPoint(t *testing.T) {
 	t.Parallel()
 	for i := range killSteps {
@@ -197,7 +196,7 @@ func TestRollbackKilledAtEveryPoint(t *testing.T) {
 	}
 }
 
-// SIGHUP and SIGTERM let the running step reach its end and leave the rest.
+// SIGHUP and SIGTERM let the running step finish and skip the rest.
 func TestSignalsInMidPlan(t *testing.T) {
 	for _, sig := range []syscall.Signal{syscall.SIGHUP, syscall.SIGTERM} {
 		for _, point := range []string{"before 1", "after 2"} {

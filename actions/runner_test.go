@@ -19,7 +19,7 @@ import (
 
 func TestRunAndRollback(t *testing.T) {
 	w, r := newWorld(t, 5, 2)
-	os.WriteFile(w.file(1), nil, 0o600) // somebody else's
+	os.WriteFile(w.file(1), nil, 0o600) // created by someone else
 	rec := r.run(t, w.plan())
 	if rec.Status != actions.Succeeded || statuses(rec) != "dsddd" || w.files() != "01234" {
 		t.Fatalf("%s %s %s, files %s", rec.Status, rec.Error, statuses(rec), w.files())
@@ -56,8 +56,7 @@ func TestRunAndRollback(t *testing.T) {
 	}
 }
 
-// Lanes run side by side up to Parallel, steps of a lane one after another, and a
-// stage after the one before it.
+// Up to Parallel lanes run concurrently. Steps within a lane, and stages, run in sequence.
 func TestOrder(t *testing.T) {
 	w, r := newWorld(t, 12, 4)
 	p := w.plan()
@@ -105,7 +104,7 @@ func TestOrder(t *testing.T) {
 func TestStopAtFailure(t *testing.T) {
 	for _, tt := range []struct {
 		name                     string
-		lanes, fail, stop, stage int // steps from stage on are of stage 1
+		lanes, fail, stop, stage int // steps from index stage onwards are in stage 1
 		want                     string
 	}{
 		{"first failure stops", 1, 1, 0, 9, "dfnnn"},
@@ -153,7 +152,7 @@ func TestStopAtFailure(t *testing.T) {
 	})
 }
 
-// What counts is what the world shows, not what the request answered.
+// The observed state decides, not the response to the request.
 func TestTheWorldDecides(t *testing.T) {
 	t.Parallel()
 	var there atomic.Bool
@@ -271,7 +270,7 @@ func TestInterruptWhileWaiting(t *testing.T) {
 	looks := 0
 	w.at = func(point string, i int) {
 		if point == "look" && i == 1 {
-			if looks++; looks == 2 { // the first one is before it is asked for
+			if looks++; looks == 2 { // the first check precedes the request
 				close(waits)
 			}
 		}
@@ -288,7 +287,7 @@ func TestInterruptWhileWaiting(t *testing.T) {
 	if rec.Status != actions.Interrupted || !rec.Unfinished() || statuses(rec) != "dRp" {
 		t.Fatalf("%s %s %s", rec.Status, rec.Error, statuses(rec))
 	}
-	os.WriteFile(w.file(1), nil, 0o600) // it came about meanwhile; to ask again would fail
+	os.WriteFile(w.file(1), nil, 0o600) // it took effect in the meantime; repeating the request would fail
 	again := newRig(t, path, w, actions.Options{})
 	id, err = again.Resume(t.Context(), id, confirmed)
 	if rec := again.ended(t, id, err); rec.Status != actions.Succeeded || statuses(rec) != "ddd" {
@@ -296,8 +295,8 @@ func TestInterruptWhileWaiting(t *testing.T) {
 	}
 }
 
-// Whichever write fails: no step runs that was not recorded as running before, the
-// run fails and says why, and when the ledger works again the locks come back.
+// Whichever write fails, no step runs without first being recorded, the run fails with the
+// reason, and the locks are released once the ledger recovers.
 func TestLedgerFailsAtEveryWrite(t *testing.T) {
 	const writes = 1 + 2*3 + 1 // begin, three steps before and after, end
 	for n := range writes {
@@ -352,7 +351,7 @@ func TestStepsThatCannotBeUndone(t *testing.T) {
 	if rec.Steps[1].Final != "gone is gone" || rec.Steps[0].Final != "" {
 		t.Errorf("finals: %q %q", rec.Steps[0].Final, rec.Steps[1].Final)
 	}
-	// The rebuilt plan has a way back for it; take it away as the first one did.
+	// The rebuilt plan can undo this step; remove its Undo, as in the first plan.
 	reg := actions.NewRegistry()
 	reg.Add(actions.Action{ID: "test.files", Rebuild: func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) { return p, nil }})
 	back := actions.NewRunner(r.env, reg, actions.Options{})
@@ -366,7 +365,7 @@ func TestStepsThatCannotBeUndone(t *testing.T) {
 	}
 }
 
-// Pictures of a run do not change under their readers, and output has bounds.
+// Run snapshots are immutable, and output is bounded.
 func TestLive(t *testing.T) {
 	w, r := newWorld(t, 1, 1)
 	p := w.plan()

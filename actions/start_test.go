@@ -17,7 +17,7 @@ func TestStartRefuses(t *testing.T) {
 		opts  actions.Options
 		plan  func(*actions.Plan)
 		appr  actions.Approval
-		guard bool // blocks from now on
+		guard bool // starts blocking after the plan is built
 		want  error
 	}{
 		{name: "read-only", opts: actions.Options{ReadOnly: true}, appr: confirmed, want: actions.ErrReadOnly},
@@ -60,7 +60,7 @@ func TestStartRefuses(t *testing.T) {
 	}
 }
 
-// Two runners, as in two consoles: one acts, the other is told who does.
+// With two runners, as in two consoles, one acts and the other learns who has the lock.
 func TestTwoRunners(t *testing.T) {
 	w, one := newWorld(t, 2, 1)
 	two := newRig(t, filepath.Join(t.TempDir(), "unused.db"), w, actions.Options{})

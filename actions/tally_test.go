@@ -8,15 +8,15 @@ import (
 	"ringside/actions"
 )
 
-// A long run is counted the same at every turn: some steps already there, one that
-// fails, a resume, a rollback that gets stuck, and that goes on.
+// A long run's tally is correct throughout: skipped steps, a failure, a resume, and a
+// rollback that gets stuck and then continues.
 //
 // Promise (way back): Every screen, the command line and JSON count the steps of a run the same way, and never call a step done that did not run.
 func TestTallyOfALongRun(t *testing.T) {
 	t.Parallel()
 	w, r := newWorld(t, 170, 1)
 	for i := range 10 {
-		os.WriteFile(w.file(i), nil, 0o600) // somebody else's
+		os.WriteFile(w.file(i), nil, 0o600) // created by someone else
 	}
 	w.Fail = 54
 	rec := r.run(t, w.plan())
@@ -31,7 +31,7 @@ func TestTallyOfALongRun(t *testing.T) {
 	id, err := r.Resume(t.Context(), rec.ID, confirmed)
 	rec = r.ended(t, id, err)
 	said("170 of 170 steps succeeded")
-	w.stuck = 101 // the way back comes to it after 69 steps
+	w.stuck = 101 // the rollback reaches it after 69 steps
 	id, err = r.Rollback(t.Context(), rec.ID, confirmed)
 	rec = r.ended(t, id, err)
 	said("69 of 160 steps rolled back, 1 failed, 90 not started")
@@ -44,7 +44,7 @@ func TestTallyOfALongRun(t *testing.T) {
 	said("170 of 170 steps succeeded")
 }
 
-// What a count says of each way in which a step can end.
+// The tally reports each possible step outcome.
 func TestTally(t *testing.T) {
 	step := func(s actions.Status, acted, undoing bool) actions.StepRecord {
 		return actions.StepRecord{Status: s, Acted: acted, Undoing: undoing}

@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// A group that does not come to its end is taken back at once; what is not part of
-// it stays, and the run can be resumed or rolled back as any other.
+// An incomplete group is rolled back immediately. Other steps stay, and the run can be
+// resumed or rolled back like any other.
 func TestTogether(t *testing.T) {
 	w, r := newWorld(t, 5, 1)
 	w.From, w.To, w.Fail = 1, 4, 3
@@ -36,8 +36,7 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// So it is when somebody cancels, or the program is told to end, within a group; and a
-// group that is whole stays.
+// The same applies to a cancellation or shutdown within a group. A complete group stays.
 func TestTogetherStopped(t *testing.T) {
 	for name, c := range map[string]struct {
 		stop   func(*rig, string)
@@ -74,7 +73,7 @@ func TestTogetherStopped(t *testing.T) {
 	}
 }
 
-// short is a context whose time is nearly over, and never is.
+// short is a context whose deadline is always near but never arrives.
 type short struct{ context.Context }
 
 func (short) Deadline() (time.Time, bool) { return time.Now(), true }
@@ -82,7 +81,7 @@ func (short) Deadline() (time.Time, bool) { return time.Now(), true }
 // Promise (way back): Users are never left on a release that nobody watches any more, because Ringside was told to end: they go back to the old one.
 func TestTogetherWatched(t *testing.T) {
 	for _, c := range []struct {
-		back         bool // a way back, from which nobody returns
+		back         bool // a rollback, which is never reversed
 		steps, files string
 	}{{false, "rrR", ""}, {true, "ddR", "01"}} {
 		w, r := newWorld(t, 3, 1)
@@ -102,7 +101,7 @@ func TestTogetherWatched(t *testing.T) {
 	}
 }
 
-// halted waits until a run starts no new steps.
+// halted waits until a run stops starting new steps.
 func halted(t testing.TB, r *rig, id string) {
 	t.Helper()
 	for end := time.Now().Add(60 * time.Second); !r.Halted(id); time.Sleep(time.Millisecond) {
@@ -112,7 +111,7 @@ func halted(t testing.TB, r *rig, id string) {
 	}
 }
 
-// What cannot be taken back is named.
+// Steps that cannot be rolled back are named.
 func TestTogetherStuck(t *testing.T) {
 	w, r := newWorld(t, 4, 1)
 	w.From, w.To, w.Fail, w.stuck = 0, 4, 3, 2
@@ -122,7 +121,7 @@ func TestTogetherStuck(t *testing.T) {
 	}
 }
 
-// mutex is one that other machines see.
+// mutex is a fake cross-machine mutex.
 type mutex struct {
 	mu     sync.Mutex
 	holder string
@@ -185,7 +184,7 @@ func TestMutex(t *testing.T) {
 	}
 }
 
-// A run that is interrupted keeps its mutex, for whoever goes on with it.
+// An interrupted run keeps its mutex until it is resumed.
 func TestMutexInterrupted(t *testing.T) {
 	m := &mutex{}
 	w := &world{Dir: t.TempDir(), Steps: 3, Lanes: 1, Fail: -1, mutex: m}

@@ -12,7 +12,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// waves makes a plan of n steps, each on a target of its own, in waves of size.
+// waves returns a plan of n steps, each on its own target, in waves of size.
 func (w *world) waves(n, size int, pause time.Duration) *actions.Plan {
 	w.Steps, w.Lanes = n, n
 	p := w.plan()
@@ -23,7 +23,7 @@ func (w *world) waves(n, size int, pause time.Duration) *actions.Plan {
 	return p
 }
 
-// A wave starts although one before it had failures, until there are too many.
+// A wave starts despite earlier failures, up to the limit.
 func TestWavesStopAfter(t *testing.T) {
 	for _, tt := range []struct {
 		stop int
@@ -51,7 +51,7 @@ func TestPauseBetweenWaves(t *testing.T) {
 			}
 		}
 	}
-	// Nothing was done in the first wave: nobody has to wait for it.
+	// The first wave changed nothing, so there is no pause after it.
 	w, r = newWorld(t, 4, 4)
 	p := w.waves(4, 2, time.Hour)
 	for i := range 2 {
@@ -62,7 +62,7 @@ func TestPauseBetweenWaves(t *testing.T) {
 	}
 }
 
-// A pause tells when it ends, and gives way to whoever wants the run to end.
+// A pause reports its end time, and is cut short when the run is stopped.
 func TestPauseEndsEarly(t *testing.T) {
 	for name, end := range map[string]func(*rig, string){
 		"cancel":    func(r *rig, id string) { r.Cancel(id) },
@@ -99,7 +99,7 @@ func TestPauseEndsEarly(t *testing.T) {
 			if name == "cancel" {
 				return
 			}
-			// Resumed by another process, it does not wait for a wave that was done.
+			// When resumed by another process, it does not pause after a completed wave.
 			reg := actions.NewRegistry()
 			reg.Add(actions.Action{ID: "test.files", Rebuild: func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
 				return w.waves(4, 2, time.Hour), nil
@@ -115,7 +115,7 @@ func TestPauseEndsEarly(t *testing.T) {
 	}
 }
 
-// A step that is done once is never begun again, whatever became of it.
+// A Once step is never restarted, whatever its outcome.
 func TestOnce(t *testing.T) {
 	w, r := newWorld(t, 4, 4)
 	did := map[int]int{}
@@ -123,7 +123,7 @@ func TestOnce(t *testing.T) {
 	plan := func() *actions.Plan {
 		p := w.waves(4, 1, 0)
 		for i := range p.Steps {
-			sent := false // of this process, as in a plan that is rebuilt
+			sent := false // per process, as in a rebuilt plan
 			p.Steps[i].Once, p.Steps[i].Timeout = true, 80*time.Millisecond
 			p.Steps[i].Done = func(context.Context) (bool, error) { return sent, actions.Observed("on") }
 			p.Steps[i].Do = func(context.Context, actions.Progress) error {
@@ -191,7 +191,7 @@ func TestFoldFindings(t *testing.T) {
 	}
 }
 
-// A hold covers what is on or in the held thing.
+// A hold covers everything on or in its target.
 func TestHoldsReach(t *testing.T) {
 	env := &actions.Env{Now: time.Now, Fleet: &fleet.Fleet{
 		Hosts:   []fleet.Host{{Name: "sw1", Site: "tokyo", Rack: "r1"}, {Name: "sw2", Site: "tokyo", Rack: "r2"}, {Name: "sw3", Site: "osaka", Rack: "r1"}},

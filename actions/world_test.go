@@ -17,15 +17,15 @@ import (
 	"ringside/backends/watch"
 )
 
-// world is a directory in which step i makes the file "i": state that survives the
-// process, as an engine does. Making a file twice, or removing one that is not
-// there, is an error: no step may run twice.
+// world is a directory in which step i creates the file "i". Like an engine, it outlives the
+// process. Creating a file twice or removing a missing one is an error, since no step may
+// run twice.
 type world struct {
 	Dir   string `json:"dir"`
 	Steps int    `json:"steps"`
-	Lanes int    `json:"lanes"` // steps are dealt to so many targets
-	Fail  int    `json:"fail"`  // step that always fails; -1: none
-	From  int    `json:"from"`  // steps From to To, To excluded, hold together
+	Lanes int    `json:"lanes"` // steps are spread over this many targets
+	Fail  int    `json:"fail"`  // step that always fails; -1 for none
+	From  int    `json:"from"`  // steps in [From, To) form a Together group
 	To    int    `json:"to"`
 
 	mutex actions.Mutex
@@ -36,7 +36,7 @@ type world struct {
 
 func (w *world) file(i int) string { return filepath.Join(w.Dir, fmt.Sprint(i)) }
 
-// files lists which steps' effects are there: "013".
+// files lists the steps whose effects are in place: "013".
 func (w *world) files() (s string) {
 	for i := range w.Steps {
 		if _, err := os.Stat(w.file(i)); err == nil {
@@ -87,7 +87,7 @@ func (w *world) plan() *actions.Plan {
 					return errors.New("it is stuck")
 				}
 				if w.Fail == i {
-					return nil // its effect never came
+					return nil // its effect never appears
 				}
 				err := os.Remove(w.file(i))
 				w.point("undone", i)
@@ -101,7 +101,7 @@ func (w *world) plan() *actions.Plan {
 	return p
 }
 
-// rig is a runner on a ledger, with an action that rebuilds plans of the world.
+// rig is a runner and a ledger, with an action that rebuilds the world's plans.
 type rig struct {
 	*actions.Runner
 	env *actions.Env
@@ -141,14 +141,14 @@ func newWorld(t testing.TB, steps, lanes int) (*world, *rig) {
 	return w, newRig(t, filepath.Join(t.TempDir(), "ledger.db"), w, actions.Options{})
 }
 
-// run starts a plan and waits for its end.
+// run starts a plan and waits for it to finish.
 func (r *rig) run(t testing.TB, p *actions.Plan) actions.RunRecord {
 	t.Helper()
 	id, err := r.Start(t.Context(), p, confirmed)
 	return r.ended(t, id, err)
 }
 
-// ended waits for a run, and checks that the ledger says what the runner says.
+// ended waits for a run and checks that the ledger agrees with the runner.
 func (r *rig) ended(t testing.TB, id string, err error) actions.RunRecord {
 	t.Helper()
 	if err != nil {
@@ -171,8 +171,8 @@ func (r *rig) ended(t testing.TB, id string, err error) actions.RunRecord {
 	return rec
 }
 
-// statuses writes the steps' statuses by their first letter: "ddfs"; rolled back
-// is "r", running "R".
+// statuses returns the first letter of each step's status: "ddfs". Rolled back is "r" and
+// running is "R".
 func statuses(r actions.RunRecord) (s string) {
 	for _, st := range r.Steps {
 		c := string(st.Status[0])
@@ -184,10 +184,10 @@ func statuses(r actions.RunRecord) (s string) {
 	return s
 }
 
-// failingLedger fails its nth write and those after it, until n is set back.
+// failingLedger fails its nth write and all later ones, until n is reset.
 type failingLedger struct {
 	actions.Ledger
-	n     atomic.Int64 // writes that still work
+	n     atomic.Int64 // writes left before it fails
 	wrote func(actions.StepRecord)
 }
 

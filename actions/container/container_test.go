@@ -16,7 +16,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// Every act changes what it says, and a rollback brings back what was there.
+// Every action has its stated effect, and a rollback restores the previous state.
 func TestActs(t *testing.T) {
 	t.Parallel()
 	shape := func(c *docker.Container) string {
@@ -82,7 +82,8 @@ func TestActs(t *testing.T) {
 				rec = r.ended(t, id, err)
 				back := r.get(t, target)
 				same := shape(back) == shape(was) && back.Name == was.Name
-				// No engine can make a container never-run again, or take a limit away for certain.
+				// An engine cannot return a container to "created", or reliably remove a
+				// limit.
 				same = same || was.State == docker.Created && back.State == docker.Exited
 				same = same || tt.act == "limits" && back.State == was.State && back.NanoCPUs != now.NanoCPUs == (tt.args["cpus"] != "") && back.MemLimit != now.MemLimit
 				same = same || was.State == docker.Paused && back.State == docker.Running
@@ -94,7 +95,7 @@ func TestActs(t *testing.T) {
 	}
 }
 
-// A plan over several engines acts on those that need it and says what it leaves out.
+// A multi-engine plan acts on the containers that need it and reports those it skips.
 func TestBuildOverEngines(t *testing.T) {
 	l, r := newLab(t)
 	a, b := r.make(t, 0, docker.Running, nil, map[string]any{"RestartPolicy": map[string]any{"Name": "always"}}), r.make(t, 1, docker.Running, nil, nil)
@@ -116,7 +117,7 @@ func TestBuildOverEngines(t *testing.T) {
 		t.Errorf("confirm %+v", p.Confirm)
 	}
 
-	// What the screen showed is not believed.
+	// The plan does not trust cached state.
 	e, _ := r.set.Engine(a.Scope)
 	if err := e.Pause(t.Context(), a.ID); err != nil {
 		t.Fatal(err)
@@ -125,7 +126,7 @@ func TestBuildOverEngines(t *testing.T) {
 		t.Errorf("findings: %s", said(p.Findings))
 	}
 
-	// An engine that cannot be read blocks; an override acts on the others only.
+	// An unreadable engine blocks the plan; an override acts only on the others.
 	l.Engine("tokyo-2").Stop()
 	defer l.Engine("tokyo-2").Start()
 	p = r.build(t, "container.stop", nil, a, b)
@@ -172,7 +173,7 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
-// The menu's answer comes from the watched state alone.
+// The menu's reason comes from cached state alone.
 func TestWhy(t *testing.T) {
 	_, r := newLab(t)
 	up, down := r.make(t, 0, docker.Running, nil, nil), r.make(t, 1, docker.Exited, nil, nil)
@@ -217,7 +218,7 @@ func TestPull(t *testing.T) {
 	}
 }
 
-// Two consoles stop the same container at once: one acts, the other is told who.
+// When two consoles stop the same container, one acts and the other learns who has it.
 func TestTwoConsolesStopOne(t *testing.T) {
 	anyEngine(t, func(t *testing.T, r *rig) {
 		web := r.make(t, 0, docker.Running, nil, nil)
@@ -245,7 +246,7 @@ func TestTwoConsolesStopOne(t *testing.T) {
 		switch {
 		case first.err != nil:
 			t.Fatalf("nobody acts: %v, %v", first.err, second.err)
-		case second.err == nil: // the first had ended before: the second found it done
+		case second.err == nil: // the first had already finished, so the second found it done
 			if rec, _ := second.r.Wait(t.Context(), second.id); rec.Steps[0].Status != actions.Skipped {
 				t.Errorf("both acted: %+v", rec.Steps)
 			}
@@ -258,8 +259,7 @@ func TestTwoConsolesStopOne(t *testing.T) {
 	})
 }
 
-// The engine says no, or does not answer in time: the step says what was asked and
-// what is there.
+// If the engine refuses or times out, the step reports the request and the current state.
 func TestEngineTrouble(t *testing.T) {
 	l, r := newLab(t)
 	web := r.make(t, 0, docker.Running, nil, nil)
@@ -318,7 +318,7 @@ func TestParse(t *testing.T) {
 	for _, tt := range []struct {
 		parse func(string) (int64, error)
 		text  string
-		want  int64 // -1: refused
+		want  int64 // -1 if rejected
 	}{
 		{container.ParseCPUs, "1.5", 15e8}, {container.ParseCPUs, "0", 0}, {container.ParseCPUs, " 2 ", 2e9}, {container.ParseCPUs, "0.01", 1e7},
 		{container.ParseCPUs, "0.001", -1}, {container.ParseCPUs, "-1", -1}, {container.ParseCPUs, "NaN", -1}, {container.ParseCPUs, "Inf", -1},
@@ -349,8 +349,8 @@ func FuzzParseMemory(f *testing.F) {
 	})
 }
 
-// Whoever stops what users have is told, and is blocked in production where nothing
-// takes its place; what comes back by itself is only told.
+// Stopping a live container warns, and blocks in production if nothing can take over. A
+// restart only warns.
 func TestGuardOfServices(t *testing.T) {
 	_, r := newLab(t)
 	target := r.make(t, 1, docker.Running, map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue"}, nil)

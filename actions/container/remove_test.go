@@ -14,7 +14,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// logging makes a container that has ended and said text on its way.
+// logging creates a container that logged text and then exited.
 func (r *rig) logging(t *testing.T, text string, env ...string) fleet.Target {
 	t.Helper()
 	target := r.create(t, 0, docker.Running, map[string]any{"Env": env, "Entrypoint": []string{"/bin/sh", "-c", text}})
@@ -51,7 +51,7 @@ func TestLogOutlivesItsContainer(t *testing.T) {
 	})
 }
 
-// A log that cannot be read keeps no container from being removed.
+// An unreadable log does not prevent removal.
 func TestRemoveWithoutLog(t *testing.T) {
 	l, r := newLab(t)
 	target := r.logging(t, "hello")
@@ -63,7 +63,7 @@ func TestRemoveWithoutLog(t *testing.T) {
 	}
 }
 
-// write puts files of so many bytes into a container, as `docker cp` does.
+// write copies files of the given sizes into a container, like `docker cp`.
 func (r *rig) write(t *testing.T, target fleet.Target, files map[string]int) {
 	t.Helper()
 	var body bytes.Buffer
@@ -118,7 +118,7 @@ func TestRemovalNamesItsData(t *testing.T) {
 	}
 }
 
-// What the engine does not say is not known, never nothing.
+// Data that the engine does not report is unknown, never zero.
 func TestRemovalOfUnknownData(t *testing.T) {
 	for pattern, want := range map[string]string{
 		"GET /containers/*/changes": "warn data: loses 2 MB stored outside volumes",
@@ -139,8 +139,8 @@ func TestRemovalOfUnknownData(t *testing.T) {
 	}
 }
 
-// A container that was started with --rm goes away when it is stopped or killed: that is a
-// removal too. A restart keeps it.
+// Stopping or killing a container started with --rm counts as a removal. Restarting does
+// not.
 func TestStopThatRemoves(t *testing.T) {
 	for act, gone := range map[string]bool{"stop": true, "kill": true, "restart": false} {
 		t.Run(act, func(t *testing.T) {

@@ -24,7 +24,7 @@ import (
 
 const image = "ringside-test/app:v1"
 
-// rig is everything from the registry to an engine.
+// rig is the full stack from the action registry to an engine.
 type rig struct {
 	*actions.Runner
 	reg   *actions.Registry
@@ -50,7 +50,7 @@ func newRig(t testing.TB, specs []fleet.Engine) *rig {
 	return r
 }
 
-// newLab starts a quiet lab of two engines that have the test image.
+// newLab starts an idle lab with two engines that have the test image.
 func newLab(t testing.TB) (*lab.Lab, *rig) {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Engines: []lab.EngineOptions{
@@ -66,7 +66,7 @@ func newLab(t testing.TB) (*lab.Lab, *rig) {
 	return l, r
 }
 
-// anyEngine runs f on the lab, and on a real engine where there is one.
+// anyEngine runs f against the lab, and against a real engine if one is available.
 func anyEngine(t *testing.T, f func(*testing.T, *rig)) {
 	t.Run("lab", func(t *testing.T) {
 		_, r := newLab(t)
@@ -84,7 +84,7 @@ func anyEngine(t *testing.T, f func(*testing.T, *rig)) {
 	})
 }
 
-// plain is a client for an engine's own API.
+// plain returns a client for an engine's raw API.
 func (r *rig) plain(engine int) *http.Client {
 	socket := strings.TrimPrefix(r.specs[engine].Address, "unix://")
 	return &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
@@ -92,8 +92,8 @@ func (r *rig) plain(engine int) *http.Client {
 	}}}
 }
 
-// make creates a container on an engine through its plain HTTP API and brings it
-// into a state; it is removed at the end of the test.
+// make creates a container in the given state through the engine's raw API. The container is
+// removed when the test ends.
 func (r *rig) make(t testing.TB, engine int, state docker.State, labels map[string]string, host map[string]any) fleet.Target {
 	t.Helper()
 	if host == nil {
@@ -102,7 +102,7 @@ func (r *rig) make(t testing.TB, engine int, state docker.State, labels map[stri
 	return r.create(t, engine, state, map[string]any{"Labels": labels, "HostConfig": host})
 }
 
-// create is make with all that the API takes.
+// create is like make, but accepts a full API configuration.
 func (r *rig) create(t testing.TB, engine int, state docker.State, config map[string]any) fleet.Target {
 	t.Helper()
 	spec := r.specs[engine]
@@ -151,7 +151,7 @@ func (r *rig) create(t testing.TB, engine int, state docker.State, config map[st
 	return fleet.Target{Kind: fleet.KindContainer, Scope: spec.Name, ID: out.ID, Name: name, Environment: spec.Environment}
 }
 
-// look watches once, as a source would.
+// look polls once, as a source would.
 func (r *rig) look(t testing.TB) {
 	t.Helper()
 	store := watch.NewStore()

@@ -13,8 +13,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// Tags are offered with what is known of them, the newest release first: where they
-// are, which registry of the service lacks them, and what runs them.
+// Tags are offered newest first, with notes on where they are, which of the service's
+// registries lack them, and what runs them.
 func TestChoices(t *testing.T) {
 	now := time.Now()
 	f := &fleet.Fleet{
@@ -46,7 +46,7 @@ func TestChoices(t *testing.T) {
 		"1.9.1: live, runs on test and 1 more",
 		"1.8.0: not in tokyo",
 		"1.7.0: in tokyo",
-		"2.0.0-rc1: runs on test", // not released yet
+		"2.0.0-rc1: runs on test", // a pre-release
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

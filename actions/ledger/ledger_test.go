@@ -38,7 +38,7 @@ func record(title string, steps int, targets ...fleet.Target) actions.RunRecord 
 	return r
 }
 
-// deadActor was this process's PID before it was given to us.
+// deadActor returns an earlier process that had our PID.
 func deadActor() actions.Actor {
 	a := SelfAs("console", "")
 	a.Started--
@@ -85,7 +85,7 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// Files of root in somebody's directories would lock their owner out.
+// Root-owned files in a user's directories would lock that user out.
 func TestPathUnderSudo(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give directories away")
@@ -166,7 +166,7 @@ func TestLockIsHeldAndTakenOver(t *testing.T) {
 	if _, err := l.Adopt(ctx, first.ID, SelfAs("console", ""), actions.Approval{}, false); err == nil || !strings.Contains(err.Error(), "still") {
 		t.Errorf("adopted a run that is alive: %v", err)
 	}
-	// Its process dies: the lock is free, the run is unfinished.
+	// When its process dies, the lock is free and the run is unfinished.
 	if _, err := l.write.Exec("UPDATE runs SET actor = ?", text(deadActor())); err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +188,7 @@ func TestLockIsHeldAndTakenOver(t *testing.T) {
 	if err != nil || got.Actor != me || got.Override != "ren agreed" || got.Reason != first.Reason || len(got.Earlier) != 1 || got.Status != actions.Running || len(got.Steps) != 1 {
 		t.Errorf("adopted: %+v, %v", got, err)
 	}
-	// The first owner wakes up and finds that the run is not its own any more.
+	// The first owner wakes up and finds that it no longer owns the run.
 	other := open(t, l.path)
 	other.owned.Store(first.ID, first.Actor.Session)
 	if err := other.Step(ctx, first.ID, first.Steps[0]); err == nil || !strings.Contains(err.Error(), "taken over") {
@@ -244,7 +244,7 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// A file that cannot be used is refused with its name and the way out.
+// An unusable file is rejected with its name and a suggested fix.
 func TestOpenRefuses(t *testing.T) {
 	for _, tt := range []struct {
 		name string
@@ -304,8 +304,7 @@ func TestOpenRefuses(t *testing.T) {
 	}
 }
 
-// When the disk is full nothing is recorded by halves, and the ledger can be used
-// again once there is space.
+// A full disk causes no partial writes, and the ledger works again once there is space.
 func TestDiskFull(t *testing.T) {
 	l, ctx := fresh(t), t.Context()
 	pages := func(limit string) {

@@ -9,7 +9,7 @@ import (
 	"ringside/actions"
 )
 
-// A key and its certificate of ssh-keygen, as sshd writes them.
+// A key and certificate from ssh-keygen, in the format that sshd writes.
 const (
 	sshKey  = "ecdsa-sha2-nistp256 AAAAE2VjZHNhLXNoYTItbmlzdHAyNTYAAAAIbmlzdHAyNTYAAABBBF/6zWI4cfVs7CZbWNt3MbomssGLGQrbuXHKOKTQnLPqqSDKPI773l4L3GV+CeVk2Dk32bXPAZZzJm+6Ok55694="
 	sshCert = "ecdsa-sha2-nistp256-cert-v01@openssh.com AAAAKGVjZHNhLXNoYTItbmlzdHAyNTYtY2VydC12MDFAb3BlbnNzaC5jb20AAAAghKxpHawFiVWtGQR0XABcbTxEAtMH/tPd2L0IU0V2m68AAAAIbmlzdHAyNTYAAABBBF/6zWI4cfVs7CZbWNt3MbomssGLGQrbuXHKOKTQnLPqqSDKPI773l4L3GV+CeVk2Dk32bXPAZZzJm+6Ok55694AAAAAAAAAAAAAAAEAAAALbWlrYS50YW5ha2EAAAAHAAAAA29wcwAAAAAAAAAA//////////8AAAAAAAAAggAAABVwZXJtaXQtWDExLWZvcndhcmRpbmcAAAAAAAAAF3Blcm1pdC1hZ2VudC1mb3J3YXJkaW5nAAAAAAAAABZwZXJtaXQtcG9ydC1mb3J3YXJkaW5nAAAAAAAAAApwZXJtaXQtcHR5AAAAAAAAAA5wZXJtaXQtdXNlci1yYwAAAAAAAAAAAAAAMwAAAAtzc2gtZWQyNTUxOQAAACB2WO45Dp+lz9PyRuLDwfzkC2nmlA1zs11Nm62nOrhGEQAAAFMAAAALc3NoLWVkMjU1MTkAAABATnrBZ8Sr70K3Uofaq5SzclcvmLlQQ1ywPGTGK190r9tb+V1jRu7J0oyNimmLQuJsLe37CPj7stGx5OGz5kOcAw=="
@@ -19,7 +19,7 @@ func TestPerson(t *testing.T) {
 	for _, tt := range []struct {
 		name, auth, known string
 		env               map[string]string
-		want              string // as the account ops is shown
+		want              string // display name of the account ops
 	}{
 		{name: "nobody says", want: "ops"},
 		{name: "says so", env: map[string]string{"RINGSIDE_USER": "mika", "SUDO_USER": "aoi"}, want: "ops (mika)"},

@@ -17,9 +17,8 @@ import (
 	"ringside/actions"
 )
 
-// TestMain lets the test binary be another console: it opens the ledger, waits for
-// a line, begins a run on one target, says how that went, and stays until its
-// input ends.
+// TestMain lets the test binary act as another console. It opens the ledger, waits for a
+// line of input, begins a run on one target, prints the result, and stays alive until EOF.
 func TestMain(m *testing.M) {
 	path := os.Getenv("RINGSIDE_TEST_LEDGER")
 	if path == "" {
@@ -81,8 +80,8 @@ func (c *console) line(t *testing.T) string {
 	return strings.TrimSpace(s)
 }
 
-// Consoles that start together, on a ledger that does not exist yet, fight for one
-// target: exactly one gets it, and the others are told which.
+// Consoles that start together on a new ledger compete for one target. Exactly one wins, and
+// the others learn which.
 func TestConsolesFightForATarget(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledger.db")
 	consoles := make([]*console, 6)
@@ -116,7 +115,7 @@ func TestConsolesFightForATarget(t *testing.T) {
 		}
 	}
 
-	// The winner is killed; not yet waited for it is a zombie, and as good as gone.
+	// Kill the winner. Until it is reaped it is a zombie, which counts as dead.
 	if err := winner.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}

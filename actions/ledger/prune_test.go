@@ -9,8 +9,7 @@ import (
 	"ringside/actions"
 )
 
-// Old runs and those beyond the number that is kept are forgotten with all that
-// belongs to them; what is half way stays.
+// Runs over the age or count limit are deleted with all their data. Unfinished runs stay.
 func TestPrune(t *testing.T) {
 	l, ctx, now := fresh(t), t.Context(), time.Now()
 	add := func(title string, age time.Duration, status actions.Status) {
@@ -56,7 +55,7 @@ func TestPrune(t *testing.T) {
 	if err := l.prune(ctx, now); err != nil {
 		t.Fatal(err)
 	}
-	// "young" and the oldest of many are beyond the number; "half way" is one more.
+	// "young" and the oldest "many" exceed the count limit; "half way" is kept on top of it.
 	if got := titles(); got != fmt.Sprintf("now many many many %d", keepRuns+1) {
 		t.Errorf("kept %s, want %d", got, keepRuns)
 	}

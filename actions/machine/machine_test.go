@@ -25,14 +25,14 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Accounts that need not be in /etc/passwd.
+// Accounts that need not exist in /etc/passwd.
 const (
 	mika  = 61001
 	aoi   = 61002
 	thief = 61666
 )
 
-// Two configurations of the same two servers. No name is the same, nor the protocol.
+// Two configurations of the same two servers, with different names and protocols.
 var fleets = map[string]*fleet.Fleet{
 	"sw": {Hosts: []fleet.Host{
 		{Name: "sw001", Site: "tokyo", BMC: &fleet.BMC{Address: "10.9.8.7", Driver: "ipmi"}, SSH: &fleet.SSH{Address: "10.0.0.1"}},
@@ -40,14 +40,14 @@ var fleets = map[string]*fleet.Fleet{
 	}, Engines: []fleet.Engine{{Name: "tokyo-1", Site: "tokyo", Host: "sw001", Address: "tcp://10.0.0.1:2376"}}},
 	"db": {Hosts: []fleet.Host{
 		{Name: "db", Site: "tyo", BMC: &fleet.BMC{Address: "::ffff:10.9.8.7", Port: 443, Driver: "redfish"}},
-		{Name: "sw001", Site: "tyo", BMC: &fleet.BMC{Address: "10.9.8.9", Driver: "redfish"}}, // another one under a name that is taken
+		{Name: "sw001", Site: "tyo", BMC: &fleet.BMC{Address: "10.9.8.9", Driver: "redfish"}}, // a different server that reuses a name
 		{Name: "by-ssh", Site: "tyo", SSH: &fleet.SSH{Address: "10.0.0.1", Port: 22}},
 	}},
 }
 
 func host(name string) fleet.Target { return fleet.Target{Kind: fleet.KindHost, Name: name} }
 
-// console is an account's ledger with what it can do.
+// console returns an account's ledger and action environment.
 func console(ctx context.Context, place, home, config string) (*Ledger, *actions.Env, error) {
 	own, err := ledger.Open(ctx, filepath.Join(home, "ledger.db"))
 	if err != nil {
@@ -64,8 +64,8 @@ func record(env *actions.Env, targets ...fleet.Target) actions.RunRecord {
 		Actor: env.Actor, Status: actions.Running, Created: time.Now(), Targets: targets, Alive: true, Steps: []actions.StepRecord{{Target: targets[0], Status: actions.Succeeded}}}
 }
 
-// TestMain lets the test binary be the console of another account: it does what the
-// arguments say and then lives until it is killed.
+// TestMain lets the test binary act as another account's console. It follows its arguments
+// and then stays alive until killed.
 func TestMain(m *testing.M) {
 	if os.Getenv("RINGSIDE_TEST_HOME") == "" {
 		os.Exit(m.Run())
@@ -85,7 +85,7 @@ func TestMain(m *testing.M) {
 	os.Exit(0)
 }
 
-// place is a directory as /var/tmp, that every account can reach.
+// place returns a directory like /var/tmp, accessible to every account.
 func place(t *testing.T) string {
 	t.Helper()
 	dir, err := os.MkdirTemp("/var/tmp", "test-of-ringside-")
@@ -105,11 +105,11 @@ func asRoot(t *testing.T) {
 	}
 }
 
-// as starts a console of another account and waits until it has done what it should.
+// as starts a console under another account and waits until it has done its task.
 func as(t *testing.T, uid uint32, place string, args ...string) *exec.Cmd {
 	t.Helper()
 	bin := filepath.Join(place, "console")
-	if _, err := os.Stat(bin); err != nil { // the test binary is in a directory of root
+	if _, err := os.Stat(bin); err != nil { // the test binary is in a root-owned directory
 		text, err := os.ReadFile("/proc/self/exe")
 		if err == nil {
 			err = os.WriteFile(bin, text, 0o755)
@@ -189,7 +189,7 @@ func TestRunOfAnotherAccount(t *testing.T) {
 		t.Errorf("the newest run: %+v", runs)
 	}
 
-	// An override goes past the run that was seen, and past no other one.
+	// An override applies only to the run that the user saw.
 	locks, err := l.Locks(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -207,7 +207,7 @@ func TestRunOfAnotherAccount(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	// The kernel frees the lock with its process.
+	// The kernel releases the lock when the process dies.
 	other.Process.Kill()
 	other.Wait()
 	again := record(env, host("db"))
@@ -225,12 +225,12 @@ func TestLaterRunsOfAnotherAccount(t *testing.T) {
 	place := place(t)
 	_, env := here(t, place, "db")
 	run := record(env, host("db"))
-	as(t, mika, place, "ran", "sw", "sw002").Process.Kill() // which is none of ours
+	as(t, mika, place, "ran", "sw", "sw002").Process.Kill() // unrelated to our targets
 	reg := actions.NewRegistry()
 	reg.Add(actions.Action{ID: run.Kind, Rebuild: func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
 		return &actions.Plan{}, nil
 	}})
-	for i, do := range []string{"ran", "run"} { // to its end, and until it was killed
+	for i, do := range []string{"ran", "run"} { // one that finished, and one that was killed
 		other := as(t, mika+uint32(i), place, do, "sw", "sw001")
 		other.Process.Kill()
 		other.Wait()
@@ -266,7 +266,8 @@ func TestHoldOfAnotherAccount(t *testing.T) {
 	}
 }
 
-// Holds are posted anew when old files were tidied away: by who knows what they are on.
+// After old files are cleaned up, holds are reposted by a console that can identify their
+// targets.
 func TestHoldIsPostedAnew(t *testing.T) {
 	place := place(t)
 	l, env := here(t, place, "sw")
@@ -317,14 +318,14 @@ func TestPlanted(t *testing.T) {
 	keys := `"keys":["` + strings.Repeat("0", 32) + `"]`
 	plants := []func() error{
 		func() error { return os.Mkdir(den, 0o755) },
-		func() error { return os.Mkdir(filepath.Join(place, prefix+"0"), 0o755) }, // the name that root would take
+		func() error { return os.Mkdir(filepath.Join(place, prefix+"0"), 0o755) }, // the name that root would use
 		func() error { return os.Symlink(real, filepath.Join(place, fmt.Sprint(prefix, mika, "-link"))) },
 		func() error { return unix.Mkfifo(filepath.Join(place, fmt.Sprint(prefix, thief, "-fifo")), 0o644) },
 		func() error {
 			return os.WriteFile(filepath.Join(place, fmt.Sprint(prefix, thief, "-file")), text, 0o644)
 		},
 		func() error { return os.Symlink(good, filepath.Join(den, "link")) },
-		func() error { return os.Link(good, filepath.Join(den, "hard-link")) }, // its owner is mika, the directory is not
+		func() error { return os.Link(good, filepath.Join(den, "hard-link")) }, // owned by mika, unlike the directory
 		func() error { return unix.Mkfifo(filepath.Join(den, "fifo"), 0o644) },
 		func() error { return os.Mkdir(filepath.Join(den, "directory"), 0o755) },
 		func() error { return os.Symlink("/dev/zero", filepath.Join(den, "endless")) },
@@ -346,7 +347,7 @@ func TestPlanted(t *testing.T) {
 		}
 		return nil
 	})
-	// Files of others can be locked for reading, and a lease makes who opens a file wait.
+	// Anyone can read-lock another account's file, and a lease blocks whoever opens a file.
 	posted := must(os.Open(must(filepath.Glob(filepath.Join(place, fmt.Sprint(prefix, aoi), "run-*")))[0]))
 	defer posted.Close()
 	if flock(posted, unix.F_RDLCK, 0, 1) == nil || flock(posted, unix.F_RDLCK, 1, 1) != nil {
@@ -382,7 +383,7 @@ func TestPlanted(t *testing.T) {
 	}
 }
 
-// Of many who come at once one gets it, and the others are told who.
+// Of many simultaneous contenders, one wins and the others learn which.
 func TestAtOnce(t *testing.T) {
 	place := place(t)
 	consoles := make([]func() (string, error), 4)
@@ -422,7 +423,7 @@ func TestAtOnce(t *testing.T) {
 	}
 }
 
-// Two homes of one account are two ledgers; its locks and holds are the same.
+// An account with two home directories has two ledgers, which share locks and holds.
 func TestOtherHome(t *testing.T) {
 	place := place(t)
 	a, aEnv := here(t, place, "sw")
@@ -443,7 +444,7 @@ func TestOtherHome(t *testing.T) {
 	}
 }
 
-// Where accounts cannot post for one another, work goes on and the plan says so.
+// If accounts cannot share posts, runs still work and the plan says so.
 func TestAlone(t *testing.T) {
 	open := place(t)
 	os.Chmod(open, 0o777)

@@ -2,5 +2,5 @@ package power
 
 import "time"
 
-// Tests do not wait as long as people do.
+// Shorten the delays for tests.
 func init() { pace, settle = 40*time.Millisecond, 200*time.Millisecond }

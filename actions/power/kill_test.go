@@ -18,8 +18,8 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
-// TestMain lets the test binary be a console that dies: with RINGSIDE_TEST_DIE it
-// starts a run on the hosts of a directory and kills itself at a point.
+// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
+// starts a run on the hosts in a directory and kills itself at a given point.
 func TestMain(m *testing.M) {
 	dir, act, point := os.Getenv("RINGSIDE_TEST_DIR"), os.Getenv("RINGSIDE_TEST_ACT"), os.Getenv("RINGSIDE_TEST_DIE")
 	if point == "" {
@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 		}
 		if name+" "+host == point {
 			syscall.Kill(os.Getpid(), syscall.SIGKILL)
-			select {} // the signal ends us here
+			select {} // wait for the signal to kill us
 		}
 	}
 	fmt.Println("came to the end:", r.run(t, p).Status)
@@ -48,8 +48,8 @@ const killHosts = 3
 
 var oneByOne = actions.Args{"wave": "1", "pause": "", "timeout": "5s", "stop-after": "9"}
 
-// Killed at any point of a run, it is resumed: a host is shut down whatever came
-// before, and one that may have been cycled is not cycled again but asked about.
+// A run killed at any point can be resumed. A shutdown always completes; a host that may
+// have been power-cycled is not cycled again, and the user is asked instead.
 func TestKilledAtEveryPoint(t *testing.T) {
 	for _, act := range []string{"off", "cycle"} {
 		for host := range killHosts {
@@ -79,7 +79,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 						}
 						return
 					}
-					// The step was recorded as begun before anything was sent, and not before.
+					// The step is recorded as started just before its request is sent.
 					begun := at != "look1"
 					for i, s := range rec.Steps {
 						if n := strings.Count(r.sent(s.Target.Name), "cycle"); n > 1 || n == 0 && !(begun && i == host) {

@@ -17,8 +17,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// Every act is asked for once, is done only when it is seen, and a rollback brings
-// back what was there.
+// Every action is sent once and is done only when observed. A rollback restores the previous
+// state.
 func TestActs(t *testing.T) {
 	shape := func(b *board) string {
 		s := b.read()
@@ -30,7 +30,7 @@ func TestActs(t *testing.T) {
 		from       bmc.Power
 		transit    bool
 		want, sent string
-		back, undo string // "": there is no way back
+		back, undo string // empty if it cannot be undone
 	}{
 		{"on", nil, bmc.Off, false, "on, the BIOS order, light false", "on", "off, the BIOS order, light false", "soft"},
 		{"on", nil, bmc.Off, true, "on, the BIOS order, light false", "on", "off, the BIOS order, light false", "soft"},
@@ -72,8 +72,8 @@ func TestActs(t *testing.T) {
 	}
 }
 
-// A BMC that lacks what was asked for does it another way, which the plan names. One that
-// cannot do it at all is left out, and the others do not wait for it.
+// A BMC that lacks the requested method uses a fallback, which the plan names. One with no
+// fallback is skipped and does not hold up the others.
 func TestRestartsByWhatIsOffered(t *testing.T) {
 	offOn := []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
 	for _, tt := range []struct {
@@ -85,7 +85,7 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 		{"cycle", nil, nil, "", "cycle"},
 		{"cycle", []bmc.Way{{bmc.Reset}}, nil, "its BMC supports no power cycle: using a reset", "reset"},
 		{"cycle", offOn, nil, "its BMC supports no power cycle: using power off, then power on", "off, on"},
-		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // it did not tell
+		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // it did not list its methods
 		{"reset", offOn, nil, "its BMC supports no reset: using power off, then power on", "off, on"},
 		{"restart", nil, nil, "", "restart"},
 		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "supports no graceful restart: using a shutdown, then power on", "soft, on"},
@@ -105,8 +105,8 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 	}
 }
 
-// What BMCs keep: logs are saved before they are cleared, a policy can be taken back, and a
-// BMC that was away and is back has restarted.
+// BMC maintenance: logs are saved before clearing, a policy can be rolled back, and a BMC
+// that goes away and returns has restarted.
 func TestCare(t *testing.T) {
 	events := []bmc.Event{{ID: "2", Text: "fan 3 stopped"}, {ID: "1", Text: "log cleared"}}
 	for _, tt := range []struct {
@@ -115,7 +115,7 @@ func TestCare(t *testing.T) {
 		deaf   bool
 		status actions.Status
 		sent   string
-		back   string // what a rollback sends; "" when there is none
+		back   string // what a rollback sends; empty if there is none
 	}{
 		{"clear-sel", nil, false, actions.Succeeded, "clear log", ""},
 		{"restore-policy", actions.Args{"policy": "last"}, false, actions.Succeeded, "policy last", "policy off"},
@@ -148,7 +148,7 @@ func TestCare(t *testing.T) {
 	}
 }
 
-// Whoever cancels a restart does not leave the host without power.
+// Cancelling a restart does not leave the host powered off.
 func TestCancelledBetweenOffAndOn(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, t.TempDir(), 1, bmc.On)
@@ -160,14 +160,14 @@ func TestCancelledBetweenOffAndOn(t *testing.T) {
 		}
 	}
 	r.run(t, p)
-	r.bmcs["sw001"].Status(t.Context()) // it comes up by itself
+	r.bmcs["sw001"].Status(t.Context()) // it powers on by itself
 	r.bmcs["sw001"].Status(t.Context())
 	if r.sent("sw001") != "off, on" || r.powers() != "1 on" {
 		t.Errorf("sent %q, %s", r.sent("sw001"), r.powers())
 	}
 }
 
-// BMCs that tell less: only the boot device, or nothing of their light.
+// Some BMCs report less: only the boot device, or nothing about their light.
 func TestBoardsThatTellLess(t *testing.T) {
 	r := newRig(t, t.TempDir(), 1, bmc.On)
 	b := r.bmcs["sw001"]
@@ -186,8 +186,7 @@ func TestBoardsThatTellLess(t *testing.T) {
 	}
 }
 
-// Forty hosts in waves of ten: never more than a wave at once, and one wave after
-// the other.
+// Forty hosts in waves of ten run one wave at a time, in order.
 func TestWaves(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, t.TempDir(), 40, bmc.Off)
@@ -209,7 +208,7 @@ func TestWaves(t *testing.T) {
 			t.Errorf("%s was sent %q", a.Target.Name, r.sent(a.Target.Name))
 		}
 	}
-	// Those that have broken power stop the rest.
+	// Hosts with broken power stop the remaining waves.
 	for i := 5; i < 10; i++ {
 		r.bmcs[fmt.Sprintf("sw%03d", i)].refuse = &fleet.Error{Trouble: bmc.Rejected, Why: "power fault"}
 	}
@@ -219,8 +218,8 @@ func TestWaves(t *testing.T) {
 	}
 }
 
-// What does not shut down in its time stays on. The end of the run offers to cut
-// its power, as a plan of its own.
+// A host that does not shut down in time stays on. The finished run offers to force it off,
+// as a separate plan.
 func TestSoftOffThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, t.TempDir(), 40, bmc.On)
@@ -255,7 +254,7 @@ func TestSoftOffThatNeverEnds(t *testing.T) {
 	}
 }
 
-// A rollback of a turn-on shuts down, and asks as well.
+// Rolling back a power-on shuts down gracefully, and makes the same offer.
 func TestRollbackThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, t.TempDir(), 2, bmc.Off)
@@ -269,7 +268,7 @@ func TestRollbackThatNeverEnds(t *testing.T) {
 	}
 }
 
-// A host on its way is waited for: BMCs drop what they are asked then.
+// Wait for a host in transition, since BMCs drop requests during one.
 func TestOnTheirWay(t *testing.T) {
 	for _, tt := range []struct {
 		act        string
@@ -290,7 +289,7 @@ func TestOnTheirWay(t *testing.T) {
 	}
 }
 
-// A plan reads every target anew, and says in few words what it leaves out.
+// A plan rereads every target and briefly reports what it skips.
 func TestBuild(t *testing.T) {
 	r := newRig(t, t.TempDir(), 30, bmc.On)
 	for i := 1; i <= 20; i++ {
@@ -319,7 +318,7 @@ func TestBuild(t *testing.T) {
 	if len(p.Steps) != 7 {
 		t.Errorf("%d steps", len(p.Steps))
 	}
-	id, err := r.Start(t.Context(), p, confirmed) // the others do not wait for them
+	id, err := r.Start(t.Context(), p, confirmed) // they do not hold up the others
 	if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw021") != "" {
 		t.Errorf("%s %s", rec.Status, rec.Error)
 	}
@@ -353,8 +352,7 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
-// Many hosts that start at once are told of; with the waves of the defaults none
-// is.
+// Starting many hosts at once adds a note, but not with the default waves.
 func TestInrush(t *testing.T) {
 	r := newRig(t, t.TempDir(), 30, bmc.Off)
 	if p := r.build(t, "on", nil, r.hosts()...); strings.Contains(said(p.Findings), "inrush") || p.Pause != 10*time.Second {
@@ -365,7 +363,7 @@ func TestInrush(t *testing.T) {
 	}
 }
 
-// The menu's answer comes from the watched state alone.
+// The menu's reason comes from cached state alone.
 func TestWhy(t *testing.T) {
 	r := newRig(t, t.TempDir(), 3, bmc.On)
 	store := watch.NewStore()
@@ -388,8 +386,8 @@ func TestWhy(t *testing.T) {
 	}
 }
 
-// What runs on a host is told before the host goes, on a rollback as well, and a
-// hold on it blocks.
+// A plan or rollback that takes a host down lists its workloads, and a hold on one blocks
+// it.
 func TestWhatRunsThere(t *testing.T) {
 	r := newRig(t, t.TempDir(), 3, bmc.On)
 	r.fleet.Engines = []fleet.Engine{{Name: "e1", Host: "sw001"}, {Name: "e2", Host: "sw002"}, {Name: "e3"}}
@@ -423,7 +421,7 @@ func TestWhatRunsThere(t *testing.T) {
 	}
 }
 
-// Two consoles switch the same host at once: one acts, the other is told who.
+// When two consoles switch the same host, one acts and the other learns who has it.
 func TestTwoConsoles(t *testing.T) {
 	r := newRig(t, t.TempDir(), 1, bmc.On)
 	other := *r.env
@@ -449,14 +447,14 @@ func TestTwoConsoles(t *testing.T) {
 	}
 }
 
-// An answer that was lost: what is seen counts, and nothing is sent again.
+// If a response is lost, the observed state decides and nothing is resent.
 func TestLostAnswer(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, t.TempDir(), 2, bmc.On)
 	var n atomic.Int64
 	r.at = func(point, host string) {
 		if point == "after" && n.Add(1) == 1 {
-			r.bmcs[host].silent = errLost // for reads; the verb was carried out
+			r.bmcs[host].silent = errLost // reads fail, but the command was executed
 		}
 	}
 	rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "2s"}, r.hosts("sw001")...))
@@ -470,7 +468,7 @@ func TestLostAnswer(t *testing.T) {
 	if !strings.Contains(rec.Steps[0].Error, "not repeated") || r.sent("sw001") != "cycle" {
 		t.Errorf("resumed: %s, sent %q", rec.Steps[0].Error, r.sent("sw001"))
 	}
-	// Turned down for certain: a resume does it.
+	// A definite refusal is retried on resume.
 	r.bmcs["sw002"].refuse = &fleet.Error{Trouble: bmc.SessionsFull, Why: "all its sessions are taken"}
 	rec = r.run(t, r.build(t, "cycle", nil, r.hosts("sw002")...))
 	r.bmcs["sw002"].refuse = nil
@@ -480,7 +478,7 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// A host that stays off after a cycle is offered to be turned on.
+// If a host stays off after a power cycle, the run offers to turn it on.
 func TestCycleThatStaysOff(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, t.TempDir(), 1, bmc.On)
@@ -526,7 +524,7 @@ func TestAsks(t *testing.T) {
 	}
 }
 
-// A book has what the runs at hand ask for, and remembers the rest.
+// A Book holds the requests of the given runs and remembers earlier ones.
 func TestBook(t *testing.T) {
 	now := time.Now()
 	run := func(id, kind string, at time.Time, status actions.Status) actions.RunRecord {
@@ -568,8 +566,7 @@ func TestBook(t *testing.T) {
 	}
 }
 
-// What the console keeps at hand: a hundred runs on every host of the fleet, of
-// which nothing is new.
+// The console's typical load: a hundred unchanged runs on every host in the fleet.
 func BenchmarkBook(b *testing.B) {
 	var runs []actions.RunRecord
 	for i := range 100 {

@@ -23,44 +23,44 @@ import (
 	"ringside/backends/watch"
 )
 
-// rack is hosts whose BMCs keep their state in a directory, so that it survives
-// the process that acts on them, as real ones do.
+// rack is a set of hosts whose BMCs keep their state in a directory. Like real BMCs, they
+// outlive the process that controls them.
 type rack struct {
 	dir  string
 	bmcs map[string]*board
 	at   func(point, host string) // called at "look", "before", "after" a verb
 }
 
-// board is a BMC. What it does after a verb takes it a number of looks.
+// board is a fake BMC. Commands take effect over several polls.
 type board struct {
 	*rack
 	host fleet.Host
 	mu   sync.Mutex
 
-	never   bool  // a soft off never ends
-	transit bool  // it tells turning on and turning off, as Redfish does
-	silent  error // reads and verbs fail
-	refuse  error // verbs are turned down
-	unknown bool  // it does not tell the power
-	plain   bool  // boot flags are not kept, only the device
+	never   bool  // a soft off never completes
+	transit bool  // reports transitional states, like Redfish
+	silent  error // reads and commands fail
+	refuse  error // commands are refused
+	unknown bool  // does not report the power state
+	plain   bool  // stores the boot device but not the flags
 	unlit   bool  // it does not report the light's state
-	mute    bool  // it does not tell of restarts
+	mute    bool  // does not report restarts
 	deaf    bool  // it accepts everything and does nothing
 
-	ways []bmc.Way // to restart it; nil: what was asked for
+	ways []bmc.Way // restart methods; nil for the requested one
 	lack []string  // verbs that it refuses
 }
 
-// state is what a board keeps.
+// state is a board's persistent state.
 type state struct {
 	Power  bmc.Power
-	Next   []bmc.Power // at every look it goes on by one
+	Next   []bmc.Power // advances by one on every poll
 	Boot   bmc.Boot
 	Light  bool
 	Starts int
 	Policy bmc.Policy
 	Events []bmc.Event
-	Away   int // looks for which the BMC does not answer
+	Away   int // number of polls for which the BMC is unreachable
 }
 
 func (b *board) file() string { return filepath.Join(b.dir, b.host.Name) }
@@ -118,7 +118,7 @@ func (b *board) Status(ctx context.Context) (*bmc.Facts, error) {
 	return f, nil
 }
 
-// then says how a power state is reached.
+// then returns the sequence of states leading to a power state.
 func (b *board) then(way, to bmc.Power) []bmc.Power {
 	if b.transit {
 		return []bmc.Power{way, way, to}
@@ -197,7 +197,7 @@ func (b *board) SetBoot(ctx context.Context, boot bmc.Boot) (bmc.Boot, error) {
 	}
 	b.mu.Lock()
 	s := b.read()
-	if !boot.EFIKnown { // as it starts now
+	if !boot.EFIKnown { // keep the current boot mode
 		boot.EFI, boot.EFIKnown = true, true
 	}
 	if !b.deaf {
@@ -221,7 +221,7 @@ func (b *board) Identify(_ context.Context, on bool) error {
 	return b.silent
 }
 
-// asked changes the state by a request that is no change of power.
+// asked applies a request that does not affect power.
 func (b *board) asked(what string, change func(*state)) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -264,7 +264,7 @@ func (b *board) log(what string) {
 	}
 }
 
-// sent lists what a board was asked for, in order.
+// sent lists the requests that a board received, in order.
 func (r *rack) sent(host string) string {
 	raw, _ := os.ReadFile(filepath.Join(r.dir, "log"))
 	var out []string
@@ -278,7 +278,7 @@ func (r *rack) sent(host string) string {
 
 func (r *rack) Controller(host string) (power.Controller, bool) { b, ok := r.bmcs[host]; return b, ok }
 
-// powers counts hosts by their power: "38 off, 2 on".
+// powers counts hosts by power state: "38 off, 2 on".
 func (r *rack) powers() string {
 	n := map[bmc.Power]int{}
 	for _, b := range r.bmcs {
@@ -293,7 +293,7 @@ func (r *rack) powers() string {
 	return strings.Join(out, ", ")
 }
 
-// rig is everything from the registry to the boards.
+// rig is the full stack from the action registry to the boards.
 type rig struct {
 	*actions.Runner
 	*rack
@@ -303,8 +303,8 @@ type rig struct {
 	state *watch.State
 }
 
-// newRig makes n hosts sw001… that are on or off; those that the directory has
-// already are left as they are.
+// newRig creates n hosts, sw001…, in the given power state. Hosts that already exist in dir
+// are left unchanged.
 func newRig(t testing.TB, dir string, n int, now bmc.Power) *rig {
 	t.Helper()
 	led, err := ledger.Open(t.Context(), filepath.Join(dir, "ledger.db"))
@@ -332,7 +332,7 @@ func newRig(t testing.TB, dir string, n int, now bmc.Power) *rig {
 	return r
 }
 
-// hosts are all targets of the fleet, or those named.
+// hosts returns the named targets, or all of them.
 func (r *rig) hosts(names ...string) (out []fleet.Target) {
 	for _, h := range r.fleet.Hosts {
 		if len(names) == 0 || slices.Contains(names, h.Name) {
@@ -384,7 +384,7 @@ func silent(host string) error {
 	return &fleet.Error{Where: "bmc " + host, Op: "read power", Trouble: bmc.Silent, Why: "no answer from 192.0.2.1:623 in 3 tries"}
 }
 
-// processT is what newRig needs of a test, in a process that is none.
+// processT provides what newRig needs from testing.TB, outside a test.
 type processT struct {
 	testing.TB
 	ctx context.Context

@@ -8,8 +8,8 @@ import (
 	"ringside/backends/bmc"
 )
 
-// What a BMC accepted and ignored is no success, whatever was asked; and where it has no
-// way to show the effect, that is said.
+// A request that a BMC accepts but ignores never succeeds. If the BMC cannot show the
+// effect, the step says so.
 //
 // Promise (way back): A reset, power cycle, boot device or identify light counts as done only when the BMC shows it; if it cannot, the step says "sent, not confirmed".
 func TestDoneIsWhatIsShown(t *testing.T) {
@@ -20,14 +20,14 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 		deaf, mute bool
 		status     actions.Status
 		want       string // in the step's error
-		next       string // what is offered
+		next       string // the offered follow-up
 	}{
 		{act: "reset", status: actions.Succeeded},
 		{act: "reset", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on but did not restart: retry?"},
 		{act: "reset", mute: true, status: actions.Sent, want: "does not report restarts"},
 		{act: "reset", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 		{act: "cycle", status: actions.Succeeded},
-		{act: "cycle", mute: true, status: actions.Succeeded}, // seen without power
+		{act: "cycle", mute: true, status: actions.Succeeded}, // observed while off
 		{act: "cycle", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on but did not restart: retry?"},
 		{act: "cycle", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 		{act: "identify", status: actions.Succeeded},
@@ -53,8 +53,8 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 	}
 }
 
-// A reset whose process was killed after it was sent is found done, when the host shows a
-// restart since; it is never sent again.
+// A reset whose process was killed after sending it counts as done if the host has restarted
+// since. It is never resent.
 func TestKilledResetIsFoundDone(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, t.TempDir(), 1, bmc.On)

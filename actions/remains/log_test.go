@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestOneWayToRemove finds every call that removes a container past Remove. The lock of a
-// service is a container that never ran.
+// TestOneWayToRemove finds calls that remove a container without using Remove. Service locks
+// are exempt, since their containers never run.
 func TestOneWayToRemove(t *testing.T) {
 	calls := map[string]int{}
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {
@@ -23,7 +23,7 @@ func TestOneWayToRemove(t *testing.T) {
 			return err
 		}
 		ast.Inspect(file, func(n ast.Node) bool {
-			if c, ok := n.(*ast.CallExpr); ok && len(c.Args) == 4 { // of docker.Engine: ctx, id, force, volumes
+			if c, ok := n.(*ast.CallExpr); ok && len(c.Args) == 4 { // docker.Engine.Remove: ctx, id, force, volumes
 				if s, ok := c.Fun.(*ast.SelectorExpr); ok && s.Sel.Name == "Remove" {
 					calls[filepath.ToSlash(path)]++
 				}

@@ -8,8 +8,8 @@ import (
 	"ringside/backends/lab"
 )
 
-// A deploy that failed is gone on with by what is there now: that its container ended and
-// was restarted in the meantime does not count.
+// A failed deploy resumes from the current state, ignoring container restarts that happened
+// in between.
 //
 // Promise (way back): A failed deploy can be resumed once the cause is gone, whatever its containers went through in between.
 func TestResumedByWhatIsThereNow(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"ringside/actions"
 )
 
-// A rollback leads to what users had before, never to a release that they did not have yet
-// or were just brought back from.
+// A rollback returns users to their previous release, never to one that they have not been
+// on or were just rolled back from.
 //
 // Promise (way back): A rollback never sends users to a newer release than the one they have.
 func TestRollbackGoesBack(t *testing.T) {
@@ -28,13 +28,13 @@ func TestRollbackGoesBack(t *testing.T) {
 	r.done(t, "service.rollback", nil)
 	blocked("rolled back twice", "not a rollback: green 2 ")
 
-	// What users were swapped away from is a way back, whichever release is the newer one.
+	// The release that users were swapped from is a valid rollback target, even if newer.
 	r.done(t, "service.swap", nil)
 	r.done(t, "service.swap", nil)
 	r.done(t, "service.rollback", nil)
 	r.expect(t, strings.Replace(swapped, "2 holds", "0 holds", 1))
 
-	// A deploy that took the place of what users had before names the way to it.
+	// If a deploy replaced the previous release, the finding explains how to restore it.
 	rec := r.done(t, "service.deploy", actions.Args{"image": "3"})
 	blocked("the release before was replaced", "To get 1 back into blue, run: ringside runs rollback "+rec.ID+"; then roll back again. To move users to 3")
 	id, err := r.Rollback(t.Context(), rec.ID, confirmed)

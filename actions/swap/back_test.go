@@ -18,7 +18,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// on says which colour each proxy of the lab sends users to.
+// on returns the colour that each lab proxy sends users to.
 func on(l *lab.Lab) string {
 	var out []string
 	for _, p := range l.Proxies("web") {
@@ -28,7 +28,7 @@ func on(l *lab.Lab) string {
 	return strings.Join(out, " ")
 }
 
-// listed are the proxies that missed a switch, with what they should have.
+// listed returns the proxies that missed a switch, with their intended colours.
 func (r *rig) listed(t testing.TB) string {
 	t.Helper()
 	all, err := r.led.Late(soon(t))
@@ -39,20 +39,20 @@ func (r *rig) listed(t testing.TB) string {
 	for _, x := range all {
 		out = append(out, fmt.Sprintf("%s to %s", x.Proxy.Name, x.Want))
 	}
-	slices.Sort(out) // they were asked side by side
+	slices.Sort(out) // they were queried concurrently
 	return strings.Join(out, ", ")
 }
 
-// Whatever part of a service is dead or hangs, a rollback sends users back through all
-// that answers, without an override and without waiting long for the rest.
+// Whichever part of a service is dead or hung, a rollback switches every reachable proxy,
+// without an override or a long wait.
 //
 // Promise (way back): A dead or hung proxy, engine or lock never keeps users from going back.
 func TestRollbackWithDeadParts(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		fault func(l *lab.Lab, r *rig)
-		want  string // where the proxies send users then
-		says  string // the plan
+		want  string // where the proxies send users afterwards
+		says  string // expected in the plan
 		list  string
 	}{
 		"nothing":                           {func(*lab.Lab, *rig) {}, "blue blue", "users move from green 2", ""},
@@ -91,8 +91,8 @@ func TestRollbackWithDeadParts(t *testing.T) {
 	}
 }
 
-// With every proxy dead nobody can be moved. The wish is kept: users have the old colour as
-// soon as a proxy is back, and the run does not end as if they had it already.
+// With every proxy dead, no users can be moved and the run does not claim success. The
+// intent is saved, so users get the old colour as soon as a proxy is back.
 //
 // Promise (way back): A rollback while no proxy answers is carried out when one is back.
 func TestRollbackWithoutProxies(t *testing.T) {
@@ -106,7 +106,7 @@ func TestRollbackWithoutProxies(t *testing.T) {
 	if rec.Status != actions.Failed || r.listed(t) != "haproxy to blue, haproxy-2 to blue" || !strings.Contains(steps(rec), "run: ringside services settle web") {
 		t.Errorf("%s, late are %q\n%s", rec.Status, r.listed(t), steps(rec))
 	}
-	if p := r.build(t, "service.rollback", nil); !p.Blocked() { // asked for twice, it is no way forward
+	if p := r.build(t, "service.rollback", nil); !p.Blocked() { // a second rollback must not move users forward
 		t.Errorf("%s\n%s", p.Title, said(p.Findings))
 	}
 	for _, p := range l.Proxies("web") {
@@ -117,8 +117,7 @@ func TestRollbackWithoutProxies(t *testing.T) {
 	}
 }
 
-// What users go back to may be sick as well. They stay there, and the run does not end
-// as if all was well.
+// If the rollback target is also unhealthy, users stay on it but the run fails.
 func TestRollbackToTheSick(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{releases: map[string]lab.Release{"team/web:1": {Errors: 60}}})
@@ -130,7 +129,7 @@ func TestRollbackToTheSick(t *testing.T) {
 	}
 }
 
-// A proxy that is back before the run is over is switched by it.
+// A run switches a proxy that comes back before the run ends.
 func TestProxyReturnsInTime(t *testing.T) {
 	t.Parallel()
 	var away atomic.Bool
@@ -156,14 +155,14 @@ func (r *rig) crash(l *lab.Lab, engine string) {
 	l.Engine(engine).Stop()
 }
 
-// unreadable puts a directory where the map's file was: it can neither be read nor written.
+// unreadable replaces the map file with a directory, so it cannot be read or written.
 func unreadable(p *lab.Proxy) {
 	os.Remove(p.MapFile())
 	os.Mkdir(p.MapFile(), 0o700)
 }
 
-// A swap forward to a colour that lacks an engine is blocked with the true reason; who
-// overrides it does not wait for what is dead.
+// A swap to a colour with a dead engine is blocked with the real reason. With an override,
+// it does not wait for the dead engine.
 func TestSwapWithDeadHost(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{proxies: 2, gate: fleet.Gate{Within: 10 * time.Second}})
@@ -183,8 +182,8 @@ func TestSwapWithDeadHost(t *testing.T) {
 	}
 }
 
-// The rollback of a whole run passes a silent proxy by, and leaves the colour up that its
-// users may still have; so does a retire, unless somebody says why.
+// Rolling back a run skips an unreachable proxy and keeps the colour that its users may
+// still be on. So does retire, unless overridden.
 //
 // Promise (way back): No colour is removed while a proxy that does not answer may still send users to it, unless you override that.
 func TestStranded(t *testing.T) {
@@ -210,7 +209,7 @@ func TestStranded(t *testing.T) {
 	r.expect(t, atFirst)
 }
 
-// broken is a ledger on a full disk, or with reads one whose file is gone.
+// broken is a ledger on a full disk or, with reads set, one whose file is gone.
 type broken struct {
 	actions.Ledger
 	reads bool
@@ -242,8 +241,8 @@ func (b broken) Locks(ctx context.Context) ([]actions.Lock, error) {
 	return b.Ledger.Locks(ctx)
 }
 
-// A ledger that cannot be written, or not even read, is told and stops no rollback; a
-// swap forward waits until it can be recorded.
+// An unwritable or unreadable ledger is reported but does not stop a rollback. A swap must
+// wait until it can be recorded.
 //
 // Promise (way back): A full disk or a damaged ledger never keeps users from going back.
 func TestRollbackWithoutLedger(t *testing.T) {
@@ -263,8 +262,8 @@ func TestRollbackWithoutLedger(t *testing.T) {
 	}
 }
 
-// A proxy that missed a switch follows what is live when it answers again, whatever was
-// done in between, by the next plan on the service or by settle.
+// When a proxy that missed a switch comes back, the next plan or settle switches it to the
+// live colour, whatever happened in between.
 //
 // Promise (way back): A proxy that missed a rollback is switched when it answers again.
 func TestLateProxyFollows(t *testing.T) {
@@ -272,7 +271,7 @@ func TestLateProxyFollows(t *testing.T) {
 	refuse := func(p *lab.Proxy, on bool) { p.Refuse(map[bool]string{true: "Permission denied"}[on]) }
 	for name, c := range map[string]struct {
 		away    func(p *lab.Proxy, on bool)
-		between []string // while it is away
+		between []string // while it is unreachable
 		then    string   // when it is back
 		args    actions.Args
 		want    string
@@ -312,8 +311,8 @@ func TestLateProxyFollows(t *testing.T) {
 	}
 }
 
-// The console puts a proxy right by itself when it answers again; one that died and was
-// started again has the right colour from its first request on.
+// The console automatically corrects a proxy that comes back. One that was restarted serves
+// the right colour from its first request.
 func TestTend(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{proxies: 2})

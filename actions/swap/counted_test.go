@@ -10,8 +10,8 @@ import (
 	"ringside/backends/lab"
 )
 
-// What a proxy counted of a colour before its release came, as failed previews, excuses no
-// errors of the next one.
+// Errors counted for a colour before its current release, such as failed test requests, do
+// not raise the next release's error budget.
 //
 // Promise (gate): Errors of earlier releases and of previews never make a bad release look acceptable.
 func TestOldErrorsExcuseNothing(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"ringside/actions/service"
 )
 
-// Where nothing is in the live colour the plan calls it empty, and what is asked through
-// the proxy says that nobody is there.
+// If the live colour has no containers, the plan calls it empty and requests through the
+// proxy report the missing container.
 func TestLiveColourIsEmpty(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{})
@@ -28,8 +28,7 @@ func TestLiveColourIsEmpty(t *testing.T) {
 	}
 }
 
-// An engine that hangs while it stops a container is told soon, long before the time for
-// a stop is over.
+// An engine that hangs during a stop is reported long before the stop times out.
 func TestStopOnAHungEngine(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{})

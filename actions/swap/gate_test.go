@@ -13,8 +13,8 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// A proxy takes previews for requests of users, as one does whose rule lets only other
-// machines in: the release is asked at its own address then, and its errors are found.
+// A proxy may treat test requests as user traffic, for example if its rule admits only other
+// machines. The gate then tests the release directly and finds its errors.
 //
 // Promise (gate): A preview counts only when the new release itself answered; one that reached the live colour does not.
 func TestGateAsksTheReleaseItself(t *testing.T) {
@@ -40,7 +40,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 			if out := steps(rec); rec.Status != c.want || strings.Contains(out, "through haproxy") || !strings.Contains(out, "on tokyo-1") {
 				t.Errorf("%s\n%s", rec.Status, out)
 			}
-			// What failed is called so wherever it is offered.
+			// A failed release is flagged wherever it is offered.
 			failed := c.want == actions.Failed
 			if got := said(r.build(t, "service.swap", nil).Findings); strings.Contains(got, "warn gate: web green 2 failed its gate at ") != failed || strings.Contains(got, "tested again: green failed the gate") != failed {
 				t.Errorf("the plan of a swap says\n%s", got)
@@ -54,8 +54,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 	}
 }
 
-// Where nobody can ask the release itself the plan warns before, and neither the step
-// nor its count claims a preview.
+// If the release cannot be tested, the plan warns, and the step claims no test requests.
 //
 // Promise (gate): What was not checked is called "not checked", and the plan warns of it before it starts.
 func TestGateThatCannotAsk(t *testing.T) {
@@ -73,8 +72,8 @@ func TestGateThatCannotAsk(t *testing.T) {
 	}
 }
 
-// What a proxy has open from before its reload may not be seen. The old colour gets its
-// whole time then, and whoever takes it away is warned.
+// A proxy may not report streams opened before its reload. The old colour then gets the full
+// drain time, and removing it triggers a warning.
 //
 // Promise (gate): Open streams that cannot be seen are never called 0.
 func TestStreamsThatCannotBeSeen(t *testing.T) {
@@ -96,8 +95,8 @@ func TestStreamsThatCannotBeSeen(t *testing.T) {
 	}
 }
 
-// A release that runs for a moment and then ends is told at once, with its exit code and
-// its last words, not after a minute of previews that nobody answered.
+// A release that exits shortly after starting fails immediately, with its exit code and last
+// log lines, rather than after a minute of unanswered test requests.
 func TestGateOfAReleaseThatEnded(t *testing.T) {
 	t.Parallel()
 	_, r := hooked(t, shape{}, func(l *lab.Lab, r *rig, point string, i int) {
@@ -106,7 +105,7 @@ func TestGateOfAReleaseThatEnded(t *testing.T) {
 		}
 		for _, e := range []string{"tokyo-1", "tokyo-2"} {
 			l.Engine(e).Log("web-green-"+r.Live()[0].ID, "stderr", "no such table: orders")
-			engine, _ := r.world.Engine(e) // stopped by hand, it is not restarted
+			engine, _ := r.world.Engine(e) // a manual stop is not followed by a restart
 			if err := engine.Stop(soon(t), "web-green-"+r.Live()[0].ID, nil); err != nil {
 				t.Error(err)
 			}

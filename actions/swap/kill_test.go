@@ -24,8 +24,8 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
-// TestMain lets the test binary be a console that dies: with RINGSIDE_TEST_DIE it
-// acts on the fleet of another process and kills itself at a given point.
+// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
+// acts on another process's fleet and kills itself at a given point.
 func TestMain(m *testing.M) {
 	if at := os.Getenv("RINGSIDE_TEST_DIE"); at != "" {
 		if err := die(os.Getenv("RINGSIDE_TEST_DIR"), os.Getenv("RINGSIDE_TEST_DO"), at); err != nil {
@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	os.Exit(labtest.Run(m))
 }
 
-// die runs an action, or takes the last run back, until it comes to the point.
+// die runs an action, or rolls back the last run, until it reaches the given point.
 func die(dir, do, point string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*patience)
 	defer cancel()
@@ -48,7 +48,7 @@ func die(dir, do, point string) error {
 	r, err := open(ctx, f, filepath.Join(dir, "ledger.db"), func(name string, i int) {
 		if fmt.Sprint(name, " ", i) == point {
 			syscall.Kill(os.Getpid(), syscall.SIGKILL)
-			select {} // the signal ends us here
+			select {} // wait for the signal to kill us
 		}
 	})
 	if err != nil {
@@ -80,8 +80,7 @@ func die(dir, do, point string) error {
 	return err
 }
 
-// argsOf are the arguments of what is killed: a deploy has its swap with it, and what
-// registries lack.
+// argsOf returns the arguments for the action to be killed. A deploy also syncs and swaps.
 func argsOf(do string) actions.Args {
 	if do != "service.deploy" {
 		return nil
@@ -108,7 +107,7 @@ func readFleet(dir string) (*fleet.Fleet, error) {
 	return f, json.Unmarshal(b, f)
 }
 
-// killed runs a process that kills itself at the point.
+// killed runs a process that kills itself at the given point.
 func killed(t *testing.T, dir, do, point string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
@@ -121,11 +120,11 @@ func killed(t *testing.T, dir, do, point string) {
 	}
 }
 
-// scene makes worlds of their own with a ledger, as they were before the act that is
-// killed.
+// scene creates isolated environments, each with a ledger, in the state before the action to
+// be killed.
 type scene struct {
 	set   func(t *testing.T, before ...string) (string, *rig)
-	quick bool // one takes no more than a moment
+	quick bool // setup is fast
 }
 
 var labScene = scene{set: setLab, quick: true}
@@ -140,7 +139,7 @@ func setLab(t *testing.T, before ...string) (string, *rig) {
 	return stage(t, l.Fleet(), before...)
 }
 
-// stage opens a fleet and brings it to where the scene begins.
+// stage opens a fleet and brings it to the scene's initial state.
 func stage(t *testing.T, f *fleet.Fleet, before ...string) (string, *rig) {
 	t.Helper()
 	dir := t.TempDir()
@@ -156,7 +155,7 @@ func stage(t *testing.T, f *fleet.Fleet, before ...string) (string, *rig) {
 	return dir, r
 }
 
-// left finds the one run that the dead process left, as the console does at start.
+// left finds the run that the dead process left behind, as the console does at startup.
 func left(t *testing.T, r *rig) actions.RunRecord {
 	t.Helper()
 	runs, err := r.led.Runs(t.Context(), actions.RunQuery{Unfinished: true})
@@ -166,7 +165,7 @@ func left(t *testing.T, r *rig) actions.RunRecord {
 	return runs[0]
 }
 
-// complete checks that a run's record tells of every step.
+// complete checks that a run's record covers every step.
 func complete(t *testing.T, r *rig, rec actions.RunRecord, want actions.Status) {
 	t.Helper()
 	kept, err := r.led.Run(t.Context(), rec.ID)
@@ -188,30 +187,29 @@ func complete(t *testing.T, r *rig, rec actions.RunRecord, want actions.Status) 
 	}
 }
 
-// Killed before and after every single step of a deploy with its swap, and of a
-// rollback, under load: resumed, it ends as if nothing had happened; rolled back, as if
-// it had never been. No request fails, and no container is left over.
+// A deploy with swap, and a rollback, are killed under load before and after every step.
+// Resuming reaches the normal end state, and rolling back restores the initial state. No
+// request fails, and no container is left over.
 func TestKilledAtEveryStep(t *testing.T) {
 	t.Parallel()
 	killEveryStep(t, labScene, "")
 }
 
-// The same for the rollback of a whole run, which takes back what can be.
+// Likewise for rolling back a whole run, which undoes as much as it can.
 func TestUndoKilledAtEveryStep(t *testing.T) {
 	t.Parallel()
 	killEveryUndo(t, labScene)
 }
 
-// fate is when a run is killed, before or after the act of a step, and what comes then:
-// resume or rollback.
+// fate is when a run is killed, before or after a step acts, and whether it is then resumed
+// or rolled back.
 type fate struct{ point, way string }
 
 var fates = []fate{{"before", "resume"}, {"after", "rollback"}, {"before", "rollback"}, {"after", "resume"}}
 
-// fatesOf are the fates of the n-th step of a matrix: one of the four, another than its
-// neighbours and than the same step on the other engine have. In .ci/run, which requires
-// the real parts and has the time, the lab tries all four; with RINGSIDE_TEST_ALL=1 real
-// engines do so too.
+// fatesOf returns the fates to test for the nth step. By default that is one of the four,
+// differing from its neighbours and from the same step on the other engine. Under .ci/run,
+// the lab tries all four; with RINGSIDE_TEST_ALL=1, so do real engines.
 func fatesOf(scene scene, n int) []fate {
 	patient := scene.quick && os.Getenv("RINGSIDE_REQUIRE_ENGINES") != ""
 	if patient && !testing.Short() || os.Getenv("RINGSIDE_TEST_ALL") == "1" {
@@ -221,7 +219,7 @@ func fatesOf(scene scene, n int) []fate {
 	return fates[n : n+1]
 }
 
-// Steps side by side have different fates, and any seven steps have all four.
+// Parallel steps have different fates, and any seven steps cover all four.
 func TestFates(t *testing.T) {
 	t.Setenv("RINGSIDE_TEST_ALL", "")
 	t.Setenv("RINGSIDE_REQUIRE_ENGINES", "")
@@ -245,21 +243,21 @@ func TestFates(t *testing.T) {
 	}
 }
 
-// killEveryStep leaves out the steps whose name begins with but.
+// killEveryStep skips steps whose name starts with but.
 func killEveryStep(t *testing.T, scene scene, but string) {
 	for _, c := range []struct {
 		do     string
 		before []string
-		begin  string // as it is before it
+		begin  string // the initial state
 		end    string
 	}{
 		{"service.deploy", nil, atFirst, swapped},
 		{"service.rollback", []string{"service.deploy"}, swapped, deployed},
 	} {
 		var todo []int
-		chosen := false // -run may leave it out
+		chosen := false // -run may exclude it
 		t.Run(c.do, func(t *testing.T) {
-			_, r := scene.set(t, c.before...) // skips where its parts are missing
+			_, r := scene.set(t, c.before...) // skips the test if its dependencies are missing
 			chosen = true
 			for i, s := range r.build(t, c.do, argsOf(c.do)).Steps {
 				if but == "" || !strings.HasPrefix(s.Name, but) {
@@ -283,8 +281,7 @@ func killEveryStep(t *testing.T, scene scene, but string) {
 	}
 }
 
-// killAndGoOn kills an act at a point, under load, and goes on with it one way or the
-// other.
+// killAndGoOn kills an action at a point, under load, and then resumes it or rolls it back.
 func killAndGoOn(t *testing.T, dir string, r *rig, do, at, way, begin, end string) {
 	t.Helper()
 	stop := r.load(t)
@@ -304,9 +301,8 @@ func killAndGoOn(t *testing.T, dir string, r *rig, do, at, way, begin, end strin
 	}
 }
 
-// A swap that was killed while it watched leaves its markers on the engines. The ledger
-// of this machine knows that it is dead: a new rollback takes them over, without an
-// override and without waiting.
+// A swap killed during its watch leaves its markers on the engines. The local ledger knows
+// that it is dead, so a rollback takes them over without an override or a wait.
 //
 // Promise (way back): After a swap was killed, a new rollback works at once.
 func TestRollbackAfterKilledSwap(t *testing.T) {
@@ -329,8 +325,8 @@ func TestRollbackAfterKilledSwap(t *testing.T) {
 	r.expect(t, deployed)
 }
 
-// One that was stopped, as by ctrl-Z, holds its locks for ever. It wakes up to find that
-// they are not its own any more, and changes nothing.
+// A suspended swap, as after ctrl-Z, holds its locks forever. When it wakes up, it finds
+// that it has lost them and changes nothing.
 //
 // Promise (way back): An override takes users back past a swap that hangs, and what hung changes nothing when it wakes up.
 func TestRollbackPastAHungSwap(t *testing.T) {
@@ -380,7 +376,7 @@ func killEveryUndo(t *testing.T, scene scene) {
 		back := r.ended(t, id, err)
 		complete(t, r, back, actions.RolledBack)
 		for i, s := range back.Steps {
-			if rec.Steps[i].Acted && !slices.Contains(s.Output, "nothing to undo") { // as of a step that only looks
+			if rec.Steps[i].Acted && !slices.Contains(s.Output, "nothing to undo") { // as for a read-only step
 				todo = append(todo, i)
 			}
 		}

@@ -11,14 +11,14 @@ import (
 	"ringside/backends/lab"
 )
 
-// Repositories of the service at its two sites.
+// The service's repositories at its two sites.
 const (
 	tokyo    = "registry.tyo.example:5000/team/web"
 	shanghai = "registry.sha.example:5000/team/web"
 )
 
-// newSites is a lab with an engine and a registry at each of two sites; the sync
-// tyo-sha goes from one to the other. Shanghai lacks 1.9.2.
+// newSites returns a lab with an engine and a registry at each of two sites, linked by the
+// sync tyo-sha. Shanghai lacks 1.9.2.
 func newSites(t *testing.T, s shape) *lab.Lab {
 	t.Helper()
 	o := s.options()
@@ -39,14 +39,14 @@ func newSites(t *testing.T, s shape) *lab.Lab {
 	return l
 }
 
-// has says what a site's registry has under a tag, "" for nothing.
+// has returns the digest of a tag in a site's registry, or "" if absent.
 func has(l *lab.Lab, site, tag string) string {
 	d, _ := l.Registry(site).Digest("team/web", tag)
 	return d
 }
 
-// What a site's registry lacks is told with the sync that brings it, which the deploy
-// does first on demand.
+// If a site's registry lacks the image, the plan names the sync that copies it, and runs it
+// first on request.
 func TestRegistryLag(t *testing.T) {
 	t.Parallel()
 	l := newSites(t, shape{})
@@ -81,21 +81,21 @@ func TestRegistryLag(t *testing.T) {
 	if res := stop(); res.Failed+res.Cut+res.IdleClosed > 0 {
 		t.Errorf("%v, first %s", res, res.First)
 	}
-	// The way back leaves the image where it is.
+	// A rollback leaves the image in place.
 	id, err := r.Rollback(t.Context(), rec.ID, confirmed)
 	complete(t, r, r.ended(t, id, err), actions.RolledBack)
 	if got := has(l, "shanghai", "1.9.2"); got != want {
 		t.Errorf("rolled back: shanghai has %q", got)
 	}
-	// Now nothing lags, and asking for the sync adds no step.
+	// Nothing is missing now, so requesting the sync adds no step.
 	p = r.build(t, "service.deploy", args)
 	if strings.HasPrefix(p.Steps[0].Name, "copy") || strings.Contains(said(p.Findings), "registry:") {
 		t.Errorf("%s\n%s", p.Steps[0].Name, said(p.Findings))
 	}
 }
 
-// What lags otherwise: a tag that moved on, a service whose only site lacks it, a
-// source that is silent, and what no sync brings.
+// Other kinds of lag: a moved tag, a service whose only site lacks the image, an unreachable
+// source, and an image that no sync copies.
 func TestRegistryLagFindings(t *testing.T) {
 	for name, c := range map[string]struct {
 		before func(l *lab.Lab, r *rig)
@@ -155,8 +155,7 @@ func TestRegistryLagFindings(t *testing.T) {
 	}
 }
 
-// What an image is stamped for is read in the registry, before any engine has it and
-// before it is brought anywhere.
+// An image's environment label is read from the registry before it is pulled or copied.
 func TestStampInRegistry(t *testing.T) {
 	l := newSites(t, shape{environment: "production", releases: map[string]lab.Release{tokyo + ":1.9.2": {Labels: map[string]string{fleet.LabelEnvironment: "verification"}}}})
 	_, r := stage(t, l.Fleet())
@@ -169,8 +168,8 @@ func TestStampInRegistry(t *testing.T) {
 	}
 }
 
-// A deploy that is killed before or after the sync's copy goes on with it, and does not
-// send twice what is there; taken back, it leaves the image and nothing else.
+// A deploy killed before or after the sync's copy resumes without resending data. Rolled
+// back, it leaves only the image.
 func TestRegistryLagKilled(t *testing.T) {
 	t.Setenv("RINGSIDE_TEST_IMAGE", "1.9.2")
 	there := strings.NewReplacer("tokyo-2", "shanghai-1", "1 running", "1.9.1 running", "2 running", "1.9.2 running").Replace
@@ -182,7 +181,7 @@ func TestRegistryLagKilled(t *testing.T) {
 				t.Fatalf("the first step is %s", first)
 			}
 			killAndGoOn(t, dir, r, "service.deploy", f.point+" 0", f.way, there(atFirst), there(swapped))
-			want := 5 // manifests: an index, one for each of two platforms, a signature, and one of that
+			want := 5 // manifests: an index, two platforms, a signature, and that signature's signature
 			if f == (fate{"before", "rollback"}) {
 				want = 0
 			}

@@ -15,12 +15,12 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// One of two real HAProxies is killed, or stopped so that it takes connections and never
-// answers: users of the other go back at once, and those of the first when it is back.
+// One of two real HAProxies is killed, or suspended so that it accepts connections but never
+// responds. The other rolls back immediately, and the first once it is back.
 func TestRealProxyIsAway(t *testing.T) {
 	for name, c := range map[string]struct {
 		signal syscall.Signal
-		kept   string // colour that the first has when it answers again
+		kept   string // the first proxy's colour when it comes back
 	}{"killed": {syscall.SIGKILL, "blue"}, "hangs": {syscall.SIGSTOP, "green"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -82,7 +82,7 @@ func TestRealProxyIsAway(t *testing.T) {
 	}
 }
 
-// processes are the master of a HAProxy and its workers.
+// processes returns the PIDs of an HAProxy master and its workers.
 func processes(t *testing.T, file string) (out []int) {
 	t.Helper()
 	text, err := os.ReadFile(file)

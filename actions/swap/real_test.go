@@ -25,8 +25,8 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// The tests here are on real engines (.ci/engines up DIR; source DIR/env) and real
-// proxies: RINGSIDE_REQUIRE_ENGINES=1 RINGSIDE_REQUIRE_PROXIES=1.
+// These tests use real engines (.ci/engines up DIR; source DIR/env) and real proxies:
+// RINGSIDE_REQUIRE_ENGINES=1 RINGSIDE_REQUIRE_PROXIES=1.
 
 func liveEnv(t testing.TB, name string) string {
 	t.Helper()
@@ -42,17 +42,17 @@ func liveEnv(t testing.TB, name string) string {
 
 var serial atomic.Int64
 
-// real says what a service on the real engines is made of.
+// real describes a service on the real engines.
 type real struct {
 	kinds       []string // proxies; default haproxy twice
 	environment string
 	verify      time.Duration
 	gate        fleet.Gate
 	drain       time.Duration
-	health      string // interval of the engines' own checks, which are what costs most; default 1s
+	health      string // health check interval, the main source of load; default 1s
 }
 
-// start starts proxies, and the first release on both engines, blue and live.
+// start starts the proxies, and the first release on both engines as live blue.
 func (o real) start(t testing.TB) *fleet.Fleet {
 	t.Helper()
 	image := liveEnv(t, "RINGSIDE_TEST_SERVICE")
@@ -143,12 +143,12 @@ func first(ctx context.Context, e *docker.Engine, s fleet.Service) error {
 	return err
 }
 
-// sweep removes what a test left of a service.
+// sweep removes a service's leftovers after a test.
 func sweep(t testing.TB, set *docker.Set, service string) {
 	for _, e := range set.All() {
 		for _, label := range []string{fleet.LabelService, fleet.LabelLock} {
 			list, err := e.Labelled(t.Context(), label+"="+service)
-			if t.Context().Err() != nil { // after the test: its context is over
+			if t.Context().Err() != nil { // during cleanup, the test's context is already cancelled
 				list, err = e.Labelled(soon(t), label+"="+service)
 			}
 			if err != nil {
@@ -168,8 +168,8 @@ var ports struct {
 	next int
 }
 
-// freePorts are ports that nobody else gets from here, below those of .ci/proxies, labs
-// and .ci/engines. Another process begins elsewhere.
+// freePorts allocates ports that are unique within this process, below the ranges used by
+// .ci/proxies, labs and .ci/engines. Other processes start at a different offset.
 func freePorts(t testing.TB, n int) (out []int) {
 	t.Helper()
 	const first, span = 4_000, 3_000
@@ -211,8 +211,8 @@ func openReal(t testing.TB, o real) *rig {
 	return r
 }
 
-// Twenty swaps by plans, with two real engines and each kind of real proxy, under
-// load: with HAProxy nobody notices anything.
+// Twenty swaps under load, with two real engines and each kind of real proxy. With HAProxy,
+// no request is affected.
 func TestRealTwentySwaps(t *testing.T) {
 	for _, kinds := range [][]string{{"haproxy", "haproxy2"}, {"nginx"}, {"caddy"}} {
 		t.Run(kinds[0], func(t *testing.T) {
@@ -238,7 +238,7 @@ func TestRealTwentySwaps(t *testing.T) {
 	}
 }
 
-// What goes wrong on real engines, told by the engines' own words.
+// Failures on real engines are reported with the engines' own messages.
 func TestRealGoesWrong(t *testing.T) {
 	for name, c := range map[string]struct {
 		image  string
@@ -250,7 +250,8 @@ func TestRealGoesWrong(t *testing.T) {
 		"dies at once":            {image: "dies", want: "exited with code 7; last log lines: cannot connect to db:5432: no such host"},
 		"sick after the switch":   {image: "sick", real: real{verify: 20 * time.Second}, want: "green failed after the switch: ", errors: true},
 		"errors after the switch": {image: "errors", real: real{verify: 20 * time.Second}, want: "% errors (", errors: true},
-		// Every third answer of an engine is an error: of five in a row from two engines at least one.
+		// Each engine fails every third request, so five in a row from two engines include a
+		// failure.
 		"preview with errors": {image: "errors", real: real{gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "failed the gate: "},
 		"errors behind nginx": {image: "errors", real: real{kinds: []string{"nginx"}, gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "failed the gate: "},
 		"stamped":             {image: "verification", real: real{environment: "production"}, want: "the image is labelled for verification, but this is production: make a new plan to override this"},
@@ -263,7 +264,7 @@ func TestRealGoesWrong(t *testing.T) {
 				if !strings.Contains(said(p.Findings), "block stamp: "+r.s.Image+":verification the image is labelled for verification, but this is production") {
 					t.Errorf("%s", said(p.Findings))
 				}
-				return // an earlier test had the engines pull it, so that it is known beforehand
+				return // an earlier test pulled the image, so its label is known in advance
 			}
 			stop := r.load(t)
 			rec := r.act(t, "service.deploy", args)
@@ -292,19 +293,18 @@ var realScene = scene{set: func(t *testing.T, before ...string) (string, *rig) {
 	return stage(t, real{verify: 150 * time.Millisecond}.start(t), before...)
 }}
 
-// atOnce bounds how many real services live side by side: with more, two cores starve
-// their containers until the proxy takes them for dead.
+// atOnce limits the number of concurrent real services. With more, two cores starve the
+// containers until the proxy marks them down.
 var atOnce = make(chan struct{}, 4)
 
-// Killed at every step, with real engines and real HAProxy: before or after it, and
-// resumed or rolled back; with RINGSIDE_TEST_ALL=1 each of the four (fatesOf), which
-// takes a quarter of an hour. The pull has a test of its own, since engines that have
-// the image skip it.
+// A run is killed before or after every step, with real engines and real HAProxy, and then
+// resumed or rolled back. RINGSIDE_TEST_ALL=1 tries all four combinations (fatesOf), which
+// takes 15 minutes. The pull has its own test, since engines that have the image skip it.
 func TestRealKilledAtEveryStep(t *testing.T)     { killEveryStep(t, realScene, "pull ") }
 func TestRealUndoKilledAtEveryStep(t *testing.T) { killEveryUndo(t, realScene) }
 
 func TestRealKilledAtThePull(t *testing.T) {
-	t.Setenv("RINGSIDE_TEST_IMAGE", "3") // nobody else's
+	t.Setenv("RINGSIDE_TEST_IMAGE", "3") // used by no other test
 	third := strings.NewReplacer("2 running", "3 running").Replace
 	for n, i := range []int{0, 4} {
 		for _, f := range fatesOf(realScene, n) {
@@ -329,8 +329,8 @@ func TestRealKilledAtThePull(t *testing.T) {
 	}
 }
 
-// With network_mode: host the engine does not keep two programs from one port. One that
-// answers where a colour should does not pass for it.
+// With network_mode: host, the engine does not detect port conflicts. Another program on a
+// colour's port must not be mistaken for it.
 //
 // Promise (gate): Another program on the port of a colour is not taken for the new release.
 func TestRealPortTaken(t *testing.T) {

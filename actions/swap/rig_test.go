@@ -30,8 +30,7 @@ import (
 
 const patience = time.Minute
 
-// world is what plans of services work with: the fleet of a lab, or real engines and
-// proxies.
+// world is what service plans act on: a lab fleet, or real engines and proxies.
 type world struct {
 	*docker.Set
 	proxies *traffic.Set
@@ -39,7 +38,7 @@ type world struct {
 
 func (w world) Proxies(service string) []*traffic.Proxy { return w.proxies.Proxies(service) }
 
-// rig is everything from the registry to engines and proxies.
+// rig is the full stack from the action registry to engines and proxies.
 type rig struct {
 	*actions.Runner
 	reg   *actions.Registry
@@ -52,11 +51,11 @@ type rig struct {
 	times atomic.Int32
 }
 
-// once is true the first time.
+// once returns true on the first call only.
 func (r *rig) once() bool { return r.times.Add(1) == 1 }
 
-// open opens a ledger and what the fleet names; at is called before and after every
-// step's act, with its index, and may be nil.
+// open opens a ledger and the fleet's backends. at, if non-nil, is called with the step
+// index before and after each step acts.
 func open(ctx context.Context, f *fleet.Fleet, path string, at func(point string, step int)) (*rig, error) {
 	led, err := ledger.Open(ctx, path)
 	if err != nil {
@@ -75,7 +74,7 @@ func open(ctx context.Context, f *fleet.Fleet, path string, at func(point string
 	return r, nil
 }
 
-// watched puts a hook around every step of an action's plans.
+// watched wraps every step of an action's plans in a hook.
 func watched(a actions.Action, at func(point string, step int)) actions.Action {
 	if at == nil {
 		return a
@@ -120,7 +119,7 @@ func (r *rig) close() {
 	r.led.Close()
 }
 
-// shape is what a lab of the tests is made of.
+// shape configures a test lab.
 type shape struct {
 	environment string // default development
 	proxies     int
@@ -129,7 +128,7 @@ type shape struct {
 	verify      time.Duration
 	releases    map[string]lab.Release
 	compose     string
-	times       int // previews in a row; default 3
+	times       int // test requests in a row; default 3
 }
 
 func (s shape) options() lab.Options {
@@ -161,7 +160,7 @@ func newLab(t testing.TB, s shape) (*lab.Lab, *rig) {
 	return newLabOf(t, s, func(*fleet.Fleet) {})
 }
 
-// newLabOf is a lab whose configuration is changed before anybody reads it.
+// newLabOf returns a lab whose configuration is modified before first use.
 func newLabOf(t testing.TB, s shape, change func(*fleet.Fleet)) (*lab.Lab, *rig) {
 	t.Helper()
 	l, err := lab.Start(s.options())
@@ -190,7 +189,7 @@ func (r *rig) build(t testing.TB, id string, args actions.Args) *actions.Plan {
 	return p
 }
 
-// act builds a plan and runs it to its end.
+// act builds a plan and runs it to completion.
 func (r *rig) act(t testing.TB, id string, args actions.Args) actions.RunRecord {
 	t.Helper()
 	p := r.build(t, id, args)
@@ -201,7 +200,7 @@ func (r *rig) act(t testing.TB, id string, args actions.Args) actions.RunRecord 
 	return r.ended(t, run, err)
 }
 
-// done is act for what must work.
+// done is like act, but requires success.
 func (r *rig) done(t testing.TB, id string, args actions.Args) actions.RunRecord {
 	t.Helper()
 	rec := r.act(t, id, args)
@@ -223,7 +222,7 @@ func (r *rig) ended(t testing.TB, id string, err error) actions.RunRecord {
 	return rec
 }
 
-// steps tells a run's steps for a failure message.
+// steps formats a run's steps for a failure message.
 func steps(rec actions.RunRecord) string {
 	var b strings.Builder
 	for _, s := range rec.Steps {
@@ -251,8 +250,7 @@ func (r *rig) look(t testing.TB) impact.Service {
 	return service.Look(ctx, r.world, r.s)
 }
 
-// picture is the whole of a service in a few words, the same for two worlds that
-// differ in nothing that counts.
+// picture summarizes a service's state. Equivalent states have equal summaries.
 func (r *rig) picture(t testing.TB) string {
 	t.Helper()
 	st := r.look(t)
@@ -285,8 +283,8 @@ func (r *rig) picture(t testing.TB) string {
 	return b.String()
 }
 
-// load begins a load through every proxy of the service. Where many tests run side by
-// side it leaves them the processor: a gap of 10 ms is met all the same.
+// load starts sending traffic through each of the service's proxies. It is throttled to
+// leave CPU for parallel tests, but still detects a 10 ms gap.
 func (r *rig) load(t testing.TB) func() traffictest.Result { return r.loadOf(t, 10*time.Millisecond) }
 
 func (r *rig) loadOf(t testing.TB, pause time.Duration) func() traffictest.Result {
@@ -314,14 +312,14 @@ func (r *rig) loadOf(t testing.TB, pause time.Duration) func() traffictest.Resul
 	}
 }
 
-// soon is a context of its own, also after a test's has ended.
+// soon returns a context that works even after the test's context is cancelled.
 func soon(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-// renamed puts the names of the real engines into what a picture should be.
+// renamed substitutes the real engines' names into an expected picture.
 func renamed(picture string) string {
 	return strings.NewReplacer("tokyo-1", "eng-a", "tokyo-2", "eng-b").Replace(picture)
 }

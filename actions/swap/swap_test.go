@@ -25,8 +25,8 @@ func (r *rig) expect(t *testing.T, want string) {
 	}
 }
 
-// A release comes, gets the users, is left again, gets them again, and the old one
-// goes: nobody notices.
+// A release is deployed, swapped in, rolled back and swapped in again, and the old one is
+// retired, all without affecting users.
 func TestWholeLife(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{proxies: 2})
@@ -58,7 +58,7 @@ func TestWholeLife(t *testing.T) {
 	if !strings.Contains(said(p.Findings), "web-blue-1 kept for rollback of web") || p.Confirm.Kind != actions.TypeOut {
 		t.Errorf("retire says\n%s\nand asks for %+v", said(p.Findings), p.Confirm)
 	}
-	// The stream that stayed on blue ends with it; requests are all with green.
+	// The stream still on blue ends with it; all requests go to green.
 	res := stop()
 	if res.Failed+res.Cut+res.IdleClosed > 0 || len(res.By) != 2 {
 		t.Errorf("%v, first %s", res, res.First)
@@ -74,7 +74,7 @@ func TestWholeLife(t *testing.T) {
 	}
 }
 
-// Deploy and swap are one plan, which can be taken back as one.
+// Deploy and swap form one plan, which rolls back as a whole.
 func TestDeployAndSwap(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{})
@@ -91,7 +91,7 @@ func TestDeployAndSwap(t *testing.T) {
 	}
 }
 
-// saved fails unless a run saved the log of a container that it removed.
+// saved fails the test unless a run saved the log of a container that it removed.
 func (r *rig) saved(t *testing.T, run, want string) {
 	t.Helper()
 	rec, err := r.led.Run(t.Context(), run)
@@ -106,8 +106,7 @@ func (r *rig) saved(t *testing.T, run, want string) {
 	t.Errorf("no step saved %q:\n%s", want, steps(rec))
 }
 
-// A deploy takes the place of what is in the colour, and brings it back when it is
-// rolled back.
+// A deploy replaces the colour's container, and a rollback restores it.
 func TestDeployReplaces(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{})
@@ -128,7 +127,7 @@ func TestDeployReplaces(t *testing.T) {
 	r.saved(t, id, "no route to the database")
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
-	r.expect(t, strings.ReplaceAll(replaced, "2 exited", "3 exited")) // only the holder before is kept
+	r.expect(t, strings.ReplaceAll(replaced, "2 exited", "3 exited")) // only the immediately preceding container is kept
 	for _, c := range r.look(t).Green.Places[0].Others {
 		l.Engine("tokyo-1").Log(c.Name, "stderr", "the last word of "+c.Name)
 	}

@@ -16,7 +16,7 @@ import (
 	"ringside/backends/traffic"
 )
 
-// hooked is a lab whose steps call at.
+// hooked returns a lab whose steps call at.
 func hooked(t *testing.T, s shape, at func(l *lab.Lab, r *rig, point string, step int)) (*lab.Lab, *rig) {
 	t.Helper()
 	l, err := lab.Start(s.options())
@@ -33,24 +33,24 @@ func hooked(t *testing.T, s shape, at func(l *lab.Lab, r *rig, point string, ste
 	return l, r
 }
 
-// stepNamed says whether a step of the run that goes on has a name that begins so.
+// stepNamed reports whether the name of the active run's step i starts with prefix.
 func stepNamed(r *rig, i int, prefix string) bool {
 	live := r.Live()
 	return len(live) > 0 && i < len(live[0].Steps) && strings.HasPrefix(live[0].Steps[i].Name, prefix)
 }
 
-// Whatever goes wrong in a deploy or a swap, users stay with or go back to the old
-// colour, none of their requests fails, and the run says what happened.
+// Whatever goes wrong in a deploy or swap, users stay on or return to the old colour, no
+// request fails, and the run reports what happened.
 func TestGoesWrong(t *testing.T) {
 	t.Parallel()
 	web := func(r lab.Release) map[string]lab.Release { return map[string]lab.Release{"team/web:2": r} }
 	for name, c := range map[string]struct {
 		shape  shape
-		before func(*lab.Lab, *rig)                             // the act
-		at     func(l *lab.Lab, r *rig, point string, step int) // in mid-run
+		before func(*lab.Lab, *rig)                             // called before the action
+		at     func(l *lab.Lab, r *rig, point string, step int) // called mid-run
 		args   actions.Args                                     // default: deploy 2 and swap
-		want   string                                           // in the errors of the run
-		errors bool                                             // some requests may fail: the release answered them so
+		want   string                                           // expected in the run's errors
+		errors bool                                             // the release itself may fail some requests
 		after  func(t *testing.T, l *lab.Lab, r *rig, rec actions.RunRecord)
 	}{
 		"never healthy": {shape: shape{releases: web(lab.Release{Ill: true}), gate: fleet.Gate{Within: 4 * time.Second}}, want: "is not healthy after 4 s: it is unhealthy"},
@@ -173,7 +173,7 @@ func TestGoesWrong(t *testing.T) {
 	}
 }
 
-// What can be known beforehand blocks the plan, or warns, with what to do about it.
+// Predictable problems block the plan or add a warning, with a suggested fix.
 func TestFindings(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -287,7 +287,7 @@ func held(target fleet.Target) func(*testing.T, *lab.Lab, *rig) {
 	}
 }
 
-// roomFor is what an engine must have free for another image like the live one.
+// roomFor returns the free space that an engine needs for an image like the live one.
 func roomFor(t *testing.T, r *rig, engine string) int64 {
 	t.Helper()
 	e, _ := r.world.Engine(engine)
@@ -298,8 +298,8 @@ func roomFor(t *testing.T, r *rig, engine string) int64 {
 	return max(img.Size, 256<<20)
 }
 
-// A stamp that was seen can be overridden, with a reason; one that nobody could see
-// before the pull stops the run there.
+// An environment label seen during planning can be overridden with a reason. One first seen
+// after the pull stops the run.
 func TestStamp(t *testing.T) {
 	t.Parallel()
 	stamped := shape{environment: "production", releases: map[string]lab.Release{"team/web:2": {Labels: map[string]string{fleet.LabelEnvironment: "verification"}}}}
@@ -318,9 +318,8 @@ func TestStamp(t *testing.T) {
 	}
 }
 
-// Two operators swap at once: of two consoles on one machine the ledger lets one, of
-// two machines the marker on the engines does, and where somebody pruned that the
-// proxy's own state is compared.
+// Two operators swap at once. On one machine the ledger admits only one, and across machines
+// the markers do. If the markers were pruned, the proxy's own state is compared.
 func TestTwoOperators(t *testing.T) {
 	t.Parallel()
 	l, one := newLab(t, shape{verify: time.Second})
@@ -353,28 +352,28 @@ func TestTwoOperators(t *testing.T) {
 	if rec := one.ended(t, id, nil); rec.Status != actions.Succeeded {
 		t.Fatal(steps(rec))
 	}
-	// Their plan from before was made for another world: users have green already.
+	// Their earlier plan is out of date: users are already on green.
 	theirs2, err := elsewhere.Start(t.Context(), withID(theirs), confirmed)
 	rec := elsewhere.ended(t, theirs2, err)
 	if rec.Status != actions.Succeeded {
 		t.Errorf("%s %s\n%s", rec.Status, rec.Error, steps(rec))
 	}
 	one.expect(t, swapped)
-	// One that would lead away from what they saw is refused by the proxy.
+	// The proxy refuses a switch from a state other than the one they saw.
 	var moved *traffic.MovedError
 	if err := one.world.Proxies("web")[0].Switch(context.Background(), "", fleet.Blue); !errors.As(err, &moved) {
 		t.Errorf("not refused: %v", err)
 	}
 }
 
-// withID gives a plan that was refused another run.
+// withID gives a refused plan a new run ID.
 func withID(p *actions.Plan) *actions.Plan {
 	p.ID = actions.NewID(time.Now())
 	return p
 }
 
-// A run that died leaves its lock behind: on the same machine it is known to be dead
-// and taken over, elsewhere an override is asked for.
+// A run that died leaves its lock behind. On the same machine it is known to be dead and is
+// taken over; elsewhere that needs an override.
 func TestDeadLock(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{})
@@ -412,7 +411,7 @@ func hookedOn(t *testing.T, l *lab.Lab, at func(string, int)) (*lab.Lab, *rig) {
 	return l, r
 }
 
-// A clock that jumps in mid-run, by hours and both ways, changes nothing.
+// The clock jumping by hours in either direction mid-run has no effect.
 func TestClockJumps(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{})
@@ -427,7 +426,7 @@ func TestClockJumps(t *testing.T) {
 	}
 }
 
-// What a proxy keeps is made to follow what it has live, whoever left them apart.
+// Settle updates a proxy's saved config to match its live colour, however they diverged.
 func TestSettle(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{proxies: 2})
@@ -441,7 +440,7 @@ func TestSettle(t *testing.T) {
 	r.expect(t, atFirst)
 }
 
-// The containers that are kept for a rollback are guarded against everybody else.
+// Containers kept for rollback are protected from other plans.
 func TestKept(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{})
@@ -454,7 +453,7 @@ func TestKept(t *testing.T) {
 	if !p.Blocked() || !strings.Contains(said(p.Findings), "kept for rollback of web") {
 		t.Errorf("%s", said(p.Findings))
 	}
-	// The rollback gives them free: they are live again.
+	// The rollback releases them, since they are live again.
 	r.done(t, "service.rollback", nil)
 	if holds, _ := r.led.Holds(t.Context()); len(holds) > 0 {
 		t.Errorf("%d holds stay", len(holds))

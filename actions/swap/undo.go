@@ -17,7 +17,7 @@ import (
 )
 
 // Guards returns the check for rolling back a run that moved users. The old colour may
-// have died, been retired or got another release since then, so it is judged like the
+// have died, been retired or received a new release since then, so it is checked like the
 // target of any other rollback.
 func Guards(w service.World) []actions.Guard {
 	return []actions.Guard{{Name: "back", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) []actions.Finding {
@@ -67,7 +67,7 @@ func stopped(c *impact.ColourState) bool {
 
 // worseOff returns an error if undoing a switch would move the users of a proxy from a
 // colour that still answers to one that is known to be dead. Anything that cannot be read
-// counts as alive, so a silent engine or proxy never blocks the way back.
+// counts as alive, so a silent engine or proxy never blocks a rollback.
 func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 	if m.p.Was == (impact.Release{}) {
 		return nil // a first release: users had nothing before it either

@@ -7,8 +7,8 @@ import (
 	"ringside/actions"
 )
 
-// An old deploy is taken back while users have what it brought: nothing is stopped, not
-// even when somebody overrides the block. Once users have left, it can be taken back.
+// Rolling back an old deploy whose release is now live stops nothing, even with an override.
+// Once users have moved off it, the rollback works.
 //
 // Promise (way back): Taking an old deploy back never stops containers that users have by now.
 func TestRollbackOfALiveDeploy(t *testing.T) {

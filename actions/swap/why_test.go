@@ -12,7 +12,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// The menu says why an act makes no sense just now; what is not known is no reason.
+// The menu says why an action does not currently apply. Unknown state is not a reason.
 func TestWhy(t *testing.T) {
 	f := &fleet.Fleet{Engines: []fleet.Engine{{Name: "one"}}, Services: []fleet.Service{{Name: "web", Engines: []string{"one"}, Traffic: []fleet.Traffic{{Name: "haproxy"}}}}}
 	container := func(c string, id string) *docker.Container {
@@ -20,8 +20,8 @@ func TestWhy(t *testing.T) {
 	}
 	const nothing, settled = "blue is live, and the other colour of web is empty", "all saved configs match the live colour"
 	for name, c := range map[string]struct {
-		containers             []*docker.Container // nil: the engine is not read
-		live, kept             fleet.Colour        // "": the proxy is not read
+		containers             []*docker.Container // nil if the engine has not been read
+		live, kept             fleet.Colour        // empty if the proxy has not been read
 		swap, retire, settling string
 	}{
 		"blue alone": {[]*docker.Container{container("blue", "1")}, "blue", "blue", "green is empty, nothing to swap to: deploy first", nothing, settled},

@@ -15,8 +15,8 @@ import (
 	"ringside/actions"
 )
 
-// TestMain lets the test binary be a console that dies: with RINGSIDE_TEST_DIE it
-// starts a probe and kills itself at a point.
+// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
+// starts a probe and kills itself at a given point.
 func TestMain(m *testing.M) {
 	point := os.Getenv("RINGSIDE_TEST_DIE")
 	if point == "" {
@@ -30,19 +30,19 @@ func TestMain(m *testing.M) {
 	r.at = func(at string) {
 		if at == point {
 			syscall.Kill(os.Getpid(), syscall.SIGKILL)
-			select {} // the signal ends us here
+			select {} // wait for the signal to kill us
 		}
 	}
 	fmt.Println("came to the end:", r.run(t, p).Status)
 }
 
-// Killed at any point of a probe, its run is resumed or rolled back, and the object
-// is gone after both.
+// A probe killed at any point can be resumed or rolled back. Either way, the object is
+// deleted.
 func TestKilledAtEveryPoint(t *testing.T) {
 	for _, point := range []string{"look", "before write", "after write", "before read", "after read", "before delete", "after delete"} {
 		for _, back := range []bool{false, true} {
 			if back && point == "look" {
-				continue // nothing was begun, so nothing can be rolled back
+				continue // nothing started, so there is nothing to roll back
 			}
 			t.Run(fmt.Sprint(point, " back=", back), func(t *testing.T) {
 				t.Parallel()
@@ -76,7 +76,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 	}
 }
 
-// processT is what newRig needs of a test, in a process that is none.
+// processT provides what newRig needs from testing.TB, outside a test.
 type processT struct {
 	testing.TB
 	ctx context.Context

@@ -22,7 +22,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// rig is everything from the registry to a cluster.
+// rig is the full stack from the action registry to a cluster.
 type rig struct {
 	*actions.Runner
 	reg   *actions.Registry
@@ -31,7 +31,7 @@ type rig struct {
 	at    func(point string) // called at "look", and before and after "write", "read", "delete"
 }
 
-// newRig works on a cluster of a fleet, with the ledger of a directory.
+// newRig returns a rig for a fleet's cluster, with its ledger in dir.
 func newRig(t testing.TB, dir string, f *fleet.Fleet) *rig {
 	t.Helper()
 	led, err := ledger.Open(t.Context(), filepath.Join(dir, "ledger.db"))
@@ -47,7 +47,7 @@ func newRig(t testing.TB, dir string, f *fleet.Fleet) *rig {
 	return r
 }
 
-// clusters are those of the fleet, with the points of the rig.
+// clusters wraps the fleet's clusters with the rig's hooks.
 type clusters struct {
 	*rig
 	set *swift.Set
@@ -86,7 +86,7 @@ func (w watched) DeleteTest(ctx context.Context, o swift.TestObject) (time.Durat
 	return w.around("delete", ctx, o, w.Cluster.DeleteTest)
 }
 
-// newLab starts a cluster of two nodes, in an environment.
+// newLab starts a two-node cluster in the given environment.
 func newLab(t *testing.T, environment string) (*lab.Cluster, *fleet.Fleet) {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Dir: t.TempDir(), Calm: true, PartPower: 6, Zones: 1, Nodes: []string{"sw001", "sw002"}, Environment: environment})
@@ -132,7 +132,7 @@ func (r *rig) run(t testing.TB, p *actions.Plan) actions.RunRecord {
 	return r.ended(t, id, err)
 }
 
-// statuses are the first letters of those of the steps.
+// statuses returns the first letter of each step's status.
 func statuses(rec actions.RunRecord) string {
 	var b strings.Builder
 	for _, s := range rec.Steps {
@@ -172,7 +172,7 @@ func TestProbe(t *testing.T) {
 	}
 }
 
-// What ends a probe half way takes its object along.
+// A probe that ends early still deletes its object.
 func TestObjectNeverStays(t *testing.T) {
 	for name, c := range map[string]struct {
 		point  string
@@ -203,7 +203,7 @@ func TestObjectNeverStays(t *testing.T) {
 	}
 }
 
-// What cannot be deleted is told as failed, and a resume deletes it.
+// A failed delete is reported as a failure, and a resume completes it.
 func TestNotDeleted(t *testing.T) {
 	l, f := newLab(t, "development")
 	r := newRig(t, t.TempDir(), f)
@@ -256,7 +256,7 @@ func TestProbeRefused(t *testing.T) {
 	}
 }
 
-// fleetOf is the fleet for another process, as JSON: its one cluster and the login.
+// fleetOf encodes the fleet's cluster and login as JSON for another process.
 func fleetOf(f *fleet.Fleet) string {
 	raw, err := json.Marshal(map[string]string{"proxy": f.Clusters[0].Proxies[0], "user": f.Credentials["lab-swift"].Username, "file": f.Credentials["lab-swift"].Password.File})
 	if err != nil {

@@ -20,8 +20,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// rig is two registries of the lab, a sync between them, and everything that runs
-// plans.
+// rig is two lab registries, a sync between them, and a runner.
 type rig struct {
 	*testing.T
 	*actions.Runner
@@ -71,7 +70,7 @@ func newRig(t *testing.T, o lab.Options, change func(*fleet.Sync)) *rig {
 	return r
 }
 
-// state is what engines would tell.
+// state returns what the engines would report.
 func (r *rig) state() *watch.State {
 	store := watch.NewStore()
 	store.Put(fleet.Reading{Source: "docker/e1", At: time.Now(), Facts: &docker.Facts{Engine: "e1", Containers: r.ran}})
@@ -105,7 +104,7 @@ func (r *rig) plan(id string, args actions.Args, targets ...fleet.Target) *actio
 	return p
 }
 
-// run runs a plan to its end.
+// run runs a plan to completion.
 func (r *rig) run(p *actions.Plan) actions.RunRecord {
 	r.Helper()
 	id, err := r.Start(r.Context(), p, actions.Approval{Confirmed: true, Reason: "test", Override: "test"})
@@ -190,7 +189,7 @@ func TestRun(t *testing.T) {
 		t.Errorf("step: %+v", rec.Steps[1])
 	}
 
-	// Taken back, what was not there goes and what was another image is that again.
+	// A rollback deletes new tags and restores moved ones.
 	id, err := r.Rollback(t.Context(), rec.ID, actions.Approval{Confirmed: true, Reason: "test"})
 	if err != nil {
 		t.Fatal(err)
@@ -201,8 +200,8 @@ func TestRun(t *testing.T) {
 	r.is(r.b, "team/api:1", old.Digest)
 }
 
-// What is signed after it was copied, and the signature of a signature, is found without
-// being asked for, whoever of the two can list referrers.
+// Signatures added after a copy, and signatures of signatures, are found automatically,
+// whichever registry supports listing referrers.
 func TestLateSignatures(t *testing.T) {
 	for _, target := range []lab.Options{{}, {NoReferrers: true}} {
 		target.Name = "shanghai"
@@ -231,8 +230,8 @@ func TestLateSignatures(t *testing.T) {
 	}
 }
 
-// A repository that has to be made first is made where that is possible, and named where
-// it is not, before anything is copied.
+// Before anything is copied, a missing repository is created if possible, and reported if
+// not.
 func TestRooms(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai", Projects: true}, nil)
 	one := r.push("team/web", "1")
@@ -260,7 +259,7 @@ func TestRooms(t *testing.T) {
 	wants(t, "findings", findings(p), "warn "+strings.Replace(why, " cannot", ": cannot", 1))
 }
 
-// A repository that nobody may read is one finding, however many tags it has.
+// An unreadable repository is one finding, however many tags it has.
 func TestUnreadable(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, nil)
 	for i := range 5 {
@@ -273,7 +272,7 @@ func TestUnreadable(t *testing.T) {
 	}
 }
 
-// What a registry refuses of one tag is no reason to leave the others.
+// A registry rejecting one tag does not stop the others.
 func TestRefusedTags(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.Platforms = nil })
 	for i := range 8 {
@@ -309,7 +308,7 @@ func TestRefusedTags(t *testing.T) {
 	wants(t, "whole", r.b.Broken(), "[]")
 }
 
-// What is copied is what the plan showed.
+// A run copies what its plan showed.
 func TestRunCopiesWhatWasSeen(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, nil)
 	one := r.push("team/web", "1")
@@ -323,7 +322,7 @@ func TestRunCopiesWhatWasSeen(t *testing.T) {
 	}
 }
 
-// A cancelled sync leaves whole images only, and resuming sends what is missing.
+// A cancelled sync leaves only complete images, and resuming sends what is missing.
 func TestCancelAndResume(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.Bandwidth = 2 << 20 })
 	for i := range 4 {
@@ -351,7 +350,7 @@ func TestCancelAndResume(t *testing.T) {
 	}
 	wants(t, "resumed", r.wait(id).Status, actions.Succeeded)
 	const least = (2 + 4*2) * 300 << 10
-	if sent := r.b.Counts().Up; sent > least+300<<10+100<<10 { // one layer more, and manifests
+	if sent := r.b.Counts().Up; sent > least+300<<10+100<<10 { // allow one extra layer, plus manifests
 		t.Errorf("%d bytes in all, and %d had to be sent", sent, least)
 	}
 }
@@ -435,7 +434,7 @@ func TestDeleteTags(t *testing.T) {
 	}
 }
 
-// watched runs a sync's source until it reported.
+// watched runs a sync's source until its first report.
 func watched(t *testing.T, s *registry.Sync) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())

@@ -37,7 +37,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 	}
 }
 
-// A letter of a filter and the frame after it, and one taken away.
+// Typing and deleting one filter character, with the frame after each.
 func BenchmarkFilterKey(b *testing.B) {
 	for _, c := range []struct{ name, before, key string }{{"narrower", "repl", "i"}, {"wider", "repli", "backspace"}, {"first", "", "w"}, {"fuzzy", "~s1", "7"}, {"field", "project:", "1"}} {
 		b.Run(c.name, func(b *testing.B) {
@@ -54,7 +54,7 @@ func BenchmarkFilterKey(b *testing.B) {
 	}
 }
 
-// A tick with nothing new, and one with new facts of one engine of ten.
+// A tick with no changes, and one with new facts from one of ten engines.
 func BenchmarkRefresh(b *testing.B) {
 	r, last := crowd(b)
 	for _, group := range []string{"none", "project"} {

@@ -10,7 +10,7 @@ import (
 
 var sizes = []struct{ w, h int }{{80, 21}, {140, 37}}
 
-// pages are the places to look at, each from a fresh screen.
+// pages lists the views to render, each from a fresh screen.
 var pages = map[string]func(*robot){
 	"list":      func(r *robot) { r.Press("down", "space", "down") },
 	"groups":    func(r *robot) { r.Press("b", "down", "-", "down", "down") },
@@ -51,7 +51,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// Any size must do: the console decides what is too small.
+// Every size must work; the console decides what is too small.
 func TestFramesKeepTheirSize(t *testing.T) {
 	for name, go_ := range pages {
 		r := newRobot(t, newWorld(), &fake{detail: testDetail(), log: testLog(40)}, 80, 21)

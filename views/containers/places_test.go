@@ -107,7 +107,7 @@ func TestShowGoesToASubject(t *testing.T) {
 	r.screen.Show("engine//tokyo-2")
 	r.See("engine:tokyo-2", "2/9 shown")
 	r.screen.Show("container/" + idOf("late"))
-	r.Press("enter") // meant for what is not there yet
+	r.Press("enter") // aimed at a container that has not appeared yet
 	r.See("2/9 shown")
 	r.world.put("tokyo-2", container("late", "x", "1", nil))
 	r.Tick()
@@ -133,7 +133,7 @@ func TestDetail(t *testing.T) {
 	r.See("read 1m ago, retrying: no answer in time")
 	f.set(func(f *fake) { f.err = nil })
 	r.Run(r.screen.Update(beat{r.screen.top().(*detail)}))
-	r.See("read 1m ago") // the fake's detail is of noon
+	r.See("read 1m ago") // the fake's detail is timestamped noon
 	if strings.Contains(r.Frame(), "retrying") {
 		t.Error("the error outlived the answer")
 	}
@@ -147,7 +147,7 @@ func TestDetail(t *testing.T) {
 	r.Tick()
 	r.See("removed; showing the last known state", "the container was removed")
 	r.Press("esc").See("3 containers")
-	r.Run(r.screen.Update(beat{late.to})) // for a place that is left
+	r.Run(r.screen.Update(beat{late.to})) // for a view that was closed
 }
 
 func TestShellAsksAndRefuses(t *testing.T) {
@@ -273,13 +273,13 @@ func TestOlderLines(t *testing.T) {
 	if toast, ok := r.Last().(screen.Toast); !ok || toast.Text != "no older lines" {
 		t.Errorf("at the start of the log: %#v", r.Last())
 	}
-	r.Press("@").Text("x").Press("enter").See("since x", "not a time; use 10m") // and is asked again
-	r.Press("backspace").Text("10m").Press("enter")                             // loaded already
+	r.Press("@").Text("x").Press("enter").See("since x", "not a time; use 10m") // and the prompt stays open
+	r.Press("backspace").Text("10m").Press("enter")                             // already loaded
 	if top, _ := pane.Top(); pane.Following() || top.At.Before(r.world.now.Add(-11*time.Minute)) || top.At.After(r.world.now.Add(-9*time.Minute)) {
 		t.Errorf("10m is at %v, following %v", top.At, pane.Following())
 	}
 
-	f.set(func(f *fake) { f.log = testLog(40_000) }) // more than is read at once
+	f.set(func(f *fake) { f.log = testLog(40_000) }) // more than one request loads
 	r.Press("@").Text("11h").Press("enter").See("showing older lines; f jumps to live")
 	if top, _ := pane.Top(); pane.Len() != pastMost+1 || top.At.Sub(r.world.now.Add(-11*time.Hour)).Abs() > time.Second {
 		t.Errorf("%d lines, from %v", pane.Len(), top.At)
@@ -288,7 +288,7 @@ func TestOlderLines(t *testing.T) {
 	r.Until("the newest", func() bool { return pane.Len() == logTail })
 	r.See("following", "/39999")
 
-	// A search finds what is not loaded, the newest match first, and says how far it looked.
+	// A search covers unloaded lines, newest match first, and reports how far it got.
 	r.Press("/").Text("/1235 |/1234 ").Press("enter").See("GET /1235 200", "GET /1234 200", "2/2")
 	r.Press("N").See("1/2").Press("N")
 	if toast, ok := r.Last().(screen.Toast); !ok || toast.Text != "no other match: searched 28769 lines, up to now" {
@@ -301,7 +301,7 @@ func TestOlderLines(t *testing.T) {
 	}
 }
 
-// Lines of several logs name their container so that no two names are the same.
+// Merged logs label each line with a unique container name.
 func TestLogNames(t *testing.T) {
 	at := func(engine, name string) *item {
 		return &item{c: &docker.Container{Name: name}, src: &source{spec: fleet.Engine{Name: engine}}}

@@ -74,7 +74,7 @@ func TestFilter(t *testing.T) {
 		"port:8080":                  "web-blue",
 		"project:注文":                 "注文-サービス",
 		"service:cron":               "cron",
-		"web:1.9.2":                  "web-green", // an image, no field
+		"web:1.9.2":                  "web-green", // an image, not a field
 		"id:" + idOf("cron")[:8]:     "cron",
 		"state:":                     "api cron migrate nobody-inspected-this-one-with-a-very-long-name web-blue web-green worker 注文-サービス 🚀-launcher",
 		"digest:0123 tag: network:x": "",
@@ -119,7 +119,7 @@ func TestOrders(t *testing.T) {
 	for _, c := range []struct {
 		order, group string
 		reverse      bool
-		want         string // the names it begins with
+		want         string // the first names in the list
 	}{
 		{"attention", "none", false, "worker api migrate"},
 		{"cpu", "none", false, "api web-blue cron"}, // unknown ones last
@@ -143,7 +143,7 @@ func TestOrders(t *testing.T) {
 	}
 }
 
-// What is built up by changes is the same as what is built at once.
+// Incremental updates give the same result as a full rebuild.
 func TestModelGrowsAsItIsBuilt(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	w := newWorld()
@@ -165,7 +165,7 @@ func TestModelGrowsAsItIsBuilt(t *testing.T) {
 		switch rnd.IntN(6) {
 		case 0, 1, 2:
 			w.put(engines[rnd.IntN(len(engines))].Name, random()...)
-		case 3: // an engine leaves the fleet, or all are back
+		case 3: // an engine leaves the fleet, or all return
 			f := *w.fleet
 			f.Engines = newWorld().fleet.Engines[rnd.IntN(3):]
 			w.fleet = &f

@@ -24,8 +24,8 @@ import (
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
-// world is a fleet of three engines made by hand: one in each site, and one that
-// went silent 12 seconds ago.
+// world is a hand-built fleet of three engines: one per site, and one that became
+// unreachable 12 seconds ago.
 type world struct {
 	fleet *fleet.Fleet
 	store *watch.Store
@@ -124,10 +124,10 @@ type fake struct {
 	mu      sync.Mutex
 	detail  *docker.Detail
 	err     error
-	log     []docker.LogLine // those of the past
-	ends    bool             // a followed log ends at once
-	follows int              // followed reads so far
-	flood   int              // lines that a followed log gives at once
+	log     []docker.LogLine // existing lines
+	ends    bool             // a followed log ends immediately
+	follows int              // number of follow requests so far
+	flood   int              // lines that a followed log delivers in one burst
 }
 
 func (f *fake) set(change func(*fake)) { f.mu.Lock(); defer f.mu.Unlock(); change(f) }
@@ -159,7 +159,7 @@ func (f *fake) Logs(ctx context.Context, id string, o docker.LogOptions, line fu
 		lines = lines[len(lines)-o.Tail:]
 	}
 	for _, l := range lines {
-		// No two containers write at the same moment, so that their order is known.
+		// No two containers write at the same time, so the order is deterministic.
 		l.At = l.At.Add(time.Duration(crc32.ChecksumIEEE([]byte(id))%1000) * time.Microsecond)
 		if !l.At.Before(o.Since) && (o.Until.IsZero() || l.At.Before(o.Until)) && ctx.Err() == nil {
 			line(l)

@@ -11,7 +11,7 @@ import (
 	"ringside/views/kit/kittest"
 )
 
-// press sends keys by name to a dialog until it is done.
+// press sends named keys to a dialog until it is done.
 func press(o Overlay, keys ...string) (result any, done bool) {
 	for _, k := range keys {
 		if _, result, done = o.Update(kittest.Key(k)); done {
@@ -145,7 +145,7 @@ func TestForm(t *testing.T) {
 	}
 }
 
-// The terminal's cursor must stand where the next letter appears.
+// The terminal cursor must be where the next character will appear.
 func TestCursorsStandWhereTextAppears(t *testing.T) {
 	menu := NewMenu("Go to", acts, MenuOptions{Filter: true})
 	menu.Restyle(NewTheme(true, false))
@@ -191,8 +191,8 @@ func TestInput(t *testing.T) {
 	}
 }
 
-// A field takes what somebody may want to say, says when that is all, and costs the same
-// however much is pasted.
+// A field accepts reasonable input, says when it is full, and takes constant time however
+// much is pasted.
 //
 // Promise (bounds): A text field takes 1000 characters, however much is pasted into it.
 func TestInputTakesOnlySoMuch(t *testing.T) {

@@ -32,7 +32,7 @@ func TestFilter(t *testing.T) {
 		"has:lu":      "blue",
 		"!has:e":      "",
 		"#even !blue": "dark-red Ōchre",
-		"hue:x":       "", // no field, so a word
+		"hue:x":       "", // not a field, so a plain word
 		"has: ! ~":    "red green blue dark-red Ōchre",
 	} {
 		f := colours.Parse(query)
@@ -49,7 +49,7 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// What a filter says it narrows, it does.
+// Narrows never claims more than is true.
 func TestNarrowsKeepsItsWord(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
 	words := []string{"r", "re", "red", "!r", "!re", "~r", "~re", "has:r", "has:re", "long:a", "long:ab", "#even", "#eve", "x:y"}

@@ -10,7 +10,7 @@ import (
 	"ringside/views/kit/kittest"
 )
 
-// story is a log as it comes from three containers at once.
+// story returns a merged log of three containers.
 func story(theme *Theme) []LogLine {
 	colour := map[string]Style{"api": theme.Link, "web-blue": theme.Good, "決済サービス": theme.Unknown}
 	var out []LogLine
@@ -103,7 +103,7 @@ func TestBoxesAtEverySize(t *testing.T) {
 	}
 }
 
-// The two themes must name every style that carries a meaning.
+// Both themes must define every semantic style.
 func TestThemesAreComplete(t *testing.T) {
 	for _, dark := range []bool{true, false} {
 		th := NewTheme(dark, false)
@@ -117,7 +117,7 @@ func TestThemesAreComplete(t *testing.T) {
 	}
 }
 
-// Signs must be one column wide and tell states apart without colour.
+// Glyphs must be one column wide and distinguish states without colour.
 func TestGlyphs(t *testing.T) {
 	for name, g := range map[string]Glyphs{"unicode": Unicode, "ascii": ASCII} {
 		states := map[string]bool{}

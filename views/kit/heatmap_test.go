@@ -9,7 +9,7 @@ import (
 	"ringside/views/kit/kittest"
 )
 
-// racks is a map of sites with racks of so many hosts each.
+// racks returns a map of sites and racks with the given numbers of hosts.
 func racks(theme *kit.Theme, sites, perSite, perRack int) (*kit.HeatMap, int) {
 	n := 0
 	var groups []kit.HeatGroup
@@ -43,7 +43,7 @@ func TestHeatMapGrowsDenserAndFolds(t *testing.T) {
 		name                    string
 		sites, perSite, perRack int
 		w, most, want           int
-		first                   string // how it begins, without styles
+		first                   string // the first line, without styles
 	}{
 		{"names", 2, 3, 4, 40, 7, 2, " tokyo    r01 ■■■□  r02 ■■■■  r03 ■■□■"},
 		{"gaps", 2, 6, 4, 40, 2, 2, " tokyo    ■■■□ ■■■■ ■■□■ ■■■■ ■□■■ ■■■■"},
@@ -72,7 +72,7 @@ func TestHeatMapGrowsDenserAndFolds(t *testing.T) {
 	}
 }
 
-// Every thing is drawn exactly once, whatever the size.
+// Every item is drawn exactly once, at any size.
 func TestHeatMapShowsEveryThing(t *testing.T) {
 	theme := kit.NewTheme(true, false)
 	for _, perRack := range []int{1, 3, 17, 90} {

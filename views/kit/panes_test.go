@@ -13,7 +13,7 @@ import (
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
-// logged makes n lines, one each second from a start.
+// logged returns n lines, one second apart from start.
 func logged(source string, start, n int) []LogLine {
 	out := make([]LogLine, n)
 	for i := range out {
@@ -31,7 +31,7 @@ func texts(lines []LogLine) string {
 	return strings.Join(out, ",")
 }
 
-// rowsOf are the rows of a frame without styles and trailing spaces.
+// rowsOf returns a frame's rows without styles or trailing spaces.
 func rowsOf(frame string) []string {
 	rows := strings.Split(kittest.Plain(frame), "\n")
 	for i := range rows {
@@ -58,7 +58,7 @@ func TestLogMergesInTimeOrder(t *testing.T) {
 	if got, want := texts(p.Lines()), "a1,b2,a3,b3,a5,b9"; got != want {
 		t.Errorf("order %s, want %s", got, want)
 	}
-	// A clock that was set back does not turn the lines of its source around.
+	// A clock going backwards does not reorder its source's lines.
 	p.Append([]LogLine{{At: sec(1), Source: "b", Text: "b1"}, {Source: "b", Text: "no time"}, {At: sec(6), Source: "a", Text: "a6"}})
 	if got, want := texts(p.Lines()), "a1,b2,a3,b3,a5,a6,b9,b1,no time"; got != want {
 		t.Errorf("order %s, want %s", got, want)
@@ -151,7 +151,7 @@ func TestLogSearch(t *testing.T) {
 	p := newLog(40, 5)
 	p.Append(logged("a", 0, 50))
 	p.Search("7")
-	if p.Matches() != "5/5" || !p.Following() { // it is on screen already
+	if p.Matches() != "5/5" || !p.Following() { // it is already on screen
 		t.Errorf("matches %s, following %v", p.Matches(), p.Following())
 	}
 	for _, c := range []struct {
@@ -228,8 +228,8 @@ func TestLogOnlyAndStreams(t *testing.T) {
 	}
 }
 
-// Whatever is done to a pane in whatever order: its frame is exact, and its lists
-// are what a simple reading of all lines gives.
+// After any sequence of operations, the pane's frame is exact and its indexes match a naive
+// scan of all lines.
 func TestLogAgainstSimpleModel(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	words := []string{"error", "GET /v1", "東京", "完了", "😀", "x", strings.Repeat("long ", 30), "e\u0301"}
@@ -383,8 +383,7 @@ func TestSearchFindsTheRowInALongLine(t *testing.T) {
 	}
 }
 
-// Visible is the text on screen without styles: whole lines, not only the part
-// that fits.
+// Visible returns the lines on screen in full, without styles.
 func (p *TextPane) Visible() string {
 	if len(p.lines) == 0 {
 		return ""

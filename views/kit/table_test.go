@@ -10,7 +10,7 @@ import (
 	"ringside/views/kit/kittest"
 )
 
-// things are rows made up as they are asked for, grouped by tens when grouped.
+// things generates rows on demand, optionally in groups of ten.
 type things struct {
 	n, from int
 	cells   []Cell
@@ -118,7 +118,7 @@ func TestTableMarks(t *testing.T) {
 	rows.names = []string{"group", "a", "b", "c", "d"}
 	tab.SetRows(rows)
 	tab.Jump(false)
-	tab.Mark() // a heading has no mark
+	tab.Mark() // a heading cannot be marked
 	tab.Mark()
 	tab.Move(1)
 	tab.MarkTo()
@@ -129,7 +129,7 @@ func TestTableMarks(t *testing.T) {
 	}
 	asked := rows.asked
 	tab.MarkAll()
-	if len(tab.Marks()) != 4 || tab.Marked("group") || rows.asked != asked { // no row is made for it
+	if len(tab.Marks()) != 4 || tab.Marked("group") || rows.asked != asked { // marking renders no rows
 		t.Errorf("all marked: %q", tab.Marks())
 	}
 	tab.MarkAll()
@@ -145,7 +145,7 @@ func TestTableColumnsGoByPriority(t *testing.T) {
 		want string
 	}{
 		{80, 0, "State Name Image Age"},
-		{31, 0, "State Name Image Age"}, // the least widths and the spaces between, exactly
+		{31, 0, "State Name Image Age"}, // exactly the minimum widths plus separators
 		{30, 0, "State Name Age"},
 		{20, 0, "State Name Age"},
 		{19, 0, "State Name"},
@@ -227,7 +227,7 @@ func BenchmarkTableKey(b *testing.B) {
 	}
 }
 
-// New rows with the cursor's row moved: the worst case, since it is looked for.
+// The worst case for new rows: the cursor's row has moved and must be searched for.
 func BenchmarkTableSetRows(b *testing.B) {
 	for _, n := range []int{1_000, 10_000, 100_000} {
 		b.Run(fmt.Sprint("rows=", n), func(b *testing.B) {

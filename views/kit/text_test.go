@@ -67,7 +67,7 @@ func FuzzCutting(f *testing.F) {
 		for _, on := range []bool{false, true} {
 			SetGraphemes(on)
 			for _, tail := range []string{"", "…", "..."} {
-				if !utf8.ValidString(s) { // never drawn; it must only not panic
+				if !utf8.ValidString(s) { // never drawn; it just must not panic
 					Fit(s, w, true, tail)
 					Middle(s, w, tail)
 					continue

@@ -27,7 +27,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 	})
 }
 
-// A letter of a filter and the frame after it.
+// One filter character and the frame after it.
 func BenchmarkFilterKey(b *testing.B) {
 	for _, c := range []struct{ name, before, key string }{{"narrower", "sw0", "1"}, {"wider", "sw01", "backspace"}, {"range", "sw[001-04", "0"}, {"field", "state:o", "n"}} {
 		b.Run(c.name, func(b *testing.B) {
@@ -44,7 +44,7 @@ func BenchmarkFilterKey(b *testing.B) {
 	}
 }
 
-// A tick in which one host in ten was read anew.
+// A tick in which one host in ten has a new reading.
 func BenchmarkRefresh(b *testing.B) {
 	w := ring(1000, 20)
 	r := newRobot(b, w, 80, 21)

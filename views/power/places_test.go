@@ -18,7 +18,7 @@ import (
 	"ringside/views/screen"
 )
 
-// Words say what is wrong, and the foot why; a colour alone says nothing.
+// Problems are stated in words and explained in the footer, never by colour alone.
 func TestTroubleInWords(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 30)
 	r.See("? silent", "⊘ wrong password", "⊘ sessions full", "~ unknown", "was on")
@@ -79,7 +79,7 @@ func TestMarksAndActs(t *testing.T) {
 	r.See("sw003  ")
 }
 
-// The heading of a rack has what its hosts draw, and of how many that is known.
+// A rack's heading shows its total power draw and how many hosts report it.
 func TestWattsPerRack(t *testing.T) {
 	w := ring(16, 8)
 	for i := range 12 {
@@ -90,8 +90,8 @@ func TestWattsPerRack(t *testing.T) {
 	r.See("8 on · 2.4 kW", "8 on · 1.2 kW from 4")
 }
 
-// The map shows the cursor's host, the marked ones, and folds where it would take
-// more than a third.
+// The map shows the selected and marked hosts, and folds if it would take more than a third
+// of the screen.
 func TestMap(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 21)
 	r.screen.Show("host//sw002")
@@ -158,7 +158,7 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 	r.bmcs.errs[infoPart] = &fleet.Error{Where: "bmc sw010", Trouble: bmc.Silent, Why: "no answer from sw010.bmc.example:623", Hint: "is it plugged in?"}
 	open(r, "sw010")
 	r.See("? silent", "last known    on", "this BMC does not support boot override", "hardware      no answer from sw010.bmc.example:623 (is it plugged in?)", "retrying: no answer")
-	// What a BMC does not offer is not asked for again; what failed is.
+	// Unsupported requests are not retried; failed ones are.
 	if len(r.beats) != 1 || r.beats[0].(beat).part != infoPart {
 		t.Errorf("to be read again: %v", r.beats)
 	}
@@ -170,7 +170,7 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 	}
 	r.Press("esc")
 
-	// A BMC that refuses our password is left alone, lest it locks the account.
+	// A BMC that refuses our password is left alone, so that it does not lock the account.
 	open(r, "sw011")
 	r.See("error         user oncall is refused", "boot          skipped: wrong password; r tries anyway")
 	if n := r.bmcs.reads[bootPart]; n != 1 {
@@ -211,8 +211,8 @@ func TestEmptyAndNotOffered(t *testing.T) {
 	r.See("no engine is configured with host: sw001", "no recent runs")
 }
 
-// Sensors are read only while they are seen, one read at a time, and answers for
-// what was left are dropped.
+// Sensors are read only while visible, one request at a time. Responses for a closed view
+// are dropped.
 func TestReadsEndWithTheDetail(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 21)
 	open(r, "sw001")

@@ -42,7 +42,7 @@ func TestRowsSayWhatIsKnown(t *testing.T) {
 	if by := rows["sw002"].ChangedBy; by == nil || *by != "" {
 		t.Errorf("sw002 was switched by %v, want nobody", by)
 	}
-	// A power that cannot be read now is never off, whatever it was.
+	// An unreadable power state is never shown as off, whatever it was before.
 	w.put("sw020", func(f *bmc.Facts) { f.Power = bmc.Off })
 	w.fail("sw020", bmc.Silent, "no answer", "")
 	for _, r := range Rows(w.store.State(), w.fleet, nil, w.now) {
@@ -52,7 +52,7 @@ func TestRowsSayWhatIsKnown(t *testing.T) {
 	}
 }
 
-// Who is behind a change: the run that asked for that power at that time.
+// A change is attributed to the run that requested that state at that time.
 func TestWhoAsked(t *testing.T) {
 	at := func(minutes int) time.Time { return noon.Add(time.Duration(minutes) * time.Minute) }
 	off := func(from, to int) impact.Asked {
@@ -180,7 +180,7 @@ func TestOrders(t *testing.T) {
 	}
 }
 
-// What is built up by changes is the same as what is built at once.
+// Incremental updates give the same result as a full rebuild.
 func TestModelGrowsAsItIsBuilt(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	w := newWorld()

@@ -23,8 +23,8 @@ import (
 
 var noon = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
-// world is a fleet made by hand: racks of healthy hosts at two sites, and one host
-// of every kind of trouble.
+// world is a hand-built fleet: racks of healthy hosts at two sites, and one host with each
+// kind of problem.
 type world struct {
 	fleet *fleet.Fleet
 	store *watch.Store
@@ -33,8 +33,8 @@ type world struct {
 	now   time.Time
 }
 
-// ring is a fleet of hosts sw001, sw002…, so many a rack and racks at the sites by
-// turns, all of them on.
+// ring returns a fleet of powered-on hosts sw001, sw002…, with perRack hosts per rack and
+// racks alternating between sites.
 func ring(n, perRack int) *world {
 	w := &world{store: watch.NewStore(), now: noon, fleet: &fleet.Fleet{}}
 	for i := range n {
@@ -104,7 +104,7 @@ type robot struct {
 	world  *world
 	bmcs   *fakeBMCs
 	screen *Screen
-	beats  []tea.Msg // what would come later
+	beats  []tea.Msg // scheduled messages
 }
 
 func newRobot(t testing.TB, w *world, width, height int) *robot {
@@ -116,7 +116,7 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	return r
 }
 
-// line is the line of the screen with a text.
+// line returns the screen line that contains text.
 func (r *robot) line(text string) string {
 	for l := range strings.SplitSeq(r.Frame(), "\n") {
 		if strings.Contains(l, text) {
@@ -136,7 +136,7 @@ type fakeBMCs struct {
 	errs    map[part]error
 	reads   map[part]int
 	block   chan struct{} // reads wait for it, or for their context
-	ended   int           // reads that ended with their context
+	ended   int           // reads that were cancelled
 }
 
 func newFakeBMCs() *fakeBMCs {

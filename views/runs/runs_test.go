@@ -25,7 +25,7 @@ func ago(d time.Duration) time.Time { return noon.Add(-d) }
 var web = fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", ID: "abc", Name: "web", Environment: "production"}
 var shop = fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-2", ID: "def", Name: "ショップ🛒", Environment: "production"}
 
-// history is one run of every kind, newest first.
+// history returns one run of every kind, newest first.
 func history() []actions.RunRecord {
 	aoi := actions.Actor{User: "aoi", Host: "ops-1", PID: 4711, Console: "console"}
 	ben := actions.Actor{User: "ben", Host: "ops-2", PID: 99, Console: "command"}
@@ -82,7 +82,7 @@ func TestRows(t *testing.T) {
 	}
 }
 
-// arranged is what the list shows.
+// arranged returns what the list shows.
 func arranged(query, by string) string {
 	s := shown(80, 21, false)
 	s.list.SetQuery(query)
@@ -149,7 +149,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// Logs are read when somebody asks for them, and stand below the step that saved them.
+// Logs are loaded on request and shown below the step that saved them.
 func TestLogs(t *testing.T) {
 	s := shown(80, 21, false)
 	s.Show("r3")
@@ -186,7 +186,7 @@ func TestKeys(t *testing.T) {
 		}
 		return nil
 	}
-	// The cursor is on r5, which is going on.
+	// The cursor is on r5, which is running.
 	if got := said(keymap.CancelRun); got != (screen.RunAct{Run: "r5", What: "cancel"}) {
 		t.Errorf("cancel: %#v", got)
 	}
