@@ -108,7 +108,8 @@ func (p *picking) pick(w *world, args []string) ([]*docker.Container, error) {
 }
 
 // resolve returns the container that arg names, or nil if there is none. It tries the full
-// name, the name without its run suffix, the service name and an ID prefix, in that order.
+// name, the name without its run suffix, the service with or without its colour, and an ID
+// prefix, in that order.
 func resolve(all []*docker.Container, arg string) (*docker.Container, error) {
 	engine, name, qualified := strings.Cut(arg, "/")
 	if !qualified {
@@ -118,7 +119,10 @@ func resolve(all []*docker.Container, arg string) (*docker.Container, error) {
 	for _, means := range []func(*docker.Container) bool{
 		func(c *docker.Container) bool { return c.Name == name },
 		func(c *docker.Container) bool { return fleet.Spoken(c.Name) == name },
-		func(c *docker.Container) bool { return c.Labels[fleet.LabelService] == name },
+		func(c *docker.Container) bool {
+			service := c.Labels[fleet.LabelService]
+			return service == name || service != "" && service+"-"+c.Labels[fleet.LabelColour] == name
+		},
 		func(c *docker.Container) bool { return strings.HasPrefix(c.ID, name) },
 	} {
 		for _, c := range all {
