@@ -80,6 +80,11 @@ type Step struct {
 	Begun func(context.Context) (bool, error)
 	// Looks marks a read-only step. It has nothing to undo and is repeated on resume.
 	Looks bool
+	// Detached marks a step whose work continues without Ringside, such as a job on a host.
+	// Do starts the work or finds it again, and its result is final. When Ringside is told to
+	// exit, Do's context ends with a cause other than context.Canceled, and the step is left
+	// for a resume.
+	Detached bool
 	// Together names an all-or-nothing group of steps. If one of them fails, or the run is
 	// stopped partway through, those that ran are undone immediately. Other steps in the
 	// same stages must stay out of the group. Empty means no group.

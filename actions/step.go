@@ -35,7 +35,7 @@ func (x *run) step(i int) bool {
 	began := x.r.env.Now()
 	earlier := x.rec.Steps[i] // only this lane modifies the step
 	ran := earlier.ran()
-	if s.Once && ran && !x.undo {
+	if (s.Once || s.Detached && earlier.Status == Succeeded) && ran && !x.undo {
 		return x.once(ctx, i, earlier)
 	}
 	was := x.change(i, func(r *StepRecord) {
@@ -67,6 +67,9 @@ func (x *run) step(i int) bool {
 	x.acts++
 	x.mu.Unlock()
 	p := &progress{run: x, index: i, written: began}
+	if s.Detached && !x.undo {
+		return x.detached(ctx, s, p, ran)
+	}
 	act := s.Do
 	if x.undo {
 		act = s.Undo

@@ -9,6 +9,9 @@ const (
 	Home       Scope = "home"
 	Power      Scope = "power"
 	Host       Scope = "host detail"
+	Hosts      Scope = "hosts"
+	HostFacts  Scope = "facts of a host"
+	HostOutput Scope = "command output"
 	Containers Scope = "containers"
 	Detail     Scope = "container detail"
 	Logs       Scope = "logs"
@@ -50,6 +53,9 @@ var Places = [][]Scope{
 	{HomeService, HomeActs, Home, Movement},
 	{HomeSync, HomeActs, Home, Movement},
 	{Host, Movement},
+	{Hosts, List, Movement, Pages},
+	{HostFacts, Movement},
+	{HostOutput, Movement},
 	{Detail, Movement},
 	{Logs, Movement},
 	{Swift, Movement, Pages},
@@ -107,6 +113,10 @@ const (
 	Shell    ID = "containers.shell"
 
 	ShowMap ID = "power.map"
+
+	Login       ID = "hosts.ssh"
+	RunCommand  ID = "hosts.run"
+	RetryFailed ID = "hosts.retry"
 
 	WhatIf      ID = "swift.what_if"
 	NextSafe    ID = "swift.next_safe"
@@ -242,6 +252,22 @@ var Table = []Binding{
 	{ActReset, Host, []string{"R"}, "reset", "reset without cutting the power", 0},
 	{ActBoot, Host, []string{"B"}, "boot", "set the boot device", 0},
 	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
+
+	{Login, Hosts, []string{"e"}, "ssh", "open your own ssh on this host", 12},
+	{RunCommand, Hosts, []string{"!"}, "run", "run a command on this or marked hosts", 14},
+	{Acts, Hosts, []string{"a"}, "actions", "show actions for this or marked hosts", 50},
+	{Group, Hosts, []string{"b"}, "all hosts", "switch between summary and all hosts", 65},
+
+	{Login, HostFacts, []string{"e"}, "ssh", "open your own ssh on this host", 10},
+	{RunCommand, HostFacts, []string{"!"}, "run", "run a command on this host", 20},
+	{Acts, HostFacts, []string{"a"}, "actions", "show actions", 30},
+	{Wrap, HostFacts, []string{"w"}, "", "wrap long lines", 0},
+	{Copy, HostFacts, []string{"c"}, "copy", "copy this text", 40},
+
+	{RunCommand, HostOutput, []string{"!"}, "run", "run another command on these hosts", 10},
+	{RetryFailed, HostOutput, []string{"u"}, "retry", "run it again where it failed", 20},
+	{Wrap, HostOutput, []string{"w"}, "wrap", "wrap long lines", 30},
+	{Copy, HostOutput, []string{"c"}, "copy", "copy the output", 40},
 
 	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
 	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},

@@ -105,11 +105,11 @@ func TestAddresses(t *testing.T) {
 func TestSSHTo(t *testing.T) {
 	f := parse(t, "hosts:\n- {name: a, ssh: {address: 10.0.0.1, user: ops, port: 2222}}\n- {name: b}\n")
 	for to, want := range map[string]SSH{
-		"a":               {"10.0.0.1", 2222, "ops"},
+		"a":               {Address: "10.0.0.1", Port: 2222, User: "ops"},
 		"b":               {Address: "b"},
-		"root@c:22":       {"c", 22, "root"},
+		"root@c:22":       {Address: "c", Port: 22, User: "root"},
 		"10.0.0.7":        {Address: "10.0.0.7"},
-		"ops@[fe80::1]:1": {"fe80::1", 1, "ops"},
+		"ops@[fe80::1]:1": {Address: "fe80::1", Port: 1, User: "ops"},
 		"fe80::1":         {Address: "fe80::1"},
 	} {
 		if got := f.SSHTo(to); got != want {

@@ -66,6 +66,8 @@ func (d *decoder) decode(v *value) {
 		}
 		d.gaps = true
 	}
+	d.units(v.get("units"))
+	f.ReadOnlyCommands = v.get("read_only_commands").texts()
 	engines := map[string]Position{}
 	for _, e := range v.get("engines").list() {
 		if e != nil {

@@ -19,10 +19,14 @@ type Fleet struct {
 	Clusters    []Cluster
 	Registries  []Registry
 	Syncs       []Sync
+	Units       []Unit
 	Credentials map[string]Credential
 	Keys        map[string][]string // user key overrides, binding id to keys
 	Theme       string              // "", "auto", "dark", "light"
 	Notices     []string            // things worth telling that are no errors
+
+	// ReadOnlyCommands may run on hosts without a plan, besides the built-in ones.
+	ReadOnlyCommands []string
 
 	sections map[string]any // of systems: name to []T
 }
@@ -40,6 +44,7 @@ type Host struct {
 	Site        string
 	Environment string
 	Rack        string
+	Role        string // what its marker should say; "" accepts any role
 	Tags        []string
 	BMC         *BMC
 	SSH         *SSH
@@ -71,6 +76,11 @@ type SSH struct {
 	Address string
 	Port    int
 	User    string
+
+	Config     string // ssh_config file; "" for the user's own, NoSSHConfig for none
+	Identity   string // private key file, "" for what ssh_config says
+	KnownHosts string // known_hosts file, "" for what ssh_config says
+	Watch      bool   // poll the host in the background and report its problems
 }
 
 // Engine is one Docker Engine. Exactly one of Context and Address is set.

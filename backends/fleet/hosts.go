@@ -15,7 +15,7 @@ func (d *decoder) host(v *value) bool {
 	bmc := d.bmc(v.get("bmc"))
 	var ssh *SSH
 	if s := v.get("ssh"); s != nil {
-		ssh = &SSH{Port: s.number("port"), User: s.str("user")}
+		ssh = d.ssh(s)
 	}
 	if name == nil {
 		return false
@@ -39,7 +39,7 @@ func (d *decoder) host(v *value) bool {
 			d.add(name.at, "", "host %q is already named in line %d", n.name, d.fleet.Hosts[old].Where.Line)
 			return false
 		}
-		h := Host{Name: n.name, Site: site, Environment: env, Rack: v.str("rack"), Tags: tags, Where: v.at}
+		h := Host{Name: n.name, Site: site, Environment: env, Rack: v.str("rack"), Role: v.str("role"), Tags: tags, Where: v.at}
 		if bmcs != nil {
 			h.BMC = bmcs[i]
 		}

@@ -41,7 +41,7 @@ func TestLoadFull(t *testing.T) {
 	}
 	equal(t, "first host", f.Hosts[0], Host{
 		Name: "sw001", Site: "tokyo", Environment: "production", Rack: "07", Tags: []string{"swift", "2024"},
-		BMC: &BMC{Address: "sw001.bmc.tyo.example", Port: 623, Credential: "bmc", Driver: "auto"}, SSH: &SSH{"10.0.0.1", 22, "ops"}, Where: Position{12, 5}})
+		BMC: &BMC{Address: "sw001.bmc.tyo.example", Port: 623, Credential: "bmc", Driver: "auto"}, SSH: &SSH{Address: "10.0.0.1", Port: 22, User: "ops"}, Where: Position{12, 5}})
 	equal(t, "db1", f.Hosts[7], Host{
 		Name: "db1", Environment: "staging", BMC: &BMC{Address: "bmc-db1-001", Credential: "lab", Driver: "redfish"}, Where: Position{18, 5}})
 	equal(t, "r2n01", f.Hosts[10].BMC, &BMC{Address: "bmc-r2n01-001", Credential: "lab", Driver: "redfish"})

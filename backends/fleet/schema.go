@@ -54,6 +54,8 @@ var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []fie
 		doc: "User names and where their secrets are found, by name."}},
 	{name: "hosts", shape: &shape{kind: kindList, of: host, empty: true,
 		doc: "Physical and virtual servers."}},
+	{name: "units", shape: &shape{kind: kindList, of: unitShape, empty: true, doc: unitsDoc}},
+	{name: "read_only_commands", shape: &shape{kind: kindList, of: readOnlyCommand, empty: true, doc: readOnlyDoc}},
 	{name: "engines", shape: &shape{kind: kindList, of: engine, empty: true,
 		doc: "Docker Engines."}},
 	{name: "services", shape: &shape{kind: kindList, of: service, empty: true,
@@ -97,6 +99,7 @@ var host = &shape{kind: kindObject, doc: "One server, or a range of servers that
 	{name: "site", shape: siteRef},
 	{name: "environment", shape: environmentShape},
 	{name: "rack", shape: &shape{kind: kindText, max: 64, doc: "Where it stands."}},
+	{name: "role", shape: &shape{kind: kindText, syntax: nameSyntax, max: maxName, doc: "What the host is for, as its marker should say: storage, proxy."}},
 	{name: "tags", shape: &shape{kind: kindList, of: &shape{kind: kindText, max: 64, doc: "Tag."}, empty: true,
 		doc: "Words to filter by."}},
 	{name: "bmc", shape: bmc},
@@ -143,6 +146,10 @@ var ssh = &shape{kind: kindObject, doc: "How the host is reached by SSH, beyond 
 		doc: "Host name or IP address." + patternDoc}},
 	{name: "port", shape: port},
 	{name: "user", shape: &shape{kind: kindText, max: 64, doc: "User name."}},
+	{name: "config", shape: fileAt("ssh_config file to use instead of your own, as with ssh -F; none uses no file.")},
+	{name: "identity", shape: fileAt("Private key file; no other key is offered.")},
+	{name: "known_hosts", shape: fileAt("known_hosts file to use instead of your own.")},
+	{name: "watch", shape: yes("Log in once a minute and report the host's problems. Hosts that have a unit are always watched.")},
 }}
 
 var engine = &shape{kind: kindObject, doc: "One Docker Engine: a Docker context, or an address.",

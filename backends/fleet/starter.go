@@ -39,6 +39,8 @@ func Starter(f *Fleet) []byte {
 	for _, h := range f.Hosts {
 		w.host(h, f)
 	}
+	w.units(f)
+	w.readOnlyCommands(f)
 	w.section("engines", len(f.Engines) > 0, "Docker Engines: a Docker context, or an address.", `engines:
   - {name: local, address: "unix:///var/run/docker.sock"}
   - {name: tokyo-1, site: tokyo, host: sw001, context: tokyo-1}
@@ -105,13 +107,14 @@ func (w *writer) host(h Host, f *Fleet) {
 	if env == f.Environment {
 		env = ""
 	}
-	w.fields(kv{"site", h.Site}, kv{"environment", env}, kv{"rack", h.Rack}, kv{"tags", h.Tags})
+	w.fields(kv{"site", h.Site}, kv{"environment", env}, kv{"rack", h.Rack}, kv{"role", h.Role}, kv{"tags", h.Tags})
 	if b := h.BMC; b != nil {
 		w.fields(kv{"bmc", raw(flow(kv{"address", b.Address}, kv{"port", b.Port}, kv{"credential", b.Credential}, kv{"driver", b.Driver}, kv{"timeout", span0(b.Timeout)},
 			kv{"cipher_suite", b.CipherSuite}, kv{"privilege", b.Privilege}, kv{"kg", b.KG}, kv{"tls", bmcTLSText(b.TLS)}, kv{"plain", b.Plain}, kv{"system", b.System}))})
 	}
 	if s := h.SSH; s != nil {
-		w.fields(kv{"ssh", raw(flow(kv{"address", s.Address}, kv{"port", s.Port}, kv{"user", s.User}))})
+		w.fields(kv{"ssh", raw(flow(kv{"address", s.Address}, kv{"port", s.Port}, kv{"user", s.User},
+			kv{"config", s.Config}, kv{"identity", s.Identity}, kv{"known_hosts", s.KnownHosts}, kv{"watch", s.Watch}))})
 	}
 	w.fields(kv{"ip", h.IPs})
 }

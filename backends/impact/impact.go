@@ -33,6 +33,7 @@ type Problem struct {
 	Since    time.Time // zero when nobody knows
 	Cause    string    // ID of the problem from which this one follows, "" when it stands alone
 	Acked    string    // "acknowledged by mika: disk ordered"; "" if nobody has
+	Scope    string    // what had to be read to find it, if that is not its subject; see Onset
 
 	dark []string // hosts that are without power by it
 }

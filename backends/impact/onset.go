@@ -23,7 +23,7 @@ func (o *Onset) Fill(problems []Problem, known map[string]bool, now time.Time) {
 			continue
 		}
 		since, old := o.seen[p.ID]
-		if !old && o.known[cmp.Or(p.Subject.Scope, p.Subject.Name)] {
+		if !old && o.known[cmp.Or(p.Scope, p.Subject.Scope, p.Subject.Name)] {
 			since = now
 		}
 		p.Since, next[p.ID] = since, since

@@ -20,6 +20,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab/bmc"
 	"ringside/backends/lab/registry"
+	"ringside/backends/lab/sshd"
 	"ringside/backends/lab/swift"
 )
 
@@ -47,6 +48,9 @@ type Lab struct {
 	apps     sync.WaitGroup // running apps
 	bmcs     *bmc.BMCs
 	cluster  *swift.Cluster // nil if there is none
+
+	sshd    *sshd.Server // nil outside of the demo
+	systems map[string]*sshd.Host
 
 	faults []Fault
 	wg     sync.WaitGroup // engines reacting to host power changes
@@ -131,6 +135,12 @@ func Start(o Options) (*Lab, error) {
 		l.Close()
 		return nil, err
 	}
+	if demo {
+		if err := l.startSSH(); err != nil {
+			l.Close()
+			return nil, err
+		}
+	}
 	l.faults = l.presenterFaults()
 	return l, nil
 }
@@ -154,6 +164,7 @@ func (l *Lab) Fleet() *fleet.Fleet {
 	}
 	f.Services = l.fleetServices(f.Engines)
 	l.fleetRegistries(f)
+	l.fleetSSH(f)
 	if l.cluster != nil {
 		l.cluster.Fleet(f)
 	}
@@ -191,6 +202,9 @@ func (l *Lab) Close() error {
 		l.stopBuilds()
 	}
 	l.building.Wait()
+	if l.sshd != nil {
+		l.sshd.Close()
+	}
 	for _, r := range l.registries {
 		r.Stop()
 	}

@@ -12,7 +12,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -114,12 +113,7 @@ func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, er
 		"-o", "BatchMode=yes",
 		"-o", "ConnectTimeout=8",
 		"-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=2"}
-	if r.ssh.User != "" {
-		args = append(args, "-l", r.ssh.User)
-	}
-	if r.ssh.Port > 0 {
-		args = append(args, "-p", strconv.Itoa(r.ssh.Port))
-	}
+	args = append(args, r.ssh.Options()...)
 	args = append(args, "--", r.ssh.Address, command)
 	out, complaint := bound.NewOutput(limit), bound.NewOutput(4<<10)
 	cmd := exec.CommandContext(ctx, cmp.Or(os.Getenv("RINGSIDE_SSH"), "ssh"), args...)

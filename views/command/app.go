@@ -26,6 +26,8 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/hush"
 	"ringside/backends/registry"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
 	"ringside/backends/traffic"
 	"ringside/backends/watch"
@@ -48,6 +50,8 @@ type app struct {
 	fleet      *fleet.Fleet
 	set        *docker.Set
 	bmcs       *bmc.Set
+	ssh        *ssh.Pool
+	survey     *survey.Source
 	proxies    *traffic.Set
 	clusters   *swift.Set
 	registries *registry.Set
@@ -162,7 +166,7 @@ func (a *app) load() (*fleet.Fleet, error) {
 		return nil, usage("%w", err)
 	}
 	a.fleet = f
-	a.closers = append(a.closers, a.set.Close, func() error { a.bmcs.Close(); return nil }, a.registries.Close)
+	a.closers = append(a.closers, a.set.Close, func() error { a.bmcs.Close(); return nil }, a.registries.Close, a.ssh.Close)
 	a.log.Info("fleet", "file", f.File, "engines", len(f.Engines), "hosts", len(f.Hosts), "clusters", len(f.Clusters), "registries", len(f.Registries))
 	return f, nil
 }
@@ -172,6 +176,8 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	if a.registries, err = registry.NewSet(f); err != nil {
 		return err
 	}
+	a.ssh = ssh.NewPool(f.Hosts, a.stateDir())
+	a.survey = survey.NewSource(f, a.ssh)
 	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services), swift.NewSet(f)
 	if path := a.ledgerPath(); path != "" {
 		a.clusters.Remember(filepath.Dir(path))

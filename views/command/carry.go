@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/host"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 	"ringside/views/kit"
@@ -69,7 +72,12 @@ func (a *app) carryOut(ctx context.Context, env *actions.Env, j job) error {
 	a.log.Info("run", "id", id, "kind", j.plan.Kind, "title", j.title(), "targets", len(j.plan.Targets))
 	rec, err := a.follow(ctx, runner, id, j, news)
 	a.log.Info("run ended", "id", id, "status", rec.Status, "error", rec.Error)
-	out := a.results(resultRows(j, rec))
+	var out error
+	if rec.Kind == host.RunID && !j.undo {
+		out = a.printOutcomes(host.Outcomes(rec))
+	} else {
+		out = a.results(resultRows(j, rec))
+	}
 	if rec.Status == actions.Sent {
 		a.complain("run %s: %s", rec.ID, rec.Error)
 	}
@@ -91,7 +99,11 @@ func (a *app) suggest(rec actions.RunRecord) {
 	for _, t := range n.Targets {
 		names = append(names, t.String())
 	}
-	a.complain("%s\n  ringside %s %s '%s'", n.Why, group, verb, fleet.Fold(names))
+	flags := ""
+	for _, name := range slices.Sorted(maps.Keys(n.Args)) {
+		flags += " --" + name + " '" + strings.ReplaceAll(n.Args[name], "'", `'\''`) + "'"
+	}
+	a.complain("%s\n  ringside %s %s '%s'%s", n.Why, group, verb, fleet.Fold(names), flags)
 }
 
 func start(ctx context.Context, r *actions.Runner, j job, ok actions.Approval) (string, error) {
@@ -201,7 +213,7 @@ func (a *app) progress(rec actions.RunRecord, told map[int]time.Time) {
 			line += ": " + s.Error
 		}
 		fmt.Fprintln(a.Err, line)
-		if len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
+		if rec.Kind == host.RunID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
 			continue // the output is available from ringside runs show
 		}
 		for _, o := range s.Output {

@@ -150,7 +150,7 @@ func foldChecks(rows []checkRow) []checkRow {
 	var out []checkRow
 	at, names := map[string]int{}, map[int][]string{}
 	for _, r := range rows {
-		if r.Kind != "bmc" || !r.OK {
+		if r.Kind != "bmc" && r.Kind != "ssh" || !r.OK {
 			out = append(out, r)
 			continue
 		}
@@ -166,7 +166,7 @@ func foldChecks(rows []checkRow) []checkRow {
 	const room = 60
 	for i, list := range names {
 		if out[i].Name = fleet.Fold(list); len(out[i].Name) > room {
-			out[i].Name = fleet.Count(len(list), "BMC")
+			out[i].Name = fleet.Count(len(list), map[string]string{"bmc": "BMC", "ssh": "host"}[out[i].Kind])
 		}
 	}
 	return out

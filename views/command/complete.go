@@ -68,7 +68,7 @@ func (a *app) completeEngines(_ *cobra.Command, args []string, _ string) ([]cobr
 
 // completeHoldable completes the possible targets of a hold.
 func (a *app) completeHoldable(c *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	hosts, end := a.completeHosts(c, args, begun)
+	hosts, end := new(hostChoice).complete(a, args, begun)
 	if what, _, ok := strings.Cut(begun, ":"); ok && common[what] != nil {
 		return hosts, end
 	}

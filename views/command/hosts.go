@@ -18,6 +18,7 @@ import (
 type hostChoice struct {
 	sites, racks, tags, except []string
 	all                        bool
+	ssh                        bool // hosts need an SSH address, not a BMC
 }
 
 func (c *hostChoice) flags(a *app, cmd *cobra.Command) {
@@ -26,21 +27,30 @@ func (c *hostChoice) flags(a *app, cmd *cobra.Command) {
 	f.StringSliceVar(&c.racks, "rack", nil, "only hosts in this `RACK` or SITE/RACK (repeatable)")
 	f.StringSliceVar(&c.tags, "tag", nil, "only hosts with this `TAG`; repeat to require several tags")
 	f.StringArrayVar(&c.except, "except", nil, "exclude these `HOSTS` (repeatable)")
-	f.BoolVar(&c.all, "all", false, "all hosts that have a BMC")
+	what, _ := c.needs()
+	f.BoolVar(&c.all, "all", false, "all hosts whose "+what+" is configured")
 	for name, of := range common {
 		_ = cmd.RegisterFlagCompletionFunc(name, func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			return a.hostWords(func(h fleet.Host) []string { return of(h) }), cobra.ShellCompDirectiveNoFileComp
 		})
 	}
-	cmd.ValidArgsFunction = a.completeHosts
+	cmd.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+		return c.complete(a, args, begun)
+	}
 }
 
 // common maps each selector prefix, such as "site" in site:tokyo, to a host's values.
-var common = map[string]func(fleet.Host) []string{
-	"site": func(h fleet.Host) []string { return []string{h.Site} },
-	"rack": func(h fleet.Host) []string { return []string{h.Rack, h.Site + "/" + h.Rack} },
-	"tag":  func(h fleet.Host) []string { return h.Tags },
+var common = fleet.Traits
+
+// needs names what a host must have to be chosen, and its key in the configuration.
+func (c *hostChoice) needs() (what, key string) {
+	if c.ssh {
+		return "SSH address", "ssh"
+	}
+	return "BMC", "bmc"
 }
+
+func (c *hostChoice) can(h fleet.Host) bool { return c.ssh && h.SSH != nil || !c.ssh && h.BMC != nil }
 
 // restricts reports whether --site, --rack or --tag was given.
 func (c *hostChoice) restricts() bool { return len(c.sites)+len(c.racks)+len(c.tags) > 0 }
@@ -69,7 +79,7 @@ func (c *hostChoice) targets(ctx context.Context, a *app, args []string) ([]flee
 }
 
 // pick returns the selected hosts in fleet order, without duplicates. A host that is named
-// explicitly must have a BMC.
+// explicitly must have what the choice needs.
 func (c *hostChoice) pick(a *app, args []string) ([]fleet.Host, error) {
 	f, err := a.load()
 	if err != nil {
@@ -90,18 +100,19 @@ func (c *hostChoice) pick(a *app, args []string) ([]fleet.Host, error) {
 			}
 		}
 	}
+	what, key := c.needs()
 	var out []fleet.Host
 	for _, h := range f.Hosts {
 		switch {
 		case len(args) > 0 && !named[h.Name], but[h.Name], !c.fits(h):
-		case h.BMC != nil:
+		case c.can(h):
 			out = append(out, h)
 		case byName[h.Name]:
-			return nil, usage("%s has no BMC; add bmc: to its entry in the configuration", h.Name)
+			return nil, usage("%s has no %s; add %s: to its entry in the configuration", h.Name, what, key)
 		}
 	}
 	if len(out) == 0 {
-		return nil, usage("no host with a BMC matches; nothing was started")
+		return nil, usage("no host with %s matches; nothing was started", map[bool]string{false: "a BMC", true: "an SSH address"}[c.ssh])
 	}
 	return out, nil
 }
@@ -300,8 +311,8 @@ func enginesOf(f *fleet.Fleet, targets []fleet.Target) []string {
 	return out
 }
 
-// completeHosts completes host names, tags, racks and sites.
-func (a *app) completeHosts(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
+// complete completes host names, tags, racks and sites.
+func (c *hostChoice) complete(a *app, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	if what, _, ok := strings.Cut(begun, ":"); ok && common[what] != nil {
 		var out []cobra.Completion
 		for _, w := range a.hostWords(common[what]) {
@@ -316,7 +327,7 @@ func (a *app) completeHosts(_ *cobra.Command, args []string, begun string) ([]co
 	}
 	out := []cobra.Completion{"tag:", "rack:", "site:"}
 	for _, h := range f.Hosts {
-		if h.BMC != nil && !slices.Contains(args, h.Name) {
+		if c.can(h) && !slices.Contains(args, h.Name) {
 			out = append(out, cobra.CompletionWithDesc(h.Name, strings.TrimSpace(h.Site+" "+h.Rack)))
 		}
 	}

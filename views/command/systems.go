@@ -16,6 +16,7 @@ import (
 func (a *app) entries() []system {
 	return []system{
 		a.powerSystem(),
+		a.hostsSystem(),
 		a.containersSystem(),
 		a.swiftSystem(),
 		a.registriesSystem(),

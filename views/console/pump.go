@@ -94,6 +94,7 @@ func (p *pump) picture() screen.Snapshot {
 func aging(s screen.Snapshot) time.Duration {
 	for e := range s.State.All() {
 		slow := (strings.HasPrefix(e.Source, "swift/") || strings.HasPrefix(e.Source, "registry/")) && e.Err == nil // read every few minutes
+		slow = slow || strings.HasPrefix(e.Source, "ssh")                                                           // its page shows ages in minutes
 		if impact.Stale(e, s.Now) && !slow {
 			return paceAging
 		}

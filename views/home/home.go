@@ -45,7 +45,7 @@ func New(systems screen.Systems) *Screen {
 	s := &Screen{input: kit.NewInput("/ ", "words  ~fuzzy  !not"), systems: systems, of: map[string]int{}}
 	s.all = append(s.all, newPane("", &attentionPane))
 	for _, y := range systems {
-		if y.Things != nil {
+		if y.Things != nil || y.Line != nil {
 			s.plain = append(s.plain, y)
 			continue
 		}

@@ -12,6 +12,9 @@ import (
 // line is a plain system in the pane of its room: how many of its things are well, or
 // which are not. It leads to the worst of them; ok is false when the fleet has none.
 func line(y *screen.System, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
+	if y.Line != nil {
+		return y.Line(s)
+	}
 	all := y.Things(s)
 	if len(all) == 0 {
 		return r, c, false

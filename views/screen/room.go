@@ -57,7 +57,7 @@ func NewRoom(name string, screens ...Screen) *Room {
 func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room) {
 	live, first := map[string][]Screen{"home": {home}, "runs": runs}, map[string]Screen{}
 	for _, y := range all {
-		if y.Things != nil && len(y.Sources) == 0 {
+		if (y.Things != nil || y.Line != nil) && len(y.Sources) == 0 {
 			continue
 		}
 		s := y.Screen(touch)

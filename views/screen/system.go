@@ -34,6 +34,9 @@ type System struct {
 	// Home is its pane on the home screen. A system with Things gets one line in its room's
 	// pane instead.
 	Home Glance
+	// Line is its line in the pane of its room, for a system with neither Home nor Things.
+	// ok is false if the fleet has nothing of it.
+	Line func(*Snapshot) (r glance.Row, c glance.Census, ok bool)
 	// Things lists the items of a plain system. Package things derives the system's page,
 	// status, "ringside check" and its own command from them.
 	Things func(*Snapshot) []Thing
@@ -94,7 +97,7 @@ func (all Systems) Check() error {
 		for _, need := range []struct {
 			what string
 			have bool
-		}{{"Name", s.Name != ""}, {"Room", s.Title() != ""}, {"Kinds", len(s.Kinds) > 0}, {"Things or Screen", s.Screen != nil}, {"Home", s.Home.Read != nil || s.Things != nil && all.paned(s.Room)}, {"About", s.Things == nil || s.About != ""}, {"Problems", s.Problems != nil}, {"Read", s.Read != nil}} {
+		}{{"Name", s.Name != ""}, {"Room", s.Title() != ""}, {"Kinds", len(s.Kinds) > 0}, {"Things or Screen", s.Screen != nil}, {"Home", s.Home.Read != nil || (s.Things != nil || s.Line != nil) && all.paned(s.Room)}, {"About", s.Things == nil || s.About != ""}, {"Problems", s.Problems != nil}, {"Read", s.Read != nil}} {
 			if !need.have {
 				return fmt.Errorf("system %q has no %s", s.Name, need.what)
 			}

@@ -1,0 +1,230 @@
+// Package host changes hosts over SSH: it runs commands, copies files and writes markers.
+// Before anything is sent to a host, its marker has to agree with the configuration.
+package host
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/impact"
+	"ringside/backends/ssh"
+)
+
+// Hosts finds the hosts that have an SSH address.
+type Hosts func(name string) (*ssh.Host, bool)
+
+// IDs of the actions.
+const (
+	RunID   = "hosts.run"
+	CopyID  = "hosts.copy"
+	StampID = "hosts.stamp"
+)
+
+// callLimit bounds one short script.
+const callLimit = 30 * time.Second
+
+// params are everything that a plan is rebuilt from.
+type params struct {
+	ID       string                  `json:"id"` // of the run, and of its jobs on the hosts
+	Created  time.Time               `json:"created"`
+	Hosts    []string                `json:"hosts"`
+	Markers  map[string]fleet.Marker `json:"markers"` // as the plan showed them; hosts that did not answer are absent
+	Parallel int                     `json:"parallel,omitempty"`
+	StopAt   int                     `json:"stop_at,omitempty"`
+
+	Command string        `json:"command,omitempty"`
+	Timeout time.Duration `json:"timeout,omitempty"`
+	File    *file         `json:"file,omitempty"`
+}
+
+// kind is what differs between the actions.
+type kind struct {
+	actions.Action
+	// patience is how long the plan waits for markers. Those of slower hosts are checked when
+	// their turn comes.
+	patience time.Duration
+	parse    func(actions.Args, *params) error
+	// leaveOut says why a host is not in the plan, given the error of reading its marker.
+	leaveOut func(*ssh.Host, error) string
+	title    func(p *params, hosts string) string
+	step     func(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step
+}
+
+// Actions returns the actions on hosts.
+func Actions(hosts Hosts) (out []actions.Action) {
+	for _, k := range []kind{run, copyFile, stamp} {
+		a := k.Action
+		a.Takes, a.Many = fleet.KindHost, true
+		a.Why = func(_ *actions.Env, targets []fleet.Target) string {
+			if _, err := hosts.find(names(targets)); err != nil {
+				return err.Error()
+			}
+			return ""
+		}
+		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			return k.build(ctx, env, hosts, targets, args)
+		}
+		a.Rebuild = func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p params
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			if env.Now().Sub(p.Created) > ssh.JobsKept {
+				return nil, fmt.Errorf("it is older than %s, so the hosts may have forgotten it", fleet.Span(ssh.JobsKept))
+			}
+			earlier, err := env.Ledger.Run(ctx, p.ID)
+			if err != nil {
+				return nil, err
+			}
+			return k.plan(hosts, &p, earlier.Steps)
+		}
+		out = append(out, a)
+	}
+	return out
+}
+
+func names(targets []fleet.Target) (out []string) {
+	for _, t := range targets {
+		if !slices.Contains(out, t.Name) {
+			out = append(out, t.Name)
+		}
+	}
+	return out
+}
+
+func (hosts Hosts) find(names []string) (out []*ssh.Host, err error) {
+	for _, name := range names {
+		h, ok := hosts(name)
+		if !ok {
+			return nil, fmt.Errorf("%s has no SSH address", name)
+		}
+		out = append(out, h)
+	}
+	return out, nil
+}
+
+// each calls f for all hosts side by side.
+func each(hosts []*ssh.Host, f func(i int, h *ssh.Host)) {
+	var wg sync.WaitGroup
+	for i, h := range hosts {
+		wg.Add(1)
+		safe.Go("ask "+h.Spec().Name, func() { defer wg.Done(); f(i, h) })
+	}
+	wg.Wait()
+}
+
+func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+	p := &params{ID: actions.NewID(env.Now()), Created: env.Now(), Markers: map[string]fleet.Marker{}}
+	p.Parallel, _ = strconv.Atoi(args["parallel"])
+	p.StopAt, _ = strconv.Atoi(args["max-failures"])
+	if k.parse != nil {
+		if err := k.parse(args, p); err != nil {
+			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s: %w", k.Verb, err)}
+		}
+	}
+	list, err := hosts.find(names(targets))
+	if err != nil {
+		return nil, err
+	}
+	limited, cancel := context.WithTimeout(ctx, k.patience)
+	defer cancel()
+	markers, errs := make([]fleet.Marker, len(list)), make([]error, len(list))
+	each(list, func(i int, h *ssh.Host) { markers[i], errs[i] = h.Marker(limited) })
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	var findings []actions.Finding
+	for i, h := range list {
+		name := h.Spec().Name
+		if k.leaveOut != nil {
+			if why := k.leaveOut(h, errs[i]); why != "" {
+				findings = append(findings, actions.Finding{Guard: "marker", Level: actions.Warn, Subject: name, Text: "left out: " + why})
+				continue
+			}
+		}
+		if p.Hosts = append(p.Hosts, name); errs[i] == nil {
+			p.Markers[name] = markers[i]
+		} else {
+			findings = append(findings, actions.Finding{Guard: "marker", Level: actions.Note, Subject: name,
+				Text: "marker not read yet (" + why(errs[i]) + "); Ringside checks it before it changes anything there"})
+		}
+	}
+	if findings = actions.Fold(findings); len(p.Hosts) == 0 {
+		return nil, fmt.Errorf("%s: no host remains; %s %s", k.Verb, findings[0].Subject, findings[0].Text)
+	}
+	plan, err := k.plan(hosts, p, nil)
+	if err == nil {
+		plan.Findings = append(plan.Findings, findings...)
+	}
+	return plan, err
+}
+
+func (k kind) plan(hosts Hosts, p *params, earlier []actions.StepRecord) (*actions.Plan, error) {
+	list, err := hosts.find(p.Hosts)
+	if err != nil {
+		return nil, err
+	}
+	where := fleet.Count(len(list), "host")
+	if len(list) == 1 {
+		where = p.Hosts[0]
+	}
+	plan := &actions.Plan{ID: p.ID, Kind: k.ID, Title: k.title(p, where), Parallel: actions.DefaultParallel, StopAt: len(list), Waves: true}
+	if p.Parallel > 0 {
+		plan.Parallel = p.Parallel
+	}
+	if p.StopAt > 0 {
+		plan.StopAt = p.StopAt
+	}
+	for i, h := range list {
+		var was actions.StepRecord
+		if i < len(earlier) {
+			was = earlier[i]
+		}
+		step := k.step(p, h, was)
+		step.Target = impact.HostTarget(h.Spec())
+		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
+		if conflict := p.Markers[step.Target.Name].Conflict(h.Spec()); conflict != "" {
+			plan.Findings = append(plan.Findings, actions.Finding{Guard: "marker", Level: actions.Block, Subject: step.Target.Name,
+				Text: "this may not be the host you mean: its " + conflict + "; leave it out, or override with a reason"})
+		}
+	}
+	plan.Findings = actions.Fold(plan.Findings)
+	plan.Params, err = json.Marshal(p)
+	return plan, err
+}
+
+// checkMarker refuses a host whose marker contradicts the configuration, unless that is the
+// very marker that the plan showed and someone overrode.
+func (p *params) checkMarker(ctx context.Context, h *ssh.Host) error {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	m, err := h.Marker(ctx)
+	if err != nil {
+		return actions.NothingDone(plain(err))
+	}
+	if conflict := m.Conflict(h.Spec()); conflict != "" && m != p.Markers[h.Spec().Name] {
+		return actions.NothingDone(fmt.Errorf("left alone: its %s", conflict))
+	}
+	return nil
+}
+
+// pacing are the arguments that all actions share.
+var pacing = []actions.Arg{
+	{Name: "parallel", Help: "how many hosts at a time (default and limit: 64)", Check: positive},
+	{Name: "max-failures", Help: "start on no more hosts after this many have failed (default: never stop)", Check: positive},
+}
+
+func positive(text string) error {
+	if n, err := strconv.Atoi(text); err != nil || n < 1 {
+		return fmt.Errorf("it must be a number from 1 up")
+	}
+	return nil
+}

@@ -1,0 +1,29 @@
+package host
+
+import (
+	"testing"
+
+	"ringside/backends/fleet"
+)
+
+// Promise (strangers): A command runs on hosts without a plan only if it is on the read-only list and contains no shell metacharacters.
+func TestReadOnly(t *testing.T) {
+	f := &fleet.Fleet{ReadOnlyCommands: []string{"swift-recon *", "chronyc tracking"}}
+	for _, command := range []string{"uname -r", " uptime ", "cat /etc/os-release", "systemctl  status nginx", "date", "swift-recon -d", "swift-recon", "chronyc tracking"} {
+		if !ReadOnly(f, command) {
+			t.Errorf("%q is read-only", command)
+		}
+	}
+	for _, command := range []string{"", " ", "reboot", "catx", "date -s 12:00", "hostname evil", "ip link set eth0 down", "systemctl stop nginx", "dmesg -C", "mount /mnt",
+		"chronyc tracking makestep", "cat a >b", "cat a; reboot", "cat a|sh", "cat a\nreboot", "cat a\n", "echo $(reboot)", "echo `reboot`", "true && reboot", "ls *", "X=1 ls", "/tmp/cat a"} {
+		if ReadOnly(f, command) {
+			t.Errorf("%q would run without a plan", command)
+		}
+	}
+}
+
+func TestTitleHidesNothing(t *testing.T) {
+	if got := run.title(&params{Command: "echo hi\nreboot\x1b[2K"}, "h1"); got != `run on h1: "echo hi\nreboot\x1b[2K"` {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,106 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+// State is how far a command got on a host.
+type State string
+
+// States.
+const (
+	Waiting   State = "waiting"
+	Succeeded State = "ok"
+	Failed    State = "failed"  // it ran and exited with an error code
+	NotRun    State = "not run" // Error says why
+	Unknown   State = "unknown" // it was started, and its end was not seen
+)
+
+// Outcome is what a command did on one host. Its text is clean.
+type Outcome struct {
+	Host   string `json:"host"`
+	State  State  `json:"state"`
+	Code   *int   `json:"exit_code"` // null if there is none
+	Output string `json:"output"`    // stdout and stderr together
+	Error  string `json:"error"`
+}
+
+// Retry reports whether the command failed in a way that cannot have left it running.
+func (o Outcome) Retry() bool { return o.State == Failed || o.State == NotRun }
+
+func exited(host string, code int, output string) Outcome {
+	if code != 0 {
+		return Outcome{Host: host, State: Failed, Code: &code, Output: output, Error: fmt.Sprintf(exitCode, code)}
+	}
+	return Outcome{Host: host, State: Succeeded, Code: &code, Output: output}
+}
+
+func cleanOutput(b []byte) string { return strings.TrimRight(fleet.CleanLines(string(b)), "\n") }
+
+// why is a failure without the name of its host, so that equal failures fold.
+func why(err error) string {
+	if e := (*fleet.Error)(nil); errors.As(err, &e) {
+		return e.Why
+	}
+	return fleet.Clean(err.Error())
+}
+
+func plain(err error) error {
+	if err == nil {
+		return nil
+	}
+	return errors.New(why(err))
+}
+
+// Outcomes returns the outcome of each step of a run of a command.
+func Outcomes(rec actions.RunRecord) []Outcome {
+	out := make([]Outcome, len(rec.Steps))
+	for i, s := range rec.Steps {
+		o := Outcome{Host: s.Target.Name, State: NotRun, Output: strings.Join(s.Output, "\n"), Error: strings.TrimPrefix(s.Error, s.Name+": ")}
+		code := 0
+		_, err := fmt.Sscanf(o.Error, exitCode, &code)
+		switch {
+		case s.Status == actions.Succeeded, s.Status == actions.Failed && err == nil:
+			o = exited(o.Host, code, o.Output)
+		case rec.Alive && (s.Status == actions.Pending || s.Status == actions.Running):
+			o.State = Waiting
+		case s.Acted:
+			o.State = Unknown
+		}
+		out[i] = o
+	}
+	return out
+}
+
+// Group is the hosts with the same outcome.
+type Group struct {
+	Outcome // of the first
+	Hosts   []string
+}
+
+// Fold joins equal outcomes: successes first, then the largest groups.
+func Fold(outcomes []Outcome) (out []Group) {
+	at := map[Outcome]int{}
+	for _, o := range outcomes {
+		key := Outcome{State: o.State, Output: o.Output, Error: o.Error}
+		i, known := at[key]
+		if !known {
+			i, at[key], out = len(out), len(out), append(out, Group{Outcome: o})
+		}
+		out[i].Hosts = append(out[i].Hosts, o.Host)
+	}
+	order := []State{Succeeded, Failed, Unknown, NotRun, Waiting}
+	slices.SortStableFunc(out, func(a, b Group) int {
+		if a.State != b.State {
+			return slices.Index(order, a.State) - slices.Index(order, b.State)
+		}
+		return len(b.Hosts) - len(a.Hosts)
+	})
+	return out
+}

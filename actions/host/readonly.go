@@ -1,0 +1,66 @@
+package host
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// readOnly are the commands that run without a plan. A final * allows any arguments, so it
+// is only for programs that cannot change anything whatever they are given: "date -s" and
+// "hostname NAME" do.
+var readOnly = []string{
+	"cat *", "df *", "dpkg-query *", "du *", "echo *", "false", "findmnt *", "free *", "getent *", "grep *", "head *", "id *",
+	"ls *", "lsblk *", "lscpu *", "lsmod", "md5sum *", "nproc *", "pgrep *", "ps *", "readlink *", "sha256sum *", "stat *",
+	"tail *", "true", "uname *", "uptime *", "w", "wc *", "who", "whoami",
+	"date", "date -u", "dmesg", "dmesg -T", "hostname", "hostname -f", "mount", "ss -s", "ss -tlnp",
+	"ip a", "ip addr", "ip addr show *", "ip link", "ip link show *", "ip r", "ip route", "ip route show *", "ip -br addr", "ip -br link",
+	"systemctl is-active *", "systemctl is-enabled *", "systemctl is-failed *", "systemctl list-units *", "systemctl show *", "systemctl status *", "systemctl --failed",
+}
+
+// plainWords has nothing that a shell gives a meaning to.
+var plainWords = regexp.MustCompile(`^[A-Za-z0-9 _./:=,@+%-]+$`)
+
+// ReadOnly reports whether a command is on the built-in list, or on the fleet's.
+func ReadOnly(f *fleet.Fleet, command string) bool {
+	words := strings.Fields(command)
+	return plainWords.MatchString(command) && slices.ContainsFunc(slices.Concat(readOnly, f.ReadOnlyCommands), func(rule string) bool {
+		rule, anyArguments := strings.CutSuffix(rule, " *")
+		allowed := strings.Fields(rule)
+		return slices.Equal(words, allowed) || anyArguments && len(words) > len(allowed) && slices.Equal(words[:len(allowed)], allowed)
+	})
+}
+
+// AskLimit is how long a read-only command may take by default.
+const AskLimit = 30 * time.Second
+
+// Ask runs a read-only command on hosts, up to parallel at a time or all at once for 0.
+// report is called from several goroutines, once for each host.
+func Ask(ctx context.Context, hosts []*ssh.Host, command string, limit time.Duration, parallel int, report func(i int, o Outcome)) {
+	if parallel <= 0 {
+		parallel = len(hosts)
+	}
+	turns := make(chan struct{}, parallel)
+	each(hosts, func(i int, h *ssh.Host) {
+		turns <- struct{}{}
+		defer func() { <-turns }()
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		r, err := h.Run(ctx, ssh.Script{Name: "command", Text: `exec 2>&1; eval "$1"`, Args: []string{command}})
+		o := exited(h.Spec().Name, r.Code, cleanOutput(r.Out))
+		switch trouble := fleet.TroubleOf(err); {
+		case r.Cut:
+			o.State, o.Code, o.Error = Unknown, nil, "too much output: stopped reading after 256 KB"
+		case trouble == ssh.Slow, err != nil && o.Output != "":
+			o.State, o.Code, o.Error = Unknown, nil, why(err)
+		case err != nil:
+			o.State, o.Code, o.Error = NotRun, nil, why(err)
+		}
+		report(i, o)
+	})
+}

@@ -1,0 +1,176 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/ssh"
+)
+
+// contactLimit is how long a job is followed while its host does not answer.
+const contactLimit = 2 * time.Minute
+
+var run = kind{
+	Action: actions.Action{ID: RunID, Verb: "run", Title: "Run a command", Help: "Run a shell command on hosts.", Next: retryFailed,
+		Args: append([]actions.Arg{
+			{Name: "command", Help: "the command, for sh", Required: true},
+			{Name: "timeout", Help: "how long to wait for it on each host (default: 1h; 30s for a read-only command)", Check: duration},
+		}, pacing...)},
+	patience: 3 * time.Second,
+	parse: func(args actions.Args, p *params) (err error) {
+		if p.Command = strings.TrimSpace(args["command"]); p.Command == "" {
+			return errors.New("the command is empty")
+		}
+		p.Timeout, err = time.ParseDuration(cmp.Or(args["timeout"], "1h"))
+		return err
+	},
+	title: func(p *params, hosts string) string { return "run on " + hosts + ": " + visible(p.Command) },
+	step:  runStep,
+}
+
+func duration(text string) error {
+	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+		return errors.New("it must be a time such as 90s or 2h")
+	}
+	return nil
+}
+
+// visible shows a command on one line. Whoever confirms it has to see line breaks and control
+// characters too.
+func visible(command string) string {
+	if fleet.Clean(command) != command {
+		return fleet.Clean(strconv.Quote(command))
+	}
+	return command
+}
+
+func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
+	job := ssh.Job{Host: h, ID: p.ID}
+	return actions.Step{Name: "run on " + h.Spec().Name, Timeout: p.Timeout, Detached: true, Final: "a command cannot be undone",
+		Done: func(context.Context) (bool, error) { return false, nil },
+		Undone: func(ctx context.Context) (bool, error) {
+			s, err := state(ctx, job)
+			return s.Phase == ssh.Absent, err
+		},
+		Do: func(ctx context.Context, progress actions.Progress) error {
+			s, err := state(ctx, job)
+			if err != nil {
+				return actions.NothingDone(plain(err))
+			}
+			if s.Phase == ssh.Absent {
+				if earlier.Unit != "" || len(earlier.Output) > 0 { // it was seen running
+					return errors.New("it ran before, but the host no longer knows the job; not started again")
+				}
+				if err := p.checkMarker(ctx, h); err != nil {
+					return err
+				}
+			}
+			if s, err = follow(ctx, job, p.Command, s, progress); err != nil {
+				return err
+			}
+			if len(earlier.Output) == 0 && len(s.Output) > 0 {
+				progress.Log("%s", cleanOutput(s.Output))
+			}
+			switch {
+			case s.Phase == ssh.Vanished:
+				return errors.New("ended without an exit code: it was killed, or the host restarted")
+			case s.Code != 0:
+				return fmt.Errorf(exitCode, s.Code)
+			}
+			return nil
+		}}
+}
+
+const exitCode = "exit code %d"
+
+func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	return job.State(ctx)
+}
+
+// follow starts a job if it is absent, and waits for its end through lost connections.
+func follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, progress actions.Progress) (ssh.JobState, error) {
+	pause, heard := retry.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}, time.Now()
+	for started := s.Phase != ssh.Absent; s.Phase == ssh.Absent || s.Phase == ssh.Running; {
+		if !started {
+			limited, cancel := context.WithTimeout(ctx, callLimit)
+			err := job.Start(limited, command)
+			cancel()
+			if fleet.TroubleOf(err) == ssh.Failed && ctx.Err() == nil { // the host said no
+				return s, actions.NothingDone(plain(err))
+			}
+			started = err == nil
+		}
+		if !pause.Wait(ctx) {
+			return s, abandon(ctx, job)
+		}
+		now, err := state(ctx, job)
+		switch {
+		case err == nil && now.Phase == ssh.Absent && started:
+			return ssh.JobState{Phase: ssh.Vanished}, nil
+		case err == nil:
+			s, heard, started = now, time.Now(), now.Phase != ssh.Absent
+			progress.Amount(s.Bytes, 0, "bytes")
+		case time.Since(heard) > contactLimit:
+			return s, fmt.Errorf("%s; the command may still be running: resume the run to find out", why(err))
+		}
+	}
+	return s, nil
+}
+
+// abandon stops a job only if a human cancelled the run. When time is up or Ringside exits,
+// the job runs on: a package upgrade is worse off half done.
+func abandon(ctx context.Context, job ssh.Job) error {
+	if !errors.Is(context.Cause(ctx), context.Canceled) {
+		return errors.New("still running when time was up; resume the run to keep waiting")
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
+	defer cancel()
+	if err := job.Stop(ctx); err != nil {
+		return fmt.Errorf("cancelled, but the command may still be running: %s", why(err))
+	}
+	return errors.New("cancelled: the command was sent SIGTERM")
+}
+
+// retryFailed offers the command again for the hosts where that is safe.
+func retryFailed(rec actions.RunRecord) (actions.Next, bool) {
+	var p params
+	if rec.Back || json.Unmarshal(rec.Params, &p) != nil {
+		return actions.Next{}, false
+	}
+	next := actions.Next{Action: RunID, Args: actions.Args{"command": p.Command}}
+	for name, n := range map[string]int{"parallel": p.Parallel, "max-failures": p.StopAt} {
+		if n > 0 {
+			next.Args[name] = strconv.Itoa(n)
+		}
+	}
+	if p.Timeout != time.Hour {
+		next.Args["timeout"] = p.Timeout.String()
+	}
+	for i, o := range Outcomes(rec) {
+		if o.Retry() {
+			next.Targets = append(next.Targets, rec.Steps[i].Target)
+		}
+	}
+	next.Why = "the command failed or did not start on " + fleet.Count(len(next.Targets), "host")
+	return next, true
+}
+
+// Command returns the command of a run, "" if it is not the run of one.
+func Command(rec actions.RunRecord) string {
+	var p params
+	if rec.Kind != RunID || json.Unmarshal(rec.Params, &p) != nil {
+		return ""
+	}
+	return p.Command
+}

@@ -1,0 +1,43 @@
+package host
+
+import (
+	"context"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+var stamp = kind{
+	Action:   actions.Action{ID: StampID, Verb: "stamp", Title: "Write markers", Help: "Write each host's environment, role and name into " + fleet.MarkerFile + "."},
+	patience: callLimit,
+	leaveOut: func(h *ssh.Host, unread error) string {
+		switch {
+		case unread != nil:
+			return why(unread)
+		case h.Spec().Environment == "":
+			return "the configuration gives it no environment"
+		}
+		return ""
+	},
+	title: func(_ *params, hosts string) string { return "write the marker of " + hosts },
+	step: func(p *params, h *ssh.Host, _ actions.StepRecord) actions.Step {
+		before := p.Markers[h.Spec().Name]
+		after := before.For(h.Spec())
+		is := func(want fleet.Marker) func(context.Context) (bool, error) {
+			return func(ctx context.Context) (bool, error) {
+				m, err := h.Marker(ctx)
+				return m == want, plain(err)
+			}
+		}
+		return actions.Step{Name: "stamp " + h.Spec().Name, Done: is(after), Undone: is(before),
+			Do: func(ctx context.Context, progress actions.Progress) error {
+				if err := p.checkMarker(ctx, h); err != nil {
+					return err
+				}
+				progress.Log("%s", after)
+				return plain(h.SetMarker(ctx, after))
+			},
+			Undo: func(ctx context.Context, _ actions.Progress) error { return plain(h.SetMarker(ctx, before)) }}
+	},
+}

@@ -1,0 +1,59 @@
+package fleet
+
+import (
+	"strconv"
+	"strings"
+)
+
+// NoSSHConfig as SSH.Config means that no ssh_config applies, as with ssh -F none.
+const NoSSHConfig = "none"
+
+// Options returns the flags that tell the ssh program everything but the address.
+func (s SSH) Options() (args []string) {
+	if s.Config != "" {
+		args = append(args, "-F", s.Config)
+	}
+	if s.User != "" {
+		args = append(args, "-l", s.User)
+	}
+	if s.Port > 0 {
+		args = append(args, "-p", strconv.Itoa(s.Port))
+	}
+	if s.Identity != "" {
+		args = append(args, "-i", s.Identity, "-o", "IdentitiesOnly=yes")
+	}
+	if s.KnownHosts != "" {
+		args = append(args, "-o", `UserKnownHostsFile="`+strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%").Replace(s.KnownHosts)+`"`)
+	}
+	return args
+}
+
+// ssh decodes an ssh: entry, except for its address pattern.
+func (d *decoder) ssh(v *value) *SSH {
+	file := func(key string) string {
+		if v.str(key) == "" {
+			return ""
+		}
+		return d.path(v.str(key))
+	}
+	s := &SSH{Port: v.number("port"), User: v.str("user"), Watch: v.true("watch"),
+		Config: file("config"), Identity: file("identity"), KnownHosts: file("known_hosts")}
+	if v.str("config") == NoSSHConfig {
+		s.Config = NoSSHConfig
+	}
+	return s
+}
+
+const readOnlyDoc = "Commands that may run on hosts without confirmation. A final * allows any arguments."
+
+var readOnlyCommand = &shape{kind: kindText, doc: "A command that changes nothing.",
+	syntax: written(`^[A-Za-z0-9_./][A-Za-z0-9 _./:=,@+%-]*( \*)?$`, "a command without shell metacharacters, which may end in *")}
+
+func (w *writer) readOnlyCommands(f *Fleet) {
+	w.section("read_only_commands", len(f.ReadOnlyCommands) > 0, readOnlyDoc, `read_only_commands:
+  - "swift-recon *"
+  - chronyc tracking`)
+	for _, c := range f.ReadOnlyCommands {
+		w.line("  - " + quote(c))
+	}
+}

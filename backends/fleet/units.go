@@ -1,0 +1,105 @@
+package fleet
+
+import (
+	"slices"
+	"strings"
+)
+
+// Unit is a daemon that should run on some hosts. Exactly one of PIDFile and Systemd
+// is set.
+type Unit struct {
+	Name    string
+	Hosts   []string // names, ranges, tag:TAG, site:SITE, role:ROLE
+	PIDFile string
+	Systemd string
+	Files   []string // configuration files, or shell patterns for them
+	Workers bool     // a reload replaces its child processes, as with nginx
+}
+
+// Traits are what hosts can be selected by, as written before the colon in "tag:swift".
+var Traits = map[string]func(Host) []string{
+	"site": func(h Host) []string { return []string{h.Site} },
+	"rack": func(h Host) []string { return []string{h.Rack, h.Site + "/" + h.Rack} },
+	"role": func(h Host) []string { return []string{h.Role} },
+	"tag":  func(h Host) []string { return h.Tags },
+}
+
+// selector returns a test for the hosts that a name, a range or a trait stands for.
+func selector(text string) (func(Host) bool, error) {
+	if trait, word, _ := strings.Cut(text, ":"); Traits[trait] != nil && word != "" {
+		return func(h Host) bool { return slices.Contains(Traits[trait](h), word) }, nil
+	}
+	names, err := Expand(text)
+	slices.Sort(names)
+	return func(h Host) bool { _, ok := slices.BinarySearch(names, h.Name); return ok }, err
+}
+
+// UnitsByHost returns the units of each host that has any.
+func (f *Fleet) UnitsByHost() map[string][]Unit {
+	out := map[string][]Unit{}
+	for _, u := range f.Units {
+		for _, text := range u.Hosts {
+			selects, _ := selector(text) // checked when the file was read
+			for _, h := range f.Hosts {
+				if selects(h) && !slices.ContainsFunc(out[h.Name], func(o Unit) bool { return o.Name == u.Name }) {
+					out[h.Name] = append(out[h.Name], u)
+				}
+			}
+		}
+	}
+	return out
+}
+
+const unitsDoc = "Daemons that should be running, and should be newer than their configuration files."
+
+var remotePath = written(`^/`, "an absolute path on the host")
+
+var unitShape = &shape{kind: kindObject, doc: "One daemon.", one: []string{"pid_file", "systemd"}, fields: []field{
+	{name: "name", required: true, shape: &shape{kind: kindText, syntax: nameSyntax, max: maxName, doc: "Name of the daemon."}},
+	{name: "hosts", required: true, shape: &shape{kind: kindTexts, min: 1, doc: "Where it runs: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."}},
+	{name: "pid_file", shape: &shape{kind: kindText, syntax: remotePath, doc: "File that holds its process ID."}},
+	{name: "systemd", shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9][A-Za-z0-9:_.@-]*$`, "the name of a systemd unit"), max: 255, doc: "Its systemd unit."}},
+	{name: "files", shape: &shape{kind: kindTexts, min: 1, syntax: remotePath, doc: "Files that it reads when it starts; * and ? are expanded on the host."}},
+	{name: "workers", shape: yes("A reload replaces its child processes, as with nginx: compare the files with the newest child.")},
+}}
+
+func (d *decoder) units(list *value) {
+	seen := map[string]Position{}
+	for _, v := range list.list() {
+		if v == nil {
+			continue
+		}
+		u := Unit{Name: v.str("name"), Hosts: v.get("hosts").texts(), PIDFile: v.str("pid_file"), Systemd: v.str("systemd"),
+			Files: v.get("files").texts(), Workers: v.true("workers")}
+		if first, twice := seen[u.Name]; twice && u.Name != "" {
+			d.add(v.get("name").at, "", "unit %q is already named in line %d", u.Name, first.Line)
+		}
+		seen[u.Name] = v.at
+		for _, hosts := range v.get("hosts").list() {
+			if hosts != nil {
+				d.unitHosts(hosts)
+			}
+		}
+		d.fleet.Units = append(d.fleet.Units, u)
+	}
+}
+
+// unitHosts rejects a selection that would silently watch nothing.
+func (d *decoder) unitHosts(v *value) {
+	selects, err := selector(v.text)
+	switch {
+	case err != nil:
+		d.bad(v.at, "a range looks like sw[001-240] or sw[1-3,7]", "host range", err)
+	case !d.gaps && !slices.ContainsFunc(d.fleet.Hosts, func(h Host) bool { return h.SSH != nil && selects(h) }):
+		d.add(v.at, `the hosts of a unit need "ssh:"`, "%q matches no host with an SSH address", v.text)
+	}
+}
+
+func (w *writer) units(f *Fleet) {
+	w.section("units", len(f.Units) > 0, unitsDoc, `units:
+  - {name: swiftd, hosts: "tag:swift", pid_file: /run/swiftd.pid, files: /etc/swiftd.conf}
+  - {name: nginx, hosts: "sw[001-004]", systemd: nginx, workers: true, files: [/etc/nginx/nginx.conf, "/etc/nginx/conf.d/*"]}`)
+	for _, u := range f.Units {
+		w.line("  - " + flow(kv{"name", u.Name}, kv{"hosts", u.Hosts}, kv{"pid_file", u.PIDFile}, kv{"systemd", u.Systemd}, kv{"files", u.Files}, kv{"workers", u.Workers}))
+	}
+}

@@ -1,0 +1,53 @@
+package fleet
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func TestUnits(t *testing.T) {
+	const hosts = `hosts:
+  - {name: "h[1-3]", role: storage, ssh: {address: "{name}", config: none, identity: /id, watch: true}}
+  - {name: plain}
+`
+	f, err := Parse("/etc/ringside.yaml", []byte(hosts+`read_only_commands: ["swift-recon *"]
+units:
+  - {name: a, hosts: [h1, "role:storage"], pid_file: /run/a.pid, files: /etc/a}
+  - {name: b, hosts: "h[2-9]", systemd: b.service, workers: true}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if by := f.UnitsByHost(); len(by) != 3 || len(by["h1"]) != 1 || len(by["h3"]) != 2 {
+		t.Errorf("%+v", by)
+	}
+	again, err := Parse(f.File, Starter(f))
+	if err != nil || !reflect.DeepEqual(again.Units, f.Units) || *again.Hosts[0].SSH != *f.Hosts[0].SSH || len(again.ReadOnlyCommands) != 1 {
+		t.Errorf("the starter file lost something: %v\n%s", err, Starter(f))
+	}
+	for text, want := range map[string]string{
+		`units: [{name: a, hosts: plain, systemd: a}]`:       "matches no host with an SSH address",
+		`units: [{name: a, hosts: "tag:x", systemd: a}]`:     "matches no host",
+		`units: [{name: a, hosts: h1}]`:                      "pid_file, systemd",
+		`units: [{name: a, hosts: h1, pid_file: run/a.pid}]`: "absolute path",
+		`read_only_commands: ["*"]`:                          "metacharacters",
+	} {
+		if _, err := Parse("ringside.yaml", []byte(hosts+text)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
+func TestMarkerConflict(t *testing.T) {
+	h := Host{Name: "h1", Environment: "production"}
+	for m, want := range map[Marker]string{
+		"":                                       "",
+		"environment=production role=db host=h1": "",
+		"environment=production host=h2":         "marker says host=h2, should be h1",
+		"garbage":                                "marker names neither an environment nor a host",
+	} {
+		if got := m.Conflict(h); got != want {
+			t.Errorf("%q: %q", m, got)
+		}
+	}
+}

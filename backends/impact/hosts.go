@@ -1,0 +1,179 @@
+package impact
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/swift"
+	"ringside/backends/watch"
+)
+
+// KindHosts is the subject of a problem found over SSH. Its name is a host or a range.
+const KindHosts = "hosts"
+
+// HostReport is what is known about one host's operating system.
+type HostReport struct {
+	fleet.Host
+	Entry    watch.Entry
+	Facts    *survey.Facts    // the last known ones; nil if it never answered
+	Findings []survey.Finding // worst first; only the failure while it does not answer
+}
+
+// Level is that of the worst finding.
+func (r *HostReport) Level() survey.Level {
+	if len(r.Findings) == 0 {
+		return 0
+	}
+	return r.Findings[0].Level
+}
+
+// bootTime is how long after power-on a host may take to answer.
+const bootTime = 5 * time.Minute
+
+// HostReports joins what hosts said with what their BMCs say.
+func HostReports(hosts []*survey.Host, state *watch.State, now time.Time) []*HostReport {
+	out, read, marked := make([]*HostReport, len(hosts)), 0, 0
+	for i, h := range hosts {
+		r := &HostReport{Host: h.Spec()}
+		r.Entry, _ = state.Entry(h.Source)
+		if r.Facts, _ = r.Entry.Facts.(*survey.Facts); r.Facts != nil {
+			r.Findings = r.Facts.Findings
+			if read++; r.Facts.Marker != "" {
+				marked++
+			}
+		}
+		if r.Entry.Err != nil {
+			r.Findings = []survey.Finding{noAnswer(r, state, now)}
+		}
+		out[i] = r
+	}
+	for _, r := range out { // a missing marker matters once most hosts have one
+		if i := slices.IndexFunc(r.Findings, func(f survey.Finding) bool { return f.Kind == survey.KindNoMarker }); i >= 0 && 2*marked > read {
+			r.Findings = slices.Clone(r.Findings)
+			r.Findings[i].Level = survey.Warning
+		}
+	}
+	return out
+}
+
+func noAnswer(r *HostReport, state *watch.State, now time.Time) survey.Finding {
+	f := survey.Finding{Kind: survey.KindSSH, Level: survey.Warning, Text: fleet.Reason(r.Entry.Err), Since: r.Entry.Since}
+	if e := (*fleet.Error)(nil); errors.As(r.Entry.Err, &e) {
+		f.Text, f.Do = e.Why, e.Hint
+	}
+	e, _ := state.Entry("bmc/" + r.Name)
+	switch power, _ := e.Facts.(*bmc.Facts); {
+	case power == nil || e.Err != nil:
+	case power.Power == bmc.Off: // the power system reports that
+		return survey.Finding{Kind: survey.KindSSH, Level: survey.Note, Text: "power is off", Since: power.Changed}
+	case now.Sub(power.Changed) < bootTime:
+		return survey.Finding{Kind: survey.KindSSH, Level: survey.Note, Text: "just powered on, no answer yet", Since: power.Changed}
+	}
+	return f
+}
+
+// HostGroup is a finding with the hosts that share it. Its Detail and Do are those of the
+// first host.
+type HostGroup struct {
+	survey.Finding
+	ID    string
+	Rack  string // set if the hosts lost the same leg in one rack, which points to its switch
+	Hosts []*HostReport
+}
+
+// Names returns the hosts as a range.
+func (g *HostGroup) Names() string {
+	names := make([]string, len(g.Hosts))
+	for i, h := range g.Hosts {
+		names[i] = h.Name
+	}
+	return fleet.Fold(names)
+}
+
+// HostGroups joins equal findings over hosts, worst first.
+func HostGroups(reports []*HostReport) (out []*HostGroup) {
+	type key struct {
+		text string
+		spot
+	}
+	inRack := map[key]int{}
+	for _, r := range reports {
+		for _, f := range r.Findings {
+			if f.Kind == survey.KindLostLeg && r.Rack != "" {
+				inRack[key{f.Text, spot{r.Site, r.Rack}}]++
+			}
+		}
+	}
+	groups := map[key]*HostGroup{}
+	for _, r := range reports {
+		for _, f := range r.Findings {
+			k := key{f.Text, spot{r.Site, r.Rack}}
+			if inRack[k] < foldFrom {
+				k.spot = spot{}
+			}
+			g := groups[k]
+			if g == nil {
+				g = &HostGroup{Finding: f, ID: "ssh/" + k.site + "/" + k.rack + "/" + f.Text, Rack: k.rack}
+				if g.Rack != "" {
+					g.Do = fmt.Sprintf("%d hosts of rack %s lost the same leg: check its switch", inRack[k], g.Rack)
+				}
+				groups[k], out = g, append(out, g)
+			}
+			g.Hosts, g.Since = append(g.Hosts, r), earlier(g.Since, f.Since)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *HostGroup) int { return cmp.Compare(b.Level, a.Level) })
+	return out
+}
+
+// HostProblems returns one problem for each group that needs a human. Hosts in quiet are on
+// hold and are left out: whoever stopped a daemon there meant to.
+func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem) {
+	reports = slices.DeleteFunc(slices.Clone(reports), func(r *HostReport) bool { return quiet[r.Name] != "" })
+	for _, g := range HostGroups(reports) {
+		if g.Level < survey.Warning {
+			continue
+		}
+		first := g.Hosts[0]
+		p := Problem{ID: g.ID, Severity: Warning, System: "hosts", Text: g.Text, Why: cmp.Or(g.Detail, "read over SSH"), Do: g.Do, Since: g.Since, Scope: first.Entry.Source,
+			Subject: fleet.Target{Kind: KindHosts, Name: g.Names(), Site: first.Site, Environment: first.Environment}}
+		if g.Level == survey.Critical {
+			p.Severity = Critical
+		}
+		if len(g.Hosts) > 1 && g.Detail != "" {
+			p.Why = first.Name + ": " + g.Detail
+		}
+		if g.Rack != "" {
+			p.Text, p.Why, p.Do = g.Do, g.Text, ""
+		}
+		out = append(out, p)
+	}
+	return out
+}
+
+// RunsOn lists what Ringside knows to be running on a host: "engine tokyo-1", "service web".
+func RunsOn(f *fleet.Fleet, clusters []*swift.Overview, host string) (out []string) {
+	for _, e := range f.Engines {
+		if e.Host != host {
+			continue
+		}
+		out = append(out, "engine "+e.Name)
+		for _, s := range f.Services {
+			if slices.Contains(s.Engines, e.Name) {
+				out = append(out, "service "+s.Name)
+			}
+		}
+	}
+	for i, o := range clusters {
+		if len(o.NodesOf(host)) > 0 {
+			out = append(out, "Swift node of "+f.Clusters[i].Name)
+		}
+	}
+	return out
+}

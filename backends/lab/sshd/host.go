@@ -1,0 +1,152 @@
+package sshd
+
+import (
+	"bufio"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Host is a simulated Linux host. It has no shell: it recognises Ringside's scripts by name,
+// and knows a few commands. Set its fields before it serves.
+type Host struct {
+	Name              string
+	Kernel, Installed string
+	Booted            time.Time
+	Started, Changed  time.Time // of its daemon, zero when stopped; and of its configuration
+	LegDown           bool      // eth1 of bond0
+	Disk              int       // percent of / in use
+	Files             map[string]string
+	Now               func() time.Time
+
+	mu      sync.Mutex
+	jobs    map[string]job
+	backups map[string]*string // nil: there was no file
+}
+
+type job struct {
+	ends    time.Time
+	code    int
+	output  string
+	stopped bool
+}
+
+var quoted = regexp.MustCompile(`^ '((?:[^']|'\\'')*)'`)
+
+// Serve answers one session.
+func (h *Host) Serve(_ context.Context, s Session) int {
+	if s.Command == "" {
+		return h.shell(s)
+	}
+	name := s.Command[strings.LastIndexByte(s.Command, ' ')+1:]
+	in := bufio.NewReader(io.LimitReader(s, 16<<20))
+	line, _ := in.ReadString('\n')
+	var args []string
+	rest := strings.TrimPrefix(strings.NewReplacer(`\\`, `\`, `\n`, "\n").Replace(line), "set --")
+	for m := quoted.FindStringSubmatch(rest); m != nil; m = quoted.FindStringSubmatch(rest) {
+		args, rest = append(args, strings.ReplaceAll(m[1], `'\''`, "'")), rest[len(m[0]):]
+	}
+	input, _ := io.ReadAll(in)
+	h.mu.Lock()
+	out, code := h.script(strings.TrimPrefix(name, "ringside-"), append(args, "", "", "", ""), string(input))
+	h.mu.Unlock()
+	io.WriteString(s, out)
+	return code
+}
+
+func (h *Host) script(name string, args []string, input string) (out string, code int) {
+	if h.jobs == nil {
+		h.jobs, h.backups = map[string]job{}, map[string]*string{}
+	}
+	text, exists := h.Files[args[0]]
+	j, started := h.jobs[args[0]]
+	switch name {
+	case "facts":
+		return h.facts(args), 0
+	case "command":
+		out, code, _ = h.command(args[0])
+	case "start":
+		if !started {
+			out, code, takes := h.command(args[1])
+			h.jobs[args[0]] = job{ends: time.Now().Add(takes), code: code, output: out}
+		}
+	case "stop":
+		if started && time.Now().Before(j.ends) {
+			h.jobs[args[0]] = job{stopped: true}
+		}
+	case "state":
+		switch out = fmt.Sprintf("ringside:exited %d\n%s", j.code, j.output); {
+		case !started:
+			out = "ringside:absent\n"
+		case j.stopped:
+			out = "ringside:vanished\n"
+		case time.Now().Before(j.ends):
+			out = "ringside:running 0\n"
+		}
+	case "get", "marker":
+		if out = "ringside:" + text; !exists && name == "get" {
+			return args[0] + ": no such file\n", 1
+		}
+	case "sum":
+		if out = "ringside:"; exists {
+			out += fmt.Sprintf("%x\n", sha256.Sum256([]byte(text)))
+		}
+	case "stamp":
+		h.Files[args[0]] = args[1] + "\n"
+	case "put":
+		if h.Files[args[0]] = input; exists {
+			h.backups[args[3]] = &text
+		}
+	case "restore":
+		if delete(h.Files, args[0]); h.backups[args[1]] != nil {
+			h.Files[args[0]] = *h.backups[args[1]]
+		}
+	default:
+		return "the hosts of the demo have no real shell\n", 127
+	}
+	return out, code
+}
+
+// facts prints what the script of package survey would.
+func (h *Host) facts(args []string) string {
+	var b strings.Builder
+	now, eth1, failures := h.Now(), "up", 0
+	if h.LegDown {
+		eth1, failures = "down", 1
+	}
+	uptime := now.Sub(h.Booted).Seconds()
+	fmt.Fprintf(&b, `ringside:1
+proc/sys/kernel/osrelease:%s
+proc/uptime:%.2f 0.00
+etc/ringside/marker:%s
+sys/class/net/bond0/bonding/slaves:eth0 eth1
+sys/class/net/bond0/bonding/mode:active-backup 1
+sys/class/net/bond0/bonding/active_slave:eth0
+sys/class/net/eth0/bonding_slave/mii_status:up
+sys/class/net/eth1/bonding_slave/mii_status:%s
+sys/class/net/eth1/bonding_slave/link_failure_count:%d
+installed:%s
+`, h.Kernel, uptime, strings.TrimSpace(h.Files[fleet.MarkerFile]), eth1, failures, h.Installed)
+	const stat = "2006-01-02 15:04:05.000000000 -0700"
+	for ; len(args) >= 5; args = args[5:] {
+		fmt.Fprintf(&b, "unit:%s\n", args[0])
+		if !h.Started.IsZero() {
+			fmt.Fprintf(&b, "process:812 (%s) S%s %d\nclock:%.2f\nchanged:%s /proc/self/stat\nchanged:%s %s\n", args[0], strings.Repeat(" 0", 18),
+				h.Started.Sub(h.Booted).Milliseconds()/10, uptime, now.UTC().Format(stat), h.Changed.UTC().Format(stat), args[4])
+		}
+	}
+	return b.String() + "df:blocks\n" + h.df() + "end:\n"
+}
+
+func (h *Host) df() string {
+	const blocks = 48_000_000
+	used := blocks / 100 * h.Disk
+	return fmt.Sprintf("Filesystem 1024-blocks     Used Available Capacity Mounted on\n/dev/md0   %11d %8d %9d %7d%% /\n", blocks, used, blocks-used, h.Disk)
+}

@@ -1,0 +1,135 @@
+// Package sshd is an SSH server in this process, and the hosts of the demo behind it. One
+// port serves all hosts: the user name says which one is meant.
+package sshd
+
+import (
+	"bytes"
+	"context"
+	"crypto/ed25519"
+	"encoding/pem"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"golang.org/x/crypto/ssh"
+	"golang.org/x/crypto/ssh/knownhosts"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+)
+
+// Session is one command, or an interactive shell if Command is "".
+type Session struct {
+	Host, Command string
+	io.ReadWriter
+	Stderr io.Writer
+}
+
+// Server accepts one key, which it creates.
+type Server struct {
+	listener net.Listener
+	config   *ssh.ServerConfig
+	client   fleet.SSH
+	up       func(host string) bool
+	serve    func(context.Context, Session) (code int)
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+}
+
+// Start starts a server and writes its key files into dir. Hosts for which up is false drop
+// their connections. The context of serve ends with the connection.
+func Start(dir string, up func(host string) bool, serve func(context.Context, Session) (code int)) (*Server, error) {
+	_, key, _ := ed25519.GenerateKey(nil) // the same key serves the host and the user
+	signer, _ := ssh.NewSignerFromKey(key)
+	block, _ := ssh.MarshalPrivateKey(key, "")
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{listener: listener, up: up, serve: serve, client: fleet.SSH{Address: "127.0.0.1", Port: listener.Addr().(*net.TCPAddr).Port,
+		Config: fleet.NoSSHConfig, Identity: filepath.Join(dir, "ssh-key"), KnownHosts: filepath.Join(dir, "ssh-known-hosts")}}
+	s.config = &ssh.ServerConfig{Config: ssh.Config{KeyExchanges: []string{ssh.KeyExchangeCurve25519}},
+		PublicKeyCallback: func(_ ssh.ConnMetadata, offered ssh.PublicKey) (*ssh.Permissions, error) {
+			if !bytes.Equal(offered.Marshal(), signer.PublicKey().Marshal()) {
+				return nil, errors.New("wrong key")
+			}
+			return nil, nil
+		}}
+	s.config.AddHostKey(signer)
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	if err := errors.Join(os.WriteFile(s.client.Identity, pem.EncodeToMemory(block), 0o600),
+		os.WriteFile(s.client.KnownHosts, []byte(knownhosts.Line([]string{listener.Addr().String()}, signer.PublicKey())+"\n"), 0o600)); err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.spawn(func() {
+		for c, err := listener.Accept(); err == nil; c, err = listener.Accept() {
+			s.spawn(func() { s.connection(c) })
+		}
+	})
+	return s, nil
+}
+
+// SSH returns how a host is reached.
+func (s *Server) SSH(host string) *fleet.SSH {
+	to := s.client
+	to.User = host
+	return &to
+}
+
+// Close stops the server, waits for it, and removes its files.
+func (s *Server) Close() {
+	s.cancel()
+	s.listener.Close()
+	s.wg.Wait()
+	os.Remove(s.client.Identity)
+	os.Remove(s.client.KnownHosts)
+}
+
+func (s *Server) spawn(f func()) {
+	s.wg.Add(1)
+	safe.Go("lab sshd", func() { defer s.wg.Done(); f() })
+}
+
+func (s *Server) connection(tcp net.Conn) {
+	ctx, cancel := context.WithCancel(s.ctx)
+	defer cancel()
+	context.AfterFunc(ctx, func() { tcp.Close() })
+	c, channels, requests, err := ssh.NewServerConn(tcp, s.config)
+	if err != nil {
+		return
+	}
+	s.spawn(func() { ssh.DiscardRequests(requests) })
+	for offer := range channels {
+		switch {
+		case !s.up(c.User()):
+			cancel()
+		case offer.ChannelType() != "session":
+			_ = offer.Reject(ssh.Prohibited, "sessions only")
+		default:
+			if ch, requests, err := offer.Accept(); err == nil {
+				s.spawn(func() { s.session(ctx, c.User(), ch, requests) })
+			}
+		}
+	}
+}
+
+func (s *Server) session(ctx context.Context, host string, ch ssh.Channel, requests <-chan *ssh.Request) {
+	for r := range requests {
+		var exec struct{ Command string }
+		starts := r.Type == "shell" || r.Type == "exec" && ssh.Unmarshal(r.Payload, &exec) == nil
+		_ = r.Reply(starts || r.Type == "pty-req", nil)
+		if starts {
+			s.spawn(func() {
+				code := s.serve(ctx, Session{host, exec.Command, ch, ch.Stderr()})
+				_, _ = ch.SendRequest("exit-status", false, ssh.Marshal(struct{ Code uint32 }{uint32(code)}))
+				ch.Close()
+			})
+		}
+	}
+}

@@ -1,0 +1,225 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"os"
+	"os/exec"
+	"os/user"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
+
+// settings are what ssh_config says about one host.
+type settings struct {
+	Host, Port, User string
+	KeyAlias         string
+	KnownHosts       []string
+	Identities       []string
+	IdentitiesOnly   bool
+	Agent            string
+	Timeout          time.Duration
+
+	HaveProgram    bool // ssh is installed and was asked
+	NeedsProgram   bool // for a jump host, for example
+	OtherLogins    bool // ssh has ways to log in that this client lacks
+	AcceptsNewKeys bool
+
+	// What the answer depends on, for the cache.
+	Files []string
+	Stamp string
+	At    time.Time
+}
+
+func (s *settings) agent() string {
+	switch s.Agent {
+	case "none":
+		return ""
+	case "", "SSH_AUTH_SOCK":
+		return os.Getenv("SSH_AUTH_SOCK")
+	}
+	return os.ExpandEnv(expandHome(s.Agent))
+}
+
+// cacheLimit is how long an answer of "ssh -G" counts while its files are unchanged.
+const cacheLimit = time.Hour
+
+// resolver asks "ssh -G". That costs a process per host, about as much as the login itself,
+// so the answers are cached on disk.
+type resolver struct {
+	dir   string // "": no cache on disk
+	turns pacer
+
+	mu      sync.Mutex
+	cache   map[string]*settings // by command line; nil until it is loaded
+	changed bool
+}
+
+func program() string { return cmp.Or(os.Getenv("RINGSIDE_SSH"), "ssh") }
+
+func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error) {
+	if strings.HasPrefix(to.Address, "-") || strings.HasPrefix(to.User, "-") {
+		return nil, &reason{Misconfigured, "the SSH address or user starts with a dash", "ssh could mistake it for an option", nil}
+	}
+	if to.Config == fleet.NoSSHConfig {
+		return defaults(to), nil
+	}
+	args := slices.Concat([]string{program(), "-G", "-v"}, to.Options(), []string{"--", to.Address})
+	key := strings.Join(args, " ")
+	if s := r.cached(key); s != nil && time.Since(s.At).Abs() < cacheLimit && s.Stamp == stamp(s.Files) {
+		return s, nil
+	}
+	done, err := r.turns.wait(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	out, log := bound.NewOutput(64<<10), bound.NewOutput(256<<10)
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, log, time.Second
+	switch err := cmd.Run(); {
+	case errors.Is(err, exec.ErrNotFound) && to.Config == "":
+		return defaults(to), nil
+	case err != nil:
+		return nil, &reason{Misconfigured, "ssh -G failed: " + cmp.Or(complaint(log.String()), err.Error()), "check your ssh_config", err}
+	}
+	s := parseSettings(out.String())
+	if to.KnownHosts != "" {
+		s.KnownHosts = append(s.KnownHosts, to.KnownHosts) // ssh -G does not quote spaces
+	}
+	if s.Files = configFiles(log.String()); s.Files != nil {
+		s.Stamp, s.At = stamp(s.Files), time.Now()
+		r.mu.Lock()
+		r.cache[key], r.changed = s, true
+		r.mu.Unlock()
+	}
+	return s, nil
+}
+
+// complaint returns the first line of ssh's log that is not debug output.
+func complaint(log string) string {
+	for line := range strings.Lines(log) {
+		if !strings.HasPrefix(line, "debug") && !strings.HasPrefix(line, "OpenSSH") && !strings.HasPrefix(line, "Pseudo-terminal") {
+			return lastLine(line)
+		}
+	}
+	return ""
+}
+
+var configFile = regexp.MustCompile(`(?m)^debug1: (?:Reading configuration data (.+?)|.* include (.+) matched no files)\r?$`)
+
+// configFiles finds the files that ssh read, and the directories where new ones would
+// appear. It returns nil if the answer depends on more than files and must not be cached.
+func configFiles(log string) (files []string) {
+	if strings.Contains(log, "Executing command") { // Match exec
+		return nil
+	}
+	for _, m := range configFile.FindAllStringSubmatch(log, -1) {
+		if m[1] != "" {
+			files = append(files, m[1])
+		}
+		files = append(files, filepath.Dir(m[1]+m[2]))
+	}
+	if files != nil {
+		files = append(files, expandHome("~/.ssh/config"))
+	}
+	slices.Sort(files)
+	return slices.Compact(files)
+}
+
+// programOnly are the options that only ssh itself can honour.
+var programOnly = []string{"proxyjump", "proxycommand", "knownhostscommand", "revokedhostkeys", "bindaddress", "bindinterface", "verifyhostkeydns"}
+
+func parseSettings(text string) *settings {
+	values := map[string][]string{}
+	for line := range strings.Lines(text) {
+		key, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		values[key] = append(values[key], value)
+	}
+	get := func(key string) string { return strings.Join(values[key], " ") }
+	set := func(key string) bool { return !slices.Contains([]string{"", "none", "no", "false"}, get(key)) }
+	seconds, _ := strconv.Atoi(get("connecttimeout"))
+	s := &settings{Host: get("hostname"), Port: get("port"), User: get("user"), KeyAlias: get("hostkeyalias"), Agent: get("identityagent"),
+		IdentitiesOnly: set("identitiesonly"), Timeout: time.Duration(seconds) * time.Second, HaveProgram: true,
+		NeedsProgram:   slices.ContainsFunc(programOnly, set) || get("hostname") == "",
+		OtherLogins:    runtime.GOOS == "windows" || slices.ContainsFunc([]string{"gssapiauthentication", "hostbasedauthentication", "pkcs11provider", "certificatefile", "controlpath"}, set),
+		AcceptsNewKeys: !set("stricthostkeychecking") || get("stricthostkeychecking") == "accept-new"}
+	for _, f := range strings.Fields(get("userknownhostsfile") + " " + get("globalknownhostsfile")) {
+		if f != "none" {
+			s.KnownHosts = append(s.KnownHosts, expandHome(f))
+		}
+	}
+	for _, f := range values["identityfile"] {
+		s.Identities = append(s.Identities, expandHome(f))
+	}
+	return s
+}
+
+// defaults are the settings without any ssh_config.
+func defaults(to fleet.SSH) *settings {
+	s := &settings{Host: to.Address, Port: strconv.Itoa(cmp.Or(to.Port, 22)), User: cmp.Or(to.User, account().Username),
+		KnownHosts: []string{cmp.Or(to.KnownHosts, expandHome("~/.ssh/known_hosts")), "/etc/ssh/ssh_known_hosts"},
+		Identities: []string{expandHome("~/.ssh/id_ed25519"), expandHome("~/.ssh/id_ecdsa"), expandHome("~/.ssh/id_rsa")}}
+	if to.Identity != "" {
+		s.Identities, s.IdentitiesOnly = []string{to.Identity}, true
+	}
+	return s
+}
+
+// account is the local user. Like ssh, it prefers the password file to $HOME.
+var account = sync.OnceValue(func() *user.User {
+	if u, err := user.Current(); err == nil {
+		return u
+	}
+	return &user.User{Username: os.Getenv("USER"), HomeDir: os.Getenv("HOME")}
+})
+
+func expandHome(path string) string {
+	if rest, ok := strings.CutPrefix(path, "~/"); ok {
+		return filepath.Join(account().HomeDir, rest)
+	}
+	return path
+}
+
+func (r *resolver) file() string { return filepath.Join(r.dir, "ssh-settings.json") }
+
+func (r *resolver) cached(key string) *settings {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.cache == nil && r.dir != "" {
+		if text, err := fleet.ReadOwn(r.file()); err != nil || json.Unmarshal(text, &r.cache) != nil {
+			r.cache = nil
+		}
+	}
+	if r.cache == nil {
+		r.cache = map[string]*settings{}
+	}
+	return r.cache[key]
+}
+
+// save writes the cache. If that fails, the next start is only slower.
+func (r *resolver) save() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.changed || r.dir == "" || fleet.OwnDir(r.dir) != nil {
+		return
+	}
+	maps.DeleteFunc(r.cache, func(_ string, s *settings) bool { return s == nil || time.Since(s.At) > cacheLimit })
+	if text, err := json.Marshal(r.cache); err == nil {
+		_ = fleet.WriteOwn(r.file(), text)
+	}
+}

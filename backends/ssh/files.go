@@ -1,0 +1,108 @@
+package ssh
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"ringside/backends/fleet"
+)
+
+// answer runs a script that prints "ringside:" before its answer, and returns the answer.
+// Login scripts often print something of their own.
+func (h *Host) answer(ctx context.Context, s Script) ([]byte, error) {
+	out, err := h.Output(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	_, out, ok := bytes.Cut(out, []byte("ringside:"))
+	if !ok {
+		return nil, h.fail(s.Name, errors.New("logged in, but the host did not run the script"))
+	}
+	return out, nil
+}
+
+// ReadFile returns the content of a regular file of at most about limit bytes.
+func (h *Host) ReadFile(ctx context.Context, path string, limit int) ([]byte, error) {
+	return h.answer(ctx, Script{Name: "get", Args: []string{path}, Limit: limit + 4<<10,
+		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 1; }; printf ringside:; cat <"$1"`})
+}
+
+const sha256Of = `sum() { s=$({ sha256sum || shasum -a 256 || sha256; } 2>/dev/null <"$1") && echo "${s%% *}" || { echo "cannot checksum $1" >&2; exit 1; }; }
+`
+
+// Sum returns the SHA-256 of a file in hex, "" if there is no such file.
+func (h *Host) Sum(ctx context.Context, path string) (string, error) {
+	out, err := h.answer(ctx, Script{Name: "sum", Args: []string{path}, Text: sha256Of + `printf ringside:; [ ! -f "$1" ] || sum "$1"`})
+	return strings.TrimSpace(string(out)), err
+}
+
+// File is a file to write to a host.
+type File struct {
+	Path    string
+	Content io.Reader
+	Sum     string      // SHA-256 of Content, in hex
+	Mode    fs.FileMode // of a new file; an existing one keeps its mode and owner
+	Backup  string      // ID under which the old file is kept for Restore; "" keeps nothing
+}
+
+// stage sets f to the real file behind $1, and part to a hidden name beside it.
+const stage = `f=$1; [ ! -h "$f" ] || f=$(readlink -f "$f") || exit
+[ ! -e "$f" ] || [ -f "$f" ] || { echo "$f is not a regular file" >&2; exit 1; }
+part=${f%/*}/.${f##*/}.$$.part
+trap 'rm -f "$part"' EXIT; trap 'exit 1' HUP PIPE TERM
+umask 077
+`
+
+const putFile = sha256Of + stage + `if [ -e "$f" ]; then cp -p "$f" "$part"; else true >"$part" && chmod "$3" "$part"; fi || exit
+if [ -w "$part" ]; then cat >"$part"; else chmod u+w "$part" && cat >"$part" && chmod u-w "$part"; fi || exit
+have=$(sum "$part") || exit
+[ "$have" = "$2" ] || { echo "the copy has the wrong checksum; $f was not changed" >&2; exit 1; }
+d=$HOME/.ringside/jobs/$4
+if [ -n "$4" ] && [ ! -e "$d/kept" ]; then
+mkdir -p "$d" && { [ ! -e "$f" ] || cp -p "$f" "$d/before"; } && true >"$d/kept" || exit
+fi
+sync "$part" 2>/dev/null
+mv -f "$part" "$f"`
+
+const restoreFile = stage + `d=$HOME/.ringside/jobs/$2
+[ -e "$d/kept" ] || { echo "the old $f was not kept" >&2; exit 1; }
+if [ -e "$d/before" ]; then cp -p "$d/before" "$part" && mv -f "$part" "$f"; else rm -f "$f"; fi`
+
+// WriteFile replaces a file so that readers see either the old or the new content: it
+// writes beside it, compares checksums, and renames.
+func (h *Host) WriteFile(ctx context.Context, f File) error {
+	if f.Backup != "" {
+		f.Backup = Job{h, f.Backup}.name()
+	}
+	_, err := h.Output(ctx, Script{Name: "put", Text: putFile, Input: f.Content, Args: []string{f.Path, f.Sum, fmt.Sprintf("%o", f.Mode.Perm()), f.Backup}})
+	return err
+}
+
+// Restore undoes a WriteFile that kept a backup.
+func (h *Host) Restore(ctx context.Context, path, backup string) error {
+	_, err := h.Output(ctx, Script{Name: "restore", Text: restoreFile, Args: []string{path, Job{h, backup}.name()}})
+	return err
+}
+
+// Marker reads the host's marker.
+func (h *Host) Marker(ctx context.Context) (fleet.Marker, error) {
+	out, err := h.answer(ctx, Script{Name: "marker", Args: []string{fleet.MarkerFile}, Limit: 16 << 10,
+		Text: `f=${RINGSIDE_ROOT-}$1; printf ringside:; if [ -e "$f" ] || { [ -d "${f%/*}" ] && [ ! -x "${f%/*}" ]; }; then cat "$f"; fi`})
+	return fleet.Marker(strings.Join(strings.Fields(fleet.Clean(string(out))), " ")), err
+}
+
+const stampMarker = `write='umask 022
+if [ -z "$2" ]; then rm -f "$1"; else mkdir -p "${1%/*}" && printf "%s\n" "$2" >"$1.part" && mv -f "$1.part" "$1"; fi'
+set -- sh -c "$write" sh "${RINGSIDE_ROOT-}$1" "$2"
+if [ "$(id -u)" != 0 ] && command -v sudo >/dev/null; then "$@" 2>/dev/null || sudo -n "$@"; else "$@"; fi`
+
+// SetMarker writes the host's marker, with sudo if it has to. The empty marker removes it.
+func (h *Host) SetMarker(ctx context.Context, m fleet.Marker) error {
+	_, err := h.Output(ctx, Script{Name: "stamp", Text: stampMarker, Args: []string{fleet.MarkerFile, string(m)}})
+	return err
+}

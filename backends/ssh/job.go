@@ -1,0 +1,129 @@
+package ssh
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Job is a command that runs detached on a host. It survives a lost connection and a killed
+// Ringside, and whoever knows its ID finds it again. It has a directory on the host, and
+// because mkdir succeeds only once, it cannot be started twice.
+type Job struct {
+	Host *Host
+	ID   string // of letters and digits
+}
+
+// JobsKept is how long a host remembers a job, at least.
+const JobsKept = 30 * 24 * time.Hour
+
+// Phase is how far a job is.
+type Phase string
+
+// Phases.
+const (
+	Absent   Phase = "absent" // never started
+	Running  Phase = "running"
+	Exited   Phase = "exited"
+	Vanished Phase = "vanished" // killed, or the host restarted
+)
+
+// JobState is what the host knows about a job.
+type JobState struct {
+	Phase  Phase
+	Code   int    // Exited only
+	Bytes  int64  // of output so far; Running only
+	Output []byte // its last 64 KB, stdout and stderr together; not while Running
+}
+
+// findJob sets d to the directory of job $1, or to nothing. /dev/shm is the fallback for a
+// full disk, which is just when a command is needed.
+const findJob = `id=$1 d= home=$HOME/.ringside/jobs shm=/dev/shm/ringside-jobs-$USER
+for base in "$home" "$shm"; do
+if [ -d "$base/$id" ] && [ -O "$base" ] && [ ! -h "$base" ]; then d=$base/$id; break; fi
+done
+create() {
+for base in "$home" "$shm"; do
+(umask 077; mkdir -p "$base") && [ -O "$base" ] && [ ! -h "$base" ] || continue
+mkdir "$base/$id" || { [ -d "$base/$id" ] && return 1; continue; }
+if printf '%s\n' "$1" >"$base/$id/command"; then d=$base/$id; return; fi
+rm -r "$base/$id"
+done 2>/dev/null
+echo "cannot write to $home: is the disk full?" >&2
+exit 1
+}
+alive() {
+read -r pid 2>/dev/null <"$d/pid" || return
+if [ -d /proc/self ]; then tr -d '\000' 2>/dev/null <"/proc/$pid/cmdline" | grep -qF "$id"; else kill -0 "$pid" 2>/dev/null; fi
+}
+`
+
+// startJob keeps the first 4 MB of the output at most, and the last 64 KB, so that a chatty
+// command cannot fill the disk.
+const startJob = findJob + `[ -z "$d" ] && create "$2" || exit 0
+detach=nohup; command -v setsid >/dev/null && detach=setsid
+$detach sh -c 'echo $$ >"$0/pid"
+{ sh "$0/command" </dev/null 2>&1; echo $? >"$0/code.part"; mv "$0/code.part" "$0/code"; } |
+{ dd bs=512 count=8192 of="$0/output"; tail -c 65536 >"$0/tail"; }
+: >"$0/closed"' "$d" </dev/null >/dev/null 2>&1 &
+find "$home" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -r {} + 2>/dev/null
+exit 0`
+
+// jobState waits up to a second for the last output: a daemon that the command started may
+// hold the pipe open for good.
+const jobState = findJob + `if [ -z "$d" ]; then echo ringside:absent; exit; fi
+if [ ! -e "$d/code" ] && { [ ! -s "$d/pid" ] && [ -z "$(find "$d" -prune -mmin +1)" ] || alive; }; then
+echo ringside:running $(wc -c 2>/dev/null <"$d/output"); exit
+fi
+if [ -e "$d/code" ]; then
+for i in 1 2 3 4 5 6 7 8 9 10; do [ -e "$d/closed" ] || sleep 0.1; done
+echo "ringside:exited $(cat "$d/code")"
+else
+echo ringside:vanished
+fi
+cat "$d/output" "$d/tail" 2>/dev/null | tail -c 65536`
+
+const stopJob = findJob + `[ -n "$d" ] && [ ! -e "$d/code" ] || exit 0
+[ -s "$d/pid" ] || sleep 1
+alive || exit 0
+kill -TERM "-$pid" 2>/dev/null || kill -TERM "$pid"`
+
+// name includes the host, because hosts may share a home directory.
+func (j Job) name() string { return j.ID + "." + j.Host.spec.Name }
+
+// Start starts the job unless it was started before. It is safe to repeat.
+func (j Job) Start(ctx context.Context, command string) error {
+	_, err := j.Host.Output(ctx, Script{Name: "start", Text: startJob, Args: []string{j.name(), command}})
+	return err
+}
+
+// Stop sends SIGTERM to the job and everything that it started.
+func (j Job) Stop(ctx context.Context) error {
+	_, err := j.Host.Output(ctx, Script{Name: "stop", Text: stopJob, Args: []string{j.name()}})
+	return err
+}
+
+// State asks the host about the job.
+func (j Job) State(ctx context.Context) (s JobState, err error) {
+	out, err := j.Host.answer(ctx, Script{Name: "state", Text: jobState, Args: []string{j.name()}})
+	if err != nil {
+		return s, err
+	}
+	head, output, _ := strings.Cut(string(out), "\n")
+	phase, figure, _ := strings.Cut(head, " ")
+	s.Phase, s.Output = Phase(phase), []byte(output)
+	switch s.Phase {
+	case Absent, Vanished:
+	case Running:
+		s.Bytes, _ = strconv.ParseInt(figure, 10, 64)
+	case Exited:
+		if s.Code, err = strconv.Atoi(figure); err != nil { // the disk was too full to record it
+			s.Phase = Vanished
+		}
+	default:
+		return s, j.Host.fail("state", errors.New("the host's answer makes no sense"))
+	}
+	return s, nil
+}

@@ -1,0 +1,120 @@
+package ssh
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/sshtest"
+)
+
+func sh(t *testing.T, h *Host, text string) string {
+	t.Helper()
+	out, err := h.Output(t.Context(), Script{Name: "test", Text: text})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func await(t *testing.T, j Job, phase Phase) (s JobState) {
+	t.Helper()
+	sshtest.Until(t, string(phase), func() bool {
+		var err error
+		if s, err = j.State(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		return s.Phase == phase
+	})
+	return s
+}
+
+func TestJobs(t *testing.T) {
+	t.Parallel()
+	testJobs(t, sshtest.Start(t, "h1").Hosts[0])
+}
+
+func testJobs(t *testing.T, spec fleet.Host) {
+	h := connect(t, spec)
+	dir := sh(t, h, `mktemp -d "$HOME/XXXXXX"`)
+	id := dir[len(dir)-6:]
+	await(t, Job{h, id}, Absent)
+	var wg sync.WaitGroup
+	for range 3 {
+		wg.Go(func() {
+			if err := (Job{h, id}).Start(t.Context(), "cd "+dir+"; echo once >>count; echo out; until [ -e go ]; do sleep 0.02; done; echo err >&2; exit 3"); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	wg.Wait()
+	await(t, Job{h, id}, Running)
+	h.pool.Close()
+
+	h = connect(t, spec)
+	sh(t, h, "touch "+dir+"/go")
+	if s := await(t, Job{h, id}, Exited); s.Code != 3 || string(s.Output) != "out\nerr\n" || sh(t, h, "cat "+dir+"/count") != "once" {
+		t.Errorf("code %d, output %q", s.Code, s.Output)
+	}
+
+	chatty := Job{h, id + "chatty"}
+	chatty.Start(t.Context(), "head -c 6000000 /dev/zero; echo the end")
+	if s := await(t, chatty, Exited); len(s.Output) != 64<<10 || !strings.HasSuffix(string(s.Output), "the end\n") {
+		t.Errorf("%d bytes", len(s.Output))
+	}
+	sh(t, h, `d=$HOME/.ringside/jobs/`+chatty.name()+`; [ $(cat $d/* | wc -c) -lt 4300000 ] && rm -r $d`)
+
+	stopped := Job{h, id + "stopped"}
+	stopped.Start(t.Context(), "sleep 600 & echo $! >"+dir+"/child; wait")
+	sh(t, h, "until [ -s "+dir+"/child ]; do sleep 0.02; done")
+	if err := stopped.Stop(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	await(t, stopped, Vanished)
+	sshtest.Until(t, "the end of the job's child", func() bool { return sh(t, h, "cat /proc/$(cat "+dir+"/child)/cmdline; true") == "" })
+}
+
+func TestFiles(t *testing.T) {
+	t.Parallel()
+	testFiles(t, connect(t, sshtest.Start(t, "h1").Hosts[0]))
+}
+
+func testFiles(t *testing.T, h *Host) {
+	ctx, dir := t.Context(), sh(t, h, `mktemp -d "$HOME/XXXXXX"`)
+	id, path := dir[len(dir)-6:], dir+"/it's a file"
+	file := func(path, text, backup string) File {
+		return File{Path: path, Content: strings.NewReader(text), Sum: fmt.Sprintf("%x", sha256.Sum256([]byte(text))), Mode: 0o640, Backup: backup}
+	}
+	want := func(err error, text, listing string) {
+		t.Helper()
+		got, _ := h.ReadFile(ctx, path, 1<<20)
+		if have := sh(t, h, "cd "+dir+`; for f in .*.part *; do [ ! -e "$f" ] || stat -c '%a %n' "$f"; done`); err != nil || string(got) != text || have != listing {
+			t.Errorf("%v; content %.20q, directory %q", err, got, have)
+		}
+	}
+	binary := strings.Repeat("\x00\xff\nringside:", 20000)
+	want(h.WriteFile(ctx, file(path, binary, id+"1")), binary, "640 it's a file")
+	if sum, err := h.Sum(ctx, path); err != nil || sum != file("", binary, "").Sum {
+		t.Error(sum, err)
+	}
+	if _, err := h.ReadFile(ctx, path, 1000); err == nil {
+		t.Error("a file beyond the limit was read")
+	}
+	cut := file(path, "whole", "")
+	cut.Content = strings.NewReader("who")
+	if err := h.WriteFile(ctx, cut); err == nil || !strings.Contains(err.Error(), "checksum") {
+		t.Errorf("half a file: %v", err)
+	}
+	want(nil, binary, "640 it's a file")
+
+	sh(t, h, "cd "+dir+"; chmod 444 it*; ln -s it* link")
+	want(h.WriteFile(ctx, file(dir+"/link", "new", id+"2")), "new", "444 it's a file\n777 link")
+	want(h.Restore(ctx, dir+"/link", id+"2"), binary, "444 it's a file\n777 link")
+	want(h.Restore(ctx, path, id+"1"), "", "")
+	if err := h.WriteFile(ctx, file(dir, "text", "")); err == nil {
+		t.Error("a directory was replaced")
+	}
+}

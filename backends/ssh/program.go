@@ -1,0 +1,114 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/safe"
+)
+
+// batch keeps ssh from asking questions behind the screen, and from setting up what the
+// user's ssh_config has for interactive logins.
+var batch = []string{"-T", "-a", "-x", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3",
+	"-o", "ClearAllForwardings=yes", "-o", "PermitLocalCommand=no", "-o", "RemoteCommand=none", "-o", "LogLevel=INFO"}
+
+// Login returns the command that opens the user's own interactive ssh on the host.
+func (h *Host) Login() *exec.Cmd {
+	return exec.Command(program(), append(h.spec.SSH.Options(), "--", h.spec.SSH.Address)...)
+}
+
+// loggedIn is printed on stderr before the script starts. ssh exits with 255 both when it
+// fails and when the script does; this line tells the two apart.
+const loggedIn = "ringside: logged in\n"
+
+// loginWatcher passes stderr on without the loggedIn line, and notes that it came.
+type loginWatcher struct {
+	to   *bound.Output
+	seen atomic.Bool
+	then func()
+}
+
+func (w *loginWatcher) Write(p []byte) (int, error) {
+	if before, after, ok := strings.Cut(string(p), loggedIn); ok && !w.seen.Swap(true) {
+		w.then()
+		_, err := w.to.Write([]byte(before + after))
+		return len(p), err
+	}
+	return w.to.Write(p)
+}
+
+// runProgram runs a script through the system's ssh.
+func (h *Host) runProgram(ctx context.Context, s Script, out *capture, stderr *bound.Output) (r Result, err error) {
+	started, err := h.pool.programs.wait(ctx)
+	if err != nil {
+		return r, noAnswer(false)
+	}
+	defer started()
+	running, cancel := context.WithCancel(ctx)
+	defer cancel()
+	safe.Go("ssh "+h.spec.Name, func() {
+		select {
+		case <-out.full:
+		case <-h.pool.ctx.Done():
+		case <-running.Done():
+		}
+		cancel()
+	})
+	s.Text = "echo '" + strings.TrimSpace(loggedIn) + "' >&2\n" + s.Text
+	login := &loginWatcher{to: stderr, then: started}
+	cmd := exec.CommandContext(running, program(), slices.Concat(batch, h.spec.SSH.Options(), []string{"--", h.spec.SSH.Address, s.command()})...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.stdin(), out, login
+	cmd.WaitDelay = time.Second // the ssh of a ProxyJump may hold the pipes open
+	detach(cmd)
+	err = cmd.Run()
+	switch {
+	case errors.Is(ctx.Err(), context.DeadlineExceeded) && !login.seen.Load():
+		return r, noAnswer(false)
+	case running.Err() != nil:
+		return r, running.Err()
+	case cmd.ProcessState == nil:
+		return r, &reason{Misconfigured, "cannot start ssh: " + err.Error(), "is an OpenSSH client installed?", err}
+	}
+	switch r.Code = cmd.ProcessState.ExitCode(); {
+	case r.Code == 255 && !login.seen.Load():
+		return r, programFailure(stderr.String())
+	case r.Code < 0, r.Code == 255 && slices.ContainsFunc(hungUp, func(text string) bool { return strings.Contains(stderr.String(), text) }):
+		return r, lost(err)
+	}
+	return r, nil
+}
+
+// hungUp is what ssh prints when a connection breaks after the login.
+var hungUp = []string{"closed by remote host", "not responding", "client_loop:", "Connection reset"}
+
+// programSays translates what ssh prints when it cannot log in.
+var programSays = []struct {
+	text string
+	is   *reason
+}{
+	{"REMOTE HOST IDENTIFICATION HAS CHANGED", errChangedKey},
+	{"Host key verification failed", errUnknownKey},
+	{"Permission denied (", denied(1, false)},
+	{"Too many authentication failures", denied(1, false)},
+	{"Could not resolve hostname", errNoName},
+	{"Connection refused", errRefused},
+	{"No route to host", errNoRoute},
+	{"during banner exchange", noAnswer(true)},
+	{"timed out", noAnswer(false)},
+}
+
+func programFailure(stderr string) error {
+	for _, row := range programSays {
+		if strings.Contains(stderr, row.text) {
+			return row.is
+		}
+	}
+	return &reason{trouble: Failed, why: "ssh: " + cmp.Or(lastLine(stderr), "failed without a message")}
+}

@@ -1,0 +1,174 @@
+package ssh
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	gossh "golang.org/x/crypto/ssh"
+
+	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/safe"
+)
+
+// Script is a POSIX shell script to run on a host.
+type Script struct {
+	Name  string // one word; the host's process list shows "ringside-NAME"
+	Text  string
+	Args  []string  // $1, $2 and so on; they need no quoting
+	Input io.Reader // nil for none
+	Limit int       // bytes of output after which Ringside stops reading; 0 for DefaultLimit
+}
+
+// DefaultLimit bounds the output of a script that sets no limit.
+const DefaultLimit = 256 << 10
+
+// Result is how a script ended. Its text is as the host sent it: clean it before showing it.
+type Result struct {
+	Code   int // exit code; -1 when Cut
+	Out    []byte
+	Stderr string
+	Cut    bool          // the output reached its limit, and the script was abandoned
+	Delay  time.Duration // from the request to the first output; 0 when not measured
+}
+
+// command is all that the login shell sees, so it does not matter which shell that is. The
+// script follows as the first line of the input. A line that was cut short is not run.
+func (s Script) command() string {
+	return `sh -c 'IFS= read -r s && eval "$(printf %b "$s")"' ringside-` + s.Name
+}
+
+func (s Script) stdin() io.Reader {
+	text := "set --"
+	for _, arg := range s.Args {
+		text += " '" + strings.ReplaceAll(arg, "'", `'\''`) + "'"
+	}
+	text = strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(text+"\n"+s.Text) + "\n"
+	if s.Input == nil {
+		return strings.NewReader(text)
+	}
+	return io.MultiReader(strings.NewReader(text), s.Input)
+}
+
+// Run runs a script and waits for it. An exit code other than 0 is not an error. When ctx
+// ends, Run returns at once, but the script may keep running: use a Job for anything that
+// has to be stopped or found again.
+func (h *Host) Run(ctx context.Context, s Script) (Result, error) {
+	select {
+	case h.sessions <- struct{}{}:
+		defer func() { <-h.sessions }()
+	case <-ctx.Done():
+		return Result{}, h.fail(s.Name, ctx.Err())
+	}
+	out := &capture{limit: cmp.Or(s.Limit, DefaultLimit), full: make(chan struct{})}
+	stderr := bound.NewOutput(16 << 10)
+	r, err := h.runBuiltIn(ctx, s, out, stderr)
+	if errors.Is(err, errProgram) {
+		r, err = h.runProgram(ctx, s, out, stderr)
+	}
+	r.Out, r.Cut, _ = out.state()
+	if r.Stderr = stderr.String(); r.Cut {
+		r.Code, err = -1, nil
+	}
+	return r, h.fail(s.Name, err)
+}
+
+// Output runs a script that is expected to succeed, and returns what it printed.
+func (h *Host) Output(ctx context.Context, s Script) ([]byte, error) {
+	r, err := h.Run(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	return r.Out, h.Check(s, r)
+}
+
+// Check returns an error unless the script exited with 0.
+func (h *Host) Check(s Script, r Result) error {
+	switch {
+	case r.Cut:
+		return h.fail(s.Name, bound.Exceeded(int64(len(r.Out)), ""))
+	case r.Code != 0:
+		return h.fail(s.Name, errors.New(cmp.Or(lastLine(r.Stderr), lastLine(string(r.Out)), fmt.Sprint("exit code ", r.Code))))
+	}
+	return nil
+}
+
+func (h *Host) runBuiltIn(ctx context.Context, s Script, out *capture, stderr io.Writer) (r Result, err error) {
+	session, release, err := open(ctx, h, (*gossh.Client).NewSession)
+	if err != nil {
+		return r, err
+	}
+	session.Stdout, session.Stderr = out, stderr
+	stdin, _ := session.StdinPipe() // fails only after Start
+	began, done := time.Now(), make(chan error, 1)
+	safe.Go("ssh "+h.spec.Name, func() {
+		defer session.Close()
+		if err := session.Start(s.command()); err != nil {
+			done <- err
+			return
+		}
+		_, _ = io.Copy(stdin, s.stdin()) // a script may exit before it has read everything
+		stdin.Close()
+		done <- session.Wait()
+	})
+	select {
+	case err = <-done:
+	case <-out.full:
+		err = context.Canceled
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if _, _, first := out.state(); !first.IsZero() {
+		r.Delay = first.Sub(began)
+	}
+	var exit *gossh.ExitError
+	switch {
+	case errors.As(err, &exit):
+		r.Code, err = exit.ExitStatus(), nil
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		// sshd counts an abandoned session against its limit until the script ends, so the
+		// connection is given up as well.
+		safe.Go("ssh "+h.spec.Name, func() { session.Close() })
+	case err != nil:
+		err = lost(err)
+	}
+	release(err != nil)
+	return r, err
+}
+
+// capture keeps output up to a limit, and closes full when more arrives.
+type capture struct {
+	limit int
+	full  chan struct{}
+
+	mu    sync.Mutex
+	b     []byte
+	cut   bool
+	first time.Time
+}
+
+func (c *capture) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.first.IsZero() {
+		c.first = time.Now()
+	}
+	n := min(len(p), c.limit-len(c.b))
+	c.b = append(c.b, p[:n]...)
+	if n < len(p) && !c.cut {
+		c.cut = true
+		close(c.full)
+	}
+	return len(p), nil
+}
+
+func (c *capture) state() (b []byte, cut bool, first time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.b[:len(c.b):len(c.b)], c.cut, c.first
+}

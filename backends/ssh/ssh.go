@@ -1,0 +1,95 @@
+// Package ssh runs scripts on hosts. Everything else that Ringside does there, from
+// reading facts to copying files, is built on Host.Run and needs only a POSIX shell.
+//
+// It speaks SSH itself and keeps one connection per host. What ssh_config means is left to
+// "ssh -G", and hosts that need more than Go's client can do, such as ProxyJump, FIDO keys
+// or GSSAPI, are served by the system's ssh.
+package ssh
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+const (
+	maxKept     = 1024            // idle connections; any more are closed after use
+	idleLimit   = 5 * time.Minute // an unused connection is closed after this
+	maxSessions = 8               // per host; sshd allows 10 by default
+	loginLimit  = 10 * time.Second
+)
+
+// Pool holds the hosts of a fleet that have an SSH address. Its methods, and those of its
+// hosts, may be called from any goroutine.
+type Pool struct {
+	all    []*Host
+	byName map[string]*Host
+
+	ctx    context.Context // ends with Close
+	cancel context.CancelFunc
+	open   atomic.Int32 // connections
+
+	config resolver
+	keys   fileCache[identity]
+	known  fileCache[*knownHosts]
+
+	logins   pacer
+	programs pacer // a jump host drops connections from the tenth unfinished login on
+}
+
+// NewPool prepares the hosts; nothing is opened before the first call. The answers of
+// "ssh -G" are cached in stateDir, unless that is "".
+func NewPool(hosts []fleet.Host, stateDir string) *Pool {
+	p := &Pool{byName: map[string]*Host{}, logins: make(pacer, 64), programs: make(pacer, 8)}
+	p.config.dir, p.config.turns = stateDir, make(pacer, 2*runtime.NumCPU())
+	p.ctx, p.cancel = context.WithCancel(context.Background())
+	for _, spec := range hosts {
+		if spec.SSH != nil {
+			h := &Host{pool: p, spec: spec, sessions: make(chan struct{}, maxSessions)}
+			p.all, p.byName[spec.Name] = append(p.all, h), h
+		}
+	}
+	return p
+}
+
+// All returns the hosts in the order of the fleet.
+func (p *Pool) All() []*Host { return p.all }
+
+// Host finds a host by name.
+func (p *Pool) Host(name string) (*Host, bool) {
+	h, ok := p.byName[name]
+	return h, ok
+}
+
+// Close closes all connections. Detached jobs keep running.
+func (p *Pool) Close() error {
+	p.cancel()
+	for _, h := range p.all {
+		h.mu.Lock()
+		if h.conn != nil {
+			h.conn.close()
+		}
+		h.mu.Unlock()
+	}
+	p.config.save()
+	return nil
+}
+
+// pacer limits how many things start at once. A slot frees itself after a second, so
+// hosts that never answer cannot hold up the others for long.
+type pacer chan struct{}
+
+func (p pacer) wait(ctx context.Context) (done func(), err error) {
+	select {
+	case p <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	free := sync.OnceFunc(func() { <-p })
+	timer := time.AfterFunc(time.Second, free)
+	return func() { timer.Stop(); free() }, nil
+}

@@ -1,0 +1,56 @@
+package sshtest
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"ringside/backends/fleet"
+)
+
+// Rig is the hosts of .ci/hosts. Packages are tested side by side, so each keeps to its own:
+// h001 and h002 are for package ssh, h003 for package traffic, and the rest for package survey.
+type Rig struct {
+	Dir string
+	t   testing.TB
+}
+
+// Real returns the rig, and skips the test if it is not up.
+func Real(t testing.TB) *Rig {
+	t.Helper()
+	dir := os.Getenv("RINGSIDE_TEST_HOSTS")
+	if dir == "" && os.Getenv("RINGSIDE_REQUIRE_HOSTS") != "" {
+		t.Fatal("RINGSIDE_REQUIRE_HOSTS is set, but the hosts are not up")
+	}
+	if dir == "" {
+		t.Skip("needs real hosts: .ci/hosts up DIR; . DIR/env")
+	}
+	return &Rig{dir, t}
+}
+
+// Host returns a host of the rig as the fleet would describe it.
+func (r *Rig) Host(name string) fleet.Host {
+	return fleet.Host{Name: name, Environment: "production", SSH: &fleet.SSH{Address: name, Config: filepath.Join(r.Dir, "config")}}
+}
+
+// In runs a script on a host without ssh.
+func (r *Rig) In(host, script string) string {
+	r.t.Helper()
+	return r.rig("in", host, "/bin/sh", "-ec", script)
+}
+
+// Reset replaces a host with a fresh one.
+func (r *Rig) Reset(host string) {
+	r.t.Helper()
+	r.rig("reset", host)
+}
+
+func (r *Rig) rig(verb string, args ...string) string {
+	r.t.Helper()
+	out, err := exec.Command(os.Getenv("RINGSIDE_TEST_HOSTS_RIG"), append([]string{verb, r.Dir}, args...)...).CombinedOutput()
+	if err != nil {
+		r.t.Fatalf("%s %q: %v\n%s", verb, args, err, out)
+	}
+	return string(out)
+}

@@ -1,0 +1,100 @@
+// Package sshtest gives tests hosts that answer over SSH in this process and run what they
+// are sent with this machine's sh.
+package sshtest
+
+import (
+	"context"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab/sshd"
+)
+
+// Farm is some hosts. Each has a directory that is its home and stands in for its root
+// where the marker, /boot and /sys are concerned.
+type Farm struct {
+	Hosts []fleet.Host // in the environment "development"
+
+	t    testing.TB
+	dir  string
+	down sync.Map
+}
+
+// Start starts hosts that stop with the test.
+func Start(t testing.TB, names ...string) *Farm {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("the hosts of the tests need Linux")
+	}
+	f := &Farm{t: t, dir: t.TempDir()}
+	server, err := sshd.Start(f.dir, func(host string) bool { _, down := f.down.Load(host); return !down }, f.serve)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(server.Close)
+	for _, name := range names {
+		f.Hosts = append(f.Hosts, fleet.Host{Name: name, Environment: "development", SSH: server.SSH(name)})
+		f.Write(name, "etc/hostname", name)
+		if err := os.Symlink("/proc", f.Path(name, "proc")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return f
+}
+
+func (f *Farm) serve(ctx context.Context, s sshd.Session) int {
+	home := f.Path(s.Host, "")
+	cmd := exec.CommandContext(ctx, "sh", "-c", "exec "+s.Command)
+	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "RINGSIDE_ROOT=" + home, "PATH=" + home + "/bin:" + os.Getenv("PATH")}
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = s, s.Stderr, time.Minute
+	stdin, _ := cmd.StdinPipe()
+	go func() { io.Copy(stdin, s); stdin.Close() }()
+	_ = cmd.Run()
+	return cmd.ProcessState.ExitCode() & 255
+}
+
+// SetDown makes a host drop its connections, or answer again.
+func (f *Farm) SetDown(host string, down bool) {
+	if f.down.Delete(host); down {
+		f.down.Store(host, true)
+	}
+}
+
+// Path returns where a file of a host is on this machine.
+func (f *Farm) Path(host, file string) string { return filepath.Join(f.dir, host, file) }
+
+// Write writes a file of a host.
+func (f *Farm) Write(host, file, text string) {
+	f.t.Helper()
+	path := f.Path(host, file)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		f.t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// Read returns a file of a host without its last newline, "" if there is none.
+func (f *Farm) Read(host, file string) string {
+	text, _ := os.ReadFile(f.Path(host, file))
+	return strings.TrimSuffix(string(text), "\n")
+}
+
+// Until waits up to a minute for a condition.
+func Until(t testing.TB, what string, ok func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); !ok(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("still waiting for %s", what)
+		}
+	}
+}

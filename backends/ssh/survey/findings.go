@@ -1,0 +1,138 @@
+package survey
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Level is how much a finding matters.
+type Level uint8
+
+// Levels, in rising order. A Note is shown with the host, but is not a problem.
+const (
+	Note Level = iota + 1
+	Warning
+	Critical
+)
+
+func (l Level) String() string { return [...]string{"ok", "note", "warning", "critical"}[l] }
+
+// Kinds of findings.
+const (
+	KindSSH      = "ssh"
+	KindSlow     = "slow"
+	KindMarker   = "marker"
+	KindNoMarker = "no marker"
+	KindUnit     = "unit"
+	KindStale    = "stale"
+	KindLostLeg  = "lost leg"
+	KindBond     = "bond"
+	KindDisk     = "disk"
+	KindKernel   = "kernel"
+)
+
+// Finding is one thing that is wrong with a host. Hosts with the same trouble have the same
+// Text; what differs between them is in Detail.
+type Finding struct {
+	Kind   string
+	Level  Level
+	Text   string
+	Detail string
+	Do     string
+	Since  time.Time // zero when the facts do not tell
+}
+
+// Thresholds.
+const (
+	NearlyFull = 90 // percent of a disk
+	full       = 98
+	slowStart  = 1900 * time.Millisecond // for a command to start
+)
+
+// judge lists what is wrong with a host, worst first.
+func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
+	switch conflict := f.Marker.Conflict(h); {
+	case f.markerUnreadable:
+		out = append(out, Finding{Kind: KindMarker, Level: Warning, Text: "marker is not readable", Do: "make " + fleet.MarkerFile + " readable by all"})
+	case conflict != "":
+		out = append(out, Finding{Kind: KindMarker, Level: Warning, Text: conflict, Detail: string(f.Marker),
+			Do: "find out which is right, then fix ringside.yaml or run ringside hosts stamp"})
+	case f.Marker == "":
+		out = append(out, Finding{Kind: KindNoMarker, Level: Note, Text: "no marker", Do: "ringside hosts stamp writes one"})
+	}
+	for _, u := range f.Units {
+		out = append(out, u.findings()...)
+	}
+	for _, b := range f.Bonds {
+		out = append(out, b.findings()...)
+	}
+	for _, d := range f.Disks {
+		out = append(out, d.findings()...)
+	}
+	if newer(f.Installed, f.Kernel) {
+		out = append(out, Finding{Kind: KindKernel, Level: Warning, Text: "reboot due: runs " + f.Kernel + ", has " + f.Installed})
+	}
+	if delay >= slowStart {
+		out = append(out, Finding{Kind: KindSlow, Level: Note, Text: "slow: commands take seconds to start", Detail: "took " + fleet.Span(delay),
+			Do: "check its load, name lookups and login scripts"})
+	}
+	slices.SortStableFunc(out, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
+	return out
+}
+
+func (u Unit) findings() []Finding {
+	switch u.State {
+	case Stopped:
+		return []Finding{{Kind: KindUnit, Level: Critical, Text: u.Name + " is stopped", Do: "start it, or put the host on hold if that is intended"}}
+	case Frozen:
+		return []Finding{{Kind: KindUnit, Level: Critical, Text: u.Name + " is frozen (SIGSTOP)", Detail: fmt.Sprint("process ", u.PID), Do: "kill -CONT resumes it"}}
+	case Unknown:
+		return []Finding{{Kind: KindUnit, Level: Warning, Text: "cannot check " + u.Name + ": " + u.Why}}
+	case Stale:
+		return []Finding{{Kind: KindStale, Level: Warning, Text: u.Name + " runs an old configuration: restart due", Since: u.Changed,
+			Detail: u.File + " changed " + fleet.Span(u.Changed.Sub(u.Loaded)) + " after it started"}}
+	}
+	return nil
+}
+
+func (b Bond) findings() []Finding {
+	var up, down, failures []string
+	for _, l := range b.Legs {
+		if l.Up {
+			up = append(up, l.Name)
+		} else {
+			down = append(down, l.Name)
+		}
+		failures = append(failures, l.Name+": "+fleet.Count(l.Failures, "link failure"))
+	}
+	f := Finding{Kind: KindBond, Level: Warning, Detail: strings.Join(failures, ", "), Do: "check the cable and the switch port"}
+	switch {
+	case up == nil:
+		f.Level, f.Text = Critical, b.Name+" has no link"
+	case down != nil:
+		f.Kind = KindLostLeg
+		f.Text = fmt.Sprintf("%s lost %s, traffic runs on %s", b.Name, strings.Join(down, " and "), strings.Join(up, " and "))
+	case len(up) == 1:
+		f.Text, f.Do = b.Name+" has only one leg, "+up[0], "add the missing interface to the bond"
+	default:
+		return nil
+	}
+	return []Finding{f}
+}
+
+func (d Disk) findings() []Finding {
+	f := Finding{Kind: KindDisk, Level: Warning, Text: "disk " + d.Mount + " is nearly full", Detail: fmt.Sprintf("%d %% of space and %d %% of inodes used", d.Used, d.Inodes)}
+	switch {
+	case d.Used >= full:
+		f.Level, f.Text = Critical, "disk "+d.Mount+" is full"
+	case d.Inodes >= full:
+		f.Level, f.Text = Critical, "disk "+d.Mount+" is out of inodes"
+	case d.Full() < NearlyFull:
+		return nil
+	}
+	return []Finding{f}
+}

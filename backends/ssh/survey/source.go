@@ -1,0 +1,177 @@
+package survey
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/ssh"
+)
+
+// Name is the name of the source. The readings of a host are called "ssh/HOST".
+const Name = "ssh"
+
+// Every is how often a host is read.
+const Every = time.Minute
+
+// ReadLimit is how long logging in and reading one host may take.
+const ReadLimit = 20 * time.Second
+
+// firstWait keeps the logins out of the way of the console's first frame.
+const firstWait = 500 * time.Millisecond
+
+// retryAfter is the wait after some kinds of failure, instead of Every.
+var retryAfter = map[fleet.Trouble]time.Duration{
+	ssh.Unreachable: Every / 3, ssh.Refused: Every / 3, ssh.Lost: Every / 3, // it may be booting
+	ssh.Denied: 15 * time.Minute, // refused logins can get an account or address locked
+}
+
+// Source reads the hosts of a fleet, each at its own pace. It is a watch.Source.
+//
+// Nobody expects a console to log in to hosts unasked, so a host is polled only if the
+// configuration says so, or while the Hosts page is on screen.
+type Source struct {
+	Hosts   []*Host
+	visible atomic.Bool
+	shown   chan struct{} // signals that visible became true
+}
+
+// Host is one host of a Source.
+type Host struct {
+	*ssh.Host
+	Watched bool
+	Source  string // name of its readings
+
+	units []fleet.Unit
+	asked atomic.Bool // for a reading before the next one is due
+	wake  chan struct{}
+}
+
+// NewSource returns the source for the hosts of a pool.
+func NewSource(f *fleet.Fleet, pool *ssh.Pool) *Source {
+	s, units := &Source{shown: make(chan struct{}, 1)}, f.UnitsByHost()
+	for _, h := range pool.All() {
+		spec := h.Spec()
+		s.Hosts = append(s.Hosts, &Host{Host: h, Watched: spec.SSH.Watch || units[spec.Name] != nil,
+			Source: Name + "/" + spec.Name, units: units[spec.Name], wake: make(chan struct{}, 1)})
+	}
+	return s
+}
+
+// Watched returns the hosts that are polled in the background.
+func (s *Source) Watched() []*Host {
+	return slices.DeleteFunc(slices.Clone(s.Hosts), func(h *Host) bool { return !h.Watched })
+}
+
+// Name implements watch.Source.
+func (s *Source) Name() string { return Name }
+
+// Read implements watch.Source. It reads the watched hosts.
+func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
+	ReadAll(ctx, s.Watched(), report)
+}
+
+// ReadAll reads hosts side by side, whether they are watched or not.
+func ReadAll(ctx context.Context, hosts []*Host, report func(fleet.Reading)) {
+	var wg sync.WaitGroup
+	for _, h := range hosts {
+		wg.Add(1)
+		safe.Go("read "+h.Source, func() { defer wg.Done(); report(h.reading(ctx)) })
+	}
+	wg.Wait()
+}
+
+func (h *Host) reading(ctx context.Context) fleet.Reading {
+	ctx, cancel := fleet.Within(ctx, ReadLimit)
+	defer cancel()
+	r := fleet.Reading{Source: h.Source, At: time.Now()}
+	if r.Err = h.Verify(ctx, Every/2); r.Err != nil {
+		return r
+	}
+	f, err := read(ctx, h.Host, h.units)
+	if r.Took, r.Err = time.Since(r.At), err; err == nil {
+		r.Facts = f
+	}
+	return r
+}
+
+// Watch implements watch.Source.
+func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	start := func(watched bool) {
+		for _, h := range s.Hosts {
+			if h.Watched == watched {
+				wg.Add(1)
+				safe.Go("watch "+h.Source, func() { defer wg.Done(); s.poll(ctx, h, report) })
+			}
+		}
+	}
+	if len(s.Watched()) == 0 { // nothing is outstanding
+		report(fleet.Reading{Source: Name, At: time.Now()})
+	}
+	if !retry.Rest(ctx, firstWait, nil) {
+		return
+	}
+	start(true)
+	select {
+	case <-s.shown:
+		start(false)
+	case <-ctx.Done():
+	}
+}
+
+func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) {
+	for due := time.Now(); ; {
+		wait := time.Until(due)
+		switch {
+		case !h.Watched && !s.visible.Load():
+			wait = 24 * time.Hour
+		case h.asked.Swap(false) || wait <= 0:
+			r := h.reading(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+			report(r)
+			due = r.At.Add(Every - rand.N(Every/10))
+			if after, ok := retryAfter[fleet.TroubleOf(r.Err)]; ok {
+				due = time.Now().Add(after)
+			}
+			continue
+		}
+		if !retry.Rest(ctx, wait, h.wake) {
+			return
+		}
+	}
+}
+
+// Look implements watch.Looker. Any subject means that all hosts are on screen.
+func (s *Source) Look(subjects []string) {
+	if visible := subjects != nil; !s.visible.Swap(visible) && visible {
+		signal(s.shown)
+		for _, h := range s.Hosts {
+			signal(h.wake)
+		}
+	}
+}
+
+// Refresh implements watch.Refresher.
+func (s *Source) Refresh() {
+	for _, h := range s.Hosts {
+		h.asked.Store(true)
+		signal(h.wake)
+	}
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

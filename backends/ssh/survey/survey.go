@@ -1,0 +1,112 @@
+// Package survey reads what a host really is: its kernel, marker, daemons, bonds and disks.
+// One read-only shell script does it, and nothing is installed on the host.
+package survey
+
+import (
+	"context"
+	_ "embed"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// Facts are what one host said. They are never changed.
+type Facts struct {
+	Kernel    string // running
+	Installed string // newest kernel in /boot, "" when none is visible
+	Uptime    time.Duration
+	Marker    fleet.Marker
+	Units     []Unit
+	Bonds     []Bond
+	Disks     []Disk // fullest first
+	Via       string // what served the connection
+	Findings  []Finding
+
+	markerUnreadable bool
+}
+
+// Unit is the state of a daemon.
+type Unit struct {
+	Name    string    `json:"name"`
+	State   UnitState `json:"state"`
+	PID     int       `json:"pid,omitempty"`
+	Loaded  time.Time `json:"loaded,omitzero"`  // when it last started or reloaded
+	File    string    `json:"file,omitempty"`   // the configuration file that changed last
+	Changed time.Time `json:"changed,omitzero"` // when it did
+	Why     string    `json:"why,omitempty"`    // the state is unknown
+}
+
+// UnitState is how a daemon is doing.
+type UnitState string
+
+// States of a unit.
+const (
+	Running UnitState = "running"
+	Stale   UnitState = "stale" // older than its configuration
+	Stopped UnitState = "stopped"
+	Frozen  UnitState = "frozen" // by SIGSTOP or a debugger
+	Unknown UnitState = "unknown"
+)
+
+// Bond is a bonded network interface.
+type Bond struct {
+	Name   string `json:"name"`
+	Mode   string `json:"mode"`
+	Active string `json:"active,omitempty"` // the leg in use, in modes that use only one
+	Legs   []Leg  `json:"legs"`
+}
+
+// Leg is one link of a bond.
+type Leg struct {
+	Name     string `json:"name"`
+	Up       bool   `json:"up"`
+	Failures int    `json:"failures"` // since boot
+}
+
+// Disk is a writable file system.
+type Disk struct {
+	Mount  string `json:"mount"`
+	Device string `json:"device"`
+	Size   int64  `json:"size_bytes"`
+	Used   int    `json:"used_percent"`
+	Inodes int    `json:"inodes_percent"`
+}
+
+// Full is how full the disk is, by space or by inodes, in percent.
+func (d Disk) Full() int { return max(d.Used, d.Inodes) }
+
+//go:embed facts.sh
+var source string
+
+// script is facts.sh without comments and indentation: the host reads it byte by byte.
+var script = sync.OnceValue(func() string { return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(source, "") })
+
+// read reads the facts of a host.
+func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) {
+	s := ssh.Script{Name: "facts", Text: script(), Limit: 2 << 20}
+	for _, u := range units {
+		workers := "no"
+		if u.Workers {
+			workers = "yes"
+		}
+		s.Args = append(s.Args, u.Name, u.PIDFile, u.Systemd, workers, strings.Join(u.Files, "\n"))
+	}
+	r, err := h.Run(ctx, s)
+	if err == nil {
+		err = h.Check(s, r)
+	}
+	if err != nil {
+		return nil, err
+	}
+	f, ok := parse(string(r.Out), units)
+	if !ok {
+		return nil, &fleet.Error{Where: "host " + h.Spec().Name, Op: s.Name, Trouble: ssh.Failed,
+			Why: "logged in, but the host did not run the script", Hint: "does the account have a shell, and no forced command?"}
+	}
+	f.Via, f.Findings = h.Via(), judge(h.Spec(), f, r.Delay)
+	return f, nil
+}

@@ -1,0 +1,233 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/host"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/impact"
+	"ringside/backends/ssh"
+	"ringside/backends/watch"
+	"ringside/views/hosts"
+)
+
+// hostAction completes the command of an action on hosts. split separates the hosts from the
+// other words, which it puts into values. direct may do the work without a plan.
+func (a *app) hostAction(c *cobra.Command, id string, split func(args []string, values actions.Args) []string,
+	direct func(context.Context, []fleet.Host, actions.Args) (done bool, err error)) *cobra.Command {
+	x, _ := a.registry.Get(id)
+	c.Short = strings.TrimSuffix(x.Help, ".")
+	for _, arg := range x.Args {
+		c.Flags().String(arg.Name, "", arg.Help)
+	}
+	choice := &hostChoice{ssh: true}
+	choice.flags(a, c)
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		values := actions.Args{}
+		for _, arg := range x.Args {
+			values[arg.Name] = c.Flags().Lookup(arg.Name).Value.String()
+		}
+		if split != nil {
+			args = split(args, values)
+		}
+		if slices.ContainsFunc(x.Args, func(arg actions.Arg) bool { return arg.Required && values[arg.Name] == "" }) {
+			return usage("usage: ringside hosts %s", c.Use)
+		}
+		if err := cmp.Or(checkArgs(x, args, values), choice.check(args)); err != nil {
+			return err
+		}
+		picked, err := choice.pick(a, args)
+		if err != nil {
+			return err
+		}
+		if direct != nil {
+			if done, err := direct(ctx, picked, values); done {
+				return err
+			}
+		}
+		var targets []fleet.Target
+		for _, h := range picked {
+			targets = append(targets, impact.HostTarget(h))
+		}
+		return a.act(ctx, x, targets, &watch.State{}, values)
+	})
+	return c
+}
+
+func (a *app) hostsStamp() *cobra.Command {
+	return a.hostAction(&cobra.Command{Use: "stamp HOST...", Long: `Write each host's environment, role and name into ` + fleet.MarkerFile + `. A host whose
+marker says something else blocks the plan; --override WHY replaces that marker.`}, host.StampID, nil, nil)
+}
+
+func (a *app) hostsCopy() *cobra.Command {
+	c := &cobra.Command{Use: "copy HOST... FILE PATH", Example: "  ringside hosts copy tag:swift swiftd.conf /etc/",
+		Long: `Copy a local file to an absolute path on hosts. Hosts that already have it are skipped. The
+file appears whole or not at all, an existing one keeps its owner and mode, and
+"ringside runs rollback" brings the old one back.`}
+	return a.hostAction(c, host.CopyID, func(args []string, values actions.Args) []string {
+		if n := len(args) - 2; n >= 0 && values["from"]+values["to"] == "" {
+			values["from"], values["to"], args = args[n], args[n+1], args[:n]
+		}
+		return args
+	}, nil)
+}
+
+func (a *app) hostsRun() *cobra.Command {
+	c := &cobra.Command{Use: "run HOST... -- COMMAND",
+		Example: "  ringside hosts run 'h[001-100]' -- uname -r\n  ringside hosts run --rack r12 --parallel 2 --max-failures 1 -- systemctl restart swiftd",
+		Long: `Run a shell command on hosts and print the output, with equal outputs folded into one.
+
+Commands that only read, such as uname, df and cat, run at once. Any other is a plan that
+asks first. It runs detached on the hosts, so it survives a lost connection, and
+"ringside runs resume" finds it again without running it twice.
+
+The exit code is 3 unless the command succeeded on every host.`}
+	return a.hostAction(c, host.RunID, func(args []string, values actions.Args) []string {
+		if n := c.ArgsLenAtDash(); n >= 0 {
+			values["command"], args = strings.TrimSpace(strings.Join(args[n:], " ")), args[:n]
+		}
+		return args
+	}, func(ctx context.Context, picked []fleet.Host, values actions.Args) (bool, error) {
+		if !host.ReadOnly(a.fleet, values["command"]) {
+			return false, nil
+		}
+		return true, a.runReadOnly(ctx, picked, values)
+	})
+}
+
+func (a *app) sshHosts(picked []fleet.Host) (out []*ssh.Host, names []string) {
+	for _, spec := range picked {
+		h, _ := a.ssh.Host(spec.Name)
+		out, names = append(out, h), append(names, spec.Name)
+	}
+	return out, names
+}
+
+func (a *app) runReadOnly(ctx context.Context, picked []fleet.Host, values actions.Args) error {
+	list, names := a.sshHosts(picked)
+	if a.flags.dryRun {
+		a.complain("%s is read-only and would run at once on %s", values["command"], fleet.Fold(names))
+		return nil
+	}
+	limit, _ := time.ParseDuration(values["timeout"])
+	parallel, _ := strconv.Atoi(values["parallel"])
+	outcomes := make([]host.Outcome, len(list))
+	for i := range outcomes {
+		outcomes[i].State = host.Waiting
+	}
+	var mu sync.Mutex
+	status := func(text string) {
+		if a.terminal(a.Err) {
+			fmt.Fprintf(a.Err, "\r%-40s\r", text)
+			_ = flush(a.Err)
+		}
+	}
+	host.Ask(ctx, list, values["command"], cmp.Or(limit, host.AskLimit), parallel, func(i int, o host.Outcome) {
+		mu.Lock()
+		defer mu.Unlock()
+		outcomes[i] = o
+		status(hosts.Tally(outcomes))
+	})
+	status("")
+	err := a.printOutcomes(outcomes)
+	names = nil
+	for _, o := range outcomes {
+		if o.State != host.Succeeded {
+			names = append(names, o.Host)
+		}
+	}
+	if len(names) > 0 && len(names) < len(list) {
+		a.complain("to retry where it failed:\n  ringside hosts run '%s' -- %s", fleet.Fold(names), values["command"])
+	}
+	return err
+}
+
+// printOutcomes prints what a command did. It fails unless the command succeeded everywhere.
+func (a *app) printOutcomes(outcomes []host.Outcome) error {
+	if a.flags.output == "table" {
+		a.printf("%s\n", strings.Join(hosts.Outputs(a.theme(), outcomes), "\n"))
+	} else if err := emit(a, outcomes, nil); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(outcomes, func(o host.Outcome) bool { return o.State != host.Succeeded }) {
+		return said(ExitFailed)
+	}
+	return nil
+}
+
+// Bounds of fetch, which holds each file in memory.
+const (
+	fetchLimit    = 64 << 20
+	fetchParallel = 16
+)
+
+func (a *app) hostsFetch() *cobra.Command {
+	c := &cobra.Command{Use: "fetch HOST... PATH DIRECTORY", Short: "Copy a file from hosts", Args: cobra.MinimumNArgs(2),
+		Example: "  ringside hosts fetch 'h[001-010]' /etc/swiftd.conf saved",
+		Long:    "Copy a file of up to 64 MB from hosts to DIRECTORY/HOST/. Existing files are never overwritten."}
+	choice := &hostChoice{ssh: true}
+	choice.flags(a, c)
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		n := len(args) - 2
+		from, dir := args[n], args[n+1]
+		if err := choice.check(args[:n]); err != nil {
+			return err
+		}
+		picked, err := choice.pick(a, args[:n])
+		if err != nil {
+			return err
+		}
+		list, names := a.sshHosts(picked)
+		if a.flags.dryRun {
+			a.complain("%s would be fetched from %s", from, fleet.Fold(names))
+			return nil
+		}
+		ctx, cancel := a.limited(ctx, 10*time.Minute)
+		defer cancel()
+		outcomes, turns := make([]host.Outcome, len(list)), make(chan struct{}, fetchParallel)
+		var wg sync.WaitGroup
+		for i, h := range list {
+			wg.Add(1)
+			safe.Go("fetch from "+names[i], func() {
+				defer wg.Done()
+				outcomes[i] = host.Outcome{Host: names[i], State: host.Succeeded}
+				if err := a.fetch(ctx, h, turns, from, filepath.Join(dir, names[i], path.Base(from))); err != nil {
+					outcomes[i].State, outcomes[i].Error = host.Failed, fleet.Reason(err)
+				}
+			})
+		}
+		wg.Wait()
+		return a.printOutcomes(outcomes)
+	})
+	return c
+}
+
+func (a *app) fetch(ctx context.Context, h *ssh.Host, turns chan struct{}, from, to string) error {
+	if err := h.Verify(ctx, time.Hour); err != nil { // first, so that a mute host takes no turn
+		return err
+	}
+	turns <- struct{}{}
+	defer func() { <-turns }()
+	content, err := h.ReadFile(ctx, from, fetchLimit)
+	if err != nil {
+		return err
+	}
+	if !a.flags.readOnly {
+		_ = os.MkdirAll(filepath.Dir(to), 0o700) // the file may be a secret; writeNew reports a failure
+	}
+	return a.writeNew(to, content)
+}

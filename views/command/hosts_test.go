@@ -1,0 +1,205 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/sshtest"
+)
+
+// sshBench is a configuration file with hosts h1 to hN, which run a real shell.
+type sshBench struct {
+	*sshtest.Farm
+	t   *testing.T
+	env map[string]string
+}
+
+func newSSHBench(t *testing.T, n int, more ...string) *sshBench {
+	t.Parallel()
+	names, _ := fleet.Expand(fmt.Sprintf("h[1-%d]", n))
+	dir := t.TempDir()
+	b := &sshBench{sshtest.Start(t, names...), t, map[string]string{"XDG_STATE_HOME": dir, "HOME": dir,
+		"RINGSIDE_SHARED": filepath.Join(dir, "shared"), "RINGSIDE_CONFIG": filepath.Join(dir, "ringside.yaml")}}
+	b.Hosts[0].Role = "proxy"
+	config := string(fleet.Starter(&fleet.Fleet{Hosts: b.Hosts})) + strings.Join(more, "\n")
+	if err := os.WriteFile(b.env["RINGSIDE_CONFIG"], []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+// want runs a command line, checks its exit code and what it printed, and returns stdout.
+func (b *sshBench) want(code int, args string, parts ...string) string {
+	b.t.Helper()
+	words, command, dash := strings.Cut(args, " -- ")
+	list := strings.Fields(words)
+	if dash {
+		list = append(list, "--", command)
+	}
+	var out, errOut bytes.Buffer
+	got := execute(b.t, newApp(Options{Args: list, In: strings.NewReader(""), Out: &out, Err: &errOut,
+		Getenv: func(name string) string { return b.env[name] }, Signals: make(chan os.Signal)}))
+	all := out.String() + errOut.String()
+	if got != code {
+		b.t.Fatalf("%s: exit code %d, want %d\n%s", args, got, code, all)
+	}
+	for _, part := range parts {
+		if !strings.Contains(all, part) {
+			b.t.Errorf("%s: no %q in\n%s", args, part, all)
+		}
+	}
+	return out.String()
+}
+
+func (b *sshBench) lastRun() string {
+	return decode(b.t, b.want(0, "runs list -o json"))[0]["id"].(string)
+}
+
+func TestHostsFacts(t *testing.T) {
+	b := newSSHBench(t, 4, "units: [{name: swiftd, hosts: 'h[1-2]', pid_file: /nowhere/swiftd.pid}]")
+	b.SetDown("h4", true)
+	b.want(ExitFailed, "hosts list", "swiftd is stopped", "connection lost")
+	b.want(0, "hosts list h1 -o json", `"state":"critical"`, `"units":[{"name":"swiftd","state":"stopped"}]`)
+	b.want(0, "hosts show role:proxy", "✗ swiftd is stopped", "built-in client")
+	b.want(pluginCritical, "hosts check", "HOSTS CRITICAL - 3 of 4 answer", "critical: h[1-2]: swiftd is stopped", "warning: h4: connection lost")
+	b.want(pluginUnknown, "hosts check h4", "HOSTS UNKNOWN")
+	b.want(0, "check", "h[1-2]") // h4 is not watched
+	if out := b.want(0, "status", "swiftd is stopped"); strings.Contains(out, "h4") {
+		t.Errorf("status reports a host that is not watched:\n%s", out)
+	}
+	b.want(0, "hold add host:h1 --reason work")
+	b.want(pluginCritical, "hosts check", "critical: h2: swiftd is stopped")
+}
+
+func TestHostsRunReadOnly(t *testing.T) {
+	b := newSSHBench(t, 5)
+	for _, h := range []string{"h1", "h2", "h3"} {
+		b.Write(h, "conf", "a\nb\x1b[2J\nc\nd\n")
+	}
+	b.Write("h3", "conf", "a\nb\nC\nd\n")
+	b.SetDown("h5", true)
+	out := b.want(ExitFailed, "hosts run --all --read-only -- cat conf", "ringside hosts run 'h[4-5]' -- cat conf")
+	head, _, _ := strings.Cut(out, "    cat: ")
+	if want := "✓ 2 hosts  h[1-2]\n    a\n    b\n    c\n    d\n✓ 1 host  h3  differs from the first group:\n    - c\n    + C\n✗ 1 host  h4  exit code 1\n"; head != want || !strings.HasSuffix(out, "✗ 1 host  h5  connection lost\n") {
+		t.Errorf("got\n%s", out)
+	}
+	b.want(0, "hosts run h1 -o json -- echo hi", `{"host":"h1","state":"ok","exit_code":0,"output":"hi","error":""}`)
+	for _, args := range []string{"hosts run -- true", "hosts run h1", "hosts run h1 --except h1 -- true", "hosts run tag:none -- true", "hosts run h9 -- true", "hosts stamp", "hosts copy a /b", "hosts run h1 -- touch ran"} {
+		b.want(ExitUsage, args)
+	}
+	b.want(ExitBlocked, "hosts run h1 --read-only -y -- touch ran")
+	if _, err := os.Stat(b.Path("h1", "ran")); err == nil {
+		t.Error("a command ran without confirmation")
+	}
+}
+
+func TestHostsRunPlan(t *testing.T) {
+	b := newSSHBench(t, 4)
+	b.Write("h2", "fail", "")
+	b.SetDown("h4", true)
+	const command = "echo x >>count; echo done; [ ! -e fail ]"
+	b.want(ExitFailed, "hosts run --all -y -- "+command, "✓ 2 hosts  h[1,3]\n    done\n", "✗ 1 host  h2  exit code 1", "✗ 1 host  h4  connection lost",
+		"ringside hosts run 'h[2,4]' --command '"+command+"'")
+	b.SetDown("h4", false)
+	b.want(ExitFailed, "runs resume -y "+b.lastRun(), "✓ 3 hosts  h[1,3-4]\n    done\n✗ 1 host  h2  exit code 1\n    done\n")
+	for _, h := range b.Hosts {
+		if got := b.Read(h.Name, "count"); got != "x" {
+			t.Errorf("%s counted %q", h.Name, got)
+		}
+	}
+	b.want(ExitBlocked, "runs rollback -y "+b.lastRun())
+	b.want(ExitFailed, "hosts run h[2-3] -y --parallel 1 --max-failures 1 -- [ ! -e fail ]", "h3  not started")
+}
+
+// Promise (strangers): A host whose marker contradicts the configuration blocks every plan that would run a command or write a file there.
+func TestHostsMarkers(t *testing.T) {
+	b := newSSHBench(t, 3)
+	const marker, wrong = "etc/ringside/marker", "environment=production role=db host=h2 owner=mika"
+	b.Write("h2", marker, wrong)
+	for _, args := range []string{"hosts stamp --all -y", "hosts run --all -y -- touch ran", "hosts copy --all -y " + b.Path("h1", "etc/hostname") + " " + b.Path("h1", "ran")} {
+		b.want(ExitBlocked, args, "marker says production, should be development")
+	}
+	b.want(0, "hosts stamp --all -y --override moved")
+	if h1, h2 := b.Read("h1", marker), b.Read("h2", marker); h1 != "environment=development role=proxy host=h1" || h2 != "environment=development role=db host=h2 owner=mika" {
+		t.Errorf("markers %q and %q", h1, h2)
+	}
+	b.want(0, "runs rollback -y --override back "+b.lastRun())
+	if h1, h2 := b.Read("h1", marker), b.Read("h2", marker); h1 != "" || h2 != wrong {
+		t.Errorf("after the rollback: %q and %q", h1, h2)
+	}
+
+	// The marker of a host that did not answer when the plan was made is checked later.
+	b.SetDown("h2", true)
+	b.want(ExitFailed, "hosts run h2 -y -- echo x >ran")
+	b.SetDown("h2", false)
+	b.want(ExitFailed, "runs resume -y "+b.lastRun(), "left alone: its marker says")
+	if b.Read("h2", "ran") != "" {
+		t.Error("the command ran")
+	}
+}
+
+func TestHostsCopyAndFetch(t *testing.T) {
+	b := newSSHBench(t, 2)
+	b.Write("h1", "etc/conf", "old")
+	b.Write("h2", "conf", "new")
+	copyIt := "hosts copy h1 -y " + b.Path("h2", "conf") + " " + b.Path("h1", "etc") + "/"
+	b.want(0, copyIt, "done")
+	first := b.lastRun()
+	b.want(0, copyIt, "skipped")
+	dir := t.TempDir()
+	b.want(ExitFailed, "hosts fetch --all etc/conf "+dir, "✓ 1 host  h1", "h2  etc/conf: no such file")
+	if got, _ := os.ReadFile(filepath.Join(dir, "h1", "conf")); string(got) != "new" {
+		t.Errorf("fetched %q", got)
+	}
+	b.want(0, "runs rollback -y "+first)
+	if got := b.Read("h1", "etc/conf"); got != "old" {
+		t.Errorf("after the rollback: %q", got)
+	}
+}
+
+// Promise (way back): A command on hosts outlives a killed Ringside; resuming the run finds every job again and runs none twice.
+func TestHostsRunSurvivesSignals(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_CHILD") != "" {
+		os.Exit(Main(context.Background(), Options{Args: []string{"hosts", "run", "--all", "-y", "--parallel", "2", "--",
+			"echo x >>count; while [ -e wait ]; do sleep 0.05; done; echo finished"}}))
+	}
+	t.Parallel()
+	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGHUP, syscall.SIGINT} {
+		t.Run(signal.String(), func(t *testing.T) {
+			b := newSSHBench(t, 4)
+			b.Write("h2", "wait", "")
+			b.Write("h3", "wait", "")
+			child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHostsRunSurvivesSignals$")
+			child.Env = []string{"RINGSIDE_TEST_CHILD=1"}
+			for name, value := range b.env {
+				child.Env = append(child.Env, name+"="+value)
+			}
+			if err := child.Start(); err != nil {
+				t.Fatal(err)
+			}
+			sshtest.Until(t, "two running jobs", func() bool { return b.Read("h2", "count")+b.Read("h3", "count") == "xx" })
+			child.Process.Signal(signal)
+			child.Wait()
+			if signal == syscall.SIGINT {
+				b.want(0, "runs show "+b.lastRun(), "SIGTERM")
+				return
+			}
+			os.Remove(b.Path("h2", "wait"))
+			os.Remove(b.Path("h3", "wait"))
+			b.want(0, "runs resume -y "+b.lastRun(), "✓ 4 hosts  h[1-4]\n    finished\n")
+			for _, h := range b.Hosts {
+				if got := b.Read(h.Name, "count"); got != "x" {
+					t.Errorf("%s counted %q", h.Name, got)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,138 @@
+package hosts
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/actions/host"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/views/kit"
+	"ringside/views/screen"
+)
+
+// command is one that was started from this page. A read-only one runs here. Any other
+// becomes a plan, and its output is shown once its run appears.
+type command struct {
+	text    string
+	targets []fleet.Target
+	planned time.Time // zero for a read-only command
+	cancel  func()
+	shown   []host.Outcome
+
+	mu       sync.Mutex
+	outcomes []host.Outcome
+}
+
+func (s *Screen) showsOutput() bool { return s.command != nil && s.command.shown != nil }
+
+func (s *Screen) dropCommand() {
+	if s.command != nil {
+		s.command.cancel()
+	}
+	s.command = nil
+}
+
+func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
+
+func (s *Screen) find(name string) *ssh.Host {
+	return s.hosts[slices.IndexFunc(s.hosts, func(h *survey.Host) bool { return h.Spec().Name == name })].Host
+}
+
+func (s *Screen) askCommand() tea.Cmd {
+	targets := s.Selection()
+	if len(targets) == 0 {
+		return toast("no host is selected")
+	}
+	where := fleet.Count(len(targets), "host")
+	if len(targets) == 1 {
+		where = targets[0].Name
+	}
+	s.prompt.Open(s.theme, kit.PromptOptions{Title: "run on " + where + ":", Hint: "read-only commands run at once, others ask first",
+		Enter: func(line string) (tea.Cmd, error) {
+			if line = strings.TrimSpace(line); line == "" {
+				return nil, errors.New("type a command")
+			}
+			return s.run(line, targets), nil
+		}})
+	return nil
+}
+
+func (s *Screen) run(text string, targets []fleet.Target) tea.Cmd {
+	s.dropCommand()
+	ctx, cancel := context.WithCancel(context.Background())
+	c := &command{text: text, targets: targets, cancel: cancel}
+	s.command = c
+	s.output.Jump(false)
+	if !host.ReadOnly(s.snap.Fleet, text) {
+		c.planned = s.snap.Now
+		for _, r := range s.snap.Runs {
+			if r.Created.After(c.planned) {
+				c.planned = r.Created
+			}
+		}
+		return screen.Send(screen.Act{Action: host.RunID, Targets: targets, Args: actions.Args{"command": text}})
+	}
+	var hosts []*ssh.Host
+	for _, t := range targets {
+		hosts, c.outcomes = append(hosts, s.find(t.Name)), append(c.outcomes, host.Outcome{Host: t.Name, State: host.Waiting})
+	}
+	s.fillOutput()
+	return func() tea.Msg {
+		host.Ask(ctx, hosts, text, host.AskLimit, 0, func(i int, o host.Outcome) {
+			c.mu.Lock()
+			c.outcomes[i] = o
+			c.mu.Unlock()
+			s.touch()
+		})
+		return nil
+	}
+}
+
+// retry runs the command again where it failed or did not start.
+func (s *Screen) retry() tea.Cmd {
+	c := s.command
+	var again []fleet.Target
+	for _, o := range c.shown {
+		switch i := slices.IndexFunc(c.targets, func(t fleet.Target) bool { return t.Name == o.Host }); {
+		case o.State == host.Waiting:
+			return toast("the command is still running")
+		case i >= 0 && (o.Retry() || o.State == host.Unknown && c.planned.IsZero()):
+			again = append(again, c.targets[i])
+		}
+	}
+	if len(again) == 0 {
+		return toast("there is no host to retry")
+	}
+	return s.run(c.text, again)
+}
+
+func (s *Screen) fillOutput() {
+	c := s.command
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	c.shown = slices.Clone(c.outcomes)
+	c.mu.Unlock()
+	for _, r := range s.snap.Runs {
+		if !c.planned.IsZero() && r.Created.After(c.planned) && host.Command(r) == c.text {
+			c.shown = host.Outcomes(r)
+			break
+		}
+	}
+	s.output.SetLines(Outputs(s.theme, c.shown))
+}
+
+func (s *Screen) outputTitle() string {
+	t := s.theme
+	return kit.Join(" "+t.Strong.Paint("$ "+fleet.Clean(s.command.text)), t.Dim.Paint(" "+Tally(s.command.shown)+" "), s.w, t.Glyph.Ellipsis)
+}

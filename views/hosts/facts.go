@@ -1,0 +1,155 @@
+package hosts
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/ssh/survey"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/syncs"
+)
+
+// Brief is a host's facts in a few words each; all are "" until it has answered.
+type Brief struct{ Links, Kernel, Up, Units, Disk string }
+
+// BriefOf shortens facts, which may be nil.
+func BriefOf(f *survey.Facts) (b Brief) {
+	if f == nil {
+		return b
+	}
+	var legs, units []string
+	for _, bond := range f.Bonds {
+		for _, l := range bond.Legs {
+			if !l.Up {
+				l.Name = "-"
+			}
+			legs = append(legs, l.Name)
+		}
+	}
+	for _, u := range f.Units {
+		if u.State != survey.Running {
+			units = append(units, u.Name+" "+string(u.State))
+		}
+	}
+	b = Brief{Links: strings.Join(legs, " "), Kernel: f.Kernel, Units: strings.Join(units, ", ")}
+	if f.Uptime > 0 {
+		b.Up = kit.Age(f.Uptime)
+	}
+	if b.Units == "" && len(f.Units) > 0 {
+		b.Units = fmt.Sprint(len(f.Units), " running")
+	}
+	if len(f.Disks) > 0 {
+		b.Disk = fmt.Sprintf("%d%% %s", f.Disks[0].Full(), f.Disks[0].Mount)
+	}
+	return b
+}
+
+// Says is the worst finding of a host, and how many more there are.
+func Says(r *impact.HostReport) string {
+	switch n := len(r.Findings); {
+	case n > 1:
+		return fmt.Sprintf("%s (+%d)", r.Findings[0].Text, n-1)
+	case n == 1:
+		return r.Findings[0].Text
+	case r.Facts == nil:
+		return "not read yet"
+	}
+	return "ok"
+}
+
+// sign is how a finding is marked; the zero Finding stands for a healthy host.
+func sign(t *kit.Theme, f survey.Finding) (string, kit.Style) {
+	switch g := t.Glyph; {
+	case f.Level == survey.Note:
+		return g.Bullet, t.Dim
+	case f.Kind == survey.KindSSH:
+		return g.Unknown, t.Unknown
+	case f.Level == survey.Warning:
+		return g.Warn, t.Warn
+	case f.Level == survey.Critical:
+		return g.Bad, t.Bad
+	}
+	return t.Glyph.Good, t.Text
+}
+
+// Sheet returns the lines that describe one host, verdict first.
+func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []string {
+	s := kit.Sheet{Theme: t}
+	s.Head(strings.Join(strings.Fields(r.Name+" "+r.Site+" "+r.Rack+" "+r.Environment), "  "))
+	for _, f := range r.Findings {
+		glyph, style := sign(t, f)
+		s.Text(style.Paint(glyph + " " + f.Text))
+		for _, more := range []string{f.Detail, f.Do} {
+			if more != "" {
+				s.Dim("  " + more)
+			}
+		}
+	}
+	if len(r.Findings) == 0 {
+		s.Text(Says(r))
+	}
+	f := r.Facts
+	if f == nil {
+		return s.Lines
+	}
+	if r.Entry.Err != nil {
+		s.Head("Last known")
+	} else {
+		s.Head("System")
+	}
+	s.Add("kernel", f.Kernel)
+	s.Add("installed", f.Installed)
+	s.Add("up", fleet.Span(f.Uptime.Truncate(time.Minute)))
+	s.Add("marker", string(f.Marker))
+	s.Add("runs", strings.Join(runs, ", "))
+	s.Add("read", fmt.Sprintf("%s from %s by the %s", ago(r.Entry.At, now), r.SSH.Address, f.Via))
+	if len(f.Units) > 0 {
+		s.Head("Units")
+	}
+	for _, u := range f.Units {
+		text := string(u.State)
+		if u.PID > 0 {
+			text += fmt.Sprintf(", pid %d, loaded %s", u.PID, ago(u.Loaded, now))
+		}
+		if u.File != "" {
+			text += "; " + u.File + " changed " + ago(u.Changed, now)
+		}
+		s.Add(u.Name, text)
+	}
+	for _, b := range f.Bonds {
+		s.Head(b.Name + "  " + b.Mode)
+		for _, l := range b.Legs {
+			state, style := "up", t.Text
+			if !l.Up {
+				state, style = "down", t.Warn
+			} else if l.Name == b.Active {
+				state = "up, active"
+			}
+			s.Paint(l.Name, state+", "+fleet.Count(l.Failures, "link failure")+" since boot", style)
+		}
+	}
+	if len(f.Disks) > 0 {
+		s.Head("Disks")
+	}
+	for _, d := range f.Disks {
+		style := t.Text
+		if d.Full() >= survey.NearlyFull {
+			style = t.Warn
+		}
+		s.Text(style.Paint(fmt.Sprintf("%3d%% of %-6s %3d%% of inodes  %s", d.Used, syncs.Size(d.Size), d.Inodes, d.Mount)))
+	}
+	return s.Lines
+}
+
+// ago stays the same for a minute, so that the screen does too.
+func ago(t, now time.Time) string {
+	if now.Sub(t) < time.Minute {
+		return "just now"
+	}
+	return cmp.Or(screen.Since(t, now), "?") + " ago"
+}

@@ -1,0 +1,65 @@
+package hosts
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+	"ringside/views/screen"
+)
+
+// loginEnded is the end of an interactive ssh.
+type loginEnded struct{ problem string }
+
+// login gives the terminal to the user's own ssh, on the host under the cursor.
+func (s *Screen) login() tea.Cmd {
+	name := s.open
+	if it, ok := s.list.Current(); ok && name == "" && s.unfolded.names != nil {
+		name = it.Name
+	} else if it, ok := s.summary.Current(); ok && name == "" && s.unfolded.names == nil {
+		name = it.Hosts[0].Name
+	}
+	switch {
+	case s.readOnly:
+		return toast("Ringside is read-only, so it opens no shell")
+	case name == "":
+		return toast("no host is selected")
+	}
+	run := &login{Cmd: s.find(name).Login(), said: bound.NewOutput(4 << 10)}
+	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg {
+		var exit *exec.ExitError
+		switch said := strings.TrimSpace(fleet.CleanLines(run.said.String())); {
+		case errors.As(err, &exit) && exit.ExitCode() == 255: // any other code is that of the last command
+			return loginEnded{fmt.Sprintf("ssh to %s failed: %s", name, said[strings.LastIndexByte(said, '\n')+1:])}
+		case err != nil && exit == nil:
+			return loginEnded{"cannot start ssh: " + fleet.Clean(err.Error())}
+		}
+		return nil
+	}})
+}
+
+func (s *Screen) Update(msg tea.Msg) tea.Cmd {
+	if ended, ok := msg.(loginEnded); ok {
+		return toast(ended.problem)
+	}
+	return nil
+}
+
+// login is an interactive ssh. It keeps what ssh complains about, because the console
+// paints over it at once.
+type login struct {
+	*exec.Cmd
+	said *bound.Output
+}
+
+// ssh needs the terminal itself, not the console's wrappers around it.
+func (l *login) SetStdin(io.Reader)  { l.Stdin = os.Stdin }
+func (l *login) SetStdout(io.Writer) { l.Stdout = os.Stdout }
+func (l *login) SetStderr(io.Writer) { l.Stderr = io.MultiWriter(os.Stderr, l.said) }

@@ -1,0 +1,76 @@
+package hosts
+
+import (
+	"fmt"
+	"strings"
+
+	"ringside/actions/host"
+	"ringside/backends/fleet"
+	"ringside/views/kit"
+)
+
+// Outputs returns the lines that show what a command did. Hosts with the same output share
+// an entry, and a long output that is nearly the most common one is shown as a difference.
+func Outputs(t *kit.Theme, outcomes []host.Outcome) (lines []string) {
+	groups := host.Fold(outcomes)
+	for i, g := range groups {
+		glyph, style := t.Glyph.Bad, t.Bad
+		switch g.State {
+		case host.Succeeded:
+			glyph, style = t.Glyph.Done, t.Text
+		case host.Waiting:
+			glyph, style = t.Glyph.Busy, t.Dim
+		case host.Unknown:
+			glyph, style = t.Glyph.Unknown, t.Warn
+		}
+		head := style.And(t.Strong).Paint(glyph+" "+fleet.Count(len(g.Hosts), "host")) + "  " + fleet.Fold(g.Hosts)
+		if g.Error != "" {
+			head += "  " + style.Paint(g.Error)
+		}
+		var body []string
+		if g.Output != "" {
+			body = strings.Split(g.Output, "\n")
+		}
+		if i > 0 {
+			if diff := difference(strings.Split(groups[0].Output, "\n"), body); len(diff) > 0 && len(diff) < len(body) {
+				head, body = head+t.Dim.Paint("  differs from the first group:"), diff
+			}
+		}
+		lines = append(lines, head)
+		for _, line := range body {
+			lines = append(lines, "    "+line)
+		}
+	}
+	return lines
+}
+
+// difference lists the lines that only a has, then those that only b has.
+func difference(a, b []string) (out []string) {
+	only := func(prefix string, in, notIn []string) {
+		count := map[string]int{}
+		for _, line := range notIn {
+			count[line]++
+		}
+		for _, line := range in {
+			if count[line]--; count[line] < 0 {
+				out = append(out, prefix+line)
+			}
+		}
+	}
+	only("- ", a, b)
+	only("+ ", b, a)
+	return out
+}
+
+// Tally says how far a command is: "98 of 100 done, 2 failed".
+func Tally(outcomes []host.Outcome) string {
+	done, failed := 0, 0
+	for _, o := range outcomes {
+		if o.State != host.Waiting {
+			if done++; o.State != host.Succeeded {
+				failed++
+			}
+		}
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%d of %d done, %d failed", done, len(outcomes), failed), ", 0 failed")
+}

@@ -1,0 +1,124 @@
+package hosts
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/host"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/lab"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+	"ringside/keymap"
+	"ringside/views/screen"
+	"ringside/views/screen/screentest"
+)
+
+type robot struct {
+	screentest.Robot[*robot]
+	screen *Screen
+}
+
+// TestDemo reads the hosts of the demo once, over SSH, and looks at the page in many ways.
+func TestDemo(t *testing.T) {
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	l, err := lab.Start(lab.Options{Seed: 1, Now: func() time.Time { return now }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	f, store := l.Fleet(), watch.NewStore()
+	f.Hosts = append(f.Hosts[16:40:40], append(f.Hosts[100:120:120], f.Hosts[200:202]...)...)
+	pool := ssh.NewPool(f.Hosts, "")
+	defer pool.Close()
+	source := survey.NewSource(f, pool)
+	survey.ReadAll(t.Context(), source.Hosts, func(r fleet.Reading) {
+		if facts, ok := r.Facts.(*survey.Facts); ok && len(facts.Findings) > 0 && facts.Findings[len(facts.Findings)-1].Kind == survey.KindSlow {
+			facts.Findings = facts.Findings[:len(facts.Findings)-1] // this machine is
+		}
+		r.At = now
+		store.Put(r)
+	})
+	store.Put(fleet.Reading{Source: "bmc/sw017", At: now, Facts: &bmc.Facts{Power: bmc.Off}})
+	system, runs := System(source, false), []actions.RunRecord(nil)
+	snapshot := func() screen.Snapshot {
+		return screen.NewPainter(f, screen.Systems{system}).Paint(store.State(), screen.Ledger{Runs: runs}, now)
+	}
+	start := func(t *testing.T, w, h int) *robot {
+		r := &robot{screen: New(source.Hosts, false, func() {})}
+		r.Start(t, r, r.screen, snapshot, w, h)
+		return r
+	}
+
+	t.Run("problems", func(t *testing.T) {
+		var got []string
+		for _, p := range snapshot().Problems {
+			got = append(got, p.Subject.String()+": "+p.Text)
+		}
+		if want := `sw[021-024]: swiftd runs an old configuration: restart due
+sw033: marker says verification, should be production
+sw[101-114]: 14 hosts of rack t06 lost the same leg: check its switch`; strings.Join(got, "\n") != want {
+			t.Error(strings.Join(got, "\n"))
+		}
+	})
+	for name, visit := range map[string]func(*robot){
+		"summary": func(r *robot) { r.screen.Show(subjectPrefix + "sw[101-114]") },
+		"all":     func(r *robot) { r.Press("b", "down", "space") },
+		"host":    func(r *robot) { r.Press("enter", "enter") },
+		"output": func(r *robot) {
+			r.Press("b", "*", "!").Text("cat /etc/swiftd.conf").Press("enter")
+			r.Await("the output", "46 of 46 done")
+		},
+	} {
+		for _, size := range [][2]int{{80, 20}, {140, 36}} {
+			t.Run(fmt.Sprint(name, size[0]), func(t *testing.T) {
+				r := start(t, size[0], size[1])
+				visit(r)
+				r.Looks(name).ASCII()
+			})
+		}
+	}
+	t.Run("tiny", func(t *testing.T) {
+		for _, size := range [][2]int{{1, 1}, {20, 3}, {40, 6}} {
+			r := start(t, size[0], size[1])
+			for _, key := range []string{"b", "esc", "enter", "enter", "!"} {
+				r.Press(key).Frame()
+			}
+		}
+	})
+	t.Run("retry", func(t *testing.T) {
+		r := start(t, 80, 20)
+		r.Press("/").Text("sw01").Press("enter", "*", "!").Text("true").Press("enter")
+		r.Await("the output", "3 of 3 done, 1 failed")
+		r.Press("u").Await("the retry", "1 of 1 done, 1 failed", "sw017")
+		r.Press("esc").See("3 marked")
+	})
+	t.Run("a command that changes something is a plan", func(t *testing.T) {
+		r := start(t, 80, 20)
+		act, ok := r.Press("!").Text("reboot").Press("enter").Last().(screen.Act)
+		if !ok || act.Action != host.RunID || act.Args["command"] != "reboot" || len(act.Targets) != 4 {
+			t.Fatalf("%+v", act)
+		}
+		r.See("WHAT THEY SAY")
+		runs = []actions.RunRecord{{Kind: host.RunID, Params: []byte(`{"command":"reboot"}`), Created: now.Add(time.Second),
+			Steps: []actions.StepRecord{{Target: impact.HostTarget(f.Hosts[4]), Status: actions.Succeeded, Output: []string{"going down"}}}}}
+		r.Await("its run", "$ reboot", "going down")
+	})
+	t.Run("ssh", func(t *testing.T) {
+		r := start(t, 80, 20)
+		borrow := r.Press("enter", "down").screen.Do(keymap.Login)().(screen.Borrow)
+		if args := strings.Join(borrow.Run.(*login).Args, " "); !strings.Contains(args, " -l sw022 ") || !strings.HasSuffix(args, " -- 127.0.0.1") {
+			t.Error(args)
+		}
+		r.screen.readOnly = true
+		if _, refused := r.Press("e").Last().(screen.Toast); !refused {
+			t.Error("a read-only console opened a shell")
+		}
+	})
+}

@@ -1,0 +1,70 @@
+// Package hosts is the Hosts page: what the hosts' operating systems say, folded so that
+// hosts with the same story share a row, and commands run on them.
+package hosts
+
+import (
+	"fmt"
+
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+)
+
+// System is the hosts of a fleet as seen over SSH.
+func System(source *survey.Source, readOnly bool) screen.System {
+	watched := source.Watched()
+	y := screen.System{
+		Name: "hosts", Room: "machines", Kinds: []string{impact.KindHosts},
+		Line:   func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(watched, s) },
+		Screen: func(touch func()) screen.Screen { return New(source.Hosts, readOnly, touch) },
+		Problems: func(s *screen.Snapshot) []impact.Problem {
+			return impact.HostProblems(impact.HostReports(watched, s.State, s.Now), s.Quiet)
+		},
+		Read: func(s *screen.Snapshot, scope func(string)) {
+			for _, h := range watched {
+				if e, _ := s.State.Entry(h.Source); e.Facts != nil {
+					scope(h.Source)
+				}
+			}
+		},
+		Find: func(*screen.Snapshot) (out []screen.Found) {
+			for _, h := range source.Hosts {
+				if spec := h.Spec(); spec.BMC == nil { // the others are found through their power
+					out = append(out, screen.Found{Name: spec.Name, Note: "host " + spec.Site, Addresses: append([]string{spec.SSH.Address}, spec.IPs...),
+						Target: fleet.Target{Kind: impact.KindHosts, Name: spec.Name, Site: spec.Site, Environment: spec.Environment}})
+				}
+			}
+			return out
+		},
+	}
+	if len(source.Hosts) > 0 {
+		y.Sources = []watch.Source{source}
+	}
+	return y
+}
+
+// subjectPrefix starts the key of a target of this system; a host or a range follows.
+const subjectPrefix = impact.KindHosts + "//"
+
+// homeLine sums up the watched hosts in the pane of the room.
+func homeLine(watched []*survey.Host, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
+	c = glance.Census{Things: fleet.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
+	troubled := 0
+	for _, h := range impact.HostReports(watched, s.State, s.Now) {
+		c.Add(h.Entry, s.Now)
+		if h.Level() >= survey.Warning {
+			troubled++
+		}
+	}
+	r = glance.Row{Key: "hosts", Target: fleet.Target{Kind: impact.KindHosts}, Cells: []string{"ssh"}, Line: "ssh  " + fleet.Count(c.All, "host") + " ok"}
+	switch {
+	case troubled > 0:
+		r.Sign, r.Line = glance.Warn, fmt.Sprintf("ssh  problems on %d of %d hosts", troubled, c.All)
+	case c.Unread > 0:
+		r.Sign, r.Line = glance.Off, fmt.Sprintf("ssh  %d of %d hosts read", c.All-c.Unread, c.All)
+	}
+	return r, c, c.All > 0
+}
