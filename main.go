@@ -10,6 +10,7 @@ import (
 	"ringside/backends/lab"
 	"ringside/views/command"
 	"ringside/views/console"
+	"ringside/views/console/tour"
 )
 
 // scripts/release sets these with -ldflags.
@@ -26,6 +27,7 @@ func startDemo() (*command.Demo, error) {
 		return nil, err
 	}
 	d := &command.Demo{Fleet: l.Fleet(), Close: l.Close}
+	d.Faults = &tour.Faults{CutPower: func(host string) { l.BMC(host).Cut() }, Unpush: l.Unpush}
 	for _, f := range l.Faults() {
 		d.Extra = append(d.Extra, console.Command{ID: "demo." + f.ID, Title: "Demo: " + f.Title, Run: f.Toggle})
 	}

@@ -99,7 +99,7 @@ var demoEngines = []struct {
 	registry string
 	rows     []row
 }{
-	{EngineOptions{Name: "tokyo-1", Host: "sw151", Site: "tokyo", Environment: "production", Version: "28.5.1", API: "1.51", CPUs: 16, Memory: 64 << 30}, tokyo, []row{
+	{EngineOptions{Name: "tokyo-1", Host: "sw151", Site: "tokyo", Environment: "production", Version: "28.5.1", API: "1.51", CPUs: 16, Memory: 64 << 30, PullTakes: time.Second}, tokyo, []row{
 		{"shop", "web-blue", "web", "1.9.1", 9 * day, 9 * day, colour("web", "blue", "01k9q2m4xt7a3")},
 		{"shop", "web-green", "web", "1.9.2", 22 * time.Minute, 22 * time.Minute, colour("web", "green", "01kb01hv3nq8d", published(8081))},
 		{"shop", "api", "api", "3.2.0", 6 * day, 6 * day, ailing},
@@ -205,7 +205,7 @@ func Demo() []EngineOptions {
 // demoServices are the demo's services. The first has both colours running, so it can be
 // swapped immediately. The tags below exercise every action.
 var demoServices = []ServiceOptions{
-	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8},
+	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8, Verify: 5 * time.Second},
 	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5},
 }
 

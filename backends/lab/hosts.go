@@ -34,6 +34,7 @@ var demoStories = map[int]func(*bmc.Spec){
 	12:  func(s *bmc.Spec) { s.Events = 380 },
 	17:  func(s *bmc.Spec) { s.Off = true },
 	42:  func(s *bmc.Spec) { s.CutAfter = 4 * time.Minute },
+	54:  func(s *bmc.Spec) { s.BootsIn = time.Second }, // the tour pulls its plug
 	66:  func(s *bmc.Spec) { s.Faults = []bmc.Fault{bmc.NeverSoftOff} },
 	89:  func(s *bmc.Spec) { s.Faults = []bmc.Fault{bmc.Silent} },
 	101: func(s *bmc.Spec) { s.Suites = []int{3} },

@@ -40,7 +40,7 @@ var siteRegistries = []struct {
 	bandwidth  int64
 }{
 	{strings.TrimSuffix(tokyo, "/"), "tokyo", 0, 0},
-	{strings.TrimSuffix(china, "/"), "shanghai", 80 * time.Millisecond, 6 << 20},
+	{strings.TrimSuffix(china, "/"), "shanghai", 80 * time.Millisecond, 10 << 20},
 }
 
 // pushed identifies a built image: team/REPOSITORY:TAG.
@@ -212,6 +212,11 @@ func (l *Lab) Registry(site string) *registry.Registry {
 		}
 	}
 	return nil
+}
+
+// Unpush removes an image from a site's registry, as if it had never been copied there.
+func (l *Lab) Unpush(site, repository, tag string) {
+	l.Registry(site).Unpush(repository, tag, l.build(pushed{repository, tag}, 0))
 }
 
 // registryOf returns the registry that holds repo, and the repository's name in it.

@@ -197,6 +197,25 @@ func (o *Overview) WhatIf(s Selection) (out []WhatIf, unknown []string) {
 	return out, unknown
 }
 
+// WithHosts counts the partitions of all rings that would still be below quorum or
+// unreadable if these hosts were back with all their disks.
+func (o *Overview) WithHosts(hosts []string) (sum ring.Counts) {
+	back, _ := o.choose(Selection{Nodes: hosts})
+	for _, p := range o.Policies {
+		off := slices.Clone(p.Off)
+		for _, d := range back {
+			for _, m := range d.In {
+				if m.Ring == p.Ring.Name {
+					off.Remove(m.ID)
+				}
+			}
+		}
+		c := p.figures(off, nil, nil).AtLeast
+		sum.BelowQuorum, sum.Unreadable = sum.BelowQuorum+c.BelowQuorum, sum.Unreadable+c.Unreadable
+	}
+	return sum
+}
+
 // choose returns the distinct devices in a selection.
 func (o *Overview) choose(s Selection) (chosen []*DeviceView, unknown []string) {
 	seen := map[*DeviceView]bool{}

@@ -68,6 +68,7 @@ type app struct {
 type globals struct {
 	config, output, reason, override, logFile, as string
 	dryRun, yes, readOnly, ascii, noColor         bool
+	mouse, tour                                   bool
 	readTimeout                                   time.Duration
 }
 

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 	"ringside/views/console"
+	"ringside/views/console/tour"
 )
 
 // Exit codes. Scripts depend on these values.
@@ -30,9 +31,10 @@ const (
 
 // Demo is an embedded fleet.
 type Demo struct {
-	Fleet *fleet.Fleet
-	Extra []console.Command // faults that a presenter can inject
-	Close func() error
+	Fleet  *fleet.Fleet
+	Extra  []console.Command // faults that a presenter can inject
+	Faults *tour.Faults      // faults that the tour injects; nil means no tour
+	Close  func() error
 }
 
 // Options configures Main.

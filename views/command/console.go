@@ -26,6 +26,9 @@ func (a *app) console(ctx context.Context) error {
 	if a.flags.noColor {
 		os.Setenv("NO_COLOR", "1")
 	}
+	if a.flags.tour && a.flags.readOnly {
+		return usage("--tour changes the demo fleet, so it cannot be used with --read-only")
+	}
 	f, err := a.load()
 	if err != nil {
 		return err
@@ -48,10 +51,13 @@ func (a *app) console(ctx context.Context) error {
 		Fleet: f, Store: store, Set: set, Env: env, Registry: a.registry, Runner: runner, Keys: keys,
 		Rooms: systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems)}, store.Touch), Systems: systems,
 		ASCII: a.flags.ascii, ReadOnly: a.flags.readOnly, Dark: dark(f.Theme),
-		Version: a.version(), StateDir: a.stateDir(), Getenv: a.Getenv, Open: a.subject,
+		Version: a.version(), StateDir: a.stateDir(), Getenv: a.Getenv, Open: a.subject, Mouse: a.flags.mouse,
 	}
 	if a.demo != nil {
 		o.Banner, o.Extra = "demo", a.demo.Extra
+		if !o.ReadOnly {
+			o.Faults, o.Tour = a.demo.Faults, a.flags.tour
+		}
 	}
 	a.insist()
 	err = console.Run(ctx, o)

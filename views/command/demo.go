@@ -18,11 +18,15 @@ func (a *app) demoCommand() *cobra.Command {
 Open the console on it, or run a command against it, such as
 ringside demo containers list.
 
+The console greets you with five scenes to try, one key each. --tour plays them
+all, over and over, until you press a key. The mouse is on; --mouse=false turns
+it off.
+
 Its runs are stored in a temporary directory that is removed on exit.`,
 		DisableFlagParsing: true, // flags belong to the command that follows
 		RunE:               func(c *cobra.Command, args []string) error { return a.runDemo(c, args) },
 		ValidArgsFunction:  a.completeDemo,
-		Example:            "  ringside demo\n  ringside demo status --output json\n  ringside demo containers logs -f api",
+		Example:            "  ringside demo\n  ringside demo --tour\n  ringside demo status --output json\n  ringside demo containers logs -f api",
 	}
 }
 

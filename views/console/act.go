@@ -173,6 +173,12 @@ func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args
 		start: m.o.Runner.Start,
 		next:  m.o.Registry.Next,
 	}
+	if len(targets) > 1 && !m.o.ReadOnly {
+		op.safe = func(ctx context.Context, p *actions.Plan) []fleet.Target {
+			return m.o.Registry.Safe(ctx, m.o.Env, p, args)
+		}
+		op.narrow = func(safe []fleet.Target) tea.Cmd { return m.plan(a, safe, args) }
+	}
 	op.stage = m.o.Systems.Stage(targets)
 	if len(a.Args) > 0 {
 		op.edit = func() tea.Cmd { return m.form(a, targets, args) }

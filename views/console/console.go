@@ -20,6 +20,7 @@ import (
 	"ringside/backends/fleet/safe"
 	"ringside/backends/watch"
 	"ringside/keymap"
+	"ringside/views/console/tour"
 	"ringside/views/screen"
 )
 
@@ -53,6 +54,9 @@ type Options struct {
 	Rooms    []*screen.Room // the first one is home
 	Systems  screen.Systems
 	Extra    []Command
+	Faults   *tour.Faults // set in the demo, which greets with the "Try this" card
+	Tour     bool         // play the demo's tour unattended
+	Mouse    bool
 
 	ASCII    bool
 	ReadOnly bool
@@ -113,6 +117,7 @@ func Run(ctx context.Context, o Options) error {
 	defer cancel()
 	m := newModel(o, trail)
 	p := tea.NewProgram(guarded{m, crash}, m.program(ctx)...)
+	m.life, m.post = ctx, p.Send
 	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
 	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })
 	if !o.ReadOnly && o.Env.Ledger != nil && len(o.Fleet.Services) > 0 {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -51,10 +52,18 @@ type model struct {
 
 	leaving bool // the last answer of the terminal is waited for
 	lending lending
+	clicked click
+
+	life      context.Context // ends with the console
+	post      func(tea.Msg)   // sends a message from another goroutine
+	touring   *touring        // nil: a person has the keys
+	stopTour  context.CancelFunc
+	nextScene int // where the card's cursor starts
 }
 
 func newModel(o Options, t *trail) *model {
 	m := &model{o: o, trail: t, rooms: o.Rooms, dark: true, colours: true, fps: fpsLocal, slow: remote(o), told: map[string]bool{}, reading: reading{time: readTime}}
+	m.stopTour = func() {}
 	if m.slow {
 		m.fps = fpsRemote
 	}
@@ -87,6 +96,12 @@ func (m *model) Init() tea.Cmd {
 	for _, n := range m.o.Fleet.Notices {
 		cmds = append(cmds, m.toast(screen.Toast{Text: n}))
 	}
+	switch {
+	case m.o.Tour:
+		m.play(nil)
+	case m.o.Faults != nil:
+		cmds = append(cmds, m.openCard())
+	}
 	return tea.Batch(cmds...)
 }
 
@@ -98,7 +113,7 @@ func (m *model) restyle() {
 	if !m.colours { // bold is left of most styles; these need more than that
 		t.Selected, t.TabActive, t.Chrome = "7", "1;4", "7"
 	}
-	m.look = screen.Look{Theme: t, Marker: m.slow}
+	m.look = screen.Look{Theme: t, Marker: m.slow, Keys: m.o.Keys}
 	for _, r := range m.rooms {
 		r.Restyle(m.look)
 	}

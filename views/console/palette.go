@@ -86,6 +86,9 @@ func (m *model) fixedEntries() []entry {
 // extraEntries are what the program adds, such as the faults of the demo.
 func (m *model) extraEntries() []entry {
 	var out []entry
+	if m.o.Faults != nil {
+		out = append(out, newEntry("Try this: the tour", m.o.Banner, (*model).openCard))
+	}
 	for _, c := range m.o.Extra {
 		out = append(out, newEntry(c.Title, m.o.Banner, func(*model) tea.Cmd { return extra(c) }))
 	}

@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -26,6 +27,10 @@ type operation struct {
 	next func(actions.RunRecord) (actions.Next, bool)
 	// stage is the place that shows the run, so that the dialog closes; zero: it stays.
 	stage screen.Go
+	// safe finds the targets of a blocked plan that can go ahead, and narrow plans the same
+	// action for them. Both are nil if there is only one target.
+	safe   func(context.Context, *actions.Plan) []fleet.Target
+	narrow func([]fleet.Target) tea.Cmd
 }
 
 type phase uint8
@@ -51,6 +56,7 @@ type planDialog struct {
 	opened time.Time // start of building or starting
 	plan   *actions.Plan
 	was    []actions.StepRecord // how far the steps are already; nil for a new plan
+	safe   []fleet.Target       // of a blocked plan, those that can go ahead
 	err    error
 	form   confirmForm
 
@@ -84,6 +90,10 @@ type (
 		run string
 		err error
 	}
+	safeMsg struct {
+		plan *actions.Plan
+		safe []fleet.Target
+	}
 	spinMsg struct{ d *planDialog }
 )
 
@@ -97,7 +107,7 @@ const (
 
 // Open makes the plan.
 func (d *planDialog) Open() tea.Cmd {
-	d.phase, d.opened, d.err = building, d.now(), nil
+	d.phase, d.opened, d.err, d.safe = building, d.now(), nil, nil
 	return tea.Batch(after(spinAfter, spinMsg{d}), func() tea.Msg {
 		ctx, cancel := context.WithTimeout(context.Background(), planTime)
 		defer cancel()
@@ -150,6 +160,11 @@ func (d *planDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	case builtMsg:
 		if msg.d == d {
 			d.built(msg)
+			return d.findSafe(), nil, false
+		}
+	case safeMsg:
+		if msg.plan == d.plan {
+			d.safe = msg.safe
 		}
 	case startedMsg:
 		if msg.d == d {
@@ -241,6 +256,8 @@ func (d *planDialog) reviewKey(key tea.KeyPressMsg) (cmd tea.Cmd, result any, do
 		d.all = !d.all
 	case d.readOnly:
 		return nil, nil, k == "enter"
+	case k == "enter" && d.offers():
+		return nil, func() tea.Cmd { return d.op.narrow(d.safe) }, true
 	default:
 		if d.form.update(key) {
 			d.phase, d.opened, d.question = starting, d.now(), nil

@@ -324,6 +324,9 @@ func (d *planDialog) confirmLines(w int) []fixedLine {
 	case len(f.fields) == 0:
 		return append(out, fixedLine{text: d.plan.Confirm.Why + ": enter runs it"})
 	}
+	if d.safe != nil {
+		out = append(out, fixedLine{text: d.offerLine(w)}, fixedLine{})
+	}
 	label := 0
 	for _, x := range f.fields {
 		label = max(label, kit.Width(x.label))
@@ -395,6 +398,8 @@ func (d *planDialog) reviewKeys() []string {
 	var keys []string
 	switch {
 	case d.readOnly:
+	case d.offers():
+		keys = append(keys, "enter", "keep the safe ones", "tab", "next field")
 	case len(d.form.fields) > 1:
 		keys = append(keys, "enter", "run", "tab", "next field")
 	default:

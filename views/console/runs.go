@@ -8,6 +8,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/views/console/tour"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -80,7 +81,7 @@ func (m *model) tellEnds() tea.Cmd {
 		switch {
 		case r.Actor.Session != m.o.Env.Actor.Session || m.told[r.ID]:
 		case r.Alive && !r.Status.Final() && r.Status != actions.Interrupted:
-		case m.snap.Now.Sub(r.Ended) > time.Minute, m.shown(r.ID):
+		case m.snap.Now.Sub(r.Ended) > time.Minute, m.shown(r.ID), m.staged(r), r.Reason == tour.Reason:
 			m.told[r.ID] = true
 		default:
 			m.told[r.ID] = true
@@ -114,6 +115,12 @@ func (m *model) shown(run string) bool {
 		}
 	}
 	return false
+}
+
+// staged reports whether the open page shows the run, so a toast would only cover it.
+func (m *model) staged(r actions.RunRecord) bool {
+	stage, selected := m.o.Systems.Stage(r.Targets), m.selection()
+	return stage.Screen == m.room().Screen.Name() && m.room().Strip().Over && len(selected) == 1 && selected[0].Key() == stage.Subject
 }
 
 // unfinishedMsg brings the runs that a console left half way.

@@ -26,7 +26,14 @@ func (m *model) Update(msg tea.Msg) tea.Cmd {
 
 func (m *model) handle(msg tea.Msg) tea.Cmd {
 	if key, ok := msg.(tea.KeyPressMsg); ok {
-		return m.key(key)
+		if m.touring == nil {
+			return m.key(key)
+		}
+		if key.String() == "ctrl+c" {
+			m.stopTour()
+			return m.leave()
+		}
+		return m.takeOver()
 	}
 	m.trail.add(fmt.Sprintf("%T", msg))
 	switch msg := msg.(type) {
@@ -34,6 +41,12 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 		return m.tick(msg.snap)
 	case tea.WindowSizeMsg:
 		m.resize(msg.Width, msg.Height)
+	case cue:
+		if msg.of == m.touring {
+			return msg.do(m)
+		}
+	case tea.MouseMsg:
+		return m.mouse(msg)
 	case tea.PasteMsg:
 		return m.paste(msg)
 	case tea.FocusMsg:
@@ -181,6 +194,9 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 		m.trail.add("key " + string(id))
 		return m.do(id)
 	}
+	if m.o.Faults != nil && key.String() == cardKey {
+		return m.openCard()
+	}
 	return m.habit(key.String(), p.Scopes)
 }
 
@@ -196,7 +212,10 @@ func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 			return m.toast(screen.Toast{Text: keymap.Label(b.Keys[0]) + ": " + b.Help})
 		}
 	}
-	return nil
+	if habits[key] == nil {
+		return nil
+	}
+	return m.toast(screen.Toast{Text: key + " does nothing here. " + m.o.Keys.Key(keymap.Help) + " lists the keys."})
 }
 
 // paste gives text to the field that has the focus. Without one it is dropped: its
@@ -204,7 +223,7 @@ func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 func (m *model) paste(msg tea.PasteMsg) tea.Cmd {
 	top, text := m.top(), strings.TrimSpace(msg.Content) != ""
 	switch {
-	case !text || m.leaving || m.small():
+	case !text || m.touring != nil || m.leaving || m.small():
 		return nil
 	case top != nil && top.Typing() && !m.early():
 		return m.dialogUpdate(len(m.dialogs)-1, msg)

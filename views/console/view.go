@@ -20,6 +20,9 @@ import (
 // View draws the frame. Layers are laid on top only while there are any.
 func (m *model) View() tea.View {
 	v := tea.View{AltScreen: true, ReportFocus: true, WindowTitle: "ringside"}
+	if m.o.Mouse {
+		v.MouseMode = tea.MouseModeCellMotion
+	}
 	switch {
 	case m.w == 0 || m.h == 0:
 		return v
@@ -50,6 +53,9 @@ func moved(c *tea.Cursor, x, y int) *tea.Cursor {
 // header says where we are, how bad it is and what is unusual about this console.
 func (m *model) header() string {
 	t, f := m.look.Theme, m.o.Fleet
+	if m.touring != nil {
+		return m.touring.title(t, m.w)
+	}
 	left := " " + t.Title.Paint("RINGSIDE")
 	if e := environments(f); e != "" {
 		left += "  " + e
@@ -160,7 +166,18 @@ func (m *model) take(snap screen.Snapshot) {
 // Where there is no room for all names, only that one has its name.
 func (m *model) tabs() string {
 	t := m.look.Theme
-	names, keys, room := make([]string, len(m.rooms)), make([]string, len(m.rooms)), 0
+	names, room := m.tabNames()
+	going := ""
+	if m.running > 0 {
+		sign := fmt.Sprintf("%s %d", t.Glyph.Busy, m.running)
+		going = t.Busy.Paint(kit.Longest([]string{t.Glyph.Busy + " " + plural(m.running, "run") + " going on ", sign}, m.w-room))
+	}
+	return kit.Join(t.Tabs(names, m.at, min(room, m.w)), going, m.w, t.Glyph.Ellipsis)
+}
+
+// tabNames are the labels of the rooms, and the columns they take.
+func (m *model) tabNames() (names []string, room int) {
+	names, keys := make([]string, len(m.rooms)), make([]string, len(m.rooms))
 	for i, r := range m.rooms {
 		keys[i] = m.o.Keys.Key(keymap.GoTo(r.Name))
 		names[i] = strings.TrimSpace(keys[i] + " " + r.Title)
@@ -172,12 +189,7 @@ func (m *model) tabs() string {
 			room += kit.Width(k) + 2
 		}
 	}
-	going := ""
-	if m.running > 0 {
-		sign := fmt.Sprintf("%s %d", t.Glyph.Busy, m.running)
-		going = t.Busy.Paint(kit.Longest([]string{t.Glyph.Busy + " " + plural(m.running, "run") + " going on ", sign}, m.w-room))
-	}
-	return kit.Join(t.Tabs(names, m.at, min(room, m.w)), going, m.w, t.Glyph.Ellipsis)
+	return names, room
 }
 
 // hintLine is the last hint line and what it was made for: it changes with the
@@ -192,6 +204,9 @@ type hintLine struct {
 
 func (m *model) hints() string {
 	t, scopes, typing := m.look.Theme, m.room().Scopes(), m.room().Typing()
+	if m.touring != nil {
+		return m.touring.subtitle(t, m.w)
+	}
 	if h := &m.hinted; h.w != m.w || h.theme != t || h.typing != typing || !slices.Equal(h.scopes, scopes) {
 		pairs := []string{"enter", "keep it", "esc", "drop it"}
 		if !typing {
@@ -203,6 +218,9 @@ func (m *model) hints() string {
 		help := "" // while a field has the focus, its key is a character
 		if !typing {
 			help = t.Keys(m.w, m.o.Keys.Key(keymap.Help), "help") + " "
+			if _, taken := m.o.Keys.Lookup(scopes, cardKey); m.o.Faults != nil && !taken {
+				help = " " + t.Keys(m.w, cardKey, "try this") + "  " + help
+			}
 		}
 		*h = hintLine{slices.Clone(scopes), typing, m.w, t, kit.Join(" "+t.Keys(m.w-2-kit.Width(help), pairs...), help, m.w, "")}
 	}
@@ -229,12 +247,8 @@ func (m *model) tooSmall() string {
 // layers lays dialogs and toasts over the frame.
 func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) {
 	for _, d := range m.dialogs {
-		box := strings.Split(d.View(m.w-2, m.h-2), "\n")
-		bw := 0
-		for _, l := range box {
-			bw = max(bw, kit.Width(l))
-		}
-		x, y := max(0, (m.w-bw)/2), max(0, (m.h-len(box))/2)
+		box, x, y := m.place(d.Overlay)
+		m.dim(base, d.Overlay)
 		for i, l := range box {
 			if y+i < len(base) {
 				base[y+i] = splice(base[y+i], l, x, m.w)
@@ -253,6 +267,29 @@ func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) 
 		}
 	}
 	return strings.Join(base, "\n"), cursor
+}
+
+// place draws a dialog, and says where it goes: in the middle.
+func (m *model) place(d kit.Overlay) (box []string, x, y int) {
+	box = strings.Split(d.View(m.w-2, m.h-2), "\n")
+	w := 0
+	for _, l := range box {
+		w = max(w, kit.Width(l))
+	}
+	return box, max(0, (m.w-w)/2), max(0, (m.h-len(box))/2)
+}
+
+// dim fades the page behind a plan or the card, so that only their colours count. A slow
+// link is spared the repaint.
+func (m *model) dim(frame []string, d kit.Overlay) {
+	_, plan := d.(*planDialog)
+	_, greeting := d.(*card)
+	if m.slow || !m.colours || !plan && !greeting {
+		return
+	}
+	for y := above; y < len(frame)-below; y++ {
+		frame[y] = m.look.Theme.Border.Paint(ansi.Strip(frame[y]))
+	}
 }
 
 // splice puts text over line at column x. Characters of two columns that are cut

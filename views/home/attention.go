@@ -1,9 +1,12 @@
 package home
 
 import (
+	"slices"
 	"strings"
 
+	"ringside/backends/fleet"
 	"ringside/backends/impact"
+	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/glance"
@@ -22,11 +25,14 @@ var attentionPane = screen.Glance{
 	},
 }
 
-// attention lists the problems: subject, what is wrong, since when.
-func attention(s screen.Snapshot) []glance.Row {
-	causes := impact.Causes(s.Problems)
-	out := make([]glance.Row, len(causes))
-	for i, p := range causes {
+// attention lists the problems that stand alone: subject, what is wrong, since when. What
+// follows from one is folded under it.
+func attention(s screen.Snapshot) (out []glance.Row) {
+	follow := map[string][]impact.Problem{}
+	for _, p := range s.Problems {
+		follow[p.Cause] = append(follow[p.Cause], p)
+	}
+	for _, p := range follow[""] {
 		r := glance.Row{Key: p.ID, Problem: p.ID, Dim: p.Acked != "", Target: p.Subject, Sign: glance.Warn,
 			Cells: []string{p.Subject.String(), p.Line(), screen.Since(p.Since, s.Now)},
 			Why:   strings.Join(strings.Fields(p.Why), " ")}
@@ -39,7 +45,53 @@ func attention(s screen.Snapshot) []glance.Row {
 		if p.Acked != "" {
 			r.Why = p.Acked + "; " + r.Why
 		}
-		out[i] = r
+		for _, name := range p.Dark() {
+			if h, ok := s.Fleet.Host(name); ok {
+				r.Targets = append(r.Targets, impact.HostTarget(h))
+			}
+		}
+		for _, x := range remedies {
+			if strings.HasPrefix(p.ID, x.problem) {
+				r.Remedy = x.Remedy
+				break
+			}
+		}
+		r.Effects = effects(p, follow[p.ID])
+		out = append(out, r)
+	}
+	return out
+}
+
+// remedies are the keys that help, by how the ID of a problem starts.
+var remedies = []struct {
+	problem string
+	glance.Remedy
+}{
+	{"bmc/unasked/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
+	{"bmc/lost/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
+	{"docker/loop/", readLogs},
+	{"docker/unhealthy/", readLogs},
+	{"docker/oom/", readLogs},
+	{"docker/restart", readLogs},
+	{"docker/exited/", readLogs},
+	{"registry/lag/", glance.Remedy{Key: keymap.ActSync, Does: "sync"}},
+	{"service/up/", glance.Remedy{Key: keymap.ActSwap, Does: "swap"}},
+}
+
+var readLogs = glance.Remedy{Key: keymap.ShowLogs, Does: "logs"}
+
+// effects words what follows from a cause. Services come first: their users feel it.
+func effects(cause impact.Problem, follow []impact.Problem) (out []string) {
+	for _, p := range follow {
+		text, _, _ := strings.Cut(p.Text, "; ")
+		switch {
+		case p.Subject.Kind == fleet.KindService:
+			out = slices.Insert(out, 0, p.Subject.Name+" "+text)
+		case p.Subject.Name == cause.Subject.Name, p.Subject.Kind == fleet.KindCluster:
+			out = append(out, text)
+		default:
+			out = append(out, p.Subject.Name+" "+text)
+		}
 	}
 	return out
 }

@@ -14,7 +14,7 @@ import (
 var language = kit.Language[*glance.Row]{Text: rowText, Name: rowText}
 
 func rowText(r *glance.Row) string {
-	return strings.ToLower(strings.Join(r.Cells, " ") + " " + r.Line + " " + r.Target.String())
+	return strings.ToLower(strings.Join(r.Cells, " ") + " " + r.Line + " " + strings.Join(r.Effects, " ") + " " + r.Target.String())
 }
 
 // fill gives the panes what the filter lets through. One without such a line makes room
@@ -69,7 +69,8 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 			s.setFocus((s.focus + 1) % len(s.panes))
 			return nil
 		}
-		if lists.MoveTyping(s.focused().table, k.String()) {
+		moved := false
+		if s.focused().move(func(t *kit.Table) { moved = lists.MoveTyping(t, k.String()) }); moved {
 			return nil
 		}
 	}

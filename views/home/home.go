@@ -31,6 +31,8 @@ type Screen struct {
 	systems screen.Systems
 	w, h    int
 
+	drawn []string // the graphs; nil after a change
+
 	input    *kit.Input // the filter
 	query    string
 	contents []glance.Content // of all panes, unfiltered
@@ -65,8 +67,37 @@ func (s *Screen) Turn(int) tea.Cmd    { return nil }
 
 func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
 func (s *Screen) Looking() map[string][]string { return s.looking }
-func (s *Screen) Show(string) tea.Cmd          { return nil }
 func (s *Screen) Close()                       {}
+
+// Show puts the cursor on a problem, by its ID. With "" it only focuses Attention.
+func (s *Screen) Show(problem string) tea.Cmd {
+	if s.panes[0] == s.all[0] && len(s.all[0].Rows) > 0 {
+		s.setFocus(0)
+		s.all[0].table.Select(problem)
+	}
+	return nil
+}
+
+// Point focuses the pane at x, y for the mouse, and returns the column of its cursor.
+func (s *Screen) Point(x, y int) (column int) {
+	if s.filtered() {
+		y--
+	}
+	for _, sh := range s.shelves {
+		if y -= sh.height; y >= 0 {
+			continue
+		}
+		for i, p := range sh.panes {
+			if x < column+sh.widths[i] {
+				s.chosen = true
+				s.setFocus(slices.Index(s.panes, p))
+				return column + 1
+			}
+			column += sh.widths[i]
+		}
+	}
+	return -1
+}
 
 // rowScopes are the keys that do something with the line under the cursor, by what it is
 // about.
@@ -80,11 +111,19 @@ var rowScopes = map[string][]keymap.Scope{
 	fleet.KindTag:       {keymap.HomeActs},
 }
 
+// kind is what the keys on a line act on.
+func kind(r *glance.Row) string {
+	if r.Targets != nil {
+		return r.Targets[0].Kind
+	}
+	return r.Target.Kind
+}
+
 // Scopes names only keys that do something here.
 func (s *Screen) Scopes() []keymap.Scope {
 	var out []keymap.Scope
 	if r := s.focused().selected(); r != nil {
-		out = rowScopes[r.Target.Kind]
+		out = rowScopes[kind(r)]
 		takes := func(a actions.Action) bool { return a.Takes == r.Target.Kind }
 		if slices.ContainsFunc(s.plain, func(y screen.System) bool { return slices.ContainsFunc(y.Actions, takes) }) {
 			out = []keymap.Scope{keymap.HomeActs}
@@ -128,8 +167,9 @@ func (s *Screen) Resize(w, h int) { s.w, s.h = w, h; s.arrange() }
 
 func (s *Screen) Restyle(l screen.Look) {
 	s.input.Restyle(l.Theme)
+	s.drawn = nil
 	for _, p := range s.all {
-		p.restyle(l.Theme, l.Marker)
+		p.restyle(l)
 	}
 }
 
@@ -148,7 +188,7 @@ func (s *Screen) arrange() {
 	if s.filtered() {
 		h--
 	}
-	s.shelves, s.panes = arrange(shelve(have, s.w), h), nil
+	s.shelves, s.panes, s.drawn = arrange(shelve(have, s.w), h, s.w >= 2*graphWidth && !s.filtered()), nil, nil
 	s.focus = 0
 	for _, sh := range s.shelves {
 		for i, p := range sh.panes {
@@ -194,6 +234,12 @@ func (s *Screen) View() string {
 			}
 		}
 		out = append(out, lines...)
+	}
+	if spare := s.h - len(out); spare > 0 {
+		if s.drawn == nil {
+			s.drawn = s.graphs(s.w, spare)
+		}
+		out = append(out, s.drawn...)
 	}
 	return strings.Join(out[:min(len(out), s.h)], "\n")
 }
@@ -241,12 +287,12 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 }
 
 var moves = map[keymap.ID]func(*Screen){
-	keymap.Up:       func(s *Screen) { s.focused().table.Move(-1) },
-	keymap.Down:     func(s *Screen) { s.focused().table.Move(1) },
-	keymap.PageUp:   func(s *Screen) { s.focused().table.Page(-1) },
-	keymap.PageDown: func(s *Screen) { s.focused().table.Page(1) },
-	keymap.First:    func(s *Screen) { s.focused().table.Jump(false) },
-	keymap.Last:     func(s *Screen) { s.focused().table.Jump(true) },
+	keymap.Up:       func(s *Screen) { s.focused().move(func(t *kit.Table) { t.Move(-1) }) },
+	keymap.Down:     func(s *Screen) { s.focused().move(func(t *kit.Table) { t.Move(1) }) },
+	keymap.PageUp:   func(s *Screen) { s.focused().move(func(t *kit.Table) { t.Page(-1) }) },
+	keymap.PageDown: func(s *Screen) { s.focused().move(func(t *kit.Table) { t.Page(1) }) },
+	keymap.First:    func(s *Screen) { s.focused().move(func(t *kit.Table) { t.Jump(false) }) },
+	keymap.Last:     func(s *Screen) { s.focused().move(func(t *kit.Table) { t.Jump(true) }) },
 	keymap.NextPane: func(s *Screen) { s.step(1) },
 	keymap.PrevPane: func(s *Screen) { s.step(-1) },
 	keymap.Right:    func(s *Screen) { s.step(1) },
@@ -268,8 +314,11 @@ func (s *Screen) step(by int) {
 // Selection is the target under the cursor, if it is one that acts are for.
 func (s *Screen) Selection() []fleet.Target {
 	r := s.focused().selected()
-	if r == nil || r.Target.Kind == "" {
+	switch {
+	case r == nil || r.Target.Kind == "":
 		return nil
+	case r.Targets != nil:
+		return r.Targets
 	}
 	return []fleet.Target{r.Target}
 }

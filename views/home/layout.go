@@ -62,8 +62,9 @@ func (s *shelf) measure(w int) {
 // that have no room. The first one, which is what needs a human, gets what it needs
 // up to nearly half. One that can be spared makes room so that the others are shown
 // well; otherwise all are shown as small as they can be before one is left out, the
-// last one first. What is left over is shared in their order.
-func arrange(shelves []shelf, h int) []shelf {
+// last one first. What is left over is shared in their order. With graphs, spare lines are
+// left free for those.
+func arrange(shelves []shelf, h int, graphs bool) []shelf {
 	if len(shelves) == 0 {
 		return nil
 	}
@@ -89,7 +90,9 @@ func arrange(shelves []shelf, h int) []shelf {
 			left -= more
 		}
 	}
-	shelves[len(shelves)-1].height += left
+	if !graphs || left < graphLeast {
+		shelves[len(shelves)-1].height += left
+	}
 	return shelves
 }
 

@@ -2,8 +2,11 @@ package home
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
+	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/glance"
@@ -17,6 +20,7 @@ type pane struct {
 	table   *kit.Table
 	theme   *kit.Theme
 	marker  bool
+	keys    *keymap.Map // nil: remedies are not shown
 	focus   bool
 	w, h    int
 	shown   []glance.Row // rows, and those of more that have room
@@ -38,6 +42,9 @@ func (p *pane) At(i int) kit.Row {
 	if r.Group != "" {
 		return kit.Row{Group: r.Group}
 	}
+	if p.folded(i) {
+		return kit.Row{Line: p.effects(r.Effects)}
+	}
 	glyph, style := r.Sign.Look(p.theme)
 	p.cells = append(p.cells[:0], kit.Cell{Text: glyph, Style: style})
 	for n, c := range r.Cells {
@@ -50,13 +57,70 @@ func (p *pane) At(i int) kit.Row {
 		case n == len(r.Cells)-1:
 			cell.Style = p.theme.Dim
 		}
+		if n == 1 && r.Remedy.Key != "" && p.keys != nil && (p.w >= allRemedies || p.focus && i == p.table.Cursor()) {
+			cell.Key, cell.Does = p.keys.Key(r.Remedy.Key), r.Remedy.Does
+		}
 		p.cells = append(p.cells, cell)
 	}
 	return kit.Row{Cells: p.cells, Line: r.Line, Dim: r.Dim}
 }
 
+// allRemedies is the width from which every line shows its key, not only the selected one.
+const allRemedies = 110
+
+// unfold gives the effects of each row a line of their own, under the row.
+func unfold(rows []glance.Row) []glance.Row {
+	if !slices.ContainsFunc(rows, func(r glance.Row) bool { return r.Effects != nil }) {
+		return rows
+	}
+	var out []glance.Row
+	for _, r := range rows {
+		if out = append(out, r); r.Effects != nil {
+			r.Key, r.Cells = r.Key+"/effects", nil
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// folded reports whether line i holds the effects of the line above.
+func (p *pane) folded(i int) bool {
+	return i >= 0 && p.shown[i].Effects != nil && p.shown[i].Cells == nil
+}
+
+// effects names as many as fit, and counts the rest.
+func (p *pane) effects(all []string) string {
+	g, text := p.theme.Glyph, ""
+	for n := len(all); n > 0; n-- {
+		room, more := p.w-9, ""
+		if n < len(all) {
+			more = fmt.Sprintf(" %s %d more", g.Bullet, len(all)-n)
+		}
+		named := strings.Join(all[:n], " "+g.Bullet+" ")
+		if text = kit.Cut(named, room-kit.Width(more), g.Ellipsis) + more; kit.Width(named+more) <= room {
+			break
+		}
+	}
+	return p.theme.Dim.Paint(g.BL+" ") + text
+}
+
+// move runs a cursor move. The cursor never rests on a line of effects.
+func (p *pane) move(do func(*kit.Table)) {
+	from := p.table.Cursor()
+	do(p.table)
+	at := p.table.Cursor()
+	switch {
+	case !p.folded(at):
+	case at > from && at < len(p.shown)-1:
+		p.table.Move(1)
+	default:
+		p.table.Move(-1)
+	}
+}
+
 // set takes what is to be shown now.
 func (p *pane) set(c glance.Content) {
+	c.Rows = unfold(c.Rows)
 	p.Content, p.picture = c, nil
 	p.fit()
 }
@@ -111,6 +175,9 @@ func (p *pane) fit() {
 	}
 	p.table.Resize(max(0, p.w-2), max(1, p.listHeight())+p.hidden())
 	p.table.SetRows(p)
+	if p.folded(p.table.Cursor()) { // the cursor's own line is gone
+		p.table.Move(-1)
+	}
 }
 
 // hidden is the heading line when it is not shown.
@@ -139,8 +206,8 @@ func (p *pane) says() string {
 	return p.shown[i].Why
 }
 
-func (p *pane) restyle(t *kit.Theme, marker bool) {
-	p.theme, p.marker, p.picture = t, marker, nil
+func (p *pane) restyle(l screen.Look) {
+	p.theme, p.marker, p.keys, p.picture = l.Theme, l.Marker, l.Keys, nil
 	p.fit()
 }
 
@@ -152,9 +219,9 @@ func (p *pane) view() string {
 	title, theme := p.Name, p.theme
 	if p.focus {
 		title = p.theme.Glyph.Fold + " " + title
-	} else { // a faint mark instead of a cursor: keys do not go here
+	} else { // no cursor: keys do not go here
 		quiet := *p.theme
-		quiet.Glyph.Cursor, quiet.Focus = p.theme.Glyph.Bullet, p.theme.Dim
+		quiet.Glyph.Cursor = " "
 		theme = &quiet
 	}
 	p.fit()

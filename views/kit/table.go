@@ -13,8 +13,9 @@ type Column struct {
 
 // Cell is one field of a row.
 type Cell struct {
-	Text  string // one sanitized line; may contain its own styles
-	Style Style
+	Text      string // one sanitized line; may contain its own styles
+	Style     Style
+	Key, Does string // a key that helps and what it does, at the right end; Text gives way
 }
 
 // Row is one line of a table. A row with a Group is a heading that spans all columns.

@@ -105,18 +105,41 @@ func (t *Table) line(b *strings.Builder, i int) {
 			style, c.Text = t.Theme.Dim, bare(c.Text)
 		}
 		if flat {
-			style = ""
+			if style = ""; t.Theme.tells(c.Style) && !row.Dim {
+				style = c.Style
+			}
 		}
 		if n > 0 {
 			b.WriteByte(' ')
 			used++
 		}
-		b.WriteString(style.open())
-		b.WriteString(Fit(c.Text, p.width, t.Columns[p.column].Right, g.Ellipsis))
-		b.WriteString(style.close())
+		width, hint := p.width, Width(c.Key)+Width(c.Does)+3
+		if c.Key != "" && width > 2*hint {
+			width -= hint
+		}
+		t.paint(b, style, Fit(c.Text, width, t.Columns[p.column].Right, g.Ellipsis), flat)
+		if width < p.width {
+			t.paint(b, t.Theme.Key, "  "+c.Key, flat)
+			b.WriteString(" " + c.Does)
+		}
 		used += p.width
 	}
 	b.WriteString(spaces(t.w - used))
+}
+
+// paint writes a cell. On the selected line, it restores that line's style afterwards.
+func (t *Table) paint(b *strings.Builder, style Style, text string, selected bool) {
+	b.WriteString(style.open())
+	b.WriteString(text)
+	b.WriteString(style.close())
+	if selected && style != "" {
+		b.WriteString(t.Theme.Selected.open())
+	}
+}
+
+// tells reports whether a style carries news that even the selected line must keep.
+func (t *Theme) tells(s Style) bool {
+	return s == t.Bad || s == t.Warn || s == t.Unknown || s == t.Blue || s == t.Green
 }
 
 // bare strips a cell's own styles, which would reset the row's style.

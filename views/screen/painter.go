@@ -59,6 +59,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	p.onset.Fill(s.Problems, read, now)
 	impact.Sort(s.Problems)
 	impact.Explain(p.fleet, s.Problems)
+	s.Problems = impact.Fallout(p.fleet, s.Problems, s.Clusters, s.Services)
 	acknowledge(s.Problems, l.Acks, now)
 	return s
 }

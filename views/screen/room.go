@@ -120,9 +120,9 @@ func (r *Room) enter(s Screen) tea.Cmd {
 	return s.Refresh(r.snap)
 }
 
-// striped reports whether the tab strip is shown: there are several pages and no detail view
+// Striped reports whether the tab strip is shown: there are several pages and no detail view
 // covers them.
-func (r *Room) striped() bool {
+func (r *Room) Striped() bool {
 	here := r.Screen.Strip()
 	return !here.Over && (len(r.screens) > 1 || len(here.Pages) > 1)
 }
@@ -131,7 +131,7 @@ func (r *Room) striped() bool {
 // height.
 func (r *Room) settled(cmd tea.Cmd) tea.Cmd {
 	size := [2]int{r.w, r.h}
-	if r.striped() {
+	if r.Striped() {
 		size[1] = max(0, r.h-1)
 	}
 	if r.sizes[r.Screen] != size {
@@ -143,7 +143,7 @@ func (r *Room) settled(cmd tea.Cmd) tea.Cmd {
 
 // Scopes and the methods below implement Screen by delegating to the current page.
 func (r *Room) Scopes() []keymap.Scope {
-	if r.striped() {
+	if r.Striped() {
 		return append(r.Screen.Scopes(), keymap.Pages)
 	}
 	return r.Screen.Scopes()
@@ -194,7 +194,7 @@ func (r *Room) Restyle(l Look) {
 }
 
 func (r *Room) View() string {
-	if !r.striped() || r.w <= 0 || r.h <= 0 {
+	if !r.Striped() || r.w <= 0 || r.h <= 0 {
 		return r.Screen.View()
 	}
 	t, note := r.look.Theme, r.Screen.Strip().Note
@@ -211,7 +211,7 @@ func (r *Room) View() string {
 
 func (r *Room) Cursor() *tea.Cursor {
 	c := r.Screen.Cursor()
-	if c == nil || !r.striped() {
+	if c == nil || !r.Striped() {
 		return c
 	}
 	at := *c

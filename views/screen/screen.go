@@ -36,7 +36,8 @@ type Snapshot struct {
 // Look holds a screen's display settings.
 type Look struct {
 	Theme  *kit.Theme
-	Marker bool // show the cursor as a marker only, for slow links
+	Marker bool        // show the cursor as a marker only, for slow links
+	Keys   *keymap.Map // for screens that name a key; may be nil
 }
 
 // Screen is one full-size view in the console. Only the console calls its methods, from

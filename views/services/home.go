@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -152,3 +153,29 @@ func proxies(f *fleet.Fleet) map[string][]string {
 	}
 	return out
 }
+
+// withGraphs adds a graph of each service's requests, for large screens. A column gets
+// wider in time as the paper fills, so after a while the graph changes once a minute.
+func withGraphs(g screen.Glance) screen.Glance {
+	read, papers := g.Read, map[string]*paper{}
+	g.Read = func(s screen.Snapshot) glance.Content {
+		c := read(s)
+		for _, svc := range s.Services[:min(len(s.Services), graphsMost)] {
+			if papers[svc.Name] == nil {
+				papers[svc.Name] = &paper{}
+			}
+			p := papers[svc.Name]
+			p.take(svc.Proxies)
+			if requests, _ := p.since(time.Time{}); requests > 0 { // an idle service leaves the screen still
+				c.Graphs = append(c.Graphs, glance.Graph{Title: svc.Name, Note: "requests a second", Draw: func(t *kit.Theme, w, h int) []string {
+					return p.draw(t, w, h-2, 2)
+				}})
+			}
+		}
+		return c
+	}
+	return g
+}
+
+// graphsMost is how many services get a graph on home.
+const graphsMost = 4

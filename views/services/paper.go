@@ -1,8 +1,8 @@
 package services
 
 import (
-	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -101,49 +101,29 @@ func (p *paper) columns(n int) []second {
 	return out
 }
 
-// paperMargin is the room for the scale.
-const paperMargin = 10
-
 // draw makes the graph, rows high and w columns wide, with an axis that names the colours
-// and a row of failures below it.
-func (p *paper) draw(t *kit.Theme, w, rows int) []string {
-	cols := p.columns(max(1, w-paperMargin-1))
-	top := 1.0
-	for _, c := range cols {
-		top = max(top, c.requests())
+// and a row of failures below it. Each second gets the same width, at most wide columns.
+func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
+	room := max(1, w-kit.BarsMargin-1)
+	for wide > 1 && wide*len(p.seconds) > room {
+		wide /= 2
 	}
-	top = roundUp(top)
+	var cols []second
+	for _, c := range p.columns(room) {
+		cols = append(cols, slices.Repeat([]second{c}, wide)...)
+	}
 	inks := [2]kit.Style{t.Blue, t.Green}
-	out := make([]string, 0, rows+2)
-	for row := rows - 1; row >= 0; row-- {
-		label := ""
-		if row == rows-1 {
-			label = fmt.Sprintf("%g", top)
-		}
-		line := inked{}
-		for _, c := range cols {
-			line.add(inks[c.most()], bar(t, c.requests()/top*float64(rows)-float64(row), c.known, row == 0))
-		}
-		out = append(out, t.Dim.Paint(kit.Fit(label, paperMargin-3, true, "")+" "+t.Glyph.V+" ")+line.done())
+	served, failed := make([]kit.Bar, len(cols)), make([]kit.Bar, len(cols))
+	for i, c := range cols {
+		served[i] = kit.Bar{Value: c.requests(), Style: inks[c.most()], Gap: !c.known}
+		failed[i] = kit.Bar{Value: c.failed, Style: t.Bad, Gap: !c.known}
 	}
-	out = append(out, t.Dim.Paint(kit.Fit("0", paperMargin-3, true, "")+" "+t.Glyph.BL)+t.Border.Paint(t.Glyph.H)+axis(t, inks, cols, w-paperMargin-1))
-	failed, worst := inked{}, 0.0
-	for _, c := range cols {
-		worst = max(worst, c.failed)
-	}
-	for _, c := range cols {
-		ink := t.Dim
-		if c.failed > 0 {
-			ink = t.Bad
-		}
-		failed.add(ink, bar(t, c.failed/max(worst, 1), c.known, true))
-	}
-	return append(out, t.Dim.Paint(kit.Fit(" failed", paperMargin, false, ""))+failed.done())
+	return append(t.Bars(served, rows, axis(t, inks, cols, room)), t.BarRow("failed", failed))
 }
 
 // axis names the colours below the columns that they answered, where there is room.
 func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
-	line := inked{}
+	line := kit.Inked{}
 	for from := 0; from < len(cols); {
 		to := from + 1
 		for to < len(cols) && (cols[to].most() == cols[from].most() || cols[to].requests() == 0) {
@@ -154,14 +134,14 @@ func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 			n = w - from
 		}
 		if n > len(name) {
-			line.add(ink, t.Glyph.H+name)
+			line.Add(ink, t.Glyph.H+name)
 			n -= len(name) + 1
 		}
-		line.add(ink, strings.Repeat(t.Glyph.H, max(0, n)))
+		line.Add(ink, strings.Repeat(t.Glyph.H, max(0, n)))
 		from = to
 	}
-	line.add(t.Border, strings.Repeat(t.Glyph.H, max(0, w-line.width)))
-	return line.done()
+	line.Add(t.Border, strings.Repeat(t.Glyph.H, max(0, w-line.Width)))
+	return line.String()
 }
 
 // most is the colour that answered most, as an index.
@@ -170,56 +150,4 @@ func (s second) most() int {
 		return 1
 	}
 	return 0
-}
-
-// bar is the part of a column that is in one cell, full from 1 on. What was measured and
-// is nothing has a line at the ground, what is not known has none.
-func bar(t *kit.Theme, part float64, known, ground bool) string {
-	steps := t.Glyph.Spark
-	switch {
-	case !known, part <= 0 && !ground:
-		return " "
-	case part <= 0:
-		return steps[0]
-	}
-	return steps[min(int(part*float64(len(steps))), len(steps)-1)]
-}
-
-// roundUp is the next of 1, 2, 5, 10, 20…
-func roundUp(n float64) float64 {
-	size := math.Pow(10, math.Floor(math.Log10(n)))
-	for _, x := range []float64{1, 2, 5} {
-		if n <= x*size {
-			return x * size
-		}
-	}
-	return 10 * size
-}
-
-// inked joins cells of one ink, so that a graph writes few bytes.
-type inked struct {
-	b, run strings.Builder
-	ink    kit.Style
-	width  int
-}
-
-func (l *inked) add(ink kit.Style, text string) {
-	if ink != l.ink {
-		l.flush()
-		l.ink = ink
-	}
-	l.run.WriteString(text)
-	l.width += kit.Width(text)
-}
-
-func (l *inked) flush() {
-	if l.run.Len() > 0 {
-		l.b.WriteString(l.ink.Paint(l.run.String()))
-		l.run.Reset()
-	}
-}
-
-func (l *inked) done() string {
-	l.flush()
-	return l.b.String()
 }

@@ -33,10 +33,19 @@ func (d *detail) stage(w, h int) []string {
 		out = append(out, blue[i]+strings.Repeat(" ", w-2*side)+green[i])
 	}
 	out = append(out, " "+t.Dim.Paint("Requests a second"))
-	out = append(out, d.paper.draw(t, w, max(1, h-stageRest))...)
+	out = append(out, d.paper.draw(t, w, max(1, h-stageRest), paperWide(w))...)
 	left, right := d.counted()
 	out = append(out, kit.Join(" "+left, t.Dim.Paint(right+" "), w, t.Glyph.Ellipsis), " "+d.strip(w-2), " "+kit.Cut(d.sentence(), w-2, t.Glyph.Ellipsis), " "+t.Bad.Paint(kit.Cut(d.cause(), w-2, t.Glyph.Ellipsis)))
 	return strings.Split(strings.Join(kit.Lines(strings.Join(out, "\n"), w, h), "\n"), "\n")
+}
+
+// paperWide is how many columns a second gets while there is room: a swap of half a minute
+// should fill the graph.
+func paperWide(w int) int {
+	if w >= twoPanes {
+		return 4
+	}
+	return 2
 }
 
 func (d *detail) ink(c fleet.Colour) kit.Style {

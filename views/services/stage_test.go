@@ -51,7 +51,7 @@ func TestPaper(t *testing.T) {
 		t.Errorf("%d requests, %d failed", all, failed)
 	}
 	theme := kit.NewTheme(true, false)
-	lines := p.draw(theme, 60, 3)
+	lines := p.draw(theme, 60, 3, 1)
 	if !strings.Contains(lines[2], theme.Blue.Paint(strings.Repeat("█", 20))) || !strings.Contains(lines[2], theme.Green.Paint(strings.Repeat("█", 20))) {
 		t.Errorf("%q", lines[2])
 	}

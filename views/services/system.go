@@ -14,7 +14,7 @@ func System(proxies *traffic.Set) screen.System {
 	y := screen.System{
 		Name: "services", Room: "services", Stages: true, Kinds: []string{fleet.KindService, fleet.KindProxy},
 		Screen:   func(func()) screen.Screen { return New() },
-		Home:     atHome,
+		Home:     withGraphs(atHome),
 		Details:  []string{fleet.KindService},
 		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.ServiceProblems(s.Services) },
 		Read: func(s *screen.Snapshot, scope func(string)) {

@@ -1,6 +1,9 @@
 package bmc
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // bootOptions is what overrides the BIOS order, in the bytes of IPMI v2.0 table
 // 28-14, parameter 5, which both protocols read and write.
@@ -83,7 +86,7 @@ func (c *chassis) start(at time.Time, cause event) {
 	c.log.add(at, cause)
 	c.run(false)
 	if end, ok := bootEnds[c.booted]; ok { // the BIOS setup waits for somebody
-		c.then(at, c.between(bootTakes, 20*time.Second, 40*time.Second), func(at time.Time) {
+		c.then(at, cmp.Or(c.spec.BootsIn, c.between(bootTakes, 20*time.Second, 40*time.Second)), func(at time.Time) {
 			c.log.add(at, end)
 			c.run(true)
 		})

@@ -34,6 +34,7 @@ type Spec struct {
 	Key       string        // the second key of IPMI (K_G), "" for none
 	Faults    []Fault       // what is wrong from the start
 	CutAfter  time.Duration // somebody cuts the power then, behind everybody's back; never when 0
+	BootsIn   time.Duration // from power on until the operating system runs; 20 to 40 s when 0
 	Events    int           // in the log at the start; a few when 0
 	Clockless bool          // the BMC's clock was never set: events have no date
 }

@@ -115,6 +115,27 @@ func (r *Registry) Push(name, tag string, b Built) {
 	p.tags[tag] = b.Digest
 }
 
+// Unpush undoes Push. Blobs that other images use stay.
+func (r *Registry) Unpush(name, tag string, b Built) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	p := r.repository(name)
+	delete(p.tags, tag)
+	for _, m := range b.manifests {
+		p.untag(m.digest)
+	}
+	for _, d := range b.blobs {
+		delete(p.blobs, d)
+	}
+	for _, m := range p.manifests {
+		for _, d := range p.missing(m.doc) {
+			if slices.Contains(b.blobs, d) {
+				p.blobs[d] = true
+			}
+		}
+	}
+}
+
 // Lose removes a blob, simulating a badly timed garbage collection.
 func (r *Registry) Lose(name, digest string) {
 	r.mu.Lock()

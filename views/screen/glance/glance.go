@@ -8,6 +8,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
+	"ringside/keymap"
 	"ringside/views/kit"
 )
 
@@ -31,6 +32,7 @@ type Content struct {
 	Chart  Chart                     // drawn above the rows; optional
 	Rows   []Row                     // rows that must be shown
 	More   []Row                     // shown below Rows as space allows
+	Graphs []Graph                   // drawn below all panes on large screens
 	Census Census
 }
 
@@ -60,6 +62,22 @@ type Row struct {
 	Drawn   Drawn    // replaces the text of one cell
 	Why     string   // shown below the list while the row is selected
 	Dim     bool
+
+	Effects []string       // what follows from it, folded into a line underneath
+	Remedy  Remedy         // the key that helps, if any
+	Targets []fleet.Target // what keys act on, if the line stands for several things
+}
+
+// Remedy is a key that helps with a problem, and what it does.
+type Remedy struct {
+	Key  keymap.ID
+	Does string
+}
+
+// Graph is drawn below the panes when the screen has lines to spare.
+type Graph struct {
+	Title, Note string
+	Draw        func(t *kit.Theme, w, h int) []string
 }
 
 // Drawn is a cell whose content depends on the theme and the available width.

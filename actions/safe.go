@@ -1,0 +1,41 @@
+package actions
+
+import (
+	"context"
+	"slices"
+
+	"ringside/backends/fleet"
+)
+
+// Safe finds the targets of a blocked plan that the action may still run on, all together.
+// Earlier targets win where only some of them can go. It returns nil if there are none.
+//
+// The search asks only the guards, so it does not query every target again and again. The
+// result is then planned for real, to be sure.
+func (r *Registry) Safe(ctx context.Context, env *Env, blocked *Plan, args Args) []fleet.Target {
+	var kept []fleet.Target
+	var try func([]fleet.Target)
+	try = func(more []fleet.Target) {
+		if len(more) == 0 || ctx.Err() != nil {
+			return
+		}
+		part := *blocked
+		part.Targets = slices.Concat(kept, more)
+		part.Findings = r.findings(ctx, env, &part, true)
+		switch {
+		case !part.Blocked():
+			kept = part.Targets
+		case len(more) > 1:
+			try(more[:len(more)/2])
+			try(more[len(more)/2:])
+		}
+	}
+	try(blocked.Targets)
+	if len(kept) == 0 || len(kept) == len(blocked.Targets) {
+		return nil
+	}
+	if p, err := r.Build(ctx, env, blocked.Kind, kept, args); err != nil || p.Blocked() {
+		return nil
+	}
+	return kept
+}

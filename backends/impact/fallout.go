@@ -1,0 +1,71 @@
+package impact
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/backends/fleet"
+	"ringside/backends/swift"
+)
+
+// Dark names the hosts that have no power because of this problem.
+func (p Problem) Dark() []string { return p.dark }
+
+// Fallout ties to a loss of power what it does beyond the host itself: to Swift's
+// partitions and to services. The problems must be sorted and explained already.
+func Fallout(f *fleet.Fleet, problems []Problem, clusters []*swift.Overview, services []Service) []Problem {
+	var dark []string // the newest outage first
+	causes := map[string]string{}
+	for _, p := range problems {
+		for _, h := range p.dark {
+			dark, causes[h] = append(dark, h), p.ID
+		}
+	}
+	if dark == nil {
+		return problems
+	}
+	for _, o := range clusters {
+		if i := slices.IndexFunc(dark, func(h string) bool { return len(o.NodesOf(h)) > 0 }); i >= 0 {
+			blamePartitions(problems, o, dark, causes[dark[i]])
+		}
+	}
+	for i := range services {
+		if p, ok := stranded(f, &services[i], causes); ok {
+			problems = append(problems, p)
+		}
+	}
+	return problems
+}
+
+// blamePartitions folds lost partitions under the cause, but only if powering the dark
+// hosts on would bring all of them back. Anything else still needs its own line.
+func blamePartitions(problems []Problem, o *swift.Overview, dark []string, cause string) {
+	prefix := "swift/" + o.Cluster.Name + "/"
+	for i := range problems {
+		p := &problems[i]
+		if p.ID != prefix+"quorum" && p.ID != prefix+"unreadable" {
+			continue
+		}
+		if left := o.WithHosts(dark); p.ID == prefix+"quorum" && left.BelowQuorum == 0 || p.ID == prefix+"unreadable" && left.Unreadable == 0 {
+			p.Cause = cause
+		}
+	}
+}
+
+// stranded says what a service has lost with the dark hosts.
+func stranded(f *fleet.Fleet, svc *Service, causes map[string]string) (p Problem, ok bool) {
+	lost := 0
+	for _, name := range svc.Engines {
+		if e, _ := f.Engine(name); causes[e.Host] != "" {
+			lost, p.Cause = lost+1, causes[e.Host]
+		}
+	}
+	p.ID, p.System, p.Subject = "service/dark/"+svc.Name, "services", svc.Target()
+	p.Why, p.Do = "it runs on "+strings.Join(svc.Engines, ", "), "power the host on"
+	p.Severity, p.Text = Warning, fmt.Sprintf("has lost %d of its %d engines", lost, len(svc.Engines))
+	if lost == len(svc.Engines) {
+		p.Severity, p.Text = Critical, "is down"
+	}
+	return p, lost > 0
+}

@@ -1,0 +1,92 @@
+package console
+
+import (
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/views/console/tour"
+	"ringside/views/kit"
+)
+
+// cardKey opens the card in the demo, wherever the key has no other meaning. On the card
+// it plays every scene.
+const cardKey = "t"
+
+// card is "Try this", the demo's greeting. Its result is the scenes to play, or a key that
+// is meant for the screen behind it.
+type card struct {
+	at    int // the line after the scenes is the whole tour
+	theme *kit.Theme
+}
+
+func (m *model) openCard() tea.Cmd {
+	return m.open(&card{at: m.nextScene}, func(result any) tea.Cmd {
+		if key, ok := result.(tea.KeyPressMsg); ok {
+			return m.key(key)
+		}
+		scenes, _ := result.([]tour.Scene)
+		m.play(scenes)
+		return nil
+	})
+}
+
+func (c *card) Restyle(t *kit.Theme)    { c.theme = t }
+func (c *card) Cursor() *tea.Cursor     { return nil }
+func (c *card) Typing() bool            { return false }
+func (c *card) Question() *kit.Question { return nil }
+
+func (c *card) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
+	key, ok := msg.(tea.KeyPressMsg)
+	if !ok {
+		return nil, nil, false
+	}
+	all := tour.Scenes
+	switch k := key.String(); k {
+	case "up", "k":
+		c.at = max(0, c.at-1)
+	case "down", "j":
+		c.at = min(len(all), c.at+1)
+	case "esc":
+		return nil, nil, true
+	case cardKey:
+		return nil, all, true
+	case "enter":
+		if c.at == len(all) {
+			return nil, all, true
+		}
+		return nil, all[c.at : c.at+1], true
+	default:
+		for i, s := range all {
+			if strings.EqualFold(s.Key, k) {
+				return nil, all[i : i+1], true
+			}
+		}
+		return nil, key, true
+	}
+	return nil, nil, false
+}
+
+// Widths of the card's lines, and of the titles in them.
+const (
+	cardWidth = 66
+	cardTitle = 29
+)
+
+func (c *card) View(w, h int) string {
+	t, lines := c.theme, []string{""}
+	line := func(i int, key, title, promise string) {
+		cursor, style := " ", t.Text
+		if i == c.at {
+			cursor, style = t.Focus.Paint(t.Glyph.Cursor), t.Strong
+		}
+		text := cursor + " " + t.Key.Paint(key) + "  " + style.Paint(kit.Fit(title, cardTitle, false, "")) + t.Dim.Paint(promise)
+		lines = append(lines, kit.Fit(text, min(cardWidth, w-4), false, t.Glyph.Ellipsis))
+	}
+	for i, s := range tour.Scenes {
+		line(i, s.Key, s.Title, s.Promise)
+	}
+	lines = append(lines, "")
+	line(len(tour.Scenes), cardKey, "Watch them all, in a minute", "any key takes over")
+	return t.Dialog("Try this", "everything here is safe to break", append(lines, ""), w, h, "enter", "play", "esc", "look around by yourself")
+}

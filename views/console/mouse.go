@@ -1,0 +1,152 @@
+package console
+
+import (
+	"strings"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
+
+	"ringside/keymap"
+	"ringside/views/kit"
+)
+
+// The mouse does only what the arrow keys and enter do, so screens need not know about it.
+// It never answers a question: nothing can be confirmed by a click.
+
+const (
+	doubleClick = 400 * time.Millisecond
+	wheelLines  = 3
+)
+
+// click is the last one, to tell a double click by.
+type click struct {
+	y  int
+	at time.Time
+}
+
+// pointer is a screen with several panes. Point focuses the one at x, y and returns the
+// column in which it draws its cursor.
+type pointer interface {
+	Point(x, y int) (column int)
+}
+
+// arrows is a list that the arrow keys move through.
+type arrows struct {
+	cursor func() int // the screen line of its cursor, -1 if it has none
+	step   func(by int) tea.Cmd
+	open   func() tea.Cmd
+}
+
+func (m *model) mouse(msg tea.MouseMsg) tea.Cmd {
+	e := msg.Mouse()
+	_, clicked := msg.(tea.MouseClickMsg)
+	clicked = clicked && e.Button == tea.MouseLeft
+	by := map[tea.MouseButton]int{tea.MouseWheelUp: -1, tea.MouseWheelDown: 1}[e.Button]
+	switch top := m.top(); {
+	case m.touring != nil && clicked:
+		return m.takeOver()
+	case m.touring != nil, !clicked && by == 0, m.leaving, m.lending.run != nil, m.small():
+		return nil
+	case top != nil && clicked && top.Question() != nil, top == nil && m.room().Typing():
+		return nil
+	case top == nil && clicked && e.Y < above:
+		names, _ := m.tabNames()
+		if i := tabAt(names, e.X); i >= 0 && e.Y == above-1 {
+			return m.show(i)
+		}
+		return nil
+	case top == nil && clicked && e.Y == above && m.room().Striped():
+		names, _ := m.room().Pages()
+		if i := tabAt(names, e.X); i >= 0 {
+			return m.room().Turn(i)
+		}
+		return nil
+	}
+	list := m.arrowsAt(e.X, e.Y)
+	var cmds []tea.Cmd
+	if !clicked {
+		for range wheelLines {
+			cmds = append(cmds, list.step(by))
+		}
+		return tea.Batch(cmds...)
+	}
+	last, now := m.clicked, m.o.Env.Now()
+	if m.clicked = (click{e.Y, now}); last.y == e.Y && now.Sub(last.at) < doubleClick && list.cursor() == e.Y {
+		m.clicked = click{}
+		return list.open()
+	}
+	return list.walk(e.Y)
+}
+
+// walk moves the cursor to a screen line. If no row is there, the cursor goes back.
+func (a arrows) walk(y int) tea.Cmd {
+	var cmds []tea.Cmd
+	from := a.cursor()
+	by := 1
+	if y < from {
+		by = -1
+	}
+	at, steps := from, 0
+	for at >= 0 && (y-at)*by > 0 {
+		cmds = append(cmds, a.step(by))
+		next := a.cursor()
+		if next == at { // the end of the list, or it has scrolled
+			break
+		}
+		at, steps = next, steps+1
+	}
+	for ; at != y && steps > 0; steps-- {
+		cmds = append(cmds, a.step(-by))
+	}
+	return tea.Batch(cmds...)
+}
+
+// arrowsAt is the top dialog, or else the list under the pointer.
+func (m *model) arrowsAt(x, y int) arrows {
+	glyph := m.look.Theme.Glyph.Cursor
+	if top := m.top(); top != nil {
+		d, i := top.Overlay, len(m.dialogs)-1
+		press := func(code rune) tea.Cmd { return m.dialogUpdate(i, tea.KeyPressMsg{Code: code}) }
+		return arrows{
+			cursor: func() int {
+				lines, _, y := m.place(d)
+				if c := d.Cursor(); c != nil { // the prompt of a filter may look like the cursor
+					lines[c.Y] = ""
+				}
+				return cursorLine(lines, glyph, 2, y)
+			},
+			step: func(by int) tea.Cmd { return press(map[int]rune{-1: tea.KeyUp, 1: tea.KeyDown}[by]) },
+			open: func() tea.Cmd { return press(tea.KeyEnter) },
+		}
+	}
+	r, column := m.room(), 0
+	if p, ok := r.Screen.(pointer); ok {
+		column = p.Point(x, y-above)
+	}
+	return arrows{
+		cursor: func() int { return cursorLine(strings.Split(r.View(), "\n"), glyph, column, above) },
+		step:   func(by int) tea.Cmd { return r.Do(map[int]keymap.ID{-1: keymap.Up, 1: keymap.Down}[by]) },
+		open:   func() tea.Cmd { return r.Do(keymap.Open) },
+	}
+}
+
+// cursorLine finds the glyph in a column of lines that start at screen line top.
+func cursorLine(lines []string, glyph string, column, top int) int {
+	for i, l := range lines {
+		if strings.Contains(l, glyph) && ansi.Strip(ansi.Cut(l, column, column+1)) == glyph {
+			return top + i
+		}
+	}
+	return -1
+}
+
+// tabAt is the tab in column x of a tab strip, -1 for none.
+func tabAt(names []string, x int) int {
+	for i, n := range names {
+		if x -= kit.Width(n) + 2; x < 0 {
+			return i
+		}
+	}
+	return -1
+}

@@ -1,0 +1,150 @@
+package tour
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+)
+
+// player carries out a script. After the first error every method does nothing, so a
+// script needs no error handling.
+type player struct {
+	*Tour
+	ctx     context.Context
+	caption Caption
+	err     error
+}
+
+const (
+	patience  = 2 * time.Minute // for any one condition: the machine may be very busy
+	pollEvery = 100 * time.Millisecond
+	keystroke = 120 * time.Millisecond
+)
+
+func (p *player) say(key, text string) {
+	if p.err == nil {
+		p.caption.Key, p.caption.Text = key, text
+		p.Console.Say(p.caption)
+	}
+}
+
+func (p *player) send(msg tea.Msg) {
+	if p.err == nil {
+		p.Console.Send(msg)
+	}
+}
+
+// rest gives people time to read.
+func (p *player) rest(d time.Duration) {
+	if p.err != nil {
+		return
+	}
+	select {
+	case <-p.ctx.Done():
+		p.err = p.ctx.Err()
+	case <-time.After(d):
+	}
+}
+
+// press types text, one key at a time.
+func (p *player) press(text string) {
+	for _, r := range text {
+		p.send(tea.KeyPressMsg{Code: r, Text: string(r)})
+		p.rest(keystroke)
+	}
+}
+
+func (p *player) enter() { p.send(tea.KeyPressMsg{Code: tea.KeyEnter}) }
+
+// wait polls until ok is true.
+func (p *player) wait(what string, ok func() bool) {
+	for end := time.Now().Add(patience); p.err == nil && !ok(); p.rest(pollEvery) {
+		if time.Now().After(end) {
+			p.err = fmt.Errorf("gave up waiting for %s", what)
+		}
+	}
+}
+
+// until waits for the console to show something, and returns what it shows then.
+func (p *player) until(what string, ok func(Sight) bool) (s Sight) {
+	p.wait(what, func() bool {
+		if s, p.err = p.Console.Look(p.ctx); p.err == nil {
+			p.err = s.Err
+		}
+		return p.err != nil || ok(s)
+	})
+	return s
+}
+
+// plan waits for a plan that is ready to be confirmed.
+func (p *player) plan() *actions.Plan {
+	return p.until("the plan", func(s Sight) bool { return s.Plan != nil }).Plan
+}
+
+// confirm lets people read the plan, confirms it, and returns the ID of its run.
+func (p *player) confirm(read time.Duration) (run string) {
+	plan := p.plan()
+	if p.rest(read); p.err != nil {
+		return ""
+	}
+	if plan.Blocked() {
+		p.err = fmt.Errorf("the plan is blocked: %s", plan.Findings[0].Text)
+		return ""
+	}
+	before := p.Runner.Live()
+	p.press(map[actions.ConfirmKind]string{actions.TypeOut: plan.Confirm.Word, actions.Yes: "yes"}[plan.Confirm.Kind])
+	p.enter()
+	p.until("the run to start", func(s Sight) bool {
+		for _, r := range s.Runs {
+			if r.Kind == plan.Kind && r.Alive && !slices.ContainsFunc(before, func(b actions.RunRecord) bool { return b.ID == r.ID }) {
+				run = r.ID
+			}
+		}
+		return run != ""
+	})
+	return run
+}
+
+// follow waits until the console shows that a run has ended as the script expects.
+func (p *player) follow(run string, want actions.Status) {
+	p.until("the run to end", func(s Sight) bool {
+		i := slices.IndexFunc(s.Runs, func(r actions.RunRecord) bool { return r.ID == run && r.Status.Final() })
+		if i >= 0 && s.Runs[i].Status != want {
+			p.err = fmt.Errorf("%s: %s %s", s.Runs[i].Title, s.Runs[i].Status, s.Runs[i].Error)
+		}
+		return i >= 0
+	})
+}
+
+// idle waits until no run is working on the target.
+func (p *player) idle(t fleet.Target) {
+	p.wait("the run on "+t.Name+" to end", func() bool {
+		return !slices.ContainsFunc(p.Runner.Live(), func(r actions.RunRecord) bool {
+			return !r.Status.Final() && slices.ContainsFunc(r.Targets, func(x fleet.Target) bool { return x.Key() == t.Key() })
+		})
+	})
+}
+
+// backstage runs an action without showing it, and waits for it to end.
+func (p *player) backstage(action string, t fleet.Target, args actions.Args) {
+	if p.err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, patience)
+	defer cancel()
+	plan, err := p.Registry.Build(ctx, p.Env, action, []fleet.Target{t}, args)
+	if err == nil {
+		_, err = p.Runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: Reason})
+	}
+	if !errors.Is(err, actions.ErrNothingToDo) {
+		p.err = err
+	}
+	p.idle(t)
+}

@@ -1,0 +1,189 @@
+package tour
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/swift"
+	"ringside/views/screen"
+)
+
+// Scenes are the tour, in order. Except for p, each key is the one that does the same
+// thing in the console.
+var Scenes = []Scene{
+	{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
+	{"d", "Ship a bad release", "it rolls back by itself", badRelease, web},
+	{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
+	{"y", "Copy a release to Shanghai", "only the missing layers travel", copyRelease, shanghai},
+	{"X", "Shut down the wrong host", "the plan says who it would hurt", shutdown, web},
+}
+
+// The cast. The lab's demo fleet has all of these.
+const (
+	badVersion = "1.9.6" // passes its health check, then fails users' requests
+	unplugged  = "sw054" // a storage node
+	repository = "team/web"
+	newVersion = "1.9.2" // Shanghai does not have it
+)
+
+var (
+	versions = map[fleet.Colour]string{fleet.Blue: "1.9.1", fleet.Green: newVersion}
+	doomed   = []string{"sw005", "sw011", "sw151"} // two storage nodes that can be spared, and web's host
+
+	web, server, shanghai = &set{resetWeb}, &set{resetServer}, &set{resetShanghai}
+)
+
+const ms = time.Millisecond
+
+func swap(p *player) {
+	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
+	p.say("", "Users are on BLUE. GREEN has the new release and no traffic yet.")
+	p.rest(1800 * ms)
+	p.say("s", "plans the swap. In production you confirm by typing the name.")
+	p.press("s")
+	run := p.confirm(800 * ms)
+	p.say("", "Watch the graph change colour, and the count of failed requests.")
+	p.follow(run, actions.Succeeded)
+	p.say("", "Every user moved to GREEN. BLUE stays up in case you want it back.")
+	p.rest(2000 * ms)
+}
+
+func badRelease(p *player) {
+	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
+	p.say("D", "deploys and swaps. "+badVersion+" passes its health check, but it has a bug.")
+	p.send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{p.service()}, Args: actions.Args{"image": badVersion, "swap": "true"}})
+	run := p.confirm(1200 * ms)
+	p.say("", "Watch the row of failures once users arrive. Nobody touches a key.")
+	p.follow(run, actions.Failed)
+	p.say("", "Ringside saw the errors and moved users back, within seconds.")
+	p.rest(3000 * ms)
+}
+
+func powerLoss(p *player) {
+	p.say("", "Somebody trips over the power cable of "+unplugged+". Watch Attention.")
+	if p.err == nil {
+		p.Faults.CutPower(unplugged)
+	}
+	p.reread(unplugged)
+	var cause string
+	p.until("the alarm", func(s Sight) bool {
+		for _, x := range s.Problems {
+			if x.Subject.Kind == fleet.KindHost && x.Subject.Name == unplugged {
+				cause = x.ID
+			}
+		}
+		return cause != "" && slices.ContainsFunc(s.Problems, func(x impact.Problem) bool { return x.Cause == cause })
+	})
+	p.Console.Point(cause)
+	p.say("", "One line names the cause. What follows from it is folded underneath.")
+	p.rest(2500 * ms)
+	p.say("U", "powers it on, right from here. It is done when the BMC says so.")
+	p.press("U")
+	p.follow(p.confirm(500*ms), actions.Succeeded)
+	p.rest(600 * ms)
+}
+
+func copyRelease(p *player) {
+	p.send(screen.Go{Screen: "registries", Subject: p.sync().Key()})
+	p.say("y", "copies what Shanghai lacks, over a slow link.")
+	p.send(screen.Act{Action: "sync.run", Targets: []fleet.Target{p.sync()}, Args: actions.Args{"only": repository + ":" + newVersion}})
+	run := p.confirm(500 * ms)
+	p.say("", "Layers that Shanghai already has stay where they are.")
+	p.follow(run, actions.Succeeded)
+	p.rest(1200 * ms)
+}
+
+func shutdown(p *player) {
+	var hosts []fleet.Target
+	for _, name := range doomed {
+		hosts = append(hosts, p.host(name))
+	}
+	p.send(screen.Go{Screen: "power", Subject: hosts[len(hosts)-1].Key()})
+	p.say("X", "shuts down three hosts. The plan first says what that would break.")
+	p.send(screen.Act{Action: "power.off", Targets: hosts, Args: actions.Args{}})
+	if plan := p.plan(); p.err == nil && !plan.Blocked() {
+		p.err = errors.New("the shutdown was not blocked")
+	}
+	p.until("the safe hosts", func(s Sight) bool { return s.Safe })
+	p.rest(3500 * ms)
+	p.say("enter", "keeps the hosts that are safe. We stop here: nothing was run.")
+	p.enter()
+	p.until("the smaller plan", func(s Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
+	p.rest(2000 * ms)
+}
+
+// resetWeb puts the first release of each colour back, with users on BLUE. Only the idle
+// colour can be deployed to, so this takes up to two deploys and two swaps.
+func resetWeb(p *player) {
+	p.idle(p.service())
+	for range 4 {
+		var svc impact.Service
+		p.wait("web to be read", func() bool {
+			all := impact.Services(p.Env.Fleet, p.Env.State())
+			svc = all[slices.IndexFunc(all, func(s impact.Service) bool { return s.Name == "web" })]
+			return svc.Live != "" && svc.Blue.Places[0].Known
+		})
+		if p.err != nil {
+			return
+		}
+		right := func(c fleet.Colour) bool { r, _ := svc.Colour(c).Release(); return r.Version == versions[c] }
+		switch idle := svc.Live.Other(); {
+		case !right(idle):
+			p.backstage("service.deploy", p.service(), actions.Args{"image": versions[idle]})
+		case svc.Live != fleet.Blue || !right(fleet.Blue):
+			p.backstage("service.swap", p.service(), nil)
+		default:
+			return
+		}
+	}
+}
+
+// resetServer powers the server on, and waits until Swift has its node back.
+func resetServer(p *player) {
+	p.idle(p.host(unplugged))
+	p.backstage("power.on", p.host(unplugged), nil)
+	p.wait(unplugged+" to boot", func() bool {
+		if p.nodeUp(unplugged) {
+			return true
+		}
+		p.reread(unplugged)
+		p.rest(time.Second)
+		return false
+	})
+}
+
+func resetShanghai(p *player) {
+	if p.idle(p.sync()); p.err == nil {
+		p.Faults.Unpush("shanghai", repository, newVersion)
+		p.Console.Refresh("registry/" + p.sync().Name)
+	}
+}
+
+// reread spares the audience the wait for the next poll of a host's BMC and of Swift.
+func (p *player) reread(host string) {
+	sources := []string{"bmc/" + host}
+	for _, c := range p.Env.Fleet.Clusters {
+		sources = append(sources, "swift/"+c.Name)
+	}
+	p.Console.Refresh(sources...)
+}
+
+func (p *player) nodeUp(host string) bool {
+	f := p.Env.Fleet
+	nodes := impact.Cluster(f, f.Clusters[0], p.Env.State(), p.Env.Now(), nil).NodesOf(host)
+	return len(nodes) > 0 && nodes[0].State == swift.Up
+}
+
+func (p *player) service() fleet.Target {
+	return target(p.Env.Fleet.Services, "web", fleet.Service.Target)
+}
+
+func (p *player) host(name string) fleet.Target {
+	return target(p.Env.Fleet.Hosts, name, impact.HostTarget)
+}
+
+func (p *player) sync() fleet.Target { return impact.SyncTarget(p.Env.Fleet, p.Env.Fleet.Syncs[0]) }

@@ -1,0 +1,160 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/backends/fleet/safe"
+	"ringside/keymap"
+	"ringside/views/console/tour"
+	"ringside/views/kit"
+	"ringside/views/screen"
+)
+
+// touring is a tour in progress. It implements tour.Console: the tour's goroutine sends
+// cues, and only Update touches the model.
+type touring struct {
+	m    *model
+	stop context.CancelFunc
+	loop bool // it starts over after the last scene
+
+	caption tour.Caption  // belongs to Update
+	seen    chan struct{} // a key has dismissed the last picture
+}
+
+// cue is something that a tour asks Update to do.
+type cue struct {
+	of *touring
+	do func(*model) tea.Cmd
+}
+
+// play starts a tour of the scenes. Without scenes it plays all of them, over and over.
+func (m *model) play(scenes []tour.Scene) {
+	m.stopTour() // the one before may still be putting things back
+	ctx, cancel := context.WithCancel(m.life)
+	t := &touring{m: m, stop: cancel, loop: scenes == nil, seen: make(chan struct{}, 1)}
+	m.touring, m.stopTour = t, cancel
+	if len(scenes) == 1 {
+		m.nextScene = 1 + slices.IndexFunc(tour.Scenes, func(s tour.Scene) bool { return s.Key == scenes[0].Key })
+	}
+	script := &tour.Tour{Console: t, Faults: *m.o.Faults, Env: m.o.Env, Registry: m.o.Registry, Runner: m.o.Runner}
+	failed := func(err error) { m.post(screen.Toast{Bad: true, Text: "the tour stopped: " + oneLine(err)}) }
+	safe.Go("tour", func() {
+		defer cancel()
+		if t.loop {
+			script.Loop(ctx, failed)
+		} else if err := script.Play(ctx, scenes); err != nil && ctx.Err() == nil {
+			t.cue(func(m *model) tea.Cmd { m.touring = nil; return nil })
+			failed(err)
+		}
+	})
+}
+
+// takeOver handles a person's key or click during a tour. The key itself does nothing: it
+// could land in a plan that the tour has half confirmed.
+func (m *model) takeOver() tea.Cmd {
+	t := m.touring
+	if t.caption.Over {
+		select {
+		case t.seen <- struct{}{}:
+		default:
+		}
+		return nil
+	}
+	t.stop()
+	m.touring = nil
+	return m.toast(screen.Toast{Text: "Over to you. " + cardKey + " brings the card back."})
+}
+
+func (t *touring) cue(do func(*model) tea.Cmd) { t.m.post(cue{t, do}) }
+
+func (t *touring) Say(c tour.Caption) {
+	t.cue(func(*model) tea.Cmd { t.caption = c; return nil })
+}
+
+func (t *touring) Send(msg tea.Msg) {
+	t.cue(func(m *model) tea.Cmd {
+		if key, ok := msg.(tea.KeyPressMsg); ok {
+			return m.key(key)
+		}
+		return m.handle(msg)
+	})
+}
+
+func (t *touring) Clear() { t.cue((*model).clear) }
+
+// clear closes the dialogs, and goes home without a filter.
+func (m *model) clear() tea.Cmd {
+	m.dialogs = nil
+	cmd := m.show(0)
+	m.room().Back()
+	return tea.Batch(cmd, m.room().Show(""), m.room().Do(keymap.First))
+}
+
+func (t *touring) Point(problem string) {
+	t.cue(func(m *model) tea.Cmd { return m.room().Show(problem) })
+}
+
+func (t *touring) Refresh(sources ...string) { t.m.o.Set.Refresh(sources...) }
+
+func (t *touring) Look(ctx context.Context) (tour.Sight, error) {
+	answer := make(chan tour.Sight, 1)
+	t.cue(func(m *model) tea.Cmd {
+		s := tour.Sight{Snapshot: m.snap}
+		if top := m.top(); top != nil {
+			if d, ok := top.Overlay.(*planDialog); ok {
+				if s.Err = d.err; d.phase == review && !d.early() {
+					s.Plan, s.Safe = d.plan, d.offers()
+				}
+			}
+		}
+		answer <- s
+		return nil
+	})
+	select {
+	case s := <-answer:
+		return s, nil
+	case <-ctx.Done():
+		return tour.Sight{}, ctx.Err()
+	}
+}
+
+func (t *touring) End(ctx context.Context, hold bool) {
+	if hold {
+		t.cue(func(*model) tea.Cmd { t.caption.Over = true; return nil })
+		select {
+		case <-t.seen:
+		case <-ctx.Done():
+		}
+	}
+	t.cue(func(m *model) tea.Cmd {
+		if t.caption = (tour.Caption{Text: "That was the tour. It starts again in a moment."}); !t.loop {
+			m.touring = nil
+		}
+		return tea.Batch(m.clear(), m.openCard())
+	})
+}
+
+// title replaces the header while a tour plays.
+func (t *touring) title(theme *kit.Theme, w int) string {
+	c, left, right := t.caption, " "+theme.Title.Paint("RINGSIDE")+"  ", "any key takes over"
+	if c.Of > 1 {
+		left += theme.Dim.Paint(fmt.Sprintf("tour %d/%d  ", c.At, c.Of))
+	}
+	if c.Over {
+		right = "press any key for the card"
+	}
+	return kit.Join(left+theme.Strong.Paint(c.Title), " "+theme.Key.Paint(right)+" ", w, theme.Glyph.Ellipsis)
+}
+
+// subtitle replaces the key hints while a tour plays.
+func (t *touring) subtitle(theme *kit.Theme, w int) string {
+	text := t.caption.Text
+	if t.caption.Key != "" {
+		text = "[" + t.caption.Key + "] " + text
+	}
+	return theme.Title.And(theme.Match).Paint(kit.Fit(" "+text, w, false, theme.Glyph.Ellipsis))
+}

@@ -1,0 +1,89 @@
+package home
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"ringside/backends/docker"
+	"ringside/backends/watch"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+)
+
+// Graphs fill the lines that the panes leave empty on a large screen.
+const (
+	graphLeast = 8  // lines of a graph, frame included
+	graphWidth = 60 // columns that one needs
+)
+
+// graphs draws as many as fit side by side in w×h. The events are always among them.
+func (s *Screen) graphs(w, h int) []string {
+	var all []glance.Graph
+	for _, c := range s.contents {
+		all = append(all, c.Graphs...)
+	}
+	all = append(all[:min(len(all), max(0, w/graphWidth-1))], events(&s.snap))
+	t, out := s.all[0].theme, make([]string, h)
+	for i, g := range all {
+		mine := w*(i+1)/len(all) - w*i/len(all)
+		body := strings.Join(g.Draw(t, mine-2, h-2), "\n")
+		for y, l := range strings.Split(t.Box(g.Title, g.Note, body, mine, h, false), "\n") {
+			out[y] += l
+		}
+	}
+	return out
+}
+
+// The events graph covers six hours. It moves on only once per step, so a still screen
+// stays still.
+const (
+	eventStep  = 15 * time.Minute
+	eventSteps = 24
+)
+
+// events counts what is known to have happened lately: runs, problems that began, and the
+// latest start or stop of each container.
+func events(s *screen.Snapshot) glance.Graph {
+	end := s.Now.Truncate(eventStep).Add(eventStep)
+	var all, bad [eventSteps]float64
+	count := func(at time.Time, trouble bool) {
+		if ago := end.Sub(at); ago > 0 && ago < eventSteps*eventStep {
+			i := eventSteps - 1 - int(ago/eventStep)
+			if all[i]++; trouble {
+				bad[i]++
+			}
+		}
+	}
+	for _, r := range s.Runs {
+		count(r.Created, r.Error != "")
+	}
+	for _, p := range s.Problems {
+		count(p.Since, true)
+	}
+	for _, f := range watch.Latest[*docker.Facts](s.State) {
+		for _, c := range f.Containers {
+			if c.State == docker.Running {
+				count(c.Started, false)
+			} else {
+				count(c.Finished, false)
+			}
+		}
+	}
+	return glance.Graph{Title: "Events", Note: "runs, problems, container starts and stops", Draw: func(t *kit.Theme, w, h int) []string {
+		each := max(1, (w-kit.BarsMargin-1)/eventSteps)
+		var bars, marks []kit.Bar
+		for i, n := range all {
+			for x := range each {
+				gap := x > 0 && x == each-1
+				bars = append(bars, kit.Bar{Value: n, Style: t.Dim, Gap: gap || n == 0})
+				marks = append(marks, kit.Bar{Value: bad[i], Style: t.Bad, Gap: gap})
+			}
+		}
+		line := func(text string) string { return t.Border.Paint(t.Glyph.H) + t.Dim.Paint(" "+text+" ") }
+		left, right := line(fmt.Sprintf("%.0f h ago", (eventSteps*eventStep).Hours())), line("now")
+		axis := left + t.Border.Paint(strings.Repeat(t.Glyph.H, max(0, len(bars)-kit.Width(left+right)))) + right
+		return append(t.Bars(bars, h-2, axis), t.BarRow("trouble", marks))
+	}}
+}

@@ -1,0 +1,113 @@
+package kit
+
+import (
+	"fmt"
+	"math"
+	"strings"
+)
+
+// Bar is one column of a graph.
+type Bar struct {
+	Value float64
+	Style Style
+	Gap   bool // nothing is drawn: there is no reading
+}
+
+// BarsMargin is the width of the scale to the left of a graph.
+const BarsMargin = 10
+
+// Bars draws a graph that is rows high, starting from zero, with the axis below it.
+func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
+	top := roundUp(tallest(bars))
+	out := make([]string, 0, rows+2)
+	for row := rows - 1; row >= 0; row-- {
+		label := ""
+		switch {
+		case row == rows-1:
+			label = fmt.Sprintf("%g", top)
+		case rows >= 6 && rows%2 == 0 && row == rows/2-1 && math.Mod(top, 2) == 0:
+			label = fmt.Sprintf("%g", top/2)
+		}
+		var line Inked
+		for _, b := range bars {
+			line.Add(b.Style, t.block(b, b.Value/top*float64(rows)-float64(row), row == 0))
+		}
+		out = append(out, t.Dim.Paint(Fit(label, BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.V+" ")+line.String())
+	}
+	return append(out, t.Dim.Paint(Fit("0", BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.BL+t.Glyph.H)+axis)
+}
+
+// BarRow is a graph of one line, to go under Bars. Zeros are dim.
+func (t *Theme) BarRow(label string, bars []Bar) string {
+	var line Inked
+	top := tallest(bars)
+	for _, b := range bars {
+		if b.Value == 0 {
+			b.Style = t.Border
+		}
+		line.Add(b.Style, t.block(b, b.Value/top, true))
+	}
+	return t.Dim.Paint(Fit(" "+label, BarsMargin, false, "")) + line.String()
+}
+
+func tallest(bars []Bar) float64 {
+	top := 1.0
+	for _, b := range bars {
+		top = max(top, b.Value)
+	}
+	return top
+}
+
+// block is the part of a bar that lies in one cell; from 1 on, the cell is full. A
+// measured zero is a line on the ground.
+func (t *Theme) block(b Bar, part float64, ground bool) string {
+	steps := t.Glyph.Spark
+	switch {
+	case b.Gap, part <= 0 && !ground:
+		return " "
+	case part <= 0:
+		return steps[0]
+	case part >= 1:
+		return t.Glyph.Full
+	}
+	return steps[int(part*float64(len(steps)))]
+}
+
+// roundUp is the next of 1, 2, 5, 10, 15, 20, 50…
+func roundUp(n float64) float64 {
+	size := math.Pow(10, math.Floor(math.Log10(n)))
+	for _, x := range []float64{1, 1.5, 2, 5} {
+		if n <= x*size && x*size != 1.5 {
+			return x * size
+		}
+	}
+	return 10 * size
+}
+
+// Inked builds a line, and joins neighbouring cells of one style to save bytes.
+type Inked struct {
+	Width int // so far
+
+	b, run strings.Builder
+	style  Style
+}
+
+// Add appends text in a style.
+func (l *Inked) Add(style Style, text string) {
+	if style != l.style {
+		l.flush()
+		l.style = style
+	}
+	l.run.WriteString(text)
+	l.Width += Width(text)
+}
+
+func (l *Inked) flush() {
+	l.b.WriteString(l.style.Paint(l.run.String()))
+	l.run.Reset()
+}
+
+func (l *Inked) String() string {
+	l.flush()
+	return l.b.String()
+}
