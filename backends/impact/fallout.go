@@ -28,6 +28,7 @@ func Fallout(f *fleet.Fleet, problems []Problem, clusters []*swift.Overview, ser
 	for _, o := range clusters {
 		if i := slices.IndexFunc(dark, func(h string) bool { return len(o.NodesOf(h)) > 0 }); i >= 0 {
 			blamePartitions(problems, o, dark, causes[dark[i]])
+			problems = darkNodes(problems, o, dark, causes)
 		}
 	}
 	for i := range services {
@@ -51,6 +52,20 @@ func blamePartitions(problems []Problem, o *swift.Overview, dark []string, cause
 			p.Cause = cause
 		}
 	}
+}
+
+// darkNodes names the storage nodes on dark hosts. When many nodes are down, they share one
+// problem of the cluster, which cannot be folded under any one host.
+func darkNodes(problems []Problem, o *swift.Overview, dark []string, causes map[string]string) []Problem {
+	for _, h := range dark {
+		for _, n := range o.NodesOf(h) {
+			id := "swift/" + o.Cluster.Name + "/silent/" + n.Name
+			if n.State == swift.Down && !slices.ContainsFunc(problems, func(p Problem) bool { return p.ID == id }) {
+				problems = append(problems, Problem{ID: id, Severity: Warning, System: "swift", Subject: o.Target(n), Text: "storage node is down", Why: n.Why, Since: n.Since, Cause: causes[h]})
+			}
+		}
+	}
+	return problems
 }
 
 // stranded says what a service has lost with the dark hosts.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -201,11 +202,15 @@ func (m *model) followUp(result any) tea.Cmd {
 	return nil
 }
 
+// spoken are the verbs that make no sense in a title without their command's noun.
+var spoken = map[string]string{"power.on": "power on", "power.off": "power off", "power.force": "force off", "power.cycle": "power cycle", "sync.run": "sync"}
+
 func title(a actions.Action, targets []fleet.Target) string {
+	verb := cmp.Or(spoken[a.ID], a.Verb)
 	if len(targets) == 1 {
-		return a.Verb + " " + targets[0].String()
+		return verb + " " + targets[0].String()
 	}
-	return a.Verb + " " + plural(len(targets), targets[0].Kind)
+	return verb + " " + plural(len(targets), targets[0].Kind)
 }
 
 // menu offers all acts for the targets; those that make no sense say why.
@@ -234,13 +239,26 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 		return m.toast(screen.Toast{Bad: true, Text: "no actions for a " + targets[0].Kind})
 	}
 	what := named(targets)
-	return m.open(kit.NewMenu("Act on "+what, items, kit.MenuOptions{Width: 60}), func(result any) tea.Cmd {
+	return m.open(kit.NewMenu("Act on "+what, items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
 			return notes[i].start(m, targets)
 		}
 		return m.act(screen.Act{Action: item.ID, Targets: targets})
 	})
+}
+
+// gentle are the actions that take nothing away, in the order in which a menu prefers them.
+var gentle = []string{"power.on", "container.start", "container.unpause", "power.identify"}
+
+// harmless is where a menu's cursor starts, so that a hasty enter does not plan a shutdown.
+func harmless(items []kit.Item) string {
+	for _, id := range gentle {
+		if slices.ContainsFunc(items, func(it kit.Item) bool { return it.ID == id && it.Why == "" }) {
+			return id
+		}
+	}
+	return ""
 }
 
 // letter takes the first letter of a word that no other entry has, or else its

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
 
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -94,11 +95,14 @@ const (
 func (d *helpDialog) View(w, h int) string {
 	columns, width := 1, min(w-4, helpMost)
 	if w-4 >= 2*helpColumn {
-		columns, width = 2, helpColumn
+		columns, width = 2, min((w-4)/2, helpMost)
 	}
 	lines := d.lines(width)
 	if columns == 2 {
 		half := (len(lines) + 1) / 2
+		for half < len(lines) && strings.HasPrefix(ansi.Strip(lines[half]), "   ") { // a wrapped line stays with its key
+			half++
+		}
 		for i := half; i < len(lines); i++ {
 			lines[i-half] += lines[i]
 		}
@@ -118,13 +122,17 @@ func (d *helpDialog) lines(w int) []string {
 	t := d.theme
 	out := make([]string, 0, len(d.rows))
 	for _, r := range d.rows {
-		switch {
-		case r.keys == "":
+		if r.keys == "" {
 			out = append(out, t.Strong.Paint(kit.Fit(r.text, w, false, "")))
-		case r.why != "":
-			out = append(out, t.Dim.Paint(kit.Fit("  "+kit.Fit(t.KeyName(r.keys), helpKeys, false, "")+r.text+": "+r.why, w, false, t.Glyph.Ellipsis)))
-		default:
-			out = append(out, "  "+t.Key.Paint(kit.Fit(t.KeyName(r.keys), helpKeys, false, ""))+kit.Fit(r.text, w-helpKeys-2, false, t.Glyph.Ellipsis))
+			continue
+		}
+		keys, text, keyStyle, style := t.KeyName(r.keys), r.text, t.Key, t.Text
+		if r.why != "" {
+			text, keyStyle, style = text+": "+r.why, t.Dim, t.Dim
+		}
+		for _, l := range kit.Wrap(text, max(1, w-helpKeys-4)) {
+			out = append(out, "  "+keyStyle.Paint(kit.Fit(keys, helpKeys, false, ""))+style.Paint(kit.Fit(l, w-helpKeys-2, false, "")))
+			keys = ""
 		}
 	}
 	return out

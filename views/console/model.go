@@ -99,7 +99,7 @@ func (m *model) Init() tea.Cmd {
 	switch {
 	case m.o.Tour:
 		m.play(nil)
-	case m.o.Faults != nil:
+	case m.o.Faults != nil && m.o.Open == "":
 		cmds = append(cmds, m.openCard())
 	}
 	return tea.Batch(cmds...)

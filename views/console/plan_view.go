@@ -156,7 +156,10 @@ func (d *planDialog) verdict() string {
 // gives way, so that no finding hides below the end.
 func (d *planDialog) planLines(w, room int) []string {
 	names, final := d.stepNames()
-	head := d.meaning(w, final)
+	head := d.meaning(w, final, actions.Note)
+	if d.plan.Blocked() && !d.all && len(head)+foldLeast > room { // what blocks it matters; the notes can wait
+		head = d.meaning(w, final, actions.Warn)
+	}
 	sides := sidesLines(d.theme, d.plan.Sides, w, false)
 	if steps := min(len(names), foldLeast) + 3; len(head)+len(sides)+steps > room {
 		sides = sidesLines(d.theme, d.plan.Sides, w, true)
@@ -187,7 +190,10 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 		if p.StopAt > 1 {
 			stop = fmt.Sprintf("%d failures stop it", p.StopAt)
 		}
-		at := fmt.Sprintf("     up to %d at once", max(1, p.Parallel))
+		at := "     one at a time"
+		if p.Parallel > 1 {
+			at = fmt.Sprintf("     up to %d at once", p.Parallel)
+		}
 		if p.Waves && p.Pause > 0 && p.Steps[len(p.Steps)-1].Stage > 0 {
 			at += fmt.Sprintf(", %v between waves", p.Pause)
 		}
@@ -201,12 +207,16 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 
 // meaning is what the plan breaks, by what the checks found, the worst first, and what
 // of it is for good.
-func (d *planDialog) meaning(w int, final []string) []string {
+func (d *planDialog) meaning(w int, final []string, least actions.Level) []string {
 	t := d.theme
 	findings := gathered(unsaid(d.plan))
 	slices.SortStableFunc(findings, func(a, b actions.Finding) int { return int(b.Level) - int(a.Level) })
 	var out []string
-	for _, f := range findings {
+	for i, f := range findings {
+		if f.Level < least {
+			out = append(out, t.Dim.Paint(t.Glyph.Fold+" "+plural(len(findings)-i, "note")+": ctrl+a shows everything"))
+			break
+		}
 		out = append(out, findingLines(t, f, w)...)
 	}
 	for _, f := range final {
@@ -325,7 +335,7 @@ func (d *planDialog) confirmLines(w int) []fixedLine {
 		return append(out, fixedLine{text: d.plan.Confirm.Why + ": enter runs it"})
 	}
 	if d.safe != nil {
-		out = append(out, fixedLine{text: d.offerLine(w)}, fixedLine{})
+		out = append(out, fixedLine{text: d.offerLine(w)}, fixedLine{text: t.Dim.Paint("Or override the block:")})
 	}
 	label := 0
 	for _, x := range f.fields {

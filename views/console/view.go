@@ -64,9 +64,6 @@ func (m *model) header() string {
 	for i, s := range f.Sites {
 		sites[i] = s.Name
 	}
-	if len(sites) > 0 {
-		left += t.Dim.Paint(" " + t.Glyph.Bullet + " " + strings.Join(sites, " "))
-	}
 	var right []string
 	if m.o.Banner != "" {
 		right = append(right, t.Busy.Paint(m.o.Banner))
@@ -99,7 +96,11 @@ func (m *model) header() string {
 		right = append(right, t.Good.Paint(t.Glyph.Good+" all well"))
 	}
 	right = append(right, m.snap.Now.Local().Format("15:04"))
-	return kit.Join(left, " "+strings.Join(right, "  ")+" ", m.w, t.Glyph.Ellipsis)
+	status := " " + strings.Join(right, "  ") + " "
+	if where := " " + t.Glyph.Bullet + " " + strings.Join(sites, " "); len(sites) > 0 && kit.Width(left+where+status) <= m.w {
+		left += t.Dim.Paint(where)
+	}
+	return kit.Join(left, status, m.w, t.Glyph.Ellipsis)
 }
 
 // environments names the environment of the fleet, or the riskiest one and how

@@ -14,24 +14,30 @@ import (
 
 // Graphs fill the lines that the panes leave empty on a large screen.
 const (
-	graphLeast = 8  // lines of a graph, frame included
+	graphLeast = 7  // lines of a graph, title included
 	graphWidth = 60 // columns that one needs
 )
 
-// graphs draws as many as fit side by side in w×h. The events are always among them.
-func (s *Screen) graphs(w, h int) []string {
+// graphs draws as many as fit into w×h. The events come last: beside the others, or below
+// them if there is room for two rows.
+func (s *Screen) graphs(w, h int) (out [][]cell) {
 	var all []glance.Graph
 	for _, c := range s.contents {
 		all = append(all, c.Graphs...)
 	}
-	all = append(all[:min(len(all), max(0, w/graphWidth-1))], events(&s.snap))
-	t, out := s.all[0].theme, make([]string, h)
-	for i, g := range all {
-		mine := w*(i+1)/len(all) - w*i/len(all)
-		body := strings.Join(g.Draw(t, mine-2, h-2), "\n")
-		for y, l := range strings.Split(t.Box(g.Title, g.Note, body, mine, h, false), "\n") {
-			out[y] += l
+	most := (w + 1) / graphWidth
+	rows := [][]glance.Graph{append(all[:min(len(all), most-1):min(len(all), most-1)], events(&s.snap))}
+	if len(all) > 0 && h >= 3*graphLeast {
+		rows = [][]glance.Graph{all[:min(len(all), most)], rows[0][len(rows[0])-1:]}
+	}
+	for y, row := range rows {
+		cells, high := make([]cell, len(row)), share(h, y, len(rows))-1
+		for x, g := range row {
+			wide := share(w, x, len(row))
+			body := strings.Join(g.Draw(s.all[0].theme, wide-1, high), "\n")
+			cells[x] = cell{title: g.Title, note: g.Note, w: wide, body: kit.Lines(body, wide-1, high)}
 		}
+		out = append(out, cells)
 	}
 	return out
 }

@@ -31,7 +31,7 @@ type Screen struct {
 	systems screen.Systems
 	w, h    int
 
-	drawn []string // the graphs; nil after a change
+	drawn [][]cell // the graphs; nil after a change
 
 	input    *kit.Input // the filter
 	query    string
@@ -188,11 +188,11 @@ func (s *Screen) arrange() {
 	if s.filtered() {
 		h--
 	}
-	s.shelves, s.panes, s.drawn = arrange(shelve(have, s.w), h, s.w >= 2*graphWidth && !s.filtered()), nil, nil
+	s.shelves, s.panes, s.drawn = arrange(shelve(have, s.w), max(1, h-1), s.w >= 2*graphWidth && !s.filtered()), nil, nil
 	s.focus = 0
 	for _, sh := range s.shelves {
 		for i, p := range sh.panes {
-			p.resize(sh.widths[i], sh.height)
+			p.resize(sh.widths[i], sh.height+1)
 			if p == focused {
 				s.focus = len(s.panes)
 			}
@@ -222,25 +222,29 @@ func (s *Screen) View() string {
 	if s.w <= 0 || s.h <= 0 {
 		return ""
 	}
+	if s.w < 8 || s.h < 3 {
+		return strings.Join(kit.Lines("", s.w, s.h), "\n")
+	}
 	var out []string
 	if s.filtered() {
 		out = append(out, kit.Fit(" "+s.input.View(max(1, s.w-1)), s.w, false, ""))
 	}
+	var rows [][]cell
+	spare := s.h - len(out) - 1
 	for _, sh := range s.shelves {
-		lines := strings.Split(sh.panes[0].view(), "\n")
-		for _, p := range sh.panes[1:] {
-			for i, l := range strings.Split(p.view(), "\n") {
-				lines[i] += l
-			}
+		row := make([]cell, len(sh.panes))
+		for i, p := range sh.panes {
+			row[i] = p.view()
 		}
-		out = append(out, lines...)
+		rows, spare = append(rows, row), spare-sh.height
 	}
-	if spare := s.h - len(out); spare > 0 {
+	if spare > 0 {
 		if s.drawn == nil {
-			s.drawn = s.graphs(s.w, spare)
+			s.drawn = s.graphs(s.w-1, spare)
 		}
-		out = append(out, s.drawn...)
+		rows = append(rows, s.drawn...)
 	}
+	out = append(out, frame(s.all[0].theme, rows, s.w)...)
 	return strings.Join(out[:min(len(out), s.h)], "\n")
 }
 

@@ -230,7 +230,7 @@ func TestLayout(t *testing.T) {
 			got = append(got, strings.Join(names, "/"))
 			sum += sh.height
 		}
-		if text := strings.Join(got, " "); text != c.want || sum != c.h {
+		if text := strings.Join(got, " "); text != c.want || sum != c.h-1 && sum > c.h-1-graphLeast { // the rest is the bottom border, and graphs
 			t.Errorf("%dx%d: %s in %d lines, want %s", c.w, c.h, text, sum, c.want)
 		}
 	}

@@ -9,8 +9,8 @@ type shelf struct {
 	least, good, want int // heights: to be of any use, to be shown well, to show all
 }
 
-// leastHeight is the least height of any pane: its frame and two lines in it.
-const leastHeight = 4
+// leastHeight is the least height of any pane: its top border and two lines.
+const leastHeight = 3
 
 // Widths from which on two and three panes stand side by side.
 const (
@@ -51,10 +51,10 @@ func shelve(panes []*pane, w int) []shelf {
 func (s *shelf) measure(w int) {
 	n := len(s.panes)
 	for i, p := range s.panes {
-		mine := w*(i+1)/n - w*i/n
+		mine := share(w-1, i, n)
 		s.widths = append(s.widths, mine)
 		good, want := p.height(mine)
-		s.least, s.good, s.want = leastHeight, max(s.good, good), max(s.want, want)
+		s.least, s.good, s.want = leastHeight, max(s.good, good-1), max(s.want, want-1)
 	}
 }
 
@@ -69,9 +69,9 @@ func arrange(shelves []shelf, h int, graphs bool) []shelf {
 		return nil
 	}
 	first := &shelves[0]
-	first.want = min(first.want, max(4, h*9/20))
+	first.want = min(first.want, max(leastHeight, h*2/5))
 	first.good = first.want
-	first.least = min(first.want, 4)
+	first.least = min(first.want, leastHeight)
 	for n := len(shelves); n > 2 && shelves[n-1].panes[0].Spare && total(shelves, toGood) > h; n-- {
 		shelves = shelves[:n-1]
 	}
@@ -95,6 +95,9 @@ func arrange(shelves []shelf, h int, graphs bool) []shelf {
 	}
 	return shelves
 }
+
+// share is the size of part i when a length is split into n parts.
+func share(length, i, n int) int { return length*(i+1)/n - length*i/n }
 
 func toBe(s shelf) int   { return s.least }
 func toGood(s shelf) int { return s.good }

@@ -211,11 +211,8 @@ func (p *pane) restyle(l screen.Look) {
 	p.fit()
 }
 
-// view draws the frame and what is in it, exactly w×h.
-func (p *pane) view() string {
-	if p.w < 4 || p.h < 2 {
-		return strings.Join(kit.Lines("", p.w, p.h), "\n")
-	}
+// view draws what is in the pane. Its last column is left empty, as a margin.
+func (p *pane) view() cell {
 	title, theme := p.Name, p.theme
 	if p.focus {
 		title = p.theme.Glyph.Fold + " " + title
@@ -236,7 +233,7 @@ func (p *pane) view() string {
 	case p.Chart == nil:
 		lines = []string{"  " + p.theme.Dim.Paint(kit.Cut(cmp.Or(p.Empty, nothingKnown), p.w-4, p.theme.Glyph.Ellipsis))}
 	}
-	return p.theme.Box(title, p.note(), strings.Join(lines, "\n"), p.w, p.h, p.focus)
+	return cell{title, p.note(), p.focus, p.w, kit.Lines(strings.Join(lines, "\n"), p.w-1, max(0, p.h-2))}
 }
 
 // note is the longest note that fits beside the title, with its mark of the focus.
@@ -244,5 +241,5 @@ func (p *pane) note() string {
 	if p.Notes == nil {
 		return ""
 	}
-	return kit.Longest(p.Notes(p.theme), p.w-kit.Width(p.Name)-10)
+	return kit.Longest(p.Notes(p.theme), p.w-kit.Width(p.Name)-9)
 }

@@ -51,6 +51,7 @@ type Glyphs struct {
 	Lit, Unlit, Barred                                 string   // for maps
 	Arrow                                              string   // between the current and requested state
 	H, V, TL, TR, BL, BR                               string   // box lines
+	TeeLeft, TeeRight, TeeDown, TeeUp, Cross           string   // where box lines meet
 	Ellipsis                                           string
 }
 
@@ -60,6 +61,7 @@ var Unicode = Glyphs{
 	Cursor: "▌", Mark: "◆", Up: "▲", Down: "▼", Fold: "▸", Open: "▾", More: "›", Bullet: "·",
 	Spark: []string{"▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"},
 	Full:  "█", Empty: "░", Lit: "■", Unlit: "□", Barred: "⊘", Arrow: "→", H: "─", V: "│", TL: "┌", TR: "┐", BL: "└", BR: "┘", Ellipsis: "…",
+	TeeLeft: "├", TeeRight: "┤", TeeDown: "┬", TeeUp: "┴", Cross: "┼",
 }
 
 // ASCII glyphs are for --ascii and terminals without line-drawing characters.
@@ -68,4 +70,5 @@ var ASCII = Glyphs{
 	Cursor: ">", Mark: "#", Up: "^", Down: "v", Fold: "+", Open: "-", More: ">", Bullet: "-",
 	Spark: []string{"_", ".", "-", "=", "+", "*", "#", "@"},
 	Full:  "#", Empty: ".", Lit: "#", Unlit: "o", Barred: "/", Arrow: "->", H: "-", V: "|", TL: "+", TR: "+", BL: "+", BR: "+", Ellipsis: "~",
+	TeeLeft: "+", TeeRight: "+", TeeDown: "+", TeeUp: "+", Cross: "+",
 }

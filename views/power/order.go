@@ -10,8 +10,8 @@ import (
 )
 
 var orders = []lists.Order[*item]{
-	{ID: "fleet", Letter: "f", Title: "as configured, site by site", Number: func(it *item) float64 { return float64(it.place) }},
 	{ID: "attention", Letter: "a", Title: "problems first", Number: func(it *item) float64 { return float64(attention(it)) }},
+	{ID: "fleet", Letter: "f", Title: "as configured, site by site", Number: func(it *item) float64 { return float64(it.place) }},
 	{ID: "host", Letter: "n", Title: "name", Text: func(it *item) string { return it.name }},
 	{ID: "power", Letter: "p", Title: "power", Text: func(it *item) string { return it.Status.Word }},
 	{ID: "health", Letter: "l", Title: "health, worst first", Number: func(it *item) float64 { return healthRank[it.Status.Health] }},

@@ -117,8 +117,8 @@ func (s *Screen) flow(p *pair, w int) string {
 }
 
 var pairOrders = []lists.Order[*pair]{
-	{ID: "fleet", Letter: "f", Title: "as configured", Number: func(*pair) float64 { return 0 }},
 	{ID: "state", Letter: "s", Title: "state, problems first", Number: func(p *pair) float64 { return float64(pairRank[p.Status.Kind]) }},
+	{ID: "fleet", Letter: "f", Title: "as configured", Number: func(*pair) float64 { return 0 }},
 	{ID: "sync", Letter: "n", Title: "name", Text: func(p *pair) string { return p.Spec.Name }},
 	{ID: "missing", Letter: "m", Title: "missing tags, most first", Number: byCount(func(c registry.Counts) int { return c.Missing })},
 	{ID: "moved", Letter: "v", Title: "moved tags, most first", Number: byCount(func(c registry.Counts) int { return c.Moved })},

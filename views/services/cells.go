@@ -7,6 +7,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/service"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/lists"
@@ -77,7 +78,7 @@ func (s *Screen) rate(n *float64, style kit.Style) kit.Cell {
 // perSecond has at most four columns and two digits that count.
 func perSecond(n float64) string {
 	switch {
-	case n > 0 && n < 10:
+	case n > 0 && n < 9.95:
 		return fmt.Sprintf("%.1f", n)
 	case n >= 10_000:
 		return fmt.Sprintf("%.0fk", n/1000)
@@ -97,7 +98,7 @@ func liveCell(s *Screen, it *item) kit.Cell {
 	case !it.Settled:
 		return kit.Cell{Text: t.Glyph.Warn + " " + it.Live + " " + version(it.Version, it.Digest), Style: t.Warn}
 	}
-	return kit.Cell{Text: t.Glyph.Good + " " + it.Live + " " + version(it.Version, it.Digest)}
+	return kit.Cell{Text: t.Glyph.Good + " " + it.Live + " " + version(it.Version, it.Digest), Style: ink(t, fleet.Colour(it.Live))}
 }
 
 // unread says that a proxy was not read so far, and none failed.

@@ -163,11 +163,7 @@ func (d *detail) view() string {
 func (d *detail) headline() string {
 	t, it := d.s.look.Theme, d.it
 	live := liveCell(d.s, it)
-	style := live.Style
-	if style == "" {
-		style = t.Good
-	}
-	left := " " + style.Paint(live.Text) + "  " + t.Strong.Paint(it.Service)
+	left := " " + t.Strong.Paint(it.Service) + "  " + live.Style.Paint(live.Text)
 	right := strings.Join(append([]string{orNone(it.Environment)}, it.Engines...), " "+t.Glyph.Bullet+" ")
 	return kit.Join(left, t.Dim.Paint(" "+right+" "), d.w, t.Glyph.Ellipsis)
 }

@@ -19,7 +19,7 @@ import (
 // colour, errors and requests.
 var atHome = screen.Glance{
 	Pane: glance.Pane{Good: 4,
-		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 6, Want: 10}, {Min: 16, Want: 22}, {Min: 32, Want: 44, Flex: true}, {Min: 14, Want: 16, Right: true}}},
+		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 6, Want: 10}, {Min: 16, Want: 22}, {Min: 30, Want: 44, Flex: true}, {Min: 16, Want: 18, Right: true}}},
 	Looking: proxies,
 	Read: func(s screen.Snapshot) glance.Content {
 		if len(s.Services) == 0 {
@@ -84,6 +84,9 @@ func (s *glimpse) row(svc *impact.Service) glance.Row {
 	}
 	rel, _ := live.Release()
 	r.Cells = []string{svc.Name, strings.TrimSpace(string(seen)+" "+rel.Version) + " live", s.other(svc, seen.Other()), rates}
+	r.Drawn = glance.Drawn{At: 1, Text: func(t *kit.Theme, _ int) string {
+		return ink(t, seen).Paint(string(seen)) + strings.TrimPrefix(r.Cells[1], string(seen))
+	}}
 	switch {
 	case svc.Live == "": // a proxy is silent
 		r.Sign, r.Cells[2] = glance.Unknown, svc.Why
@@ -136,7 +139,7 @@ func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 
 // rate is a number a second: small ones with one digit more.
 func rate(n float64) string {
-	if n > 0 && n < 10 {
+	if n > 0 && n < 9.95 {
 		return fmt.Sprintf("%.1f", n)
 	}
 	return fmt.Sprintf("%.0f", n)

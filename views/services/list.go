@@ -19,8 +19,8 @@ var kind = lists.Kind[*Screen, *item]{
 }
 
 var orders = []lists.Order[*item]{
-	{ID: "fleet", Letter: "f", Title: "fleet: as configured", Number: func(it *item) float64 { return float64(it.place) }},
 	{ID: "attention", Letter: "a", Title: "attention: what needs a human first", Number: func(it *item) float64 { return float64(attention(it)) }},
+	{ID: "fleet", Letter: "f", Title: "fleet: as configured", Number: func(it *item) float64 { return float64(it.place) }},
 	{ID: "service", Letter: "n", Title: "name", Text: func(it *item) string { return strings.ToLower(it.Service) }},
 	{ID: "live", Letter: "l", Title: "version that is live", Text: func(it *item) string { return it.Version }},
 	{ID: "health", Letter: "h", Title: "health", Text: func(it *item) string { return it.Health }},

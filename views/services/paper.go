@@ -133,10 +133,9 @@ func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 		if to == len(cols) {
 			n = w - from
 		}
-		if n > len(name) {
-			line.Add(ink, t.Glyph.H+name)
-			n -= len(name) + 1
-		}
+		label := kit.Longest([]string{t.Glyph.H + name, name, strings.TrimSpace(name)}, n)
+		line.Add(ink, label)
+		n -= kit.Width(label)
 		line.Add(ink, strings.Repeat(t.Glyph.H, max(0, n)))
 		from = to
 	}

@@ -86,7 +86,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 		}
 		return fmt.Sprintf("%d requests and streams", c.Sessions)
 	}, blue, green)
-	d.rates(s, "requests", t.Busy, func(r traffic.Rate) float64 { return r.Requests })
+	d.rates(s, "requests", t.Text, func(r traffic.Rate) float64 { return r.Requests })
 	d.rates(s, "errors", t.Bad, func(r traffic.Rate) float64 { return r.Errors })
 	for _, c := range []*impact.ColourState{blue, green} {
 		if c.Migration() {
@@ -103,13 +103,13 @@ func (d *detail) role(c *impact.ColourState) string {
 	case it.Live == "":
 		return t.Unknown.Paint(t.Glyph.Unknown + " " + name)
 	case it.Live == name:
-		return t.Good.Paint(t.Glyph.Good+" "+name) + t.Strong.Paint(" live")
+		return t.Glyph.Good + " " + d.ink(c.Colour).Paint(name) + t.Strong.Paint(" live")
 	}
 	state := it.OtherState
 	if it.HeldUntil != nil {
 		state = fmt.Sprintf("held %s for a rollback", kit.Age(it.HeldUntil.Sub(d.s.snap.Now)))
 	}
-	return t.Off.Paint(t.Glyph.Off+" "+name) + " " + state
+	return t.Off.Paint(t.Glyph.Off) + " " + d.ink(c.Colour).Paint(name) + " " + state
 }
 
 // gate says how a release did at its gate, as far as the runs tell.
@@ -144,11 +144,7 @@ func healthSign(t *kit.Theme, word string) string {
 }
 
 func healthText(t *kit.Theme, word string) string {
-	style := healthStyle(t, word)
-	if style == "" {
-		style = t.Good
-	}
-	return style.Paint(healthSign(t, word) + " " + orNone(word))
+	return healthStyle(t, word).Paint(healthSign(t, word) + " " + orNone(word))
 }
 
 // place is a colour on one engine.
@@ -269,7 +265,7 @@ func (d *detail) proxies(s *kit.Sheet, w int) {
 			told(s, w, "    ", t.Bad, p.Err.Error())
 			continue
 		}
-		glyph, says := t.Good.Paint(t.Glyph.Good), string(v.Live)+" live ("+v.LiveName+")"
+		glyph, says := t.Glyph.Good, d.ink(v.Live).Paint(string(v.Live))+" live ("+v.LiveName+")"
 		if v.Live == "" {
 			glyph, says = t.Bad.Paint(t.Glyph.Bad), v.LiveName+": "+v.Why
 		}

@@ -2,7 +2,6 @@ package services
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -48,11 +47,14 @@ func paperWide(w int) int {
 	return 2
 }
 
-func (d *detail) ink(c fleet.Colour) kit.Style {
+func (d *detail) ink(c fleet.Colour) kit.Style { return ink(d.s.look.Theme, c) }
+
+// ink is a colour's own. Nothing else on these pages is blue or green.
+func ink(t *kit.Theme, c fleet.Colour) kit.Style {
 	if c == fleet.Green {
-		return d.s.look.Theme.Green
+		return t.Green
 	}
-	return d.s.look.Theme.Blue
+	return t.Blue
 }
 
 func upper(c fleet.Colour) string { return strings.ToUpper(string(c)) }
@@ -68,13 +70,15 @@ func (d *detail) users(w, side int) string {
 		rate = " " + perSecond(*r) + " req/s"
 	}
 	text, at := "users "+t.Glyph.Down, side/2-6
-	if live == fleet.Green {
+	run, e := d.run()
+	trail := strings.Repeat(t.Glyph.H, w-side)
+	switch moving := run != nil && run.Alive && !run.Status.Final() && e.To == d.it.Live && e.From != ""; {
+	case moving && live == fleet.Green:
+		text = "users " + trail + t.Glyph.Down
+	case moving:
+		text, at = t.Glyph.Down+trail+" users", at+6
+	case live == fleet.Green:
 		at += w - side
-		if run, e := d.run(); run != nil && run.Alive && e.To == d.it.Live {
-			from := side / 2
-			text = "users " + strings.Repeat(t.Glyph.H, max(0, at-from)) + t.Glyph.Down
-			at = from
-		}
 	}
 	return kit.Fit(strings.Repeat(" ", max(0, at))+d.ink(live).Paint(text)+t.Dim.Paint(rate), w, false, t.Glyph.Ellipsis)
 }
@@ -90,8 +94,10 @@ func (d *detail) box(c fleet.Colour, w int) []string {
 		t.Border, t.Dim, note = d.ink(c), d.ink(c), "LIVE"
 	case d.it.Live == "":
 		note = ""
+	case d.rolledBack():
+		note = t.Bad.Paint(t.Glyph.Bad + " failed")
 	case d.it.HeldUntil != nil:
-		note = "kept " + kit.Age(d.it.HeldUntil.Sub(now))
+		note = "kept " + minutes(d.it.HeldUntil.Sub(now))
 	}
 	if state.Empty() {
 		return strings.Split(t.Box(title, note, " "+d.s.look.Theme.Dim.Paint("empty: d deploys a release here"), w, 4, false), "\n")
@@ -107,7 +113,14 @@ func (d *detail) box(c fleet.Colour, w int) []string {
 		deployed = "deployed " + screen.Since(r.At, now) + " ago "
 	}
 	plain := d.s.look.Theme
-	body := kit.Join(" "+healthText(plain, Health(state)), requests+" req/s ", w-2, plain.Glyph.Ellipsis) + "\n" +
+	errors := plain.Dim.Paint("? err/s")
+	switch {
+	case state.Rate.Known && state.Rate.Errors > 0:
+		errors = plain.Bad.Paint(perSecond(state.Rate.Errors) + " err/s")
+	case state.Rate.Known:
+		errors = plain.Dim.Paint("0 err/s")
+	}
+	body := kit.Join(" "+healthText(plain, Health(state)), requests+" req/s  "+errors+" ", w-2, plain.Glyph.Ellipsis) + "\n" +
 		kit.Join(" "+open+" open", plain.Dim.Paint(deployed), w-2, plain.Glyph.Ellipsis)
 	return strings.Split(t.Box(title, note, body, w, 4, false), "\n")
 }
@@ -148,57 +161,6 @@ func (d *detail) counted() (left, right string) {
 	return t.Strong.Paint("0 failed requests"), right
 }
 
-// acts are the words of the strip, by how the names of steps begin.
-var acts = []struct{ begins, word string }{
-	{"copy ", "copy"}, {"get ", "get"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
-	{"check that ", "gate"}, {"check what ", "watch"}, {"watch ", "watch"}, {"drain ", "drain"}, {"keep ", "keep"}, {"stop ", "tidy"}, {"remove ", "tidy"}, {"release ", "tidy"},
-}
-
-// strip is the run in one line: its steps, those of one kind as one.
-func (d *detail) strip(w int) string {
-	t := d.s.look.Theme
-	r, _ := d.run()
-	if r == nil {
-		return ""
-	}
-	type part struct {
-		word   string
-		status actions.Status
-	}
-	var parts []part
-	for _, i := range r.Order() {
-		s := &r.Steps[i]
-		word := ""
-		for _, a := range acts {
-			if strings.HasPrefix(s.Name, a.begins) {
-				word = a.word
-				break
-			}
-		}
-		if strings.HasSuffix(s.Name, " is healthy") {
-			word = "start"
-		}
-		switch at := slices.IndexFunc(parts, func(p part) bool { return p.word == word }); {
-		case word == "":
-		case at >= 0:
-			if s.Status != actions.Succeeded && parts[at].status == actions.Succeeded || s.Status == actions.Failed {
-				parts[at].status = s.Status
-			}
-		default:
-			parts = append(parts, part{word, s.Status})
-		}
-	}
-	line := ""
-	for _, p := range parts {
-		glyph, style := stepSign(t, p.status)
-		if p.status == actions.Succeeded {
-			glyph = t.Glyph.Done
-		}
-		line += style.Paint(glyph) + " " + p.word + "   "
-	}
-	return kit.Cut(strings.TrimRight(line, " "), w, t.Glyph.Ellipsis)
-}
-
 // sentence says in words who has the users, and what can be done about it.
 func (d *detail) sentence() string {
 	t, it := d.s.look.Theme, d.it
@@ -213,7 +175,7 @@ func (d *detail) sentence() string {
 		return upper(live) + " serves all users. If it fails now, Ringside rolls back."
 	case r != nil && r.Alive && !r.Status.Final():
 		return upper(live) + " serves all users meanwhile. x cancels."
-	case r != nil && r.Status == actions.Failed && e.From == it.Live && moved(r):
+	case d.rolledBack():
 		return t.Strong.Paint("Rolled back automatically.") + " " + on
 	case r != nil && r.Status != actions.Succeeded && e.From == it.Live && moved(r):
 		return t.Strong.Paint("Rolled back.") + " " + on
@@ -226,6 +188,12 @@ func (d *detail) sentence() string {
 		return on + " s sends them to " + d.release(live.Other()) + "."
 	}
 	return on
+}
+
+// rolledBack reports whether the last run moved users, failed, and brought them back.
+func (d *detail) rolledBack() bool {
+	r, e := d.run()
+	return r != nil && r.Status == actions.Failed && e.From == d.it.Live && moved(r)
 }
 
 // watched says whether a run still looks after the users that it moved: until then it

@@ -98,7 +98,7 @@ func (s *Screen) clusterMenu() tea.Cmd {
 	items := make([]kit.Item, len(s.snap.Clusters))
 	for i, o := range s.snap.Clusters {
 		n := o.NodeCount()
-		items[i] = kit.Item{ID: o.Cluster.Name, Title: o.Cluster.Name, Note: fmt.Sprintf("%d of %d nodes up", n.Up, n.Total)}
+		items[i] = kit.Item{ID: o.Cluster.Name, Title: o.Cluster.Name, Note: upOf(n, " nodes")}
 	}
 	menu := kit.NewMenu("Cluster", items, kit.MenuOptions{Filter: true, Selected: s.o.Cluster.Name})
 	return screen.Send(screen.Overlay{Dialog: menu, Answer: func(result any) tea.Msg {

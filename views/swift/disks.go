@@ -174,8 +174,8 @@ func errorRank(d *disk) float64 {
 }
 
 var diskOrders = []lists.Order[*disk]{
-	{ID: "disk", Letter: "n", Title: "node and disk", Number: func(d *disk) float64 { return float64(d.place) }},
 	{ID: "errors", Letter: "e", Title: "errors first", Number: errorRank},
+	{ID: "disk", Letter: "n", Title: "node and disk", Number: func(d *disk) float64 { return float64(d.place) }},
 	{ID: "used", Letter: "u", Title: "used space, fullest first", Number: func(d *disk) float64 {
 		part, ok := d.Fullness()
 		if !ok {

@@ -75,7 +75,7 @@ func nodeLabels(list []*swift.NodeView) []string {
 func (p *page) nodeFacts(o *swift.Overview) {
 	c := o.NodeCount()
 	look := good
-	text := fmt.Sprintf("%d of %d up", c.Up, c.Total)
+	text := upOf(c, "")
 	var named []string
 	for _, n := range o.Nodes {
 		if n.State == swift.Up {
@@ -102,7 +102,7 @@ func (p *page) nodeFacts(o *swift.Overview) {
 		return
 	}
 	c = o.ProxyCount()
-	look, text = good, fmt.Sprintf("%d of %d up", c.Up, c.Total)
+	look, text = good, upOf(c, "")
 	for _, x := range o.Proxies {
 		if x.State != swift.Up {
 			look = bad
@@ -127,7 +127,7 @@ func deadServers(o *swift.Overview) (out []string) {
 
 func (p *page) diskFacts(o *swift.Overview) {
 	c := o.DeviceCount()
-	look, text := good, fmt.Sprintf("%d of %d up", c.Up, c.Total)
+	look, text := good, upOf(c, "")
 	var named []string
 	for _, d := range o.Devices {
 		switch d.State {

@@ -23,13 +23,13 @@ var atHome = screen.Glance{
 			return glance.Content{None: true}
 		}
 		c := glance.Content{Census: glance.Census{Source: "cluster", All: len(s.Clusters)}}
-		up, nodes := 0, 0
+		var all swift.Count
 		var parts []glance.Row
 		for _, o := range s.Clusters {
 			c.Rows = append(c.Rows, clusterRow(o))
 			parts = append(parts, partRows(o)...)
 			n := o.NodeCount()
-			up, nodes = up+n.Up, nodes+n.Total
+			all.Up, all.Unknown, all.Total = all.Up+n.Up, all.Unknown+n.Unknown, all.Total+n.Total
 			if o.Rings == nil || n.Up == 0 {
 				c.Census.Unread++
 			}
@@ -41,9 +41,9 @@ var atHome = screen.Glance{
 		}
 		slices.SortStableFunc(parts, func(a, b glance.Row) int { return cmp.Compare(grave[a.Sign], grave[b.Sign]) })
 		c.Rows = append(c.Rows, parts...)
-		c.Census.Things = glance.Count(nodes, "storage node")
-		if nodes > 0 {
-			c.Notes = glance.Says(fmt.Sprintf("%d of %d nodes up", up, nodes), fmt.Sprintf("%d/%d", up, nodes))
+		c.Census.Things = glance.Count(all.Total, "storage node")
+		if all.Unknown < all.Total {
+			c.Notes = glance.Says(upOf(all, " nodes"), fmt.Sprintf("%d/%d", all.Up, all.Total))
 		}
 		return c
 	},
@@ -113,6 +113,9 @@ func clusterRow(o *swift.Overview) glance.Row {
 	case o.Rings == nil:
 		r.Sign, r.Cells = glance.Unknown, []string{o.Cluster.Name, "reading rings"}
 		return r
+	case len(o.Nodes) > 0 && o.NodeCount().Unknown == len(o.Nodes):
+		r.Sign, r.Cells = glance.Unknown, []string{o.Cluster.Name, "no node has reported yet"}
+		return r
 	}
 	var f figures
 	for _, p := range o.Policies {
@@ -141,6 +144,10 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 			lost = append(lost, n.Label())
 		}
 	}
+	if c.Total > 0 && c.Unknown == c.Total {
+		add(sign, "nodes", upOf(c, ""))
+		return out
+	}
 	if c.Up < c.Total {
 		add(sign, "nodes", fmt.Sprintf("%d of %d up: %s", c.Up, c.Total, fewer(lost, 6)))
 	}
@@ -148,7 +155,7 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 		add(glance.Bad, "servers", fewer(dead, 1))
 	}
 	if c := o.ProxyCount(); c.Up < c.Total {
-		add(glance.Warn, "proxies", fmt.Sprintf("%d of %d up", c.Up, c.Total))
+		add(glance.Warn, "proxies", upOf(c, ""))
 	}
 	if d := o.Capacity.Fullest; d != nil {
 		if part, _ := d.Fullness(); part >= impact.FullLimit {

@@ -76,8 +76,8 @@ func inZone(n *node, text string) bool {
 const safeOrder = "safe"
 
 var nodeOrders = []lists.Order[*node]{
-	{ID: "node", Letter: "n", Title: "address", Number: func(n *node) float64 { return float64(n.place) }},
 	{ID: "attention", Letter: "a", Title: "attention: problems first", Number: func(n *node) float64 { return float64(nodeRank(n)) }},
+	{ID: "node", Letter: "n", Title: "address", Number: func(n *node) float64 { return float64(n.place) }},
 	{ID: "state", Letter: "s", Title: "state", Text: func(n *node) string { return n.word }},
 	{ID: "zone", Letter: "z", Title: "region and zone", Number: func(n *node) float64 { return float64(n.Region)*1e6 + float64(n.Zone) }},
 	{ID: "disks", Letter: "d", Title: "disks with problems, most first", Number: func(n *node) float64 { return -float64(len(n.Devices) - n.ok) }},

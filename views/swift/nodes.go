@@ -258,7 +258,7 @@ type tally struct {
 func tallies(t *kit.Theme, total int, list []tally) string {
 	var parts []string
 	for i, c := range list {
-		if c.n > 0 || i == 0 {
+		if c.n > 0 || i == 0 && !slices.ContainsFunc(list, func(c tally) bool { return c.sign == unsure && c.n == total }) {
 			glyph, style := c.sign.look(t)
 			parts = append(parts, style.Paint(glyph)+fmt.Sprintf(" %d %s", c.n, c.word))
 		}

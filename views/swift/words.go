@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"ringside/backends/swift"
 )
 
 // size formats n in binary units with at most three digits: 12.3T, 846G, 4K.
@@ -51,4 +53,12 @@ func some(names []string, most int, between string) string {
 		return strings.Join(names, between)
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], between), len(names)-most)
+}
+
+// upOf says how many are up. Before the first answer there is nothing to count: never "0 of 120".
+func upOf(c swift.Count, what string) string {
+	if c.Total > 0 && c.Unknown == c.Total {
+		return fmt.Sprintf("%d%s, state unknown", c.Total, what)
+	}
+	return fmt.Sprintf("%d of %d%s up", c.Up, c.Total, what)
 }

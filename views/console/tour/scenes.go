@@ -3,7 +3,10 @@ package tour
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
+
+	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -92,7 +95,8 @@ func copyRelease(p *player) {
 	p.say("y", "copies what Shanghai lacks, over a slow link.")
 	p.send(screen.Act{Action: "sync.run", Targets: []fleet.Target{p.sync()}, Args: actions.Args{"only": repository + ":" + newVersion}})
 	run := p.confirm(500 * ms)
-	p.say("", "Layers that Shanghai already has stay where they are.")
+	p.send(tea.KeyPressMsg{Code: tea.KeyEscape})
+	p.say("esc", "sends a run to the background. Layers Shanghai has are not sent.")
 	p.follow(run, actions.Succeeded)
 	p.rest(1200 * ms)
 }
@@ -137,7 +141,19 @@ func resetWeb(p *player) {
 		case svc.Live != fleet.Blue || !right(fleet.Blue):
 			p.backstage("service.swap", p.service(), nil)
 		default:
+			p.releaseKept()
 			return
+		}
+	}
+}
+
+// releaseKept ends the holds that swaps leave on the old colour.
+func (p *player) releaseKept() {
+	var holds []actions.Hold
+	holds, p.err = p.Env.Ledger.Holds(p.ctx)
+	for _, h := range holds {
+		if p.err == nil && h.Target.Kind == fleet.KindContainer && strings.Contains(h.Target.Name, "web-") && !h.Until.IsZero() {
+			p.err = p.Env.Ledger.Release(p.ctx, h.Target.Key())
 		}
 	}
 }

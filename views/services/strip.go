@@ -1,0 +1,83 @@
+package services
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/views/kit"
+	"ringside/views/screen/releases"
+)
+
+// acts are the words of the strip, by how the names of steps begin.
+var acts = []struct{ begins, word string }{
+	{"copy ", "copy"}, {"get ", "get"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
+	{"check that ", "gate"}, {"check what ", "watch"}, {"watch ", "watch"}, {"drain ", "drain"}, {"keep ", "keep"}, {"stop ", "tidy"}, {"remove ", "tidy"}, {"release ", "tidy"},
+}
+
+// strip is the run in one line: its steps, those of one kind as one.
+func (d *detail) strip(w int) string {
+	t := d.s.look.Theme
+	r, _ := d.run()
+	if r == nil {
+		return ""
+	}
+	type part struct {
+		word   string
+		status actions.Status
+		more   string // how far it is
+	}
+	var parts []part
+	for _, i := range r.Order() {
+		s := &r.Steps[i]
+		word := ""
+		for _, a := range acts {
+			if strings.HasPrefix(s.Name, a.begins) {
+				word = a.word
+				break
+			}
+		}
+		if strings.HasSuffix(s.Name, " is healthy") {
+			word = "start"
+		}
+		switch at := slices.IndexFunc(parts, func(p part) bool { return p.word == word }); {
+		case word == "":
+		case at >= 0:
+			if s.Status != actions.Succeeded && parts[at].status == actions.Succeeded || s.Status == actions.Failed {
+				parts[at].status = s.Status
+			}
+		default:
+			parts = append(parts, part{word: word, status: s.Status})
+		}
+		if more := releases.Amount(r, s, d.s.snap.Now); more != "" && (word == "watch" || word == "drain") {
+			parts[slices.IndexFunc(parts, func(p part) bool { return p.word == word })].more = " " + more
+		}
+	}
+	if d.rolledBack() { // the switch did happen; what never started no longer matters
+		parts = append(slices.DeleteFunc(parts, func(p part) bool {
+			return p.status != actions.Succeeded && p.status != actions.Failed && p.word != "switch"
+		}), part{word: "roll back", status: actions.Succeeded})
+	}
+	line := ""
+	for _, p := range parts {
+		glyph, style := stepSign(t, p.status)
+		if p.status == actions.Succeeded || p.status == actions.RolledBack && d.rolledBack() {
+			glyph, style = t.Glyph.Done, t.Text
+		}
+		if until := d.it.HeldUntil; p.word == "keep" && until != nil {
+			p.more = " " + minutes(until.Sub(d.s.snap.Now))
+		}
+		line += style.Paint(glyph) + " " + p.word + t.Dim.Paint(p.more) + "   "
+	}
+	return kit.Cut(strings.TrimRight(line, " "), w, t.Glyph.Ellipsis)
+}
+
+// minutes is a time that is left, rounded up: a fresh hold says the 30 min it was given.
+func minutes(d time.Duration) string {
+	if d > 90*time.Minute {
+		return kit.Age(d)
+	}
+	return fmt.Sprintf("%d min", (d+time.Minute-1)/time.Minute)
+}
