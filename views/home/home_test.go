@@ -203,7 +203,7 @@ func TestLayout(t *testing.T) {
 	}{
 		{picture(false), 80, 21, "Attention Containers Activity"},
 		{powered(picture(true)), 80, 21, "Attention Machines/Containers Activity"},
-		{powered(picture(true)), 80, 18, "Attention Machines/Containers"}, // the map needs the room
+		{powered(picture(true)), 80, 15, "Attention Machines/Containers"}, // the map needs the room
 		{powered(picture(true)), 140, 37, "Attention Machines/Containers Activity"},
 		{powered(picture(true)), 77, 40, "Attention Machines Containers Activity"},
 		{powered(picture(true)), 60, 12, "Attention Machines Containers"},
@@ -249,7 +249,7 @@ func TestThreeAbreast(t *testing.T) {
 			for _, n := range s.widths {
 				sum += n
 			}
-			if sum != w {
+			if sum != w-1 { // and the right border
 				t.Errorf("a shelf of %v columns in %d", s.widths, w)
 			}
 		}
@@ -261,7 +261,7 @@ func TestThreeAbreast(t *testing.T) {
 
 // Without a line under the cursor a pane leads to its screen; with one to the host.
 func TestPowerPaneLeadsSomewhere(t *testing.T) {
-	s := home(powered(picture(true)), 80, 14, screen.Look{Theme: kit.NewTheme(true, false)})
+	s := home(powered(picture(true)), 80, 12, screen.Look{Theme: kit.NewTheme(true, false)})
 	s.Do(keymap.NextPane)
 	if got := s.Do(keymap.Open)(); got != (screen.Go{Screen: "power"}) {
 		t.Errorf("the map leads to %+v", got)

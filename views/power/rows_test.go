@@ -185,7 +185,7 @@ func TestModelGrowsAsItIsBuilt(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	w := newWorld()
 	l := listOf(w)
-	query, order, group, reverse := "", "fleet", "none", false
+	query, order, group, reverse := "", orders[0].ID, "none", false
 	for i := range 300 {
 		switch rnd.IntN(4) {
 		case 0, 1:

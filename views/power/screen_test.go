@@ -113,6 +113,7 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	r.screen = newScreen(func(string) (controller, bool) { return r.bmcs, true })
 	r.screen.later = func(_ time.Duration, m tea.Msg) tea.Cmd { r.beats = append(r.beats, m); return nil }
 	r.Start(t, r, r.screen, func() screen.Snapshot { return r.world.snapshot() }, width, height)
+	r.screen.list.SortBy("fleet") // tests count on the configured order
 	return r
 }
 
@@ -187,4 +188,11 @@ func (f *fakeBMCs) Sensors(ctx context.Context) ([]bmc.Sensor, error) {
 
 func (f *fakeBMCs) Events(ctx context.Context, most int) ([]bmc.Event, error) {
 	return f.events[:min(most, len(f.events))], f.read(ctx, eventsPart)
+}
+
+func TestTroubleComesFirst(t *testing.T) {
+	shown := listOf(newWorld()).Shown()
+	if first, last := shown[0], shown[len(shown)-1]; attention(first) >= attention(last) {
+		t.Errorf("the list opens with %s and ends with %s", first.name, last.name)
+	}
 }

@@ -204,6 +204,7 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	t.Helper()
 	r := &robot{world: w, screen: New()}
 	r.Start(t, r, keeping{r.screen, &r.acts}, func() screen.Snapshot { return r.world.snapshot() }, width, height)
+	r.screen.list.SortBy("fleet") // tests count on the configured order
 	return r
 }
 
@@ -268,7 +269,7 @@ func TestActsAreAboutWhatIsSelected(t *testing.T) {
 	if fmt.Sprint(r.acts) != "[service.deploy service.swap service.rollback service.retire service.settle acts]" {
 		t.Errorf("acts %v", r.acts)
 	}
-	r.Press("enter").See("● green 3.2.0  api", "BLUE 3.1.7", "kept 22m", "b brings them back to BLUE 3.1.7 until").Press("tab").See("○ blue held 22m for a rollback").Press("tab")
+	r.Press("enter").See("api  ● green 3.2.0", "BLUE 3.1.7", "kept 22 min", "b brings them back to BLUE 3.1.7 until").Press("tab").See("○ blue held 22m for a rollback").Press("tab")
 	target("api")
 	r.Press("D")
 	if a, ok := r.Last().(screen.Act); !ok || a.Action != "service.deploy" || a.Args["swap"] != "true" || a.Targets[0].Name != "api" {
@@ -342,7 +343,7 @@ func TestShow(t *testing.T) {
 	if r.Tick(); !r.screen.Strip().Over {
 		t.Error("nothing was opened")
 	}
-	r.See("? not read yet  late")
+	r.See("late  ? not read yet")
 }
 
 func TestCopy(t *testing.T) {
@@ -387,5 +388,13 @@ func TestDetailFilter(t *testing.T) {
 	r.Press("esc").See("sha256")
 	if r.Press("esc"); r.screen.Strip().Over {
 		t.Error("it is still open")
+	}
+}
+
+func TestTroubleComesFirst(t *testing.T) {
+	s := New()
+	s.Refresh(newWorld().snapshot())
+	if first := s.list.Shown()[0].Service; first != "search" {
+		t.Errorf("the list opens with %s, want search, which has no live colour", first)
 	}
 }

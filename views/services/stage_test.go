@@ -39,7 +39,7 @@ func TestRolledBack(t *testing.T) {
 	r := &w.runs[0]
 	r.Status, r.Ended, r.Alive = actions.Failed, noon, false
 	r.Steps[2].Status, r.Steps[2].Error = actions.Failed, "watch green for 10s: 8 of 24 answers are errors"
-	newRobot(t, w, 80, 21).Press("enter").See("✗ watch", "Rolled back automatically. Users are on BLUE 1.9.1.", " 8 of 24 answers are errors")
+	newRobot(t, w, 80, 21).Press("enter").See("✗ watch", "✓ roll back", "✗ failed", "Rolled back automatically. Users are on BLUE 1.9.1.", " 8 of 24 answers are errors")
 }
 
 // The graph changes its ink at the switch, counts exactly, and folds when it is full.

@@ -199,6 +199,8 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	t.Helper()
 	r := &robot{world: w, screen: New()}
 	r.Start(t, r, r.screen, func() screen.Snapshot { return r.world.snapshot() }, width, height)
+	r.screen.nodes.SortBy("node")
+	r.screen.disks.SortBy("disk") // tests count on the configured order
 	return r
 }
 

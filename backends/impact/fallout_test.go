@@ -1,0 +1,37 @@
+package impact
+
+import (
+	"strings"
+	"testing"
+
+	"ringside/backends/swift"
+)
+
+// Lost partitions are folded under an outage only if ending the outage would bring them back.
+func TestFalloutBlamesPartitions(t *testing.T) {
+	t.Parallel()
+	r := newRinged(t)
+	down := []string{"sw001", "sw002", "sw003"}
+	for _, host := range down {
+		r.lab.Stop(host)
+	}
+	o := r.look()
+	for _, c := range []struct {
+		dark  []string
+		cause string
+	}{{down, "outage"}, {down[:1], ""}} {
+		problems := append([]Problem{{ID: "outage", dark: c.dark}}, Swift(o, nil)...)
+		quorum, nodes := 0, 0
+		for _, p := range Fallout(r.fleet, problems, []*swift.Overview{o}, nil) {
+			if strings.HasSuffix(p.ID, "/quorum") && p.Cause == c.cause {
+				quorum++
+			}
+			if strings.Contains(p.ID, "/silent/") && p.Cause == "outage" {
+				nodes++
+			}
+		}
+		if quorum != 1 || nodes != len(c.dark) {
+			t.Errorf("with %v dark: %d quorum problems have the cause %q, and %d nodes follow from the outage", c.dark, quorum, c.cause, nodes)
+		}
+	}
+}

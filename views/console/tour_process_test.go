@@ -1,0 +1,61 @@
+//go:build linux
+
+package console_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/views/console/ptytest"
+)
+
+// watchTour plays one round of the tour, waiting for each of its moments in turn.
+func watchTour(tb testing.TB) (s *ptytest.Session, took time.Duration) {
+	s = ptytest.Open(tb, ptytest.Options{Env: state(tb)}, binary(tb), "demo", "--tour")
+	moments := [][]string{
+		{"tour 1/5", "Users are on GREEN 1.9.2.", "0 failed requests"},
+		{"tour 2/5", "Rolled back automatically. Users are on GREEN 1.9.2."},
+		{"tour 3/5", "sw054", "U power on", "└ "},
+		{"tour 4/5", "tyo-sha"},
+		{"tour 5/5", "BLOCKED", "Safe instead: sw[005,011]"},
+		{"That was the tour", "Try this"},
+	}
+	for _, texts := range moments {
+		took = s.Until(strings.Join(texts, ", "), 3*time.Minute, func(screen string) bool {
+			for _, text := range texts {
+				if !strings.Contains(screen, text) {
+					return false
+				}
+			}
+			return true
+		}).Sub(s.Start)
+	}
+	return s, took
+}
+
+func TestTheTourShowsItsMoments(t *testing.T) {
+	if os.Getenv("CI") == "" && os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("the tour takes a minute: set RINGSIDE_TEST_ALL=1")
+	}
+	t.Parallel()
+	s, _ := watchTour(t)
+	s.See("tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // it has put things back, and starts again
+	s.Press("z")
+	s.See("1 Home", "? help")
+}
+
+// BenchmarkTour times one round, from the start of the process. The budget is 60 s:
+//
+//	go test -run '^$' -bench Tour -benchtime 1x ./views/console
+func BenchmarkTour(b *testing.B) {
+	binary(b)
+	for b.Loop() {
+		s, took := watchTour(b)
+		b.ReportMetric(took.Seconds(), "s/round")
+		s.Press("ctrl+c")
+		s.Exit(2 * time.Minute)
+	}
+	b.ReportMetric(0, "ns/op")
+}

@@ -1,0 +1,78 @@
+package home
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/watch"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/kit/kittest"
+	"ringside/views/screen"
+)
+
+// outage is a fleet in which sw054 has lost power, and its engine with it.
+func outage() screen.Snapshot {
+	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "sw054", BMC: &fleet.BMC{Address: "192.0.2.1"}}}, Engines: []fleet.Engine{{Name: "tokyo-1", Host: "sw054"}}}
+	store := watch.NewStore()
+	store.Put(fleet.Reading{Source: "bmc/sw054", At: noon, Facts: &bmc.Facts{Power: bmc.Off, Was: bmc.On, Changed: noon.Add(-2 * time.Minute)}})
+	s := screen.Snapshot{Fleet: f, State: store.State(), Now: noon}
+	s.Problems = append(impact.Power(f, s.State, nil, nil, noon),
+		impact.Problem{ID: "docker/unreachable/tokyo-1", Severity: impact.Critical, Subject: fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-1"}, Text: "does not answer"},
+		impact.Problem{ID: "other", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindSync, Name: "tyo-sha"}, Text: "is behind"})
+	impact.Explain(f, s.Problems)
+	s.Problems = impact.Fallout(f, s.Problems, nil, []impact.Service{{Service: fleet.Service{Name: "web", Engines: []string{"tokyo-1", "tokyo-2"}}}})
+	return s
+}
+
+func TestEffectsAreFoldedUnderTheirCause(t *testing.T) {
+	t.Parallel()
+	keys, _ := keymap.New(keymap.Table, nil)
+	s := home(outage(), 80, 21, screen.Look{Theme: kit.NewTheme(true, false), Keys: keys})
+	lines := strings.Split(kittest.Plain(s.View()), "\n")
+	for i, want := range []string{"2 problems", "U power on", "└ web has lost 1 of its 2 engines · tokyo-1 does not answer", "tyo-sha"} {
+		if !strings.Contains(lines[i], want) {
+			t.Errorf("line %d lacks %q: %s", i, want, lines[i])
+		}
+	}
+	if id, _ := keys.Lookup(s.Scopes(), "U"); id != keymap.ActOn {
+		t.Errorf("U means %q on the cause", id)
+	}
+	for _, step := range []struct {
+		key  keymap.ID
+		want string
+	}{{keymap.Down, "tyo-sha"}, {keymap.Up, "sw054"}} {
+		if s.Do(step.key); s.Selection()[0].Name != step.want || s.focused().folded(s.focused().table.Cursor()) {
+			t.Errorf("%s selects %v, want %s", step.key, s.Selection(), step.want)
+		}
+	}
+}
+
+// On a large screen graphs take the spare lines, and stand still like the rest.
+func TestGraphsFillALargeScreen(t *testing.T) {
+	t.Parallel()
+	snap := outage()
+	s := home(snap, 200, 57, screen.Look{Theme: kit.NewTheme(true, false)})
+	kittest.Check(t, s.View(), 200, 57)
+	_, before, drawn := strings.Cut(s.View(), "Events")
+	if !drawn || !strings.Contains(before, "█") {
+		t.Fatalf("no graph of the outage:\n%s", kittest.Plain(s.View()))
+	}
+	snap.Now = snap.Now.Add(time.Minute)
+	s.Refresh(snap)
+	if _, after, _ := strings.Cut(s.View(), "Events"); after != before {
+		t.Error("the graph moved although nothing happened")
+	}
+}
+
+func TestPointFocusesAPane(t *testing.T) {
+	t.Parallel()
+	s := home(powered(picture(true)), 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
+	if column := s.Point(60, s.shelves[0].height+2); column != 40 || s.focused().screen != "containers" {
+		t.Errorf("the pointer is in %q, column %d", s.focused().screen, column)
+	}
+}
