@@ -369,9 +369,9 @@ func TestGuardOfServices(t *testing.T) {
 		target fleet.Target
 		want   string
 	}{
-		{"container.stop", target, "block services: blue v1 is live and goes down with nothing to take its place: its users get nothing; swap to the other colour first"},
-		{"container.restart", target, "warn services: blue v1 is live and restarts with nothing"},
-		{"container.pause", idle, "note services: green v1 is not live; it is paused: no swap"},
+		{"container.stop", target, "block services: outage: live blue v1 goes down and has no other copy; swap to the idle colour first"},
+		{"container.restart", target, "warn services: outage: live blue v1 restarts and has no other"},
+		{"container.pause", idle, "note services: idle green v1 is paused: no swap"},
 	} {
 		if got := said(r.build(t, c.act, nil, c.target).Findings); !strings.Contains(got, c.want) {
 			t.Errorf("%s: %s\nwant %s", c.act, got, c.want)

@@ -95,7 +95,7 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 			r := newRig(t, t.TempDir(), 2, bmc.On)
 			r.bmcs["sw001"].ways, r.bmcs["sw001"].lack, r.bmcs["sw002"].ways = tt.ways, tt.lack, []bmc.Way{}
 			p := r.build(t, tt.act, nil, r.hosts()...)
-			if got := said(p.Findings); !strings.Contains(got, tt.note) || tt.note == "" && strings.Contains(got, "way sw001") || !strings.Contains(got, "warn stale sw002: skipped: this BMC offers no way") {
+			if got := said(p.Findings); !strings.Contains(got, tt.note) || tt.note == "" && strings.Contains(got, "way sw001") || !strings.Contains(got, "warn stale sw002: skipped: this BMC cannot") {
 				t.Error(got)
 			}
 			if rec := r.run(t, p); rec.Status != actions.Succeeded || r.sent("sw001") != tt.sent || r.sent("sw002") != "" || r.powers() != "2 on" {
@@ -395,8 +395,8 @@ func TestWhatRunsThere(t *testing.T) {
 	store.Put(fleet.Reading{Source: "docker/e1", At: time.Now(), Facts: &docker.Facts{Engine: "e1", Containers: []*docker.Container{
 		{Name: "web", State: docker.Running}, {Name: "db", State: docker.Running}, {Name: "old", State: docker.Exited}}}})
 	r.state = store.State()
-	const one, two = "warn runs there", "warn containers sw001: 2 containers of engine e1 run there: db, web"
-	silent := "warn containers sw002: engine e2 runs there and does not answer"
+	const one, two = "warn runs there", "warn containers sw001: runs 2 containers on engine e1: db, web"
+	silent := "warn containers sw002: runs engine e2, which does not answer"
 	p := r.build(t, "off", nil, r.hosts()...)
 	if got := said(p.Findings); !strings.Contains(got, two) || !strings.Contains(got, silent) {
 		t.Error(got)
@@ -416,7 +416,7 @@ func TestWhatRunsThere(t *testing.T) {
 	r.fleet.Engines[2].Host = "sw003"
 	forward, err := r.reg.Rebuild(t.Context(), r.env, rec, false)
 	back, err2 := r.reg.Rebuild(t.Context(), r.env, rec, true)
-	if err != nil || err2 != nil || strings.Contains(said(forward.Findings), "e3") || !strings.Contains(said(back.Findings), "warn containers sw003: engine e3") {
+	if err != nil || err2 != nil || strings.Contains(said(forward.Findings), "e3") || !strings.Contains(said(back.Findings), "warn containers sw003: runs engine e3") {
 		t.Errorf("%v %v\n%s\n%s", err, err2, said(forward.Findings), said(back.Findings))
 	}
 }

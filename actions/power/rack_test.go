@@ -135,7 +135,7 @@ func (b *board) Switch(_ context.Context, v bmc.Verb) error {
 	}
 	if slices.Contains(b.lack, string(v)) {
 		b.mu.Unlock()
-		return &fleet.Error{Trouble: bmc.Unsupported, Why: "this BMC offers no " + string(v)}
+		return &fleet.Error{Trouble: bmc.Unsupported, Why: "this BMC does not support " + string(v)}
 	}
 	b.log(string(v))
 	s := b.read()
@@ -176,7 +176,7 @@ func (b *board) Ways(_ context.Context, v bmc.Verb) ([]bmc.Way, error) {
 	case b.ways == nil:
 		return []bmc.Way{{v}}, b.silent
 	case len(b.ways) == 0:
-		return nil, &fleet.Error{Trouble: bmc.Unsupported, Why: "this BMC offers no way to " + string(v) + " its host"}
+		return nil, &fleet.Error{Trouble: bmc.Unsupported, Why: "this BMC cannot " + string(v) + " its host"}
 	}
 	return b.ways, b.silent
 }

@@ -97,11 +97,11 @@ func TestGoesWrong(t *testing.T) {
 			}
 		}, want: "port is already allocated"},
 		"proxy refuses": {before: func(l *lab.Lab, _ *rig) { l.Proxies("web")[0].Refuse("Permission denied") }, want: "HAProxy refused: Permission denied"},
-		"proxy is deaf": {before: func(l *lab.Lab, _ *rig) { l.Proxies("web")[0].Deafen(true) }, want: "HAProxy accepted the switch and did not act"},
+		"proxy is deaf": {before: func(l *lab.Lab, _ *rig) { l.Proxies("web")[0].Deafen(true) }, want: "HAProxy accepted the switch but did not apply it"},
 		"second proxy refuses": {shape: shape{proxies: 2}, before: func(l *lab.Lab, _ *rig) { l.Proxies("web")[1].Refuse("Permission denied") },
 			want: "HAProxy refused: Permission denied"},
 		"second proxy is deaf": {shape: shape{proxies: 2}, before: func(l *lab.Lab, _ *rig) { l.Proxies("web")[1].Deafen(true) },
-			want: "HAProxy accepted the switch and did not act"},
+			want: "HAProxy accepted the switch but did not apply it"},
 		"switched by hand while watched": {shape: shape{verify: 20 * time.Second}, want: "someone switched haproxy by hand: be_web_blue is live there",
 			at: func(l *lab.Lab, r *rig, point string, i int) {
 				if point == "before" && stepNamed(r, i, "watch") {
@@ -196,7 +196,7 @@ func TestFindings(t *testing.T) {
 		"no tag":              {args: actions.Args{"image": "team/web"}, want: "error: deploy: image \"team/web\": missing tag or digest: use team/web:TAG"},
 		"network":             {shape: shape{compose: "    networks: [back]\nnetworks: {back: {name: back, external: true}}\n"}, want: "declares both network_mode and networks"},
 		"dependency":          {shape: shape{compose: "    depends_on: {db: {condition: service_healthy}}\n  db: {image: postgres}\n"}, want: "block depends_on: tokyo-1 web/db does not meet the Compose file's condition (service_healthy)"},
-		"refused key":         {shape: shape{compose: "    container_name: web\n"}, want: "container_name of service web cannot be taken: two colours need two names"},
+		"refused key":         {shape: shape{compose: "    container_name: web\n"}, want: "cannot use container_name in service web: the two colours need different names"},
 		"engine silent":       {before: func(_ *testing.T, l *lab.Lab, _ *rig) { l.Engine("tokyo-2").Stop() }, want: "block engine: tokyo-2 does not answer: "},
 		"service held":        {before: held(fleet.Target{Kind: fleet.KindService, Name: "web"}), want: "block hold: web put on hold by aoi until released: new disks"},
 		"engine held":         {before: held(fleet.Target{Kind: fleet.KindEngine, Name: "tokyo-2"}), want: "block hold: tokyo-2 put on hold by aoi"},
@@ -222,7 +222,7 @@ func TestFindings(t *testing.T) {
 			text, _ := os.ReadFile(p.MapFile())
 			os.WriteFile(p.MapFile(), []byte(strings.ReplaceAll(string(text), "blue", "maintenance")), 0o644)
 			p.Reload()
-		}, want: "error: deploy: nothing was changed: the live colour is unknown: haproxy: the map sends web.example to be_web_maintenance, which is neither colour"},
+		}, want: "error: deploy: nothing was changed: the live colour is unknown: haproxy: the map sends web.example to be_web_maintenance, which matches neither colour"},
 		"wrong port": {before: func(_ *testing.T, _ *lab.Lab, r *rig) {
 			p := r.fleet.Services[0].Ports.Engines["tokyo-1"]
 			p.Green = 7

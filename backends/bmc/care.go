@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// Policy is what a host does when the power comes back after an outage.
+// Policy is what a host does when power returns after an outage.
 type Policy string
 
-// Policies; "" when the BMC does not tell.
+// Power restore policies; "" if not reported.
 const (
 	StayOff   Policy = "off"
 	StartUp   Policy = "on"
-	AsBefore  Policy = "last" // on when it was on
+	AsBefore  Policy = "last" // restore the previous state
 	NotTold   Policy = ""
 	drawEvery        = time.Minute // how often a running Watch reads the power draw
 )
 
-// RestartBMC restarts the BMC itself; its host goes on. It is sent once, and many BMCs are gone
-// before they answer: look whether it was away.
+// RestartBMC restarts the BMC without affecting its host. It never retries. Many BMCs go
+// down before responding, so callers should poll to confirm the restart.
 func (c *Controller) RestartBMC(ctx context.Context) error {
 	return c.call(ctx, "restart BMC", actLimit, func(ctx context.Context, d driver) error {
 		err := d.restartBMC(ctx)
@@ -34,7 +34,7 @@ func (c *Controller) ClearEvents(ctx context.Context) error {
 	return c.call(ctx, "clear event log", actLimit, func(ctx context.Context, d driver) error { return d.clearEvents(ctx) })
 }
 
-// Policy reads what the host does after an outage.
+// Policy reads the power restore policy.
 func (c *Controller) Policy(ctx context.Context) (p Policy, err error) {
 	err = c.call(ctx, "read power restore policy", actLimit, func(ctx context.Context, d driver) (err error) {
 		p, err = d.policy(ctx)
@@ -43,12 +43,12 @@ func (c *Controller) Policy(ctx context.Context) (p Policy, err error) {
 	return p, err
 }
 
-// SetPolicy sets what the host does after an outage.
+// SetPolicy sets the power restore policy.
 func (c *Controller) SetPolicy(ctx context.Context, p Policy) error {
 	return c.call(ctx, "set power restore policy", actLimit, func(ctx context.Context, d driver) error { return d.setPolicy(ctx, p) })
 }
 
-// Draw reads how many watts the host draws.
+// Draw reads the host's power draw in watts.
 func (c *Controller) Draw(ctx context.Context) (watts float64, err error) {
 	err = c.call(ctx, "read power draw", actLimit, func(ctx context.Context, d driver) (err error) {
 		watts, err = d.draw(ctx)
@@ -59,12 +59,12 @@ func (c *Controller) Draw(ctx context.Context) (watts float64, err error) {
 	if c.drawn = time.Now(); err == nil {
 		c.watts = watts
 	} else if c.watts = 0; troubleOf(err) == Unsupported {
-		c.drawn = c.drawn.Add(time.Hour) // it will not learn it soon
+		c.drawn = c.drawn.Add(time.Hour) // unlikely to change soon
 	}
 	return watts, err
 }
 
-// drawDue says whether the power draw is to be read again.
+// drawDue reports whether it is time to read the power draw again.
 func (c *Controller) drawDue() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

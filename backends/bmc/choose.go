@@ -8,16 +8,15 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Ports that the protocols use when the configuration names none.
+// Default ports.
 const (
 	ipmiPort    = 623
 	redfishPort = 443
 	plainPort   = 80
 )
 
-// ports returns where each protocol is spoken. A port of one's own counts for
-// both, as one is UDP and the other TCP, but the usual port of one protocol is
-// not looked at for the other.
+// ports returns the port for each protocol. A custom port applies to both, since one is UDP
+// and the other TCP, but one protocol's standard port is never tried for the other.
 func (c *Controller) ports() (ipmi, redfish int) {
 	b := c.host.BMC
 	ipmi, redfish = ipmiPort, redfishPort
@@ -40,7 +39,7 @@ func (c *Controller) address(port int) string {
 	return net.JoinHostPort(c.host.BMC.Address, strconv.Itoa(port))
 }
 
-// choose returns the driver, found out on the first call and remembered.
+// choose returns the driver, detecting it on the first call.
 func (c *Controller) choose(ctx context.Context) (driver, error) {
 	if c.closing.Err() != nil {
 		return nil, errClosed
@@ -77,8 +76,8 @@ func (c *Controller) choose(ctx context.Context) (driver, error) {
 	return d, nil
 }
 
-// drivers returns the drivers that may be chosen, which are made once: what they
-// know of the BMC, and a session that is still open, outlast a doubt.
+// drivers returns the candidate drivers. They are created once, so that their cached data
+// and open sessions survive a call to doubt.
 func (c *Controller) drivers() (*ipmi, *redfish) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -91,7 +90,7 @@ func (c *Controller) drivers() (*ipmi, *redfish) {
 	return c.ipmi, c.redfish
 }
 
-// auto says that the configuration leaves the choice to us.
+// auto reports whether the driver is to be detected.
 func (c *Controller) auto() bool {
 	d := c.host.BMC.Driver
 	return d != "ipmi" && d != "redfish"
@@ -103,8 +102,8 @@ func (c *Controller) chosen() driver {
 	return c.driver
 }
 
-// doubt makes a driver that was found out be found out again: the BMC may have
-// been exchanged, or one of its protocols turned off.
+// doubt discards a detected driver so that detection runs again. The BMC may have been
+// replaced, or one of its protocols disabled.
 func (c *Controller) doubt(d driver) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -113,9 +112,9 @@ func (c *Controller) doubt(d driver) {
 	}
 }
 
-// find asks for both protocols at once. IPMI is taken where it answers: it needs
-// no certificate, costs a BMC least, and proves itself before the password is
-// used. Neither question holds a secret.
+// find probes both protocols concurrently. It prefers IPMI, which needs no certificate, is
+// cheapest for the BMC and authenticates the BMC before the password is used. Neither probe
+// contains a secret.
 func (c *Controller) find(ctx context.Context, i *ipmi, r *redfish) (driver, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -136,15 +135,14 @@ func (c *Controller) find(ctx context.Context, i *ipmi, r *redfish) (driver, err
 	return nil, neither(ipmiErr, redfishErr)
 }
 
-// neither joins why no protocol answered; the trouble is that of the one that
-// was nearer to an answer.
+// neither combines the errors of both probes, using the trouble of the one that got further.
 func neither(ipmiErr, redfishErr error) error {
 	out := &reason{trouble: troubleOf(ipmiErr), why: "neither IPMI nor Redfish: " + ipmiErr.Error() + "; " + redfishErr.Error(),
-		hint: "is the address right, and IPMI over LAN or Redfish enabled?"}
+		hint: "check the address, and that IPMI over LAN or Redfish is enabled"}
 	if t := troubleOf(redfishErr); t != Refused && t != Silent {
 		out.trouble = t
 	} else if out.trouble == Silent && t == Refused {
-		out.trouble = Refused // something is there
+		out.trouble = Refused // the host is reachable
 	}
 	return out
 }

@@ -1,5 +1,5 @@
-// Package bmc talks to the management controllers of hosts: IPMI 2.0 over RMCP+
-// and Redfish, one kept session per controller, one command in flight in each.
+// Package bmc talks to hosts' management controllers, using IPMI 2.0 over RMCP+ or Redfish.
+// It keeps one session per controller, with one command in flight at a time.
 package bmc
 
 import (
@@ -12,62 +12,62 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Limits of one call, when the caller sets no shorter one. They hold for a BMC
-// that is slow; one that is silent is given up earlier.
+// Timeouts for one call, unless the caller sets a shorter one. They allow for a slow BMC; a
+// silent one fails sooner.
 const (
 	statusLimit = 45 * time.Second
 	actLimit    = time.Minute
-	walkLimit   = 3 * time.Minute // sensors and logs: hundreds of commands, one after the other
+	walkLimit   = 3 * time.Minute // sensors and logs take hundreds of sequential commands
 	closeLimit  = 1500 * time.Millisecond
 )
 
-// Controller is the BMC of one host: a watch source (with Refresh), and the reads
-// and changes that an operator asks for. Its methods may be called from any
-// goroutine; every error they return is an *fleet.Error.
+// Controller is one host's BMC. It is a refreshable watch source and provides the reads and
+// changes that operators request. It is safe for concurrent use, and every error it returns
+// is a *fleet.Error.
 type Controller struct {
 	host    fleet.Host
 	cred    fleet.Credential
-	second  fleet.Credential // holds the second key of IPMI, where the BMC has one
+	second  fleet.Credential // holds the IPMI K_G key, if the BMC has one
 	secrets *secrets
-	refresh chan struct{} // a token: read again now
-	silent  atomic.Bool   // it did not answer the last call
+	refresh chan struct{} // signals Watch to poll now
+	silent  atomic.Bool   // the last call got no response
 
-	lanes chan struct{} // of its set: how many are read at once
+	lanes chan struct{} // semaphore shared by the set, limiting concurrent reads
 
 	closing context.Context // done when the controller is closed
 	shut    context.CancelFunc
 
-	choosing turn // held while it is found out which protocol answers
+	choosing turn // held during protocol detection
 	mu       sync.Mutex
-	driver   driver // nil while that is not known
-	ipmi     *ipmi  // nil before it is needed, as is redfish
+	driver   driver // nil until detected
+	ipmi     *ipmi  // created on demand, like redfish
 	redfish  *redfish
-	known    Power // the last state that was read, "" before the first
+	known    Power // last state read; "" before the first poll
 	was      Power
 	changed  time.Time
-	busy     time.Time // until then a change of power is to be expected
-	watts    float64   // power draw, 0 when it is not known
-	drawn    time.Time // when it was read last, or in vain
+	busy     time.Time // a power change is expected until this time
+	watts    float64   // power draw; 0 if unknown
+	drawn    time.Time // time of the last attempt to read watts
 
 	listening sync.Mutex
-	report    func(fleet.Reading) // of the running Watch, or nil
+	report    func(fleet.Reading) // callback of the running Watch, or nil
 }
 
-// newController prepares the controller of a host, which must have a BMC; nothing is
-// opened before the first call. Secrets are those of its set.
+// newController returns the controller for h, which must have a BMC. It does not connect
+// until first use. s is the set's secret cache.
 func newController(h fleet.Host, cred fleet.Credential, s *secrets) *Controller {
 	c := &Controller{host: h, cred: cred, secrets: s, refresh: make(chan struct{}, 1), choosing: newTurn()}
 	c.closing, c.shut = context.WithCancel(context.Background())
 	return c
 }
 
-// Host returns the host as the fleet names it.
+// Host returns the host's configuration.
 func (c *Controller) Host() fleet.Host { return c.host }
 
-// Name is the name of the source: "bmc/sw017".
+// Name returns the source name: "bmc/sw017".
 func (c *Controller) Name() string { return "bmc/" + c.host.Name }
 
-// Refresh asks a running Watch to read again now.
+// Refresh makes a running Watch poll now.
 func (c *Controller) Refresh() {
 	select {
 	case c.refresh <- struct{}{}:
@@ -75,7 +75,7 @@ func (c *Controller) Refresh() {
 	}
 }
 
-// Status reads the power state afresh. A running Watch reports what was read.
+// Status reads the current power state. A running Watch also reports the result.
 func (c *Controller) Status(ctx context.Context) (*Facts, error) {
 	began := time.Now()
 	var f *Facts
@@ -92,7 +92,7 @@ func (c *Controller) Status(ctx context.Context) (*Facts, error) {
 	return f, nil
 }
 
-// Read reads the power once and reports it as Watch does.
+// Read polls once and reports the result as Watch does.
 func (c *Controller) Read(ctx context.Context, report func(fleet.Reading)) {
 	began := time.Now()
 	r := fleet.Reading{Source: c.Name()}
@@ -109,12 +109,12 @@ func (c *Controller) Read(ctx context.Context, report func(fleet.Reading)) {
 	report(r)
 }
 
-// Switch asks for a change of power. That the BMC accepts it does not mean that
-// it is done: watch the state. It is sent once; when no answer comes, the error
-// says that it may have been carried out.
+// Switch sends a power command. Success means only that the BMC accepted it, so poll the
+// state to confirm. It never retries; if there is no response, the error says that the
+// command may still have run.
 func (c *Controller) Switch(ctx context.Context, v Verb) error {
 	if _, known := resetTypes[v]; !known {
-		return c.fail("switch power", &reason{trouble: Unsupported, why: "there is no verb " + fleet.Clean(string(v))})
+		return c.fail("switch power", &reason{trouble: Unsupported, why: "unknown power command " + fleet.Clean(string(v))})
 	}
 	err := c.call(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
 		return newSeam(c.host, d).power(ctx, v)
@@ -133,10 +133,10 @@ func (c *Controller) Boot(ctx context.Context) (Boot, error) {
 	return b, err
 }
 
-// SetBoot sets the boot override and returns what the BMC keeps of it.
+// SetBoot sets the boot override and returns what the BMC actually stored.
 func (c *Controller) SetBoot(ctx context.Context, b Boot) (Boot, error) {
 	if _, known := ipmiDevices[b.Device]; !known {
-		return Boot{}, c.fail("set boot device", &reason{trouble: Unsupported, why: "there is no boot device " + fleet.Clean(string(b.Device))})
+		return Boot{}, c.fail("set boot device", &reason{trouble: Unsupported, why: "unknown boot device " + fleet.Clean(string(b.Device))})
 	}
 	var kept Boot
 	err := c.call(ctx, "set boot device", actLimit, func(ctx context.Context, d driver) (err error) {
@@ -149,7 +149,7 @@ func (c *Controller) SetBoot(ctx context.Context, b Boot) (Boot, error) {
 	return kept, err
 }
 
-// Sensors reads every sensor; on a large server that takes seconds.
+// Sensors reads every sensor, which takes seconds on a large server.
 func (c *Controller) Sensors(ctx context.Context) ([]Sensor, error) {
 	var out []Sensor
 	err := c.call(ctx, "read sensors", walkLimit, func(ctx context.Context, d driver) (err error) {
@@ -159,8 +159,7 @@ func (c *Controller) Sensors(ctx context.Context) ([]Sensor, error) {
 	return out, err
 }
 
-// Events reads the newest entries of the system event log, at most so many, the
-// newest first.
+// Events returns up to most entries from the system event log, newest first.
 func (c *Controller) Events(ctx context.Context, most int) ([]Event, error) {
 	if most <= 0 {
 		return nil, nil
@@ -173,8 +172,8 @@ func (c *Controller) Events(ctx context.Context, most int) ([]Event, error) {
 	return out, err
 }
 
-// Identify turns the identify light on or off. Some IPMI controllers cannot keep
-// it on and turn it off again after 255 seconds.
+// Identify turns the identify light on or off. Some IPMI controllers turn it off again after
+// 255 seconds.
 func (c *Controller) Identify(ctx context.Context, on bool) error {
 	err := c.call(ctx, "switch identify light", actLimit, func(ctx context.Context, d driver) error {
 		return d.identify(ctx, on)
@@ -183,7 +182,7 @@ func (c *Controller) Identify(ctx context.Context, on bool) error {
 	return err
 }
 
-// Info reads what the BMC says of itself and its host.
+// Info reads the identity of the BMC and its host.
 func (c *Controller) Info(ctx context.Context) (Info, error) {
 	var out Info
 	err := c.call(ctx, "read BMC info", actLimit, func(ctx context.Context, d driver) (err error) {
@@ -193,8 +192,8 @@ func (c *Controller) Info(ctx context.Context) (Info, error) {
 	return out, err
 }
 
-// Close ends calls that run and the session with the BMC. Calls after it fail.
-// It may be called more than once. A session that could not be ended in time ends by itself.
+// Close cancels running calls and closes the session. Later calls fail. It may be called
+// more than once. A session that cannot be closed in time expires on its own.
 func (c *Controller) Close(ctx context.Context) error {
 	c.shut()
 	c.mu.Lock()
@@ -213,7 +212,7 @@ func (c *Controller) Close(ctx context.Context) error {
 	return c.fail("close session", err)
 }
 
-// call runs one operation with the driver, within limit and until Close.
+// call runs one operation on the driver. It is cancelled after limit, or by Close.
 func (c *Controller) call(ctx context.Context, op string, limit time.Duration, do func(context.Context, driver) error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -229,7 +228,7 @@ func (c *Controller) call(ctx context.Context, op string, limit time.Duration, d
 	if err != nil && (t == Silent || t == Refused) {
 		c.doubt(d)
 	}
-	if ctx.Err() == nil { // who was called off knows nothing new
+	if ctx.Err() == nil { // a cancelled call says nothing about the BMC
 		c.silent.Store(err != nil && t == Silent)
 	}
 	out := c.fail(op, err)
@@ -239,8 +238,7 @@ func (c *Controller) call(ctx context.Context, op string, limit time.Duration, d
 	return out
 }
 
-// remember notes the power that was read and completes the facts with what was
-// before.
+// remember records the power state and fills in f's history fields.
 func (c *Controller) remember(f *Facts, at time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -257,7 +255,7 @@ func (c *Controller) remember(f *Facts, at time.Time) {
 	}
 }
 
-// tell reports a reading when there is a Watch.
+// tell passes r to the running Watch, if any.
 func (c *Controller) tell(r fleet.Reading) {
 	c.listening.Lock()
 	defer c.listening.Unlock()

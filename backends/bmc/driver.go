@@ -2,24 +2,22 @@ package bmc
 
 import "context"
 
-// driver speaks one protocol to one BMC. Its methods may be called from any
-// goroutine; each command waits for its turn, so that one is in flight at a time.
-// Errors are *reason where the cause is known. Text in results is clean.
+// driver speaks one protocol to one BMC. It is safe for concurrent use and serialises
+// commands. Errors are *reason if the cause is known. Strings in results are safe to print.
 type driver interface {
 	name() string // "ipmi", "redfish"
 
 	status(ctx context.Context) (*Facts, error)
-	// power sends the verb once. That it is accepted does not mean that it is done.
+	// power sends the verb once. Success means accepted, not completed.
 	power(ctx context.Context, v Verb) error
-	// offers says which verbs there are; without told, that is only what is usual.
+	// offers reports which verbs are supported. If told is false, that is only a guess.
 	offers(ctx context.Context) (offer func(Verb) bool, told bool, err error)
 	start(ctx context.Context) (Start, error)
 	boot(ctx context.Context) (Boot, error)
-	// setBoot sets the override; what the BMC made of it boot tells.
+	// setBoot sets the override. Call boot to see what the BMC stored.
 	setBoot(ctx context.Context, b Boot) error
 	sensors(ctx context.Context) ([]Sensor, error)
-	// events returns the newest entries of the log, at most so many (more than none), the
-	// newest first.
+	// events returns up to most log entries, newest first. most must be positive.
 	events(ctx context.Context, most int) ([]Event, error)
 	identify(ctx context.Context, on bool) error
 	info(ctx context.Context) (Info, error)
@@ -30,11 +28,11 @@ type driver interface {
 	setPolicy(ctx context.Context, p Policy) error
 	draw(ctx context.Context) (watts float64, err error)
 
-	// close ends the session, if there is one, and leaves the driver usable.
+	// close closes the session, if any. The driver remains usable.
 	close(ctx context.Context) error
 }
 
-// turn is a lock that can be waited for no longer than a context lasts.
+// turn is a mutex whose acquisition can be cancelled by a context.
 type turn chan struct{}
 
 func newTurn() turn { return make(turn, 1) }

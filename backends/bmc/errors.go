@@ -11,24 +11,24 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Trouble is a kind of failure of a BMC.
+// Trouble is a kind of BMC failure.
 type Trouble = fleet.Trouble
 
-// Troubles. None of them says anything about the power of the host.
+// Kinds of failure. None of them implies anything about the host's power state.
 const (
-	Silent        Trouble = "silent"         // no answer at all
+	Silent        Trouble = "silent"         // no response at all
 	Refused       Trouble = "refused"        // the port is closed
 	WrongPassword Trouble = "wrong password" // user name, password or role
-	SessionsFull  Trouble = "sessions full"  // every session slot of the BMC is taken
-	BadTLS        Trouble = "TLS"            // the certificate is not trusted, or no TLS there
-	Booting       Trouble = "BMC starting"   // it answers that it cannot yet
-	Unsupported   Trouble = "not offered"    // this BMC cannot do that
-	NoSecret      Trouble = "no secret"      // our own credential could not be read
-	Rejected      Trouble = "rejected"       // the BMC answered with an error of its own
+	SessionsFull  Trouble = "sessions full"  // all the BMC's sessions are in use
+	BadTLS        Trouble = "TLS"            // untrusted certificate, or no TLS on that port
+	Booting       Trouble = "BMC starting"   // the BMC reports that it is not ready
+	Unsupported   Trouble = "not offered"    // not supported by this BMC
+	NoSecret      Trouble = "no secret"      // the credential could not be loaded
+	Rejected      Trouble = "rejected"       // the BMC returned an error
 	Other         Trouble = "trouble"
 )
 
-// reason is a failure in words, before it is known what was attempted.
+// reason is a failure with a user-facing explanation, but no operation yet.
 type reason struct {
 	trouble   Trouble
 	why, hint string
@@ -38,9 +38,9 @@ type reason struct {
 func (r *reason) Error() string { return r.why }
 func (r *reason) Unwrap() error { return r.err }
 
-var errClosed = &reason{trouble: Other, why: "ringside has closed the connection"}
+var errClosed = &reason{trouble: Other, why: "Ringside closed the connection"}
 
-// fail puts an error of a driver into words; nil stays nil.
+// fail wraps a driver error in a *fleet.Error. It returns nil if err is nil.
 func (c *Controller) fail(op string, err error) error {
 	if err == nil {
 		return nil
@@ -56,14 +56,14 @@ func (c *Controller) fail(op string, err error) error {
 	case errors.Is(err, context.Canceled):
 		out.Why = "cancelled"
 	case errors.Is(err, context.DeadlineExceeded):
-		out.Trouble, out.Why = Silent, "no answer in time"
+		out.Trouble, out.Why = Silent, "timed out"
 	default:
 		out.Why = fleet.Clean(err.Error())
 	}
 	return out
 }
 
-// troubleOf returns the kind of a failure, Other when it is none of a BMC.
+// troubleOf returns the kind of a failure, or Other if it is not a BMC error.
 func troubleOf(err error) Trouble {
 	var e *fleet.Error
 	var r *reason
@@ -76,12 +76,12 @@ func troubleOf(err error) Trouble {
 	return Other
 }
 
-// interrupted is a change that was given up after it was sent.
+// interrupted returns the error for a change that was abandoned after being sent.
 func interrupted(ctx context.Context) error {
-	return &reason{trouble: Other, why: "given up after it was sent: it may have been carried out", hint: "look at the state before sending it again", err: ctx.Err()}
+	return &reason{trouble: Other, why: "interrupted after sending: the command may still have run", hint: "check the state before you retry", err: ctx.Err()}
 }
 
-// refused says that a port is closed. Windows has codes of its own for it.
+// refused reports whether err means that a port is closed. Windows uses its own error codes.
 func refused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || err != nil && strings.Contains(err.Error(), "refused")
 }
@@ -91,40 +91,40 @@ func timedOut(err error) bool {
 	return errors.As(err, &n) && n.Timeout()
 }
 
-// badName puts a failure to resolve a name into words, nil when it is none.
+// badName explains a DNS error. It returns nil for other errors.
 func badName(address string, err error) *reason {
 	var dns *net.DNSError
 	if !errors.As(err, &dns) {
 		return nil
 	}
 	if dns.IsTimeout {
-		return &reason{trouble: Silent, why: "the name server does not answer for " + address, hint: "check the network and the name server", err: err}
+		return &reason{trouble: Silent, why: "DNS lookup timed out for " + address, hint: "check the network and DNS", err: err}
 	}
-	return &reason{trouble: Other, why: "the name " + fleet.Clean(dns.Name) + " is not known: " + fleet.Clean(dns.Err), hint: "check bmc.address", err: err}
+	return &reason{trouble: Other, why: "the name " + fleet.Clean(dns.Name) + " cannot be resolved: " + fleet.Clean(dns.Err), hint: "check bmc.address", err: err}
 }
 
-// door keeps logins apart: after one that was refused it stays shut for a while,
-// so that no account is locked and a BMC without a free session is left alone.
-// Whoever comes in the meantime gets the answer that was given last.
+// door throttles logins. After a refused login it blocks new attempts for a while, to avoid
+// locking the account or hammering a BMC with no free sessions. Callers in the meantime get
+// the last error.
 type door struct {
 	until time.Time
 	was   *reason
 }
 
-// shutFor is how long; no answer of the BMC gives a better figure.
+// shutFor is how long logins stay blocked. BMCs do not say how long to wait.
 var shutFor = map[Trouble]time.Duration{WrongPassword: time.Minute, SessionsFull: 20 * time.Second}
 
-// enter returns why nobody may log in just now.
+// enter returns an error if logins are currently blocked.
 func (d *door) enter(now time.Time) error {
 	if d.was == nil || !now.Before(d.until) {
 		return nil
 	}
 	r := *d.was
-	r.why += "; not tried again before " + d.until.Format("15:04:05")
+	r.why += "; next attempt after " + d.until.Format("15:04:05")
 	return &r
 }
 
-// left notes how a login ended.
+// left records the result of a login.
 func (d *door) left(err error, now time.Time) {
 	var r *reason
 	d.was = nil

@@ -2,12 +2,12 @@ package bmc
 
 import "time"
 
-// Power is a host's power state, the same words for every protocol and vendor.
-// What could not be read is Unknown, never Off.
+// Power is a host's power state, independent of protocol and vendor. A state that could not
+// be read is Unknown, never Off.
 type Power string
 
-// Power states. TurningOn and TurningOff are what a BMC itself reports (Redfish
-// "PoweringOn", "PoweringOff"); IPMI knows only on and off.
+// Power states. TurningOn and TurningOff come from the BMC itself (Redfish "PoweringOn",
+// "PoweringOff"); IPMI has only on and off.
 const (
 	On         Power = "on"
 	Off        Power = "off"
@@ -16,56 +16,56 @@ const (
 	Unknown    Power = "unknown"
 )
 
-// Health is what the BMC itself says of the host.
+// Health is the host's health as reported by its BMC.
 type Health string
 
-// Health values; "" when the BMC does not say.
+// Health values; "" if not reported.
 const (
 	OK       Health = "ok"
 	Warning  Health = "warning"
 	Critical Health = "critical"
 )
 
-// Facts is what watching one BMC reports: one cheap read. It is immutable.
+// Facts is the immutable result of one cheap status poll.
 type Facts struct {
 	Host     string
-	Driver   string // "ipmi" or "redfish": the one that answered
+	Driver   string // the protocol in use: "ipmi" or "redfish"
 	Suite    int    // IPMI cipher suite, 0 for Redfish
 	Power    Power
 	Health   Health
-	Faults   []string // in words: "cooling fault", "main power fault", "chassis intrusion"
+	Faults   []string // "cooling fault", "main power fault", "chassis intrusion"
 	Identify bool     // the identify light is on
-	Lights   bool     // the BMC tells whether it is
-	Insecure string   // why the connection is not verified, "" when it is
-	Watts    float64  // power draw within the last minutes, 0 when it is not known
+	Lights   bool     // the BMC reports the identify light's state
+	Insecure string   // why the connection is not verified, or ""
+	Watts    float64  // recent power draw; 0 if unknown
 
-	// What this process saw before: Was is the state before Changed. Both are zero
-	// until a change was seen, so a host found off at the first look has no Changed.
+	// Changed is when this process last saw the power change, and Was is the previous state.
+	// Both are zero until then, so a host that was already off has no Changed.
 	Was     Power
 	Changed time.Time
 }
 
-// Verb is a change of power that a BMC can be asked for.
+// Verb is a power command for a BMC.
 type Verb string
 
-// Verbs. IPMI v2.0 section 28.3 (Chassis Control) and Redfish DSP0268
-// ComputerSystem.Reset; which of a vendor's words is meant is the driver's affair.
+// Verbs, from IPMI v2.0 section 28.3 (Chassis Control) and Redfish DSP0268
+// ComputerSystem.Reset. Drivers map them to each vendor's terms.
 const (
 	TurnOn   Verb = "on"
-	SoftOff  Verb = "soft"    // ask the operating system (ACPI); may never end
+	SoftOff  Verb = "soft"    // ask the OS to shut down (ACPI); may never finish
 	ForceOff Verb = "off"     // cut the power
 	Cycle    Verb = "cycle"   // power off, pause, on; refused when off
-	Reset    Verb = "reset"   // hard reset without a change of power; refused when off
-	Restart  Verb = "restart" // ask the operating system to restart; refused when off
+	Reset    Verb = "reset"   // hard reset without cutting power; refused when off
+	Restart  Verb = "restart" // ask the OS to restart; refused when off
 )
 
-// needsPower are the verbs that mean nothing to a host that is off.
+// needsPower lists the verbs that require the host to be on.
 var needsPower = map[Verb]bool{Cycle: true, Reset: true, Restart: true}
 
-// Device is what a host boots from.
+// Device is a boot device.
 type Device string
 
-// Devices. NoDevice means that nothing overrides the BIOS order.
+// Boot devices. NoDevice means that the BIOS boot order is not overridden.
 const (
 	NoDevice Device = "none"
 	PXE      Device = "pxe"
@@ -77,9 +77,9 @@ const (
 // Boot is a boot override.
 type Boot struct {
 	Device     Device
-	Persistent bool // for every boot, not only for the next one
+	Persistent bool // for every boot, not just the next
 	EFI        bool // UEFI rather than legacy
-	// Known says which of the flags the BMC told; some keep only the device.
+	// Whether the BMC reported each flag; some store only the device.
 	EFIKnown, PersistentKnown bool
 }
 
@@ -89,26 +89,26 @@ type Sensor struct {
 	Kind   string  // "temperature", "fan", "power", "voltage", "current", "other"
 	Value  float64 // in Unit
 	Unit   string  // "C", "RPM", "W", "V", "A", "%", "" for a state
-	State  string  // "ok", "warning", "critical", or a discrete state in words; "" when not told
-	Absent bool    // the BMC has no reading; Value means nothing
+	State  string  // "ok", "warning", "critical" or a discrete state; "" if not reported
+	Absent bool    // no reading is available; ignore Value
 }
 
 // Event is one entry of the system event log.
 type Event struct {
 	ID       string
-	At       time.Time // zero when the BMC's clock was not set
+	At       time.Time // zero if the BMC's clock was not set
 	Sensor   string
 	Text     string
-	Severity Health // "" when not told
+	Severity Health // "" if not reported
 }
 
-// Info is what the BMC says of itself and its host.
+// Info identifies a BMC and its host.
 type Info struct {
 	Vendor, Model, Serial, AssetTag string
-	Firmware                        string // of the BMC
+	Firmware                        string // BMC firmware version
 	BIOS                            string
 	Protocol                        string // "IPMI 2.0", "Redfish 1.6.0"
 	GUID                            string
-	Sessions                        string // "2 of 4", "" when not told
-	Policy                          Policy // after an outage
+	Sessions                        string // "2 of 4"; "" if not reported
+	Policy                          Policy // power restore policy
 }

@@ -90,7 +90,7 @@ func TestHabits(t *testing.T) {
 		{"sessions are refused, passwords taken", func(f *fake) { f.basic, f.on[sessions] = true, answers(401, "ResourceAtUriUnauthorized") }, power, true, ""},
 		{"all sessions are taken, passwords too", func(f *fake) { f.basic, f.on[sessions] = true, answers(503, "SessionLimitExceeded") }, power, true, ""},
 		{"a session without a token", func(f *fake) { f.basic, f.on[sessions] = true, answers(201, "Created") }, power, true, ""},
-		{"all sessions are taken, and no passwords", func(f *fake) { f.on[sessions] = answers(400, "Oem.MaximumSessionsReached") }, power, "every session of the BMC is taken", ""},
+		{"all sessions are taken, and no passwords", func(f *fake) { f.on[sessions] = answers(400, "Oem.MaximumSessionsReached") }, power, "all BMC sessions are in use", ""},
 		{"paths end with a slash", func(f *fake) {
 			f.first = moved(308, func(p string) string { return strings.TrimSuffix(p, "/") + "/" })
 			for path, v := range f.tree {
@@ -129,7 +129,7 @@ func TestHabits(t *testing.T) {
 		{"no power cycle", offered("On", "ForceOff", "ForceRestart"), cycle, []Way{{Reset}}, ""},
 		{"neither cycle nor reset", offered("On", "ForceOff", "GracefulShutdown"), cycle, []Way{{ForceOff, TurnOn}}, ""},
 		{"a maker's own power cycle", offered("On", "ForcePowerCycle"), cycle, []Way{{Cycle}}, ""},
-		{"nothing to restart with", offered("On", "Nmi"), cycle, "offers no way to cycle its host", ""},
+		{"nothing to restart with", offered("On", "Nmi"), cycle, "cannot cycle its host", ""},
 		{"the list of resets is not there", func(f *fake) {
 			f.system(object{"Actions": object{"#ComputerSystem.Reset": object{"target": fakeSystem + "/Reset", "@Redfish.ActionInfo": "/nowhere"}}})
 		}, cycle, []Way{{Cycle}, {Reset}, {ForceOff, TurnOn}}, ""},
@@ -175,7 +175,7 @@ func TestHabits(t *testing.T) {
 		{"sensors that are only listed", func(f *fake) {
 			f.system(object{"Links": object{"Chassis": []any{object{"@odata.id": "/c/1"}}}})
 			f.tree["/c/1"] = object{"Sensors": object{"@odata.id": "/nowhere"}}
-		}, sensors, "lists sensors and gives none", ""},
+		}, sensors, "lists sensors but returns none", ""},
 		{"the best log is not there", func(f *fake) {
 			f.system(object{"LogServices": object{"@odata.id": "/l"}})
 			f.tree["/l"] = object{"Members": []any{object{"@odata.id": "/l/SEL"}, object{"@odata.id": "/l/AuditLog"}, object{"@odata.id": "/l/Log1"}}}
@@ -212,12 +212,12 @@ func TestIPMIAccounts(t *testing.T) {
 		says string
 	}{
 		{"no user name", lab.Spec{Nameless: true}, "", "", ""},
-		{"no user name, and there is one", lab.Spec{}, "", "", "the BMC does not know the user name"},
+		{"no user name, and there is one", lab.Spec{}, "", "", "the BMC does not recognise the user name"},
 		{"second key", lab.Spec{Key: "K_G"}, lab.Username, "K_G", ""},
 		{"binary second key", lab.Spec{Key: "\x01\x02"}, lab.Username, "0x0102", ""},
-		{"second key not known", lab.Spec{Key: "K_G"}, lab.Username, "", "name the credential that holds it in bmc.kg"},
-		{"another second key", lab.Spec{Key: "K_G"}, lab.Username, "other", "the second key (K_G) is not the BMC's"},
-		{"no digits", lab.Spec{Key: "K_G"}, lab.Username, "0xyz", "no hex digits"},
+		{"second key not known", lab.Spec{Key: "K_G"}, lab.Username, "", "set bmc.kg to the credential that holds it"},
+		{"another second key", lab.Spec{Key: "K_G"}, lab.Username, "other", "wrong BMC key (K_G)"},
+		{"no digits", lab.Spec{Key: "K_G"}, lab.Username, "0xyz", "not valid hex"},
 	} {
 		t.Run(h.name, func(t *testing.T) {
 			t.Parallel()
@@ -262,9 +262,9 @@ func TestTLSHabits(t *testing.T) {
 		says string
 	}{
 		{"RSA key exchange only", &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256}}, "", ""},
-		{"TLS 1.1", &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}, "", "speaks only TLS 1.1 or older"},
+		{"TLS 1.1", &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}, "", "supports only TLS 1.1 or older"},
 		{"pinned", nil, "it", ""},
-		{"pinned another one", nil, strings.Repeat("ab", 32), "another certificate than the pinned one"},
+		{"pinned another one", nil, strings.Repeat("ab", 32), "does not match the pinned one"},
 	} {
 		f := newFake(t, true)
 		f.listen(t, false, h.conf)

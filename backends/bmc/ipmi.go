@@ -19,39 +19,39 @@ import (
 	"ringside/backends/fleet"
 )
 
-// One datagram is waited for a second and sent three times in all. Longer waits
-// would not find a BMC that shorter ones miss, only hold up those who ask.
+// Each datagram gets three attempts of one second. A longer timeout would not reach more
+// BMCs, only delay callers.
 const (
 	ipmiWait    = time.Second
 	ipmiTries   = 3
 	maxPassword = 20 // bytes, IPMI v2.0 section 22.30
 )
 
-// ipmi speaks IPMI 2.0 to one BMC over one session, which is opened with the
-// first command, kept, and opened anew when the BMC has forgotten it.
+// ipmi speaks IPMI 2.0 to one BMC. Its single session is opened on the first command,
+// reused, and reopened if the BMC drops it.
 type ipmi struct {
 	address   string
 	cred      fleet.Credential
-	second    fleet.Credential // holds the BMC's second key, where it has one
+	second    fleet.Credential // holds the K_G key, if the BMC has one
 	secrets   *secrets
-	suites    []int // to try, the better one first
+	suites    []int // cipher suites to try, best first
 	privilege types.PrivilegeLevel
-	wait      time.Duration // for the answer to one datagram
+	wait      time.Duration // timeout for one datagram
 
 	turn turn
-	// Below belongs to who has the turn.
-	session *ipmiSession // nil: none
-	stale   bool         // the last command was given up without an answer
+	// The following fields are guarded by turn.
+	session *ipmiSession // nil if not logged in
+	stale   bool         // the last command was abandoned without a response
 	door    door
 
 	known     sync.Mutex
-	suite     int // the one that worked, 0 before
+	suite     int // the suite that worked; 0 until then
 	sdrs      *sdrCache
-	flagsLost bool // this BMC keeps of boot flags only the device
+	flagsLost bool // this BMC stores only the device from the boot flags
 }
 
-// ipmiSession is one session. The library's client is good for one: after Close
-// it would leak sockets.
+// ipmiSession is one session. Each needs its own library client, because a client leaks
+// sockets if reused after Close.
 type ipmiSession struct {
 	conn   *rmcp.Conn
 	client *client.Client
@@ -72,19 +72,19 @@ func newIPMI(c *Controller) *ipmi {
 
 func (d *ipmi) name() string { return "ipmi" }
 
-// read runs commands that may be repeated.
+// read runs commands that are safe to retry.
 func (d *ipmi) read(ctx context.Context, f func(context.Context, *client.Client) error) error {
 	return d.do(ctx, true, f)
 }
 
-// change runs one command that must not be sent twice. The session should have
-// been used just before: a BMC that has forgotten it would not answer.
+// change runs one command that must not be sent twice. Use the session just beforehand,
+// because a BMC does not answer on a session it has dropped.
 func (d *ipmi) change(ctx context.Context, f func(context.Context, *client.Client) error) error {
 	return d.do(ctx, false, f)
 }
 
-// do runs f in the session, alone. A session that does not answer is dropped, and
-// f is run once more in a new one when it may be repeated.
+// do runs f with exclusive use of the session. An unresponsive session is dropped and, if
+// again is set, f is retried in a new one.
 func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *client.Client) error) error {
 	if err := d.turn.take(ctx); err != nil {
 		return err
@@ -123,7 +123,7 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 			return d.unanswered(err)
 		}
 		if fresh && other {
-			return &reason{trouble: Rejected, why: d.address + " answers, but not to what was asked", hint: "set bmc.timeout if it is slow, or use Redfish", err: err}
+			return &reason{trouble: Rejected, why: d.address + " sends responses that do not match the request", hint: "set bmc.timeout if it is slow, or use Redfish", err: err}
 		}
 		if fresh {
 			return d.silence(err)
@@ -132,8 +132,8 @@ func (d *ipmi) do(ctx context.Context, again bool, f func(context.Context, *clie
 	}
 }
 
-// run calls f. The library's decoders trust lengths that a BMC sends, so one that
-// lies makes them panic.
+// run calls f and recovers from panics. The library's decoders trust the lengths that a BMC
+// sends, so a bad one makes them panic.
 func (d *ipmi) run(ctx context.Context, again bool, f func(context.Context, *client.Client) error) (err error) {
 	defer d.session.conn.Follow(ctx)()
 	if !again {
@@ -147,13 +147,13 @@ func (d *ipmi) run(ctx context.Context, again bool, f func(context.Context, *cli
 	return f(ctx, d.session.client)
 }
 
-var errNonsense = errors.New("the BMC's answer makes no sense")
+var errNonsense = errors.New("invalid response from the BMC")
 
-// unheard says that no answer came, rather than one that could not be read. The
-// library has these words, and no type, for its exchanges.
+// unheard reports whether err means no response, as opposed to an invalid one. The library
+// has no error type for this, only a message prefix.
 func unheard(err error) bool { return strings.Contains(err.Error(), "IPMI LAN: ") }
 
-// open logs in. It leaves a session, or the reason why there is none.
+// open logs in and sets d.session.
 func (d *ipmi) open(ctx context.Context) error {
 	if err := d.door.enter(time.Now()); err != nil {
 		return err
@@ -175,9 +175,9 @@ func (d *ipmi) login(ctx context.Context) error {
 	case err != nil:
 		return err
 	case len(password) > maxPassword:
-		return &reason{trouble: NoSecret, why: fmt.Sprintf("the password has more than %d bytes, and IPMI takes no longer one", maxPassword)}
+		return &reason{trouble: NoSecret, why: fmt.Sprintf("the password exceeds IPMI's limit of %d bytes", maxPassword)}
 	case len(d.cred.Username) > rmcpplus.MaxUserNameLength:
-		return &reason{trouble: NoSecret, why: fmt.Sprintf("the user name has more than %d bytes, and IPMI takes no longer one", rmcpplus.MaxUserNameLength)}
+		return &reason{trouble: NoSecret, why: fmt.Sprintf("the user name exceeds IPMI's limit of %d bytes", rmcpplus.MaxUserNameLength)}
 	}
 	who := rmcp.Account{User: d.cred.Username, Password: password}
 	if d.second.Name != "" {
@@ -208,8 +208,8 @@ func (d *ipmi) login(ctx context.Context) error {
 	return err
 }
 
-// loginWith tries one cipher suite, once more when the BMC mixed up the first try and
-// again is set. On failure it says whether another one may do.
+// loginWith tries one cipher suite. If again is set, it retries once when the BMC confuses
+// the handshake. On failure, other reports whether a different suite might work.
 func (d *ipmi) loginWith(ctx context.Context, suite int, who rmcp.Account, again bool) (other bool, err error) {
 	conn, err := rmcp.Dial(ctx, d.address, who)
 	if err != nil {
@@ -239,7 +239,7 @@ func (d *ipmi) loginWith(ctx context.Context, suite int, who rmcp.Account, again
 		_ = conn.Close()
 		return d.loginWith(ctx, suite, who, false)
 	}
-	if told.Stage >= rmcp.Acknowledged { // there is a session, and it is of no use
+	if told.Stage >= rmcp.Acknowledged { // a session was created but is unusable
 		_ = s.end(ctx, ctx.Err() == nil)
 	}
 	_ = conn.Close()
@@ -263,8 +263,7 @@ func (d *ipmi) connect(ctx context.Context, s *ipmiSession) (err error) {
 	return err
 }
 
-// end closes the session: politely, waiting for the BMC to agree, or by telling
-// it without waiting.
+// end closes the session. If politely is set, it waits for the BMC to confirm.
 func (s *ipmiSession) end(ctx context.Context, politely bool) error {
 	if !politely {
 		s.conn.Deafen()
@@ -273,7 +272,7 @@ func (s *ipmiSession) end(ctx context.Context, politely bool) error {
 	return s.client.Close(ctx)
 }
 
-// drop ends a session that does not answer any more.
+// drop discards an unresponsive session.
 func (d *ipmi) drop() {
 	if d.session == nil {
 		return
@@ -298,7 +297,7 @@ func (d *ipmi) close(ctx context.Context) error {
 	return nil
 }
 
-// present asks whether somebody speaks IPMI 2.0 there.
+// present checks whether the address speaks IPMI 2.0.
 func (d *ipmi) present(ctx context.Context) error {
 	told, err := rmcp.Present(ctx, d.address, d.wait, ipmiTries)
 	switch r := badName(d.address, err); {
@@ -314,26 +313,26 @@ func (d *ipmi) present(ctx context.Context) error {
 	return d.silence(err)
 }
 
-var errOldIPMI = &reason{trouble: Unsupported, why: "it speaks IPMI 1.5 only, which sends passwords in the clear", hint: "use Redfish, or renew the BMC's firmware"}
+var errOldIPMI = &reason{trouble: Unsupported, why: "it supports only IPMI 1.5, which sends passwords unencrypted", hint: "use Redfish, or update the BMC's firmware"}
 
-// silence puts an exchange without an answer into words.
+// silence explains an exchange that got no response.
 func (d *ipmi) silence(err error) error {
 	switch {
 	case refused(err):
-		return &reason{trouble: Refused, why: "UDP port " + d.address + " is closed", hint: "is IPMI over LAN enabled in the BMC?", err: err}
+		return &reason{trouble: Refused, why: "UDP port " + d.address + " is closed", hint: "check that IPMI over LAN is enabled on the BMC", err: err}
 	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EHOSTUNREACH):
-		return &reason{trouble: Silent, why: "there is no way to " + d.address, hint: "check the network", err: err}
+		return &reason{trouble: Silent, why: "no route to " + d.address, hint: "check the network", err: err}
 	case errors.Is(err, errNonsense):
-		return &reason{trouble: Rejected, why: "what answers at " + d.address + " makes no sense", hint: "is it a BMC?", err: err}
+		return &reason{trouble: Rejected, why: "the response from " + d.address + " is invalid", hint: "check that it is a BMC", err: err}
 	}
-	return &reason{trouble: Silent, why: fmt.Sprintf("no answer from %s in %d tries", d.address, ipmiTries), hint: "is the BMC up, and the network?", err: err}
+	return &reason{trouble: Silent, why: fmt.Sprintf("no answer from %s after %d attempts", d.address, ipmiTries), hint: "check the BMC and the network", err: err}
 }
 
-// unanswered is silence after a command that may have been heard.
+// unanswered explains a missing response to a command that the BMC may have received.
 func (d *ipmi) unanswered(err error) error {
 	if refused(err) {
 		return d.silence(err)
 	}
-	return &reason{trouble: Silent, why: "the command was sent, and no answer came from " + d.address + ": it may have been carried out",
-		hint: "look at the state before sending it again", err: err}
+	return &reason{trouble: Silent, why: "no answer from " + d.address + ": the command may still have run",
+		hint: "check the state before you retry", err: err}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// ipmiDevices are the boot device selectors (section 28.13, parameter 5).
+// ipmiDevices maps devices to boot device selectors (section 28.13, parameter 5).
 var ipmiDevices = map[Device]types.BootDeviceSelector{
 	NoDevice: types.BootDeviceSelectorNoOverride,
 	PXE:      types.BootDeviceSelectorForcePXE,
@@ -45,7 +45,7 @@ func (d *ipmi) boot(ctx context.Context) (Boot, error) {
 	case onlyDevice:
 		return Boot{Device: deviceOf(f.BootDeviceSelector)}, nil
 	}
-	return Boot{Device: NoDevice}, nil // what the flags say has been used up
+	return Boot{Device: NoDevice}, nil // the override has been consumed
 }
 
 func deviceOf(s types.BootDeviceSelector) Device {
@@ -57,8 +57,8 @@ func deviceOf(s types.BootDeviceSelector) Device {
 	return Device(s.String())
 }
 
-// setBoot sets the flags. Without being told, a BMC drops them when no power
-// command follows within a minute (parameter 3), so it is told first.
+// setBoot sets the boot flags. It first disables the timeout that would clear them if no
+// power command follows within a minute (parameter 3).
 func (d *ipmi) setBoot(ctx context.Context, b Boot) error {
 	// IPMI has no way to say "keep the mode". Use that of an override that is set already,
 	// or else EFI, which most hosts use.
@@ -75,7 +75,7 @@ func (d *ipmi) setBoot(ctx context.Context, b Boot) error {
 	}
 	err := d.read(ctx, func(ctx context.Context, c *client.Client) error {
 		const keepWithoutPowerCommand = 0x08
-		_, _ = c.SetSystemBootOptionsParam(ctx, &chassis.SetSystemBootOptionsParamRequest{ // not every BMC knows it
+		_, _ = c.SetSystemBootOptionsParam(ctx, &chassis.SetSystemBootOptionsParamRequest{ // not supported by every BMC
 			ParamSelector: types.BootOptionParamSelector_BMCBootFlagValidBitClear, ParamData: []byte{keepWithoutPowerCommand}})
 		return c.SetSystemBootOptionsParamFor(ctx, want)
 	})

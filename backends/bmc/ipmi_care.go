@@ -9,14 +9,14 @@ import (
 )
 
 func (d *ipmi) restartBMC(ctx context.Context) error {
-	if _, err := d.chassis(ctx); err != nil { // finds out whether the session still stands
+	if _, err := d.chassis(ctx); err != nil { // verifies the session
 		return err
 	}
 	return d.change(ctx, func(ctx context.Context, c *client.Client) error { return c.ColdReset(ctx) })
 }
 
-// clearEvents reserves the log first (section 31.9): an entry that comes in between makes
-// the BMC refuse, and nothing is lost unread.
+// clearEvents reserves the log first (section 31.9), so that the BMC refuses if a new entry
+// arrives and nothing is lost unread.
 func (d *ipmi) clearEvents(ctx context.Context) error {
 	return d.read(ctx, func(ctx context.Context, c *client.Client) error {
 		r, err := c.ReserveSEL(ctx)
@@ -27,7 +27,7 @@ func (d *ipmi) clearEvents(ctx context.Context) error {
 	})
 }
 
-// ipmiPolicies are the policies of section 28.8.
+// ipmiPolicies maps policies to their values in section 28.8.
 var ipmiPolicies = map[Policy]chassis.PowerRestorePolicy{StayOff: chassis.PowerRestorePolicyAlwaysOff,
 	AsBefore: chassis.PowerRestorePolicyPrevious, StartUp: chassis.PowerRestorePolicyAlwaysOn}
 
@@ -51,7 +51,7 @@ func (d *ipmi) setPolicy(ctx context.Context, p Policy) error {
 	})
 }
 
-// draw reads the power draw by DCMI (section 6.6.1).
+// draw reads the power draw using DCMI (section 6.6.1).
 func (d *ipmi) draw(ctx context.Context) (float64, error) {
 	var got *dcmi.GetDCMIPowerReadingResponse
 	err := d.read(ctx, func(ctx context.Context, c *client.Client) (err error) {
@@ -69,4 +69,4 @@ func (d *ipmi) draw(ctx context.Context) (float64, error) {
 	return float64(got.CurrentPower), nil
 }
 
-var errNoDraw = &reason{trouble: Unsupported, why: "this BMC does not tell the power draw"}
+var errNoDraw = &reason{trouble: Unsupported, why: "this BMC does not report power draw"}

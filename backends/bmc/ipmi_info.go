@@ -22,7 +22,7 @@ func (d *ipmi) info(ctx context.Context) (Info, error) {
 	}
 	out := Info{
 		Protocol: fmt.Sprintf("IPMI %d.%d", id.MajorIPMIVersion, id.MinorIPMIVersion),
-		Firmware: fmt.Sprintf("%d.%02x", id.MajorFirmwareRevision, id.MinorFirmwareRevision), // the minor one is BCD
+		Firmware: fmt.Sprintf("%d.%02x", id.MajorFirmwareRevision, id.MinorFirmwareRevision), // the minor revision is BCD
 		Vendor:   fleet.Clean(types.OEM(id.ManufacturerID).String()),
 	}
 	if out.Policy, err = d.policy(ctx); err != nil {
@@ -31,7 +31,7 @@ func (d *ipmi) info(ctx context.Context) (Info, error) {
 	for _, part := range []func(context.Context, *client.Client, *Info) error{guid, slots, product} {
 		err := d.read(ctx, func(ctx context.Context, c *client.Client) error { return part(ctx, c, &out) })
 		var answer *types.ResponseError
-		if err != nil && !errors.As(err, &answer) { // a refusal only leaves the part out
+		if err != nil && !errors.As(err, &answer) { // skip parts that the BMC refuses
 			return out, err
 		}
 	}
@@ -57,8 +57,8 @@ func slots(ctx context.Context, c *client.Client, out *Info) error {
 	return err
 }
 
-// product reads the names of the machine from the product area of its first
-// inventory device, else from that of its board (FRU specification sections 11, 12).
+// product reads the machine's identity from the first FRU device, preferring the product
+// area to the board area (FRU specification sections 11, 12).
 func product(ctx context.Context, c *client.Client, out *Info) error {
 	const device = 0
 	r, err := c.ReadFRUData(ctx, device, 0, types.FRUCommonHeaderSize)

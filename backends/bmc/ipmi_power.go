@@ -30,8 +30,7 @@ func (d *ipmi) status(ctx context.Context) (*Facts, error) {
 	return f, nil
 }
 
-// chassisFaults are the bits of Get Chassis Status (section 28.2) that say that
-// something is wrong.
+// chassisFaults lists the fault bits of Get Chassis Status (section 28.2).
 var chassisFaults = []struct {
 	is     func(*chassis.GetChassisStatusResponse) bool
 	words  string
@@ -60,7 +59,7 @@ func (d *ipmi) usedSuite() int {
 	return d.suite
 }
 
-// ipmiVerbs are the Chassis Control commands (section 28.3).
+// ipmiVerbs maps verbs to Chassis Control commands (section 28.3).
 var ipmiVerbs = map[Verb]chassis.ChassisControl{
 	TurnOn:   chassis.ChassisControlPowerUp,
 	SoftOff:  chassis.ChassisControlSoftShutdown,
@@ -69,15 +68,15 @@ var ipmiVerbs = map[Verb]chassis.ChassisControl{
 	Reset:    chassis.ChassisControlHardReset,
 }
 
-// offers: cycle and soft off are optional (section 28.3), and nothing tells them before
-// they are tried. A restart by the operating system is not in IPMI.
+// offers can only guess: cycle and soft off are optional (section 28.3) and cannot be
+// queried. IPMI has no graceful restart.
 func (d *ipmi) offers(context.Context) (offer func(Verb) bool, told bool, err error) {
 	return func(v Verb) bool { _, known := ipmiVerbs[v]; return known }, false, nil
 }
 
 func (d *ipmi) power(ctx context.Context, v Verb) error {
-	// Looking first finds out whether the session still stands, and BMCs differ in
-	// what they make of a reset of a host that is off.
+	// Read first: it verifies the session, and BMCs differ in how they handle resetting a
+	// host that is off.
 	s, err := d.chassis(ctx)
 	if err != nil {
 		return err
@@ -90,15 +89,15 @@ func (d *ipmi) power(ctx context.Context, v Verb) error {
 		return err
 	})
 	if answered(err, types.CodeRequestDataFieldInvalid, types.CodeParameterOutOfRange) {
-		return &reason{trouble: Unsupported, why: "this BMC offers no " + string(v), err: err}
+		return &reason{trouble: Unsupported, why: "this BMC does not support " + string(v), err: err}
 	}
 	return err
 }
 
-var errHostOff = &reason{trouble: Rejected, why: "the host is off", hint: "turn it on instead"}
+var errHostOff = &reason{trouble: Rejected, why: "the host is off", hint: "power it on instead"}
 
-// identify keeps the light on until it is turned off; a BMC that does not know
-// how (the second byte is optional, section 28.5) is asked for the longest time.
+// identify keeps the light on indefinitely. If the BMC does not support that (the second
+// byte is optional, section 28.5), it requests the maximum duration.
 func (d *ipmi) identify(ctx context.Context, on bool) error {
 	err := d.read(ctx, func(ctx context.Context, c *client.Client) error {
 		_, err := c.ChassisIdentify(ctx, 0, on)

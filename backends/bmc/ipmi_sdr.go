@@ -10,21 +10,21 @@ import (
 	"ringside/backends/fleet"
 )
 
-// maxRecords bounds the walk through a repository that never ends.
+// maxRecords stops the walk through a repository that never ends.
 const maxRecords = 2000
 
-// lastRecord is the ID after the last record (section 33.12).
+// lastRecord is the ID that marks the end of the records (section 33.12).
 const lastRecord = 0xffff
 
-// sdrCache holds the records that describe the sensors of a BMC. Reading them
-// takes hundreds of commands; they change with the BMC's firmware.
+// sdrCache caches a BMC's sensor data records. Reading them takes hundreds of commands, and
+// they change only with the firmware.
 type sdrCache struct {
 	stamp   repository
 	sensors []sensorRecord
 	names   map[sensorKey]string
 }
 
-// repository tells one state of a repository from another (section 33.9).
+// repository identifies one version of the SDR repository (section 33.9).
 type repository struct {
 	records       uint16
 	added, erased int64
@@ -35,20 +35,19 @@ type sensorKey struct {
 	number uint8
 }
 
-// sensorRecord is what is needed to read a sensor and to understand the answer.
+// sensorRecord holds what is needed to read a sensor and interpret the result.
 type sensorRecord struct {
 	key   sensorKey
 	name  string
 	typ   types.SensorType
 	class types.EventReadingType
-	full  *types.SDRFull // nil: no number, only states
+	full  *types.SDRFull // nil for a sensor with states but no numeric reading
 	unit  types.SensorUnit
 	owner uint8
 	lun   uint8
 }
 
-// records returns the descriptions of the sensors, read anew when the BMC says
-// that they have changed.
+// records returns the sensor records, reloading them if the BMC reports a change.
 func (d *ipmi) records(ctx context.Context) (*sdrCache, error) {
 	var stamp repository
 	err := d.read(ctx, func(ctx context.Context, c *client.Client) error {
@@ -91,8 +90,8 @@ func (d *ipmi) records(ctx context.Context) (*sdrCache, error) {
 	return cache, nil
 }
 
-// record reads one record; nil when it is of a kind that cannot be taken apart.
-// Each one is a command of its own turn, so that others come in between.
+// record reads one record, or returns nil if it cannot be parsed. It takes the lock per
+// record, so that other commands can interleave.
 func (d *ipmi) record(ctx context.Context, id uint16) (sdr *types.SDR, next uint16, err error) {
 	next = lastRecord
 	err = d.read(ctx, func(ctx context.Context, c *client.Client) error {
@@ -134,7 +133,7 @@ func (c *sdrCache) add(sdr *types.SDR) {
 func (c *sdrCache) put(r sensorRecord) {
 	r.owner, r.lun = r.key.owner.OwnerID(), r.key.owner.LUN()
 	c.names[r.key] = r.name
-	if r.owner == types.BMC_SA { // others are behind bridges, which a BMC may not pass on to
+	if r.owner == types.BMC_SA { // other sensors need bridging, which a BMC may not support
 		c.sensors = append(c.sensors, r)
 	}
 }

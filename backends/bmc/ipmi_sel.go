@@ -19,17 +19,17 @@ import (
 const (
 	firstEntry = 0x0000
 	lastEntry  = 0xffff
-	maxEntries = 16_000 // more than any log holds; a chain that never ends stops here
+	maxEntries = 16_000 // larger than any real log; stops an endless chain
 )
 
-// events reads the end of the log. Entries lead only to the next one, and a log
-// of thousands would take minutes, so the walk begins that many entries before the last
-// one when there is an entry of that number, as most BMCs count without gaps.
+// events reads the tail of the log. Entries link only forwards and a long log takes minutes
+// to walk, so it starts at the last ID minus most, if that entry exists. Most BMCs number
+// entries without gaps.
 func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 	cache, err := d.records(ctx)
 	switch {
 	case err != nil && (troubleOf(err) == Unsupported || troubleOf(err) == Rejected):
-		cache = &sdrCache{} // no names then
+		cache = &sdrCache{} // do without sensor names
 	case err != nil:
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 	return out, nil
 }
 
-// answered says whether an error is an answer of the BMC with one of these codes.
+// answered reports whether err is a BMC response with one of the codes.
 func answered(err error, codes ...types.CompletionCode) bool {
 	var a *types.ResponseError
 	return errors.As(err, &a) && slices.Contains(codes, a.CompletionCode())
@@ -121,7 +121,7 @@ func (c *sdrCache) event(e selEntry) Event {
 		}
 		out.Text = eventText(s.EventReadingType, s.SensorType, s.EventData) + c.crossed(s)
 		if s.EventDir {
-			out.Text += ", over"
+			out.Text += ", cleared"
 		}
 		out.Severity = severities[s.EventSeverity()]
 	case e.OEMTimestamped != nil:
@@ -135,15 +135,15 @@ func (c *sdrCache) event(e selEntry) Event {
 	return out
 }
 
-// severities are ours for those of FreeIPMI's table. Info is told of events that
-// the table does not know as well.
+// severities maps FreeIPMI's severities to ours. Info is omitted, because unknown events get
+// it too.
 var severities = map[types.EventSeverity]Health{
 	types.EventSeverityOK: OK, types.EventSeverityWarning: Warning, types.EventSeverityDegraded: Warning,
 	types.EventSeverityNonFatal: Warning, types.EventSeverityCritical: Critical,
 }
 
-// eventTime is zero for times that are no date: not told, or counted from the
-// start of a BMC whose clock was not set (section 37).
+// eventTime returns zero for timestamps that are not dates: unspecified, or relative to the
+// startup of a BMC whose clock was not set (section 37).
 func eventTime(t time.Time) time.Time {
 	const sinceStart, notTold = 0x20000000, 0xffffffff
 	if s := t.Unix(); s <= sinceStart || s == notTold {
@@ -152,8 +152,7 @@ func eventTime(t time.Time) time.Time {
 	return t.UTC()
 }
 
-// eventText says what an event or the state of a discrete sensor is (tables 42-2
-// and 42-3).
+// eventText describes an event or a discrete sensor state (tables 42-2 and 42-3).
 func eventText(class types.EventReadingType, typ types.SensorType, data types.EventData) string {
 	if e := class.EventForOffset(typ, data.EventReadingOffset()); e != nil {
 		if t := strings.TrimSpace(fleet.Clean(e.EventName)); t != "" {
@@ -163,8 +162,8 @@ func eventText(class types.EventReadingType, typ types.SensorType, data types.Ev
 	return fmt.Sprintf("state %d of type %02x", data.EventReadingOffset(), uint8(class))
 }
 
-// crossed adds the reading and the threshold that it crossed, where the event
-// holds them (section 29.7).
+// crossed formats the reading and the threshold it crossed, if the event includes them
+// (section 29.7).
 func (c *sdrCache) crossed(s *types.SELStandard) string {
 	if !s.EventReadingType.IsThreshold() {
 		return ""

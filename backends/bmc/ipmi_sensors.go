@@ -43,7 +43,7 @@ func (d *ipmi) sensor(ctx context.Context, r sensorRecord) (Sensor, error) {
 		return err
 	})
 	if answered(err, types.CodeRequestedDataNotPresent, types.CodeParameterOutOfRange, types.CodeIllegalCommand, types.CodeInvalidCommand,
-		types.CodeDestinationUnavailable) { // the record describes a part that is not there
+		types.CodeDestinationUnavailable) { // the part is not installed
 		got, err = &sensor.GetSensorReadingResponse{ReadingUnavailable: true}, nil
 	}
 	if err != nil {
@@ -52,7 +52,7 @@ func (d *ipmi) sensor(ctx context.Context, r sensorRecord) (Sensor, error) {
 	return r.reading(got), nil
 }
 
-// reading puts an answer to Get Sensor Reading (section 35.14) into our words.
+// reading converts a Get Sensor Reading response (section 35.14).
 func (r sensorRecord) reading(got *sensor.GetSensorReadingResponse) Sensor {
 	s := Sensor{Name: r.name, Kind: r.kind()}
 	if r.full != nil {
@@ -85,7 +85,7 @@ func (r sensorRecord) reading(got *sensor.GetSensorReadingResponse) Sensor {
 	return s
 }
 
-// active says whether a discrete sensor has a state just now.
+// active reports whether a discrete sensor's state bit is set.
 func active(got *sensor.GetSensorReadingResponse, offset uint8) bool {
 	if offset < 8 {
 		return got.OptionalData1&(1<<offset) != 0
@@ -100,13 +100,13 @@ var thresholdStates = map[types.SensorThresholdStatus]string{
 	types.SensorThresholdStatus_LNR: "critical", types.SensorThresholdStatus_UNR: "critical",
 }
 
-// sensorKinds are kinds by sensor type (table 42-3), where the unit does not say.
+// sensorKinds maps sensor types (table 42-3) to kinds, for when the unit is no help.
 var sensorKinds = map[types.SensorType]string{
 	types.SensorTypeTemperature: "temperature", types.SensorTypeFan: "fan", types.SensorTypeVoltage: "voltage",
 	types.SensorTypeCurrent: "current", types.SensorTypePowerSupply: "power", types.SensorTypePowerUnit: "power",
 }
 
-// units are our words for units (table 43-15) and the kinds that they tell.
+// units maps unit codes (table 43-15) to a symbol and a sensor kind.
 var units = map[types.SensorUnitType]struct{ unit, kind string }{
 	1: {"C", "temperature"}, 2: {"F", "temperature"}, 3: {"K", "temperature"},
 	4: {"V", "voltage"}, 5: {"A", "current"}, 6: {"W", "power"}, 18: {"RPM", "fan"},

@@ -113,7 +113,7 @@ func TestLiveTroubles(t *testing.T) {
 	viewer := account(t, "viewer", "secret")
 	c := opened(t, New(s.host(func(b *fleet.BMC) { b.Privilege = "user" }), viewer))
 	status(t, c)
-	if e := trouble(t, c.Switch(soon(t), ForceOff)); e.Trouble != WrongPassword || !strings.Contains(e.Why, "may not do that") {
+	if e := trouble(t, c.Switch(soon(t), ForceOff)); e.Trouble != WrongPassword || !strings.Contains(e.Why, "lacks permission") {
 		t.Errorf("a user who switches power: %+v", e)
 	}
 	_, err := s.controller(func(b *fleet.BMC) { b.CipherSuite = 17 }).Status(soon(t))

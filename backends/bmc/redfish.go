@@ -19,37 +19,36 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Limits of one request. Some BMCs need seconds for one; a host that is not there
-// is found out by the connection.
+// Request timeouts. Some BMCs take seconds to respond; a dead host fails at the dial.
 const (
 	redfishDial   = 3 * time.Second
 	redfishAnswer = 10 * time.Second
-	redfishIdle   = 90 * time.Second // longer than the rest between reads
+	redfishIdle   = 90 * time.Second // longer than the poll interval
 )
 
-// redfish speaks Redfish (DMTF DSP0266) to one BMC over one kept connection and
-// one session, which is opened with the first request that needs it.
+// redfish speaks Redfish (DMTF DSP0266) to one BMC over one persistent connection and one
+// session, which is opened on demand.
 type redfish struct {
 	address  string // "sw017.bmc:443"
 	base     string // "https://sw017.bmc:443"
 	cred     fleet.Credential
 	secrets  *secrets
-	wanted   string // ID of the system, "" when the BMC serves one
+	wanted   string // system ID; "" if the BMC manages only one
 	insecure string
 	http     *http.Client
-	wire     *http.Transport // below http
-	setup    error           // why there is no TLS configuration
+	wire     *http.Transport // the transport underneath http
+	setup    error           // error building the TLS configuration
 
 	turn turn
-	// Below belongs to who has the turn.
+	// The following fields are guarded by turn.
 	login   loginState
 	door    door
-	slashes bool // paths end with one here
+	slashes bool // this BMC needs trailing slashes
 
 	known sync.Mutex
-	root  *serviceRoot // nil before it presented itself
-	self  string       // path of the system, "" before it was found
-	meter string       // path of what tells the power draw, "" before it was found
+	root  *serviceRoot // nil until fetched
+	self  string       // path of the system; "" until found
+	meter string       // path of the power draw resource; "" until found
 	last  *computerSystem
 	read  time.Time // when last was read
 }
@@ -70,7 +69,7 @@ func newRedfish(c *Controller) *redfish {
 	}
 	d.wire = t
 	d.http = &http.Client{Transport: bound.NewTransport(t, bound.Rule{Most: maxBody}.Always),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }} // send knows better
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }} // send handles redirects
 	if c.host.BMC.Plain {
 		d.base, d.insecure = baseOf("http", d.address), "plain HTTP: neither encrypted nor authenticated"
 		return d
@@ -82,11 +81,11 @@ func newRedfish(c *Controller) *redfish {
 
 func (d *redfish) name() string { return "redfish" }
 
-// baseOf joins scheme and address; an IPv6 zone needs escaping.
+// baseOf joins scheme and address, escaping any IPv6 zone.
 func baseOf(scheme, address string) string { return (&url.URL{Scheme: scheme, Host: address}).String() }
 
-// suites are those of Go, and after them those with RSA key exchange, which is all that old
-// BMCs know. Go takes them only where both sides have nothing better.
+// suites lists Go's default cipher suites, then the RSA key exchange ones that old BMCs
+// require. Go uses those only if nothing better is available.
 var suites = func() (out []uint16) {
 	for _, s := range tls.CipherSuites() {
 		out = append(out, s.ID)
@@ -94,37 +93,38 @@ var suites = func() (out []uint16) {
 	return append(out, tls.TLS_RSA_WITH_AES_256_GCM_SHA384, tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_CBC_SHA, tls.TLS_RSA_WITH_AES_128_CBC_SHA)
 }()
 
-// tlsFor makes the TLS configuration of a BMC and says why it is not verified.
+// tlsFor returns a BMC's TLS configuration and, if it skips verification, a warning.
 func tlsFor(t *fleet.TLS) (conf *tls.Config, insecure string, err error) {
-	// The key share of newer curves makes a greeting of two packets, at which old BMCs hang.
+	// The key shares of newer curves split the ClientHello across two packets, which hangs
+	// old BMCs.
 	conf = &tls.Config{MinVersion: tls.VersionTLS12, CipherSuites: suites, CurvePreferences: []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384, tls.CurveP521}}
 	if t == nil {
 		return conf, "", nil
 	}
 	conf.ServerName = t.ServerName
 	if len(t.Fingerprints) > 0 {
-		conf.InsecureSkipVerify = true // what follows is stricter
+		conf.InsecureSkipVerify = true // pinning is stricter
 		conf.VerifyConnection = pinned(t.Fingerprints)
 		return conf, "", nil
 	}
 	if t.SkipVerify {
 		conf.InsecureSkipVerify = true
-		insecure = "TLS certificate of the BMC is not verified"
+		insecure = "the BMC's TLS certificate is not verified"
 	}
 	if t.CA != "" {
 		pem, err := fleet.ReadOwn(t.CA)
 		if err != nil {
-			return conf, insecure, &reason{trouble: BadTLS, why: "cannot read the authority: " + fleet.Clean(err.Error()), hint: "check tls.ca", err: err}
+			return conf, insecure, &reason{trouble: BadTLS, why: "cannot read the CA file: " + fleet.Clean(err.Error()), hint: "check tls.ca", err: err}
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return conf, insecure, &reason{trouble: BadTLS, why: "there is no certificate in " + fleet.Clean(t.CA), hint: "tls.ca is a file in PEM form"}
+			return conf, insecure, &reason{trouble: BadTLS, why: "no certificate found in " + fleet.Clean(t.CA), hint: "tls.ca must be a PEM file"}
 		}
 	}
 	return conf, insecure, nil
 }
 
-// pinned accepts only the certificates with one of these fingerprints.
+// pinned accepts only certificates with one of the given fingerprints.
 func pinned(fingerprints []string) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
 		got := fingerprint(s.PeerCertificates[0])
@@ -133,16 +133,16 @@ func pinned(fingerprints []string) func(tls.ConnectionState) error {
 				return nil
 			}
 		}
-		return &reason{trouble: BadTLS, why: "the BMC shows another certificate than the pinned one, with the fingerprint " + got,
-			hint: "if the BMC was given a new certificate, change tls.fingerprint"}
+		return &reason{trouble: BadTLS, why: "the BMC's certificate does not match the pinned one; its fingerprint is " + got,
+			hint: "if the BMC has a new certificate, update tls.fingerprint"}
 	}
 }
 
-// fingerprint is the SHA-256 of a certificate, as openssl prints it, without colons.
+// fingerprint returns a certificate's SHA-256 in hex, without colons.
 func fingerprint(c *x509.Certificate) string { return fmt.Sprintf("%x", sha256.Sum256(c.Raw)) }
 
-// present asks the service what it is, without a password. What it answers is the
-// condition for sending one.
+// present fetches the service root without credentials. The password is sent only if that
+// proves to be a Redfish service.
 func (d *redfish) present(ctx context.Context) error {
 	if err := d.turn.take(ctx); err != nil {
 		return err
@@ -155,7 +155,7 @@ func (d *redfish) present(ctx context.Context) error {
 	return err
 }
 
-// service returns the service root, read once. The turn is taken.
+// service returns the cached service root. The caller must hold d.turn.
 func (d *redfish) service(ctx context.Context) (*serviceRoot, error) {
 	d.known.Lock()
 	r := d.root
@@ -166,12 +166,12 @@ func (d *redfish) service(ctx context.Context) (*serviceRoot, error) {
 	r = &serviceRoot{}
 	_, err := d.send(ctx, request{method: http.MethodGet, path: "/redfish/v1/"}, r)
 	var answer *httpError
-	if errors.As(err, &answer) && answer.status == http.StatusNotFound { // some know it only without the slash
+	if errors.As(err, &answer) && answer.status == http.StatusNotFound { // some BMCs serve it only without the slash
 		_, err = d.send(ctx, request{method: http.MethodGet, path: "/redfish/v1"}, r)
 	}
 	switch {
 	case errors.As(err, &answer) && answer.status < 500, err == nil && !r.valid():
-		return nil, &reason{trouble: Unsupported, why: "what answers at " + d.address + " is no Redfish service", hint: "check the address, or set driver: ipmi", err: err}
+		return nil, &reason{trouble: Unsupported, why: "the server at " + d.address + " is not a Redfish service", hint: "check the address, or set driver: ipmi", err: err}
 	case err != nil:
 		return nil, d.words(ctx, err, http.MethodGet)
 	}

@@ -8,13 +8,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// redfishDevices are the values of BootSourceOverrideTarget, after those of the standard
-// what some makers say instead.
+// redfishDevices lists the BootSourceOverrideTarget values for each device: the standard
+// one, then vendor variants.
 var redfishDevices = map[Device][]string{NoDevice: {"None"}, PXE: {"Pxe", "Network"}, Disk: {"Hdd", "HardDisk"},
 	CDROM: {"Cd", "CD/DVD", "UsbCd"}, BIOS: {"BiosSetup", "Setup"}}
 
-// override reads the boot override, and where it is set: with the system, or with what
-// is to hold from its next start on.
+// override returns the boot override and the resource that holds it: the system, or its
+// pending settings.
 func (d *redfish) override(ctx context.Context) (b bootOverride, path, etag string, err error) {
 	s, err := d.system(ctx)
 	if err != nil {
@@ -45,7 +45,7 @@ func (d *redfish) boot(ctx context.Context) (Boot, error) {
 		Persistent: o.Enabled == "Continuous", PersistentKnown: o.Enabled != ""}
 	switch {
 	case o.Target == "" && o.Enabled == "":
-		return Boot{}, &reason{trouble: Unsupported, why: "this BMC does not tell what the host boots from"}
+		return Boot{}, &reason{trouble: Unsupported, why: "this BMC does not report the boot device"}
 	case o.Enabled != "Disabled":
 		b.Device = targetOf(o.Target)
 	}
@@ -64,7 +64,7 @@ func targetOf(target string) Device {
 	return Device(strings.ToLower(fleet.Clean(target)))
 }
 
-// spelt returns the first of our names that is the BMC's, as the BMC writes it.
+// spelt returns the element of among that equals name, ignoring case, or "".
 func spelt(name string, among []string) string {
 	for _, a := range among {
 		if strings.EqualFold(a, name) {
@@ -94,7 +94,7 @@ func (d *redfish) setBoot(ctx context.Context, b Boot) error {
 		}
 		if target == "" && b.Device != NoDevice {
 			return &reason{trouble: Unsupported, why: "this BMC cannot boot its host from " + string(b.Device),
-				hint: "it offers " + fleet.Clean(strings.Join(now.Allowed, ", "))}
+				hint: "it supports " + fleet.Clean(strings.Join(now.Allowed, ", "))}
 		}
 	}
 	if target != "" {
@@ -108,8 +108,8 @@ func (d *redfish) setBoot(ctx context.Context, b Boot) error {
 	if troubleOf(err) != Rejected {
 		return err
 	}
-	// On some the mode is a setting of the BIOS, and the request is refused whole; others
-	// want it each time. What the BMC keeps is read back.
+	// Some BMCs treat the mode as a BIOS setting and reject the whole request; others always
+	// require it. The caller reads back what was stored.
 	switch _, tried := boot["BootSourceOverrideMode"]; {
 	case tried:
 		delete(boot, "BootSourceOverrideMode")

@@ -39,25 +39,25 @@ func (d *redfish) restartBMC(ctx context.Context) error {
 		}
 		_, err := d.ask(ctx, request{method: http.MethodPost, path: reset.Target, body: map[string]string{"ResetType": kind}}, nil)
 		var refused *httpError
-		if errors.As(err, &refused) && refused.status == http.StatusBadRequest { // old ones take no parameter
+		if errors.As(err, &refused) && refused.status == http.StatusBadRequest { // old BMCs take no parameter
 			_, err = d.ask(ctx, request{method: http.MethodPost, path: reset.Target, body: struct{}{}}, nil)
 		}
 		return err
 	}
-	return &reason{trouble: Unsupported, why: "this BMC cannot be restarted by Redfish"}
+	return &reason{trouble: Unsupported, why: "this BMC cannot be restarted over Redfish"}
 }
 
 func (d *redfish) clearEvents(ctx context.Context) error {
 	return d.log(ctx, func(log *logService) error {
 		if log.Actions.Clear.Target == "" {
-			return &reason{trouble: Unsupported, why: "this BMC does not let its event log be cleared"}
+			return &reason{trouble: Unsupported, why: "this BMC does not support clearing its event log"}
 		}
 		_, err := d.ask(ctx, request{method: http.MethodPost, path: log.Actions.Clear.Target, body: struct{}{}}, nil)
 		return err
 	})
 }
 
-// redfishPolicies are the values of PowerRestorePolicy, and those of HPE's own PowerAutoOn.
+// redfishPolicies maps policies to values of PowerRestorePolicy and of HPE's PowerAutoOn.
 var redfishPolicies = map[Policy][2]string{StayOff: {"AlwaysOff", "RemainOff"}, AsBefore: {"LastState", "Restore"}, StartUp: {"AlwaysOn", "PowerOn"}}
 
 func (d *redfish) policy(ctx context.Context) (Policy, error) {
@@ -71,7 +71,7 @@ func (d *redfish) policy(ctx context.Context) (Policy, error) {
 	return NotTold, errNoPolicy
 }
 
-var errNoPolicy = &reason{trouble: Unsupported, why: "this BMC has no power restore policy", hint: "on some makes it is a setting of the BIOS"}
+var errNoPolicy = &reason{trouble: Unsupported, why: "this BMC has no power restore policy", hint: "some vendors make it a BIOS setting"}
 
 func policyOf(s *computerSystem) Policy {
 	for p, names := range redfishPolicies {
@@ -99,8 +99,8 @@ func (d *redfish) setPolicy(ctx context.Context, p Policy) error {
 	return errNoPolicy
 }
 
-// meter is a resource that tells the power draw: Power of a chassis, or the EnvironmentMetrics
-// of newer ones.
+// meter is a resource that reports power draw: a chassis's Power or, on newer BMCs, its
+// EnvironmentMetrics.
 type meter struct {
 	PowerControl []struct {
 		Watts float64 `json:"PowerConsumedWatts"`
@@ -110,8 +110,8 @@ type meter struct {
 	} `json:"PowerWatts"`
 }
 
-// watts is the draw, 0 when it is not told: the first control is that of the whole chassis,
-// and no host that answers draws nothing.
+// watts returns the draw, or 0 if it is not reported; a real host never draws nothing. The
+// first PowerControl covers the whole chassis.
 func (m meter) watts() float64 {
 	if len(m.PowerControl) > 0 {
 		return m.PowerControl[0].Watts

@@ -15,7 +15,7 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// httpError is an answer that is no success, with what the BMC says of it.
+// httpError is a non-2xx response, with the BMC's messages.
 type httpError struct {
 	status   int
 	messages []message
@@ -29,7 +29,7 @@ type message struct {
 
 func (e *httpError) Error() string { return e.text() }
 
-// text is what the BMC says, else the name of the status.
+// text returns the BMC's message, or else the HTTP status.
 func (e *httpError) text() string {
 	for _, m := range e.messages {
 		if t := fleet.Clean(m.Text); t != "" {
@@ -39,8 +39,7 @@ func (e *httpError) text() string {
 	return fmt.Sprintf("HTTP %d %s", e.status, http.StatusText(e.status))
 }
 
-// says reports whether a message has one of the IDs, whatever registry and
-// version it is of.
+// says reports whether any message has one of the IDs, ignoring its registry and version.
 func (e *httpError) says(ids ...string) bool {
 	for _, m := range e.messages {
 		for _, id := range ids {
@@ -69,7 +68,7 @@ func messagesIn(body []byte) []message {
 	return e.Error.Info
 }
 
-// full says that the BMC has no session left. Makers have words of their own for it.
+// full reports whether the BMC is out of sessions. Each vendor words this differently.
 func (e *httpError) full() bool {
 	if e.says("SessionLimitExceeded", "CreateLimitReachedForResource", "MaximumSessionsReached") {
 		return true
@@ -78,38 +77,38 @@ func (e *httpError) full() bool {
 	return strings.Contains(text, "session") && (strings.Contains(text, "maximum") || strings.Contains(text, "limit") || strings.Contains(text, "too many"))
 }
 
-// login says that the answer is about who asks, not about what was asked for.
+// login reports whether the error is about authentication rather than the resource.
 func (e *httpError) login() bool {
 	return e.status == http.StatusUnauthorized || e.status == http.StatusForbidden || e.full()
 }
 
-// refusal says why a service gave no session, and what that means when it does not take
-// the password either. e is nil for one that answered without a token.
+// refusal returns the error to report if a service that refused a session also rejects the
+// password. e is nil if the login succeeded without a token.
 func refusal(e *httpError) error {
 	switch {
 	case e != nil && e.full():
-		return &reason{trouble: SessionsFull, why: "every session of the BMC is taken", hint: "end other consoles, or wait for theirs to expire", err: e}
+		return &reason{trouble: SessionsFull, why: "all BMC sessions are in use", hint: "close other consoles, or wait for their sessions to expire", err: e}
 	case e != nil && e.status == http.StatusForbidden:
-		return &reason{trouble: WrongPassword, why: "the account may not log in: " + e.text(), hint: "check the credential and its role", err: e}
+		return &reason{trouble: WrongPassword, why: "the account is not allowed to log in: " + e.text(), hint: "check the credential and its role", err: e}
 	}
-	return &reason{trouble: WrongPassword, why: "the BMC refuses the user name or the password", hint: "check the credential"}
+	return &reason{trouble: WrongPassword, why: "the BMC rejected the user name or password", hint: "check the credential"}
 }
 
-// statuses are answers that mean the same after every request.
+// statuses explains the HTTP statuses that mean the same for every request.
 var statuses = map[int]reason{
-	http.StatusUnauthorized:       {trouble: WrongPassword, why: "the BMC does not accept its own session", hint: "check the credential"},
-	http.StatusForbidden:          {trouble: WrongPassword, why: "the account may not do that", hint: "use an account that may"},
-	http.StatusNotFound:           {trouble: Unsupported, why: "the BMC does not have that"},
-	http.StatusMethodNotAllowed:   {trouble: Unsupported, why: "the BMC does not let that be changed"},
-	http.StatusNotImplemented:     {trouble: Unsupported, why: "the BMC cannot do that"},
-	http.StatusTooManyRequests:    {trouble: Booting, why: "the BMC asks for a pause"},
-	http.StatusServiceUnavailable: {trouble: Booting, why: "the BMC cannot answer just now"},
+	http.StatusUnauthorized:       {trouble: WrongPassword, why: "the BMC rejected the session it just created", hint: "check the credential"},
+	http.StatusForbidden:          {trouble: WrongPassword, why: "the account lacks permission", hint: "use a more privileged account"},
+	http.StatusNotFound:           {trouble: Unsupported, why: "not found on this BMC"},
+	http.StatusMethodNotAllowed:   {trouble: Unsupported, why: "read-only on this BMC"},
+	http.StatusNotImplemented:     {trouble: Unsupported, why: "not supported by this BMC"},
+	http.StatusTooManyRequests:    {trouble: Booting, why: "the BMC is rate limiting requests"},
+	http.StatusServiceUnavailable: {trouble: Booting, why: "the BMC is temporarily unavailable"},
 	http.StatusBadGateway:         {trouble: Booting, why: "the BMC's services are starting"},
 	http.StatusGatewayTimeout:     {trouble: Booting, why: "the BMC's services are starting"},
 }
 
-// words puts a failed request into words. method is the one it had: what was to
-// change something may have done so without an answer.
+// words explains a failed request. method matters because a write may have taken effect even
+// without a response.
 func (d *redfish) words(ctx context.Context, err error, method string) error {
 	var (
 		r      *reason
@@ -128,21 +127,21 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 			}
 			return &row
 		}
-		return &reason{trouble: Rejected, why: "the BMC refuses: " + e.text(), err: err}
+		return &reason{trouble: Rejected, why: "the BMC refused: " + e.text(), err: err}
 	case ctx.Err() != nil && changes(method):
 		return interrupted(ctx)
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case bound.Of(err) != nil && !changes(method):
-		return &reason{trouble: Rejected, why: bound.Of(err).Error(), hint: "is that a BMC?", err: err}
+		return &reason{trouble: Rejected, why: bound.Of(err).Error(), hint: "check that it is a BMC", err: err}
 	case errors.As(err, &shown):
 		return d.mistrust(shown)
 	case errors.As(err, &record), strings.Contains(err.Error(), "server gave HTTP response to HTTPS client"):
-		return &reason{trouble: BadTLS, why: d.address + " does not speak TLS", hint: "wrong port, or a BMC with plain: true", err: err}
+		return &reason{trouble: BadTLS, why: d.address + " does not speak TLS", hint: "check the port, or set plain: true", err: err}
 	case strings.Contains(err.Error(), "protocol version"):
-		return &reason{trouble: BadTLS, why: d.address + " speaks only TLS 1.1 or older, which protects no password", hint: "renew the BMC's firmware, or set driver: ipmi", err: err}
+		return &reason{trouble: BadTLS, why: d.address + " supports only TLS 1.1 or older, which is insecure", hint: "update the BMC's firmware, or set driver: ipmi", err: err}
 	case strings.Contains(err.Error(), "tls:"):
-		return &reason{trouble: BadTLS, why: "no TLS with " + d.address + ": " + lastWords(err), hint: "renew the BMC's firmware, or set driver: ipmi", err: err}
+		return &reason{trouble: BadTLS, why: "TLS failed with " + d.address + ": " + lastWords(err), hint: "update the BMC's firmware, or set driver: ipmi", err: err}
 	}
 	if r := badName(d.address, err); r != nil {
 		return r
@@ -150,8 +149,8 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 	return d.lost(err, method)
 }
 
-// mistrust says why a certificate is not accepted, and how it can be: those of BMCs are
-// often made by themselves, for no name or another one.
+// mistrust explains why a certificate was rejected and how to accept it. BMC certificates
+// are often self-signed, with a wrong or missing name.
 func (d *redfish) mistrust(err *tls.CertificateVerificationError) error {
 	var name x509.HostnameError
 	var invalid x509.CertificateInvalidError
@@ -162,41 +161,41 @@ func (d *redfish) mistrust(err *tls.CertificateVerificationError) error {
 	}
 	switch {
 	case errors.As(err, &name) && len(name.Certificate.DNSNames)+len(name.Certificate.IPAddresses) == 0:
-		r.why, r.hint = of+" is for no name (it has no SAN), so no name can be checked", pin
+		r.why, r.hint = of+" has no SAN, so its name cannot be verified", pin
 	case errors.As(err, &name):
-		r.why, r.hint = of+" is for another name: "+fleet.Clean(name.Error()), "set tls.server_name, or fix the address, or "+pin
+		r.why, r.hint = of+" is for a different name: "+fleet.Clean(name.Error()), "set tls.server_name, or fix the address, or "+pin
 	case errors.As(err, &invalid):
 		r.why, r.hint = of+" is not valid: "+fleet.Clean(invalid.Error()), "renew it, or "+pin
 	default:
-		r.why, r.hint = of+" is not trusted: unknown authority", "name its authority in tls.ca, or "+pin
+		r.why, r.hint = of+" is not trusted: unknown CA", "set its CA file in tls.ca, or "+pin
 	}
 	return r
 }
 
-// changes says whether a request with this method is there to change something.
-// Sessions are opened and ended by others.
+// changes reports whether method modifies a resource. Session login and logout are handled
+// separately.
 func changes(method string) bool { return method == http.MethodPost || method == http.MethodPatch }
 
-// lost puts a broken or missing connection into words.
+// lost explains a failed or broken connection.
 func (d *redfish) lost(err error, method string) error {
-	silent := &reason{trouble: Silent, why: "no answer from " + d.address, hint: "is the BMC up, and the network?", err: err}
+	silent := &reason{trouble: Silent, why: "no answer from " + d.address, hint: "check the BMC and the network", err: err}
 	switch {
 	case refused(err):
-		return &reason{trouble: Refused, why: "TCP port " + d.address + " is closed", hint: "is Redfish enabled in the BMC?", err: err}
+		return &reason{trouble: Refused, why: "TCP port " + d.address + " is closed", hint: "check that Redfish is enabled on the BMC", err: err}
 	case errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EHOSTUNREACH):
-		silent.why, silent.hint = "there is no way to "+d.address, "check the network"
+		silent.why, silent.hint = "no route to "+d.address, "check the network"
 	case changes(method) && !strings.Contains(err.Error(), "dial "):
-		silent.why = "the request was sent, and no answer came from " + d.address + ": it may have been carried out"
-		silent.hint = "look at the state before sending it again"
+		silent.why = "no answer from " + d.address + ": the command may still have run"
+		silent.hint = "check the state before you retry"
 	case !timedOut(err):
-		silent.why = d.address + " ended the connection: " + lastWords(err)
-		silent.hint = "is the BMC starting?"
+		silent.why = d.address + " closed the connection: " + lastWords(err)
+		silent.hint = "the BMC may be starting"
 	}
 	return silent
 }
 
-// lastWords is the innermost part of an error, which says what happened; what is
-// before it repeats the request.
+// lastWords returns the innermost part of an error message. The rest only repeats the
+// request.
 func lastWords(err error) string {
 	s := fleet.Clean(err.Error())
 	if i := strings.LastIndex(s, ": "); i >= 0 {

@@ -34,7 +34,7 @@ func (d *redfish) info(ctx context.Context) (Info, error) {
 		}
 		out.Firmware = fleet.Clean(m.Firmware)
 	}
-	// How many there may be Redfish does not tell.
+	// Redfish does not report the session limit.
 	var sessions collection
 	if root.Links.Sessions.ID != "" {
 		if found, _ := d.part(ctx, root.Links.Sessions.ID, &sessions); found {
@@ -44,8 +44,8 @@ func (d *redfish) info(ctx context.Context) (Info, error) {
 	return out, ctx.Err()
 }
 
-// members returns the paths of what a resource links to, else of everything in a
-// collection. What a BMC does not have is no error.
+// members returns the paths in links or, if there are none, those of the collection all. A
+// missing collection is not an error.
 func (d *redfish) members(ctx context.Context, links []link, all link) ([]string, error) {
 	var out []string
 	for _, l := range links {
@@ -61,8 +61,8 @@ func (d *redfish) members(ctx context.Context, links []link, all link) ([]string
 	return c.links(), err
 }
 
-// identify sets the light of the system, else of its chassis, by whichever of the
-// two properties it has; IndicatorLED is the older one.
+// identify sets the light on the system or else its chassis, using LocationIndicatorActive
+// or the older IndicatorLED.
 func (d *redfish) identify(ctx context.Context, on bool) error {
 	s, err := d.system(ctx)
 	if err != nil {

@@ -12,16 +12,15 @@ import (
 	"ringside/backends/fleet"
 )
 
-// maxLogPages bounds how much of a log is read: some give it oldest first, 50
-// entries a page.
+// maxLogPages limits how much of a log is read. Some BMCs return it oldest first, 50 entries
+// per page.
 const maxLogPages = 40
 
-// hardwareLogs are the names of logs that hold what the hardware reports, the
-// better one first: Dell, Lenovo, Cisco and AMI; Fujitsu; HPE; Supermicro; OpenBMC;
-// Lenovo.
+// hardwareLogs lists the names of hardware event logs, best first: Dell, Lenovo, Cisco and
+// AMI; Fujitsu; HPE; Supermicro; OpenBMC; Lenovo.
 var hardwareLogs = []string{"sel", "systemeventlog", "iml", "log1", "eventlog", "standardlog", "platformlog", "event", "log"}
 
-// otherLogs are the names of logs that hold something else.
+// otherLogs matches the names of non-hardware logs.
 var otherLogs = regexp.MustCompile(`audit|security|dump|journal|postcode|hostlog|crash|^(lclog|iel|sl)$`)
 
 type logEntry struct {
@@ -30,14 +29,14 @@ type logEntry struct {
 	Severity  string `json:"Severity"`
 	Message   string `json:"Message"`
 	MessageID string `json:"MessageId"` // "Registry.1.3.Key"
-	Name      string `json:"Name"`      // all that some events have
+	Name      string `json:"Name"`      // the only text in some events
 	Sensor    string `json:"SensorType"`
 }
 
 func (e logEntry) event() Event {
 	var at time.Time
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05-0700", "2006-01-02T15:04:05", time.DateTime} {
-		if t, err := time.Parse(layout, e.Created); err == nil && t.Year() >= 2000 { // else the clock was never set
+		if t, err := time.Parse(layout, e.Created); err == nil && t.Year() >= 2000 { // earlier means the clock was never set
 			at = t
 			break
 		}
@@ -54,9 +53,9 @@ func (d *redfish) events(ctx context.Context, most int) (out []Event, err error)
 	return out, err
 }
 
-var errNoLog = &reason{trouble: Unsupported, why: "this BMC keeps no event log"}
+var errNoLog = &reason{trouble: Unsupported, why: "this BMC has no event log"}
 
-// logService is one log.
+// logService is a Redfish LogService resource.
 type logService struct {
 	Entries link `json:"Entries"`
 	Actions struct {
@@ -66,8 +65,8 @@ type logService struct {
 	} `json:"Actions"`
 }
 
-// log does something with the log of the hardware: the best one of those of the system, its
-// managers and its chassis that can be read.
+// log calls do with the best readable hardware log of the system, its managers or its
+// chassis.
 func (d *redfish) log(ctx context.Context, do func(*logService) error) error {
 	s, err := d.system(ctx)
 	if err != nil {
@@ -119,7 +118,7 @@ func (d *redfish) log(ctx context.Context, do func(*logService) error) error {
 	return broken
 }
 
-// logs lists the logs that may hold what the hardware reports, the better ones first.
+// logs lists the candidate hardware logs, best first.
 func (d *redfish) logs(ctx context.Context, services []link) ([]string, error) {
 	rank := func(log string) int {
 		name := strings.ToLower(path.Base(strings.TrimSuffix(log, "/")))
@@ -144,8 +143,8 @@ func (d *redfish) logs(ctx context.Context, services []link) ([]string, error) {
 	return out, nil
 }
 
-// entries reads the pages of a log: whole entries, and links to others. A log that
-// begins with the newest is not read further than needed.
+// entries pages through a log and returns inline entries and links to the rest. It stops
+// early if the log is ordered newest first.
 func (d *redfish) entries(ctx context.Context, next string, most int) (out []Event, links []string, err error) {
 	for page := 0; next != "" && page < maxLogPages; page++ {
 		var c collection
@@ -175,7 +174,7 @@ func (d *redfish) newest(ctx context.Context, path string, most int) ([]Event, e
 	if err != nil {
 		return nil, err
 	}
-	if n := len(links); n > most { // from the end where the newer ones are
+	if n := len(links); n > most { // keep whichever end is newer
 		var first, last logEntry
 		if _, err := d.part(ctx, links[0], &first); err != nil {
 			return nil, err
@@ -201,8 +200,7 @@ func (d *redfish) newest(ctx context.Context, path string, most int) ([]Event, e
 	return out[:min(len(out), most)], nil
 }
 
-// newestFirst sorts by time, and by ID within one second: entries with larger
-// numbers are newer.
+// newestFirst sorts by time, breaking ties by ID. Higher IDs are newer.
 func newestFirst(events []Event) {
 	slices.SortStableFunc(events, func(a, b Event) int {
 		return cmp.Or(b.At.Compare(a.At), len(b.ID)-len(a.ID), strings.Compare(b.ID, a.ID))

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// The parts of Redfish resources (DSP2046) that are of use here. What a BMC leaves
-// out or sets to null is the zero value.
+// These types are the subset of Redfish resources (DSP2046) that we use. Omitted and null
+// fields are left as zero values.
 
 type link struct {
 	ID string `json:"@odata.id"`
@@ -45,7 +45,7 @@ type serviceRoot struct {
 	} `json:"ProtocolFeaturesSupported"`
 }
 
-// valid says whether this is the root of a Redfish service.
+// valid reports whether r is a Redfish service root.
 func (r *serviceRoot) valid() bool {
 	return strings.HasPrefix(r.Type, "#ServiceRoot.") || r.Version != "" && r.Systems.ID != ""
 }
@@ -93,7 +93,7 @@ type computerSystem struct {
 	} `json:"MemorySummary"`
 	Boot     bootOverride `json:"Boot"`
 	Settings struct {
-		Object link `json:"SettingsObject"` // what is to hold from the next start on
+		Object link `json:"SettingsObject"` // pending settings for the next boot
 	} `json:"@Redfish.Settings"`
 	LogServices link `json:"LogServices"`
 	Links       struct {

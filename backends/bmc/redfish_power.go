@@ -12,7 +12,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// system reads the host's system, which is found on the first call.
+// system reads the host's system resource, locating it on the first call.
 func (d *redfish) system(ctx context.Context) (*computerSystem, error) {
 	path, err := d.systemPath(ctx)
 	if err != nil {
@@ -21,7 +21,7 @@ func (d *redfish) system(ctx context.Context) (*computerSystem, error) {
 	var s computerSystem
 	a, err := d.get(ctx, path, &s)
 	if err != nil {
-		if troubleOf(err) == Unsupported { // it is somewhere else by now
+		if troubleOf(err) == Unsupported { // it has moved
 			d.known.Lock()
 			d.self = ""
 			d.known.Unlock()
@@ -35,11 +35,11 @@ func (d *redfish) system(ctx context.Context) (*computerSystem, error) {
 	return &s, nil
 }
 
-// fresh is how long a system that was read is as good as one that is read now. Some BMCs
-// need seconds for every answer.
+// fresh is how long a cached system resource stays valid. Some BMCs take seconds per
+// response.
 const fresh = time.Second
 
-// lately returns the system as it was just now, unless something was changed since.
+// lately returns the cached system if it is fresh and nothing has changed since.
 func (d *redfish) lately(ctx context.Context) (*computerSystem, error) {
 	d.known.Lock()
 	s, read := d.last, d.read
@@ -50,8 +50,8 @@ func (d *redfish) lately(ctx context.Context) (*computerSystem, error) {
 	return d.system(ctx)
 }
 
-// systemPath finds the system: the only one, the one whose ID is configured, or
-// the only one that is a physical machine.
+// systemPath locates the system: the only one, the one with the configured ID, or the only
+// physical one.
 func (d *redfish) systemPath(ctx context.Context) (string, error) {
 	d.known.Lock()
 	self := d.self
@@ -65,7 +65,7 @@ func (d *redfish) systemPath(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if root.Systems.ID == "" {
-		return "", &reason{trouble: Unsupported, why: "this service has no systems: it is not the BMC of a host"}
+		return "", &reason{trouble: Unsupported, why: "this service has no systems: it is not a host's BMC"}
 	}
 	if _, err := d.get(ctx, root.Systems.ID, &systems); err != nil {
 		return "", err
@@ -82,7 +82,7 @@ func (d *redfish) systemPath(ctx context.Context) (string, error) {
 	return paths[0], nil
 }
 
-// maxSystems bounds what is read to find the right one.
+// maxSystems limits how many systems are searched.
 const maxSystems = 64
 
 func (d *redfish) pickSystem(ctx context.Context, paths []string) ([]string, error) {
@@ -104,13 +104,13 @@ func (d *redfish) pickSystem(ctx context.Context, paths []string) ([]string, err
 	}
 	switch {
 	case len(ids) == 0:
-		return nil, &reason{trouble: Booting, why: "the BMC lists no system", hint: "many do not while they start"}
+		return nil, &reason{trouble: Booting, why: "the BMC lists no systems", hint: "common while a BMC is starting"}
 	case d.wanted != "":
-		return nil, &reason{trouble: Other, why: "the BMC has no system " + d.wanted, hint: "bmc.system is one of: " + strings.Join(ids, ", ")}
+		return nil, &reason{trouble: Other, why: "the BMC has no system " + d.wanted, hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
 	case len(physical) == 1:
 		return physical, nil
 	}
-	return nil, &reason{trouble: Other, why: "the BMC serves several systems", hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
+	return nil, &reason{trouble: Other, why: "the BMC manages several systems", hint: "set bmc.system to one of: " + strings.Join(ids, ", ")}
 }
 
 func (d *redfish) rootOf(ctx context.Context) (*serviceRoot, error) {
@@ -121,8 +121,8 @@ func (d *redfish) rootOf(ctx context.Context) (*serviceRoot, error) {
 	return d.service(ctx)
 }
 
-// powerStates are the values of PowerState. One that is missing or not known is
-// Unknown: "Paused" is neither on nor off.
+// powerStates maps PowerState values. Anything else is Unknown: "Paused", for example, is
+// neither on nor off.
 var powerStates = map[string]Power{"On": On, "Off": Off, "PoweringOn": TurningOn, "PoweringOff": TurningOff}
 
 func powerOf(state string) Power {
@@ -163,9 +163,9 @@ func (d *redfish) status(ctx context.Context) (*Facts, error) {
 	return f, nil
 }
 
-// resetTypes are the reset types that carry out a verb, the better one first
-// (DSP2046, Resource.ResetType). Vendors offer different ones; none stands for a
-// verb that it does not mean: FullPowerCycle takes the BMC down as well.
+// resetTypes lists the reset types for each verb, best first (DSP2046, Resource.ResetType).
+// Vendors support different ones. Only exact equivalents are listed: FullPowerCycle, for
+// example, also takes down the BMC.
 var resetTypes = map[Verb][]string{
 	TurnOn:   {"On", "ForceOn"},
 	SoftOff:  {"GracefulShutdown", "PushPowerButton"}, // HPE iLO 4 and old Dell have only the button
@@ -175,9 +175,9 @@ var resetTypes = map[Verb][]string{
 	Restart:  {"GracefulRestart"},
 }
 
-// resetType chooses among those that are allowed; nil means that the BMC does not
-// say. The power button is pressed only when the host is surely on: it would turn
-// it on otherwise.
+// resetType picks one of the allowed types; nil means that the BMC does not list them. It
+// uses the power button only if the host is known to be on, since it would otherwise turn it
+// on.
 func resetType(v Verb, allowed []string, now Power) (string, error) {
 	if allowed == nil {
 		return resetTypes[v][0], nil
@@ -187,7 +187,7 @@ func resetType(v Verb, allowed []string, now Power) (string, error) {
 			return t, nil
 		}
 	}
-	return "", &reason{trouble: Unsupported, why: "this BMC offers no " + string(v), hint: "it offers " + fleet.Clean(strings.Join(allowed, ", "))}
+	return "", &reason{trouble: Unsupported, why: "this BMC does not support " + string(v), hint: "it supports " + fleet.Clean(strings.Join(allowed, ", "))}
 }
 
 func (d *redfish) offers(ctx context.Context) (offer func(Verb) bool, told bool, err error) {
@@ -203,7 +203,7 @@ func (d *redfish) offers(ctx context.Context) (offer func(Verb) bool, told bool,
 }
 
 func (d *redfish) power(ctx context.Context, v Verb) error {
-	s, err := d.system(ctx) // also finds out whether session and connection still stand
+	s, err := d.system(ctx) // also verifies the session and connection
 	if err != nil {
 		return err
 	}
@@ -222,13 +222,14 @@ func (d *redfish) power(ctx context.Context, v Verb) error {
 	_, err = d.ask(ctx, request{method: http.MethodPost, path: s.Actions.Reset.Target, body: map[string]string{"ResetType": t}}, nil)
 	var refused *httpError
 	if allowed == nil && errors.As(err, &refused) && refused.status == http.StatusBadRequest {
-		return &reason{trouble: Unsupported, why: "this BMC offers no " + string(v) + ": " + refused.text(), err: err}
+		return &reason{trouble: Unsupported, why: "this BMC does not support " + string(v) + ": " + refused.text(), err: err}
 	}
 	return err
 }
 
-// allowed returns the reset types that the BMC offers, nil when it does not tell. They
-// are with the system, or in an ActionInfo (DSP0266 section 7.7) that may not be there.
+// allowed returns the reset types that the BMC supports, or nil if it does not list them.
+// They are either inline in the system or in an ActionInfo (DSP0266 section 7.7), which may
+// be missing.
 func (d *redfish) allowed(ctx context.Context, s *computerSystem) ([]string, error) {
 	reset := s.Actions.Reset
 	switch {

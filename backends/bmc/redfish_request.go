@@ -17,31 +17,31 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// maxBody is more than the largest answer that is of use here.
+// maxBody limits response size, well above the largest useful response.
 const maxBody = 4 << 20
 
 // request is one request to the BMC.
 type request struct {
 	method, path string
-	body         any    // nil: none
-	etag         string // If-Match, "" for none
+	body         any    // may be nil
+	etag         string // optional If-Match value
 }
 
-// answer is what came back besides the body.
+// answer is a response's status and headers.
 type answer struct {
 	status   int
 	location string // path
 	token    string
 	etag     string
-	sentTo   string // Location as it came
+	sentTo   string // raw Location header
 }
 
-// loginState is how requests prove who we are: by a token or by the password.
+// loginState is how requests authenticate: by session token or by password.
 type loginState struct {
 	token   string
-	session string // path, for the end of it
-	basic   string // the password, where the service gives no session
-	untried error  // why it gave none, until it has taken the password
+	session string // session path, for logout
+	basic   string // the password, if the service refused a session
+	untried error  // why it refused; cleared once it accepts the password
 }
 
 func (l loginState) none() bool { return l.token == "" && l.basic == "" }
@@ -51,8 +51,8 @@ func (d *redfish) get(ctx context.Context, path string, out any) (answer, error)
 	return d.ask(ctx, request{method: http.MethodGet, path: path}, out)
 }
 
-// part reads a resource beside which there are others, and says whether it is there: what a
-// BMC lists and cannot give must not end the whole.
+// part reads an optional resource and reports whether it exists. A resource that the BMC
+// lists but cannot serve must not fail the whole operation.
 func (d *redfish) part(ctx context.Context, path string, out any) (found bool, err error) {
 	if path == "" {
 		return false, nil
@@ -63,15 +63,15 @@ func (d *redfish) part(ctx context.Context, path string, out any) (found bool, e
 	return err == nil, err
 }
 
-// spoilt says that an error is about the resource alone.
+// spoilt reports whether err affects only the requested resource.
 func spoilt(err error) bool {
 	var refused *httpError
 	return errors.As(err, &refused) && refused.status != http.StatusUnauthorized && troubleOf(err) != Booting || troubleOf(err) == Rejected
 }
 
-// ask logs in when that is necessary, sends one request and reads the answer into
-// out, alone. A session that has expired is opened anew: the request was then
-// refused, not carried out.
+// ask sends one request under d.turn, logging in if needed, and decodes the response into
+// out. If the session has expired, it logs in again and retries, which is safe because the
+// request was refused.
 func (d *redfish) ask(ctx context.Context, r request, out any) (answer, error) {
 	if err := d.turn.take(ctx); err != nil {
 		return answer{}, err
@@ -111,9 +111,9 @@ func (d *redfish) ask(ctx context.Context, r request, out any) (answer, error) {
 	}
 }
 
-// enter logs in. The service must have presented itself as one before it gets the
-// password. Where it gives no session, for whatever reason, the requests carry the
-// password: some services know nothing else, and others have no session left.
+// enter logs in, after verifying that the server is a Redfish service. If it refuses a
+// session for any reason, requests use basic authentication instead: some services support
+// nothing else, and others have run out of sessions.
 func (d *redfish) enter(ctx context.Context) error {
 	if err := d.door.enter(time.Now()); err != nil {
 		return err
@@ -144,7 +144,7 @@ func (d *redfish) enter(ctx context.Context) error {
 	return nil
 }
 
-// left notes how a login ended, and returns that.
+// left records the result of a login and returns err.
 func (d *redfish) left(err error) error {
 	d.door.left(err, time.Now())
 	if err != nil && troubleOf(err) == WrongPassword {
@@ -153,7 +153,7 @@ func (d *redfish) left(err error) error {
 	return err
 }
 
-// logout ends the session; one that is gone already is no error.
+// logout deletes the session. It is not an error if the session is already gone.
 func (d *redfish) logout(ctx context.Context) error {
 	l := d.login
 	if l.token == "" || l.session == "" {
@@ -169,11 +169,11 @@ func (d *redfish) logout(ctx context.Context) error {
 	return d.words(ctx, err, http.MethodGet)
 }
 
-// maxMoves bounds how often one request is sent to another path.
+// maxMoves limits the redirects for one request.
 const maxMoves = 3
 
-// send sends one request as it is, and again where the BMC says that it is to be sent to
-// another path, most often to the same one with a slash. The turn is taken.
+// send sends one request and follows redirects, which usually just add a trailing slash. The
+// caller must hold d.turn.
 func (d *redfish) send(ctx context.Context, r request, out any) (answer, error) {
 	if d.setup != nil {
 		return answer{}, d.setup
@@ -213,15 +213,15 @@ func (d *redfish) send(ctx context.Context, r request, out any) (answer, error) 
 			return a, nil
 		}
 		if err := decode(text, out); err != nil {
-			return a, &reason{trouble: Rejected, why: "the BMC's answer to " + fleet.Clean(to) + " is not what Redfish says", err: err}
+			return a, &reason{trouble: Rejected, why: "the BMC's response to " + fleet.Clean(to) + " is not valid Redfish", err: err}
 		}
 		return a, nil
 	}
-	return answer{}, &reason{trouble: Rejected, why: "the BMC sends us from one path to the next for " + fleet.Clean(r.path)}
+	return answer{}, &reason{trouble: Rejected, why: "too many redirects from the BMC for " + fleet.Clean(r.path)}
 }
 
-// moved is the path that a redirect names. It is asked for at the configured address,
-// whatever host the redirect names: the request holds the token or the password.
+// moved returns the path of a redirect. The host is ignored, because the request carries the
+// token or password and must go to the configured address.
 func (d *redfish) moved(from, to string) (string, error) {
 	next := ""
 	u, err := url.Parse(d.base + from)
@@ -232,13 +232,13 @@ func (d *redfish) moved(from, to string) (string, error) {
 		next, err = local(u.String())
 	}
 	if err != nil || next == from {
-		return "", &reason{trouble: Rejected, why: "the BMC sends us to " + fleet.Clean(to) + ", which is not the configured address",
+		return "", &reason{trouble: Rejected, why: "the BMC redirects to " + fleet.Clean(to) + ", which is not the configured address",
 			hint: "if that is the BMC, set bmc.address to it"}
 	}
 	return next, nil
 }
 
-// exchange sends one request to a path and reads the answer.
+// exchange performs a single HTTP round trip.
 func (d *redfish) exchange(ctx context.Context, r request, to string, body []byte) (answer, []byte, error) {
 	req, err := http.NewRequestWithContext(ctx, r.method, d.base+to, bytes.NewReader(body))
 	if err != nil {
@@ -265,7 +265,7 @@ func (d *redfish) exchange(ctx context.Context, r request, to string, body []byt
 	}
 	defer resp.Body.Close()
 	text, err := bound.Body(resp)
-	if err == nil && resp.Header.Get("Content-Encoding") == "gzip" { // some do although nobody asked for it
+	if err == nil && resp.Header.Get("Content-Encoding") == "gzip" { // some BMCs compress unasked
 		var plain *gzip.Reader
 		if plain, err = gzip.NewReader(bytes.NewReader(text)); err == nil {
 			text, err = bound.All(plain, maxBody)
@@ -281,8 +281,7 @@ func (d *redfish) exchange(ctx context.Context, r request, to string, body []byt
 	return a, text, nil
 }
 
-// decode reads JSON. A field of another kind than Redfish says is left out and spoils no
-// other one: there is one in almost every make.
+// decode parses JSON, skipping fields of the wrong type. Almost every vendor has one.
 func decode(text []byte, out any) error {
 	err := json.Unmarshal(text, out)
 	var kind *json.UnmarshalTypeError
@@ -292,9 +291,9 @@ func decode(text []byte, out any) error {
 	return err
 }
 
-// change sends a change of a resource. With an ETag it is refused when the resource has
-// changed since that was read. BMCs differ in which of their own ETags they take, so a
-// refused one is read again, then given as others want it, then left out.
+// change patches a resource, using etag to guard against concurrent changes. BMCs differ in
+// which ETags they accept, so after a rejection it refetches the ETag, tries other forms of
+// it, and finally omits it.
 func (d *redfish) change(ctx context.Context, path, etag string, body any) error {
 	_, err := d.ask(ctx, request{method: http.MethodPatch, path: path, body: body, etag: etag}, nil)
 	if !precondition(err) {
@@ -320,25 +319,25 @@ func (d *redfish) change(ctx context.Context, path, etag string, body any) error
 	return err
 }
 
-// precondition says that a change was refused for its ETag, or for want of one.
+// precondition reports whether a change was rejected for a wrong or missing ETag.
 func precondition(err error) bool {
 	var refused *httpError
 	return errors.As(err, &refused) && (refused.status == http.StatusPreconditionFailed || refused.status == http.StatusPreconditionRequired)
 }
 
-// local returns the path and query of a link, and refuses one that leads away: the
-// request would carry the token there. "" stays "".
+// local returns the path and query of a link, so that the token is never sent to another
+// host. It returns "" for "".
 func local(link string) (string, error) {
 	u, err := url.Parse(link)
 	if err != nil {
-		return "", &reason{trouble: Rejected, why: "the BMC gives a link that is none"}
+		return "", &reason{trouble: Rejected, why: "the BMC returned an invalid link"}
 	}
 	u.Scheme, u.Host, u.User, u.Fragment = "", "", nil, ""
 	if link == "" {
 		return "", nil
 	}
 	if !strings.HasPrefix(u.Path, "/") || path.Clean(u.Path) != strings.TrimSuffix(u.Path, "/") && u.Path != "/" {
-		return "", &reason{trouble: Rejected, why: "the BMC gives a link that leads nowhere: " + fleet.Clean(link)}
+		return "", &reason{trouble: Rejected, why: "the BMC returned a broken link: " + fleet.Clean(link)}
 	}
 	return u.RequestURI(), nil
 }

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// maxSensors bounds how many resources are read one by one.
+// maxSensors limits how many sensors are fetched individually.
 const maxSensors = 1000
 
 type redfishChassis struct {
@@ -38,9 +38,9 @@ type redfishReading struct {
 	Output  *float64 `json:"LastPowerOutputWatts"`
 }
 
-// sensors reads those of every chassis: boards, trays and supplies may be chassis of their
-// own, and a system links to the outermost one. What is read until an error comes is
-// returned with it.
+// sensors reads the sensors of every chassis, because boards, trays and power supplies can
+// be separate chassis and a system links only to the outermost. On error, it also returns
+// the sensors read so far.
 func (d *redfish) sensors(ctx context.Context) (out []Sensor, err error) {
 	offered := false
 	err = d.eachChassis(ctx, func(c *redfishChassis) error {
@@ -54,17 +54,17 @@ func (d *redfish) sensors(ctx context.Context) (out []Sensor, err error) {
 	})
 	switch {
 	case err == nil && !offered:
-		return nil, &reason{trouble: Unsupported, why: "this BMC tells no sensors"}
+		return nil, &reason{trouble: Unsupported, why: "this BMC reports no sensors"}
 	case err == nil && len(out) == 0:
-		return nil, &reason{trouble: Unsupported, why: "this BMC lists sensors and gives none of them"}
+		return nil, &reason{trouble: Unsupported, why: "this BMC lists sensors but returns none of them"}
 	case err != nil && len(out) > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = &reason{trouble: Other, why: fmt.Sprintf("the BMC is slow: the time was up after %d sensors", len(out)), err: err}
+		err = &reason{trouble: Other, why: fmt.Sprintf("the BMC is slow: timed out after %s", fleet.Count(len(out), "sensor")), err: err}
 	}
 	return out, err
 }
 
-// eachChassis reads the chassis of the system: those it links to, and all others that do
-// not belong to other systems.
+// eachChassis calls do for each chassis that the system links to, and for any other that
+// does not belong to a different system.
 func (d *redfish) eachChassis(ctx context.Context, do func(*redfishChassis) error) error {
 	s, err := d.system(ctx)
 	if err != nil {
@@ -112,7 +112,7 @@ func asLinks(paths []string) []link {
 	return out
 }
 
-// thermalAndPower reads the two resources that older BMCs have for sensors.
+// thermalAndPower reads the Thermal and Power resources that older BMCs use for sensors.
 func (d *redfish) thermalAndPower(ctx context.Context, c *redfishChassis) ([]Sensor, error) {
 	var t struct{ Temperatures, Fans []redfishReading }
 	if _, err := d.part(ctx, c.Thermal.ID, &t); err != nil {
@@ -138,8 +138,7 @@ func (d *redfish) thermalAndPower(ctx context.Context, c *redfishChassis) ([]Sen
 	return out, nil
 }
 
-// sensor makes a sensor of a reading. Whatever is absent or has no value has no
-// reading.
+// sensor converts a reading. It is marked Absent if the part or its value is missing.
 func (r redfishReading) sensor(kind, unit string, value *float64) Sensor {
 	s := Sensor{Name: fleet.Clean(r.Name), Kind: kind, Unit: unit, State: string(healthOf(r.Status.Health))}
 	if s.Name == "" {
@@ -156,15 +155,15 @@ func (r redfishReading) sensor(kind, unit string, value *float64) Sensor {
 	return s
 }
 
-// readingTypes are the values of ReadingType that have a kind of their own.
+// readingTypes maps ReadingType values to sensor kinds.
 var readingTypes = map[string]string{"Temperature": "temperature", "Rotational": "fan", "Power": "power", "Voltage": "voltage", "Current": "current"}
 
-// unitNames are our words for units (UCUM codes, as ReadingUnits has them).
+// unitNames maps ReadingUnits values (UCUM codes) to unit symbols.
 var unitNames = map[string]string{"Cel": "C", "RPM": "RPM", "W": "W", "V": "V", "A": "A", "%": "%"}
 
-// sensorCollection adds the sensors of a collection to those of the same chassis that are
-// known. That costs a request each, unless the BMC gives them all in one, so it is left
-// alone when it cannot have more of them.
+// sensorCollection appends a collection's sensors to those already read from the same
+// chassis. That can cost one request each, so it is skipped unless the collection has more
+// sensors than out.
 func (d *redfish) sensorCollection(ctx context.Context, path string, out []Sensor) ([]Sensor, error) {
 	if path == "" {
 		return out, nil
@@ -214,8 +213,8 @@ func (d *redfish) sensorCollection(ctx context.Context, path string, out []Senso
 	return out, nil
 }
 
-// member returns a member of a collection: as it is when the BMC has put it there
-// whole, else read by its link. One that is listed and not there is not found.
+// member decodes a collection member, fetching it if it is only a link. found is false if it
+// is listed but missing.
 func member[T any](ctx context.Context, d *redfish, raw json.RawMessage) (out T, found bool, err error) {
 	var keys map[string]json.RawMessage
 	if json.Unmarshal(raw, &keys) != nil {

@@ -181,7 +181,7 @@ func TestRedfishLostAnswer(t *testing.T) {
 	c := f.controller(t)
 	status(t, c)
 	e := trouble(t, c.Switch(soon(t), Reset))
-	if e.Trouble != Silent || !strings.Contains(e.Why, "it may have been carried out") {
+	if e.Trouble != Silent || !strings.Contains(e.Why, "the command may still have run") {
 		t.Errorf("%+v", e)
 	}
 	if got := f.seen("POST " + fakeSystem); len(got) != 1 || !strings.HasSuffix(got[0], `{"ResetType":"ForceRestart"}`) {
@@ -257,7 +257,7 @@ func TestRedfishBadAnswers(t *testing.T) {
 		}
 	})
 	_, err := c.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Rejected || e.Why != "the BMC refuses: bad thing" {
+	if e := trouble(t, err); e.Trouble != Rejected || e.Why != "the BMC refused: bad thing" {
 		t.Errorf("%+v", e)
 	}
 }

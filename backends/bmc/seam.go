@@ -13,21 +13,20 @@ import (
 )
 
 func init() {
-	// With it the library prints HTTP requests, passwords and all, to stdout.
+	// If set, the library prints HTTP requests to stdout, passwords included.
 	_ = os.Unsetenv("DEBUG_BMCLIB")
 }
 
-// seam is the door through which changes go: bmclib's client, for which there
-// are drivers for other kinds of machines. Its registry holds our driver alone, so
-// that no other one is tried with the password. Reads do not go through it: it has
-// no words for faults, lights and states in between.
+// seam routes changes through bmclib's client, which has drivers for other kinds of
+// machines. Only our driver is registered, so no other is tried with the password. Reads
+// bypass it, because bmclib cannot represent faults, lights or transitional states.
 type seam struct {
 	client *bmclib.Client
 	to     *provider
 }
 
-// newSeam makes the client of one host. It is made for one change: it knows no
-// secrets, keeps nothing open, and must not be used by two goroutines.
+// newSeam returns a client for a single change to one host. It holds no secrets or
+// connections and is not safe for concurrent use.
 func newSeam(h fleet.Host, d driver) seam {
 	reg := registrar.NewRegistry()
 	to := &provider{d: d}
@@ -46,7 +45,7 @@ func (s seam) boot(ctx context.Context, b Boot) error {
 	return cause(err)
 }
 
-// cause finds our own error among those that bmclib has wrapped it in.
+// cause extracts our own error from bmclib's wrapping.
 func cause(err error) error {
 	var r *reason
 	switch {
@@ -60,10 +59,10 @@ func cause(err error) error {
 	return err
 }
 
-// provider gives bmclib a driver of ours.
+// provider adapts one of our drivers to bmclib.
 type provider struct {
 	d    driver
-	mode bool // the next boot device comes with a mode; bmclib has no word for leaving it as it is
+	mode bool // also set the boot mode; bmclib cannot express "unchanged"
 }
 
 func (p *provider) Name() string { return p.d.name() }

@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	secretKept  = 2 * time.Minute  // enough for a fleet to log in
-	secretFresh = 30 * time.Second // a refused secret older than this is read again
-	failureKept = 10 * time.Second // so that a broken command does not run for every host
+	secretKept  = 2 * time.Minute  // long enough for a whole fleet to log in
+	secretFresh = 30 * time.Second // a rejected secret older than this is reloaded
+	failureKept = 10 * time.Second // so that a failing command does not run for every host
 )
 
-// secrets reads the secrets of credentials, each once for all who want it at the
-// same time, and forgets them soon: a command must not run for every host.
+// secrets briefly caches credentials' secrets and shares concurrent reads, so that a
+// password command does not run once per host.
 type secrets struct {
 	mu   sync.Mutex
 	held map[string]*secret
@@ -31,11 +31,11 @@ type secret struct {
 
 func newSecrets() *secrets { return &secrets{held: map[string]*secret{}} }
 
-// get returns the secret of a credential. A caller that leaves does not end the
-// reading for the others.
+// get returns a credential's secret. Cancelling ctx does not cancel the read for other
+// callers.
 func (s *secrets) get(ctx context.Context, c fleet.Credential) (string, error) {
 	if c.Name == "" {
-		return "", &reason{trouble: NoSecret, why: "no credential is named for this BMC", hint: "add credential: to its bmc:"}
+		return "", &reason{trouble: NoSecret, why: "no credential configured for this BMC", hint: "add credential: to its bmc:"}
 	}
 	s.mu.Lock()
 	e := s.held[c.Name]
@@ -66,8 +66,7 @@ func (s *secrets) read(c fleet.Credential, e *secret) {
 	time.AfterFunc(keep, func() { s.drop(c.Name, e) })
 }
 
-// refused says that a BMC did not take a secret: it may have been changed since
-// it was read.
+// refused records that a BMC rejected a secret, which may have changed since it was read.
 func (s *secrets) refused(c fleet.Credential) {
 	s.mu.Lock()
 	e := s.held[c.Name]

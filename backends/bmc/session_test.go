@@ -104,7 +104,7 @@ func TestLostDatagrams(t *testing.T) {
 	})
 	began := time.Now()
 	e := trouble(t, c.Switch(soon(t), Reset))
-	if e.Trouble != Silent || !strings.Contains(e.Why, "it may have been carried out") {
+	if e.Trouble != Silent || !strings.Contains(e.Why, "the command may still have run") {
 		t.Errorf("%+v", e)
 	}
 	r.set(nil, nil)

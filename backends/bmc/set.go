@@ -10,15 +10,15 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Set is the controllers of a fleet, by host.
+// Set holds the controllers of a fleet, by host.
 type Set struct {
 	controllers []*Controller
 	byHost      map[string]*Controller
 	secrets     *secrets
 }
 
-// NewSet prepares the controllers of all hosts that have one; nothing is opened
-// before the first call.
+// NewSet returns the controllers of all hosts that have a BMC. They do not connect until
+// first use.
 func NewSet(f *fleet.Fleet) *Set {
 	s := &Set{byHost: map[string]*Controller{}, secrets: newSecrets()}
 	lanes := make(chan struct{}, Parallel)
@@ -34,22 +34,21 @@ func NewSet(f *fleet.Fleet) *Set {
 	return s
 }
 
-// Controller finds the controller of a host by the host's name.
+// Controller returns the controller of the named host.
 func (s *Set) Controller(host string) (*Controller, bool) { c, ok := s.byHost[host]; return c, ok }
 
-// All returns the controllers in the order of the fleet.
+// All returns the controllers in configuration order.
 func (s *Set) All() []*Controller { return s.controllers }
 
-// Parallel is how many reads a sweep has under way at a time when nobody has
-// another wish. Each is a datagram or two; what they wait for is the network.
+// Parallel is the default number of concurrent reads in a sweep. Each is only a datagram or
+// two, so they mostly wait on the network.
 const Parallel = 256
 
-// grace is how long a read counts against the limit of a sweep. One that takes
-// longer waits for a BMC that is slow or not there, which costs nothing, and must
-// not keep the others waiting.
+// grace is how long a read counts against a sweep's concurrency limit. A longer read is just
+// waiting on a slow or dead BMC, which costs nothing and must not block the others.
 const grace = 50 * time.Millisecond
 
-// enter waits for a lane and returns how to leave it.
+// enter acquires a lane and returns a function that releases it.
 func enter(ctx context.Context, lanes chan struct{}) (leave func(), err error) {
 	select {
 	case lanes <- struct{}{}:
@@ -61,10 +60,10 @@ func enter(ctx context.Context, lanes chan struct{}) (leave func(), err error) {
 	return func() { late.Stop(); free() }, nil
 }
 
-// Sweep reads the power of hosts (nil: all that have a BMC), parallel at a time,
-// and calls each for every one of them, one call at a time, in the order of the
-// answers. BMCs that are not there do not hold up the others. It returns when all
-// are read or ctx is done; every host is told either way.
+// Sweep reads the power state of hosts (nil means all with a BMC), parallel at a time. It
+// calls each once per host, serially, as responses arrive. Dead BMCs do not hold up the
+// others. It returns when all are read or ctx is done; either way, each is called for every
+// host.
 func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func(host string, f *Facts, err error)) {
 	var (
 		mu    sync.Mutex
@@ -93,8 +92,8 @@ func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func
 	wg.Wait()
 }
 
-// pick returns the controllers of hosts in their order, those last that did not
-// answer when they were asked last, and tells of the hosts that have none.
+// pick returns the controllers of hosts in order, with recently silent ones last. It reports
+// hosts without a BMC through tell.
 func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controller {
 	all := s.controllers
 	if hosts != nil {
@@ -104,7 +103,7 @@ func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controll
 				all = append(all, c)
 				continue
 			}
-			tell(h, nil, &fleet.Error{Where: "bmc " + fleet.Clean(h), Op: "read power", Trouble: Other, Why: "it has no BMC in the configuration", Hint: "add bmc: to the host"})
+			tell(h, nil, &fleet.Error{Where: "bmc " + fleet.Clean(h), Op: "read power", Trouble: Other, Why: "no BMC is configured for it", Hint: "add bmc: to the host"})
 		}
 	}
 	var answer, silent []*Controller
@@ -118,9 +117,9 @@ func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controll
 	return append(answer, silent...)
 }
 
-// Close ends every session, side by side, and forgets the secrets. It takes about
-// as long as the slowest BMC, 2 seconds at most, and may be called more than once. What was
-// done with the BMCs is done, so that a session which ends late, or by itself, is no failure.
+// Close closes all sessions concurrently and forgets the secrets. It takes as long as the
+// slowest BMC, at most 2 seconds, and may be called more than once. A session that fails to
+// close is not an error: the work is done, and it will expire.
 func (s *Set) Close() {
 	var wg sync.WaitGroup
 	s.secrets.forget()

@@ -10,31 +10,31 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Start is what a BMC tells of the last start of its host. Two of them, before and after
-// a reset, say whether it took place.
+// Start is what a BMC reports about its host's last boot. Comparing the values before and
+// after a reset shows whether it happened.
 type Start struct {
-	Mark  string `json:"mark,omitempty"`  // another one after every start; "" when none is told
-	Sure  bool   `json:"sure,omitempty"`  // no start is without its mark
-	Stage int    `json:"stage,omitempty"` // how far the start is, from 1; 0 when not told
+	Mark  string `json:"mark,omitempty"`  // changes on every boot; "" if not reported
+	Sure  bool   `json:"sure,omitempty"`  // every boot is guaranteed to change Mark
+	Stage int    `json:"stage,omitempty"` // boot progress, from 1; 0 if not reported
 }
 
-// Since says whether the host was started between an earlier look and this one.
+// Since reports whether the host booted between was and s.
 func (s Start) Since(was Start) bool {
 	return s.Mark != "" && s.Mark != was.Mark || s.Stage > 0 && s.Stage < was.Stage
 }
 
-// Shows says whether a start after this look would be seen: if not, that none is seen
+// Shows reports whether a later boot would be detectable. If not, a false result from Since
 // means nothing.
 func (s Start) Shows() bool { return s.Sure || s.Stage > slices.Index(stages, "SetupEntered") }
 
-// stages are the values of BootProgress.LastState (DSP2046), in their order.
+// stages lists the values of BootProgress.LastState (DSP2046) in order.
 var stages = []string{"", "None", "PrimaryProcessorInitializationStarted", "BusInitializationStarted", "MemoryInitializationStarted",
 	"SecondaryProcessorInitializationStarted", "PCIResourceConfigStarted", "SystemHardwareInitializationComplete", "SetupEntered", "OSBootStarted", "OSRunning"}
 
-// Start reads what the BMC tells of the last start; a zero Start where it tells nothing.
+// Start reads the host's last boot. It returns a zero Start if the BMC does not report it.
 func (c *Controller) Start(ctx context.Context) (Start, error) {
 	var out Start
-	err := c.call(ctx, "read the last start", actLimit, func(ctx context.Context, d driver) (err error) {
+	err := c.call(ctx, "read last boot", actLimit, func(ctx context.Context, d driver) (err error) {
 		out, err = d.start(ctx)
 		return err
 	})
@@ -49,8 +49,8 @@ func (d *redfish) start(ctx context.Context) (Start, error) {
 	return Start{Mark: fleet.Clean(s.LastReset), Sure: s.LastReset != "", Stage: max(0, slices.Index(stages, s.Progress.Last))}, nil
 }
 
-// start looks for the newest "System Boot / Restart Initiated" (table 42-3) among the last
-// events. Not every host logs it, so that none is there means nothing.
+// start searches recent events for the newest "System Boot / Restart Initiated" (table
+// 42-3). Not every host logs it, so its absence means nothing.
 func (d *ipmi) start(ctx context.Context) (Start, error) {
 	const initiated, most = types.SensorType(0x1d), 8
 	last, _, err := d.entry(ctx, lastEntry)
@@ -58,7 +58,7 @@ func (d *ipmi) start(ctx context.Context) (Start, error) {
 		if t := troubleOf(err); t == Silent || t == Refused {
 			return Start{}, err
 		}
-		return Start{}, nil // there is no log, or nothing in it
+		return Start{}, nil // the log is missing or empty
 	}
 	chain := []selEntry{last}
 	if last.RecordID > most {

@@ -92,7 +92,7 @@ func TestNoLoginStorm(t *testing.T) {
 			for range 20 {
 				_, err := c.Status(soon(t))
 				e := trouble(t, err)
-				if e.Trouble != first.Trouble || !strings.Contains(e.Why, "not tried again before") {
+				if e.Trouble != first.Trouble || !strings.Contains(e.Why, "next attempt after") {
 					t.Fatalf("%+v", e)
 				}
 			}
@@ -131,8 +131,8 @@ func TestSecretThatCannotBeRead(t *testing.T) {
 	l := start(t, fast, kinds...)
 	for _, h := range l.Hosts() {
 		for why, cred := range map[string]fleet.Credential{
-			"is not set":             {Name: "x", Username: "oncall", Password: fleet.Secret{Env: "RINGSIDE_TEST_NOT_SET"}},
-			"no credential is named": {},
+			"is not set":               {Name: "x", Username: "oncall", Password: fleet.Secret{Env: "RINGSIDE_TEST_NOT_SET"}},
+			"no credential configured": {},
 		} {
 			c := opened(t, New(h, cred))
 			_, err := c.Status(soon(t))
@@ -147,7 +147,7 @@ func TestPasswordTooLongForIPMI(t *testing.T) {
 	c, b := one(t, fast, lab.Spec{})
 	c.cred = account(t, "oncall", "123456789012345678901")
 	_, err := c.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != NoSecret || !strings.Contains(e.Why, "more than 20 bytes") || b.Counters().Datagrams != 0 {
+	if e := trouble(t, err); e.Trouble != NoSecret || !strings.Contains(e.Why, "limit of 20 bytes") || b.Counters().Datagrams != 0 {
 		t.Errorf("%+v", e)
 	}
 }
@@ -165,10 +165,10 @@ func TestCertificates(t *testing.T) {
 		tls *fleet.TLS
 		why string
 	}{
-		"system authorities": {nil, "not trusted: unknown authority"},
-		"wrong name":         {&fleet.TLS{CA: c.host.BMC.TLS.CA, ServerName: "sw002.bmc.example"}, "is for another name"},
-		"no such file":       {&fleet.TLS{CA: filepath.Join(t.TempDir(), "none.pem")}, "cannot read the authority"},
-		"no PEM":             {&fleet.TLS{CA: write(t, "nothing")}, "there is no certificate in"},
+		"system authorities": {nil, "not trusted: unknown CA"},
+		"wrong name":         {&fleet.TLS{CA: c.host.BMC.TLS.CA, ServerName: "sw002.bmc.example"}, "is for a different name"},
+		"no such file":       {&fleet.TLS{CA: filepath.Join(t.TempDir(), "none.pem")}, "cannot read the CA file"},
+		"no PEM":             {&fleet.TLS{CA: write(t, "nothing")}, "no certificate found in"},
 	} {
 		_, err := with(row.tls)
 		if e := trouble(t, err); e.Trouble != BadTLS || !strings.Contains(e.Why, row.why) {
@@ -177,7 +177,7 @@ func TestCertificates(t *testing.T) {
 	}
 	f, err := with(&fleet.TLS{SkipVerify: true})
 	must(t, err)
-	if f.Insecure != "TLS certificate of the BMC is not verified" {
+	if f.Insecure != "the BMC's TLS certificate is not verified" {
 		t.Errorf("%+v", f)
 	}
 	f, err = with(&fleet.TLS{CA: c.host.BMC.TLS.CA, ServerName: "localhost"})

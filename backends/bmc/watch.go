@@ -9,24 +9,24 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Pace of watching. What a BMC can take is less than what it will answer: some
-// crash when they are asked every few seconds for days.
+// Poll intervals. A BMC answers faster than it can sustain: some crash when polled every few
+// seconds for days.
 const (
-	restMin     = 10 * time.Second // between two reads when all is well
+	restMin     = 10 * time.Second // between polls of a healthy BMC
 	restMax     = 15 * time.Second
-	busyRest    = 2 * time.Second // while a change of power is expected
+	busyRest    = 2 * time.Second // while a power change is expected
 	busyFor     = time.Minute
-	refreshRest = time.Second            // at least, however often somebody asks
-	beat        = time.Second            // reads that fall due within it are sent together
-	startSpread = 500 * time.Millisecond // the first reads of a fleet are spread over this
+	refreshRest = time.Second            // minimum gap, however often Refresh is called
+	beat        = time.Second            // polls due within the same beat are sent together
+	startSpread = 500 * time.Millisecond // window over which a fleet's first polls are spread
 )
 
-// backoffs say how long to leave a BMC alone after a failure, by its kind.
+// backoffs holds the retry delays for each kind of failure.
 var backoffs = map[Trouble]retry.Backoff{
 	Silent:        {Min: 10 * time.Second, Max: 3 * time.Minute},
 	Refused:       {Min: 10 * time.Second, Max: 2 * time.Minute},
-	WrongPassword: {Min: 4 * time.Minute, Max: 30 * time.Minute}, // accounts get locked
-	SessionsFull:  {Min: time.Minute, Max: 5 * time.Minute},      // slots are freed after a minute or more
+	WrongPassword: {Min: 4 * time.Minute, Max: 30 * time.Minute}, // avoid locking the account
+	SessionsFull:  {Min: time.Minute, Max: 5 * time.Minute},      // sessions take a minute or more to expire
 	NoSecret:      {Min: 30 * time.Second, Max: 5 * time.Minute},
 	BadTLS:        {Min: time.Minute, Max: 10 * time.Minute},
 	Booting:       {Min: 5 * time.Second, Max: 30 * time.Second},
@@ -35,8 +35,8 @@ var backoffs = map[Trouble]retry.Backoff{
 	Other:         {Min: 10 * time.Second, Max: 2 * time.Minute},
 }
 
-// Watch reports the BMC as *Facts under Name until ctx is done, at a pace that
-// the BMC can bear. Failures are reported as well.
+// Watch polls the BMC at a rate it can sustain, and reports *Facts or errors under Name
+// until ctx is done.
 func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 	c.listen(report)
 	defer c.listen(nil)
@@ -61,7 +61,7 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 			return
 		}
 		if err == nil && c.drawDue() {
-			_, _ = c.Draw(ctx) // the next reading has it
+			_, _ = c.Draw(ctx) // reported with the next reading
 		}
 		if err != nil {
 			c.tell(fleet.Reading{Source: c.Name(), At: time.Now(), Took: time.Since(began), Err: err})
@@ -75,7 +75,7 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// pause waits, and says whether to go on.
+// pause sleeps for d. It returns false if ctx is done first.
 func pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -93,7 +93,7 @@ func (c *Controller) listen(report func(fleet.Reading)) {
 	c.report = report
 }
 
-// expectChange makes Watch look more often for a while.
+// expectChange makes Watch poll faster for a while.
 func (c *Controller) expectChange() {
 	c.mu.Lock()
 	c.busy = time.Now().Add(busyFor)
@@ -107,9 +107,9 @@ func (c *Controller) changing() bool {
 	return time.Now().Before(c.busy)
 }
 
-// pace says how long to rest between reads.
+// pace computes the delay between polls.
 type pace struct {
-	after Trouble // of the last read, "" when it went well
+	after Trouble // trouble of the last poll; "" if it succeeded
 	back  retry.Backoff
 }
 

@@ -2,22 +2,22 @@ package bmc
 
 import "context"
 
-// Way is how a BMC brings a restart about: what it is asked for, one after the other. A
-// host that was asked to turn off is turned on when it is off.
+// Way is a sequence of commands that restarts a host. After a power-off command, the next
+// one waits until the host is off.
 type Way []Verb
 
-// ways are those to restart a host, the better ones first. Most makes have no power cycle.
+// ways lists the ways to restart a host, best first. Most vendors have no power cycle.
 var ways = map[Verb][]Way{
 	Cycle:   {{Cycle}, {Reset}, {ForceOff, TurnOn}},
 	Reset:   {{Reset}, {Cycle}, {ForceOff, TurnOn}},
 	Restart: {{Restart}, {SoftOff, TurnOn}},
 }
 
-// Ways returns how this BMC can restart its host: the best way of those that it offers, or
-// all that are to be tried in turn where it does not tell what it offers.
+// Ways returns the best way to restart the host that this BMC supports. If the BMC does not
+// list its commands, Ways returns all candidates, to be tried in order.
 func (c *Controller) Ways(ctx context.Context, v Verb) ([]Way, error) {
 	var out []Way
-	err := c.call(ctx, "read what the BMC offers", actLimit, func(ctx context.Context, d driver) error {
+	err := c.call(ctx, "read supported commands", actLimit, func(ctx context.Context, d driver) error {
 		offer, told, err := d.offers(ctx)
 		if err != nil {
 			return err
@@ -28,7 +28,7 @@ func (c *Controller) Ways(ctx context.Context, v Verb) ([]Way, error) {
 			}
 		}
 		if len(out) == 0 {
-			return &reason{trouble: Unsupported, why: "this BMC offers no way to " + string(v) + " its host", hint: "restart it from its operating system"}
+			return &reason{trouble: Unsupported, why: "this BMC cannot " + string(v) + " its host", hint: "restart it from its operating system"}
 		}
 		return nil
 	})

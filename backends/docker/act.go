@@ -13,7 +13,7 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// act runs one change of a container.
+// act runs one operation on a container.
 func (e *Engine) act(id, verb string, do func(*client.Client) error) error {
 	cl, err := e.open()
 	if err != nil {
@@ -25,7 +25,7 @@ func (e *Engine) act(id, verb string, do func(*client.Client) error) error {
 	return e.fail(verb+" container "+id, do(cl))
 }
 
-// Start starts a container; one that runs already is no error.
+// Start starts a container. It is not an error if it is already running.
 func (e *Engine) Start(ctx context.Context, id string) error {
 	return e.act(id, "start", func(cl *client.Client) error {
 		_, err := cl.ContainerStart(ctx, id, client.ContainerStartOptions{})
@@ -33,9 +33,9 @@ func (e *Engine) Start(ctx context.Context, id string) error {
 	})
 }
 
-// Stop stops a container: its stop signal, and SIGKILL after timeout (nil: as the
-// container or the engine has it). It returns when the container has stopped, or when the
-// engine does not answer any more.
+// Stop sends a container its stop signal, then SIGKILL after timeout (nil means the
+// container's or engine's default). It returns when the container has stopped or the engine
+// stops responding.
 func (e *Engine) Stop(ctx context.Context, id string, timeout *time.Duration) error {
 	return e.act(id, "stop", func(cl *client.Client) error {
 		ctx, cancel := context.WithCancelCause(ctx)
@@ -46,7 +46,7 @@ func (e *Engine) Stop(ctx context.Context, id string, timeout *time.Duration) er
 	})
 }
 
-// Restart stops, as Stop does, and starts again.
+// Restart stops a container, as Stop does, and starts it again.
 func (e *Engine) Restart(ctx context.Context, id string, timeout *time.Duration) error {
 	return e.act(id, "restart", func(cl *client.Client) error {
 		_, err := cl.ContainerRestart(ctx, id, client.ContainerRestartOptions{Timeout: seconds(timeout)})
@@ -54,7 +54,7 @@ func (e *Engine) Restart(ctx context.Context, id string, timeout *time.Duration)
 	})
 }
 
-// seconds rounds up: 500 ms must not become "kill at once".
+// seconds rounds up, so that 500 ms does not mean "kill immediately".
 func seconds(d *time.Duration) *int {
 	if d == nil {
 		return nil
@@ -79,7 +79,7 @@ func (e *Engine) Pause(ctx context.Context, id string) error {
 	})
 }
 
-// Unpause lets a frozen container go on.
+// Unpause resumes a paused container.
 func (e *Engine) Unpause(ctx context.Context, id string) error {
 	return e.act(id, "unpause", func(cl *client.Client) error {
 		_, err := cl.ContainerUnpause(ctx, id, client.ContainerUnpauseOptions{})
@@ -87,9 +87,9 @@ func (e *Engine) Unpause(ctx context.Context, id string) error {
 	})
 }
 
-// Remove removes a container; force kills it first, volumes removes its anonymous
-// volumes as well. One that is being removed already, as when whoever asked for it
-// died, is no error: it may still be there for a moment.
+// Remove removes a container. force kills it first, and volumes also removes its anonymous
+// volumes. It is not an error if removal is already in progress, such as after a crash, so
+// the container may linger briefly.
 func (e *Engine) Remove(ctx context.Context, id string, force, volumes bool) error {
 	return e.act(id, "remove", func(cl *client.Client) error {
 		_, err := cl.ContainerRemove(ctx, id, client.ContainerRemoveOptions{Force: force, RemoveVolumes: volumes})
@@ -100,7 +100,7 @@ func (e *Engine) Remove(ctx context.Context, id string, force, volumes bool) err
 	})
 }
 
-// Rename gives a container a new name.
+// Rename renames a container.
 func (e *Engine) Rename(ctx context.Context, id, name string) error {
 	if err := e.checkID(name); err != nil {
 		return err
@@ -111,9 +111,9 @@ func (e *Engine) Rename(ctx context.Context, id, name string) error {
 	})
 }
 
-// Update changes limits. The engine takes 0 for "leave as it is" and has no way
-// to take a limit away, so 0 becomes all that the host has, and a warning says so.
-// When memory is raised past the swap limit, swap keeps its size.
+// Update changes a container's limits. The engine treats 0 as "unchanged" and cannot remove
+// a limit, so 0 is replaced by the host's total, with a warning. Changing the memory limit
+// preserves the amount of swap.
 func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings []string, err error) {
 	err = e.act(id, "change limits of", func(cl *client.Client) error {
 		in, err := cl.ContainerInspect(ctx, id, client.ContainerInspectOptions{})
@@ -139,13 +139,14 @@ func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings
 			}
 			if liftCPU {
 				r.NanoCPUs = int64(host.Info.NCPU) * 1e9
-				warnings = append(warnings, fmt.Sprintf("the engine cannot take a CPU limit away: it is now %d cores, all that the host has", host.Info.NCPU))
+				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a CPU limit: set it to the host's total of %d cores", host.Info.NCPU))
 			}
 			if liftMemory {
-				// The engine ignores a swap limit of -1 here: a large one does the same.
+				// The engine ignores a swap limit of -1 here, but a large one has the same
+				// effect.
 				r.Memory = host.Info.MemTotal
 				r.MemorySwap = swapLimit(container.Resources{MemorySwap: min(now.MemorySwap, 0)}, r.Memory)
-				warnings = append(warnings, fmt.Sprintf("the engine cannot take a memory limit away: it is now %d MiB, all that the host has", host.Info.MemTotal>>20))
+				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a memory limit: set it to the host's total of %d MiB", host.Info.MemTotal>>20))
 			}
 		}
 		if r.Memory == 0 && r.NanoCPUs == 0 {
@@ -158,8 +159,8 @@ func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings
 	return warnings, err
 }
 
-// swapLimit returns the swap limit that goes with a new memory limit. It counts
-// memory and swap together and may never be below memory; -1 is unlimited.
+// swapLimit returns the swap limit for a new memory limit. It covers memory plus swap, so it
+// can never be less than memory; -1 means unlimited.
 func swapLimit(now container.Resources, memory int64) int64 {
 	switch {
 	case now.MemorySwap < 0:

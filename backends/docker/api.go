@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Detail is everything known of one container, read on demand, without its secrets.
+// Detail is the full description of one container, read on demand, with secrets masked.
 type Detail struct {
 	Container
 	Hostname, User, WorkDir string
@@ -18,27 +18,26 @@ type Detail struct {
 	HealthLog               []HealthProbe // oldest first
 	HealthTest              []string
 	LogDriver               string
-	Raw                     []byte // the engine's JSON, indented, control sequences stripped
+	Raw                     []byte // the engine's JSON, indented and stripped of control sequences
 	At                      time.Time
-	Plain                   *Detail // the same with its secrets; nil in Plain itself
+	Plain                   *Detail // the unmasked version; nil in Plain itself
 
-	repeated *strings.Replacer // masks the values of secret variables elsewhere
+	repeated *strings.Replacer // masks the values of secret variables in other text
 }
 
-// EnvVar is one environment variable. Secret is true when its value, or a part of it,
-// is masked.
+// EnvVar is an environment variable. Secret is true if any part of its value is masked.
 type EnvVar struct {
 	Name, Value string
 	Secret      bool
 }
 
-// Mount is one bind, volume or tmpfs.
+// Mount is a bind, volume or tmpfs mount.
 type Mount struct {
 	Type, Name, Source, Target, Mode string
 	ReadOnly                         bool
 }
 
-// Network is one attachment.
+// Network is a container's attachment to a network.
 type Network struct {
 	Name, IP, Gateway, MAC string
 	Aliases                []string
@@ -62,23 +61,23 @@ type HealthProbe struct {
 	Output     string
 }
 
-// Processes is what runs in a container (docker top).
+// Processes is a container's process list (docker top).
 type Processes struct {
 	Titles []string
 	Rows   [][]string
 }
 
-// Stream of a log line.
+// Stream identifies the output stream of a log line.
 type Stream uint8
 
-// The streams of a container's log. A container with a TTY has only Stdout.
+// Log streams. A container with a TTY has only Stdout.
 const (
 	Stdout Stream = 1
 	Stderr Stream = 2
 )
 
-// LogLine is one line of a container's log, cleaned, at most MaxLogLine bytes;
-// a longer one is cut there and Cut says how many bytes are not shown.
+// LogLine is one sanitised line of a container's log. Text is truncated to MaxLogLine bytes,
+// and Cut is the number of bytes dropped.
 type LogLine struct {
 	At     time.Time // the engine's timestamp
 	Stream Stream
@@ -86,13 +85,13 @@ type LogLine struct {
 	Cut    int
 }
 
-// MaxLogLine bounds one log line in memory.
+// MaxLogLine is the maximum length of a log line, in bytes.
 const MaxLogLine = 64 << 10
 
-// LogOptions says which part of a log is read.
+// LogOptions selects the part of a log to read.
 type LogOptions struct {
-	Tail         int       // the last so many lines; 0 with a zero Since means all
-	Since, Until time.Time // zero: unbounded
+	Tail         int       // number of lines from the end; 0 with a zero Since means all
+	Since, Until time.Time // zero means unbounded
 	Follow       bool
 	Stdout       bool
 	Stderr       bool
@@ -100,23 +99,23 @@ type LogOptions struct {
 
 // ShellOptions describes an interactive command in a container.
 type ShellOptions struct {
-	Command []string // nil: the first of bash, ash, sh that the container has
+	Command []string // nil means the first of bash, ash and sh that exists
 	Stdin   io.Reader
 	Stdout  io.Writer
-	Term    string // TERM inside, "" for xterm-256color
+	Term    string // TERM in the container; default xterm-256color
 	Size    func() (width, height uint16)
-	Resized <-chan struct{} // a token after every change of Size
+	Resized <-chan struct{} // signalled whenever Size changes
 }
 
-// LimitChange is a change of limits; nil fields stay as they are.
+// LimitChange holds new limits. Nil fields are left unchanged.
 type LimitChange struct {
 	NanoCPUs *int64 // 0 removes the limit
 	Memory   *int64 // bytes; 0 removes the limit
 }
 
-// PullProgress is one step of an image pull.
+// PullProgress is a progress update from an image pull.
 type PullProgress struct {
 	Layer, Status string
 	Current       int64 // bytes
-	Total         int64 // bytes, 0 when the engine does not say
+	Total         int64 // bytes; 0 if not reported
 }

@@ -16,14 +16,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// contextMeta is what the docker command stores with a context.
+// contextMeta is the metadata that the Docker CLI stores with a context.
 type contextMeta struct {
 	Description      string
 	AdditionalFields map[string]any
 }
 
-// dockerDir is where the docker command keeps its files: $DOCKER_CONFIG, else
-// ~/.docker.
+// dockerDir returns the Docker CLI's config directory: $DOCKER_CONFIG or ~/.docker.
 func dockerDir(getenv func(string) string) string {
 	if d := getenv("DOCKER_CONFIG"); d != "" {
 		return d
@@ -37,7 +36,7 @@ func dockerDir(getenv func(string) string) string {
 
 func dockerConfig(getenv func(string) string) (*configfile.ConfigFile, error) {
 	dir := dockerDir(getenv)
-	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // it names programs to run
+	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // it can name programs to run
 		return nil, err
 	}
 	return config.Load(dir)
@@ -49,8 +48,8 @@ func contextStore(getenv func(string) string) *store.ContextStore {
 		store.EndpointTypeGetter(dockerctx.DockerEndpoint, func() any { return &dockerctx.EndpointMeta{} })))
 }
 
-// Address is where an engine is reached: its own address, or that of its Docker
-// context; "" when the context cannot be read.
+// Address returns an engine's address, or that of its Docker context. It returns "" if the
+// context cannot be read.
 func Address(e fleet.Engine) string {
 	if e.Context == "" {
 		return e.Address
@@ -59,14 +58,14 @@ func Address(e fleet.Engine) string {
 	return address
 }
 
-// contextEndpoint returns the address of a Docker context and its TLS set-up,
-// nil when it has none.
+// contextEndpoint returns a Docker context's address and TLS configuration, which may be
+// nil.
 func contextEndpoint(getenv func(string) string, name string) (string, *tls.Config, error) {
 	if name == "default" { // built in, never stored
 		return localSockets(getenv)[0], nil, nil
 	}
 	dir := filepath.Join(dockerDir(getenv), "contexts")
-	id := digest.FromString(name).Encoded() // as the docker command names its directories
+	id := digest.FromString(name).Encoded() // the Docker CLI's directory naming
 	files, _ := filepath.Glob(filepath.Join(dir, "tls", id, "docker", "*"))
 	for _, f := range append(files, filepath.Join(dir, "meta", id, "meta.json")) {
 		if err := fleet.CheckOwn(f); err != nil {
@@ -76,14 +75,14 @@ func contextEndpoint(getenv func(string) string, name string) (string, *tls.Conf
 	s := contextStore(getenv)
 	meta, err := s.GetMetadata(name)
 	if errdefs.IsNotFound(err) {
-		return "", nil, &reason{why: "there is no Docker context " + fleet.Clean(name), hint: "see docker context ls"}
+		return "", nil, &reason{why: "unknown Docker context " + fleet.Clean(name), hint: "see docker context ls"}
 	}
 	if err != nil {
 		return "", nil, &reason{why: "Docker context " + fleet.Clean(name) + " cannot be read: " + fleet.Clean(err.Error()), hint: "see docker context ls"}
 	}
 	ep, err := dockerctx.EndpointFromContext(meta)
 	if err == nil && ep.Host == "" {
-		err = errors.New("it names no host")
+		err = errors.New("no host is set")
 	}
 	if err != nil {
 		return "", nil, &reason{why: "Docker context " + fleet.Clean(name) + " has no endpoint: " + fleet.Clean(err.Error()), hint: "see docker context inspect " + fleet.Clean(name)}

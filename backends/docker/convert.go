@@ -20,8 +20,8 @@ const (
 	composeService = "com.docker.compose.service"
 )
 
-// container converts one entry of the engine's list. The entry's labels are
-// cleaned in place and kept.
+// container converts one entry of the engine's list. It sanitises the entry's labels in
+// place and retains them.
 func (e *Engine) container(s *container.Summary, digests map[string][]string) *Container {
 	c := &Container{
 		Engine: e.spec.Name, Site: e.spec.Site, Environment: e.spec.Environment,
@@ -44,7 +44,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 		c.Health = health(s.Health.Status)
 	}
 	if c.State != Running {
-		c.Health = "" // the last one before it stopped says nothing
+		c.Health = "" // the last status before it stopped is meaningless
 	}
 	if s.NetworkSettings != nil {
 		c.Networks = networkNames(s.NetworkSettings.Networks)
@@ -52,8 +52,8 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 	return c
 }
 
-// ownName is the container's own name; the others are aliases in containers that
-// link to it, "/other/alias".
+// ownName returns the container's own name. The others are link aliases of the form
+// "/other/alias".
 func ownName(names []string) string {
 	for _, n := range names {
 		if n = strings.TrimPrefix(n, "/"); !strings.Contains(n, "/") {
@@ -63,8 +63,8 @@ func ownName(names []string) string {
 	return ""
 }
 
-// splitImage separates "registry:5000/team/web:1.9@sha256:…" into repository and
-// tag. An image named by its ID stays as it is, without a tag.
+// splitImage splits "registry:5000/team/web:1.9@sha256:…" into repository and tag. An image
+// ID is returned as is, with no tag.
 func splitImage(ref string) (repository, tag string) {
 	if strings.HasPrefix(ref, "sha256:") {
 		return ref, ""
@@ -76,15 +76,15 @@ func splitImage(ref string) (repository, tag string) {
 	return ref, ""
 }
 
-// isImageID says that a list entry shows the image's ID because its name now
-// belongs to another image.
+// isImageID reports whether a list entry shows the image's ID, which happens once its name
+// points to another image.
 func isImageID(image, id string) bool {
 	return strings.HasPrefix(image, "sha256:") ||
 		len(image) >= 12 && strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), image)
 }
 
-// digestOf picks from "repository@sha256:…" entries the one of the container's
-// own repository, else the first.
+// digestOf returns the digest for repository from a list of "repository@sha256:…" entries,
+// falling back to the first.
 func digestOf(repository string, repoDigests []string) string {
 	first := ""
 	for _, rd := range repoDigests {
@@ -106,8 +106,8 @@ var statusHealth = []struct {
 	h    Health
 }{{"(healthy)", Healthy}, {"(unhealthy)", Unhealthy}, {"(health: starting)", Starting}}
 
-// healthFromStatus reads "Up 3 hours (healthy)"; the list of an engine before 29
-// says it nowhere else.
+// healthFromStatus parses "Up 3 hours (healthy)". Before Docker 29, the list reports health
+// nowhere else.
 func healthFromStatus(status string) Health {
 	for _, row := range statusHealth {
 		if strings.Contains(status, row.text) {
@@ -171,7 +171,7 @@ func cleanAll(list []string) []string {
 	return out
 }
 
-// known is what only an inspect says of a container.
+// known holds the container fields that only an inspect returns.
 type known struct {
 	state             State
 	health            Health
@@ -182,7 +182,7 @@ type known struct {
 	policy            string
 	fleeting, tty     bool
 	nanoCPUs, memory  int64
-	image, tag        string // as the container was created from
+	image, tag        string // as given when the container was created
 }
 
 func knownOf(in *container.InspectResponse) known {
@@ -206,7 +206,7 @@ func knownOf(in *container.InspectResponse) known {
 	return k
 }
 
-// put copies what is known into c.
+// put copies the fields into c.
 func (k *known) put(c *Container) {
 	c.Known = true
 	c.Started, c.Finished, c.ExitCode, c.OOM = k.started, k.finished, k.exitCode, k.oom
@@ -217,7 +217,7 @@ func (k *known) put(c *Container) {
 	}
 }
 
-// stamp reads the engine's time; "0001-01-01T00:00:00Z" means never.
+// stamp parses an engine timestamp; "0001-01-01T00:00:00Z" means never.
 func stamp(s string) time.Time {
 	t, err := time.Parse(time.RFC3339Nano, s)
 	if err != nil || t.Year() <= 1 {
@@ -236,7 +236,7 @@ func policy(p container.RestartPolicy) string {
 	return fleet.Clean(string(p.Name))
 }
 
-// nanoCPUs is the CPU limit, whether set as cores or as quota and period.
+// nanoCPUs returns the CPU limit, whether set as cores or as quota and period.
 func nanoCPUs(r container.Resources) int64 {
 	if r.NanoCPUs == 0 && r.CPUQuota > 0 {
 		period := r.CPUPeriod

@@ -24,30 +24,30 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Spec is a container that can be made. Package compose makes one of a Compose file.
+// Spec describes a container to create. Package compose builds one from a Compose file.
 type Spec struct {
 	Config   container.Config
 	Host     container.HostConfig
-	Networks map[string]*network.EndpointSettings // that it is attached to, by name
+	Networks map[string]*network.EndpointSettings // networks to attach to, by name
 
-	Own   map[string]ProjectNetwork // those of the networks that belong to its project: MakeNetworks makes them
-	Needs []Need                    // containers that must be there before it is made
+	Own   map[string]ProjectNetwork // the project's own networks, which MakeNetworks creates
+	Needs []Need                    // containers that must exist first
 }
 
-// ProjectNetwork is how a network is made that is missing.
+// ProjectNetwork describes how to create a missing network.
 type ProjectNetwork struct {
 	Driver          string
 	Internal        bool
 	Options, Labels map[string]string
 }
 
-// Need is a container of the same Compose project that another one depends on.
+// Need is a dependency on another container in the same Compose project.
 type Need struct {
 	Project, Service string
 	Condition        string // service_started, service_healthy, service_completed_successfully
 }
 
-// Clone returns a copy that can be changed on its own where Set methods change it.
+// Clone returns a copy that SetLabel and Publish can modify independently.
 func (s Spec) Clone() Spec {
 	s.Config.Labels = maps.Clone(s.Config.Labels)
 	s.Config.ExposedPorts = maps.Clone(s.Config.ExposedPorts)
@@ -63,12 +63,12 @@ func (s *Spec) SetLabel(name, value string) {
 	s.Config.Labels[name] = value
 }
 
-// Publish publishes a TCP port of the container at an address of the host.
+// Publish publishes a container TCP port on a host address.
 func (s *Spec) Publish(ip string, host, inside int) error {
 	port, ok := network.PortFrom(uint16(inside), network.TCP)
 	address, err := netip.ParseAddr(ip)
 	if err != nil || !ok || inside <= 0 || inside > 65535 {
-		return fmt.Errorf("port %d cannot be published at %s:%d", inside, ip, host)
+		return fmt.Errorf("cannot publish port %d on %s:%d", inside, ip, host)
 	}
 	if s.Config.ExposedPorts == nil {
 		s.Config.ExposedPorts = network.PortSet{}
@@ -81,15 +81,15 @@ func (s *Spec) Publish(ip string, host, inside int) error {
 	return nil
 }
 
-// HostNetwork says whether the container shares the network of its host, where
-// nothing needs to be published.
+// HostNetwork reports whether the container uses the host's network, in which case nothing
+// needs publishing.
 func (s Spec) HostNetwork() bool { return s.Host.NetworkMode == network.NetworkHost }
 
-// NetworkNames are the networks that must be there, sorted.
+// NetworkNames returns the sorted names of the required networks.
 func (s Spec) NetworkNames() []string { return slices.Sorted(maps.Keys(s.Networks)) }
 
-// Sum is a fingerprint of the whole description. It is keyed, because the
-// description may hold secrets that are short enough to be guessed.
+// Sum returns a fingerprint of the whole spec. It is keyed because the spec may contain
+// secrets short enough to brute-force.
 func (s Spec) Sum(key string) string {
 	b, err := json.Marshal(struct {
 		container.Config
@@ -103,8 +103,8 @@ func (s Spec) Sum(key string) string {
 	return hex.EncodeToString(sum[:16])
 }
 
-// Create makes a container that does not run yet and returns its ID. A name that is
-// taken is a conflict (IsConflict): of several who try at once exactly one gets it.
+// Create creates a container without starting it and returns its ID. If the name is taken,
+// the error satisfies IsConflict, so exactly one of several concurrent callers wins.
 func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, warnings []string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -113,7 +113,7 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	if err := e.checkID(name); err != nil {
 		return "", nil, err
 	}
-	for _, kv := range s.Config.Env { // the engine may repeat them in its errors
+	for _, kv := range s.Config.Env { // the engine may quote them in its errors
 		if k, v, _ := strings.Cut(kv, "="); maskValue(k, v, true) == hush.Masked {
 			hush.Add(v)
 		}
@@ -129,8 +129,8 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	return fleet.Clean(r.ID), cleanAll(r.Warnings), nil
 }
 
-// firstNetwork is the one that a container is created with: an engine before API
-// 1.44 takes one only. Attach brings the others.
+// firstNetwork returns the network to create the container with. Engines before API 1.44
+// accept only one; Attach adds the rest.
 func (s Spec) firstNetwork() string {
 	if mode := string(s.Host.NetworkMode); s.Networks[mode] != nil {
 		return mode
@@ -141,7 +141,7 @@ func (s Spec) firstNetwork() string {
 	return ""
 }
 
-// Attach attaches a container to those of its networks in which it is not yet.
+// Attach connects a container to any of its networks that it is not yet on.
 func (e *Engine) Attach(ctx context.Context, c *Container, s Spec) error {
 	cl, err := e.open()
 	if err != nil {
@@ -158,8 +158,8 @@ func (e *Engine) Attach(ctx context.Context, c *Container, s Spec) error {
 	return nil
 }
 
-// Labelled lists the containers that have all of the labels, "name" or "name=value",
-// with everything that an inspect says.
+// Labelled lists and inspects the containers that have all the given labels, each "name" or
+// "name=value".
 func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -176,7 +176,7 @@ func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, 
 		s := &list.Items[i]
 		if _, known := digests[s.ImageID]; !known {
 			img, err := cl.ImageInspect(ctx, s.ImageID)
-			if err == nil { // one that was removed by force has no digests; that is no failure
+			if err == nil { // not an error: a force-removed image has no digests
 				digests[s.ImageID] = img.RepoDigests
 			}
 		}
@@ -193,13 +193,13 @@ func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, 
 			k.put(c)
 			c.State, c.Health = k.state, k.health
 		}
-		return !ok // removed in between
+		return !ok // removed since the list
 	})
 	sortContainers(out)
 	return out, nil
 }
 
-// ImageFacts are what an engine knows of an image that it has.
+// ImageFacts describes an image on an engine.
 type ImageFacts struct {
 	ID      string
 	Digests []string // "repository@sha256:…"
@@ -207,7 +207,7 @@ type ImageFacts struct {
 	Size    int64 // bytes
 }
 
-// ImageOf reads an image that the engine has.
+// ImageOf inspects an image on the engine.
 func (e *Engine) ImageOf(ctx context.Context, ref string) (ImageFacts, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -228,8 +228,8 @@ func (e *Engine) ImageOf(ctx context.Context, ref string) (ImageFacts, error) {
 	return out, nil
 }
 
-// Resolve asks the registry, through the engine, which digest a reference has now:
-// what that host would pull over its network with its settings.
+// Resolve returns the digest that ref currently points to. It asks the registry through the
+// engine, so the result is what that host would pull.
 func (e *Engine) Resolve(ctx context.Context, ref string) (digest string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -251,18 +251,19 @@ func (e *Engine) Resolve(ctx context.Context, ref string) (digest string, err er
 	return fleet.Clean(string(r.Descriptor.Digest)), nil
 }
 
-// IsUnknownImage says that a registry answered and has no such repository or tag;
-// engines word it as their registry does.
+// IsUnknownImage reports whether a registry responded that the repository or tag does not
+// exist. The wording varies by registry.
 func IsUnknownImage(err error) bool {
 	return err != nil && (IsNotFound(err) || says("manifest unknown")(err) || says("not found")(err) || says("repository", "does not exist")(err) || says("name unknown")(err))
 }
 
-// IsDenied says that a registry refused to tell: many do so for what they do not have.
+// IsDenied reports whether a registry denied access, which many do for images that do not
+// exist.
 func IsDenied(err error) bool {
 	return err != nil && (says("access to the resource is denied")(err) || says("unauthorized")(err))
 }
 
-// LacksNetworks returns those of the networks that the engine does not have.
+// LacksNetworks returns the named networks that the engine does not have.
 func (e *Engine) LacksNetworks(ctx context.Context, names ...string) (missing []string, err error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -283,7 +284,7 @@ func (e *Engine) LacksNetworks(ctx context.Context, names ...string) (missing []
 	return missing, nil
 }
 
-// MakeNetworks makes what is missing of the networks that belong to a container's project.
+// MakeNetworks creates any missing networks of the container's project.
 func (e *Engine) MakeNetworks(ctx context.Context, s Spec) (made []string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -300,14 +301,14 @@ func (e *Engine) MakeNetworks(ctx context.Context, s Spec) (made []string, err e
 			_, err = cl.NetworkRemove(ctx, r.ID, client.NetworkRemoveOptions{})
 		}
 		if err != nil {
-			return made, e.fail("remove the second network "+fleet.Clean(name), err)
+			return made, e.fail("remove duplicate network "+fleet.Clean(name), err)
 		}
 	}
 	return made, err
 }
 
-// twin says whether somebody else has made a network of that name at the same moment:
-// engines allow that, and the older one stays.
+// twin reports whether someone else concurrently created a network with the same name.
+// Engines allow that; the older one wins.
 func (e *Engine) twin(ctx context.Context, cl *client.Client, name, id string) bool {
 	list, err := cl.NetworkList(ctx, client.NetworkListOptions{})
 	if err != nil {
@@ -320,23 +321,23 @@ func (e *Engine) twin(ctx context.Context, cl *client.Client, name, id string) b
 	return len(same) > 1 && same[0].ID != id
 }
 
-// IsConflict says that a name is taken, or that the state of the object does not
-// allow the act.
+// IsConflict reports whether a name is taken or the object's state does not allow the
+// operation.
 func IsConflict(err error) bool { return errdefs.IsConflict(err) }
 
-// ImportEmpty makes an image of nothing under a name, without any registry: enough
-// for a container that is never started.
+// ImportEmpty creates an empty image without using a registry. That is enough for a
+// container that is never started.
 func (e *Engine) ImportEmpty(ctx context.Context, ref string) error {
 	cl, err := e.open()
 	if err != nil {
 		return err
 	}
-	empty := strings.NewReader(strings.Repeat("\x00", 1024)) // a tar archive without entries (POSIX ustar: two zero blocks)
+	empty := strings.NewReader(strings.Repeat("\x00", 1024)) // an empty tar archive (POSIX ustar: two zero blocks)
 	repository, tag := splitImage(ref)
 	r, err := cl.ImageImport(ctx, client.ImageImportSource{Source: empty, SourceName: "-"}, repository, client.ImageImportOptions{Tag: tag})
 	if err == nil {
-		_, err = io.Copy(io.Discard, r) // it ends when the image is there
+		_, err = io.Copy(io.Discard, r) // EOF means the import has finished
 		err = errors.Join(err, r.Close())
 	}
-	return e.fail("make image "+fleet.Clean(ref), err)
+	return e.fail("create image "+fleet.Clean(ref), err)
 }

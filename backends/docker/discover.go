@@ -15,10 +15,9 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Discover finds the engines that this user's Docker set-up knows: every Docker
-// context (the current one first), DOCKER_HOST, and the local sockets that
-// exist. One address gives one engine, under the first of these names. What
-// cannot be read becomes a notice; it connects to nothing.
+// Discover finds the engines in this user's Docker setup: every Docker context (the current
+// one first), DOCKER_HOST, and any local sockets. Duplicate addresses are listed once, under
+// the first name found. Anything unreadable becomes a notice. It makes no connections.
 func Discover(getenv func(string) string) (engines []fleet.Engine, notices []string) {
 	d := &discovery{getenv: getenv, seen: map[string]bool{}, names: map[string]bool{}}
 	d.contexts()
@@ -39,8 +38,8 @@ type discovery struct {
 	names   map[string]bool
 }
 
-// add takes an engine unless its address is known already. Its name becomes one
-// that a configuration file may hold.
+// add adds an engine unless its address has been seen, giving it a name that is valid in a
+// configuration file.
 func (d *discovery) add(address string, e fleet.Engine) {
 	key := canonical(address)
 	if d.seen[key] {
@@ -64,7 +63,7 @@ func (d *discovery) contexts() {
 	current := d.getenv("DOCKER_CONTEXT")
 	if current == "" {
 		if conf, err := dockerConfig(d.getenv); err != nil {
-			d.note("the docker command's config.json cannot be read: %v", err)
+			d.note("cannot read Docker's config.json: %v", err)
 		} else {
 			current = conf.CurrentContext
 		}
@@ -91,8 +90,8 @@ func (d *discovery) contexts() {
 	}
 }
 
-// contextNames lists the stored contexts. The store's own List gives nothing at
-// all when one of them is broken.
+// contextNames lists the stored contexts. The store's own List returns nothing if any one of
+// them is corrupt.
 func (d *discovery) contextNames() (names []string) {
 	files, _ := filepath.Glob(filepath.Join(dockerDir(d.getenv), "contexts", "meta", "*", "meta.json"))
 	for _, f := range files {
@@ -102,7 +101,7 @@ func (d *discovery) contextNames() (names []string) {
 			err = json.Unmarshal(b, &meta)
 		}
 		if err != nil || meta.Name == "" || fleet.Clean(meta.Name) != meta.Name {
-			d.note("Docker context in %s cannot be read: %v", f, err)
+			d.note("cannot read the Docker context in %s: %v", f, err)
 			continue
 		}
 		names = append(names, meta.Name)
@@ -117,12 +116,12 @@ func (d *discovery) host() {
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme == "" {
-		d.note("DOCKER_HOST is not an address: unix:///path, tcp://host:port or ssh://user@host") // it may hold a password
+		d.note("DOCKER_HOST is not a valid address; use unix:///path, tcp://host:port or ssh://user@host") // never quote it: it may contain a password
 		return
 	}
 	e := fleet.Engine{Name: hostName(u), Address: address, Origin: "DOCKER_HOST"}
 	switch u.Scheme {
-	case "ssh": // the socket on the far side has a key of its own
+	case "ssh": // the remote socket is a separate setting
 		if u.Path != "/" {
 			e.Socket, u.Path = u.Path, ""
 			e.Address = u.String()
@@ -155,7 +154,7 @@ func (d *discovery) host() {
 	d.add(address, e)
 }
 
-// localSockets are the places of an engine on this machine, the usual one first.
+// localSockets returns the possible addresses of a local engine, most common first.
 func localSockets(getenv func(string) string) []string {
 	if runtime.GOOS == "windows" {
 		return []string{"npipe:////./pipe/docker_engine"}
@@ -175,7 +174,7 @@ func isSocket(path string) bool {
 	return err == nil && fi.Mode()&os.ModeSocket != 0
 }
 
-// canonical gives two spellings of one address the same text.
+// canonical normalises an address for comparison.
 func canonical(address string) string {
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
 		if real, err := filepath.EvalSymlinks(path); err == nil {
@@ -193,7 +192,7 @@ func hostName(u *url.URL) string {
 	return localName()
 }
 
-// localName is this machine's name without its domain.
+// localName returns this machine's host name without its domain.
 func localName() string {
 	h, err := os.Hostname()
 	if err != nil || h == "" {

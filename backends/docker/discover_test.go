@@ -121,7 +121,7 @@ func TestDiscoverStarter(t *testing.T) {
 			t.Errorf("names %s", got)
 		}
 		said := strings.Join(notices, "\n")
-		if found != want || (want == "") != (strings.Contains(said, "cannot be used") || strings.Contains(said, "not an address")) || strings.Contains(said, "u:secret") {
+		if found != want || (want == "") != (strings.Contains(said, "cannot be used") || strings.Contains(said, "not a valid address")) || strings.Contains(said, "u:secret") {
 			t.Errorf("%s: found %q, want %q; %s", host, found, want, said)
 		}
 	}
@@ -173,13 +173,13 @@ func TestConnectErrors(t *testing.T) {
 	tcp.Close()
 	t.Setenv("DOCKER_CONFIG", dir)
 	for want, spec := range map[string]fleet.Engine{
-		"does not exist":                  {Address: "unix://" + dir + "/none.sock"},
-		"nobody listens":                  {Address: "unix://" + dir + "/dead.sock"},
-		"turns connections down":          {Address: "tcp://" + closed, Plain: true},
-		"neither tls nor plain":           {Address: "tcp://" + closed},
-		"are not known":                   {Address: "gopher://x"},
-		"is not an address":               {Address: "x"},
-		"there is no Docker context nope": {Context: "nope"},
+		"does not exist":              {Address: "unix://" + dir + "/none.sock"},
+		"nothing is listening":        {Address: "unix://" + dir + "/dead.sock"},
+		"refuses connections":         {Address: "tcp://" + closed, Plain: true},
+		"neither tls nor plain":       {Address: "tcp://" + closed},
+		"is not supported":            {Address: "gopher://x"},
+		"is not a valid address":      {Address: "x"},
+		"unknown Docker context nope": {Context: "nope"},
 	} {
 		spec.Name = "e1"
 		_, err := opened(t, spec).List(soon(t))

@@ -7,16 +7,15 @@ import (
 	"strconv"
 )
 
-// Door is the way to one TCP address of an engine's host, such as the published port of
-// a container.
+// Door is a route to one TCP address on an engine's host, such as a container's published
+// port.
 type Door struct {
 	Dial  func(context.Context) (net.Conn, error)
-	Close func() // ends what Dial started
+	Close func() // releases anything that Dial started
 }
 
-// Door finds the way to an address as the engine's host knows it. Behind an engine that
-// is reached by ssh the way is an ssh of its own. A loopback address of another machine
-// has no way otherwise.
+// Door returns a route to an address as seen from the engine's host. For an ssh engine it
+// opens a separate tunnel. Without ssh, a remote loopback address is unreachable.
 func (e *Engine) Door(address netip.AddrPort) (Door, error) {
 	const op = "reach a published port"
 	if _, err := e.open(); err != nil {
@@ -36,7 +35,7 @@ func (e *Engine) Door(address netip.AddrPort) (Door, error) {
 	case far && everywhere:
 		to = l.host
 	case far && address.Addr().IsLoopback():
-		return Door{}, e.fail(op, &reason{why: address.String() + " is open only to programs on its host", hint: "publish it on an address of the network, or reach the engine by ssh"})
+		return Door{}, e.fail(op, &reason{why: address.String() + " is reachable only from its own host", hint: "publish it on a network address, or connect to the engine over ssh"})
 	}
 	to = net.JoinHostPort(to, strconv.Itoa(int(address.Port())))
 	if l.tunnel != nil {

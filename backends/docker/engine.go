@@ -15,44 +15,43 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Engine is one Docker Engine: a watch.Source (with Look and Refresh), and the
-// reads and acts that an operator asks for. Its methods may be called from any
-// goroutine; every error they return is an *fleet.Error.
+// Engine is one Docker Engine. It is a watch.Source, Looker and Refresher, and provides the
+// reads and actions that operators request. It is safe for concurrent use, and every error
+// it returns is a *fleet.Error.
 type Engine struct {
 	spec      fleet.Engine
-	refresh   chan struct{} // a token: read again now
-	lookList  chan struct{} // a token for the list: looked has changed
-	lookStats chan struct{} // and for the stats
+	refresh   chan struct{} // signals Watch to refresh now
+	lookList  chan struct{} // signals the list watcher that looked has changed
+	lookStats chan struct{} // the same for the stats poller
 	looked    atomic.Pointer[[]string]
-	latest    atomic.Pointer[Facts] // of the running Watch, nil while the engine does not answer
+	latest    atomic.Pointer[Facts] // from the running Watch; nil while unreachable
 
-	excess atomic.Pointer[excess]                  // what it sent too much of last
-	cut    atomic.Pointer[context.CancelCauseFunc] // ends the running session
+	excess atomic.Pointer[excess]                  // the last limit it exceeded
+	cut    atomic.Pointer[context.CancelCauseFunc] // cancels the running session
 
 	mu     sync.Mutex
-	link   *link // nil before the first use
+	link   *link // nil until first use
 	line   *bound.Transport
 	client *client.Client
 	closed bool
 }
 
-// New prepares an engine; nothing is opened before the first call.
+// New returns an Engine. It does not connect until first use.
 func New(spec fleet.Engine) *Engine {
 	return &Engine{spec: spec, refresh: make(chan struct{}, 1), lookList: make(chan struct{}, 1), lookStats: make(chan struct{}, 1)}
 }
 
-// Spec returns the engine as the fleet names it.
+// Spec returns the engine's configuration.
 func (e *Engine) Spec() fleet.Engine { return e.spec }
 
-// Name is the name of the source: "docker/tokyo-1".
+// Name returns the source name: "docker/tokyo-1".
 func (e *Engine) Name() string { return "docker/" + e.spec.Name }
 
-// Refresh asks for a full list now; while the engine does not answer, for an
-// attempt now.
+// Refresh requests a full list now, or a reconnect if the engine is unreachable.
 func (e *Engine) Refresh() { token(e.refresh) }
 
-// Look says which containers, by ID, are on screen: only their stats are read,
-// and their inspect-only facts come first.
+// Look sets the IDs of the containers on screen. Stats are polled only for these, and they
+// are inspected first.
 func (e *Engine) Look(ids []string) {
 	ids = append([]string(nil), ids...)
 	e.looked.Store(&ids)
@@ -74,7 +73,7 @@ func token(c chan struct{}) {
 	}
 }
 
-// Ping asks the engine for its version and the API version that was agreed on.
+// Ping returns the engine's version and the negotiated API version.
 func (e *Engine) Ping(ctx context.Context) (version, api string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -85,12 +84,12 @@ func (e *Engine) Ping(ctx context.Context) (version, api string, err error) {
 	}
 	v, err := cl.ServerVersion(ctx, client.ServerVersionOptions{})
 	if err != nil {
-		return "", "", e.fail("read the version", err)
+		return "", "", e.fail("read version", err)
 	}
 	return fleet.Clean(v.Version), cl.ClientVersion(), nil
 }
 
-// Close drops idle connections and ends the tunnel; calls after it fail.
+// Close closes idle connections and the tunnel. Later calls fail.
 func (e *Engine) Close() error {
 	e.mu.Lock()
 	l, line := e.link, e.line
@@ -105,7 +104,7 @@ func (e *Engine) Close() error {
 	return nil
 }
 
-// open returns the client, made on first use.
+// open returns the client, creating it on first use.
 func (e *Engine) open() (*client.Client, error) {
 	cl, err := e.opened()
 	return cl, e.fail("connect", err)
@@ -135,8 +134,8 @@ func (e *Engine) opened() (*client.Client, error) {
 	return cl, nil
 }
 
-// reopen returns a new client on the same link, so that the API version is
-// agreed on again: the engine may have been exchanged for an older one.
+// reopen returns a new client on the same link, to renegotiate the API version. The engine
+// may have been replaced by an older one.
 func (e *Engine) reopen() (*client.Client, error) {
 	e.mu.Lock()
 	line := e.line
@@ -148,7 +147,7 @@ func (e *Engine) reopen() (*client.Client, error) {
 	return e.open()
 }
 
-// insecure says why the connection is not verified, "" when it is or is local.
+// insecure returns why the connection is not verified, or "" if it is verified or local.
 func (e *Engine) insecure() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -158,18 +157,18 @@ func (e *Engine) insecure() string {
 	return e.link.insecure
 }
 
-var errClosed = errors.New("the connection was closed by ringside")
+var errClosed = errors.New("Ringside closed the connection")
 
-// errGone is a container that was removed while it was read.
-var errGone = errdefs.ErrNotFound.WithMessage("it was removed just now")
+// errGone reports a container that was removed while being read.
+var errGone = errdefs.ErrNotFound.WithMessage("it has just been removed")
 
 // idleConnections is enough for the parallel stats and inspects of one engine.
 const idleConnections = 12
 
-// engineHost stands for the engine; the link knows where it is.
+// engineHost is a placeholder; the link dials the real address.
 const engineHost = "tcp://engine.invalid"
 
-// newClient makes a client on the engine's link. e.mu is held.
+// newClient creates a client on the engine's link. The caller must hold e.mu.
 func (e *Engine) newClient() (*client.Client, error) {
 	if e.line == nil {
 		e.line = bound.NewTransport(&http.Transport{
@@ -181,14 +180,14 @@ func (e *Engine) newClient() (*client.Client, error) {
 		}, e.rule)
 	}
 	return client.New(
-		client.WithHost(engineHost+e.link.path), // first: it refuses transports that it does not know
+		client.WithHost(engineHost+e.link.path), // must be first: it rejects custom transports
 		client.WithHTTPClient(&http.Client{Transport: e.line, CheckRedirect: client.CheckRedirect}),
 		client.WithUserAgent("ringside"),
 	)
 }
 
-// attacher makes a client for calls that turn their connection into a stream: it makes
-// each connection itself.
+// attacher creates a client for calls that hijack their connection and so dial it
+// themselves.
 func (e *Engine) attacher(version string) (*client.Client, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -196,7 +195,7 @@ func (e *Engine) attacher(version string) (*client.Client, error) {
 		return nil, errClosed
 	}
 	return client.New(
-		client.WithHost(engineHost+e.link.path), // first: it has a way of its own to connect
+		client.WithHost(engineHost+e.link.path), // must be first: it installs its own dialer
 		client.WithHTTPClient(&http.Client{Transport: bound.Upgrades(e.link.dial)}),
 		client.WithAPIVersion(version),
 		client.WithUserAgent("ringside"),

@@ -16,10 +16,10 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// IsNotFound says that the container or image does not exist (any more).
+// IsNotFound reports whether err means that the container or image does not exist.
 func IsNotFound(err error) bool { return errdefs.IsNotFound(err) }
 
-// fail puts an error of the client or the transport into words.
+// fail wraps a client or transport error in a *fleet.Error.
 func (e *Engine) fail(op string, err error) error {
 	if err == nil {
 		return nil
@@ -35,7 +35,7 @@ func (e *Engine) fail(op string, err error) error {
 		return out
 	}
 	if over := bound.Of(err); over != nil {
-		out.Why, out.Hint = over.Error(), "is that a Docker engine? see its log"
+		out.Why, out.Hint = over.Error(), "check that it is a Docker engine, and read its log"
 		return out
 	}
 	if r := e.tunnelTrouble(err); r != nil {
@@ -52,12 +52,12 @@ func (e *Engine) fail(op string, err error) error {
 	return out
 }
 
-// said cleans an engine's own words. Engines quote the command line and the variables
-// of a container that does not start, so they are masked as those are.
+// said sanitises an engine's error text. Engines quote the command line and environment of a
+// container that fails to start, so it is masked the same way.
 func said(text string) string { return maskCommand(fleet.Clean(text)) }
 
-// tunnelTrouble explains a connection that ended at once because the far side
-// would not open the engine's socket.
+// tunnelTrouble explains a connection that closed immediately because the remote host could
+// not open the engine's socket.
 func (e *Engine) tunnelTrouble(err error) *reason {
 	e.mu.Lock()
 	l := e.link
@@ -68,18 +68,18 @@ func (e *Engine) tunnelTrouble(err error) *reason {
 	return l.tunnel.trouble()
 }
 
-// reasons are the failures of a call on a connection that was made.
+// reasons explains failures on an established connection.
 var reasons = []struct {
 	is        func(error) bool
 	why, hint string
 }{
 	{is(context.Canceled), "cancelled", ""},
-	{timedOut, "no answer in time", "is the host overloaded, or the network cut?"},
-	{says("client version", "too new"), "the engine is too old: ringside needs API 1.40 (Docker 19.03) or later", "upgrade the engine"},
-	{says("the minimum supported API version is"), "the engine is too old: ringside needs API 1.40 (Docker 19.03) or later", "upgrade the engine"},
+	{timedOut, "timed out", "check the host's load and the network"},
+	{says("client version", "too new"), "the engine is too old: Ringside needs API 1.40 (Docker 19.03) or later", "upgrade the engine"},
+	{says("the minimum supported API version is"), "the engine is too old: Ringside needs API 1.40 (Docker 19.03) or later", "upgrade the engine"},
 	{says("remote error: tls"), "the engine refused our client certificate", "check tls.cert and tls.key"},
-	{says("malformed HTTP response"), "the answer is not HTTP", "does the engine expect TLS?"},
-	{says("HTTP request to an HTTPS server"), "the engine expects TLS", "add tls to its entry"},
+	{says("malformed HTTP response"), "the response is not HTTP", "check whether the engine expects TLS"},
+	{says("HTTP request to an HTTPS server"), "the engine expects TLS", "add tls to its settings"},
 	{broken, "the engine closed the connection", "it was stopped, or is restarting"},
 }
 
@@ -101,23 +101,23 @@ func timedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
-// broken says that the connection ended under the call. The HTTP client has words
-// of its own, without a type, for one that ended before the request was written.
+// broken reports whether the connection closed during a call. The HTTP client has no error
+// type for one that closes before the request is written.
 func broken(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || says("EOF")(err) || says("server closed idle connection")(err)
 }
 
-// reason is a failure to connect, in words. It hides its cause from errors.Is
-// because the API client replaces errors that it recognises by its own text.
+// reason is a connection failure with a user-facing explanation. It does not wrap its cause,
+// because the API client rewrites errors that it recognises.
 type reason struct {
 	why, hint string
-	lasting   bool // trying again soon will not help: bad key, unknown host key
+	lasting   bool // retrying soon will not help: bad key, unknown host key
 }
 
 func (r *reason) Error() string { return r.why }
 
-// dialFailed puts a failure to reach address into words.
+// dialFailed explains a failure to reach address.
 func dialFailed(address string, err error) error {
 	var (
 		r       *reason
@@ -131,33 +131,33 @@ func dialFailed(address string, err error) error {
 	case errors.As(err, &r), errors.Is(err, context.Canceled):
 		return err
 	case errors.Is(err, os.ErrPermission):
-		return &reason{why: "permission denied on " + address, hint: "add your user to group docker and log in again, or run as root"}
+		return &reason{why: "permission denied on " + address, hint: "add your user to the docker group and log in again, or run as root"}
 	case errors.Is(err, os.ErrNotExist):
-		return &reason{why: address + " does not exist", hint: "is the Docker engine installed and running?"}
+		return &reason{why: address + " does not exist", hint: "check that Docker is installed and running"}
 	case errors.Is(err, syscall.ECONNREFUSED) || says("refused")(err):
 		if local {
-			return &reason{why: "nobody listens on " + address, hint: "the engine is stopped"}
+			return &reason{why: "nothing is listening on " + address, hint: "the engine is stopped"}
 		}
-		return &reason{why: address + " turns connections down", hint: "is the engine running, and listening there?"}
+		return &reason{why: address + " refuses connections", hint: "check that the engine is running and listening there"}
 	case errors.As(err, &dns):
-		return &reason{why: "the host of " + address + " is not known: " + fleet.Clean(dns.Err), hint: "check the address"}
+		return &reason{why: "the host in " + address + " cannot be resolved: " + fleet.Clean(dns.Err), hint: "check the address"}
 	case errors.As(err, &unknown):
-		return &reason{why: "the certificate of " + address + " is not trusted: unknown authority", hint: "check tls.ca", lasting: true}
+		return &reason{why: "the certificate of " + address + " is not trusted: unknown CA", hint: "check tls.ca", lasting: true}
 	case errors.As(err, &host):
-		return &reason{why: "the certificate of " + address + " is for another name: " + fleet.Clean(host.Error()), hint: "set tls.server_name, or fix the address", lasting: true}
+		return &reason{why: "the certificate of " + address + " is for a different name: " + fleet.Clean(host.Error()), hint: "set tls.server_name, or fix the address", lasting: true}
 	case errors.As(err, &invalid):
 		return &reason{why: "the certificate of " + address + " is not valid: " + fleet.Clean(invalid.Error()), hint: "renew it", lasting: true}
 	case says("remote error: tls")(err):
 		return &reason{why: address + " refused our client certificate", hint: "check tls.cert and tls.key", lasting: true}
 	case says("first record does not look like a TLS handshake")(err):
-		return &reason{why: address + " does not speak TLS", hint: "wrong port, or an engine without TLS"}
+		return &reason{why: address + " does not speak TLS", hint: "check the port, and that the engine uses TLS"}
 	case timedOut(err):
-		return &reason{why: "no answer from " + address, hint: "is the host up, and the network?"}
+		return &reason{why: "no answer from " + address, hint: "check the host and the network"}
 	}
 	return &reason{why: "cannot reach " + address + ": " + fleet.Clean(err.Error())}
 }
 
-// lasting says that trying again soon would not help, and might lock us out.
+// lasting reports whether retrying soon would be useless and might lock us out.
 func lasting(err error) bool {
 	var r *reason
 	return errors.As(err, &r) && r.lasting || bound.Of(err) != nil

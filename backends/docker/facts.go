@@ -1,6 +1,6 @@
-// Package docker talks to Docker Engines, API 1.40 (Engine 20.10) and later. It
-// is the only package that imports the Engine API client, and the border at
-// which every string from an engine is stripped of control sequences.
+// Package docker talks to Docker Engines with API 1.40 (Engine 20.10) or later. It is the
+// only package that imports the Engine API client, and it strips control sequences from
+// every string that an engine returns.
 package docker
 
 import (
@@ -8,29 +8,29 @@ import (
 	"time"
 )
 
-// Facts is what one engine said at one moment; the source "docker/NAME" reports
-// it as *Facts. It is shared between readers and never changed.
+// Facts is a snapshot of one engine, reported as *Facts by the source "docker/NAME". It is
+// immutable and shared between readers.
 type Facts struct {
-	Engine, Site, Environment string // as in the fleet
+	Engine, Site, Environment string // from the fleet configuration
 
-	ID            string // the engine's own identity, stable across names and addresses
+	ID            string // the engine's own ID, stable across names and addresses
 	Hostname      string
-	Version       string // of the engine: "20.10.24"
+	Version       string // engine version: "20.10.24"
 	API           string // negotiated: "1.41"
 	OS, Arch      string
 	Kernel        string
 	CgroupVersion string
 	CPUs          int
 	Memory        int64  // bytes
-	Insecure      string // why the connection is not verified, "" when it is or is local
+	Insecure      string // why the connection is not verified; "" if verified or local
 
 	Containers []*Container // sorted by name, then ID
 }
 
-// State of a container, in the engine's words.
+// State is a container's state, as named by the engine.
 type State string
 
-// The states of the Engine API.
+// Container states in the Engine API.
 const (
 	Created    State = "created"
 	Running    State = "running"
@@ -41,26 +41,26 @@ const (
 	Dead       State = "dead"
 )
 
-// Health of a container that has a health check; "" when it has none.
+// Health is the status of a container's health check, or "" if it has none.
 type Health string
 
-// The health states of the Engine API.
+// Health states in the Engine API.
 const (
 	Healthy   Health = "healthy"
 	Unhealthy Health = "unhealthy"
 	Starting  Health = "starting"
 )
 
-// Container is one container as the list shows it.
+// Container is one entry in an engine's container list.
 type Container struct {
 	Engine, Site, Environment string
 
 	ID      string // 64 hex digits
 	Name    string // without the leading slash
-	Image   string // repository without tag: "registry.tyo.example:5000/team/web"
-	Tag     string // "1.9.1"; "" when the image was named by digest or ID
+	Image   string // repository without a tag: "registry.tyo.example:5000/team/web"
+	Tag     string // "1.9.1"; "" if the image was specified by digest or ID
 	ImageID string // "sha256:…"
-	Digest  string // repository digest "sha256:…" of the image, "" when it was never pulled or pushed
+	Digest  string // the image's repository digest; "" if never pulled or pushed
 	Command string
 
 	Project, Service string // Compose labels
@@ -68,28 +68,28 @@ type Container struct {
 
 	State   State
 	Health  Health
-	Status  string // the engine's own words: "Up 3 hours (healthy)"
+	Status  string // the engine's status text: "Up 3 hours (healthy)"
 	Created time.Time
 
 	Ports    []Port
 	Networks []string
 	Mounts   int
 
-	// The following need an inspect. Known is false until it was made.
+	// The following fields come from an inspect. Known is false until then.
 	Known    bool
-	Started  time.Time // zero when it never ran
-	Finished time.Time // zero when it never ended
-	ExitCode int       // of the last end
-	OOM      bool      // the last end was by the kernel for want of memory
-	Restarts int       // by the engine's restart policy since the container was created
+	Started  time.Time // zero if it never ran
+	Finished time.Time // zero if it never exited
+	ExitCode int       // of the last exit
+	OOM      bool      // the last exit was an OOM kill
+	Restarts int       // restarts by the restart policy since creation
 	Policy   string    // restart policy: "no", "always", "unless-stopped", "on-failure:3"
-	Fleeting bool      // started with --rm: the engine removes it when it stops
+	Fleeting bool      // started with --rm, so it is removed when it stops
 	TTY      bool      // its log is one raw stream
 	NanoCPUs int64     // CPU limit, 1e9 = one core, 0 = none
 	MemLimit int64     // memory limit in bytes, 0 = none
 }
 
-// Port is one exposed port. Public is 0 when it is not published.
+// Port is an exposed port. Public is 0 if it is not published.
 type Port struct {
 	IP       netip.Addr
 	Public   uint16
@@ -97,23 +97,23 @@ type Port struct {
 	Protocol string // tcp, udp, sctp
 }
 
-// StatsFacts is what the source "docker/NAME" reports, as *StatsFacts and under
-// the name "docker/NAME/stats", of the containers that are looked at.
+// StatsFacts holds stats for the containers on screen. The source "docker/NAME" reports it
+// as *StatsFacts under the name "docker/NAME/stats".
 type StatsFacts struct {
 	Engine string
 	Stats  map[string]*Stats // by container ID
 }
 
-// Stats is one container's use of its host, computed from two polls of ours.
+// Stats is a container's resource usage, computed from two polls.
 type Stats struct {
 	At               time.Time
 	CPU              float64 // percent of one core: 250 is two and a half cores; NaN before the second poll
-	Memory, MemLimit int64   // bytes, page cache that can be dropped not counted
+	Memory, MemLimit int64   // bytes, excluding reclaimable page cache
 	NetRx, NetTx     float64 // bytes per second; NaN before the second poll
 	DiskRd, DiskWr   float64 // bytes per second; NaN before the second poll
 	PIDs             int
 
-	// The last samples, oldest first, for sparklines; at most HistoryLen.
+	// Up to HistoryLen recent samples, oldest first, for sparklines.
 	CPUHistory []float64
 	MemHistory []float64
 }

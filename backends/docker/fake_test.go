@@ -196,7 +196,7 @@ func TestWatchSilence(t *testing.T) {
 	until(t, "first list", func() bool { return s.facts(e) != nil })
 	f.silent.Store(true)
 	until(t, "the silence is reported", func() bool { return s.get(e.Name()).Err != nil })
-	if err := s.get(e.Name()).Err; !strings.Contains(err.Error(), "no answer in time") {
+	if err := s.get(e.Name()).Err; !strings.Contains(err.Error(), "timed out") {
 		t.Error(err)
 	}
 	f.silent.Store(false)
@@ -213,7 +213,7 @@ func TestFollowSilence(t *testing.T) {
 	f.silent.Store(true)
 	select {
 	case err := <-ended:
-		if err == nil || !strings.Contains(err.Error(), "follow the log: no answer in time") {
+		if err == nil || !strings.Contains(err.Error(), "follow the log: timed out") {
 			t.Error(err)
 		}
 	case <-time.After(patience):

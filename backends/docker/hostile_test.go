@@ -49,10 +49,10 @@ func TestEndlessEngine(t *testing.T) {
 		most int64 // bytes of one answer
 	}{
 		{"event", &pour{path: `^/events$`, first: `{"Type":"`, again: text}, "it sends more than 1 MB for one event; Ringside stopped reading", 1 << 20},
-		{"list", &pour{path: `^/containers/json$`, first: `[{}`, again: strings.Repeat(",{}", 10_000)}, "it sends more than 400000 parts for its list of containers", 2 << 20},
+		{"list", &pour{path: `^/containers/json$`, first: `[{}`, again: strings.Repeat(",{}", 10_000)}, "it sends more than 400000 elements for its list of containers", 2 << 20},
 		{"inspect", &pour{path: `^/containers/.*/json$`, first: `{"Id":"`, again: text}, "it sends more than 8 MB for one container", 8 << 20},
-		{"stats", &pour{path: `^/containers/.*/stats$`, first: `{"read":"`, again: text}, "it sends more than 1 MB for the stats of a container", 1 << 20},
-		{"facts", &pour{path: `^/info$`, first: `{"Name":"`, again: text}, "it sends more than 8 MB for one answer", 8 << 20},
+		{"stats", &pour{path: `^/containers/.*/stats$`, first: `{"read":"`, again: text}, "it sends more than 1 MB for container stats", 1 << 20},
+		{"facts", &pour{path: `^/info$`, first: `{"Name":"`, again: text}, "it sends more than 8 MB for one response", 8 << 20},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
@@ -87,7 +87,7 @@ func TestRules(t *testing.T) {
 		"/v1.41/containers/json":       "its list of containers",
 		"/proxy/v1.41/images/json":     "its list of images",
 		"/v1.41/containers/a/json":     "one container",
-		"/v1.41/containers/a/stats":    "the stats of a container",
+		"/v1.41/containers/a/stats":    "container stats",
 		"/v1.41/containers/events/top": "",
 		"/v1.41/events":                "one event",
 	} {

@@ -18,7 +18,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Inspect reads everything that is known of one container, by ID or name.
+// Inspect returns the full details of a container, by ID or name.
 func (e *Engine) Inspect(ctx context.Context, id string) (*Detail, error) {
 	in, c, err := e.inspect(ctx, id)
 	if err != nil {
@@ -49,9 +49,8 @@ func (e *Engine) Inspect(ctx context.Context, id string) (*Detail, error) {
 	return d.Masked(), nil
 }
 
-// pretty indents the engine's JSON. Control characters are escaped in JSON; they
-// are taken out of the decoded strings too, so that whoever decodes Raw again
-// finds none.
+// pretty indents the engine's JSON. It also strips escaped control characters from strings,
+// so that Raw is safe even if decoded again.
 func pretty(raw []byte) []byte {
 	var v any
 	dec := json.NewDecoder(bytes.NewReader(raw))
@@ -134,8 +133,7 @@ func limits(r container.Resources) Limits {
 	return l
 }
 
-// Top lists the processes of a running container, without the secrets in their
-// commands.
+// Top lists a running container's processes, masking secrets in their commands.
 func (e *Engine) Top(ctx context.Context, id string) (*Processes, error) {
 	cl, err := e.open()
 	if err != nil {

@@ -11,25 +11,25 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Left is the data that a container has apart from named volumes and the host's files.
+// Left describes a container's data outside named volumes and host files.
 type Left struct {
-	Written   int64             // bytes in its writable layer; -1: not known
-	Changes   []Change          // there; nil with a Written above 0: not known
-	Mounts    []string          // where other data is mounted
-	Anonymous map[string]string // volumes without a name of their own, with where they are mounted
+	Written   int64             // bytes in its writable layer; -1 if unknown
+	Changes   []Change          // files in that layer; unknown if nil and Written > 0
+	Mounts    []string          // mount points
+	Anonymous map[string]string // anonymous volumes and their mount points
 }
 
-// Change is a file or directory that is not as in the image.
+// Change is a file or directory that differs from the image.
 type Change struct {
 	Path  string
-	Added bool // it is not in the image
+	Added bool // not in the image at all
 }
 
-// hexName is the name that the engine gives to a volume that has none.
+// hexName matches the generated name of an anonymous volume.
 var hexName = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// Left reads what a container wrote, by ID or name. The engine has to walk through all
-// of its files for that.
+// Left returns what a container has written, by ID or name. This makes the engine walk all
+// of its files.
 func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -56,7 +56,7 @@ func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 	if out.Written == 0 {
 		return out, nil
 	}
-	// Without the list the size is still worth knowing: it may be too long to read.
+	// The list may be too long to read, but the size is still useful without it.
 	if diff, err := cl.ContainerDiff(ctx, id, client.ContainerDiffOptions{}); err == nil {
 		out.Changes = make([]Change, 0, len(diff.Changes))
 		for _, c := range diff.Changes {
@@ -68,8 +68,8 @@ func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 	return out, nil
 }
 
-// VolumeSizes reads how many bytes the engine's volumes hold, by name. One whose size the
-// engine does not know is left out.
+// VolumeSizes returns the size in bytes of each volume, by name. Volumes of unknown size are
+// omitted.
 func (e *Engine) VolumeSizes(ctx context.Context) (map[string]int64, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -77,7 +77,7 @@ func (e *Engine) VolumeSizes(ctx context.Context) (map[string]int64, error) {
 	}
 	r, err := cl.DiskUsage(ctx, client.DiskUsageOptions{Volumes: true, Verbose: true})
 	if err != nil {
-		return nil, e.fail("read the sizes of volumes", err)
+		return nil, e.fail("read volume sizes", err)
 	}
 	out := make(map[string]int64, len(r.Volumes.Items))
 	for _, v := range r.Volumes.Items {

@@ -13,20 +13,19 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// The engine sends a log with a timestamp in front of every record. A record is
-// a line, or 16 KiB of a longer one: then the next record continues it, with a
-// timestamp of its own in the middle of the line.
+// The engine prefixes each log record with a timestamp. A record is a line, or 16 KiB of a
+// longer line, in which case the next record continues it and its timestamp falls mid-line.
 const (
 	recordLen = 16 << 10
-	longWord  = 4 << 10 // a longer one is cut, too
+	longWord  = 4 << 10 // truncation may split words longer than this
 	stampLen  = len("2006-01-02T15:04:05.000000000Z ")
 )
 
-// errFrame is a stream that is not what its content type says.
-var errFrame = errors.New("the log stream is damaged")
+// errFrame reports a stream that does not match its content type.
+var errFrame = errors.New("the log stream is corrupt")
 
-// demux reads a multiplexed log: frames of one record, each with an 8-byte
-// header {stream, 0, 0, 0, length big-endian}. It holds no frame in memory.
+// demux reads a multiplexed log. Each frame holds one record after an 8-byte header {stream,
+// 0, 0, 0, big-endian length}. Frames are never buffered whole.
 func demux(r io.Reader, emit func(LogLine)) error {
 	lines := [3]*splitter{Stdout: newSplitter(Stdout, emit), Stderr: newSplitter(Stderr, emit)}
 	defer lines[Stdout].end()
@@ -41,9 +40,9 @@ func demux(r io.Reader, emit func(LogLine)) error {
 		if kind > 3 || head[1]|head[2]|head[3] != 0 {
 			return errFrame
 		}
-		if kind == 3 { // the engine's own error
+		if kind == 3 { // an error from the engine itself
 			text := bound.Start(r, min(n, 4<<10))
-			return fmt.Errorf("the engine broke off: %s", said(string(text)))
+			return fmt.Errorf("the engine ended the stream: %s", said(string(text)))
 		}
 		if kind == 0 {
 			kind = uint8(Stdout)
@@ -62,7 +61,7 @@ func demux(r io.Reader, emit func(LogLine)) error {
 	}
 }
 
-// raw reads the log of a container with a TTY: one stream without frames.
+// raw reads the log of a container with a TTY, which is a single unframed stream.
 func raw(r io.Reader, emit func(LogLine)) error {
 	s := newSplitter(Stdout, emit)
 	s.unframed = true
@@ -85,27 +84,27 @@ func ended(err error) error {
 	return err
 }
 
-// splitter puts the records of one stream together to lines. It holds at most
-// MaxLogLine bytes of a line.
+// splitter assembles one stream's records into lines. It buffers at most MaxLogLine bytes
+// per line.
 type splitter struct {
 	stream   Stream
 	emit     func(LogLine)
-	unframed bool   // records are not marked: find them by their length
+	unframed bool   // record boundaries must be inferred from length
 	head     []byte // the start of a record, until its timestamp is complete
 	inHead   bool
 	run      int // bytes since the record's timestamp
 	at       time.Time
 	line     []byte
 	cut      int
-	cr       bool // its last byte so far is a carriage return
-	open     bool // a line has begun
+	cr       bool // the last byte was a carriage return
+	open     bool // a line is in progress
 }
 
 func newSplitter(stream Stream, emit func(LogLine)) *splitter {
 	return &splitter{stream: stream, emit: emit}
 }
 
-// record says that the next byte begins a record, with its timestamp.
+// record marks the next byte as the start of a record and its timestamp.
 func (s *splitter) record() {
 	s.flushHead()
 	s.inHead, s.run = true, 0
@@ -114,7 +113,7 @@ func (s *splitter) record() {
 func (s *splitter) write(p []byte) {
 	for len(p) > 0 {
 		if s.inHead && len(s.head) == 0 && p[0] == '\n' {
-			s.inHead = false // a line end without a timestamp is no start of one
+			s.inHead = false // a bare newline cannot start a timestamp
 		}
 		if s.inHead {
 			n := min(stampLen-len(s.head), len(p))
@@ -136,7 +135,7 @@ func (s *splitter) write(p []byte) {
 	}
 }
 
-// flushHead takes the timestamp off a record's start. What is no timestamp is text.
+// flushHead strips the timestamp from the start of a record. Anything else is kept as text.
 func (s *splitter) flushHead() {
 	if !s.inHead {
 		return
@@ -158,7 +157,7 @@ func (s *splitter) flushHead() {
 	}
 }
 
-// text adds bytes up to and with the first newline and returns how many.
+// text consumes p up to and including the first newline and returns the byte count.
 func (s *splitter) text(p []byte) int {
 	n := len(p)
 	end := false
@@ -182,7 +181,7 @@ func (s *splitter) text(p []byte) int {
 	}
 	if end {
 		if s.cr && s.cut > 0 {
-			s.cut-- // the return of a terminal's line end is no text
+			s.cut-- // do not count the CR of a CRLF
 		}
 		s.open = true
 		s.finish()
@@ -193,7 +192,7 @@ func (s *splitter) text(p []byte) int {
 	return n
 }
 
-// end emits what is left when the stream ends.
+// end emits any partial line at the end of the stream.
 func (s *splitter) end() {
 	s.flushHead()
 	if s.open {
@@ -206,14 +205,13 @@ func (s *splitter) finish() {
 	s.emit(LogLine{At: s.at, Stream: s.stream, Text: text, Cut: cut + s.cut})
 	s.line, s.cut, s.cr, s.open, s.at = s.line[:0], 0, false, false, time.Time{}
 	if cap(s.line) > 4<<10 {
-		s.line = nil // one long line must not keep its memory for ever
+		s.line = nil // do not pin the memory of one long line
 	}
 }
 
-// logText makes a raw line fit to show: control sequences out, tabs to stops, a
-// carriage return (progress bars) to a space. cut is what the length limit took away from
-// the cleaned text. A long line is cut between two words: half of a secret would not be
-// known as one.
+// logText prepares a raw line for display: it strips control sequences, expands tabs and
+// turns carriage returns (progress bars) into spaces. cut is the number of bytes truncated.
+// It truncates between words, because half a secret would not be masked.
 func logText(line []byte) (text string, cut int) {
 	s := strings.TrimRight(string(line), "\r")
 	s = fleet.CleanLines(strings.ReplaceAll(s, "\r", " "))

@@ -14,33 +14,32 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Limits of one attempt to connect, handshake included. The HTTP client may dial
-// on after the request that asked for it was given up. ssh may have to pass a jump
-// host and ask an agent.
+// Timeouts for one connection attempt, including the handshake. The HTTP client may keep
+// dialling after its request is cancelled. ssh gets longer, for jump hosts and agents.
 const (
 	dialLimit  = 4 * time.Second
 	loginLimit = 8 * time.Second
 )
 
-// link is the way to one engine: how to dial it and what is to be said of it.
+// link describes how to connect to one engine.
 type link struct {
 	address  string // for messages: "unix:///var/run/docker.sock"
 	path     string // base path of the API, for engines behind a proxy
 	insecure string
-	host     string  // of an engine that is reached by TCP
+	host     string  // tcp only
 	tunnel   *tunnel // ssh only
 	connect  func(context.Context) (net.Conn, error)
 }
 
-// newLink makes the link that a fleet entry describes. It reads files (contexts,
-// certificates) but connects to nothing.
+// newLink creates the link for an engine. It reads contexts and certificates but does not
+// connect.
 func newLink(spec fleet.Engine) (*link, error) {
 	address, conf, plain := spec.Address, (*tls.Config)(nil), spec.Plain
 	var err error
 	switch {
 	case spec.Context != "":
 		address, conf, err = contextEndpoint(os.Getenv, spec.Context)
-		plain = plain || conf == nil // whoever made the context has chosen so; the screen says it
+		plain = plain || conf == nil // the context's author chose this; the console shows a warning
 	case spec.TLS != nil:
 		conf, err = tlsConfig(*spec.TLS)
 	}
@@ -49,7 +48,7 @@ func newLink(spec fleet.Engine) (*link, error) {
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme == "" {
-		return nil, &reason{why: fmt.Sprintf("%q is not an address", fleet.Clean(address)), hint: "unix:///path, tcp://host:port, ssh://user@host"}
+		return nil, &reason{why: fmt.Sprintf("%q is not a valid address", fleet.Clean(address)), hint: "unix:///path, tcp://host:port, ssh://user@host"}
 	}
 	l := &link{address: fleet.Clean(u.Redacted())}
 	switch u.Scheme {
@@ -67,7 +66,7 @@ func newLink(spec fleet.Engine) (*link, error) {
 	case "tcp", "http", "https":
 		return l, l.overTCP(u, conf, plain || u.Scheme == "http")
 	default:
-		return nil, &reason{why: "addresses of kind " + fleet.Clean(u.Scheme) + ":// are not known", hint: "unix, tcp, ssh or npipe"}
+		return nil, &reason{why: "the scheme " + fleet.Clean(u.Scheme) + ":// is not supported", hint: "use unix, tcp, ssh or npipe"}
 	}
 	return l, nil
 }
@@ -85,12 +84,12 @@ func (l *link) overTCP(u *url.URL, conf *tls.Config, plain bool) error {
 	dial := netDial("tcp", host)
 	switch {
 	case conf == nil && !plain:
-		return &reason{why: l.address + " has neither tls nor plain in its entry", hint: "add tls: {ca, cert, key}; plain: true only on a network you trust"}
+		return &reason{why: l.address + " has neither tls nor plain set", hint: "add tls: {ca, cert, key}; use plain: true only on a network you trust"}
 	case conf == nil:
 		l.connect, l.insecure = dial, "plain TCP: neither encrypted nor authenticated"
 		return nil
 	case conf.InsecureSkipVerify:
-		l.insecure = "TLS certificate of the engine is not verified"
+		l.insecure = "the engine's TLS certificate is not verified"
 	}
 	conf = conf.Clone()
 	if conf.ServerName == "" {
@@ -111,8 +110,8 @@ func (l *link) overTCP(u *url.URL, conf *tls.Config, plain bool) error {
 	return nil
 }
 
-// dial connects; network and address are those of the HTTP client and mean
-// nothing here. Errors are in words.
+// dial connects to the engine, ignoring the HTTP client's network and address. Its errors
+// are user-facing.
 func (l *link) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	limit := dialLimit
 	if l.tunnel != nil {
@@ -140,11 +139,11 @@ func netDial(network, address string) func(context.Context) (net.Conn, error) {
 	}
 }
 
-// socketPath keeps the path of a unix address as it is written; a URL parser
-// would decode percent signs, which are legal in file names.
+// socketPath returns a unix address's path verbatim. A URL parser would decode percent
+// signs, which are legal in file names.
 func socketPath(address string) string { return strings.TrimPrefix(address, "unix://") }
 
-// tlsConfig reads the files of a mutual TLS set-up.
+// tlsConfig loads the files for mutual TLS.
 func tlsConfig(t fleet.TLS) (*tls.Config, error) {
 	var pem [3][]byte
 	for i, f := range []string{t.CA, t.Cert, t.Key} {
@@ -153,7 +152,7 @@ func tlsConfig(t fleet.TLS) (*tls.Config, error) {
 		}
 		b, err := fleet.ReadOwn(f)
 		if err != nil {
-			return nil, &reason{why: "cannot read a TLS file: " + fleet.Clean(err.Error()), hint: "check tls in the engine's entry"}
+			return nil, &reason{why: "cannot read a TLS file: " + fleet.Clean(err.Error()), hint: "check the engine's tls settings"}
 		}
 		pem[i] = b
 	}
@@ -165,7 +164,7 @@ func tlsFromPEM(ca, cert, key []byte, serverName string, skipVerify bool) (*tls.
 	if len(ca) > 0 {
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(ca) {
-			return nil, &reason{why: "the TLS authority file holds no certificate", hint: "it must be PEM"}
+			return nil, &reason{why: "the CA file contains no certificate", hint: "it must be in PEM format"}
 		}
 	}
 	if len(cert) == 0 && len(key) == 0 {
@@ -173,7 +172,7 @@ func tlsFromPEM(ca, cert, key []byte, serverName string, skipVerify bool) (*tls.
 	}
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
-		return nil, &reason{why: "the TLS client certificate and key cannot be used: " + fleet.Clean(err.Error()), hint: "both must be PEM, the key unencrypted, and belong together"}
+		return nil, &reason{why: "invalid TLS client certificate or key: " + fleet.Clean(err.Error()), hint: "they must be a matching PEM pair, with the key unencrypted"}
 	}
 	conf.Certificates = []tls.Certificate{pair}
 	return conf, nil

@@ -82,9 +82,9 @@ func TestLiveSSHRefused(t *testing.T) {
 		name, options, socket, want string
 		lasting                     bool
 	}{
-		{"unknown host", "-o UserKnownHostsFile=/dev/null", spec.Socket, "host key of 127.0.0.1 is not known", true},
+		{"unknown host", "-o UserKnownHostsFile=/dev/null", spec.Socket, "unknown host key for 127.0.0.1", true},
 		{"changed host", "-o UserKnownHostsFile=" + other, spec.Socket, "host key of 127.0.0.1 has changed", true},
-		{"no key", "-o IdentityFile=/dev/null -o IdentityAgent=none -F none -o UserKnownHostsFile=" + filepath.Join(filepath.Dir(real), "ssh/known_hosts"), spec.Socket, "does not let us in", true},
+		{"no key", "-o IdentityFile=/dev/null -o IdentityAgent=none -F none -o UserKnownHostsFile=" + filepath.Join(filepath.Dir(real), "ssh/known_hosts"), spec.Socket, "refused the login", true},
 		{"no socket", "", "/nonexistent.sock", "socket on 127.0.0.1 cannot be opened", false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestLiveSSHRefused(t *testing.T) {
 	}
 	t.Run("no ssh", func(t *testing.T) {
 		t.Setenv("RINGSIDE_SSH", "/nonexistent/ssh")
-		if _, _, err := opened(t, spec).Ping(soon(t)); err == nil || !strings.Contains(err.Error(), "ssh cannot be started") {
+		if _, _, err := opened(t, spec).Ping(soon(t)); err == nil || !strings.Contains(err.Error(), "cannot start ssh") {
 			t.Errorf("error %v", err)
 		}
 	})
@@ -180,7 +180,7 @@ func TestLiveSSHDoor(t *testing.T) {
 // A port that only its host can reach is not mistaken for one of this machine.
 func TestDoor(t *testing.T) {
 	for _, c := range []struct{ engine, published, want string }{
-		{"tcp://10.0.0.11:2375", "127.0.0.1:19002", "is open only to programs on its host"},
+		{"tcp://10.0.0.11:2375", "127.0.0.1:19002", "is reachable only from its own host"},
 		{"tcp://127.0.0.1:2375", "127.0.0.1:19002", ""},
 		{"tcp://10.0.0.11:2375", "10.0.0.11:19002", ""},
 		{"tcp://10.0.0.11:2375", "0.0.0.0:19002", ""},

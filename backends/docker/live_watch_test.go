@@ -206,7 +206,7 @@ func TestLiveTLS(t *testing.T) {
 		{"mutual", "", with(func(*fleet.Engine) {})},
 		{"not verified", "", with(func(s *fleet.Engine) { s.TLS.SkipVerify, s.TLS.CA = true, "" })},
 		{"unknown authority", "not trusted", with(func(s *fleet.Engine) { s.TLS.CA = liveEnv(t, "RINGSIDE_TEST_TLS_BAD_CERT") })},
-		{"other name", "another name", with(func(s *fleet.Engine) { s.TLS.ServerName = "else.example" })},
+		{"other name", "a different name", with(func(s *fleet.Engine) { s.TLS.ServerName = "else.example" })},
 		{"stranger", "client certificate", with(func(s *fleet.Engine) {
 			s.TLS.Cert, s.TLS.Key = liveEnv(t, "RINGSIDE_TEST_TLS_BAD_CERT"), liveEnv(t, "RINGSIDE_TEST_TLS_BAD_KEY")
 		})},

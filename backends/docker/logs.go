@@ -12,13 +12,12 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Logs reads a container's log and hands over its lines in the order in which
-// they end. It returns nil at the end of the log, and when ctx is done while
-// following. Neither stream chosen means both.
+// Logs reads a container's log and calls line for each line as it completes. It returns nil
+// at the end of the log, or when ctx is done while following. If neither stream is selected,
+// both are read.
 //
-// A stream that is followed says nothing while the container says nothing, so an
-// engine that died without a word would look the same: it is asked for a sign of
-// life from time to time, and following ends with an error when none comes.
+// While following, a dead engine looks the same as a quiet container, so Logs pings the
+// engine periodically and returns an error if it stops responding.
 func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(LogLine)) error {
 	cl, err := e.open()
 	if err != nil {
@@ -67,13 +66,13 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 	return e.fail(op, cause(ctx, err))
 }
 
-// Pace at which an engine is asked for a sign of life while a call may take long.
+// Ping interval and timeout during long-running calls.
 const (
 	lifePause = 3 * time.Second
 	lifeLimit = 5 * time.Second
 )
 
-// expectLife ends a call when the engine does not answer any more.
+// expectLife cancels a call if the engine stops responding.
 func (e *Engine) expectLife(ctx context.Context, cl *client.Client, op string, cancel context.CancelCauseFunc) {
 	for pause(ctx, lifePause) == nil {
 		limited, done := context.WithTimeout(ctx, lifeLimit)
@@ -86,7 +85,7 @@ func (e *Engine) expectLife(ctx context.Context, cl *client.Client, op string, c
 	}
 }
 
-// unix writes a moment as the API wants it, "" for the zero time.
+// unix formats t for the API, or returns "" for the zero time.
 func unix(t time.Time) string {
 	if t.IsZero() {
 		return ""
@@ -94,9 +93,9 @@ func unix(t time.Time) string {
 	return fmt.Sprintf("%d.%09d", t.Unix(), t.Nanosecond())
 }
 
-// LastLog reads the end of a container's log to keep it: at most so many lines and about
-// so many bytes, without the secrets that the container was given. What came before an
-// error is returned with it.
+// LastLog returns the tail of a container's log for archiving, limited to lines lines and
+// about size bytes, with the container's secrets masked. On error, it also returns the lines
+// read so far.
 func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]LogLine, error) {
 	d, err := e.Inspect(ctx, id)
 	if err != nil {
@@ -111,7 +110,7 @@ func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]Log
 			out = out[1:]
 		}
 	})
-	for i, l := range out { // whole, so that no cut hides a part of a secret
+	for i, l := range out { // mask before truncating, or part of a secret could leak
 		l.Text = d.Hide(maskText(l.Text))
 		if over := len(l.Text) - size; over > 0 {
 			l.Text, l.Cut = strings.ToValidUTF8(l.Text[:size], ""), l.Cut+over

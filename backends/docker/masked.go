@@ -10,8 +10,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Masked returns a copy without the container's secrets: wherever a container is
-// shown, that is what is shown. The original is its Plain, for who asks to see them.
+// Masked returns a copy of d with secrets masked, which is what every view shows by default.
+// Its Plain field holds the original.
 func (d *Detail) Masked() *Detail {
 	out := *d
 	out.Plain = d
@@ -21,7 +21,7 @@ func (d *Detail) Masked() *Detail {
 		shown := maskValue(v.Name, v.Value, true)
 		out.Env[i].Value, out.Env[i].Secret = shown, shown != v.Value
 		if shown == hush.Masked && !hush.Common(v.Value) {
-			pairs = append(pairs, v.Value, hush.Masked) // a command line may repeat it
+			pairs = append(pairs, v.Value, hush.Masked) // it may also appear in a command line
 		}
 	}
 	out.repeated = strings.NewReplacer(pairs...)
@@ -48,8 +48,8 @@ func (d *Detail) Hide(text string) string {
 	return d.repeated.Replace(text)
 }
 
-// command masks the two parts of one command: the program of the first part says
-// what the flags in the second one mean.
+// command masks two parts of one command together, because the program in the first
+// determines what the flags in the second mean.
 func (d *Detail) command(first, second []string) (a, b []string) {
 	all := maskArgs(slices.Concat(first, second))
 	for i := range all {
@@ -58,7 +58,7 @@ func (d *Detail) command(first, second []string) (a, b []string) {
 	return all[:len(first):len(first)], all[len(first):]
 }
 
-// json masks what the engine says in JSON.
+// json masks secrets in the engine's JSON.
 func (d *Detail) json(raw []byte) []byte {
 	var v any
 	dec := json.NewDecoder(bytes.NewReader(raw))
@@ -107,7 +107,7 @@ func (d *Detail) value(name string, v any) any {
 	return v
 }
 
-// texts returns a list of texts; plain is false when something else is in it.
+// texts converts list to strings. plain is false if it contains anything else.
 func texts(list []any) (out []string, plain bool) {
 	out = make([]string, len(list))
 	for i, v := range list {

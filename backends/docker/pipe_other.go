@@ -8,5 +8,5 @@ import (
 )
 
 func dialPipe(context.Context, string) (net.Conn, error) {
-	return nil, &reason{why: "named pipes exist on Windows only", hint: "use unix, tcp or ssh"}
+	return nil, &reason{why: "named pipes are only available on Windows", hint: "use unix, tcp or ssh"}
 }

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// ownGroup keeps the terminal's signals away from the process.
+// ownGroup shields the process from the terminal's signals.
 func ownGroup(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// ownGroup keeps the terminal's signals away from the process, and lets the
-// kernel end it when ringside is killed.
+// ownGroup shields the process from the terminal's signals, and has the kernel kill it if
+// Ringside dies.
 func ownGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }

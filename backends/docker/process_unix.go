@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// killGroup ends the process and what it started, such as the ssh of a ProxyJump.
+// killGroup kills the process and its children, such as a ProxyJump's ssh.
 func killGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -5,7 +5,7 @@ import (
 	"syscall"
 )
 
-// ownGroup keeps the console's signals away from the process.
+// ownGroup shields the process from the console's signals.
 func ownGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{CreationFlags: syscall.CREATE_NEW_PROCESS_GROUP, HideWindow: true}
 }

@@ -14,8 +14,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Pull has the engine fetch an image, with the credentials that the docker
-// command keeps for its registry, and returns the repository digest.
+// Pull has the engine pull an image using the Docker CLI's stored credentials, and returns
+// the repository digest.
 func (e *Engine) Pull(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -63,16 +63,16 @@ func (e *Engine) Pull(ctx context.Context, ref string, progress func(PullProgres
 	return digest, nil
 }
 
-// registryAuth is what the docker command would send: config.json, or the
-// credential helper that it names. "" when there are no credentials.
+// registryAuth returns the credentials that the Docker CLI would send, from config.json or
+// its credential helper. It returns "" if there are none.
 func registryAuth(named reference.Named) (string, error) {
 	conf, err := dockerConfig(os.Getenv)
 	if err != nil {
-		return "", &reason{why: "the docker command's config.json cannot be read: " + fleet.Clean(err.Error())}
+		return "", &reason{why: "cannot read Docker's config.json: " + fleet.Clean(err.Error())}
 	}
 	host := reference.Domain(named)
 	if host == "docker.io" {
-		host = "https://index.docker.io/v1/" // under this name credentials are kept
+		host = "https://index.docker.io/v1/" // the key for Docker Hub credentials
 	}
 	a, err := conf.GetAuthConfig(host)
 	if err != nil {
@@ -89,7 +89,7 @@ func registryAuth(named reference.Named) (string, error) {
 	return authconfig.Encode(out)
 }
 
-// imageName checks a name, tag, digest or ID before it becomes part of a path.
+// imageName validates a name, tag, digest or ID before it is used in a URL path.
 func imageName(ref string) (string, error) {
 	if _, err := reference.ParseAnyReference(ref); err != nil {
 		return "", badImage(ref)
@@ -98,5 +98,5 @@ func imageName(ref string) (string, error) {
 }
 
 func badImage(ref string) error {
-	return &reason{why: "\"" + fleet.Clean(ref) + "\" is not the name of an image", hint: "registry/repository:tag"}
+	return &reason{why: "\"" + fleet.Clean(ref) + "\" is not a valid image name", hint: "registry/repository:tag"}
 }

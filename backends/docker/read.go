@@ -16,18 +16,17 @@ import (
 )
 
 const (
-	inspectLanes = 4 // inspects of one engine that run at once
+	inspectLanes = 4 // concurrent inspects per engine
 	inspectLimit = 10 * time.Second
 )
 
-// Get reads one container afresh, by ID or name, with everything that an inspect
-// says (Known is true).
+// Get inspects one container, by ID or name. Known is true in the result.
 func (e *Engine) Get(ctx context.Context, id string) (*Container, error) {
 	_, c, err := e.inspect(ctx, id)
 	return c, err
 }
 
-// inspect reads one container as the engine tells it and as we do.
+// inspect returns both the raw and the converted form of a container.
 func (e *Engine) inspect(ctx context.Context, id string) (*client.ContainerInspectResult, *Container, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -44,7 +43,7 @@ func (e *Engine) inspect(ctx context.Context, id string) (*client.ContainerInspe
 	return &in, c, err
 }
 
-// complete joins an inspect with what only the list and the image say.
+// complete adds the fields that only the list and the image provide.
 func (e *Engine) complete(ctx context.Context, cl *client.Client, in *client.ContainerInspectResult) (*Container, error) {
 	id := in.Container.ID
 	list, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("id", id)})
@@ -52,7 +51,7 @@ func (e *Engine) complete(ctx context.Context, cl *client.Client, in *client.Con
 		return nil, e.fail("read container "+fleet.Clean(id), err)
 	}
 	digests := map[string][]string{}
-	// An image that was removed by force has no digests; that is no failure.
+	// Not an error: a force-removed image has no digests.
 	if img, err := cl.ImageInspect(ctx, in.Container.Image); err == nil {
 		digests[in.Container.Image] = img.RepoDigests
 	}
@@ -68,7 +67,7 @@ func (e *Engine) complete(ctx context.Context, cl *client.Client, in *client.Con
 	return nil, e.fail("read container "+fleet.Clean(id), errGone)
 }
 
-// List reads everything once: the engine and all its containers, inspected.
+// List reads the engine and inspects all of its containers.
 func (e *Engine) List(ctx context.Context) (*Facts, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -100,17 +99,17 @@ func (e *Engine) List(ctx context.Context) (*Facts, error) {
 	return f, nil
 }
 
-// ping agrees on an API version with the engine.
+// ping negotiates the API version.
 func (e *Engine) ping(ctx context.Context, cl *client.Client) error {
 	_, err := cl.Ping(ctx, client.PingOptions{NegotiateAPIVersion: true})
 	return e.fail("ping", err)
 }
 
-// readEngine reads what is known of the engine itself.
+// readEngine reads the engine's own details.
 func (e *Engine) readEngine(ctx context.Context, cl *client.Client) (*Facts, error) {
 	r, err := cl.Info(ctx, client.InfoOptions{})
 	if err != nil {
-		return nil, e.fail("read the engine's facts", err)
+		return nil, e.fail("read engine info", err)
 	}
 	in := r.Info
 	return &Facts{
@@ -129,8 +128,8 @@ func (e *Engine) readEngine(ctx context.Context, cl *client.Client) (*Facts, err
 	}, nil
 }
 
-// readList reads the list of containers, sorted; ids nil means all of them, and
-// digests nil that the images are read as well.
+// readList returns the sorted container list. A nil ids means all containers; if digests is
+// nil, it reads the images too.
 func (e *Engine) readList(ctx context.Context, cl *client.Client, ids []string, digests map[string][]string) ([]*Container, error) {
 	o := client.ContainerListOptions{All: true}
 	if ids != nil {
@@ -141,7 +140,7 @@ func (e *Engine) readList(ctx context.Context, cl *client.Client, ids []string, 
 		return nil, e.fail("list containers", err)
 	}
 	if len(list.Items) > maxContainers {
-		return nil, e.fail("list containers", &reason{why: fmt.Sprintf("it lists more than %d containers", maxContainers), hint: "is that a Docker engine?", lasting: true})
+		return nil, e.fail("list containers", &reason{why: fmt.Sprintf("it lists more than %d containers", maxContainers), hint: "check that it is a Docker engine", lasting: true})
 	}
 	if digests == nil {
 		if digests, err = e.readDigests(ctx, cl); err != nil {
@@ -171,10 +170,10 @@ func (e *Engine) readDigests(ctx context.Context, cl *client.Client) (map[string
 	return out, nil
 }
 
-// inspectAll inspects containers, a few at once. Those that fail are left out:
-// most have just been removed, and the next list tells. limit is for each one: the
-// engine does not answer for a container that it is stuck on. The error is that of ctx, or
-// of an engine that sends too much.
+// inspectAll inspects containers a few at a time. Failures are omitted: most were just
+// removed, which the next list will show. limit applies to each inspect, because the engine
+// hangs on a stuck container. It returns an error only if ctx is done or the engine exceeds
+// a size limit.
 func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string, limit time.Duration) (map[string]known, error) {
 	var (
 		over error
@@ -212,18 +211,18 @@ func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string
 	return out, e.fail("inspect containers", cmp.Or(over, ctx.Err()))
 }
 
-// plainID is what container names and IDs are made of. Anything else could reach
-// another path of the API.
+// plainID matches valid container names and IDs. Anything else could escape to another API
+// path.
 var plainID = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]*$`)
 
 func (e *Engine) checkID(id string) error {
 	if plainID.MatchString(id) {
 		return nil
 	}
-	return e.fail("find the container", &reason{why: "\"" + fleet.Clean(id) + "\" is neither a name nor an ID"})
+	return e.fail("find container", &reason{why: "\"" + fleet.Clean(id) + "\" is not a valid name or ID"})
 }
 
-// onceLimit bounds a single look: ssh has to log in.
+// onceLimit is the timeout for a one-shot read, including the ssh login.
 const onceLimit = 10 * time.Second
 
 // Read reads the engine once and reports it as Watch does.

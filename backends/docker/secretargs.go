@@ -9,8 +9,9 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// flags are those of well-known programs whose one letter does not tell that a secret
-// follows; login is the one of docker, podman, skopeo and helm. With attached the secret is in the same word; mysql -p alone asks for it.
+// flags lists the single-letter password flags of well-known programs; "login" covers
+// docker, podman, skopeo and helm. attached means that the secret can be in the same word,
+// and next that it can be the next word (mysql -p alone prompts for it).
 var flags = []struct {
 	programs string
 	flag     string
@@ -27,12 +28,12 @@ var flags = []struct {
 	{"snmpget snmpgetnext snmpwalk snmpbulkget snmpbulkwalk snmpset", "-c", true, true},
 }
 
-// logins are flags that take user:secret, or user%secret.
+// logins lists flags that take user:secret or user%secret.
 var logins = []struct{ programs, flag string }{
 	{"curl", "-u"}, {"curl", "-U"}, {"curl", "--user"}, {"curl", "--proxy-user"}, {"http https", "-a"}, {"smbclient", "-U"}, {"elasticsearch-users", "-u"},
 }
 
-// places are secrets that stand by themselves: the word so many after another one.
+// places lists positional secrets: the nth word after a given word.
 var places = []struct {
 	program, after string
 	nth            int
@@ -43,24 +44,24 @@ var places = []struct {
 	{"htpasswd", "-nb", 2}, {"htpasswd", "-bn", 2}, {"htpasswd", "-nbB", 2}, {"htpasswd", "-bnB", 2}, {"htpasswd", "-nBb", 2}, {"htpasswd", "-Bbn", 2},
 }
 
-// piped is what a shell writes into a program that reads a secret there.
+// piped matches text that a shell pipes into a program that reads a secret from stdin.
 var piped = regexp.MustCompile(`\b(?:echo|printf)\s+([^|;&\n]*[^|;&\s])\s*\|[^|;&\n]*(?:-stdin|\bchpasswd|\bsudo\s+-S)\b`)
 
-// ids are user and group, as in docker run -u 1000:1000.
+// ids matches user:group, as in docker run -u 1000:1000.
 var ids = regexp.MustCompile(`^\d+:\d+$|:(?:nogroup|nobody|daemon|www-data|users|staff|wheel)$`)
 
-// guessed are flags that most often mean a password, a port or a path: of a program that
-// is not known, what looks like a password counts as one.
+// guessed matches flags that usually take a password, port or path. For an unknown program,
+// a value that looks like a password is masked.
 var guessed = regexp.MustCompile(`^-[paPw]`)
 
-// strong says that a word mixes small and capital letters with digits, as good passwords
-// do, and names, ports and paths hardly ever.
+// strong reports whether word mixes lowercase, uppercase and digits, as good passwords do
+// but names, ports and paths rarely do.
 func strong(word string) bool {
 	return len(word) >= 8 && !strings.ContainsAny(word, "./:=") && strings.ContainsAny(word, "0123456789") &&
 		strings.ToLower(word) != word && strings.ToUpper(word) != word
 }
 
-// isKey says that a word is a random one of small and capital letters and digits: consul -encrypt.
+// isKey reports whether word looks like a random alphanumeric key, as in consul -encrypt.
 func isKey(word string) bool {
 	return looksRandom(word) && !strings.ContainsAny(word, "-_") && strong(strings.Map(func(r rune) rune {
 		if r == '/' || r == '=' {
@@ -70,7 +71,7 @@ func isKey(word string) bool {
 	}, word))
 }
 
-// maskArgs masks the secrets in the words of a command.
+// maskArgs masks the secrets in a command's arguments.
 func maskArgs(args []string) []string {
 	out := make([]string, len(args))
 	for i, word := range args {
@@ -83,7 +84,7 @@ func maskArgs(args []string) []string {
 	return byFlags(out)
 }
 
-// byFlags masks the words that are secrets by what stands before them.
+// byFlags masks arguments that the preceding words identify as secrets.
 func byFlags(args []string) []string {
 	out := slices.Clone(args)
 	program, follows, login := "", false, false
@@ -171,13 +172,13 @@ func maskLogin(word string) string {
 	return word
 }
 
-// shellWords are the words of a command in one text; quotes stay.
+// shellWords splits a command string into words, keeping quotes.
 var shellWords = regexp.MustCompile(`(?:[^\s"']|"[^"]*"|'[^']*')+`)
 
-// quoted is a part of several words, such as the command after sh -c.
+// quoted matches a quoted run of several words, such as the command after sh -c.
 var quoted = regexp.MustCompile(`"[^"]*\s[^"]*"|'[^']*\s[^']*'`)
 
-// maskCommand masks the secrets in a command that is one text.
+// maskCommand masks the secrets in a command string.
 func maskCommand(text string) string {
 	text = quoted.ReplaceAllStringFunc(maskText(text), func(q string) string {
 		return q[:1] + maskCommand(q[1:len(q)-1]) + q[len(q)-1:]

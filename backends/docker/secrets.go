@@ -10,14 +10,13 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Which part of a variable, a label, an argument or an output is a secret is judged
-// here, and only here: by the name before it, by its shape (secretshapes.go), or by
-// the flag before it (secretargs.go). Better masked once too often than shown once
-// too often, but what operators read every day stays readable: paths, versions,
-// digests, addresses, public keys.
+// This is the only code that decides which parts of a variable, label, argument or output
+// are secret: by name, by shape (secretshapes.go) or by the preceding flag (secretargs.go).
+// It errs on the side of masking, but keeps readable what operators need every day: paths,
+// versions, digests, addresses and public keys.
 
-// maskValue masks what is secret in the value of a name. Labels are full of hashes,
-// so only of a variable is a random value taken for a secret.
+// maskValue masks the secret parts of a named value. Labels are full of hashes, so
+// random-looking values count as secrets only in variables.
 func maskValue(name, value string, variable bool) string {
 	switch {
 	case harmlessValue(value), name == "PWD" && strings.HasPrefix(value, "/"):
@@ -25,25 +24,25 @@ func maskValue(name, value string, variable bool) string {
 	case secretName(name), variable && looksRandom(value) && !describes(name, digestWords):
 		return hush.Masked
 	}
-	return maskCommand(value) // options for a program are often kept in a variable
+	return maskCommand(value) // variables often hold command-line options
 }
 
 var (
-	// secretEnds end a word that says secret: PGPASSWORD, requirepass.
+	// secretEnds are word suffixes that indicate a secret: PGPASSWORD, requirepass.
 	secretEnds = []string{"password", "passwort", "kennwort", "wachtwoord", "contraseña", "contrasena", "senha", "passwd", "passphrase", "passcode", "pass", "passe", "secret", "secrets", "token", "tokens", "apikey", "authkey", "accesskey", "secretkey", "privatekey", "masterkey", "credential", "credentials", "creds"}
-	// harmlessWords end like one and are none.
+	// harmlessWords are false positives for secretEnds.
 	harmlessWords = []string{"compass", "bypass", "encompass", "trespass"}
-	// lastWords say so at the end of a name: SSH_KEY, GITHUB_PAT.
+	// lastWords indicate a secret only at the end of a name: SSH_KEY, GITHUB_PAT.
 	lastWords = []string{"key", "keys", "pw", "pwd", "pat", "auth", "masterauth", "pin", "otp", "salt", "dsn", "cookie", "bearer", "jwt", "psk", "sig", "signature", "community"}
-	// describing words at the end of a name only point to a secret, or describe one.
+	// describing words at the end of a name refer to a secret without containing it.
 	describing = []string{"file", "path", "dir", "url", "uri", "host", "port", "type", "method", "enabled", "ttl", "expiry", "expires", "timeout", "length",
 		"size", "id", "name", "algorithm", "user", "username", "version", "policy", "header", "issuer", "endpoint", "server", "mode", "min", "max", "days", "count"}
-	// publicWords say that a key may be known to all, as those that images verify downloads with.
+	// publicWords mark a key as public, like those that images use to verify downloads.
 	publicWords = []string{"public", "pub", "gpg", "pgp", "oldpwd"}
 	digestWords = []string{"sha", "sha1", "sha256", "sha512", "checksum", "digest", "commit", "revision", "hash", "version", "gpg", "pgp"}
 )
 
-// secretName says whether a name is one of a secret by convention.
+// secretName reports whether name conventionally holds a secret.
 func secretName(name string) bool {
 	words := wordsOf(name)
 	if len(words) == 0 || describes(name, publicWords) {
@@ -64,7 +63,7 @@ func describes(name string, as []string) bool {
 
 var camel = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 
-// wordsOf splits DB_PASSWORD_2, db.password and dbPassword alike.
+// wordsOf splits DB_PASSWORD_2, db.password and dbPassword into the same words.
 func wordsOf(name string) []string {
 	words := strings.FieldsFunc(strings.ToLower(camel.ReplaceAllString(name, "${1}_$2")), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	for len(words) > 1 && strings.Trim(words[len(words)-1], "0123456789") == "" {
@@ -73,7 +72,7 @@ func wordsOf(name string) []string {
 	return words
 }
 
-// harmlessValue says whether a value tells nothing under any name: a switch, a path.
+// harmlessValue reports whether value is safe under any name, such as a boolean or a path.
 func harmlessValue(value string) bool {
 	switch strings.ToLower(value) {
 	case "", "true", "false", "yes", "no", "on", "off", "none", "null", "0", "1":
@@ -82,8 +81,8 @@ func harmlessValue(value string) bool {
 	return len(value) > 1 && strings.HasPrefix(value, "/") && !strings.ContainsAny(value, " =:+") && strings.Count(value, "/") > 1 && !looksRandom(value[1:])
 }
 
-// looksRandom: at least 20 characters of a key's alphabet with letters of both cases
-// or digits mixed in, and 3.5 bits or more of entropy in each.
+// looksRandom reports whether s has at least 20 key-like characters, mixes case or digits,
+// and has at least 3.5 bits of entropy per character.
 func looksRandom(s string) bool {
 	if len(s) < 20 {
 		return false
@@ -101,7 +100,7 @@ func looksRandom(s string) bool {
 			letters++
 		case strings.IndexByte("+/=_-", c) >= 0:
 		default:
-			return false // spaces, dots, colons: text, versions, addresses, paths in lists
+			return false // spaces, dots and colons suggest text, versions, addresses or path lists
 		}
 		count[c]++
 	}

@@ -8,25 +8,25 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Pace of the background inspects: at most so many every so often, so that
-// 10,000 containers are known after some minutes and the engine hardly feels it.
+// Rate limit for background inspects. It covers 10,000 containers in a few minutes with
+// little load on the engine.
 const (
 	trickleBatch = 8
 	tricklePause = 100 * time.Millisecond
 	trickleShow  = 500 * time.Millisecond // how often their results are reported
-	applyLimit   = 2 * time.Second        // one inspect after an event; a slower one is left to the trickle
+	applyLimit   = 2 * time.Second        // timeout for an inspect after an event; slower ones go to the background
 )
 
-// run keeps the picture up to date until ctx is done or a read fails.
+// run keeps the table up to date until ctx is done or a read fails.
 func (w *watcher) run(ctx context.Context) error {
 	again := time.NewTicker(listEvery)
 	defer again.Stop()
 	trickle := time.NewTimer(0)
 	defer trickle.Stop()
 	var (
-		gathered <-chan time.Time // ends the wait for the rest of a burst
-		show     <-chan time.Time // reports what the trickle has found
-		busy     bool             // a batch of inspects is under way
+		gathered <-chan time.Time // fires when a burst of events has been collected
+		show     <-chan time.Time // fires to report background inspect results
+		busy     bool             // a batch of inspects is in progress
 	)
 	for {
 		select {
@@ -84,7 +84,7 @@ func (w *watcher) run(ctx context.Context) error {
 	}
 }
 
-// list reads everything again.
+// list reloads all containers and images.
 func (w *watcher) list(ctx context.Context, began time.Time) error {
 	limited, done := context.WithTimeout(ctx, readLimit)
 	defer done()
@@ -103,8 +103,8 @@ func (w *watcher) list(ctx context.Context, began time.Time) error {
 	return nil
 }
 
-// apply reads the containers that had events, with their inspects, so that a
-// change is shown whole.
+// apply lists and inspects the containers that had events, so that each change appears all
+// at once.
 func (w *watcher) apply(ctx context.Context) error {
 	ids, images := w.take()
 	if len(ids) >= manyChanged {
@@ -143,7 +143,7 @@ func (w *watcher) apply(ctx context.Context) error {
 	return nil
 }
 
-// again has containers read once more, as if they had had an event.
+// again queues containers for another read, as if they had had an event.
 func (w *watcher) again(ids []string) {
 	if len(ids) == 0 {
 		return
@@ -159,8 +159,8 @@ func (w *watcher) again(ids []string) {
 	token(w.changed)
 }
 
-// publish reports the table; an unchanged one keeps its facts pointer, by which
-// readers see that there is nothing to draw.
+// publish reports the table. If nothing changed, it reuses the Facts pointer so that readers
+// can skip redrawing.
 func (w *watcher) publish(at time.Time, took time.Duration) {
 	list, changed := w.table.list()
 	if w.facts == nil || changed {
@@ -176,7 +176,7 @@ func (w *watcher) publish(at time.Time, took time.Duration) {
 	w.report(fleet.Reading{Source: w.Name(), At: w.at, Took: took, Facts: w.facts})
 }
 
-// confirm reports the same facts as true at a later moment.
+// confirm reports the same facts again with a newer timestamp.
 func (w *watcher) confirm(at time.Time) {
 	if at.Sub(w.at) >= confirmEvery {
 		w.publish(at, w.took)

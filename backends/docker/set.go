@@ -6,13 +6,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Set is the engines of a fleet, by name.
+// Set holds the engines of a fleet, by name.
 type Set struct {
 	engines []*Engine
 	byName  map[string]*Engine
 }
 
-// NewSet prepares the engines; nothing is opened before the first call.
+// NewSet returns a Set of engines. They do not connect until first use.
 func NewSet(engines []fleet.Engine) *Set {
 	s := &Set{byName: map[string]*Engine{}}
 	for _, spec := range engines {
@@ -23,13 +23,13 @@ func NewSet(engines []fleet.Engine) *Set {
 	return s
 }
 
-// Engine finds an engine by its name in the fleet.
+// Engine returns the engine with the given name.
 func (s *Set) Engine(name string) (*Engine, bool) { e, ok := s.byName[name]; return e, ok }
 
-// All returns the engines in the order of the fleet.
+// All returns the engines in configuration order.
 func (s *Set) All() []*Engine { return s.engines }
 
-// Close ends every engine's connections and tunnels.
+// Close closes every engine's connections and tunnels.
 func (s *Set) Close() error {
 	var errs []error
 	for _, e := range s.engines {

@@ -10,13 +10,13 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// shells are looked for in this order when no command is given.
+// shells are tried in order if no command is given.
 var shells = []string{"/bin/bash", "/usr/bin/bash", "/bin/ash", "/bin/sh", "/usr/bin/sh"}
 
-// Shell runs an interactive command in a container on a TTY until it ends, and
-// returns its exit code. When ctx ends before, the connection is cut; the engine
-// has no way to end the command with it. A Stdin with a method Cancel() bool (as
-// cancelreader gives) is cancelled at the end, so that no key is swallowed.
+// Shell runs an interactive command on a TTY in a container and returns its exit code. If
+// ctx is done first, it closes the connection, but the engine cannot stop the command. If
+// Stdin has a Cancel() bool method, as in cancelreader, it is called at the end so that no
+// keystroke is lost.
 func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode int, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -81,8 +81,7 @@ func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode
 	return e.execResult(ctx, cl, x.ID, op)
 }
 
-// execResult waits for the exit code; the stream may end a moment before it is
-// known.
+// execResult waits for the exit code, which may lag slightly behind the end of the stream.
 func (e *Engine) execResult(ctx context.Context, cl *client.Client, exec, op string) (int, error) {
 	for {
 		r, err := cl.ExecInspect(ctx, exec, client.ExecInspectOptions{})
@@ -98,8 +97,8 @@ func (e *Engine) execResult(ctx context.Context, cl *client.Client, exec, op str
 	}
 }
 
-// followSize gives the terminal's size to the command, at first and after every
-// change. The first is tried again until the command has started.
+// followSize sends the terminal size initially and after every change. It retries the first
+// resize until the command has started.
 func followSize(ctx context.Context, cl *client.Client, exec string, o ShellOptions) {
 	if o.Size == nil {
 		return
@@ -122,7 +121,7 @@ func followSize(ctx context.Context, cl *client.Client, exec string, o ShellOpti
 			if !ok {
 				return
 			}
-			_ = set() // the command may just have ended
+			_ = set() // the command may have just exited
 		}
 	}
 }
@@ -137,11 +136,11 @@ func findShell(ctx context.Context, cl *client.Client, id string) (string, error
 			return "", err
 		}
 	}
-	// A container that is gone gives "not found" for every path as well.
+	// A removed container also returns "not found" for every path.
 	if _, err := cl.ContainerInspect(ctx, id, client.ContainerInspectOptions{}); err != nil {
 		return "", err
 	}
-	return "", &reason{why: "it has no shell: neither bash nor ash nor sh", hint: "its image holds the program only; name a command that it has"}
+	return "", &reason{why: "it has no shell (tried bash, ash and sh)", hint: "specify a command that exists in its image"}
 }
 
 func pause(ctx context.Context, d time.Duration) error {

@@ -11,9 +11,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Space returns the bytes that are free where the engine keeps its images; known is
-// false when nobody tells: the Engine API does not, except for some storage drivers,
-// and only an engine on this machine can be looked at.
+// Space returns the free bytes in the engine's image storage. known is false unless the
+// storage driver reports it or the engine is on this machine.
 func (e *Engine) Space(ctx context.Context) (free int64, known bool, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -21,7 +20,7 @@ func (e *Engine) Space(ctx context.Context) (free int64, known bool, err error) 
 	}
 	r, err := cl.Info(ctx, client.InfoOptions{})
 	if err != nil {
-		return 0, false, e.fail("read the engine's facts", err)
+		return 0, false, e.fail("read engine info", err)
 	}
 	for _, row := range r.Info.DriverStatus {
 		if row[0] == "Data Space Available" || row[0] == "Space Available" {

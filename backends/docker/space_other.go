@@ -2,5 +2,5 @@
 
 package docker
 
-// freeAt is not known here.
+// freeAt is not implemented on this system.
 func freeAt(string) (int64, bool) { return 0, false }

@@ -4,7 +4,7 @@ package docker
 
 import sys "golang.org/x/sys/unix"
 
-// freeAt is what an unprivileged writer may still use below a directory.
+// freeAt returns the bytes available to unprivileged users under dir.
 func freeAt(dir string) (int64, bool) {
 	var s sys.Statfs_t
 	if err := sys.Statfs(dir, &s); err != nil {

@@ -18,17 +18,17 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Pace of the stats. One poll takes the engine about 10 ms of waiting each.
+// Stats polling. Each container takes the engine about 10 ms per poll.
 const (
 	statsLanes = 8
 	statsEvery = 2 * time.Second
-	statsSoon  = 400 * time.Millisecond // to the first poll of a container: who scrolls on looks elsewhere by then
-	statsFirst = 700 * time.Millisecond // to the second poll of a container, without which there are no rates
-	statsLimit = 5 * time.Second        // one poll of all that is looked at
-	keepUnseen = 2 * time.Minute        // how long a history outlives the last look
+	statsSoon  = 400 * time.Millisecond // delay before a container's first poll, to skip those scrolled past
+	statsFirst = 700 * time.Millisecond // delay before its second poll, which rates need
+	statsLimit = 5 * time.Second        // timeout for polling all visible containers
+	keepUnseen = 2 * time.Minute        // how long a history is kept once off screen
 )
 
-// watchStats polls what is looked at, as long as the engine answers.
+// watchStats polls the containers on screen while the engine is reachable.
 func (e *Engine) watchStats(ctx context.Context, report func(fleet.Reading)) {
 	h := histories{}
 	due := time.Now()
@@ -40,7 +40,7 @@ func (e *Engine) watchStats(ctx context.Context, report func(fleet.Reading)) {
 		case <-ctx.Done():
 			return
 		case <-e.lookStats:
-			// Only a container that was not seen before cannot wait for its turn.
+			// Poll early only for a container that has no stats yet.
 			if time.Until(due) > statsSoon && h.lacks(e.runningLooked()) {
 				in(statsSoon)
 			}
@@ -54,7 +54,7 @@ func (e *Engine) watchStats(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// pollStats reports one sample and returns when the next is due.
+// pollStats reports one sample and returns the delay until the next.
 func (e *Engine) pollStats(ctx context.Context, h histories, report func(fleet.Reading)) time.Duration {
 	ids := e.runningLooked()
 	if len(ids) == 0 {
@@ -86,13 +86,13 @@ func (e *Engine) pollStats(ctx context.Context, h histories, report func(fleet.R
 	return statsEvery
 }
 
-// runningLooked is the containers on screen that have stats.
+// runningLooked returns the on-screen containers that have stats.
 func (e *Engine) runningLooked() []string {
 	f, looked := e.latest.Load(), e.lookedAt()
 	if f == nil || len(looked) == 0 {
 		return nil
 	}
-	running := make(map[string]bool, len(looked)) // few: the engine may have thousands
+	running := make(map[string]bool, len(looked)) // keep it small: the engine may have thousands
 	for _, id := range looked {
 		running[id] = false
 	}
@@ -134,8 +134,8 @@ func (e *Engine) Sample(ctx context.Context, ids []string, gap time.Duration) (*
 	return h.add(e.spec.Name, second), nil
 }
 
-// sample polls each container once, a few at a time. One that has stopped
-// meanwhile is left out; err is that of another failure.
+// sample polls each container once, a few at a time. Stopped containers are omitted; err
+// reports any other failure.
 func (e *Engine) sample(ctx context.Context, cl *client.Client, ids []string) (samples map[string]sample, err error) {
 	var (
 		mu   sync.Mutex
@@ -168,7 +168,7 @@ func (e *Engine) sample(ctx context.Context, cl *client.Client, ids []string) (s
 	return samples, err
 }
 
-// poll reads one sample; ok is false when the container does not run.
+// poll reads one sample. ok is false if the container is not running.
 func poll(ctx context.Context, cl *client.Client, id string) (s sample, ok bool, err error) {
 	r, err := cl.ContainerStats(ctx, id, client.ContainerStatsOptions{})
 	if err != nil {
@@ -189,7 +189,7 @@ func poll(ctx context.Context, cl *client.Client, id string) (s sample, ok bool,
 	return sampleOf(&v), true, nil
 }
 
-// sample is one poll: counters that only grow, and sizes.
+// sample holds the counters and gauges from one poll.
 type sample struct {
 	at             time.Time // by the engine's clock
 	cpu            uint64    // ns of CPU time
@@ -201,8 +201,8 @@ type sample struct {
 func sampleOf(v *container.StatsResponse) sample {
 	s := sample{at: v.Read, cpu: v.CPUStats.CPUUsage.TotalUsage, limit: int64(v.MemoryStats.Limit), pids: int(v.PidsStats.Current)}
 	s.memory = int64(v.MemoryStats.Usage)
-	// Page cache that can be dropped: cgroup v1 has the total_ form of the
-	// whole subtree, v2 only the plain one.
+	// Subtract reclaimable page cache. cgroup v1 has a total_ field for the whole subtree;
+	// v2 has only the plain one.
 	cache, ok := v.MemoryStats.Stats["total_inactive_file"]
 	if !ok {
 		cache = v.MemoryStats.Stats["inactive_file"]
@@ -225,21 +225,21 @@ func sampleOf(v *container.StatsResponse) sample {
 	return s
 }
 
-// history is what is kept of one container between polls.
+// history is a container's state between polls.
 type history struct {
 	last     sample
 	seen     time.Time // by our clock
 	cpu, mem []float64
 }
 
-// histories is by container ID; only one goroutine uses it.
+// histories is keyed by container ID. It is used by a single goroutine.
 type histories map[string]*history
 
 func (h histories) lacks(ids []string) bool {
 	return slices.ContainsFunc(ids, func(id string) bool { return h[id] == nil })
 }
 
-// add turns samples into facts, with rates against the samples before.
+// add converts samples to facts, computing rates from the previous samples.
 func (h histories) add(engine string, samples map[string]sample) *StatsFacts {
 	now := time.Now()
 	f := &StatsFacts{Engine: engine, Stats: make(map[string]*Stats, len(samples))}
@@ -266,7 +266,7 @@ func (h histories) add(engine string, samples map[string]sample) *StatsFacts {
 	return f
 }
 
-// rates compares two samples. Counters that fell mean a restart between them.
+// rates compares two samples. A counter that decreased means that the container restarted.
 func rates(a, b sample) *Stats {
 	nan := math.NaN()
 	st := &Stats{At: b.at, CPU: nan, Memory: b.memory, MemLimit: b.limit, NetRx: nan, NetTx: nan, DiskRd: nan, DiskWr: nan, PIDs: b.pids}

@@ -5,16 +5,15 @@ import (
 	"slices"
 )
 
-// table is the containers of one engine as far as they are known. A container
-// that was handed out is never changed; a change replaces its pointer, and an
-// equal one keeps it. The table outlives reconnects.
+// table holds one engine's containers and survives reconnects. Published containers are
+// immutable: a change replaces the pointer, and an equal value keeps it.
 type table struct {
 	byID     map[string]*Container
 	knowns   map[string]known
-	check    map[string]bool // wait for an inspect
-	disagree map[string]int  // how often in a row list and inspect gave different states
+	check    map[string]bool // waiting for an inspect
+	disagree map[string]int  // consecutive times that list and inspect disagreed on the state
 	digests  map[string][]string
-	sorted   []*Container // as handed out last
+	sorted   []*Container // as last published
 	dirty    bool         // byID differs from sorted
 }
 
@@ -22,11 +21,11 @@ func newTable() *table {
 	return &table{byID: map[string]*Container{}, knowns: map[string]known{}, check: map[string]bool{}, disagree: map[string]int{}}
 }
 
-// maxDisagree bounds how often a container is listed again at once; after that it
-// waits for the next full list.
+// maxDisagree limits how often a container is relisted immediately. After that it waits for
+// the next full list.
 const maxDisagree = 30
 
-// replace takes a full list.
+// replace applies a full list.
 func (t *table) replace(all []*Container) {
 	here := make(map[string]bool, len(all))
 	for _, c := range all {
@@ -40,7 +39,7 @@ func (t *table) replace(all []*Container) {
 	}
 }
 
-// update takes what a list of only these IDs gave; those not in it are gone.
+// update applies a list filtered to ids. Any that are missing from it have been removed.
 func (t *table) update(ids []string, now []*Container) {
 	for _, id := range ids {
 		if !slices.ContainsFunc(now, func(c *Container) bool { return c.ID == id }) {
@@ -52,8 +51,7 @@ func (t *table) update(ids []string, now []*Container) {
 	}
 }
 
-// put adds c with what is known of it. What was known in another state of the
-// container no longer holds.
+// put adds c with its inspect data, unless that data is from a different state.
 func (t *table) put(c *Container) {
 	k, ok := t.knowns[c.ID]
 	if ok && k.state == c.State {
@@ -82,10 +80,9 @@ func (t *table) remove(id string) {
 	delete(t.disagree, id)
 }
 
-// learn takes the answers to inspects of ids; one without an answer is gone, or
-// is read with the next list. The inspect is newer than the list, and an engine
-// may list a container as running for a while after its "die" event (20.10 writes
-// that down only after its clean-up): stale are those to be listed again.
+// learn applies the inspect results for ids. A container without a result is gone, or will
+// be read with the next list. It returns the IDs to list again because the list is behind:
+// Docker 20.10 shows a container as running after its "die" event, until cleanup finishes.
 func (t *table) learn(ids []string, knowns map[string]known) (stale []string) {
 	for _, id := range ids {
 		delete(t.check, id)
@@ -108,7 +105,7 @@ func (t *table) learn(ids []string, knowns map[string]known) (stale []string) {
 	return stale
 }
 
-// setDigests takes new digests of all images.
+// setDigests updates the digests of all images.
 func (t *table) setDigests(digests map[string][]string) {
 	t.digests = digests
 	for _, old := range t.byID {
@@ -120,8 +117,7 @@ func (t *table) setDigests(digests map[string][]string) {
 	}
 }
 
-// recheckAll asks for a new inspect of every container; what is known is shown
-// until then.
+// recheckAll queues every container for inspection. Existing data is shown until then.
 func (t *table) recheckAll() {
 	for id := range t.byID {
 		t.check[id] = true
@@ -134,8 +130,7 @@ func (t *table) recheck(ids []string) {
 	}
 }
 
-// unknown returns up to n containers that wait for an inspect, those in first
-// before others.
+// unknown returns up to n containers waiting for an inspect, starting with those in first.
 func (t *table) unknown(first []string, n int) (ids []string) {
 	if len(t.check) == 0 {
 		return nil
@@ -165,8 +160,8 @@ func (t *table) pick(ids []string) map[string]*Container {
 	return out
 }
 
-// unchanged returns the IDs of the containers that are still as they were asked
-// about; an answer about another is out of date, and it goes on waiting.
+// unchanged returns the IDs of the containers that have not changed since they were picked.
+// Results for the others are stale, so those stay queued.
 func (t *table) unchanged(asked map[string]*Container) (ids []string) {
 	for id, c := range asked {
 		if t.byID[id] == c {
@@ -176,15 +171,14 @@ func (t *table) unchanged(asked map[string]*Container) (ids []string) {
 	return ids
 }
 
-// list returns the containers sorted, and whether anything differs from the last
-// time.
+// list returns the sorted containers and whether they changed since the last call.
 func (t *table) list() (sorted []*Container, changed bool) {
 	if !t.dirty {
 		return t.sorted, false
 	}
 	out := make([]*Container, 0, len(t.byID))
 	seen := make(map[string]bool, len(t.byID))
-	for _, c := range t.sorted { // nearly sorted is sorted fast
+	for _, c := range t.sorted { // start from the old order, which sorts faster
 		if now := t.byID[c.ID]; now != nil {
 			out = append(out, now)
 			seen[c.ID] = true

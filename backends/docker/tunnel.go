@@ -17,24 +17,23 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// remoteSocket is where an engine listens unless the fleet says otherwise.
+// remoteSocket is the default socket path on a remote host.
 const remoteSocket = "/var/run/docker.sock"
 
-// tunnel is one system ssh that forwards a local socket to an engine's socket on
-// a far host. The system's ssh is used so that ~/.ssh/config, ProxyJump, agents,
-// hardware keys and known_hosts apply. It is started by the first dial, and again
-// by the next dial after it ended.
+// tunnel is an ssh process that forwards a local socket to a remote engine's socket. It uses
+// the system ssh so that ~/.ssh/config, ProxyJump, agents, hardware keys and known_hosts all
+// apply. Dialling starts the process, or restarts it if it has exited.
 type tunnel struct {
 	host string // for messages
 	args []string
 
 	mu     sync.Mutex
-	run    *sshRun // nil before the first dial
+	run    *sshRun // nil until the first dial
 	closed bool
 }
 
-// newTunnel takes "ssh://user@host:port/path/of.sock"; socket overrides the path.
-// Parts that ssh could take for options are refused.
+// newTunnel parses "ssh://user@host:port/path/of.sock"; socket overrides the path. It
+// rejects anything that ssh could mistake for an option.
 func newTunnel(u *url.URL, socket string) (*tunnel, error) {
 	if socket == "" {
 		socket = u.Path
@@ -45,14 +44,14 @@ func newTunnel(u *url.URL, socket string) (*tunnel, error) {
 	host, user := u.Hostname(), u.User.Username()
 	switch {
 	case host == "":
-		return nil, &reason{why: "the ssh address names no host", hint: "ssh://user@host"}
+		return nil, &reason{why: "the ssh address has no host", hint: "ssh://user@host"}
 	case unfit(host) || unfit(user):
-		return nil, &reason{why: "the ssh address has a user or host that ssh could misread", hint: "letters, digits, dots, dashes; no dash in front"}
+		return nil, &reason{why: "the ssh address has an invalid user or host", hint: "use letters, digits, dots and dashes, with no leading dash"}
 	case !strings.HasPrefix(socket, "/") || strings.ContainsAny(socket, ":\x00\n"):
-		return nil, &reason{why: "the socket on the far side must be an absolute path without a colon"}
+		return nil, &reason{why: "the remote socket must be an absolute path without a colon"}
 	}
 	if _, set := u.User.Password(); set {
-		return nil, &reason{why: "the ssh address holds a password", hint: "use a key or an agent"}
+		return nil, &reason{why: "the ssh address contains a password", hint: "use a key or an agent"}
 	}
 	t := &tunnel{host: host}
 	if user != "" {
@@ -65,7 +64,7 @@ func newTunnel(u *url.URL, socket string) (*tunnel, error) {
 	return t, nil
 }
 
-// to is a tunnel to a TCP address as the far host knows it, over the same way.
+// to returns a tunnel over the same route to a TCP address as seen from the remote host.
 func (t *tunnel) to(address string) *tunnel {
 	return &tunnel{host: t.host, args: append(t.args[:len(t.args)-1:len(t.args)-1], address)}
 }
@@ -93,16 +92,15 @@ func (t *tunnel) dial(ctx context.Context) (net.Conn, error) {
 		case <-r.done:
 			return nil, r.reason(t.host)
 		case <-ctx.Done():
-			return nil, &reason{why: "ssh: no connection to " + t.host + " in time", hint: "is the host up, and the network?"}
+			return nil, &reason{why: "ssh: the connection to " + t.host + " timed out", hint: "check the host and the network"}
 		case <-tick.C:
 		}
 	}
 }
 
-// trouble is why a connection through the tunnel just broke: ssh has ended, or the
-// far side would not open the socket. nil when neither is so. ssh says why before
-// it closes the connection, but on a pipe of its own, so the words may come a
-// moment after the break.
+// trouble explains why a tunnelled connection just broke: ssh exited, or the remote host
+// could not open the socket. Otherwise it returns nil. ssh prints the reason on stderr,
+// which may arrive slightly after the connection closes.
 func (t *tunnel) trouble() *reason {
 	t.mu.Lock()
 	r := t.run
@@ -120,7 +118,7 @@ func (t *tunnel) trouble() *reason {
 		default:
 		}
 		if r.stderr.lately("open failed", saysWithin) {
-			return &reason{why: "ssh: the engine's socket on " + t.host + " cannot be opened", hint: "is the engine running there, may the user open its socket, and does sshd allow stream forwarding?"}
+			return &reason{why: "ssh: the engine's socket on " + t.host + " cannot be opened", hint: "check that the engine is running, that the user can open its socket, and that sshd allows stream forwarding"}
 		}
 		select {
 		case <-said:
@@ -131,8 +129,8 @@ func (t *tunnel) trouble() *reason {
 	}
 }
 
-// saysWithin is how near to the break of a connection ssh tells its reason. What
-// it said earlier was about another connection.
+// saysWithin is how close in time ssh's message must be to a broken connection. An older
+// message was about a different connection.
 const saysWithin = 500 * time.Millisecond
 
 func (t *tunnel) start() (*sshRun, error) {
@@ -169,7 +167,7 @@ func (t *tunnel) close() error {
 	case <-r.done:
 		return nil
 	case <-time.After(5 * time.Second):
-		return errors.New("docker: the ssh to " + t.host + " does not end")
+		return errors.New("docker: ssh to " + t.host + " did not exit")
 	}
 }
 
@@ -178,11 +176,11 @@ type sshRun struct {
 	socket string
 	stderr tail
 	stop   func()
-	done   chan struct{} // closed when the process has ended and its files are gone
+	done   chan struct{} // closed once the process has exited and its files are removed
 }
 
-// startSSH starts ssh; args end with host and remote socket. The program is
-// "ssh" from PATH, or what RINGSIDE_SSH names.
+// startSSH starts ssh, with args ending in the host and remote socket. It runs $RINGSIDE_SSH
+// if set, and otherwise "ssh" from PATH.
 func startSSH(args []string) (*sshRun, error) {
 	program := os.Getenv("RINGSIDE_SSH")
 	if program == "" {
@@ -190,19 +188,19 @@ func startSSH(args []string) (*sshRun, error) {
 	}
 	dir, err := socketDir()
 	if err != nil {
-		return nil, &reason{why: "no directory for the ssh tunnel: " + fleet.Clean(err.Error())}
+		return nil, &reason{why: "cannot create a directory for the ssh tunnel: " + fleet.Clean(err.Error())}
 	}
 	r := &sshRun{socket: filepath.Join(dir, "s"), done: make(chan struct{})}
 	n := len(args) - 1
 	full := append([]string{
 		"-N", "-T",
-		"-o", "BatchMode=yes", // no question behind the screen
+		"-o", "BatchMode=yes", // never prompt behind the console
 		"-o", "ExitOnForwardFailure=yes",
 		"-o", "StreamLocalBindUnlink=yes",
 		"-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=2",
 		"-o", "ConnectTimeout=8",
-		// A shared master would keep the forward, and so the way to root on that
-		// host, after ringside has ended.
+		// A shared master would keep the forward, and with it root access to that host, open
+		// after Ringside exits.
 		"-o", "ControlMaster=no", "-o", "ControlPath=none",
 		"-L", r.socket + ":" + args[n],
 	}, args[:n]...)
@@ -219,8 +217,8 @@ func startSSH(args []string) (*sshRun, error) {
 	}
 	started := make(chan error, 1)
 	safe.Go("ssh tunnel", func() {
-		// The kernel ends the process when the thread that started it ends
-		// (ownGroup), so that thread has to stay.
+		// The kernel kills the process when the thread that started it exits (see ownGroup),
+		// so keep that thread alive.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer close(r.done)
@@ -232,39 +230,39 @@ func startSSH(args []string) (*sshRun, error) {
 		}
 	})
 	if err := <-started; err != nil {
-		return nil, &reason{why: "ssh cannot be started: " + fleet.Clean(err.Error()), hint: "is an OpenSSH client installed?", lasting: true}
+		return nil, &reason{why: "cannot start ssh: " + fleet.Clean(err.Error()), hint: "check that an OpenSSH client is installed", lasting: true}
 	}
 	return r, nil
 }
 
-// socketDir makes a private directory whose path is short: a socket's path ends
-// at 107 bytes on Linux, at 103 on macOS.
+// socketDir creates a private directory with a short path. Socket paths are limited to 107
+// bytes on Linux and 103 on macOS.
 func socketDir() (string, error) {
 	for _, base := range []string{os.Getenv("XDG_RUNTIME_DIR"), os.TempDir(), "/tmp"} {
 		if base == "" || len(base) > 80 {
 			continue
 		}
 		if dir, err := os.MkdirTemp(base, "ringside-"); err == nil {
-			return dir, nil // MkdirTemp gives mode 0700
+			return dir, nil // MkdirTemp uses mode 0700
 		}
 	}
 	return "", errors.New("neither XDG_RUNTIME_DIR nor the temporary directory can be used")
 }
 
-// sshSays explains what ssh prints when it gives up.
+// sshSays explains ssh's fatal error messages.
 var sshSays = []struct {
 	text, why, hint string
 	lasting         bool
 }{
-	{"REMOTE HOST IDENTIFICATION HAS CHANGED", "the host key of HOST has changed", "somebody may be in between; if the host was reinstalled: ssh-keygen -R HOST", true},
-	{"Host key verification failed", "the host key of HOST is not known", "connect once by hand and compare the fingerprint: ssh HOST", true},
-	{"Permission denied", "HOST does not let us in: permission denied", "is the key in the agent, and allowed there? try: ssh HOST", true},
-	{"Too many authentication failures", "HOST does not let us in: too many keys were tried", "name one in ~/.ssh/config: IdentityFile and IdentitiesOnly", true},
-	{"Could not resolve hostname", "the host HOST is not known", "check the address", false},
-	{"Connection refused", "HOST turns connections down", "is sshd running there?", false},
-	{"timed out", "no answer from HOST", "is the host up, and the network?", false},
-	{"Bad owner or permissions", "ssh refuses its own configuration: bad owner or permissions", "fix the mode of ~/.ssh/config", true},
-	{"Could not request local forwarding", "HOST: the forward could not be set up", "see ssh -v HOST", false},
+	{"REMOTE HOST IDENTIFICATION HAS CHANGED", "the host key of HOST has changed", "possible attack; if the host was reinstalled: ssh-keygen -R HOST", true},
+	{"Host key verification failed", "unknown host key for HOST", "connect once by hand and compare the fingerprint: ssh HOST", true},
+	{"Permission denied", "HOST refused the login: permission denied", "check your key and agent; try: ssh HOST", true},
+	{"Too many authentication failures", "HOST refused the login: too many keys were tried", "specify one in ~/.ssh/config: IdentityFile and IdentitiesOnly", true},
+	{"Could not resolve hostname", "the name HOST cannot be resolved", "check the address", false},
+	{"Connection refused", "HOST refuses connections", "check that sshd is running", false},
+	{"timed out", "no answer from HOST", "check the host and the network", false},
+	{"Bad owner or permissions", "ssh rejects its configuration: bad owner or permissions", "fix the mode of ~/.ssh/config", true},
+	{"Could not request local forwarding", "HOST: cannot set up forwarding", "see ssh -v HOST", false},
 }
 
 func (r *sshRun) reason(host string) *reason {
@@ -277,18 +275,18 @@ func (r *sshRun) reason(host string) *reason {
 	}
 	lines := strings.Split(strings.TrimSpace(fleet.CleanLines(out)), "\n")
 	if last := lines[len(lines)-1]; last != "" {
-		return &reason{why: "ssh to " + host + " ended: " + last}
+		return &reason{why: "ssh to " + host + " exited: " + last}
 	}
-	return &reason{why: "ssh to " + host + " ended"}
+	return &reason{why: "ssh to " + host + " exited"}
 }
 
-// tail keeps the last 4 KiB that were written, and when the last write was.
+// tail keeps the last 4 KiB written and the time of the last write.
 type tail struct {
 	mu   sync.Mutex
 	buf  []byte
-	last []byte // of the latest write
+	last []byte // contents of the last write
 	at   time.Time
-	more chan struct{} // closed by the next write; nil when nobody waits
+	more chan struct{} // closed by the next write; nil if there are no waiters
 }
 
 func (t *tail) Write(p []byte) (int, error) {
@@ -316,7 +314,7 @@ func (t *tail) next() <-chan struct{} {
 	return t.more
 }
 
-// lately says whether the latest write held text and is not older than limit.
+// lately reports whether the last write contained text and was within limit.
 func (t *tail) lately(text string, limit time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -14,24 +14,23 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Pace of watching. Heartbeat pause and limit together stay below 2 s: within
-// that a dead engine has to be noticed.
+// Watch timing. The heartbeat pause and timeout add up to under 2 s, the deadline for
+// noticing a dead engine.
 const (
 	heartbeatPause = 500 * time.Millisecond
 	heartbeatLimit = 1300 * time.Millisecond
-	confirmEvery   = 3 * time.Second        // how often an unchanged picture is reported as still true
-	gatherFor      = 120 * time.Millisecond // events of one burst are handled together
-	listEvery      = 60 * time.Second       // safety net under the events
-	connectLimit   = 12 * time.Second       // until the engine's facts and its event stream
-	answerLimit    = 5 * time.Second        // until the first answer; an ssh that still logs in goes on for the next attempt
-	readLimit      = 30 * time.Second       // one list, of 10,000 containers over a slow line
-	manyChanged    = 64                     // from so many on one full list is cheaper
+	confirmEvery   = 3 * time.Second        // how often unchanged facts are reconfirmed
+	gatherFor      = 120 * time.Millisecond // window for batching a burst of events
+	listEvery      = 60 * time.Second       // full relist, in case events are missed
+	connectLimit   = 12 * time.Second       // for the engine info and the event stream
+	answerLimit    = 5 * time.Second        // for the first response; a slower ssh login continues for the next attempt
+	readLimit      = 30 * time.Second       // for one list: 10,000 containers over a slow link
+	manyChanged    = 64                     // with this many changes, a full list is cheaper
 )
 
-// Watch reports the engine as *Facts under Name, and the stats of what is looked
-// at as *StatsFacts under Name + "/stats", until ctx is done. It follows the
-// engine's events, lists again after every reconnect and once a minute, and tries
-// again with backoff when the engine does not answer.
+// Watch reports *Facts under Name, and *StatsFacts for the containers on screen under Name +
+// "/stats", until ctx is done. It follows the engine's events, relists after every reconnect
+// and once a minute, and retries with backoff while the engine is unreachable.
 func (e *Engine) Watch(ctx context.Context, report func(fleet.Reading)) {
 	var wg sync.WaitGroup
 	wg.Add(1)
@@ -60,7 +59,7 @@ func (e *Engine) Watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// session is one connection: it returns when the engine stops answering.
+// session runs one connection until the engine stops responding.
 func (e *Engine) session(ctx context.Context, t *table, report func(fleet.Reading), connected func()) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -84,7 +83,7 @@ func (e *Engine) session(ctx context.Context, t *table, report func(fleet.Readin
 	if err != nil {
 		return cause(ctx, err)
 	}
-	// The stream is opened before the list is read, so nothing falls between.
+	// Open the stream before listing, so that no event is missed.
 	stream, err := w.openEvents(ctx, cancel)
 	if err != nil {
 		return err
@@ -95,20 +94,20 @@ func (e *Engine) session(ctx context.Context, t *table, report func(fleet.Readin
 	if err := w.list(ctx, began); err != nil {
 		return cause(ctx, err)
 	}
-	t.recheckAll() // events were missed
+	t.recheckAll() // events may have been missed
 	connected()
 	return cause(ctx, w.run(ctx))
 }
 
-// firstAnswer waits for the engine, but not so long that an engine that is not
-// there looks like one that is being connected.
+// firstAnswer pings the engine with a short timeout, so that a dead engine does not appear
+// to be still connecting.
 func (e *Engine) firstAnswer(ctx context.Context, cl *client.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	return e.ping(ctx, cl)
 }
 
-// cause prefers why the session was ended over what then failed in it.
+// cause returns the reason ctx was cancelled, if there is one, and otherwise err.
 func cause(ctx context.Context, err error) error {
 	if c := context.Cause(ctx); c != nil && !errors.Is(c, context.Canceled) {
 		return c
@@ -116,43 +115,43 @@ func cause(ctx context.Context, err error) error {
 	return err
 }
 
-// watcher is the state of one session. Its table belongs to run's goroutine.
+// watcher is the state of one session. Only run's goroutine uses its table.
 type watcher struct {
 	*Engine
 	cl     *client.Client
 	engine *Facts // without containers
 	table  *table
-	facts  *Facts        // as reported last
-	at     time.Time     // when they were last known to be true
-	took   time.Duration // of the last read
+	facts  *Facts        // as last reported
+	at     time.Time     // when they were last confirmed
+	took   time.Duration // duration of the last read
 	report func(fleet.Reading)
-	wg     sync.WaitGroup // the goroutines of this session
+	wg     sync.WaitGroup // the session's goroutines
 
 	inspected chan inspected
-	alive     chan time.Time // moments at which a heartbeat was answered
-	changed   chan struct{}  // a token: pending has grown
+	alive     chan time.Time // times of successful heartbeats
+	changed   chan struct{}  // signalled when pending grows
 
 	mu      sync.Mutex
 	pending map[string]bool // containers with events
 	images  bool            // images have changed
 }
 
-// inspected is the answer to one batch of inspects; asked is the containers as
-// they were known before.
+// inspected is the result of one batch of inspects. asked holds the containers as they were
+// before.
 type inspected struct {
 	asked  map[string]*Container
 	knowns map[string]known
 }
 
-// watched are the events that change what a list shows. Health checks make three
-// exec events each time; those are left out on the engine's side.
+// watched filters for the events that affect the list. It has the engine drop exec events,
+// of which each health check produces three.
 var watched = make(client.Filters).
 	Add("type", "container", "image", "network").
 	Add("event", "create", "start", "restart", "stop", "kill", "die", "oom", "pause", "unpause", "rename", "update", "destroy", "health_status",
 		"pull", "tag", "untag", "import", "load", "delete", "connect", "disconnect")
 
 func (w *watcher) openEvents(ctx context.Context, cancel context.CancelCauseFunc) (client.EventsResult, error) {
-	// Events waits for the engine's first answer.
+	// Events blocks until the engine responds.
 	guard := time.AfterFunc(connectLimit, func() { cancel(w.fail("follow events", context.DeadlineExceeded)) })
 	stream := w.cl.Events(ctx, client.EventsListOptions{Filters: watched})
 	guard.Stop()
@@ -164,7 +163,7 @@ func (w *watcher) openEvents(ctx context.Context, cancel context.CancelCauseFunc
 	}
 }
 
-// gather notes which containers have events, as fast as they come.
+// gather records which containers have events, as they arrive.
 func (w *watcher) gather(ctx context.Context, stream client.EventsResult, cancel context.CancelCauseFunc) {
 	for {
 		select {
@@ -196,7 +195,7 @@ func (w *watcher) note(m events.Message) {
 	token(w.changed)
 }
 
-// take returns what was noted since it was last called.
+// take returns and clears the pending changes.
 func (w *watcher) take() (ids []string, images bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -208,8 +207,8 @@ func (w *watcher) take() (ids []string, images bool) {
 	return ids, images
 }
 
-// heartbeat ends the session when the engine does not answer a ping in time, as
-// when its host or the network died without a word.
+// heartbeat cancels the session if a ping times out, as when the host or network fails
+// silently.
 func (w *watcher) heartbeat(ctx context.Context, cancel context.CancelCauseFunc) {
 	for pause(ctx, retry.OnBeat(0, heartbeatPause)) == nil {
 		at := time.Now()

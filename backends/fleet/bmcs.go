@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// bmc reads what all hosts of an entry have in common about their management
-// controllers; nil when they have none.
+// bmc decodes the BMC settings shared by all hosts in an entry. It returns nil if there are
+// none.
 func (d *decoder) bmc(v *value) *BMC {
 	if v == nil {
 		return nil
@@ -21,29 +21,29 @@ func (d *decoder) bmc(v *value) *BMC {
 			at = v.items[i].at
 		}
 		if want := ownProtocol[k.name]; want != "" && (b.Driver == "ipmi" || b.Driver == "redfish") && b.Driver != want {
-			d.add(at, "", "%q is only for %s, and the driver is %s", k.name, want, b.Driver)
+			d.add(at, "", "%q is only for %s, but the driver is %s", k.name, want, b.Driver)
 		}
 	}
 	switch {
 	case b.Plain && b.TLS != nil:
-		d.add(v.get("plain").at, "", "a BMC has tls or is plain, not both")
+		d.add(v.get("plain").at, "", "set either tls or plain, not both")
 	case b.Plain && b.Driver != "redfish":
-		d.add(v.get("plain").at, "add driver: redfish", "plain needs the driver to be redfish")
+		d.add(v.get("plain").at, "add driver: redfish", "plain requires the redfish driver")
 	}
 	return b
 }
 
-// ownProtocol are the keys that make sense with one protocol only.
+// ownProtocol maps keys to the only protocol they apply to.
 var ownProtocol = map[string]string{"cipher_suite": "ipmi", "privilege": "ipmi", "kg": "ipmi", "tls": "redfish", "plain": "redfish", "system": "redfish"}
 
-// bmcs gives every host its management controller, made from what they have in
-// common; nil when they have none.
+// bmcs expands the shared settings b into one BMC per host. It returns nil if the hosts have
+// none.
 func (d *decoder) bmcs(b *BMC, v *value, hosts []numbered) []*BMC {
 	addresses := d.pattern(v.get("address"), hosts)
 	if b == nil || addresses == nil {
 		return nil
 	}
-	var names []string // in the certificates
+	var names []string // TLS server names
 	if n := v.get("tls").get("server_name"); n != nil {
 		if names = d.pattern(n, hosts); names == nil {
 			return nil
@@ -63,8 +63,8 @@ func (d *decoder) bmcs(b *BMC, v *value, hosts []numbered) []*BMC {
 	return out
 }
 
-// sameBMC refuses two hosts with one management controller: switching one of
-// them off would hit the other. Hosts that each name their system may share one.
+// sameBMC rejects two hosts with the same BMC, because powering off one would hit the other.
+// Hosts may share a BMC if each specifies its system.
 func (d *decoder) sameBMC(address *value, first int) {
 	for i, h := range d.fleet.Hosts[first:] {
 		k := strings.ToLower(h.BMC.Address) + " " + strconv.Itoa(h.BMC.Port)

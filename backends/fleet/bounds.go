@@ -7,24 +7,24 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// What the YAML reader is given to chew on is bounded: its memory grows with the
-// marks of a file, its stack and its paths with the nesting.
+// Limits on the input to the YAML parser, whose memory use grows with the amount of
+// punctuation and whose stack grows with the nesting depth.
 const (
 	maxBytes   = 4 << 20
-	maxMarks   = 500_000 // : , [ { - and line ends
-	maxBlank   = 1000    // lines: in a block of text the reader's time is quadratic
+	maxMarks   = 500_000 // : , [ { - and newlines
+	maxBlank   = 1000    // lines; parsing them in a block scalar takes quadratic time
 	maxNesting = 32      // of [ and {
 	maxIndent  = 128     // columns
 	maxDashes  = 8       // "- - -" in one line
-	maxAliases = 10_000  // and anchors: the time is quadratic for those in one line
-	maxKeys    = 2000    // of one block mapping: the reader recurses for each, and its time is quadratic
+	maxAliases = 10_000  // includes anchors; many on one line take quadratic time
+	maxKeys    = 2000    // per block mapping; the parser recurses per key and takes quadratic time
 )
 
-// bounded checks what can be told without reading YAML.
+// bounded enforces the limits that can be checked without parsing.
 func bounded(ps *problems) bool {
 	if len(ps.src) > maxBytes {
 		ps.src = ""
-		ps.add(Position{}, "ranges such as sw[001-240] make it shorter", "is larger than %d MiB", maxBytes>>20)
+		ps.add(Position{}, "shorten it with ranges such as sw[001-240]", "is larger than %d MiB", maxBytes>>20)
 		return false
 	}
 	if !utf8.ValidString(ps.src) {
@@ -37,7 +37,7 @@ func bounded(ps *problems) bool {
 				at = Position{at.Line + 1, 1}
 			}
 		}
-		ps.add(at, "save the file as UTF-8", "this byte is no UTF-8 text")
+		ps.add(at, "save the file as UTF-8", "this byte is not valid UTF-8")
 		return false
 	}
 	marks, blank := 0, 0
@@ -46,7 +46,7 @@ func bounded(ps *problems) bool {
 		case '\n', '\r':
 			marks++
 			if blank++; blank > maxBlank {
-				ps.add(Position{}, "", "holds more than %d empty lines in a row", maxBlank)
+				ps.add(Position{}, "", "has more than %d consecutive empty lines", maxBlank)
 				return false
 			}
 		case ' ', '\t':
@@ -58,25 +58,25 @@ func bounded(ps *problems) bool {
 		}
 	}
 	if marks > maxMarks {
-		ps.add(Position{}, "ranges such as sw[001-240] make it shorter", "holds more than %d values", maxMarks/5)
+		ps.add(Position{}, "shorten it with ranges such as sw[001-240]", "has more than %d values", maxMarks/5)
 		return false
 	}
 	return true
 }
 
-// refused are parts of YAML that this file has no use for.
+// refused lists the unsupported YAML features.
 var refused = map[token.Type]string{
-	token.TagType:        "tags such as !name are not read here",
-	token.MappingKeyType: "keys marked with ? are not read here",
-	token.DirectiveType:  "directives are not read here",
-	token.MergeKeyType:   "merge keys (<<) are not read here; write the keys out",
+	token.TagType:        "tags such as !name are not supported",
+	token.MappingKeyType: "keys marked with ? are not supported",
+	token.DirectiveType:  "directives are not supported",
+	token.MergeKeyType:   "merge keys (<<) are not supported; write the keys out",
 }
 
-// plain checks the tokens: the subset of YAML that is read, and its size.
+// plain checks that the tokens stay within the supported YAML subset and size limits.
 func plain(ps *problems, tokens token.Tokens) bool {
 	flow, dashes, line, aliases := 0, 0, 0, 0
 	var levels keyLevels
-	var entry *token.Token // the list entry that has no value so far
+	var entry *token.Token // a list entry that has no value yet
 	for i, t := range tokens {
 		at, why, hint := place(t), refused[t.Type], ""
 		if at.Line != line {
@@ -96,7 +96,7 @@ func plain(ps *problems, tokens token.Tokens) bool {
 			levels.leave(at.Column)
 			entry = t
 			if bare != nil && place(bare).Line != at.Line && place(bare).Column >= at.Column {
-				at, why = place(bare), "this entry has no value" // never meant, and slow to read in great number
+				at, why = place(bare), "this entry has no value" // always a mistake, and slow to parse in bulk
 			}
 		case token.AnchorType, token.AliasType:
 			aliases++
@@ -106,7 +106,7 @@ func plain(ps *problems, tokens token.Tokens) bool {
 			}
 		case token.DocumentHeaderType:
 			if !onlyComments(tokens[:i]) {
-				why, hint = "a second document is not read", "remove the ---"
+				why, hint = "only one YAML document is supported", "remove the ---"
 			}
 		}
 		block := t.Type == token.SequenceEntryType || t.Type == token.MappingValueType
@@ -114,9 +114,9 @@ func plain(ps *problems, tokens token.Tokens) bool {
 		case flow > maxNesting, dashes > maxDashes, flow == 0 && block && t.Position.IndentNum > maxIndent:
 			why = "is nested too deeply"
 		case aliases > maxAliases:
-			why = fmt.Sprintf("is one of more than %d anchors and aliases", maxAliases)
+			why = fmt.Sprintf("exceeds the limit of %d anchors and aliases", maxAliases)
 		case keys > maxKeys:
-			why = fmt.Sprintf("is one of more than %d keys in one place", maxKeys)
+			why = fmt.Sprintf("exceeds the limit of %d keys per mapping", maxKeys)
 		}
 		if why != "" {
 			ps.add(at, hint, "%s", why)
@@ -126,10 +126,10 @@ func plain(ps *problems, tokens token.Tokens) bool {
 	return true
 }
 
-// keyLevels counts the keys of the block mappings that are open, outermost first.
+// keyLevels counts the keys of each open block mapping, outermost first.
 type keyLevels []struct{ column, keys int }
 
-// key counts a key in a column and returns how many its mapping has.
+// key counts a key at column and returns the number of keys in its mapping.
 func (l *keyLevels) key(column int) int {
 	l.leave(column)
 	if n := len(*l); n == 0 || (*l)[n-1].column < column {
@@ -140,7 +140,7 @@ func (l *keyLevels) key(column int) int {
 	return top.keys
 }
 
-// leave closes the mappings right of a column.
+// leave closes the mappings indented beyond column.
 func (l *keyLevels) leave(column int) {
 	n := len(*l)
 	for n > 0 && (*l)[n-1].column > column {
@@ -149,7 +149,7 @@ func (l *keyLevels) leave(column int) {
 	*l = (*l)[:n]
 }
 
-// keyColumn is where the key before the colon tokens[i] begins.
+// keyColumn returns the column of the key before the colon at tokens[i].
 func keyColumn(tokens token.Tokens, i int) int {
 	if i > 0 && tokens[i-1].Position.Line == tokens[i].Position.Line {
 		return tokens[i-1].Position.Column

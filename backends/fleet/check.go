@@ -11,12 +11,12 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// maxAliased is how many values may be read through aliases. Without it, ten
-// lines of aliases to aliases would stand for a billion values.
+// maxAliased limits the number of values read through aliases. Without it, ten lines of
+// nested aliases could expand to a billion values.
 const maxAliased = 100_000
 
-// value is one checked value of the file. Absent and broken ones are nil, and
-// all methods take nil.
+// value is a validated value from the file. Missing and invalid values are nil, and all
+// methods accept a nil receiver.
 type value struct {
 	at    Position
 	text  string
@@ -79,17 +79,17 @@ func (v *value) true(name string) bool {
 	return w != nil && w.yes
 }
 
-// checker walks the file along the tree of shapes.
+// checker validates the file against the tree of shapes.
 type checker struct {
 	*problems
 	anchors map[string]ast.Node
 	inAlias bool
 	aliased int
-	told    bool // that maxAliased was passed
+	told    bool // exceeding maxAliased has been reported
 }
 
-// check returns the value of a node, nil when it has none of that shape; what is
-// wrong is then told. name is how messages call it, at where it would stand.
+// check returns the value of n, or reports a problem and returns nil if n does not match s.
+// name is used in messages, and at is the position to report for a missing value.
 func (c *checker) check(n ast.Node, s *shape, name string, at Position) *value {
 	if c.inAlias {
 		if c.aliased++; c.aliased > maxAliased {
@@ -102,7 +102,7 @@ func (c *checker) check(n ast.Node, s *shape, name string, at Position) *value {
 		if c.anchors == nil {
 			c.anchors = map[string]ast.Node{}
 		}
-		c.anchors[a.Name.GetToken().Value] = a.Value // only now: an anchor cannot hold itself
+		c.anchors[a.Name.GetToken().Value] = a.Value // register last, so that an anchor cannot contain itself
 		return v
 	case *ast.AliasNode:
 		return c.alias(a, s, name, at)
@@ -158,7 +158,7 @@ func (c *checker) alias(a *ast.AliasNode, s *shape, name string, at Position) *v
 	to := a.Value.GetToken().Value
 	n, ok := c.anchors[to]
 	if !ok {
-		c.add(start(a), "", "there is no such anchor before this place")
+		c.add(start(a), "", "this alias refers to an anchor that is not defined above")
 		return nil
 	}
 	outer := c.inAlias
@@ -166,13 +166,13 @@ func (c *checker) alias(a *ast.AliasNode, s *shape, name string, at Position) *v
 	v := c.check(n, s, name, at)
 	c.inAlias = outer
 	if !outer && c.aliased > maxAliased && !c.told {
-		c.add(start(a), "", "aliases stand for more than %d values", maxAliased)
+		c.add(start(a), "", "aliases expand to more than %d values", maxAliased)
 		c.told = true
 	}
 	return v
 }
 
-// wrong tells that a value is of another kind.
+// wrong reports a value of the wrong kind.
 func (c *checker) wrong(n ast.Node, s *shape, name string, at Position) {
 	hint := ""
 	switch n.(type) {
@@ -183,12 +183,12 @@ func (c *checker) wrong(n ast.Node, s *shape, name string, at Position) {
 	case *ast.StringNode:
 		quoted := n.GetToken().Type == token.DoubleQuoteType || n.GetToken().Type == token.SingleQuoteType
 		if quoted && (s.kind == kindNumber || s.kind == kindBool) {
-			hint = "write it without quotes"
+			hint = "remove the quotes"
 		}
 	}
 	kind := s.kind.String()
 	if s.short != "" {
-		kind = "text, or " + kind
+		kind = "a string, or " + kind
 	}
 	c.add(at, hint, "%s must be %s, not %s", name, kind, what(n))
 }
@@ -218,7 +218,7 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 	}
 	v.keys = make([]key, 0, len(pairs))
 	v.items = make([]*value, 0, len(pairs))
-	var seen map[string]Position // an object has few keys, a dict may have many
+	var seen map[string]Position // for dicts only; objects have few enough keys to search
 	if s.kind == kindDict {
 		seen = make(map[string]Position, len(pairs))
 	}
@@ -239,7 +239,7 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 		}
 		switch {
 		case twice:
-			c.add(k.at, "", "%q is set twice; first in line %d", k.name, first.Line)
+			c.add(k.at, "", "%q is set twice; first on line %d", k.name, first.Line)
 			continue
 		case of == nil:
 			c.unknown(k, s)
@@ -264,11 +264,11 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 	return true
 }
 
-// unknown tells of a key that the object does not know. What stands in the place of a
-// secret is not repeated, unless it is nearly a key.
+// unknown reports an unknown key. Where the key could be a secret, it is quoted only if it
+// looks like a typo of a known key.
 func (c *checker) unknown(k key, s *shape) {
 	near := nearest(k.name, slices.Values(s.fieldNames()))
-	hint := "known here: " + strings.Join(s.fieldNames(), ", ")
+	hint := "allowed here: " + strings.Join(s.fieldNames(), ", ")
 	switch {
 	case near != "":
 		c.add(k.at, "", "unknown key %q (did you mean %q?)", k.name, near)
@@ -279,7 +279,7 @@ func (c *checker) unknown(k key, s *shape) {
 	}
 }
 
-// plainKey is how keys are written; a password has more than letters.
+// plainKey matches ordinary keys. A password usually has more than letters.
 var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]*$`)
 
 // checkOne checks that exactly one of s.one is set.
@@ -295,7 +295,7 @@ func (c *checker) checkOne(s *shape, name string, v *value) {
 	case len(set) == 0:
 		c.add(v.at, "", "%s needs one of: %s", name, strings.Join(s.one, ", "))
 	default:
-		c.add(set[1].at, "", "%s has both %q and %q; only one of them can be used", name, set[0].name, set[1].name)
+		c.add(set[1].at, "", "%s has both %q and %q; use only one", name, set[0].name, set[1].name)
 	}
 }
 
@@ -342,7 +342,7 @@ func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
 	case len(v.text) > s.longest() && utf8.RuneCountInString(v.text) > s.longest():
 		c.add(v.at, "", "%s is longer than %d characters", name, s.longest())
 	case clean(printable, false) != printable:
-		c.add(v.at, "", "%s holds control characters", name)
+		c.add(v.at, "", "%s contains control characters", name)
 	case s.enum != nil && !slices.Contains(s.enum, v.text):
 		c.add(v.at, "", "%s must be one of %s%s", name, strings.Join(s.enum, ", "), DidYouMean(v.text, slices.Values(s.enum)))
 	case s.syntax != nil && !s.syntax.re.MatchString(v.text):
@@ -376,7 +376,7 @@ func (c *checker) checkNumber(n ast.Node, s *shape, name string, v *value) bool 
 	return true
 }
 
-// numbers lists whole numbers: "3, 17".
+// numbers formats a list of integers: "3, 17".
 func numbers(of []int) string {
 	words := make([]string, len(of))
 	for i, n := range of {
@@ -392,7 +392,8 @@ func keyText(k ast.MapKeyNode) string {
 	return k.GetToken().Value
 }
 
-// start returns where a node begins: a mapping at its first key, not at its colon.
+// start returns the position of n. For a mapping, that is its first key rather than its
+// colon.
 func start(n ast.Node) Position {
 	switch m := n.(type) {
 	case *ast.MappingNode:

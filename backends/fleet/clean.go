@@ -8,17 +8,16 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Clean makes text from outside safe to print on one line of a terminal. Control
-// sequences (CSI, OSC, DCS, SOS, PM, APC, in their 7-bit and 8-bit forms:
-// ECMA-48 §5.4, §8.3) are dropped whole; so are the remaining C0 and C1 controls,
-// invalid UTF-8 and the Unicode characters that reorder text or have no width of
-// their own to see (bidirectional overrides, zero-width space, byte order mark).
-// Tab and newline become a space. Secrets that Ringside knows are masked, before
-// anybody cuts, wraps or colours them. Backends call it on every string that enters.
+// Clean makes untrusted text safe to print on one terminal line. It drops whole control
+// sequences (CSI, OSC, DCS, SOS, PM and APC, in 7-bit and 8-bit form; ECMA-48 §5.4, §8.3),
+// the remaining C0 and C1 controls, and invisible or reordering characters (bidirectional
+// overrides, zero-width space, byte order mark). Invalid UTF-8 becomes U+FFFD, and tabs and
+// newlines become spaces. Known secrets are masked here, before the text is truncated,
+// wrapped or coloured. Backends call it on every incoming string.
 func Clean(s string) string { return hush.Mask(clean(s, false)) }
 
-// CleanLines is Clean for text of several lines: newlines stay, tabs become
-// eight-column stops, CR LF and lone CR become newlines.
+// CleanLines is like Clean for multi-line text. It keeps newlines, expands tabs to
+// eight-column stops, and converts CRLF and CR to newlines.
 func CleanLines(s string) string { return hush.Mask(clean(s, true)) }
 
 func clean(s string, lines bool) string {
@@ -116,7 +115,7 @@ func escape(s string) int {
 	return i
 }
 
-// c1 returns the length of a sequence begun by an 8-bit control.
+// c1 returns the length of a sequence that starts with an 8-bit control.
 func c1(s string, r rune, n int) int {
 	switch r {
 	case 0x9b:
@@ -133,14 +132,15 @@ func csi(s string) int {
 		case c >= 0x40 && c <= 0x7e:
 			return i + 1
 		case c < 0x20 || c > 0x7e:
-			return i // malformed: the byte that broke it is looked at again
+			return i // malformed; rescan the offending byte
 		}
 	}
 	return len(s)
 }
 
-// controlString ends at BEL or ST. One that never ends is cut after its
-// introducer only, so that a lone "ESC ]" cannot swallow the rest of a log line.
+// controlString returns the length of a string terminated by BEL or ST. If there is no
+// terminator, only the introducer is dropped, so that a stray "ESC ]" cannot swallow the
+// rest of a log line.
 func controlString(s string) int {
 	for i := 0; i < len(s); i++ {
 		switch {
@@ -153,7 +153,7 @@ func controlString(s string) int {
 		case s[i] == 0xc2 && i+1 < len(s) && s[i+1] == 0x9c:
 			return i + 2
 		case s[i] == 0xc2 && i+1 < len(s) && s[i+1] >= 0x80 && s[i+1] < 0xa0:
-			return i // as for ESC; also, a run of introducers must not be read to its end again and again
+			return i // as for ESC; also avoids quadratic rescans of repeated introducers
 		case s[i] == '\n':
 			return i
 		}

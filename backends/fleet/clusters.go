@@ -11,27 +11,27 @@ import (
 	"time"
 )
 
-// Cluster is one OpenStack Swift cluster. Its storage nodes are not listed here:
-// the ring files name them.
+// Cluster is an OpenStack Swift cluster. Its storage nodes are not listed here; they come
+// from the ring files.
 type Cluster struct {
 	Name        string
 	Site        string
 	Environment string
 	Rings       RingFiles
-	SwiftConf   string     // path of swift.conf, on the machine of the ring files; "" beside them
-	Proxies     []string   // URLs "http://host:port"; the first one is asked for the API
-	Auth        *SwiftAuth // nil when only recon is read
-	TLS         *TLS       // of the proxies; only CA and SkipVerify
+	SwiftConf   string     // path of swift.conf on the rings' machine; "" means next to the rings
+	Proxies     []string   // "http://host:port" URLs; API requests go to the first
+	Auth        *SwiftAuth // nil if only recon is used
+	TLS         *TLS       // for the proxies; only CA and SkipVerify apply
 	Recon       Recon
-	NodesBy     string // what tells two nodes apart: "ip" (also when ""), or "port" as well
-	Origin      string // how it was found: "ringside.yaml:12", "/etc/swift"
+	NodesBy     string // what identifies a node: "ip" (the default) or "port" (IP and port)
+	Origin      string // where it came from: "ringside.yaml:12", "/etc/swift"
 	Where       Position
 }
 
-// RingFiles says where a cluster's *.ring.gz files are.
+// RingFiles is the location of a cluster's *.ring.gz files.
 type RingFiles struct {
-	SSH  string // name of a host, or [user@]address[:port]; "" on this machine
-	Path string // directory, absolute
+	SSH  string // host name or [user@]address[:port]; "" means this machine
+	Path string // absolute directory path
 }
 
 // SwiftAuth is how to log in to a cluster. Exactly one field is set.
@@ -40,13 +40,13 @@ type SwiftAuth struct {
 	Cloud    string // name of a cloud in clouds.yaml (Keystone)
 }
 
-// Recon says how storage nodes are asked.
+// Recon configures how storage nodes are queried.
 type Recon struct {
-	Port    int           // 0: the ports that the rings name
-	Timeout time.Duration // of one request; 0 for the default
+	Port    int           // 0 means use the ports in the rings
+	Timeout time.Duration // per request; 0 means the default
 }
 
-// Cluster finds a Swift cluster by name.
+// Cluster returns the Swift cluster with the given name.
 func (f *Fleet) Cluster(name string) (Cluster, bool) {
 	for _, c := range f.Clusters {
 		if c.Name == name {
@@ -56,9 +56,9 @@ func (f *Fleet) Cluster(name string) (Cluster, bool) {
 	return Cluster{}, false
 }
 
-// Addresses maps the addresses by which a ring can name a host (its ip list, its
-// SSH address, its name, all in lower case) to the host's name. An address that
-// two hosts share belongs to none of them, unless one has it in its ip list.
+// Addresses maps each lowercased address that a ring might use for a host (its ip list, SSH
+// address or name) to the host's name. An address shared by two hosts is omitted, unless one
+// of them has it in its ip list.
 func (f *Fleet) Addresses() map[string]string {
 	out := make(map[string]string, 2*len(f.Hosts))
 	for _, of := range []func(Host) []string{
@@ -91,8 +91,8 @@ func (f *Fleet) Addresses() map[string]string {
 	return out
 }
 
-// SSHTo returns how to reach what RingFiles.SSH names: a host of the fleet with
-// its own settings, or the address that is written there.
+// SSHTo resolves RingFiles.SSH to SSH settings: those of the named host, or else the address
+// as written.
 func (f *Fleet) SSHTo(to string) SSH {
 	for _, h := range f.Hosts {
 		if h.Name == to {
@@ -102,11 +102,11 @@ func (f *Fleet) SSHTo(to string) SSH {
 			return SSH{Address: h.Name}
 		}
 	}
-	s, _ := parseSSH(to) // the configuration was checked when it was read
+	s, _ := parseSSH(to) // validated when the configuration was loaded
 	return s
 }
 
-// parseSSH reads [user@]address[:port].
+// parseSSH parses [user@]address[:port].
 func parseSSH(text string) (SSH, error) {
 	user, address, found := strings.Cut(text, "@")
 	if !found {
@@ -117,13 +117,13 @@ func parseSSH(text string) (SSH, error) {
 		port := address[i+1:]
 		n, err := strconv.Atoi(port)
 		if err != nil || n < 1 || n > 65535 {
-			return SSH{}, errors.New("the port is no number between 1 and 65535")
+			return SSH{}, errors.New("the port must be a number between 1 and 65535")
 		}
 		s.Address, s.Port = address[:i], n
 	}
 	s.Address = strings.TrimSuffix(strings.TrimPrefix(s.Address, "["), "]")
 	if found && (user == "" || strings.HasPrefix(user, "-") || strings.ContainsFunc(user, notHostRune)) {
-		return SSH{}, fmt.Errorf("%q is no user name", user)
+		return SSH{}, fmt.Errorf("%q is not a valid user name", user)
 	}
 	if s.Address == "" || strings.HasPrefix(s.Address, "-") {
 		return SSH{}, fmt.Errorf("the host is missing")
@@ -131,8 +131,8 @@ func parseSSH(text string) (SSH, error) {
 	return s, checkHostAddress(s.Address)
 }
 
-// ipLists fills the patterns of an ip list: one list for each pattern, with an entry
-// for each host.
+// ipLists expands the patterns in an ip list. It returns one list per pattern, with one
+// entry per host.
 func (d *decoder) ipLists(list *value, hosts []numbered) (out [][]string) {
 	for _, p := range list.list() {
 		if at := d.pattern(p, hosts); at != nil {
@@ -142,7 +142,7 @@ func (d *decoder) ipLists(list *value, hosts []numbered) (out [][]string) {
 	return out
 }
 
-// sameIP refuses two hosts with one entry in their ip lists: a ring's device would
+// sameIP rejects an address that is in two hosts' ip lists, because a ring device would
 // belong to both.
 func (d *decoder) sameIP(list *value, first int) {
 	for i, h := range d.fleet.Hosts[first:] {
@@ -158,7 +158,7 @@ func (d *decoder) sameIP(list *value, first int) {
 	}
 }
 
-// cluster adds one cluster of the list.
+// cluster decodes one entry of the clusters list.
 func (d *decoder) cluster(v *value, seen map[string]Position) {
 	c := Cluster{
 		Name: v.str("name"), Site: d.site(v), Environment: cmp.Or(d.environment(v), d.fleet.Environment),
@@ -167,7 +167,7 @@ func (d *decoder) cluster(v *value, seen map[string]Position) {
 		Origin: fmt.Sprintf("%s:%d", filepath.Base(d.file), v.at.Line), Where: v.at,
 	}
 	if first, twice := seen[c.Name]; twice && c.Name != "" {
-		d.add(v.get("name").at, "", "cluster %q is already named in line %d", c.Name, first.Line)
+		d.add(v.get("name").at, "", "cluster %q is already defined on line %d", c.Name, first.Line)
 	} else {
 		seen[c.Name] = v.at
 	}
@@ -177,7 +177,7 @@ func (d *decoder) cluster(v *value, seen map[string]Position) {
 	if at := v.get("rings").get("ssh"); at != nil {
 		if _, host := d.hosts[at.text]; !host {
 			if _, err := parseSSH(at.text); err != nil {
-				d.bad(at.at, "the name of a host, or user@address:port", "ssh target", err)
+				d.bad(at.at, "a host name, or user@address:port", "ssh target", err)
 			}
 		}
 	}
@@ -188,22 +188,22 @@ func (d *decoder) cluster(v *value, seen map[string]Position) {
 		}
 	}
 	if c.Auth != nil && c.Auth.TempAuth != "" && v.get("proxy") == nil {
-		d.add(v.get("auth").at, "", "auth by tempauth needs a proxy to log in at")
+		d.add(v.get("auth").at, "", "tempauth requires a proxy to log in to")
 	}
 	d.fleet.Clusters = append(d.fleet.Clusters, c)
 }
 
-// ringPath makes a path absolute; one on the far side of ssh has to be so already.
+// ringPath makes a local path absolute. A remote path must be absolute already.
 func (d *decoder) ringPath(v *value, ssh string) string {
 	switch {
 	case v == nil:
 		return ""
 	case hasPassword(v.text):
-		d.add(v.at, "", "a secret does not belong in this file, and this must be a path")
+		d.add(v.at, "", "secrets do not belong in this file; this must be a path")
 	case ssh == "":
 		return d.path(v.text)
 	case !strings.HasPrefix(v.text, "/"):
-		d.add(v.at, "", "a path on the far side of ssh must be absolute")
+		d.add(v.at, "", "a remote path must be absolute")
 	}
 	return v.text
 }
@@ -223,24 +223,24 @@ func (d *decoder) proxies(v *value) []string {
 	return out
 }
 
-// checkProxy checks the URL of a proxy. Its errors do not repeat it.
+// checkProxy validates a proxy URL. Its errors never quote the URL.
 func checkProxy(text string) error {
 	u, err := url.Parse(text)
 	switch {
 	case hasPassword(text):
-		return fmt.Errorf(`a secret does not belong in this file; name a credential under "auth"`)
+		return fmt.Errorf(`secrets do not belong in this file; name a credential under "auth"`)
 	case err != nil:
-		return fmt.Errorf("it is no URL")
+		return fmt.Errorf("not a URL")
 	case u.Scheme != "http" && u.Scheme != "https":
-		return fmt.Errorf("it must begin with http:// or https://")
+		return fmt.Errorf("it must start with http:// or https://")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "" || u.Path != "" && u.Path != "/":
-		return fmt.Errorf("it must be scheme, host and port only")
+		return fmt.Errorf("it must have only a scheme, host and port")
 	case u.Hostname() == "":
 		return fmt.Errorf("the host is missing")
 	}
 	if p := u.Port(); p != "" {
 		if n, err := strconv.Atoi(p); err != nil || n < 1 || n > 65535 {
-			return errors.New("the port is no number between 1 and 65535")
+			return errors.New("the port must be a number between 1 and 65535")
 		}
 	}
 	return checkHostAddress(u.Hostname())
@@ -258,20 +258,20 @@ func (d *decoder) swiftAuth(v *value) *SwiftAuth {
 	return out
 }
 
-// duration reads a time span between two limits; 0 when there is none.
+// duration decodes a duration within the given bounds. It returns 0 if v is nil.
 func (d *decoder) duration(v *value, least, most time.Duration) time.Duration {
 	if v == nil {
 		return 0
 	}
 	t, err := time.ParseDuration(v.text)
 	if err != nil || t < least || t > most {
-		d.add(v.at, "", "the time must be between %v and %v", least, most)
+		d.add(v.at, "", "the duration must be between %s and %s", Span(least), Span(most))
 		return 0
 	}
 	return t
 }
 
-var durationSyntax = written(`^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$`, `a time span such as 2s, 500ms or 1m30s`)
+var durationSyntax = written(`^([0-9]+(\.[0-9]+)?(ms|s|m|h))+$`, `a duration such as 2s, 500ms or 1m30s`)
 
 var cluster = &shape{kind: kindObject, doc: "One OpenStack Swift cluster.", fields: []field{
 	{name: "name", required: true, shape: &shape{kind: kindText, syntax: nameSyntax, max: maxName,
@@ -279,31 +279,31 @@ var cluster = &shape{kind: kindObject, doc: "One OpenStack Swift cluster.", fiel
 	{name: "site", shape: siteRef},
 	{name: "environment", shape: environmentShape},
 	{name: "rings", required: true, shape: &shape{kind: kindObject, short: "path",
-		doc: "Where the ring files are: a directory, usually /etc/swift, here or on a host that is reached by ssh.",
+		doc: "Directory of the ring files, usually /etc/swift, on this machine or on a host over ssh.",
 		fields: []field{
 			{name: "ssh", shape: &shape{kind: kindText, max: 255,
-				doc: "Name of a host, or user@address:port, from which they are fetched. ~/.ssh/config applies."}},
-			{name: "path", required: true, shape: fileAt("Directory with the *.ring.gz files.")},
+				doc: "Host to fetch them from: a host name, or user@address:port. ~/.ssh/config applies."}},
+			{name: "path", required: true, shape: fileAt("Directory containing the *.ring.gz files.")},
 		}}},
-	{name: "swift_conf", shape: fileAt("swift.conf with policies and hash secrets, when it is not beside the ring files.")},
+	{name: "swift_conf", shape: fileAt("Path of swift.conf (policies and hash secrets), if it is not next to the ring files.")},
 	{name: "proxy", shape: &shape{kind: kindTexts, min: 1,
-		doc: "URL of the proxy, or a list with all proxies; the first one is asked for the API."}},
+		doc: "URL of the proxy, or a list of all proxies. API requests go to the first."}},
 	{name: "auth", shape: &shape{kind: kindObject, one: []string{"tempauth", "cloud"},
 		doc: "How to log in, for account totals and the health object.",
 		fields: []field{
-			{name: "tempauth", shape: &shape{kind: kindText, max: 64, doc: "Name of one of the credentials, for tempauth (v1)."}},
+			{name: "tempauth", shape: &shape{kind: kindText, max: 64, doc: "Name of a credential, for tempauth (v1)."}},
 			{name: "cloud", shape: &shape{kind: kindText, max: 64, doc: "Name of a cloud in clouds.yaml, for Keystone."}},
 		}}},
 	{name: "tls", shape: &shape{kind: kindObject, empty: true, doc: "https proxies only.", fields: []field{
-		{name: "ca", shape: fileAt("File with the authority that signed the proxy's certificate; the system's own when absent.")},
-		{name: "skip_verify", shape: yes("Do not check the proxy's certificate; the screen says so for as long as this is set.")},
+		{name: "ca", shape: fileAt("CA file for the proxy's certificate. Default: the system's CAs.")},
+		{name: "skip_verify", shape: yes("Do not verify the proxy's certificate. The console shows a warning.")},
 	}}},
-	{name: "recon", shape: &shape{kind: kindObject, empty: true, doc: "How storage nodes are asked.", fields: []field{
+	{name: "recon", shape: &shape{kind: kindObject, empty: true, doc: "How to query the storage nodes.", fields: []field{
 		{name: "port", shape: &shape{kind: kindNumber, min: 1, max: 65535,
-			doc: "Port that answers recon on every node, when it is not the one that the rings name."}},
+			doc: "Recon port of every node, if different from the port in the rings."}},
 		{name: "timeout", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20,
-			doc: "Longest wait for one answer, 2s when absent. A node that takes longer is silent."}},
+			doc: "Request timeout; slower nodes count as silent. Default: 2s."}},
 	}}},
 	{name: "nodes_by", shape: &shape{kind: kindText, enum: []string{"ip", "port"},
-		doc: "What tells two nodes apart in the rings: their IP, or also their port, as on a test cluster with one address."}},
+		doc: "How to identify nodes in the rings: by IP, or by IP and port (for test clusters on one address)."}},
 }}

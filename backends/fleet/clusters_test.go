@@ -14,30 +14,30 @@ func TestClusterProblems(t *testing.T) {
 	const users = "credentials: {swift: {username: 'admin:admin', password: {env: K}}, anon: {password: {env: K}}}\n"
 	for name, c := range map[string]struct{ src, want string }{
 		"no rings":           {clu("site: x"), `f:2:5: cluster needs a value for "rings"`},
-		"rings are a list":   {clu("rings: [/etc/swift]"), `f:2:22: rings must be text, or keys and values, not a list`},
+		"rings are a list":   {clu("rings: [/etc/swift]"), `f:2:22: rings must be a string, or a mapping, not a list`},
 		"rings without path": {clu("rings: {ssh: h}"), `rings needs a value for "path"`},
 		"rings with a slip":  {clu("rings: {shh: h, path: /r}"), `unknown key "shh" (did you mean "ssh"?)`},
-		"relative over ssh":  {clu("rings: {ssh: h, path: etc/swift}"), `f:2:37: a path on the far side of ssh must be absolute`},
-		"bad ssh":            {clu("rings: {ssh: 'h:x', path: /r}"), `f:2:28: bad ssh target: the port is no number between 1 and 65535`},
+		"relative over ssh":  {clu("rings: {ssh: h, path: etc/swift}"), `f:2:37: a remote path must be absolute`},
+		"bad ssh":            {clu("rings: {ssh: 'h:x', path: /r}"), `f:2:28: bad ssh target: the port must be a number between 1 and 65535`},
 		"ssh option":         {clu("rings: {ssh: '-oProxyCommand=x', path: /r}"), `the host is missing`},
-		"ssh user option":    {clu("rings: {ssh: '-l@h', path: /r}"), `bad ssh target: it is no user name`},
-		"two clusters":       {"clusters:\n- {name: a, rings: /r}\n- {name: a, rings: /r}", `f:3:10: cluster "a" is already named in line 2`},
-		"no such site":       {"sites: {tokyo: {}}\n" + clu("rings: /r, site: tokio"), `there is no site "tokio" (did you mean "tokyo"?)`},
-		"no such credential": {users + clu("rings: /r, proxy: 'http://h', auth: {tempauth: swfit}"), `there is no credential "swfit" (did you mean "swift"?)`},
+		"ssh user option":    {clu("rings: {ssh: '-l@h', path: /r}"), `bad ssh target: it is not a valid user name`},
+		"two clusters":       {"clusters:\n- {name: a, rings: /r}\n- {name: a, rings: /r}", `f:3:10: cluster "a" is already defined on line 2`},
+		"no such site":       {"sites: {tokyo: {}}\n" + clu("rings: /r, site: tokio"), `unknown site "tokio" (did you mean "tokyo"?)`},
+		"no such credential": {users + clu("rings: /r, proxy: 'http://h', auth: {tempauth: swfit}"), `unknown credential "swfit" (did you mean "swift"?)`},
 		"no user name":       {users + clu("rings: /r, proxy: 'http://h', auth: {tempauth: anon}"), `credential "anon" has no username`},
-		"no proxy":           {users + clu("rings: /r, auth: {tempauth: swift}"), `auth by tempauth needs a proxy to log in at`},
+		"no proxy":           {users + clu("rings: /r, auth: {tempauth: swift}"), `tempauth requires a proxy to log in to`},
 		"two ways in":        {users + clu("rings: /r, auth: {tempauth: swift, cloud: x}"), `auth has both "tempauth" and "cloud"`},
-		"proxy scheme":       {clu("rings: /r, proxy: 'tcp://h:1'"), `f:2:33: bad proxy address: it must begin with http:// or https://`},
-		"proxy path":         {clu("rings: /r, proxy: 'http://h/v1'"), `it must be scheme, host and port only`},
-		"proxy port":         {clu("rings: /r, proxy: 'http://h:0'"), `the port is no number between 1 and 65535`},
+		"proxy scheme":       {clu("rings: /r, proxy: 'tcp://h:1'"), `f:2:33: bad proxy address: it must start with http:// or https://`},
+		"proxy path":         {clu("rings: /r, proxy: 'http://h/v1'"), `it must have only a scheme, host and port`},
+		"proxy port":         {clu("rings: /r, proxy: 'http://h:0'"), `the port must be a number between 1 and 65535`},
 		"proxy host":         {clu("rings: /r, proxy: ['http://a', 'http://']"), `the host is missing`},
-		"proxy URL":          {clu("rings: /r, proxy: 'http://%zz'"), `it is no URL`},
-		"time-out":           {clu("rings: /r, recon: {timeout: 2}"), `timeout must be text, not a number`},
-		"time-out words":     {clu("rings: /r, recon: {timeout: 2 s}"), `timeout must be a time span such as 2s, 500ms or 1m30s`},
-		"time-out, long":     {clu("rings: /r, recon: {timeout: 2h}"), `f:2:43: the time must be between 100ms and 1m0s`},
+		"proxy URL":          {clu("rings: /r, proxy: 'http://%zz'"), `not a URL`},
+		"time-out":           {clu("rings: /r, recon: {timeout: 2}"), `timeout must be a string, not a number`},
+		"time-out words":     {clu("rings: /r, recon: {timeout: 2 s}"), `timeout must be a duration such as 2s, 500ms or 1m30s`},
+		"time-out, long":     {clu("rings: /r, recon: {timeout: 2h}"), `f:2:43: the duration must be between 100 ms and 1 min`},
 		"nodes by":           {clu("rings: /r, nodes_by: prot"), `nodes_by must be one of ip, port (did you mean "port"?)`},
 		"same ip":            {"hosts:\n- {name: a, ip: 10.0.0.1}\n- {name: b, ip: [10.0.0.2, 10.0.0.1]}", `f:3:17: b and a (line 2) have the same ip 10.0.0.1`},
-		"one ip":             {"hosts: [{name: 'a[1-9]', ip: 10.0.0.1}]", `all 9 hosts of this range would have the same address`},
+		"one ip":             {"hosts: [{name: 'a[1-9]', ip: 10.0.0.1}]", `all 9 hosts in this range would have the same address`},
 	} {
 		f, err := Parse("f", []byte(c.src))
 		var e *ConfigError
@@ -46,7 +46,7 @@ func TestClusterProblems(t *testing.T) {
 		}
 	}
 	_, err := Parse("f", []byte(clu("rings: /r, proxy: 'http://admin:hunter2@h'")))
-	if err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), "a secret does not belong in this file") {
+	if err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), "secrets do not belong in this file") {
 		t.Error(err)
 	}
 }

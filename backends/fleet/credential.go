@@ -1,7 +1,7 @@
 package fleet
 
-// Credential is a user name and a reference to a secret. The secret itself is
-// read at the moment it is needed and never kept in the fleet.
+// Credential is a user name and a reference to a secret. The secret itself is read on demand
+// and never stored in the fleet.
 type Credential struct {
 	Name     string
 	Username string
@@ -9,7 +9,7 @@ type Credential struct {
 	Where    Position
 }
 
-// Secret says where a secret is found. Exactly one field is set.
+// Secret is the source of a secret. Exactly one field is set.
 type Secret struct {
 	Env     string
 	File    string

@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// Parse reads a configuration. The name of the file is for messages and for
-// paths that are relative to it. The error is a *ConfigError with everything
-// that is wrong.
+// Parse parses a configuration. file is used in messages and to resolve relative paths. The
+// error is a *ConfigError listing every problem.
 func Parse(file string, src []byte) (*Fleet, error) {
 	ps := &problems{file: file, src: strings.TrimPrefix(string(src), "\ufeff")}
 	d := &decoder{problems: ps, fleet: &Fleet{File: file}}
@@ -20,7 +19,7 @@ func Parse(file string, src []byte) (*Fleet, error) {
 	}
 	if len(ps.list) == 0 && len(d.fleet.Hosts) == 0 && len(d.fleet.Engines) == 0 && len(d.fleet.Clusters) == 0 && len(d.fleet.Registries) == 0 && len(d.fleet.sections) == 0 {
 		ps.add(Position{}, `remove it and run "ringside init" for a starter file`,
-			"names no host, no engine, no cluster and no registry, so there is nothing to watch")
+			"has no hosts, engines, clusters or registries, so there is nothing to watch")
 	}
 	if err := ps.err(); err != nil {
 		return nil, err
@@ -28,17 +27,17 @@ func Parse(file string, src []byte) (*Fleet, error) {
 	return d.fleet, nil
 }
 
-// decoder turns checked values into the fleet and judges what needs more than
-// one place of the file: references, names, ranges, addresses.
+// decoder builds the fleet from validated values and runs the checks that span several
+// places in the file: references, names, ranges and addresses.
 type decoder struct {
 	*problems
 	fleet *Fleet
 	sites map[string]bool
 	hosts map[string]int // name to index in fleet.Hosts
-	gaps  bool           // a broken entry named hosts that are not in there
-	// seenBMCs has the index in fleet.Hosts by address and port, then by system.
+	gaps  bool           // an invalid entry left hosts incomplete
+	// seenBMCs holds indexes into fleet.Hosts, by address and port, then by system.
 	seenBMCs map[string]map[string]int
-	ips      map[string]int // entry of an ip list to index in fleet.Hosts
+	ips      map[string]int // IP address to index in fleet.Hosts
 }
 
 func (d *decoder) decode(v *value) {
@@ -112,26 +111,27 @@ func (d *decoder) credentials(v *value) {
 	}
 }
 
-// credentialOf returns the credential that a key names, checked to exist.
+// credentialOf returns the credential name under key, checking that it exists.
 func (d *decoder) credentialOf(v *value, key string) string {
 	c := v.get(key)
 	if c == nil {
 		return ""
 	}
 	if _, ok := d.fleet.Credentials[c.text]; !ok {
-		d.none(c.at, `credentials are named under "credentials:"`, "credential", c.text, maps.Keys(d.fleet.Credentials))
+		d.none(c.at, `credentials are defined under "credentials:"`, "credential", c.text, maps.Keys(d.fleet.Credentials))
 	}
 	return c.text
 }
 
-// usual are those that guards and confirmations know of.
+// usual maps the environments that guards and confirmations recognise to their common
+// abbreviations.
 var usual = map[string][]string{
 	"production": {"prod", "prd", "live"}, "staging": {"stage", "stg"},
 	"verification": {"verify", "verif"}, "development": {"dev", "devel", "develop"},
 }
 
-// environment returns the environment set in v. Any word is allowed; one that
-// looks like a slip is told, because production is what makes acts ask twice.
+// environment returns the environment set in v. Any name is allowed, but a likely typo gets
+// a notice, because production is what triggers extra confirmation.
 func (d *decoder) environment(v *value) string {
 	e := v.get("environment")
 	if e == nil {
@@ -150,26 +150,26 @@ func (d *decoder) environment(v *value) string {
 		}
 	}
 	if near != "" {
-		d.fleet.Notices = append(d.fleet.Notices, fmt.Sprintf("%s:%d:%d: environment %q is not %q, and is treated as a word of your own",
+		d.fleet.Notices = append(d.fleet.Notices, fmt.Sprintf("%s:%d:%d: environment %q is not %q; treating it as a custom name",
 			Clean(d.file), e.at.Line, e.at.Column, e.text, near))
 	}
 	return e.text
 }
 
-// site returns the site set in v, checked to exist.
+// site returns the site set in v, checking that it exists.
 func (d *decoder) site(v *value) string {
 	s := v.get("site")
 	if s == nil {
 		return ""
 	}
 	if !d.sites[s.text] {
-		d.none(s.at, `sites are named under "sites:"`, "site", s.text, maps.Keys(d.sites))
+		d.none(s.at, `sites are defined under "sites:"`, "site", s.text, maps.Keys(d.sites))
 	}
 	return s.text
 }
 
-// path makes a path of the file absolute: ~ is the home directory, and what is
-// relative is relative to the file.
+// path resolves p, expanding ~ to the home directory. Relative paths are relative to the
+// configuration file.
 func (d *decoder) path(p string) string {
 	if rest, ok := strings.CutPrefix(p, "~/"); ok {
 		if home, err := os.UserHomeDir(); err == nil {

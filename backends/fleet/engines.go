@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// engine adds one engine of the list.
+// engine decodes one entry of the engines list.
 func (d *decoder) engine(v *value, seen map[string]Position) {
 	e := Engine{
 		Name: v.str("name"), Site: d.site(v), Environment: d.environment(v), Host: v.str("host"),
@@ -19,7 +19,7 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 		Origin: fmt.Sprintf("%s:%d", filepath.Base(d.file), v.at.Line), Where: v.at,
 	}
 	if first, twice := seen[e.Name]; twice && e.Name != "" {
-		d.add(v.get("name").at, "", "engine %q is already named in line %d", e.Name, first.Line)
+		d.add(v.get("name").at, "", "engine %q is already defined on line %d", e.Name, first.Line)
 	} else {
 		seen[e.Name] = v.at
 	}
@@ -28,7 +28,7 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 			e.Site = cmp.Or(e.Site, d.fleet.Hosts[i].Site)
 			e.Environment = cmp.Or(e.Environment, d.fleet.Hosts[i].Environment)
 		} else if !d.gaps {
-			d.none(v.get("host").at, `hosts are named under "hosts:"`, "host", e.Host, maps.Keys(d.hosts))
+			d.none(v.get("host").at, `hosts are defined under "hosts:"`, "host", e.Host, maps.Keys(d.hosts))
 		}
 	}
 	e.Environment = cmp.Or(e.Environment, d.fleet.Environment)
@@ -46,7 +46,7 @@ func (d *decoder) engine(v *value, seen map[string]Position) {
 	d.fleet.Engines = append(d.fleet.Engines, e)
 }
 
-// tls reads the TLS files; nil when the engine has no tls.
+// tls decodes the TLS settings. It returns nil if there is no tls key.
 func (d *decoder) tls(v *value) *TLS {
 	has := false
 	if v != nil {
@@ -70,10 +70,10 @@ func (d *decoder) tls(v *value) *TLS {
 	return out
 }
 
-// ownScheme are the keys that make sense with one kind of engine only.
+// ownScheme maps keys to the only address scheme they apply to.
 var ownScheme = map[string]string{"socket": "ssh", "tls": "tcp", "plain": "tcp"}
 
-// belongs checks that keys fit the scheme of the address; "" is not known.
+// belongs checks that the keys apply to the address's scheme, which is "" if unknown.
 func (d *decoder) belongs(v *value, scheme string) {
 	tls, plain := false, v.true("plain")
 	for i, k := range v.keys {
@@ -90,56 +90,56 @@ func (d *decoder) belongs(v *value, scheme string) {
 	switch {
 	case scheme != "tcp":
 	case tls && plain:
-		d.add(v.get("plain").at, "", "an engine has tls or is plain, not both")
+		d.add(v.get("plain").at, "", "set either tls or plain, not both")
 	case !tls && !plain:
-		d.add(v.get("address").at, "add tls: {ca, cert, key}, or say plain: true",
-			"tcp without TLS lets everybody on the way control the host")
+		d.add(v.get("address").at, "add tls: {ca, cert, key}, or set plain: true",
+			"without TLS, anyone on the network can control the host")
 	}
 }
 
-// checkEngineAddress returns the scheme of an engine's address. Its errors do
-// not repeat the address, which could hold a password.
+// checkEngineAddress validates an engine address and returns its scheme. Its errors never
+// quote the address, which could contain a password.
 func checkEngineAddress(a string) (scheme string, err error) {
 	if hasPassword(a) {
-		return "", fmt.Errorf("a secret does not belong in this file; ssh uses keys and agents")
+		return "", fmt.Errorf("secrets do not belong in this file; use an ssh key or agent")
 	}
 	u, err := url.Parse(a)
 	if err != nil {
-		return "", fmt.Errorf("it is no URL")
+		return "", fmt.Errorf("not a URL")
 	}
 	if u.RawQuery != "" || u.Fragment != "" {
-		return "", fmt.Errorf("it has a query or a fragment")
+		return "", fmt.Errorf("it must not have a query or fragment")
 	}
 	switch u.Scheme {
 	case "unix":
 		if u.Host != "" || !strings.HasPrefix(u.Path, "/") || u.Path == "/" {
-			return "", fmt.Errorf("a unix socket has an absolute path: unix:///path")
+			return "", fmt.Errorf("a unix socket needs an absolute path: unix:///path")
 		}
 	case "npipe":
 		if u.Path == "" {
-			return "", fmt.Errorf("a named pipe is missing")
+			return "", fmt.Errorf("the pipe name is missing")
 		}
 	case "ssh", "tcp":
 		return u.Scheme, checkHostPort(u)
 	case "http", "https":
-		return "", fmt.Errorf("%s:// is not known; write tcp:// with tls, or with plain: true", u.Scheme)
+		return "", fmt.Errorf("%s:// is not supported; use tcp:// with tls, or with plain: true", u.Scheme)
 	case "":
-		return "", fmt.Errorf("it has no scheme")
+		return "", fmt.Errorf("the scheme is missing")
 	default:
-		return "", errors.New("its scheme is not known")
+		return "", errors.New("the scheme is not supported")
 	}
 	return u.Scheme, nil
 }
 
-// CheckAddress reports what is wrong with the address of an engine, nil when a
-// configuration file may hold it.
+// CheckAddress returns an error if address is not valid for an engine in a configuration
+// file.
 func CheckAddress(address string) error {
 	_, err := checkEngineAddress(address)
 	return err
 }
 
-// hasPassword says whether an address has user:password@ in it, however broken
-// the rest of it is.
+// hasPassword reports whether an address contains user:password@, even if it is otherwise
+// malformed.
 func hasPassword(a string) bool {
 	_, rest, _ := strings.Cut(a, "://")
 	user, _, at := strings.Cut(rest, "@")
@@ -148,10 +148,10 @@ func hasPassword(a string) bool {
 
 func checkHostPort(u *url.URL) error {
 	if u.Path != "" && u.Path != "/" {
-		return fmt.Errorf("it has a path; a socket on the far side of ssh has its own key")
+		return fmt.Errorf("it must not have a path; set the remote socket with socket:")
 	}
 	if u.Scheme == "tcp" && u.User != nil {
-		return fmt.Errorf("tcp:// takes no user")
+		return fmt.Errorf("tcp:// does not take a user")
 	}
 	if err := checkHostAddress(u.Hostname()); err != nil {
 		return err
@@ -164,7 +164,7 @@ func checkHostPort(u *url.URL) error {
 		return nil
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-		return errors.New("the port is no number between 1 and 65535")
+		return errors.New("the port must be a number between 1 and 65535")
 	}
 	return nil
 }

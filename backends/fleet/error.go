@@ -2,18 +2,18 @@ package fleet
 
 import "errors"
 
-// Trouble is a kind of failure that an operator treats in its own way, in a word or
-// two: "silent", "wrong password". Each backend names its own.
+// Trouble is a short name for a kind of failure that needs its own response: "silent",
+// "wrong password". Each backend defines its own.
 type Trouble string
 
-// Error says what failed, where, why in words, and what to do next. Every backend
-// reports its failures as one. It never holds a secret.
+// Error describes what failed, where, why, and what to do next. All backends report failures
+// with it. It never contains a secret.
 type Error struct {
 	Where   string // "engine tokyo-1", "cluster objects: node 10.0.0.17"
 	Op      string // "list containers"
 	Trouble Trouble
 	Why     string // "permission denied on /var/run/docker.sock"
-	Hint    string // what to do next, "" when there is nothing better than to try again
+	Hint    string // what to do next; "" if there is no better advice than to retry
 	Err     error  // the cause, for errors.Is and errors.As
 }
 
@@ -29,8 +29,7 @@ func (e *Error) reason() string {
 	return e.Why + " (" + e.Hint + ")"
 }
 
-// Reason is an error for places where it is clear whom it concerns: why, and what to
-// do next.
+// Reason returns the cause and hint of err, for places where the subject is already clear.
 func Reason(err error) string {
 	var e *Error
 	if errors.As(err, &e) {
@@ -39,7 +38,7 @@ func Reason(err error) string {
 	return Clean(err.Error())
 }
 
-// Short is Reason with what was tried.
+// Short is like Reason, but includes the operation.
 func Short(err error) string {
 	var e *Error
 	if errors.As(err, &e) && e.Op != "" {
@@ -48,7 +47,7 @@ func Short(err error) string {
 	return Reason(err)
 }
 
-// TroubleOf is the kind of a failure, "" when no backend has put it into words.
+// TroubleOf returns the kind of failure, or "" if no backend classified it.
 func TroubleOf(err error) Trouble {
 	var e *Error
 	if errors.As(err, &e) {

@@ -12,9 +12,9 @@ import (
 // shown is how many characters of a line are printed on each side of the caret.
 const shown = 60
 
-// excerpt returns a line of the file, ready to print, and the display columns before
-// the place of a problem. It has the signs of YAML, the keys that Ringside knows, and
-// what the message quotes; all the rest is an ellipsis.
+// excerpt returns a printable version of line and the number of display columns before the
+// problem. It keeps YAML punctuation, known keys and anything the message quotes, and
+// replaces the rest with ellipses.
 func excerpt(line string, column int, message string) (string, int) {
 	var keep []string
 	for _, m := range quotes.FindAllStringSubmatch(message, -1) {
@@ -34,16 +34,16 @@ func excerpt(line string, column int, message string) (string, int) {
 }
 
 var (
-	quotes = regexp.MustCompile(`"((?:[^"\\]|\\.)+)"`) // as %q writes them
+	quotes = regexp.MustCompile(`"((?:[^"\\]|\\.)+)"`) // strings as formatted by %q
 	keyAt  = regexp.MustCompile(`^["']?([a-z_]+)["']?:(?:\s|$)`)
 )
 
-// structure is what a line keeps besides its keys.
+// structure is the punctuation that an excerpt keeps.
 const structure = "{}[],"
 
 func outline(line string, keep []string) string {
 	var b strings.Builder
-	elided := false // an ellipsis stands there already
+	elided := false // an ellipsis was just written
 next:
 	for i := 0; i < len(line); {
 		if m := keyAt.FindStringSubmatch(line[i:]); m != nil && knownKeys()[m[1]] && (i == 0 || strings.IndexByte(" {,", line[i-1]) >= 0) {
@@ -62,7 +62,7 @@ next:
 			}
 		}
 		r, n := rune(line[i]), 1
-		for n < len(line)-i && line[i+n]&0xc0 == 0x80 { // the rest of a character
+		for n < len(line)-i && line[i+n]&0xc0 == 0x80 { // UTF-8 continuation bytes
 			n++
 		}
 		switch {
@@ -79,8 +79,8 @@ next:
 	return b.String()
 }
 
-// quoted returns the length of a text that the message quotes when it stands at
-// line[i:], with its quotes or the colon after it, else 0.
+// quoted returns the length of text at line[i:], including surrounding quotes or a trailing
+// colon, or 0 if it is not there.
 func quoted(line string, i int, text string) int {
 	word := func(i int) bool {
 		return i >= 0 && i < len(line) && (line[i] >= 0x80 || line[i] == '_' || unicode.IsLetter(rune(line[i])) || unicode.IsDigit(rune(line[i])))
@@ -100,7 +100,7 @@ func quoted(line string, i int, text string) int {
 	return len(text)
 }
 
-// knownKeys are all keys that the file can have.
+// knownKeys returns every valid key in the file.
 var knownKeys = sync.OnceValue(func() map[string]bool {
 	all := map[string]bool{}
 	var walk func(*shape)
@@ -118,10 +118,11 @@ var knownKeys = sync.OnceValue(func() map[string]bool {
 	return all
 })
 
-// login finds what may hold a login: root:secret@host, root:secret, a query.
+// login matches values that may contain a login: root:secret@host, root:secret or a query
+// string.
 var login = regexp.MustCompile(`@|:[^/\d]|://.*\?`)
 
-// withoutLogins takes such values out of the quotes of a message.
+// withoutLogins redacts quoted values in message that match login.
 func withoutLogins(message string) string {
 	return quotes.ReplaceAllStringFunc(message, func(q string) string {
 		if login.MatchString(q[1 : len(q)-1]) {

@@ -12,19 +12,19 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// FileName is the name of a configuration file.
+// FileName is the default name of the configuration file.
 const FileName = "ringside.yaml"
 
-// Find returns the configuration file to use: the explicit one (--config),
-// $RINGSIDE_CONFIG, ./ringside.yaml, $XDG_CONFIG_HOME/ringside/ringside.yaml. The
-// first two must exist; found is false when none of the others does.
+// Find returns the configuration file to use. In order, it tries explicit (--config),
+// $RINGSIDE_CONFIG, ./ringside.yaml and $XDG_CONFIG_HOME/ringside/ringside.yaml. The first
+// two must exist if set; found is false if neither of the others exists.
 func Find(explicit string, getenv func(string) string) (path string, found bool, err error) {
 	for _, named := range []struct{ by, path string }{{"--config", explicit}, {"$RINGSIDE_CONFIG", getenv("RINGSIDE_CONFIG")}} {
 		if named.path == "" {
 			continue
 		}
 		if _, err := os.Stat(named.path); err != nil {
-			return "", false, fmt.Errorf("the configuration named by %s: %w", named.by, err)
+			return "", false, fmt.Errorf("configuration file from %s: %w", named.by, err)
 		}
 		return named.path, true, nil
 	}
@@ -35,16 +35,17 @@ func Find(explicit string, getenv func(string) string) (path string, found bool,
 		if _, err := os.Stat(p); err == nil {
 			return p, true, nil
 		} else if !errors.Is(err, fs.ErrNotExist) {
-			return "", false, fmt.Errorf("the configuration: %w", err)
+			return "", false, fmt.Errorf("cannot read the configuration: %w", err)
 		}
 	}
 	return "", false, nil
 }
 
-// UserFile is where a user's own configuration lives, "" without a home.
+// UserFile returns the path of the user's configuration file, or "" if there is no home
+// directory.
 func UserFile(getenv func(string) string) string {
 	dir := getenv("XDG_CONFIG_HOME")
-	if !filepath.IsAbs(dir) { // the XDG specification: a relative one is to be ignored
+	if !filepath.IsAbs(dir) { // the XDG specification says to ignore relative paths
 		home := getenv("HOME")
 		if home == "" {
 			home = getenv("USERPROFILE")
@@ -57,8 +58,8 @@ func UserFile(getenv func(string) string) string {
 	return filepath.Join(dir, "ringside", FileName)
 }
 
-// Load reads a configuration file, or a pipe such as <(generate) and /dev/stdin, until
-// ctx ends: whoever opens a pipe waits for somebody to write.
+// Load reads a configuration file, or a pipe such as <(generate) or /dev/stdin. It gives up
+// when ctx is done, because opening a pipe blocks until there is a writer.
 func Load(ctx context.Context, path string) (*Fleet, error) {
 	type text struct {
 		src []byte
@@ -72,11 +73,11 @@ func Load(ctx context.Context, path string) (*Fleet, error) {
 	select {
 	case t := <-read:
 		if t.err != nil {
-			return nil, fmt.Errorf("the configuration: %w", t.err)
+			return nil, fmt.Errorf("cannot read the configuration: %w", t.err)
 		}
 		return Parse(path, t.src)
 	case <-ctx.Done():
-		return nil, fmt.Errorf("the configuration: %s has not ended: %w", Clean(path), context.Cause(ctx))
+		return nil, fmt.Errorf("cannot read the configuration: still waiting for the end of %s: %w", Clean(path), context.Cause(ctx))
 	}
 }
 

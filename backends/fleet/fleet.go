@@ -1,6 +1,6 @@
-// Package fleet holds the inventory: what the configuration file names, or what
-// discovery found, and the few types that every layer shares (Target, Reading).
-// It talks to nothing, except to read the file and the secrets the file refers to.
+// Package fleet holds the inventory, from the configuration file or from discovery, and the
+// few types that every layer shares (Target, Reading). Its only I/O is reading that file and
+// the secrets it refers to.
 package fleet
 
 import (
@@ -10,8 +10,8 @@ import (
 
 // Fleet is everything Ringside watches. It is immutable once loaded.
 type Fleet struct {
-	File        string // where it was read from; "" when it was discovered
-	Environment string // default environment of every target; "" when unknown
+	File        string // path it was read from; "" if discovered
+	Environment string // default environment of every target; "" if unknown
 	Sites       []Site
 	Hosts       []Host
 	Engines     []Engine
@@ -21,24 +21,24 @@ type Fleet struct {
 	Syncs       []Sync
 	Units       []Unit
 	Credentials map[string]Credential
-	Keys        map[string][]string // user key overrides, binding id to keys
+	Keys        map[string][]string // user key overrides, by binding ID
 	Theme       string              // "", "auto", "dark", "light"
-	Notices     []string            // things worth telling that are no errors
+	Notices     []string            // warnings that are not errors
 
 	// ReadOnlyCommands may run on hosts without a plan, besides the built-in ones.
 	ReadOnlyCommands []string
 
-	sections map[string]any // of systems: name to []T
+	sections map[string]any // sections added by systems: name to []T
 }
 
-// Site is a place: tokyo, shanghai.
+// Site is a location, such as tokyo or shanghai.
 type Site struct {
 	Name string
 	Note string
 }
 
-// Host is one physical or virtual server. It joins, under one name, its
-// management controller, its Docker engine, its disks and its SSH address.
+// Host is a physical or virtual server. Its name ties together its BMC, Docker engine, disks
+// and SSH address.
 type Host struct {
 	Name        string
 	Site        string
@@ -48,30 +48,30 @@ type Host struct {
 	Tags        []string
 	BMC         *BMC
 	SSH         *SSH
-	IPs         []string // further addresses, as rings name them
+	IPs         []string // extra addresses, as they appear in rings
 	Where       Position
 }
 
-// BMC says how a host's management controller is reached.
+// BMC holds the connection settings for a host's management controller.
 type BMC struct {
 	Address    string
 	Port       int // 0: 623 for IPMI, 443 for Redfish (80 when Plain)
 	Credential string
 	Driver     string        // auto, ipmi, redfish; "" is auto
-	Timeout    time.Duration // of one answer; 0: what is usual for the protocol
+	Timeout    time.Duration // per request; 0 means the protocol's default
 
 	// IPMI only.
-	CipherSuite int    // 3 or 17; 0: the better one that the BMC takes
+	CipherSuite int    // 3 or 17; 0 means the best one the BMC supports
 	Privilege   string // user, operator, administrator; "" is administrator
-	KG          string // name of the credential that holds the second key, "" for none
+	KG          string // name of the credential holding the K_G key, or ""
 
 	// Redfish only.
-	TLS    *TLS   // CA, ServerName, Fingerprints and SkipVerify; nil: the system's authorities
-	Plain  bool   // http without TLS, said out loud in the configuration
-	System string // ID of the system when the BMC serves several, "" when it serves one
+	TLS    *TLS   // CA, ServerName, Fingerprints and SkipVerify; nil means the system's CAs
+	Plain  bool   // no TLS; must be set explicitly
+	System string // system ID, if the BMC manages several
 }
 
-// SSH says how a host is reached by SSH.
+// SSH holds a host's SSH connection settings.
 type SSH struct {
 	Address string
 	Port    int
@@ -88,28 +88,28 @@ type Engine struct {
 	Name        string
 	Site        string
 	Environment string
-	Host        string // name of the Host it runs on, "" when not known
+	Host        string // name of the Host it runs on; "" if unknown
 	Context     string // name of a Docker context
 	Address     string // unix:///path, tcp://host:port, ssh://user@host, npipe:////./pipe/x
-	Socket      string // ssh only: socket path on the far side, default /var/run/docker.sock
+	Socket      string // ssh only: remote socket path, default /var/run/docker.sock
 	TLS         *TLS   // tcp only
-	Plain       bool   // tcp without TLS, said out loud in the configuration
-	Origin      string // how it was found: "ringside.yaml:12", "context", "DOCKER_HOST", "local socket"
+	Plain       bool   // tcp without TLS; must be set explicitly
+	Origin      string // where it came from: "ringside.yaml:12", "context", "DOCKER_HOST", "local socket"
 	Where       Position
 }
 
-// TLS holds file paths of a mutual TLS set-up.
+// TLS holds the file paths and options for mutual TLS.
 type TLS struct {
 	CA, Cert, Key string
 	ServerName    string
-	SkipVerify    bool     // the screen says so for as long as it is true
-	Fingerprints  []string // SHA-256 of the only certificates that are accepted; BMCs only
+	SkipVerify    bool     // the console shows a warning while this is set
+	Fingerprints  []string // SHA-256 fingerprints of pinned certificates; BMCs only
 }
 
-// Position is a place in the configuration file, 1-based; zero when unknown.
+// Position is a 1-based position in the configuration file, or zero if unknown.
 type Position struct{ Line, Column int }
 
-// Engine finds an engine by name.
+// Engine returns the engine with the given name.
 func (f *Fleet) Engine(name string) (Engine, bool) {
 	for _, e := range f.Engines {
 		if e.Name == name {
@@ -119,7 +119,7 @@ func (f *Fleet) Engine(name string) (Engine, bool) {
 	return Engine{}, false
 }
 
-// Host finds a host by name.
+// Host returns the host with the given name.
 func (f *Fleet) Host(name string) (Host, bool) {
 	for _, h := range f.Hosts {
 		if h.Name == name {
@@ -129,8 +129,8 @@ func (f *Fleet) Host(name string) (Host, bool) {
 	return Host{}, false
 }
 
-// Kinds of targets. A site and a rack (of the site that is its scope) stand for
-// what is in them: holds and problems may concern them, acts do not take them.
+// Target kinds. A site or rack (scoped to its site) stands for everything in it. Holds and
+// problems can refer to one, but actions cannot.
 const (
 	KindContainer = "container"
 	KindEngine    = "engine"
@@ -144,22 +144,22 @@ const (
 	KindSite      = "site"
 	KindRack      = "rack"
 	KindCluster   = "cluster"
-	KindNode      = "node"   // of a cluster: Scope is the cluster
-	KindDevice    = "device" // of a cluster: Name is "NODE/DEVICE"
+	KindNode      = "node"   // Scope is the cluster
+	KindDevice    = "device" // Scope is the cluster, Name "NODE/DEVICE"
 )
 
-// Target is one thing an action works on.
+// Target is the object of an action.
 type Target struct {
 	Kind        string `json:"kind"`
-	Scope       string `json:"scope,omitempty"` // where its name is unique: the engine of a container
+	Scope       string `json:"scope,omitempty"` // namespace of Name, such as a container's engine
 	ID          string `json:"id,omitempty"`    // identity that survives a rename
 	Name        string `json:"name"`
 	Site        string `json:"site,omitempty"`
 	Environment string `json:"environment,omitempty"`
 }
 
-// Key identifies the target for locks, holds and history. Two consoles whose
-// configurations name an engine differently agree on it wherever an ID exists.
+// Key identifies the target in locks, holds and history. If the target has an ID, the key is
+// the same even on consoles that name its engine differently.
 func (t Target) Key() string {
 	if t.ID != "" {
 		return t.Kind + "/" + t.ID
@@ -167,7 +167,7 @@ func (t Target) Key() string {
 	return t.Kind + "/" + t.Scope + "/" + t.Name
 }
 
-// Engine is the engine that the target is on, "" when it is on none.
+// Engine returns the engine that the target is on, or "".
 func (t Target) Engine() string {
 	if t.Kind == KindContainer || t.Kind == KindImage {
 		return t.Scope
@@ -175,7 +175,7 @@ func (t Target) Engine() string {
 	return ""
 }
 
-// String names the target for people: "tokyo-1/web".
+// String returns a display name such as "tokyo-1/web".
 func (t Target) String() string {
 	return strings.TrimPrefix(t.Scope+"/"+t.Name, "/")
 }

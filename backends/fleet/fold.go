@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Expand returns the names that a pattern stands for: "sw[001-003,7],db" is sw001
-// sw002 sw003 sw7 db. Errors tell the part that is wrong.
+// Expand returns the names in a pattern: "sw[001-003,7],db" is sw001 sw002 sw003 sw7 db.
+// Errors identify the invalid part.
 func Expand(pattern string) ([]string, error) {
 	all, err := expand(pattern)
 	out := make([]string, len(all))
@@ -17,10 +17,10 @@ func Expand(pattern string) ([]string, error) {
 	return out, err
 }
 
-// Fold is the way back from Expand: the shortest pattern we know for the names,
-// each once and in the order of their numbers. "sw001 sw002 sw7" is
-// "sw[001-002],sw7", "r1n1 r1n2 r2n1 r2n2" is "r[1-2]n[1-2]". Names that hold [ ]
-// or a comma stand for themselves and cannot be expanded again.
+// Fold is the inverse of Expand. It returns a compact pattern for names, deduplicated and in
+// numeric order: "sw001 sw002 sw7" is "sw[001-002],sw7", and "r1n1 r1n2 r2n1 r2n2" is
+// "r[1-2]n[1-2]". Names containing brackets or commas are kept as is and cannot be expanded
+// again.
 func Fold(names []string) string {
 	rows := make([]folded, 0, len(names))
 	most := 0
@@ -41,8 +41,8 @@ func Fold(names []string) string {
 	return strings.Join(out, ",")
 }
 
-// Between is the pattern of a range that is given by its ends, "sw[001-040]" for
-// sw001 and sw040; ok is false when they differ in more than one number.
+// Between returns the pattern for the range between two names: "sw[001-040]" for sw001 and
+// sw040. ok is false if they differ in more than one number.
 func Between(first, last string) (pattern string, ok bool) {
 	a, b := cut(first), cut(last)
 	if !slices.Equal(a.texts, b.texts) {
@@ -60,14 +60,15 @@ func Between(first, last string) (pattern string, ok bool) {
 	return a.String(), ok
 }
 
-// folded is a pattern: texts around numbers, of which each is the inside of a
-// bracket, or a number alone.
+// folded is a pattern split into text and numbers. Each number is either a single value or
+// the contents of a bracket.
 type folded struct {
-	texts   []string // one more than numbers
+	texts   []string // one more element than numbers
 	numbers []string
 }
 
-// cut cuts a name at its numbers. What Expand takes for no number is text.
+// cut splits a name at its numbers. Digits that Expand would not accept as a number stay
+// text.
 func cut(name string) folded {
 	r := folded{texts: []string{""}}
 	for name != "" {
@@ -101,7 +102,7 @@ func (r folded) String() string {
 	return b.String()
 }
 
-// compare orders by text, and where that is the same by number: sw9 before sw10.
+// compare orders by text, then numerically: sw9 before sw10.
 func (a folded) compare(b folded) int {
 	for i := range min(len(a.numbers), len(b.numbers)) {
 		if c := cmp.Or(strings.Compare(a.texts[i], b.texts[i]), byNumber(a.numbers[i], b.numbers[i])); c != 0 {
@@ -111,8 +112,7 @@ func (a folded) compare(b folded) int {
 	return cmp.Or(len(a.numbers)-len(b.numbers), slices.Compare(a.texts, b.texts))
 }
 
-// byNumber compares the first numbers of two brackets; of equal ones the shorter
-// text comes first.
+// byNumber compares the first numbers of two ranges. On a tie, the shorter text comes first.
 func byNumber(a, b string) int {
 	x, _, _ := strings.Cut(strings.ReplaceAll(a, ",", "-"), "-")
 	y, _, _ := strings.Cut(strings.ReplaceAll(b, ",", "-"), "-")
@@ -127,8 +127,8 @@ func numeral(digits string) int {
 	return n
 }
 
-// foldAt joins the patterns that differ in number i alone. They come in the order
-// of their numbers, and the results are in the order of their first ones.
+// foldAt merges patterns that differ only in number i. rows must be in numeric order, and
+// the result is ordered by each group's first number.
 func foldAt(rows []folded, i int) []folded {
 	var out []folded
 	group := map[string]int{}
@@ -156,8 +156,8 @@ func foldAt(rows []folded, i int) []folded {
 	return out
 }
 
-// inside writes rising numbers as the inside of a bracket: "001-003,7". A range
-// keeps the digits of its first number, as Expand does.
+// inside formats ascending numbers as the contents of a bracket: "001-003,7". As in Expand,
+// a range keeps the width of its first number.
 func inside(list []string) string {
 	var b strings.Builder
 	for from := 0; from < len(list); {

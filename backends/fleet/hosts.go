@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// host adds the hosts of one entry of the list, and says whether all are in.
+// host decodes one entry of the hosts list and reports whether all its hosts were added.
 func (d *decoder) host(v *value) bool {
 	name := v.get("name")
 	env, site := cmp.Or(d.environment(v), d.fleet.Environment), d.site(v)
@@ -26,7 +26,7 @@ func (d *decoder) host(v *value) bool {
 		d.bad(name.at, "a range looks like sw[001-240] or sw[1-3,7]", "host range", err)
 		return false
 	case len(all)+len(d.fleet.Hosts) > MaxHosts:
-		d.add(name.at, "", "with %q the fleet has more than %d hosts", name.text, MaxHosts)
+		d.add(name.at, "", "%q takes the fleet over the limit of %d hosts", name.text, MaxHosts)
 		return false
 	}
 	bmcs := d.bmcs(bmc, v.get("bmc"), all)
@@ -36,7 +36,7 @@ func (d *decoder) host(v *value) bool {
 	first := len(d.fleet.Hosts)
 	for i, n := range all {
 		if old, twice := d.hosts[n.name]; twice {
-			d.add(name.at, "", "host %q is already named in line %d", n.name, d.fleet.Hosts[old].Where.Line)
+			d.add(name.at, "", "host %q is already defined on line %d", n.name, d.fleet.Hosts[old].Where.Line)
 			return false
 		}
 		h := Host{Name: n.name, Site: site, Environment: env, Rack: v.str("rack"), Role: v.str("role"), Tags: tags, Where: v.at}
@@ -63,13 +63,14 @@ func (d *decoder) host(v *value) bool {
 	return true
 }
 
-// pattern fills an address pattern for every host; nil when it is absent or bad.
+// pattern expands an address pattern for each host. It returns nil if the pattern is missing
+// or invalid.
 func (d *decoder) pattern(v *value, hosts []numbered) []string {
 	if v == nil {
 		return nil
 	}
 	if len(hosts) > 1 && !strings.Contains(v.text, "{") {
-		d.add(v.at, "use {name} or {n} in it", "all %d hosts of this range would have the same address", len(hosts))
+		d.add(v.at, "use {name} or {n} in it", "all %d hosts in this range would have the same address", len(hosts))
 		return nil
 	}
 	out := make([]string, len(hosts))
@@ -96,7 +97,7 @@ func fill(pattern string, h numbered) (string, error) {
 	for {
 		before, rest, found := strings.Cut(pattern, "{")
 		if strings.Contains(before, "}") {
-			return "", fmt.Errorf("a } without its {")
+			return "", fmt.Errorf("unmatched }")
 		}
 		b = append(b, before...)
 		if !found {
@@ -104,15 +105,15 @@ func fill(pattern string, h numbered) (string, error) {
 		}
 		var word string
 		if word, pattern, found = strings.Cut(rest, "}"); !found {
-			return "", fmt.Errorf("a { without its }")
+			return "", fmt.Errorf("unmatched {")
 		}
 		switch {
 		case word == "name":
 			b = append(b, h.name...)
 		case word == "" || len(word) > 9 || strings.Trim(word, "n") != "":
-			return "", fmt.Errorf("only {name}, {n} and {nnn} are filled in")
+			return "", fmt.Errorf("only {name}, {n} and {nnn} are supported")
 		case h.digits == "" || len(h.digits) > 9:
-			return "", fmt.Errorf("{%s} needs a number, and %q has none of up to 9 digits", word, h.name)
+			return "", fmt.Errorf("{%s} needs a number of up to 9 digits, but %q has none", word, h.name)
 		default:
 			n, _ := strconv.Atoi(h.digits)
 			b = append(b, pad(n, len(word))...)
@@ -120,36 +121,36 @@ func fill(pattern string, h numbered) (string, error) {
 	}
 }
 
-// checkHostAddress checks a host name or IP address without scheme and port.
+// checkHostAddress validates a bare host name or IP address.
 func checkHostAddress(a string) error {
 	if strings.Contains(a, "://") || strings.ContainsAny(a, "/@") {
-		return fmt.Errorf("it must be a host name or an IP address, without scheme, user and path")
+		return fmt.Errorf("it must be a host name or an IP address, without a scheme, user or path")
 	}
 	if strings.Contains(a, ":") {
 		if _, err := netip.ParseAddr(a); err != nil {
-			return fmt.Errorf("it must be a host name or an IP address; a port has its own key")
+			return fmt.Errorf("it must be a host name or an IP address; set the port with port:")
 		}
 		return nil
 	}
 	if len(a) > 253 {
-		return fmt.Errorf("a host name has at most 253 characters")
+		return fmt.Errorf("a host name can have at most 253 characters")
 	}
 	if strings.Trim(a, "0123456789.") == "" {
 		if _, err := netip.ParseAddr(a); err != nil {
-			return fmt.Errorf("%s is no IP address", a)
+			return fmt.Errorf("%s is not a valid IP address", a)
 		}
 		return nil
 	}
 	for label := range strings.SplitSeq(strings.TrimSuffix(a, "."), ".") {
 		if label == "" || len(label) > 63 || strings.ContainsFunc(label, notHostRune) {
-			return fmt.Errorf("%q is no host name", a)
+			return fmt.Errorf("%q is not a valid host name", a)
 		}
 	}
 	return nil
 }
 
-// notHostRune is what a host name cannot hold. Letters beyond ASCII are left to
-// the resolver, and the underscore is in use whatever RFC 952 says.
+// notHostRune reports whether r is invalid in a host name. Non-ASCII letters are left to the
+// resolver, and underscores are common despite RFC 952.
 func notHostRune(r rune) bool {
 	return r < 0x80 && !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_')
 }

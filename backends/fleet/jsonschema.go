@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// Schema returns the JSON Schema (draft 2020-12) of the configuration file, for
-// editors. It accepts every file that Parse accepts; what needs more than one
-// place to judge (references, ranges, addresses) only Parse refuses.
+// Schema returns the JSON Schema (draft 2020-12) of the configuration file, for editors. It
+// accepts every file that Parse accepts. Only Parse checks references, ranges and addresses,
+// which span several places in the file.
 func Schema() []byte {
 	s := root.jsonSchema()
 	s["$schema"] = "https://json-schema.org/draft/2020-12/schema"
@@ -17,7 +17,7 @@ func Schema() []byte {
 		watched = append(watched, x.name)
 	}
 	var some []any
-	for _, name := range watched { // a fleet of nothing is refused
+	for _, name := range watched { // an empty fleet is invalid
 		some = append(some, map[string]any{"required": []string{name}})
 	}
 	s["anyOf"] = some

@@ -9,10 +9,10 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// OpenOwn opens a file whose content decides what Ringside does: the configuration
-// and what it names. Such a file can run commands with your rights, so one that
-// belongs to a stranger, or that others can write, is refused. So is a stranger's
-// link, even to a file of yours: it chooses which of them is read.
+// OpenOwn opens a file that controls what Ringside does: the configuration or a file it
+// refers to. Such a file can run commands as the user, so it is rejected if another user
+// owns it or can write to it. So is another user's symlink, which would let them choose
+// which file is read.
 func OpenOwn(path string) (*os.File, error) {
 	link, err := os.Lstat(path)
 	if err != nil {
@@ -27,7 +27,7 @@ func OpenOwn(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := f.Stat() // of the open file: nobody can exchange it any more
+	info, err := f.Stat() // stat the open file, which can no longer be swapped
 	if err != nil {
 		f.Close()
 		return nil, err
@@ -43,7 +43,7 @@ func OpenOwn(path string) (*os.File, error) {
 	return f, nil
 }
 
-// ReadOwn reads a whole file as OpenOwn opens it. Pipes and devices are refused.
+// ReadOwn reads a whole file with the checks of OpenOwn. It rejects pipes and devices.
 func ReadOwn(path string) ([]byte, error) {
 	if err := bound.Check(path, bound.Small); err != nil {
 		return nil, err
@@ -56,8 +56,8 @@ func ReadOwn(path string) ([]byte, error) {
 	return bound.All(f, bound.Small)
 }
 
-// CheckOwn is for files that a library opens: it refuses what ReadOwn would. Where there
-// is no file, there is nothing to refuse.
+// CheckOwn applies the checks of ReadOwn to a file that a library will open. A missing file
+// is not an error.
 func CheckOwn(path string) error {
 	_, err := ReadOwn(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,14 +66,13 @@ func CheckOwn(path string) error {
 	return err
 }
 
-// AppendOwn opens a file to add to its end, and makes it where there is none. A
-// stranger's file is refused, and so is a stranger's link, which could lead into any file
-// of yours.
+// AppendOwn opens a file for appending, creating it if needed. It rejects another user's
+// file, and another user's symlink, which could point at any of our files.
 func AppendOwn(path string) (*os.File, error) {
 	refused := func(why string) error {
 		return fmt.Errorf("%s was not written: %s (%w)", Clean(path), why, fs.ErrPermission)
 	}
-	flags := os.O_CREATE | os.O_APPEND | os.O_WRONLY | noWait | noFollow // a link that comes just now is none of ours
+	flags := os.O_CREATE | os.O_APPEND | os.O_WRONLY | noWait | noFollow // reject a symlink created after the check
 	if link, err := os.Lstat(path); err == nil && link.Mode()&fs.ModeSymlink != 0 {
 		if why := foreign(path, link); why != "" {
 			return nil, refused(why)
@@ -85,7 +84,7 @@ func AppendOwn(path string) (*os.File, error) {
 		return nil, err
 	}
 	info, err := f.Stat()
-	if err == nil && info.Mode()&fs.ModeDevice == 0 { // a terminal belongs to who logged in
+	if err == nil && info.Mode()&fs.ModeDevice == 0 { // a terminal is owned by whoever logged in
 		if why := foreign(path, info); why != "" {
 			err = refused(why)
 		}
@@ -97,8 +96,8 @@ func AppendOwn(path string) (*os.File, error) {
 	return f, nil
 }
 
-// OwnDir makes a directory for files of this account. A stranger's is refused, and so is a stranger's link: what is written there could end in any file of yours, and what
-// is read there could be anything.
+// OwnDir creates a private directory. It rejects another user's directory or symlink,
+// through which writes could land in any of our files and reads could return anything.
 func OwnDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
@@ -109,13 +108,13 @@ func OwnDir(dir string) error {
 			return err
 		}
 		if why := foreign(dir, info); why != "" {
-			return fmt.Errorf("%s is not used: %s (%w)", Clean(dir), why, fs.ErrPermission)
+			return fmt.Errorf("refusing to use %s: %s (%w)", Clean(dir), why, fs.ErrPermission)
 		}
 	}
 	return nil
 }
 
-// notRead is an error that errors.Is knows as fs.ErrPermission.
+// notRead returns an error that wraps fs.ErrPermission.
 func notRead(path, why string) error {
 	return fmt.Errorf("%s was not read: %s (%w)", Clean(path), why, fs.ErrPermission)
 }

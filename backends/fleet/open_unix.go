@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	noFollow = syscall.O_NOFOLLOW // makes the opening of a link fail
-	noWait   = syscall.O_NONBLOCK // and of a pipe from which nobody reads
+	noFollow = syscall.O_NOFOLLOW // fail to open a symlink
+	noWait   = syscall.O_NONBLOCK // fail to open a pipe with no reader
 )
 
-// foreign says whose a file is when it belongs neither to this account nor to root.
-// Under sudo the account behind it counts as well.
+// foreign returns an explanation if the file is owned by neither the current user nor root.
+// Under sudo, the invoking user is accepted too.
 func foreign(path string, info fs.FileInfo) string {
 	s, ok := info.Sys().(*syscall.Stat_t)
 	if !ok || s.Uid == 0 || int(s.Uid) == os.Geteuid() {
@@ -29,15 +29,15 @@ func foreign(path string, info fs.FileInfo) string {
 	if os.Geteuid() == 0 && os.Getenv("SUDO_UID") == owner {
 		return ""
 	}
-	name := "account " + owner
+	name := "user " + owner
 	if u, err := user.LookupId(owner); err == nil {
 		name = u.Username
 	}
-	return fmt.Sprintf("it belongs to %s, who could make Ringside act as you; if you trust it, copy it or run: sudo chown root %s", Clean(name), Clean(path))
+	return fmt.Sprintf("it is owned by %s, who could make Ringside act as you; if you trust it, copy it or run: sudo chown root %s", Clean(name), Clean(path))
 }
 
-// writable says that others can write a file. A group that has only this account,
-// as many distributions make one for everybody, is no other.
+// writable returns an explanation if other users can write the file. A per-user private
+// group, which many distributions create, does not count.
 func writable(path string, info fs.FileInfo) string {
 	mode := info.Mode()
 	s, ok := info.Sys().(*syscall.Stat_t)
@@ -47,10 +47,10 @@ func writable(path string, info fs.FileInfo) string {
 	case mode.Perm()&0o002 == 0 && private(s.Uid, s.Gid):
 		return ""
 	}
-	return fmt.Sprintf("other accounts can change it (mode %04o), and so make Ringside act as you; run: chmod go-w %s", mode.Perm(), Clean(path))
+	return fmt.Sprintf("other users can modify it (mode %04o) and make Ringside act as you; run: chmod go-w %s", mode.Perm(), Clean(path))
 }
 
-// private reports whether a group is the one that was made for an account alone.
+// private reports whether gid is the user's private group.
 func private(uid, gid uint32) bool {
 	u, err := user.LookupId(strconv.Itoa(int(uid)))
 	if err != nil || u.Gid != strconv.Itoa(int(gid)) {
@@ -60,10 +60,10 @@ func private(uid, gid uint32) bool {
 	return err == nil && g.Name == u.Username
 }
 
-// OwnHome is the home directory for what Ringside writes: that of root where $HOME is
-// somebody else's, as under sudo -E. Files of root there would lock its owner out, and
-// its owner could lead root anywhere by a link. A directory that is not there yet belongs
-// to the owner of the one above it.
+// OwnHome returns the home directory that Ringside should write to. If root is running with
+// another user's $HOME, as under sudo -E, that is root's own home: root-owned files would
+// lock the user out, and the user could redirect root with a symlink. A missing directory is
+// judged by its nearest existing parent.
 func OwnHome(home string) string {
 	info, err := os.Stat(home)
 	for at := home; errors.Is(err, fs.ErrNotExist) && at != filepath.Dir(at); {
@@ -80,7 +80,7 @@ func OwnHome(home string) string {
 	return root.HomeDir
 }
 
-// giveBack gives a new file to the person behind sudo where it is in a directory of theirs.
+// giveBack chowns a new file to the user who ran sudo, if it is in that user's directory.
 func giveBack(f *os.File) error {
 	info, err := os.Stat(filepath.Dir(f.Name()))
 	if err != nil {

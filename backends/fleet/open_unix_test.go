@@ -25,10 +25,10 @@ func TestOpenOwn(t *testing.T) {
 		"own":             {mode: 0o644, link: -1},
 		"own, private":    {mode: 0o600, link: -1},
 		"world-writable":  {mode: 0o666, link: -1, refused: "chmod go-w"},
-		"stranger's":      {mode: 0o644, owner: nobody, link: -1, refused: "belongs to nobody"},
+		"stranger's":      {mode: 0o644, owner: nobody, link: -1, refused: "is owned by nobody"},
 		"own link":        {mode: 0o644, link: 0},
-		"stranger's link": {mode: 0o644, link: nobody, refused: "belongs to nobody"},
-		"link to strange": {mode: 0o644, owner: nobody, link: 0, refused: "belongs to nobody"},
+		"stranger's link": {mode: 0o644, link: nobody, refused: "is owned by nobody"},
+		"link to strange": {mode: 0o644, owner: nobody, link: 0, refused: "is owned by nobody"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if (c.owner != 0 || c.link > 0) && os.Geteuid() != 0 {

@@ -5,7 +5,7 @@ import (
 	"os"
 )
 
-// Windows keeps access lists, and a directory's decide who can put a file there.
+// Windows uses ACLs, and a directory's ACL controls who can create files in it.
 
 const noFollow, noWait = 0, 0
 
@@ -13,7 +13,7 @@ func foreign(string, fs.FileInfo) string { return "" }
 
 func writable(string, fs.FileInfo) string { return "" }
 
-// OwnHome is the home directory for what Ringside writes.
+// OwnHome returns the home directory that Ringside should write to.
 func OwnHome(home string) string { return home }
 
 func giveBack(*os.File) error { return nil }

@@ -9,33 +9,33 @@ import (
 	"unicode"
 )
 
-// maxProblems is how many problems of one file are told, the first ones; so many
-// are collected, and the rest are counted.
+// The first maxProblems problems in a file are reported, out of at most maxCollected. The
+// rest are only counted.
 const (
 	maxProblems  = 20
 	maxCollected = 1000
 )
 
-// ConfigError is everything that is wrong with a configuration file.
+// ConfigError lists the problems in a configuration file.
 type ConfigError struct {
 	Problems []Problem
-	More     int // further problems that are not listed
+	More     int // number of problems not listed
 }
 
-// Problem is one thing wrong with the file. All texts are clean. A secret may have been
-// written anywhere in the file, so a value is quoted only where it cannot be one, and
-// Line shows nothing else of the file but its structure.
+// Problem is one error in the file. All strings are safe to print. Because a secret could
+// have been pasted anywhere, a value is quoted only if it cannot be a secret, and Line shows
+// only the structure of the source line.
 type Problem struct {
 	File    string
 	Where   Position
 	Message string
-	Line    string // the line at Where; "" when the problem has no line
-	Hint    string // what to do, "" when the message says it all
+	Line    string // the source line at Where, or ""
+	Hint    string // optional advice on how to fix it
 
 	caret int // display columns before Where in Line
 }
 
-// Error tells all problems, with the lines they are in.
+// Error lists all problems with their source lines.
 func (e *ConfigError) Error() string {
 	var b strings.Builder
 	for i, p := range e.Problems {
@@ -50,8 +50,8 @@ func (e *ConfigError) Error() string {
 	return b.String()
 }
 
-// String tells one problem: "FILE:LINE:COLUMN: MESSAGE", then the line, a caret
-// under the column and the hint.
+// String formats p as "FILE:LINE:COLUMN: MESSAGE", followed by the source line, a caret
+// under the column, and the hint.
 func (p Problem) String() string {
 	var b strings.Builder
 	b.WriteString(p.File)
@@ -69,7 +69,7 @@ func (p Problem) String() string {
 	return b.String()
 }
 
-// problems collects what is wrong with one file.
+// problems collects the problems in one file.
 type problems struct {
 	file string
 	src  string
@@ -86,8 +86,8 @@ func (ps *problems) add(at Position, hint, format string, args ...any) {
 		Message: Clean(withoutLogins(fmt.Sprintf(format, args...)))})
 }
 
-// bad tells why a value is none of what it should be, without the value: a password may
-// have been written in its place. Figures may be quoted.
+// bad reports an invalid value without quoting it, since it could be a password. Numbers may
+// be quoted.
 func (ps *problems) bad(at Position, hint, what string, err error) {
 	why := quotes.ReplaceAllStringFunc(err.Error(), func(q string) string {
 		if strings.ContainsFunc(q, unicode.IsLetter) {
@@ -98,17 +98,17 @@ func (ps *problems) bad(at Position, hint, what string, err error) {
 	ps.add(at, hint, "bad %s: %s", what, why)
 }
 
-// none tells that there is nothing of a name. The name is repeated when it is nearly
-// one that there is.
+// none reports a reference to an undefined name. The name is quoted only if it looks like a
+// typo of a known one.
 func (ps *problems) none(at Position, hint, kind, name string, known iter.Seq[string]) {
 	if near := nearest(name, known); near != "" {
-		ps.add(at, hint, "there is no %s %q (did you mean %q?)", kind, name, near)
+		ps.add(at, hint, "unknown %s %q (did you mean %q?)", kind, name, near)
 		return
 	}
-	ps.add(at, hint, "there is no such %s", kind)
+	ps.add(at, hint, "unknown %s", kind)
 }
 
-// err returns the problems with their lines, nil when there are none.
+// err returns the problems with their source lines, or nil if there are none.
 func (ps *problems) err() error {
 	if len(ps.list) == 0 {
 		return nil

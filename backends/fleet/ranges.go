@@ -8,17 +8,16 @@ import (
 	"strings"
 )
 
-// MaxHosts is how many hosts a fleet may have, and how many names a range.
+// MaxHosts is the maximum number of hosts in a fleet, and of names in a range.
 const MaxHosts = 100_000
 
-// numbered is a name and the number in it: that of the last range, or the last
-// run of digits of a name without one. Digits is "" when there is none.
+// numbered is a name and its number, taken from the last range or else from the last run of
+// digits. digits is "" if there is none.
 type numbered struct{ name, digits string }
 
-// expand returns the names that a pattern stands for, in its order:
-// "sw[001-003,7]" is sw001 sw002 sw003 sw7, "r[1-2]n[1-2]" is r1n1 r1n2 r2n1 r2n2,
-// and patterns can be joined by commas. A number keeps the digits of the first
-// end of its range. Errors tell the part that is wrong.
+// expand returns the names in a pattern, in order: "sw[001-003,7]" is sw001 sw002 sw003 sw7,
+// and "r[1-2]n[1-2]" is r1n1 r1n2 r2n1 r2n2. Patterns can be joined with commas. Numbers are
+// padded to the width of the range's lower bound.
 func expand(pattern string) ([]numbered, error) {
 	parts, err := splitPattern(pattern)
 	if err != nil {
@@ -38,23 +37,23 @@ func expand(pattern string) ([]numbered, error) {
 	seen := make(map[string]struct{}, len(out))
 	for _, h := range out {
 		if _, twice := seen[h.name]; twice {
-			return nil, fmt.Errorf("%q is in the range twice", h.name)
+			return nil, fmt.Errorf("%q appears twice in the range", h.name)
 		}
 		seen[h.name] = struct{}{}
 	}
 	return out, nil
 }
 
-// splitPattern cuts a pattern at the commas outside of brackets.
+// splitPattern splits a pattern at commas outside brackets.
 func splitPattern(pattern string) ([]string, error) {
 	var parts []string
 	from, open := 0, false
 	for i := range len(pattern) {
 		switch c := pattern[i]; {
 		case c == '[' && open:
-			return nil, fmt.Errorf("a [ inside of another [")
+			return nil, fmt.Errorf("nested [")
 		case c == ']' && !open:
-			return nil, fmt.Errorf("a ] without its [")
+			return nil, fmt.Errorf("unmatched ]")
 		case c == '[' || c == ']':
 			open = c == '['
 		case c == ',' && !open:
@@ -63,7 +62,7 @@ func splitPattern(pattern string) ([]string, error) {
 		}
 	}
 	if open {
-		return nil, fmt.Errorf("a [ without its ]")
+		return nil, fmt.Errorf("unmatched [")
 	}
 	parts = append(parts, pattern[from:])
 	if slices.Contains(parts, "") {
@@ -116,7 +115,7 @@ func expandNumbers(inside string, room int) ([]string, error) {
 		case to < from:
 			return nil, fmt.Errorf("[%s] runs backwards", part)
 		case len(hi) < len(lo) || hi[0] == '0' && len(hi) != len(lo):
-			return nil, fmt.Errorf("[%s] has a different number of digits at its ends", part)
+			return nil, fmt.Errorf("[%s] has bounds of different widths", part)
 		case to-from >= room-len(out):
 			return nil, fmt.Errorf("more than %d names", MaxHosts)
 		}
@@ -127,10 +126,10 @@ func expandNumbers(inside string, room int) ([]string, error) {
 	return out, nil
 }
 
-// number reads an end of a range: one to nine digits.
+// number parses a range bound of one to nine digits.
 func number(digits, part string) (int, error) {
 	if n := len(digits); n == 0 || n > 9 || strings.Trim(digits, "0123456789") != "" {
-		return 0, errors.New("what is in [ ] is no range of numbers of up to 9 digits")
+		return 0, errors.New("[ ] must contain numbers or ranges of up to 9 digits")
 	}
 	return strconv.Atoi(digits)
 }
@@ -148,7 +147,7 @@ func lastDigits(s string) string {
 	return digits
 }
 
-// cutDigits cuts a name around its last run of digits.
+// cutDigits splits a name around its last run of digits.
 func cutDigits(s string) (before, digits, after string) {
 	end := strings.LastIndexAny(s, "0123456789") + 1
 	begin := end

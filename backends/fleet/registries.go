@@ -17,27 +17,27 @@ type Registry struct {
 	Site        string
 	Environment string
 	Address     string   // host or host:port; "docker.io" for Docker Hub
-	Names       []string // further addresses by which engines name it
-	PlainHTTP   bool     // without TLS, said out loud in the configuration
-	CA          string   // file with its authority; "" for the system's own
-	SkipVerify  bool     // the screen says so for as long as it is true
-	Credential  string   // name; "" for what Docker's config.json has
-	Concurrency int      // requests at a time
-	Rate        int      // requests a second; 0 for no limit
-	Bandwidth   int64    // bytes a second in each direction; 0 for no limit
-	Streams     int      // blobs whose bytes are on the way at a time
-	Chunk       int64    // bytes; larger blobs are sent in pieces of this size; 0: whole
-	Origin      string   // how it was found: "ringside.yaml:12"
+	Names       []string // other addresses that engines use for it
+	PlainHTTP   bool     // no TLS; must be set explicitly
+	CA          string   // CA file; "" means the system's CAs
+	SkipVerify  bool     // the console shows a warning while this is set
+	Credential  string   // credential name; "" means use Docker's config.json
+	Concurrency int      // maximum parallel requests
+	Rate        int      // requests per second; 0 means unlimited
+	Bandwidth   int64    // bytes per second in each direction; 0 means unlimited
+	Streams     int      // maximum parallel blob transfers
+	Chunk       int64    // upload chunk size in bytes; 0 disables chunking
+	Origin      string   // where it came from: "ringside.yaml:12"
 	Where       Position
 }
 
-// Defaults of a registry.
+// Registry defaults.
 const (
 	DefaultConcurrency = 10
 	DefaultStreams     = 1
 )
 
-// Registry finds a registry by name.
+// Registry returns the registry with the given name.
 func (f *Fleet) Registry(name string) (Registry, bool) {
 	for _, r := range f.Registries {
 		if r.Name == name {
@@ -77,11 +77,11 @@ func (d *decoder) registries(v *value) {
 		addresses[out.Address] = out
 		for _, key := range []string{"ca", "skip_verify"} {
 			if w := r.get(key); w != nil && out.PlainHTTP && (key == "ca" || w.yes) {
-				d.add(w.at, "", "%q has no meaning with plain_http", key)
+				d.add(w.at, "", "%q has no effect with plain_http", key)
 			}
 		}
 		if out.Chunk > 0 && out.Chunk < 1<<20 || out.Chunk > 512<<20 {
-			d.add(r.get("chunk").at, "a piece is kept in memory while it is sent", "chunk must be between 1 MiB and 512 MiB")
+			d.add(r.get("chunk").at, "each chunk is kept in memory while it is sent", "chunk must be between 1 MiB and 512 MiB")
 		}
 		d.fleet.Registries = append(d.fleet.Registries, out)
 	}
@@ -96,32 +96,32 @@ func (d *decoder) registryAddress(v *value) {
 	}
 }
 
-// checkRegistryAddress checks host or host:port. Its errors do not repeat it.
+// checkRegistryAddress validates host or host:port. Its errors never quote the address.
 func checkRegistryAddress(a string) error {
 	switch {
 	case strings.Contains(a, "@"):
-		return fmt.Errorf(`a user does not belong here; name a credential`)
+		return fmt.Errorf(`remove the user name and use a credential`)
 	case strings.HasPrefix(a, "http://"):
-		return fmt.Errorf("it has no scheme; plain_http: true says that there is no TLS")
+		return fmt.Errorf("remove the scheme; to disable TLS, set plain_http: true")
 	case strings.Contains(a, "://"):
-		return fmt.Errorf("it has no scheme; TLS is the default")
+		return fmt.Errorf("remove the scheme; TLS is the default")
 	case strings.Contains(a, "/"):
-		return fmt.Errorf("it has no path; repositories are named in syncs")
+		return fmt.Errorf("remove the path; repositories are listed in syncs")
 	}
 	host, port := a, ""
 	if strings.Contains(a, ":") {
 		var err error
 		if host, port, err = net.SplitHostPort(a); err != nil {
-			return fmt.Errorf("it is neither host nor host:port")
+			return fmt.Errorf("it must be host or host:port")
 		}
 		if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-			return errors.New("the port is no number between 1 and 65535")
+			return errors.New("the port must be a number between 1 and 65535")
 		}
 	}
 	return checkHostAddress(host)
 }
 
-// amount reads a number of bytes, or of bytes a second; 0 when there is none.
+// amount decodes a size or a rate in bytes. It returns 0 if v is nil.
 func (d *decoder) amount(v *value, perSecond bool) int64 {
 	if v == nil {
 		return 0
@@ -133,26 +133,26 @@ func (d *decoder) amount(v *value, perSecond bool) int64 {
 	return n
 }
 
-// origin says where in the file something is: "ringside.yaml:12".
+// origin formats a position in the file: "ringside.yaml:12".
 func (d *decoder) origin(at Position) string {
 	return fmt.Sprintf("%s:%d", filepath.Base(d.file), at.Line)
 }
 
 var amountText = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?) ?([kMGT]i?)?(B|bit)?(/s)?$`)
 
-// ParseBytes reads "20MB/s", "16MiB" or "100Mbit/s" as bytes. A rate ends in /s,
-// a size does not.
+// ParseBytes parses "20MB/s", "16MiB" or "100Mbit/s" as a number of bytes. A rate must end
+// in /s, and a size must not.
 func ParseBytes(s string, perSecond bool) (int64, error) {
 	m := amountText.FindStringSubmatch(s)
 	if m == nil || (m[4] != "") != perSecond || m[3] == "bit" && !perSecond {
 		if perSecond {
-			return 0, fmt.Errorf("%q is no rate such as 20MB/s or 100Mbit/s", Clean(s))
+			return 0, fmt.Errorf("%q is not a rate such as 20MB/s or 100Mbit/s", Clean(s))
 		}
-		return 0, fmt.Errorf("%q is no size such as 16MB or 64MiB", Clean(s))
+		return 0, fmt.Errorf("%q is not a size such as 16MB or 64MiB", Clean(s))
 	}
 	n, err := strconv.ParseFloat(m[1], 64)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no number", Clean(m[1]))
+		return 0, fmt.Errorf("%q is not a number", Clean(m[1]))
 	}
 	unit := 1.0
 	if m[2] != "" {
@@ -168,7 +168,7 @@ func ParseBytes(s string, perSecond bool) (int64, error) {
 		unit /= 8
 	}
 	if n *= unit; n < 1 || n > 1<<50 {
-		return 0, fmt.Errorf("%q is too little or too much", Clean(s))
+		return 0, fmt.Errorf("%q is out of range", Clean(s))
 	}
 	return int64(n), nil
 }
@@ -180,21 +180,21 @@ var (
 
 var registryShape = &shape{kind: kindObject, doc: "One container registry.", fields: []field{
 	{name: "address", required: true, shape: &shape{kind: kindText, max: 260,
-		doc: "Host or host:port, without scheme and path; docker.io for Docker Hub."}},
-	{name: "names", shape: &shape{kind: kindTexts, min: 1, doc: "Further addresses by which engines name this registry in their images."}},
+		doc: "Host or host:port, without a scheme or path; docker.io for Docker Hub."}},
+	{name: "names", shape: &shape{kind: kindTexts, min: 1, doc: "Other addresses of this registry, as used in image names."}},
 	{name: "site", shape: siteRef},
 	{name: "environment", shape: environmentShape},
 	{name: "credential", shape: &shape{kind: kindText, max: 64,
-		doc: "Name of one of the credentials. Without it, what docker login left in Docker's config.json or its helper."}},
-	{name: "plain_http", shape: yes("Speak without TLS, which lets everybody on the way read and change images; the screen says so.")},
-	{name: "ca", shape: fileAt("File with the authority that signed the registry's certificate; the system's own when absent.")},
-	{name: "skip_verify", shape: yes("Do not check the registry's certificate; the screen says so for as long as this is set.")},
-	{name: "concurrency", shape: &shape{kind: kindNumber, min: 1, max: 64, doc: "Requests at a time, 10 when absent."}},
-	{name: "rate", shape: &shape{kind: kindNumber, min: 1, max: 10000, doc: "Requests a second, at most; without a limit when absent."}},
+		doc: "Name of a credential. Default: your docker login, from Docker's config.json or credential helper."}},
+	{name: "plain_http", shape: yes("Use plain HTTP. Anyone on the network can read and change images. The console shows a warning.")},
+	{name: "ca", shape: fileAt("CA file for the registry's certificate. Default: the system's CAs.")},
+	{name: "skip_verify", shape: yes("Do not verify the registry's certificate. The console shows a warning.")},
+	{name: "concurrency", shape: &shape{kind: kindNumber, min: 1, max: 64, doc: "Maximum parallel requests. Default: 10."}},
+	{name: "rate", shape: &shape{kind: kindNumber, min: 1, max: 10000, doc: "Maximum requests per second. Default: no limit."}},
 	{name: "bandwidth", shape: &shape{kind: kindText, max: 20, syntax: rateSyntax,
-		doc: "Bytes a second in each direction, for all syncs together: 20MB/s."}},
+		doc: "Maximum transfer rate in each direction, shared by all syncs, such as 20MB/s."}},
 	{name: "streams", shape: &shape{kind: kindNumber, min: 1, max: 16,
-		doc: "Blobs whose bytes are on the way at a time, 1 when absent. More are faster on a line that loses packets, and more is sent again after the program was killed."}},
+		doc: "Parallel blob transfers. Default: 1. More is faster on a lossy network, but more must be resent after a crash."}},
 	{name: "chunk", shape: &shape{kind: kindText, max: 20, syntax: sizeSyntax,
-		doc: "Blobs larger than this are sent in pieces of this size, which a broken line does not lose. Set it for registries that can go on with a broken upload (distribution 3); it costs one answer a piece."}},
+		doc: "Upload larger blobs in chunks of this size, so that an interrupted upload can resume. Only for registries that support this (distribution 3). Costs one round trip per chunk."}},
 }}

@@ -18,32 +18,32 @@ func syn(s string) string {
 func TestRegistryProblems(t *testing.T) {
 	for name, c := range map[string]struct{ src, want string }{
 		"no address":         {reg("plain_http: true"), `a needs a value for "address"`},
-		"scheme":             {reg("address: 'http://h:1'"), `f:2:16: bad registry address: it has no scheme; plain_http: true says that there is no TLS`},
-		"https":              {reg("address: 'https://h:1'"), `it has no scheme; TLS is the default`},
-		"path":               {reg("address: h/team"), `it has no path`},
-		"port":               {reg("address: 'h:0'"), `the port is no number between 1 and 65535`},
-		"colons":             {reg("address: 'a:b:c'"), `it is neither host nor host:port`},
-		"host":               {reg("address: 'a..b'"), `bad registry address: it is no host name`},
-		"further name":       {reg("address: a, names: [b, c/d]"), `f:2:30: bad registry address: it has no path`},
+		"scheme":             {reg("address: 'http://h:1'"), `f:2:16: bad registry address: remove the scheme; to disable TLS, set plain_http: true`},
+		"https":              {reg("address: 'https://h:1'"), `remove the scheme; TLS is the default`},
+		"path":               {reg("address: h/team"), `remove the path`},
+		"port":               {reg("address: 'h:0'"), `the port must be a number between 1 and 65535`},
+		"colons":             {reg("address: 'a:b:c'"), `it must be host or host:port`},
+		"host":               {reg("address: 'a..b'"), `bad registry address: it is not a valid host name`},
+		"further name":       {reg("address: a, names: [b, c/d]"), `f:2:30: bad registry address: remove the path`},
 		"slip":               {reg("adress: a"), `unknown key "adress" (did you mean "address"?)`},
-		"no such credential": {reg("address: a, credential: x"), `there is no such credential`},
-		"ca without TLS":     {reg("address: a, plain_http: true, ca: x"), `"ca" has no meaning with plain_http`},
+		"no such credential": {reg("address: a, credential: x"), `unknown credential`},
+		"ca without TLS":     {reg("address: a, plain_http: true, ca: x"), `"ca" has no effect with plain_http`},
 		"rate of bytes":      {reg("address: a, bandwidth: 20MB"), `bandwidth must be a rate such as 20MB/s or 100Mbit/s`},
-		"no rate":            {reg("address: a, bandwidth: 0kB/s"), `"0kB/s" is too little or too much`},
+		"no rate":            {reg("address: a, bandwidth: 0kB/s"), `"0kB/s" is out of range`},
 		"small chunk":        {reg("address: a, chunk: 4kB"), `chunk must be between 1 MiB and 512 MiB`},
 		"same address":       {"registries:\n  a: {address: X}\n  b: {address: x}", `f:3:16: b and a (line 2) have the same address`},
 		"no from":            {"registries: {a: {address: a}}\nsyncs: [{name: s, to: a, repositories: x}]", `sync needs a value for "from"`},
-		"no such registry":   {"registries: {tokyo: {address: a}}\nsyncs: [{name: s, from: tokio, to: tokyo, repositories: x}]", `there is no registry "tokio" (did you mean "tokyo"?)`},
+		"no such registry":   {"registries: {tokyo: {address: a}}\nsyncs: [{name: s, from: tokio, to: tokyo, repositories: x}]", `unknown registry "tokio" (did you mean "tokyo"?)`},
 		"to itself":          {"registries: {a: {address: a}}\nsyncs: [{name: s, from: a, to: a, repositories: x}]", `from and to are the same registry`},
-		"repository":         {syn("repositories: [x, /y]"), `f:3:49: bad repository pattern: a repository does not begin or end with /`},
-		"tags":               {syn("repositories: x, tags: ['>=a']"), `bad tag pattern: it is no version such as 1.2 or 1.2.3`},
-		"every":              {syn("repositories: x, every: 1s"), `the time must be between 1m0s and 744h0m0s`},
+		"repository":         {syn("repositories: [x, /y]"), `f:3:49: bad repository pattern: a repository cannot start or end with /`},
+		"tags":               {syn("repositories: x, tags: ['>=a']"), `bad tag pattern: it is not a version such as 1.2 or 1.2.3`},
+		"every":              {syn("repositories: x, every: 1s"), `the duration must be between 1 min and 31 days`},
 		"schedule":           {syn("repositories: x, schedule: '0 25 * * *'"), `bad schedule: hour: "25" is not between 0 and 23`},
-		"both":               {syn("repositories: x, every: 1h, schedule: '0 1 * * *'"), `a sync has every or schedule, not both`},
-		"rename":             {syn("repositories: x, rename: {'a/*': b}"), `both names end in *, or neither does`},
+		"both":               {syn("repositories: x, every: 1h, schedule: '0 1 * * *'"), `set either every or schedule, not both`},
+		"rename":             {syn("repositories: x, rename: {'a/*': b}"), `both names must end in *, or neither`},
 		"platform":           {syn("repositories: x, platforms: [amd64]"), `must be a platform such as linux/amd64`},
-		"delete":             {syn("repositories: x, delete_extra: true"), `delete_extra must be keys and values, not true or false`},
-		"two syncs":          {syn("repositories: x}\n  - {name: s, from: a, to: b, repositories: y"), `f:4:12: sync "s" is already named in line 3`},
+		"delete":             {syn("repositories: x, delete_extra: true"), `delete_extra must be a mapping, not true or false`},
+		"two syncs":          {syn("repositories: x}\n  - {name: s, from: a, to: b, repositories: y"), `f:4:12: sync "s" is already defined on line 3`},
 	} {
 		f, err := Parse("f", []byte(c.src))
 		var e *ConfigError
@@ -52,7 +52,7 @@ func TestRegistryProblems(t *testing.T) {
 		}
 	}
 	_, err := Parse("f", []byte(reg("address: 'https://ci:hunter2@h'")))
-	if err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), "name a credential") {
+	if err == nil || strings.Contains(err.Error(), "hunter2") || !strings.Contains(err.Error(), "use a credential") {
 		t.Error(err)
 	}
 }

@@ -6,22 +6,22 @@ import (
 	"unicode"
 )
 
-// maxText is how many characters a text of the configuration file may have.
+// maxText is the maximum length, in characters, of a string in the configuration file.
 const maxText = 4096
 
 var (
-	nameSyntax        = written(`^[\p{L}\p{N}][\p{L}\p{N}_.+-]*$`, "a name of letters, digits and . _ + -")
+	nameSyntax        = written(`^[\p{L}\p{N}][\p{L}\p{N}_.+-]*$`, "a name made of letters, digits and . _ + -")
 	hostSyntax        = written(`^[\p{L}\p{N}\[][\p{L}\p{N}_.,\[\]-]*$`, "a host name or a range such as sw[001-240]")
 	envSyntax         = written(`^[A-Za-z_][A-Za-z0-9_]*$`, "the name of an environment variable")
 	fingerprintSyntax = written(`^[0-9A-Fa-f]{2}(:?[0-9A-Fa-f]{2}){31}$`, "a SHA-256 fingerprint of 64 hex digits")
-	bindingSyntax     = written(`^[a-z][a-z0-9_.-]*$`, "the id of a key binding, as the help lists it")
+	bindingSyntax     = written(`^[a-z][a-z0-9_.-]*$`, "a key binding ID, as listed in the help")
 )
 
-// maxName is how many characters the name of an engine may have.
+// maxName is the maximum length of an engine name, in characters.
 const maxName = 64
 
-// PlainName turns a text from outside into a name that a configuration file may
-// hold: what does not fit becomes a dash.
+// PlainName converts an arbitrary string to a name that is valid in a configuration file,
+// replacing invalid characters with dashes.
 func PlainName(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsLetter(r) || unicode.IsNumber(r) || strings.ContainsRune("_.+-", r) {
@@ -30,7 +30,7 @@ func PlainName(s string) string {
 		return '-'
 	}, s)
 	s = strings.TrimLeft(s, "_.+-")
-	if r := []rune(s); len(r) > maxName-4 { // room for a number behind it
+	if r := []rune(s); len(r) > maxName-4 { // leave room for a numeric suffix
 		s = string(r[:maxName-4])
 	}
 	return cmp.Or(s, "engine")
@@ -38,8 +38,8 @@ func PlainName(s string) string {
 
 var (
 	environmentShape = &shape{kind: kindText, max: 64,
-		doc: "How careful to be: production, staging, verification, development or a word of your own. Acts in production ask to type a name."}
-	siteRef = &shape{kind: kindText, max: 64, doc: "Name of one of the sites."}
+		doc: "Environment: production, staging, verification, development or a custom name. In production, you confirm an action by typing a name."}
+	siteRef = &shape{kind: kindText, max: 64, doc: "Name of a site."}
 	port    = &shape{kind: kindNumber, min: 1, max: 65535, doc: "Port number."}
 	fileAt  = func(doc string) *shape { return &shape{kind: kindText, doc: doc} }
 	yes     = func(doc string) *shape { return &shape{kind: kindBool, doc: doc} }
@@ -49,9 +49,9 @@ var (
 var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []field{
 	{name: "environment", shape: environmentShape},
 	{name: "sites", shape: &shape{kind: kindDict, names: nameSyntax, of: site, empty: true,
-		doc: "Places, by name."}},
+		doc: "Sites, by name."}},
 	{name: "credentials", shape: &shape{kind: kindDict, names: nameSyntax, of: credential, empty: true, hidden: true,
-		doc: "User names and where their secrets are found, by name."}},
+		doc: "Credentials, by name."}},
 	{name: "hosts", shape: &shape{kind: kindList, of: host, empty: true,
 		doc: "Physical and virtual servers."}},
 	{name: "units", shape: &shape{kind: kindList, of: unitShape, empty: true, doc: unitsDoc}},
@@ -59,89 +59,89 @@ var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []fie
 	{name: "engines", shape: &shape{kind: kindList, of: engine, empty: true,
 		doc: "Docker Engines."}},
 	{name: "services", shape: &shape{kind: kindList, of: service, empty: true,
-		doc: "Things that users call, deployed in two colours."}},
+		doc: "Blue-green services."}},
 	{name: "clusters", shape: &shape{kind: kindList, of: cluster, empty: true,
 		doc: "OpenStack Swift clusters."}},
 	{name: "registries", shape: &shape{kind: kindDict, names: nameSyntax, of: registryShape, empty: true,
 		doc: "Container registries, by name."}},
 	{name: "syncs", shape: &shape{kind: kindList, of: syncShape, empty: true,
-		doc: "What is kept the same between registries."}},
+		doc: "Syncs between registries."}},
 	{name: "keys", shape: &shape{kind: kindDict, names: bindingSyntax, empty: true,
-		of:  &shape{kind: kindTexts, doc: "A key or a list of keys; an empty list takes the keys away."},
-		doc: "Keys of your own, by the id of what they do."}},
+		of:  &shape{kind: kindTexts, doc: "A key or a list of keys; an empty list removes the binding."},
+		doc: "Custom key bindings, by binding ID."}},
 	{name: "theme", shape: &shape{kind: kindText, enum: []string{"auto", "dark", "light"},
-		doc: "Colours; auto asks the terminal for its background."}},
+		doc: "Colour theme; auto follows the terminal's background."}},
 }}
 
-var site = &shape{kind: kindObject, doc: "A place.", empty: true, fields: []field{
-	{name: "note", shape: &shape{kind: kindText, doc: "Anything people should know about it."}},
+var site = &shape{kind: kindObject, doc: "A location, such as a data centre.", empty: true, fields: []field{
+	{name: "note", shape: &shape{kind: kindText, doc: "A note for whoever is on call."}},
 }}
 
-var credential = &shape{kind: kindObject, hidden: true, doc: "A user name and where the secret is found.", fields: []field{
+var credential = &shape{kind: kindObject, hidden: true, doc: "A user name and the source of its secret.", fields: []field{
 	{name: "username", shape: &shape{kind: kindText, max: 255, doc: "User name."}},
 	{name: "password", required: true, shape: secret},
 }}
 
-var secret = &shape{kind: kindObject, hidden: true, doc: "Where the secret is found. It is read when it is needed and never kept.",
-	one: []string{"env", "file", "command"}, inline: "a secret does not belong in this file; use {env|file|command}",
+var secret = &shape{kind: kindObject, hidden: true, doc: "Source of the secret. It is read when needed and never stored.",
+	one: []string{"env", "file", "command"}, inline: "secrets do not belong in this file; use {env|file|command}",
 	fields: []field{
 		{name: "env", shape: &shape{kind: kindText, syntax: envSyntax, max: 255, hidden: true,
-			doc: "Name of the environment variable that holds it."}},
+			doc: "Environment variable that holds the secret."}},
 		{name: "file", shape: &shape{kind: kindText, hidden: true,
-			doc: "File that holds it and that only its owner can read."}},
+			doc: "File that holds the secret. It must be readable only by its owner."}},
 		{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true, hidden: true,
-			doc: "Program that prints it: a list of arguments, or one text for sh -c."}},
+			doc: "Command that prints the secret: a list of arguments, or a string for sh -c."}},
 	}}
 
-var host = &shape{kind: kindObject, doc: "One server, or a range of servers that differ by a number.", fields: []field{
+var host = &shape{kind: kindObject, doc: "One server, or a range of numbered servers.", fields: []field{
 	{name: "name", required: true, shape: &shape{kind: kindText, syntax: hostSyntax, max: 255,
 		doc: "Host name, or a range: sw[001-240], sw[1-3,7], r[1-4]n[01-20]."}},
 	{name: "site", shape: siteRef},
 	{name: "environment", shape: environmentShape},
-	{name: "rack", shape: &shape{kind: kindText, max: 64, doc: "Where it stands."}},
+	{name: "rack", shape: &shape{kind: kindText, max: 64, doc: "Rack name."}},
 	{name: "role", shape: &shape{kind: kindText, syntax: nameSyntax, max: maxName, doc: "What the host is for, as its marker should say: storage, proxy."}},
 	{name: "tags", shape: &shape{kind: kindList, of: &shape{kind: kindText, max: 64, doc: "Tag."}, empty: true,
-		doc: "Words to filter by."}},
+		doc: "Tags to filter by."}},
 	{name: "bmc", shape: bmc},
 	{name: "ssh", shape: ssh},
 	{name: "ip", shape: &shape{kind: kindTexts, min: 1,
-		doc: "Addresses by which Swift rings name the host, when it is not its SSH address or its name." + patternDoc}},
+		doc: "Addresses of the host in Swift rings, if different from its SSH address and name." + patternDoc}},
 }}
 
-const patternDoc = " {name} is the host's name, {n} the number in it, {nnn} that number in three digits."
+const patternDoc = " {name} expands to the host's name, {n} to its number, and {nnn} to that number padded to three digits."
 
-var bmc = &shape{kind: kindObject, doc: "Management controller of the host.", fields: []field{
+var bmc = &shape{kind: kindObject, doc: "The host's management controller.", fields: []field{
 	{name: "address", required: true, shape: &shape{kind: kindText, max: 255,
 		doc: "Host name or IP address." + patternDoc}},
 	{name: "port", shape: &shape{kind: kindNumber, min: 1, max: 65535,
-		doc: "Port number: 623 for IPMI and 443 for Redfish when absent. With auto, 623 is for IPMI only and 443 for Redfish only."}},
-	{name: "credential", shape: &shape{kind: kindText, max: 64, doc: "Name of one of the credentials."}},
+		doc: "Port. Default: 623 for IPMI, 443 for Redfish. With auto, 623 means IPMI only and 443 means Redfish only."}},
+	{name: "credential", shape: &shape{kind: kindText, max: 64, doc: "Name of a credential."}},
 	{name: "driver", shape: &shape{kind: kindText, enum: []string{"auto", "ipmi", "redfish"},
-		doc: "Protocol. auto, which is the default, finds out: IPMI where it answers, else Redfish."}},
+		doc: "Protocol. Default: auto (IPMI if it answers, otherwise Redfish)."}},
 	{name: "timeout", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20,
-		doc: "Longest wait for one answer, for slow controllers: 1s for IPMI, which asks three times, and 10s for Redfish when absent."}},
+		doc: "Request timeout; raise it for slow controllers. Default: 1s for IPMI (three attempts), 10s for Redfish."}},
 	{name: "cipher_suite", shape: &shape{kind: kindNumber, only: []int{3, 17},
-		doc: "IPMI only: the one cipher suite to use. When absent, 17 is tried before 3."}},
+		doc: "IPMI only: cipher suite. Default: 17, falling back to 3."}},
 	{name: "privilege", shape: &shape{kind: kindText, enum: []string{"user", "operator", "administrator"},
-		doc: "IPMI only: privilege level to ask for, administrator when absent. operator can switch power, user can only look."}},
+		doc: "IPMI only: privilege level. operator can switch power, user is read-only. Default: administrator."}},
 	{name: "kg", shape: &shape{kind: kindText, max: 64,
-		doc: "IPMI only: name of the credential whose password is the controller's second key, K_G, where it has one; 0x and digits for a binary key."}},
+		doc: "IPMI only: credential whose password is the controller's K_G key, if it has one. Write a binary key as 0x and hex digits."}},
 	{name: "tls", shape: bmcTLS},
-	{name: "plain", shape: yes("Redfish only: speak http, which shows the password to everybody on the way; the screen says so.")},
+	{name: "plain", shape: yes("Redfish only: use plain HTTP. Anyone on the network can read the password. The console shows a warning.")},
 	{name: "system", shape: &shape{kind: kindText, max: 128,
-		doc: "Redfish only: ID of the host's system when the controller serves several."}},
+		doc: "Redfish only: system ID, if the controller manages several systems."}},
 }}
 
-var bmcTLS = &shape{kind: kindObject, doc: "Redfish only: how the controller's certificate is checked.", empty: true, fields: []field{
-	{name: "ca", shape: fileAt("File with the authority that signed the certificate; the system's own when absent.")},
+var bmcTLS = &shape{kind: kindObject, doc: "Redfish only: how to verify the controller's certificate.", empty: true, fields: []field{
+	{name: "ca", shape: fileAt("CA file for the certificate. Default: the system's CAs.")},
 	{name: "server_name", shape: &shape{kind: kindText, max: 255,
-		doc: "Name in the certificate when it is not the address." + patternDoc}},
+		doc: "Name in the certificate, if different from the address." + patternDoc}},
 	{name: "fingerprint", shape: &shape{kind: kindTexts, min: 1, syntax: fingerprintSyntax,
-		doc: "SHA-256 fingerprint of the certificate, or of those of all hosts of the range; no other one is accepted, and nothing else is checked."}},
-	{name: "skip_verify", shape: yes("Do not check the certificate; the screen says so for as long as this is set.")},
+		doc: "SHA-256 fingerprint of the certificate, or a list for a range of hosts. Only these are accepted, and nothing else is verified."}},
+	{name: "skip_verify", shape: yes("Do not verify the certificate. The console shows a warning.")},
 }}
 
-var ssh = &shape{kind: kindObject, doc: "How the host is reached by SSH, beyond what ~/.ssh/config says.", fields: []field{
+var ssh = &shape{kind: kindObject, doc: "SSH settings for the host, on top of ~/.ssh/config.", fields: []field{
 	{name: "address", required: true, shape: &shape{kind: kindText, max: 255,
 		doc: "Host name or IP address." + patternDoc}},
 	{name: "port", shape: port},
@@ -160,20 +160,20 @@ var engine = &shape{kind: kindObject, doc: "One Docker Engine: a Docker context,
 		{name: "site", shape: siteRef},
 		{name: "environment", shape: environmentShape},
 		{name: "host", shape: &shape{kind: kindText, max: 255,
-			doc: "Name of the host it runs on. Site and environment are taken from there unless set here."}},
+			doc: "Host the engine runs on. Site and environment default to the host's."}},
 		{name: "context", shape: &shape{kind: kindText, max: 255, doc: "Name of a Docker context."}},
 		{name: "address", shape: &shape{kind: kindText, max: 1024,
 			doc: "unix:///path, ssh://user@host, tcp://host:port or npipe:////./pipe/name."}},
-		{name: "socket", shape: fileAt("ssh only: path of the engine's socket on the far side.")},
+		{name: "socket", shape: fileAt("ssh only: path of the engine's socket on the remote host.")},
 		{name: "tls", shape: tls},
-		{name: "plain", shape: yes("tcp only: speak without TLS, which lets everybody on the way control the host.")},
+		{name: "plain", shape: yes("tcp only: disable TLS. Anyone on the network can control the host.")},
 	}}
 
 var tls = &shape{kind: kindObject, doc: "tcp only: mutual TLS.", empty: true, fields: []field{
-	{name: "ca", shape: fileAt("File with the authority that signed the engine's certificate; the system's own when absent.")},
-	{name: "cert", shape: fileAt("File with the client certificate.")},
-	{name: "key", shape: fileAt("File with the client key.")},
+	{name: "ca", shape: fileAt("CA file for the engine's certificate. Default: the system's CAs.")},
+	{name: "cert", shape: fileAt("Client certificate file.")},
+	{name: "key", shape: fileAt("Client key file.")},
 	{name: "server_name", shape: &shape{kind: kindText, max: 255,
-		doc: "Name in the engine's certificate when it is not the address."}},
-	{name: "skip_verify", shape: yes("Do not check the engine's certificate; the screen says so for as long as this is set.")},
+		doc: "Name in the engine's certificate, if different from the address."}},
+	{name: "skip_verify", shape: yes("Do not verify the engine's certificate. The console shows a warning.")},
 }}

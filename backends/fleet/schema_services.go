@@ -1,11 +1,11 @@
 package fleet
 
 var (
-	serviceSyntax = written(`^[a-z0-9][a-z0-9_.-]*$`, "a name of small letters, digits and . _ -")
-	imageSyntax   = written(`^([A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?/)?[a-z0-9][a-z0-9._-]*(/[a-z0-9][a-z0-9._-]*)*$`, "a repository without tag and digest, such as registry.example:5000/team/web")
-	timeSyntax    = written(`^([0-9]{1,6}(ms|s|m|h))+$`, "a time such as 500ms, 30s or 1h30m")
-	headerSyntax  = written(`^[A-Za-z0-9-]+$`, "the name of a header")
-	wordSyntax    = written(`^[!$-&(-:<-z|~]+$`, "one word without quotes, braces and ;")
+	serviceSyntax = written(`^[a-z0-9][a-z0-9_.-]*$`, "a name made of lowercase letters, digits and . _ -")
+	imageSyntax   = written(`^([A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?/)?[a-z0-9][a-z0-9._-]*(/[a-z0-9][a-z0-9._-]*)*$`, "a repository without a tag or digest, such as registry.example:5000/team/web")
+	timeSyntax    = written(`^([0-9]{1,6}(ms|s|m|h))+$`, "a duration such as 500ms, 30s or 1h30m")
+	headerSyntax  = written(`^[A-Za-z0-9-]+$`, "a header name")
+	wordSyntax    = written(`^[!$-&(-:<-z|~]+$`, "a single word without quotes, braces or semicolons")
 )
 
 func span(doc string) *shape { return &shape{kind: kindText, syntax: timeSyntax, max: 32, doc: doc} }
@@ -17,103 +17,103 @@ func words(doc string) *shape {
 }
 
 var serviceName = &shape{kind: kindText, syntax: serviceSyntax, max: 40,
-	doc: "Name of the service; its containers are called NAME-COLOUR-RUN."}
+	doc: "Name of the service; its containers are named NAME-COLOUR-RUN."}
 
 var image = &shape{kind: kindText, syntax: imageSyntax, max: 255,
-	doc: "Repository of its images, without a tag: a deploy says which."}
+	doc: "Image repository, without a tag. Each deploy specifies the tag."}
 
-var service = &shape{kind: kindObject, doc: "A thing that users call, in two colours of which one is live.", fields: []field{
+var service = &shape{kind: kindObject, doc: "A service with two colours, one of them live.", fields: []field{
 	{name: "name", required: true, shape: serviceName},
 	{name: "environment", shape: environmentShape},
 	{name: "engines", required: true, shape: &shape{kind: kindTexts, min: 1, max: maxName,
-		doc: "Names of the engines on which it runs."}},
+		doc: "Engines the service runs on."}},
 	{name: "image", required: true, shape: image},
 	{name: "images", shape: &shape{kind: kindDict, names: nameSyntax, of: image, empty: true,
-		doc: "Repositories of the same images by site or engine, where it is another one."}},
-	{name: "compose", required: true, shape: &shape{kind: kindObject, doc: "What its container looks like.", fields: []field{
+		doc: "Image repository by site or engine, where it differs."}},
+	{name: "compose", required: true, shape: &shape{kind: kindObject, doc: "Container definition.", fields: []field{
 		{name: "file", required: true, shape: fileAt("Compose file.")},
-		{name: "service", shape: &shape{kind: kindText, max: 255, doc: "Name of the service in that file; the name here when absent."}},
+		{name: "service", shape: &shape{kind: kindText, max: 255, doc: "Service name in the Compose file. Default: the name of this service."}},
 	}}},
 	{name: "ports", required: true, shape: ports},
 	{name: "gate", shape: gate},
-	{name: "verify", shape: span("How long a swap is watched, and goes back by itself when it does not hold; 30s when absent.")},
-	{name: "drain", shape: span("How long the old colour gets to finish its requests after a swap; 30s when absent.")},
-	{name: "hold", shape: span("How long the old colour is kept running for a rollback; 30m when absent.")},
+	{name: "verify", shape: span("How long to watch a swap. It rolls back automatically if the new colour fails. Default: 30s.")},
+	{name: "drain", shape: span("Time for the old colour to finish its requests after a swap. Default: 30s.")},
+	{name: "hold", shape: span("How long to keep the old colour running for rollback. Default: 30m.")},
 	{name: "traffic", required: true, shape: traffic},
 }}
 
 var publish = []field{
-	{name: "ip", shape: &shape{kind: kindText, max: 45, doc: "Address of the host on which the ports are published; 127.0.0.1 when absent."}},
+	{name: "ip", shape: &shape{kind: kindText, max: 45, doc: "Host address for the published ports. Default: 127.0.0.1."}},
 	{name: "blue", required: true, shape: port},
 	{name: "green", required: true, shape: port},
 }
 
-var ports = &shape{kind: kindObject, doc: "Where the colours are published: fixed ports, because a proxy that reloads knows only its own configuration.",
+var ports = &shape{kind: kindObject, doc: "Fixed host port of each colour, matching the proxy's configuration.",
 	fields: append([]field{
-		{name: "container", shape: &shape{kind: kindNumber, min: 1, max: 65535, doc: "Port inside the container; the one of the Compose file when absent."}},
+		{name: "container", shape: &shape{kind: kindNumber, min: 1, max: 65535, doc: "Port inside the container. Default: the port in the Compose file."}},
 		{name: "engines", shape: &shape{kind: kindDict, names: nameSyntax, empty: true,
 			of:  &shape{kind: kindObject, doc: "Ports on one engine.", fields: publish},
-			doc: "Engines with other ports, by name."}},
+			doc: "Port overrides, by engine name."}},
 	}, publish...)}
 
-var gate = &shape{kind: kindObject, empty: true, doc: "What a colour must do before it may get users.", fields: []field{
-	{name: "path", shape: &shape{kind: kindText, syntax: written(`^/[!-~]*$`, "a path such as /healthz"), max: 1024, doc: "What is asked; / when absent."}},
-	{name: "status", shape: &shape{kind: kindNumber, min: 100, max: 599, doc: "Status that the answer must have; 200 when absent."}},
-	{name: "times", shape: &shape{kind: kindNumber, min: 1, max: 10000, doc: "How many good answers in a row; 3 when absent."}},
-	{name: "within", shape: span("Time for all of it, from the start of the container; 60s when absent.")},
-	{name: "latency", shape: span("Slowest answer that counts as good.")},
+var gate = &shape{kind: kindObject, empty: true, doc: "Checks that a colour must pass before it gets traffic.", fields: []field{
+	{name: "path", shape: &shape{kind: kindText, syntax: written(`^/[!-~]*$`, "a path such as /healthz"), max: 1024, doc: "Path of the test requests. Default: /."}},
+	{name: "status", shape: &shape{kind: kindNumber, min: 100, max: 599, doc: "Expected HTTP status. Default: 200."}},
+	{name: "times", shape: &shape{kind: kindNumber, min: 1, max: 10000, doc: "Consecutive successful responses required. Default: 3."}},
+	{name: "within", shape: span("Time limit for the gate, from the start of the container. Default: 60s.")},
+	{name: "latency", shape: span("Maximum response time.")},
 	{name: "errors", shape: &shape{kind: kindNumber, min: 0, max: 100,
-		doc: "Percent of errors, above those of the old colour, with which a swap still counts; 1 when absent."}},
+		doc: "Allowed error rate in percent, on top of the old colour's. Default: 1."}},
 	{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true,
-		doc: "Program that must end with 0: a list of arguments, or one text for sh -c. It sees RINGSIDE_SERVICE, RINGSIDE_COLOUR, RINGSIDE_DIGEST and RINGSIDE_ADDRESSES."}},
+		doc: "Command that must exit with status 0: a list of arguments, or a string for sh -c. It gets RINGSIDE_SERVICE, RINGSIDE_COLOUR, RINGSIDE_DIGEST and RINGSIDE_ADDRESSES."}},
 }}
 
-var traffic = &shape{kind: kindMany, min: 1, doc: "The proxy in front of it, or a list of proxies that are switched one after another.",
+var traffic = &shape{kind: kindMany, min: 1, doc: "The proxy in front of the service, or a list of proxies to switch in order.",
 	of: &shape{kind: kindObject, doc: "One proxy.", one: []string{"haproxy", "caddy", "nginx", "traefik"}, fields: []field{
-		{name: "name", shape: &shape{kind: kindText, syntax: serviceSyntax, max: 40, doc: "Name of the proxy; its kind when absent."}},
-		{name: "url", shape: &shape{kind: kindText, max: 1024, doc: "Where the service is reached through the proxy: http://host:port. Previews and probes go there."}},
-		{name: "host", shape: word("Host header of previews and probes; that of the url when absent, and the map's key with haproxy.")},
+		{name: "name", shape: &shape{kind: kindText, syntax: serviceSyntax, max: 40, doc: "Name of the proxy. Default: its kind."}},
+		{name: "url", shape: &shape{kind: kindText, max: 1024, doc: "URL of the service through the proxy, for test requests: http://host:port."}},
+		{name: "host", shape: word("Host header of test requests. Default: the host in url; with haproxy, the map key.")},
 		{name: "preview", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128,
-			doc: "Header that picks a colour whatever is live; X-Ops-Preview when absent. Its value is blue or green."}},
-		{name: "ca", shape: fileAt("File with the authority of an https url; the system's own when absent.")},
+			doc: "Header that routes a test request to blue or green. Default: X-Ops-Preview."}},
+		{name: "ca", shape: fileAt("CA file for an https url. Default: the system's CAs.")},
 		{name: "haproxy", shape: haproxy},
 		{name: "caddy", shape: caddy},
 		{name: "nginx", shape: nginx},
 		{name: "traefik", shape: traefik},
 	}}}
 
-var haproxy = &shape{kind: kindObject, doc: "HAProxy, switched by one key of a map.", fields: []field{
-	{name: "socket", required: true, shape: &shape{kind: kindText, max: 1024, doc: "Runtime socket with level admin: its path, or host:port."}},
-	{name: "map", required: true, shape: word("The map, written as in HAProxy's own configuration.")},
-	{name: "file", shape: fileAt("The map's file on this machine; the map when that is an absolute path. Without one a switch does not outlive a reload.")},
+var haproxy = &shape{kind: kindObject, doc: "HAProxy, switched by changing one map entry.", fields: []field{
+	{name: "socket", required: true, shape: &shape{kind: kindText, max: 1024, doc: "Admin-level runtime socket: a path, or host:port."}},
+	{name: "map", required: true, shape: word("The map, exactly as named in HAProxy's configuration.")},
+	{name: "file", shape: fileAt("Path of the map file on this machine. Default: map, if it is an absolute path. Without it, a reload undoes a switch.")},
 	{name: "key", required: true, shape: word("Key of the service in the map.")},
-	{name: "blue", required: true, shape: word("Backend of the blue colour.")},
-	{name: "green", required: true, shape: word("Backend of the green colour.")},
+	{name: "blue", required: true, shape: word("Backend for blue.")},
+	{name: "green", required: true, shape: word("Backend for green.")},
 }}
 
-var caddy = &shape{kind: kindObject, doc: "Caddy, switched by the upstreams of a handler through its admin API.", fields: []field{
+var caddy = &shape{kind: kindObject, doc: "Caddy, switched by changing a handler's upstreams through the admin API.", fields: []field{
 	{name: "admin", required: true, shape: &shape{kind: kindText, max: 1024, doc: "URL of the admin API, or the path of its socket."}},
 	{name: "id", required: true, shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9_.-]+$`, "an @id"), max: 255, doc: "@id of the reverse_proxy handler, or of its only upstream."}},
-	{name: "blue", required: true, shape: words("Addresses of the blue colour, as Caddy dials them.")},
-	{name: "green", required: true, shape: words("Addresses of the green colour.")},
+	{name: "blue", required: true, shape: words("Dial addresses for blue.")},
+	{name: "green", required: true, shape: words("Dial addresses for green.")},
 }}
 
-var nginx = &shape{kind: kindObject, doc: "nginx, switched by an include file and a reload.", fields: []field{
-	{name: "include", required: true, shape: fileAt("File with the upstream block and nothing else that a swap should keep; it is included by nginx.conf.")},
+var nginx = &shape{kind: kindObject, doc: "nginx, switched by rewriting an include file and reloading.", fields: []field{
+	{name: "include", required: true, shape: fileAt("File containing only the upstream block, included by nginx.conf. A swap rewrites it.")},
 	{name: "upstream", required: true, shape: word("Name of the upstream.")},
-	{name: "config", shape: fileAt("Main configuration for nginx -t; nginx's own place when absent.")},
-	{name: "pid", shape: fileAt("File with the number of the master process, which is told to reload; /run/nginx.pid when absent.")},
-	{name: "reload", shape: &shape{kind: kindTexts, min: 1, doc: "Command that reloads instead: a list of arguments, or one text for sh -c."}},
-	{name: "tells", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128, doc: "Response header that tells the upstream's address, by which a reload is seen to be in force."}},
-	{name: "blue", required: true, shape: words("Addresses of the blue colour, as in its server lines.")},
-	{name: "green", required: true, shape: words("Addresses of the green colour.")},
+	{name: "config", shape: fileAt("Main configuration file, for nginx -t. Default: nginx's built-in path.")},
+	{name: "pid", shape: fileAt("PID file of the master process, for reloads. Default: /run/nginx.pid.")},
+	{name: "reload", shape: &shape{kind: kindTexts, min: 1, doc: "Custom reload command: a list of arguments, or a string for sh -c."}},
+	{name: "tells", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128, doc: "Response header with the upstream's address, used to confirm a reload."}},
+	{name: "blue", required: true, shape: words("Server addresses for blue.")},
+	{name: "green", required: true, shape: words("Server addresses for green.")},
 }}
 
-var traefik = &shape{kind: kindObject, doc: "Traefik, switched by a file of its file provider.", one: []string{"service", "router"}, fields: []field{
+var traefik = &shape{kind: kindObject, doc: "Traefik, switched through its file provider.", one: []string{"service", "router"}, fields: []field{
 	{name: "file", required: true, shape: fileAt("File in the provider's directory; Traefik must watch the directory, not the file.")},
-	{name: "api", shape: &shape{kind: kindText, max: 1024, doc: "URL of Traefik's API, which tells what is in force."}},
-	{name: "service", shape: word("Traefik service whose servers are exchanged.")},
-	{name: "router", shape: word("Router whose service is exchanged.")},
-	{name: "blue", required: true, shape: words("Server URLs of the blue colour, or the service that the router uses for it.")},
-	{name: "green", required: true, shape: words("The same of the green colour.")},
+	{name: "api", shape: &shape{kind: kindText, max: 1024, doc: "URL of Traefik's API, used to confirm a switch."}},
+	{name: "service", shape: word("Traefik service whose servers a swap replaces.")},
+	{name: "router", shape: word("Router whose service a swap replaces.")},
+	{name: "blue", required: true, shape: words("Server URLs for blue, or the router's service for blue.")},
+	{name: "green", required: true, shape: words("Server URLs for green, or the router's service for green.")},
 }}

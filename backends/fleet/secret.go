@@ -20,7 +20,7 @@ const (
 	secretTimeout = 10 * time.Second
 )
 
-// Secret reads the credential's secret, now. It is never in an error.
+// Secret reads the credential's secret. Errors never contain it.
 func (c Credential) Secret(ctx context.Context) (string, error) {
 	s, err := c.Password.Read(ctx)
 	if err != nil {
@@ -29,10 +29,9 @@ func (c Credential) Secret(ctx context.Context) (string, error) {
 	return hush.Login(c.Username, s), nil
 }
 
-// Read reads the secret from where it is kept, without the line end after it. A
-// command gets 10 seconds and no input. From then on the secret is known and masked.
-// Errors quote neither what was read nor what a command said; where a secret may have
-// been written in the place of its name, not even the name.
+// Read fetches the secret, strips a trailing newline and registers it for masking. A command
+// gets 10 seconds and no stdin. Errors never quote the secret or a command's output, nor a
+// name that could be a secret pasted by mistake.
 func (s Secret) Read(ctx context.Context) (string, error) {
 	var text string
 	var err error
@@ -48,7 +47,7 @@ func (s Secret) Read(ctx context.Context) (string, error) {
 	case len(s.Command) > 0:
 		text, err = runSecretCommand(ctx, s.Command)
 	default:
-		return "", errors.New("it has neither env nor file nor command")
+		return "", errors.New("no env, file or command is set")
 	}
 	if err != nil {
 		return "", err
@@ -60,24 +59,24 @@ func (s Secret) Read(ctx context.Context) (string, error) {
 	return hush.Add(text), nil
 }
 
-// variable names a variable that is written as variables are: what has small letters
-// may be the secret itself.
+// variable returns name for an error message, but only if it is uppercase. Anything else
+// could be the secret itself.
 func variable(name string) string {
 	if name == strings.ToUpper(name) {
 		return " " + name
 	}
-	return " that it names"
+	return " that it refers to"
 }
 
 func readSecretFile(path string) (string, error) {
-	// A pipe would block the open for ever, so look before.
+	// Opening a pipe could block forever, so stat it first.
 	info, err := os.Stat(path)
 	if errors.Is(err, os.ErrNotExist) {
-		return "", fmt.Errorf("there is no such file in %s", filepath.Dir(path))
+		return "", fmt.Errorf("no such file in %s", filepath.Dir(path))
 	} else if err != nil {
 		return "", err
 	} else if !info.Mode().IsRegular() {
-		return "", fmt.Errorf("%s is no regular file", path)
+		return "", fmt.Errorf("%s is not a regular file", path)
 	}
 	f, err := OpenOwn(path)
 	if err != nil {
@@ -87,9 +86,9 @@ func readSecretFile(path string) (string, error) {
 	if info, err = f.Stat(); err != nil {
 		return "", err
 	}
-	// Windows keeps access lists instead, and makes these bits up.
+	// Windows uses ACLs and only emulates these bits.
 	if mode := info.Mode().Perm(); mode&0o077 != 0 && runtime.GOOS != "windows" {
-		return "", fmt.Errorf("%s can be read by others (mode %04o); run: chmod 600 %s", path, mode, path)
+		return "", fmt.Errorf("%s is readable by other users (mode %04o); run: chmod 600 %s", path, mode, path)
 	}
 	b, err := bound.All(f, maxSecret)
 	return string(b), tooLong(err)
@@ -103,7 +102,7 @@ func runSecretCommand(ctx context.Context, argv []string) (string, error) {
 	cmd.Stdout = out
 	cmd.WaitDelay = time.Second // a grandchild may keep the pipes open
 	err := cmd.Run()
-	hush.Add(strings.TrimSpace(out.String())) // also of a command that failed after it
+	hush.Add(strings.TrimSpace(out.String())) // even if the command failed
 	var missing *exec.Error
 	var ended *exec.ExitError
 	switch {
@@ -111,7 +110,7 @@ func runSecretCommand(ctx context.Context, argv []string) (string, error) {
 		b, err := out.All()
 		return string(b), tooLong(err)
 	case ctx.Err() == context.DeadlineExceeded:
-		return "", fmt.Errorf("its command gave no answer within %v", secretTimeout)
+		return "", fmt.Errorf("its command timed out after %s", Span(secretTimeout))
 	case ctx.Err() != nil:
 		return "", fmt.Errorf("its command: %w", ctx.Err())
 	case errors.As(err, &missing), errors.Is(err, os.ErrNotExist):

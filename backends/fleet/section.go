@@ -7,25 +7,24 @@ import (
 	"time"
 )
 
-// Section is a part of the configuration file that belongs to one system: a list of
-// entries of type T, a struct whose fields say in their tags what may stand there:
+// Section is a part of the configuration file owned by one system. It is a list of structs
+// of type T, whose field tags define the allowed keys:
 //
 //	type Spec struct {
 //		Name    string        `key:"name" doc:"Name of the plugin."`
 //		Command []string      `key:"command" need:"yes" doc:"Program to run."`
-//		Every   time.Duration `key:"every" doc:"How often it runs; 1m when absent."`
+//		Every   time.Duration `key:"every" doc:"How often it runs. Default: 1m."`
 //		Where   fleet.Position
 //	}
 //
-// The strict reading of the file, its JSON Schema and the starter file are made from
-// them. Fields are texts, lists of texts, whole numbers, true or false, and times. The
-// keys name, site, environment and command mean what they mean everywhere: every entry
-// has a name of its own, the site exists, the environment is that of the fleet when
-// absent, and a command is a list of arguments or one text for sh -c.
+// The tags drive validation, the JSON Schema and the starter file. Fields may be strings,
+// string slices, ints, bools or durations. Four keys have their usual meaning: name must be
+// unique, site must exist, environment defaults to the fleet's, and command is a list of
+// arguments or a string for sh -c.
 type Section[T any] struct{ name string }
 
-// NewSection adds a section to the file, for a package variable. The example is what the
-// starter file shows until there are entries.
+// NewSection registers a section; call it to initialise a package variable. The starter file
+// shows example when the section has no entries.
 func NewSection[T any](name, doc, example string) Section[T] {
 	s := &section{name: name, doc: doc, example: example, entry: reflect.TypeFor[T]()}
 	sections = append(sections, s)
@@ -33,7 +32,7 @@ func NewSection[T any](name, doc, example string) Section[T] {
 	return Section[T]{name}
 }
 
-// Of returns the entries of a fleet.
+// Of returns the section's entries in f.
 func (s Section[T]) Of(f *Fleet) []T {
 	if f == nil {
 		return nil
@@ -42,7 +41,7 @@ func (s Section[T]) Of(f *Fleet) []T {
 	return list
 }
 
-// section is one without its type.
+// section is the untyped form of Section.
 type section struct {
 	name, doc, example string
 	entry              reflect.Type
@@ -50,7 +49,8 @@ type section struct {
 
 var sections []*section
 
-// Sections counts the entries of the sections that systems added, in the order of the file.
+// Sections calls each with the name and entry count of every registered section in use, in
+// file order.
 func (f *Fleet) Sections(each func(name string, entries int)) {
 	for _, s := range sections {
 		if list, ok := f.sections[s.name]; ok {
@@ -59,7 +59,7 @@ func (f *Fleet) Sections(each func(name string, entries int)) {
 	}
 }
 
-// keyed yields the fields of an entry that have a key.
+// keyed calls each for every entry field that has a key tag.
 func (s *section) keyed(each func(i int, key string, f reflect.StructField)) {
 	for i := range s.entry.NumField() {
 		if f := s.entry.Field(i); f.Tag.Get("key") != "" {
@@ -99,7 +99,7 @@ func (s *section) shape() *shape {
 	return out
 }
 
-// decode reads the entries of a fleet.
+// decode adds the section's entries to the fleet.
 func (s *section) decode(d *decoder, v *value) {
 	list := reflect.MakeSlice(reflect.SliceOf(s.entry), 0, len(v.list()))
 	names := map[string]Position{}
@@ -127,7 +127,7 @@ func (s *section) decode(d *decoder, v *value) {
 			case "name":
 				name := e.str(key)
 				if first, twice := names[name]; twice && name != "" {
-					d.add(e.get(key).at, "", "%q is already named in line %d", name, first.Line)
+					d.add(e.get(key).at, "", "%q is already defined on line %d", name, first.Line)
 				}
 				names[name] = e.at
 			case "site":
@@ -149,7 +149,7 @@ func (s *section) decode(d *decoder, v *value) {
 	}
 }
 
-// entries writes those of a fleet into its starter file.
+// entries writes a section's entries to the starter file.
 func (w *writer) entries(s *section, f *Fleet) {
 	list := reflect.ValueOf(f.sections[s.name])
 	used := list.IsValid()

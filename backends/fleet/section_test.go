@@ -52,12 +52,12 @@ samples:
 		t.Error("the schema does not describe it")
 	}
 	for text, wrong := range map[string]string{
-		"{name: a, command: b}, {name: a, command: b}": `"a" is already named`,
+		"{name: a, command: b}, {name: a, command: b}": `"a" is already defined`,
 		"{name: a, comand: b}":                         `did you mean "command"?`,
 		"{name: a}":                                    `needs a value for "command"`,
 		"{command: b}":                                 `needs a value for "name"`,
-		"{name: a, command: b, site: moon}":            "no such site",
-		"{name: a, command: b, every: often}":          "must be a time such as",
+		"{name: a, command: b, site: moon}":            "unknown site",
+		"{name: a, command: b, every: often}":          "must be a duration such as",
 	} {
 		if _, err := Parse("x.yaml", []byte("samples: ["+text+"]")); err == nil || !strings.Contains(err.Error(), wrong) {
 			t.Errorf("%s: %v", text, err)

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Colour is one of the two places of a service, of which exactly one is live. ""
-// is neither of them, or not known.
+// Colour is one of a service's two deployments, exactly one of which is live. The empty
+// string means neither, or unknown.
 type Colour string
 
 // The two colours.
@@ -19,10 +19,10 @@ const (
 	Green Colour = "green"
 )
 
-// Colours lists both.
+// Colours lists both colours.
 var Colours = [...]Colour{Blue, Green}
 
-// Other is the other colour, "" for none.
+// Other returns the opposite colour, or "" if c is not a colour.
 func (c Colour) Other() Colour {
 	switch c {
 	case Blue:
@@ -33,36 +33,35 @@ func (c Colour) Other() Colour {
 	return ""
 }
 
-// Service is a thing that users call. It has two colours; proxies say which one
-// users get.
+// Service is a blue-green service. Its proxies decide which colour receives traffic.
 type Service struct {
 	Name        string
 	Environment string
 	Engines     []string          // names of the engines it runs on
-	Image       string            // repository without tag: "registry.tyo.example:5000/team/web"
-	Images      map[string]string // the same by site or engine, where it differs
+	Image       string            // repository without a tag: "registry.tyo.example:5000/team/web"
+	Images      map[string]string // overrides of Image, by site or engine
 	Compose     Compose
 	Ports       Ports
 	Gate        Gate
-	Verify      time.Duration // how long a swap is watched before it counts, with automatic return
-	Drain       time.Duration // how long the old colour gets to finish what it began
+	Verify      time.Duration // how long a swap is watched, with automatic rollback
+	Drain       time.Duration // how long the old colour gets to finish its requests
 	Hold        time.Duration // how long the old colour is kept running for a rollback
-	Traffic     []Traffic     // the proxies, in the order in which they are switched
+	Traffic     []Traffic     // the proxies, in switch order
 	Where       Position
 }
 
-// Compose says where a service's container is described.
+// Compose locates a service's container definition.
 type Compose struct {
 	File    string
-	Service string // name in the file
+	Service string // service name in the file
 }
 
-// Ports says where the colours are reached on their hosts. The addresses are fixed,
-// because a proxy that reloads knows only what its configuration says.
+// Ports holds the host addresses of both colours. They are fixed because a proxy that
+// reloads knows only its own configuration.
 type Ports struct {
-	Container int // port inside; 0: the one that the Compose file names
+	Container int // port inside the container; 0 means use the Compose file's
 	Publish
-	Engines map[string]Publish // where an engine differs
+	Engines map[string]Publish // overrides, by engine
 }
 
 // Publish is the published address of both colours on one host.
@@ -71,7 +70,7 @@ type Publish struct {
 	Blue, Green int
 }
 
-// Port is the published port of a colour.
+// Port returns the published port of c.
 func (p Publish) Port(c Colour) int {
 	if c == Green {
 		return p.Green
@@ -79,7 +78,7 @@ func (p Publish) Port(c Colour) int {
 	return p.Blue
 }
 
-// Address is the published address of a colour: "127.0.0.1:19001".
+// Address returns the published address of c: "127.0.0.1:19001".
 func (p Publish) Address(c Colour) string { return net.JoinHostPort(p.IP, strconv.Itoa(p.Port(c))) }
 
 // On returns where the colours are published on one engine.
@@ -90,24 +89,24 @@ func (p Ports) On(engine string) Publish {
 	return p.Publish
 }
 
-// Gate is what a colour must do before it may get users.
+// Gate holds the checks that a colour must pass before it gets traffic.
 type Gate struct {
 	Path    string
-	Status  int           // that the answer must have
-	Times   int           // how often in a row
-	Within  time.Duration // the time for all of it, health included
-	Latency time.Duration // slowest answer that counts; 0: any
-	Errors  int           // percent of errors above the old colour's that a swap may bring
-	Command []string      // further check, which must end with 0; nil: none
+	Status  int           // expected HTTP status
+	Times   int           // consecutive successes required
+	Within  time.Duration // overall time limit, including the health check
+	Latency time.Duration // maximum response time; 0 means no limit
+	Errors  int           // allowed error rate in percent, on top of the old colour's
+	Command []string      // optional extra check; must exit with status 0
 }
 
 // Traffic is one proxy in front of a service. Exactly one of the kinds is set.
 type Traffic struct {
-	Name    string // unique in the service: "haproxy"
-	URL     string // where the service is reached through the proxy, for previews and probes; "" when nowhere
-	Host    string // Host header of these requests; "" for the URL's own
-	Preview string // header that picks a colour whatever is live
-	CA      string // file with the authority of an https URL
+	Name    string // unique within the service: "haproxy"
+	URL     string // optional URL of the service through the proxy, for test requests
+	Host    string // Host header for test requests; "" means the URL's host
+	Preview string // header that selects a colour, whichever one is live
+	CA      string // CA file for an https URL
 	HAProxy *HAProxy
 	Caddy   *Caddy
 	Nginx   *Nginx
@@ -115,7 +114,7 @@ type Traffic struct {
 	Where   Position
 }
 
-// Names are what a proxy calls a colour: its backend, addresses, or service.
+// Names returns the proxy's names for c: a backend, addresses or a service.
 func (t Traffic) Names(c Colour) []string {
 	switch {
 	case t.HAProxy != nil:
@@ -130,53 +129,53 @@ func (t Traffic) Names(c Colour) []string {
 	return nil
 }
 
-// HAProxy is switched by one key of a map, in the running process and in the file
-// that it reads when it starts.
+// HAProxy is switched by changing one map entry, both in the running process and in the file
+// it loads at startup.
 type HAProxy struct {
 	Socket      string // runtime socket: a path, or host:port
-	Map         string // the map as HAProxy's configuration names it
-	File        string // the map's file on this machine; "" when it cannot be reached
+	Map         string // as named in HAProxy's configuration
+	File        string // local path of the map file; "" if not accessible
 	Key         string
 	Blue, Green string // backends
 }
 
-// Backend is the backend of a colour.
+// Backend returns the backend for c.
 func (h HAProxy) Backend(c Colour) string { return pick(c, h.Blue, h.Green) }
 
-// Caddy is switched by the upstreams of one handler.
+// Caddy is switched by changing the upstreams of one handler.
 type Caddy struct {
 	Admin       string // URL of the admin API, or the path of its socket
 	ID          string // @id of the reverse_proxy handler, or of its only upstream
 	Blue, Green []string
 }
 
-// Upstreams are the addresses of a colour.
+// Upstreams returns the addresses for a colour.
 func (c Caddy) Upstreams(colour Colour) []string { return pick(colour, c.Blue, c.Green) }
 
-// Nginx is switched by the server lines of an include file, and a reload.
+// Nginx is switched by rewriting the server lines of an include file and reloading.
 type Nginx struct {
 	Include     string   // file that holds the upstream block
-	Upstream    string   // its name
-	Config      string   // main configuration, for nginx -t; "" for the built-in place
-	PID         string   // file with the master's process number
-	Reload      []string // command instead of the signal; nil: HUP to PID
-	Tells       string   // response header that tells the upstream's address; "" for none
+	Upstream    string   // name of the upstream
+	Config      string   // main configuration file, for nginx -t; "" means the built-in path
+	PID         string   // PID file of the master process
+	Reload      []string // custom reload command; nil means send SIGHUP
+	Tells       string   // optional response header with the upstream's address
 	Blue, Green []string
 }
 
-// Servers are the addresses of a colour.
+// Servers returns the addresses for c.
 func (n Nginx) Servers(c Colour) []string { return pick(c, n.Blue, n.Green) }
 
-// Traefik is switched by a file of its file provider.
+// Traefik is switched through its file provider.
 type Traefik struct {
-	File        string // in the provider's directory, which must be watched as a directory
-	API         string // URL of the API, to see what is in force; "" when it is off
-	Service     string // name of the Traefik service whose servers are exchanged, or
-	Router      string // of the router whose service is
+	File        string // in the provider's directory; Traefik must watch the directory
+	API         string // optional URL of the API, used to confirm a switch
+	Service     string // the Traefik service whose servers are replaced, or
+	Router      string // the router whose service is replaced
 	Blue, Green []string
 }
 
-// Values are the server URLs of a colour, or the one service of a router.
+// Values returns the server URLs for c, or its single service if Router is set.
 func (t Traefik) Values(c Colour) []string { return pick(c, t.Blue, t.Green) }
 
 func pick[T any](c Colour, blue, green T) T {
@@ -186,7 +185,7 @@ func pick[T any](c Colour, blue, green T) T {
 	return blue
 }
 
-// Kind names the kind of proxy.
+// Kind returns the kind of proxy.
 func (t Traffic) Kind() string {
 	switch {
 	case t.HAProxy != nil:
@@ -199,7 +198,7 @@ func (t Traffic) Kind() string {
 	return "traefik"
 }
 
-// Service finds a service by name.
+// Service returns the service with the given name.
 func (f *Fleet) Service(name string) (Service, bool) {
 	for _, s := range f.Services {
 		if s.Name == name {
@@ -209,7 +208,7 @@ func (f *Fleet) Service(name string) (Service, bool) {
 	return Service{}, false
 }
 
-// Repository is the repository from which an engine of a service gets its images.
+// Repository returns the repository from which e pulls the service's images.
 func (s Service) Repository(e Engine) string {
 	for _, by := range []string{e.Name, e.Site} {
 		if image, ok := s.Images[by]; ok {
@@ -219,19 +218,19 @@ func (s Service) Repository(e Engine) string {
 	return s.Image
 }
 
-// made is the name of a container that a run made of a colour.
+// made matches the name of a container that a run created for a colour.
 var made = regexp.MustCompile(`^(.+-(?:blue|green))-[0-9a-z]{13}$`)
 
-// Spoken is the name of a container as people say it: without the run that made it,
-// "web-green" for web-green-1ma19wa4wxwbr.
+// Spoken returns a container's name without its run ID: "web-green" for
+// web-green-1ma19wa4wxwbr.
 func Spoken(container string) string { return made.ReplaceAllString(container, "$1") }
 
-// Target names a service as actions and screens do.
+// Target returns the target that identifies s in actions and screens.
 func (s Service) Target() Target {
 	return Target{Kind: KindService, Name: s.Name, Environment: s.Environment}
 }
 
-// String names a proxy for people: "haproxy (/run/haproxy/admin.sock)".
+// String returns a display name such as "haproxy (/run/haproxy/admin.sock)".
 func (t Traffic) String() string {
 	at := ""
 	switch {

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// What a service has unless its entry says otherwise.
+// Service defaults.
 const (
 	defaultWithin = time.Minute
 	defaultVerify = 30 * time.Second
@@ -21,30 +21,30 @@ const (
 	defaultTimes  = 3
 	defaultErrors = 1 // percent
 
-	// PreviewHeader picks a colour through a proxy whatever is live.
+	// PreviewHeader routes a request to a given colour, whichever one is live.
 	PreviewHeader = "X-Ops-Preview"
-	// ColourHeader is how a proxy tells which colour answered: its name, its backend or
-	// the address of a server.
+	// ColourHeader is the response header in which a proxy identifies the colour that
+	// answered, by name, backend or server address.
 	ColourHeader = "X-Ringside-Colour"
 	nginxPID     = "/run/nginx.pid"
 )
 
-// maxSpan bounds every time of a service: no step of a plan waits for weeks.
+// maxSpan caps every duration in a service, so that no plan step waits for weeks.
 const maxSpan = 30 * 24 * time.Hour
 
-// taken are the places of services that were decoded before.
+// taken records the names, ports and switches of the services decoded so far.
 type taken struct {
 	names    map[string]Position
-	ports    map[string]string // "engine ip:port" to the service that has it
-	switches map[string]string // what a proxy's switch is, to its service
+	ports    map[string]string // "engine ip:port" to the service using it
+	switches map[string]string // proxy switch to the service using it
 }
 
-// service adds one service of the list.
+// service decodes one entry of the services list.
 func (d *decoder) service(v *value, t *taken) {
 	s := Service{Name: v.str("name"), Image: v.str("image"), Engines: v.get("engines").texts(), Where: v.at,
 		Verify: d.span(v, "verify", defaultVerify), Drain: d.span(v, "drain", defaultDrain), Hold: d.span(v, "hold", defaultHold)}
 	if first, twice := t.names[s.Name]; twice && s.Name != "" {
-		d.add(v.get("name").at, "", "service %q is already named in line %d", s.Name, first.Line)
+		d.add(v.get("name").at, "", "service %q is already defined on line %d", s.Name, first.Line)
 	} else {
 		t.names[s.Name] = v.at
 	}
@@ -66,8 +66,7 @@ func (d *decoder) service(v *value, t *taken) {
 	d.fleet.Services = append(d.fleet.Services, s)
 }
 
-// serviceEngines checks the engines of a service and takes its environment from
-// them.
+// serviceEngines validates a service's engines and derives its environment from them.
 func (d *decoder) serviceEngines(v *value, s *Service) (found []Engine) {
 	names := map[string]bool{}
 	environments := map[string]bool{}
@@ -78,9 +77,9 @@ func (d *decoder) serviceEngines(v *value, s *Service) (found []Engine) {
 		e, ok := d.fleet.Engine(item.text)
 		switch {
 		case names[item.text]:
-			d.add(item.at, "", "engine %q is named twice", item.text)
+			d.add(item.at, "", "engine %q is listed twice", item.text)
 		case !ok:
-			d.none(item.at, `engines are named under "engines:"`, "engine", item.text, engineNames(d.fleet))
+			d.none(item.at, `engines are defined under "engines:"`, "engine", item.text, engineNames(d.fleet))
 		default:
 			found = append(found, e)
 			environments[e.Environment] = true
@@ -91,7 +90,7 @@ func (d *decoder) serviceEngines(v *value, s *Service) (found []Engine) {
 	switch {
 	case s.Environment != "":
 	case len(environments) > 1:
-		d.add(v.get("engines").at, "say which it is with environment:", "the engines of this service are in several environments: %s",
+		d.add(v.get("engines").at, "choose one with environment:", "the engines of this service are in several environments: %s",
 			strings.Join(slices.Sorted(maps.Keys(environments)), ", "))
 	case len(found) > 0:
 		s.Environment = found[0].Environment
@@ -133,7 +132,7 @@ func (d *decoder) ports(v *value, s *Service, t *taken) {
 		s.Ports.Engines = map[string]Publish{}
 		for i, k := range own.keys {
 			if !slices.Contains(s.Engines, k.name) {
-				d.add(k.at, "", "%q is no engine of this service", k.name)
+				d.add(k.at, "", "%q is not an engine of this service", k.name)
 			} else if own.items[i] != nil {
 				s.Ports.Engines[k.name] = d.publish(own.items[i])
 			}
@@ -144,7 +143,7 @@ func (d *decoder) ports(v *value, s *Service, t *taken) {
 		for _, c := range Colours {
 			at := e + " " + p.Address(c)
 			if other, twice := t.ports[at]; twice && p.Port(c) > 0 {
-				d.add(v.at, "every colour needs ports of its own on its host", "%s on %s is the port of %s already", p.Address(c), e, other)
+				d.add(v.at, "each colour needs its own host port", "%s on %s is already used by %s", p.Address(c), e, other)
 				return
 			}
 			t.ports[at] = s.Name + " " + string(c)
@@ -168,7 +167,7 @@ func (d *decoder) gate(v *value, s *Service) {
 	}
 }
 
-// command is a list of arguments, or one text for the shell.
+// command decodes a list of arguments or a shell command string.
 func command(v *value) []string {
 	if v != nil && v.text != "" {
 		return []string{"sh", "-c", v.text}
@@ -176,7 +175,7 @@ func command(v *value) []string {
 	return v.texts()
 }
 
-// span reads a time; without one it is the default.
+// span decodes a duration, or returns otherwise if it is not set.
 func (d *decoder) span(v *value, name string, otherwise time.Duration) time.Duration {
 	w := v.get(name)
 	if w == nil {
@@ -189,13 +188,13 @@ func (d *decoder) span(v *value, name string, otherwise time.Duration) time.Dura
 	return t
 }
 
-// traffic adds one proxy of a service.
+// traffic decodes one of a service's proxies.
 func (d *decoder) traffic(v *value, s *Service, t *taken) {
 	p := Traffic{URL: v.str("url"), Host: v.str("host"), Preview: cmp.Or(v.str("preview"), PreviewHeader), Where: v.at}
 	if ca := v.str("ca"); ca != "" {
 		p.CA = d.path(ca)
 	}
-	var key string // what is switched: no two services may share it
+	var key string // identifies the switch, which no two services may share
 	var kind *value
 	switch {
 	case v.get("haproxy") != nil:
@@ -216,22 +215,22 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 		kind = v.get("traefik")
 		p.Traefik, key = d.traefik(kind)
 	default:
-		return // told already
+		return // already reported
 	}
 	d.httpURL(v.get("url"))
 	p.Name = cmp.Or(v.str("name"), p.Kind())
 	if slices.ContainsFunc(s.Traffic, func(o Traffic) bool { return o.Name == p.Name }) {
-		d.add(v.at, "give each proxy a name of its own, such as name: edge-1", "two proxies of this service are called %q", p.Name)
+		d.add(v.at, "give each proxy a unique name, such as name: edge-1", "two proxies of this service are named %q", p.Name)
 	}
 	if other, twice := t.switches[key]; twice {
-		d.add(v.at, "", "this switch is the one of service %q already: a swap of one would move the other", other)
+		d.add(v.at, "", "service %q already uses this switch: swapping one would also swap the other", other)
 	}
 	t.switches[key] = s.Name
 	d.apart(kind)
 	s.Traffic = append(s.Traffic, p)
 }
 
-// apart refuses two colours that are the same place.
+// apart rejects blue and green settings that overlap.
 func (d *decoder) apart(v *value) {
 	blue, green := v.get("blue"), v.get("green")
 	if blue == nil || green == nil {
@@ -286,12 +285,12 @@ func (d *decoder) traefik(v *value) (*Traefik, string) {
 	}
 	d.httpURL(v.get("api"))
 	if t.Router != "" && (len(t.Blue) > 1 || len(t.Green) > 1) {
-		d.add(v.get("router").at, "", "a router has one service for each colour")
+		d.add(v.get("router").at, "", "a router takes one service per colour")
 	}
 	return t, t.File + " " + t.Service + t.Router
 }
 
-// httpURL checks the URL of an API or a service.
+// httpURL validates the URL of an API or a service.
 func (d *decoder) httpURL(v *value) {
 	if v == nil {
 		return
@@ -300,11 +299,11 @@ func (d *decoder) httpURL(v *value) {
 	var why string
 	switch {
 	case hasPassword(v.text):
-		why = "a secret does not belong in this file"
+		why = "secrets do not belong in this file"
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		why = "it must be http://host:port or https://host:port"
 	case u.RawQuery != "" || u.Fragment != "" || u.User != nil:
-		why = "it has a user, a query or a fragment"
+		why = "it must not have a user, query or fragment"
 	default:
 		if err := checkHostAddress(u.Hostname()); err != nil {
 			why = fmt.Sprint(err)

@@ -2,45 +2,45 @@ package fleet
 
 import "regexp"
 
-// kind is what a value in the configuration file can be.
+// kind is the type of a value in the configuration file.
 type kind uint8
 
 const (
-	kindObject kind = iota // known keys
-	kindDict               // free names to values of one shape
+	kindObject kind = iota // fixed set of keys
+	kindDict               // arbitrary keys, values of one shape
 	kindList
 	kindText
-	kindTexts // one text, or a list of them
+	kindTexts // a string, or a list of strings
 	kindNumber
 	kindBool
 	kindMany // one object, or a list of them
 )
 
-// String names the kind as an error message does: "must be …".
+// String returns the kind as it appears after "must be" in an error message.
 func (k kind) String() string {
-	return [...]string{"keys and values", "names and values", "a list", "text", "text or a list of texts",
-		"a whole number", "true or false", "keys and values, or a list of them"}[k]
+	return [...]string{"a mapping", "a mapping by name", "a list", "a string", "a string or a list of strings",
+		"a whole number", "true or false", "a mapping or a list of mappings"}[k]
 }
 
-// shape describes one value of the configuration file. The checker and the JSON
-// Schema are both made from the tree of shapes in schema.go, and from nothing else.
+// shape describes one value in the configuration file. The tree of shapes in schema.go is
+// the single source for both the checker and the JSON Schema.
 type shape struct {
 	kind   kind
 	doc    string
 	fields []field  // object
 	one    []string // object: exactly one of these keys is set
-	short  string   // object: the key that a plain text in its place stands for
-	inline string   // object: what to say to a plain text in its place, which is then never shown
-	names  *syntax  // dict: how names are written
+	short  string   // object: the key that a bare string is shorthand for
+	inline string   // object: the error for a bare string, which is never shown
+	names  *syntax  // dict: syntax of the keys
 	of     *shape   // dict, list, many
 	enum   []string // text
-	only   []int    // number: the ones there are, instead of min and max
+	only   []int    // number: allowed values, instead of min and max
 	syntax *syntax  // text, texts
 	lines  bool     // text, texts: may span several lines
-	hidden bool     // could hold a secret by mistake: neither its text nor its unknown keys and bad names are quoted
-	min    int      // number: smallest; list, texts, many: fewest items
-	max    int      // number: largest; text: most characters, 0 for maxText
-	empty  bool     // may be left without a value, which means the same as absence
+	hidden bool     // might hold a secret by mistake, so never quote its value or keys
+	min    int      // number: minimum; list, texts, many: minimum length
+	max    int      // number: maximum; text: maximum length, or 0 for maxText
+	empty  bool     // may be null, which is the same as omitting it
 }
 
 // field is one key of an object.
@@ -50,7 +50,7 @@ type field struct {
 	shape    *shape
 }
 
-// field returns the shape of a key, nil when the object does not know it.
+// field returns the shape of a key, or nil if the key is unknown.
 func (s *shape) field(name string) *shape {
 	for i := range s.fields {
 		if s.fields[i].name == name {
@@ -68,7 +68,7 @@ func (s *shape) fieldNames() []string {
 	return names
 }
 
-// longest is the most characters a text may have.
+// longest returns the maximum length of a string, in characters.
 func (s *shape) longest() int {
 	if s.max > 0 {
 		return s.max
@@ -76,8 +76,8 @@ func (s *shape) longest() int {
 	return maxText
 }
 
-// syntax is how a text is written. The pattern must mean the same in RE2 and in
-// ECMA 262, because it goes into the JSON Schema too.
+// syntax is the required format of a string. The pattern must mean the same in RE2 and ECMA
+// 262, because it is also used in the JSON Schema.
 type syntax struct {
 	re   *regexp.Regexp
 	says string // completes "must be …"

@@ -11,26 +11,26 @@ import (
 	"strings"
 )
 
-// Starter returns a configuration file for a fleet, with commented examples of
-// what it does not use yet. Parse gives the same fleet back.
+// Starter returns a configuration file for f, with commented-out examples of unused
+// sections. The result round-trips through Parse.
 func Starter(f *Fleet) []byte {
 	w := &writer{}
-	w.line("# What Ringside watches. \"ringside check\" tests this file and every target in it,")
+	w.line("# What Ringside watches. \"ringside check\" tests this file and every target in it.")
 	w.line("# \"ringside schema\" prints its JSON Schema for editors.")
 	w.line("")
-	w.section("environment", f.Environment != "", "How careful to be unless a target says otherwise.\nActs in production ask to type a name.",
+	w.section("environment", f.Environment != "", "Default environment.\nIn production, you confirm an action by typing a name.",
 		"environment: production   # or staging, verification, development")
 	if f.Environment != "" {
 		w.line("environment: " + quote(f.Environment))
 	}
-	w.section("sites", len(f.Sites) > 0, "Places, with a note if you like.", `sites:
+	w.section("sites", len(f.Sites) > 0, "Sites, with an optional note.", `sites:
   tokyo: {note: "first floor, ask the night desk for the key"}
   shanghai: {}`)
 	for _, s := range f.Sites {
 		w.line("  " + quote(s.Name) + ": " + flow(kv{"note", s.Note}))
 	}
 	w.credentials(f)
-	w.section("hosts", len(f.Hosts) > 0, "Servers. A range stands for many: {name} is sw007, {n} is 7, {nnn} is 007.", `hosts:
+	w.section("hosts", len(f.Hosts) > 0, "Servers. A range defines many at once: {name} is sw007, {n} is 7, {nnn} is 007.", `hosts:
   - name: sw[001-240]
     site: tokyo
     tags: [swift]
@@ -51,11 +51,11 @@ func Starter(f *Fleet) []byte {
 	for _, e := range f.Engines {
 		w.engine(e, f)
 	}
-	w.section("services", len(f.Services) > 0, "Things that users call, deployed in two colours of which one is live.", servicesExample)
+	w.section("services", len(f.Services) > 0, "Blue-green services: two colours, one of them live.", servicesExample)
 	for _, s := range f.Services {
 		w.service(s)
 	}
-	w.section("clusters", len(f.Clusters) > 0, "Swift clusters: their ring files, here or on a host, and the proxy.", `clusters:
+	w.section("clusters", len(f.Clusters) > 0, "Swift clusters: their ring files, local or over ssh, and the proxy.", `clusters:
   - {name: objects, site: tokyo, rings: /etc/swift, proxy: "http://proxy.tyo.example:8080", auth: {tempauth: lab}}
   - {name: archive, rings: {ssh: sw001, path: /etc/swift}, auth: {cloud: archive}}`)
 	for _, c := range f.Clusters {
@@ -65,7 +65,7 @@ func Starter(f *Fleet) []byte {
 	for _, s := range sections {
 		w.entries(s, f)
 	}
-	w.section("keys", len(f.Keys) > 0, "Keys of your own, by the id of what they do.", `keys:
+	w.section("keys", len(f.Keys) > 0, "Custom key bindings, by binding ID.", `keys:
   help: [f1, "?"]
   go.runs: "7"`)
 	for _, id := range slices.Sorted(maps.Keys(f.Keys)) {
@@ -82,8 +82,8 @@ type writer struct{ b bytes.Buffer }
 
 func (w *writer) line(s string) { w.b.WriteString(s + "\n") }
 
-// section begins a part of the file: its explanation, then its key, or the
-// example as a comment when the fleet has nothing to write there.
+// section starts a section of the file: a comment, then its key, or a commented-out example
+// if the section is unused.
 func (w *writer) section(name string, used bool, doc, example string) {
 	if w.b.Len() > 0 && !bytes.HasSuffix(w.b.Bytes(), []byte("\n\n")) {
 		w.line("")
@@ -96,7 +96,7 @@ func (w *writer) section(name string, used bool, doc, example string) {
 		for l := range strings.SplitSeq(example, "\n") {
 			w.line("#" + l)
 		}
-	case strings.Contains(example, "\n"): // a section with entries of its own
+	case strings.Contains(example, "\n"): // the section has nested entries
 		w.line(name + ":")
 	}
 }
@@ -128,7 +128,7 @@ func bmcTLSText(t *TLS) raw {
 
 func (w *writer) engine(e Engine, f *Fleet) {
 	w.line("  - name: " + quote(e.Name))
-	var of Host // what the engine has from its host need not be written again
+	var of Host // omit what the engine inherits from its host
 	if i := slices.IndexFunc(f.Hosts, func(h Host) bool { return h.Name == e.Host }); i >= 0 {
 		of = f.Hosts[i]
 	}
@@ -190,10 +190,10 @@ type kv struct {
 	value any
 }
 
-// raw is YAML already.
+// raw is text that is already YAML.
 type raw string
 
-// text is the value in YAML, "" when it is the zero value.
+// text returns the value as YAML, or "" for a zero value.
 func (f kv) text() string {
 	switch v := f.value.(type) {
 	case string:
@@ -236,13 +236,13 @@ func list(items []string) string {
 	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
-// plainText needs no quotes in any place of a YAML file.
+// plainText matches strings that never need quoting in YAML.
 var plainText = regexp.MustCompile(`^[A-Za-z/][A-Za-z0-9_./+-]*$`)
 
-// spoken are plain words that some reader of YAML takes for something else.
+// spoken matches bare words that some YAML parsers do not treat as strings.
 var spoken = regexp.MustCompile(`(?i)^(true|false|yes|no|on|off|null|nan|inf|[yn])$`)
 
-// quote writes a text as a YAML scalar. JSON strings are YAML.
+// quote formats s as a YAML scalar. Any JSON string is valid YAML.
 func quote(s string) string {
 	if plainText.MatchString(s) && !spoken.MatchString(s) {
 		return s

@@ -6,8 +6,7 @@ import (
 	"strconv"
 )
 
-// Registries writes the credentials, registries and syncs of a fleet as a part of
-// a configuration file.
+// Registries returns f's credentials, registries and syncs as a configuration file fragment.
 func Registries(f *Fleet) []byte {
 	w := &writer{}
 	w.credentials(f)
@@ -16,7 +15,7 @@ func Registries(f *Fleet) []byte {
 }
 
 func (w *writer) credentials(f *Fleet) {
-	w.section("credentials", len(f.Credentials) > 0, "Who to log in as. Secrets stay where they are: env, file or command.", `credentials:
+	w.section("credentials", len(f.Credentials) > 0, "Logins. Secrets stay outside this file: env, file or command.", `credentials:
   bmc: {username: oncall, password: {env: BMC_PASSWORD}}
   lab: {username: lab, password: {file: ~/.config/ringside/lab.secret}}
   pass: {username: ops, password: {command: [pass, show, ops]}}`)
@@ -29,7 +28,7 @@ func (w *writer) credentials(f *Fleet) {
 
 // registries writes the registries and the syncs between them.
 func (w *writer) registries(f *Fleet) {
-	w.section("registries", len(f.Registries) > 0, "Registries. Without a credential, what docker login left is used.", `registries:
+	w.section("registries", len(f.Registries) > 0, "Registries. Default credential: your docker login.", `registries:
   tokyo: {address: "registry.tyo.example:5000", site: tokyo}
   shanghai: {address: "registry.sha.example:5000", site: shanghai, ca: certs/sha.pem, bandwidth: 20MB/s}`)
 	for _, r := range f.Registries {
@@ -42,7 +41,7 @@ func (w *writer) registries(f *Fleet) {
 			kv{"plain_http", r.PlainHTTP}, kv{"ca", r.CA}, kv{"skip_verify", r.SkipVerify}, unless(DefaultConcurrency, "concurrency", r.Concurrency),
 			kv{"rate", r.Rate}, kv{"bandwidth", bytesText(r.Bandwidth, "/s")}, unless(DefaultStreams, "streams", r.Streams), kv{"chunk", bytesText(r.Chunk, "")})
 	}
-	w.section("syncs", len(f.Syncs) > 0, "What is kept the same between registries, and when.", `syncs:
+	w.section("syncs", len(f.Syncs) > 0, "Syncs between registries, and when they run.", `syncs:
   - {name: tyo-sha, from: tokyo, to: shanghai, repositories: ["team/*"], tags: ["v*", ">=1.2 <2"], every: 15m}`)
 	for _, s := range f.Syncs {
 		w.sync(s)
@@ -73,7 +72,7 @@ func (w *writer) sync(s Sync) {
 	}
 }
 
-// unless is a number that is written only when it is not the default.
+// unless returns a key that is omitted if n is the default.
 func unless(usual int, key string, n int) kv {
 	if n == usual {
 		n = 0
@@ -81,7 +80,7 @@ func unless(usual int, key string, n int) kv {
 	return kv{key, n}
 }
 
-// bytesText writes a number of bytes so that ParseBytes reads the same one.
+// bytesText formats n so that it round-trips through ParseBytes.
 func bytesText(n int64, suffix string) string {
 	if n == 0 {
 		return ""

@@ -20,8 +20,8 @@ const servicesExample = `services:
     drain: 30s
     hold: 30m`
 
-// service writes one service; what it has by default is written out, so that a
-// later default changes nothing.
+// service writes one service. Defaults are spelled out so that a future change of default
+// does not affect the file.
 func (w *writer) service(s Service) {
 	w.line("  - name: " + quote(s.Name))
 	var images []kv
@@ -80,7 +80,7 @@ func trafficFields(t Traffic) []kv {
 	return append(out, kv{"traefik", raw(flow(kv{"file", f.File}, kv{"api", f.API}, kv{"service", f.Service}, kv{"router", f.Router}, kv{"blue", f.Blue}, kv{"green", f.Green}))})
 }
 
-// span0 writes a time that is absent when it is zero, span1 one that is not.
+// span0 formats a duration and omits it if zero; span1 never omits it.
 func span0(d time.Duration) raw {
 	if d == 0 {
 		return ""

@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// DidYouMean returns ` (did you mean "address"?)`, or "" when no known word is
-// close to the one that was written.
+// DidYouMean returns ` (did you mean "address"?)`, or "" if no known word is close to word.
 func DidYouMean(word string, known iter.Seq[string]) string {
 	if s := nearest(word, known); s != "" {
 		return fmt.Sprintf(" (did you mean %q?)", s)
@@ -15,7 +14,7 @@ func DidYouMean(word string, known iter.Seq[string]) string {
 	return ""
 }
 
-// nearest returns the known word within one edit in three characters of word.
+// nearest returns the closest known word, allowing one edit per three characters.
 func nearest(word string, known iter.Seq[string]) string {
 	if len(word) > 64 {
 		return ""
@@ -35,8 +34,8 @@ func nearest(word string, known iter.Seq[string]) string {
 	return best
 }
 
-// edits counts the insertions, deletions, replacements and swaps of neighbours
-// that turn a into b (optimal string alignment).
+// edits returns the number of insertions, deletions, substitutions and adjacent
+// transpositions that turn a into b (optimal string alignment distance).
 func edits(a, b []rune) int {
 	before, prev, cur := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range prev {

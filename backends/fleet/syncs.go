@@ -9,29 +9,29 @@ import (
 	"ringside/backends/fleet/match"
 )
 
-// Sync keeps a registry's images at another registry.
+// Sync mirrors images from one registry to another.
 type Sync struct {
 	Name         string
-	Environment  string   // of the target
-	From, To     string   // names of registries
-	Repositories []string // patterns, see package match
+	Environment  string   // the target registry's
+	From, To     string   // registry names
+	Repositories []string // patterns; see package match
 	Tags         []string // patterns; nil for all
 	Rename       []Rename
 	Platforms    []string // "linux/amd64"; nil for all
-	DeleteExtra  int      // at most so many tags at a time; 0: nothing is deleted
+	DeleteExtra  int      // maximum number of tags to delete at a time; 0 disables deletion
 	Every        time.Duration
-	Schedule     string // five fields as in a crontab; Every and Schedule both unset: on demand
-	Bandwidth    int64  // bytes a second; 0 for no limit
-	Referrers    bool   // signatures and what else refers to an image goes with it
+	Schedule     string // crontab expression; if neither this nor Every is set, sync on demand
+	Bandwidth    int64  // bytes per second; 0 means unlimited
+	Referrers    bool   // also copy signatures and other referrers
 	Origin       string
 	Where        Position
 }
 
-// Rename gives repositories another name at the target. Both end in * or neither
-// does.
+// Rename maps source repositories to different names at the target. Either both names end in
+// * or neither does.
 type Rename struct{ From, To string }
 
-// Sync finds a sync by name.
+// Sync returns the sync with the given name.
 func (f *Fleet) Sync(name string) (Sync, bool) {
 	for _, s := range f.Syncs {
 		if s.Name == name {
@@ -41,7 +41,7 @@ func (f *Fleet) Sync(name string) (Sync, bool) {
 	return Sync{}, false
 }
 
-// TargetName is what a repository of the source is called at the target.
+// TargetName returns a source repository's name at the target.
 func (s Sync) TargetName(repository string) string {
 	for _, r := range s.Rename {
 		if from, wild := strings.CutSuffix(r.From, "*"); wild {
@@ -55,8 +55,8 @@ func (s Sync) TargetName(repository string) string {
 	return repository
 }
 
-// SourceName is the repository of the source that has this name at the target;
-// ok is false when there can be none.
+// SourceName is the inverse of TargetName. ok is false if no source repository maps to the
+// name.
 func (s Sync) SourceName(repository string) (name string, ok bool) {
 	for _, r := range s.Rename {
 		name = r.From
@@ -83,7 +83,7 @@ func (d *decoder) syncs(v *value) {
 			Origin: d.origin(s.at), Where: s.at,
 		}
 		if first, twice := names[out.Name]; twice && out.Name != "" {
-			d.add(s.get("name").at, "", "sync %q is already named in line %d", out.Name, first.Line)
+			d.add(s.get("name").at, "", "sync %q is already defined on line %d", out.Name, first.Line)
 		}
 		names[out.Name] = s.at
 		out.Repositories = d.patterns(s.get("repositories"), "repository", match.ParseRepository)
@@ -92,16 +92,16 @@ func (d *decoder) syncs(v *value) {
 		if out.Schedule != "" {
 			switch _, err := cron.Parse(out.Schedule); {
 			case err != nil:
-				d.bad(s.get("schedule").at, `five fields as in a crontab: "15 1 * * *" is every night at 01:15`, "schedule", err)
+				d.bad(s.get("schedule").at, `use five crontab fields: "15 1 * * *" is every night at 01:15`, "schedule", err)
 			case out.Every > 0:
-				d.add(s.get("schedule").at, "", "a sync has every or schedule, not both")
+				d.add(s.get("schedule").at, "", "set either every or schedule, not both")
 			}
 		}
 		if i := slices.IndexFunc(d.fleet.Registries, func(r Registry) bool { return r.Name == out.To }); i >= 0 {
 			out.Environment = d.fleet.Registries[i].Environment
 		}
 		if out.From == out.To && out.From != "" && out.Rename == nil {
-			d.add(s.get("to").at, "rename gives the copies other names", "from and to are the same registry")
+			d.add(s.get("to").at, "use rename to give the copies different names", "from and to are the same registry")
 		}
 		d.fleet.Syncs = append(d.fleet.Syncs, out)
 	}
@@ -119,12 +119,12 @@ func (d *decoder) registryRef(v *value) string {
 				}
 			}
 		}
-		d.none(v.at, `registries are named under "registries:"`, "registry", v.text, known)
+		d.none(v.at, `registries are defined under "registries:"`, "registry", v.text, known)
 	}
 	return v.text
 }
 
-// patterns returns the patterns as they are written, checked.
+// patterns validates the patterns and returns them as written.
 func (d *decoder) patterns(v *value, what string, parse func(string) (match.Pattern, error)) (out []string) {
 	for _, w := range v.list() {
 		if w == nil {
@@ -149,7 +149,7 @@ func (d *decoder) renames(v *value, s *Sync) {
 			continue
 		}
 		if strings.HasSuffix(k.name, "*") != strings.HasSuffix(to.text, "*") {
-			d.add(to.at, `"team/*": "mirror/*"`, "both names end in *, or neither does")
+			d.add(to.at, `"team/*": "mirror/*"`, "both names must end in *, or neither")
 			continue
 		}
 		s.Rename = append(s.Rename, Rename{k.name, to.text})
@@ -157,29 +157,29 @@ func (d *decoder) renames(v *value, s *Sync) {
 }
 
 var (
-	repositoriesSyntax = written(`^[a-z0-9._/*-]+$`, "a repository, or one level with * at the end")
+	repositoriesSyntax = written(`^[a-z0-9._/*-]+$`, "a repository, or a prefix ending in *")
 	platformSyntax     = written(`^[a-z0-9]+/[a-z0-9]+(/[a-z0-9]+)?$`, "a platform such as linux/amd64 or linux/arm/v7")
-	scheduleSyntax     = written(`^[^ ]+( +[^ ]+){4}$`, `five fields as in a crontab, such as "15 1 * * *"`)
+	scheduleSyntax     = written(`^[^ ]+( +[^ ]+){4}$`, `five crontab fields, such as "15 1 * * *"`)
 )
 
-var syncShape = &shape{kind: kindObject, doc: "Keeps images of one registry at another one.", fields: []field{
+var syncShape = &shape{kind: kindObject, doc: "Copies images from one registry to another.", fields: []field{
 	{name: "name", required: true, shape: &shape{kind: kindText, syntax: nameSyntax, max: maxName, doc: "Name of the sync in Ringside."}},
-	{name: "from", required: true, shape: &shape{kind: kindText, max: maxName, doc: "Name of the registry the images come from."}},
-	{name: "to", required: true, shape: &shape{kind: kindText, max: maxName, doc: "Name of the registry they go to."}},
+	{name: "from", required: true, shape: &shape{kind: kindText, max: maxName, doc: "Name of the source registry."}},
+	{name: "to", required: true, shape: &shape{kind: kindText, max: maxName, doc: "Name of the target registry."}},
 	{name: "repositories", required: true, shape: &shape{kind: kindTexts, min: 1,
-		doc: "Repositories by name or wildcard: team/web, team/* (one level), team/** (all below), /regular expression/; a leading ! leaves out."}},
+		doc: "Repositories by name, wildcard or /regular expression/: team/web, team/* (one level), team/** (all levels). A leading ! excludes."}},
 	{name: "tags", shape: &shape{kind: kindTexts, min: 1,
-		doc: `Tags by name, wildcard, range of versions (">=1.2 <2", "^1.4") or /regular expression/; a leading ! leaves out. All when absent.`}},
+		doc: `Tags by name, wildcard, version range (">=1.2 <2", "^1.4") or /regular expression/. A leading ! excludes. Default: all.`}},
 	{name: "rename", shape: &shape{kind: kindDict, names: repositoriesSyntax, of: &shape{kind: kindText, syntax: repositoriesSyntax, doc: "Name at the target."},
-		doc: `Other names at the target: {"team/*": "mirror/team/*"}.`}},
+		doc: `Rename repositories at the target: {"team/*": "mirror/team/*"}.`}},
 	{name: "platforms", shape: &shape{kind: kindList, min: 1, of: &shape{kind: kindText, syntax: platformSyntax, doc: "Platform: os/architecture."},
-		doc: "Only these platforms of images that have several. The digest stays, so the target must take an index with parts missing."}},
-	{name: "delete_extra", shape: &shape{kind: kindObject, doc: "Delete tags of the target that the source no longer has. Off when absent.", fields: []field{
-		{name: "max", required: true, shape: &shape{kind: kindNumber, min: 1, max: 1000, doc: "Never more than this at a time: with more, nothing is deleted."}},
+		doc: "Copy only these platforms of multi-platform images. The digest stays the same, so the target must accept incomplete indexes."}},
+	{name: "delete_extra", shape: &shape{kind: kindObject, doc: "Delete tags from the target that the source no longer has. Default: off.", fields: []field{
+		{name: "max", required: true, shape: &shape{kind: kindNumber, min: 1, max: 1000, doc: "Safety limit: if more tags than this would be deleted, none are."}},
 	}}},
-	{name: "every", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20, doc: `How often "ringside sync run --watch" copies what is missing.`}},
+	{name: "every", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20, doc: `How often "ringside sync run --watch" copies missing tags.`}},
 	{name: "schedule", shape: &shape{kind: kindText, syntax: scheduleSyntax, max: 100,
-		doc: "When it copies, as in a crontab, in local time. Without every and schedule it copies on demand only."}},
-	{name: "bandwidth", shape: &shape{kind: kindText, max: 20, syntax: rateSyntax, doc: "Bytes a second for this sync: 20MB/s."}},
-	{name: "referrers", shape: yes("Signatures, attestations and whatever else refers to an image go with it. True when absent.")},
+		doc: "When to copy, as a crontab expression in local time. Without every or schedule, the sync runs only on demand."}},
+	{name: "bandwidth", shape: &shape{kind: kindText, max: 20, syntax: rateSyntax, doc: "Maximum transfer rate of this sync, such as 20MB/s."}},
+	{name: "referrers", shape: yes("Also copy signatures, attestations and other referrers. Default: true.")},
 }}

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Within bounds a call by its usual limit, unless whoever asked has set a deadline:
-// people with slow lines know better.
+// Within applies a default timeout unless ctx already has a deadline, so that users on slow
+// links can allow more time.
 func Within(ctx context.Context, usual time.Duration) (context.Context, context.CancelFunc) {
 	if _, set := ctx.Deadline(); set {
 		return context.WithCancel(ctx)

@@ -10,9 +10,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// WriteNew writes a file that does not exist yet, with the directories above it.
-// It never overwrites: an existing file is an fs.ErrExist. The file appears
-// whole or not at all, and without secrets that are known.
+// WriteNew atomically creates a file and its parent directories, masking known secrets in
+// data. It never overwrites: if the file exists, it returns fs.ErrExist.
 func WriteNew(path string, data []byte) error {
 	data = []byte(hush.Mask(string(data)))
 	dir := filepath.Dir(path)
@@ -34,14 +33,14 @@ func WriteNew(path string, data []byte) error {
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		return exists(path)
-	case err != nil: // a file system without hard links
+	case err != nil: // the file system has no hard links
 		return writeExclusive(path, data)
 	}
 	return syncDir(dir)
 }
 
 func exists(path string) error {
-	return fmt.Errorf("%s: %w; it was left as it is", path, fs.ErrExist)
+	return fmt.Errorf("%s: %w; it was not changed", path, fs.ErrExist)
 }
 
 func writeAll(f *os.File, data []byte) error {
@@ -49,8 +48,7 @@ func writeAll(f *os.File, data []byte) error {
 	return errors.Join(err, f.Chmod(0o644), giveBack(f), f.Sync(), f.Close())
 }
 
-// writeExclusive claims the name first and takes the file away when it could not
-// be written whole.
+// writeExclusive creates the file exclusively and removes it if the write fails.
 func writeExclusive(path string, data []byte) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if errors.Is(err, fs.ErrExist) {
@@ -65,8 +63,8 @@ func writeExclusive(path string, data []byte) error {
 	return nil
 }
 
-// syncDir makes the new name survive a power cut. Not every system can sync a
-// directory, and the file is whole either way.
+// syncDir makes the new directory entry durable. Errors are ignored: not every system can
+// sync a directory, and the file is complete either way.
 func syncDir(dir string) error {
 	if d, err := os.Open(dir); err == nil {
 		_ = d.Sync()
@@ -75,14 +73,14 @@ func syncDir(dir string) error {
 	return nil
 }
 
-// WriteOwn writes a file that only Ringside reads, over the one before. It changes as a
-// whole, and a link in its place is replaced, not followed.
+// WriteOwn atomically replaces a file that only Ringside reads. A symlink at path is
+// replaced, not followed.
 func WriteOwn(path string, data []byte) error {
 	dir := filepath.Dir(path)
 	if err := OwnDir(dir); err != nil {
 		return err
 	}
-	tmp, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // only its owner can read it
+	tmp, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*") // readable only by its owner
 	if err != nil {
 		return err
 	}

@@ -12,15 +12,15 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// readYAML returns the file's one document, nil when there is nothing in it or
-// when it is broken, which is then in ps.
+// readYAML returns the file's single document, or nil if it is empty or invalid. Problems
+// are added to ps.
 func readYAML(ps *problems) (node ast.Node) {
 	if !bounded(ps) {
 		return nil
 	}
 	defer func() {
-		if recover() != nil { // the reader is not ours, and its input is anybody's
-			ps.add(Position{}, "", "cannot be read as YAML")
+		if recover() != nil { // third-party parser, untrusted input
+			ps.add(Position{}, "", "invalid YAML")
 			node = nil
 		}
 	}()
@@ -41,29 +41,29 @@ func readYAML(ps *problems) (node ast.Node) {
 	return nil
 }
 
-// syntaxError words an error of the YAML reader.
+// syntaxError reports an error from the YAML parser.
 func syntaxError(ps *problems, err error) {
 	var e interface {
 		GetToken() *token.Token
 		GetMessage() string
 	}
 	if !errors.As(err, &e) || e.GetToken() == nil {
-		ps.add(Position{}, "", "cannot be read as YAML") // the error shows lines of the file
+		ps.add(Position{}, "", "invalid YAML") // err would quote the file
 		return
 	}
 	at, msg := place(e.GetToken()), e.GetMessage()
 	if strings.Contains(msg, "'\t'") {
-		ps.add(at, "indent with spaces", "a tab cannot indent YAML")
+		ps.add(at, "indent with spaces", "YAML cannot be indented with tabs")
 		return
 	}
 	hint := ""
 	if rangeInFlow.MatchString(lineOf(ps.src, at.Line)) {
-		hint = `between { and } a range needs quotes: {name: "sw[001-240]"}`
+		hint = `inside { }, a range needs quotes: {name: "sw[001-240]"}`
 	}
-	ps.add(at, hint, "cannot be read as YAML: %s", msg)
+	ps.add(at, hint, "invalid YAML: %s", msg)
 }
 
-// rangeInFlow finds the likeliest slip: {name: sw[001-240]}.
+// rangeInFlow matches the most common mistake: {name: sw[001-240]}.
 var rangeInFlow = regexp.MustCompile(`\{[^"']*[\pL\pN-]\[\d`)
 
 func lineOf(src string, n int) string {
@@ -82,15 +82,15 @@ func place(t *token.Token) Position {
 	return Position{t.Position.Line, t.Position.Column}
 }
 
-// what names a node's kind for an error message.
+// what describes a node's kind for an error message.
 func what(n ast.Node) string {
 	switch n.(type) {
 	case *ast.MappingNode, *ast.MappingValueNode:
-		return "keys and values"
+		return "a mapping"
 	case *ast.SequenceNode:
 		return "a list"
 	case *ast.StringNode, *ast.LiteralNode:
-		return "text"
+		return "a string"
 	case *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode:
 		return "a number"
 	case *ast.BoolNode:

@@ -6,15 +6,15 @@ import (
 	"ringside/backends/bmc"
 )
 
-// Asked is a change of a host's power that somebody asked for through Ringside.
-// Whoever reads the runs makes them: this package knows nothing of plans.
+// Asked is a power change requested through Ringside. Callers build these from the runs,
+// because this package knows nothing about plans.
 type Asked struct {
 	Host   string
-	Want   bmc.Power // what the host should be at the end
+	Want   bmc.Power // target state
 	Verb   bmc.Verb
-	By     string // who
+	By     string // user
 	Run    string
-	At     time.Time // when it began
-	Until  time.Time // when it ended; zero while it is under way
+	At     time.Time // start time
+	Until  time.Time // end time; zero while in progress
 	Failed bool
 }

@@ -7,9 +7,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Explain says which problems follow from others: what is on a host that lost its power,
-// and the containers of an engine that does not answer. Their Cause is then the ID of what
-// they follow from.
+// Explain sets Cause on problems that result from another one: anything on a host that lost
+// power, and the containers of an unreachable engine.
 func Explain(f *fleet.Fleet, problems []Problem) {
 	dark, silent := map[string]string{}, map[string]string{} // causes by host and by engine
 	for _, p := range problems {
@@ -32,7 +31,7 @@ func Explain(f *fleet.Fleet, problems []Problem) {
 	}
 }
 
-// Causes are the problems that stand alone, each told with what follows from it.
+// Causes returns the root problems, each annotated with the problems it caused.
 func Causes(problems []Problem) (out []Problem) {
 	follow := map[string][]string{}
 	for _, p := range problems {
@@ -45,17 +44,17 @@ func Causes(problems []Problem) (out []Problem) {
 			continue
 		}
 		if f := follow[p.ID]; f != nil {
-			p.Text, p.Why = fmt.Sprintf("%s; %d more follow", p.Text, len(f)), strings.Join(f, ", ")
+			p.Text, p.Why = fmt.Sprintf("%s; %d more as a result", p.Text, len(f)), strings.Join(f, ", ")
 		}
 		out = append(out, p)
 	}
 	return out
 }
 
-// HostOf is the host on which something lives, "" when that is not known.
+// HostOf returns the host that t is on, or "" if unknown.
 func HostOf(f *fleet.Fleet, t fleet.Target) string {
 	switch t.Kind {
-	case fleet.KindHost, fleet.KindNode: // nodes are called as their hosts
+	case fleet.KindHost, fleet.KindNode: // nodes are named after their hosts
 		return t.Name
 	case fleet.KindDevice:
 		node, _, _ := strings.Cut(t.Name, "/")

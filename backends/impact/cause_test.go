@@ -30,9 +30,9 @@ func TestExplain(t *testing.T) {
 		got = append(got, fmt.Sprint(p.Subject, ": ", p.Text, " / ", p.Why))
 	}
 	want := []string{
-		"sw001: power is off and nobody asked for it; 2 more follow / dark ill, dark/web ill",
-		"sw002: power is off and nobody asked for it; 1 more follow / objects/sw002 ill",
-		"hung: ill; 1 more follow / hung/api ill",
+		"sw001: powered off unexpectedly; 2 more as a result / dark ill, dark/web ill",
+		"sw002: powered off unexpectedly; 1 more as a result / objects/sw002 ill",
+		"hung: ill; 1 more as a result / hung/api ill",
 		"objects/sw003/d1: ill / ",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {

@@ -8,8 +8,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// Cluster is one Swift cluster as the state knows it. The memo saves work between
-// two calls; it may be nil.
+// Cluster returns the overview of one Swift cluster. memo caches work between calls and may
+// be nil.
 func Cluster(f *fleet.Fleet, c fleet.Cluster, s *watch.State, now time.Time, memo *swift.Memo) *swift.Overview {
 	return swift.Join(swift.Input{Fleet: f, Cluster: c, Now: now, Memo: memo, Read: func(source string) (swift.Entry, bool) {
 		e, ok := s.Entry(source)

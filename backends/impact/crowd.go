@@ -9,33 +9,33 @@ import (
 	"ringside/backends/fleet"
 )
 
-// foldFrom is how many hosts of a rack or site must have the same problem so that
-// it is told once.
+// foldFrom is the number of hosts in a rack or site that must share a problem for it to be
+// reported as one.
 const foldFrom = 4
 
-// grouping says over what a rule folds.
+// grouping is the level at which a rule's matches are merged.
 type grouping uint8
 
 const (
-	byRack grouping = iota // a rack, or its site
+	byRack grouping = iota // by rack, falling back to the site
 	bySite
 )
 
-// crowd collects the problems of hosts, and tells as one what many have in common.
+// crowd collects host problems and merges those that many hosts share.
 type crowd struct {
 	found []one
-	hosts map[spot]int // that have a BMC
+	hosts map[spot]int // number of hosts with a BMC
 }
 
-// spot is a rack, or with an empty rack a site.
+// spot is a rack, or a whole site if rack is empty.
 type spot struct{ site, rack string }
 
-// one is a rule that holds for one host.
+// one is a rule that matched a single host.
 type one struct {
 	*host
 	rule  hostRule
 	kind  string
-	quiet string // why it is on hold, "" when it is not
+	quiet string // reason for the hold, or "" if not on hold
 }
 
 func (c *crowd) count(h fleet.Host) {
@@ -62,15 +62,15 @@ func (c *crowd) add(l *host, r hostRule, quiet string) {
 	c.found = append(c.found, o)
 }
 
-// same is what the hosts of one problem share.
+// same is the key under which problems are merged.
 type same struct {
 	rule, kind, quiet string
 	severity          Severity
 	spot
 }
 
-// problems folds what was found: by rack, by site where more than two racks have
-// it, and by site what is left over in racks where few have it.
+// problems merges the matches by rack. It merges by site instead if more than two racks are
+// affected, and for racks with too few matches of their own.
 func (c *crowd) problems() []Problem {
 	groups := map[same][]one{}
 	var order []same
@@ -108,22 +108,21 @@ func (c *crowd) problems() []Problem {
 	return out
 }
 
-// same is what a problem of a host shares with others of its rack.
+// same returns o's rack-level merge key.
 func (o one) same() same {
 	return same{o.rule.name, o.kind, o.quiet, o.rule.severity, spot{o.Site, o.Rack}}
 }
 
-// atSite is what it shares with others of its site.
+// atSite returns the site-level merge key.
 func (k same) atSite() same { k.rack = ""; return k }
 
-// problem is that of one host.
 func (o one) problem() Problem {
 	return Problem{ID: "bmc/" + o.rule.name + "/" + o.Name, Severity: o.rule.severity, System: "bmc", Subject: HostTarget(o.Host),
 		Text: o.rule.text(o.host) + held(o.quiet), Why: o.rule.why(o.host), Do: o.rule.do, Since: o.rule.since(o.host), dark: o.rule.dark([]string{o.Name})}
 }
 
-// fold is the problem of many hosts. When it is every BMC of a rack or site that
-// cannot be reached, something between us and them is broken.
+// fold merges the problems of many hosts into one. If every BMC in a rack or site is
+// unreachable, the network is the likely cause.
 func (c *crowd) fold(k same, list []one) Problem {
 	first := list[0]
 	names := make([]string, len(list))
@@ -141,11 +140,11 @@ func (c *crowd) fold(k same, list []one) Problem {
 		}
 	}
 	p.Subject, p.Text, p.dark = k.target(names), text+k.where()+held(k.quiet), first.rule.dark(names)
-	p.Why = fleet.Fold(names) + "; the first: " + first.rule.why(first.host)
+	p.Why = fleet.Fold(names) + "; first: " + first.rule.why(first.host)
 	return p
 }
 
-// target is the rack or site. Hosts without a site are named.
+// target returns the rack or site, or the host names if there is no site.
 func (s spot) target(names []string) fleet.Target {
 	switch {
 	case s.rack != "":
@@ -173,7 +172,7 @@ func held(why string) string {
 	return " (on hold: " + why + ")"
 }
 
-// earlier is the earlier of two times, of which zero is not known.
+// earlier returns the earlier of two times, ignoring a zero time.
 func earlier(a, b time.Time) time.Time {
 	if a.IsZero() || b.IsZero() {
 		return cmp.Or(a, b)

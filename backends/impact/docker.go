@@ -10,34 +10,34 @@ import (
 	"ringside/backends/watch"
 )
 
-// StaleAfter is the age from which on facts are old although no attempt to read
-// them failed: a healthy source reports several times within it.
+// StaleAfter is the age at which facts count as stale even though no poll failed. A healthy
+// source reports several times in this period.
 const StaleAfter = 30 * time.Second
 
-// Stale says whether what is known of a source is out of date at now: the last
-// attempt failed, or nothing came for too long.
+// Stale reports whether a source's facts are out of date: the last poll failed, or the last
+// update is too old.
 func Stale(e watch.Entry, now time.Time) bool {
 	age, ok := e.Age(now)
 	return e.Err != nil || ok && age > StaleAfter
 }
 
-// ContainerTarget names a container as actions and screens do.
+// ContainerTarget returns the target that identifies c in actions and screens.
 func ContainerTarget(c *docker.Container) fleet.Target {
 	return fleet.Target{Kind: fleet.KindContainer, Scope: c.Engine, ID: c.ID, Name: c.Name, Site: c.Site, Environment: c.Environment}
 }
 
-// EngineTarget names an engine.
+// EngineTarget returns the target that identifies e.
 func EngineTarget(e fleet.Engine) fleet.Target {
 	return fleet.Target{Kind: fleet.KindEngine, Name: e.Name, Site: e.Site, Environment: e.Environment}
 }
 
-// Docker finds what is wrong with the engines and their containers, worst first.
+// Docker returns the problems of all engines and containers, worst first.
 func Docker(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
 	var out []Problem
 	for _, e := range f.Engines {
 		entry, ok := s.Entry("docker/" + e.Name)
 		if !ok {
-			continue // not read yet: there is nothing to say
+			continue // not polled yet
 		}
 		facts, _ := entry.Facts.(*docker.Facts)
 		out = engine(out, e, entry, facts, now)
@@ -63,9 +63,9 @@ func engine(out []Problem, e fleet.Engine, entry watch.Entry, facts *docker.Fact
 	case entry.Err != nil:
 		p := about("unreachable")
 		p.Severity, p.Text, p.Why, p.Since = Critical, "no answer", entry.Err.Error(), entry.Since
-		p.Do = "ringside goes on trying; \"ringside check\" tests every part of the way"
+		p.Do = "Ringside keeps retrying; run ringside check to test the connection"
 		if bound.Of(entry.Err) != nil {
-			p.Text = "unusable answers"
+			p.Text = "invalid responses"
 		}
 		if facts != nil {
 			p.Text += fmt.Sprintf("; its %d containers are stale", len(facts.Containers))
@@ -73,30 +73,30 @@ func engine(out []Problem, e fleet.Engine, entry watch.Entry, facts *docker.Fact
 		out = append(out, p)
 	case ok && age > StaleAfter:
 		p := about("stale")
-		p.Severity, p.Text, p.Since = Warning, "nothing heard from the engine", entry.At
-		p.Why = "the last reading is older than " + StaleAfter.String() + ", and no attempt failed"
-		p.Do = "r reads again now"
+		p.Severity, p.Text, p.Since = Warning, "no updates from the engine", entry.At
+		p.Why = "the last update is older than " + fleet.Span(StaleAfter) + ", but there was no error"
+		p.Do = "press r to refresh"
 		out = append(out, p)
 	}
 	if facts != nil && facts.Insecure != "" {
 		p := about("insecure")
 		p.Severity, p.Text, p.Why = Warning, "connection is not verified", facts.Insecure
-		p.Do = "give the engine tls: {ca, cert, key}, or reach it by ssh"
+		p.Do = "set tls: {ca, cert, key} for the engine, or use ssh"
 		out = append(out, p)
 	}
 	return out
 }
 
-// Times and counts that make a container's past worth telling.
+// Thresholds for reporting a container's restarts and exits.
 const (
-	loopRestarts = 3                // restarts from which on we speak of a loop
-	loopUp       = time.Minute      // up for less than this is still part of the loop
-	loopWindow   = 10 * time.Minute // and up for less than this is worth a look
-	endedWindow  = 24 * time.Hour   // how long an unexpected end is news
+	loopRestarts = 3                // this many restarts count as a crash loop
+	loopUp       = time.Minute      // an uptime below this is still part of the loop
+	loopWindow   = 10 * time.Minute // an uptime below this still gets a warning
+	endedWindow  = 24 * time.Hour   // how long an unexpected exit is reported
 )
 
-// rule is one thing that can be wrong with a container. The first that holds is
-// told; they are in the order of what matters most.
+// rule detects one kind of container problem. Rules are ordered by importance, and only the
+// first match is reported.
 type rule struct {
 	name     string
 	severity Severity
@@ -110,7 +110,7 @@ var rules = []rule{
 	{"dead", Critical,
 		func(c *docker.Container, _ time.Time) bool { return c.State == docker.Dead },
 		func(*docker.Container) string { return "dead: the engine could not remove it" },
-		"state dead", "remove it; if that fails, the engine's log says what holds its files", finished},
+		"state dead", "remove it; if that fails, check the engine's log", finished},
 	{"loop", Critical,
 		func(c *docker.Container, now time.Time) bool {
 			return c.Restarts >= loopRestarts && (c.State == docker.Restarting || upFor(c, now, loopUp))
@@ -121,23 +121,23 @@ var rules = []rule{
 			}
 			return fmt.Sprintf("crash loop: %d restarts, exit %s", c.Restarts, exit(c))
 		},
-		"it ends soon after every start", "its log says why it ends; stopping it ends the loop", unknown},
+		"it exits soon after every start", "check its log; stop it to break the loop", unknown},
 	{"unhealthy", Critical,
 		func(c *docker.Container, _ time.Time) bool {
 			return c.State == docker.Running && c.Health == docker.Unhealthy
 		},
 		func(*docker.Container) string { return "unhealthy" },
-		"its own health check fails", "its detail has what the check said; read its log, or restart it", unknown},
+		"its health check is failing", "open it for the check's output; read its log, or restart it", unknown},
 	{"oom", Critical,
 		func(c *docker.Container, now time.Time) bool {
 			return c.OOM && c.State != docker.Running && recent(c.Finished, now)
 		},
-		func(c *docker.Container) string { return "killed for want of memory" + limit(c) },
-		"the kernel ended it (OOM)", "raise its memory limit, then start it", finished},
+		func(c *docker.Container) string { return "OOM-killed" + limit(c) },
+		"it ran out of memory", "raise its memory limit, then start it", finished},
 	{"restarting", Warning,
 		func(c *docker.Container, _ time.Time) bool { return c.State == docker.Restarting },
 		func(c *docker.Container) string { return "restarting after exit " + exit(c) },
-		"state restarting", "its log says why it ended", finished},
+		"state restarting", "check its log to see why it exited", finished},
 	{"restarts", Warning,
 		func(c *docker.Container, now time.Time) bool {
 			return c.Restarts >= loopRestarts && upFor(c, now, loopWindow)
@@ -145,21 +145,21 @@ var rules = []rule{
 		func(c *docker.Container) string {
 			return fmt.Sprintf("restarted %d times", c.Restarts)
 		},
-		"up again, but not for long yet", "its log says why it ended", started},
+		"up again, but only recently", "check its log to see why it exited", started},
 	{"oom", Warning,
 		func(c *docker.Container, now time.Time) bool {
 			return c.OOM && c.State == docker.Running && recent(c.Started, now)
 		},
-		func(c *docker.Container) string { return "was killed for want of memory" + limit(c) + "; up again" },
-		"the kernel ended its last run (OOM)", "raise its memory limit", started},
+		func(c *docker.Container) string { return "was OOM-killed" + limit(c) + "; up again" },
+		"it ran out of memory before its last restart", "raise its memory limit", started},
 	{"exited", Warning, ended,
-		func(c *docker.Container) string { return "ended with exit " + exit(c) },
-		"its restart policy says that it should run", "its log says why it ended; then start it", finished},
+		func(c *docker.Container) string { return "exited with code " + exit(c) },
+		"its restart policy says it should be running", "check its log, then start it", finished},
 }
 
 func container(c *docker.Container, now time.Time) (Problem, bool) {
 	if c.State == docker.Running && c.Health != docker.Unhealthy && c.Restarts == 0 && !c.OOM {
-		return Problem{}, false // nearly all of them, and no rule needs to look
+		return Problem{}, false // fast path for the common case
 	}
 	for _, r := range rules {
 		if r.holds(c, now) {
@@ -170,14 +170,14 @@ func container(c *docker.Container, now time.Time) (Problem, bool) {
 	return Problem{}, false
 }
 
-// ended: it is meant to run and stopped by itself. An end by a signal is how
-// "docker stop" ends a container, which leaves the policy as it is.
+// ended reports whether a container that should be running has exited on its own. Exits by
+// signal are ignored: "docker stop" causes them and leaves the policy unchanged.
 func ended(c *docker.Container, now time.Time) bool {
 	stopped := c.ExitCode == 130 || c.ExitCode == 137 || c.ExitCode == 143
 	return c.State == docker.Exited && c.Known && c.ExitCode != 0 && !stopped && c.Policy != "no" && c.Policy != "" && recent(c.Finished, now)
 }
 
-// upFor: it runs, and for less than limit.
+// upFor reports whether c is running and started less than limit ago.
 func upFor(c *docker.Container, now time.Time, limit time.Duration) bool {
 	return c.State == docker.Running && !c.Started.IsZero() && now.Sub(c.Started) < limit
 }
@@ -189,7 +189,7 @@ func unknown(*docker.Container) (t time.Time) { return t }
 
 func exit(c *docker.Container) string {
 	if !c.Known {
-		return "not known"
+		return "unknown"
 	}
 	return fmt.Sprint(c.ExitCode)
 }

@@ -11,23 +11,23 @@ import (
 	"ringside/backends/watch"
 )
 
-// Loss is what goes down, or may, when hosts do.
+// Loss is something that goes down, or may go down, with a set of hosts.
 type Loss struct {
-	Guard   string // which system says so: "containers"
-	Level   string // as findings have them: note, warn, or block
+	Guard   string // the reporting system: "containers"
+	Level   string // finding level: note, warn or block
 	Subject string // the host, or the cluster, service or engine on it
 	Text    string
 }
 
-// losses ask one system each. A system that joins adds its function here, and every
-// plan that takes hosts away, and every screen that tells what one would, has it.
+// losses has one function per system. Adding one here extends every plan that takes hosts
+// down and every screen that previews the impact.
 var losses = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) []Loss{
 	containersOn,
 	partitionsOn,
 	servicesOn,
 }
 
-// HostLoss says what the loss of these hosts, all at once, would mean elsewhere.
+// HostLoss returns the impact of losing all the given hosts at once.
 func HostLoss(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) (out []Loss) {
 	if f == nil {
 		return nil
@@ -42,7 +42,7 @@ func HostLoss(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) (ou
 	return out
 }
 
-// containersOn tells of the engines that run on the hosts.
+// containersOn returns the containers that go down with the hosts.
 func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) (out []Loss) {
 	for _, e := range f.Engines {
 		if e.Host == "" || !hosts[e.Host] {
@@ -62,26 +62,19 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		slices.Sort(names)
 		switch {
 		case facts == nil:
-			l.Text = fmt.Sprintf("engine %s runs there and does not answer: whether containers go down with the host is not known", e.Name)
+			l.Text = fmt.Sprintf("runs engine %s, which does not answer: its containers are unknown", e.Name)
 		case len(names) > 0 && Stale(entry, now):
-			l.Text = fmt.Sprintf("%s of engine %s ran there when it was last heard of, and it does not answer now: %s", many(len(names), "container", "containers"), e.Name, some(names))
+			l.Text = fmt.Sprintf("ran %s on engine %s when last seen; the engine does not answer now: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case len(names) > 0:
-			l.Text = fmt.Sprintf("%s: %s", running(len(names), e.Name), some(names))
+			l.Text = fmt.Sprintf("runs %s on engine %s: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case Stale(entry, now):
-			l.Text = fmt.Sprintf("engine %s runs there and does not answer; it had no running container when it was last heard of", e.Name)
+			l.Text = fmt.Sprintf("runs engine %s, which does not answer; it had no running containers when last seen", e.Name)
 		default:
 			continue
 		}
 		out = append(out, l)
 	}
 	return out
-}
-
-func running(n int, engine string) string {
-	if n == 1 {
-		return "1 container of engine " + engine + " runs there"
-	}
-	return fmt.Sprintf("%d containers of engine %s run there", n, engine)
 }
 
 func many(n int, one, more string) string {
@@ -91,7 +84,7 @@ func many(n int, one, more string) string {
 	return fmt.Sprintf("%d %s", n, more)
 }
 
-// some names the first three.
+// some lists the first three names and counts the rest.
 func some(names []string) string {
 	const most = 3
 	if len(names) > most {

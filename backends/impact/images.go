@@ -8,23 +8,23 @@ import (
 	"ringside/backends/watch"
 )
 
-// Images is where the tags of all syncs are, and what runs of them. It is shared
-// between readers and never changed.
+// Images records which registries hold each synced tag and where it is running. It is
+// immutable and shared between readers.
 type Images struct {
-	Registries []string       // of the cells of Rows
-	Rows       []registry.Row // by repository and tag
+	Registries []string       // column names for Rows
+	Rows       []registry.Row // sorted by repository and tag
 }
 
-// ImagesMemo makes Images, anew only when registries were compared again or other
-// images run: equal ones are the same pointer. The zero value is ready; it serves one
-// caller at a time.
+// ImagesMemo caches Images. It returns the same pointer until the registries are compared
+// again or the running images change. The zero value is ready to use. It is not safe for
+// concurrent use.
 type ImagesMemo struct {
 	syncs   []*registry.Facts
 	running []registry.Running
 	known   *Images
 }
 
-// Images joins the tags of all syncs with what the engines run.
+// Images joins the tags of all syncs with the images running on the engines.
 func (m *ImagesMemo) Images(f *fleet.Fleet, s *watch.State) *Images {
 	syncs, running := Syncs(s), Running(s)
 	if m.known != nil && slices.Equal(m.syncs, syncs) && slices.Equal(m.running, running) {

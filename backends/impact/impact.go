@@ -1,5 +1,5 @@
-// Package impact looks at all systems at once: what needs a human now, and what
-// an act would break elsewhere. Its functions are pure: state in, words out.
+// Package impact analyses all systems together: what needs attention now, and what an action
+// would break elsewhere. Its functions are pure: state in, text out.
 package impact
 
 import (
@@ -10,10 +10,10 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Severity of a problem.
+// Severity is how serious a problem is.
 type Severity uint8
 
-// Severities, in rising order.
+// Severities, in increasing order.
 const (
 	Warning Severity = iota + 1
 	Critical
@@ -21,21 +21,21 @@ const (
 
 func (s Severity) String() string { return [...]string{"", "warning", "critical"}[s] }
 
-// Problem is something that needs a human.
+// Problem is something that needs an operator's attention.
 type Problem struct {
-	ID       string // stable while it lasts: "docker/unhealthy/ID"
+	ID       string // stable for the life of the problem: "docker/unhealthy/ID"
 	Severity Severity
 	System   string // "docker"
 	Subject  fleet.Target
 	Text     string    // what is wrong, in a few words
-	Why      string    // how Ringside knows
-	Do       string    // what can be done from here
-	Since    time.Time // zero when nobody knows
-	Cause    string    // ID of the problem from which this one follows, "" when it stands alone
+	Why      string    // the evidence
+	Do       string    // the suggested fix
+	Since    time.Time // zero if unknown
+	Cause    string    // ID of the problem that caused this one, or ""
 	Acked    string    // "acknowledged by mika: disk ordered"; "" if nobody has
 	Scope    string    // what had to be read to find it, if that is not its subject; see Onset
 
-	dark []string // hosts that are without power by it
+	dark []string // hosts that this problem leaves without power
 }
 
 // Line returns Text, marked if the problem is acknowledged.
@@ -46,7 +46,7 @@ func (p Problem) Line() string {
 	return p.Text
 }
 
-// Sort puts the worst first, then the newest, then by subject.
+// Sort orders problems by severity, then newest first, then by subject.
 func Sort(p []Problem) {
 	slices.SortStableFunc(p, func(a, b Problem) int {
 		if a.Severity != b.Severity {

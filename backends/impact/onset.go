@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Onset remembers when problems were first seen, for those whose facts do not
-// say since when they last. One that was there at the first look at its system's
-// subject keeps an unknown start: it may be an hour or a month old.
+// Onset records when problems were first seen, for those whose facts carry no start time. A
+// problem already present on the first poll keeps an unknown start: it could be an hour or a
+// month old.
 type Onset struct {
 	seen  map[string]time.Time
-	known map[string]bool // sources that had been read at the last look
+	known map[string]bool // sources that had facts at the previous call
 }
 
-// Fill sets Since of the problems that have none. Known says which scopes (the
-// engine of a container, a host itself) had facts by now.
+// Fill sets Since on problems that lack it. known holds the scopes (a container's engine, or
+// a host) that have facts so far.
 func (o *Onset) Fill(problems []Problem, known map[string]bool, now time.Time) {
 	next := make(map[string]time.Time, len(problems))
 	for i := range problems {

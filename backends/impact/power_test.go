@@ -52,28 +52,28 @@ func TestPower(t *testing.T) {
 	}{
 		"well":                     {&bmc.Facts{Power: bmc.On, Health: bmc.OK}, nil, ""},
 		"found off":                {&bmc.Facts{Power: bmc.Off}, nil, ""},
-		"off by itself":            {changed(bmc.Off, bmc.On, time.Hour), nil, "critical sw001: power is off and nobody asked for it"},
-		"going off by itself":      {changed(bmc.TurningOff, bmc.On, time.Minute), nil, "critical sw001: power is off and nobody asked for it"},
+		"off by itself":            {changed(bmc.Off, bmc.On, time.Hour), nil, "critical sw001: powered off unexpectedly"},
+		"going off by itself":      {changed(bmc.TurningOff, bmc.On, time.Minute), nil, "critical sw001: powered off unexpectedly"},
 		"just now":                 {changed(bmc.Off, bmc.On, time.Second), nil, ""},
 		"off as asked":             {changed(bmc.Off, bmc.On, time.Minute), []Asked{ask(bmc.Off, ago(2*time.Minute), ago(time.Minute))}, ""},
 		"off, under way":           {changed(bmc.Off, bmc.On, time.Minute), []Asked{ask(bmc.Off, ago(2*time.Minute), time.Time{})}, ""},
-		"off long after":           {changed(bmc.Off, bmc.On, time.Minute), []Asked{ask(bmc.Off, ago(3*time.Hour), ago(2*time.Hour))}, "critical sw001: power is off and nobody asked for it"},
-		"off before it was asked":  {changed(bmc.Off, bmc.On, time.Hour), []Asked{ask(bmc.Off, ago(2*time.Minute), ago(time.Minute))}, "critical sw001: power is off and nobody asked for it"},
+		"off long after":           {changed(bmc.Off, bmc.On, time.Minute), []Asked{ask(bmc.Off, ago(3*time.Hour), ago(2*time.Hour))}, "critical sw001: powered off unexpectedly"},
+		"off before it was asked":  {changed(bmc.Off, bmc.On, time.Hour), []Asked{ask(bmc.Off, ago(2*time.Minute), ago(time.Minute))}, "critical sw001: powered off unexpectedly"},
 		"off late after a failure": {changed(bmc.Off, bmc.On, time.Minute), []Asked{failed(ask(bmc.Off, ago(15*time.Minute), ago(12*time.Minute)))}, ""},
 		"off in a cycle":           {changed(bmc.Off, bmc.On, 10*time.Second), []Asked{{Host: "sw001", Verb: bmc.Cycle, Want: bmc.On, At: ago(12 * time.Second)}}, ""},
-		"off when on was asked":    {changed(bmc.Off, bmc.On, time.Minute), []Asked{ask(bmc.On, ago(2*time.Minute), ago(90*time.Second))}, "critical sw001: power is off and nobody asked for it"},
-		"lost since the start":     {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(2*time.Hour), ago(time.Hour))}, "critical sw001: power is off; aoi turned it on"},
+		"off when on was asked":    {changed(bmc.Off, bmc.On, time.Minute), []Asked{ask(bmc.On, ago(2*time.Minute), ago(90*time.Second))}, "critical sw001: powered off unexpectedly"},
+		"lost since the start":     {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(2*time.Hour), ago(time.Hour))}, "critical sw001: went off after aoi turned it on"},
 		"lost long ago":            {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(50*time.Hour), ago(49*time.Hour))}, ""},
 		"off was asked later":      {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(2*time.Hour), ago(2*time.Hour)), ask(bmc.Off, ago(time.Hour), ago(time.Hour))}, ""},
-		"on by itself":             {changed(bmc.On, bmc.Off, time.Minute), nil, "warning sw001: power came on and nobody asked for it"},
+		"on by itself":             {changed(bmc.On, bmc.Off, time.Minute), nil, "warning sw001: powered on unexpectedly"},
 		"on by itself, old":        {changed(bmc.On, bmc.Off, 2*time.Hour), nil, ""},
-		"overdue":                  {&bmc.Facts{Power: bmc.On}, []Asked{ask(bmc.Off, ago(20*time.Minute), time.Time{})}, "warning sw001: still on; aoi asked for off"},
+		"overdue":                  {&bmc.Facts{Power: bmc.On}, []Asked{ask(bmc.Off, ago(20*time.Minute), time.Time{})}, "warning sw001: still on; aoi requested off"},
 		"not overdue":              {&bmc.Facts{Power: bmc.On}, []Asked{ask(bmc.Off, ago(2*time.Minute), time.Time{})}, ""},
-		"not done":                 {&bmc.Facts{Power: bmc.On}, []Asked{failed(ask(bmc.Off, ago(20*time.Minute), ago(17*time.Minute)))}, "warning sw001: still on; aoi asked for off"},
+		"not done":                 {&bmc.Facts{Power: bmc.On}, []Asked{failed(ask(bmc.Off, ago(20*time.Minute), ago(17*time.Minute)))}, "warning sw001: still on; aoi requested off"},
 		"unknown":                  {&bmc.Facts{Power: bmc.Unknown}, []Asked{failed(ask(bmc.Off, ago(20*time.Minute), ago(17*time.Minute)))}, ""},
 		"ill":                      {&bmc.Facts{Power: bmc.On, Health: bmc.Critical, Faults: []string{"main power fault", "cooling fault"}}, nil, "critical sw001: main power fault, cooling fault"},
 		"ailing":                   {&bmc.Facts{Power: bmc.On, Health: bmc.Warning}, nil, "warning sw001: health is warning"},
-		"insecure":                 {&bmc.Facts{Power: bmc.On, Insecure: "cipher suite 3"}, nil, "warning sw001: connection to the BMC is not verified"},
+		"insecure":                 {&bmc.Facts{Power: bmc.On, Insecure: "cipher suite 3"}, nil, "warning sw001: BMC connection is not verified"},
 	} {
 		f, s := rackOf(1, fleet.Reading{At: noon, Facts: tt.facts})
 		list := Power(f, s, tt.asked, nil, noon)
@@ -108,11 +108,11 @@ func TestBMCTroubles(t *testing.T) {
 		"silent from the start": {[]fleet.Reading{{At: noon, Err: fail(bmc.Silent)}}, "warning sw001: BMC silent"},
 		"silent since":          {[]fleet.Reading{known, {At: ago(time.Minute), Err: fail(bmc.Silent)}}, "warning sw001: BMC silent"},
 		"one reading missed":    {[]fleet.Reading{{At: ago(20 * time.Second), Facts: &bmc.Facts{Power: bmc.On}}, {At: ago(5 * time.Second), Err: fail(bmc.Silent)}}, ""},
-		"wrong password":        {[]fleet.Reading{known, {At: noon, Err: fail(bmc.WrongPassword)}}, "warning sw001: BMC refuses our password"},
-		"full":                  {[]fleet.Reading{{At: noon, Err: fail(bmc.SessionsFull)}}, "warning sw001: BMC full: all its sessions are taken"},
-		"tls":                   {[]fleet.Reading{{At: noon, Err: fail(bmc.BadTLS)}}, "warning sw001: BMC's certificate is not trusted"},
+		"wrong password":        {[]fleet.Reading{known, {At: noon, Err: fail(bmc.WrongPassword)}}, "warning sw001: BMC rejects the password"},
+		"full":                  {[]fleet.Reading{{At: noon, Err: fail(bmc.SessionsFull)}}, "warning sw001: BMC has no free sessions"},
+		"tls":                   {[]fleet.Reading{{At: noon, Err: fail(bmc.BadTLS)}}, "warning sw001: BMC certificate is not trusted"},
 		"anything":              {[]fleet.Reading{{At: noon, Err: errors.New("x")}}, "warning sw001: BMC cannot be read"},
-		"nothing heard":         {[]fleet.Reading{{At: ago(5 * time.Minute), Facts: &bmc.Facts{Power: bmc.On}}}, "warning sw001: nothing heard from the BMC"},
+		"nothing heard":         {[]fleet.Reading{{At: ago(5 * time.Minute), Facts: &bmc.Facts{Power: bmc.On}}}, "warning sw001: no updates from the BMC"},
 	} {
 		f, s := rackOf(1, tt.readings...)
 		if got := told(Power(f, s, nil, nil, noon)); got != tt.want {
@@ -120,7 +120,7 @@ func TestBMCTroubles(t *testing.T) {
 		}
 	}
 	f, s := rackOf(1, known, fleet.Reading{At: ago(time.Minute), Err: fail(bmc.Silent)})
-	if p := Power(f, s, nil, nil, noon)[0]; !strings.Contains(p.Why, "last seen off") || !p.Since.Equal(ago(time.Minute)) {
+	if p := Power(f, s, nil, nil, noon)[0]; !strings.Contains(p.Why, "last known power state: off") || !p.Since.Equal(ago(time.Minute)) {
 		t.Errorf("%+v", p)
 	}
 }
@@ -150,7 +150,7 @@ func TestFoldedProblems(t *testing.T) {
 		store.Put(fleet.Reading{Source: source, At: noon, Facts: &bmc.Facts{Power: bmc.Off, Was: bmc.On, Changed: ago(time.Minute)}})
 	})
 	list := Power(f, store.State(), nil, nil, noon)
-	want := `critical tokyo/r15: 6 hosts are off and nobody asked for it in rack r15
+	want := `critical tokyo/r15: 6 hosts powered off unexpectedly in rack r15
 critical tokyo/r14: all 10 BMCs silent in rack r14
 warning r13n01: BMC silent
 warning tokyo/r12: 38 BMCs silent in rack r12
@@ -173,7 +173,7 @@ warning r13n03: BMC silent`
 		t.Errorf("%d problems:\n%s", len(list), got)
 	}
 	for _, p := range list {
-		if p.Subject.Kind == fleet.KindRack && p.Subject.Name == "r12" && (!strings.HasPrefix(p.Why, "r12n[01-38]; the first: no answer") || !p.Since.Equal(noon.Add(-37*time.Second))) {
+		if p.Subject.Kind == fleet.KindRack && p.Subject.Name == "r12" && (!strings.HasPrefix(p.Why, "r12n[01-38]; first: no answer") || !p.Since.Equal(noon.Add(-37*time.Second))) {
 			t.Errorf("%+v", p)
 		}
 	}
@@ -203,12 +203,12 @@ func TestHostLoss(t *testing.T) {
 		readings []fleet.Reading
 		want     string
 	}{
-		"runs":            {[]fleet.Reading{{At: noon, Facts: running}}, "4 containers of engine e1 run there: a, b, c and 1 more"},
-		"one":             {[]fleet.Reading{{At: noon, Facts: &docker.Facts{Containers: running.Containers[:1]}}}, "1 container of engine e1 runs there: a"},
+		"runs":            {[]fleet.Reading{{At: noon, Facts: running}}, "runs 4 containers on engine e1: a, b, c and 1 more"},
+		"one":             {[]fleet.Reading{{At: noon, Facts: &docker.Facts{Containers: running.Containers[:1]}}}, "runs 1 container on engine e1: a"},
 		"idle":            {[]fleet.Reading{{At: noon, Facts: &docker.Facts{}}}, ""},
-		"silent":          {nil, "engine e1 runs there and does not answer: whether containers go down with the host is not known"},
-		"silent since":    {[]fleet.Reading{{At: ago(time.Minute), Facts: running}, {At: noon, Err: errors.New("EOF")}}, "4 containers of engine e1 ran there when it was last heard of, and it does not answer now: a, b, c and 1 more"},
-		"idle and silent": {[]fleet.Reading{{At: ago(time.Minute), Facts: &docker.Facts{}}, {At: noon, Err: errors.New("EOF")}}, "engine e1 runs there and does not answer; it had no running container when it was last heard of"},
+		"silent":          {nil, "runs engine e1, which does not answer: its containers are unknown"},
+		"silent since":    {[]fleet.Reading{{At: ago(time.Minute), Facts: running}, {At: noon, Err: errors.New("EOF")}}, "ran 4 containers on engine e1 when last seen; the engine does not answer now: a, b, c and 1 more"},
+		"idle and silent": {[]fleet.Reading{{At: ago(time.Minute), Facts: &docker.Facts{}}, {At: noon, Err: errors.New("EOF")}}, "runs engine e1, which does not answer; it had no running containers when last seen"},
 	} {
 		store := watch.NewStore()
 		for _, r := range tt.readings {

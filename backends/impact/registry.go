@@ -13,19 +13,20 @@ import (
 	"ringside/backends/watch"
 )
 
-// SyncTarget names a sync as actions and screens do. It is where its target is.
+// SyncTarget returns the target that identifies s in actions and screens. Its site is that
+// of the destination registry.
 func SyncTarget(f *fleet.Fleet, s fleet.Sync) fleet.Target {
 	to, _ := f.Registry(s.To)
 	return fleet.Target{Kind: fleet.KindSync, Name: s.Name, Site: to.Site, Environment: s.Environment}
 }
 
-// TagTarget names a tag in a registry.
+// TagTarget returns the target that identifies a tag in a registry.
 func TagTarget(r fleet.Registry, repository, tag string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindTag, Scope: r.Name, Name: repository + ":" + tag, Site: r.Site, Environment: r.Environment}
 }
 
-// Running lists what the engines run, or have paused, as the registries' matrix
-// takes it.
+// Running lists the engines' running and paused containers in the form registry.Matrix
+// takes.
 func Running(s *watch.State) (out []registry.Running) {
 	n := 0
 	for _, f := range watch.Latest[*docker.Facts](s) {
@@ -44,7 +45,7 @@ func Running(s *watch.State) (out []registry.Running) {
 	return out
 }
 
-// Syncs are the facts of all syncs.
+// Syncs returns the facts of all syncs.
 func Syncs(s *watch.State) (out []*registry.Facts) {
 	for _, f := range watch.Latest[*registry.Facts](s) {
 		out = append(out, f)
@@ -52,10 +53,10 @@ func Syncs(s *watch.State) (out []*registry.Facts) {
 	return out
 }
 
-// Registries finds what is wrong with registries and syncs, and with what
-// production runs of them, worst first.
+// Registries returns the problems of registries, syncs and the images running in production,
+// worst first.
 func Registries(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
-	if len(f.Syncs) == 0 { // nothing is compared, and what runs need not be listed
+	if len(f.Syncs) == 0 { // nothing to compare, so skip listing containers
 		return nil
 	}
 	var out []Problem
@@ -63,7 +64,7 @@ func Registries(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
 	for _, spec := range f.Syncs {
 		entry, ok := s.Entry("registry/" + spec.Name)
 		if !ok {
-			continue // not read yet: there is nothing to say
+			continue // not polled yet
 		}
 		facts, _ := entry.Facts.(*registry.Facts)
 		out = append(out, syncTrouble(f, spec, entry, facts, now)...)
@@ -76,7 +77,7 @@ func Registries(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
 				insecure[side.Registry] = true
 				out = append(out, Problem{ID: "registry/insecure/" + side.Registry, Severity: Warning, System: "registry",
 					Subject: fleet.Target{Kind: fleet.KindRegistry, Name: side.Registry, Site: side.Site},
-					Text:    "connection is not verified", Why: side.Insecure, Do: "give the registry TLS, and its authority as ca"})
+					Text:    "connection is not verified", Why: side.Insecure, Do: "use TLS; for a private CA, set ca"})
 			}
 		}
 	}
@@ -85,30 +86,30 @@ func Registries(f *fleet.Fleet, s *watch.State, now time.Time) []Problem {
 	return out
 }
 
-// syncTrouble tells of a sync that cannot be compared.
+// syncTrouble reports a sync whose registries cannot be compared.
 func syncTrouble(f *fleet.Fleet, spec fleet.Sync, entry watch.Entry, facts *registry.Facts, now time.Time) []Problem {
 	p := Problem{System: "registry", Subject: SyncTarget(f, spec)}
 	switch {
 	case entry.Err != nil:
 		p.ID, p.Severity, p.Since = "registry/unread/"+spec.Name, Warning, entry.Since
 		p.Text, p.Why = "cannot be compared: "+reason(entry.Err), entry.Err.Error()
-		p.Do = "ringside goes on trying; \"ringside check\" tests both registries"
+		p.Do = "Ringside keeps retrying; run ringside check to test both registries"
 	case facts != nil && SyncStale(facts, now):
 		p.ID, p.Severity, p.Since = "registry/stale/"+spec.Name, Warning, facts.Swept
-		p.Text, p.Why = "was not compared for a while", "the last look is over since "+facts.Swept.Local().Format(time.TimeOnly)
-		p.Do = "r reads again now"
+		p.Text, p.Why = "not compared recently", "the last comparison finished at "+facts.Swept.Local().Format(time.TimeOnly)
+		p.Do = "press r to refresh"
 	default:
 		return nil
 	}
 	return []Problem{p}
 }
 
-// SyncStale says that a sync should have been compared again for a while.
+// SyncStale reports whether a sync's next comparison is long overdue.
 func SyncStale(f *registry.Facts, now time.Time) bool {
 	return !f.Next.IsZero() && now.Sub(f.Next) > StaleAfter+registryPatience
 }
 
-// registryPatience is how long a look at a sync may take beyond its time.
+// registryPatience is how long a comparison may overrun its schedule.
 const registryPatience = 5 * time.Minute
 
 func reason(err error) string {
@@ -119,11 +120,11 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// lagGrace is how long a sync that copies by itself may be behind before that is a
-// problem; by a schedule it is a day.
+// lagGrace is how long an automatic sync may lag, beyond its interval, before it is a
+// problem. The interval of a cron schedule is taken to be a day.
 const lagGrace = 5 * time.Minute
 
-// lag tells what the target still needs.
+// lag reports the tags that the target is still missing.
 func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) []Problem {
 	grace := time.Duration(0)
 	switch {
@@ -134,7 +135,7 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 	}
 	var names []string
 	var since time.Time
-	older := false // than the first look: nobody knows since when
+	older := false // predates the first comparison, so the start is unknown
 	for _, r := range facts.Repositories {
 		for _, t := range r.Tags {
 			if t.State != registry.Gone && t.State != registry.Moved || now.Sub(t.Since) < grace {
@@ -154,7 +155,7 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 		since = time.Time{}
 	}
 	p := Problem{ID: "registry/lag/" + spec.Name, Severity: Warning, System: "registry", Subject: SyncTarget(f, spec), Since: since,
-		Why: facts.To.Registry + " is behind " + facts.From.Registry, Do: "sync it: that copies what is missing"}
+		Why: facts.To.Registry + " is behind " + facts.From.Registry, Do: "run the sync to copy the missing tags"}
 	p.Text = names[0]
 	if len(names) > 1 {
 		p.Text = fmt.Sprintf("%d tags behind: %s", len(names), few(names))
@@ -162,7 +163,7 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 	return []Problem{p}
 }
 
-// few names the first two.
+// few lists the first two names and counts the rest.
 func few(names []string) string {
 	if len(names) > 2 {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:2], ", "), len(names)-2)
@@ -170,8 +171,8 @@ func few(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// ran tells of tags that production runs and that their registry lost or changed.
-// The containers go on; a new one gets nothing, or something else.
+// ran reports tags running in production that were deleted or moved in their registry.
+// Existing containers keep running, but a new one would get a different image or none.
 func ran(f *fleet.Fleet, s *watch.State) (out []Problem) {
 	type key struct{ registry, repository, tag string }
 	by := map[key][]registry.Run{}
@@ -184,17 +185,17 @@ func ran(f *fleet.Fleet, s *watch.State) (out []Problem) {
 	for k, runs := range by {
 		spec, _ := f.Registry(k.registry)
 		p := Problem{ID: "registry/ran/" + k.registry + "/" + k.repository + ":" + k.tag, Severity: Warning, System: "registry", Subject: TagTarget(spec, k.repository, k.tag),
-			Text: "is another image now than what production runs", Do: "deploy the new one, or give the old one a tag of its own"}
+			Text: "changed: production still runs the old image", Do: "deploy the new image, or give the old one its own tag"}
 		var where []string
 		for _, r := range runs {
 			where = append(where, r.Engine+"/"+r.Container)
 			if r.State == registry.RunsGone {
 				p.Severity = Critical
-				p.Text, p.Do = "is gone, and production runs it", "copy it back from the other registry before a container has to be made anew"
+				p.Text, p.Do = "was deleted, but production runs it", "copy it back from the other registry, or containers cannot be recreated"
 			}
 		}
 		slices.Sort(where)
-		p.Why = "run by " + few(where)
+		p.Why = "running as " + few(where)
 		out = append(out, p)
 	}
 	return out

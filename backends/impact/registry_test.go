@@ -55,9 +55,9 @@ func TestRegistries(t *testing.T) {
 		"other error": {err: errors.New("x"), want: "warning tyo-sha: cannot be compared: x 0s"},
 		"insecure":    {facts: insecure, want: "warning shanghai: connection is not verified"},
 		"production runs what is gone": {facts: facts(tag("1", registry.Gone, "a", "", 0)), runs: []*docker.Container{runs("production", "1", "a"), runs("production", "0", "z")},
-			want: "critical shanghai/team/web:0: is gone, and production runs it\ncritical shanghai/team/web:1: is gone, and production runs it\nwarning tyo-sha: team/web:1 missing 0s"},
+			want: "critical shanghai/team/web:0: was deleted, but production runs it\ncritical shanghai/team/web:1: was deleted, but production runs it\nwarning tyo-sha: team/web:1 missing 0s"},
 		"production runs what moved": {facts: facts(tag("1", registry.Equal, "b", "b", 0)), runs: []*docker.Container{runs("production", "1", "a")},
-			want: "warning shanghai/team/web:1: is another image now than what production runs"},
+			want: "warning shanghai/team/web:1: changed: production still runs the old image"},
 		"tests may": {facts: facts(tag("1", registry.Equal, "b", "b", 0)), runs: []*docker.Container{runs("verification", "1", "a"), runs("production", "1", "b"), runs("production", "1", "")}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -94,7 +94,7 @@ func TestRegistries(t *testing.T) {
 	late.Next = now.Add(-time.Hour)
 	store := watch.NewStore()
 	store.Put(fleet.Reading{Source: "registry/tyo-sha", At: now, Facts: late})
-	if p := Registries(f, store.State(), now); len(p) != 1 || p[0].Text != "was not compared for a while" {
+	if p := Registries(f, store.State(), now); len(p) != 1 || p[0].Text != "not compared recently" {
 		t.Errorf("stale: %+v", p)
 	}
 }

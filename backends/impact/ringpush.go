@@ -7,38 +7,38 @@ import (
 	"ringside/backends/swift"
 )
 
-// Answer is yes, no, or that nobody knows.
+// Answer is yes, no or unknown.
 type Answer string
 
-// Answers.
+// Possible answers.
 const (
 	Yes       Answer = "yes"
 	No        Answer = "no"
 	Uncertain Answer = "unknown"
 )
 
-// Push is whether the next step may follow the last push of a ring. Swift moves one
-// replica of a partition at a time: who pushes again before the last one has arrived
-// and is replicated everywhere takes away the copies that were to be copied from.
+// Push says whether a ring is safe to push again. Swift moves one replica of a partition at
+// a time, so pushing again before the last ring has arrived and replicated everywhere
+// removes the copies that replication needs as its source.
 type Push struct {
 	Policy  *swift.PolicyView
-	Pushed  time.Time // when our copy of the ring was written; zero when nobody knows
+	Pushed  time.Time // when our ring file was written; zero if unknown
 	Safe    Answer
-	Because []string // of a No or Uncertain, the weightiest first
-	Left    string   // what was not looked at, "" for nothing
+	Because []string // reasons for No or Uncertain, most important first
+	Left    string   // what was not checked, or ""
 	Done    int      // nodes whose last pass began after Pushed
-	Nodes   int      // that have devices in the ring
+	Nodes   int      // nodes with devices in the ring
 }
 
-// Pushes judges every ring of a cluster: every node and proxy has the same file as
-// we, every node has replicated since, and the builder's min_part_hours are over
-// where the builder is beside the rings. A node or proxy that does not tell makes the
-// answer uncertain, never yes. It is pure.
+// Pushes evaluates every ring in a cluster. A ring is safe to push if all nodes and proxies
+// have the same file as we do, every node has replicated since, and min_part_hours has
+// elapsed (if the builder file is available). A node or proxy that does not report makes the
+// answer Uncertain, never Yes.
 func Pushes(o *swift.Overview) (out []Push) {
 	for _, v := range o.Policies {
 		p := Push{Policy: v, Pushed: v.Changed, Safe: Yes}
 		if o.RingsErr != nil {
-			p.say(Uncertain, "our copy of the rings cannot be read any more")
+			p.say(Uncertain, "cannot reload our ring files")
 		}
 		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, replicatedSince, hoursOver} {
 			look(o, &p)
@@ -48,7 +48,7 @@ func Pushes(o *swift.Overview) (out []Push) {
 	return out
 }
 
-// Settled is the answer for a whole cluster: that of its worst ring.
+// Settled returns the answer for a whole cluster, which is that of its worst ring.
 func Settled(pushes []Push) Answer {
 	worst := Yes
 	if len(pushes) == 0 {
@@ -62,7 +62,7 @@ func Settled(pushes []Push) Answer {
 	return worst
 }
 
-// say adds a reason. What speaks against it comes before what nobody knows.
+// say adds a reason. Reasons for No go before reasons for Uncertain.
 func (p *Push) say(a Answer, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if a == No && p.Safe == Uncertain {
@@ -75,7 +75,7 @@ func (p *Push) say(a Answer, format string, args ...any) {
 	}
 }
 
-// sameEverywhere compares the ring file of all nodes and proxies.
+// sameEverywhere compares the ring file across all nodes and proxies.
 func sameEverywhere(o *swift.Overview, p *Push) {
 	names := (&cluster{o: o}).names
 	silent := []string{}
@@ -84,9 +84,9 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 		if a.Name != p.Policy.Ring.Name {
 			continue
 		}
-		right, what := a.Ours, "another ring than ours"
+		right, what := a.Ours, "a ring that differs from ours"
 		if major := a.Majority(); major != nil && !a.OursDiffers() {
-			right, what = major.MD5, "another ring"
+			right, what = major.MD5, "a different ring"
 		}
 		var others []string
 		for g := range a.Groups {
@@ -98,22 +98,22 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 			p.say(No, "%s %s: %s", have(len(others)), what, some(names(others)))
 		}
 		if gone := append(append([]string(nil), a.Missing...), a.Unreadable...); len(gone) > 0 {
-			p.say(No, "%s no ring that can be read: %s", have(len(gone)), some(names(gone)))
+			p.say(No, "%s no readable ring: %s", have(len(gone)), some(names(gone)))
 		}
 		silent = append(silent, names(a.Unknown)...)
 	}
-	for _, x := range o.Proxies { // the agreement knows only those that tell
+	for _, x := range o.Proxies { // o.Files covers only proxies that reported
 		if x.Facts == nil || !x.Facts.RingMD5.Known() || x.State == swift.Down {
 			silent = append(silent, "proxy "+x.Address)
 		}
 	}
 	if len(silent) > 0 {
-		p.say(Uncertain, "%s: %s", many(len(silent), "does not tell its ring", "do not tell their rings"), some(silent))
+		p.say(Uncertain, "%s: %s", many(len(silent), "does not report its ring", "do not report their rings"), some(silent))
 	}
 }
 
-// replicatedSince asks every node of the ring for a pass that began after the push. A
-// pass that was under way then worked by the old ring.
+// replicatedSince checks that every node in the ring completed a pass that began after the
+// push. A pass already in progress used the old ring.
 func replicatedSince(o *swift.Overview, p *Push) {
 	r := p.Policy.Ring
 	what := "replicated"
@@ -121,7 +121,7 @@ func replicatedSince(o *swift.Overview, p *Push) {
 		what = "reconstructed"
 	}
 	if p.Pushed.IsZero() {
-		p.say(Uncertain, "nobody knows when the ring was written")
+		p.say(Uncertain, "the ring's write time is unknown")
 		return
 	}
 	var not, silent []string
@@ -144,19 +144,19 @@ func replicatedSince(o *swift.Overview, p *Push) {
 		p.say(No, "%s not %s since: %s", have(len(not)), what, some(not))
 	}
 	if len(silent) > 0 {
-		p.say(Uncertain, "%s: %s", many(len(silent), "does not tell its last pass", "do not tell their last pass"), some(silent))
+		p.say(Uncertain, "%s: %s", many(len(silent), "does not report its last pass", "do not report their last pass"), some(silent))
 	}
 }
 
-// hoursOver asks the builder.
+// hoursOver checks the builder's min_part_hours.
 func hoursOver(o *swift.Overview, p *Push) {
 	b := p.Policy.Builder
 	if b == nil {
-		p.Left = "no builder is beside the rings: min_part_hours are not looked at"
+		p.Left = "no builder file next to the rings: min_part_hours not checked"
 		return
 	}
 	if wait := b.Wait(o.Now); wait > 0 {
-		p.say(No, "min_part_hours (%d h) are over in %s", b.MinPartHours, about(wait))
+		p.say(No, "min_part_hours (%d h) expires in %s", b.MinPartHours, about(wait))
 	}
 }
 

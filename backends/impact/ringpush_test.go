@@ -50,11 +50,11 @@ func TestPushes(t *testing.T) {
 		"all has come through": {func(overview) {}, "yes yes", ""},
 		"a node has another ring": {func(o overview) {
 			o.Files[0].Groups = []swift.Group{{MD5: "a", Members: []string{"n1", "n2", "n3", "proxy p"}}, {MD5: "old", Members: []string{"n4"}}}
-		}, "no yes", "1 has another ring: n4"},
-		"most have another than we": {func(o overview) { o.Files[0].Ours = "b" }, "no yes", "5 have another ring than ours: n1, n2, n3 and 2 more"},
-		"a node has none":           {func(o overview) { o.Files[0].Missing = []string{"n2"} }, "no yes", "1 has no ring that can be read: n2"},
-		"a node cannot read it":     {func(o overview) { o.Files[0].Unreadable = []string{"n2"} }, "no yes", "1 has no ring that can be read: n2"},
-		"a node does not tell":      {func(o overview) { o.Files[0].Unknown = []string{"n2"} }, "unknown yes", "1 does not tell its ring: n2"},
+		}, "no yes", "1 has a different ring: n4"},
+		"most have another than we": {func(o overview) { o.Files[0].Ours = "b" }, "no yes", "5 have a ring that differs from ours: n1, n2, n3 and 2 more"},
+		"a node has none":           {func(o overview) { o.Files[0].Missing = []string{"n2"} }, "no yes", "1 has no readable ring: n2"},
+		"a node cannot read it":     {func(o overview) { o.Files[0].Unreadable = []string{"n2"} }, "no yes", "1 has no readable ring: n2"},
+		"a node does not tell":      {func(o overview) { o.Files[0].Unknown = []string{"n2"} }, "unknown yes", "1 does not report its ring: n2"},
 		"a proxy is down":           {func(o overview) { o.Proxies[0].State = swift.Down }, "unknown unknown", "proxy p"},
 		"a proxy never answered":    {func(o overview) { o.Proxies[0].Facts = nil }, "unknown unknown", "proxy p"},
 		"a proxy without recon":     {func(o overview) { o.Proxies[0].Facts = &swift.Proxy{} }, "unknown unknown", "proxy p"},
@@ -65,18 +65,18 @@ func TestPushes(t *testing.T) {
 		"the pass was under way": {func(o overview) {
 			o.Nodes[1].Facts.Replication.Object.Value.Took = time.Hour + time.Second
 		}, "no yes", "1 has not replicated since: n2"},
-		"a node that never answered": {func(o overview) { o.Nodes[1].Facts = nil }, "unknown unknown", "1 does not tell its last pass: n2"},
+		"a node that never answered": {func(o overview) { o.Nodes[1].Facts = nil }, "unknown unknown", "1 does not report its last pass: n2"},
 		"a daemon that never ran":    {func(o overview) { o.Nodes[1].Facts.Replication.Object.Null = true }, "unknown yes", "n2"},
 		"a node without its devices": {func(o overview) { o.Nodes[1].Devices, o.Nodes[1].Facts = nil, nil }, "yes yes", ""},
 		"no is more than unknown": {func(o overview) {
 			o.Files[0].Unknown = []string{"n2"}
 			o.Nodes[0].Facts.Replication.Object.Value.Last = noon.Add(-3 * time.Hour)
-		}, "no yes", "1 has not replicated since: n1; 1 does not tell its ring"},
-		"nobody knows when": {func(o overview) { o.Policies[0].Changed = time.Time{} }, "unknown yes", "nobody knows when the ring was written"},
+		}, "no yes", "1 has not replicated since: n1; 1 does not report its ring"},
+		"nobody knows when": {func(o overview) { o.Policies[0].Changed = time.Time{} }, "unknown yes", "the ring's write time is unknown"},
 		"the hours are not over": {func(o overview) { o.Policies[0].Builder.LastMoves = noon.Add(-10 * time.Minute) }, "no yes",
-			"min_part_hours (1 h) are over in 50 min"},
+			"min_part_hours (1 h) expires in 50 min"},
 		"without a builder":  {func(o overview) { o.Policies[0].Builder = nil }, "yes yes", ""},
-		"our rings are gone": {func(o overview) { o.RingsErr = errors.New("x") }, "unknown unknown", "our copy of the rings cannot be read any more"},
+		"our rings are gone": {func(o overview) { o.RingsErr = errors.New("x") }, "unknown unknown", "cannot reload our ring files"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := pushed(t)

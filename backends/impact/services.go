@@ -12,17 +12,17 @@ import (
 	"ringside/backends/watch"
 )
 
-// Service is what is known of one service: whom its users get, and both colours.
+// Service is the state of one service: its live colour, both colours and its proxies.
 type Service struct {
 	fleet.Service
-	Live    fleet.Colour // on all proxies, as they run and as they keep it; "" when they do not agree or are not known
+	Live    fleet.Colour // the colour live on all proxies; "" if they disagree or are unknown
 	Why     string       // why Live is ""
 	Blue    ColourState
 	Green   ColourState
-	Proxies []ProxyState // in the order in which they are switched
+	Proxies []ProxyState // in switch order
 }
 
-// Colour returns one of the colours.
+// Colour returns the state of colour c.
 func (s *Service) Colour(c fleet.Colour) *ColourState {
 	if c == fleet.Green {
 		return &s.Green
@@ -30,8 +30,8 @@ func (s *Service) Colour(c fleet.Colour) *ColourState {
 	return &s.Blue
 }
 
-// Ready says whether users could have a colour, and if not, why: it did not fail its last
-// gate, it is up on every engine, and every proxy that was read finds it up.
+// Ready reports whether c can take traffic and, if not, why. It must not have failed its
+// last gate, and it must be up on every engine and on every proxy that was polled.
 func (s *Service) Ready(c fleet.Colour) (bool, string) {
 	if s.Colour(c).Refused {
 		return false, "it failed its gate"
@@ -50,7 +50,7 @@ func (s *Service) Ready(c fleet.Colour) (bool, string) {
 	return true, ""
 }
 
-// Settled says whether every proxy was read, and agrees with what it keeps.
+// Settled reports whether every proxy was polled and matches its saved config.
 func (s *Service) Settled() bool {
 	return !slices.ContainsFunc(s.Proxies, func(p ProxyState) bool { return p.View == nil || !p.View.Agrees() })
 }
@@ -58,43 +58,43 @@ func (s *Service) Settled() bool {
 // ProxyState is one proxy of a service.
 type ProxyState struct {
 	Name, Kind string
-	View       *traffic.View // nil: not read
+	View       *traffic.View // nil if not polled
 	Rates      *traffic.Facts
 	Err        error
-	At         time.Time    // when it was read; zero when it never was
-	Missed     fleet.Colour // what its users should have: it did not answer when they were switched; "" when it has that
+	At         time.Time    // time of the last poll; zero if never polled
+	Missed     fleet.Colour // the colour of a swap this proxy missed while unreachable, or ""
 }
 
-// ColourState is one colour of a service on all of its engines.
+// ColourState is one colour of a service across all its engines.
 type ColourState struct {
 	Colour   fleet.Colour
-	Places   []Place // one per engine of the service, in its order
-	Refused  bool    // its release failed its last gate, as far as the ledger tells
-	Sessions int     // over all proxies; -1: not known
+	Places   []Place // one per engine, in the service's order
+	Refused  bool    // according to the ledger, its release failed its last gate
+	Sessions int     // total across proxies; -1 if unknown
 	Rate     traffic.Rate
 }
 
 // Place is a colour on one engine.
 type Place struct {
 	Engine    string
-	Known     bool // the engine was read
+	Known     bool // the engine was polled
 	Err       error
-	Container *docker.Container   // the newest that runs, else the newest; nil when there is none
-	Others    []*docker.Container // older ones that a deploy left
+	Container *docker.Container   // the newest running container, else the newest; nil if none
+	Others    []*docker.Container // older containers left by a deploy
 }
 
-// Release is what a colour consists of.
+// Release identifies what is deployed to a colour.
 type Release struct {
-	Image   string // as it was asked for, "" when not known
-	Version string // the tag in it
+	Image   string // as requested; "" if unknown
+	Version string // the image's tag
 	Digest  string // "sha256:…"
-	Run     string // that deployed it
+	Run     string // ID of the run that deployed it
 	By      string
 	At      time.Time
 }
 
-// Release returns what a colour consists of. same is false when engines have different
-// digests, or only some of them a container. One that was not read says nothing.
+// Release returns the colour's release. same is false if the engines have different digests
+// or only some have a container. Engines that were not polled are ignored.
 func (c *ColourState) Release() (r Release, same bool) {
 	same = true
 	read := 0
@@ -115,7 +115,7 @@ func (c *ColourState) Release() (r Release, same bool) {
 	return r, same
 }
 
-// ReleaseOf reads a container's release from its labels and its image.
+// ReleaseOf derives a container's release from its labels and image.
 func ReleaseOf(c *docker.Container) Release {
 	r := Release{Image: c.Labels[fleet.LabelImage], Digest: c.Digest, Run: c.Labels[fleet.LabelRun], By: c.Labels[fleet.LabelBy], At: c.Created}
 	if r.Image == "" {
@@ -127,19 +127,19 @@ func ReleaseOf(c *docker.Container) Release {
 	return r
 }
 
-// Empty says whether no engine that was read has a container of it.
+// Empty reports whether no polled engine has a container of this colour.
 func (c *ColourState) Empty() bool {
 	return !slices.ContainsFunc(c.Places, func(p Place) bool { return p.Container != nil })
 }
 
-// Up says whether the colour runs and is well on every engine, and if not, why.
+// Up reports whether the colour is running and healthy on every engine and, if not, why.
 func (c *ColourState) Up() (bool, string) {
 	for _, p := range c.Places {
 		switch {
 		case p.Err != nil:
 			return false, fmt.Sprintf("%s cannot be read", p.Engine)
 		case !p.Known:
-			return false, fmt.Sprintf("%s was not read", p.Engine)
+			return false, fmt.Sprintf("%s has not been polled", p.Engine)
 		case p.Container == nil:
 			return false, fmt.Sprintf("there is no %s container on %s", c.Colour, p.Engine)
 		case p.Container.State != docker.Running:
@@ -151,22 +151,23 @@ func (c *ColourState) Up() (bool, string) {
 	return true, ""
 }
 
-// Migration says whether the release can not be left for the one before it at once.
+// Migration reports whether the release includes a migration that prevents an instant
+// rollback.
 func (c *ColourState) Migration() bool {
 	return slices.ContainsFunc(c.Places, func(p Place) bool {
 		return p.Container != nil && p.Container.Labels[fleet.LabelMigration] == fleet.MigrationContract
 	})
 }
 
-// Reading is what was read of one engine or proxy for ServiceOf.
+// Reading is the result of polling one engine or proxy, as input to ServiceOf.
 type Reading[T any] struct {
 	Facts T
 	Err   error
-	At    time.Time // zero: not read
+	At    time.Time // zero if never polled
 }
 
-// ServiceOf puts together what was read of a service: the containers of its engines
-// and the views of its proxies, by name.
+// ServiceOf assembles a service's state from its engines' containers and its proxies' views,
+// both keyed by name.
 func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container], proxies map[string]Reading[*traffic.Facts]) Service {
 	out := Service{Service: s, Blue: ColourState{Colour: fleet.Blue}, Green: ColourState{Colour: fleet.Green}}
 	for _, e := range s.Engines {
@@ -213,7 +214,7 @@ func (p *Place) choose(service string, c fleet.Colour, all []*docker.Container) 
 	}
 }
 
-// add adds up what the proxies know of a colour.
+// add sums the proxies' sessions and rates for the colour.
 func (c *ColourState) add(proxies []ProxyState) {
 	for _, p := range proxies {
 		if p.View == nil || p.View.Side(c.Colour).Sessions < 0 {
@@ -228,7 +229,7 @@ func (c *ColourState) add(proxies []ProxyState) {
 	}
 }
 
-// Live is the colour that all of these proxies have, and why there is none.
+// Live returns the colour that is live on all the proxies, or the reason there is none.
 func Live(proxies []ProxyState) (fleet.Colour, string) {
 	var out fleet.Colour
 	for i, p := range proxies {
@@ -236,34 +237,34 @@ func Live(proxies []ProxyState) (fleet.Colour, string) {
 		case p.View == nil && p.Err != nil:
 			return "", fmt.Sprintf("%s does not answer", p.Name)
 		case p.View == nil:
-			return "", fmt.Sprintf("%s was not read yet", p.Name)
+			return "", fmt.Sprintf("%s has not been polled yet", p.Name)
 		case p.View.Live == "":
 			return "", fmt.Sprintf("%s: %s", p.Name, p.View.Why)
 		case i > 0 && p.View.Live != out:
-			return "", fmt.Sprintf("%s has %s live, and %s has %s", proxies[0].Name, out, p.Name, p.View.Live)
+			return "", fmt.Sprintf("%s routes to %s, but %s to %s", proxies[0].Name, out, p.Name, p.View.Live)
 		}
 		out = p.View.Live
 	}
 	return out, ""
 }
 
-// Seen is the colour that those proxies have live which answer: the same as Live, or what
-// is known of it while others are silent. "" when they do not agree, or none answers.
+// Seen is like Live but ignores unreachable proxies. It returns "" if the rest disagree or
+// none is reachable.
 func (s *Service) Seen() fleet.Colour {
 	live, _ := Live(slices.DeleteFunc(slices.Clone(s.Proxies), func(p ProxyState) bool { return p.View == nil }))
 	return live
 }
 
-// Services puts together what the sources say of every service of the fleet.
+// Services returns the state of every service in the fleet.
 func Services(f *fleet.Fleet, s *watch.State) []Service { return new(ServiceMemo).Services(f, s) }
 
-// ServiceMemo saves work between two pictures: an engine whose facts are the same is
-// not searched again for the containers of services. The zero memo is ready.
+// ServiceMemo caches each engine's service containers until the engine's facts change. The
+// zero value is ready to use.
 type ServiceMemo struct {
 	labelled map[*docker.Facts][]*docker.Container
 }
 
-// Services is the same as the function, with what the memo remembers.
+// Services is like the package-level Services, but uses the cache.
 func (m *ServiceMemo) Services(f *fleet.Fleet, s *watch.State) []Service {
 	if len(f.Services) == 0 {
 		return nil
@@ -299,7 +300,7 @@ func (m *ServiceMemo) Services(f *fleet.Fleet, s *watch.State) []Service {
 	return out
 }
 
-// labelled are the containers that belong to any service.
+// labelled returns the containers that belong to a service.
 func labelled(all []*docker.Container) (out []*docker.Container) {
 	for _, c := range all {
 		if c.Labels[fleet.LabelService] != "" {
@@ -309,7 +310,7 @@ func labelled(all []*docker.Container) (out []*docker.Container) {
 	return out
 }
 
-// ServiceProblems finds what is wrong with the services, worst first.
+// ServiceProblems returns the problems of the services, worst first.
 func ServiceProblems(list []Service) (out []Problem) {
 	for i := range list {
 		svc := &list[i]
@@ -320,14 +321,14 @@ func ServiceProblems(list []Service) (out []Problem) {
 		for _, p := range svc.Proxies {
 			switch {
 			case p.Missed != "":
-				about("late/"+p.Name, Critical, fmt.Sprintf("users who arrive at proxy %s may still get %s, not %s", p.Name, p.Missed.Other(), p.Missed),
-					"it did not answer when users were switched", "ringside switches it when it answers; by hand: ringside services settle "+svc.Name)
+				about("late/"+p.Name, Critical, fmt.Sprintf("proxy %s may still send users to %s, not %s", p.Name, p.Missed.Other(), p.Missed),
+					"it was unreachable during the swap", "Ringside will switch it once it answers, or run: ringside services settle "+svc.Name)
 			case p.Err != nil:
 				out = append(out, Problem{ID: "service/proxy/" + svc.Name + "/" + p.Name, Severity: Warning, System: "services", Subject: svc.Target(),
-					Text: "proxy " + p.Name + " does not answer", Why: p.Err.Error(), Do: "ringside goes on trying; users may still be served"})
+					Text: "proxy " + p.Name + " does not answer", Why: p.Err.Error(), Do: "Ringside keeps retrying; users may still be served"})
 			case p.View != nil && !p.View.Agrees():
-				about("half/"+p.Name, Critical, fmt.Sprintf("proxy %s has %s live and keeps %s: a reload would switch", p.Name, orName(p.View.Live, p.View.LiveName), orName(p.View.Kept, p.View.KeptName)),
-					"what runs and what it reads at its start differ", "ringside services settle "+svc.Name+" makes what is kept follow what is live")
+				about("half/"+p.Name, Critical, fmt.Sprintf("reloading proxy %s would switch users from %s to %s", p.Name, orName(p.View.Live, p.View.LiveName), orName(p.View.Kept, p.View.KeptName)),
+					"its running config and saved config differ", "ringside services settle "+svc.Name+" saves the live colour")
 			}
 			if p.View != nil {
 				read++
@@ -337,15 +338,15 @@ func ServiceProblems(list []Service) (out []Problem) {
 			continue
 		}
 		if svc.Live == "" {
-			about("live", Critical, "no colour is live everywhere", svc.Why, "resume or roll back the run that left it so, or switch the proxy by hand")
+			about("live", Critical, "no colour is live on all proxies", svc.Why, "resume or roll back the unfinished run, or switch the proxy by hand")
 			continue
 		}
 		c := svc.Colour(svc.Live)
 		if slices.ContainsFunc(c.Places, func(p Place) bool { return p.Err != nil || !p.Known }) {
-			continue // the engine's own problem tells
+			continue // already reported as an engine problem
 		}
 		if ok, why := c.Up(); !ok {
-			about("up", Critical, fmt.Sprintf("%s is live and not well: %s", svc.Live, why), "its containers say so", "swap to the other colour, if that is well")
+			about("up", Critical, fmt.Sprintf("%s is live but unhealthy: %s", svc.Live, why), "reported by its containers", "swap to the idle colour, if it is healthy")
 		}
 	}
 	Sort(out)

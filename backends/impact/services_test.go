@@ -71,15 +71,15 @@ func TestServicesAreLostWithHosts(t *testing.T) {
 		hosts []string
 		want  string
 	}{
-		"one of two":            {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", well).live("blue"), both, []string{"sw001"}, "warn web: the live blue 1.9.4 runs there; tokyo-2 must take all of its users"},
-		"both":                  {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", well).live("blue"), both, []string{"sw001", "sw002"}, "block web: the live blue 1.9.4 runs there and nowhere else that is known to be well: its users get nothing until tokyo-1, tokyo-2 are back"},
-		"the other is ill":      {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", docker.Unhealthy).live("blue"), both, []string{"sw001"}, "block web: the live blue 1.9.4 runs there and nowhere else that is known to be well: its users get nothing until tokyo-1 is back"},
-		"the other is not read": {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", well).live("blue"), both[:1], []string{"sw001"}, "block web: the live blue 1.9.4 runs there and nowhere else that is known to be well: its users get nothing until tokyo-1 is back"},
-		"the last, development": {newStage("development").run("tokyo-1", "blue", well).live("blue"), both, []string{"sw001"}, "warn web: the live blue 1.9.4 runs there and nowhere else that is known to be well: its users get nothing until tokyo-1 is back"},
-		"idle only":             {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "green", well).live("blue"), both, []string{"sw002"}, "warn web: its idle green 1.9.5 runs there: no swap and no rollback to it until the host is back"},
-		"nothing there":         {newStage("production").run("tokyo-1", "blue", well).live("blue"), both, []string{"sw002"}, "note web: it may be deployed there, and runs nothing there now"},
-		"the host is not read":  {newStage("production").run("tokyo-1", "blue", well).live("blue"), both[:1], []string{"sw002"}, "warn web: it may run there: the engine cannot be read"},
-		"live is not known":     {newStage("production").run("tokyo-1", "blue", well), both, []string{"sw001"}, "warn web: it runs there, and which of its colours users have is not known: haproxy was not read yet"},
+		"one of two":            {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", well).live("blue"), both, []string{"sw001"}, "warn web: live blue 1.9.4 runs there; all users move to tokyo-2"},
+		"both":                  {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", well).live("blue"), both, []string{"sw001", "sw002"}, "block web: goes down: its only healthy live copy (blue 1.9.4) runs on tokyo-1, tokyo-2"},
+		"the other is ill":      {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", docker.Unhealthy).live("blue"), both, []string{"sw001"}, "block web: goes down: its only healthy live copy (blue 1.9.4) runs on tokyo-1"},
+		"the other is not read": {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "blue", well).live("blue"), both[:1], []string{"sw001"}, "block web: goes down: its only healthy live copy (blue 1.9.4) runs on tokyo-1"},
+		"the last, development": {newStage("development").run("tokyo-1", "blue", well).live("blue"), both, []string{"sw001"}, "warn web: goes down: its only healthy live copy (blue 1.9.4) runs on tokyo-1"},
+		"idle only":             {newStage("production").run("tokyo-1", "blue", well).run("tokyo-2", "green", well).live("blue"), both, []string{"sw002"}, "warn web: no swap or rollback until the host is back: idle green 1.9.5 runs there"},
+		"nothing there":         {newStage("production").run("tokyo-1", "blue", well).live("blue"), both, []string{"sw002"}, "note web: it can be deployed there, but is not running there now"},
+		"the host is not read":  {newStage("production").run("tokyo-1", "blue", well).live("blue"), both[:1], []string{"sw002"}, "warn web: it may be running there: cannot read the engine"},
+		"live is not known":     {newStage("production").run("tokyo-1", "blue", well), both, []string{"sw001"}, "warn web: it runs there, and its live colour is unknown: haproxy has not been polled yet"},
 		"another host":          {newStage("production").run("tokyo-1", "blue", well).live("blue"), both, []string{"sw009"}, ""},
 	} {
 		if got := servicesOnly(HostLoss(tt.s.fleet, tt.s.state(tt.read...), tt.hosts, noon)); got != tt.want {
@@ -102,9 +102,9 @@ func TestContainersOfServicesAreLost(t *testing.T) {
 		ids  map[string]bool
 		want string
 	}{
-		"one of two":     {ids("tokyo-1blue"), "warn web: blue 1.9.4 is live and goes away here; tokyo-2 must take all of its users"},
-		"both":           {ids("tokyo-1blue", "tokyo-2blue"), "block web: blue 1.9.4 is live and goes away with nothing to take its place: its users get nothing; swap to the other colour first"},
-		"idle":           {ids("tokyo-1green"), "note web: green 1.9.5 is not live; it goes away: no swap and no rollback to it then. ringside retire takes it away in order"},
+		"one of two":     {ids("tokyo-1blue"), "warn web: live blue 1.9.4 goes away here; all users move to tokyo-2"},
+		"both":           {ids("tokyo-1blue", "tokyo-2blue"), "block web: outage: live blue 1.9.4 goes away and has no other copy; swap to the idle colour first"},
+		"idle":           {ids("tokyo-1green"), "note web: idle green 1.9.5 goes away: no swap or rollback to it afterwards. To remove it cleanly: ringside retire"},
 		"something else": {ids("db"), ""},
 	} {
 		if got := servicesOnly(LiveLoss(list, tt.ids, "goes away")); got != tt.want {
@@ -112,7 +112,7 @@ func TestContainersOfServicesAreLost(t *testing.T) {
 		}
 	}
 	list[0].Live, list[0].Why = "", "haproxy does not answer"
-	if got := servicesOnly(LiveLoss(list, ids("tokyo-1blue"), "goes away")); got != "warn web: blue 1.9.4 goes away, and whether users have it is not known: haproxy does not answer" {
+	if got := servicesOnly(LiveLoss(list, ids("tokyo-1blue"), "goes away")); got != "warn web: blue 1.9.4 goes away; the live colour is unknown: haproxy does not answer" {
 		t.Error(got)
 	}
 }
@@ -120,7 +120,7 @@ func TestContainersOfServicesAreLost(t *testing.T) {
 func TestServiceProblems(t *testing.T) {
 	s := newStage("production").run("tokyo-1", "blue", docker.Healthy).run("tokyo-2", "blue", docker.Unhealthy).live("blue")
 	problems := func() string { return told(ServiceProblems(Services(s.fleet, s.state("tokyo-1", "tokyo-2")))) }
-	if got := problems(); got != "critical web: blue is live and not well: tokyo-2/web-blue is unhealthy" {
+	if got := problems(); got != "critical web: blue is live but unhealthy: tokyo-2/web-blue is unhealthy" {
 		t.Error(got)
 	}
 	s.facts["tokyo-2"].Containers[0].Health = docker.Healthy
@@ -128,11 +128,11 @@ func TestServiceProblems(t *testing.T) {
 		t.Error(got)
 	}
 	s.store.Put(fleet.Reading{Source: "traffic/web/haproxy", At: noon.Add(time.Second), Facts: &traffic.Facts{View: &traffic.View{Live: "blue", Keeps: true, Kept: "green"}}})
-	if got := problems(); got != "critical web: proxy haproxy has blue live and keeps green: a reload would switch" {
+	if got := problems(); got != "critical web: reloading proxy haproxy would switch users from blue to green" {
 		t.Error(got)
 	}
 	s.store.Put(fleet.Reading{Source: "traffic/web/haproxy", At: noon.Add(2 * time.Second), Facts: &traffic.Facts{View: &traffic.View{LiveName: "be_x", Why: "be_x is neither colour"}}})
-	if got := problems(); got != "critical web: no colour is live everywhere" {
+	if got := problems(); got != "critical web: no colour is live on all proxies" {
 		t.Error(got)
 	}
 	s.store.Put(fleet.Reading{Source: "traffic/web/haproxy", At: noon.Add(3 * time.Second), Err: errors.New("no answer")})

@@ -11,24 +11,24 @@ import (
 	"ringside/backends/swift"
 )
 
-// ClusterTarget names a Swift cluster as actions and screens do.
+// ClusterTarget returns the target that identifies c in actions and screens.
 func ClusterTarget(c fleet.Cluster) fleet.Target {
 	return fleet.Target{Kind: fleet.KindCluster, Name: c.Name, Site: c.Site, Environment: c.Environment}
 }
 
-// Limits of what is normal in a Swift cluster. Those of the passes and the clock
-// are what operators of large clusters alert on in public charts.
+// Alert thresholds for a Swift cluster. The replication and clock limits match the published
+// alerts of large clusters.
 const (
-	PassLimit  = 3 * time.Hour      // since the oldest finished pass of a replicator
-	FullWithin = 3 * 24 * time.Hour // until a disk is full at its pace
-	FullLimit  = 0.95               // of a disk's size
-	DriftLimit = 5 * time.Second    // of a node's clock; Swift orders writes by it
-	asyncLimit = 100                // updates that wait on one node and do not get fewer
-	asyncLeast = 10                 // that wait where there was next to none
+	PassLimit  = 3 * time.Hour      // age of the oldest completed replication pass
+	FullWithin = 3 * 24 * time.Hour // projected time until a disk is full
+	FullLimit  = 0.95               // fraction of a disk's size
+	DriftLimit = 5 * time.Second    // clock drift on a node; Swift orders writes by timestamp
+	asyncLimit = 100                // async pendings on one node that are not draining
+	asyncLeast = 10                 // async pendings on a node that had almost none
 )
 
-// Swift finds what is wrong with a cluster, worst first. Hosts of quiet are on
-// hold: that their nodes do not answer is not told.
+// Swift returns a cluster's problems, worst first. Hosts in quiet are on hold and are not
+// reported as unreachable.
 func Swift(o *swift.Overview, quiet map[string]string) []Problem {
 	l := &cluster{o: o, quiet: quiet}
 	for _, look := range clusterLooks {
@@ -38,33 +38,33 @@ func Swift(o *swift.Overview, quiet map[string]string) []Problem {
 	return l.out
 }
 
-// cluster is an overview while it is looked at.
+// cluster collects the problems found in an overview.
 type cluster struct {
 	o     *swift.Overview
 	quiet map[string]string
 	out   []Problem
 }
 
-// clusterLooks look for one kind of trouble each.
+// clusterLooks each check for one kind of problem.
 var clusterLooks = []func(*cluster){
 	unreadRings, lostPartitions, silentNodes, deadServers, badDisks, emptyDisks, fullDisks, driftingConf, staleRings, oldPasses, wrongClocks,
 	waitingUpdates, failingDaemons, deafProxies, openLinks,
 }
 
-// add notes a problem of the whole cluster. ID tells it from the others.
+// add records a cluster-wide problem. id must be unique within the cluster.
 func (l *cluster) add(id string, s Severity, since time.Time, text, why, do string) {
 	l.out = append(l.out, Problem{ID: "swift/" + l.o.Cluster.Name + "/" + id, Severity: s, System: "swift",
 		Subject: ClusterTarget(l.o.Cluster), Text: text, Why: why, Do: do, Since: since})
 }
 
-// on notes a problem of one node.
+// on records a problem on one node.
 func (l *cluster) on(n *swift.NodeView, id string, s Severity, since time.Time, text, why, do string) {
 	l.add(id+"/"+n.Name, s, since, text, why, do)
 	l.out[len(l.out)-1].Subject = l.o.Target(n)
 }
 
-// each notes what several nodes have in common: as one problem of the cluster when
-// there are more than a few, else node by node.
+// each records a problem shared by several nodes: once per node for a few, otherwise once
+// for the cluster.
 func (l *cluster) each(list []*swift.NodeView, id string, s Severity, since func(*swift.NodeView) time.Time,
 	one func(*swift.NodeView) string, many string, why func(*swift.NodeView) string, do string) {
 	const few = 2
@@ -89,26 +89,26 @@ func unreadRings(l *cluster) {
 	switch o := l.o; {
 	case o.Rings == nil && o.RingsErr == nil: // not read yet
 	case o.Rings == nil:
-		l.add("rings", Critical, time.Time{}, "its rings cannot be read, so nothing is known of it", o.RingsErr.Error(), "see clusters: in the configuration; ringside check tests it")
+		l.add("rings", Critical, time.Time{}, "cluster state unknown: cannot read its rings", o.RingsErr.Error(), "check clusters: in the configuration, then run ringside check")
 	case o.RingsErr != nil:
-		l.add("rings", Warning, time.Time{}, "its rings cannot be read any more; figures rest on the last ones", o.RingsErr.Error(), "ringside check tests it")
+		l.add("rings", Warning, time.Time{}, "cannot reload its rings; using the last good ones", o.RingsErr.Error(), "run ringside check")
 	default:
 		for _, b := range o.Rings.Broken {
 			severity, text := Warning, b.Name+" cannot be read here"
 			switch {
 			case unknownRing(o, b):
-				severity, text = Critical, text+": nothing is known of its partitions"
+				severity, text = Critical, text+": its partitions are unknown"
 			case strings.HasSuffix(b.Name, ".ring.gz"):
-				text += "; figures rest on the last good one"
+				text += "; using the last good one"
 			case b.Name == "swift.conf" && o.Rings.Conf == nil:
-				text += ": every policy counts as replicated"
+				text += ": assuming all policies are replicated"
 			}
-			l.add("rings/"+b.Name, severity, time.Time{}, text, o.Rings.From+": "+b.Why, "copy it from a node that has it whole")
+			l.add("rings/"+b.Name, severity, time.Time{}, text, o.Rings.From+": "+b.Why, "restore it from a node with an intact copy")
 		}
 	}
 }
 
-// unknownRing reports a ring file that cannot be read and never could.
+// unknownRing reports whether b is a ring file that has never been read successfully.
 func unknownRing(o *swift.Overview, b swift.Broken) bool {
 	name, isRing := strings.CutSuffix(b.Name, ".ring.gz")
 	_, known := o.Rings.Ring(name)
@@ -123,20 +123,20 @@ func lostPartitions(l *cluster) {
 		lost.add(p, c.Unreadable)
 		weak.add(p, c.BelowQuorum-c.Unreadable)
 	}
-	why := "off: " + some(offNow(l.o))
+	why := "down: " + some(offNow(l.o))
 	if lost.total > 0 {
-		l.add("unreadable", Critical, time.Time{}, "partitions are unreadable: "+lost.String(), "every primary that holds them is off; "+why, "bring a node or disk of them back first; 4 shows which are off")
+		l.add("unreadable", Critical, time.Time{}, "partitions are unreadable: "+lost.String(), "all their primaries are down; "+why, "bring back one of their nodes or disks; 4 shows which are down")
 	}
 	if empty := lacking(l.o); doubtful.total > 0 && len(empty) > 0 && l.o.NodeCount().Unknown == 0 {
-		l.add("perhaps-unreadable", Critical, time.Time{}, "partitions may be unreadable: up to "+doubtful.String(), "their last copies are on disks that have not got their data yet: "+some(diskNames(empty))+"; "+why,
-			"bring a node or disk back that has them")
+		l.add("perhaps-unreadable", Critical, time.Time{}, "partitions may be unreadable: up to "+doubtful.String(), "their last copies are on disks that are still backfilling: "+some(diskNames(empty))+"; "+why,
+			"bring back a node or disk that has them")
 	}
 	if weak.total > 0 {
-		l.add("quorum", Critical, time.Time{}, "below primary quorum: "+weak.String()+"; "+weak.writes(), why, "take nothing else down; 4 shows which are off")
+		l.add("quorum", Critical, time.Time{}, "below primary quorum: "+weak.String()+"; "+weak.writes(), why, "take nothing else down; 4 shows what is down")
 	}
 }
 
-// offNow names what is off: nodes, servers of nodes that answer, and disks.
+// offNow lists everything that is down: nodes, servers on reachable nodes, and disks.
 func offNow(o *swift.Overview) (out []string) {
 	for _, n := range o.Nodes {
 		if n.State == swift.Down {
@@ -154,12 +154,12 @@ func offNow(o *swift.Overview) (out []string) {
 	return out
 }
 
-// figures are numbers of partitions by ring.
+// figures holds partition counts by ring.
 type figures struct {
 	total    int
 	parts    []string
-	erasure  []string // rings of erasure-coded policies among them
-	replicas bool     // there are others
+	erasure  []string // the erasure-coded rings
+	replicas bool     // whether any ring is replicated
 }
 
 func (f *figures) add(p *swift.PolicyView, n int) {
@@ -177,8 +177,8 @@ func (f *figures) add(p *swift.PolicyView, n int) {
 
 func (f *figures) String() string { return strings.Join(f.parts, ", ") }
 
-// writes says what fewer primaries than a quorum mean for writes. Swift goes on
-// through handoffs; only an erasure code may have too few nodes left.
+// writes describes how losing primary quorum affects writes. Swift falls back to handoffs;
+// only an erasure-coded policy can run out of nodes.
 func (f *figures) writes() string {
 	var out []string
 	if f.replicas {
@@ -192,8 +192,8 @@ func (f *figures) writes() string {
 
 func silentNodes(l *cluster) {
 	if l.o.NobodyAnswers {
-		l.add("silent", Critical, time.Time{}, fmt.Sprintf("none of %d nodes answers", len(l.o.Nodes)),
-			"it looks like the network between here and there; nothing is known of the nodes", "try one by hand: curl http://NODE:PORT/healthcheck")
+		l.add("silent", Critical, time.Time{}, fmt.Sprintf("none of the %d nodes answers", len(l.o.Nodes)),
+			"probably a network problem between here and the cluster", "try one by hand: curl http://NODE:PORT/healthcheck")
 		return
 	}
 	var list []*swift.NodeView
@@ -204,12 +204,12 @@ func silentNodes(l *cluster) {
 	}
 	l.each(list, "silent", Warning, func(n *swift.NodeView) time.Time { return n.Since },
 		func(*swift.NodeView) string { return "storage node does not answer" }, "do not answer",
-		func(n *swift.NodeView) string { return n.Why }, "see its power; what-if tells what else may go")
+		func(n *swift.NodeView) string { return n.Why }, "check its power; what-if shows what else is safe to take down")
 }
 
-// deadServers tells of nodes that answer, and of which one server does not.
+// deadServers reports unreachable servers on nodes that are otherwise up.
 func deadServers(l *cluster) {
-	found := map[string][]*swift.NodeView{} // by the kinds of server
+	found := map[string][]*swift.NodeView{} // keyed by server kinds
 	said := map[*swift.NodeView]map[string]swift.Dead{}
 	for _, n := range l.o.Nodes {
 		if _, held := l.quiet[n.Host]; held && n.Host != "" {
@@ -229,7 +229,7 @@ func deadServers(l *cluster) {
 		l.each(found[k], "server/"+name, Warning, func(*swift.NodeView) time.Time { return time.Time{} },
 			func(n *swift.NodeView) string { return said[n][k].Says() }, "have "+name+"s that do not answer",
 			func(n *swift.NodeView) string { return fmt.Sprintf("port %d: %s", said[n][k].Ports[0], said[n][k].Why) },
-			"see its service and log on the host; until it answers, what it keeps there counts as off")
+			"check the service and its log; until it answers, its data counts as unavailable")
 	}
 }
 
@@ -237,7 +237,7 @@ func badDisks(l *cluster) {
 	if l.o.MountCheckOff {
 		return
 	}
-	words := map[swift.DeviceState]string{swift.Unmounted: "is not mounted", swift.Faulty: "gives I/O errors", swift.Absent: "is in the rings and not on the node"}
+	words := map[swift.DeviceState]string{swift.Unmounted: "is not mounted", swift.Faulty: "has I/O errors", swift.Absent: "is in the rings but not on the node"}
 	var list []*swift.DeviceView
 	for _, d := range l.o.Devices {
 		if words[d.State] != "" {
@@ -245,9 +245,9 @@ func badDisks(l *cluster) {
 		}
 	}
 	const few = 4
-	do := "replace it; until then weight 0 and a rebalance move its data away"
+	do := "replace it; until then, set its weight to 0 and rebalance"
 	if len(list) > few {
-		l.add("disks", Warning, time.Time{}, fmt.Sprintf("%d of %d disks are out of order", len(list), len(l.o.Devices)), some(diskNames(list)), do)
+		l.add("disks", Warning, time.Time{}, fmt.Sprintf("%d of %d disks have failed", len(list), len(l.o.Devices)), some(diskNames(list)), do)
 		return
 	}
 	for _, d := range list {
@@ -255,7 +255,7 @@ func badDisks(l *cluster) {
 	}
 }
 
-// lacking are the disks that are still to get their data.
+// lacking returns the disks that have not received their data yet.
 func lacking(o *swift.Overview) (out []*swift.DeviceView) {
 	for _, d := range o.Devices {
 		if d.Data == swift.Down {
@@ -273,16 +273,16 @@ func diskNames(list []*swift.DeviceView) []string {
 	return names
 }
 
-// emptyDisks tells of disks that answer and lack their data.
+// emptyDisks reports disks that are up but still missing their data.
 func emptyDisks(l *cluster) {
 	const few, do = 4, "keep the other copies up until every node has replicated"
 	list := lacking(l.o)
 	if len(list) > few {
-		l.add("empty", Warning, time.Time{}, fmt.Sprintf("%d disks have not got their data yet", len(list)), some(diskNames(list))+"; "+list[0].Lacks(), do)
+		l.add("empty", Warning, time.Time{}, fmt.Sprintf("%d disks are still backfilling", len(list)), some(diskNames(list))+"; "+list[0].Lacks(), do)
 		return
 	}
 	for _, d := range list {
-		l.on(d.Node, "empty/"+d.Name, Warning, d.Usage.Since, "disk "+d.Name+" has not got its data yet", d.Lacks(), do)
+		l.on(d.Node, "empty/"+d.Name, Warning, d.Usage.Since, "disk "+d.Name+" is still backfilling", d.Lacks(), do)
 	}
 }
 
@@ -304,7 +304,7 @@ func fullDisks(l *cluster) {
 		return int(x - y)
 	})
 	tell := func(list []*swift.DeviceView, id string, s Severity, one func(*swift.DeviceView) string, many string) {
-		const do = "add weight elsewhere, or disks: a full disk answers 507 and its replicas go to handoffs"
+		const do = "add disks or move weight elsewhere: a full disk returns 507 and writes go to handoffs"
 		switch len(list) {
 		case 0:
 		case 1:
@@ -316,16 +316,17 @@ func fullDisks(l *cluster) {
 	}
 	tell(full, "full", Critical, func(d *swift.DeviceView) string {
 		used, _ := d.Fullness()
-		return fmt.Sprintf("%.0f %% full", used*100)
-	}, fmt.Sprintf("over %.0f %% full", FullLimit*100))
+		return fmt.Sprintf("%.0f%% full", used*100)
+	}, fmt.Sprintf("over %.0f%% full", FullLimit*100))
 	tell(soon, "filling", Warning, func(d *swift.DeviceView) string {
 		in, _ := d.Full()
-		return "full in " + about(in) + " at its present pace"
-	}, "full within "+about(FullWithin)+" at their present pace")
+		return "full in " + about(in) + " at this rate"
+	}, "full within "+about(FullWithin)+" at this rate")
 }
 
-// driftingConf tells of the pair that cost whole clusters their data: where
-// swift.conf has another hash suffix, the auditor takes every object for broken.
+// driftingConf reports swift.conf drift and growing quarantines. Together they have wiped
+// out whole clusters: with the wrong hash suffix, the auditor treats every object as
+// corrupt.
 func driftingConf(l *cluster) {
 	differ := map[*swift.NodeView]bool{}
 	var list []*swift.NodeView
@@ -346,28 +347,28 @@ func driftingConf(l *cluster) {
 	if len(both) > 0 {
 		l.each(both, "conf-quarantine", Critical, moved,
 			func(n *swift.NodeView) string {
-				return "swift.conf differs AND its objects go to quarantine: stop its auditors"
+				return "stop its auditors: swift.conf differs and objects are being quarantined"
 			},
-			"differ in swift.conf AND put objects in quarantine: stop the auditors",
+			"have a different swift.conf and are quarantining: stop the auditors",
 			func(n *swift.NodeView) string {
-				return fmt.Sprintf("%d in quarantine in the last %s; a changed hash suffix makes every object look broken", n.Facts.Quarantined.Value.New(), about(l.o.Now.Sub(n.Facts.Quarantined.Value.Since)))
+				return fmt.Sprintf("%d quarantined in the last %s; a changed hash suffix makes every object look corrupt", n.Facts.Quarantined.Value.New(), about(l.o.Now.Sub(n.Facts.Quarantined.Value.Since)))
 			}, "stop swift-object-auditor there now, then compare swift_hash_path_suffix with a healthy node")
 		list = slices.DeleteFunc(list, func(n *swift.NodeView) bool { return slices.Contains(both, n) })
 	}
 	l.each(list, "conf", Warning, func(*swift.NodeView) time.Time { return time.Time{} },
-		func(*swift.NodeView) string { return "swift.conf differs from the majority's" }, "have another swift.conf than the majority",
+		func(*swift.NodeView) string { return "swift.conf differs from the majority" }, "have a swift.conf that differs from the majority",
 		func(*swift.NodeView) string {
-			return "its MD5 is another; a changed hash suffix would put all its objects in quarantine"
+			return "its MD5 differs; a changed hash suffix would quarantine all its objects"
 		},
 		"compare it with a healthy node before the auditor's next pass")
 	l.each(rising, "quarantine", Warning, moved,
 		func(n *swift.NodeView) string {
 			return fmt.Sprintf("%d more in quarantine", n.Facts.Quarantined.Value.New())
-		}, "put objects in quarantine",
+		}, "are quarantining objects",
 		func(n *swift.NodeView) string {
 			q := n.Facts.Quarantined.Value
-			return fmt.Sprintf("%s ago %d, now %d; the auditor found them broken", about(l.o.Now.Sub(q.Since)), q.Before.Total(), q.Total())
-		}, "see the disk's SMART data and the node's memory; replication restores the copies")
+			return fmt.Sprintf("%s ago: %d, now: %d; the auditor found them corrupt", about(l.o.Now.Sub(q.Since)), q.Before.Total(), q.Total())
+		}, "check the disk's SMART data and the node's memory; replication restores the copies")
 }
 
 func staleRings(l *cluster) {
@@ -379,7 +380,7 @@ func staleRings(l *cluster) {
 		for _, x := range []struct {
 			id, what, why string
 			list          []string
-		}{{"missing", "no " + a.Name + " ring file", "swift-recon calls that a match", a.Missing}, {"unreadable", "a " + a.Name + " ring file that cannot be read", "its servers fail at their next start", a.Unreadable}} {
+		}{{"missing", "no " + a.Name + " ring file", "swift-recon reports this as a match", a.Missing}, {"unreadable", "an unreadable " + a.Name + " ring file", "its servers will fail to restart", a.Unreadable}} {
 			if len(x.list) > 0 {
 				l.add(x.id+"/"+a.Name, Critical, time.Time{}, owners(l.names(x.list))+" "+x.what, some(l.names(x.list))+"; "+x.why, "copy the ring there")
 			}
@@ -393,28 +394,28 @@ func staleRings(l *cluster) {
 			}
 		}
 		if len(who) > 0 {
-			text := owners(l.names(who)) + " another " + a.Name + " ring than most"
+			text := owners(l.names(who)) + " a different " + a.Name + " ring"
 			if behind > 0 {
 				text += ", " + map[bool]string{true: "up to "}[len(who) > 1] + many(behind, "version", "versions") + " behind"
 			}
 			l.add("stale/"+a.Name, Warning, time.Time{}, text, some(l.names(who))+most(major), "push the ring to all nodes and proxies, then compare again")
 		}
 		if a.OursDiffers() {
-			l.add("ours/"+a.Name, Warning, time.Time{}, "our copy of the "+a.Name+" ring is not what most nodes have",
-				"figures here rest on "+l.o.Rings.From, "bring it up to date: what-if answers from it")
+			l.add("ours/"+a.Name, Warning, time.Time{}, "our "+a.Name+" ring file differs from the majority",
+				"the numbers shown are based on "+l.o.Rings.From, "update it: what-if depends on it")
 		}
 	}
 }
 
-// most says what the majority has.
+// most describes the majority's ring file.
 func most(g *swift.Group) string {
 	if g.Version == 0 {
-		return "; most have the one with MD5 " + g.MD5
+		return "; most have MD5 " + g.MD5
 	}
 	return fmt.Sprintf("; most have version %d", g.Version)
 }
 
-// owners says who has something: "sw001 has", "14 nodes have".
+// owners returns a subject and verb: "sw001 has", "14 nodes have".
 func owners(names []string) string {
 	switch len(names) {
 	case 1:
@@ -425,7 +426,7 @@ func owners(names []string) string {
 	return fmt.Sprintf("%d nodes have", len(names))
 }
 
-// names turns addresses into labels.
+// names maps addresses to node labels.
 func (l *cluster) names(members []string) []string {
 	out := make([]string, len(members))
 	for i, m := range members {
@@ -448,7 +449,7 @@ func oldPasses(l *cluster) {
 			what = "reconstruction"
 		}
 		l.add("pass/"+what, Warning, r.OldestAt.Add(PassLimit), fmt.Sprintf("%s: %s finished its last pass %s ago", what, r.Oldest.Label(), about(l.o.Now.Sub(r.OldestAt))),
-			fmt.Sprintf("%d of %d nodes told; the limit is %s", r.Known, r.Nodes, about(PassLimit)), "see whether the daemon runs there and what its log says")
+			fmt.Sprintf("%d of %d nodes reported; the limit is %s", r.Known, r.Nodes, about(PassLimit)), "check that the daemon is running, and read its log")
 	}
 }
 
@@ -460,8 +461,10 @@ func wrongClocks(l *cluster) {
 		}
 	}
 	l.each(list, "clock", Warning, func(*swift.NodeView) time.Time { return time.Time{} },
-		func(n *swift.NodeView) string { return "its clock is off by " + about(n.Drift.Abs()) }, "have a wrong clock",
-		func(n *swift.NodeView) string { return "against most nodes; the newest write wins, by the clock" }, "see its time service")
+		func(n *swift.NodeView) string { return "its clock is off by " + about(n.Drift.Abs()) }, "have clock drift",
+		func(n *swift.NodeView) string {
+			return "compared to most nodes; with clock drift, old data can overwrite new"
+		}, "check its time sync (NTP)")
 }
 
 func waitingUpdates(l *cluster) {
@@ -478,24 +481,24 @@ func waitingUpdates(l *cluster) {
 	}
 	l.each(list, "async", Warning, func(*swift.NodeView) time.Time { return time.Time{} },
 		func(n *swift.NodeView) string {
-			return fmt.Sprintf("%d container updates wait and do not get fewer", n.Facts.Async.Value.Pending)
-		}, "have container updates that wait and do not get fewer",
+			return fmt.Sprintf("%d container updates pending and not draining", n.Facts.Async.Value.Pending)
+		}, "have a container update backlog that is not draining",
 		func(n *swift.NodeView) string {
 			a := n.Facts.Async.Value
-			return fmt.Sprintf("%d %s earlier; counted %s ago by swift-recon-cron", a.Before, about(a.Counted.Sub(a.Earlier)), about(l.o.Now.Sub(a.Counted)))
-		}, "see the container servers and the object updater")
+			return fmt.Sprintf("was %d %s earlier; counted %s ago by swift-recon-cron", a.Before, about(a.Counted.Sub(a.Earlier)), about(l.o.Now.Sub(a.Counted)))
+		}, "check the container servers and the object updater")
 }
 
 func deafProxies(l *cluster) {
 	for _, p := range l.o.Proxies {
 		if p.State == swift.Down {
-			l.add("proxy/"+p.Address, Critical, p.Since, "proxy "+p.Address+" does not answer", p.Why, "see its host")
+			l.add("proxy/"+p.Address, Critical, p.Since, "proxy "+p.Address+" does not answer", p.Why, "check its host")
 		}
 	}
 	if l.o.APIErr != nil && (len(l.o.Proxies) == 0 || l.o.Proxies[0].State == swift.Up) {
-		text, do := "its API does not work", "see the log of the proxy, and whether it reaches memcached"
+		text, do := "API requests fail", "check the proxy's log, and that it can reach memcached"
 		if t := swift.TroubleOf(l.o.APIErr); t == swift.BadLogin || t == swift.NoSecret {
-			text, do = "the API does not let us in", "see auth: of the cluster; ringside check tests it"
+			text, do = "API login refused", "check the cluster's auth: settings, then run ringside check"
 		}
 		l.add("api", Warning, l.o.APISince, text, l.o.APIErr.Error(), do)
 	}
@@ -503,11 +506,11 @@ func deafProxies(l *cluster) {
 
 func openLinks(l *cluster) {
 	if l.o.API != nil && l.o.API.Insecure != "" {
-		l.add("insecure", Warning, time.Time{}, "the connection to its API is not safe", l.o.API.Insecure, "use https, and tls: {ca} where the authority is your own")
+		l.add("insecure", Warning, time.Time{}, "the API connection is not secure", l.o.API.Insecure, "use https; for a private CA, set tls: {ca}")
 	}
 }
 
-// about is a time for people, in one unit.
+// about formats d rounded to a single unit.
 func about(d time.Duration) string {
 	switch {
 	case d < time.Minute:

@@ -118,21 +118,21 @@ func TestSwiftProblems(t *testing.T) {
 		"a disk is not mounted": {fault: func(c *lab.Cluster) { c.Unmount("sw002", "d1") },
 			want: []string{"warning objects/sw002: disk d# is not mounted"}},
 		"a device that recon never mentions": {fault: func(c *lab.Cluster) { c.Remove("sw002", "d1") },
-			want: []string{"warning objects/sw002: disk d# is in the rings and not on the node"}},
+			want: []string{"warning objects/sw002: disk d# is in the rings but not on the node"}},
 		"a replaced disk": {again: true, fault: func(c *lab.Cluster) { c.Empty("sw004", "d2") },
-			want: []string{"warning objects/sw004: disk d# has not got its data yet"}},
+			want: []string{"warning objects/sw004: disk d# is still backfilling"}},
 		"a full disk": {fault: func(c *lab.Cluster) { c.Fill("sw004", "d2", true) },
-			want: []string{"critical objects/sw004: disk d# is # % full"}},
+			want: []string{"critical objects/sw004: disk d# is #% full"}},
 		"an old ring": {fault: func(c *lab.Cluster) { c.Stale("sw005", true) },
-			want: []string{"warning objects: sw# has another object ring than most, # versions behind"}},
+			want: []string{"warning objects: sw# has a different object ring, # versions behind"}},
 		"a missing ring": {fault: func(c *lab.Cluster) { c.Lose("sw005", "object-1", true) },
 			want: []string{"critical objects: sw# has no object-# ring file"}},
 		"swift.conf differs": {fault: func(c *lab.Cluster) { c.Drift("sw006", true) },
-			want: []string{"warning objects/sw006: swift.conf differs from the majority's"}},
+			want: []string{"warning objects/sw006: swift.conf differs from the majority"}},
 		"quarantine grows": {again: true, fault: func(c *lab.Cluster) { c.Quarantine("sw006", "0", 5) },
 			want: []string{"warning objects/sw006: # more in quarantine"}},
 		"the deadly pair": {again: true, fault: func(c *lab.Cluster) { c.Drift("sw006", true); c.Quarantine("sw006", "0", 88) },
-			want: []string{"critical objects/sw006: swift.conf differs AND its objects go to quarantine: stop its auditors"}},
+			want: []string{"critical objects/sw006: stop its auditors: swift.conf differs and objects are being quarantined"}},
 		"an old pass": {fault: func(c *lab.Cluster) { c.Late("sw007", 5*time.Hour) },
 			want: []string{"warning objects: object replication: sw# finished its last pass # h ago"}},
 		"a wrong clock": {fault: func(c *lab.Cluster) { c.Skew("sw008", 90*time.Second) },
@@ -178,7 +178,7 @@ func TestWaitingUpdates(t *testing.T) {
 		r.told(n, func(f *swift.Node) {
 			f.Async.Value = swift.Async{Pending: c.now, Counted: n.At, Before: c.before, Earlier: n.At.Add(-13 * time.Hour)}
 		})
-		if got := texts(Swift(r.known(), nil)); got != map[bool]string{true: "warning objects/sw004: # container updates wait and do not get fewer"}[c.told] {
+		if got := texts(Swift(r.known(), nil)); got != map[bool]string{true: "warning objects/sw004: # container updates pending and not draining"}[c.told] {
 			t.Errorf("%d, then %d: %q", c.before, c.now, got)
 		}
 	}
@@ -228,7 +228,7 @@ func TestPartitionsOn(t *testing.T) {
 	r.told(r.known().Nodes[4], func(f *swift.Node) {
 		f.Quarantined.Value = swift.Quarantine{Quarantined: swift.Quarantined{Objects: 5}, Since: time.Now(), Rose: time.Now()}
 	})
-	if got := ask("sw001"); !strings.Contains(got["warn"], "5 copies went to quarantine on sw005") {
+	if got := ask("sw001"); !strings.Contains(got["warn"], "5 copies were quarantined on sw005") {
 		t.Errorf("one host, and quarantine on another: %v", got)
 	}
 	if got := ask("sw005"); got["warn"] != "" {
@@ -245,7 +245,7 @@ func TestPartitionsOn(t *testing.T) {
 		r.lab.Empty("sw001", d)
 	}
 	r.look()
-	if got := ask("sw002", "sw003"); !strings.Contains(got["block"], "3 disks have not got the data yet and count as off: sw001/d1, sw001/d2, sw001/d3") {
+	if got := ask("sw002", "sw003"); !strings.Contains(got["block"], "3 disks are still backfilling and count as down: sw001/d1, sw001/d2, sw001/d3") {
 		t.Errorf("two hosts and three empty disks: %v", got)
 	}
 	// Two hosts are off already: their partitions are not this plan's doing, but a
@@ -259,7 +259,7 @@ func TestPartitionsOn(t *testing.T) {
 	if got := ask("sw001"); got["block"] != "" || got["warn"] != "" || !strings.Contains(got["note"], "no partition loses a replica") {
 		t.Errorf("a host that is off: %v", got)
 	}
-	if got := partitionsOn(r.fleet, &watch.State{}, map[string]bool{"sw001": true}, time.Now()); len(got) != 1 || got[0].Level != "warn" || !strings.Contains(got[0].Text, "not known") {
+	if got := partitionsOn(r.fleet, &watch.State{}, map[string]bool{"sw001": true}, time.Now()); len(got) != 1 || got[0].Level != "warn" || !strings.Contains(got[0].Text, "impact unknown") {
 		t.Errorf("nothing was read: %v", got)
 	}
 }

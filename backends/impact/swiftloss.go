@@ -12,14 +12,14 @@ import (
 	"ringside/backends/watch"
 )
 
-// partitionsOn tells what becomes of partitions when the hosts are off, with what
-// is off already. What nobody can tell of counts as off: a guard that hopes is none.
-// Partitions that become unreadable block; below primary quorum is a warning.
+// partitionsOn returns the effect on partitions of losing hosts, on top of what is already
+// down. To be safe, nodes in an unknown state count as down. Unreadable partitions block the
+// plan; losing primary quorum is a warning.
 func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) (out []Loss) {
 	for _, c := range f.Clusters {
 		o := Cluster(f, c, s, now, nil)
 		if o.Rings == nil {
-			out = append(out, Loss{"partitions", "warn", c.Name, fmt.Sprintf("its rings cannot be read: whether %s in it, and what that would break, is not known", are(slices.Sorted(maps.Keys(hosts))))})
+			out = append(out, Loss{"partitions", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))})
 			continue
 		}
 		var nodes []string
@@ -33,13 +33,13 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		}
 		for _, b := range o.Rings.Broken {
 			if unknownRing(o, b) {
-				out = append(out, Loss{"partitions", "warn", c.Name, b.Name + " cannot be read: what becomes of its partitions is not known"})
+				out = append(out, Loss{"partitions", "warn", c.Name, b.Name + " cannot be read: the impact on its partitions is unknown"})
 			}
 		}
 		for _, n := range o.Quarantine.Rising {
 			if !slices.Contains(nodes, n.Host) && o.Unhealed(n) {
 				gone := int(n.Facts.Quarantined.Value.New())
-				out = append(out, Loss{"partitions", "warn", c.Name, fmt.Sprintf("%s to quarantine on %s, and not every node has replicated since: the last good ones may be here", many(gone, "copy went", "copies went"), n.Label())})
+				out = append(out, Loss{"partitions", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", many(gone, "copy was", "copies were"), n.Label())})
 			}
 		}
 		effect, _ := o.WhatIf(swift.Selection{Nodes: nodes})
@@ -49,8 +49,8 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	return out
 }
 
-// unsettled tells of rings whose last push has not come through: what-if counts the
-// replicas at their new places, and there they may not be yet.
+// unsettled reports rings whose last push has not fully replicated. What-if assumes that
+// replicas are at their new locations, which may not be true yet.
 func unsettled(o *swift.Overview) (out []Loss) {
 	var rings []string
 	for _, p := range Pushes(o) {
@@ -59,12 +59,12 @@ func unsettled(o *swift.Overview) (out []Loss) {
 		}
 	}
 	if rings != nil {
-		out = append(out, Loss{"partitions", "note", o.Cluster.Name, "not replicated since the last ring push: " + strings.Join(rings, ", ") + "; replicas may still lie at their old places"})
+		out = append(out, Loss{"partitions", "note", o.Cluster.Name, "not replicated since the last ring push: " + strings.Join(rings, ", ") + "; replicas may still be in their old locations"})
 	}
 	return out
 }
 
-// clusterLoss words the effect, one finding for each level that there is.
+// clusterLoss describes the effect, with one finding per level of damage.
 func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out []Loss) {
 	var lost, weak, degraded, doubtful figures
 	for _, w := range effect {
@@ -76,11 +76,11 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	}
 	unknown := ""
 	if n := o.NodeCount().Unknown; n > 0 {
-		unknown = fmt.Sprintf("; at most: %s as off", many(n, "node is not known and counts", "nodes are not known and count"))
+		unknown = fmt.Sprintf("; worst case: %s as down", many(n, "unknown node counted", "unknown nodes counted"))
 	}
 	empty := slices.DeleteFunc(lacking(o), func(d *swift.DeviceView) bool { return slices.Contains(nodes, d.Node.Host) })
 	if len(empty) > 0 {
-		unknown += fmt.Sprintf("; %s not got the data yet and %s as off: %s", many(len(empty), "disk has", "disks have"), map[bool]string{true: "counts", false: "count"}[len(empty) == 1], some(diskNames(empty)))
+		unknown += fmt.Sprintf("; %s still backfilling and %s as down: %s", many(len(empty), "disk is", "disks are"), map[bool]string{true: "counts", false: "count"}[len(empty) == 1], some(diskNames(empty)))
 	}
 	add := func(level, one, several string, f figures, then string) {
 		if f.total > 0 {
@@ -88,11 +88,11 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 		}
 	}
 	add("block", "becomes unreadable", "become unreadable", lost, "")
-	add("warn", "may become unreadable", "may become unreadable", doubtful, ": some disks hold much less than others, and nobody has seen replication pass over them")
+	add("warn", "may become unreadable", "may become unreadable", doubtful, ": some disks hold much less than others, and no replication pass has been seen on them")
 	add("warn", "falls below primary quorum", "fall below primary quorum", weak, "; "+weak.writes())
 	add("note", "loses a replica", "lose a replica", degraded, "")
 	if len(out) == 0 {
-		out = append(out, Loss{"partitions", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes") + ", and no partition loses a replica by this"})
+		out = append(out, Loss{"partitions", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes") + ", but no partition loses a replica"})
 	}
 	return out
 }

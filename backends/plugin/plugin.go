@@ -1,6 +1,6 @@
-// Package plugin runs monitoring plugins: programs, made for Nagios and those after it,
-// whose exit code says how something is and whose first line says why. With them people
-// see in Ringside what it does not know itself.
+// Package plugin runs Nagios-style monitoring plugins: programs that report a status in
+// their exit code and the reason on their first line of output. They let Ringside show
+// systems that it has no backend for.
 package plugin
 
 import (
@@ -19,20 +19,20 @@ import (
 
 // Spec is a plugin in the configuration file.
 type Spec struct {
-	Name        string        `key:"name" doc:"Name of what it tests."`
+	Name        string        `key:"name" doc:"Name of the check."`
 	Site        string        `key:"site"`
 	Environment string        `key:"environment"`
-	Command     []string      `key:"command" need:"yes" doc:"Program that tests it: a list of arguments, or one text for sh -c."`
-	Every       time.Duration `key:"every" doc:"How often it runs; 1m when absent."`
+	Command     []string      `key:"command" need:"yes" doc:"Command to run: a list of arguments, or a string for sh -c."`
+	Every       time.Duration `key:"every" doc:"How often it runs. Default: 1m."`
 }
 
-var section = fleet.NewSection[Spec]("plugins", "Monitoring plugins: programs whose exit code says how something is.", `plugins:
+var section = fleet.NewSection[Spec]("plugins", "Monitoring plugins: programs that report a status in their exit code.", `plugins:
   - {name: backup, command: [/usr/lib/nagios/plugins/check_file_age, -f, /backup/last], every: 5m}`)
 
-// Kind is that of their targets.
+// Kind is the target kind of plugins.
 const Kind = "plugin"
 
-// State is how a thing is, by the exit code of its plugin.
+// State is the status given by a plugin's exit code.
 type State int
 
 const (
@@ -42,20 +42,20 @@ const (
 	Unknown
 )
 
-// Facts are what a plugin said.
+// Facts is the result of one plugin run.
 type Facts struct {
 	State State
-	Says  string   // its first line
-	More  []string // the others
+	Says  string   // first line of output
+	More  []string // remaining lines
 }
 
-// Limits of one run.
+// Limits on one run.
 const (
 	runLimit  = 30 * time.Second
 	mostBytes = 64 << 10
 )
 
-// Sources are those of the plugins of a fleet.
+// Sources returns a source for each of f's plugins.
 func Sources(f *fleet.Fleet) (out []*poll.Source) {
 	for _, s := range section.Of(f) {
 		out = append(out, poll.New(s.Source(), cmp.Or(s.Every, time.Minute), runLimit, s.run))
@@ -63,17 +63,17 @@ func Sources(f *fleet.Fleet) (out []*poll.Source) {
 	return out
 }
 
-// Source is the name of its source.
+// Source returns the plugin's source name.
 func (s Spec) Source() string { return Kind + "/" + s.Name }
 
 // Of returns the plugins of a fleet.
 func Of(f *fleet.Fleet) []Spec { return section.Of(f) }
 
 func (s Spec) fails(why string, err error) error {
-	return &fleet.Error{Where: "plugin " + s.Name, Op: "run", Why: why, Hint: "run its command by hand to see more", Err: err}
+	return &fleet.Error{Where: "plugin " + s.Name, Op: "run", Why: why, Hint: "run its command by hand for details", Err: err}
 }
 
-// run runs the program once. Any end of its own is an answer.
+// run runs the plugin once. Any exit status is a valid result.
 func (s Spec) run(ctx context.Context) (any, error) {
 	out := bound.NewOutput(mostBytes)
 	cmd := exec.CommandContext(ctx, s.Command[0], s.Command[1:]...)
@@ -83,9 +83,9 @@ func (s Spec) run(ctx context.Context) (any, error) {
 	var ended *exec.ExitError
 	switch {
 	case ctx.Err() != nil:
-		return nil, s.fails("it has not ended in time", ctx.Err())
+		return nil, s.fails("timed out", ctx.Err())
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, exec.ErrNotFound):
-		return nil, s.fails("there is no program "+fleet.Clean(s.Command[0]), err)
+		return nil, s.fails("command not found: "+fleet.Clean(s.Command[0]), err)
 	case err != nil && !errors.As(err, &ended):
 		return nil, s.fails(fleet.Clean(err.Error()), err)
 	}
@@ -94,7 +94,7 @@ func (s Spec) run(ctx context.Context) (any, error) {
 	if code := cmd.ProcessState.ExitCode(); code >= 0 && code < int(Unknown) {
 		f.State = State(code)
 	}
-	if says, _, ok := strings.Cut(f.Says, "|"); ok { // figures for graphs follow
+	if says, _, ok := strings.Cut(f.Says, "|"); ok { // performance data follows
 		f.Says = strings.TrimSpace(says)
 	}
 	return f, nil

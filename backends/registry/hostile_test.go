@@ -24,7 +24,7 @@ func TestEndlessRegistry(t *testing.T) {
 	}{
 		"pages":     {true, `{"name":"team/web","tags":["1"]}`, "", "it sends more than 32 MB for its list of tags", 3000},
 		"one page":  {false, `{"name":"team/web","tags":["`, text, "it sends more than 32 MB", 3},
-		"many tags": {false, `{"name":"team/web","tags":["1"`, strings.Repeat(`,""`, 10_000), "more than 400000 parts", 3},
+		"many tags": {false, `{"name":"team/web","tags":["1"`, strings.Repeat(`,""`, 10_000), "more than 400000 elements", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

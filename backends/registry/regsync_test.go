@@ -50,11 +50,11 @@ func TestImportRegsync(t *testing.T) {
 		t.Fatal(err)
 	}
 	out := string(fleet.Registries(f))
-	const want = `# Who to log in as. Secrets stay where they are: env, file or command.
+	const want = `# Logins. Secrets stay outside this file: env, file or command.
 credentials:
   registry.tyo.example-5000: {username: ci, password: {env: TYO_PASS}}
 
-# Registries. Without a credential, what docker login left is used.
+# Registries. Default credential: your docker login.
 registries:
   registry.tyo.example-5000:
     address: registry.tyo.example:5000
@@ -68,7 +68,7 @@ registries:
   docker.io:
     address: docker.io
 
-# What is kept the same between registries, and when.
+# Syncs between registries, and when they run.
 syncs:
   - name: sync-1
     from: registry.tyo.example-5000

@@ -6,31 +6,30 @@ import (
 	"strings"
 )
 
-// exchange gives a text that names the addresses of one colour those of the other,
-// in their order, and leaves all else as it is. The text must name all addresses of
-// from, each once, and none of to.
+// exchange replaces each address in from with the corresponding one in to, preserving the
+// rest of text. text must contain each address in from exactly once, and none in to.
 func exchange(text string, from, to []string) (string, error) {
 	if len(from) != len(to) {
-		return "", fmt.Errorf("it has %d addresses of one colour, and the other colour has %d", len(from), len(to))
+		return "", fmt.Errorf("it has %d addresses of one colour, but the other colour has %d", len(from), len(to))
 	}
 	type place struct{ at, which int }
 	var places []place
 	for i, a := range from {
 		at := named(text, a)
 		if len(at) != 1 {
-			return "", fmt.Errorf("it names %s %d times, not once", a, len(at))
+			return "", fmt.Errorf("it lists %s %d times instead of once", a, len(at))
 		}
 		places = append(places, place{at[0], i})
 	}
-	slices.SortFunc(places, func(a, b place) int { return b.at - a.at }) // from the end, so that places stay
+	slices.SortFunc(places, func(a, b place) int { return b.at - a.at }) // back to front, so that offsets stay valid
 	for _, p := range places {
 		text = text[:p.at] + to[p.which] + text[p.at+len(from[p.which]):]
 	}
 	return text, nil
 }
 
-// named finds an address in a text where no longer one holds it: 10.0.0.1:80 is not
-// in 10.0.0.1:8080, nor in 110.0.0.1:80. Comment lines do not count.
+// named returns the offsets of address in text, skipping comment lines and longer addresses:
+// 10.0.0.1:80 does not match 10.0.0.1:8080 or 110.0.0.1:80.
 func named(text, address string) (at []int) {
 	for from := 0; address != ""; {
 		i := strings.Index(text[from:], address)
@@ -49,7 +48,7 @@ func named(text, address string) (at []int) {
 	return at
 }
 
-// partOf says whether a character next to an address makes it part of a longer one.
+// partOf reports whether c can be part of an address.
 func partOf(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("_.:@/-", c) >= 0
 }

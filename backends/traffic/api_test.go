@@ -133,11 +133,11 @@ func TestCaddyRefuses(t *testing.T) {
 	f := &fakeCaddy{object: object}
 	f.meddle = func() { f.version++ }
 	err := caddyProxy(t, f, "up").Switch(t.Context(), fleet.Blue, fleet.Green)
-	if err == nil || !strings.Contains(err.Error(), "somebody changed Caddy's configuration at the same moment") {
+	if err == nil || !strings.Contains(err.Error(), "someone else changed Caddy's configuration at the same time") {
 		t.Errorf("a race: %v", err)
 	}
 	err = caddyProxy(t, &fakeCaddy{object: object, deaf: true}, "up").Switch(t.Context(), fleet.Blue, fleet.Green)
-	if err == nil || !strings.Contains(err.Error(), "accepted the switch and did not act") {
+	if err == nil || !strings.Contains(err.Error(), "accepted the switch but did not apply it") {
 		t.Errorf("a deaf one: %v", err)
 	}
 	var moved *MovedError

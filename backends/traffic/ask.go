@@ -17,49 +17,49 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// askLimit bounds one preview or probe.
+// askLimit is the timeout for one test request.
 const askLimit = 10 * time.Second
 
-// Answer is what the service answered, through a proxy or at the address of a colour.
+// Answer is a service's response, through a proxy or directly from a colour.
 type Answer struct {
 	Status int
-	Took   time.Duration // until the first byte of the answer
+	Took   time.Duration // time to first byte
 	Header http.Header
-	By     fleet.Colour // which colour the proxy says has answered; "" when it does not say
-	Cached bool         // nobody was asked: a cache had the answer
+	By     fleet.Colour // the colour that answered according to the proxy, or ""
+	Cached bool         // served from a cache, not by the service
 }
 
-// Asks says whether previews and probes can be made through this proxy.
+// Asks reports whether test requests can be sent through this proxy.
 func (p *Proxy) Asks() bool { return p.spec.URL != "" }
 
-// Preview asks a colour through the proxy, whatever is live. Only Answer.By tells
-// whether the proxy took the request for a preview.
+// Preview sends a test request to c through the proxy, whichever colour is live. Only
+// Answer.By shows whether the proxy honoured the preview header.
 func (p *Proxy) Preview(ctx context.Context, c fleet.Colour, path string) (Answer, error) {
 	a, err := p.ask(ctx, path, p.spec.Preview, string(c))
-	return a, p.fail(fmt.Sprintf("preview of %s", c), err)
+	return a, p.fail(fmt.Sprintf("test request to %s", c), err)
 }
 
-// Probe asks as a user would.
+// Probe sends a test request as a user would.
 func (p *Proxy) Probe(ctx context.Context, path string) (Answer, error) {
 	a, err := p.ask(ctx, path, "", "")
 	return a, p.fail("probe", err)
 }
 
-// tells probes the service and returns one header of the answer.
+// tells probes the service and returns one response header.
 func (p *Proxy) tells(ctx context.Context, header string) (string, error) {
 	if !p.Asks() {
-		return "", fmt.Errorf("the header %s is to tell what is in force, and the proxy's entry has no url to ask", header)
+		return "", fmt.Errorf("cannot check the header %s: the proxy has no url configured", header)
 	}
 	a, err := p.ask(ctx, p.gate.Path, "", "")
 	if err != nil {
-		return "", fmt.Errorf("what is in force cannot be asked: %w", bare(err))
+		return "", fmt.Errorf("cannot check what is active: %w", bare(err))
 	}
 	return fleet.Clean(a.Header.Get(header)), nil
 }
 
 func (p *Proxy) ask(ctx context.Context, path, header, value string) (Answer, error) {
 	if !p.Asks() {
-		return Answer{}, &reason{why: "its entry has no url, so nothing can be asked through it", hint: "add url: http://host:port"}
+		return Answer{}, &reason{why: "cannot send test requests: the proxy has no url configured", hint: "add url: http://host:port"}
 	}
 	conf, err := p.tlsConfig()
 	if err != nil {
@@ -74,13 +74,13 @@ func (p *Proxy) ask(ctx context.Context, path, header, value string) (Answer, er
 	return a, err
 }
 
-// speeches are what programs speak where proxies reach them, the usual one first; h2c is
-// HTTP/2 without TLS.
+// speeches lists the protocols that a backend may speak, most common first. h2c is HTTP/2
+// without TLS.
 var speeches = []string{"http", "https", "h2c"}
 
-// At returns how to ask who listens behind dial, in the first speech that is understood
-// there. The answers are nobody else's: no proxy is in between. Certificates are not
-// verified, since proxies seldom do that either, and nothing secret is sent.
+// At returns a function that sends requests directly to the server behind dial, bypassing
+// any proxy, using the first protocol that works. Certificates are not verified, since
+// proxies rarely verify them either and nothing secret is sent.
 func At(dial func(context.Context) (net.Conn, error), host string) func(ctx context.Context, path string) (Answer, error) {
 	known := ""
 	return func(ctx context.Context, path string) (first Answer, err error) {
@@ -89,7 +89,7 @@ func At(dial func(context.Context) (net.Conn, error), host string) func(ctx cont
 		}
 		for i, speech := range speeches {
 			a, failed := askAs(ctx, dial, speech, host, path)
-			if failed == nil && a.Status != http.StatusBadRequest { // which is what TLS servers say to plain HTTP
+			if failed == nil && a.Status != http.StatusBadRequest { // TLS servers answer plain HTTP with 400
 				known = speech
 				return a, nil
 			}
@@ -115,22 +115,21 @@ func askAs(ctx context.Context, dial func(context.Context) (net.Conn, error), sp
 	return a, err
 }
 
-// question is one GET.
+// question is a GET request.
 type question struct {
 	url, host string
 	header    http.Header
 	tls       *tls.Config
-	dial      func(context.Context) (net.Conn, error) // nil: to the URL's address
+	dial      func(context.Context) (net.Conn, error) // nil means dial the URL's address
 	h2c       bool
 }
 
-// cacheSigns are the headers by which caches say that they had the answer, and a word
-// of their values; "" for any.
+// cacheSigns maps headers that indicate a cache hit to a substring of the value; "" matches
+// any value.
 var cacheSigns = map[string]string{"Age": "", "Cache-Status": "hit", "X-Cache": "hit", "X-Cache-Status": "hit", "Cf-Cache-Status": "hit"}
 
-// ask makes one request on a connection of its own, as a stranger would: a kept
-// connection could still belong to the colour from before. Redirects are not followed:
-// they could lead to what is live.
+// ask sends one request on a fresh connection, since a reused one could still go to the
+// previous colour. It does not follow redirects, which could lead to the live colour.
 func (q question) ask(ctx context.Context) (Answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
@@ -170,9 +169,9 @@ func (q question) ask(ctx context.Context) (Answer, error) {
 	return a, err
 }
 
-// signed is the colour that an answer's signs name: fleet.ColourHeader, and the header
-// that tells nginx's upstream. A value is the colour, its backend, or the address that
-// answered, the last one where several were tried. Signs that differ say nothing.
+// signed returns the colour named by fleet.ColourHeader and by nginx's upstream header, or
+// "" if they conflict. A value is a colour, a backend or a server address; if several
+// addresses were tried, the last one counts.
 func (p *Proxy) signed(h http.Header) fleet.Colour {
 	signs := h.Values(fleet.ColourHeader)
 	if n := p.spec.Nginx; n != nil && n.Tells != "" && http.CanonicalHeaderKey(n.Tells) != fleet.ColourHeader {
@@ -195,7 +194,8 @@ func (p *Proxy) signed(h http.Header) fleet.Colour {
 	return by
 }
 
-// tlsConfig verifies an https URL: the name is the one that users ask for.
+// tlsConfig returns the TLS settings for an https URL, verifying the name that users
+// request.
 func (p *Proxy) tlsConfig() (*tls.Config, error) {
 	u, err := url.Parse(p.spec.URL)
 	if err != nil || u.Scheme != "https" {
@@ -214,7 +214,7 @@ func (p *Proxy) tlsConfig() (*tls.Config, error) {
 	}
 	conf.RootCAs = x509.NewCertPool()
 	if !conf.RootCAs.AppendCertsFromPEM(pem) {
-		return nil, &reason{why: p.spec.CA + " holds no certificate", hint: "it must be PEM"}
+		return nil, &reason{why: p.spec.CA + " contains no certificate", hint: "it must be in PEM format"}
 	}
 	return conf, nil
 }

@@ -20,14 +20,13 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-const apiLimit = 5 * time.Second // of one request to an admin API
+const apiLimit = 5 * time.Second // timeout for one admin API request
 
-// apiAnswer is what an admin API may answer.
+// apiAnswer limits admin API responses.
 var apiAnswer = bound.Rule{Most: 16 << 20}
 
-// caddy is switched by the upstreams of one handler. Its admin API compares the
-// ETag of what was read with what is there: a switch that somebody else overtook is
-// refused by Caddy itself (412).
+// caddy switches by changing one handler's upstreams. Updates carry the ETag of the previous
+// read, so Caddy itself rejects a switch that raced with another change (412).
 type caddy struct {
 	fleet.Caddy
 	base string
@@ -38,7 +37,7 @@ func newCaddy(spec fleet.Caddy) *caddy {
 	c := &caddy{Caddy: spec, base: strings.TrimSuffix(spec.Admin, "/")}
 	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
 	if strings.HasPrefix(spec.Admin, "/") {
-		c.base = "http://127.0.0.1" // a host that Caddy accepts on a socket
+		c.base = "http://127.0.0.1" // a Host that Caddy accepts on a socket
 		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "unix", spec.Admin)
 		}
@@ -47,7 +46,7 @@ func newCaddy(spec fleet.Caddy) *caddy {
 	return c
 }
 
-// node is what has the @id: a reverse_proxy handler, or its only upstream.
+// node is the object with the @id: a reverse_proxy handler or its only upstream.
 type node struct {
 	body map[string]any
 	etag string
@@ -59,13 +58,13 @@ func (n node) upstreams() ([]map[string]any, error) {
 	}
 	list, ok := n.body["upstreams"].([]any)
 	if !ok {
-		return nil, &reason{why: "what has this @id is neither a reverse_proxy handler nor an upstream", hint: "put @id on the reverse_proxy handler"}
+		return nil, &reason{why: "the object with this @id is neither a reverse_proxy handler nor an upstream", hint: "put @id on the reverse_proxy handler"}
 	}
 	var out []map[string]any
 	for _, item := range list {
 		u, ok := item.(map[string]any)
 		if !ok {
-			return nil, errors.New("an upstream is no object")
+			return nil, errors.New("an upstream is not a JSON object")
 		}
 		out = append(out, u)
 	}
@@ -95,13 +94,13 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 	}
 	v.LiveName, v.Live = joined(dials(ups)), colourOf(dials(ups), c.Upstreams)
 	if v.Live == "" {
-		v.Why = "the upstreams are " + v.LiveName + ", which are neither colour"
+		v.Why = "the upstreams are " + v.LiveName + ", which match neither colour"
 	}
 	delay, err := c.closeDelay(ctx, n)
 	if err == nil && !delay {
 		v.Notes = append(v.Notes, "the handler has no stream_close_delay: a switch cuts every open stream (websocket)")
 	}
-	v.Notes = append(v.Notes, "every switch reloads Caddy: idle keep-alive connections of all its sites are closed; a reload of a Caddyfile takes the switch back")
+	v.Notes = append(v.Notes, "every switch reloads Caddy and closes idle keep-alive connections on all its sites; reloading a Caddyfile undoes the switch")
 	return v, c.counts(ctx, v, delay || err != nil)
 }
 
@@ -110,9 +109,8 @@ func loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// counts reads how many requests each upstream has now. Caddy lists only upstreams
-// that are in use. One that is not in the list has none, unless streams outlive a
-// switch: then nobody knows.
+// counts reads each upstream's in-flight requests. Caddy lists only upstreams in use, so a
+// missing one has none, unless streams outlive a switch. In that case the count is unknown.
 func (c *caddy) counts(ctx context.Context, v *View, outlive bool) error {
 	var list []struct {
 		Address  string `json:"address"`
@@ -132,20 +130,20 @@ func (c *caddy) counts(ctx context.Context, v *View, outlive bool) error {
 					listed = true
 					side.Sessions += u.Requests
 					if u.Fails > 0 {
-						s.State, s.Why = Down, fmt.Sprintf("%d failures", u.Fails)
+						s.State, s.Why = Down, fleet.Count(u.Fails, "failure")
 					}
 				}
 			}
 			side.Servers = append(side.Servers, s)
 		}
 		if !listed && outlive && colour != v.Live {
-			side.Sessions, v.Unseen = -1, "Caddy tells nothing of upstreams that no handler has any more, and their streams go on (stream_close_delay)"
+			side.Sessions, v.Unseen = -1, "Caddy does not report on removed upstreams, whose streams stay open (stream_close_delay)"
 		}
 	}
 	return nil
 }
 
-// read gets what has the @id, and its ETag: a header, or a trailer in Caddy 2.6.
+// read fetches the object with the @id, and its ETag (a header, or a trailer in Caddy 2.6).
 func (c *caddy) read(ctx context.Context) (node, error) {
 	var n node
 	etag, err := c.do(ctx, http.MethodGet, "/id/"+c.ID, nil, "", &n.body)
@@ -155,8 +153,8 @@ func (c *caddy) read(ctx context.Context) (node, error) {
 	return n, err
 }
 
-// closeDelay says whether the handler lets streams live on after a switch. An @id on
-// an upstream does not show its handler, which is looked for then.
+// closeDelay reports whether the handler keeps streams open after a switch. If the @id is on
+// an upstream, it searches the config for the handler.
 func (c *caddy) closeDelay(ctx context.Context, n node) (bool, error) {
 	if _, upstream := n.body["dial"]; !upstream {
 		return n.body["stream_close_delay"] != nil, nil
@@ -208,11 +206,11 @@ func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	want := c.Upstreams(to)
 	if _, upstream := n.body["dial"]; upstream {
 		if len(want) != 1 {
-			return &reason{why: "this @id is one upstream, and the colour has several", hint: "put @id on the reverse_proxy handler"}
+			return &reason{why: "this @id is a single upstream, but the colour has several", hint: "put @id on the reverse_proxy handler"}
 		}
 		one := maps.Clone(n.body)
 		one["dial"] = want[0]
-		body = one // with its @id, or the handle would be gone
+		body = one // keep the @id, or we could not find it again
 	} else {
 		path += "/upstreams"
 		var list []map[string]any
@@ -243,29 +241,28 @@ func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 		case look != nil:
 			return errors.Join(err, look)
 		case sameSet(dials(ups), want):
-			return nil // although the answer may have been lost
+			return nil // applied, even if the response was lost
 		case err == nil:
-			return &reason{why: "Caddy accepted the switch and did not act: the upstreams are still " + joined(dials(ups)), hint: "nothing was switched; look at Caddy's log"}
+			return &reason{why: "Caddy accepted the switch but did not apply it: the upstreams are still " + joined(dials(ups)), hint: "nothing was switched; check Caddy's log"}
 		case try == 2:
 			return err
 		}
 	}
 }
 
-// settle has nothing to do: Caddy keeps what it was told itself.
+// settle is a no-op, because Caddy saves its own config.
 func (c *caddy) settle(context.Context, *View) error { return nil }
 
-// readTries is how often a read is tried whose connection breaks. A Caddy that has
-// just got a new configuration gives its admin API a new listener too, and drops who
-// waits at the old one.
+// readTries is the number of attempts for a read whose connection breaks. After a config
+// change, Caddy replaces its admin listener and drops connections waiting on the old one.
 const readTries = 4
 
-// broken says that a connection ended without an answer.
+// broken reports whether a connection closed without a response.
 func broken(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// do makes a request; into is filled from the answer's JSON. It returns the ETag.
+// do sends a request, decodes the JSON response into into and returns the ETag.
 func (c *caddy) do(ctx context.Context, method, path string, body []byte, match string, into any) (etag string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, apiLimit)
 	defer cancel()
@@ -300,7 +297,7 @@ func (c *caddy) ask(ctx context.Context, method, path string, body []byte, match
 	}
 	switch {
 	case res.StatusCode == http.StatusPreconditionFailed:
-		return "", &reason{why: "somebody changed Caddy's configuration at the same moment: the switch was refused and nothing was changed", hint: "look again, then try again"}
+		return "", &reason{why: "nothing was switched: someone else changed Caddy's configuration at the same time", hint: "check it, then retry"}
 	case res.StatusCode/100 != 2:
 		return "", &reason{why: fmt.Sprintf("Caddy refused (%s): %s", res.Status, caddySays(b))}
 	}
@@ -309,13 +306,13 @@ func (c *caddy) ask(ctx context.Context, method, path string, body []byte, match
 	}
 	if into != nil && len(bytes.TrimSpace(b)) > 0 {
 		if err := json.Unmarshal(b, into); err != nil {
-			return "", &reason{why: "Caddy's answer cannot be read: " + fleet.Clean(err.Error())}
+			return "", &reason{why: "invalid response from Caddy: " + fleet.Clean(err.Error())}
 		}
 	}
 	return etag, nil
 }
 
-// bare takes the URL off an error of the HTTP client: it is in the message already.
+// bare strips the URL from an HTTP client error, since the message already has it.
 func bare(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
@@ -329,6 +326,6 @@ func caddySays(body []byte) string {
 	if json.Unmarshal(body, &e) == nil && e.Error != "" {
 		return fleet.Clean(e.Error)
 	}
-	text := fleet.Clean(strings.TrimSpace(string(body))) // before it is cut: half a secret is not recognised
+	text := fleet.Clean(strings.TrimSpace(string(body))) // mask before truncating, or half a secret could leak
 	return strings.ToValidUTF8(text[:min(len(text), 200)], "")
 }

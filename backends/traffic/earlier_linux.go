@@ -14,14 +14,14 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// sameStart is how far the age of a process may be from what it says itself: a slow
-// machine reads a long configuration in between.
+// sameStart is the allowed difference between a process's age and its reported uptime. A
+// slow machine can take a while to load a long configuration.
 const sameStart = time.Minute
 
-// earlierThan finds the processes of HAProxy that finish their connections after a
-// reload: the running one was told them (-sf). It must be the one that says to run for
-// so long, and not its namesake of another machine or container. HAProxy's clock stands
-// still while it is stopped or its machine is paused: then the socket tells.
+// earlierThan returns the HAProxy processes still draining after a reload, from the current
+// process's -sf argument. It first checks by uptime that pid is really that process, not the
+// same PID on another machine or in a container. HAProxy's clock stops while it is
+// suspended, so it falls back to checking the socket.
 func earlierThan(pid int, uptime time.Duration, socket string) ([]int, error) {
 	_, start, ok := readStatus(pid)
 	boot, err := sinceBoot()
@@ -29,7 +29,7 @@ func earlierThan(pid int, uptime time.Duration, socket string) ([]int, error) {
 		return nil, err
 	}
 	if !ok || processName(pid) != "haproxy" || (boot-start-uptime).Abs() > sameStart && !listens(pid, socket) {
-		return nil, fmt.Errorf("its process %d is not on this machine, or in a container", pid)
+		return nil, fmt.Errorf("its process %d is on another machine or in a container", pid)
 	}
 	line, err := bound.File(fmt.Sprintf("/proc/%d/cmdline", pid), 1<<20)
 	if err != nil {
@@ -42,15 +42,15 @@ func earlierThan(pid int, uptime time.Duration, socket string) ([]int, error) {
 		if err != nil {
 			break
 		}
-		if processName(old) == "haproxy" { // the number may be somebody else's by now
+		if processName(old) == "haproxy" { // the PID may have been reused
 			out = append(out, old)
 		}
 	}
 	return out, nil
 }
 
-// listens says whether a process has a Unix socket at a path. HAProxy binds it under a
-// longer name and renames it, which the kernel does not notice.
+// listens reports whether a process has a Unix socket at path. HAProxy binds a longer name
+// and renames it, so the kernel still shows the old name.
 func listens(pid int, path string) bool {
 	mine, _ := sockets(pid)
 	text, _ := bound.File(fmt.Sprintf("/proc/%d/net/unix", pid), 64<<20)
@@ -63,7 +63,7 @@ func listens(pid int, path string) bool {
 	return false
 }
 
-// sockets are the inodes of the sockets that a process has open.
+// sockets returns the inodes of a process's open sockets.
 func sockets(pid int) (map[string]bool, error) {
 	fds, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", pid))
 	if err != nil {
@@ -79,32 +79,32 @@ func sockets(pid int) (map[string]bool, error) {
 	return mine, nil
 }
 
-// processName is the name of a process, "" when it has ended.
+// processName returns a process's name, or "" if it has exited.
 func processName(pid int) string {
 	b, _ := bound.File(fmt.Sprintf("/proc/%d/comm", pid), 1<<20)
 	return string(bytes.TrimSpace(b))
 }
 
-// connected counts the connections that processes have to any of some addresses.
+// connected counts the processes' connections to the given addresses.
 func connected(pids []int, to []string) (n int, err error) {
 	var wanted []netip.AddrPort
 	for _, address := range to {
 		at, err := netip.ParseAddrPort(address)
 		if err != nil && len(pids) > 0 {
-			return 0, fmt.Errorf("which address %q is, is not known", fleet.Clean(address))
+			return 0, fmt.Errorf("%q is not an IP address and port", fleet.Clean(address))
 		}
 		wanted = append(wanted, at)
 	}
 	for _, pid := range pids {
 		mine, err := sockets(pid)
 		if os.IsNotExist(err) {
-			continue // it has ended
+			continue // it has exited
 		}
 		if err != nil {
 			return 0, err
 		}
 		for _, table := range []string{"tcp", "tcp6"} {
-			text, _ := bound.File(fmt.Sprintf("/proc/%d/net/%s", pid, table), 64<<20) // without IPv6 there is no tcp6
+			text, _ := bound.File(fmt.Sprintf("/proc/%d/net/%s", pid, table), 64<<20) // tcp6 is missing without IPv6
 			for line := range strings.Lines(string(text)) {
 				// sl, local, remote, state, queues, timer, retransmits, uid, timeout, inode (proc(5))
 				if f := strings.Fields(line); len(f) > 9 && mine[f[9]] && slices.Contains(wanted, kernelAddress(f[2])) {
@@ -116,8 +116,8 @@ func connected(pids []int, to []string) (n int, err error) {
 	return n, nil
 }
 
-// kernelAddress reads "0100007F:1F90": words of four bytes in the machine's order, here
-// little-endian, and the port.
+// kernelAddress parses "0100007F:1F90": 32-bit words in host byte order (assumed
+// little-endian), then the port.
 func kernelAddress(text string) netip.AddrPort {
 	host, port, _ := strings.Cut(text, ":")
 	var raw []byte

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-var errNoProc = errors.New("processes cannot be looked at on this system")
+var errNoProc = errors.New("cannot inspect processes on this system")
 
 // earlierThan and connected need /proc.
 func earlierThan(int, time.Duration, string) ([]int, error) { return nil, errNoProc }

@@ -12,8 +12,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// haproxy is switched by one key of a map: first in the file, then in the running
-// process, so that a reload at any moment brings no surprise but the switch itself.
+// haproxy switches by changing one map entry, first in the file and then in the running
+// process, so that a concurrent reload can only complete the switch.
 type haproxy struct{ fleet.HAProxy }
 
 func (h *haproxy) look(ctx context.Context) (*View, error) {
@@ -31,10 +31,10 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 	}
 	v.LiveName, v.Live = fleet.Clean(value), h.colour(value)
 	if v.Live == "" {
-		v.Why = fmt.Sprintf("the map sends %s to %s, which is neither colour", h.Key, v.LiveName)
+		v.Why = fmt.Sprintf("the map sends %s to %s, which matches neither colour", h.Key, v.LiveName)
 	}
 	if h.File == "" {
-		v.Notes = append(v.Notes, "the map's file cannot be reached: a switch does not outlive a reload of HAProxy")
+		v.Notes = append(v.Notes, "a reload of HAProxy would undo the switch: cannot access the map file")
 	} else {
 		value, err := h.fileValue()
 		if err != nil {
@@ -50,7 +50,7 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 	return v, h.earlier(ctx, v)
 }
 
-// earlier adds what processes from before a reload still have open: the running one
+// earlier adds the sessions still held by pre-reload processes, since the current process
 // counts from 0.
 func (h *haproxy) earlier(ctx context.Context, v *View) error {
 	out, err := h.command(ctx, "show info")
@@ -63,7 +63,7 @@ func (h *haproxy) earlier(ctx context.Context, v *View) error {
 		info[name] = count(strings.TrimSpace(value))
 	}
 	pid, uptime := int(info["Pid"]), time.Duration(info["Uptime_sec"])*time.Second
-	if pid <= 0 { // there is but one process
+	if pid <= 0 { // single process
 		return nil
 	}
 	old, err := []int(nil), errors.New("HAProxy runs on another machine")
@@ -83,7 +83,7 @@ func (h *haproxy) earlier(ctx context.Context, v *View) error {
 		}
 	}
 	if err != nil {
-		v.Unseen = fmt.Sprintf("HAProxy counts since its last start or reload, %v ago, and what it had open before cannot be seen: %v", uptime, err)
+		v.Unseen = fmt.Sprintf("HAProxy reset its counters at its last start or reload, %v ago; cannot see older connections: %v", fleet.Span(uptime), err)
 	}
 	return nil
 }
@@ -97,7 +97,7 @@ func (h *haproxy) colour(backend string) fleet.Colour {
 	return ""
 }
 
-// liveValue finds the key in the answer to `show map`: "POINTER KEY VALUE" lines.
+// liveValue finds the key in the output of `show map`, whose lines are "POINTER KEY VALUE".
 func (h *haproxy) liveValue(answer string) (string, error) {
 	found := ""
 	for line := range strings.Lines(answer) {
@@ -106,7 +106,7 @@ func (h *haproxy) liveValue(answer string) (string, error) {
 			continue
 		}
 		if found != "" && found != f[2] {
-			return "", &reason{why: fmt.Sprintf("the running map has the key %s twice", h.Key), hint: "remove one of the two"}
+			return "", &reason{why: fmt.Sprintf("the running map has the key %s twice", h.Key), hint: "remove the duplicate"}
 		}
 		found = f[2]
 	}
@@ -114,11 +114,11 @@ func (h *haproxy) liveValue(answer string) (string, error) {
 	case found != "":
 		return found, nil
 	case strings.Contains(answer, "Unknown map"):
-		return "", &reason{why: "HAProxy has no map " + h.Map, hint: "map: must be written exactly as in haproxy.cfg; `show map` lists them"}
+		return "", &reason{why: "HAProxy has no map " + h.Map, hint: "map: must match haproxy.cfg exactly; `show map` lists them"}
 	case strings.Contains(answer, "Permission denied"):
-		return "", &reason{why: "the runtime socket has no admin level", hint: "stats socket … level admin"}
+		return "", &reason{why: "the runtime socket lacks admin rights", hint: "stats socket … level admin"}
 	}
-	return "", &reason{why: fmt.Sprintf("the running map has no key %s", h.Key), hint: "add it to the map's file and reload HAProxy"}
+	return "", &reason{why: fmt.Sprintf("the running map has no key %s", h.Key), hint: "add it to the map file and reload HAProxy"}
 }
 
 func (h *haproxy) fileValue() (string, error) {
@@ -133,8 +133,8 @@ func (h *haproxy) fileValue() (string, error) {
 	return value, nil
 }
 
-// mapLine finds the one line of a map file that has the key, and its value. A line
-// is a key and, after blanks, the value to its end; # begins a comment line
+// mapLine returns the single line of a map file with the given key, and its value. A line is
+// a key, whitespace and a value that runs to the end of the line; # starts a comment line
 // (configuration manual, "map").
 func mapLine(text, key string) (line, value string, err error) {
 	for l := range strings.Lines(text) {
@@ -143,20 +143,20 @@ func mapLine(text, key string) (line, value string, err error) {
 			continue
 		}
 		if line != "" {
-			return "", "", fmt.Errorf("it has the key %s twice", key)
+			return "", "", fmt.Errorf("duplicate key %s", key)
 		}
 		if len(f) != 2 {
-			return "", "", fmt.Errorf("the line of %s does not have one value", key)
+			return "", "", fmt.Errorf("key %s must have exactly one value", key)
 		}
 		line, value = l, f[1]
 	}
 	if line == "" {
-		return "", "", fmt.Errorf("it has no key %s", key)
+		return "", "", fmt.Errorf("missing key %s", key)
 	}
 	return line, value, nil
 }
 
-// setLine gives a key of a map file another value and leaves all else as it is.
+// setLine changes the value of one key in a map file, preserving everything else.
 func setLine(text, key, value string) (string, error) {
 	line, old, err := mapLine(text, key)
 	if err != nil {
@@ -172,7 +172,7 @@ func setLine(text, key, value string) (string, error) {
 
 func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	backend := h.Backend(to)
-	// A value that names no backend would give everybody 503 without any error.
+	// Mapping to a missing backend would silently return 503 to everyone.
 	if len(was.Side(to).Servers) == 0 {
 		return &reason{why: "HAProxy has no backend " + backend + " with a server", hint: "add it to haproxy.cfg and reload HAProxy"}
 	}
@@ -184,10 +184,10 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	err := h.set(ctx, backend)
 	if err != nil && was.KeptName != "" {
-		// Nothing was switched: a reload must not switch later by itself.
+		// The switch failed, so restore the file or a later reload would switch.
 		if now, look := h.look(context.WithoutCancel(ctx)); look == nil && now.Live == was.Live {
 			if back := h.keep(was.LiveName); back != nil {
-				return &reason{why: fmt.Sprintf("%v; and the map's file could not be put back: %v", err, back), err: err,
+				return &reason{why: fmt.Sprintf("%v; also failed to restore the map file: %v", err, back), err: err,
 					hint: "the file says " + backend + ": a reload would switch; run: ringside services settle"}
 			}
 		}
@@ -195,8 +195,8 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	return err
 }
 
-// force asks for the backend first: a process that hangs must not find a switch in its
-// queue when it wakes up, long after others decided otherwise.
+// force queries the backend first, so that a hung process does not find a stale switch in
+// its queue when it wakes up.
 func (h *haproxy) force(ctx context.Context, to fleet.Colour) error {
 	side := nothing(h.Backend(to))
 	if err := h.stat(ctx, &side); err != nil {
@@ -208,7 +208,7 @@ func (h *haproxy) force(ctx context.Context, to fleet.Colour) error {
 	return h.set(ctx, side.Name)
 }
 
-// set switches the running process and reads back whether it did.
+// set switches the running process and verifies the result.
 func (h *haproxy) set(ctx context.Context, backend string) error {
 	if err := h.tell(ctx, fmt.Sprintf("set map %s %s %s", h.Map, h.Key, backend)); err != nil {
 		return err
@@ -216,7 +216,7 @@ func (h *haproxy) set(ctx context.Context, backend string) error {
 	return h.readBack(ctx, backend)
 }
 
-// readBack checks that the running process has done what it was told.
+// readBack checks that the running process applied the switch.
 func (h *haproxy) readBack(ctx context.Context, backend string) error {
 	out, err := h.command(ctx, "show map "+h.Map)
 	if err != nil {
@@ -224,12 +224,12 @@ func (h *haproxy) readBack(ctx context.Context, backend string) error {
 	}
 	value, err := h.liveValue(out)
 	if err == nil && value != backend {
-		err = &reason{why: fmt.Sprintf("HAProxy accepted the switch and did not act: the map still says %s", fleet.Clean(value)), hint: "nothing was switched; look at HAProxy's log"}
+		err = &reason{why: fmt.Sprintf("HAProxy accepted the switch but did not apply it: the map still says %s", fleet.Clean(value)), hint: "nothing was switched; check HAProxy's log"}
 	}
 	return err
 }
 
-// keep writes the value into the map's file, where there is one.
+// keep writes backend to the map file, if there is one.
 func (h *haproxy) keep(backend string) error {
 	if h.File == "" {
 		return nil
@@ -250,14 +250,14 @@ func (h *haproxy) keep(backend string) error {
 
 func (h *haproxy) leave(to fleet.Colour) error {
 	if h.File == "" {
-		return &reason{why: "the map's file cannot be reached"}
+		return &reason{why: "cannot access the map file"}
 	}
 	return h.keep(h.Backend(to))
 }
 
 func (h *haproxy) settle(_ context.Context, was *View) error { return h.keep(was.LiveName) }
 
-// stat reads one backend and its servers; one that does not exist has no servers.
+// stat reads a backend and its servers. A missing backend has no servers.
 func (h *haproxy) stat(ctx context.Context, side *Side) error {
 	out, err := h.command(ctx, "show stat "+side.Name+" 6 -1") // 6: backends (2) and servers (4)
 	if err != nil || strings.Contains(out, "No such proxy") {
@@ -266,14 +266,13 @@ func (h *haproxy) stat(ctx context.Context, side *Side) error {
 	return readStat(out, side)
 }
 
-// readStat fills a side from the CSV of `show stat` (management guide, "CSV
-// format").
+// readStat fills in side from the output of `show stat` (management guide, "CSV format").
 func readStat(text string, side *Side) error {
 	r := csv.NewReader(strings.NewReader(strings.TrimPrefix(text, "# ")))
 	r.FieldsPerRecord, r.LazyQuotes = -1, true
 	rows, err := r.ReadAll()
 	if err != nil || len(rows) == 0 || rows[0][0] != "pxname" {
-		return &reason{why: "HAProxy's statistics cannot be read", hint: "does the socket have level admin or operator?"}
+		return &reason{why: "cannot read HAProxy's statistics", hint: "check that the socket has level admin or operator"}
 	}
 	column := map[string]int{}
 	for i, name := range rows[0] {
@@ -299,7 +298,7 @@ func readStat(text string, side *Side) error {
 	return nil
 }
 
-// answered adds up the answers of a backend by their class of status.
+// answered sums a backend's response counters across status classes.
 func answered(get func(string) string) (all, errors int64) {
 	for _, class := range []string{"hrsp_1xx", "hrsp_2xx", "hrsp_3xx", "hrsp_4xx", "hrsp_5xx", "hrsp_other"} {
 		n := count(get(class))
@@ -319,7 +318,7 @@ func count(text string) int64 {
 	return n
 }
 
-// serverState reads "UP", "UP 1/3", "DOWN", "no check", "MAINT (via be/s1)", "DRAIN".
+// serverState parses "UP", "UP 1/3", "DOWN", "no check", "MAINT (via be/s1)" or "DRAIN".
 func serverState(status string) State {
 	word, _, _ := strings.Cut(status, " ")
 	switch word {
@@ -333,10 +332,11 @@ func serverState(status string) State {
 	return Down
 }
 
-// failures are the codes of checks that failed, in words (management guide, "check_status").
+// failures describes the status codes of failed health checks (management guide,
+// "check_status").
 var failures = map[string]string{
-	"L4CON": "cannot connect", "L4TOUT": "no answer to a connection", "L6RSP": "TLS is not understood there", "L6TOUT": "no answer to TLS",
-	"L7RSP": "its answer is not HTTP", "L7STS": "its answer to the health check is bad", "L7TOUT": "no answer to the health check",
+	"L4CON": "cannot connect", "L4TOUT": "connection timed out", "L6RSP": "invalid TLS response", "L6TOUT": "TLS handshake timed out",
+	"L7RSP": "invalid HTTP response", "L7STS": "health check failed", "L7TOUT": "health check timed out",
 }
 
 func lastCheck(get func(string) string) string {

@@ -112,12 +112,12 @@ func TestLabTrouble(t *testing.T) {
 		moved bool
 	}{
 		"refuses": {func(p *lab.Proxy, _ fleet.Service) { p.Refuse("Permission denied") }, "HAProxy refused: Permission denied", false},
-		"deaf":    {func(p *lab.Proxy, _ fleet.Service) { p.Deafen(true) }, "accepted the switch and did not act", false},
+		"deaf":    {func(p *lab.Proxy, _ fleet.Service) { p.Deafen(true) }, "accepted the switch but did not apply it", false},
 		"by hand": {func(p *lab.Proxy, s fleet.Service) {
 			text, _ := os.ReadFile(p.MapFile())
 			os.WriteFile(p.MapFile(), []byte(strings.Replace(string(text), "be_web_blue", "be_web_other", 1)), 0o644)
 			p.Reload()
-		}, "haproxy has something else live (be_web_other), and blue was expected: somebody switched it; nothing was changed", true},
+		}, "haproxy routes to something else (be_web_other), not blue as expected: someone switched it; nothing was changed", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l, s := newLab(t)

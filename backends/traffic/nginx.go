@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	reloadLimit = 20 * time.Second // until a reload is in force
-	binaryLimit = 20 * time.Second // of nginx -t and of a reload command
+	reloadLimit = 20 * time.Second // time for a reload to take effect
+	binaryLimit = 20 * time.Second // timeout for nginx -t and the reload command
 )
 
-// nginx is switched by the server lines of an include file, `nginx -t` and a
-// reload. The reload is asynchronous and silent, so what is in force is seen from
-// outside: by a response header that tells the upstream, or by the age of the
-// worker processes.
+// nginx switches by rewriting the server lines of an include file, running `nginx -t` and
+// reloading. A reload is asynchronous and gives no feedback, so the active config is
+// inferred from a response header with the upstream's address, or from the age of the
+// workers.
 type nginx struct {
 	fleet.Nginx
 	tells func(ctx context.Context, header string) (string, error)
@@ -38,7 +38,7 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 		return nil, &reason{why: n.Include + ": " + err.Error()}
 	}
 	v := &View{Keeps: true, KeptName: joined(servers), Kept: colourOf(servers, n.Servers), Blue: nothing(joined(n.Blue)), Green: nothing(joined(n.Green)),
-		Notes: []string{"every switch reloads nginx: idle keep-alive connections are closed"}}
+		Notes: []string{"every switch reloads nginx and closes idle keep-alive connections"}}
 	for c, side := range map[fleet.Colour]*Side{fleet.Blue: &v.Blue, fleet.Green: &v.Green} {
 		for _, a := range n.Servers(c) {
 			side.Servers = append(side.Servers, Server{Name: a, Address: a, State: Unchecked})
@@ -51,8 +51,8 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 	return v, nil
 }
 
-// open tells what the colours that are not live still have: only workers from before a
-// reload can hold it.
+// open counts the connections to colours that are not live. Only pre-reload workers can hold
+// any.
 func (n *nginx) open(v *View, m master) {
 	for c, side := range map[fleet.Colour]*Side{fleet.Blue: &v.Blue, fleet.Green: &v.Green} {
 		if c == v.Live {
@@ -63,12 +63,12 @@ func (n *nginx) open(v *View, m master) {
 			open, err = connected(m.leaving, n.Servers(c))
 		}
 		if side.Sessions = open; err != nil {
-			side.Sessions, v.Unseen = -1, fmt.Sprintf("what nginx's old workers have open cannot be seen: %v", err)
+			side.Sessions, v.Unseen = -1, fmt.Sprintf("cannot see the connections of nginx's old workers: %v", err)
 		}
 	}
 }
 
-// inForce finds out what the running workers do.
+// inForce determines which colour the running workers route to.
 func (n *nginx) inForce(ctx context.Context, v *View, m master) {
 	if n.Tells != "" {
 		told, err := n.tells(ctx, n.Tells)
@@ -85,7 +85,7 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) {
 			}
 		}
 		v.LiveName = told
-		v.Why = fmt.Sprintf("the header %s says %q, which is neither colour", n.Tells, told)
+		v.Why = fmt.Sprintf("the header %s says %q, which matches neither colour", n.Tells, told)
 		return
 	}
 	changed, err := modified(n.Include)
@@ -93,21 +93,21 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) {
 	case err != nil:
 		v.Why = err.Error()
 	case m.err != nil:
-		v.Why = fmt.Sprintf("whether the file is in force cannot be seen: %v; name a response header with tells", m.err)
+		v.Why = fmt.Sprintf("cannot tell if the file is active: %v; set a response header in tells:", m.err)
 	case m.newest.Before(changed.Add(-startJitter)):
-		// The file is newer than every worker, so they do what it said before.
+		// The file is newer than every worker, so they still use its old contents.
 		v.Live = v.Kept.Other()
 		v.LiveName = joined(n.Servers(v.Live))
-		v.Notes = append(v.Notes, "the include file is newer than nginx's workers: it is not in force")
+		v.Notes = append(v.Notes, "the include file is not active yet: it is newer than nginx's workers")
 	default:
 		v.Live, v.LiveName = v.Kept, v.KeptName
 	}
 	if v.Live == "" && v.Why == "" {
-		v.Why = "the upstream has " + v.KeptName + ", which are neither colour"
+		v.Why = "the upstream has " + v.KeptName + ", which match neither colour"
 	}
 }
 
-// upstreamServers reads the addresses of the server lines of an upstream block.
+// upstreamServers returns the addresses in an upstream block's server lines.
 func upstreamServers(text, name string) ([]string, error) {
 	begin, end, err := upstreamBlock(text, name)
 	if err != nil {
@@ -120,18 +120,18 @@ func upstreamServers(text, name string) ([]string, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("upstream %s has no server", name)
+		return nil, fmt.Errorf("upstream %s has no servers", name)
 	}
 	return out, nil
 }
 
-// upstreamBlock finds the inside of "upstream NAME { … }".
+// upstreamBlock returns the bounds of the body of "upstream NAME { … }".
 func upstreamBlock(text, name string) (begin, end int, err error) {
 	plain := uncommented(text)
 	for at := 0; ; {
 		i := strings.Index(plain[at:], "upstream")
 		if i < 0 {
-			return 0, 0, fmt.Errorf("it has no block upstream %s", name)
+			return 0, 0, fmt.Errorf("it has no upstream block named %s", name)
 		}
 		at += i + len("upstream")
 		head, _, ok := strings.Cut(plain[at:], "{")
@@ -141,13 +141,13 @@ func upstreamBlock(text, name string) (begin, end int, err error) {
 		begin = at + len(head) + 1
 		body, _, ok := strings.Cut(plain[begin:], "}")
 		if !ok {
-			return 0, 0, fmt.Errorf("the block of upstream %s does not end", name)
+			return 0, 0, fmt.Errorf("the block of upstream %s is not closed", name)
 		}
 		return begin, begin + len(body), nil
 	}
 }
 
-// uncommented blanks comments out; every place in the text stays where it is.
+// uncommented replaces comments with spaces, preserving offsets.
 func uncommented(text string) string {
 	b := []byte(text)
 	comment := false
@@ -173,7 +173,7 @@ func (n *nginx) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	back := func(err error) error {
 		if e := replaceFile(n.Include, before); e != nil {
-			return &reason{why: fmt.Sprintf("%v; and the include file could not be put back: %v", err, e), err: err, hint: "put it back by hand, or a later reload switches"}
+			return &reason{why: fmt.Sprintf("%v; also failed to restore the include file: %v", err, e), err: err, hint: "restore it by hand, or a later reload will switch"}
 		}
 		return err
 	}
@@ -187,11 +187,11 @@ func (n *nginx) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	return n.wait(ctx, to, workers)
 }
 
-// steady is how many probes in a row must find the new colour where processes
-// cannot be looked at: an old worker takes connections until it was told to leave.
+// steady is the number of consecutive probes that must see the new colour when processes
+// cannot be inspected. An old worker accepts connections until it is signalled.
 const steady = 5
 
-// wait waits until a reload is in force everywhere: old are the workers from before.
+// wait blocks until all workers use the reloaded config. old lists the pre-reload workers.
 func (n *nginx) wait(ctx context.Context, to fleet.Colour, old []int) error {
 	limited, cancel := context.WithTimeout(ctx, reloadLimit)
 	defer cancel()
@@ -216,10 +216,10 @@ func (n *nginx) wait(ctx context.Context, to fleet.Colour, old []int) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return &reason{why: fmt.Sprintf("nginx was told to reload, and %s is not in force after %v", to, reloadLimit), hint: "look at nginx's error log"}
+	return &reason{why: fmt.Sprintf("nginx was reloaded, but %s is not active after %s", to, fleet.Span(reloadLimit)), hint: "check nginx's error log"}
 }
 
-// write makes the include file name a colour.
+// write points the include file at a colour.
 func (n *nginx) write(text string, to fleet.Colour) error {
 	begin, end, err := upstreamBlock(text, n.Upstream)
 	if err != nil {
@@ -239,17 +239,17 @@ func (n *nginx) write(text string, to fleet.Colour) error {
 	return replaceFile(n.Include, []byte(text[:begin]+block+text[end:]))
 }
 
-// test has nginx check its configuration.
+// test runs nginx -t.
 func (n *nginx) test(ctx context.Context) error {
 	program, err := exec.LookPath("nginx")
 	if err != nil {
-		program = "/usr/sbin/nginx" // not in the path of every user
+		program = "/usr/sbin/nginx" // not in every user's PATH
 	}
 	args := []string{program, "-t", "-q"}
 	if n.Config != "" {
 		args = append(args, "-c", n.Config)
 	}
-	return execute(ctx, args, "nginx does not accept the new configuration, nothing was switched")
+	return execute(ctx, args, "nginx rejected the new configuration; nothing was switched")
 }
 
 func (n *nginx) reload(ctx context.Context) error {
@@ -267,7 +267,7 @@ func (n *nginx) leave(to fleet.Colour) error {
 	return n.write(string(text), to)
 }
 
-// settle makes the file say what is in force; no reload is needed.
+// settle rewrites the file to match the live colour. No reload is needed.
 func (n *nginx) settle(_ context.Context, was *View) error {
 	text, err := readFile(n.Include)
 	if err != nil {
@@ -276,7 +276,7 @@ func (n *nginx) settle(_ context.Context, was *View) error {
 	return n.write(string(text), was.Live)
 }
 
-// execute runs a program and says what it complained about.
+// execute runs a program and returns its output as the error if it fails.
 func execute(ctx context.Context, args []string, what string) error {
 	ctx, cancel := context.WithTimeout(ctx, binaryLimit)
 	defer cancel()
@@ -293,7 +293,7 @@ func execute(ctx context.Context, args []string, what string) error {
 	case errors.Is(err, exec.ErrNotFound):
 		return &reason{why: args[0] + " is not installed here", err: err}
 	}
-	said := strings.TrimSpace(fleet.Clean(out.String())) // before it is cut: half a secret is not recognised
+	said := strings.TrimSpace(fleet.Clean(out.String())) // mask before truncating, or half a secret could leak
 	said = strings.ToValidUTF8(said[:min(len(said), 2000)], "")
 	if said == "" {
 		said = err.Error()

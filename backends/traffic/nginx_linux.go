@@ -14,11 +14,11 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// ticks is USER_HZ, in which the kernel tells times in /proc (proc(5)); it is 100 on
-// every architecture of ours.
+// ticks is USER_HZ, the unit of times in /proc (proc(5)). It is 100 on all supported
+// architectures.
 const ticks = 100
 
-// readMaster looks at nginx's workers in /proc.
+// readMaster inspects nginx's workers in /proc.
 func readMaster(pidFile string) (m master) {
 	pid, err := pidOf(pidFile)
 	if err != nil {
@@ -53,18 +53,18 @@ func readMaster(pidFile string) (m master) {
 		}
 	}
 	if len(m.workers) == 0 {
-		m.err = fmt.Errorf("process %d, which %s names, has no nginx worker", pid, pidFile)
+		m.err = fmt.Errorf("process %d (from %s) has no nginx workers", pid, pidFile)
 	}
 	slices.Sort(m.workers)
 	return m
 }
 
-// readStatus reads the parent and the start, after boot, of a process from
-// /proc/PID/stat, whose second field is a name in parentheses that may hold anything.
+// readStatus returns a process's parent and start time since boot from /proc/PID/stat. The
+// second field there is a parenthesised name that can contain anything.
 func readStatus(pid int) (parent int, start time.Duration, ok bool) {
 	b, err := bound.File(fmt.Sprintf("/proc/%d/stat", pid), 64<<10)
 	if err != nil {
-		return 0, 0, false // it has ended
+		return 0, 0, false // it has exited
 	}
 	_, rest, found := strings.Cut(string(b[bytes.LastIndexByte(b, ')')+1:]), " ")
 	f := strings.Fields(rest)
@@ -86,8 +86,8 @@ func sinceBoot() (time.Duration, error) {
 	return time.Duration(s * float64(time.Second)), err
 }
 
-// hangUp tells nginx's master to reload. The number may belong to another process
-// by now, which a HUP would end.
+// hangUp signals nginx's master to reload. It checks the process name first, because the PID
+// may have been reused by a process that SIGHUP would kill.
 func hangUp(pidFile string) error {
 	pid, err := pidOf(pidFile)
 	if err != nil {
@@ -95,10 +95,10 @@ func hangUp(pidFile string) error {
 	}
 	title, err := bound.File(fmt.Sprintf("/proc/%d/cmdline", pid), 64<<10)
 	if errors.Is(err, os.ErrNotExist) {
-		return &reason{why: fmt.Sprintf("nginx is not running: there is no process %d, which %s names", pid, pidFile), err: err}
+		return &reason{why: fmt.Sprintf("nginx is not running: no process %d (from %s)", pid, pidFile), err: err}
 	}
 	if err == nil && !bytes.Contains(title, []byte("nginx")) {
-		return &reason{why: fmt.Sprintf("process %d, which %s names, is not nginx", pid, pidFile), hint: "check pid in the proxy's entry"}
+		return &reason{why: fmt.Sprintf("process %d (from %s) is not nginx", pid, pidFile), hint: "check pid in the proxy's settings"}
 	}
 	return syscall.Kill(pid, syscall.SIGHUP)
 }

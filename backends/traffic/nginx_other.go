@@ -4,12 +4,12 @@ package traffic
 
 import "errors"
 
-// readMaster cannot see processes where there is no /proc.
+// readMaster cannot inspect processes without /proc.
 func readMaster(string) master {
-	return master{err: errors.New("processes cannot be looked at on this system")}
+	return master{err: errors.New("cannot inspect processes on this system")}
 }
 
-// hangUp is how nginx reloads where there are signals.
+// hangUp always fails, because this system has no signals.
 func hangUp(pidFile string) error {
-	return &reason{why: "nginx cannot be signalled on this system (" + pidFile + ")", hint: "give the proxy a reload command"}
+	return &reason{why: "nginx cannot be signalled on this system (" + pidFile + ")", hint: "set a reload command for the proxy"}
 }

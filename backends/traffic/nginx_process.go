@@ -9,16 +9,16 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// startJitter is how exactly the start of a process is known: the kernel counts it
-// in hundredths of a second, and so the time since boot.
+// startJitter is the uncertainty in a process's start time. The kernel reports both it and
+// the uptime in hundredths of a second.
 const startJitter = 50 * time.Millisecond
 
-// master is what is seen of nginx's processes.
+// master describes nginx's processes.
 type master struct {
-	workers []int     // those that take requests, in the order of their numbers
-	newest  time.Time // start of the newest of them
-	leaving []int     // workers that finish what they have
-	err     error     // why nothing is known
+	workers []int     // sorted PIDs of the workers that accept requests
+	newest  time.Time // start time of the newest worker
+	leaving []int     // workers that are draining
+	err     error     // why the processes could not be inspected
 }
 
 // pidOf reads a PID file.
@@ -29,7 +29,7 @@ func pidOf(file string) (int, error) {
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
 	if err != nil || pid <= 1 {
-		return 0, &reason{why: file + " holds no process number", hint: "is nginx running?"}
+		return 0, &reason{why: file + " does not contain a PID", hint: "check that nginx is running"}
 	}
 	return pid, nil
 }

@@ -7,12 +7,12 @@ import (
 	"syscall"
 )
 
-// readMaster cannot see processes where there is no /proc.
+// readMaster cannot inspect processes without /proc.
 func readMaster(string) master {
-	return master{err: errors.New("processes cannot be looked at on this system")}
+	return master{err: errors.New("cannot inspect processes on this system")}
 }
 
-// hangUp tells nginx's master to reload.
+// hangUp signals nginx's master to reload.
 func hangUp(pidFile string) error {
 	pid, err := pidOf(pidFile)
 	if err != nil {

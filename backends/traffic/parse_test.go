@@ -19,10 +19,10 @@ func TestSetLine(t *testing.T) {
 		"prefix of last": {"webs be_blue\nweb be_blue", "webs be_blue\nweb be_green", ""},
 		"value is key":   {"web web\n", "web be_green\n", ""},
 		"comment":        {"#web be_blue\nweb be_blue\n", "#web be_blue\nweb be_green\n", ""},
-		"twice":          {"web be_blue\nweb be_green\n", "", "it has the key web twice"},
-		"absent":         {"api be_blue\n", "", "it has no key web"},
-		"empty":          {"", "", "it has no key web"},
-		"no value":       {"web\n", "", "the line of web does not have one value"},
+		"twice":          {"web be_blue\nweb be_green\n", "", "duplicate key web"},
+		"absent":         {"api be_blue\n", "", "missing key web"},
+		"empty":          {"", "", "missing key web"},
+		"no value":       {"web\n", "", "key web must have exactly one value"},
 	} {
 		got, err := setLine(c.text, "web", "be_green")
 		if got != c.want || c.err == "" != (err == nil) || err != nil && err.Error() != c.err {
@@ -61,9 +61,9 @@ func TestUpstreamServers(t *testing.T) {
 		"second":        {"upstream demo_blue { server x:1; }\nupstream demo { server a:1; }", "a:1", ""},
 		"in a comment":  {"# upstream demo { server x:1; }\nupstream demo { server a:1; }", "a:1", ""},
 		"brace comment": {"upstream demo { # }\n server a:1; }", "a:1", ""},
-		"absent":        {"upstream other { server a:1; }", "", "it has no block upstream demo"},
-		"open":          {"upstream demo { server a:1;", "", "the block of upstream demo does not end"},
-		"no server":     {"upstream demo { keepalive 16; }", "", "upstream demo has no server"},
+		"absent":        {"upstream other { server a:1; }", "", "it has no upstream block named demo"},
+		"open":          {"upstream demo { server a:1;", "", "the block of upstream demo is not closed"},
+		"no server":     {"upstream demo { keepalive 16; }", "", "upstream demo has no servers"},
 	} {
 		got, err := upstreamServers(c.text, "demo")
 		if strings.Join(got, " ") != c.want || c.err == "" != (err == nil) || err != nil && err.Error() != c.err {

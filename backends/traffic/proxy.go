@@ -15,40 +15,40 @@ import (
 	"ringside/backends/fleet"
 )
 
-// driver is one kind of proxy.
+// driver implements one kind of proxy.
 type driver interface {
 	look(ctx context.Context) (*View, error)
-	// swap makes a colour live, and kept where the proxy keeps anything. was is what
-	// look just saw. It may return before the proxy has acted.
+	// swap makes a colour live and updates the saved config, if any. was is the latest
+	// result of look. It may return before the switch takes effect.
 	swap(ctx context.Context, was *View, to fleet.Colour) error
-	// settle makes what is kept follow what is live.
+	// settle updates the saved config to match the live colour.
 	settle(ctx context.Context, was *View) error
 }
 
-// leaver is a driver that reaches what its proxy keeps without the proxy.
+// leaver is a driver that can update the saved config while the proxy is down.
 type leaver interface{ leave(to fleet.Colour) error }
 
-// forcer is a driver that can switch the running proxy without what it keeps.
+// forcer is a driver that can switch the running proxy without its saved config.
 type forcer interface {
 	force(ctx context.Context, to fleet.Colour) error
 }
 
-// Proxy is one proxy in front of one service: a watch.Source, and the looks and
-// switches that a plan makes. Its methods may be called from any goroutine; every
-// error they return is an *fleet.Error or a *MovedError.
+// Proxy is one proxy in front of one service. It is a watch.Source and provides the reads
+// and switches that plans use. It is safe for concurrent use. Every error it returns is a
+// *fleet.Error or a *MovedError.
 type Proxy struct {
 	service string
 	spec    fleet.Traffic
 	gate    fleet.Gate
 	drv     driver
 	refresh chan struct{}
-	idle    atomic.Bool // nobody looks at it
+	idle    atomic.Bool // not on screen
 	rates   rates
 
-	mu sync.Mutex // one switch at a time
+	mu sync.Mutex // serialises switches
 }
 
-// New prepares a proxy; nothing is opened before the first call.
+// New returns a Proxy. It does not connect until first use.
 func New(s fleet.Service, t fleet.Traffic) *Proxy {
 	p := &Proxy{service: s.Name, spec: t, gate: s.Gate, refresh: make(chan struct{}, 1)}
 	switch {
@@ -64,18 +64,18 @@ func New(s fleet.Service, t fleet.Traffic) *Proxy {
 	return p
 }
 
-// Spec returns the proxy as the fleet names it.
+// Spec returns the proxy's configuration.
 func (p *Proxy) Spec() fleet.Traffic { return p.spec }
 
-// Name is the name of the source: "traffic/web/haproxy".
+// Name returns the source name: "traffic/web/haproxy".
 func (p *Proxy) Name() string { return "traffic/" + p.service + "/" + p.spec.Name }
 
-// Target names the proxy as actions do.
+// Target returns the target that identifies the proxy in actions.
 func (p *Proxy) Target(environment string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindProxy, Scope: p.service, Name: p.spec.Name, Environment: environment}
 }
 
-// Look reads what is live, what is kept, and the sessions of both colours.
+// Look reads the live colour, the saved colour and the sessions of both colours.
 func (p *Proxy) Look(ctx context.Context) (*View, error) {
 	v, err := p.drv.look(ctx)
 	if err != nil {
@@ -84,9 +84,9 @@ func (p *Proxy) Look(ctx context.Context) (*View, error) {
 	return v, nil
 }
 
-// Switch makes one colour live that was not, and reads it back; from is the colour
-// that must be live, or the switch is refused with a *MovedError and nothing is
-// changed. A proxy that is there already, or half way, is brought to its end.
+// Switch moves traffic from one colour to the other and verifies the result. If neither from
+// nor to is live, it changes nothing and returns a *MovedError. It is idempotent and
+// completes a partial switch.
 func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -99,7 +99,7 @@ func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 		return nil
 	case v.Live != from && v.Live != to:
 		if v.Live == "" && v.LiveName == "" {
-			return p.fail(op, &reason{why: "what is live is not known: " + v.Why})
+			return p.fail(op, &reason{why: "the live colour is unknown: " + v.Why})
 		}
 		return &MovedError{p.spec.Name, from, v.Live, v.LiveName}
 	}
@@ -109,20 +109,20 @@ func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 	return nil
 }
 
-// Leave makes what a proxy keeps for its next start name a colour, without asking the
-// proxy, which does not answer: when it comes back, its users get that colour at once.
+// Leave writes a colour to the saved config without contacting the proxy, so that an
+// unreachable proxy serves that colour as soon as it comes back.
 func (p *Proxy) Leave(to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	l, ok := p.drv.(leaver)
 	if !ok {
-		return p.fail("leave", &reason{why: "its saved configuration cannot be reached"})
+		return p.fail("leave", &reason{why: "cannot access its saved config"})
 	}
 	return p.fail("leave", l.leave(to))
 }
 
-// Force switches the running proxy alone, for when what it keeps cannot be read or
-// written, as on a full disk: users come first, and the next start is put right later.
+// Force switches only the running proxy, for when the saved config cannot be read or
+// written, as on a full disk. Users come first; the saved config is fixed later.
 func (p *Proxy) Force(ctx context.Context, to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -133,7 +133,7 @@ func (p *Proxy) Force(ctx context.Context, to fleet.Colour) error {
 	return p.fail(fmt.Sprintf("switch to %s", to), f.force(ctx, to))
 }
 
-// Settle makes what a proxy keeps for its next start follow what is live now.
+// Settle updates the proxy's saved config to match the live colour.
 func (p *Proxy) Settle(ctx context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -144,12 +144,12 @@ func (p *Proxy) Settle(ctx context.Context) error {
 	case v.Agrees():
 		return nil
 	case v.Live == "":
-		return p.fail("settle", &reason{why: "neither colour is live: " + v.Why, hint: "switch it by hand to the colour that is meant"})
+		return p.fail("settle", &reason{why: "neither colour is live: " + v.Why, hint: "switch it by hand to the right colour"})
 	}
 	return p.fail("settle", p.drv.settle(ctx, v))
 }
 
-// reason is a failure in words.
+// reason is an error with a user-facing explanation and hint.
 type reason struct {
 	why, hint string
 	err       error
@@ -158,18 +158,18 @@ type reason struct {
 func (r *reason) Error() string { return r.why }
 func (r *reason) Unwrap() error { return r.err }
 
-// reasons are failures of the way to a proxy.
+// reasons explains common connection failures.
 var reasons = []struct {
 	is        func(error) bool
 	why, hint string
 }{
 	{is(context.Canceled), "cancelled", ""},
-	{is(os.ErrNotExist), "it is not there", "is the proxy running here, and the path right?"},
-	{is(os.ErrPermission), "permission denied", "the proxy's socket and files must be open to your user"},
-	{is(syscall.ECONNREFUSED), "nobody listens there", "is the proxy running?"},
-	{is(syscall.ENOSPC), "the disk is full", "make room; nothing was changed"},
-	{is(io.EOF), "the connection was closed without an answer", ""},
-	{timedOut, "no answer in time", "is the proxy overloaded, or the network cut?"},
+	{is(os.ErrNotExist), "not found", "check the path, and that the proxy runs on this machine"},
+	{is(os.ErrPermission), "permission denied", "your user needs access to the proxy's socket and files"},
+	{is(syscall.ECONNREFUSED), "connection refused", "check that the proxy is running"},
+	{is(syscall.ENOSPC), "the disk is full", "free some space; nothing was changed"},
+	{is(io.EOF), "the connection closed without a response", ""},
+	{timedOut, "timed out", "check the proxy's load and the network"},
 }
 
 func is(target error) func(error) bool { return func(err error) bool { return errors.Is(err, target) } }
@@ -179,7 +179,7 @@ func timedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
-// fail puts an error into words, once.
+// fail wraps err in a *fleet.Error, unless it is already wrapped.
 func (p *Proxy) fail(op string, err error) error {
 	var done *fleet.Error
 	var moved *MovedError
@@ -190,7 +190,7 @@ func (p *Proxy) fail(op string, err error) error {
 	return &fleet.Error{Where: "service " + p.service + ": proxy " + p.spec.Name, Op: op, Why: why, Hint: hint, Err: err}
 }
 
-// explain says in words why something failed, and what to do.
+// explain returns a user-facing reason and hint for err.
 func explain(err error) (why, hint string) {
 	var r *reason
 	if errors.As(err, &r) {

@@ -211,11 +211,11 @@ func TestRealTrouble(t *testing.T) {
 		"no such map":       {"haproxy", func(_ *rig, s *fleet.Traffic) { s.HAProxy.Map = "/etc/other.map" }, "HAProxy has no map /etc/other.map"},
 		"no such key":       {"haproxy", func(_ *rig, s *fleet.Traffic) { s.HAProxy.Key = "other.local" }, "the running map has no key other.local"},
 		"no such backend":   {"haproxy", func(_ *rig, s *fleet.Traffic) { s.HAProxy.Green = "be_lime" }, "HAProxy has no backend be_lime"},
-		"no such socket":    {"haproxy", func(_ *rig, s *fleet.Traffic) { s.HAProxy.Socket = "/run/no/such.sock" }, "it is not there"},
-		"file not writable": {"haproxy", func(_ *rig, s *fleet.Traffic) { s.HAProxy.File = "/proc/version" }, "it has no key demo.local"},
+		"no such socket":    {"haproxy", func(_ *rig, s *fleet.Traffic) { s.HAProxy.Socket = "/run/no/such.sock" }, "such.sock: not found"},
+		"file not writable": {"haproxy", func(_ *rig, s *fleet.Traffic) { s.HAProxy.File = "/proc/version" }, "missing key demo.local"},
 		"no such id":        {"caddy", func(_ *rig, s *fleet.Traffic) { s.Caddy.ID = "other" }, "unknown object ID 'other'"},
-		"caddy is off":      {"caddy", func(_ *rig, s *fleet.Traffic) { s.Caddy.Admin = "http://127.0.0.1:1" }, "nobody listens there"},
-		"no such upstream":  {"nginx", func(_ *rig, s *fleet.Traffic) { s.Nginx.Upstream = "other" }, "it has no block upstream other"},
+		"caddy is off":      {"caddy", func(_ *rig, s *fleet.Traffic) { s.Caddy.Admin = "http://127.0.0.1:1" }, "connection refused"},
+		"no such upstream":  {"nginx", func(_ *rig, s *fleet.Traffic) { s.Nginx.Upstream = "other" }, "it has no upstream block named other"},
 		"bad configuration": {"nginx", func(r *rig, s *fleet.Traffic) {
 			f, _ := os.OpenFile(s.Nginx.Config, os.O_APPEND|os.O_WRONLY, 0)
 			f.WriteString("nonsense;\n")

@@ -9,25 +9,25 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// maxFile bounds a file that is read whole.
+// maxFile limits the size of a file that is read in full.
 const maxFile = 4 << 20
 
 // readFile reads a small file.
 func readFile(path string) ([]byte, error) { return bound.File(path, maxFile) }
 
-// replaceFile gives a file new content so that a reader sees the old or the new
-// one, whole, and a power cut leaves one of them: a temporary file beside it, synced,
-// renamed over it, and the directory synced. Mode and owner stay.
+// replaceFile atomically and durably replaces a file's contents, preserving its mode and
+// owner. It writes and syncs a temporary file, renames it into place and syncs the
+// directory.
 func replaceFile(path string, data []byte) error {
 	if real, err := filepath.EvalSymlinks(path); err == nil {
-		path = real // a rename would put a file where the link was
+		path = real // a rename would replace the symlink itself
 	}
 	dir := filepath.Dir(path)
 	tmp, err := os.CreateTemp(dir, "."+filepath.Base(path)+".ringside-*")
 	if err != nil {
 		return err
 	}
-	defer os.Remove(tmp.Name()) // gone already when all went well
+	defer os.Remove(tmp.Name()) // no-op after a successful rename
 	mode := fs.FileMode(0o644)
 	old, statErr := os.Stat(path)
 	if statErr == nil {

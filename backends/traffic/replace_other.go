@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// keepOwner has nothing to do where files have access lists of their directory.
+// keepOwner is a no-op where files inherit their directory's ACL.
 func keepOwner(*os.File, fs.FileInfo) error { return nil }
 
-// syncDir has nothing to do where a directory cannot be synced.
+// syncDir is a no-op where directories cannot be synced.
 func syncDir(string) error { return nil }

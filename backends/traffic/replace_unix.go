@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// keepOwner gives a new file the owner of the old one: the proxy must be able to
-// read it at its next start.
+// keepOwner gives f the owner of the old file, so that the proxy can still read it after a
+// restart.
 func keepOwner(f *os.File, old fs.FileInfo) error {
 	s, ok := old.Sys().(*syscall.Stat_t)
 	if !ok || int(s.Uid) == os.Geteuid() && int(s.Gid) == os.Getegid() {
@@ -18,7 +18,7 @@ func keepOwner(f *os.File, old fs.FileInfo) error {
 	return f.Chown(int(s.Uid), int(s.Gid))
 }
 
-// syncDir makes a rename survive a power cut.
+// syncDir makes a rename durable.
 func syncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {

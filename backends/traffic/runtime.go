@@ -12,16 +12,16 @@ import (
 )
 
 const (
-	commandLimit = 5 * time.Second // of one command of HAProxy's runtime API
-	maxAnswer    = 8 << 20         // bytes of its answer: `show stat` of some thousand servers
+	commandLimit = 5 * time.Second // timeout for one runtime API command
+	maxAnswer    = 8 << 20         // response size limit; fits `show stat` for thousands of servers
 )
 
-// command sends one command to HAProxy's runtime API and returns the answer
-// without the empty line at its end. Each command has a connection of its own, which
-// HAProxy closes after the answer (management guide, "Unix Socket commands").
+// command sends one command to HAProxy's runtime API and returns the response without its
+// trailing blank line. Each command uses a new connection, which HAProxy closes after
+// responding (management guide, "Unix Socket commands").
 func (h *haproxy) command(ctx context.Context, text string) (string, error) {
 	if strings.ContainsAny(text, "\n;") {
-		return "", &reason{why: "a name holds a character that would end the command"}
+		return "", &reason{why: "names must not contain newlines or semicolons"}
 	}
 	ctx, cancel := context.WithTimeout(ctx, commandLimit)
 	defer cancel()
@@ -46,7 +46,7 @@ func (h *haproxy) command(ctx context.Context, text string) (string, error) {
 	return strings.TrimRight(string(b), "\n"), nil
 }
 
-// said prefers why a connection was given up over how that looked.
+// said returns ctx's error if there is one, since it explains the I/O error.
 func said(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -54,7 +54,7 @@ func said(ctx context.Context, err error) error {
 	return err
 }
 
-// tell sends a command that answers nothing when it worked.
+// tell sends a command whose response is empty on success.
 func (h *haproxy) tell(ctx context.Context, text string) error {
 	out, err := h.command(ctx, text)
 	if err == nil && strings.TrimSpace(out) != "" {

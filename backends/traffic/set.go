@@ -2,13 +2,13 @@ package traffic
 
 import "ringside/backends/fleet"
 
-// Set is the proxies of a fleet.
+// Set holds the proxies of a fleet.
 type Set struct {
 	all []*Proxy
 	by  map[string][]*Proxy
 }
 
-// NewSet prepares the proxies of services; nothing is opened before the first call.
+// NewSet returns the proxies of services. They do not connect until first use.
 func NewSet(services []fleet.Service) *Set {
 	s := &Set{by: map[string][]*Proxy{}}
 	for _, svc := range services {
@@ -21,9 +21,8 @@ func NewSet(services []fleet.Service) *Set {
 	return s
 }
 
-// All returns the proxies in the order of the fleet.
+// All returns the proxies in configuration order.
 func (s *Set) All() []*Proxy { return s.all }
 
-// Proxies returns the proxies of one service, in the order in which they are
-// switched.
+// Proxies returns a service's proxies in switch order.
 func (s *Set) Proxies(service string) []*Proxy { return s.by[service] }

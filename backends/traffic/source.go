@@ -9,18 +9,18 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Facts is what the source "traffic/SERVICE/PROXY" reports, as *Facts.
+// Facts is reported, as *Facts, by the source "traffic/SERVICE/PROXY".
 type Facts struct {
 	Service, Proxy, Kind string
 	*View
 	BlueRate, GreenRate Rate
-	Past                []Sample // the last looks, oldest first; at most pastLen
+	Past                []Sample // up to pastLen recent samples, oldest first
 }
 
-// Sample is what a look found: the rates since the look before it.
+// Sample holds the rates between two polls.
 type Sample struct {
 	At          time.Time
-	Over        time.Duration // since the look before
+	Over        time.Duration // time since the previous poll
 	Blue, Green Rate
 }
 
@@ -32,7 +32,7 @@ func (s Sample) Rate(c fleet.Colour) Rate {
 	return s.Blue
 }
 
-// pastLen is how many samples are kept: two minutes while somebody looks.
+// pastLen is the number of samples kept: two minutes' worth at the on-screen poll rate.
 const pastLen = 120
 
 // Rate returns the rates of one colour.
@@ -43,33 +43,33 @@ func (f *Facts) Rate(c fleet.Colour) Rate {
 	return f.BlueRate
 }
 
-// Rate is what a colour answers just now.
+// Rate is a colour's current request and error rate.
 type Rate struct {
 	Known    bool
-	Requests float64 // a second
-	Errors   float64 // a second
+	Requests float64 // per second
+	Errors   float64 // per second
 }
 
-// Pace of watching while somebody looks at the service and while nobody does, and
-// what one look may take.
+// Poll intervals for a service that is on screen and one that is not, and the timeout of one
+// poll.
 const (
 	watchEvery = time.Second
 	idleEvery  = 5 * time.Second
 	lookLimit  = 5 * time.Second
 )
 
-// Source is a proxy as the watch knows it: it is read less often while nobody looks
-// at its service.
+// Source adapts a Proxy to watch.Source. It polls less often while its service is off
+// screen.
 type Source struct{ *Proxy }
 
-// Look tells whether somebody looks; it implements watch.Looker.
+// Look implements watch.Looker.
 func (s Source) Look(subjects []string) {
 	if was := s.idle.Swap(len(subjects) == 0); was && len(subjects) > 0 {
 		s.Refresh()
 	}
 }
 
-// Read looks twice, a moment apart: a rate is made of two looks.
+// Read polls twice, a moment apart, because a rate needs two samples.
 func (s Source) Read(ctx context.Context, report func(fleet.Reading)) {
 	report(s.Proxy.Read(ctx))
 	again := time.NewTimer(rateGap)
@@ -103,7 +103,7 @@ func (p *Proxy) Watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// Refresh asks for a look now.
+// Refresh requests an immediate poll.
 func (p *Proxy) Refresh() {
 	select {
 	case p.refresh <- struct{}{}:
@@ -111,7 +111,7 @@ func (p *Proxy) Refresh() {
 	}
 }
 
-// Read looks once and makes a reading of it.
+// Read polls once and returns the reading.
 func (p *Proxy) Read(ctx context.Context) fleet.Reading {
 	limited, cancel := context.WithTimeout(ctx, lookLimit)
 	defer cancel()
@@ -126,7 +126,7 @@ func (p *Proxy) Read(ctx context.Context) fleet.Reading {
 	return r
 }
 
-// rates makes rates of the counters of two looks.
+// rates derives rates from the counters of consecutive polls.
 type rates struct {
 	mu   sync.Mutex
 	at   time.Time
@@ -134,7 +134,7 @@ type rates struct {
 	past []Sample
 }
 
-// rateGap is the least time between two looks of which a rate is made.
+// rateGap is the minimum time between two polls used for a rate.
 const rateGap = 200 * time.Millisecond
 
 func (r *rates) next(at time.Time, v *View) (blue, green Rate, past []Sample) {
@@ -144,7 +144,7 @@ func (r *rates) next(at time.Time, v *View) (blue, green Rate, past []Sample) {
 	if r.last != nil && gap >= rateGap && gap < time.Minute {
 		blue, green = rate(r.last[fleet.Blue], v.Blue, gap), rate(r.last[fleet.Green], v.Green, gap)
 		keep := r.past[max(0, len(r.past)-pastLen+1):]
-		r.past = append(keep[:len(keep):len(keep)], Sample{at, gap, blue, green}) // facts share it: never written in place
+		r.past = append(keep[:len(keep):len(keep)], Sample{at, gap, blue, green}) // shared with Facts, so always copy
 	}
 	if r.last == nil || gap >= rateGap {
 		r.at, r.last = at, map[fleet.Colour]Side{fleet.Blue: v.Blue, fleet.Green: v.Green}
@@ -152,7 +152,7 @@ func (r *rates) next(at time.Time, v *View) (blue, green Rate, past []Sample) {
 	return blue, green, r.past
 }
 
-// rate is what changed in a while; a counter that fell was set back by a restart.
+// rate returns the change per second. A counter that decreased was reset by a restart.
 func rate(was, now Side, gap time.Duration) Rate {
 	if was.Requests < 0 || now.Requests < was.Requests || now.Errors < was.Errors {
 		return Rate{}

@@ -14,12 +14,12 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// applyLimit is the time Traefik gets to see a changed file: it waits two seconds
-// for further changes by default (providers.providersThrottleDuration).
+// applyLimit is how long Traefik gets to pick up a changed file. By default it waits two
+// seconds for further changes (providers.providersThrottleDuration).
 const applyLimit = 20 * time.Second
 
-// traefik is switched by a file of its file provider, which Traefik watches. What is
-// in force is asked of its API; without one only the file is known.
+// traefik switches by rewriting a file that Traefik's file provider watches. The active
+// config comes from Traefik's API; without the API, only the file is known.
 type traefik struct {
 	fleet.Traefik
 	http *http.Client
@@ -39,10 +39,10 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 		return nil, &reason{why: t.File + ": " + err.Error()}
 	}
 	v := &View{Keeps: true, Kept: kept, KeptName: joined(t.Values(kept)), Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)),
-		Unseen: "Traefik does not tell what is open"}
+		Unseen: "Traefik does not report open connections"}
 	if t.API == "" {
 		v.Live, v.LiveName = v.Kept, v.KeptName
-		v.Notes = append(v.Notes, "Traefik's API is not given: that it follows its file is taken for granted")
+		v.Notes = append(v.Notes, "no Traefik API configured: assuming that Traefik follows its file")
 		return v, nil
 	}
 	have, servers, err := t.inForce(ctx)
@@ -51,7 +51,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	}
 	v.Live, v.LiveName = colourOf(have, t.Values), joined(have)
 	if v.Live == "" {
-		v.Why = "Traefik uses " + v.LiveName + ", which is neither colour"
+		v.Why = "Traefik uses " + v.LiveName + ", which matches neither colour"
 	}
 	if v.Live == fleet.Blue {
 		v.Blue.Servers = servers
@@ -61,7 +61,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	return v, nil
 }
 
-// inFile finds which colour the file names.
+// inFile returns the colour that the file routes to.
 func (t *traefik) inFile(text string) (fleet.Colour, error) {
 	var found fleet.Colour
 	for _, c := range fleet.Colours {
@@ -74,16 +74,16 @@ func (t *traefik) inFile(text string) (fleet.Colour, error) {
 		case all && found == "":
 			found = c
 		case !none:
-			return "", fmt.Errorf("it names both colours, or one of them in part or twice: it must name the addresses of one colour, each once")
+			return "", fmt.Errorf("it must list every address of one colour exactly once, and none of the other")
 		}
 	}
 	if found == "" {
-		return "", fmt.Errorf("it names neither colour")
+		return "", fmt.Errorf("it lists neither colour")
 	}
 	return found, nil
 }
 
-// inForce asks the API what Traefik uses: the server URLs, or the router's service.
+// inForce returns the active server URLs, or the router's service, from the API.
 func (t *traefik) inForce(ctx context.Context) ([]string, []Server, error) {
 	if t.Router != "" {
 		var r struct {
@@ -116,7 +116,7 @@ func (t *traefik) inForce(ctx context.Context) ([]string, []Server, error) {
 	return urls, servers, nil
 }
 
-// qualified names something of the file provider.
+// qualified adds the file provider's suffix to name, unless it has a provider already.
 func qualified(name string) string {
 	if strings.Contains(name, "@") {
 		return url.PathEscape(name)
@@ -148,12 +148,12 @@ func (t *traefik) get(ctx context.Context, path string, into any) error {
 	case err != nil:
 		return err
 	case res.StatusCode == http.StatusNotFound:
-		return &reason{why: "Traefik has no " + path[len("/api/http/"):], hint: "is the file in the directory that Traefik watches, and valid?"}
+		return &reason{why: "Traefik has no " + path[len("/api/http/"):], hint: "check that the file is valid and in the directory that Traefik watches"}
 	case res.StatusCode != http.StatusOK:
-		return &reason{why: "Traefik's API answers " + res.Status}
+		return &reason{why: "Traefik's API returned " + res.Status}
 	default:
 		if err := json.Unmarshal(b, into); err != nil {
-			return &reason{why: "Traefik's answer cannot be read: " + fleet.Clean(err.Error())}
+			return &reason{why: "invalid response from Traefik: " + fleet.Clean(err.Error())}
 		}
 	}
 	return nil
@@ -181,11 +181,11 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	err = ctx.Err()
 	if err == nil {
-		err = &reason{why: fmt.Sprintf("the file was written, and Traefik does not follow it within %v", applyLimit), hint: "does Traefik watch the directory, and not the file itself? look at its log"}
+		err = &reason{why: fmt.Sprintf("the file was written, but Traefik did not pick it up within %s", fleet.Span(applyLimit)), hint: "check Traefik's log, and that it watches the directory, not the file"}
 	}
 	if was.Live == to.Other() {
 		if e := replaceFile(t.File, before); e != nil {
-			return &reason{why: fmt.Sprintf("%v; and the file could not be put back: %v", err, e), err: err, hint: "put it back by hand, or Traefik switches later"}
+			return &reason{why: fmt.Sprintf("%v; also failed to restore the file: %v", err, e), err: err, hint: "restore it by hand, or Traefik will switch later"}
 		}
 	}
 	return err

@@ -1,12 +1,10 @@
-// Package traffic talks to the proxies in front of services: which colour is live,
-// what a reload would make live, how many sessions each colour still has, and the
-// switch from one colour to the other. HAProxy (runtime socket and map file), Caddy
-// (admin API), nginx (include file and reload) and Traefik (file provider) look the
-// same from outside.
+// Package traffic talks to the proxies in front of services. It reports which colour is
+// live, which would be live after a reload and how many sessions each still has, and it
+// switches between them. HAProxy (runtime socket and map file), Caddy (admin API), nginx
+// (include file and reload) and Traefik (file provider) share one interface.
 //
-// The proxy is the truth about what is live. What it keeps for its next start may
-// differ, after a crash or by a human's hand; that is seen (View.Agrees) and made
-// good (Proxy.Settle).
+// The running proxy is the source of truth for what is live. Its saved config can differ
+// after a crash or a manual change; View.Agrees detects this and Proxy.Settle repairs it.
 package traffic
 
 import (
@@ -17,31 +15,31 @@ import (
 	"ringside/backends/fleet"
 )
 
-// View is what one proxy said at one moment. It is never changed.
+// View is an immutable snapshot of one proxy.
 type View struct {
-	Live     fleet.Colour // whom users get; "" when that is neither colour or not known, and Why says so
-	LiveName string       // in the proxy's own words: the backend, the addresses
-	Keeps    bool         // whether the proxy keeps its switch in a file that can be seen
-	Kept     fleet.Colour // whom users would get after a reload or a restart
+	Live     fleet.Colour // the colour serving users; "" if neither or unknown (see Why)
+	LiveName string       // the proxy's name for it: a backend or addresses
+	Keeps    bool         // whether the proxy has a saved config that we can read
+	Kept     fleet.Colour // the colour that would be live after a reload or restart
 	KeptName string
 	Why      string // why Live is ""
 	Blue     Side
 	Green    Side
-	Leaving  int      // old processes that finish their connections after a reload
-	Unseen   string   // why open requests and streams may be missing in Sessions, "" when all are seen
-	Version  string   // of the proxy, "" when it does not tell
-	Insecure string   // why the way to the proxy is not protected, "" when it is or is local
-	Notes    []string // what a swap of this proxy costs or risks
+	Leaving  int      // old processes still draining after a reload
+	Unseen   string   // why Sessions may undercount, or ""
+	Version  string   // proxy version, or "" if not reported
+	Insecure string   // why the connection to the proxy is insecure; "" if secure or local
+	Notes    []string // side effects and risks of switching this proxy
 }
 
-// Agrees says whether the running proxy and what it keeps say the same, as far as
-// both are known.
+// Agrees reports whether the running proxy matches its saved config, as far as both are
+// known.
 func (v *View) Agrees() bool {
 	known := v.Keeps && (v.Live != "" || v.LiveName != "")
 	return !known || v.Kept == v.Live && (v.Live != "" || v.KeptName == v.LiveName)
 }
 
-// Side returns what the proxy knows of one colour.
+// Side returns the proxy's view of colour c.
 func (v *View) Side(c fleet.Colour) Side {
 	if c == fleet.Green {
 		return v.Green
@@ -51,14 +49,14 @@ func (v *View) Side(c fleet.Colour) Side {
 
 // Side is one colour as a proxy sees it.
 type Side struct {
-	Name     string   // in the proxy's own words
-	Servers  []Server // in its order; empty where it does not tell
-	Sessions int      // open requests and streams, those of old processes included; -1: not known
-	Requests int64    // answered since the proxy started; -1: not known
-	Errors   int64    // of these, answered with a 5xx status; -1: not known
+	Name     string   // the proxy's name for it
+	Servers  []Server // in the proxy's order; empty if not reported
+	Sessions int      // open requests and streams, including old processes; -1 if unknown
+	Requests int64    // responses since the proxy started; -1 if unknown
+	Errors   int64    // 5xx responses among those; -1 if unknown
 }
 
-// nothing is a side of which only the name is known.
+// nothing returns a Side with a name and unknown counters.
 func nothing(name string) Side { return Side{Name: name, Sessions: -1, Requests: -1, Errors: -1} }
 
 func (s Side) addresses() (out []string) {
@@ -71,23 +69,23 @@ func (s Side) addresses() (out []string) {
 // Server is one address of a colour.
 type Server struct {
 	Name    string
-	Address string // host:port, "" when the proxy does not tell
+	Address string // host:port, or "" if not reported
 	State   State
-	Why     string // what its last check said
+	Why     string // result of its last health check
 }
 
-// State is how a proxy finds a server.
+// State is a server's health according to the proxy.
 type State string
 
-// States. A proxy without checks of its own says Unchecked.
+// Server states. A proxy without health checks reports Unchecked.
 const (
 	Up        State = "up"
 	Down      State = "down"
-	Off       State = "off" // taken out by hand: drained, in maintenance
+	Off       State = "off" // disabled manually: drained or in maintenance
 	Unchecked State = "unchecked"
 )
 
-// Ready says whether every server of a side may get users, and if not, why.
+// Ready reports whether every server can take traffic and, if not, why.
 func (s Side) Ready() (bool, string) {
 	for _, srv := range s.Servers {
 		if srv.State == Up || srv.State == Unchecked {
@@ -102,17 +100,17 @@ func (s Side) Ready() (bool, string) {
 	return true, ""
 }
 
-// Checked says whether the proxy has checks of its own for every server.
+// Checked reports whether the proxy health-checks every server.
 func (s Side) Checked() bool {
 	return len(s.Servers) > 0 && !slices.ContainsFunc(s.Servers, func(srv Server) bool { return srv.State == Unchecked })
 }
 
-// Serves says whether some server of a side may get users.
+// Serves reports whether at least one server can take traffic.
 func (s Side) Serves() bool {
 	return slices.ContainsFunc(s.Servers, func(srv Server) bool { return srv.State == Up || srv.State == Unchecked })
 }
 
-// MovedError says that a proxy is not where it was expected to be: somebody else
+// MovedError reports that a proxy was not on the expected colour because someone else
 // switched it. Nothing was changed.
 type MovedError struct {
 	Proxy    string
@@ -126,10 +124,10 @@ func (e *MovedError) Error() string {
 	if e.Have == "" {
 		have = "something else"
 	}
-	return fmt.Sprintf("%s has %s live (%s), and %s was expected: somebody switched it; nothing was changed", e.Proxy, have, e.HaveName, e.Want)
+	return fmt.Sprintf("%s routes to %s (%s), not %s as expected: someone switched it; nothing was changed", e.Proxy, have, e.HaveName, e.Want)
 }
 
-// colourOf finds the colour whose addresses are exactly these, in any order.
+// colourOf returns the colour with exactly these addresses, in any order.
 func colourOf(have []string, of func(fleet.Colour) []string) fleet.Colour {
 	for _, c := range fleet.Colours {
 		if sameSet(have, of(c)) {
@@ -155,5 +153,5 @@ func sameSet(a, b []string) bool {
 	return true
 }
 
-// joined names a set of addresses.
+// joined formats a list of addresses.
 func joined(list []string) string { return fleet.Clean(strings.Join(list, ", ")) }

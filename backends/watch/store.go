@@ -1,8 +1,8 @@
 // Package watch runs the sources of a fleet and keeps the latest reading of each.
 //
-// Sources write at their own pace and never wait: Put takes a mutex for the time
-// of a map store. Readers take State, an immutable picture that is built at most
-// once per change and shared by all of them. Nothing here knows who looks.
+// Sources write at their own pace and never block: Put holds a mutex only for a map write.
+// Readers call State to get an immutable snapshot, which is built at most once per change
+// and shared. The package knows nothing about its readers.
 package watch
 
 import (
@@ -16,18 +16,18 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Entry is the latest that is known of one source: the last facts that were read
-// and, when a later attempt failed, since when and why.
+// Entry is the latest state of one source: its last good facts and, if later polls failed,
+// why and since when.
 type Entry struct {
 	Source string
-	Facts  any           // last good facts, nil when there never were any
-	At     time.Time     // when Facts were read; zero when there never were any
-	Took   time.Duration // how long that reading took
-	Err    error         // the latest attempt's error, nil when it worked
-	Since  time.Time     // when the present run of failures began; zero when Err is nil
+	Facts  any           // last good facts; nil if there are none
+	At     time.Time     // when Facts were read; zero if there are none
+	Took   time.Duration // how long that poll took
+	Err    error         // error of the latest poll; nil if it succeeded
+	Since  time.Time     // start of the current run of failures; zero if Err is nil
 }
 
-// Age is how old the facts are at now; ok is false when there are none.
+// Age returns the age of the facts at now. ok is false if there are none.
 func (e Entry) Age(now time.Time) (age time.Duration, ok bool) {
 	if e.At.IsZero() {
 		return 0, false
@@ -35,14 +35,14 @@ func (e Entry) Age(now time.Time) (age time.Duration, ok bool) {
 	return max(0, now.Sub(e.At)), true
 }
 
-// State is an immutable picture of all entries. The zero value is empty.
+// State is an immutable snapshot of all entries. The zero value is empty.
 type State struct {
-	Seq     uint64 // grows with every change; equal Seq means equal state
+	Seq     uint64 // increases with every change; equal Seq means equal state
 	entries map[string]Entry
 	order   []string
 }
 
-// Entry returns the entry of one source; ok is false when it was never read.
+// Entry returns a source's entry. ok is false if it has never been polled.
 func (s *State) Entry(source string) (e Entry, ok bool) {
 	if s != nil {
 		e, ok = s.entries[source]
@@ -51,8 +51,8 @@ func (s *State) Entry(source string) (e Entry, ok bool) {
 	return e, ok
 }
 
-// Heard says whether a source, or a part of it, has told anything yet, if only that it
-// cannot be read.
+// Heard reports whether a source, or any part of it, has reported yet, even if only an
+// error.
 func (s *State) Heard(source string) bool {
 	if _, ok := s.Entry(source); ok || s == nil {
 		return ok
@@ -61,7 +61,7 @@ func (s *State) Heard(source string) bool {
 	return i < len(s.order) && strings.HasPrefix(s.order[i], source+"/")
 }
 
-// All yields every entry in the order of the source names.
+// All yields every entry, sorted by source name.
 func (s *State) All() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		if s == nil {
@@ -86,13 +86,13 @@ func Latest[T any](s *State) iter.Seq2[Entry, T] {
 	}
 }
 
-// Store collects readings. Its methods may be called from any goroutine.
+// Store collects readings. It is safe for concurrent use.
 type Store struct {
 	mu      sync.Mutex
 	entries map[string]Entry
-	order   []string // sorted names, replaced when a source appears
+	order   []string // sorted names; replaced when a source is added
 	seq     uint64
-	state   *State // picture of seq, nil when it is out of date
+	state   *State // cached snapshot at seq, or nil
 	wake    map[chan struct{}]struct{}
 }
 
@@ -101,8 +101,8 @@ func NewStore() *Store {
 	return &Store{entries: map[string]Entry{}, wake: map[chan struct{}]struct{}{}}
 }
 
-// Put stores a reading. A reading older than the facts at hand is dropped; a
-// failed one keeps the facts and records the error and since when it lasts.
+// Put stores a reading, unless it is older than the current facts. A failed reading keeps
+// the old facts and records the error and when the failures began.
 func (s *Store) Put(r fleet.Reading) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,8 +127,8 @@ func (s *Store) Put(r fleet.Reading) {
 	s.changed()
 }
 
-// Touch wakes the subscribers for a change that lives outside the store, such as
-// new lines of a log or the progress of a run.
+// Touch wakes subscribers for a change outside the store, such as new log lines or the
+// progress of a run.
 func (s *Store) Touch() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -146,7 +146,7 @@ func (s *Store) changed() {
 	}
 }
 
-// State returns the picture of this moment.
+// State returns a snapshot of the store.
 func (s *Store) State() *State {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,8 +156,8 @@ func (s *Store) State() *State {
 	return s.state
 }
 
-// Subscribe returns a channel that holds one token whenever something changed
-// since it was last read, and a function that ends the subscription.
+// Subscribe returns a channel that is ready whenever something has changed since the last
+// receive, and a function to unsubscribe.
 func (s *Store) Subscribe() (<-chan struct{}, func()) {
 	c := make(chan struct{}, 1)
 	s.mu.Lock()

@@ -11,18 +11,18 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Source reads one system, for the console and for commands that look once: both
-// get the same readings. A failed attempt is a reading with Err set.
+// Source reads one system. The console and one-shot commands get the same readings from it.
+// A failed attempt is a reading with Err set.
 type Source interface {
 	Name() string
-	// Read reads once, within a limit of its own unless ctx has a deadline.
+	// Read reads once, using its own timeout unless ctx has a deadline.
 	Read(ctx context.Context, report func(fleet.Reading))
-	// Watch reads again and again until ctx is done, and then returns without leaving
-	// anything behind. It reconnects by itself, with backoff and jitter.
+	// Watch reports readings until ctx is done, then cleans up and returns. It reconnects
+	// automatically, with backoff and jitter.
 	Watch(ctx context.Context, report func(fleet.Reading))
 }
 
-// Sources are those of a backend, which has a type of its own for them.
+// Sources converts a slice of a backend's concrete source type to []Source.
 func Sources[T Source](list []T) []Source {
 	out := make([]Source, len(list))
 	for i, s := range list {
@@ -31,7 +31,7 @@ func Sources[T Source](list []T) []Source {
 	return out
 }
 
-// Once reads sources side by side and returns what they say.
+// Once reads the sources concurrently and returns the result.
 func Once(ctx context.Context, sources ...Source) *State {
 	store := NewStore()
 	var wg sync.WaitGroup
@@ -43,12 +43,12 @@ func Once(ctx context.Context, sources ...Source) *State {
 	return store.State()
 }
 
-// Looker is a source that reads more about the subjects somebody looks at now.
-// Look must return at once; nil means that nobody looks.
+// Looker is a source that fetches more detail for the subjects on screen. Look must not
+// block; nil means that nothing is on screen.
 type Looker interface{ Look(subjects []string) }
 
-// Refresher is a source that can be asked to read again now. Refresh must return
-// at once and may be called often.
+// Refresher is a source that can refresh on demand. Refresh must not block and may be called
+// often.
 type Refresher interface{ Refresh() }
 
 // Set is a group of running sources.
@@ -71,8 +71,7 @@ func Run(ctx context.Context, store *Store, sources ...Source) *Set {
 	return s
 }
 
-// Add starts one more source. A second source of the same name is a mistake of
-// the caller and panics.
+// Add starts another source. It panics if the name is already in use.
 func (s *Set) Add(src Source) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,8 +86,8 @@ func (s *Set) Add(src Source) {
 	})
 }
 
-// Look tells every Looker what is looked at: subjects by source name. Sources
-// that are not named are told that nobody looks.
+// Look tells each Looker which subjects are on screen. interest is keyed by source name;
+// sources not in it get nil.
 func (s *Set) Look(interest map[string][]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,7 +98,7 @@ func (s *Set) Look(interest map[string][]string) {
 	}
 }
 
-// Refresh asks the named sources, or all of them, to read again now.
+// Refresh refreshes the named sources, or all of them if none is named.
 func (s *Set) Refresh(names ...string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,8 +110,8 @@ func (s *Set) Refresh(names ...string) {
 	}
 }
 
-// Close stops every source and waits for them, at most for the given time. The
-// error says how many were still running, which is a defect of those sources.
+// Close stops all sources and waits up to limit for them to return. An error indicates a bug
+// in a source.
 func (s *Set) Close(limit time.Duration) error {
 	s.cancel()
 	done := make(chan struct{})
@@ -123,6 +122,6 @@ func (s *Set) Close(limit time.Duration) error {
 	case <-done:
 		return nil
 	case <-t.C:
-		return fmt.Errorf("watch: some of %d sources had not stopped after %v", len(s.sources), limit)
+		return fmt.Errorf("watch: some of the %d sources had not stopped after %v", len(s.sources), limit)
 	}
 }

@@ -125,7 +125,7 @@ func TestInit(t *testing.T) {
 	if code := execute(t, a); code != ExitDone || len(of("engine", decode(t, out.String()))) != 4 {
 		t.Errorf("the starter does not load: %d %s %s", code, out.String(), errOut.String())
 	}
-	if r := b.run(t, "init", file); r.code != ExitUsage || !strings.Contains(r.err, "left as it is") {
+	if r := b.run(t, "init", file); r.code != ExitUsage || !strings.Contains(r.err, "it was not changed") {
 		t.Errorf("it was overwritten: %+v", r)
 	}
 	if err := os.WriteFile(file, []byte("engines:\n  - {name: a, adress: x}\n"), 0o600); err != nil {

@@ -286,11 +286,11 @@ func TestHostGuards(t *testing.T) {
 		a.demo.Fleet = f
 		return result{execute(t, a), out.String(), errOut.String()}
 	}
-	if r := run("power off sw[001-002] --dry-run"); r.code != ExitPlanned || !strings.Contains(r.out, "1 container of engine dev runs there: web") {
+	if r := run("power off sw[001-002] --dry-run"); r.code != ExitPlanned || !strings.Contains(r.out, "runs 1 container on engine dev: web") {
 		t.Errorf("%+v", r)
 	}
 	b.lab.Engine("dev").Hang(true)
-	if r := run("power off sw001 --dry-run --read-timeout 3s"); r.code != ExitPlanned || !strings.Contains(r.out, "does not answer: whether containers go down with the host is not known") {
+	if r := run("power off sw001 --dry-run --read-timeout 3s"); r.code != ExitPlanned || !strings.Contains(r.out, "does not answer: its containers are unknown") {
 		t.Errorf("%+v", r)
 	}
 	b.lab.Engine("dev").Hang(false)

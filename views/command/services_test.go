@@ -58,7 +58,7 @@ func TestReleases(t *testing.T) {
 		{"deploy web ill --yes --reason x", ExitFailed, "it is unhealthy"},
 		{"deploy web 2 --yes --reason release", ExitDone, "gate of green: 2 good test requests in a row"},
 		{"swap web --read-only", ExitBlocked, "read-only"},
-		{"containers stop web-blue --yes --reason x", ExitBlocked, "blue 1 is live and goes down with nothing to take its place"},
+		{"containers stop web-blue --yes --reason x", ExitBlocked, "live blue 1 goes down and has no other copy"},
 		{"swap web --yes --reason release", ExitDone, "watch green for 200 ms"},
 		{"rollback web --yes --reason broken", ExitDone, "switch haproxy to blue"},
 		{"retire web --yes --reason done", ExitDone, "remove prod/web-green-"},

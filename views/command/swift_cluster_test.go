@@ -81,7 +81,7 @@ func TestSwiftClusterCommands(t *testing.T) {
 	}
 	b.lab.Swift().Stale("sw004", true)
 	rows = b.objects(t, "swift settled", ExitBlocked)
-	if rows[0]["safe_to_continue"] != "unknown" || rows[2]["safe_to_continue"] != "no" || !strings.Contains(fmt.Sprint(rows[2]["because"]), "1 has another ring: sw004") {
+	if rows[0]["safe_to_continue"] != "unknown" || rows[2]["safe_to_continue"] != "no" || !strings.Contains(fmt.Sprint(rows[2]["because"]), "1 has a different ring: sw004") {
 		t.Errorf("settled with a stale ring: %v", rows)
 	}
 	b.lab.Swift().Stale("sw004", false)
@@ -98,7 +98,7 @@ func TestSwiftClusterCommands(t *testing.T) {
 	if len(rows) != 24 || states["ok"] != 20 || states["silent"] != 3 || states["absent"] != 1 {
 		t.Errorf("devices: %v", states)
 	}
-	if r := b.line(t, "swift check"); r.code != 2 || !strings.Contains(r.out, "SWIFT CRITICAL - objects: below primary quorum: ") || !strings.Contains(r.out, "warning: objects/sw003: disk d1 is in the rings and not on the node") {
+	if r := b.line(t, "swift check"); r.code != 2 || !strings.Contains(r.out, "SWIFT CRITICAL - objects: below primary quorum: ") || !strings.Contains(r.out, "warning: objects/sw003: disk d1 is in the rings but not on the node") {
 		t.Errorf("a node and a disk less: %+v", r)
 	}
 	if r := b.line(t, "swift status nowhere"); r.code != ExitUsage || !strings.Contains(r.err, `unknown cluster "nowhere"; the fleet has objects`) {

@@ -99,7 +99,7 @@ func TestSyncCommands(t *testing.T) {
 	}{
 		{"sync run", ExitUsage, "which syncs? Name them, or use --all"},
 		{"sync run nope", ExitUsage, `unknown sync "nope"; the fleet has tyo-sha`},
-		{"sync run tyo-sha --tag a/b", ExitUsage, "a tag has letters"},
+		{"sync run tyo-sha --tag a/b", ExitUsage, "a tag may contain letters"},
 		{"sync run --all --dry-run", ExitPlanned, "copy team/web:2 to shanghai"},
 		{"sync run --all --tag 1 --yes", ExitDone, "tyo-sha: 1 tag up to date"},
 		{"sync run --all --delete-extra --yes", ExitUsage, "its delete_extra is not set"},

@@ -1,8 +1,8 @@
-// Package rmcp is the network side of one RMCP+ session (IPMI v2.0 section 13),
-// put under the IPMI client library. The library takes any datagram from the
-// BMC's address for an answer, checked or not, and a malformed one makes it panic
-// in a goroutine of its own. Here nothing passes to it but answers that fit what
-// was asked and, once the session stands, carry its authentication code.
+// Package rmcp is the transport for one RMCP+ session (IPMI v2.0 section 13), underneath the
+// IPMI client library. The library accepts any datagram from the BMC's address as a
+// response, and a malformed one makes it panic in its own goroutine. This package passes on
+// only responses that match the request and, once the session is established, are
+// authenticated.
 package rmcp
 
 import (
@@ -15,32 +15,32 @@ import (
 	"time"
 )
 
-// Conn is the UDP socket of one session, from the first datagram to the last. It
-// is a net.Conn for the library, and a Dialer that gives itself away once.
+// Conn is the UDP socket for the lifetime of one session. To the library it is both a
+// net.Conn and a Dialer that returns itself once.
 type Conn struct {
 	net.Conn
 
 	mu        sync.Mutex
 	handshake handshake
-	last      []byte          // what was written last
-	asked     time.Time       // when that was written first
-	latency   time.Duration   // of the last answer
-	answers   int             // that were passed on
-	once      map[string]bool // what was written since Once, nil without it
-	patience  time.Duration   // for each answer meanwhile
-	deaf      bool            // reads fail at once
-	stopped   int             // which caller's context has ended, 0 for none
+	last      []byte          // the last datagram written
+	asked     time.Time       // when it was first written
+	latency   time.Duration   // of the last response
+	answers   int             // number of responses passed on
+	once      map[string]bool // datagrams written since Once; nil outside it
+	patience  time.Duration   // response timeout during Once
+	deaf      bool            // reads fail immediately
+	stopped   int             // the caller whose context is done, or 0
 	caller    int
 	given     bool
 }
 
-// Account is who logs in. Key is the BMC's second key (K_G), nil where it has none.
+// Account holds the login. Key is the BMC's K_G key, or nil if it has none.
 type Account struct {
 	User, Password string
 	Key            []byte
 }
 
-// Dial opens the socket. The name is resolved within ctx; nothing is sent yet.
+// Dial resolves address and opens the socket. It sends nothing.
 func Dial(ctx context.Context, address string, who Account) (*Conn, error) {
 	var d net.Dialer
 	udp, err := d.DialContext(ctx, "udp", address)
@@ -50,8 +50,8 @@ func Dial(ctx context.Context, address string, who Account) (*Conn, error) {
 	return &Conn{Conn: udp, handshake: handshake{Account: who}}, nil
 }
 
-// Dial gives the connection to the library, which would open a new socket for
-// every datagram after it was closed.
+// Dial returns c the first time and fails afterwards. Otherwise, once closed, the library
+// would open a new socket for every datagram.
 func (c *Conn) Dial(string, string) (net.Conn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,22 +62,22 @@ func (c *Conn) Dial(string, string) (net.Conn, error) {
 	return c, nil
 }
 
-// Told returns what is known of the BMC so far.
+// Told returns what the BMC has reported so far.
 func (c *Conn) Told() Told {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.handshake.told
 }
 
-// Answers counts what was passed on to the library.
+// Answers returns the number of responses passed to the library.
 func (c *Conn) Answers() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.answers
 }
 
-// Follow makes reads end as soon as ctx is done, until the returned function is
-// called. Without it the library would hold the socket until its own limit.
+// Follow interrupts reads when ctx is done, until release is called. Without it, the library
+// would hold the socket until its own timeout.
 func (c *Conn) Follow(ctx context.Context) (release func()) {
 	c.mu.Lock()
 	c.caller++
@@ -100,10 +100,9 @@ func (c *Conn) Follow(ctx context.Context) (release func()) {
 	}
 }
 
-// Once keeps what is written from being written again until the returned
-// function is called, and waits so long for the answer in each try of the library:
-// it repeats what was not answered, and a BMC that does not notice the repetition
-// would act twice.
+// Once suppresses retransmissions until release is called, and waits patience on each of the
+// library's attempts. The library resends unanswered requests, and a BMC that misses the
+// duplicate would run the command twice.
 func (c *Conn) Once(patience time.Duration) (release func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,8 +114,7 @@ func (c *Conn) Once(patience time.Duration) (release func()) {
 	}
 }
 
-// Deafen makes every read fail at once: what is written from now on is sent, but
-// nobody waits for an answer.
+// Deafen makes all further reads fail immediately. Writes are still sent.
 func (c *Conn) Deafen() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -124,7 +122,7 @@ func (c *Conn) Deafen() {
 	_ = c.Conn.SetReadDeadline(time.Unix(1, 0))
 }
 
-var errDeaf = errors.New("rmcp: nobody waits for an answer")
+var errDeaf = errors.New("rmcp: not waiting for a response")
 
 func (c *Conn) Write(p []byte) (int, error) {
 	c.mu.Lock()
@@ -178,12 +176,12 @@ func (c *Conn) isDeaf() bool {
 	return c.deaf
 }
 
-// patient is how many times as long as for the last answer the next one is waited for: a
-// slow BMC answers what was asked twice one after the other.
+// patient is the minimum timeout as a multiple of the last latency. A slow BMC answers
+// duplicate requests one after the other.
 const patient = 4
 
-// SetReadDeadline sets the deadline unless reads are to end at once anyway. A BMC that is
-// slow gets more time: asked again too soon, it would begin the login anew.
+// SetReadDeadline sets the deadline, unless reads are already interrupted. A slow BMC gets
+// extra time, because retransmitting too soon would restart the login.
 func (c *Conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -8,48 +8,48 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// Stage is how far the setting up of a session came.
+// Stage is the progress of a session handshake.
 type Stage uint8
 
-// Stages, in their order (section 13.15).
+// Handshake stages, in order (section 13.15).
 const (
-	Nothing      Stage = iota // no answer at all
-	Capable                   // it told what it can: it is there and speaks IPMI
-	Opened                    // it accepted the cipher suite and gave a session
-	Challenged                // it answered with its proof of the password
-	Proved                    // ours was sent, because its proof was right
+	Nothing      Stage = iota // no response
+	Capable                   // the BMC reported its capabilities, so it speaks IPMI
+	Opened                    // it accepted the cipher suite and allocated a session
+	Challenged                // it sent its proof of the password
+	Proved                    // its proof was correct, and we sent ours
 	Acknowledged              // it accepted ours
 	Established               // the session has been used
 )
 
-// Told is what the BMC said while the session was set up.
+// Told is what the BMC reported during the handshake.
 type Told struct {
 	Stage    Stage
-	Status   types.RmcpStatusCode // why it refused, 0 when it did not
+	Status   types.RmcpStatusCode // why it refused, or 0
 	V20      bool                 // it speaks IPMI 2.0
-	TwoKey   bool                 // it wants a second key, K_G, besides the password
-	Weakened bool                 // it answered with another cipher suite than the one asked for
-	Dropped  int                  // datagrams that were no answer, or not authentic
+	TwoKey   bool                 // it requires a K_G key as well as the password
+	Weakened bool                 // it responded with a different cipher suite than requested
+	Dropped  int                  // unexpected or unauthenticated datagrams
 }
 
-// handshake follows both sides of a session's beginning and keeps its keys.
+// handshake tracks both sides of a session handshake and holds the session keys.
 type handshake struct {
 	Account
 	told Told
 
-	suite       [3]byte // authentication, integrity, confidentiality asked for
+	suite       [3]byte // requested authentication, integrity and confidentiality algorithms
 	consoleID   uint32
 	bmcID       uint32
 	consoleRand []byte
 	role        byte
-	asked       byte // payload type of the session set-up that was sent last
+	asked       byte // payload type of the last handshake message sent
 
 	k1, k2 []byte
 	seen   window
 	codes  map[string]bool // of all answers so far, while their sequence number has not changed
 }
 
-// Layout of a datagram, in bytes (section 13.6 and table 13-8).
+// Datagram layout, in bytes (section 13.6 and table 13-8).
 const (
 	rmcpHeader    = 4
 	header15      = rmcpHeader + 10
@@ -64,7 +64,7 @@ const (
 // getCapabilities is the command Get Channel Authentication Capabilities.
 const getCapabilities = 0x38
 
-// sent looks at a datagram of ours.
+// sent records an outgoing datagram.
 func (h *handshake) sent(p []byte) {
 	if len(p) < header20 || p[rmcpHeader] != format20 || p[5]&protected != 0 {
 		return
@@ -85,7 +85,7 @@ func (h *handshake) sent(p []byte) {
 	}
 }
 
-// received says whether a datagram is an answer that may be passed on.
+// received reports whether an incoming datagram should be passed on.
 func (h *handshake) received(p []byte) bool {
 	ok := h.accept(p)
 	if !ok {
@@ -112,13 +112,13 @@ func (h *handshake) accept(p []byte) bool {
 	if h.told.Stage >= Acknowledged {
 		return h.reply(p, body)
 	}
-	// Answers of the set-up have the type of what was asked, plus one.
+	// A handshake response has the request's payload type plus one.
 	if kind != h.asked+1 || len(body) < 2 || len(body) >= 8 && binary.LittleEndian.Uint32(body[4:]) != h.consoleID {
 		return false
 	}
 	h.told.Status = types.RmcpStatusCode(body[1])
 	if h.told.Status != types.RmcpStatusCodeNoErrors {
-		return true // some leave out what follows then
+		return true // some BMCs omit the rest of an error response
 	}
 	if len(body) < 8 {
 		return false
@@ -137,9 +137,8 @@ func (h *handshake) accept(p []byte) bool {
 	return false
 }
 
-// capabilities accepts the answer to Get Channel Authentication Capabilities,
-// which is in the format of IPMI 1.5 and comes before there is a session
-// (section 22.13).
+// capabilities accepts the response to Get Channel Authentication Capabilities, which is
+// sessionless and in IPMI 1.5 format (section 22.13).
 func (h *handshake) capabilities(p []byte) bool {
 	const netFn = 0x07
 	length := int(p[13])
@@ -152,7 +151,7 @@ func (h *handshake) capabilities(p []byte) bool {
 	}
 	h.told.Stage = Capable
 	if data := b[7 : length-1]; b[6] == 0 && len(data) >= 4 {
-		if h.User == "" { // the library asks for the wrong bit: users without a name have one of their own
+		if h.User == "" { // the library checks the wrong bit: null user names have their own
 			data[2] |= 0x01
 			b[length-1] = -sum(b[3 : length-1])
 		}
@@ -162,8 +161,8 @@ func (h *handshake) capabilities(p []byte) bool {
 	return true
 }
 
-// opened accepts an Open Session Response when it has the algorithms that were
-// asked for: one that offers less would let anybody pass for the BMC.
+// opened accepts an Open Session Response only with the requested algorithms. Weaker ones
+// would let anyone impersonate the BMC.
 func (h *handshake) opened(body []byte) bool {
 	if len(body) < 36 {
 		return false
@@ -177,8 +176,8 @@ func (h *handshake) opened(body []byte) bool {
 	return true
 }
 
-// challenged accepts RAKP Message 2 and makes the keys of the session from it
-// (sections 13.31 and 13.32). Whether its proof is right the library checks.
+// challenged accepts RAKP Message 2 and derives the session keys from it (sections 13.31 and
+// 13.32). The library verifies the proof.
 func (h *handshake) challenged(body []byte) bool {
 	auth := types.AuthAlg(h.suite[0])
 	if len(body) < 40+crypto.RAKP2AuthCodeLen(auth) || len(h.consoleRand) != 16 {
@@ -192,13 +191,13 @@ func (h *handshake) challenged(body []byte) bool {
 	if err != nil || len(k2) < 16 {
 		return false
 	}
-	h.k1, h.k2, h.Password, h.Key = k1, k2, "", nil // it is not needed any more
+	h.k1, h.k2, h.Password, h.Key = k1, k2, "", nil // the secrets are no longer needed
 	h.told.Stage = Challenged
 	return true
 }
 
-// reply accepts an answer within the session: of this session, new, authentic,
-// and in a form that the library can take apart.
+// reply accepts an in-session response if it belongs to this session, is authentic, is not a
+// replay, and is safe for the library to parse.
 func (h *handshake) reply(p, body []byte) bool {
 	integrity := types.IntegrityAlg(h.suite[1])
 	n, known := crypto.IntegrityAuthCodeLen(integrity)
@@ -225,7 +224,7 @@ func (h *handshake) reply(p, body []byte) bool {
 	return true
 }
 
-// sum is the two's complement checksum of section 13.8: 0 when it is right.
+// sum computes the two's complement checksum of section 13.8, which is 0 for valid data.
 func sum(p []byte) (s byte) {
 	for _, b := range p {
 		s += b
@@ -233,15 +232,14 @@ func sum(p []byte) (s byte) {
 	return s
 }
 
-// window remembers which of the last sequence numbers were seen, so that an old
-// answer, sent again by somebody else, is not taken for a new one (section 6.12.14).
+// window tracks recent sequence numbers, to reject replayed responses (section 6.12.14).
 type window struct {
 	highest uint32
 	seen    uint64 // bit i: highest-i
 	any     bool
 }
 
-// fresh says whether a number is new, and notes it.
+// fresh records n and reports whether it is new.
 func (w *window) fresh(n uint32) bool {
 	ahead := int32(n - w.highest)
 	switch {

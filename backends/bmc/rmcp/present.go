@@ -6,17 +6,17 @@ import (
 	"time"
 )
 
-// question is Get Channel Authentication Capabilities in the format of IPMI 1.5,
-// outside of any session (sections 13.6 and 22.13): for this channel, with the
-// IPMI 2.0 data, at administrator level. It holds nothing about who asks.
+// question is a sessionless Get Channel Authentication Capabilities request in IPMI 1.5
+// format (sections 13.6 and 22.13), for the current channel, with IPMI 2.0 data, at
+// administrator level. It does not identify the sender.
 var question = []byte{
 	0x06, 0x00, 0xff, classIPMI, // RMCP
 	0x00, 0, 0, 0, 0, 0, 0, 0, 0, // no authentication, sequence, session
 	9, 0x20, 0x18, 0xc8, 0x81, 0x00, 0x38, 0x8e, 0x04, 0xb5,
 }
 
-// Present asks what speaks at an address, tries times and waiting each time. The
-// error is why there was no answer.
+// Present probes address for IPMI, making up to tries attempts with a timeout of wait each.
+// It returns an error if there is no response.
 func Present(ctx context.Context, address string, wait time.Duration, tries int) (Told, error) {
 	c, err := Dial(ctx, address, Account{})
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package compose reads what a service's container looks like from a Compose file
-// (the Compose specification, by its own library). Every key of the service becomes
-// part of the container or is refused by name: none is ignored.
+// Package compose reads a service's container definition from a Compose file, using the
+// specification's own library. Every key in the service is either applied to the container
+// or rejected by name; none is ignored.
 package compose
 
 import (
@@ -31,29 +31,29 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Source says which service of which file is read, and with which variables beside
-// those of the process and of the file .env beside it, as Compose has them.
+// Source identifies a service in a Compose file. Vars are used in addition to the process
+// environment and the .env file next to it, as in Compose.
 type Source struct {
 	File, Service string
 	Vars          map[string]string
 }
 
-// Container is what a Compose file says of one service.
+// Container is one service's definition from a Compose file.
 type Container struct {
 	docker.Spec
-	Image string // as the file names it, "" when it does not
-	Port  int    // the one port that the file publishes, 0 when it names none
+	Image string // as written in the file, or ""
+	Port  int    // the single port that the file publishes, or 0
 }
 
-// maxFile bounds the file that is read.
+// maxFile limits the size of a Compose file.
 const maxFile = 4 << 20
 
-// Read reads one service. Its errors name the file and, where it is known, the line.
+// Read reads one service. Its errors include the file name and, if known, the line.
 func Read(ctx context.Context, src Source) (*Container, error) {
 	silence()
 	text, err := readSmall(src.File)
 	if err != nil {
-		return nil, fmt.Errorf("the Compose file: %w", err)
+		return nil, fmt.Errorf("cannot read the Compose file: %w", err)
 	}
 	env, err := environment(src)
 	if err != nil {
@@ -66,7 +66,7 @@ func Read(ctx context.Context, src Source) (*Container, error) {
 	}
 	s, ok := p.Services[src.Service]
 	if !ok {
-		return nil, r.at(fmt.Errorf("it has no service %q", src.Service), "services")
+		return nil, r.at(fmt.Errorf("no service named %q", src.Service), "services")
 	}
 	if err := r.check(); err != nil {
 		return nil, err
@@ -81,8 +81,8 @@ func Read(ctx context.Context, src Source) (*Container, error) {
 	return c.out, nil
 }
 
-// silence keeps the library's warnings off the terminal; what they warn of is refused
-// here.
+// silence keeps the library's warnings off the terminal. This package rejects whatever they
+// warn about.
 func silence() { logrus.SetOutput(io.Discard) }
 
 func readSmall(path string) ([]byte, error) {
@@ -98,8 +98,8 @@ func readSmall(path string) ([]byte, error) {
 	return b, err
 }
 
-// environment is what variables of the file stand for: of the process, of .env where
-// the process has none, and ours before both.
+// environment returns the variables for interpolation. In order of precedence, they come
+// from src.Vars, the process environment and .env.
 func environment(src Source) (types.Mapping, error) {
 	env := types.NewMapping(os.Environ())
 	file := filepath.Join(filepath.Dir(src.File), ".env")
@@ -109,7 +109,7 @@ func environment(src Source) (types.Mapping, error) {
 	own, err := dotenv.GetEnvFromFile(env, []string{file})
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		if _, there := os.Stat(file); there == nil {
-			return nil, fmt.Errorf("%s cannot be read: %s", file, unquoted(err))
+			return nil, fmt.Errorf("cannot read %s: %s", file, unquoted(err))
 		}
 	}
 	for k, v := range own {
@@ -125,8 +125,8 @@ func environment(src Source) (types.Mapping, error) {
 type reader struct {
 	Source
 	text    []byte
-	missing map[string]bool // variables that are not set and have no default
-	strange []string        // paths of keys that are not honoured, below the service
+	missing map[string]bool // variables that are unset and have no default
+	strange []string        // unsupported keys, relative to the service
 }
 
 func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*types.Project, error) {
@@ -165,10 +165,10 @@ func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*ty
 	return p.WithServicesLabelsResolved(false)
 }
 
-// strangers refuses files of strangers that a Compose file extends or includes. To the
-// library it is one more place from which files come, which has those alone.
+// strangers rejects extended or included files that fail fleet.CheckOwn. It poses as a
+// resource loader that accepts only those files, then fails to load them.
 type strangers struct {
-	dirs map[string]bool // of the files so far: a path may be relative to any of them
+	dirs map[string]bool // of the files seen so far; a path may be relative to any of them
 	err  error
 }
 
@@ -193,9 +193,9 @@ func (s *strangers) Load(context.Context, string) (string, error) { return "", s
 // Dir implements loader.ResourceLoader.
 func (s *strangers) Dir(path string) string { return filepath.Dir(path) }
 
-// project names the project as Compose does, unless the file does: after the variable
-// COMPOSE_PROJECT_NAME, which goes before the file, or after the directory. One whose name
-// has no letter of a project's, such as 東京, is told by the service.
+// project names the project as Compose does: COMPOSE_PROJECT_NAME first, then the name in
+// the file, then the directory. If the directory name has no valid characters, such as 東京,
+// it uses the service name.
 func project(env types.Mapping, dir, service string) (name string, explicit bool) {
 	if name = env["COMPOSE_PROJECT_NAME"]; name != "" {
 		return name, true
@@ -203,8 +203,8 @@ func project(env types.Mapping, dir, service string) (name string, explicit bool
 	return cmp.Or(loader.NormalizeProjectName(filepath.Base(dir)), loader.NormalizeProjectName(service), "ringside"), false
 }
 
-// supported is the specification's list of keys without those of services that are
-// not honoured. What is outside of services is judged where a service uses it.
+// supported returns the specification's keys, minus the service keys that we do not honour.
+// Keys outside services are checked when a service uses them.
 var supported = sync.OnceValue(func() []tree.Path {
 	return slices.DeleteFunc(slices.Clone(schema.AttributePaths()), func(p tree.Path) bool {
 		key, inService := strings.CutPrefix(string(p), "services.*.")
@@ -220,8 +220,8 @@ func (r *reader) found(list []loader.UnsupportedAttribute) {
 	}
 }
 
-// substitute puts variables in. Compose takes one that is not set for empty, with a
-// warning; here it is noted and refused where the service uses it.
+// substitute interpolates variables. Compose treats an unset one as empty and warns; we
+// record it and reject it if the service uses it.
 func (r *reader) substitute(text string, m template.Mapping) (string, error) {
 	return template.SubstituteWithOptions(text, m, template.WithoutLogging,
 		template.WithReplacementFunction(func(sub string, m template.Mapping, cfg *template.Config) (string, error) {
@@ -233,7 +233,7 @@ func (r *reader) substitute(text string, m template.Mapping) (string, error) {
 		}))
 }
 
-// check refuses what the service has and a container cannot get.
+// check rejects the service's unsupported keys and unset variables.
 func (r *reader) check() error {
 	var errs []error
 	seen := map[string]bool{}
@@ -245,9 +245,9 @@ func (r *reader) check() error {
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
 		if r.uses(name) {
-			err := fmt.Errorf("the variable %s is not set; write ${%s:-} where empty is meant", name, name)
-			if name != strings.ToUpper(name) { // it may be the rest of a password with a $ in it
-				err = errors.New("a variable with small letters is not set; write a $ that is no variable as $$")
+			err := fmt.Errorf("the variable %s is not set; if it may be empty, write ${%s:-}", name, name)
+			if name != strings.ToUpper(name) { // it could be the tail of a password containing $
+				err = errors.New("a lowercase variable is not set; write a literal $ as $$")
 			}
 			errs = append(errs, r.at(err, "services", r.Service))
 		}
@@ -255,7 +255,7 @@ func (r *reader) check() error {
 	return errors.Join(errs...)
 }
 
-// plain takes the names that people chose out of a path, so that it can be looked up:
+// plain replaces user-chosen names in a path with *, for lookups:
 // "networks.front.ipv4_address" becomes "networks.*.ipv4_address".
 func plain(key string) string {
 	parts := strings.Split(key, ".")
@@ -267,8 +267,8 @@ func plain(key string) string {
 	return strings.Join(parts, ".")
 }
 
-// uses says whether the service's own part of the file has a variable; one that
-// extends another service may use any.
+// uses reports whether the service's definition refers to a variable. A service that extends
+// another is assumed to use them all.
 func (r *reader) uses(name string) bool {
 	part := r.part("services", r.Service)
 	if regexp.MustCompile(`\$\{?` + regexp.QuoteMeta(name) + `\b`).MatchString(part) {
@@ -277,8 +277,8 @@ func (r *reader) uses(name string) bool {
 	return regexp.MustCompile(`(?m)^\s*extends\s*:`).MatchString(part)
 }
 
-// relative refuses mounts of paths that are relative to the Compose file: they mean
-// nothing on another host.
+// relative rejects bind mounts relative to the Compose file, which are meaningless on
+// another host.
 func (r *reader) relative(ctx context.Context, env types.Mapping) error {
 	raw := &reader{Source: r.Source, text: r.text, missing: map[string]bool{}}
 	p, err := raw.load(ctx, env, false)
@@ -288,20 +288,20 @@ func (r *reader) relative(ctx context.Context, env types.Mapping) error {
 	var errs []error
 	for _, v := range p.Services[r.Service].Volumes {
 		if v.Type == types.VolumeTypeBind && !filepath.IsAbs(v.Source) && !strings.HasPrefix(v.Source, "/") {
-			errs = append(errs, r.refuse("volumes", fmt.Sprintf("%s is relative to the Compose file, and the engine may be on another host: write it absolute", v.Source)))
+			errs = append(errs, r.refuse("volumes", fmt.Sprintf("%s is a relative path, but the engine may be on another host: use an absolute path", v.Source)))
 		}
 	}
 	return errors.Join(errs...)
 }
 
-// fail words an error of the library, with the place of the key that it names.
+// fail rewords a library error and adds the position of the key it mentions.
 func (r *reader) fail(err error) error {
 	text := strings.ReplaceAll(fleet.Clean(unquoted(err)), r.File+": ", "")
 	text = strings.TrimPrefix(text, "validating ")
 	if key := unknownKey.FindStringSubmatch(strings.TrimSpace(err.Error())); key != nil {
 		path := strings.FieldsFunc(key[1]+"."+key[2], func(c rune) bool { return c == '.' })
 		name, above := path[len(path)-1], path[:len(path)-1]
-		return r.at(fmt.Errorf("there is no key %q here%s", fleet.Clean(name), fleet.DidYouMean(name, keysAt(above))), path...)
+		return r.at(fmt.Errorf("unknown key %q%s", fleet.Clean(name), fleet.DidYouMean(name, keysAt(above))), path...)
 	}
 	if path, _, _ := strings.Cut(text, " "); strings.Contains(path, ".") {
 		return r.at(errors.New(text), strings.Split(path, ".")...)
@@ -309,11 +309,11 @@ func (r *reader) fail(err error) error {
 	return fmt.Errorf("%s: %s", r.File, text)
 }
 
-// unknownKey is how the library refuses a key that the specification does not have. Of
-// several it names all, and one is enough to begin with.
+// unknownKey matches the library's error for a key that is not in the specification. If it
+// lists several, we report the first.
 var unknownKey = regexp.MustCompile(`(\S*) (?:additional propert(?:y|ies) '([^']+)'.* not allowed|false schema)$`)
 
-// keysAt are the keys that the specification has below a path.
+// keysAt yields the keys that the specification allows under path.
 func keysAt(path []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, p := range schema.AttributePaths() {
@@ -325,21 +325,21 @@ func keysAt(path []string) iter.Seq[string] {
 	}
 }
 
-// quoting are the library's errors that repeat a value of the file, which may be a
-// password, and what is said instead.
+// quoting matches library errors that quote a value from the file, which could be a
+// password, and gives their replacements.
 var quoting = []struct {
 	re  *regexp.Regexp
 	say string
 }{
 	{regexp.MustCompile(`(?s)\.?\s*You may need to escape any \$ with another \$.*`), "; write a $$ as $$$$"},
-	{regexp.MustCompile(`(?s)(?:unexpected character|unterminated quoted value) .*`), "this is no NAME=VALUE"},
-	{regexp.MustCompile(`(?s)(?:invalid|unsupported) value .*`), "this value is not of the kind that belongs here"},
-	{regexp.MustCompile(`(?s)Invalid template: .*`), "a $ that is no variable"},
-	{regexp.MustCompile("mutually exclusive `([a-z_]+)` and `([a-z_]+)`"), "both $1 and $2"}, // keys, no values
+	{regexp.MustCompile(`(?s)(?:unexpected character|unterminated quoted value) .*`), "expected NAME=VALUE"},
+	{regexp.MustCompile(`(?s)(?:invalid|unsupported) value .*`), "invalid value"},
+	{regexp.MustCompile(`(?s)Invalid template: .*`), "invalid use of $"},
+	{regexp.MustCompile("mutually exclusive `([a-z_]+)` and `([a-z_]+)`"), "both $1 and $2"}, // these are keys, not values
 	{regexp.MustCompile("`[^`]*`|unknown anchor '[^']*'"), "a value"},
 }
 
-// unquoted is an error of the library without values of the file.
+// unquoted returns a library error's text with file values removed.
 func unquoted(err error) string {
 	text := err.Error()
 	for _, q := range quoting {
@@ -348,7 +348,7 @@ func unquoted(err error) string {
 	return text
 }
 
-// refuse names a key that cannot be taken.
+// refuse returns the error for an unsupported key.
 func (r *reader) refuse(key, why string) error {
-	return r.at(fmt.Errorf("%s of service %s cannot be taken: %s", key, r.Service, why), append([]string{"services", r.Service}, strings.Split(key, ".")...)...)
+	return r.at(fmt.Errorf("cannot use %s in service %s: %s", key, r.Service, why), append([]string{"services", r.Service}, strings.Split(key, ".")...)...)
 }

@@ -40,7 +40,7 @@ func TestEveryKey(t *testing.T) {
 			continue
 		}
 		n++
-		if !leadsTo(key) && strings.Contains(why(key), "does not know") {
+		if !leadsTo(key) && strings.Contains(why(key), "does not support it") {
 			t.Errorf("%s is neither honoured nor refused by name", key)
 		}
 	}
@@ -140,25 +140,25 @@ func TestHostNetwork(t *testing.T) {
 
 func TestRefuses(t *testing.T) {
 	for name, c := range map[string]struct{ text, want string }{
-		"build":           {"build: .", "compose.yaml:4:5: build of service web cannot be taken: a deploy takes an image"},
-		"name":            {"container_name: web", "compose.yaml:4:5: container_name of service web cannot be taken: two colours need two names"},
+		"build":           {"build: .", "compose.yaml:4:5: cannot use build in service web: a deploy needs a pushed image"},
+		"name":            {"container_name: web", "compose.yaml:4:5: cannot use container_name in service web: the two colours need different names"},
 		"secrets":         {"secrets: [a]\nsecrets: {a: {file: a}}", "secrets"},
-		"published":       {"ports: ['8080:80']", "both colours would publish 8080: write only the port inside (80) here"},
-		"address":         {"ports: ['127.0.0.1::80']", "the address 127.0.0.1 belongs to ports: {ip}"},
-		"two ports":       {"ports: ['80', '81']", "a service has one port behind its proxy, and here are 80 and 81"},
-		"udp":             {"ports: ['53/udp']", "53/udp is not switched by a proxy of HTTP"},
-		"relative":        {"volumes: ['./data:/data']", "is relative to the Compose file"},
-		"fixed address":   {"networks: {default: {ipv4_address: 10.0.0.9}}", "networks.default.ipv4_address of service web cannot be taken: two colours on one network need two addresses"},
+		"published":       {"ports: ['8080:80']", "both colours would publish 8080: list only the container port (80) here"},
+		"address":         {"ports: ['127.0.0.1::80']", "move the address 127.0.0.1 to ports: {ip}"},
+		"two ports":       {"ports: ['80', '81']", "a service has one port behind its proxy, but the file has 80 and 81"},
+		"udp":             {"ports: ['53/udp']", "53/udp cannot go through an HTTP proxy"},
+		"relative":        {"volumes: ['./data:/data']", "is a relative path"},
+		"fixed address":   {"networks: {default: {ipv4_address: 10.0.0.9}}", "cannot use networks.default.ipv4_address in service web: the two colours need different addresses and names on a network"},
 		"of a service":    {"network_mode: 'container:db'", "a colour must be able to run without another container"},
-		"replicas":        {"deploy: {replicas: 3}", "a colour has one container on each engine, and here are 3"},
-		"scale":           {"scale: 2", "here are 2"},
-		"swarm":           {"deploy: {mode: global}", "deploy.mode of service web cannot be taken: it is for Swarm"},
-		"pull":            {"pull_policy: never", "a deploy pulls the image by its digest"},
-		"variable":        {"environment: {A: '${NOT_SET_ANYWHERE}'}", "compose.yaml:3:3: the variable NOT_SET_ANYWHERE is not set; write ${NOT_SET_ANYWHERE:-} where empty is meant"},
-		"no value":        {"environment: [NOT_SET_ANYWHERE]", "environment.NOT_SET_ANYWHERE of service web cannot be taken: the variable is not set"},
+		"replicas":        {"deploy: {replicas: 3}", "a colour has one container per engine, but the file asks for 3"},
+		"scale":           {"scale: 2", "the file asks for 2"},
+		"swarm":           {"deploy: {mode: global}", "cannot use deploy.mode in service web: it is only for Swarm"},
+		"pull":            {"pull_policy: never", "a deploy pulls the image by digest"},
+		"variable":        {"environment: {A: '${NOT_SET_ANYWHERE}'}", "compose.yaml:3:3: the variable NOT_SET_ANYWHERE is not set; if it may be empty, write ${NOT_SET_ANYWHERE:-}"},
+		"no value":        {"environment: [NOT_SET_ANYWHERE]", "cannot use environment.NOT_SET_ANYWHERE in service web: the variable is not set"},
 		"required":        {"environment: {A: '${NOT_SET_ANYWHERE:?say it}'}", "required variable NOT_SET_ANYWHERE is missing a value: say it"},
 		"two limits":      {"mem_limit: 1g\n    deploy: {resources: {limits: {memory: 2g}}}", "can't set distinct values on 'mem_limit' and 'deploy.resources.limits.memory'"},
-		"unknown":         {"enviroment: {A: b}", `compose.yaml:4:5: there is no key "enviroment" here (did you mean "environment"?)`},
+		"unknown":         {"enviroment: {A: b}", `compose.yaml:4:5: unknown key "enviroment" (did you mean "environment"?)`},
 		"unknown within":  {"volumes:\n      - /a:/a\n      - {type: bind, sorce: /a, target: /b}", `compose.yaml:6:`},
 		"of a wrong kind": {"ports: 80", "compose.yaml:4:5: services.web.ports must be a"},
 		"devices":         {"gpus: all", "GPUs are not supported"},
@@ -261,7 +261,7 @@ func TestStrangersParts(t *testing.T) {
 		if err := os.Chown(filepath.Join(dir, part), 65534, 65534); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Read(t.Context(), src); err == nil || !strings.Contains(err.Error(), "was not read: it belongs to") {
+		if _, err := Read(t.Context(), src); err == nil || !strings.Contains(err.Error(), "was not read: it is owned by") {
 			t.Errorf("a stranger's %s: %v", part, err)
 		}
 	}

@@ -23,8 +23,8 @@ import (
 	"ringside/backends/docker"
 )
 
-// conversion makes a container of one service. What cannot be taken by its value is
-// collected and told together.
+// conversion converts one service to a container. It collects all invalid values and reports
+// them together.
 type conversion struct {
 	*reader
 	project *types.Project
@@ -44,7 +44,7 @@ func (c *conversion) run() error {
 	return errors.Join(c.errs...)
 }
 
-// process is what runs and how.
+// process converts the command and its environment.
 func (c *conversion) process() {
 	s, conf := c.s, &c.out.Config
 	conf.Entrypoint, conf.Cmd = []string(s.Entrypoint), []string(s.Command)
@@ -88,7 +88,7 @@ func (c *conversion) health() {
 	c.out.Config.Healthcheck = out
 }
 
-// isolation is what the container may see and do.
+// isolation converts the security and namespace settings.
 func (c *conversion) isolation() {
 	s, h := c.s, &c.out.Host
 	h.CapAdd, h.CapDrop, h.SecurityOpt, h.GroupAdd = s.CapAdd, s.CapDrop, s.SecurityOpt, s.GroupAdd
@@ -101,7 +101,7 @@ func (c *conversion) isolation() {
 	for _, text := range s.DNS {
 		a, err := netip.ParseAddr(text)
 		if err != nil {
-			c.bad("dns", "%q is no IP address", text)
+			c.bad("dns", "%q is not an IP address", text)
 		}
 		h.DNS = append(h.DNS, a)
 	}
@@ -141,7 +141,7 @@ func (c *conversion) resources() {
 		}
 		h.Ulimits = append(h.Ulimits, &units.Ulimit{Name: name, Soft: soft, Hard: hard})
 	}
-	if d := s.Deploy; d != nil { // the library refuses other values in both places
+	if d := s.Deploy; d != nil { // the library rejects conflicting values in the two places
 		if l := d.Resources.Limits; l != nil {
 			h.NanoCPUs, h.Memory = cmp.Or(h.NanoCPUs, nano(float32(l.NanoCPUs))), cmp.Or(h.Memory, int64(l.MemoryBytes))
 			if l.Pids != 0 {
@@ -156,9 +156,9 @@ func (c *conversion) resources() {
 
 func nano(cpus float32) int64 { return int64(math.Round(float64(cpus)*1000)) * 1e6 }
 
-// networks attaches to networks. Those of the project are made where they are missing, as
-// "docker compose up" does; external ones, and those with addresses of their own, must be
-// there.
+// networks converts the network attachments. Missing project networks are created, as by
+// "docker compose up". External networks and those with custom addressing must already
+// exist.
 func (c *conversion) networks() {
 	if c.s.NetworkMode != "" {
 		c.out.Host.NetworkMode = container.NetworkMode(c.s.NetworkMode)
@@ -194,13 +194,13 @@ func (c *conversion) networks() {
 	}
 }
 
-// ports finds the one port that the colours publish; what else is published would be
-// taken by both.
+// ports finds the single port that the colours publish. Any other published port would
+// conflict between them.
 func (c *conversion) ports() {
 	for _, p := range c.s.Expose {
 		port, err := network.ParsePort(p)
 		if err != nil {
-			c.bad("expose", "%q is no port", p)
+			c.bad("expose", "%q is not a valid port", p)
 			continue
 		}
 		c.expose(port)
@@ -209,17 +209,17 @@ func (c *conversion) ports() {
 		port, ok := network.PortFrom(uint16(min(p.Target, math.MaxUint16)), network.IPProtocol(strings.ToLower(p.Protocol)))
 		switch {
 		case p.Mode != "" && p.Mode != "ingress":
-			c.bad("ports", "mode %s is for Swarm", p.Mode)
+			c.bad("ports", "mode %s is only for Swarm", p.Mode)
 		case !ok || p.Target > math.MaxUint16:
-			c.bad("ports", "%d/%s is no port", p.Target, p.Protocol)
+			c.bad("ports", "%d/%s is not a valid port", p.Target, p.Protocol)
 		case p.Published != "" && p.Published != "0":
-			c.bad("ports", "both colours would publish %s: write only the port inside (%d) here, and ports: {blue, green} in ringside.yaml", p.Published, p.Target)
+			c.bad("ports", "both colours would publish %s: list only the container port (%d) here, and set ports: {blue, green} in ringside.yaml", p.Published, p.Target)
 		case p.HostIP != "":
-			c.bad("ports", "the address %s belongs to ports: {ip} in ringside.yaml", p.HostIP)
+			c.bad("ports", "move the address %s to ports: {ip} in ringside.yaml", p.HostIP)
 		case port.Proto() != network.TCP:
-			c.bad("ports", "%s is not switched by a proxy of HTTP; only tcp can be published", port)
+			c.bad("ports", "%s cannot go through an HTTP proxy; publish tcp only", port)
 		case c.out.Port != 0:
-			c.bad("ports", "a service has one port behind its proxy, and here are %d and %d", c.out.Port, p.Target)
+			c.bad("ports", "a service has one port behind its proxy, but the file has %d and %d", c.out.Port, p.Target)
 		default:
 			c.out.Port = int(p.Target)
 			c.expose(port)
@@ -267,8 +267,8 @@ func (c *conversion) mounts() {
 	}
 }
 
-// bindText writes a mount of a path as "docker run -v" does, as far as that can say it:
-// every engine makes a path then that is missing. Mounts do so from Docker 23 on.
+// bindText formats a bind mount in "docker run -v" syntax, if that can express it. With -v,
+// every engine creates a missing host path; with a mount, only Docker 23 and later do.
 func bindText(v types.ServiceVolumeConfig) (text string, ok bool) {
 	b := v.Bind
 	if b == nil || !bool(b.CreateHostPath) || b.Recursive != "" || strings.Contains(v.Source+v.Target, ":") {
@@ -288,7 +288,7 @@ func (c *conversion) bind(m *mount.Mount, v types.ServiceVolumeConfig) {
 		return
 	}
 	if b.SELinux != "" {
-		c.bad("volumes", "selinux goes with a plain mount only, as in /srv/web:/data:z")
+		c.bad("volumes", "selinux requires a simple bind mount, as in /srv/web:/data:z")
 	}
 	m.BindOptions = &mount.BindOptions{Propagation: mount.Propagation(b.Propagation), CreateMountpoint: bool(b.CreateHostPath)}
 	switch b.Recursive {
@@ -302,8 +302,8 @@ func (c *conversion) bind(m *mount.Mount, v types.ServiceVolumeConfig) {
 	}
 }
 
-// volume mounts a named volume, which the engine makes when there is none. Both
-// colours have the same one.
+// volume mounts a named volume, which the engine creates if it is missing. Both colours
+// share it.
 func (c *conversion) volume(m *mount.Mount, v types.ServiceVolumeConfig) {
 	o := &mount.VolumeOptions{}
 	if v.Volume != nil {
@@ -335,7 +335,7 @@ func (c *conversion) restart() {
 	if limited {
 		n, err := strconv.Atoi(tries)
 		if err != nil || name != "on-failure" {
-			c.bad("restart", "%q is no restart policy", c.s.Restart)
+			c.bad("restart", "%q is not a valid restart policy", c.s.Restart)
 		}
 		p.MaximumRetryCount = n
 	}
@@ -346,7 +346,7 @@ func (c *conversion) needs() {
 	for _, name := range slices.Sorted(maps.Keys(c.s.DependsOn)) {
 		d := c.s.DependsOn[name]
 		if d.Restart {
-			c.bad("depends_on."+name+".restart", "a restart with its dependency is not supported")
+			c.bad("depends_on."+name+".restart", "restarting with a dependency is not supported")
 		}
 		if d.Required {
 			c.out.Needs = append(c.out.Needs, docker.Need{Project: c.project.Name, Service: name, Condition: d.Condition})
@@ -354,8 +354,8 @@ func (c *conversion) needs() {
 	}
 }
 
-// single refuses what would make more than one container of a colour, and a pull
-// that is not the one of the deploy.
+// single rejects more than one container per colour, and pull policies that conflict with
+// the deploy's own pull.
 func (c *conversion) single() {
 	n := 1
 	if c.s.Scale != nil {
@@ -365,9 +365,9 @@ func (c *conversion) single() {
 		n = *d.Replicas
 	}
 	if n != 1 {
-		c.bad("scale", "a colour has one container on each engine, and here are %d", n)
+		c.bad("scale", "a colour has one container per engine, but the file asks for %d", n)
 	}
 	if p := c.s.PullPolicy; p == types.PullPolicyNever || p == types.PullPolicyBuild {
-		c.bad("pull_policy", "a deploy pulls the image by its digest, and here is %q", p)
+		c.bad("pull_policy", "a deploy pulls the image by digest, but the file says %q", p)
 	}
 }

@@ -5,10 +5,9 @@ import (
 	"strings"
 )
 
-// honoured are the keys of a service that become part of the container, each with
-// the keys inside it that do. `*` stands for any name, `[]` for an entry of a list.
-// Every key that is not here is refused, so that a key which the specification
-// gains is never ignored in silence.
+// honoured lists the service keys that are applied to the container. `*` matches any name
+// and `[]` a list entry. All other keys are rejected, so that new ones in the specification
+// are never silently ignored.
 var honoured = []string{
 	"annotations.*",
 	"cap_add", "cap_drop", "cgroup", "cgroup_parent",
@@ -38,42 +37,42 @@ var honoured = []string{
 	"working_dir",
 }
 
-// refused says why a key is not taken, and what to do instead. A key inside another
-// one is looked for from the longest path to the shortest.
+// refused explains why a key is not supported and what to do instead. Nested keys use the
+// longest matching prefix.
 var refused = map[string]string{
 	"attach":             "a deploy runs in the background",
-	"blkio_config":       "limits of block devices are not supported",
-	"build":              "a deploy takes an image that was pushed: build and push it first, and leave build to another Compose file",
-	"configs":            "they are files of the machine that runs Compose: bake them into the image, or mount them from the host",
-	"container_name":     "two colours need two names",
-	"cpu_count":          "it is for Windows containers",
-	"cpu_percent":        "it is for Windows containers",
-	"credential_spec":    "it is for Windows containers",
-	"deploy":             "it is for Swarm; of deploy only replicas: 1 and the limits of resources are taken",
-	"develop":            "it is for development",
+	"blkio_config":       "block device limits are not supported",
+	"build":              "a deploy needs a pushed image: build and push it first, and keep build in another Compose file",
+	"configs":            "these files are on the machine that runs Compose: bake them into the image, or mount them from the host",
+	"container_name":     "the two colours need different names",
+	"cpu_count":          "it is only for Windows containers",
+	"cpu_percent":        "it is only for Windows containers",
+	"credential_spec":    "it is only for Windows containers",
+	"deploy":             "it is only for Swarm; under deploy, only replicas: 1 and resource limits are supported",
+	"develop":            "it is only for development",
 	"external_links":     "links are deprecated: use networks",
 	"gpus":               "GPUs are not supported",
-	"isolation":          "it is for Windows containers",
+	"isolation":          "it is only for Windows containers",
 	"links":              "links are deprecated: use networks",
-	"mac_address":        "two colours on one network need two addresses",
+	"mac_address":        "the two colours need different addresses on a network",
 	"models":             "models are not supported",
-	"networks":           "two colours on one network need two addresses and names",
-	"platform":           "push an image of the engine's own platform",
-	"post_start":         "hooks are not run: put it into the image's entrypoint",
-	"pre_start":          "hooks are not run: put it into the image's entrypoint, or run it as a step of its own before the deploy",
+	"networks":           "the two colours need different addresses and names on a network",
+	"platform":           "push an image for the engine's platform",
+	"post_start":         "hooks are not run: move it to the image's entrypoint",
+	"pre_start":          "hooks are not run: move it to the image's entrypoint, or run it separately before the deploy",
 	"pre_stop":           "hooks are not run: handle the stop signal",
-	"provider":           "it is no container",
+	"provider":           "it is not a container",
 	"pull_refresh_after": "a deploy pulls exactly the digest that it was given",
-	"secrets":            "they are files of the machine that runs Compose: mount them from the host",
+	"secrets":            "these files are on the machine that runs Compose: mount them from the host",
 	"umask":              "it is not supported",
-	"use_api_socket":     "it would give the service the engine",
-	"volume_driver":      "give the volume a driver under the top-level volumes",
+	"use_api_socket":     "it would give the service control of the engine",
+	"volume_driver":      "set the volume's driver in the top-level volumes section",
 	"volumes":            "image mounts are not supported",
-	"volumes_from":       "mount the volumes themselves",
-	"depends_on":         "a restart with its dependency is not supported",
+	"volumes_from":       "mount the volumes directly",
+	"depends_on":         "restarting with a dependency is not supported",
 }
 
-// why says why a path below a service is refused.
+// why returns the reason that a service key is rejected.
 func why(path string) string {
 	for p := path; p != ""; {
 		if reason, ok := refused[p]; ok {
@@ -82,10 +81,10 @@ func why(path string) string {
 		i := strings.LastIndexByte(p, '.')
 		p = p[:max(i, 0)]
 	}
-	return "this version of Ringside does not know it"
+	return "this version of Ringside does not support it"
 }
 
-// leadsTo says whether a path is an honoured key or on the way to one.
+// leadsTo reports whether path is an honoured key or a parent of one.
 func leadsTo(path string) bool {
 	return slices.ContainsFunc(honoured, func(k string) bool { return k == path || strings.HasPrefix(k, path+".") })
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/goccy/go-yaml/parser"
 )
 
-// at puts the place of a key in front of an error, as far as the key is found.
+// at prefixes err with the position of a key, or of its closest parent in the file.
 func (r *reader) at(err error, path ...string) error {
 	if n := r.find(path...); n != nil {
 		if t := n.GetToken(); t != nil && t.Position != nil {
@@ -19,10 +19,10 @@ func (r *reader) at(err error, path ...string) error {
 	return fmt.Errorf("%s: %w", r.File, err)
 }
 
-// find returns the deepest key of a path that the file has, nil for none.
+// find returns the deepest key along path that exists in the file, or nil.
 func (r *reader) find(path ...string) (found ast.Node) {
 	defer func() {
-		if recover() != nil { // a reader that is not ours; the place is a courtesy
+		if recover() != nil { // third-party parser; the position is optional
 			found = nil
 		}
 	}()
@@ -49,7 +49,7 @@ func (r *reader) find(path ...string) (found ast.Node) {
 	return found
 }
 
-// part is the text of a key with what is below it.
+// part returns the source text of the value at path.
 func (r *reader) part(path ...string) string {
 	file, err := parser.ParseBytes(r.text, 0)
 	if err != nil || len(file.Docs) == 0 {

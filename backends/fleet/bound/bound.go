@@ -1,6 +1,6 @@
-// Package bound reads what comes from outside of the program: servers, files and the
-// output of commands. It never reads more than was agreed, never waits for ever, and
-// never opens what has no end. TestBounds in the root package holds all others to it.
+// Package bound limits reads of external input: servers, files and command output. It never
+// reads past a size limit, never waits forever and never opens an endless file. TestBounds
+// in the root package checks that all other packages use it.
 package bound
 
 import (
@@ -13,11 +13,11 @@ import (
 	"sync"
 )
 
-// Small is more than any certificate or configuration has, in bytes.
+// Small is a size limit, in bytes, that fits any certificate or configuration file.
 const Small = 4 << 20
 
-// Error is something that overstepped a limit. Whoever does that is in trouble,
-// whatever else it answers.
+// Error reports an exceeded limit. A peer that causes one is considered unhealthy, whatever
+// its other responses say.
 type Error struct{ did, limit, what string } // "sends", "64 MB", "its list of containers"
 
 func (e *Error) Error() string {
@@ -28,10 +28,10 @@ func (e *Error) Error() string {
 	return s + "; Ringside stopped reading"
 }
 
-// Exceeded is an answer, here in several parts, of more than limit bytes.
+// Exceeded returns the error for a multi-part response larger than limit bytes.
 func Exceeded(limit int64, what string) *Error { return &Error{"sends", size(limit), what} }
 
-// Of finds the overstepped limit in an error, nil when it is about something else.
+// Of returns the *Error in err, or nil if no limit was exceeded.
 func Of(err error) *Error {
 	var e *Error
 	switch {
@@ -53,7 +53,7 @@ func size(n int64) string {
 	return fmt.Sprintf("%d bytes", n)
 }
 
-// All reads r to its end. More than limit bytes are an *Error.
+// All reads r until EOF. It returns an *Error if there are more than limit bytes.
 func All(r io.Reader, limit int64) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, limit+1))
 	if err == nil && int64(len(b)) > limit {
@@ -62,14 +62,14 @@ func All(r io.Reader, limit int64) ([]byte, error) {
 	return b, err
 }
 
-// Start reads the first bytes of r, for a message: what follows does not matter.
+// Start returns up to limit bytes from the start of r, for use in a message.
 func Start(r io.Reader, limit int64) []byte {
 	b, _ := io.ReadAll(io.LimitReader(r, limit))
 	return b
 }
 
-// File reads a whole file. Pipes and devices, which may never end and whose mere
-// opening can block, are refused.
+// File reads a whole file. It rejects pipes and devices, which may never end and can block
+// on open.
 func File(path string, limit int64) ([]byte, error) {
 	if err := Check(path, limit); err != nil {
 		return nil, err
@@ -86,8 +86,8 @@ func File(path string, limit int64) ([]byte, error) {
 	return b, err
 }
 
-// Check looks at a file that a library is going to read whole: it must be a regular one
-// of at most limit bytes, or not there.
+// Check vets a file that a library will read in full. If it exists, it must be a regular
+// file of at most limit bytes.
 func Check(path string, limit int64) error {
 	info, err := os.Stat(path)
 	switch {
@@ -96,15 +96,14 @@ func Check(path string, limit int64) error {
 	case err != nil:
 		return err
 	case !info.Mode().IsRegular():
-		return &fs.PathError{Op: "read", Path: path, Err: errors.New("it is no regular file")}
+		return &fs.PathError{Op: "read", Path: path, Err: errors.New("not a regular file")}
 	case info.Size() > limit:
 		return fmt.Errorf("%s is larger than %s", path, size(limit))
 	}
 	return nil
 }
 
-// Output keeps the first bytes that a command writes. Its methods may be called from
-// any goroutine.
+// Output captures the start of a command's output. It is safe for concurrent use.
 type Output struct {
 	mu    sync.Mutex
 	b     []byte
@@ -112,7 +111,7 @@ type Output struct {
 	lost  bool
 }
 
-// NewOutput returns an Output of at most limit bytes.
+// NewOutput returns an Output that keeps at most limit bytes.
 func NewOutput(limit int) *Output { return &Output{limit: limit} }
 
 func (o *Output) Write(p []byte) (int, error) {
@@ -121,10 +120,10 @@ func (o *Output) Write(p []byte) (int, error) {
 	n := min(len(p), o.limit-len(o.b))
 	o.b = append(o.b, p[:n]...)
 	o.lost = o.lost || n < len(p)
-	return len(p), nil // the command must not fail for it
+	return len(p), nil // overflow must not fail the command
 }
 
-// All is everything that was written, or an *Error when that was too much.
+// All returns everything written, or an *Error if the limit was exceeded.
 func (o *Output) All() ([]byte, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -134,7 +133,7 @@ func (o *Output) All() ([]byte, error) {
 	return o.b, nil
 }
 
-// String is what was kept, for messages.
+// String returns the captured output, for use in messages.
 func (o *Output) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -43,13 +43,13 @@ func TestAnswers(t *testing.T) {
 		want         string // "" when all is well
 		most         int64  // bytes that may be read
 	}{
-		{"an answer without an end", Rule{Most: 1 << 20}, "[", `"` + long + `",`, 0, "it sends more than 1 MB for one answer; Ringside stopped reading", 1 << 20},
+		{"an answer without an end", Rule{Most: 1 << 20}, "[", `"` + long + `",`, 0, "it sends more than 1 MB for one response; Ringside stopped reading", 1 << 20},
 		{"a string without an end", Rule{Most: 1 << 20}, `{"a":"`, long, 0, "more than 1 MB", 1 << 20},
 		{"spaces without an end", Rule{Kind: Values, Most: 1 << 20}, "", strings.Repeat(" ", 4000), 0, "more than 1 MB", 1 << 20},
 		{"a value without an end", Rule{Kind: Values, Most: 64 << 10}, `{"a":1}` + "\n" + `{"b":[`, `{"Type": "]}",` + "\n" + `"x": "\"}"}, `, 0, "more than 64 KB", 64 << 10},
-		{"an answer of nothing but parts", Rule{Most: 64 << 20}, "[", strings.Repeat("{},", 1000), 0, "more than 400000 parts", 2 << 20},
-		{"an answer of nothing but numbers", Rule{Most: 64 << 20}, "[", strings.Repeat("0,", 1000), 0, "more than 400000 parts", 2 << 20},
-		{"brackets without an end", Rule{Most: 64 << 20}, "", strings.Repeat("[", 1000), 0, "more than 400000 parts", 2 << 20},
+		{"an answer of nothing but parts", Rule{Most: 64 << 20}, "[", strings.Repeat("{},", 1000), 0, "more than 400000 elements", 2 << 20},
+		{"an answer of nothing but numbers", Rule{Most: 64 << 20}, "[", strings.Repeat("0,", 1000), 0, "more than 400000 elements", 2 << 20},
+		{"brackets without an end", Rule{Most: 64 << 20}, "", strings.Repeat("[", 1000), 0, "more than 400000 elements", 2 << 20},
 		{"an answer that trickles", Rule{Within: 30 * time.Millisecond}, "[", "1,", time.Millisecond, "needs more than 0.03 s", 1 << 10},
 		{"a value that trickles", Rule{Kind: Values, Within: 30 * time.Millisecond}, `{"a":1}` + "\n" + `{"b":[`, "1,", time.Millisecond, "needs more than 0.03 s", 1 << 10},
 		{"many values", Rule{Kind: Values, Most: 100, Within: time.Minute}, strings.Repeat(`{"a":[{},{},"}}"]}`+"\n", 300_000), "", 0, "", 0},
@@ -186,7 +186,7 @@ func TestFile(t *testing.T) {
 		t.Error(err)
 	}
 	for _, bad := range []string{dir, os.DevNull} {
-		if _, err := File(bad, 4); err == nil || !strings.Contains(err.Error(), "no regular file") {
+		if _, err := File(bad, 4); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 			t.Errorf("%s: %v", bad, err)
 		}
 	}

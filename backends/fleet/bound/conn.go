@@ -5,11 +5,11 @@ import (
 	"net"
 )
 
-// conn bounds the header of the first answer on a connection.
+// conn limits the header size of the first response on a connection.
 type conn struct {
 	net.Conn
-	seen int    // bytes of the header
-	last []byte // of it: the end may come in two parts
+	seen int    // header bytes read so far
+	last []byte // the last few, since the terminator may span two reads
 	done bool
 }
 
@@ -30,7 +30,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// CloseWrite ends our side, where the connection has two.
+// CloseWrite shuts down the writing side, if the connection supports it.
 func (c *conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()

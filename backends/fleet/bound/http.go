@@ -12,45 +12,45 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// maxHeader bounds the header of every answer.
+// maxHeader limits the header size of every response.
 const maxHeader = 256 << 10
 
-// Kind is how an answer ends.
+// Kind describes how a response body is consumed.
 type Kind int
 
-// Kinds of answers.
+// Response kinds.
 const (
-	Whole  Kind = iota // it has an end, and its reader keeps all of it
-	Values             // JSON values one after another, as long as the server likes
-	Free               // any bytes, and its reader keeps little: logs, downloads
+	Whole  Kind = iota // finite, and kept in full by the reader
+	Values             // an unbounded stream of JSON values
+	Free               // arbitrary bytes that the reader mostly discards: logs, downloads
 )
 
-// Rule says what an answer may be. The zero value is the strictest.
+// Rule holds the limits on a response. The zero value is the strictest.
 type Rule struct {
-	What   string // "its list of containers"; "" for "one answer"
+	What   string // "its list of containers"; default "one response"
 	Kind   Kind
-	Most   int64         // bytes of the whole answer, or of each value; 0: 8 MB, or 1 MB
-	Within time.Duration // time to wait for the rest of it; 0: a minute, or 10 s
-	Told   func(error)   // hears of an overstepped limit, whatever the reader makes of it
+	Most   int64         // size limit; default 8 MB per body, or 1 MB per value
+	Within time.Duration // time limit; default 1 min per body, or 10 s per value
+	Told   func(error)   // called when a limit is exceeded, even if the reader ignores the error
 }
 
-// Always is the rule for every request of a client.
+// Always returns r for every request.
 func (r Rule) Always(*http.Request) Rule { return r }
 
-// Transport holds the answers of a transport to rules, and remembers the logins and tokens
-// that pass through it as secrets.
+// Transport applies rules to responses, and registers the logins and tokens that pass
+// through it as secrets.
 type Transport struct {
 	base *http.Transport
 	rule func(*http.Request) Rule
 }
 
-// NewTransport takes a transport into use; rule says what may answer a request.
+// NewTransport wraps t. rule returns the limits for each request's response.
 func NewTransport(t *http.Transport, rule func(*http.Request) Rule) *Transport {
 	t.MaxResponseHeaderBytes = maxHeader
 	return &Transport{t, rule}
 }
 
-// RoundTrip is that of an http.RoundTripper.
+// RoundTrip implements http.RoundTripper.
 func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	hush.Headers(req.Header)
 	res, err := t.base.RoundTrip(req)
@@ -61,8 +61,8 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	return res, err
 }
 
-// Upgrades makes a transport for requests that turn their connection into a stream of its
-// own. Whoever reads the header of the answer then has no limit.
+// Upgrades returns a transport for requests that hijack their connection. It limits the
+// response header, which the caller would otherwise read unbounded.
 func Upgrades(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Transport {
 	return &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)
@@ -73,18 +73,18 @@ func Upgrades(dial func(ctx context.Context, network, address string) (net.Conn,
 	}}
 }
 
-// Body reads the whole body of an answer under the rule of its transport.
+// Body reads a whole response body, subject to its transport's rule.
 func Body(res *http.Response) ([]byte, error) { return io.ReadAll(res.Body) }
 
-// CloseIdleConnections lets an http.Client reach the transport.
+// CloseIdleConnections forwards to the underlying transport, for http.Client.
 func (t *Transport) CloseIdleConnections() { t.base.CloseIdleConnections() }
 
-// Hold binds the body of an answer to the rule.
+// Hold applies the rule to res.Body.
 func (r Rule) Hold(res *http.Response) {
 	if r.Kind == Free || res.Body == nil || res.Body == http.NoBody || res.StatusCode == http.StatusSwitchingProtocols {
 		return
 	}
-	r.What = cmp.Or(r.What, "one answer")
+	r.What = cmp.Or(r.What, "one response")
 	if r.Most == 0 {
 		r.Most = map[Kind]int64{Whole: 8 << 20, Values: 1 << 20}[r.Kind]
 	}
@@ -94,12 +94,12 @@ func (r Rule) Hold(res *http.Response) {
 	res.Body = &body{ReadCloser: res.Body, rule: r, left: r.Within, shape: shape{stream: r.Kind == Values}}
 }
 
-// body is the body of an answer under a rule.
+// body is a response body limited by a rule.
 type body struct {
 	io.ReadCloser
 	rule  Rule
 	shape shape
-	left  time.Duration // that reads may still wait for the rest
+	left  time.Duration // remaining time that reads may block
 	err   *Error
 }
 
@@ -118,7 +118,7 @@ func (b *body) Read(p []byte) (int, error) {
 	case b.shape.size > b.rule.Most:
 		b.err = &Error{"sends", size(b.rule.Most), b.rule.What}
 	case b.shape.parts > maxParts:
-		b.err = &Error{"sends", fmt.Sprint(maxParts, " parts"), b.rule.What}
+		b.err = &Error{"sends", fmt.Sprint(maxParts, " elements"), b.rule.What}
 	default:
 		return n, err
 	}
@@ -128,8 +128,8 @@ func (b *body) Read(p []byte) (int, error) {
 	return 0, b.err
 }
 
-// wait reads once, and closes the connection when the rest of an answer takes too long.
-// Only the time in which we wait for the server counts.
+// wait reads once, closing the connection if the rest of the response takes too long. Only
+// time spent waiting for the server counts.
 func (b *body) wait(p []byte) (n int, late bool, err error) {
 	if b.shape.idle() {
 		n, err = b.ReadCloser.Read(p)

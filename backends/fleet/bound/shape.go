@@ -1,22 +1,23 @@
 package bound
 
-// maxParts bounds the objects, the arrays and what is in arrays of one answer. A few
-// bytes can cost its reader hundreds: [{},{},{}… An engine has about 20 for a container.
+// maxParts limits the objects, arrays and array elements in one response, because a few
+// bytes of input ([{},{},{}…) can cost the decoder hundreds. An engine sends about 20 per
+// container.
 const maxParts = 400_000
 
-// shape follows JSON text as it passes, to see how large a value is and whether it has
-// ended. Text that is no JSON does no harm: its readers give up at once.
+// shape scans JSON as it streams by, to track a value's size and detect its end. Input that
+// is not JSON is harmless, because the decoder fails immediately.
 type shape struct {
-	stream  bool   // each value counts for itself
-	inside  []byte // the brackets that are open
-	text    bool   // within a string
+	stream  bool   // measure each value separately
+	inside  []byte // open brackets
+	text    bool   // inside a string
 	escaped bool
-	begun   bool  // a value has begun
+	begun   bool  // inside a value
 	size    int64 // bytes since the last value
 	parts   int
 }
 
-// idle says that nothing is missing: the next value may come when it likes.
+// idle reports whether the stream is between values, where no timeout applies.
 func (s *shape) idle() bool { return s.stream && !s.begun }
 
 func (s *shape) add(p []byte) {

@@ -1,5 +1,5 @@
-// Package cron reads the five fields of a crontab line (minute, hour, day of the
-// month, month, day of the week) and tells when it is next.
+// Package cron parses five-field crontab expressions (minute, hour, day of month, month, day
+// of week) and computes their next run time.
 package cron
 
 import (
@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Schedule is a crontab line. Each field is a set of numbers, as bits.
+// Schedule is a parsed crontab expression. Each field is a bit set.
 type Schedule struct {
 	minute, hour, day, month, weekday uint64
 	anyDay, anyWeekday                bool // the field was *
@@ -18,7 +18,7 @@ type Schedule struct {
 type field struct {
 	name     string
 	min, max int
-	words    []string // for min, min+1, …
+	words    []string // names for min, min+1, …
 }
 
 var fields = []field{
@@ -29,8 +29,8 @@ var fields = []field{
 	{"day of the week", 0, 7, []string{"sun", "mon", "tue", "wed", "thu", "fri", "sat"}},
 }
 
-// Parse reads "15 1 * * *", with lists (1,2), ranges (9-17), steps (*/5) and the
-// English names of months and days. Day 7 is Sunday, like day 0.
+// Parse parses an expression such as "15 1 * * *". It supports lists (1,2), ranges (9-17),
+// steps (*/5) and English month and day names. Both 0 and 7 mean Sunday.
 func Parse(text string) (Schedule, error) {
 	parts := strings.Fields(text)
 	if len(parts) != len(fields) {
@@ -49,7 +49,7 @@ func Parse(text string) (Schedule, error) {
 		s.weekday |= 1
 	}
 	if s.Next(time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)).IsZero() {
-		return Schedule{}, fmt.Errorf("there is no such day")
+		return Schedule{}, fmt.Errorf("no such date exists")
 	}
 	return s, nil
 }
@@ -101,16 +101,16 @@ func (f field) number(s string) (int, error) {
 	return n, nil
 }
 
-// horizon is as far as Next looks: a 29 February may be eight years away.
+// horizon is how many years Next searches. The next 29 February can be eight years away.
 const horizon = 9
 
-// Next is the first moment after t, in the time zone of t; zero when there is
-// none. A time that the change to summer time leaves out falls to the hour beside
-// it; one that comes twice counts once.
+// Next returns the first scheduled time after t, in t's location, or zero if there is none.
+// A time skipped by daylight saving moves to the adjacent hour, and a repeated time counts
+// once.
 func (s Schedule) Next(t time.Time) time.Time {
 	year, month, day := t.Date()
 	for d := range horizon * 366 {
-		date := time.Date(year, month, day+d, 12, 0, 0, 0, t.Location()) // noon exists everywhere
+		date := time.Date(year, month, day+d, 12, 0, 0, 0, t.Location()) // noon is never skipped
 		if !s.on(date) {
 			continue
 		}
@@ -132,8 +132,8 @@ func (s Schedule) Next(t time.Time) time.Time {
 	return time.Time{}
 }
 
-// on says whether a date is one of the schedule's. As in every cron, a day of the
-// month and a day of the week that are both given are alternatives.
+// on reports whether the schedule includes date. As in standard cron, if both the day of
+// month and the day of week are restricted, either may match.
 func (s Schedule) on(date time.Time) bool {
 	_, month, day := date.Date()
 	if s.month&(1<<int(month)) == 0 {

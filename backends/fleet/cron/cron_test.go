@@ -55,7 +55,7 @@ func TestClockChanges(t *testing.T) {
 func TestBadSchedules(t *testing.T) {
 	for text, want := range map[string]string{
 		"* * * *": "4 fields", "60 * * * *": `minute: "60"`, "* 24 * * *": "hour", "* * 0 * *": "day of the month", "* * * foo *": "month",
-		"*/0 * * * *": "the step", "5-1 * * * *": "backwards", "0 0 30 feb *": "no such day", "1-x * * * *": `"x"`,
+		"*/0 * * * *": "the step", "5-1 * * * *": "backwards", "0 0 30 feb *": "no such date", "1-x * * * *": `"x"`,
 	} {
 		if _, err := Parse(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", text, err)

@@ -6,19 +6,19 @@ import (
 	"unicode/utf8"
 )
 
-// unescape undoes the escapes of JSON, URLs and HTML in text once. The places that
-// it returns are those of the text that at belongs to; at is nil for text itself.
-// more is false when there was nothing to undo.
+// unescape removes one layer of JSON, URL and HTML escapes from text. places maps each
+// output byte to its offset in the original text; at is that mapping for text, or nil if
+// text is the original. more is false if there were no escapes.
 func unescape(text string, at []int) (out string, places []int, more bool) {
 	var b []byte
-	done := 0 // text before it is in b
+	done := 0 // text[:done] has been copied to b
 	copyTo := func(i int) {
 		b = append(b, text[done:i]...)
 		for ; done < i; done++ {
 			places = append(places, place(at, done))
 		}
 	}
-	run := 0 // of the signs of base64
+	run := 0 // length of the current run of base64 characters
 	for i := 0; i < len(text); i++ {
 		var r []byte
 		n := 0
@@ -28,7 +28,7 @@ func unescape(text string, at []int) (out string, places []int, more bool) {
 			continue
 		case c == '\\' || c == '%' || c == '&':
 			r, n = escaped(text[i:])
-		case c <= ' ' && run >= wrapped: // base64 goes on in the next line
+		case c <= ' ' && run >= wrapped: // base64 continues on the next line
 			if next := strings.TrimLeft(text[i:], " \r\n"); next != "" && (letter(next[0]) || next[0] == '+' || next[0] == '/') {
 				n = len(text[i:]) - len(next)
 			}
@@ -52,7 +52,7 @@ func unescape(text string, at []int) (out string, places []int, more bool) {
 	return string(b), append(places, place(at, len(text))), true
 }
 
-// wrapped is the shortest line into which programs break base64 (RFC 7468, RFC 2045).
+// wrapped is the shortest line length at which base64 is wrapped (RFC 7468, RFC 2045).
 const wrapped = 64
 
 func place(at []int, i int) int {
@@ -62,8 +62,8 @@ func place(at []int, i int) int {
 	return at[i]
 }
 
-// escaped returns the bytes that the escape at the start of s stands for, and its
-// length: 0 when there is none.
+// escaped decodes the escape at the start of s and returns its length, or 0 if there is
+// none.
 func escaped(s string) (stands []byte, n int) {
 	code := func(from, digits int) (r rune, ok bool) {
 		if len(s) < from+digits {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Proxies remembers the logins of HTTP proxies, which are in the environment.
+// Proxies registers the HTTP proxy credentials found in the environment.
 func Proxies(getenv func(string) string) {
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY"} {
 		for _, address := range []string{getenv(name), getenv(strings.ToLower(name))} {
@@ -18,11 +18,10 @@ func Proxies(getenv func(string) string) {
 	}
 }
 
-// maxToken is more than a token has. What is longer is none, and would fill the memory.
+// maxToken bounds a token's length. Anything longer is not a token and would waste memory.
 const maxToken = 8 << 10
 
-// Headers remembers what a request or an answer shows to prove who it is: logins,
-// tokens, cookies.
+// Headers registers the logins, tokens and cookies in request or response headers.
 func Headers(h http.Header) {
 	for _, name := range []string{"Authorization", "Proxy-Authorization", "X-Auth-Token", "X-Auth-Key", "X-Storage-Token", "X-Subject-Token", "X-Registry-Auth", "Cookie", "Set-Cookie"} {
 		for _, v := range h.Values(name) {

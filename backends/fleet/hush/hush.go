@@ -1,16 +1,14 @@
-// Package hush remembers every secret that Ringside has read and masks them in
-// text. Whoever reads or receives a secret says so with Add, Login or Token. What
-// enters from outside is masked by fleet.Clean, and every way out of the process
-// masks once more.
+// Package hush remembers every secret that Ringside has read and masks them in text. Code
+// that reads or receives a secret registers it with Add, Login or Token. fleet.Clean masks
+// incoming text, and all output is masked again.
 //
-// A secret is found plain, in base64 (alone or as a part of something longer), in
-// hexadecimal, and escaped for JSON, URLs or HTML, also several times over.
+// Secrets are recognised as plain text, in base64 (alone or embedded), in hex, and under
+// several layers of JSON, URL or HTML escaping.
 //
-// Not every secret can be masked wherever its letters stand: a password "a" would
-// blacken the screen, and a password "tokyo" would rename hosts. One that is a word,
-// a number, or shorter than 6 characters is masked where it stands alone and the
-// text around it speaks of logins. One shorter than 4 is masked only together with
-// its user name.
+// Not every occurrence can be masked: a password "a" would black out the screen, and a
+// password "tokyo" would hide host names. A secret that is a word, a number or shorter than
+// 6 characters is masked only as a whole word near login-related text. One shorter than 4 is
+// masked only together with its user name.
 package hush
 
 import (
@@ -20,11 +18,11 @@ import (
 	"sync"
 )
 
-// Masked stands in the place of a secret.
+// Masked is the text that replaces a secret.
 const Masked = "********"
 
-// So many secrets are remembered, those that were read last. A program that runs for
-// months and gets a new token every minute does not grow.
+// Only the most recently used secrets are remembered, so that a process that gets a new
+// token every minute for months does not grow.
 const (
 	mostKept   = 1000
 	mostTokens = 2000
@@ -38,26 +36,26 @@ var (
 	index = newIndex()
 )
 
-// group is a kind of secrets, each with its patterns.
+// group holds one kind of secret, with the patterns for each.
 type group struct {
 	most, tick int
-	twice      bool // also in base64 of base64, as logins are in Docker's headers
+	twice      bool // also match double base64, as used in Docker's auth headers
 	held       map[string]*entry
 }
 
 type entry struct {
-	tick     int // when it was read last
+	tick     int // time of last use
 	patterns []*pattern
 }
 
-// Add remembers a secret of the user's and returns it.
+// Add registers a user's secret and returns it.
 func Add(secret string) string {
 	kept.add(secret)
 	return secret
 }
 
-// Login remembers a secret and how it looks together with its user name, as HTTP's
-// basic authentication sends it. It returns the secret.
+// Login registers a secret, both alone and with its user name as sent in HTTP basic
+// authentication. It returns the secret.
 func Login(user, secret string) string {
 	if user != "" && secret != "" {
 		kept.add(user + ":" + secret)
@@ -65,7 +63,7 @@ func Login(user, secret string) string {
 	return Add(secret)
 }
 
-// Token remembers a secret that a server gave us for a while, and returns it.
+// Token registers a temporary secret issued by a server and returns it.
 func Token(secret string) string {
 	tokens.add(secret)
 	return secret
@@ -90,7 +88,7 @@ func (g *group) add(secret string) {
 	index.add(e.patterns)
 }
 
-// forget drops the half that was not read for longest.
+// forget evicts the least recently used half.
 func (g *group) forget() {
 	old := slices.SortedFunc(maps.Keys(g.held), func(a, b string) int { return cmp.Compare(g.held[a].tick, g.held[b].tick) })
 	for _, secret := range old[:len(old)/2] {

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// table finds patterns by their first four bytes.
+// table indexes patterns by their first four bytes.
 type table struct {
-	seen [1 << 14]uint64 // one bit for the hash of each beginning: most text is passed by with it
+	seen [1 << 14]uint64 // one bit per prefix hash, to skip most text quickly
 	by   map[uint32][]*pattern
 }
 
@@ -25,13 +25,13 @@ func (t *table) add(ps []*pattern) {
 	}
 }
 
-// span is a part of a text, in bytes.
+// span is a byte range in a text.
 type span struct{ from, to int }
 
-// layers is how often escapes are undone: JSON in JSON in a URL has three.
+// layers is how many layers of escaping are removed. JSON in JSON in a URL has three.
 const layers = 4
 
-// Mask returns text with the known secrets in it masked.
+// Mask returns text with all known secrets masked.
 func Mask(text string) string {
 	mu.RLock()
 	defer mu.RUnlock()
@@ -62,8 +62,8 @@ func Mask(text string) string {
 	return b.String()
 }
 
-// find adds the places of secrets in text. With at, the text was made of another
-// one, and byte i of it begins there at at[i].
+// find appends the spans of secrets in text to out. If at is non-nil, text was unescaped,
+// and at[i] is the original offset of byte i.
 func (t *table) find(text string, at []int, out []span) []span {
 	var k uint32
 	for i := range len(text) {
@@ -87,7 +87,7 @@ func (t *table) find(text string, at []int, out []span) []span {
 	return out
 }
 
-// match returns where the secret ends that begins at from, 0 when there is none.
+// match returns the end of the secret starting at from, or 0 if there is no match.
 func (p *pattern) match(text string, from int) int {
 	to := from + len(p.text)
 	if to > len(text) {
@@ -115,7 +115,7 @@ func alone(text string, from, to int) bool {
 	return (from == 0 || !letter(text[from-1])) && (to == len(text) || !letter(text[to]))
 }
 
-// near is how far from a secret the words may be that make it one.
+// near is the maximum distance between a secret and a login-related word.
 const near = 40
 
 var loginWords = []string{"pass", "pwd", "pw", "secret", "token", "key", "login", "user", "auth", "cred", "account"}

@@ -11,25 +11,25 @@ import (
 )
 
 const (
-	tiny    = 4  // characters; a shorter secret is no pattern of its own
-	short   = 6  // a shorter one may be anything
-	chance  = 12 // a word or a number of this length is not there by chance
-	longest = 64 // of a pattern; what follows it in the same word is masked with it
-	line    = 16 // a line of a secret that has several is one by itself from this length on
-	core    = 5  // of base64 or hexadecimal
+	tiny    = 4  // a shorter secret gets no pattern of its own
+	short   = 6  // a shorter secret could match anything
+	chance  = 12 // a word or number this long does not appear by chance
+	longest = 64 // pattern length limit; the rest of the word is masked too
+	line    = 16 // lines this long in a multi-line secret are secrets too
+	core    = 5  // minimum length of a base64 or hex pattern
 
-	mostWords = 10 // of a secret whose words are secrets, too
+	mostWords = 10 // up to this many words in a secret are masked individually
 )
 
-// pattern is one form of a secret.
+// pattern is one encoding of a secret.
 type pattern struct {
 	text  string // folded
-	open  bool   // the rest of the word belongs to it
-	exact string // for a secret that could be a common word: as it was read
+	open  bool   // also mask the rest of the word
+	exact string // the unfolded secret, if it could be a common word
 }
 
-// patterns are the forms in which a secret is looked for. Escapes are no forms:
-// they are undone in the text.
+// patterns returns the encodings of secret to search for. Escaped forms are not included,
+// because the text is unescaped instead.
 func patterns(secret string, twice bool) []*pattern {
 	out := []*pattern{{text: secret, exact: exact(secret)}}
 	inner := []string{secret, inJSON(secret), url.QueryEscape(secret)}
@@ -56,7 +56,7 @@ func patterns(secret string, twice bool) []*pattern {
 			}
 		}
 	}
-	// A message that was cut at a blank repeats a part of what has several.
+	// A message truncated at a space may contain only some of the words.
 	if words := strings.Fields(secret); len(words) > 1 && len(words) <= mostWords && !strings.Contains(secret, "\n") {
 		for _, w := range words {
 			if len(w) >= short {
@@ -77,7 +77,7 @@ func patterns(secret string, twice bool) []*pattern {
 	return out
 }
 
-// exact is set for a secret that could be a common word.
+// exact returns secret if it could be a common word, and "" otherwise.
 func exact(secret string) string {
 	if Common(secret) {
 		return secret
@@ -85,7 +85,7 @@ func exact(secret string) string {
 	return ""
 }
 
-// listed are the ways to write a secret byte by byte: 68 75 6e, 68:75:6e, [104 117 110].
+// listed returns the byte-by-byte forms of secret: 68 75 6e, 68:75:6e, [104 117 110].
 func listed(secret string) (out []*pattern) {
 	for _, format := range []string{"%02x", "%d"} {
 		for _, between := range []string{" ", ":", ",", ", "} {
@@ -102,12 +102,12 @@ func listed(secret string) (out []*pattern) {
 	return out
 }
 
-// inBase64 returns what is the same in the base64 of everything that has s in it:
-// one text for each of the three places at which s can begin.
+// inBase64 returns the substrings that appear in the base64 encoding of any text containing
+// s, one for each of the three possible alignments.
 func inBase64(s string) (out []string) {
 	for before := range 3 {
 		b := base64.RawStdEncoding.EncodeToString([]byte("\x00\x00"[:before] + s))
-		// Six bits a character: the first ones that only s decides, and the last.
+		// At six bits per character, keep only the characters that s alone determines.
 		from, to := (8*before+5)/6, 8*(before+len(s))/6
 		out = append(out, b[from:to])
 	}
@@ -122,8 +122,7 @@ func inJSON(s string) string {
 	return string(b[1 : len(b)-1])
 }
 
-// Common reports whether a secret could stand in a text by chance: a short one, a
-// word, a number.
+// Common reports whether s could appear in text by chance: it is short, a word or a number.
 func Common(s string) bool {
 	if len(s) < short {
 		return true
@@ -136,8 +135,8 @@ func Common(s string) bool {
 	return digits || word && (s == strings.ToUpper(s) || s[1:] == strings.ToLower(s[1:]))
 }
 
-// fold makes bytes the same that encodings write in several ways: letters of
-// either case, the two alphabets of base64, a space and its plus in URLs.
+// fold normalises bytes that encodings write in several ways: upper and lower case, the two
+// base64 alphabets, and space and plus in URLs.
 var fold = func() (t [256]byte) {
 	for i := range t {
 		t[i] = byte(i)

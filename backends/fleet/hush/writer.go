@@ -6,18 +6,17 @@ import (
 	"sync"
 )
 
-// Writer masks what goes to another writer. It passes on whole lines, so that no
-// secret slips through in pieces; Flush passes on a line without an end, such as a
-// question.
+// Writer masks secrets in the text written to To. It buffers whole lines, so that no secret
+// slips through in pieces. Call Flush to write a partial line, such as a prompt.
 type Writer struct {
 	To io.Writer
 
 	mu   sync.Mutex
-	rest []byte // of a line that has no end yet
+	rest []byte // the buffered partial line
 }
 
-// longestLine is how much of a line waits for its end. Of a longer one the last part goes on
-// waiting: a secret may have come by half.
+// longestLine limits how much of a line is buffered. Beyond it, only the last mayBeHalf
+// bytes are held back, since they may contain the start of a secret.
 const (
 	longestLine = 1 << 20
 	mayBeHalf   = 2 * maxToken
@@ -29,13 +28,13 @@ func (w *Writer) Write(p []byte) (int, error) {
 	w.rest = append(w.rest, p...)
 	end := bytes.LastIndexByte(w.rest, '\n') + 1
 	if len(w.rest)-end > longestLine {
-		w.rest = []byte(Mask(string(w.rest))) // whole, so that no secret is cut
+		w.rest = []byte(Mask(string(w.rest))) // mask first, so that no secret is split
 		end = max(0, len(w.rest)-mayBeHalf)
 	}
 	return len(p), w.pass(end)
 }
 
-// Flush passes on what waits for the end of its line.
+// Flush writes any buffered partial line.
 func (w *Writer) Flush() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()

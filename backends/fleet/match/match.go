@@ -1,5 +1,5 @@
-// Package match picks repositories and tags by the patterns of the configuration
-// file. It knows nothing of registries.
+// Package match selects repositories and tags using the patterns in the configuration file.
+// It knows nothing about registries.
 package match
 
 import (
@@ -11,23 +11,22 @@ import (
 // Pattern is one compiled pattern.
 type Pattern struct {
 	text  string
-	not   bool   // what it picks is left out
-	exact string // the only text that matches; "" when it is no plain text
+	not   bool   // excludes its matches
+	exact string // the only string that matches; "" if not a literal
 	match func(string) bool
 }
 
-// Exact is the one text that the pattern matches; ok is false when it may match
-// others.
+// Exact returns the only string that p matches. ok is false if p is not a literal.
 func (p Pattern) Exact() (text string, ok bool) { return p.exact, p.exact != "" && !p.not }
 
-// String is the pattern as it was written.
+// String returns the pattern as written.
 func (p Pattern) String() string { return p.text }
 
-// Patterns pick what any of them matches and none with a leading ! does.
+// Patterns selects strings that match any of its patterns and none of those starting with !.
 type Patterns []Pattern
 
-// Match says whether the patterns pick a text. Patterns that only leave out pick
-// all the rest.
+// Match reports whether ps selects s. If all the patterns are exclusions, everything else is
+// selected.
 func (ps Patterns) Match(s string) bool {
 	picked, positive := false, false
 	for _, p := range ps {
@@ -43,8 +42,8 @@ func (ps Patterns) Match(s string) bool {
 	return picked || !positive && len(ps) > 0
 }
 
-// Exact lists the texts when every pattern is a plain one: nothing has to be
-// listed to know what is picked.
+// Exact returns the selected strings if every pattern is a literal, which saves listing the
+// candidates.
 func (ps Patterns) Exact() (texts []string, ok bool) {
 	for _, p := range ps {
 		text, exact := p.Exact()
@@ -56,7 +55,7 @@ func (ps Patterns) Exact() (texts []string, ok bool) {
 	return texts, len(ps) > 0
 }
 
-// ParseTags compiles a list of patterns for tags; an empty list picks all.
+// ParseTags compiles a list of tag patterns. An empty list selects everything.
 func ParseTags(texts []string) (Patterns, error) {
 	if len(texts) == 0 {
 		texts = []string{"*"}
@@ -64,7 +63,7 @@ func ParseTags(texts []string) (Patterns, error) {
 	return parseAll(texts, ParseTag)
 }
 
-// ParseRepositories compiles a list of patterns for repositories.
+// ParseRepositories compiles a list of repository patterns.
 func ParseRepositories(texts []string) (Patterns, error) { return parseAll(texts, ParseRepository) }
 
 func parseAll(texts []string, one func(string) (Pattern, error)) (Patterns, error) {
@@ -79,55 +78,53 @@ func parseAll(texts []string, one func(string) (Pattern, error)) (Patterns, erro
 	return ps, nil
 }
 
-// ParseRepository compiles a pattern for repositories: "team/web", "team/*" (one
-// level), "team/**" (all levels below), or a regular expression between slashes;
-// each with a leading ! to leave out.
+// ParseRepository compiles a repository pattern: "team/web", "team/*" (one level), "team/**"
+// (all levels) or a regular expression between slashes. A leading ! excludes.
 func ParseRepository(text string) (Pattern, error) {
 	return parse(text, func(body string) (Pattern, error) {
 		if p, ok, err := expression(body); ok {
 			return p, err
 		}
 		if strings.HasPrefix(body, "/") || strings.HasSuffix(body, "/") || strings.Contains(body, "//") {
-			return Pattern{}, fmt.Errorf("a repository does not begin or end with /")
+			return Pattern{}, fmt.Errorf("a repository cannot start or end with /")
 		}
 		if !repositoryGlob.MatchString(body) {
-			return Pattern{}, fmt.Errorf("a repository has small letters, digits and . _ - /, and * ? ** [..] as wildcards")
+			return Pattern{}, fmt.Errorf("a repository may contain lowercase letters, digits, . _ - / and the wildcards * ? ** [..]")
 		}
 		return glob(body)
 	})
 }
 
-// ParseTag compiles a pattern for tags: "1.9.2", "v*", a range of versions such
-// as ">=1.2 <2", or a regular expression between slashes; each with a leading !
-// to leave out.
+// ParseTag compiles a tag pattern: "1.9.2", "v*", a version range such as ">=1.2 <2" or a
+// regular expression between slashes. A leading ! excludes.
 func ParseTag(text string) (Pattern, error) {
 	return parse(text, func(body string) (Pattern, error) {
 		if p, ok, err := expression(body); ok {
 			return p, err
 		}
 		switch {
-		case strings.ContainsAny(body, "<>=^~| ,") && !strings.Contains(body, "["): // no tag has any of these
+		case strings.ContainsAny(body, "<>=^~| ,") && !strings.Contains(body, "["): // never valid in a tag
 			s, err := parseSpan(body)
 			if err != nil {
 				return Pattern{}, err
 			}
 			return Pattern{match: s.holds}, nil
 		case !tagGlob.MatchString(body):
-			return Pattern{}, fmt.Errorf("a tag has letters, digits and . _ -, and * ? [..] as wildcards")
+			return Pattern{}, fmt.Errorf("a tag may contain letters, digits, . _ - and the wildcards * ? [..]")
 		}
 		return glob(body)
 	})
 }
 
-// expression compiles /.../, which matches the whole of a text; ok is false when it
-// is none.
+// expression compiles /.../ as an anchored regular expression. ok is false if body is not in
+// that form.
 func expression(body string) (p Pattern, ok bool, err error) {
 	if len(body) < 3 || body[0] != '/' || !strings.HasSuffix(body, "/") {
 		return Pattern{}, false, nil
 	}
 	re, err := regexp.Compile("^(?:" + body[1:len(body)-1] + ")$")
 	if err != nil {
-		return Pattern{}, true, fmt.Errorf("it is no regular expression: %w", err)
+		return Pattern{}, true, fmt.Errorf("invalid regular expression: %w", err)
 	}
 	return Pattern{match: re.MatchString}, true, nil
 }
@@ -150,8 +147,8 @@ func parse(text string, body func(string) (Pattern, error)) (Pattern, error) {
 	return p, nil
 }
 
-// glob compiles wildcards: * is anything within one level, ** any levels, ? one
-// character, [a-z] one of these, [^a-z] none of them.
+// glob compiles wildcards: * matches within one level, ** across levels, ? one character,
+// and [a-z] or [^a-z] a character class.
 func glob(s string) (Pattern, error) {
 	if !strings.ContainsAny(s, "*?[]") {
 		return Pattern{exact: s, match: func(t string) bool { return s == t }}, nil
@@ -172,12 +169,12 @@ func glob(s string) (Pattern, error) {
 		case '[':
 			end := strings.IndexByte(s[i:], ']')
 			if end < 2 {
-				return Pattern{}, fmt.Errorf("a [ without its ], or nothing between them")
+				return Pattern{}, fmt.Errorf("unmatched [ or empty []")
 			}
 			re.WriteString(s[i : i+end+1])
 			i += end
 		case ']':
-			return Pattern{}, fmt.Errorf("a ] without its [")
+			return Pattern{}, fmt.Errorf("unmatched ]")
 		default:
 			re.WriteString(regexp.QuoteMeta(string(c)))
 		}
@@ -185,7 +182,7 @@ func glob(s string) (Pattern, error) {
 	re.WriteString("$")
 	compiled, err := regexp.Compile(re.String())
 	if err != nil {
-		return Pattern{}, fmt.Errorf("the wildcards cannot be read")
+		return Pattern{}, fmt.Errorf("invalid wildcards")
 	}
 	return Pattern{match: compiled.MatchString}, nil
 }

@@ -110,15 +110,15 @@ func TestExact(t *testing.T) {
 
 func TestBadPatterns(t *testing.T) {
 	for text, want := range map[string]string{
-		"!": "empty", ">=": `no version after ">="`, ">=x": `"x" is no version`, "> < 1": "follows another sign", ">1 ||": "alternative is empty",
-		"a[": "without its ]", "a]": "without its [", "[]": "nothing between", "ä": "a tag has letters", "/(/": "no regular expression", "[z-a]": "cannot be read",
-		"1.2.3.4 >1": `"1.2.3.4" is no version`,
+		"!": "empty", ">=": `missing version after ">="`, ">=x": `"x" is not a version`, "> < 1": "follows another operator", ">1 ||": "alternative is empty",
+		"a[": "unmatched [", "a]": "unmatched ]", "[]": "empty []", "ä": "a tag may contain letters", "/(/": "invalid regular expression", "[z-a]": "invalid wildcards",
+		"1.2.3.4 >1": `"1.2.3.4" is not a version`,
 	} {
 		if _, err := ParseTag(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("tag %q: %v", text, err)
 		}
 	}
-	for text, want := range map[string]string{"/a": "begin or end", "//": "begin or end", "a/": "begin or end", "a//b": "begin or end", "A": "small letters", "a b": "small letters", "": "empty"} {
+	for text, want := range map[string]string{"/a": "start or end", "//": "start or end", "a/": "start or end", "a//b": "start or end", "A": "lowercase letters", "a b": "lowercase letters", "": "empty"} {
 		if _, err := ParseRepository(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("repository %q: %v", text, err)
 		}

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// span is a range of versions: alternatives, each a list of bounds that all hold.
+// span is a version range: a list of alternatives, each a list of bounds that must all hold.
 type span struct {
 	any [][]bound
-	pre bool // it names a pre-release, so pre-releases are meant too
+	pre bool // the range mentions a pre-release, so pre-releases match too
 }
 
 type bound struct {
@@ -34,7 +34,7 @@ func (b bound) holds(v Version) bool {
 	}
 }
 
-// holds says whether a tag is a version within the range.
+// holds reports whether tag is a version within the range.
 func (s *span) holds(tag string) bool {
 	v, ok := ParseVersion(tag)
 	if !ok || v.Pre != "" && !s.pre {
@@ -52,11 +52,11 @@ func (s *span) holds(tag string) bool {
 	return false
 }
 
-// operators, longest first.
+// operators lists the comparison operators, longest first.
 var operators = []string{">=", "<=", "!=", "~>", "==", ">", "<", "=", "^", "~"}
 
-// parseSpan reads ">=1.2 <2", "^1.4 || ~3.0", "=1.9.2". Blanks and commas mean
-// "and", || means "or".
+// parseSpan parses ">=1.2 <2", "^1.4 || ~3.0" or "=1.9.2". Spaces and commas mean "and"; ||
+// means "or".
 func parseSpan(text string) (*span, error) {
 	s := &span{}
 	for alternative := range strings.SplitSeq(text, "||") {
@@ -66,7 +66,7 @@ func parseSpan(text string) (*span, error) {
 			for _, o := range operators {
 				if rest, ok := strings.CutPrefix(word, o); ok {
 					if op != "" {
-						return nil, fmt.Errorf("%q follows another sign", word)
+						return nil, fmt.Errorf("%q follows another operator", word)
 					}
 					op, word = o, rest
 					break
@@ -77,14 +77,14 @@ func parseSpan(text string) (*span, error) {
 			}
 			v, ok := ParseVersion(word)
 			if !ok {
-				return nil, fmt.Errorf("%q is no version such as 1.2 or 1.2.3", word)
+				return nil, fmt.Errorf("%q is not a version such as 1.2 or 1.2.3", word)
 			}
 			s.pre = s.pre || v.Pre != ""
 			all = append(all, bounds(op, v)...)
 			op = ""
 		}
 		if op != "" {
-			return nil, fmt.Errorf("there is no version after %q", op)
+			return nil, fmt.Errorf("missing version after %q", op)
 		}
 		if all == nil {
 			return nil, fmt.Errorf("an alternative is empty")
@@ -94,13 +94,13 @@ func parseSpan(text string) (*span, error) {
 	return s, nil
 }
 
-// bounds spells out one comparison. A version with fewer than three numbers
-// stands for all that begin with them: =1.2 is >=1.2.0 <1.3.0.
+// bounds expands one comparison. A version with fewer than three numbers is a prefix: =1.2
+// means >=1.2.0 <1.3.0.
 func bounds(op string, v Version) []bound {
 	low := bound{">=", v}
 	below := func(w Version) []bound { return []bound{low, {"<", lowest(w)}} }
 	switch op {
-	case "^": // up to the next change of the first number that is not 0
+	case "^": // up to the next change in the first non-zero number
 		switch {
 		case v.Major > 0 || v.parts == 1:
 			return below(Version{Major: v.Major + 1})
@@ -130,7 +130,7 @@ func bounds(op string, v Version) []bound {
 	return []bound{{op, v}}
 }
 
-// next is the first version after all that begin with the numbers of v.
+// next returns the first version that does not have v as a prefix.
 func next(v Version) Version {
 	if v.parts == 1 {
 		return Version{Major: v.Major + 1}
@@ -138,7 +138,7 @@ func next(v Version) Version {
 	return Version{Major: v.Major, Minor: v.Minor + 1}
 }
 
-// lowest is the least version of that number, so that <2 does not let 2.0.0-rc1 in.
+// lowest returns the lowest pre-release of v, so that <2 excludes 2.0.0-rc1.
 func lowest(v Version) Version {
 	v.Pre = "0"
 	return v

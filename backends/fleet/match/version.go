@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// Version is a tag read as a semantic version. Tags are written by people, so
-// more is taken than semver.org allows: a leading v, one or two numbers only.
+// Version is a tag parsed as a semantic version. Parsing is more lenient than semver.org: it
+// accepts a leading v, and versions with only one or two numbers.
 type Version struct {
 	Major, Minor, Patch uint64
-	parts               int    // numbers that were written: 1 to 3
-	Pre                 string // "rc1" of 3.3.0-rc1
+	parts               int    // how many numbers were given: 1 to 3
+	Pre                 string // "rc1" in 3.3.0-rc1
 }
 
-// maxVersion bounds the length of a tag, as the distribution specification does.
+// maxVersion is the maximum tag length in the distribution specification.
 const maxVersion = 128
 
-// ParseVersion reads a tag; ok is false when it is no version. A build after + is
-// ignored; a tag cannot hold one, a range can.
+// ParseVersion parses a tag; ok is false if it is not a version. Build metadata after +,
+// which only a range can contain, is ignored.
 func ParseVersion(s string) (v Version, ok bool) {
 	if len(s) > maxVersion {
 		return v, false
@@ -45,8 +45,7 @@ func ParseVersion(s string) (v Version, ok bool) {
 	return v, true
 }
 
-// number reads digits; a date such as 20261125 is one, a leading zero is taken as
-// people mean it.
+// number parses digits. It accepts dates such as 20261125 and leading zeros.
 func number(s string) (n uint64, ok bool) {
 	if s == "" || len(s) > 18 {
 		return 0, false
@@ -71,8 +70,8 @@ func identifiers(pre string) bool {
 	return true
 }
 
-// Compare orders versions as semver.org section 11 does: numbers first, then a
-// version with a pre-release before the one without.
+// Compare orders versions as in section 11 of semver.org: by number, with a pre-release
+// before its release.
 func (v Version) Compare(w Version) int {
 	if c := cmp.Or(cmp.Compare(v.Major, w.Major), cmp.Compare(v.Minor, w.Minor), cmp.Compare(v.Patch, w.Patch)); c != 0 {
 		return c
@@ -105,8 +104,8 @@ func (v Version) Compare(w Version) int {
 	return cmp.Compare(len(a), len(b))
 }
 
-// Tags orders tags for people: versions by precedence, before what is no version,
-// which goes by the alphabet.
+// Tags orders tags for display: versions first, by precedence, then other tags
+// alphabetically.
 func Tags(a, b string) int {
 	v, isV := ParseVersion(a)
 	w, isW := ParseVersion(b)

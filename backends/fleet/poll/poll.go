@@ -1,4 +1,4 @@
-// Package poll makes a source of a function that looks once.
+// Package poll turns a one-shot function into a source.
 package poll
 
 import (
@@ -10,18 +10,17 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Source looks again and again, which is all that a system without events of its own
-// needs. It is a watch.Source.
+// Source is a watch.Source that polls, for systems that have no event stream.
 type Source struct {
 	name         string
 	every, limit time.Duration
 	look         func(context.Context) (facts any, err error)
 	again        chan struct{}
-	turn         chan struct{} // held while it looks
+	turn         chan struct{} // held during a poll
 }
 
-// New returns a source that looks every so often, each time within a limit. What
-// look returns are the facts, which nobody may change from then on.
+// New returns a source that calls look at the given interval, with limit as the timeout. The
+// facts that look returns must not be modified afterwards.
 func New(name string, every, limit time.Duration, look func(context.Context) (any, error)) *Source {
 	return &Source{name, every, limit, look, make(chan struct{}, 1), make(chan struct{}, 1)}
 }
@@ -31,16 +30,16 @@ func (p *Source) Name() string { return p.name }
 
 func (p *Source) Read(ctx context.Context, report func(fleet.Reading)) { report(p.read(ctx)) }
 
-// grace is what a look has to put its end into words once its time is over.
+// grace is how long a poll has to return its own error after the timeout.
 const grace = 2 * time.Second
 
-// read looks once. A look that does not heed its context, such as one at a dead NFS mount,
-// is left behind: nobody waits for it, and no other begins before it has ended.
+// read polls once. A poll that ignores its context, such as one stuck on a dead NFS mount,
+// is abandoned, and no new poll starts until it returns.
 func (p *Source) read(ctx context.Context) fleet.Reading {
 	ctx, cancel := fleet.Within(ctx, p.limit)
 	defer cancel()
 	began := time.Now()
-	late := fleet.Reading{Source: p.name, At: began, Err: &fleet.Error{Where: p.name, Op: "read", Why: "no answer in time", Err: context.DeadlineExceeded}}
+	late := fleet.Reading{Source: p.name, At: began, Err: &fleet.Error{Where: p.name, Op: "read", Why: "timed out", Err: context.DeadlineExceeded}}
 	select {
 	case p.turn <- struct{}{}:
 	case <-ctx.Done():

@@ -24,7 +24,7 @@ func TestAStuckLook(t *testing.T) {
 			return r
 		}
 		for range 2 {
-			if r := read(); r.Err == nil || fleet.Reason(r.Err) != "no answer in time" || looks.Load() != 1 {
+			if r := read(); r.Err == nil || fleet.Reason(r.Err) != "timed out" || looks.Load() != 1 {
 				t.Errorf("stuck: %+v, %d looks", r, looks.Load())
 			}
 		}

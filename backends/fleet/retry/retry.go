@@ -1,5 +1,5 @@
-// Package retry spaces out attempts: exponential backoff with jitter, so that a
-// hundred sources that lost one switch do not come back in one burst.
+// Package retry implements exponential backoff with jitter, so that a hundred sources behind
+// one failed switch do not all reconnect at once.
 package retry
 
 import (
@@ -14,8 +14,8 @@ type Backoff struct {
 	n        int
 }
 
-// Next returns how long to wait before the next attempt: Min doubled for every
-// failure so far up to Max, of which a random half is taken away.
+// Next returns how long to wait before the next attempt: Min, doubled for each failure so
+// far and capped at Max, minus random jitter of up to half.
 func (b *Backoff) Next() time.Duration {
 	lo, hi := b.Min, b.Max
 	if lo <= 0 {
@@ -32,16 +32,15 @@ func (b *Backoff) Next() time.Duration {
 	return d/2 + rand.N(d/2+1)
 }
 
-// Reset forgets the failures, after an attempt that worked.
+// Reset clears the failure count. Call it after a successful attempt.
 func (b *Backoff) Reset() { b.n = 0 }
 
-// Wait sleeps for Next, or until ctx is done, and says whether to go on.
+// Wait sleeps for Next. It returns false if ctx is done first.
 func (b *Backoff) Wait(ctx context.Context) bool {
 	return Rest(ctx, b.Next(), nil)
 }
 
-// Rest sleeps until it is time or somebody asks, and says whether to go on: not when ctx
-// is done.
+// Rest sleeps for d or until asked fires. It returns false if ctx is done first.
 func Rest(ctx context.Context, d time.Duration, asked <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

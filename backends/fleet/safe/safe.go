@@ -1,6 +1,6 @@
-// Package safe starts every goroutine of Ringside. A panic in a bare goroutine
-// would end the program with the terminal still in its alternate screen; here it
-// is handed to one handler, which restores the terminal and writes a report.
+// Package safe starts all of Ringside's goroutines. A panic in a bare goroutine would exit
+// with the terminal still on the alternate screen. Here, panics go to a single handler that
+// restores the terminal and writes a report.
 package safe
 
 import (
@@ -8,18 +8,18 @@ import (
 	"sync/atomic"
 )
 
-// Handler receives a panic: where it happened, its value and its stack.
+// Handler receives a panic's location, value and stack.
 type Handler func(where string, value any, stack []byte)
 
 var handler atomic.Pointer[Handler]
 
-// OnPanic sets the handler. Without one a panic ends the program as usual.
+// OnPanic sets the handler. Without one, a panic crashes the program as usual.
 func OnPanic(h Handler) { handler.Store(&h) }
 
 // Go runs f in a goroutine.
 func Go(where string, f func()) { go Do(where, f) }
 
-// Do runs f here and hands a panic to the handler.
+// Do calls f and passes any panic to the handler.
 func Do(where string, f func()) {
 	defer func() {
 		h := handler.Load()

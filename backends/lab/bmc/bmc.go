@@ -1,11 +1,9 @@
-// Package bmc is a fleet of management controllers made of memory: IPMI 2.0 over
-// real RMCP+ on UDP, and Redfish over TLS, on loopback ports of their own. Behind
-// each stands one simulated host whose power takes its time, whose sensors follow
-// it and whose event log grows, and faults can be switched on.
+// Package bmc simulates a fleet of management controllers in memory. Each serves IPMI 2.0
+// over real RMCP+ on UDP, or Redfish over TLS, on its own loopback port. Behind each is a
+// simulated host with realistic power delays, sensors, an event log and injectable faults.
 //
-// It costs nothing while nobody asks. What a host does is worked out from the
-// clock when somebody looks, and a controller's protocol state is made at the
-// first datagram or connection.
+// It costs nothing while idle. A host's state is computed from the clock on each request,
+// and a controller's protocol state is created on its first datagram or connection.
 package bmc
 
 import (
@@ -23,22 +21,22 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Credential is the name under which the fleet holds the account of all BMCs.
+// Credential is the name of the fleet credential for all BMCs.
 const Credential = "lab-bmc"
 
-// Username is that account's name.
+// Username is that credential's user name.
 const Username = "oncall"
 
-// Options says what to start.
+// Options configures the simulated fleet.
 type Options struct {
 	Hosts []Spec
-	Dir   string           // for the password and the certificate; "" for a temporary directory that Close removes
+	Dir   string           // for the password and certificate; "" means a temporary directory that Close removes
 	Seed  uint64           // the same seed gives the same hosts, logs and delays
-	Speed float64          // of life: 1 is real time; 0 means nothing happens by itself, and acts take real time
-	Now   func() time.Time // what the hosts take for the time; nil for time.Now
+	Speed float64          // simulation speed: 1 is real time; 0 disables spontaneous events and runs actions in real time
+	Now   func() time.Time // the hosts' clock; nil means time.Now
 
-	// Changed is told that a host's operating system came or went, once somebody
-	// looked. It must not block and not look at the BMC itself.
+	// Changed is called when a host's OS is seen to have started or stopped. It must not
+	// block or call back into the BMC.
 	Changed func(host string)
 }
 
@@ -54,10 +52,10 @@ type BMCs struct {
 	byName   map[string]*BMC
 	ctx      context.Context // done on Close
 	cancel   context.CancelFunc
-	wg       sync.WaitGroup // every loop that listens
+	wg       sync.WaitGroup // all listener loops
 }
 
-// Start opens a port for every BMC. They answer when it returns.
+// Start opens a port for every BMC. They are serving by the time it returns.
 func Start(o Options) (*BMCs, error) {
 	if o.Now == nil {
 		o.Now = time.Now
@@ -73,7 +71,7 @@ func Start(o Options) (*BMCs, error) {
 
 func (s *BMCs) start() error {
 	if len(s.opts.Hosts) == 0 {
-		return nil // and no file either
+		return nil // and write no files
 	}
 	if s.opts.Dir == "" {
 		dir, err := os.MkdirTemp("", "ringside-bmcs-")
@@ -101,7 +99,7 @@ func (s *BMCs) start() error {
 			return fmt.Errorf("BMC of %s: %w", spec.Name, err)
 		}
 		for _, f := range spec.Faults {
-			_ = b.Set(f, true) // switched on, none fails
+			_ = b.Set(f, true) // enabling a fault never fails
 		}
 	}
 	return nil
@@ -110,7 +108,7 @@ func (s *BMCs) start() error {
 func (s *BMCs) passwordFile() string { return filepath.Join(s.opts.Dir, "bmc.password") }
 func (s *BMCs) caFile() string       { return filepath.Join(s.opts.Dir, "bmc-ca.pem") }
 
-// certify makes the authority that the fleet trusts.
+// certify creates the CA that the fleet trusts.
 func (s *BMCs) certify() (err error) {
 	if s.trusted, err = newAuthority("Lab BMC authority"); err != nil {
 		return err
@@ -118,8 +116,8 @@ func (s *BMCs) certify() (err error) {
 	return os.WriteFile(s.caFile(), s.trusted.pem, 0o644)
 }
 
-// tlsConfig is what a Redfish service shows: our certificate, or one that is
-// signed by somebody nobody knows.
+// tlsConfig returns a Redfish service's certificate: the trusted one, or one from an unknown
+// CA.
 func (s *BMCs) tlsConfig(stranger bool) (*tls.Config, error) {
 	if !stranger {
 		return s.trusted.server, nil
@@ -131,13 +129,13 @@ func (s *BMCs) tlsConfig(stranger bool) (*tls.Config, error) {
 	return a.server, nil
 }
 
-// Host finds the BMC of a host; nil when there is none.
+// Host returns the named host's BMC, or nil.
 func (s *BMCs) Host(name string) *BMC { return s.byName[name] }
 
 // All returns the BMCs in the order they were given.
 func (s *BMCs) All() []*BMC { return s.list }
 
-// Hosts describes the hosts as a configuration file would.
+// Hosts returns the hosts as a configuration file would describe them.
 func (s *BMCs) Hosts() []fleet.Host {
 	hosts := make([]fleet.Host, len(s.list))
 	for i, b := range s.list {
@@ -146,7 +144,7 @@ func (s *BMCs) Hosts() []fleet.Host {
 	return hosts
 }
 
-// Credentials holds the account of all BMCs; nil without any.
+// Credentials returns the BMCs' shared credential, or nil if there are no BMCs.
 func (s *BMCs) Credentials() map[string]fleet.Credential {
 	if len(s.list) == 0 {
 		return nil
@@ -156,7 +154,7 @@ func (s *BMCs) Credentials() map[string]fleet.Credential {
 	}}
 }
 
-// Close ends everything and waits for it: no goroutine, socket or file stays.
+// Close shuts everything down and waits, leaving no goroutines, sockets or files.
 func (s *BMCs) Close() error {
 	s.cancel()
 	for _, b := range s.list {
@@ -174,10 +172,10 @@ func (s *BMCs) Close() error {
 	return os.Remove(s.passwordFile())
 }
 
-// paced is a duration at the lab's speed of life.
+// paced scales a duration by the simulation speed.
 func (s *BMCs) paced(d time.Duration) time.Duration { return time.Duration(float64(d) / s.pace()) }
 
-// pace is how fast time runs for what an act sets going.
+// pace returns the simulation speed for the effects of actions.
 func (s *BMCs) pace() float64 {
 	if s.opts.Speed > 0 {
 		return s.opts.Speed

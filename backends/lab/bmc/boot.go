@@ -5,33 +5,33 @@ import (
 	"time"
 )
 
-// bootOptions is what overrides the BIOS order, in the bytes of IPMI v2.0 table
-// 28-14, parameter 5, which both protocols read and write.
+// bootOptions is the boot override, shared by both protocols and stored as in IPMI v2.0
+// table 28-14, parameter 5.
 type bootOptions struct {
 	flags      [5]byte
-	expires    time.Time // the valid bit goes then unless a power command came; zero for never
-	keep       byte      // parameter 3: when the valid bit is not cleared
+	expires    time.Time // when the valid bit clears unless a power command arrives; zero means never
+	keep       byte      // parameter 3: events that do not clear the valid bit
 	inProgress byte      // parameter 0
 	ack        [2]byte   // parameter 4
 }
 
-// Bits of the boot flags.
+// Boot flag bits.
 const (
-	flagValid      = 0x80 // of flags[0]
+	flagValid      = 0x80 // in flags[0]
 	flagPersistent = 0x40
 	flagEFI        = 0x20
-	keepOnTimeout  = 0x08 // of parameter 3
+	keepOnTimeout  = 0x08 // in parameter 3
 )
 
-// bootTimeout is how long flags are valid without a power command (IPMI v2.0
-// table 28-14, parameter 3). It is the protocol's time, whatever the lab's speed.
+// bootTimeout is how long flags stay valid without a power command (IPMI v2.0 table 28-14,
+// parameter 3). It is not scaled by the simulation speed.
 const bootTimeout = 60 * time.Second
 
 // bootDevice is a device selector, flags[1] bits 5:2, and its Redfish name.
 type bootDevice struct {
 	selector byte
 	target   string // Redfish BootSourceOverrideTarget
-	says     string // what a boot from it is called
+	says     string // name reported after booting from it
 }
 
 var bootDevices = []bootDevice{
@@ -62,8 +62,8 @@ func (b *bootOptions) device() bootDevice {
 	return bootDevice{s, "None", "disk"}
 }
 
-// set keeps flags. IPMI's are forgotten after a minute without a power command,
-// unless parameter 3 says that they stay.
+// set stores flags. Those set over IPMI expire after a minute without a power command,
+// unless parameter 3 prevents it.
 func (b *bootOptions) set(flags [5]byte, now time.Time, forgets bool) {
 	b.flags, b.expires = flags, time.Time{}
 	if forgets && b.keep&keepOnTimeout == 0 {
@@ -71,7 +71,7 @@ func (b *bootOptions) set(flags [5]byte, now time.Time, forgets bool) {
 	}
 }
 
-// start boots the host: the override is used, and used up unless it is for ever.
+// start boots the host using the override, and clears it unless it is persistent.
 func (c *chassis) start(at time.Time, cause event) {
 	c.boots++
 	c.started = at
@@ -85,7 +85,7 @@ func (c *chassis) start(at time.Time, cause event) {
 	}
 	c.log.add(at, cause)
 	c.run(false)
-	if end, ok := bootEnds[c.booted]; ok { // the BIOS setup waits for somebody
+	if end, ok := bootEnds[c.booted]; ok { // the BIOS setup waits for input
 		c.then(at, cmp.Or(c.spec.BootsIn, c.between(bootTakes, 20*time.Second, 40*time.Second)), func(at time.Time) {
 			c.log.add(at, end)
 			c.run(true)

@@ -6,19 +6,18 @@ import (
 	"time"
 )
 
-// power is a host's power state. IPMI knows only whether the power is there;
-// Redfish tells all four.
+// power is a host's power state. IPMI reports only on or off; Redfish reports all four.
 type power string
 
 const (
 	off        power = "Off"
 	turningOn  power = "PoweringOn"
 	on         power = "On"
-	turningOff power = "PoweringOff" // the power is still there
+	turningOff power = "PoweringOff" // still powered
 )
 
-// chassis is one simulated host. Nothing runs in it: what is due is done when
-// somebody looks, with the time at which it was due.
+// chassis is one simulated host. It has no goroutine: scheduled events run on the next
+// access, with the time at which they were due.
 type chassis struct {
 	bmcs  *BMCs
 	seed  uint64
@@ -28,27 +27,27 @@ type chassis struct {
 	mu        sync.Mutex // guards everything below
 	agenda    []due      // soonest first
 	state     power
-	soft      bool // turning off because the operating system shuts down
-	commanded bool // the last power-on came by command
-	move      int  // of the power; what an overtaken one had planned is dropped
+	soft      bool // turning off through an OS shutdown
+	commanded bool // the last power-on was by command
+	move      int  // power transition counter; events of superseded transitions are dropped
 	boot      bootOptions
-	running   bool   // the operating system runs
-	booted    string // what the last boot was from
+	running   bool   // the OS is running
+	booted    string // device of the last boot
 	boots     int
-	started   time.Time // the last boot
+	started   time.Time // time of the last boot
 	identify  identify
-	restores  byte // after an outage: 0 off, 1 as before, 2 on (IPMI v2.0 section 28.8)
+	restores  byte // restore policy: 0 off, 1 previous, 2 on (IPMI v2.0 section 28.8)
 	log       eventLog
-	warmth    trend // 1 is as warm as the load makes it, 0 is the room
-	spin      trend // of the fans
-	heat      trend // 1 is as hot as it gets with a fan that stands
-	hot       bool  // that heat was told
+	warmth    trend // 0 is room temperature, 1 is the temperature under load
+	spin      trend // fan speed
+	heat      trend // 1 is the maximum temperature with a failed fan
+	hot       bool  // the overheating has been logged
 }
 
-// due is something that will happen by itself.
+// due is a scheduled event.
 type due struct {
 	at   time.Time
-	move int // only as long as this is the power's last move; 0 for always
+	move int // run only if this is still the current transition; 0 means always
 	do   func(at time.Time)
 }
 
@@ -73,7 +72,7 @@ func newChassis(s *BMCs, spec *Spec, seed uint64, wrong *trouble) *chassis {
 	return c
 }
 
-// look locks the chassis and brings it up to now. The caller unlocks it.
+// look locks the chassis and runs all due events. The caller must unlock it.
 func (c *chassis) look() (now time.Time) {
 	now = c.bmcs.opts.Now()
 	c.mu.Lock()
@@ -87,7 +86,7 @@ func (c *chassis) look() (now time.Time) {
 	return now
 }
 
-// run says that the operating system came or went.
+// run records that the OS started or stopped.
 func (c *chassis) run(is bool) {
 	if c.running == is {
 		return
@@ -98,26 +97,26 @@ func (c *chassis) run(is bool) {
 	}
 }
 
-// plan has do called at a time, as long as move is the power's last one.
+// plan schedules do, provided that move is still the current transition by then.
 func (c *chassis) plan(at time.Time, move int, do func(time.Time)) {
 	i, _ := slices.BinarySearchFunc(c.agenda, at, func(d due, at time.Time) int {
 		if d.at.After(at) {
 			return 1
 		}
-		return -1 // behind those of the same time
+		return -1 // after others due at the same time
 	})
 	c.agenda = slices.Insert(c.agenda, i, due{at, move, do})
 }
 
-// then plans the next part of the present move of the power.
+// then schedules the next step of the current power transition.
 func (c *chassis) then(at time.Time, after time.Duration, do func(time.Time)) {
 	c.plan(at.Add(c.bmcs.paced(after)), c.move, do)
 }
 
-// powered says whether the power is there, as IPMI tells it.
+// powered reports whether the power is on, as IPMI sees it.
 func (c *chassis) powered() bool { return c.state == on || c.state == turningOff }
 
-// A host's own habits, which its seed decides.
+// Per-host random traits, derived from the seed.
 const (
 	riseTakes uint64 = iota
 	fallTakes
@@ -130,19 +129,19 @@ const (
 	pastBegan
 	pastEnded
 	pastEvents
-	wobbles = 1000 // and up: one for every moment
-	stories = 2000 // and up: one for every event of the past
+	wobbles = 1000 // and up: one per time slot
+	stories = 2000 // and up: one per past event
 )
 
-// whim is a number in [0, 1) of this host's own.
+// whim returns a host-specific number in [0, 1).
 func (c *chassis) whim(n uint64) float64 { return unit(mix(c.seed, n)) }
 
-// between is a time between two, the same for this host every time.
+// between returns a host-specific duration within a range.
 func (c *chassis) between(n uint64, low, high time.Duration) time.Duration {
 	return low + time.Duration(c.whim(n)*float64(high-low))
 }
 
-// mix is a fast hash of two numbers (SplitMix64's finisher).
+// mix is a fast hash of two numbers (the SplitMix64 finaliser).
 func mix(a, b uint64) uint64 {
 	x := a ^ (b+1)*0x9e3779b97f4a7c15
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
@@ -150,5 +149,5 @@ func mix(a, b uint64) uint64 {
 	return x ^ x>>31
 }
 
-// unit makes a number in [0, 1) of a hash.
+// unit maps a hash to [0, 1).
 func unit(h uint64) float64 { return float64(h>>11) / (1 << 53) }

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// command answers one IPMI command: the response's data after the completion
+// command handles one IPMI command and returns the response data that follows the completion
 // code.
 type command func(b *BMC, data []byte) ([]byte, types.CompletionCode)
 
@@ -36,8 +36,8 @@ var ours = map[types.Command]command{
 	types.CommandGetSELTime:            logTime,
 }
 
-// commands is what every BMC answers: the library's session commands, and ours
-// for what stands behind them.
+// commands holds the handlers shared by all BMCs: the library's for sessions, and ours for
+// the hardware.
 var commands = sync.OnceValue(func() *handlers.Registry {
 	reg := handlers.NewRegistry()
 	reg.Use(observe)
@@ -45,15 +45,14 @@ var commands = sync.OnceValue(func() *handlers.Registry {
 	for c, f := range ours {
 		reg.RegisterFunc(c, func(_ context.Context, h *handlers.HandlerContext, data []byte) ([]byte, types.CompletionCode, error) {
 			out, code := []byte(nil), types.CodeUnspecifiedError
-			safe.Do("lab BMC", func() { out, code = f(h.BMC.HAL().(*hardware).bmc, data) }) // the library's own goroutine runs this
+			safe.Do("lab BMC", func() { out, code = f(h.BMC.HAL().(*hardware).bmc, data) }) // runs on the library's goroutine
 			return out, code, nil
 		})
 	}
 	return reg
 })
 
-// observe stands before every command: it counts, and refuses while the BMC
-// starts.
+// observe wraps every command. It counts them, and refuses them while the BMC is starting.
 func observe(next handlers.Handler) handlers.Handler {
 	return handlers.HandlerFunc(func(ctx context.Context, h *handlers.HandlerContext, data []byte) ([]byte, types.CompletionCode, error) {
 		hw := h.BMC.HAL().(*hardware)

@@ -6,18 +6,18 @@ import (
 	"sync/atomic"
 )
 
-// Counters says what a BMC was asked for since the lab started.
+// Counters counts a BMC's requests since the lab started.
 type Counters struct {
-	Datagrams   int            // that arrived by UDP, lost ones too
-	Connections int            // by TCP
-	Commands    map[string]int // IPMI by the specification's name, Redfish by method and path
-	Opened      int            // sessions, of both protocols
-	Closed      int            // by the client
-	Lost        int            // sessions that ended otherwise: idle, restart
-	Open        int            // now
+	Datagrams   int            // UDP datagrams received, including dropped ones
+	Connections int            // TCP connections
+	Commands    map[string]int // keyed by IPMI command name, or Redfish method and path
+	Opened      int            // sessions opened, in both protocols
+	Closed      int            // sessions closed by the client
+	Lost        int            // sessions lost to an idle timeout or restart
+	Open        int            // sessions currently open
 }
 
-// Total is the number of all commands.
+// Total returns the total number of commands.
 func (c Counters) Total() (n int) {
 	for _, k := range c.Commands {
 		n += k
@@ -49,7 +49,7 @@ func (c *counters) add(what *int, n int) {
 	*what += n
 }
 
-// Counters returns what the BMC was asked for so far.
+// Counters returns the BMC's counters.
 func (b *BMC) Counters() Counters {
 	b.mu.Lock()
 	if b.line != nil {

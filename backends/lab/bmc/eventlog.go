@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// event is what an entry of the event log says, in the bytes of IPMI v2.0 table
-// 32-1 from the sensor type on.
+// event is the content of a log entry, as in IPMI v2.0 table 32-1 from the sensor type
+// onwards.
 type event struct {
 	sensorType byte
 	sensor     byte
-	kind       byte // event type; bit 7 set when the event goes away
+	kind       byte // event type; bit 7 marks a deassertion
 	data       [3]byte
 	severity   string // Redfish: OK, Warning, Critical
 	text       string // Redfish
@@ -23,22 +23,22 @@ type entry struct {
 	event
 }
 
-// eventLog is the system event log (SEL). When it is full, new events are lost,
-// as IPMI wants it.
+// eventLog is the system event log (SEL). As IPMI requires, new events are dropped when it
+// is full.
 type eventLog struct {
-	began       time.Time // of the BMC's own clock
+	began       time.Time // epoch of the BMC's clock
 	entries     []entry   // oldest first
 	last        uint16    // the newest ID
 	added       time.Time
 	erased      time.Time
-	reservation uint16 // the only valid one; a change of the log cancels it
+	reservation uint16 // the only valid reservation; changing the log cancels it
 	overflow    bool
 }
 
 const logCapacity = 512
 
-// find is the index of an entry, -1 without it; IPMI asks for the first as 0 and
-// for the last as FFFFh.
+// find returns the index of an entry, or -1. In IPMI, ID 0 means the first entry and FFFFh
+// the last.
 func (l *eventLog) find(id uint16) int {
 	switch {
 	case id == firstEntry && len(l.entries) > 0:
@@ -70,8 +70,7 @@ func (l *eventLog) clear(at time.Time) {
 	l.add(at, logCleared)
 }
 
-// past fills the log with what happened before the lab was there, the last of it
-// some hours ago.
+// past fills the log with history that ends a few hours before the lab started.
 func (c *chassis) past(now time.Time) {
 	n := min(c.spec.Events, logCapacity)
 	if n == 0 {
@@ -114,7 +113,7 @@ var (
 	hotProcessor  = event{0x01, numCPU1, 0x01, [3]byte{0x57, 0x5b, 0x5a}, "Warning", "CPU 1 is above its upper non-critical temperature threshold."}
 	coolProcessor = event{0x01, numCPU1, 0x81, [3]byte{0x57, 0x58, 0x5a}, "OK", "CPU 1 is below its upper non-critical temperature threshold again."}
 
-	// usual is what the log of a healthy host is made of.
+	// usual lists the events in a healthy host's log.
 	usual = [][]event{
 		{acpiSoftOff, acpiWorking, bootPowerUp}, {bootWarmReset}, {chassisOpened}, {memoryError}, {hotProcessor, coolProcessor},
 	}

@@ -6,26 +6,24 @@ import (
 	"time"
 )
 
-// Fault is something that is wrong with a BMC or its host for as long as it is
-// switched on.
+// Fault is a failure of a BMC or its host that can be switched on and off.
 type Fault string
 
 // Faults.
 const (
-	Silent        Fault = "silent"         // datagrams vanish; connections are accepted and never answered
+	Silent        Fault = "silent"         // datagrams are dropped; connections are accepted but never answered
 	Refused       Fault = "refused"        // the port is closed
-	WrongPassword Fault = "wrong-password" // somebody changed the password; sessions end
-	SessionsFull  Fault = "sessions-full"  // somebody else takes every session slot; ours end
-	Starting      Fault = "starting"       // it answers that it is not ready yet
-	NeverSoftOff  Fault = "never-soft-off" // the operating system ignores the power button
-	Stuck         Fault = "stuck"          // power commands are accepted and nothing happens
-	FanFault      Fault = "fan"            // a fan stands still
-	SupplyFault   Fault = "power-supply"   // a power supply failed
-	UnknownCA     Fault = "unknown-ca"     // the Redfish certificate is signed by somebody else
+	WrongPassword Fault = "wrong-password" // the password was changed; sessions end
+	SessionsFull  Fault = "sessions-full"  // another client takes every session slot; ours end
+	Starting      Fault = "starting"       // the BMC reports that it is not ready
+	NeverSoftOff  Fault = "never-soft-off" // the OS ignores the power button
+	Stuck         Fault = "stuck"          // power commands are accepted but ignored
+	FanFault      Fault = "fan"            // a fan has stopped
+	SupplyFault   Fault = "power-supply"   // a power supply has failed
+	UnknownCA     Fault = "unknown-ca"     // the Redfish certificate is signed by an untrusted CA
 )
 
-// effects is what happens at the moment in which a fault comes or goes, beyond
-// that it is looked at from then on.
+// effects holds the immediate side effects of switching each fault on or off.
 var effects = map[Fault]func(b *BMC, on bool){
 	WrongPassword: func(b *BMC, _ bool) { b.dropSessions() },
 	SessionsFull:  func(b *BMC, _ bool) { b.dropSessions() },
@@ -33,7 +31,7 @@ var effects = map[Fault]func(b *BMC, on bool){
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.web != nil {
-			b.web.cut() // the next connection shows it
+			b.web.cut() // so that the next connection sees it
 		}
 	},
 	FanFault: func(b *BMC, on bool) {
@@ -54,7 +52,7 @@ func either(first bool, a, b event) event {
 	return b
 }
 
-// stopFan is a fan that stops or turns again: a processor grows hot or cools down.
+// stopFan stops or restarts a fan, which heats or cools a processor.
 func (c *chassis) stopFan(now time.Time, stops bool) {
 	c.log.add(now, either(stops, fanStopped, fanBack))
 	c.heat.value, c.heat.at = c.heat.now(now, !stops, c.bmcs.pace()), now
@@ -72,8 +70,8 @@ func (c *chassis) stopFan(now time.Time, stops bool) {
 	}
 }
 
-// Set switches a fault on or off. That it is so already changes nothing. It fails
-// only when a port that was closed cannot be opened again.
+// Set switches a fault on or off. It is idempotent, and fails only if a closed port cannot
+// be reopened.
 func (b *BMC) Set(f Fault, on bool) error {
 	if !b.wrong.set(f, on) {
 		return nil
@@ -92,19 +90,18 @@ func (b *BMC) Set(f Fault, on bool) error {
 	return nil
 }
 
-// Slow delays every answer; 0 ends it.
+// Slow delays every response; 0 removes the delay.
 func (b *BMC) Slow(d time.Duration) {
 	b.wrong.mu.Lock()
 	defer b.wrong.mu.Unlock()
 	b.wrong.slow = d
 }
 
-// restartTakes is how long a BMC is away, at the lab's speed.
+// restartTakes is how long a BMC restart takes, in simulated time.
 const restartTakes = 12 * time.Second
 
-// Restart restarts the BMC: sessions are lost, and for a time there is no answer
-// by IPMI and 503 by Redfish. The host goes on. d is at the lab's speed, 12
-// seconds when 0.
+// Restart restarts the BMC without affecting the host. Sessions are lost, and for d of
+// simulated time (default 12 seconds) IPMI is silent and Redfish returns 503.
 func (b *BMC) Restart(d time.Duration) {
 	if d == 0 {
 		d = restartTakes
@@ -115,16 +112,16 @@ func (b *BMC) Restart(d time.Duration) {
 	b.dropSessions()
 }
 
-// trouble is what is wrong with a BMC just now.
+// trouble holds a BMC's current faults.
 type trouble struct {
 	mu   sync.Mutex
 	on   map[Fault]bool
-	slow time.Duration // of every answer
-	back time.Time     // the BMC restarts until then
-	wake chan struct{} // closed at the next change; nil when nobody waits
+	slow time.Duration // delay of every response
+	back time.Time     // when the current restart ends
+	wake chan struct{} // closed on the next change; nil if there are no waiters
 }
 
-// change is closed when a fault comes or goes.
+// change returns a channel that is closed when a fault is switched on or off.
 func (t *trouble) change() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -161,7 +158,7 @@ func (t *trouble) delay() time.Duration {
 	return t.slow
 }
 
-// away says whether the BMC restarts just now.
+// away reports whether the BMC is restarting.
 func (t *trouble) away() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,8 +6,8 @@ import (
 	"github.com/bougou/go-ipmi/pkg/hal"
 )
 
-// inventory is what the host says of itself (IPMI Platform Management FRU
-// Information Storage Definition v1.0): device 0, the main board.
+// inventory is the host's FRU data (IPMI Platform Management FRU Information Storage
+// Definition v1.0) for device 0, the main board.
 type inventory struct{ bmc *BMC }
 
 func (i inventory) Read(_ context.Context, device uint8) ([]byte, error) {
@@ -28,19 +28,19 @@ func (inventory) Delete(_ context.Context, deviceID uint8) error { return hal.Er
 // fruImage is a common header (section 8), a board area (section 11) and a
 // product area (section 12).
 func fruImage(board, product []string) []byte {
-	b := fruArea([]byte{1, 0, 0, 0, 0, 0}, append(board, "")) // version, length, English, date not told; no file ID
+	b := fruArea([]byte{1, 0, 0, 0, 0, 0}, append(board, "")) // version, length, English, unspecified date; no file ID
 	p := fruArea([]byte{1, 0, 0}, append(product, ""))
 	header := fruSum([]byte{1, 0, 0, 1, byte(1 + len(b)/8), 0, 0})
 	return append(append(header, b...), p...)
 }
 
-// fruArea is an area of texts, padded to units of 8 bytes.
+// fruArea encodes an area of strings, padded to a multiple of 8 bytes.
 func fruArea(head []byte, texts []string) []byte {
 	a := head
 	for _, t := range texts {
 		a = append(append(a, eightBit|byte(len(t))), t...)
 	}
-	a = append(a, 0xc1) // no more
+	a = append(a, 0xc1) // end of fields
 	for len(a)%8 != 7 {
 		a = append(a, 0)
 	}
@@ -48,7 +48,7 @@ func fruArea(head []byte, texts []string) []byte {
 	return fruSum(a)
 }
 
-// fruSum appends what makes the sum zero.
+// fruSum appends a zero checksum.
 func fruSum(p []byte) []byte {
 	var sum byte
 	for _, b := range p {

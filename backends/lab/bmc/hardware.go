@@ -7,15 +7,15 @@ import (
 	"github.com/bougou/go-ipmi/pkg/hal"
 )
 
-// deviceInfo is what Get Device ID tells (IPMI v2.0 section 20.1). 32473 is the
-// manufacturer of examples (RFC 5612).
+// deviceInfo is the Get Device ID response (IPMI v2.0 section 20.1). 32473 is the enterprise
+// number reserved for examples (RFC 5612).
 var deviceInfo = ipmibmc.DeviceInfo{
 	DeviceID: 0x20, DeviceRevision: 1, FirmwareMajor: 3, FirmwareMinor: 0x88, IPMIVersion: 0x02,
 	ManufacturerID: 32473, ProductID: 1, AdditionalDeviceSupport: 0xbf,
 }
 
-// hardware is what the IPMI server finds below it: storage for it to serve, and
-// for our own commands the BMC.
+// hardware is the IPMI server's hardware layer. It provides storage to the library and the
+// BMC to our own commands.
 type hardware struct {
 	bmc  *BMC
 	life *life
@@ -30,13 +30,13 @@ func (*hardware) Console() hal.ConsoleHAL   { return nil }
 func (*hardware) Close() error              { return nil }
 func (h *hardware) Storage() hal.StorageHAL { return storage{h.bmc} }
 
-// storage holds what the BMC keeps in its memory and never changes.
+// storage holds the BMC's read-only data.
 type storage struct{ bmc *BMC }
 
 func (s storage) FRU() hal.FRUStore { return inventory(s) }
 func (storage) SDR() hal.SDRStore   { return repository{} }
 
-// repository is the sensor data records, the same for every host.
+// repository holds the sensor data records, which are the same for every host.
 type repository struct{}
 
 func (repository) Read(_ context.Context, id uint16) ([]byte, error) {

@@ -20,12 +20,12 @@ type BMC struct {
 	count   counters
 	logins  logins
 
-	dying atomic.Bool // it was told to restart and has not answered yet
+	dying atomic.Bool // a restart was requested but not yet acknowledged
 
 	mu   sync.Mutex // guards everything below
 	port int        // the same for UDP and TCP
-	line *line      // nil without IPMI, or closed
-	web  *web       // nil without Redfish, or closed
+	line *line      // nil if closed or without IPMI
+	web  *web       // nil if closed or without Redfish
 }
 
 func newBMC(s *BMCs, spec Spec) *BMC {
@@ -41,17 +41,17 @@ func newBMC(s *BMCs, spec Spec) *BMC {
 	return b
 }
 
-// Name is the host's name in the fleet.
+// Name returns the host's name in the fleet.
 func (b *BMC) Name() string { return b.spec.Name }
 
-// Port is where the BMC listens on 127.0.0.1: UDP with IPMI, TCP with Redfish.
+// Port returns the BMC's port on 127.0.0.1: UDP for IPMI, TCP for Redfish.
 func (b *BMC) Port() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.port
 }
 
-// host describes the host for the fleet.
+// host returns the host's fleet configuration.
 func (b *BMC) host() fleet.Host {
 	driver := b.spec.Driver
 	switch {
@@ -73,8 +73,8 @@ func (b *BMC) host() fleet.Host {
 	}
 }
 
-// open opens the BMC's ports, on the number that it had before. Nothing happens
-// when they are open, or the lab is closed.
+// open opens the BMC's ports, reusing its previous port number. It does nothing if they are
+// open or the lab is closed.
 func (b *BMC) open() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -87,7 +87,7 @@ func (b *BMC) open() error {
 	return b.bmcs.ports.find(b.listen)
 }
 
-// listen opens the ports. The lock is held.
+// listen opens the ports. The caller must hold b.mu.
 func (b *BMC) listen(port int) (err error) {
 	if b.spec.Protocol != Redfish {
 		if b.line, err = listenIPMI(b, port); err != nil {
@@ -104,7 +104,7 @@ func (b *BMC) listen(port int) (err error) {
 	return nil
 }
 
-// close closes the ports and ends what listens there.
+// close closes the ports and stops their listeners.
 func (b *BMC) close() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -112,7 +112,7 @@ func (b *BMC) close() {
 	b.logins.lose(&b.count)
 }
 
-// shut closes the ports. The lock is held.
+// shut closes the ports. The caller must hold b.mu.
 func (b *BMC) shut() {
 	if b.line != nil {
 		b.line.close()
@@ -124,44 +124,43 @@ func (b *BMC) shut() {
 	}
 }
 
-// Power is the true state of the host's power: On, Off, PoweringOn, PoweringOff.
+// Power returns the host's actual power state: On, Off, PoweringOn or PoweringOff.
 func (b *BMC) Power() string {
 	b.chassis.look()
 	defer b.chassis.mu.Unlock()
 	return string(b.chassis.state)
 }
 
-// Running says whether the host's operating system runs: not before half a minute
-// after the power came.
+// Running reports whether the host's OS is running. Booting takes at least half a minute.
 func (b *BMC) Running() bool {
 	b.chassis.look()
 	defer b.chassis.mu.Unlock()
 	return b.chassis.running
 }
 
-// Booted says what the host booted from last ("disk", "pxe", "cdrom", "bios"),
-// and how often it booted since the lab started.
+// Booted returns the last boot device ("disk", "pxe", "cdrom" or "bios") and the number of
+// boots since the lab started.
 func (b *BMC) Booted() (from string, times int) {
 	b.chassis.look()
 	defer b.chassis.mu.Unlock()
 	return b.chassis.booted, b.chassis.boots
 }
 
-// Cut cuts the host's power, as somebody does who holds the button down.
+// Cut cuts the host's power, like holding down the power button.
 func (b *BMC) Cut() {
 	now := b.chassis.look()
 	defer b.chassis.mu.Unlock()
 	b.chassis.cut(now)
 }
 
-// Press presses the host's power button shortly.
+// Press briefly presses the host's power button.
 func (b *BMC) Press() {
 	now := b.chassis.look()
 	defer b.chassis.mu.Unlock()
-	_ = b.chassis.press(now) // a host on its way to off does not mind
+	_ = b.chassis.press(now) // ignored if the host is already turning off
 }
 
-// password is what the BMC takes for the account's just now.
+// password returns the password that the BMC currently accepts.
 func (b *BMC) password() string {
 	if b.wrong.has(WrongPassword) {
 		return "changed" + b.bmcs.password[:8]
@@ -169,7 +168,7 @@ func (b *BMC) password() string {
 	return b.bmcs.password
 }
 
-// dropSessions ends all sessions without telling their clients.
+// dropSessions ends all sessions without notifying their clients.
 func (b *BMC) dropSessions() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -182,5 +181,5 @@ func (b *BMC) dropSessions() {
 	b.logins.lose(&b.count)
 }
 
-// restartSoon restarts the BMC after the answer to the present command.
+// restartSoon restarts the BMC after it responds to the current command.
 func (b *BMC) restartSoon() { b.dying.Store(true) }

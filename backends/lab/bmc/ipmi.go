@@ -16,8 +16,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// line is a BMC's UDP port. What answers there, a life, is made at the first
-// datagram and made anew after the BMC restarted.
+// line is a BMC's UDP port. Its server, a life, is created on the first datagram and
+// recreated after a BMC restart.
 type line struct {
 	bmc  *BMC
 	conn *net.UDPConn
@@ -27,7 +27,7 @@ type line struct {
 	life *life
 }
 
-// maxDatagram is more than any IPMI message needs.
+// maxDatagram is larger than any IPMI message.
 const maxDatagram = 1024
 
 func listenIPMI(b *BMC, port int) (*line, error) {
@@ -54,7 +54,7 @@ func (l *line) serve() {
 		case err != nil:
 			continue
 		}
-		l.mu.Lock() // or a password that changes just now would be missed
+		l.mu.Lock() // do not miss a concurrent password change
 		v := newLife(l, append([]byte(nil), buf[:n]...), from)
 		l.life = v
 		l.mu.Unlock()
@@ -67,7 +67,7 @@ func (l *line) read(buf []byte) (int, *net.UDPAddr, error) {
 	for {
 		n, from, err := l.conn.ReadFromUDP(buf)
 		if err != nil {
-			if errors.Is(err, os.ErrDeadlineExceeded) { // somebody ended the life
+			if errors.Is(err, os.ErrDeadlineExceeded) { // the life was ended
 				_ = l.conn.SetReadDeadline(time.Time{})
 			}
 			return 0, nil, err
@@ -86,7 +86,7 @@ func (l *line) close() {
 	l.end()
 }
 
-// end ends the present life: all sessions are lost.
+// end ends the current life, losing all sessions.
 func (l *line) end() {
 	l.mu.Lock()
 	v := l.life
@@ -94,12 +94,11 @@ func (l *line) end() {
 	l.mu.Unlock()
 	if v != nil {
 		v.ended.Store(true)
-		_ = l.conn.SetReadDeadline(time.Unix(1, 0)) // wakes it
+		_ = l.conn.SetReadDeadline(time.Unix(1, 0)) // wake the reader
 	}
 }
 
-// forgetIdle ends the sessions that were idle for too long, which a BMC does only
-// when the next one is opened.
+// forgetIdle expires idle sessions, which a BMC does only when a new one is opened.
 func (l *line) forgetIdle() {
 	l.mu.Lock()
 	v := l.life
@@ -109,19 +108,19 @@ func (l *line) forgetIdle() {
 	}
 }
 
-// life is a BMC's firmware between two restarts. It is the transport of its own
-// server: every datagram passes it.
+// life is a BMC's firmware between two restarts. It is also its server's transport, so it
+// sees every datagram.
 type life struct {
 	line   *line
 	bmc    *ipmibmc.BMC
 	server *server.Server
 	ended  atomic.Bool
 
-	first     []byte // the datagram that woke it
+	first     []byte // the datagram that started it
 	firstFrom *net.UDPAddr
 
 	sessions sessions
-	others   []uint32 // sessions of somebody who takes all slots; ReadFrom's own
+	others   []uint32 // sessions held by the SessionsFull fault; used only by ReadFrom
 }
 
 func newLife(l *line, first []byte, from *net.UDPAddr) *life {
@@ -142,7 +141,7 @@ func newLife(l *line, first []byte, from *net.UDPAddr) *life {
 	return v
 }
 
-// setUser makes the account; user 1 is IPMI's anonymous one.
+// setUser creates the account. User 1 is IPMI's anonymous user.
 func (v *life) setUser() {
 	b := v.line.bmc
 	id, name := uint8(2), Username
@@ -151,7 +150,7 @@ func (v *life) setUser() {
 	}
 	u, err := v.bmc.Users.Add(id, name)
 	if err != nil {
-		panic("lab: BMC user: " + err.Error()) // the name is ours and the store is empty
+		panic("lab: BMC user: " + err.Error()) // cannot happen: the store is empty
 	}
 	u.SetPassword([]byte(b.password()))
 	u.Enabled = true
@@ -163,18 +162,18 @@ func (v *life) setUser() {
 }
 
 func (v *life) serve() {
-	_ = v.server.Serve(v.line.bmc.bmcs.ctx) // returns when ReadFrom says that the port is closed
+	_ = v.server.Serve(v.line.bmc.bmcs.ctx) // returns when ReadFrom reports a closed port
 	_ = v.server.Close()
 	v.sessions.lose()
 }
 
-// removed is told by the session store that a session is gone.
+// removed is called by the session store when a session ends.
 func (v *life) removed(id uint32) {
 	v.bmc.SOL.DeactivateBySession(id)
 	v.sessions.remove(id)
 }
 
-// ReadFrom gives the server the next datagram.
+// ReadFrom returns the next datagram to the server.
 func (v *life) ReadFrom(buf []byte) (int, net.Addr, error) {
 	if v.first != nil {
 		n := copy(buf, v.first)
@@ -195,7 +194,7 @@ func (v *life) ReadFrom(buf []byte) (int, net.Addr, error) {
 	return 0, nil, net.ErrClosed
 }
 
-// in looks at a datagram before the server does.
+// in inspects a datagram before the server sees it.
 func (v *life) in(p []byte, from *net.UDPAddr) {
 	if v.line.bmc.wrong.has(SessionsFull) {
 		v.occupy()
@@ -203,7 +202,7 @@ func (v *life) in(p []byte, from *net.UDPAddr) {
 	v.sessions.in(p, from)
 }
 
-// occupy takes every session slot that is free and keeps those it has.
+// occupy takes every free session slot and keeps its sessions alive.
 func (v *life) occupy() {
 	for _, id := range v.others {
 		v.bmc.Sessions.Touch(id)
@@ -217,7 +216,7 @@ func (v *life) occupy() {
 	}
 }
 
-// WriteTo sends an answer, late when the BMC is slow.
+// WriteTo sends a response, delayed if the BMC is slow.
 func (v *life) WriteTo(p []byte, to net.Addr) (int, error) {
 	wrong := &v.line.bmc.wrong
 	if d := wrong.delay(); d > 0 {
@@ -240,11 +239,11 @@ func (v *life) WriteTo(p []byte, to net.Addr) (int, error) {
 	return n, err
 }
 
-// Close leaves the port open: it outlives the server.
+// Close leaves the port open, because it outlives the server.
 func (v *life) Close() error { return nil }
 
-// sleepy is a clock whose tickers never tick: the session table is looked
-// through when a session is opened, and need not be every 3 seconds.
+// sleepy is a clock whose tickers never fire. Sessions are expired when a new one is opened,
+// so the 3-second sweep is unnecessary.
 type sleepy struct{ clock.Clock }
 
 func (sleepy) NewTicker(time.Duration) clock.Ticker { return never{} }

@@ -8,7 +8,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// chassisStatus is IPMI v2.0 section 28.2.
+// chassisStatus implements IPMI v2.0 section 28.2.
 func chassisStatus(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	c := b.chassis
 	now := c.look()
@@ -25,7 +25,7 @@ func chassisStatus(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	return []byte{current, last, misc}, types.CodeOK
 }
 
-// controls are the acts of section 28.3 by their number.
+// controls lists the power actions of section 28.3, by number.
 var controls = map[byte]act{
 	0: (*chassis).forceOff,
 	1: (*chassis).turnOn,
@@ -44,13 +44,13 @@ func chassisControl(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	case !ok:
 		return nil, types.CodeParameterOutOfRange
 	case b.chassis.do(a) != nil:
-		return nil, types.CodeNotSupported // in the present state
+		return nil, types.CodeNotSupported // not in the current state
 	}
 	return nil, types.CodeOK
 }
 
-// chassisIdentify is section 28.5: seconds, 15 when not given, 0 for off; then
-// bit 0 for as long as nobody switches it off.
+// chassisIdentify implements section 28.5. The first byte is the duration in seconds
+// (default 15, 0 for off); bit 0 of the second keeps the light on indefinitely.
 func chassisIdentify(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	seconds := byte(15)
 	if len(data) > 0 {
@@ -65,7 +65,7 @@ func chassisIdentify(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return nil, types.CodeOK
 }
 
-// setRestorePolicy is section 28.8: 3 only asks what there is.
+// setRestorePolicy implements section 28.8. The value 3 only queries the supported policies.
 func setRestorePolicy(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	const ask, all = 3, 0x07
 	if len(data) < 1 || data[0]&0x07 > ask {
@@ -79,24 +79,24 @@ func setRestorePolicy(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return []byte{all}, types.CodeOK
 }
 
-// powerReading is Get Power Reading of DCMI 1.5, section 6.6.1.
+// powerReading implements Get Power Reading (DCMI 1.5, section 6.6.1).
 func powerReading(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	const active = 0x40
 	out := []byte{types.GroupExtensionDCMI}
-	for range 4 { // now, least, most, average
+	for range 4 { // current, minimum, maximum, average
 		out = binary.LittleEndian.AppendUint16(out, uint16(b.draw()))
 	}
 	out = binary.LittleEndian.AppendUint32(out, uint32(time.Now().Unix()))
 	return append(binary.LittleEndian.AppendUint32(out, 1000), active), types.CodeOK
 }
 
-// draw is how many watts the host draws.
+// draw returns the host's power draw in watts.
 func (b *BMC) draw() float64 {
 	all, _ := b.measure()
 	return all[slices.IndexFunc(all, func(m measured) bool { return m.number == numPower })].value
 }
 
-// Boot option parameters (table 28-14) that are kept, and their lengths.
+// Supported boot option parameters (table 28-14) and their lengths.
 const (
 	bootSetInProgress = 0
 	bootValidClear    = 3
@@ -116,7 +116,7 @@ func setBootOption(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 		return nil, types.CodeParameterNotSupported
 	}
 	if len(value) != length {
-		if len(value) == 0 { // only the parameter's valid bit is changed
+		if len(value) == 0 { // only the parameter's valid bit changes
 			return nil, types.CodeOK
 		}
 		return nil, types.CodeRequestDataLengthInvalid
@@ -155,7 +155,7 @@ func getBootOption(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	case bootValidClear:
 		return append(out, o.keep), types.CodeOK
 	case bootAcknowledge:
-		return append(out, 0, o.ack[1]), types.CodeOK // the mask is write-only and read as 0
+		return append(out, 0, o.ack[1]), types.CodeOK // the mask is write-only and reads as 0
 	case bootFlags:
 		o.valid(now)
 		return append(out, o.flags[:]...), types.CodeOK

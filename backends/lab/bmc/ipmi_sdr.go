@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// records are the sensor data records (IPMI v2.0 section 43), the same for every
-// host. The index is the record ID less one.
+// records holds the sensor data records (IPMI v2.0 section 43), which are the same for every
+// host. The index is the record ID minus one.
 var records = sync.OnceValue(func() [][]byte {
 	var out [][]byte
 	add := func(r []byte) {
@@ -26,11 +26,11 @@ var records = sync.OnceValue(func() [][]byte {
 const (
 	sdrVersion = 0x51
 	bmcAddress = 0x20
-	eightBit   = 0xc0 // type of an ID string: 8-bit ASCII; the length goes into the low bits
+	eightBit   = 0xc0 // ID string type: 8-bit ASCII, with the length in the low bits
 )
 
-// newRecord is a record of a type whose ID string begins at an offset, filled in
-// up to the sensor's number.
+// newRecord returns a record of the given type and ID string offset, filled in up to the
+// sensor number.
 func newRecord(kind byte, idAt int, id string) []byte {
 	r := make([]byte, idAt, idAt+len(id))
 	r = append(r, id...)
@@ -39,11 +39,11 @@ func newRecord(kind byte, idAt int, id string) []byte {
 	return r
 }
 
-// fullRecord is a sensor with a value (table 43-1, type 01h).
+// fullRecord describes an analogue sensor (table 43-1, type 01h).
 func fullRecord(s *sensor) []byte {
 	r := newRecord(0x01, 48, s.name)
 	copy(r[7:], []byte{s.number, s.entity, s.instance, 0x7f, 0x68, s.kind, 0x01})
-	r[18] = s.readable() // settable: none; readable: those it has
+	r[18] = s.readable() // all of its thresholds are readable, none settable
 	r[21] = s.unit
 	r[24] = byte(s.m)
 	r[25] = byte(s.m>>8&3) << 6
@@ -56,23 +56,23 @@ func fullRecord(s *sensor) []byte {
 	return r
 }
 
-// compactRecord is a sensor with states only (table 43-2, type 02h): a power
-// supply that is present, failed, or without input.
+// compactRecord describes a discrete sensor (table 43-2, type 02h): a power supply that is
+// present, failed or without input.
 func compactRecord(number byte, name string) []byte {
 	r := newRecord(0x02, 32, name)
 	copy(r[7:], []byte{number, 10, number&0x0f + 1, 0x67, 0x40, kindSupply, discrete, 0x0b, 0, 0x0b, 0, 0x0b, 0, 0xc0})
 	return r
 }
 
-// locatorRecord is the BMC itself (table 43-8, type 12h).
+// locatorRecord describes the BMC itself (table 43-8, type 12h).
 func locatorRecord(name string) []byte {
 	r := newRecord(0x12, 16, name)
 	copy(r[5:], []byte{bmcAddress, 0, 0, 0xbf, 0, 0, 0, 6, 1})
 	return r
 }
 
-// thresholdAt is where a full record keeps its thresholds, in the order of Get
-// Sensor Thresholds: lower non-critical, critical, non-recoverable, then upper.
+// thresholdAt lists the threshold offsets in a full record, in the order of Get Sensor
+// Thresholds: lower non-critical, critical, non-recoverable, then upper.
 var thresholdAt = [6]int{41, 40, 39, 38, 37, 36}
 
 func (s *sensor) limits6() [6]float64 {
@@ -80,7 +80,7 @@ func (s *sensor) limits6() [6]float64 {
 	return [6]float64{l.lowWarning, l.lowCritical, 0, l.highWarning, l.highCritical, 0}
 }
 
-// thresholds are the limits in the sensor's byte.
+// thresholds returns the limits as raw sensor bytes.
 func (s *sensor) thresholds() (raw [6]byte) {
 	for i, v := range s.limits6() {
 		raw[i] = s.raw(v)
@@ -88,7 +88,7 @@ func (s *sensor) thresholds() (raw [6]byte) {
 	return raw
 }
 
-// readable has a bit for every threshold there is.
+// readable returns a bit mask of the defined thresholds.
 func (s *sensor) readable() (mask byte) {
 	for i, v := range s.limits6() {
 		if v != 0 {
@@ -98,7 +98,7 @@ func (s *sensor) readable() (mask byte) {
 	return mask
 }
 
-// crossed has a bit for every threshold that a value is beyond.
+// crossed returns a bit mask of the thresholds that a value has crossed.
 func (s *sensor) crossed(v float64) (mask byte) {
 	for i, limit := range s.limits6() {
 		if limit != 0 && (i < 3 && v <= limit || i >= 3 && v >= limit) {

@@ -7,8 +7,8 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// seconds is a time as IPMI writes it (IPMI v2.0 section 37). A BMC whose clock
-// was never set counts from its start, below 20000000h.
+// seconds encodes an IPMI timestamp (IPMI v2.0 section 37). A BMC whose clock was never set
+// counts from startup, below 20000000h.
 func (c *chassis) seconds(at time.Time) uint32 {
 	switch {
 	case at.IsZero():
@@ -19,7 +19,7 @@ func (c *chassis) seconds(at time.Time) uint32 {
 	return uint32(at.Unix())
 }
 
-// logInfo is section 31.2.
+// logInfo implements section 31.2.
 func logInfo(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	c := b.chassis
 	c.look()
@@ -37,7 +37,7 @@ func logInfo(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	return append(out, support), types.CodeOK
 }
 
-// reserveLog is section 31.4.
+// reserveLog implements section 31.4.
 func reserveLog(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	b.chassis.look()
 	defer b.chassis.mu.Unlock()
@@ -50,7 +50,7 @@ const (
 	lastEntry    = 0xffff
 )
 
-// logEntry is section 31.5. A reservation is only needed to read a part.
+// logEntry implements section 31.5. Only partial reads need a reservation.
 func logEntry(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	if len(data) < 6 {
 		return nil, types.CodeRequestDataLengthInvalid
@@ -81,7 +81,7 @@ func logEntry(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return append(binary.LittleEndian.AppendUint16(nil, next), r[from:from+n]...), types.CodeOK
 }
 
-// record is an entry in the bytes of table 32-1.
+// record encodes an entry as in table 32-1.
 func (c *chassis) record(e entry) []byte {
 	r := binary.LittleEndian.AppendUint16(make([]byte, 0, recordLength), e.id)
 	r = append(r, 0x02) // system event
@@ -90,7 +90,7 @@ func (c *chassis) record(e entry) []byte {
 	return append(r, e.data[:]...)
 }
 
-// clearLog is section 31.9: done at once.
+// clearLog implements section 31.9 and completes immediately.
 func clearLog(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	const initiate, status, completed = 0xaa, 0x00, 0x01
 	if len(data) < 6 || string(data[2:5]) != "CLR" {
@@ -110,7 +110,7 @@ func clearLog(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return []byte{completed}, types.CodeOK
 }
 
-// logTime is section 31.10.
+// logTime implements section 31.10.
 func logTime(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	now := b.chassis.look()
 	defer b.chassis.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// raw is a value in the sensor's byte.
+// raw encodes a value as a raw sensor byte.
 func (s *sensor) raw(v float64) byte {
 	r := math.Round(v / (float64(s.m) * math.Pow10(s.r)))
 	return byte(math.Max(0, math.Min(255, r)))
@@ -31,8 +31,8 @@ const (
 	unavailable = 0x20
 )
 
-// repositoryInfo is IPMI v2.0 section 33.9. The times tell clients whether what
-// they have kept is still so.
+// repositoryInfo implements IPMI v2.0 section 33.9. Clients use the timestamps to validate
+// their caches.
 func repositoryInfo(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	c := b.chassis
 	c.look()
@@ -44,7 +44,7 @@ func repositoryInfo(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	return append(out, 0x03), types.CodeOK // reserve, allocation info
 }
 
-// sensorReading is IPMI v2.0 section 35.14.
+// sensorReading implements IPMI v2.0 section 35.14.
 func sensorReading(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	s, supply, ok := sensorOf(data)
 	if !ok {
@@ -67,7 +67,7 @@ func sensorReading(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return []byte{s.raw(v), scanning, 0xc0 | s.crossed(v), 0}, types.CodeOK
 }
 
-// sensorThresholds is section 35.9.
+// sensorThresholds implements section 35.9.
 func sensorThresholds(_ *BMC, data []byte) ([]byte, types.CompletionCode) {
 	s, supply, ok := sensorOf(data)
 	switch {
@@ -80,7 +80,7 @@ func sensorThresholds(_ *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return append([]byte{s.readable()}, raw[:]...), types.CodeOK
 }
 
-// sensorHysteresis is section 35.7.
+// sensorHysteresis implements section 35.7.
 func sensorHysteresis(_ *BMC, data []byte) ([]byte, types.CompletionCode) {
 	if _, supply, ok := sensorOf(data); !ok || supply {
 		return nil, types.CodeRequestedDataNotPresent
@@ -88,12 +88,12 @@ func sensorHysteresis(_ *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return []byte{1, 1}, types.CodeOK
 }
 
-// systemGUID is section 22.14: what RAKP message 2 carries as well.
+// systemGUID implements section 22.14. RAKP message 2 carries the same GUID.
 func systemGUID(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	return b.guid[:], types.CodeOK
 }
 
-// coldReset is section 20.2: the BMC restarts, the host goes on.
+// coldReset implements section 20.2. It restarts the BMC but not the host.
 func coldReset(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	b.restartSoon()
 	return nil, types.CodeOK

@@ -2,21 +2,21 @@ package bmc
 
 import "fmt"
 
-// model is a make of server, with the habits of its BMC. The names are made up,
-// the habits are not.
+// model is a server model and the quirks of its BMC. The names are fictional, but the quirks
+// are real.
 type model struct {
 	vendor, name, board, part string
 	firmware, bios            string
 
 	// Redfish.
 	system, manager, chassis string   // IDs
-	resets                   []string // ResetType values that it offers
-	actionInfo               bool     // tells its ResetType values in a resource of their own
-	logUnderSystem           bool     // the event log belongs to the system, not to the manager
+	resets                   []string // supported ResetType values
+	actionInfo               bool     // lists its ResetType values in a separate resource
+	logUnderSystem           bool     // the event log is under the system, not the manager
 	sensorsCollection        bool     // Chassis Sensors instead of Thermal and Power
 	oldLight                 bool     // IndicatorLED instead of LocationIndicatorActive
-	softIsOn                 bool     // says On while the operating system shuts down
-	newestFirst              bool     // of the event log
+	softIsOn                 bool     // reports On while the OS shuts down
+	newestFirst              bool     // event log order
 }
 
 var models = []model{
@@ -44,7 +44,7 @@ func (b *BMC) model() *model {
 	return &models[b.chassis.seed>>32%uint64(len(models))]
 }
 
-// serial is a serial number of a kind.
+// serial returns a serial number for the given kind of part.
 func (b *BMC) serial(kind string) string { return fmt.Sprintf("%s%X", kind, b.guid[:5]) }
 
 func (b *BMC) assetTag() string { return fmt.Sprintf("DC-%05d", int(b.guid[6])<<8|int(b.guid[7])) }

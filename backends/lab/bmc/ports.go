@@ -2,9 +2,9 @@ package bmc
 
 import "math/rand/v2"
 
-// ports hands out port numbers on 127.0.0.1, the only loopback address there is
-// everywhere. They are below those that systems give to clients: one that a fault
-// closes for a while is still free afterwards.
+// ports allocates port numbers on 127.0.0.1, the only loopback address available everywhere.
+// They are below the ephemeral range, so a port that a fault closes is still free
+// afterwards.
 type ports struct{ next int }
 
 const (
@@ -15,8 +15,8 @@ const (
 
 func newPorts() ports { return ports{firstPort + rand.IntN(lastPort-firstPort)} }
 
-// find calls open with one port after the other until one is free. Where one is
-// taken, a thousand behind it may be: another lab's.
+// find calls open with successive ports until one is free. A port in use suggests another
+// lab, which may hold the next thousand too.
 func (p *ports) find(open func(port int) error) (err error) {
 	for range tries {
 		if p.next++; p.next > lastPort {

@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// errRefused: the present power state does not allow it.
-var errRefused = errors.New("not in this power state")
+// errRefused means that the current power state does not allow the action.
+var errRefused = errors.New("not allowed in this power state")
 
-// act is a change of power. It returns errRefused or nil; that it was accepted
-// does not say that it happens.
+// act is a power action. It returns errRefused or nil; acceptance does not guarantee that it
+// takes effect.
 type act func(c *chassis, now time.Time) error
 
-// do brings the chassis up to now and does something to its power.
+// do runs due events and then applies a power action.
 func (c *chassis) do(a act) error {
 	now := c.look()
 	defer c.mu.Unlock()
@@ -22,8 +22,8 @@ func (c *chassis) do(a act) error {
 	return a(c, now)
 }
 
-// turnOn takes a second or two. A host that is on, even one that shuts down just
-// now, is on already: then nothing happens.
+// turnOn takes a second or two. It does nothing if the host is on, even if it is shutting
+// down.
 func (c *chassis) turnOn(now time.Time) error {
 	if c.state == off && !c.cycling() {
 		c.move++
@@ -33,7 +33,7 @@ func (c *chassis) turnOn(now time.Time) error {
 	return nil
 }
 
-// cycling says whether the host is off only to come on again.
+// cycling reports whether the host is in the off phase of a power cycle.
 func (c *chassis) cycling() bool {
 	for _, d := range c.agenda {
 		if d.move == c.move {
@@ -43,7 +43,7 @@ func (c *chassis) cycling() bool {
 	return false
 }
 
-// rise goes from off to on.
+// rise transitions from off to on.
 func (c *chassis) rise(at time.Time) {
 	c.state = turningOn
 	c.then(at, c.between(riseTakes, time.Second, 2*time.Second), func(at time.Time) {
@@ -54,7 +54,7 @@ func (c *chassis) rise(at time.Time) {
 	})
 }
 
-// fall goes to off, after which comes next.
+// fall transitions to off and then calls next.
 func (c *chassis) fall(at time.Time, takes time.Duration, next func(at time.Time)) {
 	c.state = turningOff
 	c.then(at, takes, func(at time.Time) {
@@ -65,7 +65,7 @@ func (c *chassis) fall(at time.Time, takes time.Duration, next func(at time.Time
 	})
 }
 
-// darken is the moment in which the power goes.
+// darken applies the loss of power.
 func (c *chassis) darken(at time.Time) {
 	c.turn(at, c.powered())
 	c.state, c.soft = off, false
@@ -73,7 +73,7 @@ func (c *chassis) darken(at time.Time) {
 	c.run(false)
 }
 
-// forceOff cuts the power, whatever goes on.
+// forceOff cuts the power in any state.
 func (c *chassis) forceOff(now time.Time) error {
 	switch {
 	case c.powered():
@@ -87,7 +87,7 @@ func (c *chassis) forceOff(now time.Time) error {
 	return nil
 }
 
-// softOff asks the operating system, which takes some seconds, or never listens.
+// softOff asks the OS to shut down, which takes a few seconds or is ignored.
 func (c *chassis) softOff(now time.Time) error {
 	if c.state != on {
 		return refusedUnless(c.soft)
@@ -101,7 +101,7 @@ func (c *chassis) softOff(now time.Time) error {
 	return nil
 }
 
-// cycle is off, a pause, and on.
+// cycle powers off, pauses and powers on.
 func (c *chassis) cycle(now time.Time) error {
 	if !c.powered() {
 		return errRefused
@@ -114,7 +114,7 @@ func (c *chassis) cycle(now time.Time) error {
 	return nil
 }
 
-// softCycle is a reboot by the operating system: Redfish's GracefulRestart.
+// softCycle is an OS reboot: Redfish's GracefulRestart.
 func (c *chassis) softCycle(now time.Time) error {
 	if c.state != on {
 		return errRefused
@@ -126,7 +126,7 @@ func (c *chassis) softCycle(now time.Time) error {
 	return nil
 }
 
-// reset starts the host again without a change of power.
+// reset reboots the host without cutting power.
 func (c *chassis) reset(now time.Time) error {
 	if !c.powered() {
 		return errRefused
@@ -137,7 +137,7 @@ func (c *chassis) reset(now time.Time) error {
 	return nil
 }
 
-// interrupt is the diagnostic interrupt (NMI).
+// interrupt sends a diagnostic interrupt (NMI).
 func (c *chassis) interrupt(now time.Time) error {
 	if !c.powered() {
 		return errRefused
@@ -146,8 +146,8 @@ func (c *chassis) interrupt(now time.Time) error {
 	return nil
 }
 
-// press is a person at the power button: off asks the operating system, as the
-// button does.
+// press simulates a short press of the power button, which shuts down a running host
+// gracefully.
 func (c *chassis) press(now time.Time) error {
 	c.log.add(now, buttonPressed)
 	if c.state == off {
@@ -158,7 +158,7 @@ func (c *chassis) press(now time.Time) error {
 	return c.softOff(now)
 }
 
-// cut is a person who holds the power button down.
+// cut simulates holding down the power button.
 func (c *chassis) cut(at time.Time) {
 	if c.state == off {
 		return

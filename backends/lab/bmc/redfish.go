@@ -22,10 +22,10 @@ type web struct {
 
 	mu     sync.Mutex
 	closed bool
-	conns  map[*stalling]bool // those that are open
+	conns  map[*stalling]bool // open connections
 }
 
-// webIdle is how long a connection may be unused.
+// webIdle is the idle timeout for connections.
 const webIdle = 2 * time.Minute
 
 func listenRedfish(b *BMC, port int) (*web, error) {
@@ -40,19 +40,19 @@ func listenRedfish(b *BMC, port int) (*web, error) {
 	w.server = &http.Server{
 		Handler:     http.HandlerFunc(b.serveRedfish),
 		IdleTimeout: webIdle,
-		ErrorLog:    log.New(io.Discard, "", 0), // a client that mistrusts the certificate is no news
+		ErrorLog:    log.New(io.Discard, "", 0), // TLS handshake errors are expected
 		BaseContext: func(net.Listener) context.Context { return b.bmcs.ctx },
 	}
 	b.bmcs.wg.Add(1)
 	safe.Go("lab BMC", func() {
 		defer b.bmcs.wg.Done()
-		_ = w.server.Serve(w.listener) // always ends with ErrServerClosed, by close
+		_ = w.server.Serve(w.listener) // always returns ErrServerClosed after close
 	})
 	return w, nil
 }
 
-// close closes the port and the connections, these first: the server writes the
-// end of TLS to them, which one that stands still would not take.
+// close closes the connections and then the port. Otherwise the server would block sending
+// close_notify on a stalled connection.
 func (w *web) close() {
 	w.mu.Lock()
 	w.closed = true
@@ -61,7 +61,7 @@ func (w *web) close() {
 	w.server.Close()
 }
 
-// cut closes the connections that are open; the port stays.
+// cut closes the open connections but keeps listening.
 func (w *web) cut() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -71,7 +71,7 @@ func (w *web) cut() {
 	clear(w.conns)
 }
 
-// accepting counts connections and lets them stall.
+// accepting is a listener that counts connections and lets them stall.
 type accepting struct {
 	net.Listener
 	web *web
@@ -92,7 +92,7 @@ func (a accepting) Accept() (net.Conn, error) {
 	return c, nil
 }
 
-// stalling is a connection that stands still while the BMC is silent.
+// stalling is a connection that blocks while the BMC is silent.
 type stalling struct {
 	net.Conn
 	web  *web
@@ -102,7 +102,7 @@ type stalling struct {
 
 var errEnded = errors.New("connection closed")
 
-// pass waits until the BMC is not silent.
+// pass blocks while the BMC is silent.
 func (c *stalling) pass() error {
 	for {
 		changed := c.web.bmc.wrong.change()

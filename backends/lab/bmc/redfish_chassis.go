@@ -38,7 +38,7 @@ func (q *request) environment() {
 	q.resource("EnvironmentMetrics.v1_3_0.EnvironmentMetrics", "EnvironmentMetrics", "Environment Metrics", object{"PowerWatts": object{"Reading": q.bmc.draw()}})
 }
 
-// measured is a sensor with its value at one moment.
+// measured is a sensor and its current value.
 type measured struct {
 	*sensor
 	value  float64
@@ -68,8 +68,8 @@ func (b *BMC) measure() (all []measured, w weather) {
 	return all, w
 }
 
-// digits is 1 for what is told in whole units, as the schema of Thermal wants it
-// of fans, and more for the others.
+// digits returns the rounding factor: 1 for whole units, which the Thermal schema requires
+// for fans, and more for other sensors.
 func (s *sensor) digits() float64 {
 	switch s.kind {
 	case kindFan:
@@ -80,7 +80,7 @@ func (s *sensor) digits() float64 {
 	return 10
 }
 
-// reading is the value, null when there is none.
+// reading returns the value, or null if there is none.
 func (m measured) reading() any {
 	if !m.ok {
 		return nil
@@ -95,10 +95,10 @@ func (m measured) status() object {
 	return object{"State": "Enabled", "Health": m.health}
 }
 
-// id is the sensor's name as a part of a path.
+// id returns the sensor's name as a path segment.
 func (s *sensor) id() string { return strings.ReplaceAll(s.name, " ", "_") }
 
-// limited adds the limits that there are.
+// limited adds the defined thresholds.
 func (s *sensor) limited(v object, names [4]string) object {
 	for i, l := range []float64{s.limits.lowCritical, s.limits.lowWarning, s.limits.highWarning, s.limits.highCritical} {
 		if l != 0 {
@@ -167,7 +167,7 @@ func (q *request) power() {
 	q.resource("Power.v1_6_0.Power", "Power", "Power", object{"PowerControl": control, "Voltages": voltages, "PowerSupplies": units})
 }
 
-// quantities is how a Sensor resource calls what it measures.
+// quantities holds the Sensor resource's names for each measured quantity.
 var quantities = map[byte]struct{ kind, unit string }{
 	kindTemperature: {"Temperature", "Cel"},
 	kindFan:         {"Rotational", "RPM"},
@@ -188,7 +188,7 @@ func (m measured) object(path string) object {
 	}
 }
 
-// sensors lists the sensors; with $expand it shows them.
+// sensors lists the sensors, inlining them if $expand is given.
 func (q *request) sensors() {
 	if !q.model.sensorsCollection {
 		q.notFound()

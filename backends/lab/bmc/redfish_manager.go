@@ -40,11 +40,11 @@ func (q *request) resetManager() {
 		return
 	}
 	q.done()
-	_ = http.NewResponseController(q.w).Flush() // the answer goes out before the connection does
+	_ = http.NewResponseController(q.w).Flush() // send the response before the connection is cut
 	q.bmc.Restart(0)
 }
 
-// clock is the BMC's own time.
+// clock returns the BMC's time.
 func (q *request) clock() string {
 	c := q.bmc.chassis
 	now := c.look()
@@ -52,7 +52,7 @@ func (q *request) clock() string {
 	return c.date(now)
 }
 
-// date writes a time as Redfish does. A clock that was never set began in 1970.
+// date formats a time for Redfish. A clock that was never set starts in 1970.
 func (c *chassis) date(at time.Time) string {
 	if c.spec.Clockless {
 		at = time.Unix(int64(c.seconds(at)), 0)
@@ -60,10 +60,10 @@ func (c *chassis) date(at time.Time) string {
 	return at.UTC().Format(time.RFC3339)
 }
 
-// logID is what the event log is called in paths.
+// logID is the event log's ID in paths.
 const logID = "SEL"
 
-// logPage is how many entries one answer holds.
+// logPage is the number of entries per response.
 const logPage = 50
 
 func (q *request) logServices() {
@@ -78,7 +78,7 @@ func (q *request) logService() {
 	})
 }
 
-// logEntries answers with a page of the log; $skip says how many came before.
+// logEntries serves one page of the log, starting at $skip.
 func (q *request) logEntries() {
 	c := q.bmc.chassis
 	c.look()
@@ -115,7 +115,7 @@ func (q *request) logEntry() {
 	q.notFound()
 }
 
-// logObject reads only what never changes in the chassis.
+// logObject reads only immutable chassis fields.
 func (c *chassis) logObject(path string, e entry) object {
 	code := "Assert"
 	if e.kind&0x80 != 0 {

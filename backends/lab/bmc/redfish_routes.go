@@ -17,7 +17,7 @@ type object = map[string]any
 // link is a reference to a resource.
 func link(path string) object { return object{"@odata.id": path} }
 
-// request is one Redfish request and its answer.
+// request is a Redfish request and its response writer.
 type request struct {
 	*http.Request
 	w     http.ResponseWriter
@@ -25,8 +25,7 @@ type request struct {
 	model *model
 }
 
-// failure is an error answer (DSP0266 section 8.6) with a message of the Base
-// registry.
+// failure is an error response (DSP0266 section 8.6) with a message from the Base registry.
 type failure struct {
 	status      int
 	id, message string
@@ -37,10 +36,10 @@ var (
 	malformed = failure{http.StatusBadRequest, "MalformedJSON", "The request body submitted was malformed JSON and could not be parsed by the receiving service."}
 )
 
-// redfishRoute is one resource and method. {system}, {chassis} and {manager} must
-// be the model's own IDs.
+// redfishRoute is one resource and method. {system}, {chassis} and {manager} must match the
+// model's IDs.
 type redfishRoute struct {
-	pattern string // of http.ServeMux
+	pattern string // an http.ServeMux pattern
 	open    bool   // needs no authentication (DSP0266 section 13.3.1)
 	serve   func(*request)
 }
@@ -90,7 +89,7 @@ var redfishRoutes = []redfishRoute{
 
 type bmcKey struct{}
 
-// routes serves all BMCs; the request's context says which.
+// routes serves all BMCs; the request's context identifies which one.
 var routes = sync.OnceValue(func() *http.ServeMux {
 	mux := http.NewServeMux()
 	for _, rt := range redfishRoutes {
@@ -110,7 +109,7 @@ var routes = sync.OnceValue(func() *http.ServeMux {
 	return mux
 })
 
-// serveRedfish is the border of the service: faults, then the routes.
+// serveRedfish is the service's entry point. It applies faults, then routes the request.
 func (b *BMC) serveRedfish(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
 	h.Set("OData-Version", "4.0")
@@ -134,7 +133,7 @@ func (b *BMC) serveRedfish(w http.ResponseWriter, r *http.Request) {
 	routes().ServeHTTP(w, r)
 }
 
-// known says whether the IDs in the path are this BMC's.
+// known reports whether the IDs in the path belong to this BMC.
 func (q *request) known() bool {
 	m := q.model
 	for name, id := range map[string]string{"system": m.system, "chassis": m.chassis, "manager": m.manager, "log": logID} {
@@ -149,21 +148,21 @@ func (q *request) notFound() {
 	q.fail(failure{http.StatusNotFound, "ResourceMissingAtURI", "The resource at the URI " + q.URL.Path + " was not found."})
 }
 
-// json answers with a resource.
+// json responds with a resource.
 func (q *request) json(status int, v any) {
 	q.w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	q.w.WriteHeader(status)
-	_ = json.NewEncoder(q.w).Encode(v) // fails only when the client has gone
+	_ = json.NewEncoder(q.w).Encode(v) // fails only if the client has disconnected
 }
 
-// resource answers with a resource that has the path of the request.
+// resource responds with a resource identified by the request path.
 func (q *request) resource(kind, id, name string, more object) {
 	more["@odata.id"], more["@odata.type"] = q.URL.Path, "#"+kind
 	more["Id"], more["Name"] = id, name
 	q.json(http.StatusOK, more)
 }
 
-// collection answers with links to members below the path of the request.
+// collection responds with links to members under the request path.
 func (q *request) collection(kind, name string, ids ...string) {
 	members := make([]object, len(ids))
 	for i, id := range ids {
@@ -172,8 +171,7 @@ func (q *request) collection(kind, name string, ids ...string) {
 	q.members(kind, name, members, len(ids), nil)
 }
 
-// members answers with a collection, or a page of one with so many members in
-// all.
+// members responds with a collection, or with one page of it and the total count.
 func (q *request) members(kind, name string, members []object, total int, more object) {
 	v := object{
 		"@odata.id": q.URL.Path, "@odata.type": "#" + kind, "Name": name,
@@ -183,7 +181,7 @@ func (q *request) members(kind, name string, members []object, total int, more o
 	q.json(http.StatusOK, v)
 }
 
-// fail answers with an error.
+// fail responds with an error.
 func (q *request) fail(f failure) {
 	id := "Base.1.8." + f.id
 	q.json(f.status, object{"error": object{
@@ -197,7 +195,7 @@ func (q *request) fail(f failure) {
 
 func (q *request) done() { q.w.WriteHeader(http.StatusNoContent) }
 
-// body reads what was sent; a bad one is answered.
+// body decodes the request body, responding with an error if it is invalid.
 func (q *request) body(v any) bool {
 	d := json.NewDecoder(http.MaxBytesReader(q.w, q.Body, 64<<10))
 	d.DisallowUnknownFields()
@@ -214,7 +212,7 @@ func (q *request) body(v any) bool {
 	return false
 }
 
-// below is a path of this service.
+// below builds a path within this service.
 func below(parts ...string) string {
 	path := "/redfish/v1"
 	for _, p := range parts {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// logins are the Redfish sessions of one BMC (DSP0266 section 13.3.4).
+// logins holds one BMC's Redfish sessions (DSP0266 section 13.3.4).
 type logins struct {
 	mu      sync.Mutex
 	byToken map[string]*login
@@ -21,7 +21,7 @@ type login struct {
 	used time.Time
 }
 
-// loginTimeout is how long a session may be idle: SessionService.SessionTimeout.
+// loginTimeout is the idle timeout for sessions: SessionService.SessionTimeout.
 const loginTimeout = 10 * time.Minute
 
 var (
@@ -31,7 +31,7 @@ var (
 		"The session establishment failed due to the number of simultaneous sessions exceeding the limit of the implementation."}
 )
 
-// forgetIdle ends the sessions that were idle for too long. The lock is held.
+// forgetIdle expires idle sessions. The caller must hold the lock.
 func (l *logins) forgetIdle(count *counters) {
 	for token, s := range l.byToken {
 		if time.Since(s.used) > loginTimeout {
@@ -41,7 +41,7 @@ func (l *logins) forgetIdle(count *counters) {
 	}
 }
 
-// lose ends all of them.
+// lose drops all sessions.
 func (l *logins) lose(count *counters) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -49,7 +49,7 @@ func (l *logins) lose(count *counters) {
 	clear(l.byToken)
 }
 
-// ids names the sessions that are open.
+// ids returns the IDs of the open sessions.
 func (l *logins) ids() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -60,7 +60,7 @@ func (l *logins) ids() []string {
 	return ids
 }
 
-// free says whether a session slot is free. The lock is held.
+// free reports whether a session slot is free. The caller must hold the lock.
 func (b *BMC) free() bool {
 	b.logins.forgetIdle(&b.count)
 	return !b.wrong.has(SessionsFull) && len(b.logins.byToken) < b.spec.Sessions
@@ -70,8 +70,8 @@ func (b *BMC) knows(user, password string) bool {
 	return user == Username && subtle.ConstantTimeCompare([]byte(password), []byte(b.password())) == 1
 }
 
-// authenticate takes a session's token, or a name and password, which need a free
-// slot for the time of the request. What is wrong is answered.
+// authenticate accepts a session token, or a user name and password, which need a free slot
+// during the request. On failure it writes the error response.
 func (q *request) authenticate() bool {
 	f := q.admit()
 	if f == nil {

@@ -75,7 +75,7 @@ func (q *request) system() {
 	q.resource("ComputerSystem.v1_13_0.ComputerSystem", m.system, "System", v)
 }
 
-// light is IndicatorLED: it blinks for as long as nobody switches it off.
+// light returns IndicatorLED, which blinks until it is switched off.
 func light(lit, always bool) string {
 	switch {
 	case always:
@@ -86,7 +86,7 @@ func light(lit, always bool) string {
 	return "Off"
 }
 
-// Names of the parts of a boot override, in the order in which they are offered.
+// Boot override values, in the order they are advertised.
 var (
 	bootEnables = []string{"Disabled", "Once", "Continuous"}
 	bootModes   = []string{"Legacy", "UEFI"}
@@ -117,7 +117,7 @@ func bootObject(o *bootOptions, valid bool) object {
 	}
 }
 
-// systemChange is what a PATCH of the system may hold.
+// systemChange is the body of a PATCH to the system.
 type systemChange struct {
 	Boot *struct {
 		BootSourceOverrideEnabled *string
@@ -129,7 +129,7 @@ type systemChange struct {
 	LocationIndicatorActive *bool
 }
 
-// restorePolicies are the values of PowerRestorePolicy by IPMI's numbers.
+// restorePolicies lists the PowerRestorePolicy values, indexed by IPMI policy number.
 var restorePolicies = []string{"AlwaysOff", "LastState", "AlwaysOn"}
 
 func (q *request) changeSystem() {
@@ -159,7 +159,7 @@ func (q *request) changeSystem() {
 	q.done()
 }
 
-// check says what is wrong with a change, nil for nothing.
+// check validates a change and returns nil if it is acceptable.
 func (q *request) check(change systemChange) *failure {
 	if b := change.Boot; b != nil {
 		for _, p := range []struct {
@@ -200,7 +200,7 @@ func unknownProperty(name string) *failure {
 	return &failure{http.StatusBadRequest, "PropertyUnknown", "The property " + name + " is not in the list of valid properties for the resource."}
 }
 
-// change sets what is given and leaves the rest (DSP0268 ComputerSystem Boot).
+// change applies the given fields and leaves the rest (DSP0268 ComputerSystem Boot).
 func (b *bootOptions) change(now time.Time, enabled, target, mode *string) {
 	valid := b.valid(now)
 	flags := b.flags
@@ -234,7 +234,7 @@ func (b *bootOptions) change(now time.Time, enabled, target, mode *string) {
 	b.set(flags, now, false)
 }
 
-// resets are the acts by ResetType.
+// resets maps each ResetType to its action.
 var resets = map[string]act{
 	"On":               (*chassis).turnOn,
 	"ForceOn":          (*chassis).turnOn,

@@ -5,26 +5,24 @@ import (
 	"time"
 )
 
-// trend is a value that goes to 1 with the power and to 0 without it, each at its
-// own pace.
+// trend is a value that approaches 1 while powered and 0 otherwise.
 type trend struct {
 	value float64
-	at    time.Time     // when it had the value
+	at    time.Time     // time of the last value
 	slow  time.Duration // time constant
 }
 
-// Time constants of what follows the power.
+// Time constants of the trends.
 const (
 	warmthSlow = 90 * time.Second
 	spinSlow   = 1500 * time.Millisecond
-	heatSlow   = 30 * time.Second // follows a fan that stands
+	heatSlow   = 30 * time.Second // after a fan stops
 )
 
-// hotAfter is when a processor under a fan that stands is hotter than it should
-// be.
+// hotAfter is how long a processor takes to overheat after its fan stops.
 const hotAfter = 4 * heatSlow
 
-// now is the trend's value on its way to 1 or 0.
+// now returns the trend's current value.
 func (t trend) now(at time.Time, up bool, pace float64) float64 {
 	goal := 0.0
 	if up {
@@ -34,22 +32,21 @@ func (t trend) now(at time.Time, up bool, pace float64) float64 {
 	return goal + (t.value-goal)*math.Exp(-passed/t.slow.Seconds())
 }
 
-// settled is a trend that has been there for long.
+// settled returns a trend in its steady state.
 func settled(at time.Time, up bool, slow time.Duration) trend {
 	t := trend{at: at, slow: slow}
 	t.value = t.now(at.Add(100*slow), up, 1)
 	return t
 }
 
-// turn fixes the trends at a moment in which the power came or went.
+// turn snapshots the trends when the power changes.
 func (c *chassis) turn(at time.Time, was bool) {
 	for _, t := range []*trend{&c.warmth, &c.spin} {
 		t.value, t.at = t.now(at, was, c.bmcs.pace()), at
 	}
 }
 
-// sensor is one sensor: what it is called, how IPMI tells its value, and how the
-// value comes about.
+// sensor describes a sensor: its name, its IPMI encoding and how its value is computed.
 type sensor struct {
 	number   byte
 	name     string // at most 16 characters
@@ -63,10 +60,10 @@ type sensor struct {
 	read     func(w weather) (value float64, ok bool)
 }
 
-// limits are thresholds in the sensor's unit; 0 for none.
+// limits are thresholds in the sensor's unit; 0 means none.
 type limits struct{ lowCritical, lowWarning, highWarning, highCritical float64 }
 
-// weather is what a host's sensors depend on at one moment.
+// weather holds the inputs to a host's sensors at one moment.
 type weather struct {
 	powered      bool
 	room         float64 // C
@@ -78,7 +75,7 @@ type weather struct {
 	wobble       float64 // -1 to 1
 }
 
-// Kinds, units and numbers of sensors.
+// Sensor types, units and numbers.
 const (
 	kindTemperature, kindVoltage, kindFan, kindSupply, kindOther = 0x01, 0x02, 0x04, 0x08, 0x0b
 	unitCelsius, unitVolt, unitWatt, unitRPM                     = 1, 4, 6, 18
@@ -88,7 +85,8 @@ const (
 	numPower, numP12V, numSupply1, numSupply2 = 0x20, 0x21, 0x30, 0x31
 )
 
-// processor is as warm as its work makes it, and as hot as given without a fan.
+// processor returns a sensor whose temperature follows the load, and rises as given if the
+// fan stops.
 func processor(extra, hot float64) func(weather) (float64, bool) {
 	return func(w weather) (float64, bool) {
 		t := w.room + w.warmth*(14+38*w.load+extra) + w.wobble
@@ -103,7 +101,7 @@ func fan(n int) func(weather) (float64, bool) {
 		case n == 3 && w.fanFault:
 			rpm = 0
 		case w.fanFault:
-			rpm *= 1.25 // the others make up for it
+			rpm *= 1.25 // the other fans compensate
 		}
 		return rpm, w.powered || w.spin > 0.02
 	}
@@ -129,13 +127,13 @@ var sensors = []sensor{
 	}},
 }
 
-// supplies are the power supplies, sensors that have states and no value.
+// supplies lists the power supplies, which are discrete sensors.
 var supplies = []struct {
 	number byte
 	name   string
 }{{numSupply1, "PS1 Status"}, {numSupply2, "PS2 Status"}}
 
-// weather is the host's at a moment; without a speed of life nothing wobbles.
+// weather returns the host's conditions at a given time. There is no jitter at speed 0.
 func (c *chassis) weather(now time.Time) weather {
 	pace, fan := c.bmcs.pace(), c.wrong.has(FanFault)
 	w := weather{
@@ -146,13 +144,13 @@ func (c *chassis) weather(now time.Time) weather {
 	if speed := c.bmcs.opts.Speed; speed > 0 {
 		s := float64(now.UnixNano()) / 1e9 * speed
 		w.load += 0.12 * math.Sin(2*math.Pi*(s/700+c.whim(loadPhase)))
-		w.wobble = 2*unit(mix(c.seed, wobbles+uint64(s/4))) - 1 // a new one every 4 seconds
+		w.wobble = 2*unit(mix(c.seed, wobbles+uint64(s/4))) - 1 // changes every 4 seconds
 		w.load += 0.03 * w.wobble
 	}
 	return w
 }
 
-// health is what the BMC says of the host.
+// health returns the host's health as the BMC reports it.
 func (c *chassis) health() string {
 	switch {
 	case c.wrong.has(SupplyFault):
@@ -165,7 +163,7 @@ func (c *chassis) health() string {
 
 // identify is the identify light.
 type identify struct {
-	until  time.Time // zero unless it is on for some time
+	until  time.Time // zero unless it is on a timer
 	always bool
 }
 

@@ -6,18 +6,18 @@ import (
 	"sync"
 )
 
-// sessions follows the RMCP+ sessions of one life by what passes: the server
-// does not tell when one becomes active (IPMI v2.0 sections 13.22 to 13.24).
+// sessions tracks a life's RMCP+ sessions by watching its datagrams, because the server does
+// not report when one becomes active (IPMI v2.0 sections 13.22 to 13.24).
 type sessions struct {
 	count *counters
 
 	mu      sync.Mutex
-	wanted  map[string]uint32 // by console address: the BMC's ID of the session that its RAKP message 3 wants
+	wanted  map[string]uint32 // console address to the BMC session ID in its RAKP message 3
 	active  map[uint32]bool   // by the BMC's session ID
-	closing map[uint32]bool   // those that their client closes just now
+	closing map[uint32]bool   // sessions being closed by their client
 }
 
-// Where things are in the datagrams of RMCP+ session setup (section 13.6).
+// Offsets in RMCP+ session setup datagrams (section 13.6).
 const (
 	atClass       = 3
 	atFormat      = 4
@@ -30,8 +30,8 @@ const (
 	payloadRAKP4 = 0x15
 )
 
-// setup returns the payload of a session setup datagram of one type, nil of any
-// other: message tag, status, two bytes, the receiver's session ID.
+// setup returns the payload of a session setup datagram of the given type, or nil. It starts
+// with the message tag, status, two bytes and the receiver's session ID.
 func setup(p []byte, kind byte) []byte {
 	if len(p) < atPayload+8 || p[atClass] != classIPMI || p[atFormat] != formatRMCP || p[atPayloadType] != kind {
 		return nil
@@ -39,7 +39,7 @@ func setup(p []byte, kind byte) []byte {
 	return p[atPayload:]
 }
 
-// in looks at what came.
+// in inspects an incoming datagram.
 func (s *sessions) in(p []byte, from net.Addr) {
 	m := setup(p, payloadRAKP3)
 	if m == nil {
@@ -53,7 +53,7 @@ func (s *sessions) in(p []byte, from net.Addr) {
 	s.wanted[from.String()] = binary.LittleEndian.Uint32(m[4:])
 }
 
-// out looks at what goes.
+// out inspects an outgoing datagram.
 func (s *sessions) out(p []byte, to net.Addr) {
 	m := setup(p, payloadRAKP4)
 	if m == nil {
@@ -73,7 +73,7 @@ func (s *sessions) out(p []byte, to net.Addr) {
 	s.count.add(&s.count.opened, 1)
 }
 
-// close is told that a client closes a session.
+// close records that a client is closing a session.
 func (s *sessions) close(id uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -82,7 +82,7 @@ func (s *sessions) close(id uint32) {
 	}
 }
 
-// remove is told that a session is gone.
+// remove records that a session has ended.
 func (s *sessions) remove(id uint32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -96,7 +96,7 @@ func (s *sessions) remove(id uint32) {
 	delete(s.closing, id)
 }
 
-// lose is the end of all of them.
+// lose drops all sessions.
 func (s *sessions) lose() {
 	s.mu.Lock()
 	defer s.mu.Unlock()

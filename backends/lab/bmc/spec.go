@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Protocol is what a BMC speaks.
+// Protocol is the protocol that a BMC speaks.
 type Protocol string
 
 // Protocols.
@@ -15,7 +15,7 @@ const (
 	Both    Protocol = "both" // on the same port number, UDP and TCP
 )
 
-// Spec is one host and its BMC.
+// Spec describes one host and its BMC.
 type Spec struct {
 	Name        string
 	Site        string
@@ -23,23 +23,23 @@ type Spec struct {
 	Rack        string
 	Tags        []string
 
-	Protocol  Protocol      // IPMI when empty
-	Driver    string        // what the fleet says; "" for the protocol's name, auto with both
-	Model     int           // 1 to 3: which make of server, with the habits of its BMC; by the seed when 0
-	Off       bool          // the host is off at the start
-	Sessions  int           // slots; 4 when 0
-	Suites    []int         // IPMI cipher suites; 3 and 17 when nil
-	Operator  bool          // the account is an operator's, not an administrator's
+	Protocol  Protocol      // default IPMI
+	Driver    string        // driver in the fleet configuration; default is the protocol, or auto for Both
+	Model     int           // server model, 1 to 3; 0 picks one from the seed
+	Off       bool          // the host starts powered off
+	Sessions  int           // session slots; default 4
+	Suites    []int         // IPMI cipher suites; default 3 and 17
+	Operator  bool          // the account has operator rather than administrator privilege
 	Nameless  bool          // the IPMI account has no user name
-	Key       string        // the second key of IPMI (K_G), "" for none
-	Faults    []Fault       // what is wrong from the start
-	CutAfter  time.Duration // somebody cuts the power then, behind everybody's back; never when 0
-	BootsIn   time.Duration // from power on until the operating system runs; 20 to 40 s when 0
-	Events    int           // in the log at the start; a few when 0
-	Clockless bool          // the BMC's clock was never set: events have no date
+	Key       string        // optional IPMI K_G key
+	Faults    []Fault       // faults enabled from the start
+	CutAfter  time.Duration // if non-zero, the power is cut unexpectedly after this long
+	BootsIn   time.Duration // time from power-on until the OS is running; default 20 to 40 s
+	Events    int           // initial log entries; default is a few
+	Clockless bool          // the BMC's clock was never set, so events have no date
 }
 
-// Many is n hosts named sw001 and so on with IPMI. All are on and well.
+// Many returns n healthy, powered-on IPMI hosts named sw001 and so on.
 func Many(n int) []Spec {
 	out := make([]Spec, n)
 	for i := range out {

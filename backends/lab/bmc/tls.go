@@ -13,14 +13,14 @@ import (
 	"time"
 )
 
-// authority signs one certificate, which all Redfish BMCs of a lab show.
+// authority is a CA that signs the one certificate shared by a lab's Redfish BMCs.
 type authority struct {
-	pem    []byte // the authority's own certificate
+	pem    []byte // the CA's own certificate
 	server *tls.Config
 }
 
 func newAuthority(name string) (*authority, error) {
-	now := time.Now() // clients check against the real time
+	now := time.Now() // clients verify against the real time
 	ca := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.AddDate(1, 0, 0),
@@ -52,7 +52,7 @@ func newAuthority(name string) (*authority, error) {
 		pem: pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: caDER}),
 		server: &tls.Config{
 			Certificates:           []tls.Certificate{{Certificate: [][]byte{leafDER}, PrivateKey: key}},
-			SessionTicketsDisabled: true, // every connection shows the certificate of the moment
+			SessionTicketsDisabled: true, // so that every connection sees the current certificate
 		},
 	}, nil
 }

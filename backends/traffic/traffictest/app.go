@@ -1,6 +1,5 @@
-// Package traffictest has what tests of swaps need on both sides of a proxy: an
-// application that can fall ill, real proxies, and a load that notices everything
-// that goes wrong.
+// Package traffictest provides what swap tests need on both sides of a proxy: an application
+// with injectable faults, real proxies, and a load generator that records every failure.
 package traffictest
 
 import (
@@ -16,21 +15,21 @@ import (
 	"time"
 )
 
-// App answers as one release of a service:
+// App simulates one release of a service:
 //
 //	/healthz     200, or 503 while it is sick
 //	/slow?ms=N   after N milliseconds
 //	/stream      upgrades and then writes a byte every 20 ms until the client leaves
 //	else         its name
 //
-// Every answer has the name in the header X-Served-By.
+// Every response has the name in its X-Served-By header.
 type App struct {
 	Name    string
 	Address string // host:port
 
-	Sick  atomic.Bool  // /healthz answers 503
-	Fails atomic.Int64 // of a hundred other requests, so many answer 500
-	Delay atomic.Int64 // milliseconds before every answer
+	Sick  atomic.Bool  // /healthz returns 503
+	Fails atomic.Int64 // percentage of other requests that return 500
+	Delay atomic.Int64 // milliseconds before each response
 
 	Served  atomic.Int64
 	server  *http.Server
@@ -38,12 +37,12 @@ type App struct {
 	streams map[net.Conn]bool
 }
 
-// StartApp serves on an address until the test ends or Stop.
+// StartApp serves on address until Stop is called or the test ends.
 func StartApp(t testing.TB, name, address string) *App {
 	t.Helper()
 	ln, err := net.Listen("tcp", address)
 	for end := time.Now().Add(5 * time.Second); err != nil && time.Now().Before(end); ln, err = net.Listen("tcp", address) {
-		time.Sleep(10 * time.Millisecond) // the one before is just leaving
+		time.Sleep(10 * time.Millisecond) // the previous listener is still closing
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -55,7 +54,7 @@ func StartApp(t testing.TB, name, address string) *App {
 	return a
 }
 
-// Stop kills it: every connection is cut.
+// Stop kills the app, closing every connection.
 func (a *App) Stop() {
 	a.server.Close()
 	a.mu.Lock()
@@ -110,7 +109,7 @@ func (a *App) stream(w http.ResponseWriter, r *http.Request) {
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
-		_, _ = bufio.NewReader(rw).ReadByte() // the client says nothing until it leaves
+		_, _ = bufio.NewReader(rw).ReadByte() // the client sends nothing until it disconnects
 	}()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
@@ -126,7 +125,7 @@ func (a *App) stream(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Streams is how many upgraded connections it has.
+// Streams returns the number of upgraded connections.
 func (a *App) Streams() int {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -15,31 +15,31 @@ import (
 	"time"
 )
 
-// Load is what a service gets while it is swapped: fast workers on kept connections
-// (GET and POST), slow requests, and upgraded streams that come again when they are
-// cut. It speaks HTTP/1.1 itself, because ordinary clients hide what goes wrong.
+// Load generates traffic during a swap: fast GET and POST workers on keep-alive connections,
+// slow requests, and upgraded streams that reconnect when cut. It implements HTTP/1.1
+// itself, because ordinary clients hide failures.
 type Load struct {
 	URL     string
 	Host    string
-	Fast    int           // workers with a pause between two requests
-	Pause   time.Duration // of the fast workers; default 4 ms
-	Slow    int           // workers with requests of 400 ms
+	Fast    int           // workers that pause briefly between requests
+	Pause   time.Duration // for the fast workers; default 4 ms
+	Slow    int           // workers whose requests take 400 ms
 	Streams int
 }
 
-// Standard is the load of the tables in blue-green.md.
+// Standard returns the load used for the tables in blue-green.md.
 func Standard(base string) Load {
 	return Load{URL: base, Host: "demo.local", Fast: 16, Slow: 4, Streams: 5}
 }
 
-// Result is what a load saw.
+// Result summarises a load run.
 type Result struct {
 	Requests   int64
-	Failed     int64 // answered other than 200, or not at all on a fresh connection
-	IdleClosed int64 // kept connections that were closed without a word; the request was made again
+	Failed     int64 // non-200 responses, or no response on a fresh connection
+	IdleClosed int64 // keep-alive connections closed silently; the request was retried
 	Cut        int64 // streams that ended before the load did
 	Slowest    time.Duration
-	By         map[string]int64 // answers by X-Served-By
+	By         map[string]int64 // response counts by X-Served-By
 	First      string           // the first failure
 }
 
@@ -47,7 +47,7 @@ func (r Result) String() string {
 	return fmt.Sprintf("%d requests, %d failed, %d idle closed, %d streams cut, slowest %v, by %v", r.Requests, r.Failed, r.IdleClosed, r.Cut, r.Slowest.Round(time.Millisecond), r.By)
 }
 
-// Running is a load while it runs.
+// Running is a load in progress.
 type Running struct {
 	load Load
 	host string
@@ -56,13 +56,13 @@ type Running struct {
 	wg   sync.WaitGroup
 
 	requests, failed, idle, cut, slowest atomic.Int64
-	open                                 atomic.Int64 // streams that were upgraded and live
+	open                                 atomic.Int64 // upgraded streams currently open
 	mu                                   sync.Mutex
 	by                                   map[string]int64
 	first                                string
 }
 
-// Start begins the load; it ends with the test at the latest.
+// Start starts the load. It stops when the test ends, if not sooner.
 func (l Load) Start(t testing.TB) *Running {
 	t.Helper()
 	u, err := url.Parse(l.URL)
@@ -93,14 +93,14 @@ func (l Load) Start(t testing.TB) *Running {
 	return r
 }
 
-// Stop ends the load and says what it saw.
+// Stop stops the load and returns the result.
 func (r *Running) Stop() Result {
 	r.once.Do(func() { close(r.stop) })
 	r.wg.Wait()
 	return r.Result()
 }
 
-// Result is what it saw so far.
+// Result returns the result so far.
 func (r *Running) Result() Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -111,7 +111,7 @@ func (r *Running) Result() Result {
 	return Result{r.requests.Load(), r.failed.Load(), r.idle.Load(), r.cut.Load(), time.Duration(r.slowest.Load()), by, r.first}
 }
 
-// Warm waits until everything of the load has begun.
+// Warm waits until all workers and streams have started.
 func (r *Running) Warm(t testing.TB) {
 	t.Helper()
 	for end := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
@@ -185,8 +185,8 @@ func (c *conn) dial(host string) error {
 	return err
 }
 
-// request makes one request on the kept connection, and once more on a fresh one
-// when that was closed under it before a byte of the answer.
+// request sends one request on the keep-alive connection, and retries on a fresh one if it
+// was closed before any response arrived.
 func (r *Running) request(c *conn, head, body string) {
 	began := time.Now()
 	r.requests.Add(1)
@@ -269,7 +269,7 @@ func (r *Running) stream(c *conn) {
 	switch {
 	case r.stopped():
 		return
-	case err != nil: // cut while it was being upgraded
+	case err != nil: // cut during the upgrade
 		r.cut.Add(1)
 		return
 	case res.StatusCode != http.StatusSwitchingProtocols:

@@ -12,15 +12,15 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Real is a set of real proxies of one test.
+// Real is a set of real proxies for one test.
 type Real struct {
 	Dir         string
 	Blue, Green []string // addresses of the colours
 	env         map[string]string
 }
 
-// Require skips a test of real proxies, unless RINGSIDE_REQUIRE_PROXIES=1: then they
-// must be installed.
+// Require skips the test unless RINGSIDE_REQUIRE_PROXIES=1, in which case the proxies must
+// be installed.
 func Require(t testing.TB, kinds ...string) {
 	t.Helper()
 	required := os.Getenv("RINGSIDE_REQUIRE_PROXIES") == "1"
@@ -38,7 +38,7 @@ func Require(t testing.TB, kinds ...string) {
 	}
 }
 
-// FreeAddress is a loopback address on which nobody listens now.
+// FreeAddress returns a loopback address that is currently unused.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,12 +49,12 @@ func FreeAddress(t testing.TB) string {
 	return ln.Addr().String()
 }
 
-// StartProxies starts real proxies (.ci/proxies) until the test ends; see Require. blue
-// and green are addresses with spaces between.
+// StartProxies runs real proxies (.ci/proxies) until the test ends; see Require. blue and
+// green are space-separated addresses.
 func StartProxies(t testing.TB, blue, green string, kinds ...string) *Real {
 	t.Helper()
 	Require(t, kinds...)
-	script, err := filepath.Abs("../../.ci/proxies") // tests run in their package, two below the root
+	script, err := filepath.Abs("../../.ci/proxies") // tests run in their package, two levels below the root
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,10 +86,10 @@ func StartProxies(t testing.TB, blue, green string, kinds ...string) *Real {
 
 func exists(path string) bool { _, err := os.Stat(path); return err == nil }
 
-// Get returns one variable of the script, without RINGSIDE_PROXY_.
+// Get returns one of the script's variables, named without the RINGSIDE_PROXY_ prefix.
 func (r *Real) Get(name string) string { return r.env[name] }
 
-// Traffic is the entry of a proxy in a fleet.
+// Traffic returns the fleet configuration for one of the proxies.
 func (r *Real) Traffic(kind string) fleet.Traffic {
 	t := fleet.Traffic{Name: kind, URL: r.env[strings.ToUpper(kind)+"_URL"], Host: "demo.local", Preview: fleet.PreviewHeader}
 	switch up := strings.ToUpper(kind); kind {

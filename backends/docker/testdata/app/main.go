@@ -1,5 +1,5 @@
-// Command app is the only program of the test images. It serves /healthz, writes
-// logs, plays tricks on terminals, and answers to the name sh as a tiny shell.
+// Command app is the only program in the test images. It serves /healthz, writes logs,
+// prints hostile escape sequences, and acts as a tiny shell when run as sh.
 package main
 
 import (
@@ -22,15 +22,15 @@ func main() {
 		os.Exit(shell(os.Args[1:]))
 	}
 	var (
-		probe   = flag.String("probe", "", "ask this URL; exit 0 on 200")
+		probe   = flag.String("probe", "", "request this URL; exit 0 on 200")
 		addr    = flag.String("listen", "127.0.0.1:8080", "address of /healthz")
-		ill     = flag.Duration("unhealthy-after", 0, "turn unhealthy after so long")
+		ill     = flag.Duration("unhealthy-after", 0, "become unhealthy after this long")
 		every   = flag.Duration("every", time.Second, "pause between log lines")
 		hostile = flag.Bool("hostile", false, "print control sequences")
-		long    = flag.Int("long", 0, "print one line of so many bytes")
+		long    = flag.Int("long", 0, "print one line of this many bytes")
 		burn    = flag.Bool("burn", false, "use the CPU")
 		exit    = flag.Int("exit", -1, "exit with this code after the first lines")
-		lines   = flag.Int("lines", 0, "print so many numbered lines at once")
+		lines   = flag.Int("lines", 0, "print this many numbered lines at startup")
 	)
 	flag.Parse()
 	if *probe != "" {
@@ -89,7 +89,8 @@ func ask(url string) int {
 	return 0
 }
 
-// shell runs "-c COMMAND" or reads commands: size, exit N, anything else is echoed.
+// shell runs "-c COMMAND" or reads commands from stdin. It knows size and exit N, and echoes
+// anything else.
 func shell(args []string) int {
 	if len(args) == 2 && args[0] == "-c" {
 		return max(0, run(args[1]))
@@ -105,7 +106,7 @@ func shell(args []string) int {
 	return 0
 }
 
-// run returns the code to exit with, -1 to go on.
+// run returns the exit code, or -1 to continue.
 func run(line string) int {
 	var code int
 	switch f := strings.Fields(line); {
