@@ -147,15 +147,15 @@ func TestManPage(t *testing.T) {
 	}
 }
 
-// TestReadmeConfig keeps the example of the README loadable.
-func TestReadmeConfig(t *testing.T) {
-	doc, err := os.ReadFile("../../README.md")
+// TestConfigurationDoc checks that the example in docs/configuration.md loads.
+func TestConfigurationDoc(t *testing.T) {
+	doc, err := os.ReadFile("../../docs/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, block, _ := strings.Cut(string(doc), "```yaml\n")
 	block, _, _ = strings.Cut(block, "```")
-	f, err := fleet.Parse("README.md", []byte(block))
+	f, err := fleet.Parse("docs/configuration.md", []byte(block))
 	if err != nil || len(f.Hosts) != 240 || len(f.Engines) != 3 {
 		t.Fatalf("%v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/impact"
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/holds"
@@ -199,6 +200,26 @@ func TestHoldFromHome(t *testing.T) {
 	r.press("x", "y")
 	if f := actions.Held(t.Context(), r.o.Env, host); len(f) != 0 {
 		t.Errorf("still blocked after the release: %+v", f)
+	}
+}
+
+func TestHoldable(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, func(o *Options) { o.Fleet.Hosts = []fleet.Host{{Name: "sw001"}, {Name: "sw002"}} })
+	for target, want := range map[fleet.Target]string{
+		{Kind: fleet.KindEngine, Name: "tokyo-1"}:                    "engine//tokyo-1",
+		{Kind: fleet.KindDevice, Scope: "objects", Name: "sw002/d1"}: "host//sw002",
+		{Kind: impact.KindHosts, Name: "sw[001-002]"}:                "host//sw001 host//sw002",
+		{Kind: fleet.KindSite, Name: "sw[001-002]"}:                  "",
+		{Kind: fleet.KindService, Name: "web"}:                       "", // it would block a rollback
+	} {
+		var got []string
+		for _, h := range r.holdable(target) {
+			got = append(got, h.Key())
+		}
+		if s := strings.Join(got, " "); s != want {
+			t.Errorf("%+v: got %q, want %q", target, s, want)
+		}
 	}
 }
 

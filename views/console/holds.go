@@ -48,24 +48,32 @@ func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
 	return n.ask(m, targets)
 }
 
-// holdable returns what a hold on t has to be set on: t itself, or the host of a
-// storage node or disk. The kinds are the same as for "ringside hold add".
-func (m *model) holdable(t fleet.Target) (fleet.Target, bool) {
+// holdable returns what a hold on t has to be set on: t itself, or the hosts behind a
+// storage node, a disk or a range. The kinds are the same as for "ringside hold add".
+func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
 	if t.Kind == fleet.KindSite && t.Site == "" { // hosts without a site, folded into one problem
-		return t, false
+		return nil
 	}
 	plain := func(y screen.System) bool { return y.Things != nil && slices.Contains(y.Kinds, t.Kind) }
 	if slices.Contains([]string{fleet.KindContainer, fleet.KindEngine, fleet.KindHost, fleet.KindRack, fleet.KindSite}, t.Kind) || slices.ContainsFunc(m.o.Systems, plain) {
-		return t, true
+		return []fleet.Target{t}
 	}
-	h, ok := m.o.Fleet.Host(impact.HostOf(m.o.Fleet, t))
-	return impact.HostTarget(h), ok
+	names := []string{impact.HostOf(m.o.Fleet, t)}
+	if t.Kind == impact.KindHosts {
+		names, _ = fleet.Expand(t.Name)
+	}
+	for _, name := range names {
+		if h, ok := m.o.Fleet.Host(name); ok {
+			out = append(out, impact.HostTarget(h))
+		}
+	}
+	return out
 }
 
 func (m *model) whyNoHold(targets []fleet.Target) string {
 	for _, t := range targets {
-		if _, ok := m.holdable(t); !ok {
-			return "not available for a " + t.Kind
+		if len(m.holdable(t)) == 0 {
+			return "select a host, engine or container"
 		}
 	}
 	return ""
@@ -73,9 +81,11 @@ func (m *model) whyNoHold(targets []fleet.Target) string {
 
 func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 	var targets []fleet.Target
-	for _, t := range selected {
-		if t, _ = m.holdable(t); !slices.Contains(targets, t) {
-			targets = append(targets, t)
+	for _, s := range selected {
+		for _, t := range m.holdable(s) {
+			if !slices.Contains(targets, t) {
+				targets = append(targets, t)
+			}
 		}
 	}
 	reason := kit.Field{Name: "reason", Title: "reason", Help: "shown to anyone whose plan it blocks", Check: func(text string) error {

@@ -54,10 +54,10 @@ func find(s *screen.Snapshot) (out []screen.Found) {
 }
 
 // addresses returns the addresses under which an alert may name an engine. If its host
-// has no BMC and so no page of its own, the engine also stands in for the host.
+// has neither a BMC nor SSH, and so no page, the engine also stands in for the host.
 func addresses(f *fleet.Fleet, e fleet.Engine) []string {
 	out := []string{e.Address}
-	if h, ok := f.Host(e.Host); ok && h.BMC == nil {
+	if h, ok := f.Host(e.Host); ok && h.BMC == nil && h.SSH == nil {
 		out = append(append(out, h.Name), h.IPs...)
 	}
 	return out

@@ -12,11 +12,12 @@ import (
 )
 
 // vt is as much of a terminal (ECMA-48, xterm) as it takes to know what text is
-// on the screen and to answer the queries a program sends at its start. It keeps
-// no colours. A wide character takes its cell and an empty one.
+// on the screen and to answer the queries a program sends at its start.
+// A wide character takes its cell and an empty one.
 type vt struct {
 	w, h     int
-	cells    [][]string // "" is the right half of a wide character
+	cells    [][]cell
+	pen      pen
 	x, y     int
 	savedX   int
 	savedY   int
@@ -34,18 +35,18 @@ func newVT(w, h int) *vt {
 	return &vt{w: w, h: h, bot: h - 1, cells: blank(w, h)}
 }
 
-func blank(w, h int) [][]string {
-	c := make([][]string, h)
+func blank(w, h int) [][]cell {
+	c := make([][]cell, h)
 	for i := range c {
 		c[i] = blankLine(w)
 	}
 	return c
 }
 
-func blankLine(w int) []string {
-	l := make([]string, w)
+func blankLine(w int) []cell {
+	l := make([]cell, w)
 	for i := range l {
-		l[i] = " "
+		l[i].text = " "
 	}
 	return l
 }
@@ -59,7 +60,13 @@ func (t *vt) resize(w, h int) {
 func (t *vt) text() string {
 	var b strings.Builder
 	for _, l := range t.cells {
-		b.WriteString(strings.TrimRight(strings.Join(l, ""), " "))
+		end := len(l)
+		for end > 0 && l[end-1].text == " " {
+			end--
+		}
+		for _, c := range l[:end] {
+			b.WriteString(c.text)
+		}
 		b.WriteByte('\n')
 	}
 	return b.String()
@@ -112,10 +119,10 @@ func (t *vt) put(s string) {
 			if t.wrapNext {
 				i = t.x
 			}
-			if t.cells[t.y][i] == "" && i > 0 {
+			if t.cells[t.y][i].text == "" && i > 0 {
 				i--
 			}
-			t.cells[t.y][i] += s
+			t.cells[t.y][i].text += s
 		}
 		return
 	}
@@ -123,10 +130,10 @@ func (t *vt) put(s string) {
 		t.x = 0
 		t.index()
 	}
-	t.cells[t.y][t.x] = s
+	t.cells[t.y][t.x] = cell{s, t.pen}
 	t.last = s
 	if w == 2 && t.x+1 < t.w {
-		t.cells[t.y][t.x+1] = ""
+		t.cells[t.y][t.x+1] = cell{"", t.pen}
 	}
 	if t.x+w >= t.w {
 		t.x, t.wrapNext = t.w-1, true
@@ -252,6 +259,8 @@ func (t *vt) csi(params string, final byte) {
 		t.wrapNext = false
 	}
 	switch final {
+	case 'm':
+		t.pen.apply(ps)
 	case 'A':
 		t.y = max(0, t.y-p(0, 1))
 	case 'B', 'e':
@@ -368,6 +377,6 @@ func (t *vt) private(kind byte, inter string, final byte, ps []int) {
 
 func (t *vt) fill(y, from, to int) {
 	for x := from; x < to && x < t.w; x++ {
-		t.cells[y][x] = " "
+		t.cells[y][x] = cell{" ", pen{back: t.pen.back}}
 	}
 }

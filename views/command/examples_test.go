@@ -1,0 +1,216 @@
+package command
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+
+	"ringside/backends/lab"
+	"ringside/views/console"
+)
+
+// pages returns the README and all of docs/, by path.
+func pages(t *testing.T) map[string]string {
+	files, _ := filepath.Glob("../../docs/*.md")
+	all := map[string]string{}
+	for _, f := range append(files, "../../README.md", "../../CHANGELOG.md") {
+		text, err := os.ReadFile(f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all[f] = string(text)
+	}
+	return all
+}
+
+var (
+	shellBlock = regexp.MustCompile("(?s)```(?:sh|console|bash)\n(.*?)```")
+	inlineCode = regexp.MustCompile("`ringside ([^`\n]+)`")
+	program    = regexp.MustCompile(`^(?:ringside|\./ringside|go run \.)(?: |$)`)
+	shellWord  = regexp.MustCompile(`(?:'[^']*'|"[^"]*"|[^\s'"])+`)
+	quoted     = regexp.MustCompile(`'([^']*)'|"([^"]*)"`)
+	link       = regexp.MustCompile(`\]\(([^):#]+)(?:#[^)]*)?\)`)
+)
+
+// words splits a shell line, up to a comment, pipe or redirection.
+func words(line string) (out []string) {
+	for _, w := range shellWord.FindAllString(line, -1) {
+		if strings.ContainsAny(w[:1], "#|>&") {
+			break
+		}
+		out = append(out, quoted.ReplaceAllString(w, "$1$2"))
+	}
+	return out
+}
+
+// runElsewhere lists the pages whose commands have a test of their own, on real systems.
+var runElsewhere = []string{
+	"install.md",      // .ci/downloads
+	"first-deploy.md", // first_unix_test.go
+}
+
+// imaginary is the system that docs/adding-a-system.md makes up.
+const imaginary = "queues"
+
+// toolCommand matches the commands in the docs that are not Ringside's: tests, CI, and
+// what CI runs. Only scripts/pictures is run by hand.
+var toolCommand = regexp.MustCompile(`^((\w+=1 )?go test .*|go build \.|\.ci/run|scripts/(release|pictures))$`)
+
+// examples returns the arguments of the Ringside commands in a page's shell blocks.
+func examples(t *testing.T, path, text string) (out [][]string) {
+	for _, block := range shellBlock.FindAllStringSubmatch(text, -1) {
+		for line := range strings.Lines(block[1]) {
+			line, prompt := strings.CutPrefix(strings.TrimSpace(line), "$ ")
+			if !prompt && strings.HasPrefix(block[1], "$ ") { // output
+				continue
+			}
+			if name := program.FindString(line); name != "" {
+				out = append(out, words(line[len(name):]))
+			} else if other := strings.Join(words(line), " "); other != "" && !toolCommand.MatchString(other) && !slices.Contains(runElsewhere, filepath.Base(path)) {
+				t.Errorf("%s: no test runs %q", path, other)
+			}
+		}
+	}
+	return out
+}
+
+// lookUp finds the command that args name, looking through "demo".
+func lookUp(root *cobra.Command, args []string) (*cobra.Command, []string, error) {
+	c, rest, err := root.Find(args)
+	if err == nil && c.Name() == "demo" {
+		if len(rest) == 0 || strings.HasPrefix(rest[0], "-") || strings.HasPrefix(rest[0], "[") {
+			return c, nil, nil
+		}
+		return root.Find(rest)
+	}
+	return c, rest, err
+}
+
+func newRoot() *cobra.Command {
+	root := newApp(Options{}).root()
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	return root
+}
+
+// TestDocsParse checks every link, every command in a shell block, and the command and
+// flag names in running text.
+func TestDocsParse(t *testing.T) {
+	t.Parallel()
+	root, seen := newRoot(), 0
+	for path, text := range pages(t) {
+		for _, m := range link.FindAllStringSubmatch(text, -1) {
+			if _, err := os.Stat(filepath.Join(filepath.Dir(path), m[1])); err != nil {
+				t.Errorf("%s: broken link: %v", path, err)
+			}
+		}
+		for _, args := range examples(t, path, text) {
+			seen++
+			c, rest, err := lookUp(newRoot(), args) // parsing keeps state, so not the shared root
+			if err == nil {
+				err = c.ParseFlags(rest)
+			}
+			if err == nil {
+				err = c.ValidateArgs(c.Flags().Args())
+			}
+			if err != nil || c.HasSubCommands() && c.Flags().NArg() > 0 {
+				t.Errorf("%s: ringside %s: %v", path, strings.Join(args, " "), err)
+			}
+		}
+		for _, m := range inlineCode.FindAllStringSubmatch(text, -1) {
+			if unknown := unknownWord(root, words(strings.ReplaceAll(m[1], `\|`, "|"))); unknown != "" && unknown != imaginary {
+				t.Errorf("%s: %s: unknown %q", path, m[0], unknown)
+			}
+		}
+	}
+	if seen < 40 {
+		t.Errorf("found only %d commands", seen)
+	}
+}
+
+// unknownWord returns the first command or flag in args that does not exist. It expands
+// "a|b" and ignores placeholders in capitals.
+func unknownWord(root *cobra.Command, args []string) string {
+	if i := slices.IndexFunc(args, func(w string) bool { return strings.Contains(w, "|") }); i >= 0 {
+		var unknown string
+		for w := range strings.SplitSeq(args[i], "|") {
+			unknown = cmp.Or(unknown, unknownWord(root, slices.Concat(args[:i], []string{w}, args[i+1:])))
+		}
+		return unknown
+	}
+	if len(args) == 0 || args[0] != strings.ToLower(args[0]) {
+		return ""
+	}
+	c, rest, err := lookUp(root, args)
+	if err != nil {
+		return args[0]
+	}
+	c.InitDefaultHelpFlag()
+	for i, w := range rest {
+		name, isFlag := strings.CutPrefix(strings.Split(w, "=")[0], "--")
+		if isFlag && name != "" && c.Flag(name) == nil || i == 0 && !isFlag && c.HasSubCommands() && w == strings.ToLower(w) {
+			return w
+		}
+	}
+	return ""
+}
+
+// TestDocsRun runs the commands in shell blocks on the demo fleet, with --dry-run. The
+// demo has faults, so a command may fail or be blocked, but Ringside must understand it
+// and find its targets.
+func TestDocsRun(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
+		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
+	}
+	t.Parallel()
+	l, err := lab.Start(lab.Options{Speed: 1, Seed: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	ringDir, _ := rings(t)
+	paths := map[string]string{"/etc/swift": ringDir, "./new": ringDir, "swiftd.conf": filepath.Join(ringDir, "swift.conf"), "saved": filepath.Join(t.TempDir(), "saved")}
+	for path, text := range pages(t) { // one at a time: they share the BMCs' few sessions
+		if slices.Contains(runElsewhere, filepath.Base(path)) {
+			continue
+		}
+		dir := t.TempDir()
+		b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir, "TERM": "dumb"}}
+		for _, args := range examples(t, path, text) {
+			line := strings.Join(args, " ")
+			c, _, err := lookUp(newRoot(), args)
+			if err != nil || c.Name() == "demo" { // the console on the demo needs a terminal; see views/console
+				continue
+			}
+			if len(args) > 0 && args[0] == "demo" {
+				args = args[1:]
+			}
+			for i, w := range args {
+				args[i] = cmp.Or(paths[w], w)
+			}
+			if c.Flags().Lookup("rings") != nil && !slices.Contains(args, "--rings") {
+				args = append(args, "--rings", ringDir)
+			}
+			if c.Name() == "init" {
+				args = append(args, filepath.Join(dir, "ringside.yaml"))
+			} else if !strings.HasPrefix(line, "hold ") { // a later example releases the hold
+				args = slices.Insert(args, min(len(args), strings.Count(c.CommandPath(), " ")), "--dry-run")
+			}
+			if strings.HasPrefix(line, "containers ") { // a slow engine must not look like an unknown name
+				args = append(args, "--read-timeout", "1m")
+			}
+			r := b.run(t, args...)
+			// A usage error prints no output; "swift check" also exits with 2, for CRITICAL.
+			if r.code == ExitCrash || r.code == ExitUsage && r.out == "" && !strings.Contains(r.err, console.ErrNoTerminal.Error()) {
+				t.Errorf("%s: ringside %s: exit %d: %s", path, line, r.code, r.err)
+			}
+			t.Logf("exit %d: ringside %s: %.100s", r.code, line, r.err)
+		}
+	}
+}
