@@ -19,13 +19,13 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
-// The benchmarks sweep BMCs that another process serves, so that the time that
-// the servers use is not counted as ours:
+// The benchmarks sweep BMCs served by another process, so that the servers' CPU time is not
+// counted:
 //
 //	go test -run '^$' -bench Sweep ./backends/bmc
 //
-// ipmipower (Debian package freeipmi-tools) reads the same BMCs in the same run,
-// with the cipher suite named so that it need not ask for it.
+// ipmipower (Debian package freeipmi-tools) reads the same BMCs in the same run. It is given
+// the cipher suite, so that it does not have to negotiate one.
 
 const serveEnv = "RINGSIDE_BENCH_SERVE"
 
@@ -37,11 +37,11 @@ func TestMain(m *testing.M) {
 	os.Exit(labtest.Run(m))
 }
 
-// wanted says what the other process serves.
+// wanted describes what the other process serves.
 type wanted struct {
 	BMCs   int
-	Silent int           // of a hundred
-	Delay  time.Duration // of a datagram, each way
+	Silent int           // percent
+	Delay  time.Duration // per datagram, each way
 }
 
 type served struct {
@@ -49,7 +49,7 @@ type served struct {
 	Password string
 }
 
-// serve is the other process, until its input ends.
+// serve runs the other process until its stdin closes.
 func serve(want string) {
 	var w wanted
 	check(json.Unmarshal([]byte(want), &w))
@@ -59,7 +59,7 @@ func serve(want string) {
 	out.Password, err = l.Credentials()[lab.Credential].Secret(context.Background())
 	check(err)
 	for i, b := range l.All() {
-		b.Set(lab.Silent, i%100*37%100 < w.Silent) // not one after the other
+		b.Set(lab.Silent, i%100*37%100 < w.Silent) // concurrently
 		if w.Delay > 0 {
 			_, out.Hosts[i], err = newRelay(out.Hosts[i], w.Delay)
 			check(err)
@@ -97,8 +97,8 @@ func bench(b testing.TB, w wanted) (f *fleet.Fleet, password string) {
 	return &fleet.Fleet{Hosts: s.Hosts, Credentials: map[string]fleet.Credential{lab.Credential: cred}}, s.Password
 }
 
-// cpu runs the loop of a benchmark and reports the processor time of one round:
-// ours, or that of the children it waits for.
+// cpu runs a benchmark loop and reports the CPU time per iteration, of this process or its
+// children.
 func cpu(b *testing.B, who int, round func()) {
 	b.Helper()
 	var before, after syscall.Rusage
@@ -141,7 +141,7 @@ func ipmipower(b *testing.B, f *fleet.Fleet, user, password, suite string) {
 	}
 	cpu(b, syscall.RUSAGE_CHILDREN, func() {
 		out, err := exec.Command("ipmipower", argv...).CombinedOutput()
-		if n := strings.Count(string(out), ": o"); err != nil || n != len(hosts) { // it ends like that now and then
+		if n := strings.Count(string(out), ": o"); err != nil || n != len(hosts) { // it occasionally fails this way
 			b.Logf("ipmipower read %d of %d: %v: %.100s", n, len(hosts), err, out)
 		}
 	})
@@ -184,8 +184,8 @@ func BenchmarkLiveSweep(b *testing.B) {
 	sweeps(b, sims(b), "admin", "secret", "3")
 }
 
-// BenchmarkSilent sweeps 500 BMCs of which 30 in a hundred say nothing, and
-// reports when the last of the others had answered.
+// BenchmarkSilent sweeps 500 BMCs, 30% of them silent, and reports when the last of the
+// others responded.
 func BenchmarkSilent(b *testing.B) {
 	for _, silent := range []int{0, 30} {
 		b.Run(fmt.Sprintf("%d", silent), func(b *testing.B) {
@@ -212,7 +212,7 @@ func BenchmarkSilent(b *testing.B) {
 			}
 			round()
 			first := others
-			s.Sweep(context.Background(), nil, Parallel, func(string, *Facts, error) {}) // those that say nothing are known for it then
+			s.Sweep(context.Background(), nil, Parallel, func(string, *Facts, error) {}) // by then the silent ones are known
 			var sum time.Duration
 			for b.Loop() {
 				others = 0
@@ -225,8 +225,8 @@ func BenchmarkSilent(b *testing.B) {
 	}
 }
 
-// A thousand watched BMCs cost a goroutine each, beside the one that the library
-// keeps for a session, and little memory.
+// A thousand watched BMCs use little memory and one goroutine each, plus the library's
+// per-session goroutine.
 func TestThousand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts 1000 BMCs")

@@ -18,19 +18,19 @@ import (
 
 type object = map[string]any
 
-// fake is a Redfish service made of resources by path, for what the lab's makes
-// do not do.
+// fake is a Redfish service built from resources by path, for behaviour that the lab's
+// models lack.
 type fake struct {
 	*httptest.Server
 	host fleet.Host
 
 	mu       sync.Mutex
 	tree     map[string]any
-	on       map[string]http.HandlerFunc // "POST /path", before the tree
+	on       map[string]http.HandlerFunc // keyed by "POST /path"; checked before the tree
 	requests []string                    // "GET /redfish/v1/ token body"
 	tokens   map[string]bool
-	basic    bool                                          // it takes the password with a request
-	first    func(http.ResponseWriter, *http.Request) bool // answers before all others when it returns true
+	basic    bool                                          // accepts basic authentication
+	first    func(http.ResponseWriter, *http.Request) bool // runs first; returns true if it handled the request
 }
 
 const fakeSystem = "/redfish/v1/Systems/1"
@@ -48,7 +48,7 @@ func newFake(t *testing.T, plain bool) *fake {
 	return f
 }
 
-// listen opens a port of the service.
+// listen opens a port for the service.
 func (f *fake) listen(t *testing.T, plain bool, conf *tls.Config) {
 	f.Server = httptest.NewUnstartedServer(f)
 	b := &fleet.BMC{Credential: "sim", Driver: "redfish", Plain: plain}
@@ -129,7 +129,7 @@ func (f *fake) with(change func()) {
 	change()
 }
 
-// system changes the system's resource.
+// system modifies the system resource.
 func (f *fake) system(change object) {
 	f.with(func() {
 		s := f.tree[fakeSystem].(object)

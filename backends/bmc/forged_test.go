@@ -16,14 +16,14 @@ func through(t *testing.T) (*Controller, *lab.BMC, *relay) {
 	return opened(t, New(h, l.Credentials()[lab.Credential])), l.BMCs.All()[0], r
 }
 
-// Whoever can send datagrams from the BMC's address but does not know the
-// password can neither lie about the power nor bring the console down.
+// An attacker who can spoof the BMC's address but lacks the password can neither fake the
+// power state nor crash the console.
 func TestForgedAnswers(t *testing.T) {
 	t.Parallel()
 	c, b, r := through(t)
 	status(t, c)
 	b.Cut()
-	// An answer to Get Chassis Status without encryption and code: on.
+	// An unencrypted, unsigned Get Chassis Status response that says "on".
 	plain := func(seq byte) []byte {
 		body := []byte{0x81, 0x04, 0x7b, 0x20, seq << 2, 0x01, 0x00, 0x61, 0x10, 0x40, 0}
 		for _, x := range body[3:10] {
@@ -37,12 +37,12 @@ func TestForgedAnswers(t *testing.T) {
 		for seq := range byte(64) {
 			out = append(out, plain(seq))
 		}
-		for n := 0; n < len(p); n += 4 { // cut short, and with one bit turned
+		for n := 0; n < len(p); n += 4 { // truncated, and with one bit flipped
 			bad := bytes.Clone(p)
 			bad[n] ^= 1 << random.IntN(8)
 			out = append(out, p[:n], bad)
 		}
-		for range 20 { // the right header, and noise
+		for range 20 { // a valid header followed by noise
 			noise := bytes.Clone(p)
 			for i := 16; i < len(noise); i++ {
 				noise[i] = byte(random.Uint32())
@@ -61,8 +61,7 @@ func TestForgedAnswers(t *testing.T) {
 	}
 }
 
-// An old answer that is sent again is not taken for a new one, even when its
-// number has come round.
+// A replayed response is rejected, even after the request number wraps around.
 func TestReplayedAnswer(t *testing.T) {
 	c, b, r := through(t)
 	status(t, c)
@@ -80,7 +79,7 @@ func TestReplayedAnswer(t *testing.T) {
 	}
 }
 
-// A BMC that offers less security than was asked for might be somebody else.
+// A BMC that offers weaker security than requested could be an impostor.
 func TestWeakenedSuite(t *testing.T) {
 	t.Parallel()
 	c, _, r := through(t)

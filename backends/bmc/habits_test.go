@@ -14,7 +14,7 @@ import (
 	lab "ringside/backends/lab/bmc"
 )
 
-// answers makes a handler that answers with a status and the ID of a message.
+// answers returns a handler that responds with a status and a message ID.
 func answers(status int, id string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)
@@ -22,7 +22,7 @@ func answers(status int, id string) http.HandlerFunc {
 	}
 }
 
-// moved redirects to where path leads.
+// moved redirects to the result of path.
 func moved(status int, path func(string) string) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		to := path(r.URL.Path)
@@ -33,8 +33,8 @@ func moved(status int, path func(string) string) func(http.ResponseWriter, *http
 	}
 }
 
-// takes makes an If-Match rule of PATCH: 412 for what ok refuses, else the boot override
-// is kept.
+// takes returns a PATCH handler that responds 412 unless ok accepts the If-Match value, and
+// otherwise stores the boot override.
 func (f *fake) takes(ok func(match string) bool) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		w.Header().Set("ETag", `W/"7"`)
@@ -51,8 +51,7 @@ func (f *fake) takes(ok func(match string) bool) func(http.ResponseWriter, *http
 	}
 }
 
-// What BMCs of real makes do that the standard does not say, or says otherwise: each one
-// is spoken to all the same.
+// Real vendors' BMCs deviate from the standard in these ways, and all of them must work.
 func TestHabits(t *testing.T) {
 	sessions := "POST /redfish/v1/Sessions"
 	offered := func(types ...string) func(*fake) {
@@ -84,7 +83,7 @@ func TestHabits(t *testing.T) {
 		name string
 		is   func(*fake)
 		do   func(*Controller) (any, error)
-		want any // or what the error says
+		want any // or the expected error text
 		sent string
 	}{
 		{"sessions are refused, passwords taken", func(f *fake) { f.basic, f.on[sessions] = true, answers(401, "ResourceAtUriUnauthorized") }, power, true, ""},
@@ -201,7 +200,7 @@ func TestHabits(t *testing.T) {
 	}
 }
 
-// IPMI accounts without a name, and BMCs with a second key.
+// Nameless IPMI accounts, and BMCs with a K_G key.
 func TestIPMIAccounts(t *testing.T) {
 	t.Parallel()
 	for _, h := range []struct {
@@ -235,8 +234,8 @@ func TestIPMIAccounts(t *testing.T) {
 	}
 }
 
-// A BMC whose answers take twice as long as one is waited for is read and switched, and not
-// asked for a second login in the meantime.
+// A BMC that takes twice the timeout to respond can still be read and switched, without a
+// second login.
 func TestSlowIPMI(t *testing.T) {
 	t.Parallel()
 	l := start(t, fast, lab.Spec{Name: "sw001"})
@@ -253,12 +252,12 @@ func TestSlowIPMI(t *testing.T) {
 
 func cut(path string) string { return "/" + strings.Trim(path, "/") }
 
-// Old TLS and certificates that are for nobody.
+// Old TLS versions, and certificates without a name.
 func TestTLSHabits(t *testing.T) {
 	for _, h := range []struct {
 		name string
 		conf *tls.Config
-		pin  string // "" for the authority
+		pin  string // "" to use the CA
 		says string
 	}{
 		{"RSA key exchange only", &tls.Config{MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_128_GCM_SHA256}}, "", ""},

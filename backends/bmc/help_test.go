@@ -24,7 +24,7 @@ func opened(t testing.TB, c *Controller) *Controller {
 
 var accounts atomic.Int32
 
-// account makes a credential.
+// account returns a credential.
 func account(t testing.TB, user, password string) fleet.Credential {
 	env := fmt.Sprintf("RINGSIDE_TEST_SECRET_%d", accounts.Add(1))
 	must(t, os.Setenv(env, password))
@@ -45,7 +45,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// New makes the controller of a host that is in no set.
+// New returns a standalone controller for a host.
 func New(h fleet.Host, cred fleet.Credential) *Controller {
 	return newController(h, cred, newSecrets())
 }
@@ -61,8 +61,8 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// patient makes a controller wait longer for an answer than a test lasts: what ends
-// nevertheless was ended.
+// patient gives a controller a timeout longer than the test, so that any call that returns
+// was cancelled.
 func patient(c *Controller) {
 	i, r := c.drivers()
 	if i != nil {
@@ -73,9 +73,8 @@ func patient(c *Controller) {
 	}
 }
 
-// stopwatch begins to measure. The returned function says how long it took, without
-// the time in which the machine was too busy to let this process run: a goroutine
-// that only sleeps tells how much that was.
+// stopwatch starts a timer. The returned function reports the elapsed time minus scheduling
+// delays, which a sleeping goroutine measures.
 func stopwatch() func() time.Duration {
 	const nap = 5 * time.Millisecond
 	began, end, lost := time.Now(), make(chan struct{}), make(chan time.Duration)

@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// padded accepts an answer that ends early, as ipmitool does. The first needed bytes must
-// be there; the rest, up to the full length that the library insists on, count as zero.
+// padded accepts a truncated response, as ipmitool does. The first needed bytes must be
+// present; the rest are zero-filled to the length that the library requires.
 type padded struct {
 	types.Response
 	needed, full int
@@ -25,7 +25,7 @@ func pad(data []byte, needed, full int) []byte {
 	return append(data[:len(data):len(data)], make([]byte, full-len(data))...)
 }
 
-// reservationTries is how often a read is tried whose reservation was cancelled.
+// reservationTries is the number of attempts for a read whose reservation is cancelled.
 const reservationTries = 8
 
 // reserved runs a read that needs a reservation. A BMC has only one, so any other tool

@@ -8,14 +8,13 @@ import (
 	lab "ringside/backends/lab/bmc"
 )
 
-// bmcs is a lab with our controllers of its hosts.
+// bmcs is a lab and our controllers for its hosts.
 type bmcs struct {
 	*lab.BMCs
 	*Set
 }
 
-// start starts a lab in which nothing happens by itself; speed is that of what is
-// asked of it.
+// start starts a lab with no spontaneous events. speed applies to requested actions.
 func start(t testing.TB, speed float64, hosts ...lab.Spec) bmcs {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Hosts: hosts, Seed: 7, Speed: speed})
@@ -30,7 +29,7 @@ func start(t testing.TB, speed float64, hosts ...lab.Spec) bmcs {
 	return bmcs{l, s}
 }
 
-// one starts a lab of one host and returns both sides of its BMC.
+// one starts a one-host lab and returns both ends of its BMC connection.
 func one(t testing.TB, speed float64, spec lab.Spec) (*Controller, *lab.BMC) {
 	t.Helper()
 	if spec.Name == "" {
@@ -40,7 +39,7 @@ func one(t testing.TB, speed float64, spec lab.Spec) (*Controller, *lab.BMC) {
 	return l.Set.All()[0], l.BMCs.All()[0]
 }
 
-// kinds are the BMCs that every test of what operators do is run against.
+// kinds lists the BMCs that every operator-level test runs against.
 var kinds = []lab.Spec{
 	{Name: "ipmi17", Protocol: lab.IPMI, Suites: []int{17}},
 	{Name: "ipmi3", Protocol: lab.IPMI, Suites: []int{3}},
@@ -75,7 +74,7 @@ func becomes(t testing.TB, c *Controller, want Power) {
 	until(t, fmt.Sprintf("%s is %s", c.Host().Name, want), func() bool { return status(t, c).Power == want })
 }
 
-// trouble runs one call and returns what it failed with.
+// trouble returns the error that a call failed with.
 func trouble(t testing.TB, err error) *fleet.Error {
 	t.Helper()
 	e, ok := err.(*fleet.Error)

@@ -9,8 +9,8 @@ import (
 	lab "ringside/backends/lab/bmc"
 )
 
-// A hundred times twenty BMCs opened, read and closed leave no goroutine, no file
-// descriptor and no session behind.
+// Opening, reading and closing twenty BMCs a hundred times leaks no goroutines, file
+// descriptors or sessions.
 func TestNothingLeaks(t *testing.T) {
 	hosts := lab.Many(20)
 	for i := range 5 {
@@ -22,7 +22,7 @@ func TestNothingLeaks(t *testing.T) {
 		s.Sweep(soon(t), nil, 20, func(_ string, _ *Facts, err error) { must(t, err) })
 		s.Close()
 	}
-	round() // what the lab makes at the first datagram stays
+	round() // the lab keeps what it creates on the first datagram
 	descriptors := func() int {
 		d, err := os.ReadDir("/proc/self/fd")
 		must(t, err)

@@ -22,7 +22,7 @@ func TestLivePower(t *testing.T) {
 	must(t, c.Switch(soon(t), TurnOn))
 	for _, row := range []struct {
 		verb Verb
-		want []Power // one after the other
+		want []Power // sequentially
 	}{
 		{ForceOff, []Power{Off}},
 		{TurnOn, []Power{On}},
@@ -44,7 +44,7 @@ func TestLivePower(t *testing.T) {
 	}
 }
 
-// tool asks ipmitool for the power.
+// tool reads the power state with ipmitool.
 func (s simulator) tool(args ...string) Power {
 	s.t.Helper()
 	cmd := exec.Command("ipmitool", append([]string{"-I", "lanplus", "-H", s.address, "-U", "admin", "-E", "-C", "3"}, args...)...)
@@ -57,11 +57,11 @@ func (s simulator) tool(args ...string) Power {
 	return Power(state)
 }
 
-// The simulator keeps of the boot flags the device only, and says so.
+// The simulator stores only the device from the boot flags, and Boot reports that.
 func TestLiveBoot(t *testing.T) {
 	c := sim(t, 2).controller(nil)
 	for _, d := range []Device{PXE, Disk, CDROM, BIOS, NoDevice} {
-		for range 2 { // set, then read by itself
+		for range 2 { // set, then read separately
 			kept, err := c.SetBoot(soon(t), Boot{Device: d, EFI: true, Persistent: true})
 			must(t, err)
 			again, err := c.Boot(soon(t))

@@ -14,9 +14,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// The tests in live_*_test.go need BMCs that are not ours: `.ci/bmcs up DIR` starts
-// them and DIR/env says where they are. RINGSIDE_REQUIRE_BMCS=1 makes their absence
-// a failure.
+// The tests in live_*_test.go need third-party BMC simulators. `.ci/bmcs up DIR` starts them
+// and writes their addresses to DIR/env. With RINGSIDE_REQUIRE_BMCS=1, missing simulators
+// fail the tests.
 
 func liveEnv(t testing.TB, name string) string {
 	t.Helper()
@@ -38,15 +38,15 @@ func simulators(t testing.TB) []string {
 	return strings.Fields(string(b))
 }
 
-// simulator is one BMC of the rig, which a test has for itself.
+// simulator is one of the rig's BMCs, used exclusively by one test.
 type simulator struct {
 	t       testing.TB
 	number  int
 	address string
 }
 
-// sim returns simulator number n, 1 being the first. Tests that stop or switch it
-// use numbers of their own.
+// sim returns simulator n, counting from 1. Tests that stop or switch a simulator each use a
+// different one.
 func sim(t testing.TB, n int) simulator {
 	t.Helper()
 	all := simulators(t)
@@ -83,7 +83,7 @@ func (s simulator) freeze() (thaw func()) {
 	return thaw
 }
 
-// kill ends it; start brings it back.
+// kill stops it; start restarts it.
 func (s simulator) kill() {
 	s.t.Helper()
 	pid := s.pid()

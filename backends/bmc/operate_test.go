@@ -6,7 +6,7 @@ import (
 	lab "ringside/backends/lab/bmc"
 )
 
-// fast is the speed of life at which a soft shutdown takes tenths of a second.
+// fast is a simulation speed at which a soft shutdown takes tenths of a second.
 const fast = 50
 
 func TestPower(t *testing.T) {
@@ -19,7 +19,7 @@ func TestPower(t *testing.T) {
 		}{{SoftOff, Off}, {TurnOn, On}, {ForceOff, Off}, {ForceOff, Off}, {TurnOn, On}, {TurnOn, On}, {Reset, On}, {Cycle, On}} {
 			if err := c.Switch(soon(t), row.verb); err != nil {
 				if row.verb == Cycle && b.Name() == "redfish1" && trouble(t, err).Trouble == Unsupported {
-					continue // it has none
+					continue // not supported
 				}
 				t.Fatal(err)
 			}
@@ -28,7 +28,7 @@ func TestPower(t *testing.T) {
 	})
 }
 
-// What is done to a host that is off differs from BMC to BMC: here it is refused.
+// BMCs differ in how they handle these verbs on a host that is off, so we reject them.
 func TestResetOfAHostThatIsOff(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		must(t, c.Switch(soon(t), ForceOff))
@@ -81,7 +81,7 @@ func TestBoot(t *testing.T) {
 
 func TestSensors(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
-		for range 2 { // the second time from the cache
+		for range 2 { // the second read is cached
 			all, err := c.Sensors(soon(t))
 			must(t, err)
 			units := map[string]string{"temperature": "C", "fan": "RPM", "power": "W", "voltage": "V"}
@@ -188,13 +188,13 @@ func TestFacts(t *testing.T) {
 	})
 }
 
-// What a BMC keeps, besides the power: its event log, the policy after an outage, the power
-// draw, and itself.
+// Covers everything besides power: the event log, restore policy, power draw and BMC
+// restart.
 func TestCare(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		must(t, c.ClearEvents(soon(t)))
-		if list, err := c.Events(soon(t), 10); err != nil || len(list) != 1 { // that it was cleared
+		if list, err := c.Events(soon(t), 10); err != nil || len(list) != 1 { // the "log cleared" entry
 			t.Errorf("%+v %v", list, err)
 		}
 		for _, want := range []Policy{StartUp, StayOff, AsBefore} {
@@ -203,7 +203,7 @@ func TestCare(t *testing.T) {
 				t.Errorf("%q %v, want %q", got, err, want)
 			}
 		}
-		for range 2 { // the second time it is known where
+		for range 2 { // the second read uses the cached path
 			if watts, err := c.Draw(soon(t)); err != nil || watts < 50 {
 				t.Errorf("%v W, %v", watts, err)
 			}

@@ -25,7 +25,7 @@ func TestRedfishPowerState(t *testing.T) {
 	if got := status(t, c).Power; got != Unknown {
 		t.Errorf("no state: %s", got)
 	}
-	// A state that is not known does not count as a change.
+	// An unknown state does not count as a change.
 	f.system(object{"PowerState": "On"})
 	first := status(t, c)
 	f.system(object{"PowerState": nil})
@@ -36,7 +36,7 @@ func TestRedfishPowerState(t *testing.T) {
 	}
 }
 
-// What each make offers, and what a verb becomes there ("" when it has none).
+// The reset type that each verb maps to for each vendor ("" if unsupported).
 func TestResetTypes(t *testing.T) {
 	for make, row := range map[string]struct {
 		offers string
@@ -100,7 +100,7 @@ func TestRedfishSystems(t *testing.T) {
 	}
 }
 
-// The password goes only to what has presented itself as a Redfish service.
+// The password is sent only to a verified Redfish service.
 func TestNoPasswordForStrangers(t *testing.T) {
 	for name, answer := range map[string]any{
 		"a web page": "<html>Log in</html>", "another API": object{"version": "2"}, "nothing": "", "not found": nil,
@@ -167,7 +167,7 @@ func TestRedfishWithoutSessions(t *testing.T) {
 	}
 }
 
-// A reset whose answer is lost is not sent again, and the error says so.
+// A reset whose response is lost is not retried, and the error says so.
 func TestRedfishLostAnswer(t *testing.T) {
 	f := newFake(t, false)
 	f.with(func() {
@@ -189,7 +189,7 @@ func TestRedfishLostAnswer(t *testing.T) {
 	}
 }
 
-// Nothing that a BMC says leads the token to another place.
+// No response from a BMC can redirect the token to another host.
 func TestRedfishLeadsAway(t *testing.T) {
 	caught := make(chan string, 10)
 	trap := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { caught <- r.URL.Path }))
@@ -200,7 +200,7 @@ func TestRedfishLeadsAway(t *testing.T) {
 		f.tree["/redfish/v1/Sessions"] = nil
 	})
 	c := f.controller(t)
-	status(t, c) // the path is taken, on the BMC itself
+	status(t, c) // the path is used, but on the BMC itself
 	f.with(func() {
 		f.on["GET "+fakeSystem] = func(w http.ResponseWriter, r *http.Request) {
 			http.Redirect(w, r, trap.URL+"/caught", http.StatusTemporaryRedirect)
@@ -262,7 +262,7 @@ func TestRedfishBadAnswers(t *testing.T) {
 	}
 }
 
-// Text from the BMC is clean when it comes in.
+// Text from the BMC is sanitised on arrival.
 func TestRedfishHostileText(t *testing.T) {
 	const evil = "x\x1b]0;t\x07\x1b[2Jy\u202e"
 	f := newFake(t, false)
@@ -325,7 +325,7 @@ func TestRedfishBootModeIsASetting(t *testing.T) {
 	}
 }
 
-// Logs come newest or oldest first, in pages, whole or as links.
+// Logs can be newest or oldest first, paged, and inline or linked.
 func TestRedfishLogs(t *testing.T) {
 	entry := func(n int) object {
 		return object{"@odata.id": fmt.Sprintf("/e/%d", n), "Id": itoa(n), "Message": "m", "Created": time.Date(2026, 1, 1, 0, 0, n, 0, time.UTC).Format(time.RFC3339)}
@@ -333,7 +333,7 @@ func TestRedfishLogs(t *testing.T) {
 	const total, page = 120, 50
 	for name, row := range map[string]struct {
 		newestFirst, links bool
-		most               int // requests for ten of them
+		most               int // requests needed for ten entries
 	}{
 		"oldest first": {false, false, 3}, "newest first": {true, false, 1}, "links": {false, true, 3 + 12}, "links, newest first": {true, true, 3 + 12},
 	} {

@@ -9,21 +9,22 @@ import (
 	"ringside/backends/fleet"
 )
 
-// relay passes datagrams between clients and one BMC, later or not at all.
+// relay forwards datagrams between clients and one BMC, optionally delaying or dropping
+// them.
 type relay struct {
 	to    *net.UDPAddr
 	front *net.UDPConn
 	delay time.Duration // each way
 
 	mu      sync.Mutex
-	clients map[string]*net.UDPConn // towards the BMC, by the client's address
-	request func(p []byte) bool     // whether to pass it on; nil passes all
-	answer  func(p []byte) [][]byte // what to pass on instead; nil passes all
+	clients map[string]*net.UDPConn // connections to the BMC, by client address
+	request func(p []byte) bool     // whether to forward a datagram; nil forwards all
+	answer  func(p []byte) [][]byte // what to forward instead; nil changes nothing
 	wg      sync.WaitGroup
 }
 
-// newRelay puts a relay before the BMC of a host, and returns the host as it is
-// reached through it.
+// newRelay puts a relay in front of a host's BMC and returns a host that connects through
+// it.
 func newRelay(h fleet.Host, delay time.Duration) (*relay, fleet.Host, error) {
 	front, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	if err != nil {
@@ -52,7 +53,7 @@ func (r *relay) close() {
 	r.wg.Wait()
 }
 
-// relayed is newRelay for the time of a test.
+// relayed is like newRelay, but cleans up when the test ends.
 func relayed(t testing.TB, h fleet.Host) (*relay, fleet.Host) {
 	t.Helper()
 	r, h, err := newRelay(h, 0)
@@ -117,7 +118,7 @@ func (r *relay) later(f func()) {
 	time.AfterFunc(r.delay, f)
 }
 
-// set changes what passes.
+// set changes the relay's filters.
 func (r *relay) set(request func([]byte) bool, answer func([]byte) [][]byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -7,7 +7,7 @@ import (
 	lab "ringside/backends/lab/bmc"
 )
 
-// bmclib knows our driver and no other one, and no secret.
+// bmclib gets only our driver and no secrets.
 func TestSeam(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		status(t, c)
@@ -20,7 +20,7 @@ func TestSeam(t *testing.T) {
 		}
 		n := b.Counters()
 		must(t, s.power(soon(t), TurnOn))
-		if m := b.Counters(); m.Total() < n.Total()+2 || m.Total() > n.Total()+3 || m.Opened != 1 { // a look, what may be asked for, and the command
+		if m := b.Counters(); m.Total() < n.Total()+2 || m.Total() > n.Total()+3 || m.Opened != 1 { // a read, the allowed types, and the command
 			t.Errorf("from %+v to %+v", n, m)
 		}
 	})

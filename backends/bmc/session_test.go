@@ -15,8 +15,8 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// One session serves every call, and a read is one datagram or one request. On a busy
-// machine an answer may be late, and its question is asked again.
+// All calls share one session, and a read is one datagram or request. On a busy machine, a
+// late response may cause a retry.
 func TestOneSession(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		status(t, c)
@@ -47,7 +47,7 @@ func TestOneSession(t *testing.T) {
 	})
 }
 
-// Calls from many goroutines take turns.
+// Concurrent calls are serialised.
 func TestTurns(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		errs := make(chan error)
@@ -78,8 +78,7 @@ func TestTurns(t *testing.T) {
 	})
 }
 
-// A read that is lost is repeated; a change of power never is, and says that it
-// may have been heard.
+// A lost read is retried. A power command never is, and the error says that it may have run.
 func TestLostDatagrams(t *testing.T) {
 	t.Parallel()
 	l := start(t, fast, lab.Spec{Name: "sw001"})
@@ -96,7 +95,7 @@ func TestLostDatagrams(t *testing.T) {
 	}
 
 	sent, answers := 0, 0
-	r.set(func([]byte) bool { sent++; return true }, func(p []byte) [][]byte { // the answer to the second one, after the look
+	r.set(func([]byte) bool { sent++; return true }, func(p []byte) [][]byte { // the response to the second request, after the read
 		if answers++; answers == 2 {
 			return nil
 		}
@@ -120,8 +119,8 @@ func TestLostDatagrams(t *testing.T) {
 	}
 }
 
-// A challenge that is so late that it was asked for again is no wrong password: the
-// BMC expects an answer to the second one, and the first was answered.
+// A challenge late enough to be retransmitted is not reported as a wrong password, although
+// we answer the first and the BMC expects the second.
 func TestLateChallenge(t *testing.T) {
 	t.Parallel()
 	const challenge = 0x13 // RAKP Message 2
@@ -144,13 +143,12 @@ func TestLateChallenge(t *testing.T) {
 	}
 }
 
-// A BMC that has forgotten the session gets a new one, and a change of power is
-// not lost on it.
+// If the BMC has dropped the session, we open a new one without losing a power command.
 func TestForgottenSession(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		status(t, c)
-		b.Set(lab.SessionsFull, true) // ends ours
+		b.Set(lab.SessionsFull, true) // ends our session
 		b.Set(lab.SessionsFull, false)
 		must(t, c.Switch(soon(t), ForceOff))
 		until(t, "off", func() bool { return b.Power() == "Off" })
@@ -160,7 +158,7 @@ func TestForgottenSession(t *testing.T) {
 	})
 }
 
-// An answer that the library cannot take apart ends neither the session nor us.
+// A response that the library cannot parse kills neither the session nor the process.
 func TestUnreadableAnswer(t *testing.T) {
 	c, b := one(t, fast, lab.Spec{})
 	status(t, c)

@@ -68,7 +68,7 @@ func TestSweep(t *testing.T) {
 	}
 }
 
-// BMCs that say nothing do not hold up the others, nor the end.
+// Silent BMCs delay neither the others nor shutdown.
 func TestSilentOnesDoNotHoldUp(t *testing.T) {
 	t.Parallel()
 	l := start(t, 1, lab.Many(60)...)
@@ -102,7 +102,7 @@ func TestSilentOnesDoNotHoldUp(t *testing.T) {
 	l.Set.Close()
 }
 
-// One command gives the secret to a whole fleet, once.
+// The password command runs once for the whole fleet.
 func TestSecretCommandRunsOnce(t *testing.T) {
 	l := start(t, 1, lab.Many(40)...)
 	log := filepath.Join(t.TempDir(), "runs")
@@ -122,8 +122,8 @@ func TestSecretCommandRunsOnce(t *testing.T) {
 	}
 }
 
-// A secret that a BMC refuses is read again when it is not fresh any more, and a
-// caller that leaves does not end the reading for the others.
+// A rejected secret is reloaded once it is stale, and cancelling one caller does not cancel
+// the read for others.
 func TestSecrets(t *testing.T) {
 	s := newSecrets()
 	gate := filepath.Join(t.TempDir(), "gate")

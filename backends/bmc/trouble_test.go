@@ -34,7 +34,7 @@ func TestTroubles(t *testing.T) {
 			if want == "" {
 				continue
 			}
-			for _, known := range []bool{false, true} { // it was well before
+			for _, known := range []bool{false, true} { // it was healthy before
 				name := string(row.fault) + "/" + k.Name
 				if known {
 					name += "/known"
@@ -62,7 +62,7 @@ func TestTroubles(t *testing.T) {
 	}
 }
 
-// A BMC that is back is found without a new controller.
+// A controller reconnects when its BMC comes back.
 func TestRecovery(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
@@ -80,7 +80,7 @@ func TestRecovery(t *testing.T) {
 	})
 }
 
-// After a refused login nobody knocks again at once, whoever asks.
+// After a refused login, no caller retries immediately.
 func TestNoLoginStorm(t *testing.T) {
 	t.Parallel()
 	for _, f := range []lab.Fault{lab.WrongPassword, lab.SessionsFull} {
@@ -103,7 +103,7 @@ func TestNoLoginStorm(t *testing.T) {
 	}
 }
 
-// Four consoles hold the four slots: the fifth says so, and gets in when one ends.
+// With all four slots in use, a fifth console reports that, and logs in once a slot is free.
 func TestSlots(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
@@ -119,7 +119,7 @@ func TestSlots(t *testing.T) {
 		}
 		for _, o := range others {
 			must(t, o.Close(soon(t)))
-			must(t, o.Close(soon(t))) // twice is no harm
+			must(t, o.Close(soon(t))) // closing twice is harmless
 		}
 		until(t, "the slots are free", func() bool { return b.Counters().Open == 0 })
 		again := opened(t, newController(c.host, c.cred, c.secrets))
@@ -194,8 +194,8 @@ func write(t testing.TB, text string) string {
 	return path
 }
 
-// A privilege level that the account does not have is told, and the one that it
-// has is enough to switch power.
+// Requesting too high a privilege level is reported, and the account's own level can switch
+// power.
 func TestPrivilege(t *testing.T) {
 	c, b := one(t, fast, lab.Spec{Operator: true})
 	if c.host.BMC.Privilege != "operator" {
@@ -211,13 +211,13 @@ func TestPrivilege(t *testing.T) {
 	}
 }
 
-// The better suite is tried first, the one that works is kept, and one that is
-// configured is the only one.
+// The better suite is tried first and the working one is remembered. A configured suite is
+// the only one tried.
 func TestCipherSuites(t *testing.T) {
 	for name, row := range map[string]struct {
 		bmc    []int
 		config int
-		want   int // 0: none fits
+		want   int // 0 if none matches
 	}{
 		"both":        {nil, 0, 17},
 		"old":         {[]int{3}, 0, 3},
@@ -283,7 +283,7 @@ func TestAuto(t *testing.T) {
 	}
 }
 
-// Whatever is under way ends with its cancellation, and Close ends it.
+// Cancellation and Close both interrupt a call in progress.
 func TestCancel(t *testing.T) {
 	t.Parallel()
 	calls := map[string]func(context.Context, *Controller) error{

@@ -11,7 +11,7 @@ import (
 	lab "ringside/backends/lab/bmc"
 )
 
-// sink keeps the readings of a watched controller.
+// sink collects the readings of a watched controller.
 type sink struct {
 	mu  sync.Mutex
 	all []fleet.Reading
@@ -65,10 +65,10 @@ func TestWatch(t *testing.T) {
 		if r := s.last(); r.Source != "bmc/"+b.Name() || r.At.IsZero() || r.Took <= 0 || r.Err != nil {
 			t.Errorf("%+v", r)
 		}
-		// A change is seen soon after it was asked for, without anybody polling.
+		// A requested change shows up quickly, without the caller polling.
 		must(t, c.Switch(soon(t), ForceOff))
 		until(t, "off is reported", func() bool { return s.power() == Off })
-		// What others read is reported as well.
+		// Reads by other callers are reported too.
 		n := s.count()
 		status(t, c)
 		if s.count() <= n {
@@ -102,7 +102,7 @@ func TestWatchEndsAtOnce(t *testing.T) {
 	})
 }
 
-// The rest after a failure grows with its kind, and is forgotten when all is well.
+// The backoff depends on the kind of failure and resets on success.
 func TestPace(t *testing.T) {
 	var p pace
 	fail := func(kind Trouble) time.Duration { return p.rest(&fleet.Error{Trouble: kind}) }
@@ -134,7 +134,7 @@ func TestPace(t *testing.T) {
 			t.Errorf("%s has no pace", kind)
 		}
 	}
-	// Fewer logins than any lock-out counts: three within a quarter of an hour.
+	// At most three logins in 15 minutes, below any lockout threshold.
 	if d := backoffs[WrongPassword].Min; d/2+d < 5*time.Minute || shutFor[WrongPassword] < time.Minute {
 		t.Errorf("logins with a wrong password after %v", d)
 	}

@@ -16,7 +16,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// dockerHome makes a docker directory with contexts and returns its environment.
+// dockerHome creates a Docker config directory with contexts and returns its environment.
 func dockerHome(t *testing.T, contexts map[string]string, env map[string]string) func(string) string {
 	t.Helper()
 	all := map[string]string{"DOCKER_CONFIG": t.TempDir()}
@@ -47,7 +47,7 @@ func TestDiscover(t *testing.T) {
 	engines, notices := Discover(getenv)
 	var names []string
 	for _, e := range engines {
-		if e.Origin != "local socket" { // this machine may have an engine of its own
+		if e.Origin != "local socket" { // this machine may have its own engine
 			names = append(names, e.Name+" "+e.Origin)
 		}
 		if (e.Context == "") == (e.Address == "") {
@@ -88,7 +88,7 @@ func TestDiscoverNothing(t *testing.T) {
 	}
 }
 
-// Whatever is found can be written down and read again.
+// Everything discovered round-trips through a starter file.
 func TestDiscoverStarter(t *testing.T) {
 	for host, want := range map[string]string{
 		"tcp://[::1]:2375":             "1 tcp://[::1]:2375",

@@ -21,23 +21,23 @@ import (
 	"ringside/backends/fleet"
 )
 
-// fake speaks as much of the Engine API on a unix socket as watching needs.
+// fake serves enough of the Engine API on a unix socket for Watch.
 type fake struct {
 	api    string
-	silent atomic.Bool  // answers nothing, but keeps the connections
-	logs   atomic.Int64 // streams of logs that were opened
+	silent atomic.Bool  // keeps connections open but never responds
+	logs   atomic.Int64 // log streams opened
 	lists  atomic.Int64
-	full   atomic.Int64 // of lists, those without a filter
+	full   atomic.Int64 // unfiltered list requests
 	filter atomic.Value // query of the event stream
 	events chan string
 	quit   chan struct{}
-	odd    func(path string) http.HandlerFunc // answers before all others; set before the first call
+	odd    func(path string) http.HandlerFunc // runs before all other handlers; set before the first call
 
 	mu         sync.Mutex
 	containers map[string]container.Summary
 }
 
-// startFake serves a fake engine and returns it with the engine that talks to it.
+// startFake starts a fake engine and returns it with an Engine connected to it.
 func startFake(t testing.TB, api string, n int) (*fake, *Engine) {
 	t.Helper()
 	f := &fake{api: api, events: make(chan string, 4096), quit: make(chan struct{}), containers: map[string]container.Summary{}}
@@ -203,7 +203,7 @@ func TestWatchSilence(t *testing.T) {
 	until(t, "recovery", func() bool { return s.get(e.Name()).Err == nil })
 }
 
-// An engine that dies without a word ends what follows one of its logs.
+// Following a log fails when the engine dies silently.
 func TestFollowSilence(t *testing.T) {
 	t.Parallel()
 	f, e := startFake(t, "1.41", 1)
@@ -221,8 +221,8 @@ func TestFollowSilence(t *testing.T) {
 	}
 }
 
-// An engine that takes connections and says nothing is told of before ssh or TCP
-// would give up.
+// An engine that accepts connections but never responds is reported before ssh or TCP would
+// time out.
 func TestSilentFromTheStart(t *testing.T) {
 	t.Parallel()
 	f, e := startFake(t, "1.41", 1)
@@ -258,8 +258,8 @@ func TestNothingLeft(t *testing.T) {
 	until(t, "goroutines end", func() bool { return runtime.NumGoroutine() <= before })
 }
 
-// BenchmarkList: 10,000 containers read, decoded and converted; the fake's own
-// encoding is in the figure.
+// BenchmarkList reads, decodes and converts 10,000 containers. It includes the fake's
+// encoding time.
 func BenchmarkList(b *testing.B) {
 	_, e := startFake(b, "1.41", 10_000)
 	cl, err := e.open()
@@ -275,7 +275,7 @@ func BenchmarkList(b *testing.B) {
 	}
 }
 
-// BenchmarkConvert: 10,000 decoded containers to ours, and into the table.
+// BenchmarkConvert converts 10,000 decoded containers and adds them to the table.
 func BenchmarkConvert(b *testing.B) {
 	f, e := startFake(b, "1.41", 10_000)
 	tb := newTable()
@@ -291,8 +291,8 @@ func BenchmarkConvert(b *testing.B) {
 	}
 }
 
-// BenchmarkWatch: what an event costs from the engine's word to the report, in a
-// list of 10,000. Most of it is the wait for the rest of a burst.
+// BenchmarkWatch measures the latency from event to report with 10,000 containers. Most of
+// it is the batching window.
 func BenchmarkWatch(b *testing.B) {
 	f, e := startFake(b, "1.41", 10_000)
 	s, _ := watchIt(b, e)

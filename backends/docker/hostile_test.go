@@ -14,8 +14,8 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// pour answers with a beginning, then with the same again for ever. It counts the calls,
-// and the bytes that the client took.
+// pour serves a prefix and then repeats a chunk forever. It counts the calls and the bytes
+// that the client read.
 type pour struct {
 	path         string // a regular expression
 	first, again string
@@ -35,10 +35,11 @@ func (p *pour) answer(path string) http.HandlerFunc {
 	}
 }
 
-// kernel is what may wait in the buffers of a socket.
+// kernel allows for data in the socket buffers.
 const kernel = 8 << 20
 
-// Promise (bounds): A Docker engine that sends answers without an end is shown as in trouble, never as well, and costs little memory.
+// Promise (bounds): A Docker engine that sends endless responses is always shown as
+// unhealthy, and uses little memory.
 func TestEndlessEngine(t *testing.T) {
 	t.Parallel()
 	text := strings.Repeat("x", 32<<10)
@@ -46,7 +47,7 @@ func TestEndlessEngine(t *testing.T) {
 		name string
 		*pour
 		want string
-		most int64 // bytes of one answer
+		most int64 // bytes per response
 	}{
 		{"event", &pour{path: `^/events$`, first: `{"Type":"`, again: text}, "it sends more than 1 MB for one event; Ringside stopped reading", 1 << 20},
 		{"list", &pour{path: `^/containers/json$`, first: `[{}`, again: strings.Repeat(",{}", 10_000)}, "it sends more than 400000 elements for its list of containers", 2 << 20},
@@ -97,7 +98,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// What is large for a reason is read: 2,000 containers, and a megabyte of environment.
+// Legitimately large responses are accepted: 2,000 containers, or a megabyte of environment.
 func TestLargeEngine(t *testing.T) {
 	t.Parallel()
 	f, e := startFake(t, "1.41", 2000)
@@ -118,7 +119,7 @@ func TestLargeEngine(t *testing.T) {
 	}
 }
 
-// A shell's connection is a stream of its own, and its header is bounded all the same.
+// A shell hijacks its connection, but its response header is still limited.
 func TestEndlessHeader(t *testing.T) {
 	t.Parallel()
 	f, e := startFake(t, "1.41", 1)

@@ -78,7 +78,7 @@ func check(t *testing.T, r io.Reader, read func(io.Reader, func(LogLine)) error,
 			t.Errorf("line %d: %.80q, want %.80q", i, l.Text, want[i].Text)
 		}
 		if strings.HasSuffix(stamped, l.Text) {
-			continue // what is left of a timestamp that was cut
+			continue // the remains of a truncated timestamp
 		}
 		if at := time.Date(2026, 11, 23, 4, 5, 6, 7, time.UTC); !l.At.Equal(at) && !strings.HasPrefix(l.Text, "2026") {
 			t.Errorf("line %d at %v", i, l.At)
@@ -96,7 +96,7 @@ func TestLongLines(t *testing.T) {
 		}
 		if len(got) != 1 || len(got[0].Text) > MaxLogLine || got[0].Cut == 0 || !utf8.ValidString(got[0].Text) {
 			t.Errorf("%s: %d lines", name, len(got))
-		} else if name != "tabs" && name != "broken" && len(got[0].Text)+got[0].Cut-len(text) > utf8.UTFMax { // a broken character takes more when it is shown
+		} else if name != "tabs" && name != "broken" && len(got[0].Text)+got[0].Cut-len(text) > utf8.UTFMax { // an invalid byte expands when replaced
 			t.Errorf("%s: %d shown and %d cut of %d", name, len(got[0].Text), got[0].Cut, len(text))
 		}
 	}
@@ -119,7 +119,7 @@ func fuzzLog(f *testing.F, read func(io.Reader, func(LogLine)) error) {
 			})
 			return out
 		}
-		// How the bytes are cut into reads must not matter.
+		// The result must not depend on how the input is split into reads.
 		if a, b := texts(bytes.NewReader(in)), texts(iotest.OneByteReader(bytes.NewReader(in))); strings.Join(a, "\n") != strings.Join(b, "\n") {
 			t.Errorf("whole: %q, byte by byte: %q", a, b)
 		}

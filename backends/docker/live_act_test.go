@@ -34,7 +34,7 @@ func TestLiveActs(t *testing.T) {
 	second := time.Second
 	expect(Created)
 	must(t, e.Start(ctx, id))
-	must(t, e.Start(ctx, id)) // again is no error
+	must(t, e.Start(ctx, id)) // repeating it is not an error
 	expect(Running)
 	first := state().Started
 	must(t, e.Restart(ctx, id, &second))
@@ -64,7 +64,7 @@ func TestLiveActs(t *testing.T) {
 	}
 }
 
-// A real registry: what is pulled has its digest, and so has a container of it.
+// An image pulled from a real registry has a digest, and so does its container.
 func TestLivePull(t *testing.T) {
 	e := live(t, "B")
 	ref := liveEnv(t, "RINGSIDE_TEST_PULL")
@@ -206,7 +206,7 @@ func TestLiveFollow(t *testing.T) {
 	}
 }
 
-// buffer is a writer that can be read while it is written.
+// buffer is a writer that is safe to read concurrently.
 type buffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -215,7 +215,7 @@ type buffer struct {
 func (b *buffer) Write(p []byte) (int, error) { b.mu.Lock(); defer b.mu.Unlock(); return b.b.Write(p) }
 func (b *buffer) String() string              { b.mu.Lock(); defer b.mu.Unlock(); return b.b.String() }
 
-// typed runs the container's shell with this input.
+// typed runs the container's shell with the given input.
 func typed(t *testing.T, e *Engine, id, input string) (string, int) {
 	t.Helper()
 	var out buffer

@@ -23,7 +23,7 @@ func sshSpec(t testing.TB) fleet.Engine {
 	return fleet.Engine{Name: "far", Address: liveEnv(t, "RINGSIDE_TEST_SSH"), Socket: liveEnv(t, "RINGSIDE_TEST_SSH_SOCKET")}
 }
 
-// children returns the processes that this one has started and not yet waited for.
+// children returns this process's unreaped children.
 func children(t testing.TB) (pids []int) {
 	t.Helper()
 	all, err := filepath.Glob("/proc/[0-9]*/stat")
@@ -31,7 +31,7 @@ func children(t testing.TB) (pids []int) {
 	for _, f := range all {
 		b, err := os.ReadFile(f)
 		if err != nil {
-			continue // it has just ended
+			continue // it has just exited
 		}
 		var pid, parent int
 		var state string
@@ -106,7 +106,7 @@ func TestLiveSSHRefused(t *testing.T) {
 	})
 }
 
-// Neither a process nor a goroutine nor a directory may stay behind.
+// No process, goroutine or directory may leak.
 func TestLiveNothingLeft(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("XDG_RUNTIME_DIR", dir)
@@ -133,7 +133,7 @@ func TestLiveNothingLeft(t *testing.T) {
 	if left, _ := filepath.Glob(dir + "/*"); len(left) != 0 {
 		t.Errorf("files left: %v", left)
 	}
-	// A closed engine does not come back to life.
+	// A closed engine does not reconnect.
 	e := New(specs[0])
 	must(t, e.Close())
 	if _, err := e.List(context.Background()); err == nil || len(children(t)) != 0 {
@@ -141,8 +141,7 @@ func TestLiveNothingLeft(t *testing.T) {
 	}
 }
 
-// A port that is published on the loopback address of a far host is reached through ssh,
-// and nothing of that stays behind.
+// A port on a remote host's loopback address is reached through ssh, without leaks.
 func TestLiveSSHDoor(t *testing.T) {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -177,7 +176,7 @@ func TestLiveSSHDoor(t *testing.T) {
 	}
 }
 
-// A port that only its host can reach is not mistaken for one of this machine.
+// A remote loopback port is not mistaken for a local one.
 func TestDoor(t *testing.T) {
 	for _, c := range []struct{ engine, published, want string }{
 		{"tcp://10.0.0.11:2375", "127.0.0.1:19002", "is reachable only from its own host"},

@@ -15,9 +15,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// The tests in live_*_test.go need real engines: `.ci/engines up DIR` starts them
-// and DIR/env says where they are. RINGSIDE_REQUIRE_ENGINES=1 makes their absence
-// a failure.
+// The tests in live_*_test.go need real engines. `.ci/engines up DIR` starts them and writes
+// their addresses to DIR/env. With RINGSIDE_REQUIRE_ENGINES=1, missing engines fail the
+// tests.
 
 const (
 	appImage  = "ringside-test/app:v1"
@@ -59,7 +59,7 @@ func soon(t testing.TB) context.Context {
 	return ctx
 }
 
-// create makes a container, removed at the end of the test, and returns its ID.
+// create creates a container, removed at the end of the test, and returns its ID.
 func create(t testing.TB, e *Engine, change func(*container.Config, *container.HostConfig), args ...string) string {
 	t.Helper()
 	conf := &container.Config{Image: appImage, Cmd: args, Labels: map[string]string{composeProject: "shop", composeService: "web", "evil\x1b[31m": "x\x1b]0;t\x07y"}}
@@ -111,7 +111,7 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// sink keeps the readings of a watched engine.
+// sink collects the readings of a watched engine.
 type sink struct {
 	mu   sync.Mutex
 	last map[string]fleet.Reading
@@ -155,7 +155,7 @@ func (s *sink) facts(e *Engine) *Facts {
 	return f
 }
 
-// container returns the latest picture of one container, nil when it is not there.
+// container returns the latest snapshot of one container, or nil.
 func (s *sink) container(e *Engine, id string) *Container {
 	if f := s.facts(e); f != nil {
 		for _, c := range f.Containers {

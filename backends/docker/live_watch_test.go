@@ -136,7 +136,7 @@ func TestLiveStats(t *testing.T) {
 	}
 }
 
-// kill9 kills the dockerd of an engine the hard way.
+// kill9 kills an engine's dockerd with SIGKILL.
 func kill9(t *testing.T, engine string) {
 	t.Helper()
 	b, err := os.ReadFile(liveEnv(t, "RINGSIDE_TEST_DIR") + "/" + engine + "/docker.pid")
@@ -155,7 +155,7 @@ func TestLiveEngineKilled(t *testing.T) {
 	rig, dir := liveEnv(t, "RINGSIDE_TEST_RIG"), liveEnv(t, "RINGSIDE_TEST_DIR")
 	at := time.Now()
 	kill9(t, "D")
-	t.Cleanup(func() { // also when the test fails half way
+	t.Cleanup(func() { // even if the test fails midway
 		if _, _, err := New(e.spec).Ping(soon(t)); err != nil {
 			must(t, exec.Command(rig, "engine", dir, "D").Run())
 		}
@@ -171,7 +171,7 @@ func TestLiveEngineKilled(t *testing.T) {
 	}
 }
 
-// A hung engine keeps its connections open and says nothing.
+// A hung engine keeps its connections open but never responds.
 func TestLiveEngineHangs(t *testing.T) {
 	e := live(t, "D")
 	s, _ := watchIt(t, e)
@@ -233,7 +233,7 @@ func TestLiveTLS(t *testing.T) {
 			}
 		})
 	}
-	t.Run("context", func(t *testing.T) { // the same files in the docker command's store
+	t.Run("context", func(t *testing.T) { // the same files in the Docker CLI's context store
 		dir := t.TempDir()
 		t.Setenv("DOCKER_CONFIG", dir)
 		s := contextStore(os.Getenv)

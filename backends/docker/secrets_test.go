@@ -10,8 +10,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// The secrets of these variables are written with an S3 in them, which must not be
-// shown; what is before the bar must stay readable.
+// The secrets in these variables contain S3, which must be masked. The text before the bar
+// must stay readable.
 //
 // Promise (secrets): Passwords, keys and tokens in the variables, arguments, labels and health checks of containers are masked until you ask to see them.
 func TestSecretVariables(t *testing.T) {
@@ -137,7 +137,7 @@ func BenchmarkMaskCommand(b *testing.B) {
 	}
 }
 
-// Engines quote what they cannot start.
+// Engines quote the command of a container that fails to start.
 func TestSecretsInEngineErrors(t *testing.T) {
 	f, e := startFake(t, "1.51", 1)
 	var message atomic.Value

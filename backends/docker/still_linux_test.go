@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// BenchmarkWatchStill: the CPU of watching an engine on which nothing happens,
-// the fake engine's share included. With 10,000 containers the background
-// inspects still go on.
+// BenchmarkWatchStill measures the CPU used to watch an idle engine, including the fake's
+// share. With 10,000 containers, background inspects are still running.
 func BenchmarkWatchStill(b *testing.B) {
 	for _, n := range []int{40, 10_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
@@ -29,7 +28,7 @@ func BenchmarkWatchStill(b *testing.B) {
 			for b.Loop() {
 				at := s.get(e.Name()).At
 				for !s.get(e.Name()).At.After(at) {
-					time.Sleep(300 * time.Millisecond) // rarely: looking costs CPU as well
+					time.Sleep(300 * time.Millisecond) // infrequently: checking uses CPU too
 				}
 			}
 			b.ReportMetric(float64(cpu()-before)/float64(time.Since(began))*100, "%cpu")

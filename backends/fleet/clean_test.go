@@ -64,8 +64,8 @@ func TestClean(t *testing.T) {
 	}
 }
 
-// A line of nothing but introducers takes time in proportion to its length: were
-// each one to look for its end to the end of the line, this would take hours.
+// A line of nothing but introducers takes linear time. If each one searched to the end of
+// the line for its terminator, this would take hours.
 func TestCleanHostileLine(t *testing.T) {
 	for _, intro := range []string{"\u009d", "\u009b", "\x1b]", "\x1b[", "\x1bP", "\u0090x", "\x1b(", "\x1b"} {
 		if got := Clean(strings.Repeat(intro, 4<<20)); strings.Trim(got, "x") != "" {
@@ -74,7 +74,7 @@ func TestCleanHostileLine(t *testing.T) {
 	}
 }
 
-// What is clean already costs nothing.
+// Clean input does not allocate.
 func TestCleanDoesNotAllocate(t *testing.T) {
 	s := strings.Repeat("plain text ", 100)
 	if n := testing.AllocsPerRun(10, func() { Clean(s) }); n != 0 {

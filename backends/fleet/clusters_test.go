@@ -96,9 +96,9 @@ func TestAddresses(t *testing.T) {
 `)
 	equal(t, "addresses", f.Addresses(), map[string]string{
 		"10.1.0.1": "sw1", "10.1.0.2": "sw2", "10.0.0.1": "sw1",
-		"10.0.0.2": "odd",                                           // an ip list is more than an ssh address
-		"db":       "odd",                                           // and more than a name
-		"sw1":      "sw1", "sw2": "sw2", "web": "Web", "odd": "odd", // "gate" is the way to two hosts
+		"10.0.0.2": "odd",                                           // an ip list beats an ssh address
+		"db":       "odd",                                           // and a name
+		"sw1":      "sw1", "sw2": "sw2", "web": "Web", "odd": "odd", // two hosts share the address "gate"
 	})
 }
 

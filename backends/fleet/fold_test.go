@@ -54,7 +54,7 @@ func TestBetween(t *testing.T) {
 	}
 }
 
-// Whatever is folded unfolds to the same names, each once.
+// Expanding a folded list gives back the same names, without duplicates.
 func FuzzFold(f *testing.F) {
 	for _, s := range []string{"sw001 sw002 sw7", "r1n1 r1n2 r2n1 r2n2", "8 9 10 010 0", "x1234567890 x1 x123456789", "a-1 a-2 b-1-1", "1a2b3 1a3b3 2a2b3 2a3b3"} {
 		f.Add(s)

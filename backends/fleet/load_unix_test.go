@@ -16,7 +16,7 @@ import (
 const small = "engines: [{name: a, address: \"unix:///a.sock\"}]\n"
 
 func TestLoadPipes(t *testing.T) {
-	r, w, err := os.Pipe() // as <(generate) makes one
+	r, w, err := os.Pipe() // like <(generate)
 	must(t, err)
 	defer r.Close()
 	_, err = w.WriteString(small)
@@ -35,7 +35,7 @@ func TestLoadPipes(t *testing.T) {
 	if err := <-loaded; !errors.Is(err, stopped) {
 		t.Errorf("a FIFO that nobody writes to: %v", err)
 	}
-	w, err = os.OpenFile(fifo, os.O_WRONLY, 0) // and let the reader go
+	w, err = os.OpenFile(fifo, os.O_WRONLY, 0) // unblock the reader
 	must(t, err)
 	must(t, w.Close())
 

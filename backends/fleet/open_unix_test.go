@@ -12,15 +12,16 @@ import (
 	"testing"
 )
 
-// Promise (strangers): A configuration that belongs to another account, or that others can write, is refused: its commands would run as you.
+// Promise (strangers): A configuration that another user owns or can write is rejected,
+// because its commands would run as you.
 func TestOpenOwn(t *testing.T) {
 	dir := t.TempDir()
 	const nobody = 65534
 	for name, c := range map[string]struct {
 		mode    fs.FileMode
-		owner   int    // changed when not 0, which needs root
-		link    int    // owner of a link to the file, -1: no link
-		refused string // "" when it is read
+		owner   int    // chown if non-zero, which needs root
+		link    int    // owner of a symlink to the file; -1 for no symlink
+		refused string // "" for success
 	}{
 		"own":             {mode: 0o644, link: -1},
 		"own, private":    {mode: 0o600, link: -1},
@@ -64,7 +65,8 @@ func TestOpenOwn(t *testing.T) {
 	}
 }
 
-// Promise (strangers): A log is written neither into a stranger's file nor through a stranger's link.
+// Promise (strangers): Logs are never written to another user's file or through another
+// user's symlink.
 func TestAppendOwn(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	must(t, os.WriteFile(path, []byte("mine"), 0o600))
@@ -89,7 +91,8 @@ func TestAppendOwn(t *testing.T) {
 	}
 }
 
-// Promise (strangers): Nothing of Ringside's own is read or written in a directory that belongs to a stranger, or through a stranger's link.
+// Promise (strangers): Ringside never reads or writes its own files in another user's
+// directory, or through another user's symlink.
 func TestOwnDir(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state", "ringside")
 	must(t, OwnDir(dir))
@@ -108,7 +111,7 @@ func TestOwnDir(t *testing.T) {
 	}
 }
 
-// Files of root in a home would lock its owner out of them.
+// Root-owned files in a user's home would lock that user out.
 func TestOwnHome(t *testing.T) {
 	dir := t.TempDir()
 	if got := OwnHome(dir); got != dir {
@@ -118,7 +121,7 @@ func TestOwnHome(t *testing.T) {
 		t.Skip("only root can give directories away")
 	}
 	must(t, os.Chown(dir, 65534, 65534))
-	for _, path := range []string{dir, filepath.Join(dir, ".local", "state")} { // the second is not there yet
+	for _, path := range []string{dir, filepath.Join(dir, ".local", "state")} { // the second does not exist yet
 		if got := OwnHome(path); got == path || got == "" {
 			t.Errorf("somebody else's: %q", got)
 		}

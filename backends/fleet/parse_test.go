@@ -69,7 +69,7 @@ func equal(t *testing.T, what string, got, want any) {
 	}
 }
 
-// with makes a file of an engine that is fine and more lines, which begin in line 2.
+// with returns a file with one valid engine, followed by the given lines from line 2.
 func with(more string) string { return "engines: [{name: ok, context: default}]\n" + more }
 
 func eng(e string) string { return "engines:\n  - {name: a, " + e + "}" }
@@ -182,8 +182,8 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// Everything that is wrong is told at once, in the order of the file, each with
-// its line, and a broken entry does not make its neighbours wrong.
+// All problems are reported together, in file order and with their lines. An invalid entry
+// causes no errors in its neighbours.
 func TestProblemText(t *testing.T) {
 	_, err := Parse("dir/ringside.yaml", []byte(`sites: {東京: {}}
 hosts:
@@ -242,7 +242,7 @@ func TestLongLineIsCut(t *testing.T) {
 	t.Errorf("no problem with the key: %v", err)
 }
 
-// A secret in the file is refused and is in no message, however broken the file.
+// A secret in the file is rejected and never quoted, however malformed the file is.
 //
 // Promise (secrets): An error about the configuration never repeats a password that was written into the file by mistake.
 func TestSecretsStayHidden(t *testing.T) {
@@ -318,7 +318,7 @@ func TestSecretsStayHidden(t *testing.T) {
 	}
 }
 
-// Whatever value of a file a password took the place of, the error does not repeat it.
+// Whichever value a password is pasted into, the error does not quote it.
 func TestSecretInAnyPlace(t *testing.T) {
 	t.Parallel()
 	full, err := os.ReadFile("testdata/full.yaml")

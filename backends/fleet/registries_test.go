@@ -10,7 +10,7 @@ import (
 
 func reg(r string) string { return "registries:\n  a: {" + r + "}\n" }
 
-// syn is a sync between two registries that are fine, in line 3.
+// syn returns a file with a sync between two valid registries, on line 3.
 func syn(s string) string {
 	return "registries: {a: {address: a}, b: {address: b}}\nsyncs:\n  - {name: s, from: a, to: b, " + s + "}"
 }
@@ -90,7 +90,7 @@ func TestRename(t *testing.T) {
 			t.Errorf("%s comes from %s, %v", to, got, ok)
 		}
 	}
-	for _, none := range []string{"base/x", "team/web"} { // these names are given away
+	for _, none := range []string{"base/x", "team/web"} { // these names are taken by renames
 		if got, ok := s.SourceName(none); ok {
 			t.Errorf("%s comes from %s", none, got)
 		}

@@ -33,7 +33,7 @@ func TestSecret(t *testing.T) {
 	for name, c := range map[string]struct {
 		s    Secret
 		want string
-		err  string // a part of the error
+		err  string // substring of the error
 	}{
 		"env":              {Secret{Env: "RINGSIDE_TEST_SECRET"}, "from env\n", ""},
 		"env missing":      {Secret{Env: "RINGSIDE_TEST_NONE"}, "", "the environment variable RINGSIDE_TEST_NONE is not set"},
@@ -72,7 +72,7 @@ func TestSecret(t *testing.T) {
 	}
 }
 
-// A command that was given up ends, also when a child of it keeps the pipe open.
+// A cancelled command returns even if its child keeps the pipe open.
 func TestSecretCommandIsCancelled(t *testing.T) {
 	t.Parallel()
 	if runtime.GOOS == "windows" {

@@ -20,8 +20,7 @@ type sample struct {
 
 var samples = NewSection[sample]("samples", "Samples of a test.", "samples:\n  - {name: a, command: b}")
 
-// What a struct says is read strictly, described by the schema, and written again by the
-// starter file.
+// A section's struct drives strict parsing, the schema and the starter file.
 func TestSection(t *testing.T) {
 	f, err := Parse("x.yaml", []byte(`environment: production
 sites: {tokyo: {}}

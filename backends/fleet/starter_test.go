@@ -31,7 +31,7 @@ func compileSchema(t testing.TB) *jsonschema.Schema {
 	return s
 }
 
-// validate puts YAML through JSON, as an editor does.
+// validate converts YAML to JSON and validates it, as an editor does.
 func validate(s *jsonschema.Schema, src []byte) error {
 	var v any
 	if err := yaml.Unmarshal(src, &v); err != nil {
@@ -102,7 +102,7 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-// Every shape says what it is for: the schema's descriptions are the reference.
+// Every shape is documented, because the schema's descriptions are the reference.
 func TestSchemaIsDocumented(t *testing.T) {
 	var walk func(path string, s *shape)
 	walk = func(path string, s *shape) {
@@ -119,7 +119,7 @@ func TestSchemaIsDocumented(t *testing.T) {
 	walk("root", root)
 }
 
-// normal is a fleet without the places where it was found.
+// normal returns f without source positions.
 func normal(f *Fleet) *Fleet {
 	n := *f
 	n.File, n.Notices = "", nil
@@ -176,7 +176,7 @@ func TestStarterRoundTrip(t *testing.T) {
 	}
 }
 
-// The examples in the comments are what people uncomment, so they must work too.
+// People uncomment the examples, so they must be valid too.
 func TestStarterExamples(t *testing.T) {
 	var b strings.Builder
 	for line := range strings.Lines(string(Starter(&Fleet{}))) {

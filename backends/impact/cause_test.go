@@ -9,8 +9,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// What is on a host without power, and what an engine that does not answer had, follows
-// from that, and is told with it.
+// Problems on a powered-off host or an unreachable engine are reported under that cause.
 func TestExplain(t *testing.T) {
 	f, s := rackOf(2, fleet.Reading{At: noon, Facts: &bmc.Facts{Power: bmc.Off, Was: bmc.On, Changed: ago(60e9)}})
 	f.Engines = []fleet.Engine{{Name: "dark", Host: "sw001"}, {Name: "hung", Host: "sw009"}}

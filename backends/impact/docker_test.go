@@ -31,7 +31,7 @@ func world(facts *docker.Facts, readings ...fleet.Reading) (*fleet.Fleet, *watch
 func TestContainers(t *testing.T) {
 	for name, c := range map[string]struct {
 		c    docker.Container
-		want string // "severity text", "" for no problem
+		want string // "severity text", or "" for no problem
 	}{
 		"healthy":       {docker.Container{State: docker.Running, Health: docker.Healthy}, ""},
 		"unhealthy":     {docker.Container{State: docker.Running, Health: docker.Unhealthy}, "critical unhealthy"},
@@ -66,7 +66,7 @@ func TestContainers(t *testing.T) {
 	}
 }
 
-// atNoon is Docker at noon.
+// atNoon calls Docker with the time set to noon.
 func atNoon(f *fleet.Fleet, s *watch.State) []Problem { return Docker(f, s, noon) }
 
 func TestEngines(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// hosts makes n hosts in a rack, of which the first has the readings.
+// hosts creates a rack of n hosts and gives the readings to the first.
 func rackOf(n int, readings ...fleet.Reading) (*fleet.Fleet, *watch.State) {
 	f, s := &fleet.Fleet{}, watch.NewStore()
 	for i := range n {
@@ -85,7 +85,7 @@ func TestPower(t *testing.T) {
 				t.Errorf("%s: incomplete: %+v", name, p)
 			}
 		}
-		// On hold: what is critical is a warning, what is a warning is not told.
+		// On hold, critical problems become warnings and warnings are dropped.
 		want := ""
 		if rest, ok := strings.CutPrefix(tt.want, "critical"); ok {
 			want = "warning" + rest + " (on hold: aoi: disk swap)"
@@ -125,7 +125,7 @@ func TestBMCTroubles(t *testing.T) {
 	}
 }
 
-// What many hosts have in common is one problem, of their rack or of their site.
+// A problem shared by many hosts is reported once, for their rack or site.
 func TestFoldedProblems(t *testing.T) {
 	silent := &fleet.Error{Trouble: bmc.Silent, Why: "no answer"}
 	f, store := &fleet.Fleet{}, watch.NewStore()
@@ -177,12 +177,12 @@ warning r13n03: BMC silent`
 			t.Errorf("%+v", p)
 		}
 	}
-	// More than two racks: the site.
+	// More than two racks are merged by site.
 	add("r16", 5, 5, mute)
 	if got := told(Power(f, store.State(), nil, nil, noon)); !strings.Contains(got, "warning tokyo: 56 BMCs silent at tokyo") || strings.Contains(got, "rack r12") {
 		t.Error(got)
 	}
-	// Few in each rack, and many of the site.
+	// A few in each rack, but many across the site.
 	f, store = &fleet.Fleet{}, watch.NewStore()
 	for i := range 6 {
 		add(fmt.Sprint("r2", i), 2, 1, mute)
@@ -190,7 +190,7 @@ warning r13n03: BMC silent`
 	if got := told(Power(f, store.State(), nil, nil, noon)); got != "warning tokyo: 6 BMCs silent at tokyo" {
 		t.Error(got)
 	}
-	// Connections that are not verified are always told per site.
+	// Unverified connections are always reported per site.
 	f, s := rackOf(3, fleet.Reading{At: noon, Facts: &bmc.Facts{Power: bmc.On, Insecure: "TLS is not verified"}})
 	if got := told(Power(f, s, nil, nil, noon)); got != "warning tokyo: 3 BMCs are not verified at tokyo" {
 		t.Error(got)

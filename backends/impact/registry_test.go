@@ -38,7 +38,7 @@ func TestRegistries(t *testing.T) {
 		facts  *registry.Facts
 		err    error
 		runs   []*docker.Container
-		want   string // severity subject text since, one a line
+		want   string // "severity subject text since", one per line
 	}{
 		"all is there": {facts: facts(tag("1", registry.Equal, "a", "a", time.Hour))},
 		"nothing read": {},
@@ -99,8 +99,8 @@ func TestRegistries(t *testing.T) {
 	}
 }
 
-// The images are joined anew when a registry was compared or something else runs, and
-// only then: a screen takes the same pointer for the same picture.
+// Images is recomputed only after a comparison or a change in running images, because
+// screens detect changes by pointer.
 func TestImagesMemo(t *testing.T) {
 	f := &fleet.Fleet{Registries: []fleet.Registry{{Name: "tokyo", Address: "tyo:5000"}, {Name: "shanghai", Address: "sha:5000"}}}
 	store := watch.NewStore()
@@ -119,7 +119,7 @@ func TestImagesMemo(t *testing.T) {
 	if len(first.Rows) != 1 || len(first.Registries) != 2 || first.Rows[0].In[0].State != registry.Moved || first.Rows[0].Running[0].State != registry.Runs {
 		t.Fatalf("%+v", first)
 	}
-	running("b") // read again, the same
+	running("b") // a new reading with the same content
 	if m.Images(f, store.State()) != first {
 		t.Error("joined anew though nothing changed")
 	}

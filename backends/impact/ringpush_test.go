@@ -10,8 +10,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// pushed is a cluster of four nodes and a proxy in which the last push of its two
-// rings has come through: one replicated, one erasure-coded.
+// pushed returns a cluster of four nodes and a proxy with two fully settled rings, one
+// replicated and one erasure-coded.
 func pushed(t *testing.T) *swift.Overview {
 	t.Helper()
 	erasure, err := ring.ErasureCoded(4, 2, 1)
@@ -44,8 +44,8 @@ func TestPushes(t *testing.T) {
 	type overview = *swift.Overview
 	for name, c := range map[string]struct {
 		change func(overview)
-		safe   string // of the replicated ring and of the other
-		says   string // of the first
+		safe   string // for the replicated ring, then the other
+		says   string // for the first ring
 	}{
 		"all has come through": {func(overview) {}, "yes yes", ""},
 		"a node has another ring": {func(o overview) {

@@ -13,7 +13,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// stage is a service web on two engines, each on a host of its own, behind a proxy.
+// stage is a service, web, on two engines on separate hosts, behind a proxy.
 type stage struct {
 	fleet *fleet.Fleet
 	store *watch.Store
@@ -141,14 +141,14 @@ func TestServiceProblems(t *testing.T) {
 	}
 }
 
-// An engine whose facts are the same pointer is not searched again; new facts are.
+// An engine is searched again only when its facts pointer changes.
 func TestServiceMemo(t *testing.T) {
 	s := newStage("production").run("tokyo-1", "blue", docker.Healthy).live("blue")
 	var m ServiceMemo
 	if got := m.Services(s.fleet, s.state("tokyo-1")); got[0].Blue.Empty() {
 		t.Fatal("the container is not found")
 	}
-	s.facts["tokyo-1"].Containers = nil // facts are never changed; if they are, only the memo remembers
+	s.facts["tokyo-1"].Containers = nil // mutate the facts in place to prove that the memo is used
 	if got := m.Services(s.fleet, s.state("tokyo-1")); got[0].Blue.Empty() {
 		t.Error("the same facts were searched again")
 	}
@@ -158,7 +158,7 @@ func TestServiceMemo(t *testing.T) {
 	}
 }
 
-// One picture of 50 services on 10 engines with 1,000 containers each.
+// One snapshot of 50 services on 10 engines with 1,000 containers each.
 func BenchmarkServices(b *testing.B) {
 	s := newStage("production")
 	for i := range 10 {

@@ -14,7 +14,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// ringed is a cluster of the lab: eight hosts in four zones, three disks each.
+// ringed is a lab cluster of eight hosts in four zones, with three disks each.
 type ringed struct {
 	*swift.Cluster
 	t     *testing.T
@@ -36,12 +36,12 @@ func newRinged(t *testing.T) *ringed {
 	t.Cleanup(func() { l.Close() })
 	r := &ringed{t: t, lab: l, fleet: &fleet.Fleet{}, store: watch.NewStore()}
 	l.Fleet(r.fleet)
-	r.fleet.Clusters[0].Recon.Timeout = 5 * time.Second // for a busy machine
+	r.fleet.Clusters[0].Recon.Timeout = 5 * time.Second // allow for a busy machine
 	r.Cluster = swift.New(r.fleet, r.fleet.Clusters[0])
 	return r
 }
 
-// look reads the cluster once and returns what is known.
+// look polls the cluster once and returns the state.
 func (r *ringed) look() *swift.Overview {
 	r.t.Helper()
 	if err := r.Sweep(r.t.Context(), r.store.Put); err != nil {
@@ -54,7 +54,7 @@ func (r *ringed) known() *swift.Overview {
 	return Cluster(r.fleet, r.fleet.Clusters[0], r.store.State(), time.Now(), nil)
 }
 
-// watch begins to watch until the test ends.
+// watch watches the cluster until the test ends.
 func (r *ringed) watch() {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -62,7 +62,7 @@ func (r *ringed) watch() {
 	r.t.Cleanup(func() { cancel(); <-done })
 }
 
-// until waits for what is known to be so, asking again and again.
+// until polls until the state satisfies a condition.
 func (r *ringed) until(is func(*swift.Overview) bool) {
 	r.t.Helper()
 	changed, stop := r.store.Subscribe()
@@ -79,7 +79,7 @@ func (r *ringed) until(is func(*swift.Overview) bool) {
 	}
 }
 
-// texts are the problems without their figures, which depend on the ring.
+// texts returns the problems without their numbers, which depend on the ring.
 func texts(list []Problem) string {
 	digits := func(r rune) rune {
 		if r >= '0' && r <= '9' {
@@ -104,7 +104,7 @@ func TestSwiftProblems(t *testing.T) {
 	for name, tt := range map[string]struct {
 		fault func(*lab.Cluster)
 		quiet map[string]string
-		again bool // watched from before the fault on
+		again bool // start watching before the fault
 		want  []string
 	}{
 		"well": {fault: func(*lab.Cluster) {}},
@@ -160,14 +160,14 @@ func TestSwiftProblems(t *testing.T) {
 	}
 }
 
-// told puts a node's facts into the store, changed.
+// told stores a modified copy of a node's facts.
 func (r *ringed) told(n *swift.NodeView, change func(*swift.Node)) {
 	facts := *n.Facts
 	change(&facts)
 	r.store.Put(fleet.Reading{Source: swift.NodeSource("objects", n.Name), At: n.At, Facts: &facts})
 }
 
-// Container updates always wait somewhere: it matters when they do not get fewer.
+// Some container updates are always pending; it is a problem only if they do not drain.
 func TestWaitingUpdates(t *testing.T) {
 	r := newRinged(t)
 	n := r.look().Nodes[3]
@@ -184,7 +184,8 @@ func TestWaitingUpdates(t *testing.T) {
 	}
 }
 
-// Promise (data): A Swift server that does not answer is named as a problem, also while other copies serve its data.
+// Promise (data): An unreachable Swift server is reported as a problem, even while other
+// copies serve its data.
 func TestDeadServer(t *testing.T) {
 	r := newRinged(t)
 	o := r.look()
@@ -203,9 +204,10 @@ func TestDeadServer(t *testing.T) {
 	}
 }
 
-// What a plan would take away is told by its worst, and with what is off already.
+// A plan's impact is reported by its worst effect, on top of what is already down.
 //
-// Promise (data): To a plan that takes a storage node away, a replaced disk is empty until replication has passed over it.
+// Promise (data): When a plan takes a storage node down, a replaced disk counts as empty
+// until replication has covered it.
 func TestPartitionsOn(t *testing.T) {
 	r := newRinged(t)
 	r.look()
@@ -237,7 +239,7 @@ func TestPartitionsOn(t *testing.T) {
 	if got := ask("elsewhere"); len(got) != 0 {
 		t.Errorf("a host of no cluster: %v", got)
 	}
-	// Disks that were replaced hold nothing yet: two hosts less, and the last copies go.
+	// Replaced disks hold nothing yet, so losing two hosts loses the last copies.
 	if got := ask("sw002", "sw003"); got["block"] != "" {
 		t.Errorf("two hosts: %v", got)
 	}
@@ -248,8 +250,8 @@ func TestPartitionsOn(t *testing.T) {
 	if got := ask("sw002", "sw003"); !strings.Contains(got["block"], "3 disks are still backfilling and count as down: sw001/d1, sw001/d2, sw001/d3") {
 		t.Errorf("two hosts and three empty disks: %v", got)
 	}
-	// Two hosts are off already: their partitions are not this plan's doing, but a
-	// third host takes the last replica of some.
+	// Two hosts are already down. The plan is not blamed for those, but a third host holds
+	// the last replica of some partitions.
 	r.lab.Stop("sw001")
 	r.lab.Stop("sw002")
 	r.look()

@@ -6,7 +6,7 @@ import (
 	"ringside/backends/swift"
 )
 
-// Relinker errors from a partition power change that is over are no problem any more.
+// Relinker errors from a finished partition power change are not reported.
 func TestFailingDaemons(t *testing.T) {
 	t.Parallel()
 	r := newRinged(t)

@@ -19,20 +19,20 @@ import (
 	"ringside/backends/fleet"
 )
 
-// fakeCaddy is Caddy's admin API as far as a switch needs it. It has the ETag in a
-// trailer, as Caddy 2.6 has it, or in a header.
+// fakeCaddy implements enough of Caddy's admin API for a switch. It sends the ETag in a
+// header, or in a trailer like Caddy 2.6.
 type fakeCaddy struct {
 	mu      sync.Mutex
 	object  map[string]any
 	version int
 	trailer bool
-	deaf    bool // accepts and does not act
+	deaf    bool // accepts changes but ignores them
 	meddle  func()
-	reset   map[string]int // by method: how many requests are still to be reset, before they are read
-	lost    bool           // the answer to the next change is
+	reset   map[string]int // requests still to reset before reading them, by method
+	lost    bool           // drop the response to the next change
 }
 
-// drop ends a connection without an answer, as a listener does that is replaced.
+// drop closes a connection without responding, like a listener being replaced.
 func drop(w http.ResponseWriter) {
 	conn, _, err := w.(http.Hijacker).Hijack()
 	if err == nil {
@@ -101,7 +101,7 @@ func TestCaddy(t *testing.T) {
 	for name, c := range map[string]struct {
 		f    *fakeCaddy
 		id   string
-		note bool // that streams are cut
+		note bool // the note about cut streams
 	}{
 		"handler, header":   {&fakeCaddy{object: handler()}, "web", true},
 		"handler, trailer":  {&fakeCaddy{object: handler(), trailer: true}, "web", true},
@@ -127,7 +127,7 @@ func TestCaddy(t *testing.T) {
 	}
 }
 
-// Whoever comes second is told, and a proxy that does nothing is found out.
+// The loser of a race gets an error, and a proxy that ignores the switch is detected.
 func TestCaddyRefuses(t *testing.T) {
 	object := map[string]any{"@id": "up", "dial": "a:1"}
 	f := &fakeCaddy{object: object}
@@ -151,14 +151,14 @@ func TestCaddyRefuses(t *testing.T) {
 	}
 }
 
-// Caddy replaces the listener of its admin API with every change, and drops who waits
-// at the old one: what broke is asked again, and a change is looked for before.
+// Caddy replaces its admin listener on every change and drops waiting connections. Broken
+// reads are retried; a broken change is checked before it is retried.
 func TestCaddyDropsConnections(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		reset map[string]int
 		lost  bool
-		want  string // of the error
+		want  string // substring of the error
 		live  string
 	}{
 		"reads":                {map[string]int{"GET": 2}, false, "", "a:2"},
@@ -181,11 +181,11 @@ func TestCaddyDropsConnections(t *testing.T) {
 	}
 }
 
-// fakeTraefik follows its file as the file provider does, a moment later, and tells
-// by its API what is in force.
+// fakeTraefik picks up its file after a short delay, like the file provider, and reports the
+// active config through its API.
 type fakeTraefik struct {
 	file  string
-	after time.Duration // from a change until it is in force
+	after time.Duration // delay before a change takes effect
 	mu    sync.Mutex
 	force string
 	seen  string
@@ -241,7 +241,7 @@ func TestTraefik(t *testing.T) {
 			if b, _ := os.ReadFile(file); string(b) != "# by hand\nuse: "+c.green+"\n" {
 				t.Errorf("the file is now %q", b)
 			}
-			// A human edits the file: for a moment file and proxy differ.
+			// After a manual edit, the file and the proxy briefly differ.
 			f.mu.Lock()
 			f.after = time.Hour
 			f.mu.Unlock()
@@ -258,7 +258,7 @@ func TestTraefik(t *testing.T) {
 			if v, err := p.Look(t.Context()); err != nil || v.Live != fleet.Green || !v.Agrees() {
 				t.Errorf("settled: %+v, %v", v, err)
 			}
-			// It does not follow: the file is put back, so that it does not switch later.
+			// If Traefik ignores the file, it is restored so that there is no late switch.
 			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 			defer cancel()
 			if err := p.Switch(ctx, fleet.Green, fleet.Blue); err == nil {

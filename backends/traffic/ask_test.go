@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// What a colour says at its own address, in each way of speaking: redirects are not
-// followed, and an answer out of a cache is known as one.
+// Direct requests to a colour work in each protocol, do not follow redirects and detect
+// cached responses.
 func TestAt(t *testing.T) {
 	live := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the redirect was followed") }))
 	defer live.Close()
@@ -63,7 +63,7 @@ func TestAt(t *testing.T) {
 	}
 }
 
-// Who answered, as far as the answer says it.
+// The answering colour is derived from the response headers.
 func TestSigned(t *testing.T) {
 	ha := fleet.Traffic{HAProxy: &fleet.HAProxy{Blue: "be_web_blue", Green: "be_web_green"}}
 	ng := fleet.Traffic{Nginx: &fleet.Nginx{Tells: "X-Upstream", Blue: []string{"10.0.0.1:1", "10.0.0.2:1"}, Green: []string{"10.0.0.1:2"}}}

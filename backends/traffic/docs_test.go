@@ -14,7 +14,7 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// examples are the files that a section of docs/services.md shows, by their paths.
+// examples returns the files shown in a section of docs/services.md, by path.
 func examples(t *testing.T, section string) map[string]string {
 	t.Helper()
 	doc, err := os.ReadFile("../../docs/services.md")
@@ -30,11 +30,12 @@ func examples(t *testing.T, section string) map[string]string {
 	return files
 }
 
-// The examples of docs/services.md, with other addresses and paths and nothing else
-// changed, on real proxies of this machine: previews reach the colour that is asked for,
-// and every answer says who gave it.
+// The examples in docs/services.md run on real local proxies, with only addresses and paths
+// changed. Test requests reach the requested colour, and every response identifies its
+// colour.
 //
-// Promise (gate): The proxy examples in docs/services.md work as they are printed, with Ringside on the proxy's own machine.
+// Promise (gate): The proxy examples in docs/services.md work as written, with Ringside on
+// the proxy's machine.
 func TestRealDocs(t *testing.T) {
 	for section, c := range map[string]struct {
 		kind string

@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// HAProxy's clock stands still while it is stopped: its socket says that it is here all
-// the same. One that has another socket is not the one that answered.
+// HAProxy's clock stops while it is suspended, but its socket still identifies it. A process
+// with a different socket is not the one that answered.
 func TestHAProxyThatWasStopped(t *testing.T) {
-	if path := os.Getenv("RINGSIDE_TEST_SOCKET"); path != "" { // this is the namesake of HAProxy
+	if path := os.Getenv("RINGSIDE_TEST_SOCKET"); path != "" { // this process poses as HAProxy
 		if _, err := net.Listen("unix", path+".1.tmp"); err != nil {
 			t.Fatal(err)
 		}
@@ -48,7 +48,7 @@ func TestHAProxyThatWasStopped(t *testing.T) {
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "ready\n" {
 		t.Fatal(line, err)
 	}
-	const other = 10 * time.Hour // than the age of the process
+	const other = 10 * time.Hour // differs from the process's age
 	if _, err := earlierThan(cmd.Process.Pid, other, socket); err != nil {
 		t.Error(err)
 	}

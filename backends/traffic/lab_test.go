@@ -20,7 +20,7 @@ func colour(c, tag string) lab.ContainerSpec {
 		Health: &lab.HealthSpec{Test: []string{"CMD", "true"}, Interval: 50 * time.Millisecond}}
 }
 
-// newLab is a service on two engines with both colours up.
+// newLab returns a service on two engines with both colours up.
 func newLab(t testing.TB) (*lab.Lab, fleet.Service) {
 	t.Helper()
 	l, err := lab.Start(lab.Options{
@@ -52,7 +52,7 @@ func labProxy(t testing.TB) (*lab.Lab, *traffic.Proxy) {
 	return l, p
 }
 
-// The lab's proxy speaks as HAProxy does, and drops as little.
+// The lab's proxy behaves like HAProxy and likewise drops no requests.
 func TestLabSwapsUnderLoad(t *testing.T) {
 	t.Parallel()
 	_, p := labProxy(t)
@@ -73,7 +73,7 @@ func TestLabSwapsUnderLoad(t *testing.T) {
 	}
 }
 
-// The watch tells sessions and rates, and since when a proxy does not answer.
+// Watch reports sessions, rates, and how long a proxy has been unreachable.
 func TestLabWatch(t *testing.T) {
 	t.Parallel()
 	l, p := labProxy(t)
@@ -102,8 +102,7 @@ func TestLabWatch(t *testing.T) {
 	until(t, "it is back", func() bool { p.Refresh(); e, _ := store.State().Entry("traffic/web/haproxy"); return e.Err == nil })
 }
 
-// Every way in which a proxy may not do what it is told ends with the old colour live,
-// and with a file that says the same.
+// However a switch fails, the old colour stays live and the file matches it.
 func TestLabTrouble(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -135,7 +134,7 @@ func TestLabTrouble(t *testing.T) {
 	}
 }
 
-// A container of the lab answers only while it runs, and a port is taken once.
+// A lab container responds only while running, and a port can be bound only once.
 func TestLabContainers(t *testing.T) {
 	t.Parallel()
 	l, p := labProxy(t)

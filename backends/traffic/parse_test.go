@@ -106,12 +106,12 @@ func TestAgrees(t *testing.T) {
 		v    View
 		want bool
 	}{
-		{View{Live: fleet.Blue, LiveName: "b"}, true}, // keeps nothing
+		{View{Live: fleet.Blue, LiveName: "b"}, true}, // no saved config
 		{View{Live: fleet.Blue, LiveName: "b", Keeps: true, Kept: fleet.Blue, KeptName: "b"}, true},
 		{View{Live: fleet.Blue, LiveName: "b", Keeps: true, Kept: fleet.Green, KeptName: "g"}, false},
-		{View{LiveName: "x", Keeps: true, KeptName: "x"}, true}, // neither, twice the same
+		{View{LiveName: "x", Keeps: true, KeptName: "x"}, true}, // the same non-colour in both
 		{View{LiveName: "x", Keeps: true, KeptName: "y"}, false},
-		{View{Keeps: true, Kept: fleet.Green, KeptName: "g"}, true}, // live is not known
+		{View{Keeps: true, Kept: fleet.Green, KeptName: "g"}, true}, // the live colour is unknown
 	} {
 		if c.v.Agrees() != c.want {
 			t.Errorf("%+v", c.v)
@@ -119,7 +119,8 @@ func TestAgrees(t *testing.T) {
 	}
 }
 
-// A file is replaced whole, through a link, with its mode; a full disk leaves it.
+// A file is replaced atomically, through a symlink, keeping its mode. A full disk leaves it
+// intact.
 func TestReplaceFile(t *testing.T) {
 	dir := t.TempDir()
 	path, link := filepath.Join(dir, "real", "colour.map"), filepath.Join(dir, "colour.map")

@@ -70,7 +70,7 @@ func (r *rig) must(t testing.TB, err error) {
 	}
 }
 
-// served asks as a user and says which colour answered.
+// served sends a user request and returns the colour that answered.
 func (r *rig) served(t testing.TB) string {
 	t.Helper()
 	a, err := r.Probe(soon(t), "/")
@@ -81,7 +81,7 @@ func (r *rig) served(t testing.TB) string {
 	return a.Header.Get("X-Served-By")
 }
 
-// What is live, the preview, the switch, and what a second operator gets.
+// Covers the live colour, test requests, the switch, and a second operator's switch.
 func TestRealSwitch(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestRealSwitch(t *testing.T) {
 			if v := r.look(t); v.Live != fleet.Green || !v.Agrees() || r.served(t) != "green" {
 				t.Errorf("switched: %+v, served by %s", v, r.served(t))
 			}
-			r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green)) // again is no error
+			r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green)) // switching again is not an error
 			r.must(t, r.Switch(soon(t), fleet.Green, fleet.Blue))
 			if got := r.served(t); got != "blue" {
 				t.Errorf("back: served by %s", got)
@@ -109,8 +109,8 @@ func TestRealSwitch(t *testing.T) {
 	}
 }
 
-// Twenty swaps under load, as in the facts: HAProxy drops nothing at all; the
-// others close idle connections, and Caddy 2.6 cuts streams.
+// Twenty swaps under load. HAProxy drops nothing, the others close idle connections, and
+// Caddy 2.6 cuts streams.
 func TestRealSwapsUnderLoad(t *testing.T) {
 	const swaps = 20
 	for _, kind := range kinds {
@@ -143,8 +143,8 @@ func TestRealSwapsUnderLoad(t *testing.T) {
 	}
 }
 
-// A switch outlives a reload of the proxy by somebody else, and what a reload would
-// change by itself is seen before it does.
+// A switch survives someone else's reload, and a reload that would switch is detected
+// beforehand.
 func TestRealReload(t *testing.T) {
 	r := newRig(t, "haproxy")
 	pid := func() string { b, _ := os.ReadFile(r.real.Get("HAPROXY_PID")); return strings.Fields(string(b))[0] }
@@ -154,7 +154,7 @@ func TestRealReload(t *testing.T) {
 	r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green))
 	reload()
 	until(t, "green after the reload", func() bool { v, err := r.Look(soon(t)); return err == nil && v.Live == fleet.Green && v.Agrees() })
-	// A human writes the file by hand.
+	// Edit the file by hand.
 	text, err := os.ReadFile(r.real.Get("HAPROXY_MAP"))
 	r.must(t, err)
 	r.must(t, os.WriteFile(r.real.Get("HAPROXY_MAP"), []byte(strings.Replace(string(text), "be_green", "be_blue", 1)), 0o644))
@@ -167,7 +167,7 @@ func TestRealReload(t *testing.T) {
 	}
 }
 
-// Sessions on the old colour count down: requests and streams.
+// Requests and streams on the old colour drain to zero.
 func TestRealSessions(t *testing.T) {
 	for _, kind := range []string{"haproxy", "caddy"} {
 		t.Run(kind, func(t *testing.T) {
@@ -186,7 +186,7 @@ func TestRealSessions(t *testing.T) {
 	}
 }
 
-// A colour that is down, or gone, is seen to be so.
+// A colour that is down or gone is detected.
 func TestRealHealth(t *testing.T) {
 	r := newRig(t, "haproxy")
 	r.green.Sick.Store(true)
@@ -201,7 +201,7 @@ func TestRealHealth(t *testing.T) {
 	}
 }
 
-// What cannot be switched says why, and nothing is changed.
+// A failed switch explains why and changes nothing.
 func TestRealTrouble(t *testing.T) {
 	for name, c := range map[string]struct {
 		kind   string
@@ -245,8 +245,8 @@ func TestRealTrouble(t *testing.T) {
 	}
 }
 
-// After a reload the process from before still has the streams, and the new one counts
-// from 0: they are seen all the same, on the colour to which they go.
+// After a reload, the old process holds the streams and the new one counts from 0. They are
+// still counted, under the right colour.
 //
 // Promise (gate): Streams that outlive a reload of HAProxy or nginx are still counted.
 func TestRealSessionsOutliveReload(t *testing.T) {
@@ -255,13 +255,13 @@ func TestRealSessionsOutliveReload(t *testing.T) {
 			r := newRig(t, kind)
 			l := traffictest.Load{URL: r.Spec().URL, Host: "demo.local", Streams: 3}.Start(t)
 			l.Warm(t)
-			r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green)) // nginx reloads by itself
+			r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green)) // a switch reloads nginx anyway
 			if kind == "haproxy" {
 				pid, err := os.ReadFile(r.real.Get("HAPROXY_PID"))
 				r.must(t, err)
 				var sent time.Time
 				until(t, "the reload", func() bool {
-					if time.Since(sent) > 2*time.Second { // HAProxy loses the signal in the moment after its start
+					if time.Since(sent) > 2*time.Second { // HAProxy misses signals just after starting
 						r.must(t, exec.Command("kill", "-USR2", strings.Fields(string(pid))[0]).Run())
 						sent = time.Now()
 					}

@@ -8,8 +8,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Rates are made of two looks, and kept for as long as a sparkline is; what was
-// reported is never written again.
+// Rates come from two polls and are kept for the length of a sparkline. Reported samples are
+// never modified.
 func TestPast(t *testing.T) {
 	t.Parallel()
 	var r rates
@@ -36,12 +36,12 @@ func TestPast(t *testing.T) {
 	}
 }
 
-// still is a proxy that always says the same.
+// still is a proxy whose view never changes.
 type still struct{ driver }
 
 func (still) look(context.Context) (*View, error) { return &View{Live: fleet.Blue}, nil }
 
-// A proxy is read at leisure while nobody looks, and at once when somebody does.
+// A proxy is polled slowly while off screen, and immediately when it comes on screen.
 func TestPaceOfWatching(t *testing.T) {
 	t.Parallel()
 	s := Source{New(fleet.Service{Name: "web"}, fleet.Traffic{Name: "haproxy", HAProxy: &fleet.HAProxy{}})}

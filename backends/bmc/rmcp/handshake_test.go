@@ -12,7 +12,7 @@ import (
 
 const console, bmc = 0xa0a1a2a3, 0x01020304
 
-// packet is a datagram in the format of IPMI 2.0.
+// packet builds a datagram in IPMI 2.0 format.
 func packet(kind types.PayloadType, flags byte, session, seq uint32, body []byte) []byte {
 	p := []byte{6, 0, 0xff, 7, 6, byte(kind) | flags}
 	p = binary.LittleEndian.AppendUint32(p, session)
@@ -70,7 +70,7 @@ func capabilities(v20 bool) []byte {
 	return append([]byte{6, 0, 0xff, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, byte(len(b))}, b...)
 }
 
-// reply is an answer within the session.
+// reply builds an in-session response.
 func (h *handshake) answer(seq uint32, plain []byte) []byte {
 	body, _ := crypto.EncryptAESPayload(plain, h.k2, make([]byte, 16))
 	p := packet(types.PayloadTypeIPMI, protected, console, seq, body)
@@ -82,7 +82,7 @@ func (h *handshake) answer(seq uint32, plain []byte) []byte {
 	return append(p, code...)
 }
 
-// begun returns a session that has come as far as stage.
+// begun returns a session advanced to stage.
 func begun(t testing.TB, stage Stage) *handshake {
 	t.Helper()
 	h := &handshake{Account: Account{User: "admin", Password: "secret"}}
@@ -130,7 +130,7 @@ func TestSession(t *testing.T) {
 	for n := range first {
 		p := h.answer(9, plain)
 		p[n] ^= 0x10
-		if n >= 3 && h.received(p) { // the first three bytes are outside of the code
+		if n >= 3 && h.received(p) { // the first three bytes are not authenticated
 			t.Errorf("byte %d changed: accepted", n)
 		}
 	}
@@ -180,8 +180,8 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-// Nothing that did not come from somebody who knows the password passes into a
-// session, and nothing makes it panic at any stage.
+// Only datagrams from someone who knows the password enter a session, and no input causes a
+// panic at any stage.
 func FuzzReceived(f *testing.F) {
 	h := begun(f, Acknowledged)
 	good := h.answer(1, make([]byte, 20))

@@ -1,10 +1,10 @@
 package rmcp
 
-// What BMCs get wrong and ipmitool accepts. Nothing here weakens the authentication of
-// an answer within a session.
+// Workarounds for BMC bugs that ipmitool also tolerates. None of them weakens the
+// authentication of in-session responses.
 
-// capabilitiesLength is the length of a complete answer to Get Channel Authentication
-// Capabilities. Its last four data bytes are vendor data, which nobody needs.
+// capabilitiesLength is the length of a complete Get Channel Authentication Capabilities
+// response. Its last four data bytes are unused vendor data.
 const capabilitiesLength = shortestReply + 8
 
 // repairCapabilities completes an answer to Get Channel Authentication Capabilities that
@@ -27,8 +27,8 @@ func repairCapabilities(buf []byte, n int) int {
 	return n
 }
 
-// maxUncounted bounds the answers that are remembered for a BMC that does not number them.
-// After that many, answers are dropped and the driver opens a new session.
+// maxUncounted limits how many responses are remembered for a BMC that does not number them.
+// Beyond that, responses are dropped and the driver opens a new session.
 const maxUncounted = 1024
 
 // isNew reports whether an authentic answer has not been seen before. Some BMCs give every

@@ -21,7 +21,7 @@ func TestRepairCapabilities(t *testing.T) {
 			t.Errorf("%s: % x", name, got)
 		}
 	}
-	for n := range good { // cut off on the way, and no room to grow
+	for n := range good { // truncated in transit, with no spare capacity
 		if got := repairCapabilities(bytes.Clone(good[:n]), n); got != n {
 			t.Errorf("%d bytes became %d", n, got)
 		}

@@ -30,8 +30,8 @@ func read(t testing.TB, text string) (*Container, error) {
 	return Read(t.Context(), Source{File: write(t, text), Service: "web", Vars: map[string]string{"RINGSIDE_COLOUR": "green", "RINGSIDE_PORT": "19002"}})
 }
 
-// Every key of a service that the specification has is either honoured or refused
-// with a reason of its own.
+// Every service key in the specification is either honoured or rejected with a specific
+// reason.
 func TestEveryKey(t *testing.T) {
 	n := 0
 	for _, p := range schema.AttributePaths() {
@@ -209,7 +209,7 @@ func TestRefuses(t *testing.T) {
 	}
 }
 
-// Networks and volumes are those of the project that "docker compose up" makes there.
+// Networks and volumes have the same names as with "docker compose up".
 func TestProjectName(t *testing.T) {
 	for _, c := range []struct{ dir, variable, want string }{
 		{"shop", "", "shop_default"}, {"東京", "", "web_default"}, {"shop", "front", "front_default"},
@@ -230,7 +230,8 @@ func TestProjectName(t *testing.T) {
 	}
 }
 
-// Promise (strangers): A stranger's file in a Compose file, by extends, include, env_file or .env, is refused: it could make a container the host's root.
+// Promise (strangers): Another user's file is rejected when a Compose file uses it through
+// extends, include, env_file or .env, because it could give a container root on the host.
 func TestStrangersParts(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")

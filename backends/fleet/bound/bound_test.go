@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// pour is a server that says something, then the same again for ever.
+// pour serves a prefix and then repeats a chunk forever.
 func pour(first, again string, pace time.Duration) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		_, err := io.WriteString(w, first)
@@ -31,7 +31,8 @@ func pour(first, again string, pace time.Duration) http.HandlerFunc {
 	}
 }
 
-// Promise (bounds): No server can fill the memory: Ringside stops reading an answer that is too long, too slow or has too many parts, and says so.
+// Promise (bounds): No server can exhaust memory: Ringside stops reading a response that is
+// too long, too slow or has too many elements, and reports it.
 func TestAnswers(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 4000)
@@ -40,8 +41,8 @@ func TestAnswers(t *testing.T) {
 		rule         Rule
 		first, again string
 		pace         time.Duration
-		want         string // "" when all is well
-		most         int64  // bytes that may be read
+		want         string // "" for success
+		most         int64  // maximum bytes read
 	}{
 		{"an answer without an end", Rule{Most: 1 << 20}, "[", `"` + long + `",`, 0, "it sends more than 1 MB for one response; Ringside stopped reading", 1 << 20},
 		{"a string without an end", Rule{Most: 1 << 20}, `{"a":"`, long, 0, "more than 1 MB", 1 << 20},
@@ -105,7 +106,8 @@ func TestBytesAtTheDeadline(t *testing.T) {
 	})
 }
 
-// A value that has not begun may take its time, and the time between reads is ours.
+// Neither the wait before a value starts nor the time between reads counts towards the
+// timeout.
 func TestPatience(t *testing.T) {
 	t.Parallel()
 	go1 := make(chan struct{})
@@ -133,7 +135,7 @@ func TestPatience(t *testing.T) {
 	}
 }
 
-// A small answer that unpacks to a large one is bounded by what it unpacks to.
+// The limit applies to the decompressed size of a response.
 func TestBomb(t *testing.T) {
 	t.Parallel()
 	var packed bytes.Buffer

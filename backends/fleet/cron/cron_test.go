@@ -18,7 +18,7 @@ func TestNext(t *testing.T) {
 		{"5/20 * * * *", "2026-11-25 23:26", "2026-11-25 23:45"},
 		{"0 9-17 * * mon-fri", "2026-11-27 17:00", "2026-11-30 09:00"}, // a Friday
 		{"0 0 1,15 * *", "2026-12-15 00:00", "2027-01-01 00:00"},
-		{"0 0 13 * fri", "2026-11-25 00:00", "2026-11-27 00:00"}, // either
+		{"0 0 13 * fri", "2026-11-25 00:00", "2026-11-27 00:00"}, // either field matches
 		{"0 0 29 feb *", "2026-11-25 00:00", "2028-02-29 00:00"},
 		{"0 0 * * 7", "2026-11-25 00:00", "2026-11-29 00:00"},
 		{"0 0 31 * *", "2026-11-25 00:00", "2026-12-31 00:00"},
@@ -34,8 +34,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// In the night of the change to summer time 02:30 does not exist; in that of the
-// change back it comes twice.
+// When daylight saving starts, 02:30 does not exist; when it ends, 02:30 occurs twice.
 func TestClockChanges(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {

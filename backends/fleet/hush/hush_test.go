@@ -14,7 +14,7 @@ import (
 	"unicode"
 )
 
-// fresh gives a test a memory of its own.
+// fresh gives a test its own empty set of secrets.
 func fresh(t testing.TB) {
 	old := []group{kept, tokens}
 	oldIndex := index
@@ -22,7 +22,7 @@ func fresh(t testing.TB) {
 	t.Cleanup(func() { kept, tokens, index = old[0], old[1], oldIndex })
 }
 
-// echoes are the ways in which a server may say what it was sent.
+// echoes are the encodings in which a server might echo a secret.
 var echoes = map[string]func(string) string{
 	"plain": func(s string) string { return s },
 	"lower": strings.ToLower,
@@ -97,7 +97,7 @@ func TestEchoes(t *testing.T) {
 	}
 }
 
-// What could stand in a text by chance is masked among words about logins only.
+// A secret that could be a common word is masked only near login-related words.
 func TestCommonSecrets(t *testing.T) {
 	fresh(t)
 	for _, s := range []string{"a", "ADMIN", "calvin", "tokyo", "12345678", "p4ss", "testing"} {
@@ -123,7 +123,7 @@ func TestCommonSecrets(t *testing.T) {
 	}
 }
 
-// Go quotes a malformed status line up to its first blank, for one.
+// For example, Go quotes a malformed status line up to its first space.
 func TestPartsOfASecret(t *testing.T) {
 	fresh(t)
 	Login("root", "Kr9/v+X&w4 swordfish")
@@ -158,8 +158,7 @@ func TestOverlapAndLines(t *testing.T) {
 	}
 }
 
-// However many secrets come, so many are known, and what is read again and again
-// stays.
+// The number of remembered secrets is bounded, and frequently used ones are kept.
 func TestOldTokensAreForgotten(t *testing.T) {
 	fresh(t)
 	Add("the-password-1")
@@ -178,7 +177,7 @@ func TestOldTokensAreForgotten(t *testing.T) {
 	}
 }
 
-// A secret that is written in pieces is masked, and a question is not held back.
+// A secret written in pieces is masked, and a prompt is not held back.
 func TestWriter(t *testing.T) {
 	fresh(t)
 	Add("hunter2hunter")
@@ -197,7 +196,7 @@ func TestWriter(t *testing.T) {
 	}
 }
 
-// A line that is too long to wait for its end is cut, and no secret with it.
+// A line too long to buffer is split without splitting a secret.
 func TestWriterOfALongLine(t *testing.T) {
 	fresh(t)
 	Add("hunter2hunter")
@@ -229,7 +228,7 @@ func FuzzMask(f *testing.F) {
 	})
 }
 
-// A frame of 140 x 40 cells with its colours, and 2,000 passwords and tokens known.
+// A coloured 140 x 40 frame, with 2,000 known passwords and tokens.
 func BenchmarkMask(b *testing.B) {
 	fresh(b)
 	for i := range 1000 {

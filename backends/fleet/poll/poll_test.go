@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// A look that does not heed its context holds up nobody, and has none beside it.
+// A poll that ignores its context blocks no caller, and no second poll starts.
 func TestAStuckLook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		free, looks := make(chan bool), atomic.Int64{}

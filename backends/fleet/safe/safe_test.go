@@ -34,7 +34,7 @@ func TestPanicIsHandled(t *testing.T) {
 //go:noinline
 func explode() { panic("boom") }
 
-// Without a handler the program ends as Go programs do, with the panic's own stack.
+// Without a handler, the program crashes as usual, with the panic's original stack.
 func TestPanicWithoutHandler(t *testing.T) {
 	if os.Getenv("SAFE_TEST_PANIC") != "" {
 		Do("child", explode)

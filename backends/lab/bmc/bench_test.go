@@ -4,8 +4,8 @@ import (
 	"testing"
 )
 
-// BenchmarkStart opens and closes the demo's number of BMCs, a fifth of them with
-// Redfish. Nobody asks them anything.
+// BenchmarkStart starts and closes as many idle BMCs as the demo has, a fifth of them
+// Redfish.
 func BenchmarkStart(b *testing.B) {
 	hosts := Many(240)
 	for i := range hosts {

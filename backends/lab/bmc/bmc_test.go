@@ -37,7 +37,7 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// TestFleet: what the lab says of itself is what a configuration would say.
+// TestFleet checks that the lab describes itself as a configuration file would.
 func TestFleet(t *testing.T) {
 	dir := t.TempDir()
 	s := startLab(t, Options{Dir: dir, Hosts: []Spec{
@@ -74,7 +74,7 @@ func TestFleet(t *testing.T) {
 	}
 }
 
-// TestNothingStays starts and closes labs in the middle of everything.
+// TestNothingStays checks for leaks when labs are closed mid-activity.
 func TestNothingStays(t *testing.T) {
 	goroutines, files := runtime.NumGoroutine(), openFiles(t)
 	var dir string
@@ -117,7 +117,7 @@ func TestNothingStays(t *testing.T) {
 	until(t, "files are closed", func() bool { return openFiles(t) <= files })
 }
 
-// openFiles counts this process's open files, where that can be told.
+// openFiles counts this process's open files, where supported.
 func openFiles(t *testing.T) int {
 	t.Helper()
 	names, err := os.ReadDir("/proc/self/fd")

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// hand is a clock that a test moves.
+// hand is a manually advanced clock.
 type hand struct{ at atomic.Int64 }
 
 func newHand() *hand {
@@ -19,7 +19,7 @@ func newHand() *hand {
 func (h *hand) Now() time.Time       { return time.Unix(0, h.at.Load()) }
 func (h *hand) move(d time.Duration) { h.at.Add(int64(d)) }
 
-// TestStory: a host whose power somebody cuts, and one that is off.
+// TestStory covers a host whose power is cut and one that starts powered off.
 func TestStory(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: []Spec{{Name: "a", CutAfter: 4 * time.Minute}, {Name: "b", Off: true}}})
@@ -31,7 +31,7 @@ func TestStory(t *testing.T) {
 	if a.Power() != "On" {
 		t.Errorf("before its time %s", a.Power())
 	}
-	clock.move(time.Hour) // nobody looked when it happened
+	clock.move(time.Hour) // it happened unobserved
 	if a.Power() != "Off" {
 		t.Errorf("after its time %s", a.Power())
 	}
@@ -54,8 +54,8 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestFanFault: a processor grows hot under a fan that stands, which the log tells,
-// and cools down when it turns again.
+// TestFanFault checks that a stopped fan overheats a processor, that this is logged, and
+// that it cools down afterwards.
 func TestFanFault(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: Many(1)})
@@ -85,7 +85,7 @@ func TestFanFault(t *testing.T) {
 	}
 }
 
-// TestLongLog: a log holds so much and no more, and says so.
+// TestLongLog checks that a full log reports its overflow.
 func TestLongLog(t *testing.T) {
 	s := startLab(t, Options{Hosts: []Spec{{Name: "a", Events: 9999}}})
 	c := s.Host("a").chassis
@@ -98,11 +98,11 @@ func TestLongLog(t *testing.T) {
 	}
 }
 
-// TestPower follows the power through what overtakes what.
+// TestPower checks how later power actions supersede earlier ones.
 func TestPower(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		do   string // letters of acts; a digit waits so many seconds
+		do   string // letters are actions; a digit waits that many seconds
 		want power
 	}{
 		{"on", "f9n", turningOn}, {"on, later", "f9n3", on},
@@ -139,8 +139,8 @@ func TestPower(t *testing.T) {
 	}
 }
 
-// TestRunning: the operating system comes some time after the power and goes with
-// it, and somebody is told.
+// TestRunning checks that the OS starts some time after power-on and stops with it, and that
+// Changed is called.
 func TestRunning(t *testing.T) {
 	clock := newHand()
 	told := 0
@@ -167,7 +167,7 @@ func TestRunning(t *testing.T) {
 	is(false, 3)
 }
 
-// TestSensorsFollow: fans spin down and the board cools when the host is off.
+// TestSensorsFollow checks that fans spin down and the board cools when the host is off.
 func TestSensorsFollow(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: Many(1)})

@@ -7,8 +7,8 @@ import (
 	"github.com/stmcginnis/gofish/redfish"
 )
 
-// TestGofish has gofish look at every make of BMC and change it: a client that
-// others wrote against real ones.
+// TestGofish reads and changes every BMC model with gofish, a third-party client written
+// against real BMCs.
 func TestGofish(t *testing.T) {
 	t.Parallel()
 	s := startLab(t, Options{Speed: 100, Hosts: []Spec{

@@ -14,7 +14,7 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// peer is go-ipmi's client, whose Close may be called once only.
+// peer wraps go-ipmi's client, whose Close may be called only once.
 type peer struct {
 	*client.Client
 	once sync.Once
@@ -54,8 +54,8 @@ func mustConnect(t testing.TB, s *BMCs, b *BMC) *peer {
 	return c
 }
 
-// TestBootFlags: IPMI's are forgotten after a minute without a power command,
-// unless they shall stay, and used up by one boot, unless they are for ever.
+// TestBootFlags checks that IPMI boot flags expire after a minute unless told not to, and
+// are consumed by one boot unless persistent.
 func TestBootFlags(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: Many(1)})
@@ -112,7 +112,7 @@ func TestBootFlags(t *testing.T) {
 	boot("pxe")
 }
 
-// TestIPMIFaults: each fault is another failure, and goes.
+// TestIPMIFaults checks that each fault causes a distinct failure and can be cleared.
 func TestIPMIFaults(t *testing.T) {
 	t.Parallel()
 	s := startLab(t, Options{Speed: 100, Hosts: Many(1)})
@@ -187,8 +187,8 @@ func isTimeout(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "before UDP read deadline")
 }
 
-// TestSessionSlots: four, and one more finds none until one is closed. An
-// operator's account is no administrator's.
+// TestSessionSlots checks that a fifth session is refused until one closes, and that an
+// operator account is not an administrator.
 func TestSessionSlots(t *testing.T) {
 	s := startLab(t, Options{Hosts: []Spec{{Name: "a"}, {Name: "b", Operator: true}, {Name: "c", Suites: []int{3}}}})
 	a := s.Host("a")
@@ -223,7 +223,7 @@ func TestSessionSlots(t *testing.T) {
 	}
 }
 
-// TestThousand: as many as a test may want, in little memory.
+// TestThousand checks that a thousand BMCs use little memory.
 func TestThousand(t *testing.T) {
 	s := startLab(t, Options{Hosts: Many(1000)})
 	for _, b := range s.All() {

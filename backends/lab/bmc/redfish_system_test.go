@@ -30,7 +30,7 @@ func TestRedfishPower(t *testing.T) {
 			t.Helper()
 			until(t, state, func() bool { return v.want(http.StatusOK, "GET", system, nil)["PowerState"] == state })
 		}
-		for kind := range resets { // what is offered works, what is not is refused
+		for kind := range resets { // advertised types work, others are rejected
 			is("On")
 			if !slices.Contains(allowed, any(kind)) {
 				v.want(http.StatusBadRequest, "POST", reset, object{"ResetType": kind})
@@ -57,7 +57,7 @@ func TestRedfishPower(t *testing.T) {
 	}
 }
 
-// TestRedfishPowerStates: turning on and off are told while they last.
+// TestRedfishPowerStates checks that transitional states are reported.
 func TestRedfishPowerStates(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: []Spec{{Name: "a", Protocol: Redfish, Model: 1}, {Name: "b", Protocol: Redfish, Model: 3}}})

@@ -16,12 +16,12 @@ import (
 	"time"
 )
 
-// visitor is a Redfish client that knows nothing of this package.
+// visitor is a Redfish client independent of this package.
 type visitor struct {
 	*testing.T
 	http        *http.Client
 	base, token string
-	user, pass  string // basic authentication when there is no token
+	user, pass  string // basic authentication if there is no token
 }
 
 func visit(t *testing.T, s *BMCs, b *BMC) *visitor {
@@ -44,7 +44,7 @@ func visit(t *testing.T, s *BMCs, b *BMC) *visitor {
 	return &visitor{T: t, http: &http.Client{Transport: tr, Timeout: 20 * time.Second}, base: fmt.Sprintf("https://%s:%d", h.Address, h.Port), user: Username, pass: secret}
 }
 
-// ask sends a request; the answer's body is empty or JSON.
+// ask sends a request. The response body must be empty or JSON.
 func (v *visitor) ask(method, path string, body any) (*http.Response, object, error) {
 	v.Helper()
 	var r io.Reader
@@ -89,7 +89,7 @@ func (v *visitor) ask(method, path string, body any) (*http.Response, object, er
 	return res, out, nil
 }
 
-// want sends a request that must have this status.
+// want sends a request and checks its status.
 func (v *visitor) want(status int, method, path string, body any) object {
 	v.Helper()
 	res, out, err := v.ask(method, path, body)
@@ -122,7 +122,7 @@ func (v *visitor) logIn() string {
 	return res.Header.Get("Location")
 }
 
-// follow finds a value behind keys.
+// follow returns the value at a path of keys.
 func follow(v any, keys ...string) any {
 	for _, k := range keys {
 		o, _ := v.(object)
@@ -131,8 +131,8 @@ func follow(v any, keys ...string) any {
 	return v
 }
 
-// TestRedfishIsWhole walks from the root along every link (DSP0266 sections 6.5,
-// 8.2 and 9.5): each leads to a resource that says the same of itself.
+// TestRedfishIsWhole follows every link from the root (DSP0266 sections 6.5, 8.2 and 9.5)
+// and checks that each resource reports the same path.
 func TestRedfishIsWhole(t *testing.T) {
 	t.Parallel()
 	s := startLab(t, Options{Hosts: []Spec{{Name: "a", Protocol: Redfish, Model: 1}, {Name: "b", Protocol: Redfish, Model: 2}, {Name: "c", Protocol: Redfish, Model: 3, Events: 120}}})
@@ -205,7 +205,7 @@ func TestRedfishSessions(t *testing.T) {
 	if c.Opened != 4 || c.Open != 4 || c.Closed != 0 {
 		t.Errorf("four sessions: %+v", c)
 	}
-	// The fifth finds no slot, and neither does a name and password without one.
+	// A fifth session is refused, and so is basic authentication.
 	other := *v
 	other.token = ""
 	other.want(http.StatusServiceUnavailable, "POST", "/redfish/v1/SessionService/Sessions", object{"UserName": v.user, "Password": v.pass})
@@ -217,7 +217,7 @@ func TestRedfishSessions(t *testing.T) {
 			v.want(http.StatusNotFound, "DELETE", p, nil)
 		}
 	}
-	v.want(http.StatusUnauthorized, "GET", system, nil) // its session was the last to go
+	v.want(http.StatusUnauthorized, "GET", system, nil) // its session was closed last
 	other.want(http.StatusOK, "GET", system, nil)
 	if c := b.Counters(); c.Opened != 4 || c.Closed != 4 || c.Open != 0 || c.Lost != 0 {
 		t.Errorf("after closing: %+v", c)
@@ -227,7 +227,7 @@ func TestRedfishSessions(t *testing.T) {
 	}
 }
 
-// TestRedfishFaults: each fault is another failure, and goes.
+// TestRedfishFaults checks that each fault causes a distinct failure and can be cleared.
 func TestRedfishFaults(t *testing.T) {
 	t.Parallel()
 	s := startLab(t, Options{Speed: 100, Hosts: []Spec{{Name: "a", Protocol: Redfish, Model: 1}}})
@@ -246,9 +246,9 @@ func TestRedfishFaults(t *testing.T) {
 	well()
 	v.http.Timeout = 300 * time.Millisecond
 	b.Set(Silent, true)
-	fails(os.IsTimeout) // on the connection that is open
+	fails(os.IsTimeout) // on the open connection
 	v.http.CloseIdleConnections()
-	fails(os.IsTimeout) // while shaking hands
+	fails(os.IsTimeout) // during the handshake
 	v.http.Timeout = 20 * time.Second
 	b.Set(Silent, false)
 	well()
