@@ -38,8 +38,7 @@ func (p *pour) answer(path string) http.HandlerFunc {
 // kernel allows for data in the socket buffers.
 const kernel = 8 << 20
 
-// Promise (bounds): A Docker engine that sends endless responses is always shown as
-// unhealthy, and uses little memory.
+// Promise (bounds): A Docker engine that sends endless responses is always shown as unhealthy, and uses little memory.
 func TestEndlessEngine(t *testing.T) {
 	t.Parallel()
 	text := strings.Repeat("x", 32<<10)

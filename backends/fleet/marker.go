@@ -13,7 +13,7 @@ const MarkerFile = "/etc/ringside/marker"
 // The empty Marker means that the host has none.
 type Marker string
 
-// Get returns the value of one key, "" when it is absent.
+// Get returns the value of key, or "" if it is missing.
 func (m Marker) Get(key string) string {
 	for word := range strings.FieldsSeq(string(m)) {
 		if value, ok := strings.CutPrefix(word, key+"="); ok {
@@ -23,13 +23,13 @@ func (m Marker) Get(key string) string {
 	return ""
 }
 
-// markerFields are the keys of a marker with the values that a host should have.
+// markerFields returns the marker keys and the values that h should have.
 func markerFields(h Host) [][2]string {
 	return [][2]string{{"environment", strings.Join(strings.Fields(h.Environment), "-")}, {"role", h.Role}, {"host", h.Name}}
 }
 
-// Conflict describes how the marker contradicts the configuration of a host, "" when it
-// does not. Only keys that both sides have are compared.
+// Conflict describes how the marker contradicts a host's configuration, or returns "". Only
+// keys present on both sides are compared.
 func (m Marker) Conflict(h Host) string {
 	var says, want []string
 	for _, f := range markerFields(h) {

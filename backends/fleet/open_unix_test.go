@@ -12,8 +12,7 @@ import (
 	"testing"
 )
 
-// Promise (strangers): A configuration that another user owns or can write is rejected,
-// because its commands would run as you.
+// Promise (strangers): A configuration that another user owns or can write is rejected, because its commands would run as you.
 func TestOpenOwn(t *testing.T) {
 	dir := t.TempDir()
 	const nobody = 65534
@@ -65,8 +64,7 @@ func TestOpenOwn(t *testing.T) {
 	}
 }
 
-// Promise (strangers): Logs are never written to another user's file or through another
-// user's symlink.
+// Promise (strangers): Logs are never written to another user's file or through another user's symlink.
 func TestAppendOwn(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	must(t, os.WriteFile(path, []byte("mine"), 0o600))
@@ -91,8 +89,7 @@ func TestAppendOwn(t *testing.T) {
 	}
 }
 
-// Promise (strangers): Ringside never reads or writes its own files in another user's
-// directory, or through another user's symlink.
+// Promise (strangers): Ringside never reads or writes its own files in another user's directory, or through another user's symlink.
 func TestOwnDir(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "state", "ringside")
 	must(t, OwnDir(dir))

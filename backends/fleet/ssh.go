@@ -8,7 +8,7 @@ import (
 // NoSSHConfig as SSH.Config means that no ssh_config applies, as with ssh -F none.
 const NoSSHConfig = "none"
 
-// Options returns the flags that tell the ssh program everything but the address.
+// Options returns all ssh flags except the address.
 func (s SSH) Options() (args []string) {
 	if s.Config != "" {
 		args = append(args, "-F", s.Config)

@@ -16,7 +16,7 @@ type Unit struct {
 	Workers bool     // a reload replaces its child processes, as with nginx
 }
 
-// Traits are what hosts can be selected by, as written before the colon in "tag:swift".
+// Traits are the attributes that select hosts, keyed by the prefix in "tag:swift".
 var Traits = map[string]func(Host) []string{
 	"site": func(h Host) []string { return []string{h.Site} },
 	"rack": func(h Host) []string { return []string{h.Rack, h.Site + "/" + h.Rack} },
@@ -24,7 +24,7 @@ var Traits = map[string]func(Host) []string{
 	"tag":  func(h Host) []string { return h.Tags },
 }
 
-// selector returns a test for the hosts that a name, a range or a trait stands for.
+// selector returns a predicate for the hosts matching a name, range or trait.
 func selector(text string) (func(Host) bool, error) {
 	if trait, word, _ := strings.Cut(text, ":"); Traits[trait] != nil && word != "" {
 		return func(h Host) bool { return slices.Contains(Traits[trait](h), word) }, nil
@@ -72,7 +72,7 @@ func (d *decoder) units(list *value) {
 		u := Unit{Name: v.str("name"), Hosts: v.get("hosts").texts(), PIDFile: v.str("pid_file"), Systemd: v.str("systemd"),
 			Files: v.get("files").texts(), Workers: v.true("workers")}
 		if first, twice := seen[u.Name]; twice && u.Name != "" {
-			d.add(v.get("name").at, "", "unit %q is already named in line %d", u.Name, first.Line)
+			d.add(v.get("name").at, "", "unit %q is already defined on line %d", u.Name, first.Line)
 		}
 		seen[u.Name] = v.at
 		for _, hosts := range v.get("hosts").list() {

@@ -9,11 +9,11 @@ import (
 	"ringside/backends/swift"
 )
 
-// Dark names the hosts that have no power because of this problem.
+// Dark returns the hosts that have no power because of this problem.
 func (p Problem) Dark() []string { return p.dark }
 
-// Fallout ties to a loss of power what it does beyond the host itself: to Swift's
-// partitions and to services. The problems must be sorted and explained already.
+// Fallout attributes lost Swift partitions and services to the power loss that caused them.
+// problems must already have been through Sort and Explain.
 func Fallout(f *fleet.Fleet, problems []Problem, clusters []*swift.Overview, services []Service) []Problem {
 	var dark []string // the newest outage first
 	causes := map[string]string{}
@@ -68,7 +68,7 @@ func darkNodes(problems []Problem, o *swift.Overview, dark []string, causes map[
 	return problems
 }
 
-// stranded says what a service has lost with the dark hosts.
+// stranded reports what a service has lost to the powered-off hosts.
 func stranded(f *fleet.Fleet, svc *Service, causes map[string]string) (p Problem, ok bool) {
 	lost := 0
 	for _, name := range svc.Engines {

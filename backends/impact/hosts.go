@@ -25,7 +25,7 @@ type HostReport struct {
 	Findings []survey.Finding // worst first; only the failure while it does not answer
 }
 
-// Level is that of the worst finding.
+// Level returns the level of the worst finding.
 func (r *HostReport) Level() survey.Level {
 	if len(r.Findings) == 0 {
 		return 0
@@ -36,7 +36,7 @@ func (r *HostReport) Level() survey.Level {
 // bootTime is how long after power-on a host may take to answer.
 const bootTime = 5 * time.Minute
 
-// HostReports joins what hosts said with what their BMCs say.
+// HostReports joins the hosts' own reports with those of their BMCs.
 func HostReports(hosts []*survey.Host, state *watch.State, now time.Time) []*HostReport {
 	out, read, marked := make([]*HostReport, len(hosts)), 0, 0
 	for i, h := range hosts {
@@ -132,8 +132,8 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 	return out
 }
 
-// HostProblems returns one problem for each group that needs a human. Hosts in quiet are on
-// hold and are left out: whoever stopped a daemon there meant to.
+// HostProblems returns one problem for each group that needs attention. Hosts in quiet are
+// on hold and are skipped, because a daemon stopped there was stopped on purpose.
 func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem) {
 	reports = slices.DeleteFunc(slices.Clone(reports), func(r *HostReport) bool { return quiet[r.Name] != "" })
 	for _, g := range HostGroups(reports) {

@@ -184,8 +184,7 @@ func TestWaitingUpdates(t *testing.T) {
 	}
 }
 
-// Promise (data): An unreachable Swift server is reported as a problem, even while other
-// copies serve its data.
+// Promise (data): An unreachable Swift server is reported as a problem, even while other copies serve its data.
 func TestDeadServer(t *testing.T) {
 	r := newRinged(t)
 	o := r.look()
@@ -206,8 +205,7 @@ func TestDeadServer(t *testing.T) {
 
 // A plan's impact is reported by its worst effect, on top of what is already down.
 //
-// Promise (data): When a plan takes a storage node down, a replaced disk counts as empty
-// until replication has covered it.
+// Promise (data): When a plan takes a storage node down, a replaced disk counts as empty until replication has covered it.
 func TestPartitionsOn(t *testing.T) {
 	r := newRinged(t)
 	r.look()

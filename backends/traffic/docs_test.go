@@ -34,8 +34,7 @@ func examples(t *testing.T, section string) map[string]string {
 // changed. Test requests reach the requested colour, and every response identifies its
 // colour.
 //
-// Promise (gate): The proxy examples in docs/services.md work as written, with Ringside on
-// the proxy's machine.
+// Promise (gate): The proxy examples in docs/services.md work as written, with Ringside on the proxy's machine.
 func TestRealDocs(t *testing.T) {
 	for section, c := range map[string]struct {
 		kind string

@@ -230,8 +230,7 @@ func TestProjectName(t *testing.T) {
 	}
 }
 
-// Promise (strangers): Another user's file is rejected when a Compose file uses it through
-// extends, include, env_file or .env, because it could give a container root on the host.
+// Promise (strangers): Another user's file is rejected when a Compose file uses it through extends, include, env_file or .env, because it could give a container root on the host.
 func TestStrangersParts(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("only root can give files away")

@@ -31,8 +31,7 @@ func pour(first, again string, pace time.Duration) http.HandlerFunc {
 	}
 }
 
-// Promise (bounds): No server can exhaust memory: Ringside stops reading a response that is
-// too long, too slow or has too many elements, and reports it.
+// Promise (bounds): No server can exhaust memory: Ringside stops reading a response that is too long, too slow or has too many elements, and reports it.
 func TestAnswers(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("x", 4000)
