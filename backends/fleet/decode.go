@@ -17,7 +17,7 @@ func Parse(file string, src []byte) (*Fleet, error) {
 		c := &checker{problems: ps}
 		d.decode(c.check(n, root, "the file", Position{1, 1}))
 	}
-	if len(ps.list) == 0 && len(d.fleet.Hosts) == 0 && len(d.fleet.Engines) == 0 && len(d.fleet.Clusters) == 0 && len(d.fleet.Registries) == 0 && len(d.fleet.sections) == 0 {
+	if len(ps.list) == 0 && len(d.fleet.Hosts) == 0 && d.fleet.HostsFrom == nil && len(d.fleet.Engines) == 0 && len(d.fleet.Clusters) == 0 && len(d.fleet.Registries) == 0 && len(d.fleet.sections) == 0 {
 		ps.add(Position{}, `remove it and run "ringside init" for a starter file`,
 			"has no hosts, engines, clusters or registries, so there is nothing to watch")
 	}
@@ -65,6 +65,7 @@ func (d *decoder) decode(v *value) {
 		}
 		d.gaps = true
 	}
+	d.hostsFrom(v.get("hosts_from"))
 	d.units(v.get("units"))
 	f.ReadOnlyCommands = v.get("read_only_commands").texts()
 	engines := map[string]Position{}

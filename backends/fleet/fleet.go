@@ -19,6 +19,7 @@ type Fleet struct {
 	Clusters    []Cluster
 	Registries  []Registry
 	Syncs       []Sync
+	HostsFrom   *HostsFrom // nil: all hosts are in the file
 	Units       []Unit
 	Credentials map[string]Credential
 	Keys        map[string][]string // user key overrides, by binding ID

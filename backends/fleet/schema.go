@@ -54,6 +54,7 @@ var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []fie
 		doc: "Credentials, by name."}},
 	{name: "hosts", shape: &shape{kind: kindList, of: host, empty: true,
 		doc: "Physical and virtual servers."}},
+	{name: "hosts_from", shape: hostsFromShape},
 	{name: "units", shape: &shape{kind: kindList, of: unitShape, empty: true, doc: unitsDoc}},
 	{name: "read_only_commands", shape: &shape{kind: kindList, of: readOnlyCommand, empty: true, doc: readOnlyDoc}},
 	{name: "engines", shape: &shape{kind: kindList, of: engine, empty: true,

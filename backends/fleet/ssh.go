@@ -44,6 +44,11 @@ func (d *decoder) ssh(v *value) *SSH {
 	return s
 }
 
+func sshText(s SSH) raw {
+	return raw(flow(kv{"address", s.Address}, kv{"port", s.Port}, kv{"user", s.User},
+		kv{"config", s.Config}, kv{"identity", s.Identity}, kv{"known_hosts", s.KnownHosts}, kv{"watch", s.Watch}))
+}
+
 const readOnlyDoc = "Commands that may run on hosts without confirmation. A final * allows any arguments."
 
 var readOnlyCommand = &shape{kind: kindText, doc: "A command that changes nothing.",

@@ -39,6 +39,7 @@ func Starter(f *Fleet) []byte {
 	for _, h := range f.Hosts {
 		w.host(h, f)
 	}
+	w.hostsFrom(f)
 	w.units(f)
 	w.readOnlyCommands(f)
 	w.section("engines", len(f.Engines) > 0, "Docker Engines: a Docker context, or an address.", `engines:
@@ -113,8 +114,7 @@ func (w *writer) host(h Host, f *Fleet) {
 			kv{"cipher_suite", b.CipherSuite}, kv{"privilege", b.Privilege}, kv{"kg", b.KG}, kv{"tls", bmcTLSText(b.TLS)}, kv{"plain", b.Plain}, kv{"system", b.System}))})
 	}
 	if s := h.SSH; s != nil {
-		w.fields(kv{"ssh", raw(flow(kv{"address", s.Address}, kv{"port", s.Port}, kv{"user", s.User},
-			kv{"config", s.Config}, kv{"identity", s.Identity}, kv{"known_hosts", s.KnownHosts}, kv{"watch", s.Watch}))})
+		w.fields(kv{"ssh", sshText(*s)})
 	}
 	w.fields(kv{"ip", h.IPs})
 }

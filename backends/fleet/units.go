@@ -90,7 +90,7 @@ func (d *decoder) unitHosts(v *value) {
 	switch {
 	case err != nil:
 		d.bad(v.at, "a range looks like sw[001-240] or sw[1-3,7]", "host range", err)
-	case !d.gaps && !slices.ContainsFunc(d.fleet.Hosts, func(h Host) bool { return h.SSH != nil && selects(h) }):
+	case !d.gaps && d.fleet.HostsFrom == nil && !slices.ContainsFunc(d.fleet.Hosts, func(h Host) bool { return h.SSH != nil && selects(h) }):
 		d.add(v.at, `the hosts of a unit need "ssh:"`, "%q matches no host with an SSH address", v.text)
 	}
 }

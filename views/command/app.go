@@ -25,6 +25,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/hush"
+	"ringside/backends/inventory"
 	"ringside/backends/registry"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
@@ -44,24 +45,27 @@ type app struct {
 	// terminal reports whether a stream is an interactive terminal.
 	terminal func(stream any) bool
 
-	demo       *Demo  // nil except in a demo
-	demoDir    string // where a demo keeps its ledger
-	subject    string // what "ringside open" was given
-	fleet      *fleet.Fleet
-	set        *docker.Set
-	bmcs       *bmc.Set
-	ssh        *ssh.Pool
-	survey     *survey.Source
-	proxies    *traffic.Set
-	clusters   *swift.Set
-	registries *registry.Set
-	ledger     *pending
-	shared     actions.Ledger // ledger plus the locks and holds of other accounts on this machine
-	world      *actions.Env   // the command's environment; never nil
-	closers    []func() error
-	registry   *actions.Registry
-	choosers   choosers
-	runner     atomic.Pointer[actions.Runner] // the latest runner; a signal waits for its runs
+	demo          *Demo  // nil except in a demo
+	demoDir       string // where a demo keeps its ledger
+	subject       string // what "ringside open" was given
+	fleet         *fleet.Fleet
+	set           *docker.Set
+	bmcs          *bmc.Set
+	ssh           *ssh.Pool
+	survey        *survey.Source
+	proxies       *traffic.Set
+	clusters      *swift.Set
+	registries    *registry.Set
+	ledger        *pending
+	shared        actions.Ledger // ledger plus the locks and holds of other accounts on this machine
+	world         *actions.Env   // the command's environment; never nil
+	closers       []func() error
+	registry      *actions.Registry
+	choosers      choosers
+	inventory     *inventory.Inventory           // nil without hosts_from
+	listed        *inventory.List                // its hosts that are in the fleet
+	inventoryWait inventoryWait                  // set it before the fleet is loaded
+	runner        atomic.Pointer[actions.Runner] // the latest runner; a signal waits for its runs
 }
 
 // globals holds the flags shared by all commands.
@@ -163,6 +167,7 @@ func (a *app) load() (*fleet.Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
+	f = a.withInventory(f)
 	if err := a.use(f); err != nil {
 		return nil, usage("%w", err)
 	}

@@ -39,6 +39,7 @@ func (a *app) check() *cobra.Command {
 (--read-timeout, default 5s). Nothing is changed. The exit code is 3 if a target fails,
 and 2 if the file is invalid.`,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
+			a.inventoryWait = waitIfOld
 			f, err := a.load()
 			if err != nil {
 				return err

@@ -29,6 +29,7 @@ func (a *app) console(ctx context.Context) error {
 	if a.flags.tour && a.flags.readOnly {
 		return usage("--tour changes the demo fleet, so it cannot be used with --read-only")
 	}
+	a.inventoryWait = waitIfMissing
 	f, err := a.load()
 	if err != nil {
 		return err

@@ -81,6 +81,7 @@ func (c *hostChoice) targets(ctx context.Context, a *app, args []string) ([]flee
 // pick returns the selected hosts in fleet order, without duplicates. A host that is named
 // explicitly must have what the choice needs.
 func (c *hostChoice) pick(a *app, args []string) ([]fleet.Host, error) {
+	a.inventoryWait = waitIfOld
 	f, err := a.load()
 	if err != nil {
 		return nil, err

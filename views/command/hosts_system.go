@@ -29,12 +29,13 @@ func (a *app) hostsSystem() system {
 			return "logged in with the " + h.Via(), err
 		}})
 	}
+	a.watchInventory(&s)
 	return system{
 		System: s,
 		commands: func() []*cobra.Command {
 			c := group("hosts", "Hosts over SSH: facts, commands and files")
 			c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-			c.AddCommand(grouped("look", a.hostsList(), a.hostsShow(), a.hostsCheck(), a.hostsFetch())...)
+			c.AddCommand(grouped("look", a.hostsList(), a.hostsShow(), a.hostsCheck(), a.hostsFetch(), a.hostsInventory())...)
 			c.AddCommand(grouped("act", a.hostsRun(), a.hostsCopy(), a.hostsStamp())...)
 			return []*cobra.Command{c}
 		},

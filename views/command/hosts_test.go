@@ -203,3 +203,19 @@ func TestHostsRunSurvivesSignals(t *testing.T) {
 		})
 	}
 }
+
+func TestHostsFromInventory(t *testing.T) {
+	b := newSSHBench(t, 2)
+	to, list := b.Hosts[0].SSH, filepath.Join(b.env["HOME"], "list")
+	os.WriteFile(b.env["RINGSIDE_CONFIG"], fmt.Appendf(nil, `hosts: [{name: h2, tags: [own]}]
+hosts_from: {command: [cat, list], every: 1ms, ssh: {config: none, port: %d, identity: %q, known_hosts: %q}}
+units: [{name: swiftd, hosts: "tag:db", pid_file: /nowhere}]`, to.Port, to.Identity, to.KnownHosts), 0o600)
+	os.WriteFile(list, []byte(`{"all": {"vars": {"ansible_host": "127.0.0.1"}}, "db": ["h1", "h2"],
+		"_meta": {"hostvars": {"h1": {"ansible_user": "h1", "site": "osaka"}, "h2": {"ansible_user": "h2"}}}}`), 0o600)
+	b.want(0, "hosts run site:osaka tag:own -- cat etc/hostname", "h1\n    h1\n", "h2\n    h2\n")
+	os.WriteFile(list, []byte("{}"), 0o600)
+	b.want(ExitFailed, "hosts inventory", "shrank from 2 to 0 hosts")
+	b.want(0, "status", "h[1-2]", "swiftd is stopped", "warning   inventory")
+	b.want(0, "hosts inventory --accept", "gone: h[1-2]")
+	b.want(ExitUsage, "hosts run --all -- true")
+}

@@ -59,6 +59,7 @@ func (a *app) status() *cobra.Command {
 that the console shows. The exit code is 3 if something did not answer. Other problems
 do not change it.`,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
+			a.inventoryWait = waitIfOld
 			f, err := a.load()
 			if err != nil {
 				return err

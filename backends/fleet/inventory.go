@@ -1,0 +1,70 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// HostsFrom is a program that lists more hosts, in the JSON format of Ansible.
+type HostsFrom struct {
+	Command []string
+	Every   time.Duration
+	SSH     SSH // for all its hosts, unless their variables say otherwise; has no address
+}
+
+const hostsFromDoc = "More hosts, from a program that prints an Ansible inventory as JSON."
+
+var hostsFromShape = &shape{kind: kindObject, doc: hostsFromDoc, fields: []field{
+	{name: "command", required: true, shape: &shape{kind: kindTexts, min: 1, lines: true,
+		doc: "The program: a list of arguments, or one text for sh -c. It runs in the directory of this file."}},
+	{name: "every", shape: span("How long its list is used before it is asked again; 10m when absent.")},
+	{name: "ssh", shape: &shape{kind: kindObject, doc: "SSH settings for all its hosts.", empty: true,
+		fields: slices.DeleteFunc(slices.Clone(ssh.fields), func(f field) bool { return f.name == "address" })}},
+}}
+
+func (d *decoder) hostsFrom(v *value) {
+	if v != nil {
+		d.fleet.HostsFrom = &HostsFrom{Command: command(v.get("command")), Every: d.span(v, "every", 10*time.Minute), SSH: *d.ssh(v.get("ssh"))}
+	}
+}
+
+func (w *writer) hostsFrom(f *Fleet) {
+	w.section("hosts_from", f.HostsFrom != nil, hostsFromDoc, `hosts_from: {command: [ansible-inventory, --list], ssh: {watch: true}}`)
+	if from := f.HostsFrom; from != nil {
+		w.line("hosts_from: " + flow(kv{"command", from.Command}, kv{"every", span1(from.Every)}, kv{"ssh", sshText(from.SSH)}))
+	}
+}
+
+// ValidHost reports whether a host from outside could have been written in the file. A name
+// or an address that starts with a dash could not.
+func ValidHost(h Host) bool {
+	return len(h.Name) <= 255 && nameSyntax.re.MatchString(h.Name) &&
+		(h.SSH == nil || h.SSH.Address != "" && h.SSH.Address[0] != '-' && checkHostAddress(h.SSH.Address) == nil)
+}
+
+// With returns the fleet with the hosts of its inventory. For a host that the file names too,
+// the file decides, and the inventory adds tags and fills the gaps.
+func (f *Fleet) With(hosts []Host) *Fleet {
+	out, at := *f, map[string]int{}
+	out.Hosts, out.Sites = slices.Clone(f.Hosts), slices.Clone(f.Sites)
+	for i, h := range f.Hosts {
+		at[h.Name] = i
+	}
+	for _, h := range hosts {
+		i, known := at[h.Name]
+		if !known {
+			i, out.Hosts = len(out.Hosts), append(out.Hosts, Host{Name: h.Name, Environment: f.Environment})
+		}
+		own := &out.Hosts[i]
+		own.Site, own.Rack, own.Role, own.SSH = cmp.Or(own.Site, h.Site), cmp.Or(own.Rack, h.Rack), cmp.Or(own.Role, h.Role), cmp.Or(own.SSH, h.SSH)
+		if !known || own.Environment == "" {
+			own.Environment = cmp.Or(h.Environment, own.Environment)
+		}
+		own.Tags = slices.Compact(slices.Sorted(slices.Values(slices.Concat(own.Tags, h.Tags))))
+		if own.Site != "" && !slices.ContainsFunc(out.Sites, func(s Site) bool { return s.Name == own.Site }) {
+			out.Sites = append(out.Sites, Site{Name: own.Site})
+		}
+	}
+	return &out
+}

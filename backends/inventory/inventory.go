@@ -1,0 +1,142 @@
+// Package inventory gets hosts from a program that prints an Ansible inventory. It keeps the
+// last good list on disk, so that a slow or broken program never costs Ringside its hosts.
+package inventory
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
+
+// Limit is how long the program may run.
+const Limit = 2 * time.Minute
+
+// Inventory is the hosts_from of one configuration file.
+type Inventory struct {
+	from  fleet.HostsFrom
+	dir   string // where the program runs
+	cache string // file, "" for none
+}
+
+// List is the hosts at one time.
+type List struct {
+	Hosts   []fleet.Host
+	Skipped []string  // hosts whose name or address cannot be used
+	At      time.Time // zero: there never was a list
+	Warning string    `json:"-"` // why this is not a new list
+}
+
+// New returns the inventory of a fleet, nil if it has none. Its list is kept in stateDir.
+func New(f *fleet.Fleet, stateDir string) *Inventory {
+	if f.HostsFrom == nil {
+		return nil
+	}
+	i := &Inventory{from: *f.HostsFrom}
+	i.dir, _ = filepath.Abs(filepath.Dir(f.File))
+	if stateDir != "" {
+		id := sha256.Sum256(fmt.Append(nil, i.dir, i.from.Command, i.from.SSH))
+		i.cache = filepath.Join(stateDir, fmt.Sprintf("inventory-%x.json", id[:6]))
+	}
+	return i
+}
+
+// Kept returns the last good list without running the program.
+func (i *Inventory) Kept() *List {
+	var l List
+	if text, err := fleet.ReadOwn(i.cache); err != nil || json.Unmarshal(text, &l) != nil {
+		return &List{}
+	}
+	return &l
+}
+
+// Get returns the kept list, or a new one if that is older than maxAge. If the program fails,
+// or its list has shrunk suddenly and acceptShrink is not set, the kept list is returned with
+// a warning.
+func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink bool) *List {
+	kept := i.Kept()
+	if time.Since(kept.At) < maxAge {
+		return kept
+	}
+	l, err := i.run(ctx)
+	switch {
+	case err != nil:
+		kept.Warning = "the inventory program failed: " + err.Error()
+		return kept
+	case !acceptShrink && shrank(len(kept.Hosts), len(l.Hosts)):
+		kept.Warning = fmt.Sprintf("the inventory shrank from %d to %s; if that is right, run ringside hosts inventory --accept", len(kept.Hosts), fleet.Count(len(l.Hosts), "host"))
+		return kept
+	case len(l.Hosts) == 0 && !acceptShrink: // Ansible exits with 0 when it cannot read its sources
+		kept.Warning = "the inventory program lists no hosts"
+		return kept
+	}
+	if i.cache != "" {
+		text, _ := json.Marshal(l)
+		if err := cmp.Or(fleet.OwnDir(filepath.Dir(i.cache)), fleet.WriteOwn(i.cache, text)); err != nil {
+			l.Warning = "the inventory cannot be saved: " + fleet.Clean(err.Error())
+		}
+	}
+	return l
+}
+
+// shrank reports a loss that is more likely an outage of the inventory's source than real:
+// all hosts, or more than two that are also more than a tenth.
+func shrank(before, after int) bool {
+	return before > 0 && after == 0 || before-after > max(2, before/10)
+}
+
+func (i *Inventory) run(ctx context.Context) (*List, error) {
+	ctx, cancel := fleet.Within(ctx, Limit)
+	defer cancel()
+	out, stderr := bound.NewOutput(256<<20), bound.NewOutput(16<<10)
+	cmd := exec.CommandContext(ctx, i.from.Command[0], i.from.Command[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = i.dir, out, stderr, time.Second
+	l := &List{At: time.Now()}
+	if err := cmd.Run(); ctx.Err() != nil {
+		return nil, errors.New("it did not finish in time")
+	} else if err != nil {
+		said := strings.TrimSpace(fleet.CleanLines(stderr.String()))
+		return nil, errors.New(cmp.Or(said[strings.LastIndexByte(said, '\n')+1:], fleet.Clean(err.Error())))
+	}
+	text, err := out.All()
+	if err == nil {
+		l.Hosts, l.Skipped, err = parse(text, i.from.SSH)
+	}
+	return l, err
+}
+
+// Changes describes how a list differs from an earlier one, "" if it does not.
+func (l *List) Changes(earlier *List) string {
+	before := map[string]fleet.Host{}
+	for _, h := range earlier.Hosts {
+		before[h.Name] = h
+	}
+	var added, changed, gone, parts []string
+	for _, h := range l.Hosts {
+		if old, ok := before[h.Name]; !ok {
+			added = append(added, h.Name)
+		} else if !reflect.DeepEqual(old, h) {
+			changed = append(changed, h.Name)
+		}
+		delete(before, h.Name)
+	}
+	for name := range before {
+		gone = append(gone, name)
+	}
+	for i, names := range [][]string{added, changed, gone} {
+		if len(names) > 0 {
+			parts = append(parts, []string{"new: ", "changed: ", "gone: "}[i]+fleet.Fold(names))
+		}
+	}
+	return strings.Join(parts, "; ")
+}

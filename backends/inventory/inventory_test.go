@@ -1,0 +1,87 @@
+package inventory
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+const sample = `{
+ "_meta": {"hostvars": {
+  "h1": {"ansible_host": "10.0.0.1", "ansible_port": 2222, "ansible_user": "root", "db_password": "s3cret", "env": "verification"},
+  "h2": {"ansible_host": {"__ansible_unsafe": "10.0.0.2"}, "sites": ["osaka"], "device_roles": ["proxy"], "racks": ["r12"]},
+  "win": {"ansible_connection": "winrm"},
+  "dash": {"ansible_host": "-oProxyCommand"},
+  "template": {"ansible_host": "{{ ip }}"}}},
+ "all": {"children": ["ungrouped", "tokyo"], "vars": {"site": "nowhere"}},
+ "tokyo": {"children": ["storage"], "vars": {"site": "tokyo", "role": "any"}},
+ "storage": {"hosts": ["h1"], "children": ["tokyo"], "vars": {"role": "storage"}},
+ "web": ["h2"],
+ "ungrouped": {"hosts": ["win", "dash", "template", "-x", "a\u001b[2J"]}}`
+
+func TestParse(t *testing.T) {
+	hosts, skipped, err := parse([]byte(strings.Replace(sample, `"site": "nowhere"`, "", 1)), fleet.SSH{User: "ops"})
+	var got []string
+	for _, h := range hosts {
+		line := fmt.Sprint(h.Name, h.Tags, h.Site, "/", h.Rack, "/", h.Role, "/", h.Environment)
+		if h.SSH != nil {
+			line += fmt.Sprintf(" %s@%s:%d", h.SSH.User, h.SSH.Address, h.SSH.Port)
+		}
+		got = append(got, line)
+	}
+	const want = "h1[storage tokyo]tokyo//storage/verification root@10.0.0.1:2222\nh2[web]osaka/r12/proxy/ ops@10.0.0.2:0\nwin[]///"
+	if err != nil || strings.Join(got, "\n") != want || fmt.Sprint(skipped) != "[-x a dash template]" {
+		t.Errorf("%v, skipped %q\n%s", err, skipped, strings.Join(got, "\n"))
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add([]byte(sample))
+	f.Fuzz(func(t *testing.T, text []byte) {
+		hosts, skipped, _ := parse(text, fleet.SSH{})
+		if shown := fmt.Sprint(hosts, skipped); strings.ContainsRune(shown, '\x1b') {
+			t.Errorf("%q", shown)
+		}
+	})
+}
+
+func TestLastGoodListStays(t *testing.T) {
+	dir := t.TempDir()
+	i := New(&fleet.Fleet{File: filepath.Join(dir, "ringside.yaml"), HostsFrom: &fleet.HostsFrom{Command: []string{"cat", "list"}}}, dir)
+	list := func(pattern string) string {
+		names, _ := fleet.Expand(pattern)
+		return `{"g": ["` + strings.Join(names, `","`) + `"], "all": {"vars": {"password": "s3cret"}}}`
+	}
+	for _, c := range []struct {
+		output  string
+		maxAge  time.Duration
+		accept  bool
+		hosts   int
+		warning string
+	}{
+		{"{}", time.Hour, false, 0, "lists no hosts"},
+		{list("h[1-40]"), time.Hour, false, 40, ""},
+		{list("h[1-50]"), time.Hour, false, 40, ""},
+		{list("h[1-36]"), 0, false, 36, ""},
+		{list("h[1-20]"), 0, false, 36, "shrank from 36 to 20 hosts"},
+		{"{}", 0, false, 36, "shrank"},
+		{"Traceback", 0, false, 36, "not the JSON"},
+		{list("h[1-20]"), 0, true, 20, ""},
+	} {
+		os.WriteFile(filepath.Join(dir, "list"), []byte(c.output), 0o600)
+		if l := i.Get(t.Context(), c.maxAge, c.accept); len(l.Hosts) != c.hosts || !strings.Contains(l.Warning, c.warning) || c.warning == "" && l.Warning != "" {
+			t.Errorf("%.30s: %d hosts, warning %q", c.output, len(l.Hosts), l.Warning)
+		}
+	}
+	if l := i.Get(t.Context(), 0, false); l.Changes(i.Kept()) != "" {
+		t.Errorf("the same list changed on disk: %s", l.Changes(i.Kept()))
+	}
+	if text, err := os.ReadFile(i.cache); err != nil || strings.Contains(string(text), "s3cret") {
+		t.Errorf("a variable reached the disk: %v", err)
+	}
+}

@@ -1,0 +1,152 @@
+package command
+
+import (
+	"context"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/poll"
+	"ringside/backends/impact"
+	"ringside/backends/inventory"
+	"ringside/views/screen"
+)
+
+// inventoryWait says when a command waits for the program of hosts_from. Most never do: a
+// rollback must not depend on it.
+type inventoryWait int
+
+const (
+	waitNever     inventoryWait = iota
+	waitIfMissing               // there is no list yet
+	waitIfOld
+)
+
+// withInventory adds the hosts of hosts_from to a fleet that was just read.
+func (a *app) withInventory(f *fleet.Fleet) *fleet.Fleet {
+	if a.inventory = inventory.New(f, a.stateDir()); a.inventory == nil {
+		return f
+	}
+	switch a.inventoryWait {
+	case waitNever:
+		a.listed = a.inventory.Kept()
+	case waitIfMissing:
+		a.listed = a.inventory.Get(a.signalled, math.MaxInt64, false)
+	case waitIfOld:
+		a.listed = a.inventory.Get(a.signalled, f.HostsFrom.Every, false)
+	}
+	if a.listed.Warning != "" {
+		a.complain("%s (%s)", a.listed.Warning, listInUse(a.listed))
+	}
+	return f.With(a.listed.Hosts)
+}
+
+func listInUse(l *inventory.List) string {
+	if l.At.IsZero() {
+		return "there is no earlier list"
+	}
+	return "using the list of " + l.At.Local().Format(time.DateTime)
+}
+
+// watchInventory makes a system refresh the inventory, and report what is wrong with it.
+func (a *app) watchInventory(s *screen.System) {
+	if a.inventory == nil {
+		return
+	}
+	type facts struct{ problems []impact.Problem }
+	const name = "ssh-inventory"
+	every, inUse := a.fleet.HostsFrom.Every, a.listed
+	look := func(ctx context.Context) (any, error) {
+		l, out := inUse, &facts{}
+		if a.inventoryWait != waitIfOld { // otherwise this command has just asked
+			l = a.inventory.Get(ctx, every, false)
+		}
+		add := func(id, text, why string) {
+			out.problems = append(out.problems, impact.Problem{ID: name + "/" + id, Severity: impact.Warning, System: s.Name,
+				Subject: fleet.Target{Kind: impact.KindHosts, Name: "inventory"}, Text: text, Why: why})
+		}
+		if l.Warning != "" {
+			add("warning", l.Warning, listInUse(l))
+		}
+		if len(l.Skipped) > 0 {
+			add("skipped", fleet.Count(len(l.Skipped), "host")+" left out: unusable name or address", strings.Join(l.Skipped, ", "))
+		}
+		if changes := l.Changes(inUse); changes != "" {
+			add("changed", "the hosts have changed: restart the console", changes)
+		}
+		return out, nil
+	}
+	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
+	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.fleet.HostsFrom.Command[0], Do: func(context.Context) (string, error) {
+		if inUse.Warning != "" {
+			return "", &fleet.Error{Why: inUse.Warning}
+		}
+		return fleet.Count(len(inUse.Hosts), "host"), nil
+	}})
+	others := s.Problems
+	s.Problems = func(snap *screen.Snapshot) []impact.Problem {
+		e, _ := snap.State.Entry(name)
+		if f, ok := e.Facts.(*facts); ok {
+			return append(others(snap), f.problems...)
+		}
+		return others(snap)
+	}
+}
+
+// listedHost is a host of the inventory as data.
+type listedHost struct {
+	Host        string   `json:"host"`
+	Address     string   `json:"address"`
+	Site        string   `json:"site"`
+	Rack        string   `json:"rack"`
+	Role        string   `json:"role"`
+	Environment string   `json:"environment"`
+	Tags        []string `json:"tags"`
+}
+
+var listedColumns = []column[listedHost]{
+	{title: "HOST", cell: text(func(h listedHost) string { return h.Host })},
+	{title: "ADDRESS", cell: text(func(h listedHost) string { return h.Address })},
+	{title: "SITE", drop: 1, cell: text(func(h listedHost) string { return h.Site })},
+	{title: "ROLE", drop: 2, cell: text(func(h listedHost) string { return h.Role })},
+	{title: "ENVIRONMENT", cell: text(func(h listedHost) string { return h.Environment })},
+	{title: "TAGS", flex: true, cell: text(func(h listedHost) string { return strings.Join(h.Tags, ",") })},
+}
+
+func (a *app) hostsInventory() *cobra.Command {
+	c := &cobra.Command{Use: "inventory", Short: "Refresh and list the hosts of hosts_from", Args: cobra.NoArgs,
+		Long: `Run the program of hosts_from now, and list its hosts. If it fails, or if its list has shrunk
+suddenly, Ringside keeps the previous list and the exit code is 3.`}
+	accept := c.Flags().Bool("accept", false, "accept a list that has shrunk")
+	c.RunE = a.run(func(ctx context.Context, _ []string) error {
+		if _, err := a.load(); err != nil {
+			return err
+		}
+		if a.inventory == nil {
+			return usage("the configuration has no hosts_from")
+		}
+		l := a.inventory.Get(ctx, 0, *accept && !a.flags.dryRun && !a.flags.readOnly)
+		if l.Warning != "" {
+			return exit(ExitFailed, "%s (%s)", l.Warning, listInUse(l))
+		}
+		if changes := l.Changes(a.listed); changes != "" {
+			a.complain("%s", changes)
+		}
+		if len(l.Skipped) > 0 {
+			a.complain("left out for an unusable name or address: %s", strings.Join(l.Skipped, ", "))
+		}
+		var rows []listedHost
+		for _, h := range l.Hosts {
+			row := listedHost{h.Name, "", h.Site, h.Rack, h.Role, h.Environment, append([]string{}, h.Tags...)}
+			if h.SSH != nil {
+				row.Address = h.SSH.Address
+			}
+			rows = append(rows, row)
+		}
+		return emit(a, rows, listedColumns)
+	})
+	return c
+}
