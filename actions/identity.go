@@ -285,6 +285,9 @@ func serviceWays(env *Env, t fleet.Target) (out []way) {
 		case x.Traefik != nil:
 			out = append(out, at("service", x.Traefik.File, x.Traefik.Service, x.Traefik.Router))
 		}
+		if h, _ := env.Fleet.Host(x.SSH); h.SSH != nil {
+			out[len(out)-1].host = h.SSH.Address
+		}
 	}
 	return out
 }

@@ -115,7 +115,7 @@ const (
 	ShowMap ID = "power.map"
 
 	Login       ID = "hosts.ssh"
-	RunCommand  ID = "hosts.run"
+	RunCommand  ID = "hosts.command"
 	RetryFailed ID = "hosts.retry"
 
 	WhatIf      ID = "swift.what_if"

@@ -71,6 +71,7 @@ var gate = &shape{kind: kindObject, empty: true, doc: "Checks that a colour must
 var traffic = &shape{kind: kindMany, min: 1, doc: "The proxy in front of the service, or a list of proxies to switch in order.",
 	of: &shape{kind: kindObject, doc: "One proxy.", one: []string{"haproxy", "caddy", "nginx", "traefik"}, fields: []field{
 		{name: "name", shape: &shape{kind: kindText, syntax: serviceSyntax, max: 40, doc: "Name of the proxy. Default: its kind."}},
+		{name: "ssh", shape: &shape{kind: kindText, max: 255, doc: "Name of the host that the proxy runs on, if not this machine. Its sockets, files and commands are reached over SSH."}},
 		{name: "url", shape: &shape{kind: kindText, max: 1024, doc: "URL of the service through the proxy, for test requests: http://host:port."}},
 		{name: "host", shape: word("Host header of test requests. Default: the host in url; with haproxy, the map key.")},
 		{name: "preview", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128,

@@ -103,6 +103,7 @@ type Gate struct {
 // Traffic is one proxy in front of a service. Exactly one of the kinds is set.
 type Traffic struct {
 	Name    string // unique within the service: "haproxy"
+	SSH     string // name of the host that it runs on, "" for this machine
 	URL     string // optional URL of the service through the proxy, for test requests
 	Host    string // Host header for test requests; "" means the URL's host
 	Preview string // header that selects a colour, whichever one is live

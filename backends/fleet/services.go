@@ -190,16 +190,23 @@ func (d *decoder) span(v *value, name string, otherwise time.Duration) time.Dura
 
 // traffic decodes one of a service's proxies.
 func (d *decoder) traffic(v *value, s *Service, t *taken) {
-	p := Traffic{URL: v.str("url"), Host: v.str("host"), Preview: cmp.Or(v.str("preview"), PreviewHeader), Where: v.at}
+	p := Traffic{SSH: v.str("ssh"), URL: v.str("url"), Host: v.str("host"), Preview: cmp.Or(v.str("preview"), PreviewHeader), Where: v.at}
 	if ca := v.str("ca"); ca != "" {
 		p.CA = d.path(ca)
+	}
+	path := func(v *value) string { return d.path(v.text) }
+	if p.SSH != "" {
+		path = d.remotePath
+		if i, ok := d.hosts[p.SSH]; !ok && !d.gaps || ok && d.fleet.Hosts[i].SSH == nil {
+			d.add(v.get("ssh").at, `name it under "hosts:", with "ssh:"`, "there is no host %q with an SSH address", p.SSH)
+		}
 	}
 	var key string // identifies the switch, which no two services may share
 	var kind *value
 	switch {
 	case v.get("haproxy") != nil:
 		kind = v.get("haproxy")
-		p.HAProxy, key = d.haproxy(kind)
+		p.HAProxy, key = d.haproxy(kind, path)
 		p.Host = cmp.Or(p.Host, p.HAProxy.Key)
 	case v.get("caddy") != nil:
 		kind = v.get("caddy")
@@ -210,10 +217,10 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 		}
 	case v.get("nginx") != nil:
 		kind = v.get("nginx")
-		p.Nginx, key = d.nginx(kind)
+		p.Nginx, key = d.nginx(kind, path)
 	case v.get("traefik") != nil:
 		kind = v.get("traefik")
-		p.Traefik, key = d.traefik(kind)
+		p.Traefik, key = d.traefik(kind, path)
 	default:
 		return // already reported
 	}
@@ -222,6 +229,7 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 	if slices.ContainsFunc(s.Traffic, func(o Traffic) bool { return o.Name == p.Name }) {
 		d.add(v.at, "give each proxy a unique name, such as name: edge-1", "two proxies of this service are named %q", p.Name)
 	}
+	key = p.SSH + " " + key
 	if other, twice := t.switches[key]; twice {
 		d.add(v.at, "", "service %q already uses this switch: swapping one would also swap the other", other)
 	}
@@ -250,38 +258,38 @@ func (d *decoder) apart(v *value) {
 	}
 }
 
-func (d *decoder) haproxy(v *value) (*HAProxy, string) {
+func (d *decoder) haproxy(v *value, path func(*value) string) (*HAProxy, string) {
 	h := &HAProxy{Socket: v.str("socket"), Map: v.str("map"), Key: v.str("key"), Blue: v.str("blue"), Green: v.str("green")}
 	switch file := v.str("file"); {
 	case file != "":
-		h.File = d.path(file)
-	case filepath.IsAbs(h.Map):
+		h.File = path(v.get("file"))
+	case filepath.IsAbs(h.Map), strings.HasPrefix(h.Map, "/"):
 		h.File = h.Map
 	}
 	if strings.Contains(h.Socket, "/") {
-		h.Socket = d.path(h.Socket)
+		h.Socket = path(v.get("socket"))
 	} else if u, err := url.Parse("tcp://" + h.Socket); v.get("socket") != nil && (err != nil || u.Port() == "" || checkHostPort(u) != nil) {
 		d.add(v.get("socket").at, "", "socket must be a path or host:port")
 	}
 	return h, h.Socket + " " + h.Map + " " + h.Key
 }
 
-func (d *decoder) nginx(v *value) (*Nginx, string) {
+func (d *decoder) nginx(v *value, path func(*value) string) (*Nginx, string) {
 	n := &Nginx{Upstream: v.str("upstream"), Tells: v.str("tells"), Reload: command(v.get("reload")), PID: nginxPID,
 		Blue: v.get("blue").texts(), Green: v.get("green").texts()}
 	for name, to := range map[string]*string{"include": &n.Include, "config": &n.Config, "pid": &n.PID} {
 		if p := v.str(name); p != "" {
-			*to = d.path(p)
+			*to = path(v.get(name))
 		}
 	}
 	return n, n.Include + " " + n.Upstream
 }
 
-func (d *decoder) traefik(v *value) (*Traefik, string) {
+func (d *decoder) traefik(v *value, path func(*value) string) (*Traefik, string) {
 	t := &Traefik{API: v.str("api"), Service: v.str("service"), Router: v.str("router"),
 		Blue: v.get("blue").texts(), Green: v.get("green").texts()}
 	if file := v.str("file"); file != "" {
-		t.File = d.path(file)
+		t.File = path(v.get("file"))
 	}
 	d.httpURL(v.get("api"))
 	if t.Router != "" && (len(t.Blue) > 1 || len(t.Green) > 1) {

@@ -62,3 +62,11 @@ func (w *writer) readOnlyCommands(f *Fleet) {
 		w.line("  - " + quote(c))
 	}
 }
+
+// remotePath returns a path on another host, where nothing is relative to this file.
+func (d *decoder) remotePath(v *value) string {
+	if !strings.HasPrefix(v.text, "/") {
+		d.add(v.at, "", "a path on another host must be absolute")
+	}
+	return v.text
+}

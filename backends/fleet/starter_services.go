@@ -63,7 +63,7 @@ func portFields(p Ports) []kv {
 }
 
 func trafficFields(t Traffic) []kv {
-	out := []kv{{"url", t.URL}, {"host", t.Host}, {"preview", t.Preview}, {"ca", t.CA}}
+	out := []kv{{"ssh", t.SSH}, {"url", t.URL}, {"host", t.Host}, {"preview", t.Preview}, {"ca", t.CA}}
 	switch {
 	case t.HAProxy != nil:
 		h := t.HAProxy

@@ -51,3 +51,24 @@ func TestMarkerConflict(t *testing.T) {
 		}
 	}
 }
+
+func TestProxyOnAnotherHost(t *testing.T) {
+	const config = `hosts: [{name: "lb[1-2]", ssh: {address: "{name}"}}, {name: plain}]
+engines: [{name: e, context: e}]
+services:
+  - {name: web, engines: e, image: web, compose: {file: c.yml}, ports: {blue: 1, green: 2}, traffic: [
+      {name: a, ssh: lb1, nginx: {include: /etc/up.conf, upstream: web, blue: "a:1", green: "a:2"}},
+      {name: b, ssh: lb2, nginx: {include: /etc/up.conf, upstream: web, blue: "a:1", green: "a:2"}}]}`
+	f, err := Parse("ringside.yaml", []byte(config))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if again, err := Parse(f.File, Starter(f)); err != nil || again.Services[0].Traffic[1].SSH != "lb2" {
+		t.Errorf("the starter file lost the host: %v", err)
+	}
+	for _, c := range [][3]string{{"ssh: lb2", "ssh: plain", "no host"}, {"ssh: lb2", "ssh: lb3", "no host"}, {"ssh: lb2", "ssh: lb1", `service "web"`}, {"/etc/up", "up", "absolute"}} {
+		if _, err := Parse("ringside.yaml", []byte(strings.Replace(config, c[0], c[1], 1))); err == nil || !strings.Contains(err.Error(), c[2]) {
+			t.Errorf("%s: %v", c[1], err)
+		}
+	}
+}

@@ -12,9 +12,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// answer runs a script that prints "ringside:" before its answer, and returns the answer.
+// Answer runs a script that prints "ringside:" before its answer, and returns the answer.
 // Login scripts often print something of their own.
-func (h *Host) answer(ctx context.Context, s Script) ([]byte, error) {
+func (h *Host) Answer(ctx context.Context, s Script) ([]byte, error) {
 	out, err := h.Output(ctx, s)
 	if err != nil {
 		return nil, err
@@ -26,10 +26,13 @@ func (h *Host) answer(ctx context.Context, s Script) ([]byte, error) {
 	return out, nil
 }
 
+// noSuchFile is the exit code with which a script reports fs.ErrNotExist.
+const noSuchFile = 44
+
 // ReadFile returns the content of a regular file of at most about limit bytes.
 func (h *Host) ReadFile(ctx context.Context, path string, limit int) ([]byte, error) {
-	return h.answer(ctx, Script{Name: "get", Args: []string{path}, Limit: limit + 4<<10,
-		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 1; }; printf ringside:; cat <"$1"`})
+	return h.Answer(ctx, Script{Name: "get", Args: []string{path}, Limit: limit + 4<<10,
+		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 44; }; printf ringside:; cat <"$1"`})
 }
 
 const sha256Of = `sum() { s=$({ sha256sum || shasum -a 256 || sha256; } 2>/dev/null <"$1") && echo "${s%% *}" || { echo "cannot checksum $1" >&2; exit 1; }; }
@@ -37,7 +40,7 @@ const sha256Of = `sum() { s=$({ sha256sum || shasum -a 256 || sha256; } 2>/dev/n
 
 // Sum returns the SHA-256 of a file in hex, "" if there is no such file.
 func (h *Host) Sum(ctx context.Context, path string) (string, error) {
-	out, err := h.answer(ctx, Script{Name: "sum", Args: []string{path}, Text: sha256Of + `printf ringside:; [ ! -f "$1" ] || sum "$1"`})
+	out, err := h.Answer(ctx, Script{Name: "sum", Args: []string{path}, Text: sha256Of + `printf ringside:; [ ! -f "$1" ] || sum "$1"`})
 	return strings.TrimSpace(string(out)), err
 }
 
@@ -91,7 +94,7 @@ func (h *Host) Restore(ctx context.Context, path, backup string) error {
 
 // Marker reads the host's marker.
 func (h *Host) Marker(ctx context.Context) (fleet.Marker, error) {
-	out, err := h.answer(ctx, Script{Name: "marker", Args: []string{fleet.MarkerFile}, Limit: 16 << 10,
+	out, err := h.Answer(ctx, Script{Name: "marker", Args: []string{fleet.MarkerFile}, Limit: 16 << 10,
 		Text: `f=${RINGSIDE_ROOT-}$1; printf ringside:; if [ -e "$f" ] || { [ -d "${f%/*}" ] && [ ! -x "${f%/*}" ]; }; then cat "$f"; fi`})
 	return fleet.Marker(strings.Join(strings.Fields(fleet.Clean(string(out))), " ")), err
 }

@@ -107,7 +107,7 @@ func (j Job) Stop(ctx context.Context) error {
 
 // State asks the host about the job.
 func (j Job) State(ctx context.Context) (s JobState, err error) {
-	out, err := j.Host.answer(ctx, Script{Name: "state", Text: jobState, Args: []string{j.name()}})
+	out, err := j.Host.Answer(ctx, Script{Name: "state", Text: jobState, Args: []string{j.name()}})
 	if err != nil {
 		return s, err
 	}

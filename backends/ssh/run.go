@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"strings"
 	"sync"
 	"time"
@@ -92,6 +93,8 @@ func (h *Host) Check(s Script, r Result) error {
 	switch {
 	case r.Cut:
 		return h.fail(s.Name, bound.Exceeded(int64(len(r.Out)), ""))
+	case r.Code == noSuchFile:
+		return h.fail(s.Name, &reason{Failed, lastLine(r.Stderr), "", fs.ErrNotExist})
 	case r.Code != 0:
 		return h.fail(s.Name, errors.New(cmp.Or(lastLine(r.Stderr), lastLine(string(r.Out)), fmt.Sprint("exit code ", r.Code))))
 	}

@@ -33,13 +33,13 @@ type caddy struct {
 	http *http.Client
 }
 
-func newCaddy(spec fleet.Caddy) *caddy {
+func newCaddy(spec fleet.Caddy, on machine) *caddy {
 	c := &caddy{Caddy: spec, base: strings.TrimSuffix(spec.Admin, "/")}
-	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true}
+	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true, DialContext: on.dial}
 	if strings.HasPrefix(spec.Admin, "/") {
 		c.base = "http://127.0.0.1" // a Host that Caddy accepts on a socket
 		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return (&net.Dialer{}).DialContext(ctx, "unix", spec.Admin)
+			return on.dial(ctx, "unix", spec.Admin)
 		}
 	}
 	c.http = &http.Client{Transport: bound.NewTransport(t, apiAnswer.Always)}

@@ -49,10 +49,10 @@ func TestHAProxyThatWasStopped(t *testing.T) {
 		t.Fatal(line, err)
 	}
 	const other = 10 * time.Hour // differs from the process's age
-	if _, err := earlierThan(cmd.Process.Pid, other, socket); err != nil {
+	if _, err := earlierThan(t.Context(), here{}, cmd.Process.Pid, other, socket); err != nil {
 		t.Error(err)
 	}
-	if _, err := earlierThan(cmd.Process.Pid, other, filepath.Join(dir, "another")); err == nil {
+	if _, err := earlierThan(t.Context(), here{}, cmd.Process.Pid, other, filepath.Join(dir, "another")); err == nil {
 		t.Error("a namesake is taken for HAProxy")
 	}
 }

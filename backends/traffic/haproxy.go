@@ -14,11 +14,14 @@ import (
 
 // haproxy switches by changing one map entry, first in the file and then in the running
 // process, so that a concurrent reload can only complete the switch.
-type haproxy struct{ fleet.HAProxy }
+type haproxy struct {
+	fleet.HAProxy
+	on machine
+}
 
 func (h *haproxy) look(ctx context.Context) (*View, error) {
 	v := &View{Blue: nothing(h.Blue), Green: nothing(h.Green)}
-	if !strings.Contains(h.Socket, "/") {
+	if !strings.Contains(h.Socket, "/") && h.on == (here{}) {
 		v.Insecure = "the runtime socket is plain TCP: neither encrypted nor authenticated"
 	}
 	out, err := h.command(ctx, "show map "+h.Map)
@@ -36,7 +39,7 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 	if h.File == "" {
 		v.Notes = append(v.Notes, "a reload of HAProxy would undo the switch: cannot access the map file")
 	} else {
-		value, err := h.fileValue()
+		value, err := h.fileValue(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -68,13 +71,13 @@ func (h *haproxy) earlier(ctx context.Context, v *View) error {
 	}
 	old, err := []int(nil), errors.New("HAProxy runs on another machine")
 	if strings.Contains(h.Socket, "/") {
-		old, err = earlierThan(pid, uptime, h.Socket)
+		old, err = earlierThan(ctx, h.on, pid, uptime, h.Socket)
 	}
 	v.Leaving = len(old)
 	for _, side := range []*Side{&v.Blue, &v.Green} {
 		n := 0
 		if err == nil {
-			n, err = connected(old, side.addresses())
+			n, err = connected(ctx, h.on, old, side.addresses())
 		}
 		if err != nil && side.Sessions == 0 {
 			side.Sessions = -1
@@ -121,8 +124,8 @@ func (h *haproxy) liveValue(answer string) (string, error) {
 	return "", &reason{why: fmt.Sprintf("the running map has no key %s", h.Key), hint: "add it to the map file and reload HAProxy"}
 }
 
-func (h *haproxy) fileValue() (string, error) {
-	b, err := readFile(h.File)
+func (h *haproxy) fileValue(ctx context.Context) (string, error) {
+	b, err := h.on.read(ctx, h.File, maxFile)
 	if err != nil {
 		return "", err
 	}
@@ -176,7 +179,7 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	if len(was.Side(to).Servers) == 0 {
 		return &reason{why: "HAProxy has no backend " + backend + " with a server", hint: "add it to haproxy.cfg and reload HAProxy"}
 	}
-	if err := h.keep(backend); err != nil {
+	if err := h.keep(ctx, backend); err != nil {
 		return err
 	}
 	if was.Live == to {
@@ -186,7 +189,7 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	if err != nil && was.KeptName != "" {
 		// The switch failed, so restore the file or a later reload would switch.
 		if now, look := h.look(context.WithoutCancel(ctx)); look == nil && now.Live == was.Live {
-			if back := h.keep(was.LiveName); back != nil {
+			if back := h.keep(context.WithoutCancel(ctx), was.LiveName); back != nil {
 				return &reason{why: fmt.Sprintf("%v; also failed to restore the map file: %v", err, back), err: err,
 					hint: "the file says " + backend + ": a reload would switch; run: ringside services settle"}
 			}
@@ -230,11 +233,11 @@ func (h *haproxy) readBack(ctx context.Context, backend string) error {
 }
 
 // keep writes backend to the map file, if there is one.
-func (h *haproxy) keep(backend string) error {
+func (h *haproxy) keep(ctx context.Context, backend string) error {
 	if h.File == "" {
 		return nil
 	}
-	b, err := readFile(h.File)
+	b, err := h.on.read(ctx, h.File, maxFile)
 	if err != nil {
 		return err
 	}
@@ -245,17 +248,17 @@ func (h *haproxy) keep(backend string) error {
 	if text == string(b) {
 		return nil
 	}
-	return replaceFile(h.File, []byte(text))
+	return h.on.replace(h.File, []byte(text))
 }
 
-func (h *haproxy) leave(to fleet.Colour) error {
+func (h *haproxy) leave(ctx context.Context, to fleet.Colour) error {
 	if h.File == "" {
 		return &reason{why: "cannot access the map file"}
 	}
-	return h.keep(h.Backend(to))
+	return h.keep(ctx, h.Backend(to))
 }
 
-func (h *haproxy) settle(_ context.Context, was *View) error { return h.keep(was.LiveName) }
+func (h *haproxy) settle(ctx context.Context, was *View) error { return h.keep(ctx, was.LiveName) }
 
 // stat reads a backend and its servers. A missing backend has no servers.
 func (h *haproxy) stat(ctx context.Context, side *Side) error {

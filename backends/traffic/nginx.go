@@ -1,7 +1,6 @@
 package traffic
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,11 +24,12 @@ const (
 // workers.
 type nginx struct {
 	fleet.Nginx
+	on    machine
 	tells func(ctx context.Context, header string) (string, error)
 }
 
 func (n *nginx) look(ctx context.Context) (*View, error) {
-	text, err := readFile(n.Include)
+	text, err := n.on.read(ctx, n.Include, maxFile)
 	if err != nil {
 		return nil, err
 	}
@@ -44,23 +44,23 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 			side.Servers = append(side.Servers, Server{Name: a, Address: a, State: Unchecked})
 		}
 	}
-	m := readMaster(n.PID)
+	m := readMaster(ctx, n.on, n.PID)
 	v.Leaving = len(m.leaving)
 	n.inForce(ctx, v, m)
-	n.open(v, m)
+	n.open(ctx, v, m)
 	return v, nil
 }
 
 // open counts the connections to colours that are not live. Only pre-reload workers can hold
 // any.
-func (n *nginx) open(v *View, m master) {
+func (n *nginx) open(ctx context.Context, v *View, m master) {
 	for c, side := range map[fleet.Colour]*Side{fleet.Blue: &v.Blue, fleet.Green: &v.Green} {
 		if c == v.Live {
 			continue
 		}
 		open, err := 0, m.err
 		if err == nil {
-			open, err = connected(m.leaving, n.Servers(c))
+			open, err = connected(ctx, n.on, m.leaving, n.Servers(c))
 		}
 		if side.Sessions = open; err != nil {
 			side.Sessions, v.Unseen = -1, fmt.Sprintf("cannot see the connections of nginx's old workers: %v", err)
@@ -88,7 +88,7 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) {
 		v.Why = fmt.Sprintf("the header %s says %q, which matches neither colour", n.Tells, told)
 		return
 	}
-	changed, err := modified(n.Include)
+	changed, err := n.on.modified(ctx, n.Include)
 	switch {
 	case err != nil:
 		v.Why = err.Error()
@@ -164,7 +164,7 @@ func uncommented(text string) string {
 }
 
 func (n *nginx) swap(ctx context.Context, was *View, to fleet.Colour) error {
-	before, err := readFile(n.Include)
+	before, err := n.on.read(ctx, n.Include, maxFile)
 	if err != nil {
 		return err
 	}
@@ -172,15 +172,18 @@ func (n *nginx) swap(ctx context.Context, was *View, to fleet.Colour) error {
 		return err
 	}
 	back := func(err error) error {
-		if e := replaceFile(n.Include, before); e != nil {
+		if e := n.on.replace(n.Include, before); e != nil {
 			return &reason{why: fmt.Sprintf("%v; also failed to restore the include file: %v", err, e), err: err, hint: "restore it by hand, or a later reload will switch"}
+		}
+		if was.Live == was.Kept {
+			n.backdate(context.WithoutCancel(ctx))
 		}
 		return err
 	}
 	if err := n.test(ctx); err != nil {
 		return back(err)
 	}
-	workers := readMaster(n.PID).workers
+	workers := readMaster(ctx, n.on, n.PID).workers
 	if err := n.reload(ctx); err != nil {
 		return back(err)
 	}
@@ -203,7 +206,7 @@ func (n *nginx) wait(ctx context.Context, to fleet.Colour, old []int) error {
 		} else if good++; good >= steady {
 			return nil
 		}
-		m := readMaster(n.PID)
+		m := readMaster(limited, n.on, n.PID)
 		if m.err == nil && slices.ContainsFunc(m.workers, func(pid int) bool { return slices.Contains(old, pid) }) {
 			good = 0
 		} else if m.err == nil && good > 0 {
@@ -236,31 +239,27 @@ func (n *nginx) write(text string, to fleet.Colour) error {
 	if err != nil {
 		return &reason{why: n.Include + ": " + err.Error()}
 	}
-	return replaceFile(n.Include, []byte(text[:begin]+block+text[end:]))
+	return n.on.replace(n.Include, []byte(text[:begin]+block+text[end:]))
 }
 
 // test runs nginx -t.
 func (n *nginx) test(ctx context.Context) error {
-	program, err := exec.LookPath("nginx")
-	if err != nil {
-		program = "/usr/sbin/nginx" // not in every user's PATH
-	}
-	args := []string{program, "-t", "-q"}
+	args := []string{"nginx", "-t", "-q"}
 	if n.Config != "" {
 		args = append(args, "-c", n.Config)
 	}
-	return execute(ctx, args, "nginx rejected the new configuration; nothing was switched")
+	return n.execute(ctx, args, "nginx rejected the new configuration; nothing was switched")
 }
 
 func (n *nginx) reload(ctx context.Context) error {
 	if len(n.Reload) > 0 {
-		return execute(ctx, n.Reload, "the reload command failed")
+		return n.execute(ctx, n.Reload, "the reload command failed")
 	}
-	return hangUp(n.PID)
+	return hangUp(ctx, n.on, n.PID)
 }
 
-func (n *nginx) leave(to fleet.Colour) error {
-	text, err := readFile(n.Include)
+func (n *nginx) leave(ctx context.Context, to fleet.Colour) error {
+	text, err := n.on.read(ctx, n.Include, maxFile)
 	if err != nil {
 		return err
 	}
@@ -268,32 +267,42 @@ func (n *nginx) leave(to fleet.Colour) error {
 }
 
 // settle rewrites the file to match the live colour. No reload is needed.
-func (n *nginx) settle(_ context.Context, was *View) error {
-	text, err := readFile(n.Include)
+func (n *nginx) settle(ctx context.Context, was *View) error {
+	text, err := n.on.read(ctx, n.Include, maxFile)
 	if err != nil {
 		return err
 	}
-	return n.write(string(text), was.Live)
+	if err = n.write(string(text), was.Live); err == nil {
+		n.backdate(ctx)
+	}
+	return err
+}
+
+// backdate makes an include file that was rewritten to what is in force older than the
+// workers. Otherwise inForce would take it for a switch that still awaits its reload.
+func (n *nginx) backdate(ctx context.Context) {
+	if n.Tells != "" {
+		return
+	}
+	if m := readMaster(ctx, n.on, n.PID); m.err == nil {
+		_ = n.on.setModified(ctx, n.Include, m.newest.Add(-time.Second)) // the file is right either way
+	}
 }
 
 // execute runs a program and returns its output as the error if it fails.
-func execute(ctx context.Context, args []string, what string) error {
+func (n *nginx) execute(ctx context.Context, args []string, what string) error {
 	ctx, cancel := context.WithTimeout(ctx, binaryLimit)
 	defer cancel()
-	var out bytes.Buffer
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.WaitDelay = time.Second // a grandchild may keep the pipes open
-	err := cmd.Run()
+	out, err := n.on.run(ctx, args)
 	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, exec.ErrNotFound):
-		return &reason{why: args[0] + " is not installed here", err: err}
+		return &reason{why: args[0] + " is not installed", err: err}
 	}
-	said := strings.TrimSpace(fleet.Clean(out.String())) // mask before truncating, or half a secret could leak
+	said := strings.TrimSpace(fleet.Clean(out)) // mask before truncating, or half a secret could leak
 	said = strings.ToValidUTF8(said[:min(len(said), 2000)], "")
 	if said == "" {
 		said = err.Error()

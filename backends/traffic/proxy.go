@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 )
 
 // driver implements one kind of proxy.
@@ -26,7 +27,9 @@ type driver interface {
 }
 
 // leaver is a driver that can update the saved config while the proxy is down.
-type leaver interface{ leave(to fleet.Colour) error }
+type leaver interface {
+	leave(ctx context.Context, to fleet.Colour) error
+}
 
 // forcer is a driver that can switch the running proxy without its saved config.
 type forcer interface {
@@ -49,17 +52,19 @@ type Proxy struct {
 }
 
 // New returns a Proxy. It does not connect until first use.
-func New(s fleet.Service, t fleet.Traffic) *Proxy {
+// If it runs on another host, that has to be among hosts.
+func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
+	on := machineOf(t, hosts)
 	p := &Proxy{service: s.Name, spec: t, gate: s.Gate, refresh: make(chan struct{}, 1)}
 	switch {
 	case t.HAProxy != nil:
-		p.drv = &haproxy{*t.HAProxy}
+		p.drv = &haproxy{*t.HAProxy, on}
 	case t.Caddy != nil:
-		p.drv = newCaddy(*t.Caddy)
+		p.drv = newCaddy(*t.Caddy, on)
 	case t.Nginx != nil:
-		p.drv = &nginx{Nginx: *t.Nginx, tells: p.tells}
+		p.drv = &nginx{Nginx: *t.Nginx, on: on, tells: p.tells}
 	default:
-		p.drv = newTraefik(*t.Traefik)
+		p.drv = newTraefik(*t.Traefik, on)
 	}
 	return p
 }
@@ -118,7 +123,7 @@ func (p *Proxy) Leave(to fleet.Colour) error {
 	if !ok {
 		return p.fail("leave", &reason{why: "cannot access its saved config"})
 	}
-	return p.fail("leave", l.leave(to))
+	return p.fail("leave", l.leave(context.Background(), to))
 }
 
 // Force switches only the running proxy, for when the saved config cannot be read or

@@ -5,15 +5,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-
-	"ringside/backends/fleet/bound"
 )
 
 // maxFile limits the size of a file that is read in full.
 const maxFile = 4 << 20
-
-// readFile reads a small file.
-func readFile(path string) ([]byte, error) { return bound.File(path, maxFile) }
 
 // replaceFile atomically and durably replaces a file's contents, preserving its mode and
 // owner. It writes and syncs a temporary file, renames it into place and syncs the

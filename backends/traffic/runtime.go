@@ -3,7 +3,6 @@ package traffic
 import (
 	"context"
 	"io"
-	"net"
 	"strings"
 	"time"
 
@@ -29,18 +28,18 @@ func (h *haproxy) command(ctx context.Context, text string) (string, error) {
 	if strings.Contains(h.Socket, "/") {
 		network = "unix"
 	}
-	conn, err := (&net.Dialer{}).DialContext(ctx, network, h.Socket)
+	conn, err := h.on.dial(ctx, network, h.Socket)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close()
-	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
 	if _, err := io.WriteString(conn, text+"\n"); err != nil {
 		return "", said(ctx, err)
 	}
 	b, err := bound.All(conn, maxAnswer)
-	if err != nil {
+	if err != nil || ctx.Err() != nil { // a forwarded connection that was closed reads as a short answer
 		return "", said(ctx, err)
 	}
 	return strings.TrimRight(string(b), "\n"), nil

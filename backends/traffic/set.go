@@ -1,6 +1,9 @@
 package traffic
 
-import "ringside/backends/fleet"
+import (
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
 
 // Set holds the proxies of a fleet.
 type Set struct {
@@ -9,11 +12,11 @@ type Set struct {
 }
 
 // NewSet returns the proxies of services. They do not connect until first use.
-func NewSet(services []fleet.Service) *Set {
+func NewSet(services []fleet.Service, hosts ...*ssh.Host) *Set {
 	s := &Set{by: map[string][]*Proxy{}}
 	for _, svc := range services {
 		for _, t := range svc.Traffic {
-			p := New(svc, t)
+			p := New(svc, t, hosts...)
 			s.all = append(s.all, p)
 			s.by[svc.Name] = append(s.by[svc.Name], p)
 		}

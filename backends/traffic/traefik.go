@@ -22,15 +22,16 @@ const applyLimit = 20 * time.Second
 // config comes from Traefik's API; without the API, only the file is known.
 type traefik struct {
 	fleet.Traefik
+	on   machine
 	http *http.Client
 }
 
-func newTraefik(spec fleet.Traefik) *traefik {
-	return &traefik{spec, &http.Client{Transport: bound.NewTransport(&http.Transport{DisableKeepAlives: true}, apiAnswer.Always)}}
+func newTraefik(spec fleet.Traefik, on machine) *traefik {
+	return &traefik{spec, on, &http.Client{Transport: bound.NewTransport(&http.Transport{DisableKeepAlives: true, DialContext: on.dial}, apiAnswer.Always)}}
 }
 
 func (t *traefik) look(ctx context.Context) (*View, error) {
-	text, err := readFile(t.File)
+	text, err := t.on.read(ctx, t.File, maxFile)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +161,7 @@ func (t *traefik) get(ctx context.Context, path string, into any) error {
 }
 
 func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
-	before, err := readFile(t.File)
+	before, err := t.on.read(ctx, t.File, maxFile)
 	if err != nil {
 		return err
 	}
@@ -184,7 +185,7 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 		err = &reason{why: fmt.Sprintf("the file was written, but Traefik did not pick it up within %s", fleet.Span(applyLimit)), hint: "check Traefik's log, and that it watches the directory, not the file"}
 	}
 	if was.Live == to.Other() {
-		if e := replaceFile(t.File, before); e != nil {
+		if e := t.on.replace(t.File, before); e != nil {
 			return &reason{why: fmt.Sprintf("%v; also failed to restore the file: %v", err, e), err: err, hint: "restore it by hand, or Traefik will switch later"}
 		}
 	}
@@ -203,11 +204,11 @@ func (t *traefik) write(text string, to fleet.Colour) error {
 	if err != nil {
 		return &reason{why: t.File + ": " + err.Error()}
 	}
-	return replaceFile(t.File, []byte(text))
+	return t.on.replace(t.File, []byte(text))
 }
 
-func (t *traefik) settle(_ context.Context, was *View) error {
-	text, err := readFile(t.File)
+func (t *traefik) settle(ctx context.Context, was *View) error {
+	text, err := t.on.read(ctx, t.File, maxFile)
 	if err != nil {
 		return err
 	}

@@ -184,7 +184,7 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	}
 	a.ssh = ssh.NewPool(f.Hosts, a.stateDir())
 	a.survey = survey.NewSource(f, a.ssh)
-	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services), swift.NewSet(f)
+	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)
 	if path := a.ledgerPath(); path != "" {
 		a.clusters.Remember(filepath.Dir(path))
 	}

@@ -92,7 +92,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		}
 	case "get", "marker":
 		if out = "ringside:" + text; !exists && name == "get" {
-			return args[0] + ": no such file\n", 1
+			return args[0] + ": no such file\n", 44
 		}
 	case "sum":
 		if out = "ringside:"; exists {

@@ -46,6 +46,11 @@ func (r *Rig) Reset(host string) {
 	r.rig("reset", host)
 }
 
+// Command returns the words that, put before a command, run it on a host.
+func (r *Rig) Command(host string) []string {
+	return []string{os.Getenv("RINGSIDE_TEST_HOSTS_RIG"), "in", r.Dir, host}
+}
+
 func (r *Rig) rig(verb string, args ...string) string {
 	r.t.Helper()
 	out, err := exec.Command(os.Getenv("RINGSIDE_TEST_HOSTS_RIG"), append([]string{verb, r.Dir}, args...)...).CombinedOutput()

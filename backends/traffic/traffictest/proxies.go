@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -53,6 +54,13 @@ func FreeAddress(t testing.TB) string {
 // green are space-separated addresses.
 func StartProxies(t testing.TB, blue, green string, kinds ...string) *Real {
 	t.Helper()
+	return StartProxiesIn(t, nil, blue, green, kinds...)
+}
+
+// StartProxiesIn is StartProxies on a host of .ci/hosts; in is the command that runs another
+// one there.
+func StartProxiesIn(t testing.TB, in []string, blue, green string, kinds ...string) *Real {
+	t.Helper()
 	Require(t, kinds...)
 	script, err := filepath.Abs("../../.ci/proxies") // tests run in their package, two levels below the root
 	if err != nil {
@@ -62,13 +70,21 @@ func StartProxies(t testing.TB, blue, green string, kinds ...string) *Real {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(script, append([]string{"up", dir}, kinds...)...)
+	command := func(args ...string) *exec.Cmd { return exec.Command(script, args...) }
+	if in != nil {
+		os.Remove(dir) // it exists only there
+		text, _ := os.ReadFile(script)
+		command = func(args ...string) *exec.Cmd {
+			return exec.Command(in[0], slices.Concat(in[1:], []string{"/bin/bash", "-c", string(text), "proxies"}, args)...)
+		}
+	}
+	cmd := command(append([]string{"up", dir}, kinds...)...)
 	cmd.Env = append(os.Environ(), "BLUE="+blue, "GREEN="+green)
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	out, err := cmd.Output()
 	t.Cleanup(func() {
-		if out, err := exec.Command(script, "down", dir).CombinedOutput(); err != nil {
+		if out, err := command("down", dir).CombinedOutput(); err != nil {
 			t.Errorf("%v: %s", err, out)
 		}
 	})

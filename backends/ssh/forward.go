@@ -1,0 +1,37 @@
+package ssh
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+
+	gossh "golang.org/x/crypto/ssh"
+)
+
+// Dial connects from the host to one of its sockets: network is "tcp" or "unix". The
+// connection has no deadlines; close it to stop waiting.
+func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	c, release, err := open(ctx, h, func(c *gossh.Client) (net.Conn, error) { return c.Dial(network, address) })
+	var refused *gossh.OpenChannelError
+	switch {
+	case errors.Is(err, errProgram):
+		err = &reason{Misconfigured, "sockets cannot be reached on a host that needs the system's ssh, as for ProxyJump", "run Ringside on a machine that reaches HOST directly", err}
+	case errors.As(err, &refused):
+		err = &reason{Failed, "cannot connect to " + address + " there: " + refused.Message, "is it listening and open to your login, and does sshd allow forwarding?", err}
+	}
+	if err != nil {
+		return nil, h.fail("connect", err)
+	}
+	return &forwarded{c, sync.OnceFunc(func() { release(false) })}, nil
+}
+
+type forwarded struct {
+	net.Conn
+	release func()
+}
+
+func (f *forwarded) Close() error {
+	defer f.release()
+	return f.Conn.Close()
+}

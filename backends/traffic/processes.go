@@ -1,0 +1,263 @@
+package traffic
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// ticks is USER_HZ, the unit of times in /proc (proc(5)). It is 100 on all our architectures.
+const ticks = 100
+
+// process is what /proc/PID/stat says.
+type process struct {
+	pid, parent int
+	name        string
+	start       time.Duration // after boot
+}
+
+// parseStat reads /proc/PID/stat, whose second field is a name in parentheses that may
+// contain anything.
+func parseStat(text string) (p process, ok bool) {
+	pid, rest, _ := strings.Cut(text, " (")
+	end := strings.LastIndexByte(rest, ')')
+	f := strings.Fields(rest[end+1:])
+	if end < 0 || len(f) < 20 {
+		return p, false
+	}
+	p.pid, _ = strconv.Atoi(pid)
+	p.parent, _ = strconv.Atoi(f[1])
+	began, err := strconv.ParseInt(f[19], 10, 64)
+	p.name, p.start = rest[:end], time.Duration(began)*(time.Second/ticks)
+	return p, err == nil
+}
+
+// procFile reads a file of a process. It is empty if the process has ended.
+func procFile(ctx context.Context, on machine, pid int, name string) (string, error) {
+	text, err := on.read(ctx, fmt.Sprintf("/proc/%d/%s", pid, name), 64<<20)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
+		return "", nil
+	}
+	return string(text), err
+}
+
+// startJitter is how exactly the start of a process is known: the kernel counts it, and the
+// time since boot, in hundredths of a second.
+const startJitter = 50 * time.Millisecond
+
+// master is what can be seen of nginx's processes.
+type master struct {
+	workers []int     // those that take requests, sorted
+	newest  time.Time // start of the newest of them, by their machine's clock
+	leaving []int     // workers that are finishing their connections
+	err     error     // why nothing is known
+}
+
+// pidOf reads a PID file.
+func pidOf(ctx context.Context, on machine, file string) (int, error) {
+	b, err := on.read(ctx, file, 64<<10)
+	if err != nil {
+		return 0, err
+	}
+	pid, err := strconv.Atoi(string(bytes.TrimSpace(b)))
+	if err != nil || pid <= 1 {
+		return 0, &reason{why: file + " does not contain a PID", hint: "check that nginx is running"}
+	}
+	return pid, nil
+}
+
+// readMaster finds nginx's workers.
+func readMaster(ctx context.Context, on machine, pidFile string) (m master) {
+	now, uptime, err := on.clock(ctx)
+	if err != nil {
+		return master{err: err}
+	}
+	pid, err := pidOf(ctx, on, pidFile)
+	if err != nil {
+		return master{err: err}
+	}
+	stats, err := on.processes(ctx)
+	if err != nil {
+		return master{err: err}
+	}
+	var children []process
+	for _, text := range stats {
+		if p, ok := parseStat(text); ok && p.parent == pid {
+			children = append(children, p)
+		}
+	}
+	titles, err := on.titles(ctx, children)
+	if err != nil {
+		return master{err: err}
+	}
+	for _, p := range children {
+		switch title := titles[p.pid]; {
+		case strings.Contains(title, "shutting down"):
+			m.leaving = append(m.leaving, p.pid)
+		case strings.Contains(title, "worker process"):
+			m.workers = append(m.workers, p.pid)
+			if at := now.Add(p.start - uptime); at.After(m.newest) {
+				m.newest = at
+			}
+		}
+	}
+	if len(m.workers) == 0 {
+		m.err = fmt.Errorf("process %d (from %s) has no nginx workers", pid, pidFile)
+	}
+	slices.Sort(m.workers)
+	return m
+}
+
+// hangUp tells nginx's master to reload. By now its number may belong to another process,
+// which a HUP would end.
+func hangUp(ctx context.Context, on machine, pidFile string) error {
+	pid, err := pidOf(ctx, on, pidFile)
+	if err != nil {
+		return err
+	}
+	if _, _, err := on.clock(ctx); errors.Is(err, errNoProc) {
+		return on.hangUp(ctx, pid)
+	}
+	switch title, err := on.read(ctx, fmt.Sprintf("/proc/%d/cmdline", pid), 64<<10); {
+	case errors.Is(err, fs.ErrNotExist):
+		return &reason{why: fmt.Sprintf("nginx is not running: no process %d (from %s)", pid, pidFile)}
+	case err != nil:
+		return err
+	case !bytes.Contains(title, []byte("nginx")):
+		return &reason{why: fmt.Sprintf("process %d (from %s) is not nginx", pid, pidFile), hint: "check pid in the proxy's settings"}
+	}
+	return on.hangUp(ctx, pid)
+}
+
+// sameStart is how far the age of a process may differ from the uptime that it reports: a
+// slow machine reads a long configuration in between.
+const sameStart = time.Minute
+
+// earlierThan finds the HAProxy processes that are finishing their connections after a
+// reload; the running one has them on its command line (-sf). It must be the process that
+// reported this uptime, and not its namesake on another machine or in a container. HAProxy's
+// clock stands still while it is stopped or its machine is paused: then the socket decides.
+func earlierThan(ctx context.Context, on machine, pid int, uptime time.Duration, socket string) (out []int, err error) {
+	_, sinceBoot, err := on.clock(ctx)
+	if err != nil {
+		return nil, err
+	}
+	stat, err := procFile(ctx, on, pid, "stat")
+	if err != nil {
+		return nil, err
+	}
+	if p, _ := parseStat(stat); p.name != "haproxy" || (sinceBoot-p.start-uptime).Abs() > sameStart && !listens(ctx, on, pid, socket) {
+		return nil, fmt.Errorf("its process %d is on another machine or in a container", pid)
+	}
+	line, err := procFile(ctx, on, pid, "cmdline")
+	if err != nil {
+		return nil, err
+	}
+	args := strings.Split(line, "\x00")
+	for i := slices.Index(args, "-sf") + 1; i > 0 && i < len(args); i++ {
+		old, err := strconv.Atoi(args[i])
+		if err != nil {
+			break
+		}
+		name, err := procFile(ctx, on, old, "comm")
+		if err != nil {
+			return nil, err
+		}
+		if strings.TrimSpace(name) == "haproxy" { // the number may have been reused
+			out = append(out, old)
+		}
+	}
+	return out, nil
+}
+
+// listens reports whether a process has a Unix socket at a path. HAProxy binds it under a
+// longer name and renames it, which the kernel does not notice.
+func listens(ctx context.Context, on machine, pid int, path string) bool {
+	mine, _ := sockets(ctx, on, pid)
+	text, _ := procFile(ctx, on, pid, "net/unix")
+	for line := range strings.Lines(text) {
+		// number, references, protocol, flags, type, state, inode, path (proc(5))
+		if f := strings.Fields(line); len(f) > 7 && mine[f[6]] && (f[7] == path || strings.HasPrefix(f[7], path+".")) {
+			return true
+		}
+	}
+	return false
+}
+
+// sockets returns the inodes of the sockets that a process has open.
+func sockets(ctx context.Context, on machine, pid int) (map[string]bool, error) {
+	links, err := on.descriptors(ctx, pid)
+	mine := map[string]bool{}
+	for _, link := range links {
+		if inode, ok := strings.CutPrefix(link, "socket:["); ok {
+			mine[strings.TrimSuffix(inode, "]")] = true
+		}
+	}
+	return mine, err
+}
+
+// connected counts the connections from some processes, which share a network namespace, to
+// any of some addresses.
+func connected(ctx context.Context, on machine, pids []int, to []string) (n int, err error) {
+	var wanted []netip.AddrPort
+	for _, address := range to {
+		at, err := netip.ParseAddrPort(address)
+		if err != nil && len(pids) > 0 {
+			return 0, fmt.Errorf("%q is not an IP address and port", fleet.Clean(address))
+		}
+		wanted = append(wanted, at)
+	}
+	var tables string
+	for _, pid := range pids {
+		mine, err := sockets(ctx, on, pid)
+		if err != nil {
+			return 0, err
+		}
+		if tables == "" {
+			for _, name := range []string{"net/tcp", "net/tcp6"} {
+				text, err := procFile(ctx, on, pid, name)
+				if err != nil {
+					return 0, err
+				}
+				tables += text
+			}
+		}
+		for line := range strings.Lines(tables) {
+			// sl, local, remote, state, queues, timer, retransmits, uid, timeout, inode (proc(5))
+			if f := strings.Fields(line); len(f) > 9 && mine[f[9]] && slices.Contains(wanted, kernelAddress(f[2])) {
+				n++
+			}
+		}
+	}
+	return n, nil
+}
+
+// kernelAddress reads "0100007F:1F90": words of four bytes in the machine's order, here
+// little-endian, and the port.
+func kernelAddress(text string) netip.AddrPort {
+	host, port, _ := strings.Cut(text, ":")
+	var raw []byte
+	for i := 0; i+8 <= len(host); i += 8 {
+		word, err := strconv.ParseUint(host[i:i+8], 16, 32)
+		if err != nil {
+			return netip.AddrPort{}
+		}
+		raw = append(raw, byte(word), byte(word>>8), byte(word>>16), byte(word>>24))
+	}
+	ip, ok := netip.AddrFromSlice(raw)
+	p, err := strconv.ParseUint(port, 16, 16)
+	if !ok || err != nil {
+		return netip.AddrPort{}
+	}
+	return netip.AddrPortFrom(ip.Unmap(), uint16(p))
+}

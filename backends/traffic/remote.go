@@ -1,0 +1,136 @@
+package traffic
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"net"
+	"os/exec"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// remoteLimit bounds one short call to a host.
+const remoteLimit = 10 * time.Second
+
+// machineOf returns where a proxy runs; hosts are those of the fleet.
+func machineOf(t fleet.Traffic, hosts []*ssh.Host) machine {
+	if t.SSH == "" {
+		return here{}
+	}
+	if i := slices.IndexFunc(hosts, func(h *ssh.Host) bool { return h.Spec().Name == t.SSH }); i >= 0 {
+		return remote{hosts[i]}
+	}
+	panic("traffic: the fleet has no SSH address for " + t.SSH) // checked when the file was read
+}
+
+// remote is a host behind SSH.
+type remote struct{ host *ssh.Host }
+
+func (r remote) read(ctx context.Context, path string, limit int) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
+	defer cancel()
+	return r.host.ReadFile(ctx, path, limit)
+}
+
+func (r remote) replace(path string, data []byte) error {
+	ctx, cancel := context.WithTimeout(context.Background(), remoteLimit)
+	defer cancel()
+	return r.host.WriteFile(ctx, ssh.File{Path: path, Content: bytes.NewReader(data), Sum: fmt.Sprintf("%x", sha256.Sum256(data)), Mode: 0o644})
+}
+
+func (r remote) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return r.host.Dial(ctx, network, address)
+}
+
+// lines runs a short script and returns the lines that it printed.
+func (r remote) lines(ctx context.Context, script string, args ...string) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
+	defer cancel()
+	out, err := r.host.Answer(ctx, ssh.Script{Name: "proxy", Text: "export LC_ALL=C TZ=UTC0; printf ringside:\n" + script, Args: args, Limit: 16 << 20})
+	return strings.Split(strings.TrimSpace(string(out)), "\n"), err
+}
+
+// statTime is how stat prints a time.
+const statTime = "2006-01-02 15:04:05.999999999 -0700"
+
+func (r remote) modified(ctx context.Context, path string) (time.Time, error) {
+	lines, err := r.lines(ctx, `stat -L -c %y "$1"`, path)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return time.Parse(statTime, lines[0])
+}
+
+func (r remote) setModified(ctx context.Context, path string, at time.Time) error {
+	_, err := r.lines(ctx, `touch -c -d "$2" "$1"`, path, at.UTC().Format(time.DateTime))
+	return err
+}
+
+// clock takes the host's time from the /proc entry of a new process: busybox's date has no
+// fractions of a second.
+func (r remote) clock(ctx context.Context) (now time.Time, uptime time.Duration, err error) {
+	lines, err := r.lines(ctx, `[ -e /proc/uptime ] || exit 0; read -r up </proc/uptime; echo "$up"; stat -L -c %z /proc/self/stat`)
+	if err != nil {
+		return now, 0, err
+	}
+	if len(lines) != 2 {
+		return now, 0, errNoProc
+	}
+	if uptime, err = parseUptime(lines[0]); err == nil {
+		now, err = time.Parse(statTime, lines[1])
+	}
+	return now, uptime, err
+}
+
+func (r remote) processes(ctx context.Context) ([]string, error) {
+	return r.lines(ctx, `cat /proc/[0-9]*/stat 2>/dev/null; true`)
+}
+
+func (r remote) titles(ctx context.Context, of []process) (map[int]string, error) {
+	var pids []string
+	for _, p := range of {
+		pids = append(pids, strconv.Itoa(p.pid))
+	}
+	lines, err := r.lines(ctx, `for pid; do title=; read -r title 2>/dev/null <"/proc/$pid/cmdline"; printf '%s %s\n' "$pid" "$title"; done`, pids...)
+	out := map[int]string{}
+	for _, line := range lines {
+		number, title, _ := strings.Cut(line, " ")
+		pid, _ := strconv.Atoi(number)
+		out[pid] = title
+	}
+	return out, err
+}
+
+func (r remote) descriptors(ctx context.Context, pid int) (links []string, err error) {
+	lines, err := r.lines(ctx, `ls -ln "$1" || [ ! -d "$1" ] || [ -r "$1" ]`, fmt.Sprintf("/proc/%d/fd/", pid))
+	for _, line := range lines {
+		if _, link, ok := strings.Cut(line, " -> "); ok {
+			links = append(links, link)
+		}
+	}
+	return links, err
+}
+
+func (r remote) hangUp(ctx context.Context, pid int) error {
+	_, err := r.lines(ctx, `kill -HUP "$1"`, strconv.Itoa(pid))
+	return err
+}
+
+func (r remote) run(ctx context.Context, args []string) (string, error) {
+	res, err := r.host.Run(ctx, ssh.Script{Name: "proxy", Text: `PATH=$PATH:/usr/sbin:/sbin; exec "$@" 2>&1`, Args: args})
+	switch {
+	case err != nil:
+	case res.Code == 127:
+		err = exec.ErrNotFound
+	case res.Code != 0:
+		err = fmt.Errorf("exit status %d", res.Code)
+	}
+	return string(res.Out), err
+}
