@@ -205,8 +205,8 @@ func Demo() []EngineOptions {
 // demoServices are the demo's services. The first has both colours running, so it can be
 // swapped immediately. The tags below exercise every action.
 var demoServices = []ServiceOptions{
-	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8, Verify: 5 * time.Second},
-	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5},
+	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8, Wavy: true, Verify: 5 * time.Second},
+	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5, Wavy: true},
 }
 
 // demoReleases are tags that a presenter can deploy.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"math"
 	"math/rand/v2"
 	"net"
 	"net/http"
@@ -29,6 +30,7 @@ type ServiceOptions struct {
 	Live    fleet.Colour      // initial colour; default blue
 	Proxies int               // default 1
 	Rate    float64           // background traffic in requests per second; 0 for none
+	Wavy    bool              // the traffic rises and falls around Rate, as real traffic does
 	Gate    fleet.Gate        // zero fields default to a gate on /healthz
 	Health  time.Duration     // health check interval in the Compose file; default 1 s
 	Compose string            // extra lines for the service in the Compose file, indented four spaces
@@ -173,6 +175,10 @@ func (s *labService) steady() {
 			case <-ctx.Done():
 				return
 			case <-tick.C:
+			}
+			if s.Wavy {
+				x := float64(n) / s.Rate // about the seconds since the start
+				tick.Reset(time.Duration(float64(time.Second) / (s.Rate * (1 + 0.15*math.Sin(x/2) + 0.1*math.Sin(x*1.3)))))
 			}
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.proxies[n%len(s.proxies)].URL()+"/", nil)
 			if err != nil {

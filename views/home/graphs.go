@@ -78,12 +78,12 @@ func events(s *screen.Snapshot) glance.Graph {
 		}
 	}
 	return glance.Graph{Title: "Events", Note: "runs, problems, container starts and stops", Draw: func(t *kit.Theme, w, h int) []string {
-		each := max(1, (w-kit.BarsMargin-1)/eventSteps)
 		var bars, marks []kit.Bar
 		for i, n := range all {
+			each := share(w-kit.BarsMargin-1, i, eventSteps)
 			for x := range each {
 				gap := x > 0 && x == each-1
-				bars = append(bars, kit.Bar{Value: n, Style: t.Dim, Gap: gap || n == 0})
+				bars = append(bars, kit.Bar{Value: n, Style: t.Focus, Gap: gap || n == 0})
 				marks = append(marks, kit.Bar{Value: bad[i], Style: t.Bad, Gap: gap})
 			}
 		}

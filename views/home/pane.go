@@ -227,7 +227,7 @@ func (p *pane) view() cell {
 	switch {
 	case len(p.shown) > 0 && p.listHeight() > 0:
 		lines = append(lines[:len(lines):len(lines)], strings.Split(p.table.View(), "\n")[p.hidden():]...)
-		if why := p.says(); why != "" {
+		if why := p.says(); why != "" && p.focus {
 			lines = append(lines, p.theme.Dim.Paint(kit.Fit("   "+why, p.w-2, false, p.theme.Glyph.Ellipsis)))
 		}
 	case p.Chart == nil:

@@ -96,13 +96,16 @@ func (d *detail) resize(w, h int) {
 // bothHigh is the height from which on the words stand below the stage.
 const bothHigh = 32
 
+// wordsHigh is enough for the words; on a taller screen the graph gets the rest.
+const wordsHigh = 18
+
 // stageHeight is what the stage takes, 0 when the words have the place.
 func (d *detail) stageHeight() int {
 	switch {
 	case d.words, d.h-2 < stageLeast, d.w < 60:
 		return 0
 	case d.h >= bothHigh:
-		return d.h * 11 / 20
+		return max(d.h*11/20, d.h-2-wordsHigh)
 	}
 	return d.h - 2
 }

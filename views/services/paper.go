@@ -64,6 +64,9 @@ func (p *paper) take(proxies []impact.ProxyState) {
 		p.seconds = append(p.seconds, s)
 	}
 	p.seconds = p.seconds[max(0, len(p.seconds)-paperMost):]
+	if !slices.ContainsFunc(p.seconds, func(s second) bool { return s.requests()+s.failed > 0 }) {
+		p.seconds = p.seconds[max(0, len(p.seconds)-1):] // without users, the graph stands still
+	}
 }
 
 // since counts requests and failures from a moment on.

@@ -71,3 +71,14 @@ func TestPaper(t *testing.T) {
 		t.Error("a second that nobody knows was drawn")
 	}
 }
+
+func TestAnIdleServiceStandsStill(t *testing.T) {
+	var p paper
+	theme := kit.NewTheme(true, false)
+	p.take(answered(0, 10, 99))
+	before := strings.Join(p.draw(theme, 60, 3, 2), "\n")
+	p.take(answered(0, 20, 99))
+	if after := strings.Join(p.draw(theme, 60, 3, 2), "\n"); after != before {
+		t.Errorf("the graph went from\n%s\nto\n%s", before, after)
+	}
+}
