@@ -67,11 +67,15 @@ func (t *toasts) lines(theme *kit.Theme, w int) []string {
 		if s.Bad {
 			sign, style = theme.Glyph.Bad, theme.Bad
 		}
-		for i, l := range kit.Wrap(s.Text, min(toastWidth, w-8)) {
+		lines, wide := kit.Wrap(s.Text, min(toastWidth, w-8)), 0
+		for _, l := range lines {
+			wide = max(wide, kit.Width(l))
+		}
+		for i, l := range lines {
 			if i > 0 {
 				sign = " "
 			}
-			out = append(out, theme.Border.Paint(theme.Glyph.V)+" "+style.Paint(sign)+" "+l+" ")
+			out = append(out, theme.Border.Paint(theme.Glyph.V)+" "+style.Paint(sign)+" "+kit.Fit(l, wide, false, "")+" ")
 		}
 	}
 	return out

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
@@ -33,6 +34,7 @@ func TestEffectsAreFoldedUnderTheirCause(t *testing.T) {
 	t.Parallel()
 	keys, _ := keymap.New(keymap.Table, nil)
 	s := home(outage(), 80, 21, screen.Look{Theme: kit.NewTheme(true, false), Keys: keys})
+	s.plain = append(s.plain, screen.System{Actions: []actions.Action{{Takes: fleet.KindHost}}}) // must not hide the power keys
 	lines := strings.Split(kittest.Plain(s.View()), "\n")
 	for i, want := range []string{"2 problems", "U power on", "└ web has lost 1 of its 2 engines · tokyo-1 does not answer", "tyo-sha"} {
 		if !strings.Contains(lines[i], want) {

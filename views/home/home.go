@@ -125,7 +125,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 	if r := s.focused().selected(); r != nil {
 		out = rowScopes[kind(r)]
 		takes := func(a actions.Action) bool { return a.Takes == r.Target.Kind }
-		if slices.ContainsFunc(s.plain, func(y screen.System) bool { return slices.ContainsFunc(y.Actions, takes) }) {
+		if out == nil && slices.ContainsFunc(s.plain, func(y screen.System) bool { return slices.ContainsFunc(y.Actions, takes) }) {
 			out = []keymap.Scope{keymap.HomeActs}
 		}
 		if r.Problem != "" {
