@@ -120,7 +120,7 @@ func (e *Engine) adopt(spec *ContainerSpec) *instance {
 		e.fate(c)
 	}
 	c.serves = e.lab.servesAt(e.opts.Name, spec.Labels)
-	if at, err := netip.ParseAddrPort(c.serves); err == nil && len(spec.Ports) == 0 {
+	if at, err := netip.ParseAddrPort(c.serves); err == nil {
 		spec.Ports = []PortSpec{{IP: at.Addr().String(), Public: at.Port(), Private: 8080}}
 	}
 	if c.up() {

@@ -40,7 +40,7 @@ var siteRegistries = []struct {
 	bandwidth  int64
 }{
 	{strings.TrimSuffix(tokyo, "/"), "tokyo", 0, 0},
-	{strings.TrimSuffix(china, "/"), "shanghai", 80 * time.Millisecond, 12 << 20},
+	{strings.TrimSuffix(china, "/"), "shanghai", 80 * time.Millisecond, 16 << 20},
 }
 
 // pushed identifies a built image: team/REPOSITORY:TAG.

@@ -157,7 +157,7 @@ func (d *planDialog) verdict() string {
 func (d *planDialog) planLines(w, room int) []string {
 	names, final := d.stepNames()
 	head := d.meaning(w, final, actions.Note)
-	if d.plan.Blocked() && !d.all && len(head)+foldLeast > room { // what blocks it matters; the notes can wait
+	if d.plan.Blocked() && !d.all && len(head)+foldLeast+2 > room { // what blocks it matters; the notes can wait
 		head = d.meaning(w, final, actions.Warn)
 	}
 	sides := sidesLines(d.theme, d.plan.Sides, w, false)

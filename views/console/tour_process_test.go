@@ -42,8 +42,9 @@ func TestTheTourShowsItsMoments(t *testing.T) {
 	t.Parallel()
 	s, _ := watchTour(t)
 	s.See("tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // it has put things back, and starts again
+	s.See("tour 1/5", "Users are on GREEN 1.9.2.")
 	s.Press("z")
-	s.See("1 Home", "? help")
+	s.See("Over to you")
 }
 
 // BenchmarkTour times one round, from the start of the process. The budget is 60 s:

@@ -13,7 +13,7 @@ import (
 
 // acts are the words of the strip, by how the names of steps begin.
 var acts = []struct{ begins, word string }{
-	{"copy ", "copy"}, {"get ", "get"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
+	{"copy ", "copy"}, {"pull ", "pull"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
 	{"check that ", "gate"}, {"check what ", "watch"}, {"watch ", "watch"}, {"drain ", "drain"}, {"keep ", "keep"}, {"stop ", "tidy"}, {"remove ", "tidy"}, {"release ", "tidy"},
 }
 

@@ -45,7 +45,7 @@ const ms = time.Millisecond
 func swap(p *player) {
 	p.send(screen.Go{Screen: "services", Subject: p.service().Key(), Open: "detail"})
 	p.say("", "Users are on BLUE. GREEN has the new release and no traffic yet.")
-	p.rest(1800 * ms)
+	p.rest(1500 * ms)
 	p.say("s", "plans the swap. In production you confirm by typing the name.")
 	p.press("s")
 	run := p.confirm(800 * ms)
@@ -87,7 +87,7 @@ func powerLoss(p *player) {
 	p.say("U", "powers it on, right from here. It is done when the BMC says so.")
 	p.press("U")
 	p.follow(p.confirm(500*ms), actions.Succeeded)
-	p.rest(600 * ms)
+	p.rest(400 * ms)
 }
 
 func copyRelease(p *player) {
@@ -98,7 +98,7 @@ func copyRelease(p *player) {
 	p.send(tea.KeyPressMsg{Code: tea.KeyEscape})
 	p.say("esc", "sends a run to the background. Layers Shanghai has are not sent.")
 	p.follow(run, actions.Succeeded)
-	p.rest(1200 * ms)
+	p.rest(1000 * ms)
 }
 
 func shutdown(p *player) {
