@@ -4,6 +4,7 @@ package console_test
 
 import (
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,16 +24,17 @@ func watchTour(tb testing.TB) (s *ptytest.Session, took time.Duration) {
 		{"That was the tour", "Try this"},
 	}
 	for _, texts := range moments {
-		took = s.Until(strings.Join(texts, ", "), 3*time.Minute, func(screen string) bool {
-			for _, text := range texts {
-				if !strings.Contains(screen, text) {
-					return false
-				}
-			}
-			return true
-		}).Sub(s.Start)
+		took = moment(s, texts...).Sub(s.Start)
 	}
 	return s, took
+}
+
+// moment waits for a picture. It is up for only a few seconds, so the limit is long enough
+// for a very busy machine to catch it in a later round.
+func moment(s *ptytest.Session, texts ...string) time.Time {
+	return s.Until(strings.Join(texts, ", "), 5*time.Minute, func(screen string) bool {
+		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(screen, text) })
+	})
 }
 
 func TestTheTourShowsItsMoments(t *testing.T) {
@@ -41,8 +43,8 @@ func TestTheTourShowsItsMoments(t *testing.T) {
 	}
 	t.Parallel()
 	s, _ := watchTour(t)
-	s.See("tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // it has put things back, and starts again
-	s.See("tour 1/5", "Users are on GREEN 1.9.2.")
+	moment(s, "tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // it has put things back, and starts again
+	moment(s, "tour 1/5", "Users are on GREEN 1.9.2.")
 	s.Press("z")
 	s.See("Over to you")
 }

@@ -285,6 +285,7 @@ func (m *model) place(d kit.Overlay) (box []string, x, y int) {
 func (m *model) dim(frame []string, d kit.Overlay) {
 	_, plan := d.(*planDialog)
 	_, greeting := d.(*card)
+	greeting = greeting && m.w < 2*cardWidth // a large home has room to show its colours
 	if m.slow || !m.colours || !plan && !greeting {
 		return
 	}

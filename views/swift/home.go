@@ -155,7 +155,11 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 		add(glance.Bad, "servers", fewer(dead, 1))
 	}
 	if c := o.ProxyCount(); c.Up < c.Total {
-		add(glance.Warn, "proxies", upOf(c, ""))
+		sign := glance.Warn
+		if c.Unknown == c.Total {
+			sign = glance.Unknown
+		}
+		add(sign, "proxies", upOf(c, ""))
 	}
 	if d := o.Capacity.Fullest; d != nil {
 		if part, _ := d.Fullness(); part >= impact.FullLimit {
