@@ -287,6 +287,7 @@ var Table = []Binding{
 	{ActIdentify, SwiftNodes, []string{"I"}, "identify", "turn the host's identify light on or off", 0},
 
 	{WhatIf, SwiftDisks, []string{"i"}, "what if", "simulate losing the marked items", 35},
+	{Acts, SwiftDisks, []string{"a"}, "actions", "show actions for this disk", 50},
 
 	{Acts, SwiftNode, []string{"a"}, "actions", "show actions for the node's host", 10},
 	{Search, SwiftNode, []string{"/"}, "filter", "show only matching lines", 20},

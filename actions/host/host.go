@@ -5,6 +5,7 @@ package host
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -48,8 +49,8 @@ type params struct {
 // kind is what differs between the actions.
 type kind struct {
 	actions.Action
-	// patience is how long the plan waits for markers. Those of slower hosts are checked when
-	// their turn comes.
+	// patience is how long the plan waits for more markers once some host has answered. Those
+	// of slower hosts are checked when their turn comes.
 	patience time.Duration
 	parse    func(actions.Args, *params) error
 	// leaveOut says why a host is not in the plan, given the error of reading its marker.
@@ -121,6 +122,23 @@ func each(hosts []*ssh.Host, f func(i int, h *ssh.Host)) {
 	wg.Wait()
 }
 
+func (k kind) readMarkers(ctx context.Context, hosts []*ssh.Host) ([]fleet.Marker, []error) {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	giveUp := time.AfterFunc(callLimit, cancel)
+	defer giveUp.Stop()
+	markers, errs := make([]fleet.Marker, len(hosts)), make([]error, len(hosts))
+	each(hosts, func(i int, h *ssh.Host) {
+		switch markers[i], errs[i] = h.Marker(ctx); {
+		case errs[i] == nil:
+			giveUp.Reset(k.patience)
+		case errors.Is(errs[i], context.Canceled):
+			errs[i] = errors.New("no answer so far")
+		}
+	})
+	return markers, errs
+}
+
 func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 	p := &params{ID: actions.NewID(env.Now()), Created: env.Now(), Markers: map[string]fleet.Marker{}}
 	p.Parallel, _ = strconv.Atoi(args["parallel"])
@@ -134,10 +152,7 @@ func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets 
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel := context.WithTimeout(ctx, k.patience)
-	defer cancel()
-	markers, errs := make([]fleet.Marker, len(list)), make([]error, len(list))
-	each(list, func(i int, h *ssh.Host) { markers[i], errs[i] = h.Marker(limited) })
+	markers, errs := k.readMarkers(ctx, list)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
@@ -224,7 +239,7 @@ var pacing = []actions.Arg{
 
 func positive(text string) error {
 	if n, err := strconv.Atoi(text); err != nil || n < 1 {
-		return fmt.Errorf("it must be a number from 1 up")
+		return errors.New("it must be a number from 1 up")
 	}
 	return nil
 }

@@ -68,6 +68,7 @@ type bootOverride struct {
 }
 
 type computerSystem struct {
+	Storage      link     `json:"Storage"`
 	ETag         string   `json:"@odata.etag"`
 	ID           string   `json:"Id"`
 	SystemType   string   `json:"SystemType"`

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"ringside/backends/fleet"
@@ -108,4 +109,29 @@ if [ "$(id -u)" != 0 ] && command -v sudo >/dev/null; then "$@" 2>/dev/null || s
 func (h *Host) SetMarker(ctx context.Context, m fleet.Marker) error {
 	_, err := h.Output(ctx, Script{Name: "stamp", Text: stampMarker, Args: []string{fleet.MarkerFile, string(m)}})
 	return err
+}
+
+// diskSerial falls back on fstab, because a failed disk is often no longer mounted.
+const diskSerial = `PATH=$PATH:/usr/sbin:/sbin
+dev=$(awk -v at="$1" '$1 !~ /^#/ && $2 == at { print $1; exit }' /proc/mounts "${RINGSIDE_ROOT-}/etc/fstab" 2>/dev/null)
+case $dev in *=*) dev=$(findfs "$(echo "$dev" | tr -d '"')") || exit ;; esac
+[ -n "$dev" ] || { echo "$1 is neither mounted nor in /etc/fstab" >&2; exit 1; }
+printf ringside:; lsblk -nrso TYPE,SERIAL "$dev"`
+
+// DiskSerial returns the serial number of the one disk behind a mount point.
+func (h *Host) DiskSerial(ctx context.Context, mount string) (string, error) {
+	out, err := h.Answer(ctx, Script{Name: "serial", Text: diskSerial, Args: []string{mount}})
+	if err != nil {
+		return "", err
+	}
+	var serials []string
+	for line := range strings.Lines(string(out)) {
+		if kind, serial, _ := strings.Cut(strings.TrimSpace(fleet.Clean(line)), " "); kind == "disk" && !slices.Contains(serials, serial) {
+			serials = append(serials, serial)
+		}
+	}
+	if len(serials) != 1 || serials[0] == "" {
+		return "", h.fail("serial", errors.New("lsblk does not show one disk with a serial number behind "+mount))
+	}
+	return serials[0], nil
 }

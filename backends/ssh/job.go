@@ -71,14 +71,14 @@ $detach sh -c 'echo $$ >"$0/pid"
 find "$home" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -r {} + 2>/dev/null
 exit 0`
 
-// jobState waits up to a second for the last output: a daemon that the command started may
+// jobState waits up to five seconds for the last output: a daemon that the command started may
 // hold the pipe open for good.
 const jobState = findJob + `if [ -z "$d" ]; then echo ringside:absent; exit; fi
 if [ ! -e "$d/code" ] && { [ ! -s "$d/pid" ] && [ -z "$(find "$d" -prune -mmin +1)" ] || alive; }; then
 echo ringside:running $(wc -c 2>/dev/null <"$d/output"); exit
 fi
 if [ -e "$d/code" ]; then
-for i in 1 2 3 4 5 6 7 8 9 10; do [ -e "$d/closed" ] || sleep 0.1; done
+for pause in 0.02 0.05 0.1 0.3 0.5 1 1 2; do [ -e "$d/closed" ] || sleep $pause; done
 echo "ringside:exited $(cat "$d/code")"
 else
 echo ringside:vanished

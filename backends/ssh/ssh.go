@@ -8,7 +8,6 @@ package ssh
 
 import (
 	"context"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,7 +44,7 @@ type Pool struct {
 // "ssh -G" are cached in stateDir, unless that is "".
 func NewPool(hosts []fleet.Host, stateDir string) *Pool {
 	p := &Pool{byName: map[string]*Host{}, logins: make(pacer, 64), programs: make(pacer, 8)}
-	p.config.dir, p.config.turns = stateDir, make(pacer, 2*runtime.NumCPU())
+	p.config.dir, p.config.turns = stateDir, make(pacer, 32)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	for _, spec := range hosts {
 		if spec.SSH != nil {

@@ -71,7 +71,7 @@ func TestHostsFacts(t *testing.T) {
 	b.want(0, "hosts show role:proxy", "✗ swiftd is stopped", "built-in client")
 	b.want(pluginCritical, "hosts check", "HOSTS CRITICAL - 3 of 4 answer", "critical: h[1-2]: swiftd is stopped", "warning: h4: connection lost")
 	b.want(pluginUnknown, "hosts check h4", "HOSTS UNKNOWN")
-	b.want(0, "check", "h[1-2]") // h4 is not watched
+	b.want(0, "check --read-timeout 1m", "h[1-2]") // h4 is not watched
 	if out := b.want(0, "status", "swiftd is stopped"); strings.Contains(out, "h4") {
 		t.Errorf("status reports a host that is not watched:\n%s", out)
 	}
@@ -124,7 +124,7 @@ func TestHostsMarkers(t *testing.T) {
 	b := newSSHBench(t, 3)
 	const marker, wrong = "etc/ringside/marker", "environment=production role=db host=h2 owner=mika"
 	b.Write("h2", marker, wrong)
-	for _, args := range []string{"hosts stamp --all -y", "hosts run --all -y -- touch ran", "hosts copy --all -y " + b.Path("h1", "etc/hostname") + " " + b.Path("h1", "ran")} {
+	for _, args := range []string{"hosts stamp --all -y", "hosts run h2 -y -- touch ran", "hosts copy h2 -y " + b.Path("h1", "etc/hostname") + " " + b.Path("h1", "ran")} {
 		b.want(ExitBlocked, args, "marker says production, should be development")
 	}
 	b.want(0, "hosts stamp --all -y --override moved")

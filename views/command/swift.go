@@ -19,6 +19,7 @@ func (a *app) swift() *cobra.Command {
 	c.AddCommand(grouped("clusters", a.swiftStatus(), a.swiftNodes(), a.swiftDevices(), a.swiftFiles(), a.swiftContainers(), a.swiftSettled(), a.swiftCheck())...)
 	c.AddCommand(grouped("rings", a.swiftRings(), a.swiftWhatIf(), a.swiftSafe(), a.swiftLocate(), a.swiftDiff())...)
 	c.AddCommand(a.acts(fleet.KindCluster)...)
+	c.AddCommand(a.acts(fleet.KindDevice)...)
 	return c
 }
 

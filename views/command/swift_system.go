@@ -21,11 +21,12 @@ import (
 
 func (a *app) swiftSystem() system {
 	s := view.System(a.clusters)
-	s.Actions, s.Checks = plans.Actions(clustersOf{a}), a.clusterChecks()
+	s.Actions, s.Checks = append(plans.Actions(clustersOf{a}), a.replaceDisk()), a.clusterChecks()
 	return system{
 		System:   s,
 		commands: func() []*cobra.Command { return []*cobra.Command{a.swift()} },
-		choosers: choosers{fleet.KindCluster: func(actions.Action) chooser { return clusterChoice{} }},
+		choosers: choosers{fleet.KindCluster: func(actions.Action) chooser { return clusterChoice{} },
+			fleet.KindDevice: func(actions.Action) chooser { return deviceChoice{} }},
 		status: func(snap *screen.Snapshot) section {
 			var rows []swiftRow
 			for _, c := range snap.Clusters {

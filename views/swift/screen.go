@@ -138,7 +138,19 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 
 // Selection returns the hosts of the marked nodes, or of the node under the cursor. Actions
 // apply to hosts, not nodes.
-func (s *Screen) Selection() []fleet.Target { return s.hosts(s.selected()) }
+func (s *Screen) Selection() (out []fleet.Target) {
+	if !s.onDisks() {
+		return s.hosts(s.selected())
+	}
+	for _, d := range s.disks.Items() {
+		if c := s.o.Cluster; !d.stray {
+			out = append(out, fleet.Target{Kind: fleet.KindDevice, Scope: c.Name, Name: d.Label(), Site: c.Site, Environment: c.Environment})
+		}
+	}
+	return out
+}
+
+func (s *Screen) onDisks() bool { return s.detail == nil && s.tab == disksPage }
 
 func (s *Screen) selected() []*swift.NodeView {
 	switch {
@@ -163,6 +175,9 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if s.wanted != "" { // the subject has not appeared yet, so the cursor is elsewhere
 		s.then = id
 		return nil
+	}
+	if id == keymap.Acts && s.onDisks() {
+		return screen.Send(screen.Menu{Targets: s.Selection()})
 	}
 	if acts[id] || id == keymap.Acts {
 		return s.act(id)

@@ -170,8 +170,8 @@ func TestActsAreOnHosts(t *testing.T) {
 		t.Errorf("a node without a host: %+v", r.Last())
 	}
 	r.page(disksPage)
-	if r.screen.Selection() != nil {
-		t.Error("a disk can be acted on")
+	if m, ok := r.Press("a").Last().(screen.Menu); !ok || len(m.Targets) != 1 || m.Targets[0].Kind != "device" {
+		t.Errorf("a on a disk asks for %+v", r.Last())
 	}
 	r.page(nodesPage).Press("esc", "home", "enter", "X")
 	if m, ok := r.Last().(screen.Act); !ok || m.Targets[0].Name != "sw001" {

@@ -20,7 +20,8 @@ type BMC struct {
 	count   counters
 	logins  logins
 
-	dying atomic.Bool // a restart was requested but not yet acknowledged
+	lights sync.Map    // of the drives: bay to bool
+	dying  atomic.Bool // a restart was requested but not yet acknowledged
 
 	mu   sync.Mutex // guards everything below
 	port int        // the same for UDP and TCP

@@ -61,6 +61,11 @@ var redfishRoutes = []redfishRoute{
 	{"GET /redfish/v1/Systems/{system}/ResetActionInfo", false, (*request).resetInfo},
 	{"POST /redfish/v1/Systems/{system}/Actions/ComputerSystem.Reset", false, (*request).resetSystem},
 
+	{"GET /redfish/v1/Systems/{system}/Storage", false, (*request).storageList},
+	{"GET /redfish/v1/Systems/{system}/Storage/RAID", false, (*request).storage},
+	{"GET /redfish/v1/Systems/{system}/Storage/RAID/Drives/{bay}", false, (*request).drive},
+	{"PATCH /redfish/v1/Systems/{system}/Storage/RAID/Drives/{bay}", false, (*request).changeDrive},
+
 	{"GET /redfish/v1/Chassis", false, (*request).chassisList},
 	{"GET /redfish/v1/Chassis/{chassis}", false, (*request).chassis},
 	{"GET /redfish/v1/Chassis/{chassis}/Thermal", false, (*request).thermal},

@@ -61,6 +61,7 @@ func (q *request) system() {
 		"Boot": bootObject(&boot, valid), "PowerRestorePolicy": restorePolicies[restores],
 		"ProcessorSummary": object{"Count": 2, "Model": "Lab 9000"}, "MemorySummary": object{"TotalSystemMemoryGiB": 256},
 		"Links":   object{"Chassis": []object{link(below("Chassis", m.chassis))}, "ManagedBy": []object{link(below("Managers", m.manager))}},
+		"Storage": link(below("Systems", m.system, "Storage")),
 		"Actions": object{"#ComputerSystem.Reset": reset},
 	}
 	if m.oldLight {

@@ -6,12 +6,14 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"path"
 	"regexp"
 	"strings"
 	"sync"
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/bmc"
 )
 
 // Host is a simulated Linux host. It has no shell: it recognises Ringside's scripts by name,
@@ -98,6 +100,8 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		if out = "ringside:"; exists {
 			out += fmt.Sprintf("%x\n", sha256.Sum256([]byte(text)))
 		}
+	case "serial":
+		out = "ringside:disk " + bmc.DriveSerial(h.Name, path.Base(args[0])) + "\n"
 	case "stamp":
 		h.Files[args[0]] = args[1] + "\n"
 	case "put":

@@ -34,7 +34,12 @@ func Start(t testing.TB, names ...string) *Farm {
 	if runtime.GOOS != "linux" {
 		t.Skip("the hosts of the tests need Linux")
 	}
-	f := &Farm{t: t, dir: t.TempDir()}
+	dir, err := os.MkdirTemp("", "ringside-hosts-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) }) // not t.TempDir: a detached job may still be writing
+	f := &Farm{t: t, dir: dir}
 	server, err := sshd.Start(f.dir, func(host string) bool { _, down := f.down.Load(host); return !down }, f.serve)
 	if err != nil {
 		t.Fatal(err)
@@ -79,6 +84,18 @@ func (f *Farm) Write(host, file, text string) {
 		f.t.Fatal(err)
 	}
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// Script puts a shell script in a host's PATH.
+func (f *Farm) Script(host, name, text string) {
+	f.t.Helper()
+	// Written by a child, because a file that this process has open for writing while another
+	// test forks cannot be executed.
+	cmd := exec.Command("sh", "-c", `mkdir -p bin && cat >bin/.new && chmod +x bin/.new && mv bin/.new "bin/$0"`, name)
+	cmd.Dir, cmd.Stdin = f.Path(host, ""), strings.NewReader("#!/bin/sh\n"+text+"\n")
+	if err := cmd.Run(); err != nil {
 		f.t.Fatal(err)
 	}
 }

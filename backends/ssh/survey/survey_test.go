@@ -46,11 +46,10 @@ func TestScript(t *testing.T) {
 		"sys/class/net/eth0/bonding_slave/mii_status":         "up",
 		"sys/class/net/eth1/bonding_slave/mii_status":         "down",
 		"sys/class/net/eth1/bonding_slave/link_failure_count": "3",
-		"bin/systemctl":                                       fmt.Sprintf("#!/bin/sh\n[ $5 = gone ] && echo MainPID=0 || echo MainPID=%d", os.Getpid()),
 	} {
 		farm.Write("h1", file, text+"\n")
 	}
-	os.Chmod(farm.Path("h1", "bin/systemctl"), 0o755)
+	farm.Script("h1", "systemctl", fmt.Sprintf("[ $5 = gone ] && echo MainPID=0 || echo MainPID=%d", os.Getpid()))
 	conf := farm.Path("h1", "etc/a b.conf")
 	units := []fleet.Unit{{Name: "gone", Systemd: "gone"}, {Name: "old", Systemd: "old", Files: []string{"/nowhere", farm.Path("h1", "etc/* b.conf")}}, {Name: "fine", Systemd: "fine"}}
 	h := newSource(t, &fleet.Fleet{Hosts: farm.Hosts}).Hosts[0]

@@ -1,0 +1,148 @@
+// Package disk replaces a disk of a Swift node. The hands are a human's: Ringside checks that
+// the data is safe, shows which disk to pull, and watches the new one fill.
+package disk
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/ssh"
+	"ringside/backends/swift"
+	"ringside/backends/watch"
+)
+
+// World finds the systems that a replacement involves.
+type World struct {
+	Cluster func(name string) (*swift.Cluster, bool)
+	SSH     func(host string) (*ssh.Host, bool)
+	BMC     func(host string) (*bmc.Controller, bool)
+}
+
+const id = "swift.replace"
+
+// params are everything that the plan is rebuilt from.
+type params struct {
+	Target fleet.Target  `json:"target"`
+	Device string        `json:"device"` // its ID in the cluster
+	Name   string        `json:"name"`   // below /srv/node
+	Host   string        `json:"host"`   // "" if the node is no host of the fleet
+	Used   int64         `json:"used"`   // bytes on the old disk, 0 if unknown
+	Down   bool          `json:"down"`   // the old disk had failed
+	Serial string        `json:"serial"` // of the old disk, "" if unknown
+	Drive  *bmc.Drive    `json:"drive"`  // nil: nothing is lit
+	Every  time.Duration `json:"every"`
+}
+
+// Replace returns the action.
+func Replace(w World) actions.Action {
+	return actions.Action{ID: id, Verb: "replace", Title: "Replace a disk", Takes: fleet.KindDevice,
+		Help: "Light a disk's slot, hold its host, and wait until its replacement has filled.",
+		Args: []actions.Arg{{Name: "every", Default: "30s", Help: "how often to check the disk", Check: func(text string) error {
+			if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+				return errors.New("it must be a time such as 30s")
+			}
+			return nil
+		}}},
+		Build: w.build,
+		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p params
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			return w.plan(env, p)
+		}}
+}
+
+// look reads the cluster now, and finds a device by its label or ID.
+func (w World) look(ctx context.Context, env *actions.Env, cluster, device string) (*swift.Overview, *swift.DeviceView, error) {
+	c, ok := w.Cluster(cluster)
+	if !ok {
+		return nil, nil, fmt.Errorf("the fleet has no cluster %s", cluster)
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	store := watch.NewStore()
+	if err := c.Sweep(ctx, store.Put); err != nil {
+		return nil, nil, err
+	}
+	o := impact.Cluster(env.Fleet, c.Spec(), store.State(), env.Now(), nil)
+	i := slices.IndexFunc(o.Devices, func(d *swift.DeviceView) bool { return d.ID() == device || d.Label() == device })
+	if i < 0 {
+		return nil, nil, &actions.ArgumentError{Err: fmt.Errorf("the rings of %s have no device %s; see ringside swift devices", cluster, fleet.Clean(device))}
+	}
+	return o, o.Devices[i], nil
+}
+
+func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+	o, d, err := w.look(ctx, env, targets[0].Scope, targets[0].Name)
+	if err != nil {
+		return nil, err
+	}
+	p := params{Device: d.ID(), Name: d.Name, Host: d.Node.Host, Down: d.State != swift.DeviceOK,
+		Target: fleet.Target{Kind: fleet.KindDevice, Scope: o.Cluster.Name, Name: d.Label(), Site: o.Cluster.Site, Environment: o.Cluster.Environment}}
+	p.Every, _ = time.ParseDuration(args["every"])
+	if _, known := d.Fullness(); known {
+		p.Used = d.Usage.Used
+	}
+	var findings []actions.Finding
+	for _, l := range impact.DiskLoss(o, d) {
+		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
+		_ = f.Level.UnmarshalText([]byte(l.Level))
+		findings = append(findings, f)
+	}
+	slot := actions.Finding{Guard: "slot", Level: actions.Warn, Subject: d.Label()}
+	if p.Serial, err = w.serial(ctx, p); err != nil {
+		slot.Text = "nothing will be lit, because its serial number is unknown: " + fleet.Reason(err)
+	} else if p.Drive, err = w.drive(ctx, p); err != nil {
+		slot.Text = "nothing will be lit; find it by its serial number " + p.Serial + ": " + fleet.Reason(err)
+	} else {
+		slot.Level, slot.Text = actions.Note, "it is in "+p.Drive.Slot+", serial number "+p.Serial
+	}
+	plan, err := w.plan(env, p)
+	if err != nil {
+		return nil, err
+	}
+	plan.Findings = append(findings, slot)
+	if h, ok := env.Fleet.Host(p.Host); ok {
+		plan.Findings = append(plan.Findings, actions.Held(ctx, env, []fleet.Target{impact.HostTarget(h)})...)
+	}
+	return plan, nil
+}
+
+// serial asks the host. It must be the host that it is supposed to be.
+func (w World) serial(ctx context.Context, p params) (string, error) {
+	h, ok := w.SSH(p.Host)
+	if !ok {
+		return "", errors.New("its host has no SSH address")
+	}
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	marker, err := h.Marker(ctx)
+	if err != nil {
+		return "", err
+	}
+	if conflict := marker.Conflict(h.Spec()); conflict != "" {
+		return "", errors.New("the host's " + conflict)
+	}
+	return h.DiskSerial(ctx, "/srv/node/"+p.Name)
+}
+
+func (w World) drive(ctx context.Context, p params) (*bmc.Drive, error) {
+	c, ok := w.BMC(p.Host)
+	if !ok {
+		return nil, errors.New("its host has no BMC")
+	}
+	drive, err := c.FindDrive(ctx, p.Serial)
+	if err != nil {
+		return nil, err
+	}
+	return &drive, nil
+}

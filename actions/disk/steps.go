@@ -1,0 +1,154 @@
+package disk
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/impact"
+	"ringside/backends/swift"
+)
+
+// waitLimit is how long a disk may take to arrive, and to fill.
+const waitLimit = 14 * 24 * time.Hour
+
+// plan builds the steps. Later ones reverse earlier ones, so the current state cannot say
+// which are done; as detached steps, those that succeeded are not repeated on resume.
+func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
+	var before, between, after []actions.Step
+	if h, ok := env.Fleet.Host(p.Host); ok {
+		hold := hold{env, impact.HostTarget(h), "replacing disk " + p.Target.String()}
+		before = append(before, actions.Step{Name: "hold " + p.Host, Do: hold.set, Undo: hold.release, Undone: hold.gone})
+		after = append(after, actions.Step{Name: "release " + p.Host, Do: hold.release})
+	}
+	if p.Drive != nil {
+		c, ok := w.BMC(p.Host)
+		if !ok {
+			return nil, fmt.Errorf("%s no longer has a BMC", p.Host)
+		}
+		before = append(before, actions.Step{Name: "light " + p.Drive.Slot, Timeout: 3 * time.Minute, Do: light(c, p, true), Undo: light(c, p, false),
+			Undone: func(ctx context.Context) (bool, error) {
+				lit, err := c.DriveLit(ctx, *p.Drive)
+				return !lit || err != nil, nil // a silent BMC must not keep the hold in place
+			}})
+		between = append(between, actions.Step{Name: "turn the light off", Timeout: 3 * time.Minute, Do: light(c, p, false)})
+	}
+	steps := slices.Concat(before,
+		[]actions.Step{{Name: "wait for a new disk at /srv/node/" + p.Name, Timeout: waitLimit, Do: w.await(env, p, w.replaced)}}, between,
+		[]actions.Step{{Name: "wait until it has filled", Timeout: waitLimit, Do: w.await(env, p, filled)}}, after)
+	for i := range steps {
+		s := &steps[i]
+		s.Target, s.Detached, s.Done = p.Target, true, func(context.Context) (bool, error) { return false, nil }
+		if s.Undo == nil {
+			s.Undo = func(context.Context, actions.Progress) error { return nil }
+		}
+	}
+	params, err := json.Marshal(p)
+	return &actions.Plan{Kind: id, Title: "replace disk " + p.Target.String(), Params: params, Targets: []fleet.Target{p.Target}, Steps: steps}, err
+}
+
+// hold keeps others from powering the host off meanwhile. It never touches someone else's
+// hold on the same host.
+type hold struct {
+	env    *actions.Env
+	target fleet.Target
+	why    string
+}
+
+func (h hold) find(ctx context.Context) (ours, other bool, err error) {
+	all, err := h.env.Ledger.Holds(ctx)
+	for _, x := range all {
+		if x.Account == "" && x.Target.Key() == h.target.Key() && (x.Until.IsZero() || x.Until.After(h.env.Now())) {
+			return x.Why == h.why, x.Why != h.why, err
+		}
+	}
+	return false, false, err
+}
+
+func (h hold) gone(ctx context.Context) (bool, error) {
+	ours, _, err := h.find(ctx)
+	return !ours, err
+}
+
+func (h hold) set(ctx context.Context, progress actions.Progress) error {
+	ours, other, err := h.find(ctx)
+	if other {
+		progress.Log("it is already on hold")
+	}
+	if err != nil || ours || other {
+		return err
+	}
+	return h.env.Ledger.Hold(ctx, actions.Hold{Target: h.target, By: h.env.Actor.User, Why: h.why, Since: h.env.Now()})
+}
+
+func (h hold) release(ctx context.Context, _ actions.Progress) error {
+	if gone, err := h.gone(ctx); gone || err != nil {
+		return err
+	}
+	return h.env.Ledger.Release(ctx, h.target.Key())
+}
+
+// light switches the slot's light. A failure is reported and does not stop the replacement.
+func light(c *bmc.Controller, p params, on bool) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, progress actions.Progress) error {
+		lit, err := !on, c.LightDrive(ctx, *p.Drive, p.Serial, on)
+		if err == nil {
+			lit, err = c.DriveLit(ctx, *p.Drive)
+		}
+		switch {
+		case err != nil:
+			progress.Log("the light was NOT switched: %s; go by the serial number %s", fleet.Reason(err), p.Serial)
+		case lit != on:
+			progress.Log("the BMC accepted the request but does not show the change; go by the serial number %s", p.Serial)
+		case on:
+			progress.Log("%s is lit: pull the disk with the serial number %s", p.Drive.Slot, p.Serial)
+		}
+		return nil
+	}
+}
+
+// await polls the device until it meets a condition, and logs whenever its state changes.
+func (w World) await(env *actions.Env, p params, met func(context.Context, params, *swift.DeviceView) bool) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, progress actions.Progress) error {
+		for said := ""; ; {
+			_, d, err := w.look(ctx, env, p.Target.Scope, p.Device)
+			if err == nil && d.State == swift.DeviceOK && d.Usage != nil {
+				if progress.Amount(d.Usage.Used, d.Expected, "bytes"); met(ctx, p, d) {
+					return nil
+				}
+			}
+			state := ""
+			if err != nil {
+				state = "cannot check the disk: " + fleet.Reason(err)
+			} else {
+				state = "disk state: " + string(d.State)
+			}
+			if state != said && ctx.Err() == nil {
+				progress.Log("%s", state)
+			}
+			if said = state; !retry.Rest(ctx, p.Every, nil) {
+				return fmt.Errorf("stopped waiting; resume the run, or roll it back to release the hold: %w", ctx.Err())
+			}
+		}
+	}
+}
+
+// replaced tells a new disk from the old one that was merely mounted again.
+func (w World) replaced(ctx context.Context, p params, d *swift.DeviceView) bool {
+	if d.Usage.Used < p.Used/2 || p.Down && p.Used == 0 && d.Filling() {
+		return true
+	}
+	if p.Serial == "" {
+		return false
+	}
+	serial, err := w.serial(ctx, p)
+	return err == nil && serial != p.Serial
+}
+
+func filled(_ context.Context, _ params, d *swift.DeviceView) bool { return d.Data == swift.Up }

@@ -1,0 +1,121 @@
+package bmc
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Drive is a disk as its BMC sees it.
+type Drive struct {
+	Path string `json:"path"` // of its Redfish resource
+	Slot string `json:"slot"` // as it is labelled on the chassis, or else the BMC's name for it
+}
+
+// driveLimit allows for a request per drive.
+const driveLimit = 2 * time.Minute
+
+type driveResource struct {
+	ETag      string `json:"@odata.etag"`
+	Name      string `json:"Name"`
+	Serial    string `json:"SerialNumber"`
+	Indicator string `json:"IndicatorLED"`
+	Location  *bool  `json:"LocationIndicatorActive"`
+	Physical  struct {
+		Part struct {
+			Label string `json:"ServiceLabel"`
+		} `json:"PartLocation"`
+	} `json:"PhysicalLocation"`
+}
+
+func (r driveResource) lit() bool {
+	if r.Location != nil {
+		return *r.Location
+	}
+	return r.Indicator == "Lit" || r.Indicator == "Blinking"
+}
+
+// drives runs an operation that only Redfish has.
+func (c *Controller) drives(ctx context.Context, op string, do func(context.Context, *redfish) error) error {
+	return c.call(ctx, op, driveLimit, func(ctx context.Context, d driver) error {
+		if r, ok := d.(*redfish); ok {
+			return do(ctx, r)
+		}
+		return &reason{trouble: Unsupported, why: "IPMI knows nothing about drives", hint: "set driver: redfish if the BMC has it"}
+	})
+}
+
+// FindDrive finds the one drive that has a serial number and a light. It never guesses: the
+// wrong light gets a healthy disk pulled.
+func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive, err error) {
+	err = c.drives(ctx, "find drive", func(ctx context.Context, d *redfish) error {
+		s, err := d.system(ctx)
+		if err != nil {
+			return err
+		}
+		controllers, err := d.members(ctx, nil, s.Storage)
+		if err != nil {
+			return err
+		}
+		matches := map[string]driveResource{} // two controllers may list the same drive
+		for _, path := range controllers {
+			var storage struct {
+				Drives []link `json:"Drives"`
+			}
+			if _, err := d.part(ctx, path, &storage); err != nil {
+				return err
+			}
+			for _, l := range storage.Drives {
+				var r driveResource
+				if _, err := d.part(ctx, l.ID, &r); err != nil {
+					return err
+				}
+				if serial != "" && strings.EqualFold(strings.TrimSpace(r.Serial), serial) {
+					matches[l.ID], found.Path = r, l.ID
+				}
+			}
+		}
+		r := matches[found.Path]
+		if found.Slot = fleet.Clean(r.Physical.Part.Label); found.Slot == "" {
+			found.Slot = fleet.Clean(r.Name)
+		}
+		switch {
+		case len(matches) != 1:
+			return &reason{trouble: Unsupported, why: "the BMC lists " + fleet.Count(len(matches), "drive") + " with the serial number " + fleet.Clean(serial)}
+		case r.Location == nil && r.Indicator == "":
+			return &reason{trouble: Unsupported, why: "the drive in " + found.Slot + " has no light"}
+		}
+		return nil
+	})
+	return found, err
+}
+
+// DriveLit reports whether a drive's light is on. That of a drive that is gone is not.
+func (c *Controller) DriveLit(ctx context.Context, drive Drive) (lit bool, err error) {
+	err = c.drives(ctx, "read drive light", func(ctx context.Context, d *redfish) error {
+		var r driveResource
+		_, err := d.part(ctx, drive.Path, &r)
+		lit = r.lit()
+		return err
+	})
+	return lit, err
+}
+
+// LightDrive switches a drive's light. It turns it on only if the slot still holds the drive
+// with that serial number.
+func (c *Controller) LightDrive(ctx context.Context, drive Drive, serial string, on bool) error {
+	return c.drives(ctx, "set drive light", func(ctx context.Context, d *redfish) error {
+		var r driveResource
+		switch _, err := d.part(ctx, drive.Path, &r); {
+		case err != nil:
+			return err
+		case on && !strings.EqualFold(strings.TrimSpace(r.Serial), serial):
+			return &reason{trouble: Rejected, why: drive.Slot + " no longer holds that drive"}
+		case r.lit() == on:
+			return nil
+		}
+		return d.setLight(ctx, drive.Path, r.ETag, r.Location != nil, on)
+	})
+}

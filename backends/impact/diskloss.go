@@ -1,0 +1,40 @@
+package impact
+
+import (
+	"ringside/backends/swift"
+)
+
+// DiskLoss returns the effect on partitions of discarding a disk for good. Unlike a host that
+// is powered off, a disk that is already down still matters: it may hold the last copy.
+func DiskLoss(o *swift.Overview, d *swift.DeviceView) (out []Loss) {
+	var lost, weak, doubtful figures
+	effect, _ := o.WhatIf(swift.Selection{Devices: []string{d.ID()}})
+	for _, w := range effect {
+		now, then := w.Now.AtMost, w.Then.AtMost
+		for _, m := range d.In {
+			if m.Ring == w.Policy.Ring.Name && (d.State != swift.DeviceOK || d.Data != swift.Up) {
+				now.Unreadable = 0
+			}
+		}
+		lost.add(w.Policy, then.Unreadable-now.Unreadable)
+		weak.add(w.Policy, then.BelowQuorum-now.BelowQuorum)
+		doubtful.add(w.Policy, w.Doubtful)
+	}
+	add := func(level string, f figures, one, several, advice string) {
+		if f.total > 0 {
+			out = append(out, Loss{"partitions", level, d.Label(), many(f.total, "partition "+one, "partitions "+several) + ": " + f.String() + advice})
+		}
+	}
+	add("block", lost, "has no other good copy", "have no other good copy", "; bring the other disks back first")
+	add("warn", doubtful, "may have no other good copy", "may have no other good copy", "; some disks hold much less than others")
+	add("warn", weak, "falls below primary quorum", "fall below primary quorum", "")
+	for _, b := range o.Rings.Broken {
+		if unknownRing(o, b) {
+			out = append(out, Loss{"partitions", "block", d.Label(), b.Name + " cannot be read, so its partitions may have no other copy"})
+		}
+	}
+	if out == nil {
+		out = append(out, Loss{"partitions", "note", d.Label(), "all its partitions have another good copy"})
+	}
+	return append(out, unsettled(o)...)
+}

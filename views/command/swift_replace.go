@@ -1,0 +1,54 @@
+package command
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/disk"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/swift"
+	"ringside/backends/watch"
+)
+
+// replaceDisk is declared before a fleet is loaded, so it looks its systems up late.
+func (a *app) replaceDisk() actions.Action {
+	return disk.Replace(disk.World{
+		Cluster: func(name string) (*swift.Cluster, bool) { return a.clusters.Cluster(name) },
+		SSH:     func(host string) (*ssh.Host, bool) { return a.ssh.Host(host) },
+		BMC:     func(host string) (*bmc.Controller, bool) { return a.bmcs.Controller(host) },
+	})
+}
+
+// deviceChoice selects a disk as NODE/DEVICE, or CLUSTER/NODE/DEVICE.
+type deviceChoice struct{}
+
+func (deviceChoice) flags(_ *app, cmd *cobra.Command) {
+	cmd.ValidArgsFunction, cmd.Example = cobra.NoFileCompletions, "  ringside swift replace sw023/d3"
+}
+
+func (deviceChoice) check(args []string) error {
+	if len(args) == 0 || !strings.Contains(args[0], "/") {
+		return usage("which disk? Name it as NODE/DEVICE, or CLUSTER/NODE/DEVICE")
+	}
+	return nil
+}
+
+func (deviceChoice) targets(_ context.Context, a *app, args []string) ([]fleet.Target, *watch.State, error) {
+	cluster, name := "", args[0]
+	if strings.Count(name, "/") > 1 {
+		cluster, name, _ = strings.Cut(name, "/")
+	}
+	picked, err := a.pickClusters(cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(picked) != 1 {
+		return nil, nil, usage("there are several clusters: name the disk as CLUSTER/%s", name)
+	}
+	return []fleet.Target{{Kind: fleet.KindDevice, Scope: picked[0].Spec().Name, Name: name}}, &watch.State{}, nil
+}

@@ -1,0 +1,98 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	labbmc "ringside/backends/lab/bmc"
+	"ringside/backends/lab/swift"
+	"ringside/backends/ssh/sshtest"
+)
+
+// newDiskBench is a cluster of six nodes with a disk each. sw001 has Redfish, and its host
+// finds the disk with awk and a stand-in for lsblk.
+func newDiskBench(t *testing.T) (*bench, *sshtest.Farm) {
+	t.Parallel()
+	hosts := labbmc.Many(6)
+	hosts[0].Protocol = labbmc.Redfish
+	l, err := lab.Start(lab.Options{Seed: 1, Speed: 200, Hosts: hosts, Engines: []lab.EngineOptions{}, Swift: &swift.Options{
+		Name: "objects", Environment: "development", Disks: 1, PartPower: 6, Calm: true, Nodes: []string{"sw001", "sw002", "sw003", "sw004", "sw005", "sw006"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	farm := sshtest.Start(t, "sw001", "sw002")
+	for _, h := range farm.Hosts {
+		farm.Write(h.Name, "etc/fstab", "#/dev/old /srv/node/d1 xfs\n/dev/sdb1 /srv/node/d1 xfs defaults 0 0\n")
+		farm.Script(h.Name, "lsblk", fmt.Sprintf(`[ "$3" = /dev/sdb1 ] && printf 'part \ndisk %s\n'`, labbmc.DriveSerial(h.Name, "d1")))
+	}
+	dir := t.TempDir()
+	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) {
+		patient(f)
+		f.Hosts[0].SSH, f.Hosts[1].SSH = farm.Hosts[0].SSH, farm.Hosts[1].SSH
+	}}, farm
+}
+
+// Promise (data): Ringside refuses to replace a disk while one of its partitions has no other good copy, even if the disk has already failed.
+func TestReplaceDiskChecks(t *testing.T) {
+	b, _ := newDiskBench(t)
+	plan := func(disk string, code int, want string) {
+		t.Helper()
+		if r := b.line(t, "swift replace --dry-run "+disk); r.code != code || !strings.Contains(r.out+r.err, want) {
+			t.Errorf("%s: want exit code %d and %q: %+v", disk, code, want, r)
+		}
+	}
+	plan("objects/sw001/d1", ExitPlanned, "it is in Bay 1, serial number LAB-SW001-D1")
+	plan("sw002/d1", ExitPlanned, "nothing will be lit; find it by its serial number LAB-SW002-D1: IPMI")
+	plan("sw003/d1", ExitPlanned, "nothing will be lit, because its serial number is unknown")
+	plan("sw001/d9", ExitUsage, "no device sw001/d9")
+	b.lab.Swift().Break("sw002", "d1")
+	b.lab.Swift().Break("sw003", "d1")
+	plan("sw001/d1", ExitBlocked, "no other good copy")
+	b.lab.Swift().Break("sw001", "d1")
+	plan("sw001/d1", ExitBlocked, "no other good copy")
+}
+
+func TestReplaceDisk(t *testing.T) {
+	b, farm := newDiskBench(t)
+	bmcs := bmc.NewSet(b.lab.Fleet())
+	defer bmcs.Close()
+	c, _ := bmcs.Controller("sw001")
+	drive, err := c.FindDrive(t.Context(), labbmc.DriveSerial("sw001", "d1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	is := func(lit, held bool) bool {
+		on, err := c.DriveLit(t.Context(), drive)
+		return err == nil && on == lit && strings.Contains(b.line(t, "hold list").out, "replacing disk") == held
+	}
+	// start leaves a cancelled run that was waiting for the disk.
+	start := func() (run string) {
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan struct{})
+		a := b.app(new(bytes.Buffer), new(bytes.Buffer), "", "swift", "replace", "sw001/d1", "--every", "50ms", "--yes", "--reason", "broken")
+		go func() { defer close(done); a.root().ExecuteContext(ctx); a.close() }()
+		sshtest.Until(t, "the light and the hold", func() bool { return is(true, true) })
+		cancel()
+		<-done
+		return b.objects(t, "runs list", 0)[0]["id"].(string)
+	}
+	b.line(t, "hold list") // creates the ledger
+	b.lab.Swift().Break("sw001", "d1")
+	if r := b.line(t, "runs rollback --yes --reason wrong "+start()); r.code != 0 || !is(false, false) {
+		t.Fatalf("after a rollback: %+v", r)
+	}
+
+	run := start()
+	b.lab.Swift().Mount("sw001", "d1")
+	farm.Script("sw001", "lsblk", "echo disk NEW")
+	if r := b.line(t, "runs resume --yes --reason arrived "+run); r.code != 0 || !is(false, false) || !strings.Contains(r.err, "wait until it has filled") {
+		t.Errorf("after the new disk: %+v", r)
+	}
+}
