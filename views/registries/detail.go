@@ -44,35 +44,35 @@ func (d *detail) fill() {
 		return
 	}
 	d.page.Resize(d.s.w, max(1, d.s.h-2))
-	g := &page{t: d.s.look.Theme, w: d.s.w}
+	g := newPage(d.s.look.Theme, d.s.w)
 	if d.gone {
-		g.fact(off, "gone", "deleted from all registries and not running; showing the last known state")
+		g.Fact(off, "gone", "deleted from all registries and not running; showing the last known state")
 	}
 	d.s.tagPage(g, d.tag)
-	d.page.SetLines(d.page.Matching(g.lines))
+	d.page.SetLines(d.page.Matching(g.Lines))
 }
 
 // tagPage adds everything known about a tag.
 func (s *Screen) tagPage(g *page, t *tag) {
 	now := s.snap.Now
-	g.head("Registries")
+	g.Head("Registries")
 	for i, name := range s.images.Registries {
 		switch c := t.Cells[i]; {
 		case !c.Known && len(t.In) > 0 && !s.compared(t, name):
-			g.fact(off, name, "not synced")
+			g.Fact(off, name, "not synced")
 		case !c.Known:
-			g.fact(unsure, name, "unknown")
+			g.Fact(unsure, name, "unknown")
 		case c.Digest == "" && s.missing(t, i):
-			g.fact(warn, name, "missing")
+			g.Fact(warn, name, "missing")
 		case c.Digest == "":
-			g.fact(off, name, "absent")
+			g.Fact(off, name, "absent")
 		case s.elsewhere(t, i):
-			g.fact(warn, name, c.Digest)
+			g.Fact(warn, name, c.Digest)
 		default:
-			g.fact(good, name, c.Digest)
+			g.Fact(good, name, c.Digest)
 		}
 	}
-	g.head("Syncs")
+	g.Head("Syncs")
 	for _, in := range t.In {
 		text := sentence(in)
 		if !in.Since.IsZero() {
@@ -88,17 +88,17 @@ func (s *Screen) tagPage(g *page, t *tag) {
 		if in.Repository.Target != in.Repository.Name {
 			text += "; target repository " + in.Repository.Target
 		}
-		g.fact(states[rank(in.State)].sign, in.Sync.Sync, text)
+		g.Fact(states[rank(in.State)].sign, in.Sync.Sync, text)
 	}
 	if len(t.In) == 0 {
-		g.fact(t.sign(), "none", t.nobody())
+		g.Fact(t.sign(), "none", t.nobody())
 	}
-	g.head("Running on")
+	g.Head("Running on")
 	for _, r := range t.Running {
 		s.runFact(g, r)
 	}
 	if len(t.Running) == 0 {
-		g.dim("none on reachable engines")
+		g.Dim("none on reachable engines")
 	}
 	s.done(g, t)
 }
@@ -115,11 +115,11 @@ func (s *Screen) runFact(g *page, r registry.Run) {
 	if e, _ := s.snap.State.Entry("docker/" + r.Engine); s.silent[r.Engine] {
 		says += "; engine last read " + screen.Since(e.At, s.snap.Now) + " ago"
 	}
-	glyph, style := look.look(g.t)
+	glyph, style := look.Look(g.Theme)
 	if look == good {
 		style = ""
 	}
-	g.hang(" "+style.Paint(glyph)+" ", g.dot(r.Engine+"/"+r.Container, digest, says, r.Environment), style)
+	g.Hang(" "+style.Paint(glyph)+" ", g.Dot(r.Engine+"/"+r.Container, digest, says, r.Environment), style)
 }
 
 // done lists the runs in the snapshot that involved the tag.
@@ -132,14 +132,14 @@ func (s *Screen) done(g *page, t *tag) {
 			continue
 		}
 		if n++; n == 1 {
-			g.head("Recent runs")
+			g.Head("Recent runs")
 		}
 		if n > most {
 			return
 		}
 		look, word := p.word()
-		glyph, style := look.look(g.t)
-		g.hang(" "+style.Paint(glyph)+" ", g.dot(p.Steps[i].Name, word, "by "+p.Actor.User, screen.Since(p.Created, s.snap.Now)+" ago"), "")
+		glyph, style := look.Look(g.Theme)
+		g.Hang(" "+style.Paint(glyph)+" ", g.Dot(p.Steps[i].Name, word, "by "+p.Actor.User, screen.Since(p.Created, s.snap.Now)+" ago"), "")
 	}
 }
 
@@ -155,7 +155,7 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 
 func (d *detail) view() string {
 	t, s := d.s.look.Theme, d.s
-	glyph, style := d.tag.sign().look(t)
+	glyph, style := d.tag.sign().Look(t)
 	head := " " + style.Paint(glyph+" "+string(d.tag.state)) + "  " + t.Strong.Paint(d.tag.name)
 	foot := " " + d.page.Note()
 	return kit.Fit(head, s.w, false, t.Glyph.Ellipsis) + "\n" + d.page.View() + "\n" + s.prompt.Line(t, s.w, t.Dim.Paint(kit.Fit(foot, s.w, false, t.Glyph.Ellipsis)))

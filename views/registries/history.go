@@ -76,7 +76,7 @@ func init() { // set here to avoid an initialization cycle
 var pastColumns = []lists.Column[*Screen, *past]{
 	{Column: kit.Column{Key: "status", Title: "STATUS", Min: 13, Want: 13}, Cell: func(s *Screen, p *past) kit.Cell {
 		look, word := p.word()
-		return look.cell(s.look.Theme, word)
+		return signCell(s.look.Theme, look, word)
 	}},
 	{Column: kit.Column{Key: "what", Title: "WHAT", Min: 26, Want: 44, Flex: true}, Cell: func(_ *Screen, p *past) kit.Cell { return kit.Cell{Text: p.Title} }},
 	{Column: kit.Column{Title: "STEPS", Min: 7, Want: 7, Right: true}, Cell: func(s *Screen, p *past) kit.Cell {

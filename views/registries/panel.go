@@ -16,25 +16,25 @@ import (
 // panelLines renders the details of the selected sync: lag, throughput, and as many
 // differing tags as fit.
 func (s *Screen) panelLines(p *pair, w, h int) []string {
-	g := &page{t: s.look.Theme, w: w}
+	g := newPage(s.look.Theme, w)
 	s.lagFacts(g, p)
 	s.moveFacts(g, p)
 	if why := p.Insecure(); why != "" {
-		g.fact(warn, "not verified", why)
+		g.Fact(warn, "not verified", why)
 	}
-	g.plain("scope", g.dot(patterns(p)...))
+	g.Plain("scope", g.Dot(patterns(p)...))
 	s.behindLines(g, p, h)
-	return g.lines
+	return g.Lines
 }
 
 func (s *Screen) lagFacts(g *page, p *pair) {
 	now := s.snap.Now
 	if err := p.Entry.Err; err != nil {
-		g.fact(bad, "error", "for "+screen.Since(p.Entry.Since, now)+": "+oneLine(err))
+		g.Fact(bad, "error", "for "+screen.Since(p.Entry.Since, now)+": "+oneLine(err))
 	}
 	f := p.Facts
 	if f == nil {
-		g.fact(unsure, "lag", "not compared yet")
+		g.Fact(unsure, "lag", "not compared yet")
 		return
 	}
 	n := f.Counts
@@ -57,19 +57,19 @@ func (s *Screen) lagFacts(g *page, p *pair) {
 	if parts == nil {
 		parts = []string{"no tags match"}
 	}
-	g.fact(look, "lag", strings.Join(parts, ", "))
+	g.Fact(look, "lag", strings.Join(parts, ", "))
 	if f.Swept.IsZero() {
-		g.plain("compared", "first comparison running")
+		g.Plain("compared", "first comparison running")
 	} else {
-		g.plain("compared", g.dot(screen.Since(p.Entry.At, now)+" ago", nextLook(f, now), fleet.Count(f.Requests, "request")))
+		g.Plain("compared", g.Dot(screen.Since(p.Entry.At, now)+" ago", nextLook(f, now), fleet.Count(f.Requests, "request")))
 	}
 	switch {
 	case f.LastMatch.IsZero():
-		g.fact(unsure, "last match", "none since this console started")
+		g.Fact(unsure, "last match", "none since this console started")
 	case n.Behind()+n.Unknown == 0:
-		g.fact(good, "last match", "now")
+		g.Fact(good, "last match", "now")
 	default:
-		g.fact(off, "last match", f.LastMatch.Local().Format("15:04")+", "+screen.Since(f.LastMatch, now)+" ago")
+		g.Fact(off, "last match", f.LastMatch.Local().Format("15:04")+", "+screen.Since(f.LastMatch, now)+" ago")
 	}
 }
 
@@ -90,13 +90,13 @@ func (s *Screen) moveFacts(g *page, p *pair) {
 		if p.Flowing {
 			look, text = busy, syncs.Speed(a.Rate)
 		}
-		if room := min(len(a.History), g.w-60); room >= 4 {
+		if room := min(len(a.History), g.Width-60); room >= 4 {
 			text = s.look.Theme.Busy.Paint(s.look.Theme.Sparkline(a.History, room, 0)) + " " + text
 		}
-		g.fact(look, "throughput", g.dot(text, syncs.Size(a.Sent)+" sent since startup"))
+		g.Fact(look, "throughput", g.Dot(text, syncs.Size(a.Sent)+" sent since startup"))
 	}
 	for _, r := range p.Progress.Runs {
-		g.fact(busy, "run", g.dot(r.Title, s.howFar(p.Progress), s.whose(r)))
+		g.Fact(busy, "run", g.Dot(r.Title, s.howFar(p.Progress), s.whose(r)))
 	}
 }
 
@@ -126,20 +126,20 @@ func (s *Screen) behindLines(g *page, p *pair, h int) {
 	if len(list) == 0 {
 		return
 	}
-	g.head("Differences")
+	g.Head("Differences")
 	for i, t := range list {
-		if left := len(list) - i; len(g.lines) >= h-1 && left > 1 {
-			g.dim(fmt.Sprintf("and %d more: press enter", left))
+		if left := len(list) - i; len(g.Lines) >= h-1 && left > 1 {
+			g.Dim(fmt.Sprintf("and %d more: press enter", left))
 			return
 		}
-		glyph, style := states[rank(t.in.State)].sign.look(g.t)
-		name := kit.Fit(t.name, max(10, min(36, g.w-48)), false, g.t.Glyph.Ellipsis)
-		line := " " + style.Paint(glyph+" "+kit.Fit(string(t.in.State), 8, false, "")) + " " + name + g.t.Dim.Paint(fmt.Sprintf("%6s", sinceText(t.in.Since, t.in.Older, s.snap.Now)))
+		glyph, style := states[rank(t.in.State)].sign.Look(g.Theme)
+		name := kit.Fit(t.name, max(10, min(36, g.Width-48)), false, g.Theme.Glyph.Ellipsis)
+		line := " " + style.Paint(glyph+" "+kit.Fit(string(t.in.State), 8, false, "")) + " " + name + g.Theme.Dim.Paint(fmt.Sprintf("%6s", sinceText(t.in.Since, t.in.Older, s.snap.Now)))
 		if n := t.engines(); len(n) > 0 {
 			line += "  running on " + few(n, 3)
 		} else if t.in.Why != "" {
 			line += "  " + t.in.Why
 		}
-		g.line(line)
+		g.Line(line)
 	}
 }

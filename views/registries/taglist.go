@@ -29,7 +29,7 @@ func tagColumns(at []string) []lists.Column[*Screen, *tag] {
 	type column = lists.Column[*Screen, *tag]
 	out := []column{
 		{Column: kit.Column{Key: "state", Title: "STATE", Min: 9, Want: 9}, Cell: func(s *Screen, t *tag) kit.Cell {
-			c := t.sign().cell(s.look.Theme, string(t.state))
+			c := signCell(s.look.Theme, t.sign(), string(t.state))
 			if s.outdated(t) { // the row is dimmed, but that must show without colour too
 				c.Text = s.look.Theme.Glyph.Stale + " " + string(t.state)
 			}

@@ -213,7 +213,7 @@ func runsCell(s *Screen, t *tag) kit.Cell {
 	if s.unread(t) {
 		text += s.look.Theme.Glyph.Stale
 	}
-	return look.cell(s.look.Theme, text)
+	return signCell(s.look.Theme, look, text)
 }
 
 // outdated reports whether any of the tag's syncs has stale data.

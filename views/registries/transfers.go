@@ -17,48 +17,48 @@ import (
 // transferLines builds the Transfers page: each active sync with its runs, the tags being
 // copied, and their blobs.
 func (s *Screen) transferLines(w int) []string {
-	g := &page{t: s.look.Theme, w: w}
+	g := newPage(s.look.Theme, w)
 	for _, p := range s.pairs.All() {
 		if len(p.Progress.Runs) > 0 || p.Flowing {
 			s.moving(g, p)
 		}
 	}
-	if len(g.lines) == 0 {
-		g.dim("no transfers; press y on a sync to copy missing tags")
+	if len(g.Lines) == 0 {
+		g.Dim("no transfers; press y on a sync to copy missing tags")
 		for _, p := range s.pairs.All() {
 			if p.Activity != nil {
-				g.plain(p.Spec.Name, fmt.Sprintf("%s sent since this console started", syncs.Size(p.Activity.Sent)))
+				g.Plain(p.Spec.Name, fmt.Sprintf("%s sent since this console started", syncs.Size(p.Activity.Sent)))
 			}
 		}
 	}
-	return g.lines
+	return g.Lines
 }
 
 func (s *Screen) moving(g *page, p *pair) {
 	t := s.look.Theme
-	if len(g.lines) > 0 {
-		g.lines = append(g.lines, "")
+	if len(g.Lines) > 0 {
+		g.Lines = append(g.Lines, "")
 	}
 	head := " " + t.Busy.Paint(t.Glyph.Busy) + " " + t.Strong.Paint(p.Spec.Name) + "  " + s.route(p)
 	if rate, ok := p.Rate(); ok {
 		head += "  " + syncs.Speed(rate)
-		if n := min(len(p.Activity.History), g.w-kit.Width(head)-3); n >= 4 {
+		if n := min(len(p.Activity.History), g.Width-kit.Width(head)-3); n >= 4 {
 			head += " " + t.Busy.Paint(t.Sparkline(p.Activity.History, n, 0))
 		}
 	}
-	g.line(head)
+	g.Line(head)
 	if len(p.Progress.Runs) > 0 {
 		share, known := p.Progress.Share()
-		g.line("   " + s.bar(share, known) + "  " + s.howFar(p.Progress))
+		g.Line("   " + s.bar(share, known) + "  " + s.howFar(p.Progress))
 	}
 	for _, r := range p.Progress.Runs {
-		g.line("   " + t.Dim.Paint(r.Title+", "+s.whose(r)+", run "+r.ID))
+		g.Line("   " + t.Dim.Paint(r.Title+", "+s.whose(r)+", run "+r.ID))
 		s.tagLines(g, p, r)
 	}
 	if p.Flowing {
 		s.blobLines(g, p.Activity)
 	} else {
-		g.dim("no blob transfers in this console; runs in other processes show tags only")
+		g.Dim("no blob transfers in this console; runs in other processes show tags only")
 	}
 }
 
@@ -88,14 +88,14 @@ func (s *Screen) tagLines(g *page, p *pair, r *actions.RunRecord) {
 		if x.Target.Scope != p.Spec.To {
 			continue
 		}
-		name := kit.Fit(x.Target.Name, max(10, min(40, g.w-s.barWidth()-figure-30)), false, g.t.Glyph.Ellipsis)
+		name := kit.Fit(x.Target.Name, max(10, min(40, g.Width-s.barWidth()-figure-30)), false, g.Theme.Glyph.Ellipsis)
 		switch {
 		case x.Status == actions.Failed:
-			g.line("   " + g.t.Bad.Paint(g.t.Glyph.Bad+" "+name+" "+x.Error))
+			g.Line("   " + g.Theme.Bad.Paint(g.Theme.Glyph.Bad+" "+name+" "+x.Error))
 		case x.Status == actions.Running && x.Total > 0:
-			g.line("   " + s.bar(float64(x.Done)/float64(x.Total), true) + "  " + name + " " + syncs.Size(x.Done) + " of " + syncs.Size(x.Total))
+			g.Line("   " + s.bar(float64(x.Done)/float64(x.Total), true) + "  " + name + " " + syncs.Size(x.Done) + " of " + syncs.Size(x.Total))
 		case x.Status == actions.Running:
-			g.line("   " + s.bar(0, false) + "  " + name + " reading manifests")
+			g.Line("   " + s.bar(0, false) + "  " + name + " reading manifests")
 		}
 	}
 }
@@ -117,7 +117,7 @@ func (s *Screen) blobLines(g *page, a *registry.Activity) {
 	}
 	for i, x := range list {
 		if i == 0 {
-			g.line("   " + t.Dim.Paint(kit.Fit("BLOBS", s.barWidth()+figure+2, false, "")+kit.Fit("", 9, false, "")+kit.Fit("SIZE", 9, true, "")+"  BLOB AND TAG"))
+			g.Line("   " + t.Dim.Paint(kit.Fit("BLOBS", s.barWidth()+figure+2, false, "")+kit.Fit("", 9, false, "")+kit.Fit("SIZE", 9, true, "")+"  BLOB AND TAG"))
 		}
 		bar, style, left := strings.Repeat(" ", s.barWidth()+figure), t.Dim, ""
 		switch x.State {
@@ -129,7 +129,7 @@ func (s *Screen) blobLines(g *page, a *registry.Activity) {
 		case registry.Retrying:
 			style = t.Warn
 		}
-		g.line("   " + bar + "  " + style.Paint(kit.Fit(string(x.State), 9, false, "")) + kit.Fit(syncs.Size(x.Size), 9, true, "") + "  " +
+		g.Line("   " + bar + "  " + style.Paint(kit.Fit(string(x.State), 9, false, "")) + kit.Fit(syncs.Size(x.Size), 9, true, "") + "  " +
 			short(x.Digest) + " " + x.Repository + ":" + x.Tag + t.Dim.Paint(left))
 	}
 }

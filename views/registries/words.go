@@ -7,27 +7,9 @@ import (
 	"ringside/views/kit"
 )
 
-// A sign is a health state. Each has a distinct glyph.
-type sign uint8
-
-const (
-	good sign = iota
-	warn
-	bad
-	busy
-	off
-	unsure
-)
-
-func (s sign) look(t *kit.Theme) (string, kit.Style) {
-	g := t.Glyph
-	return [...]string{g.Good, g.Warn, g.Bad, g.Busy, g.Off, g.Unknown}[s],
-		[...]kit.Style{t.Good, t.Warn, t.Bad, t.Busy, t.Off, t.Unknown}[s]
-}
-
-// cell renders the sign followed by text. Healthy cells are unstyled.
-func (s sign) cell(t *kit.Theme, text string) kit.Cell {
-	glyph, style := s.look(t)
+// signCell renders the sign followed by text. Healthy cells are unstyled.
+func signCell(t *kit.Theme, s sign, text string) kit.Cell {
+	glyph, style := s.Look(t)
 	if s == good {
 		style = ""
 	}
@@ -62,7 +44,7 @@ func tallies(t *kit.Theme, total int, list []tally) string {
 	var parts []string
 	for _, c := range list {
 		if c.n > 0 {
-			glyph, style := c.sign.look(t)
+			glyph, style := c.sign.Look(t)
 			parts = append(parts, style.Paint(glyph)+fmt.Sprintf(" %d %s", c.n, c.word))
 		}
 	}

@@ -48,13 +48,13 @@ func (d *detail) refresh() {
 		return
 	}
 	d.page.Resize(d.s.w, max(1, d.s.h-2))
-	p := &page{t: d.s.look.Theme, w: d.s.w}
+	p := newPage(d.s.look.Theme, d.s.w)
 	if d.node == nil {
-		p.dim("this node is no longer in the rings")
+		p.Dim("this node is no longer in the rings")
 	} else {
 		p.nodeLines(d.s.o, d.node)
 	}
-	d.page.SetLines(d.page.Matching(p.lines))
+	d.page.SetLines(d.page.Matching(p.Lines))
 }
 
 func (d *detail) do(id keymap.ID) tea.Cmd {
@@ -71,7 +71,7 @@ func (d *detail) view() string {
 	t, s := d.s.look.Theme, d.s
 	head := " " + t.Strong.Paint(d.label)
 	if n := d.node; n != nil {
-		glyph, style := [...]sign{good, bad, unsure}[stateIndex(n.State)].look(t)
+		glyph, style := [...]sign{good, bad, unsure}[stateIndex(n.State)].Look(t)
 		head = " " + style.Paint(glyph+" "+nodeWord(n)) + "  " + t.Strong.Paint(d.label)
 	}
 	foot := " " + d.page.Note()
@@ -97,29 +97,29 @@ func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 		if !n.Since.IsZero() {
 			since = ", for " + screen.Since(n.Since, now)
 		}
-		p.fact(map[bool]sign{true: bad, false: unsure}[n.State == swift.Down], string(n.State), n.Why+since)
+		p.Fact(map[bool]sign{true: bad, false: unsure}[n.State == swift.Down], string(n.State), n.Why+since)
 	} else if why := suspicion(it, now); why != "" {
-		p.fact(warn, "check", why)
+		p.Fact(warn, "check", why)
 	}
 	host := n.Host
 	if host == "" {
 		host = "no host in the fleet has this address"
 	}
-	p.plain("host", host)
-	p.plain("zone", zone(n))
+	p.Plain("host", host)
+	p.Plain("zone", zone(n))
 	f := n.Facts
 	if f == nil {
-		p.dim("no report yet")
+		p.Dim("no report yet")
 	} else {
-		p.plain("read", screen.Since(n.At, now)+" ago")
+		p.Plain("read", screen.Since(n.At, now)+" ago")
 		p.servers(f)
 	}
-	p.head("Disks")
+	p.Head("Disks")
 	p.diskTable(n, now)
 	if f == nil {
 		return
 	}
-	p.head("Replication")
+	p.Head("Replication")
 	for _, k := range swift.Kinds {
 		r := f.Replication.Of(k)
 		p.seen(string(k), r.At, r.Why(), now, func() (string, sign) { return passWords(r.Value, now) })
@@ -129,22 +129,22 @@ func (p *page) nodeLines(o *swift.Overview, n *swift.NodeView) {
 			return "ended " + screen.Since(r.Value.Last, now) + " ago, took " + kit.Age(r.Value.Took), late(r.Value.Last, now)
 		})
 	}
-	p.head("Daemons")
+	p.Head("Daemons")
 	p.daemons(f, now)
-	p.head("Files")
+	p.Head("Files")
 	p.files(o, n, f, now)
-	p.head("Health")
+	p.Head("Health")
 	p.health(n, f, now)
 }
 
 // seen adds a reported value with its age, or the reason it is missing.
 func (p *page) seen(name string, at time.Time, why string, now time.Time, text func() (string, sign)) {
 	if why != "" {
-		p.fact(unsure, name, why)
+		p.Fact(unsure, name, why)
 		return
 	}
 	words, look := text()
-	p.fact(look, name, words+"  ("+screen.Since(at, now)+")")
+	p.Fact(look, name, words+"  ("+screen.Since(at, now)+")")
 }
 
 func late(last, now time.Time) sign {
@@ -178,7 +178,7 @@ func (p *page) servers(f *swift.Node) {
 		} else if text == "" {
 			look, text = unsure, "not polled yet"
 		}
-		p.fact(look, name, text+"  ("+kinds(s.Kinds)+")")
+		p.Fact(look, name, text+"  ("+kinds(s.Kinds)+")")
 	}
 }
 
@@ -194,11 +194,11 @@ func (p *page) diskTable(n *swift.NodeView, now time.Time) {
 		if !v.UsedAt.IsZero() {
 			parts = append(parts, "read "+screen.Since(v.UsedAt, now)+" ago")
 		}
-		text := p.dot(parts...)
+		text := p.Dot(parts...)
 		if d.suspect != "" {
 			text += ": " + d.suspect
 		}
-		p.fact(diskSign(d), v.Name, text)
+		p.Fact(diskSign(d), v.Name, text)
 	}
 }
 
@@ -228,7 +228,7 @@ func (p *page) files(o *swift.Overview, n *swift.NodeView, f *swift.Node, now ti
 		case look == unsure && a.Name != confName && !n.InRing(a.Name):
 			continue
 		}
-		p.fact(look, a.Name, text)
+		p.Fact(look, a.Name, text)
 	}
 }
 
@@ -280,7 +280,7 @@ func (p *page) health(n *swift.NodeView, f *swift.Node, now time.Time) {
 		if f.DriveErrors.Value > 0 {
 			look = warn
 		}
-		p.fact(look, "drive audit", fleet.Count(f.DriveErrors.Value, "error"))
+		p.Fact(look, "drive audit", fleet.Count(f.DriveErrors.Value, "error"))
 	}
 	p.seen("version", f.Version.At, f.Version.Why(), now, func() (string, sign) { return "Swift " + f.Version.Value, good })
 }

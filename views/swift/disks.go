@@ -241,7 +241,7 @@ func diskFoot(s *Screen, d *disk) (string, kit.Style) {
 
 var diskColumns = []lists.Column[*Screen, *disk]{
 	{Column: kit.Column{Key: "errors", Title: "STATE", Min: 11, Want: 13}, Cell: func(s *Screen, d *disk) kit.Cell {
-		glyph, style := diskSign(d).look(s.look.Theme)
+		glyph, style := diskSign(d).Look(s.look.Theme)
 		if diskSign(d) == good {
 			style = ""
 		}

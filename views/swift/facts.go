@@ -21,7 +21,7 @@ func (p *page) alarm(o *swift.Overview) {
 		}
 	}
 	if len(names) > 0 {
-		p.fact(bad, "STOP", few(names, 6)+": stop the auditors there now, then compare swift.conf. It differs and quarantine is growing: a wrong hash suffix makes every object look corrupt")
+		p.Fact(bad, "STOP", few(names, 6)+": stop the auditors there now, then compare swift.conf. It differs and quarantine is growing: a wrong hash suffix makes every object look corrupt")
 	}
 }
 
@@ -34,24 +34,24 @@ func (p *page) factLines(o *swift.Overview) {
 	q := o.Quarantine
 	switch {
 	case q.Known == 0:
-		p.fact(unsure, "quarantine", "unknown")
+		p.Fact(unsure, "quarantine", "unknown")
 	case q.New > 0:
-		p.fact(bad, "quarantine", fmt.Sprintf("%d (%d in the last day): %s", q.Total, q.New, few(nodeLabels(q.Rising), 4)))
+		p.Fact(bad, "quarantine", fmt.Sprintf("%d (%d in the last day): %s", q.Total, q.New, few(nodeLabels(q.Rising), 4)))
 	default:
-		p.fact(good, "quarantine", fmt.Sprintf("%d, none new%s", q.Total, of(q.Known, len(o.Nodes))))
+		p.Fact(good, "quarantine", fmt.Sprintf("%d, none new%s", q.Total, of(q.Known, len(o.Nodes))))
 	}
 	p.asyncFact(o)
 	c := o.Clock
 	switch {
 	case c.Known == 0 || c.Worst == nil:
-		p.fact(unsure, "clocks", "unknown")
+		p.Fact(unsure, "clocks", "unknown")
 	case c.Worst.Drift.Abs() > impact.DriftLimit:
-		p.fact(warn, "clocks", fmt.Sprintf("%s is off by %s", c.Worst.Label(), drift(c.Worst.Drift)))
+		p.Fact(warn, "clocks", fmt.Sprintf("%s is off by %s", c.Worst.Label(), drift(c.Worst.Drift)))
 	default:
-		p.fact(good, "clocks", fmt.Sprintf("within %s of each other%s", strings.TrimLeft(drift(c.Worst.Drift.Abs()), "+"), of(c.Known, len(o.Nodes))))
+		p.Fact(good, "clocks", fmt.Sprintf("within %s of each other%s", strings.TrimLeft(drift(c.Worst.Drift.Abs()), "+"), of(c.Known, len(o.Nodes))))
 	}
 	if c.Ours.Abs() > impact.DriftLimit {
-		p.fact(warn, "our clock", "differs by "+drift(c.Ours)+" from most nodes")
+		p.Fact(warn, "our clock", "differs by "+drift(c.Ours)+" from most nodes")
 	}
 	p.versions(o)
 }
@@ -94,9 +94,9 @@ func (p *page) nodeFacts(o *swift.Overview) {
 	if len(named) > 0 && !o.NobodyAnswers {
 		text += ": " + several(named, 4)
 	}
-	p.fact(look, "nodes", text)
+	p.Fact(look, "nodes", text)
 	if dead := deadServers(o); len(dead) > 0 {
-		p.fact(bad, "servers", several(dead, 4))
+		p.Fact(bad, "servers", several(dead, 4))
 	}
 	if len(o.Proxies) == 0 {
 		return
@@ -112,7 +112,7 @@ func (p *page) nodeFacts(o *swift.Overview) {
 			text += "; " + x.Address + ": " + x.Why
 		}
 	}
-	p.fact(look, "proxies", text)
+	p.Fact(look, "proxies", text)
 }
 
 // deadServers lists the unresponsive servers on nodes that are otherwise up.
@@ -152,7 +152,7 @@ func (p *page) diskFacts(o *swift.Overview) {
 	if o.MountCheckOff {
 		text += "; no node has mounted disks, so the mount check is ignored"
 	}
-	p.fact(look, "disks", text)
+	p.Fact(look, "disks", text)
 	var strays []string
 	for _, s := range o.Strays {
 		if !harmless(s) {
@@ -160,7 +160,7 @@ func (p *page) diskFacts(o *swift.Overview) {
 		}
 	}
 	if len(strays) > 0 {
-		p.fact(warn, "strays", few(strays, 4)+": not in any ring")
+		p.Fact(warn, "strays", few(strays, 4)+": not in any ring")
 	}
 }
 
@@ -190,18 +190,18 @@ func (p *page) fileFacts(o *swift.Overview) {
 	case len(o.Files) == 0:
 		return
 	case len(wrong) > 0:
-		p.fact(warn, "rings", strings.Join(wrong, "; ")+note)
+		p.Fact(warn, "rings", strings.Join(wrong, "; ")+note)
 	default:
-		p.fact(good, "rings", "same everywhere"+note)
+		p.Fact(good, "rings", "same everywhere"+note)
 	}
 	i := slices.IndexFunc(o.Files, func(a swift.Agreement) bool { return a.Name == confName })
 	if i < 0 {
 		return
 	}
 	if text := disagreement(o, &o.Files[i]); text != "" {
-		p.fact(warn, confName, text+note)
+		p.Fact(warn, confName, text+note)
 	} else {
-		p.fact(good, confName, "same everywhere"+note)
+		p.Fact(good, confName, "same everywhere"+note)
 	}
 }
 
@@ -258,7 +258,7 @@ func (p *page) replicationFacts(o *swift.Overview) {
 			name = "reconstruct"
 		}
 		if r.Known == 0 {
-			p.fact(unsure, name, "unknown"+never(r))
+			p.Fact(unsure, name, "unknown"+never(r))
 			continue
 		}
 		look, text := good, fmt.Sprintf("oldest pass %s ago (%s)", screen.Since(r.OldestAt, o.Now), r.Oldest.Label())
@@ -268,7 +268,7 @@ func (p *page) replicationFacts(o *swift.Overview) {
 		if r.Failing > 0 {
 			text += fmt.Sprintf(", failures on %s", fleet.Count(r.Failing, "node"))
 		}
-		p.fact(look, name, text+of(r.Known, r.Nodes)+never(r))
+		p.Fact(look, name, text+of(r.Known, r.Nodes)+never(r))
 	}
 	if list := accused(o); len(list) > 0 {
 		v := list[0]
@@ -280,7 +280,7 @@ func (p *page) replicationFacts(o *swift.Overview) {
 		if n := len(list) - 1; n > 0 {
 			text += "; same for " + fleet.Count(n, "other disk")
 		}
-		p.fact(warn, "suspect", text)
+		p.Fact(warn, "suspect", text)
 	}
 }
 
@@ -311,7 +311,7 @@ func never(r swift.ReplicationView) string {
 func (p *page) asyncFact(o *swift.Overview) {
 	a := o.Async
 	if a.Known == 0 {
-		p.fact(unsure, "async", "unknown: is swift-recon-cron installed?")
+		p.Fact(unsure, "async", "unknown: is swift-recon-cron installed?")
 		return
 	}
 	look, text := good, fmt.Sprintf("%d pending", a.Pending)
@@ -324,20 +324,20 @@ func (p *page) asyncFact(o *swift.Overview) {
 	if !a.Oldest.IsZero() {
 		text += ", oldest count " + screen.Since(a.Oldest, o.Now) + " old"
 	}
-	p.fact(look, "async", text+of(a.Known, a.Known+a.Unknown))
+	p.Fact(look, "async", text+of(a.Known, a.Known+a.Unknown))
 }
 
 func (p *page) versions(o *swift.Overview) {
 	switch len(o.Versions) {
 	case 0:
-		p.fact(unsure, "version", "unknown")
+		p.Fact(unsure, "version", "unknown")
 	case 1:
-		p.fact(good, "version", "Swift "+o.Versions[0].Version+" everywhere")
+		p.Fact(good, "version", "Swift "+o.Versions[0].Version+" everywhere")
 	default:
 		var parts []string
 		for _, v := range o.Versions {
 			parts = append(parts, fmt.Sprintf("%s on %d", v.Version, len(v.Nodes)))
 		}
-		p.fact(warn, "version", "Swift "+strings.Join(parts, ", "))
+		p.Fact(warn, "version", "Swift "+strings.Join(parts, ", "))
 	}
 }

@@ -153,18 +153,18 @@ func (l *located) path(r *swift.Rings, text, only string) error {
 // handoffs.
 func (p *page) locateLines(o *swift.Overview, l *located) {
 	if l == nil {
-		p.dim("find an account, container or object: its disks, their state and the handoffs")
-		p.dim("")
+		p.Dim("find an account, container or object: its disks, their state and the handoffs")
+		p.Dim("")
 		for _, x := range []string{"AUTH_shop/photos/cat.jpg", "gold AUTH_shop/photos/cat.jpg", "AUTH_shop", "object-1 1234", "/srv/node/d1/objects/1234/5f2/<hash>/<time>.data"} {
-			p.dim("  " + x)
+			p.Dim("  " + x)
 		}
 		return
 	}
-	p.lines = append(p.lines, " "+p.t.Strong.Paint(kit.Cut(l.text, p.w-2, p.t.Glyph.Ellipsis)))
+	p.Lines = append(p.Lines, " "+p.Theme.Strong.Paint(kit.Cut(l.text, p.Width-2, p.Theme.Glyph.Ellipsis)))
 	for _, x := range l.places {
 		v, ok := o.Policy(x.ring)
 		if !ok || x.part >= v.Ring.Partitions() {
-			p.fact(unsure, x.ring, "the ring no longer exists")
+			p.Fact(unsure, x.ring, "the ring no longer exists")
 			continue
 		}
 		p.partition(v, x)
@@ -176,12 +176,12 @@ func (p *page) partition(v *swift.PolicyView, x place) {
 	if x.what != "" {
 		title = x.what + ": " + title
 	}
-	p.head(title)
+	p.Head(title)
 	if x.sum != "" {
-		p.dim("hash " + x.sum)
+		p.Dim("hash " + x.sum)
 	}
 	text, look := verdictOf(v, x.part)
-	p.fact(look, "now", text)
+	p.Fact(look, "now", text)
 	primaries := v.Ring.Primaries(x.part)
 	for i, d := range primaries {
 		p.device(v, d, fmt.Sprintf("primary %d", i))
@@ -224,7 +224,7 @@ func (p *page) device(v *swift.PolicyView, d *ring.Device, name string) {
 	view := v.At[d.ID]
 	where := fmt.Sprintf("r%dz%d", d.Region, d.Zone)
 	if view == nil {
-		p.fact(unsure, name, p.dot(d.String(), "no data"))
+		p.Fact(unsure, name, p.Dot(d.String(), "no data"))
 		return
 	}
 	look, state := good, "up"
@@ -246,5 +246,5 @@ func (p *page) device(v *swift.PolicyView, d *ring.Device, name string) {
 	if part, ok := view.Fullness(); ok {
 		used = percent(part) + " used"
 	}
-	p.fact(look, name, p.dot(view.Label(), state, where, view.Node.Name, used))
+	p.Fact(look, name, p.Dot(view.Label(), state, where, view.Node.Name, used))
 }

@@ -172,7 +172,7 @@ func (s *Screen) unknown() kit.Cell {
 // and moving the cursor redraws few bytes.
 var nodeColumns = []lists.Column[*Screen, *node]{
 	{Column: kit.Column{Key: "state", Title: "STATE", Min: 9, Want: 13}, Cell: func(s *Screen, n *node) kit.Cell {
-		glyph, style := nodeSign(n).look(s.look.Theme)
+		glyph, style := nodeSign(n).Look(s.look.Theme)
 		return kit.Cell{Text: glyph + " " + n.word, Style: style}
 	}},
 	{Column: kit.Column{Key: "node", Title: "NODE", Min: 8, Want: 14, Flex: true}, Cell: func(s *Screen, n *node) kit.Cell { return kit.Cell{Text: n.label} }},

@@ -259,27 +259,11 @@ func tallies(t *kit.Theme, total int, list []tally) string {
 	var parts []string
 	for i, c := range list {
 		if c.n > 0 || i == 0 && !slices.ContainsFunc(list, func(c tally) bool { return c.sign == unsure && c.n == total }) {
-			glyph, style := c.sign.look(t)
+			glyph, style := c.sign.Look(t)
 			parts = append(parts, style.Paint(glyph)+fmt.Sprintf(" %d %s", c.n, c.word))
 		}
 	}
 	return strings.Join(parts, " "+t.Glyph.Bullet+" ") + t.Dim.Paint(fmt.Sprintf(" of %d", total))
-}
-
-// A sign is a health state. Each has a distinct glyph.
-type sign uint8
-
-const (
-	good sign = iota
-	warn
-	bad
-	busy
-	unsure
-)
-
-func (s sign) look(t *kit.Theme) (string, kit.Style) {
-	g := t.Glyph
-	return [...]string{g.Good, g.Warn, g.Bad, g.Busy, g.Unknown}[s], [...]kit.Style{t.Good, t.Warn, t.Bad, t.Busy, t.Unknown}[s]
 }
 
 func nodeSign(n *node) sign {

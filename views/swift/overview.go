@@ -44,7 +44,7 @@ func figure(t *kit.Theme, f swift.Figures, of func(ring.Counts) int, style kit.S
 
 // policyLines adds the ring table, with each ring's affected partitions.
 func (p *page) policyLines(o *swift.Overview) {
-	t, need, most := p.t, 4, 99 // sign and name
+	t, need, most := p.Theme, 4, 99 // sign and name
 	name := 8
 	for _, v := range o.Policies {
 		name = max(name, min(24, kit.Width(v.Ring.Title())))
@@ -52,14 +52,14 @@ func (p *page) policyLines(o *swift.Overview) {
 	for _, c := range policyColumns {
 		need += c.w
 	}
-	for rank := 3; rank > 0 && need+name > p.w; rank-- {
+	for rank := 3; rank > 0 && need+name > p.Width; rank-- {
 		for _, c := range policyColumns {
 			if c.rank == rank {
 				need, most = need-c.w, rank-1
 			}
 		}
 	}
-	name = max(6, min(name, p.w-need))
+	name = max(6, min(name, p.Width-need))
 	line := func(sign, title string, cell func(i int) string) string {
 		out := " " + sign + " " + kit.Fit(title, name, false, t.Glyph.Ellipsis) + " "
 		for i, c := range policyColumns {
@@ -67,15 +67,15 @@ func (p *page) policyLines(o *swift.Overview) {
 				out += kit.Fit(cell(i), c.w, !c.left, "")
 			}
 		}
-		return kit.Cut(out, p.w, "")
+		return kit.Cut(out, p.Width, "")
 	}
-	p.lines = append(p.lines, t.Dim.Paint(line(" ", "RING", func(i int) string { return policyColumns[i].title })))
+	p.Lines = append(p.Lines, t.Dim.Paint(line(" ", "RING", func(i int) string { return policyColumns[i].title })))
 	for _, v := range o.Policies {
-		glyph, style := figureSign(v.Figures).look(t)
-		p.lines = append(p.lines, line(style.Paint(glyph), v.Ring.Title(), func(i int) string { return policyColumns[i].text(t, v) }))
+		glyph, style := figureSign(v.Figures).Look(t)
+		p.Lines = append(p.Lines, line(style.Paint(glyph), v.Ring.Title(), func(i int) string { return policyColumns[i].text(t, v) }))
 	}
 	for _, text := range meanings(o) {
-		p.dim(text)
+		p.Dim(text)
 	}
 }
 
@@ -120,16 +120,16 @@ func meanings(o *swift.Overview) (out []string) {
 
 // capacityLines adds the capacity, recovery progress and API sections.
 func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
-	p.head("Capacity")
+	p.Head("Capacity")
 	k := o.Capacity
 	if k.Size == 0 {
-		p.dim("no disk sizes reported yet")
+		p.Dim("no disk sizes reported yet")
 	} else {
 		text := fmt.Sprintf("%s of %s used (%s)", size(k.Used), size(k.Size), percent(float64(k.Used)/float64(k.Size)))
 		if k.Unknown > 0 {
 			text += fmt.Sprintf(", %s unknown", fleet.Count(k.Unknown, "disk"))
 		}
-		p.plain("raw", text)
+		p.Plain("raw", text)
 		if d := k.Fullest; d != nil {
 			part, _ := d.Fullness()
 			text, look := fmt.Sprintf("%s, %s", d.Label(), percent(part)), good
@@ -139,27 +139,27 @@ func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
 			if part >= impact.FullLimit {
 				look = warn
 			}
-			p.fact(look, "fullest disk", text)
+			p.Fact(look, "fullest disk", text)
 		}
 		for _, r := range k.Policies {
 			if r.First == nil {
-				p.plain(r.Policy.Name, "unknown")
+				p.Plain(r.Policy.Name, "unknown")
 				continue
 			}
 			text := fmt.Sprintf("%s usable in total, %s more until %s is full", size(r.Usable), size(r.Capacity.Free), r.First.Label())
 			if r.PerHost > 0 {
 				text += fmt.Sprintf("; each extra node adds %s", size(r.PerHost))
 			}
-			p.plain(r.Policy.Name, text)
+			p.Plain(r.Policy.Name, text)
 		}
 	}
 	if text, look := recovery(o.Recovery); text != "" {
-		p.fact(look, "recovery", text)
+		p.Fact(look, "recovery", text)
 	}
-	p.head("API")
+	p.Head("API")
 	p.api(o)
 	if text, look := probe(); text != "" {
-		p.fact(look, "test object", text)
+		p.Fact(look, "test object", text)
 	}
 }
 
@@ -201,27 +201,27 @@ func (p *page) api(o *swift.Overview) {
 	a := o.API
 	switch {
 	case a == nil && o.APIErr != nil:
-		p.fact(bad, "api", "does not answer: "+words(o.APIErr))
+		p.Fact(bad, "api", "does not answer: "+words(o.APIErr))
 		return
 	case a == nil && len(o.Cluster.Proxies) == 0:
-		p.dim("no proxy configured: add proxies: in ringside.yaml")
+		p.Dim("no proxy configured: add proxies: in ringside.yaml")
 		return
 	case a == nil:
-		p.dim("not read yet")
+		p.Dim("not read yet")
 		return
 	case o.APIErr != nil:
-		p.fact(bad, "api", "no answer for "+screen.Since(o.APISince, o.Now)+": "+words(o.APIErr))
+		p.Fact(bad, "api", "no answer for "+screen.Since(o.APISince, o.Now)+": "+words(o.APIErr))
 	}
 	login := a.Account
 	if login == "" {
 		login = "no login"
 	}
-	p.plain("account", login)
+	p.Plain("account", login)
 	if t := a.Totals; t.Known() {
-		p.plain("holds", p.dot(fleet.Count(t.Value.Containers, "container"), fleet.Count(t.Value.Objects, "object"), size(t.Value.Bytes), "read "+screen.Since(t.At, o.Now)+" ago"))
+		p.Plain("holds", p.Dot(fleet.Count(t.Value.Containers, "container"), fleet.Count(t.Value.Objects, "object"), size(t.Value.Bytes), "read "+screen.Since(t.At, o.Now)+" ago"))
 	}
 	if a.Insecure != "" {
-		p.fact(warn, "not secure", a.Insecure)
+		p.Fact(warn, "not secure", a.Insecure)
 	}
 }
 

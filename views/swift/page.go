@@ -1,65 +1,23 @@
 package swift
 
 import (
-	"strings"
-
 	"ringside/views/kit"
+	"ringside/views/screen/glance"
+	"ringside/views/screen/lists"
 )
 
-// page builds a page of text w columns wide. Each fact has a sign, a name, and text that
-// wraps with a hanging indent.
-type page struct {
-	t     *kit.Theme
-	w     int
-	lines []string
-}
+// page is a page of facts. Its methods add the sections about clusters and nodes.
+type page struct{ lists.Page }
 
-// factName is the width of the name column.
-const factName = 14
+func newPage(t *kit.Theme, w int) *page { return &page{lists.Page{Theme: t, Width: w, Names: 14}} }
 
-// fact adds a line such as "● nodes 118 up". A problem sign also colours the text.
-func (p *page) fact(look sign, name, text string) {
-	glyph, style := look.look(p.t)
-	head := " " + style.Paint(glyph) + " " + p.t.Dim.Paint(kit.Fit(name, factName, false, p.t.Glyph.Ellipsis)) + " "
-	if look == good || look == busy {
-		style = ""
-	}
-	p.hang(head, text, style)
-}
+// Short names for the signs, which most lines of this package use.
+type sign = glance.Sign
 
-// plain adds a fact without a sign.
-func (p *page) plain(name, text string) {
-	p.hang("   "+p.t.Dim.Paint(kit.Fit(name, factName, false, p.t.Glyph.Ellipsis))+" ", text, "")
-}
-
-// hang adds head followed by text, wrapped with a hanging indent.
-func (p *page) hang(head, text string, style kit.Style) {
-	indent := kit.Width(head)
-	for i, line := range kit.Wrap(text, max(16, p.w-indent-1)) {
-		if i > 0 {
-			head = strings.Repeat(" ", indent)
-		}
-		p.lines = append(p.lines, head+style.Paint(line))
-	}
-}
-
-// head starts a section.
-func (p *page) head(title string) {
-	if len(p.lines) > 0 {
-		p.lines = append(p.lines, "")
-	}
-	p.lines = append(p.lines, " "+p.t.Strong.Paint(title))
-}
-
-func (p *page) dim(text string) { p.hang("   ", text, p.t.Dim) }
-
-// dot joins parts with a bullet.
-func (p *page) dot(parts ...string) string {
-	var have []string
-	for _, x := range parts {
-		if x != "" {
-			have = append(have, x)
-		}
-	}
-	return strings.Join(have, " "+p.t.Glyph.Bullet+" ")
-}
+const (
+	good   = glance.Good
+	warn   = glance.Warn
+	bad    = glance.Bad
+	busy   = glance.Busy
+	unsure = glance.Unknown
+)

@@ -85,7 +85,7 @@ func (c columns) line(sign, name string, figures ...string) string {
 
 // panelLine renders the change for one ring, as in "12 → 340".
 func panelLine(t *kit.Theme, f swift.WhatIf, c columns, w int) string {
-	glyph, style := figureSign(f.Then).look(t)
+	glyph, style := figureSign(f.Then).Look(t)
 	figure := func(of func(ring.Counts) int, style kit.Style) string {
 		now, then := both(f.Now, of), both(f.Then, of)
 		text := span(now[0], now[1])

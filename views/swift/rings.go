@@ -20,12 +20,12 @@ func (p *page) ringLines(o *swift.Overview, f *ringFigures) {
 		if !o.RingsAt.IsZero() {
 			from += ", checked " + screen.Since(o.RingsAt, o.Now) + " ago"
 		}
-		p.dim(from)
+		p.Dim(from)
 		for _, b := range o.Rings.Broken {
-			p.fact(bad, b.Name, b.Why)
+			p.Fact(bad, b.Name, b.Why)
 		}
 		for _, n := range o.Rings.Notices {
-			p.fact(warn, "note", n)
+			p.Fact(warn, "note", n)
 		}
 	}
 	pushes := map[string]impact.Push{}
@@ -37,7 +37,7 @@ func (p *page) ringLines(o *swift.Overview, f *ringFigures) {
 		if x, ok := pushes[a.Name]; ok {
 			p.ringHead(o, x, f)
 		} else {
-			p.head(a.Name)
+			p.Head(a.Name)
 		}
 		p.groups(o, a)
 	}
@@ -53,7 +53,7 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 	if r.Version() > 0 {
 		title += fmt.Sprintf(" v%d", r.Version())
 	}
-	p.head(title)
+	p.Head(title)
 	parts := []string{fmt.Sprintf("%d partitions", r.Partitions()), scheme(r), fleet.Count(v.Devices.Total, "device")}
 	if x, ok := f.known[r.Ring]; ok {
 		parts = append(parts, "balance "+number(x.balance)+"%", "dispersion "+number(x.dispersion)+"%")
@@ -69,9 +69,9 @@ func (p *page) ringHead(o *swift.Overview, push impact.Push, f *ringFigures) {
 	if n := r.NextPartPower(); n > 0 {
 		parts = append(parts, fmt.Sprintf("partition power changing to %d", n))
 	}
-	p.hang("   ", p.dot(parts...), "")
+	p.Hang("   ", p.Dot(parts...), "")
 	text, look := mayFollow(push)
-	p.fact(look, "next push", text)
+	p.Fact(look, "next push", text)
 }
 
 // mayFollow describes whether it is safe to push the ring again.
@@ -93,7 +93,7 @@ func mayFollow(push impact.Push) (text string, look sign) {
 // groups lists the nodes grouped by file checksum, majority first.
 func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 	if len(a.Groups) == 0 && len(a.Missing)+len(a.Unreadable) == 0 {
-		p.fact(unsure, "reports", "none yet")
+		p.Fact(unsure, "reports", "none yet")
 		return
 	}
 	for i := range a.Groups {
@@ -113,11 +113,11 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 		if g.MD5 == a.Ours {
 			parts = append(parts, "ours")
 		}
-		text := p.dot(parts...)
+		text := p.Dot(parts...)
 		if i > 0 {
 			text += ": " + few(memberLabels(o, g.Members), 12)
 		}
-		p.fact(look, members(g.Members), text)
+		p.Fact(look, members(g.Members), text)
 	}
 	for _, x := range []struct {
 		look  sign
@@ -125,11 +125,11 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 		words string
 	}{{bad, a.Missing, "missing"}, {bad, a.Unreadable, "unreadable"}, {unsure, a.Unknown, "not reporting"}} {
 		if len(x.list) > 0 {
-			p.fact(x.look, members(x.list), x.words+": "+few(memberLabels(o, x.list), 12))
+			p.Fact(x.look, members(x.list), x.words+": "+few(memberLabels(o, x.list), 12))
 		}
 	}
 	if a.OursDiffers() {
-		p.fact(warn, "our copy", short(a.Ours)+" differs from the majority; this screen uses our copy")
+		p.Fact(warn, "our copy", short(a.Ours)+" differs from the majority; this screen uses our copy")
 	}
 }
 

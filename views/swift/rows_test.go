@@ -285,9 +285,9 @@ func TestLocate(t *testing.T) {
 	o := w.overview()
 	for _, v := range o.Policies {
 		for part := range v.Ring.Partitions() {
-			p := &page{t: kit.NewTheme(true, true), w: 80}
+			p := newPage(kit.NewTheme(true, true), 80)
 			p.partition(v, place{ring: v.Ring.Name, part: part})
-			text := strings.Join(p.lines, "\n")
+			text := strings.Join(p.Lines, "\n")
 			s := v.Ring.Part(part, v.Off, v.Ring.Quorum())
 			for i, d := range v.Ring.Primaries(part) {
 				if !strings.Contains(text, fmt.Sprintf("primary %d", i)) || !strings.Contains(text, v.At[d.ID].Label()) {

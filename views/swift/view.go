@@ -56,7 +56,7 @@ func (s *Screen) fill() {
 		return
 	}
 	t := s.look.Theme
-	p := &page{t: t, w: s.w}
+	p := newPage(t, s.w)
 	switch s.tab {
 	case overviewPage:
 		s.fillOverview()
@@ -72,41 +72,41 @@ func (s *Screen) fill() {
 	default:
 		return
 	}
-	s.panes[s.tab].SetLines(p.lines)
+	s.panes[s.tab].SetLines(p.Lines)
 }
 
 func (s *Screen) fillOverview() {
 	t := s.look.Theme
-	p := &page{t: t, w: s.w}
+	p := newPage(t, s.w)
 	switch {
 	case s.o == nil:
-		p.dim("no Swift cluster found: add clusters: to ringside.yaml, or run ringside where /etc/swift is")
+		p.Dim("no Swift cluster found: add clusters: to ringside.yaml, or run ringside where /etc/swift is")
 	case s.o.Rings == nil && s.o.RingsErr != nil:
-		p.fact(bad, "rings", words(s.o.RingsErr))
-		p.dim("the nodes are unknown until ring files are read")
-		p.head("API")
+		p.Fact(bad, "rings", words(s.o.RingsErr))
+		p.Dim("the nodes are unknown until ring files are read")
+		p.Head("API")
 		p.api(s.o)
 	case s.o.Rings == nil:
-		p.dim("reading the ring files for " + s.o.Cluster.Name)
+		p.Dim("reading the ring files for " + s.o.Cluster.Name)
 	case s.w >= twoPanes:
-		right := &page{t: t, w: s.w - s.left() - 1}
+		right := newPage(t, s.w-s.left()-1)
 		right.alarm(s.o)
 		right.factLines(s.o)
-		s.side.SetLines(right.lines)
-		p.w = s.left()
+		s.side.SetLines(right.Lines)
+		p.Width = s.left()
 		p.policyLines(s.o)
 		p.capacityLines(s.o, s.lastProbe)
 	default:
 		p.alarm(s.o)
 		p.policyLines(s.o)
-		p.lines = append(p.lines, "")
+		p.Lines = append(p.Lines, "")
 		p.factLines(s.o)
 		p.capacityLines(s.o, s.lastProbe)
 	}
 	if s.o == nil || s.o.Rings == nil {
 		s.side.SetLines(nil)
 	}
-	s.panes[overviewPage].SetLines(p.lines)
+	s.panes[overviewPage].SetLines(p.Lines)
 }
 
 func (s *Screen) View() string {
