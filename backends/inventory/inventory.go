@@ -100,7 +100,7 @@ func (i *Inventory) run(ctx context.Context) (*List, error) {
 	defer cancel()
 	out, stderr := bound.NewOutput(256<<20), bound.NewOutput(16<<10)
 	cmd := exec.CommandContext(ctx, i.from.Command[0], i.from.Command[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = i.dir, out, stderr, time.Second
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = i.dir, out, stderr, 15*time.Second
 	l := &List{At: time.Now()}
 	if err := cmd.Run(); ctx.Err() != nil {
 		return nil, errors.New("it did not finish in time")

@@ -90,7 +90,7 @@ func (r *resolver) settings(ctx context.Context, to fleet.SSH) (*settings, error
 	defer cancel()
 	out, log := bound.NewOutput(64<<10), bound.NewOutput(256<<10)
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, log, time.Second
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = out, log, pipeLimit
 	switch err := cmd.Run(); {
 	case errors.Is(err, exec.ErrNotFound) && to.Config == "":
 		return defaults(to), nil

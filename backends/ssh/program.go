@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"ringside/backends/fleet/bound"
 	"ringside/backends/fleet/safe"
@@ -65,7 +64,7 @@ func (h *Host) runProgram(ctx context.Context, s Script, out *capture, stderr *b
 	login := &loginWatcher{to: stderr, then: started}
 	cmd := exec.CommandContext(running, program(), slices.Concat(batch, h.spec.SSH.Options(), []string{"--", h.spec.SSH.Address, s.command()})...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = s.stdin(), out, login
-	cmd.WaitDelay = time.Second // the ssh of a ProxyJump may hold the pipes open
+	cmd.WaitDelay = pipeLimit
 	detach(cmd)
 	err = cmd.Run()
 	switch {

@@ -8,6 +8,7 @@ package ssh
 
 import (
 	"context"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -20,6 +21,9 @@ const (
 	idleLimit   = 5 * time.Minute // an unused connection is closed after this
 	maxSessions = 8               // per host; sshd allows 10 by default
 	loginLimit  = 10 * time.Second
+	// pipeLimit is how long to read from ssh after it has exited. A child of it may hold the
+	// pipes open, but a busy machine needs seconds just to drain them.
+	pipeLimit = 15 * time.Second
 )
 
 // Pool holds the hosts of a fleet that have an SSH address. Its methods, and those of its
@@ -44,7 +48,7 @@ type Pool struct {
 // "ssh -G" are cached in stateDir, unless that is "".
 func NewPool(hosts []fleet.Host, stateDir string) *Pool {
 	p := &Pool{byName: map[string]*Host{}, logins: make(pacer, 64), programs: make(pacer, 8)}
-	p.config.dir, p.config.turns = stateDir, make(pacer, 32)
+	p.config.dir, p.config.turns = stateDir, make(pacer, 2*runtime.NumCPU())
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	for _, spec := range hosts {
 		if spec.SSH != nil {
