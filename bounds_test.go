@@ -31,6 +31,7 @@ var unbounded = map[string]struct {
 	"fleet.WriteNew": {"app.writeNew, which heeds --read-only", []string{"views/command/app.go"}},
 	"fleet.WriteOwn": {"app.writeNew, which heeds --read-only", []string{
 		"backends/inventory/inventory.go",                  // the last good list
+		"backends/ssh/change/book.go",                      // what each host last said about a change
 		"backends/ssh/config.go",                           // the cache of ssh -G
 		"backends/swift/memory.go",                         // notes of our own, as the ledger
 		"views/command/crash.go", "views/console/crash.go", // reports of a crash

@@ -27,6 +27,10 @@ func startDemo() (*command.Demo, error) {
 		return nil, err
 	}
 	d := &command.Demo{Fleet: l.Fleet(), Close: l.Close}
+	if d.Held, err = l.AddChanges(d.Fleet); err != nil {
+		l.Close()
+		return nil, err
+	}
 	d.Faults = &tour.Faults{CutPower: func(host string) { l.BMC(host).Cut() }, Unpush: l.Unpush}
 	for _, f := range l.Faults() {
 		d.Extra = append(d.Extra, console.Command{ID: "demo." + f.ID, Title: "Demo: " + f.Title, Run: f.Toggle})

@@ -122,6 +122,8 @@ func placeOf(f *fleet.Fleet, t fleet.Target) place {
 	at := place{engine: t.Engine(), site: t.Site}
 	host := t.Name
 	switch t.Kind {
+	case fleet.KindUnit:
+		host = t.Scope
 	case fleet.KindEngine:
 		at.engine = t.Name
 		fallthrough

@@ -16,6 +16,10 @@ func Quiet(f *fleet.Fleet, holds []Hold, now time.Time) map[string]string {
 		if h.Account != "" || !h.Until.IsZero() && !h.Until.After(now) {
 			continue
 		}
+		if h.Target.Kind == fleet.KindUnit { // listed as HOST/UNIT
+			out[h.Target.String()] = h.Why
+			continue
+		}
 		for _, host := range f.Hosts {
 			t := fleet.Target{Kind: fleet.KindHost, Name: host.Name, Site: host.Site, Environment: host.Environment}
 			if h.Concerns(env, t) {

@@ -297,7 +297,7 @@ func (x *run) result(i int, status Status, why error) bool {
 	}
 	enough := x.failures-x.unsure >= max(1, x.plan.StopAt)
 	x.mu.Unlock()
-	if enough {
+	if halt := (*halting)(nil); enough || errors.As(why, &halt) {
 		x.halt(Failed)
 	}
 	return x.record(s) == nil && status != Failed

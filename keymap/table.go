@@ -12,6 +12,7 @@ const (
 	Hosts      Scope = "hosts"
 	HostFacts  Scope = "facts of a host"
 	HostOutput Scope = "command output"
+	Changes    Scope = "changes"
 	Containers Scope = "containers"
 	Detail     Scope = "container detail"
 	Logs       Scope = "logs"
@@ -56,6 +57,7 @@ var Places = [][]Scope{
 	{Hosts, List, Movement, Pages},
 	{HostFacts, Movement},
 	{HostOutput, Movement},
+	{Changes, Movement, Pages},
 	{Detail, Movement},
 	{Logs, Movement},
 	{Swift, Movement, Pages},
@@ -117,6 +119,11 @@ const (
 	Login       ID = "hosts.ssh"
 	RunCommand  ID = "hosts.command"
 	RetryFailed ID = "hosts.retry"
+
+	Preview     ID = "changes.preview"
+	ApplyChange ID = "changes.plan"
+	RestartOwed ID = "changes.restart"
+	StopStarted ID = "changes.stop"
 
 	WhatIf      ID = "swift.what_if"
 	NextSafe    ID = "swift.next_safe"
@@ -268,6 +275,14 @@ var Table = []Binding{
 	{RetryFailed, HostOutput, []string{"u"}, "retry", "run it again where it failed", 20},
 	{Wrap, HostOutput, []string{"w"}, "wrap", "wrap long lines", 30},
 	{Copy, HostOutput, []string{"c"}, "copy", "copy the output", 40},
+
+	{Preview, Changes, []string{"P"}, "preview", "preview the change on its hosts", 10},
+	{ApplyChange, Changes, []string{"A"}, "apply", "apply it to all or marked hosts", 11},
+	{Open, Changes, []string{"enter"}, "open", "go to the hosts, then to the full diff", 12},
+	{Mark, Changes, []string{"space"}, "mark", "mark or unmark a group of hosts", 30},
+	{RestartOwed, Changes, []string{"R"}, "restart", "do the restarts that are owed", 40},
+	{StopStarted, Changes, []string{"S"}, "", "stop held units that a change started", 0},
+	{Copy, Changes, []string{"c"}, "copy", "copy the hosts and their diff", 50},
 
 	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
 	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},

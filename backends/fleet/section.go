@@ -41,6 +41,14 @@ func (s Section[T]) Of(f *Fleet) []T {
 	return list
 }
 
+// Set replaces the entries of a fleet that was not read from a file.
+func (s Section[T]) Set(f *Fleet, list ...T) {
+	if f.sections == nil {
+		f.sections = map[string]any{}
+	}
+	f.sections[s.name] = list
+}
+
 // section is the untyped form of Section.
 type section struct {
 	name, doc, example string
@@ -138,6 +146,9 @@ func (s *section) decode(d *decoder, v *value) {
 		})
 		if w := x.FieldByName("Where"); w.IsValid() {
 			w.Set(reflect.ValueOf(e.at))
+		}
+		if c, ok := x.Interface().(interface{ check(*decoder, *value) }); ok {
+			c.check(d, e)
 		}
 		list = reflect.Append(list, x)
 	}

@@ -91,7 +91,7 @@ func (d *decoder) unitHosts(v *value) {
 	case err != nil:
 		d.bad(v.at, "a range looks like sw[001-240] or sw[1-3,7]", "host range", err)
 	case !d.gaps && d.fleet.HostsFrom == nil && !slices.ContainsFunc(d.fleet.Hosts, func(h Host) bool { return h.SSH != nil && selects(h) }):
-		d.add(v.at, `the hosts of a unit need "ssh:"`, "%q matches no host with an SSH address", v.text)
+		d.add(v.at, `these hosts need "ssh:"`, "%q matches no host with an SSH address", v.text)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/bmc"
@@ -136,6 +137,16 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 // on hold and are skipped, because a daemon stopped there was stopped on purpose.
 func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem) {
 	reports = slices.DeleteFunc(slices.Clone(reports), func(r *HostReport) bool { return quiet[r.Name] != "" })
+	for i, r := range reports {
+		held := func(f survey.Finding) bool {
+			unit, stopped := strings.CutSuffix(f.Text, " is stopped")
+			return stopped && quiet[r.Name+"/"+unit] != ""
+		}
+		if slices.ContainsFunc(r.Findings, held) {
+			rest := *r
+			rest.Findings, reports[i] = slices.DeleteFunc(slices.Clone(r.Findings), held), &rest
+		}
+	}
 	for _, g := range HostGroups(reports) {
 		if g.Level < survey.Warning {
 			continue

@@ -17,6 +17,7 @@ import (
 	"github.com/charmbracelet/x/term"
 
 	"ringside/actions"
+	"ringside/actions/apply"
 	"ringside/actions/ledger"
 	"ringside/actions/machine"
 	"ringside/actions/power"
@@ -53,6 +54,7 @@ type app struct {
 	bmcs          *bmc.Set
 	ssh           *ssh.Pool
 	survey        *survey.Source
+	changes       *apply.Set
 	proxies       *traffic.Set
 	clusters      *swift.Set
 	registries    *registry.Set
@@ -184,6 +186,7 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	}
 	a.ssh = ssh.NewPool(f.Hosts, a.stateDir())
 	a.survey = survey.NewSource(f, a.ssh)
+	a.changes = apply.NewSet(f, a.survey, cmp.Or(a.demoDir, a.stateDir()))
 	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)
 	if path := a.ledgerPath(); path != "" {
 		a.clusters.Remember(filepath.Dir(path))
@@ -235,7 +238,7 @@ func (a *app) ledgerPath() string {
 // Except in a demo, it includes the locks and holds of every account on the machine.
 func (a *app) open() actions.Ledger {
 	if a.ledger == nil {
-		a.ledger = openLater(a.ledgerPath())
+		a.ledger = openLater(a.ledgerPath(), a.demoHolds()...)
 		a.closers = append(a.closers, a.ledger.Close)
 		a.shared = a.ledger
 		if a.demo == nil {

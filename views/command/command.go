@@ -35,6 +35,8 @@ type Demo struct {
 	Extra  []console.Command // faults that a presenter can inject
 	Faults *tour.Faults      // faults that the tour injects; nil means no tour
 	Close  func() error
+
+	Held map[fleet.Target]string // targets that start out on hold, with the reason
 }
 
 // Options configures Main.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/views/console"
 )
@@ -182,6 +183,9 @@ func TestDocsRun(t *testing.T) {
 		}
 		dir := t.TempDir()
 		b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir, "TERM": "dumb"}}
+		if filepath.Base(path) == "changes.md" {
+			b.change = func(f *fleet.Fleet) { _, _ = l.AddChanges(f) } // without them, the examples fail
+		}
 		for _, args := range examples(t, path, text) {
 			line := strings.Join(args, " ")
 			c, _, err := lookUp(newRoot(), args)

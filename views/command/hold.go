@@ -85,6 +85,7 @@ func (a *app) holdAdd() *cobra.Command {
 is released or expires. A hold on an engine, host, rack or site covers everything
 on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
 If an engine and a host share a name, use engine:NAME or host:NAME.
+A daemon from "units:" is HOST/UNIT, as in sw001/swiftd.
 Prefix any other target with its kind, as in plugin:backup.
 
 --reason is required.`,
@@ -169,6 +170,9 @@ func (a *app) holdTargets(ctx context.Context, args []string) ([]fleet.Target, e
 // inFleet resolves an argument without querying an engine. It returns nothing if the
 // argument can only be a container.
 func inFleet(f *fleet.Fleet, arg string) ([]fleet.Target, error) {
+	if units, err := findUnits(f, arg); units != nil || err != nil {
+		return units, err
+	}
 	what, name, _ := strings.Cut(arg, ":")
 	switch what {
 	case "site", "rack":

@@ -20,11 +20,15 @@ type pending struct {
 	err    error
 }
 
-func openLater(path string) *pending {
+// openLater opens a ledger and adds holds to it.
+func openLater(path string, holds ...actions.Hold) *pending {
 	p := &pending{since: time.Now(), ready: make(chan struct{})}
 	safe.Go("open the ledger", func() {
 		defer close(p.ready)
 		p.ledger, p.err = ledger.Open(context.Background(), path)
+		for i := 0; i < len(holds) && p.err == nil; i++ {
+			p.err = p.ledger.Hold(context.Background(), holds[i])
+		}
 	})
 	return p
 }

@@ -17,6 +17,7 @@ func (a *app) entries() []system {
 	return []system{
 		a.powerSystem(),
 		a.hostsSystem(),
+		a.changesSystem(),
 		a.containersSystem(),
 		a.swiftSystem(),
 		a.registriesSystem(),

@@ -30,6 +30,7 @@ type Host struct {
 
 	mu      sync.Mutex
 	jobs    map[string]job
+	report  string             // of the last Puppet run
 	backups map[string]*string // nil: there was no file
 }
 
@@ -76,7 +77,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		out, code, _ = h.command(args[0])
 	case "start":
 		if !started {
-			out, code, takes := h.command(args[1])
+			out, code, takes := h.job(args[1])
 			h.jobs[args[0]] = job{ends: time.Now().Add(takes), code: code, output: out}
 		}
 	case "stop":
@@ -102,6 +103,11 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 		}
 	case "serial":
 		out = "ringside:disk " + bmc.DriveSerial(h.Name, path.Base(args[0])) + "\n"
+	case "stage":
+	case "report":
+		out = "ringside:report\n" + h.report
+	case "revert":
+		out = h.revert()
 	case "stamp":
 		h.Files[args[0]] = args[1] + "\n"
 	case "put":

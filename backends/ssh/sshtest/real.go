@@ -10,7 +10,8 @@ import (
 )
 
 // Rig is the hosts of .ci/hosts. Packages are tested side by side, so each keeps to its own:
-// h001 and h002 are for package ssh, h003 for package traffic, and the rest for package survey.
+// h001 and h002 are for package ssh, h003 for package traffic, h004 to h006 for
+// package survey, and the rest for package command.
 type Rig struct {
 	Dir string
 	t   testing.TB

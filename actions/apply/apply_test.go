@@ -1,0 +1,58 @@
+package apply
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/change"
+	"ringside/backends/ssh/sshtest"
+	"ringside/backends/ssh/survey"
+)
+
+func TestHangingPreviewBlocksNobody(t *testing.T) {
+	t.Parallel()
+	farm, dir := sshtest.Start(t, "h1", "h2"), t.TempDir()
+	farm.Write("h1", "etc/ringside/marker", "environment=development")
+	farm.Write("h2", "etc/ringside/marker", "environment=development")
+	// h1 answers once h2 is known to hang.
+	script := fmt.Sprintf("#!/bin/sh\ncase $HOME in\n*/h2) echo $$ >%s; exec sleep 9999 ;;\nesac\nuntil [ -s %[1]s ]; do sleep 0.01; done; echo something\n", farm.Path("h2", "pid"))
+	if err := os.WriteFile(filepath.Join(dir, "run"), []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	f := &fleet.Fleet{Hosts: farm.Hosts}
+	fleet.Changes.Set(f, fleet.Change{Name: "c", Hosts: []string{"h[1-2]"}, Environment: "development", Directory: dir, Script: "run", DryRun: "-n"})
+	pool := ssh.NewPool(f.Hosts, "")
+	defer pool.Close()
+	s := NewSet(f, survey.NewSource(f, pool), t.TempDir())
+	s.patience = 0
+	b, at := s.Books[0], change.Situation{Now: time.Now()}
+	if err := s.Preview(t.Context(), b, b.Hosts, at, true); err != nil {
+		t.Fatal(err)
+	}
+	facts, err := b.Facts(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if g := b.Judge(facts, b.Hosts, at); len(g) != 2 || g[0].State != change.Ready || g[0].Hosts[0] != "h1" || g[1].Says != errStraggler.Error() {
+		t.Errorf("got %v", g)
+	}
+	sshtest.Until(t, "the preview to be stopped", func() bool {
+		command, _ := os.ReadFile("/proc/" + farm.Read("h2", "pid") + "/cmdline")
+		return len(command) == 0
+	})
+}
+
+func TestSplit(t *testing.T) {
+	var hosts []fleet.Host
+	for i, rack := range "aaaabab" {
+		hosts = append(hosts, fleet.Host{Name: fmt.Sprint(rack-'a'+1, "-", i), Rack: string(rack)})
+	}
+	if got := fmt.Sprint(split(hosts, 2)); got != "[[1-0] [1-1 1-2] [1-3 1-5] [2-4 2-6]]" {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,254 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/change"
+)
+
+// IDs of the actions.
+const (
+	ApplyID   = "changes.apply"
+	RestartID = "units.restart"
+	StopID    = "units.stop"
+)
+
+// params are everything that the plan of a change is rebuilt from. The files are already on
+// the hosts, so the directory may change in the meantime.
+type params struct {
+	ID       string       `json:"id"` // of the run, and of its jobs on the hosts
+	Created  time.Time    `json:"created"`
+	Change   fleet.Change `json:"change"`
+	Revision string       `json:"revision"`
+	Waves    [][]string   `json:"waves"`
+	Groups   []foreseen   `json:"groups"`
+	StopAt   int          `json:"stop_at"`
+}
+
+// foreseen is what the preview said about some hosts, without diffs.
+type foreseen struct {
+	Hosts   []string        `json:"hosts"`
+	Effects []change.Effect `json:"effects"`
+}
+
+func (p *params) effects(host string) []change.Effect {
+	return p.Groups[slices.IndexFunc(p.Groups, func(g foreseen) bool { return slices.Contains(g.Hosts, host) })].Effects
+}
+
+// Actions returns the actions on changes and units; set returns those of the loaded fleet.
+func Actions(set func() *Set) []actions.Action {
+	return []actions.Action{{
+		ID: ApplyID, Verb: "apply", Title: "Apply a change", Help: "Apply a previewed change: one host first, then in waves.", Takes: fleet.KindChange,
+		Args: append([]actions.Arg{{Name: "hosts", Help: "only these hosts, as a range (default: all of the change)"}}, pacing...),
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			return set().build(ctx, env, targets[0].Name, args)
+		},
+		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p params
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			earlier, err := recorded(ctx, env, p.ID, p.Created)
+			if err != nil {
+				return nil, err
+			}
+			return set().plan(env, &p, earlier)
+		},
+		Next: next,
+	}, restart.action(set), stop.action(set)}
+}
+
+// recorded returns the steps of a run whose jobs the hosts still remember.
+func recorded(ctx context.Context, env *actions.Env, id string, created time.Time) ([]actions.StepRecord, error) {
+	if env.Now().Sub(created) > ssh.JobsKept {
+		return nil, fmt.Errorf("it is older than %s, so the hosts may have forgotten it", fleet.Span(ssh.JobsKept))
+	}
+	rec, err := env.Ledger.Run(ctx, id)
+	return rec.Steps, err
+}
+
+func (s *Set) build(ctx context.Context, env *actions.Env, name string, args actions.Args) (*actions.Plan, error) {
+	b, err := s.Book(name)
+	if err != nil {
+		return nil, err
+	}
+	hosts := b.Hosts
+	if args["hosts"] != "" {
+		only, err := fleet.Expand(args["hosts"])
+		if err != nil {
+			return nil, &actions.ArgumentError{Err: err}
+		}
+		hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return !slices.Contains(only, h.Name) })
+	}
+	f, err := b.Facts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	at, err := Present(ctx, env, b)
+	if err != nil {
+		return nil, err
+	}
+	p := &params{ID: actions.NewID(env.Now()), Created: env.Now(), Change: b.Change, Revision: f.Revision, StopAt: budget(args)}
+	var findings []actions.Finding
+	var ready []string
+	say := func(level actions.Level, g change.Group, text string) {
+		findings = append(findings, actions.Finding{Guard: "preview", Level: level, Subject: fleet.Fold(g.Hosts), Text: text})
+	}
+	for _, g := range b.Judge(f, hosts, at) {
+		switch g.State {
+		case change.Ready:
+			say(actions.Note, g, g.Says)
+			for _, w := range g.Warnings {
+				say(actions.Warn, g, w)
+			}
+			effects := slices.DeleteFunc(g.Effects, func(e change.Effect) bool { return e.Kind == change.Other })
+			for i := range effects {
+				effects[i].Diff = nil
+			}
+			ready, p.Groups = append(ready, g.Hosts...), append(p.Groups, foreseen{g.Hosts, effects})
+		case change.Current, change.Held:
+			say(actions.Note, g, g.Says)
+		default:
+			say(actions.Warn, g, "left out: "+g.Says)
+		}
+	}
+	if ready == nil {
+		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview with changes, less than %s old", name, fleet.Span(change.Fresh))
+	}
+	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return !slices.Contains(ready, h.Name) })
+	var losses []actions.Finding
+	p.Waves, losses = pace(env, hosts, args, func(host string) bool {
+		return slices.ContainsFunc(p.effects(host), func(e change.Effect) bool { return e.Kind == change.Restart || e.Kind == change.Stop })
+	})
+	plan, err := s.plan(env, p, nil)
+	if err != nil {
+		return nil, err
+	}
+	if b.Change.Environment == "production" && !s.verified(ctx, f) {
+		plan.Findings = append(plan.Findings, actions.Finding{Guard: "verification", Level: actions.Block, Subject: name,
+			Text: "revision " + change.Short(f.Revision) + " has not been applied cleanly in verification; apply it there first"})
+	}
+	plan.Findings = slices.Concat(plan.Findings, losses, findings)
+	return plan, nil
+}
+
+func (s *Set) verified(ctx context.Context, f *change.Facts) bool {
+	var others []*change.Facts
+	for _, b := range s.Books {
+		if b.Change.Environment != f.Change.Environment {
+			if o, err := b.Facts(ctx); err == nil {
+				others = append(others, o)
+			}
+		}
+	}
+	return change.Verified(f, others)
+}
+
+// waves returns a plan with a step for each host. The first host is the canary.
+func (s *Set) waves(waves [][]string, earlier []actions.StepRecord, step func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step) (*actions.Plan, error) {
+	plan := &actions.Plan{Waves: true}
+	for stage, wave := range waves {
+		plan.Parallel = max(plan.Parallel, len(wave))
+		for _, name := range wave {
+			h, ok := s.hosts[name]
+			if !ok {
+				return nil, fmt.Errorf("%s has no SSH address", name)
+			}
+			var was actions.StepRecord
+			if i := len(plan.Steps); i < len(earlier) {
+				was = earlier[i]
+			}
+			x := step(h.Host, stage == 0, was)
+			x.Target, x.Stage, x.Detached = impact.HostTarget(h.Spec()), stage, true
+			x.Done = func(context.Context) (bool, error) { return was.Status == actions.Succeeded, nil }
+			plan.Targets, plan.Steps = append(plan.Targets, x.Target), append(plan.Steps, x)
+		}
+	}
+	if len(waves) > 1 {
+		plan.Findings = []actions.Finding{{Guard: "waves", Level: actions.Note, Text: waves[0][0] + " goes first, then the rest in " + fleet.Count(len(waves)-1, "wave")}}
+	}
+	return plan, nil
+}
+
+func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*actions.Plan, error) {
+	b, err := s.Book(p.Change.Name)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step {
+		x := &hostStep{set: s, env: env, book: b, run: NewRun(b, h, p.Revision, p.ID, p.effects(h.Spec().Name)), effects: p.effects(h.Spec().Name), canary: canary, was: was}
+		x.run.Change = p.Change
+		return actions.Step{Name: "apply on " + h.Spec().Name, Timeout: cmp.Or(p.Change.Timeout, runLimit), Do: x.do, Undo: x.undo, Undone: x.undone}
+	})
+	if err != nil {
+		return nil, err
+	}
+	plan.ID, plan.Kind, plan.StopAt = p.ID, ApplyID, p.StopAt
+	plan.Title = fmt.Sprintf("apply %s %s to %s", p.Change.Name, change.Short(p.Revision), where(plan.Targets))
+	plan.Params, err = json.Marshal(p)
+	return plan, err
+}
+
+func where(hosts []fleet.Target) string {
+	if len(hosts) == 1 {
+		return hosts[0].Name
+	}
+	return fleet.Count(len(hosts), "host")
+}
+
+// NewRun returns the run that applies a change to a host. It keeps the files that the
+// preview named and those of the change's units.
+func NewRun(b *change.Book, h *ssh.Host, revision, id string, effects []change.Effect) change.Run {
+	r := change.Run{Change: b.Change, Revision: revision, Host: h, ID: id}
+	for _, e := range effects {
+		if e.Kind == change.File {
+			r.Keep = append(r.Keep, e.Name)
+		}
+	}
+	for _, u := range b.Fed(h.Spec().Name) {
+		r.Patterns = append(r.Patterns, u.Files...)
+	}
+	return r
+}
+
+// Steps log these lines, followed by the name of a unit, for next.
+const (
+	loggedStarted = "started despite its hold: "
+	loggedOwed    = "restart owed: "
+)
+
+// next offers to stop held units that a run started or, failing that, the restarts it owes.
+func next(rec actions.RunRecord) (actions.Next, bool) {
+	for _, x := range []struct{ logged, action, why string }{
+		{loggedStarted, StopID, "the change started %s on hold"},
+		{loggedOwed, RestartID, "the old configuration is still in use by %s"},
+	} {
+		n := actions.Next{Action: x.action, Args: actions.Args{}}
+		for _, s := range rec.Steps {
+			// Output accumulates over resumes and rollbacks: only what follows the last check counts.
+			from := len(s.Output)
+			for from > 0 && (strings.HasPrefix(s.Output[from-1], loggedStarted) || strings.HasPrefix(s.Output[from-1], loggedOwed)) {
+				from--
+			}
+			for _, line := range s.Output[from:] {
+				if unit, ok := strings.CutPrefix(line, x.logged); ok {
+					n.Targets = append(n.Targets, UnitTarget(fleet.Host{Name: s.Target.Name, Site: s.Target.Site, Environment: s.Target.Environment}, unit))
+				}
+			}
+		}
+		if n.Why = fmt.Sprintf(x.why, fleet.Count(len(n.Targets), "unit")); n.Targets != nil {
+			return n, true
+		}
+	}
+	return actions.Next{}, false
+}

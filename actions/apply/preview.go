@@ -1,0 +1,254 @@
+// Package apply previews changes on hosts and applies them in waves. It guards against three
+// accidents: files that reach the wrong environment, a daemon that was stopped on purpose and
+// is started again, and a file that is deployed but never read.
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/host"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/impact"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/change"
+	"ringside/backends/ssh/survey"
+)
+
+// Set is the changes of a fleet and the hosts they reach.
+type Set struct {
+	Books []*change.Book
+
+	hosts    map[string]*survey.Host
+	patience time.Duration // the least that a preview waits for its slowest hosts
+}
+
+// NewSet prepares the changes of a fleet without reading anything.
+func NewSet(f *fleet.Fleet, source *survey.Source, stateDir string) *Set {
+	s := &Set{Books: change.Books(f, stateDir), hosts: map[string]*survey.Host{}, patience: time.Minute}
+	for _, h := range source.Hosts {
+		s.hosts[h.Spec().Name] = h
+	}
+	return s
+}
+
+// Book finds a change by name.
+func (s *Set) Book(name string) (*change.Book, error) {
+	for _, b := range s.Books {
+		if b.Change.Name == name {
+			return b, nil
+		}
+	}
+	return nil, fmt.Errorf("there is no change %q; see ringside changes list", name)
+}
+
+const (
+	callLimit = time.Minute // of one short script
+	runLimit  = 30 * time.Minute
+)
+
+// Situation describes holds and runs for the hosts of a change.
+func Situation(f *fleet.Fleet, b *change.Book, holds []actions.Hold, runs []actions.RunRecord, now time.Time) change.Situation {
+	s := change.Situation{Holds: describe(f, b.Hosts, b.Units, holds, now), Alive: map[string]bool{}, Now: now}
+	for _, r := range runs {
+		if r.Kind == ApplyID && r.Alive && !r.Status.Final() {
+			s.Alive[r.ID] = true
+		}
+	}
+	return s
+}
+
+// Present is like Situation, but reads the ledger.
+func Present(ctx context.Context, env *actions.Env, b *change.Book) (change.Situation, error) {
+	holds, err := env.Ledger.Holds(ctx)
+	if err != nil {
+		return change.Situation{}, err
+	}
+	runs, err := env.Ledger.Runs(ctx, actions.RunQuery{Kind: ApplyID, Limit: 20})
+	return Situation(env.Fleet, b, holds, runs, env.Now()), err
+}
+
+func describe(f *fleet.Fleet, hosts []fleet.Host, units map[string][]fleet.Unit, holds []actions.Hold, now time.Time) change.Holds {
+	out, env := change.Holds{}, &actions.Env{Fleet: f}
+	for _, hold := range holds {
+		text := "on hold (" + hold.Why + ")"
+		switch left := hold.Until.Sub(now); {
+		case hold.Until.IsZero():
+		case left <= 0:
+			continue
+		case left > 20*time.Hour:
+			text = "on hold until " + hold.Until.Local().Format("Jan 2 15:04") + " (" + hold.Why + ")"
+		default:
+			text = "on hold until " + hold.Until.Local().Format("15:04") + " (" + hold.Why + ")"
+		}
+		for _, h := range hosts {
+			if hold.Target.Kind != fleet.KindUnit {
+				if hold.Concerns(env, impact.HostTarget(h)) {
+					out[h.Name] = text
+				}
+			} else if hold.Target.Scope == h.Name && slices.ContainsFunc(units[h.Name], func(u fleet.Unit) bool { return u.Name == hold.Target.Name }) {
+				out[hold.Target.String()] = text
+			}
+		}
+	}
+	return out
+}
+
+// UnitTarget returns a unit of a host as a target.
+func UnitTarget(h fleet.Host, unit string) fleet.Target {
+	return fleet.Target{Kind: fleet.KindUnit, Scope: h.Name, Name: unit, Site: h.Site, Environment: h.Environment}
+}
+
+var errStraggler = errors.New("the preview took much longer than on the other hosts and was stopped")
+
+// Preview runs a change in its dry-run mode on all the given hosts at once and records each
+// answer as it arrives. Hosts on hold are skipped. Unless again is set, so are hosts whose
+// preview is still valid and ready to be applied.
+//
+// Once half of the hosts have reported, the rest get three times as long again, and at least
+// a minute. A host that hangs therefore costs the others little.
+func (s *Set) Preview(ctx context.Context, b *change.Book, hosts []fleet.Host, at change.Situation, again bool) error {
+	f, bundle, err := b.Pack(ctx)
+	if err != nil {
+		return err
+	}
+	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool {
+		r := f.Records[h.Name]
+		ready := !again && b.Valid(f, h.Name, at) && len(r.Preview.Effects) > 0 && len(r.Started) == 0
+		return ready || at.Holds[h.Name] != "" || r.Open && at.Alive[r.Run] || !b.SetBusy(h.Name, true)
+	})
+	running, stop := context.WithCancel(ctx) // Follow stops a job only when it is cancelled
+	defer stop()
+	defer time.AfterFunc(cmp.Or(b.Change.Timeout, runLimit), stop).Stop()
+	var (
+		mu           sync.Mutex
+		wg           sync.WaitGroup
+		good, others int
+		failed       error
+		timer        *time.Timer
+	)
+	began, id := time.Now(), actions.NewID(time.Now())
+	for _, h := range hosts {
+		wg.Add(1)
+		safe.Go("preview on "+h.Name, func() {
+			defer wg.Done()
+			defer b.SetBusy(h.Name, false)
+			run := change.Run{Change: b.Change, Revision: f.Revision, Host: s.hosts[h.Name].Host, ID: id, Preview: true}
+			p := &change.Preview{Key: f.Key(), At: at.Now}
+			run.Held, p.Held = at.Holds.Units(h.Name, b.Units[h.Name])
+			err := s.preview(running, b, run, bundle, f.Records[h.Name], p)
+			switch {
+			case ctx.Err() != nil:
+				return
+			case err != nil && running.Err() != nil:
+				p.Error = errStraggler.Error()
+				if limit := cmp.Or(b.Change.Timeout, runLimit); time.Since(began) >= limit {
+					p.Error = "the preview did not finish within " + fleet.Span(limit) + " and was stopped"
+				}
+			case err != nil:
+				p.Error = why(err)
+			}
+			err = b.Update(h.Name, func(r *change.Record) { note(r, b, h.Name, f.Revision, p) })
+			mu.Lock()
+			defer mu.Unlock()
+			if failed = cmp.Or(failed, err); p.Error+p.Refused == "" {
+				good++
+			} else {
+				others++ // a quick failure says nothing about how long a preview takes
+			}
+			if timer == nil && good > 0 && 2*good >= len(hosts)-others {
+				timer = time.AfterFunc(max(s.patience, 3*time.Since(began)), stop)
+			}
+		})
+	}
+	wg.Wait()
+	if timer != nil {
+		timer.Stop()
+	}
+	return cmp.Or(ctx.Err(), failed)
+}
+
+// preview fills in p for one host. Nothing is sent before its marker has been checked.
+func (s *Set) preview(ctx context.Context, b *change.Book, run change.Run, bundle change.Bundle, was change.Record, p *change.Preview) error {
+	spec := run.Host.Spec()
+	facts, err := s.facts(ctx, spec.Name)
+	if err != nil {
+		return err
+	}
+	if p.Refused = change.Refusal(b.Change, spec, facts.Marker); p.Refused != "" {
+		return nil
+	}
+	p.Units = map[string]survey.UnitState{}
+	for _, u := range facts.Units {
+		p.Units[u.Name] = u.State
+	}
+	if was.Open {
+		if job, err := state(ctx, ssh.Job{Host: run.Host, ID: was.Run}); err != nil || job.Phase == ssh.Running {
+			return cmp.Or(err, fmt.Errorf("run %s is still running here; resume it or roll it back", was.Run))
+		}
+	}
+	if err := run.Stage(ctx, bundle); err != nil {
+		return err
+	}
+	job, err := host.Follow(ctx, ssh.Job{Host: run.Host, ID: run.ID}, run.Command(), ssh.JobState{Phase: ssh.Absent}, silent{})
+	if err == nil {
+		p.Effects, err = run.Result(ctx, job, b.Units[spec.Name])
+	}
+	return err
+}
+
+// note enters a preview into a record. A preview without effects proves the host clean.
+func note(r *change.Record, b *change.Book, host, revision string, p *change.Preview) {
+	if r.Preview = p; p.Error+p.Refused != "" {
+		return
+	}
+	r.Owed = nil
+	for _, u := range b.Fed(host) {
+		if p.Units[u.Name] == survey.Stale {
+			r.Owed = append(r.Owed, u.Name)
+		}
+	}
+	r.Started = slices.DeleteFunc(slices.Clone(r.Started), func(unit string) bool {
+		return p.Units[unit] == survey.Stopped || !slices.Contains(p.Held, unit)
+	})
+	if len(p.Effects) == 0 {
+		if r.Open, r.Failed = false, ""; r.Applied != revision {
+			r.Applied, r.At = revision, p.At
+		}
+	}
+}
+
+// facts reads the marker and the units of a host.
+func (s *Set) facts(ctx context.Context, name string) (f *survey.Facts, err error) {
+	survey.ReadAll(ctx, []*survey.Host{s.hosts[name]}, func(r fleet.Reading) {
+		f, _ = r.Facts.(*survey.Facts)
+		err = r.Err
+	})
+	return f, err
+}
+
+func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	return job.State(ctx)
+}
+
+// why is a failure without the name of its host, so that equal failures fold.
+func why(err error) string {
+	if e := (*fleet.Error)(nil); errors.As(err, &e) {
+		return e.Why
+	}
+	return fleet.Clean(err.Error())
+}
+
+// silent is the progress of work that is not part of a run.
+type silent struct{ actions.Progress }
+
+func (silent) Amount(int64, int64, string) {}

@@ -1,0 +1,164 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/host"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/change"
+	"ringside/backends/ssh/survey"
+)
+
+// unitVerb is an action on units.
+type unitVerb struct {
+	id, verb, title, help string
+	want                  survey.UnitState
+}
+
+var (
+	restart = unitVerb{RestartID, "restart", "Restart units", "Restart daemons so that they read their configuration.", survey.Running}
+	stop    = unitVerb{StopID, "stop", "Stop units", "Stop daemons, even if they are on hold.", survey.Stopped}
+)
+
+type unitParams struct {
+	ID      string              `json:"id"`
+	Created time.Time           `json:"created"`
+	Waves   [][]string          `json:"waves"`
+	Units   map[string][]string `json:"units"` // by host
+	StopAt  int                 `json:"stop_at"`
+}
+
+func (v unitVerb) action(set func() *Set) actions.Action {
+	return actions.Action{ID: v.id, Verb: v.verb, Title: v.title, Help: v.help, Takes: fleet.KindUnit, Many: true, Args: pacing,
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			p := &unitParams{ID: actions.NewID(env.Now()), Created: env.Now(), Units: map[string][]string{}, StopAt: budget(args)}
+			var hosts []fleet.Host
+			for _, t := range targets {
+				if p.Units[t.Scope] == nil {
+					h, _ := env.Fleet.Host(t.Scope)
+					hosts = append(hosts, h)
+				}
+				p.Units[t.Scope] = append(p.Units[t.Scope], t.Name)
+			}
+			var losses []actions.Finding
+			all := func(string) bool { return true }
+			if p.Waves, losses = pace(env, hosts, args, all); v == stop { // all of them are down in the end
+				losses = outages(env, [][]string{slices.Concat(p.Waves...)}, all)
+			}
+			plan, err := v.plan(ctx, set(), env, p, nil)
+			if err != nil {
+				return nil, err
+			}
+			plan.Findings = append(plan.Findings, losses...)
+			return plan, nil
+		},
+		Rebuild: func(ctx context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p unitParams
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			earlier, err := recorded(ctx, env, p.ID, p.Created)
+			if err != nil {
+				return nil, err
+			}
+			return v.plan(ctx, set(), env, &p, earlier)
+		}}
+}
+
+func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitParams, earlier []actions.StepRecord) (*actions.Plan, error) {
+	all := env.Fleet.UnitsByHost()
+	var targets []fleet.Target
+	var names []string
+	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, _ actions.StepRecord) actions.Step {
+		name := h.Spec().Name
+		units := slices.DeleteFunc(slices.Clone(all[name]), func(u fleet.Unit) bool { return !slices.Contains(p.Units[name], u.Name) })
+		for _, unit := range p.Units[name] {
+			targets, names = append(targets, UnitTarget(h.Spec(), unit)), append(names, unit)
+		}
+		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10 * time.Minute, Final: "a process cannot be brought back",
+			Do: func(ctx context.Context, progress actions.Progress) error {
+				err := errors.New("the unit is no longer configured")
+				if len(units) == len(p.Units[name]) {
+					err = v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
+				}
+				if err != nil && canary && v == restart {
+					return actions.Halt(err)
+				}
+				return err
+			}}
+	})
+	if err != nil {
+		return nil, err
+	}
+	if v == restart { // holds on their hosts are found by the usual guard
+		held := slices.DeleteFunc(actions.Held(ctx, env, targets), func(f actions.Finding) bool { return !strings.Contains(f.Subject, "/") })
+		plan.Findings = append(plan.Findings, actions.Fold(held)...)
+	}
+	slices.Sort(names)
+	plan.ID, plan.Kind, plan.StopAt = p.ID, v.id, p.StopAt
+	plan.Title = fmt.Sprintf("%s %s on %s", v.verb, strings.Join(slices.Compact(names), ", "), where(plan.Targets))
+	plan.Params, err = json.Marshal(p)
+	return plan, err
+}
+
+func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress) error {
+	spec := job.Host.Spec()
+	facts, err := s.facts(ctx, spec.Name)
+	if err != nil {
+		return actions.NothingDone(errors.New(why(err)))
+	}
+	if conflict := facts.Marker.Conflict(spec); conflict != "" {
+		return actions.NothingDone(errors.New("left alone: its " + conflict))
+	}
+	books := slices.DeleteFunc(slices.Clone(s.Books), func(b *change.Book) bool {
+		return !slices.ContainsFunc(b.Hosts, func(h fleet.Host) bool { return h.Name == spec.Name })
+	})
+	sudo := slices.ContainsFunc(books, func(b *change.Book) bool { return b.Change.Sudo })
+	var commands []string
+	for _, u := range units {
+		commands = append(commands, change.UnitCommand(u, v.verb, sudo))
+	}
+	now, err := state(ctx, job)
+	if err == nil {
+		now, err = host.Follow(ctx, job, strings.Join(commands, " && "), now, progress)
+	}
+	if err != nil {
+		return err
+	}
+	if output := strings.TrimSpace(fleet.CleanLines(string(now.Output))); now.Phase != ssh.Exited || now.Code != 0 {
+		return errors.New(cmp.Or(output[strings.LastIndexByte(output, '\n')+1:], "the command failed"))
+	}
+	named := func(unit string) bool {
+		return slices.ContainsFunc(units, func(u fleet.Unit) bool { return u.Name == unit })
+	}
+	for try := 1; ; try++ {
+		if facts, err = s.facts(ctx, spec.Name); err != nil {
+			return errors.New(why(err))
+		}
+		i := slices.IndexFunc(facts.Units, func(u survey.Unit) bool { return named(u.Name) && u.State != v.want })
+		if i < 0 {
+			break
+		}
+		if try == 10 || !retry.Rest(ctx, s.patience/60, nil) {
+			return fmt.Errorf("the command succeeded, but %s is %s", facts.Units[i].Name, facts.Units[i].State)
+		}
+	}
+	for _, b := range books {
+		err = cmp.Or(err, b.Update(spec.Name, func(r *change.Record) {
+			if r.Owed = slices.DeleteFunc(slices.Clone(r.Owed), named); v == stop {
+				r.Started, r.Preview = slices.DeleteFunc(slices.Clone(r.Started), named), nil
+			}
+		}))
+	}
+	return err
+}

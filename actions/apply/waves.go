@@ -1,0 +1,77 @@
+package apply
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+)
+
+// pacing are the arguments that all actions share.
+var pacing = []actions.Arg{
+	{Name: "wave", Help: "how many hosts at a time after the first (default: 10, or fewer if Swift needs it)", Check: positive},
+	{Name: "max-failures", Default: "3", Help: "stop after this many hosts have failed in the whole run", Check: positive},
+}
+
+func positive(text string) error {
+	if n, err := strconv.Atoi(text); err != nil || n < 1 {
+		return errors.New("it must be a number from 1 up")
+	}
+	return nil
+}
+
+func budget(args actions.Args) int {
+	n, _ := strconv.Atoi(args["max-failures"])
+	return n
+}
+
+// pace chooses the waves, and says what Swift would lose while they restart their daemons.
+func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func(host string) bool) (waves [][]string, losses []actions.Finding) {
+	sizes := []int{10, 5, 2, 1}
+	if n, err := strconv.Atoi(args["wave"]); err == nil {
+		sizes = []int{n}
+	}
+	for _, size := range sizes {
+		waves = split(hosts, size)
+		if losses = outages(env, waves, restarts); losses == nil || losses[0].Level < actions.Block {
+			break
+		}
+	}
+	return waves, losses
+}
+
+// split returns a canary, then waves that each stay within one rack.
+func split(hosts []fleet.Host, size int) (waves [][]string) {
+	waves = [][]string{{hosts[0].Name}}
+	open := map[[2]string]int{} // the wave that each rack is filling
+	for _, h := range hosts[1:] {
+		rack := [2]string{h.Site, h.Rack}
+		if i := open[rack]; i == 0 || len(waves[i]) == size {
+			open[rack], waves = len(waves), append(waves, nil)
+		}
+		waves[open[rack]] = append(waves[open[rack]], h.Name)
+	}
+	return waves
+}
+
+// outages asks what Swift would lose if the hosts of a wave restarted their daemons together.
+// It reports the largest of the worst waves.
+func outages(env *actions.Env, waves [][]string, restarts func(host string) bool) (out []actions.Finding) {
+	worst, size := actions.Warn, 0
+	for _, wave := range waves {
+		down := slices.DeleteFunc(slices.Clone(wave), func(host string) bool { return !restarts(host) })
+		if len(down) == 0 || worst == actions.Block {
+			continue
+		}
+		for _, l := range impact.HostLoss(env.Fleet, env.State(), down, env.Now()) {
+			f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: "with daemons down on " + fleet.Fold(down) + ", " + l.Text}
+			if _ = f.Level.UnmarshalText([]byte(l.Level)); l.Guard == "partitions" && (f.Level > worst || f.Level == worst && len(down) > size) {
+				worst, size, out = f.Level, len(down), []actions.Finding{f}
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,14 @@
+package host
+
+import (
+	"context"
+
+	"ringside/actions"
+	"ringside/backends/ssh"
+)
+
+// Follow starts a job if its last known state s is Absent, and waits for it to end. Only
+// cancelling ctx stops the job; after a deadline it keeps running.
+func Follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, progress actions.Progress) (ssh.JobState, error) {
+	return follow(ctx, job, command, s, progress)
+}

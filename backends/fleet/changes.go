@@ -1,0 +1,86 @@
+package fleet
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// Kinds of targets that belong to changes.
+const (
+	KindChange = "change"
+	KindUnit   = "unit" // a daemon; Scope is its host
+)
+
+// Change is a directory of configuration, the hosts it is for, and how to run it there.
+// Exactly one of Puppet, Ansible and Script is set.
+type Change struct {
+	Name        string        `key:"name" doc:"Name of the change."`
+	Hosts       []string      `key:"hosts" need:"yes" doc:"Where it is applied: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
+	Environment string        `key:"environment"`
+	Directory   string        `key:"directory" need:"yes" doc:"Its files, relative to this file. All of them are sent to each host."`
+	Puppet      string        `key:"puppet" doc:"Manifest, or directory of manifests, for puppet apply."`
+	Ansible     string        `key:"ansible" doc:"Playbook, which runs on each host with a local connection."`
+	Script      string        `key:"script" doc:"Executable that makes the change."`
+	DryRun      string        `key:"dry_run" doc:"Argument that makes the script only print what it would do."`
+	Program     string        `key:"program" doc:"Name or path of puppet or ansible-playbook on the hosts."`
+	Args        []string      `key:"args" doc:"Extra arguments. They are recorded with each run, so keep secrets out."`
+	Sudo        bool          `key:"sudo" doc:"Run as root with sudo -n."`
+	Units       []string      `key:"units" doc:"The units that it configures (default: all units of each host)."`
+	Timeout     time.Duration `key:"timeout" doc:"How long one host may take; 30m when absent."`
+}
+
+// Changes is the section of the configuration file that declares changes.
+var Changes = NewSection[Change]("changes", "Configuration that Ringside previews and applies with Puppet, Ansible or a script.", `changes:
+  - {name: base, hosts: "tag:swift", environment: production, directory: puppet, puppet: site.pp}`)
+
+// Entry is the manifest, playbook or script, relative to the directory.
+func (c Change) Entry() string { return cmp.Or(c.Puppet, c.Ansible, c.Script) }
+
+// Dir returns the directory of the change on this machine.
+func (c Change) Dir(f *Fleet) string {
+	if filepath.IsAbs(c.Directory) {
+		return c.Directory
+	}
+	return filepath.Join(filepath.Dir(f.File), c.Directory)
+}
+
+// Selects returns the hosts of the change that have an SSH address, in fleet order.
+func (c Change) Selects(f *Fleet) (out []Host) {
+	var tests []func(Host) bool
+	for _, text := range c.Hosts {
+		selects, _ := selector(text) // checked when the file was read
+		tests = append(tests, selects)
+	}
+	for _, h := range f.Hosts {
+		if h.SSH != nil && slices.ContainsFunc(tests, func(selects func(Host) bool) bool { return selects(h) }) {
+			out = append(out, h)
+		}
+	}
+	return out
+}
+
+// check reports what the tags of the fields cannot express.
+func (c Change) check(d *decoder, v *value) {
+	switch tools := slices.DeleteFunc([]string{c.Puppet, c.Ansible, c.Script}, func(s string) bool { return s == "" }); {
+	case len(tools) != 1:
+		d.add(v.at, "", `a change needs exactly one of "puppet", "ansible" and "script"`)
+	case !filepath.IsLocal(c.Entry()):
+		d.add(v.at, "", "%q is not inside the directory of the change", c.Entry())
+	case (c.Script == "") != (c.DryRun == ""):
+		d.add(v.at, `such as "dry_run: -n"`, `"script" and "dry_run" go together: Ringside previews every change`)
+	case c.Environment == "":
+		d.add(v.at, "", `a change needs an "environment" to compare with the markers of its hosts`)
+	}
+	for _, hosts := range v.get("hosts").list() {
+		if hosts != nil {
+			d.unitHosts(hosts)
+		}
+	}
+	for _, name := range c.Units {
+		if !slices.ContainsFunc(d.fleet.Units, func(u Unit) bool { return u.Name == name }) {
+			d.add(v.get("units").at, `declare it under "units:"`, "there is no unit %q", name)
+		}
+	}
+}

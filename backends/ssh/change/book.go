@@ -1,0 +1,238 @@
+package change
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/poll"
+	"ringside/backends/ssh/survey"
+)
+
+// Record is what Ringside remembers about one change on one host.
+type Record struct {
+	Preview *Preview  `json:"preview,omitempty"` // nil once it was applied
+	Applied string    `json:"applied,omitempty"` // the revision that the host was last seen to have
+	At      time.Time `json:"at,omitzero"`       // when
+	Owed    []string  `json:"owed,omitempty"`    // units that are older than their files
+
+	Run     string         `json:"run,omitempty"`     // the last run that began on the host
+	Open    bool           `json:"open,omitempty"`    // its end has not been seen
+	Before  map[string]int `json:"before,omitempty"`  // process IDs of the units before it; 0 for stopped
+	Failed  string         `json:"failed,omitempty"`  // stays until a later run or preview is clean
+	Started []string       `json:"started,omitempty"` // held units that it started
+}
+
+// Preview is what a dry run on one host said.
+type Preview struct {
+	Key     string                      `json:"key"` // see Facts.Key
+	At      time.Time                   `json:"at"`
+	Held    []string                    `json:"held,omitempty"` // the units on hold at the time
+	Units   map[string]survey.UnitState `json:"units,omitempty"`
+	Effects []Effect                    `json:"effects,omitempty"`
+	Refused string                      `json:"refused,omitempty"` // see Refusal
+	Error   string                      `json:"error,omitempty"`
+}
+
+// Facts are the state of a change. They are never modified.
+type Facts struct {
+	Change   fleet.Change
+	Revision string
+	VCS      string
+	Records  map[string]Record // by host
+	Busy     map[string]bool   // hosts that this process is previewing
+}
+
+// Key identifies the files together with the way they are run. A preview counts only for
+// the key that it was made with.
+func (f *Facts) Key() string {
+	c := f.Change
+	return fmt.Sprintf("%s %q", f.Revision, append([]string{c.Environment, c.Entry(), c.Program, c.DryRun, fmt.Sprint(c.Sudo)}, c.Args...))
+}
+
+// Book keeps the records of one change in a file for each host, so that several processes
+// can share them. As a source, it reads only this machine.
+type Book struct {
+	*poll.Source
+	Change fleet.Change
+	Hosts  []fleet.Host
+	Units  map[string][]fleet.Unit // by host
+	Dir    string                  // of the change's files
+
+	state string // directory of the records
+
+	mu      sync.Mutex
+	bundle  Bundle // without its files
+	scanned time.Time
+	cache   map[string]cached
+	busy    map[string]bool
+}
+
+type cached struct {
+	file   fs.FileInfo
+	record Record
+}
+
+const (
+	every     = 30 * time.Second
+	readLimit = 20 * time.Second
+	rescan    = 5 * time.Second // the least time between two hashes of the directory
+)
+
+// Books returns a book for each change of a fleet. Records are kept below stateDir.
+func Books(f *fleet.Fleet, stateDir string) (out []*Book) {
+	var units map[string][]fleet.Unit
+	for _, c := range fleet.Changes.Of(f) {
+		if units == nil {
+			units = f.UnitsByHost()
+		}
+		b := &Book{Change: c, Hosts: c.Selects(f), Units: units, Dir: c.Dir(f), cache: map[string]cached{}, busy: map[string]bool{}}
+		if stateDir != "" {
+			b.state = filepath.Join(stateDir, "changes", c.Name)
+		}
+		b.Source = poll.New("change/"+c.Name, every, readLimit, b.read)
+		out = append(out, b)
+	}
+	return out
+}
+
+// Target returns the change as a target.
+func (b *Book) Target() fleet.Target {
+	return fleet.Target{Kind: fleet.KindChange, Name: b.Change.Name, Environment: b.Change.Environment}
+}
+
+// Fed returns the units of a host that the change configures.
+func (b *Book) Fed(host string) []fleet.Unit {
+	return slices.DeleteFunc(slices.Clone(b.Units[host]), func(u fleet.Unit) bool {
+		return b.Change.Units != nil && !slices.Contains(b.Change.Units, u.Name)
+	})
+}
+
+func (b *Book) read(ctx context.Context) (any, error) {
+	b.mu.Lock()
+	recent := time.Since(b.scanned) < rescan
+	b.mu.Unlock()
+	if recent {
+		return b.facts()
+	}
+	return b.Facts(ctx)
+}
+
+// Facts hashes the directory and reads the records.
+func (b *Book) Facts(ctx context.Context) (*Facts, error) {
+	if err := b.note(scan(ctx, b.Dir, b.Change.Entry(), io.Discard)); err != nil {
+		return nil, err
+	}
+	return b.facts()
+}
+
+// Pack is like Facts, and also returns the files for Stage.
+func (b *Book) Pack(ctx context.Context) (*Facts, Bundle, error) {
+	bundle, err := pack(ctx, b.Dir, b.Change.Entry())
+	if err := b.note(bundle, err); err != nil {
+		return nil, bundle, err
+	}
+	f, err := b.facts()
+	if err == nil {
+		f.Revision = bundle.Revision // another scan may have come in between
+	}
+	return f, bundle, err
+}
+
+func (b *Book) note(bundle Bundle, err error) error {
+	if err != nil {
+		return &fleet.Error{Where: "change " + b.Change.Name, Op: "read its directory", Why: fleet.Clean(err.Error()), Err: err}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.bundle, b.scanned = Bundle{Revision: bundle.Revision, VCS: bundle.VCS}, time.Now()
+	return nil
+}
+
+func (b *Book) facts() (f *Facts, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	f = &Facts{b.Change, b.bundle.Revision, b.bundle.VCS, make(map[string]Record, len(b.Hosts)), maps.Clone(b.busy)}
+	for _, h := range b.Hosts {
+		if f.Records[h.Name], err = b.load(h.Name); err != nil {
+			return nil, err
+		}
+	}
+	return f, nil
+}
+
+func (b *Book) path(host string) string { return filepath.Join(b.state, host+".json") }
+
+// load returns the record of a host. The caller holds b.mu.
+func (b *Book) load(host string) (r Record, err error) {
+	if b.state == "" {
+		return r, errors.New("there is no directory for Ringside's state; set HOME or XDG_STATE_HOME")
+	}
+	info, err := os.Stat(b.path(host))
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	} else if err != nil {
+		return r, err
+	}
+	// File times are coarse, so a file that is still new may change without a new time.
+	if c, ok := b.cache[host]; ok && c.file.ModTime().Equal(info.ModTime()) {
+		return c.record, nil
+	}
+	settled := time.Since(info.ModTime()) > 2*time.Second
+	text, err := bound.File(b.path(host), 4*maxReport)
+	if err != nil {
+		return r, err
+	}
+	if json.Unmarshal(text, &r) != nil {
+		r = Record{Failed: "its record is damaged"}
+	}
+	if settled {
+		b.cache[host] = cached{info, r}
+	}
+	return r, nil
+}
+
+// Record returns the record of a host.
+func (b *Book) Record(host string) (Record, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.load(host)
+}
+
+// Update changes the record of a host. change must replace slices and maps, not modify them.
+func (b *Book) Update(host string, change func(*Record)) error {
+	defer b.Refresh()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r, err := b.load(host)
+	if err != nil {
+		return err
+	}
+	change(&r)
+	text, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	return fleet.WriteOwn(b.path(host), text)
+}
+
+// SetBusy notes that a preview on a host has begun or ended, and reports whether that is news.
+func (b *Book) SetBusy(host string, busy bool) bool {
+	defer b.Refresh()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	was := b.busy[host]
+	b.busy[host] = busy
+	return was != busy
+}

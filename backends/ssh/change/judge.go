@@ -1,0 +1,204 @@
+package change
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
+)
+
+// Fresh is how long a preview can be applied.
+const Fresh = 15 * time.Minute
+
+// State is where a host stands with a change.
+type State string
+
+// States. Only a Ready host can be part of a plan.
+const (
+	Ready      State = "ready"
+	Current    State = "up to date"
+	Owing      State = "restart owed"
+	Held       State = "on hold"
+	Refused    State = "refused"
+	Failed     State = "failed"
+	Unknown    State = "unknown" // the preview failed
+	Previewing State = "previewing"
+	Applying   State = "applying"
+	Due        State = "not previewed"
+)
+
+// States lists the states in display order.
+var States = []State{Ready, Current, Owing, Held, Refused, Failed, Unknown, Applying, Previewing, Due}
+
+// Holds describes the holds on hosts and units, by "HOST" and "HOST/UNIT":
+// "on hold until 09:00 (disk swap)".
+type Holds map[string]string
+
+// Units returns those units of a host that are on hold.
+func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names []string) {
+	for _, u := range units {
+		if h[host+"/"+u.Name] != "" {
+			held, names = append(held, u), append(names, u.Name)
+		}
+	}
+	return held, names
+}
+
+// Situation is what a verdict depends on besides the records.
+type Situation struct {
+	Holds Holds
+	Alive map[string]bool // IDs of the runs that are running
+	Now   time.Time
+}
+
+// Group is the hosts for which a change means the same.
+type Group struct {
+	Hosts    []string `json:"hosts"`
+	State    State    `json:"state"`
+	Says     string   `json:"says"`
+	Warnings []string `json:"warnings"`
+	Effects  []Effect `json:"effects"`
+}
+
+// Text is the group's line in a summary.
+func (g Group) Text() string { return strings.Join(append([]string{g.Says}, g.Warnings...), "; ") }
+
+// Valid reports whether the host has a preview that still counts.
+func (b *Book) Valid(f *Facts, host string, s Situation) bool {
+	p := f.Records[host].Preview
+	_, held := s.Holds.Units(host, b.Units[host])
+	return p != nil && p.Key == f.Key() && s.Now.Sub(p.At) < Fresh && slices.Equal(p.Held, held)
+}
+
+// Judge says what the change means for some of its hosts, with equal answers folded.
+func (b *Book) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
+	at := map[string]int{}
+	for _, h := range hosts {
+		g := b.judge(f, h.Name, s)
+		key := fmt.Sprintf("%q", g)
+		if _, known := at[key]; !known {
+			at[key], out = len(out), append(out, g)
+		}
+		out[at[key]].Hosts = append(out[at[key]].Hosts, h.Name)
+	}
+	slices.SortStableFunc(out, func(a, b Group) int {
+		return cmp.Or(slices.Index(States, a.State)-slices.Index(States, b.State), len(b.Hosts)-len(a.Hosts))
+	})
+	return out
+}
+
+func (b *Book) judge(f *Facts, host string, s Situation) Group {
+	r := f.Records[host]
+	p, valid := r.Preview, b.Valid(f, host, s)
+	g := Group{Warnings: []string{}, Effects: []Effect{}}
+	switch {
+	case f.Busy[host]:
+		g.State, g.Says = Previewing, "previewing"
+	case r.Open && s.Alive[r.Run]:
+		g.State, g.Says = Applying, "applying"
+	case s.Holds[host] != "":
+		g.State, g.Says = Held, s.Holds[host]
+	case len(r.Started) > 0:
+		g.State, g.Says = Failed, r.Trouble(s)
+	case valid && p.Refused != "":
+		g.State, g.Says = Refused, p.Refused+", nothing was sent"
+	case valid && p.Error != "":
+		g.State, g.Says = Unknown, p.Error
+	case valid && len(p.Effects) > 0:
+		g = b.foresee(host, p, s.Holds)
+	case r.Trouble(s) != "":
+		g.State, g.Says = Failed, r.Trouble(s)
+	case len(r.Owed) > 0:
+		g.State, g.Says = Owing, Owes(r.Owed)
+	case r.Applied == f.Revision:
+		g.State, g.Says = Current, "up to date"
+	case p != nil:
+		g.State, g.Says = Due, "the preview is out of date"
+	default:
+		g.State, g.Says = Due, "not previewed yet"
+	}
+	if r.Trouble(s) != "" && g.State != Failed && g.State != Previewing {
+		g.Warnings = append(g.Warnings, "the last run did not succeed here")
+	}
+	return g
+}
+
+// Owes describes owed restarts.
+func Owes(units []string) string {
+	return "restart owed: the old configuration of " + strings.Join(units, " and ") + " is still in use"
+}
+
+// Trouble says what went wrong in the last run on the host, "" if nothing did.
+func (r Record) Trouble(s Situation) string {
+	switch {
+	case len(r.Started) > 0:
+		return "the change started " + strings.Join(r.Started, " and ") + " despite a hold"
+	case r.Open && s.Alive[r.Run]:
+		return ""
+	case r.Open:
+		return "run " + r.Run + " did not finish here; resume it"
+	case r.Failed != "":
+		return "failed: " + r.Failed
+	}
+	return ""
+}
+
+// foresee judges a preview that has effects.
+func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
+	g := Group{State: Ready, Warnings: []string{}, Effects: slices.Clone(p.Effects)}
+	var spared []string
+	for _, u := range b.Units[host] {
+		has := func(kinds ...Kind) bool {
+			return slices.ContainsFunc(p.Effects, func(e Effect) bool { return e.On(u, kinds...) })
+		}
+		switch hold, stopped := holds[host+"/"+u.Name], p.Units[u.Name] == survey.Stopped; {
+		case hold != "" && has(Start, Restart, Stop) && b.Change.Puppet == "": // only Puppet can be made to skip it
+			g.State, g.Says = Held, "left out: it would "+string(p.Effects[slices.IndexFunc(p.Effects, func(e Effect) bool { return e.On(u, Start, Restart, Stop) })].Kind)+" "+u.Name+", which is "+hold
+			g.Warnings, g.Effects = []string{}, p.Effects
+			return g
+		case hold != "":
+			g.Effects = slices.DeleteFunc(g.Effects, func(e Effect) bool { return e.On(u, Start, Restart, Stop) })
+			spared = append(spared, u.Name+map[bool]string{true: " stays stopped: ", false: " is left alone: "}[stopped]+hold)
+		case stopped && has(Start, Restart):
+			g.Warnings = append(g.Warnings, "starts "+u.Name+", which is stopped and not on hold")
+		case !stopped && !has(Restart, Stop) && (has(File) || p.Units[u.Name] == survey.Stale):
+			g.Warnings = append(g.Warnings, u.Name+" is not restarted, so it keeps the old configuration")
+		}
+	}
+	commands := 0
+	for _, e := range g.Effects {
+		if e.Kind == Command {
+			commands++
+		}
+	}
+	if commands > 0 {
+		g.Warnings = append(g.Warnings, "runs "+fleet.Count(commands, "command")+" that cannot be previewed")
+	}
+	if g.Says = fleet.Count(len(g.Effects), "change"); len(g.Effects) == 0 {
+		g.State, g.Says = Held, "nothing else to change"
+	}
+	g.Says = strings.Join(append([]string{g.Says}, spared...), "; ")
+	return g
+}
+
+// Verified reports whether a change in the verification environment has taken the same files
+// through to the end: on at least one host, and without trouble on any.
+func Verified(f *Facts, others []*Facts) bool {
+	return slices.ContainsFunc(others, func(o *Facts) bool {
+		if o.Change.Environment != "verification" || o.Change.Entry() != f.Change.Entry() {
+			return false
+		}
+		applied := false
+		for _, r := range o.Records {
+			if r.Open || r.Failed != "" || len(r.Started)+len(r.Owed) > 0 {
+				return false
+			}
+			applied = applied || r.Applied == f.Revision
+		}
+		return applied
+	})
+}

@@ -1,0 +1,213 @@
+package change
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// Effect is one thing that a change would do. Its text is clean.
+type Effect struct {
+	Kind Kind     `json:"kind"`
+	Name string   `json:"name"`           // a path, a service, or a description
+	Diff []string `json:"diff,omitempty"` // lines that start with + or -, or other details
+}
+
+// Kind is the kind of an effect.
+type Kind string
+
+// Kinds of effects.
+const (
+	File    Kind = "file"
+	Start   Kind = "start"
+	Restart Kind = "restart"
+	Stop    Kind = "stop"
+	Command Kind = "command" // nobody can foresee what it does
+	Other   Kind = "other"
+)
+
+// Bounds of what is kept of a report.
+const (
+	maxEffects = 2000
+	maxDiff    = 200 // lines of one effect
+	maxLine    = 400 // bytes
+)
+
+// tool is one way to make a change.
+type tool struct {
+	command func(Run) string
+	// parse returns the effects in a report, or a failure if the report tells of one.
+	parse   func(report []byte, units []fleet.Unit) ([]Effect, error)
+	success []int // exit codes
+}
+
+// failure is an error that the tool itself reported.
+type failure string
+
+func (f failure) Error() string { return string(f) }
+
+func toolOf(c fleet.Change) tool {
+	switch {
+	case c.Puppet != "":
+		return tool{puppetCommand, parsePuppet, []int{0, 2}}
+	case c.Ansible != "":
+		return tool{ansibleCommand, parseAnsible, []int{0}}
+	}
+	return tool{scriptCommand, parseScript, []int{0}}
+}
+
+var (
+	errorLine = regexp.MustCompile(`(?m)^(?:Error:|ERROR!|\[ERROR\]:) (.*)`)
+	stagedDir = regexp.MustCompile(`[^\s'"(]*/\.ringside/changes/[^/]+/[^/]+/(manifests/)?`)
+)
+
+// read judges a finished job. Its errors leave out what differs from host to host, so that
+// equal failures fold.
+func (t tool) read(report []byte, job ssh.JobState, units []fleet.Unit, host string) ([]Effect, error) {
+	effects, err := t.parse(report, units)
+	if !slices.Contains(t.success, job.Code) && !errors.As(err, new(failure)) {
+		output := strings.TrimSpace(string(job.Output))
+		why := output[strings.LastIndexByte(output, '\n')+1:]
+		for _, m := range errorLine.FindAllStringSubmatch(output, -1) {
+			if !strings.HasPrefix(m[1], "Facter:") { // those do not stop a run
+				why = m[1]
+				break
+			}
+		}
+		err = errors.New(cmp.Or(why, fmt.Sprint("exit code ", job.Code)))
+	}
+	if err == nil && len(effects) > maxEffects {
+		err = fmt.Errorf("it would make more than %d changes; split it up", maxEffects)
+	}
+	if err != nil {
+		why, _, _ := strings.Cut(err.Error(), " on node "+host)
+		return nil, errors.New(clip(why))
+	}
+	for i := range effects {
+		e := &effects[i]
+		if e.Name = clip(e.Name); len(e.Diff) > maxDiff {
+			e.Diff = append(e.Diff[:maxDiff], fmt.Sprintf("(%d more lines)", len(e.Diff)-maxDiff))
+		}
+		for j, line := range e.Diff {
+			e.Diff[j] = clip(line)
+		}
+	}
+	return effects, nil
+}
+
+func clip(text string) string {
+	text = fleet.Clean(stagedDir.ReplaceAllString(text, ""))
+	if len(text) > maxLine {
+		return strings.ToValidUTF8(text[:maxLine], "") + "..."
+	}
+	return text
+}
+
+// changedLines returns the added and removed lines of a unified diff.
+func changedLines(diff string) (out []string) {
+	inHunk := false
+	for line := range strings.SplitSeq(diff, "\n") {
+		switch {
+		case strings.HasPrefix(line, "@@"):
+			inHunk = true
+		case strings.HasPrefix(line, "--- before"): // Ansible's next diff
+			inHunk = false
+		case inHunk && line != "" && (line[0] == '+' || line[0] == '-'):
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+// serviceNames returns what Puppet and Ansible may call a unit.
+func serviceNames(u fleet.Unit) []string {
+	name := strings.TrimSuffix(cmp.Or(u.Systemd, u.Name), ".service")
+	return slices.Compact([]string{u.Name, name, name + ".service"})
+}
+
+// On reports whether the effect is one of the given kinds and concerns the unit.
+func (e Effect) On(u fleet.Unit, kinds ...Kind) bool {
+	switch {
+	case !slices.Contains(kinds, e.Kind):
+		return false
+	case e.Kind == File:
+		return slices.ContainsFunc(u.Files, func(pattern string) bool { ok, _ := path.Match(pattern, e.Name); return ok })
+	}
+	return slices.Contains(serviceNames(u), e.Name)
+}
+
+var serviceStates = map[string]Kind{"started": Start, "restarted": Restart, "reloaded": Restart, "stopped": Stop}
+
+// parseAnsible reads what callback.py wrote.
+func parseAnsible(report []byte, _ []fleet.Unit) (out []Effect, err error) {
+	var failed error
+	tasks := 0
+	for line := range bytes.Lines(report) {
+		var r struct {
+			Task, Module, Message, Path, Name, State, Diff string
+			Changed, Unchecked, Failed, End                bool
+		}
+		if json.Unmarshal(line, &r) != nil {
+			return nil, errors.New("the report from Ansible is not JSON")
+		}
+		switch {
+		case r.End && tasks == 0:
+			return nil, errors.New(`no task ran: plays must be for "all", or for the host's name, role or tag`)
+		case r.End && failed != nil:
+			return out, failed
+		case r.End:
+			return out, nil
+		case r.Failed:
+			failed = failure(r.Task + ": " + r.Message)
+		case r.Unchecked, r.Changed && slices.Contains([]string{"command", "shell", "script", "raw"}, r.Module):
+			out = append(out, Effect{Kind: Command, Name: r.Task})
+		case !r.Changed:
+		case serviceStates[r.State] != "" && slices.Contains([]string{"service", "systemd", "systemd_service", "sysvinit"}, r.Module):
+			out = append(out, Effect{Kind: serviceStates[r.State], Name: r.Name})
+		case path.IsAbs(r.Path):
+			out = append(out, Effect{File, r.Path, changedLines(r.Diff)})
+		default:
+			out = append(out, Effect{Other, r.Task, changedLines(r.Diff)})
+		}
+		tasks++
+	}
+	return nil, errors.New("the report from Ansible is incomplete")
+}
+
+var (
+	scriptWords = regexp.MustCompile(`[^\s'"<>;|&()]+`)
+	scriptVerbs = map[string]Kind{"start": Start, "restart": Restart, "reload": Restart, "stop": Stop}
+)
+
+// parseScript reads a dry run: each line is one effect. Lines that name a unit and a verb, or
+// one of a unit's files, are recognised.
+func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
+	for line := range strings.Lines(string(report)) {
+		line = strings.TrimSpace(line)
+		words, n := scriptWords.FindAllString(line, -1), len(out)
+		var verb Kind
+		for _, w := range words {
+			verb = cmp.Or(verb, scriptVerbs[w])
+		}
+		for _, w := range words {
+			for _, e := range []Effect{{File, w, []string{line}}, {Kind: verb, Name: path.Base(w)}} {
+				if slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, File, Start, Restart, Stop) }) {
+					out = append(out, e)
+				}
+			}
+		}
+		if len(out) == n && line != "" {
+			out = append(out, Effect{Kind: Other, Name: line})
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,270 @@
+package change
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh"
+)
+
+// Run is one preview or application of a change on one host. On the host, the files of a
+// revision are in ~/.ringside/changes/NAME/REVISION, and what a run leaves is beside them.
+type Run struct {
+	Change   fleet.Change
+	Revision string
+	Host     *ssh.Host
+	ID       string
+	Preview  bool
+	Held     []fleet.Unit
+	Keep     []string // files to keep for a rollback
+	Patterns []string // likewise, but expanded on the host
+}
+
+var plainWord = regexp.MustCompile(`^[\w./=:,@+-]+$`)
+
+// quote makes words safe for a shell.
+func quote(words ...string) string {
+	out := slices.Clone(words)
+	for i, w := range words {
+		if !plainWord.MatchString(w) {
+			out[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(out, " ")
+}
+
+// asRoot wraps a script in sudo if the change asks for that.
+func asRoot(sudo bool, script string) string {
+	if !sudo {
+		return script
+	}
+	return "exec sudo -n -H sh -c " + quote(script) + " sh\n"
+}
+
+// places sets $files and $out.
+func (r Run) places() string {
+	return fmt.Sprintf("base=$HOME/.ringside/changes/%s\nfiles=$base/%s out=$base/%s\n", r.Change.Name, r.Revision, quote(r.ID+"."+r.Host.Spec().Name))
+}
+
+// checkMarker repeats Refusal on the host, for whoever runs the commands by hand.
+func (r Run) checkMarker() string {
+	return fmt.Sprintf(`tr -s ' \t' '\n\n' <"${RINGSIDE_ROOT-}%s" | grep -qxF %s || { echo "the marker does not match" >&2; exit 1; }`+"\n",
+		fleet.MarkerFile, quote("environment="+r.Change.Environment))
+}
+
+// Refusal says why a host with this marker must get nothing of a change, "" if it may.
+func Refusal(c fleet.Change, h fleet.Host, m fleet.Marker) string {
+	switch env := m.Get("environment"); {
+	case m == "":
+		return "no marker"
+	case env == "":
+		return "marker names no environment"
+	case env != c.Environment:
+		return "marker says " + env
+	}
+	return m.Conflict(h)
+}
+
+// stageScript unpacks its input under a temporary name, so a staged revision is always whole.
+func (r Run) stageScript() string {
+	return asRoot(r.Change.Sudo, r.checkMarker()+r.places()+`(umask 077; mkdir -p "$base") || exit
+if [ -d "$files" ]; then touch "$files"; exit; fi
+find "$base" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -rf {} +
+trap 'rm -rf "$out.part"' EXIT
+umask 022
+mkdir "$out.part" && tar -xzmof - -C "$out.part" && { [ -d "$files" ] || mv "$out.part" "$files"; }
+`)
+}
+
+// Stage sends the files to the host unless it has them. Nothing live is touched.
+func (r Run) Stage(ctx context.Context, b Bundle) error {
+	s := ssh.Script{Name: "stage", Text: r.stageScript(), Input: bytes.NewReader(b.archive)}
+	result, err := r.Host.Run(ctx, s)
+	if err == nil && strings.Contains(result.Stderr, "No space left") {
+		return errors.New("the disk is full")
+	}
+	return cmp.Or(err, r.Host.Check(s, result))
+}
+
+// sameFile tests whether two files have the same content, mode and owner.
+const sameFile = `owner() { ls -ldn "$1" | awk '{ print $1, $3, $4 }'; }
+same() { [ "$(owner "$1")" = "$(owner "$2")" ] && if [ -h "$1" ]; then [ "$(readlink "$1")" = "$(readlink "$2")" ]; else cmp -s "$1" "$2"; fi; } 2>/dev/null
+`
+
+// keepFile saves a file as N and its path as N.path. A file that does not exist yet has only
+// the latter.
+const keepFile = `n=0
+keep() {
+[ ! -h "$1" ] || { to=$(readlink -f "$1") && keep "$to"; }
+[ -f "$1" ] || [ -h "$1" ] || [ ! -e "$1" ] || return 0
+n=$((n + 1))
+{ [ ! -e "$1" ] && [ ! -h "$1" ] || cp -pP "$1" "$out/$n"; } && printf '%s\n' "$1" >"$out/$n.path" || exit
+}
+`
+
+// forgetUnchanged leaves a rollback only the files that this run changed.
+const forgetUnchanged = `for p in "$out"/*.path; do
+f=$(cat "$p" 2>/dev/null) || continue
+if same "$f" "${p%.path}" || [ ! -e "$f" -a ! -e "${p%.path}" -a ! -h "${p%.path}" ]; then rm -f "$p" "${p%.path}"; fi
+done
+`
+
+// Command returns the script that runs the tool on the host. Its exit code is the tool's.
+func (r Run) Command() string {
+	var held []string
+	for _, u := range r.Held {
+		held = append(held, u.Name)
+	}
+	verb, keep, forget := "preview", "", ""
+	if !r.Preview {
+		verb, keep, forget = "apply", sameFile+keepFile, forgetUnchanged
+		for _, path := range r.Keep {
+			keep += "keep " + quote(path) + "\n"
+		}
+		for _, pattern := range r.Patterns {
+			keep += "pattern=" + quote(pattern) + `; IFS=; for f in $pattern; do keep "$f"; done; unset IFS` + "\n"
+		}
+	}
+	return fmt.Sprintf("# %s %s\n", verb, r.Change.Name) + asRoot(r.Change.Sudo, r.checkMarker()+r.places()+
+		fmt.Sprintf("export RINGSIDE_HOLDS=%s RINGSIDE_ENVIRONMENT=%s\n", quote(strings.Join(held, " ")), quote(r.Change.Environment))+
+		`[ -d "$files" ] || { echo "the staged files are gone; preview the change again" >&2; exit 1; }
+mkdir "$out" || exit
+`+keep+`cd "$files" || exit
+`+toolOf(r.Change).command(r)+" </dev/null\ncode=$?\ncd\n"+forget+"exit $code\n")
+}
+
+// ByHand returns a script for this machine that does what Stage and Command do.
+func (r Run) ByHand(dir string) string {
+	login := quote(r.Host.Login().Args...)
+	return fmt.Sprintf("set -e\ntar -czf - --exclude .git --exclude .svn -C %s . | %s %s\n%s sh <<'RINGSIDE'\n%sRINGSIDE\n",
+		quote(dir), login, quote("sh -c "+quote(r.stageScript())), login, r.Command())
+}
+
+// needs fails with a clear message if a program is missing.
+func needs(program string) string {
+	return fmt.Sprintf("command -v %s >/dev/null || { echo %s >&2; exit 127; }\n", quote(program), quote(program+" is not installed"))
+}
+
+// puppetCommand adds a manifest that turns the held services into no-ops.
+func puppetCommand(r Run) string {
+	program, holds := cmp.Or(r.Change.Program, "puppet"), "# Services on hold.\n"
+	for _, u := range r.Held {
+		for _, name := range serviceNames(u) {
+			holds += fmt.Sprintf("Service <| title == %q or name == %[1]q |> { noop => true }\n", name)
+		}
+	}
+	args := []string{"--detailed-exitcodes", "--color=false"}
+	if r.Preview {
+		args = append(args, "--noop", "--show_diff", "--reports=none")
+	}
+	return needs(program) + `mkdir "$out/manifests" && cp -RL ` + quote("./"+r.Change.Puppet) + ` "$out/manifests/" || exit
+printf %s ` + quote(holds) + ` >"$out/manifests/zz-ringside-holds.pp" || exit
+set --
+[ ! -d modules ] || set -- --modulepath "$files/modules:\$basemodulepath"
+[ ! -f hiera.yaml ] || set -- "$@" --hiera_config "$files/hiera.yaml"
+` + quote(slices.Concat([]string{program, "apply"}, args, r.Change.Args)...) + ` "$@" --lastrunreport "$out/report" --lastrunfile "$out/summary" "$out/manifests"`
+}
+
+//go:embed callback.py
+var callback string
+
+// ansibleCommand writes an inventory of one host, whose groups are its role and its tags.
+func ansibleCommand(r Run) string {
+	program, h := cmp.Or(r.Change.Program, "ansible-playbook"), r.Host.Spec()
+	inventory := h.Name + "\n"
+	for _, group := range append([]string{h.Role}, h.Tags...) {
+		if group != "" {
+			inventory += "[" + group + "]\n" + h.Name + "\n"
+		}
+	}
+	args := []string{program, "--connection=local"}
+	if r.Preview {
+		args = append(args, "--check", "--diff")
+	}
+	return needs(program) + "printf %s " + quote(inventory) + ` >"$out/inventory" || exit
+cat >"$out/ringside.py" <<'PYTHON' || exit
+` + callback + `PYTHON
+export LANG="${LANG:-C.UTF-8}" ANSIBLE_NOCOLOR=1 ANSIBLE_CALLBACK_PLUGINS="$out" RINGSIDE_REPORT="$out/report"
+` + quote(append(args, r.Change.Args...)...) + ` -i "$out/inventory" ` + quote("./"+r.Change.Ansible)
+}
+
+func scriptCommand(r Run) string {
+	if r.Preview {
+		return quote(append([]string{"./" + r.Change.Script, r.Change.DryRun}, r.Change.Args...)...) + ` >"$out/report"`
+	}
+	return quote(append([]string{"./" + r.Change.Script}, r.Change.Args...)...)
+}
+
+// maxReport bounds a report. Puppet writes about 1 KB for each resource.
+const maxReport = 16 << 20
+
+// ErrRolledBack means that a run ended, but its files have been restored since.
+var ErrRolledBack = errors.New("it was rolled back; apply the change again")
+
+// Result fetches the report of a job that has ended and returns its effects. It fails if
+// the tool did. units are those of the host.
+func (r Run) Result(ctx context.Context, job ssh.JobState, units []fleet.Unit) ([]Effect, error) {
+	if job.Phase != ssh.Exited {
+		return nil, errors.New("it was killed, or the host restarted")
+	}
+	script := r.places() + `if [ -e "$out/restored" ]; then echo ringside:restored; else echo ringside:report; cat "$out/report" 2>/dev/null; fi` + "\n"
+	if r.Preview {
+		script += `rm -rf "$out"` + "\n"
+	}
+	out, err := r.Host.Output(ctx, ssh.Script{Name: "report", Text: asRoot(r.Change.Sudo, script+"exit 0\n"), Limit: maxReport})
+	if err != nil {
+		return nil, err
+	}
+	_, out, _ = bytes.Cut(out, []byte("ringside:"))
+	report, ok := bytes.CutPrefix(out, []byte("report\n"))
+	if !ok {
+		return nil, ErrRolledBack
+	}
+	return toolOf(r.Change).read(report, job, units, r.Host.Spec().Name)
+}
+
+// Restore brings back the files that the run replaced and removes those that it created. It
+// returns their paths.
+func (r Run) Restore(ctx context.Context) ([]string, error) {
+	out, err := r.Host.Output(ctx, ssh.Script{Name: "revert", Text: asRoot(r.Change.Sudo, r.places()+sameFile+`[ -d "$out" ] || exit 0
+for p in "$out"/*.path; do
+f=$(cat "$p" 2>/dev/null) && old=${p%.path} && ! same "$f" "$old" || continue
+if [ -e "$old" ] || [ -h "$old" ]; then
+cp -pP "$old" "$f.ringside" && mv -f "$f.ringside" "$f" || exit
+elif [ -f "$f" ] || [ -h "$f" ]; then
+rm -f "$f" || exit
+else
+continue
+fi
+echo "ringside:$f"
+done
+true >"$out/restored"
+`)})
+	var paths []string
+	for line := range strings.Lines(string(out)) {
+		if path, ok := strings.CutPrefix(line, "ringside:"); ok {
+			paths = append(paths, strings.TrimSpace(path))
+		}
+	}
+	return paths, err
+}
+
+// UnitCommand returns the command that restarts or stops a unit.
+func UnitCommand(u fleet.Unit, verb string, sudo bool) string {
+	command := fmt.Sprintf(`"${RINGSIDE_ROOT-}"/etc/init.d/%s %s`, u.Name, verb)
+	if u.Systemd != "" {
+		command = quote("systemctl", verb, u.Systemd)
+	}
+	if sudo {
+		return "sudo -n " + command
+	}
+	return command
+}

@@ -1,0 +1,259 @@
+package changes
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	"ringside/actions/apply"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/ssh/change"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/lists"
+)
+
+// focus is the part of the page that has the cursor. Enter goes down and esc goes up.
+type focus int
+
+const (
+	onChanges focus = iota
+	onGroups
+	onDiff // which then fills the page
+)
+
+// Screen is the Changes page: the changes, the groups of hosts of the selected change, and
+// the diff of the selected group.
+type Screen struct {
+	set      *apply.Set
+	readOnly bool
+	ctx      context.Context // of previews
+	cancel   func()
+
+	theme  *kit.Theme
+	marker bool
+	snap   screen.Snapshot
+	basis  []any // what the rows were computed from
+	w, h   int
+
+	focus   focus
+	changes *lists.List[*Screen, *row]
+	groups  *lists.List[*Screen, *group]
+	diff    *kit.TextPane
+}
+
+var _ screen.Screen = (*Screen)(nil)
+
+// New returns the page.
+func New(set *apply.Set, readOnly bool) *Screen {
+	s := &Screen{set: set, readOnly: readOnly, diff: kit.NewTextPane()}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.changes, s.groups = lists.New(s, &changeKind), lists.New(s, &groupKind)
+	s.diff.SetWrap(true)
+	s.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
+	return s
+}
+
+// Name implements screen.Screen, as do the other exported methods.
+func (s *Screen) Name() string                 { return "changes" }
+func (s *Screen) Turn(int) tea.Cmd             { return nil }
+func (s *Screen) Typing() bool                 { return false }
+func (s *Screen) Type(tea.Msg) tea.Cmd         { return nil }
+func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
+func (s *Screen) Cursor() *tea.Cursor          { return nil }
+func (s *Screen) Looking() map[string][]string { return nil }
+func (s *Screen) Close()                       { s.cancel() }
+
+func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Changes, keymap.Movement} }
+
+func (s *Screen) Strip() screen.Strip {
+	return screen.Strip{Pages: []string{"Changes"}, Over: s.focus == onDiff, Note: s.theme.Dim.Paint(fleet.Count(len(s.set.Books), "change"))}
+}
+
+// Selection returns the hosts of the selected groups, or else the change.
+func (s *Screen) Selection() (out []fleet.Target) {
+	r, ok := s.changes.Current()
+	if !ok {
+		return nil
+	}
+	if s.focus == onChanges {
+		return []fleet.Target{r.book.Target()}
+	}
+	for _, h := range hostsOf(r, s.groups.Items()) {
+		out = append(out, impact.HostTarget(h))
+	}
+	return out
+}
+
+func hostsOf(r *row, groups []*group) []fleet.Host {
+	return slices.DeleteFunc(slices.Clone(r.book.Hosts), func(h fleet.Host) bool {
+		return !slices.ContainsFunc(groups, func(g *group) bool { return slices.Contains(g.Hosts, h.Name) })
+	})
+}
+
+func (s *Screen) Do(id keymap.ID) tea.Cmd {
+	r, ok := s.changes.Current()
+	if !ok {
+		return nil
+	}
+	hosts := r.book.Hosts
+	if marked := s.groups.Marked(); len(marked) > 0 {
+		hosts = hostsOf(r, marked)
+	}
+	switch {
+	case id == keymap.Preview:
+		return s.preview(r, hosts)
+	case id == keymap.ApplyChange:
+		return s.apply(r, hosts)
+	case id == keymap.RestartOwed:
+		return s.units(r, hosts, apply.RestartID, "no restart is owed", func(r change.Record) []string { return r.Owed })
+	case id == keymap.StopStarted:
+		return s.units(r, hosts, apply.StopID, "no held unit was started", func(r change.Record) []string { return r.Started })
+	case id == keymap.Copy:
+		return screen.Send(screen.Copy{What: "the diff", Text: s.diff.Text()})
+	case id == keymap.Open && len(r.Groups) > 0:
+		s.focus = min(s.focus+1, onDiff)
+	case s.focus == onDiff:
+		lists.MoveText(s.diff, id)
+		return nil
+	case s.focus == onGroups:
+		s.groups.Do(id)
+	case id != keymap.Mark:
+		s.changes.Do(id)
+		s.fillGroups()
+	}
+	s.diff.Jump(false)
+	s.layOut()
+	return nil
+}
+
+func toast(bad bool, text string) tea.Cmd { return screen.Send(screen.Toast{Bad: bad, Text: text}) }
+
+// preview runs in the background. The answers arrive as readings of the change.
+func (s *Screen) preview(r *row, hosts []fleet.Host) tea.Cmd {
+	if s.readOnly {
+		return toast(true, "a preview sends files to hosts, and this console is read-only")
+	}
+	at := apply.Situation(s.snap.Fleet, r.book, s.snap.Holds, s.snap.Runs, s.snap.Now)
+	return func() tea.Msg {
+		if err := s.set.Preview(s.ctx, r.book, hosts, at, true); err != nil {
+			return screen.Toast{Bad: true, Text: fleet.Short(err)}
+		}
+		return nil
+	}
+}
+
+// apply asks for the plan, unless some hosts have no valid preview yet.
+func (s *Screen) apply(r *row, hosts []fleet.Host) tea.Cmd {
+	var due []fleet.Host
+	var names []string
+	for _, h := range hosts {
+		if slices.ContainsFunc(r.Groups, func(g change.Group) bool { return g.State == change.Due && slices.Contains(g.Hosts, h.Name) }) {
+			due = append(due, h)
+		}
+		names = append(names, h.Name)
+	}
+	if due != nil && !s.readOnly {
+		return tea.Batch(toast(false, "previewing "+fleet.Count(len(due), "host")+" first; check the result, then apply"), s.preview(r, due))
+	}
+	args := actions.Args{}
+	if len(hosts) < len(r.book.Hosts) {
+		args["hosts"] = fleet.Fold(names)
+	}
+	return screen.Send(screen.Act{Action: apply.ApplyID, Targets: []fleet.Target{r.book.Target()}, Args: args})
+}
+
+// units asks for the plan of an action on the units that the records name.
+func (s *Screen) units(r *row, hosts []fleet.Host, action, none string, of func(change.Record) []string) tea.Cmd {
+	var targets []fleet.Target
+	if f := facts(r.book, &s.snap); f != nil {
+		for _, h := range hosts {
+			for _, unit := range of(f.Records[h.Name]) {
+				targets = append(targets, apply.UnitTarget(h, unit))
+			}
+		}
+	}
+	if targets == nil {
+		return toast(true, none)
+	}
+	return screen.Send(screen.Act{Action: action, Targets: targets, Args: actions.Args{}})
+}
+
+func (s *Screen) Back() bool {
+	switch {
+	case s.focus == onGroups && s.groups.Back():
+	case s.focus == onChanges:
+		return false
+	default:
+		s.focus--
+	}
+	s.diff.Jump(false)
+	s.layOut()
+	return true
+}
+
+func (s *Screen) Show(subject string) tea.Cmd {
+	s.focus = onChanges
+	s.groups.Unmark()
+	s.changes.Show(subject)
+	s.fillGroups()
+	s.layOut()
+	return nil
+}
+
+// Refresh judges the changes again only if something they depend on is new.
+func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
+	s.snap = snap
+	basis := []any{snap.Now.Truncate(10 * time.Second), snap.Holds}
+	for _, b := range s.set.Books {
+		e, _ := snap.State.Entry(b.Name())
+		basis = append(basis, e.Facts, fmt.Sprint(e.Err), apply.Situation(snap.Fleet, b, nil, snap.Runs, snap.Now).Alive)
+	}
+	if reflect.DeepEqual(basis, s.basis) {
+		return nil
+	}
+	s.basis = basis
+	var rows []*row
+	for _, b := range s.set.Books {
+		rows = append(rows, &row{Summarize(s.set, b, &snap), b})
+	}
+	s.changes.Load(rows)
+	s.fillGroups()
+	s.layOut()
+	return nil
+}
+
+func (s *Screen) fillGroups() {
+	var groups []*group
+	if r, ok := s.changes.Current(); ok {
+		for i, g := range r.Groups {
+			groups = append(groups, &group{g, i, fleet.Fold(g.Hosts)})
+		}
+	}
+	if s.groups.Load(groups); groups == nil {
+		s.focus = onChanges
+	}
+	if s.focus == onChanges { // show the diff that most hosts share
+		s.groups.Do(keymap.First)
+	}
+}
+
+func (s *Screen) Resize(w, h int) {
+	s.w, s.h = w, h
+	s.layOut()
+}
+
+func (s *Screen) Restyle(l screen.Look) {
+	s.theme, s.marker = l.Theme, l.Marker
+	s.changes.Restyle(l.Theme, l.Marker)
+	s.groups.Restyle(l.Theme, l.Marker)
+	s.diff.Restyle(l.Theme)
+	s.layOut()
+}

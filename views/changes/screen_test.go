@@ -1,0 +1,101 @@
+package changes
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/apply"
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/ssh"
+	"ringside/backends/ssh/change"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+	"ringside/keymap"
+	"ringside/views/screen"
+	"ringside/views/screen/screentest"
+)
+
+type robot struct{ screentest.Robot[*robot] }
+
+// TestDemo previews the demo's change on a few of its hosts, over SSH.
+func TestDemo(t *testing.T) {
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	l, err := lab.Start(lab.Options{Seed: 1, Now: func() time.Time { return now }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	f := l.Fleet()
+	held, err := l.AddChanges(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Hosts = append(f.Hosts[24:33:33], f.Hosts[144:146]...)
+	pool := ssh.NewPool(f.Hosts, "")
+	defer pool.Close()
+	set := apply.NewSet(f, survey.NewSource(f, pool), t.TempDir())
+	var holds []actions.Hold
+	for target, why := range held {
+		holds = append(holds, actions.Hold{Target: target, Why: why})
+	}
+	system := System(set, false)
+	snapshot := func() screen.Snapshot {
+		return screen.NewPainter(f, screen.Systems{system}).Paint(watch.Once(t.Context(), system.Sources...), screen.Ledger{Holds: holds}, now)
+	}
+	start := func(t *testing.T, w, h int, readOnly bool) *robot {
+		r := &robot{}
+		r.Start(t, r, New(set, readOnly), snapshot, w, h)
+		return r.Press("down")
+	}
+
+	if _, refused := start(t, 80, 20, true).Press("P").Last().(screen.Toast); !refused {
+		t.Error("a read-only console previewed a change")
+	}
+	start(t, 80, 20, false).See("not previewed yet").Press("A").Await("the preview", "8 ready, 1 refused")
+	for name, keys := range map[string][]string{"picture": nil, "diff": {"enter", "down", "enter"}} {
+		for _, size := range [][2]int{{80, 20}, {140, 36}} {
+			t.Run(fmt.Sprint(name, size[0]), func(t *testing.T) { start(t, size[0], size[1], false).Press(keys...).Looks(name).ASCII() })
+		}
+	}
+	for _, size := range [][2]int{{1, 1}, {20, 3}, {40, 6}} {
+		r := start(t, size[0], size[1], false)
+		r.Press("enter").Frame()
+		r.Press("enter").Frame()
+	}
+	if act, _ := start(t, 80, 20, false).Press("enter", "down", "space", "A").Last().(screen.Act); act.Action != apply.ApplyID || act.Args["hosts"] != "sw[027-028]" {
+		t.Errorf("marked hosts: %+v", act)
+	}
+	if err := set.Books[1].Update("sw025", func(r *change.Record) { r.Owed = []string{"swiftd"} }); err != nil {
+		t.Fatal(err)
+	}
+	if act, _ := start(t, 80, 20, false).Press("R").Last().(screen.Act); act.Action != apply.RestartID || fmt.Sprint(act.Targets) != "[sw025/swiftd]" {
+		t.Errorf("owed restart: %+v", act)
+	}
+}
+
+// BenchmarkKey moves through 240 hosts that each have a diff of their own.
+func BenchmarkKey(b *testing.B) {
+	f, now, store := &fleet.Fleet{}, time.Now(), watch.NewStore()
+	c := fleet.Change{Name: "c", Hosts: []string{"h[0-239]"}}
+	facts := &change.Facts{Change: c, Records: map[string]change.Record{}}
+	for i := range 240 {
+		name := fmt.Sprint("h", i)
+		f.Hosts = append(f.Hosts, fleet.Host{Name: name, SSH: &fleet.SSH{}})
+		facts.Records[name] = change.Record{Preview: &change.Preview{Key: facts.Key(), At: now,
+			Effects: []change.Effect{{Kind: change.File, Name: "/etc/a", Diff: strings.Fields(strings.Repeat("+"+name+" ", 100))}}}}
+	}
+	fleet.Changes.Set(f, c)
+	store.Put(fleet.Reading{Source: "change/c", At: now, Facts: facts})
+	s := New(apply.NewSet(f, &survey.Source{}, ""), false)
+	s.Resize(140, 36)
+	s.Refresh(screen.Snapshot{Fleet: f, State: store.State(), Now: now})
+	s.Do(keymap.Open)
+	for i := 0; b.Loop(); i++ {
+		s.Do([]keymap.ID{keymap.Down, keymap.Up}[i/200%2])
+		s.View()
+	}
+}

@@ -1,0 +1,171 @@
+// Package changes is the Changes page: what each change would do on its hosts, folded so that
+// hosts with the same answer share a row.
+package changes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions/apply"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/ssh/change"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+)
+
+// System is the changes of a fleet.
+func System(set *apply.Set, readOnly bool) screen.System {
+	y := screen.System{
+		Name: "changes", Room: "machines", Kinds: []string{fleet.KindChange},
+		Screen:   func(func()) screen.Screen { return New(set, readOnly) },
+		Problems: func(s *screen.Snapshot) []impact.Problem { return problems(set, s) },
+		// A change needs a line on Home only when it has problems, and those are in Attention.
+		Line: func(*screen.Snapshot) (r glance.Row, c glance.Census, ok bool) { return r, c, false },
+		Read: func(s *screen.Snapshot, scope func(string)) {
+			for _, b := range set.Books {
+				if facts(b, s) != nil {
+					scope(b.Change.Name)
+				}
+			}
+		},
+		Find: func(*screen.Snapshot) (out []screen.Found) {
+			for _, b := range set.Books {
+				out = append(out, screen.Found{Name: b.Change.Name, Note: "change for " + b.Change.Environment, Target: b.Target()})
+			}
+			return out
+		},
+	}
+	for _, b := range set.Books {
+		y.Sources = append(y.Sources, b)
+	}
+	return y
+}
+
+// facts returns nil unless the last reading of a change succeeded.
+func facts(b *change.Book, s *screen.Snapshot) *change.Facts {
+	e, _ := s.State.Entry(b.Name())
+	if f, _ := e.Facts.(*change.Facts); e.Err == nil {
+		return f
+	}
+	return nil
+}
+
+// problems reports the hosts that a run damaged or missed. Owed restarts and wrong markers are
+// left to the Hosts page, which watches them live.
+func problems(set *apply.Set, s *screen.Snapshot) (out []impact.Problem) {
+	for _, b := range set.Books {
+		add := func(severity impact.Severity, id, text, do string) {
+			out = append(out, impact.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
+				Text: text, Why: "from the records of its previews and runs", Do: do})
+		}
+		if e, _ := s.State.Entry(b.Name()); e.Err != nil {
+			add(impact.Warning, "unread", fleet.Short(e.Err), "check its directory in ringside.yaml")
+		}
+		f := facts(b, s)
+		if f == nil {
+			continue
+		}
+		at := apply.Situation(s.Fleet, b, nil, s.Runs, s.Now)
+		var started, failed, behind []string
+		rolledOut := false
+		for _, h := range b.Hosts {
+			r := f.Records[h.Name]
+			switch rolledOut = rolledOut || r.Run != "" && r.Applied == f.Revision; {
+			case len(r.Started) > 0:
+				started = append(started, h.Name)
+			case s.Quiet[h.Name] != "":
+			case r.Trouble(at) != "":
+				failed = append(failed, h.Name)
+			case r.Applied != f.Revision && r.Preview != nil && r.Preview.Error != "":
+				behind = append(behind, h.Name)
+			}
+		}
+		if started != nil {
+			add(impact.Critical, "started", "started a unit that is on hold on "+fleet.Fold(started), "stop the unit again, or release the hold and preview")
+		}
+		if failed != nil {
+			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing")
+		}
+		if behind != nil && rolledOut {
+			add(impact.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back")
+		}
+	}
+	return out
+}
+
+// Summary is one change at a glance.
+type Summary struct {
+	Name        string               `json:"change"`
+	Environment string               `json:"environment"`
+	Hosts       int                  `json:"hosts"`
+	Revision    string               `json:"revision"`
+	VCS         string               `json:"vcs"`
+	Verified    bool                 `json:"verified"` // this revision was applied in verification
+	States      map[change.State]int `json:"-"`
+	Previewed   time.Time            `json:"previewed,omitzero"` // the oldest preview that still counts
+	Applied     time.Time            `json:"applied,omitzero"`   // when a host last got this revision
+	Error       string               `json:"error"`
+
+	Groups []change.Group `json:"-"`
+}
+
+// Summarize judges a change on all its hosts.
+func Summarize(set *apply.Set, b *change.Book, s *screen.Snapshot) Summary {
+	sum := Summary{Name: b.Change.Name, Environment: b.Change.Environment, Hosts: len(b.Hosts), States: map[change.State]int{}}
+	if e, _ := s.State.Entry(b.Name()); e.Err != nil {
+		sum.Error = fleet.Short(e.Err)
+	}
+	f := facts(b, s)
+	if f == nil {
+		return sum
+	}
+	var all []*change.Facts
+	for _, other := range set.Books {
+		if o := facts(other, s); o != nil {
+			all = append(all, o)
+		}
+	}
+	at := apply.Situation(s.Fleet, b, s.Holds, s.Runs, s.Now)
+	sum.Revision, sum.VCS, sum.Verified, sum.Groups = f.Revision, f.VCS, change.Verified(f, all), b.Judge(f, b.Hosts, at)
+	for _, g := range sum.Groups {
+		sum.States[g.State] += len(g.Hosts)
+	}
+	for host, r := range f.Records {
+		if b.Valid(f, host, at) && (sum.Previewed.IsZero() || r.Preview.At.Before(sum.Previewed)) {
+			sum.Previewed = r.Preview.At
+		}
+		if r.Applied == f.Revision && r.At.After(sum.Applied) {
+			sum.Applied = r.At
+		}
+	}
+	return sum
+}
+
+// Says counts the hosts in each state: "37 ready, 1 refused".
+func (s Summary) Says() string {
+	if s.Hosts == 0 {
+		return "no host matches"
+	}
+	var parts []string
+	for _, state := range change.States {
+		if n := s.States[state]; n == s.Hosts {
+			return string(state)
+		} else if n > 0 {
+			parts = append(parts, fmt.Sprint(n, " ", state))
+		}
+	}
+	return cmp.Or(s.Error, strings.Join(parts, ", "), "not read yet")
+}
+
+// worst returns the state that most needs attention.
+func (s Summary) worst() change.State {
+	order := []change.State{change.Failed, change.Applying, change.Previewing, change.Ready, change.Unknown, change.Owing, change.Refused, change.Due, change.Current, change.Held}
+	if i := slices.IndexFunc(order, func(state change.State) bool { return s.States[state] > 0 }); i >= 0 {
+		return order[i]
+	}
+	return change.Unknown
+}

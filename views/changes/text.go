@@ -1,0 +1,78 @@
+package changes
+
+import (
+	"strings"
+
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/change"
+	"ringside/views/kit"
+)
+
+func sign(t *kit.Theme, state change.State, warns bool) (string, kit.Style) {
+	switch state {
+	case change.Ready:
+		if warns {
+			return t.Glyph.Warn, t.Warn
+		}
+		return t.Glyph.Good, t.Busy
+	case change.Current:
+		return t.Glyph.Done, t.Good
+	case change.Owing:
+		return t.Glyph.Warn, t.Warn
+	case change.Held:
+		return t.Glyph.Paused, t.Dim
+	case change.Refused, change.Failed:
+		return t.Glyph.Bad, t.Bad
+	case change.Unknown:
+		return t.Glyph.Unknown, t.Unknown
+	case change.Applying, change.Previewing:
+		return t.Glyph.Busy, t.Busy
+	}
+	return t.Glyph.Off, t.Dim
+}
+
+// diff returns the lines that show effects.
+func diff(t *kit.Theme, effects []change.Effect) (lines []string) {
+	for _, e := range effects {
+		switch e.Kind {
+		case change.File, change.Other:
+			lines = append(lines, "~ "+e.Name)
+		case change.Command:
+			lines = append(lines, t.Warn.Paint("? run "+e.Name)+t.Dim.Paint(" (a command: its effect is unknown)"))
+		default:
+			lines = append(lines, t.Warn.Paint("! "+string(e.Kind)+" "+e.Name))
+		}
+		for _, line := range e.Diff {
+			style := t.Dim
+			if strings.HasPrefix(line, "+") {
+				style = t.Good
+			} else if strings.HasPrefix(line, "-") {
+				style = t.Bad
+			}
+			lines = append(lines, "    "+style.Paint(line))
+		}
+	}
+	return lines
+}
+
+// Picture returns the lines that show groups on the command line. Equal effects are shown once.
+func Picture(t *kit.Theme, groups []change.Group) (lines []string) {
+	shown := map[string]string{}
+	for _, g := range groups {
+		glyph, style := sign(t, g.State, len(g.Warnings) > 0)
+		lines = append(lines, style.And(t.Strong).Paint(glyph+" "+fleet.Count(len(g.Hosts), "host"))+"  "+fleet.Fold(g.Hosts)+"  "+g.Says)
+		for _, w := range g.Warnings {
+			lines = append(lines, "    "+t.Warn.Paint("warning: "+w))
+		}
+		body := diff(t, g.Effects)
+		if key := strings.Join(body, "\n"); shown[key] != "" && len(body) > 1 {
+			body = []string{t.Dim.Paint("the same changes as on " + shown[key])}
+		} else {
+			shown[key] = g.Hosts[0]
+		}
+		for _, line := range body {
+			lines = append(lines, "    "+line)
+		}
+	}
+	return lines
+}

@@ -1,0 +1,286 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/actions/apply"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/change"
+	"ringside/backends/watch"
+	"ringside/views/changes"
+	"ringside/views/screen"
+)
+
+func (a *app) changesSystem() system {
+	s := changes.System(a.changes, a.flags.readOnly)
+	s.Actions = apply.Actions(func() *apply.Set { return a.changes })
+	for _, b := range a.changes.Books {
+		s.Checks = append(s.Checks, screen.Check{Kind: fleet.KindChange, Name: b.Change.Name, Do: func(ctx context.Context) (string, error) {
+			f, err := b.Facts(ctx)
+			if err != nil {
+				return "", err
+			}
+			return "revision " + change.Short(f.Revision), nil
+		}})
+	}
+	return system{
+		System: s,
+		commands: func() []*cobra.Command {
+			c, units := group("changes", "Changes: what was previewed and applied where"), group("units", "Units: restart or stop daemons on hosts")
+			c.AddCommand(a.changesList(), a.changesShow(), a.changesScript())
+			units.AddGroup(&cobra.Group{ID: "act", Title: "Manage:"})
+			units.AddCommand(a.acts(fleet.KindUnit)...)
+			return []*cobra.Command{a.apply(), c, units}
+		},
+		choosers: choosers{
+			fleet.KindChange: func(actions.Action) chooser { return thingChoice{s.Name, fleet.KindChange} }, // apply chooses for itself
+			fleet.KindUnit:   func(actions.Action) chooser { return unitChoice{} },
+		},
+		status: func(snap *screen.Snapshot) section {
+			return sectionOf(a, a.changeRows(snap), changeColumns, func(r changeRow) bool { return r.Error != "" })
+		},
+	}
+}
+
+// changeRow is one change in list output.
+type changeRow struct {
+	Kind string `json:"kind"` // change
+	changes.Summary
+	State    string `json:"says"`
+	Ready    int    `json:"ready"`
+	UpToDate int    `json:"up_to_date"`
+	Owed     int    `json:"restart_owed"`
+	Failed   int    `json:"failed"`
+}
+
+var changeColumns = []column[changeRow]{
+	{title: "CHANGE", cell: text(func(r changeRow) string { return r.Name })},
+	{title: "FOR", cell: text(func(r changeRow) string { return r.Environment })},
+	{title: "HOSTS", right: true, cell: number(func(r changeRow) int { return r.Hosts })},
+	{title: "REVISION", cell: text(func(r changeRow) string { return strings.TrimSpace(change.Short(r.Revision) + " " + r.VCS) })},
+	{title: "STATE", flex: true, cell: text(changeRow.Says)},
+}
+
+func (a *app) changeRows(snap *screen.Snapshot) (out []changeRow) {
+	for _, b := range a.changes.Books {
+		s := changes.Summarize(a.changes, b, snap)
+		out = append(out, changeRow{fleet.KindChange, s, s.Says(), s.States[change.Ready], s.States[change.Current], s.States[change.Owing], s.States[change.Failed]})
+	}
+	return out
+}
+
+func (a *app) changesList() *cobra.Command {
+	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List changes and how far they are", Args: cobra.NoArgs,
+		RunE: a.run(func(ctx context.Context, _ []string) error {
+			f, err := a.load()
+			if err != nil {
+				return err
+			}
+			ctx, cancel := a.limited(ctx, time.Minute)
+			defer cancel()
+			snap := &screen.Snapshot{Fleet: f, State: watch.Once(ctx, changes.System(a.changes, true).Sources...), Holds: a.held(ctx), Now: time.Now()}
+			if snap.Runs, err = a.open().Runs(ctx, actions.RunQuery{Kind: apply.ApplyID, Limit: 20}); err != nil {
+				return err
+			}
+			rows := a.changeRows(snap)
+			if err := emit(a, rows, changeColumns); err != nil || !slices.ContainsFunc(rows, func(r changeRow) bool { return r.Error != "" }) {
+				return err
+			}
+			return said(ExitFailed)
+		})}
+}
+
+// chosenChange is a change and some of its hosts.
+type chosenChange struct {
+	*change.Book
+	hosts []fleet.Host
+	at    change.Situation
+}
+
+// changeCommand completes a command that takes CHANGE [HOST...].
+func (a *app) changeCommand(c *cobra.Command, do func(context.Context, chosenChange) error) *cobra.Command {
+	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return (&hostChoice{ssh: true}).complete(a, args, begun)
+		}
+		a.quiet()
+		f, _ := a.load()
+		for _, c := range fleet.Changes.Of(f) {
+			out = append(out, cobra.CompletionWithDesc(c.Name, c.Environment))
+		}
+		return out, cobra.ShellCompDirectiveNoFileComp
+	}
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		if len(args) == 0 {
+			return usage("which change? See ringside changes list")
+		}
+		f, err := a.load()
+		if err != nil {
+			return err
+		}
+		b, err := a.changes.Book(args[0])
+		if err != nil {
+			return usage("%w", err)
+		}
+		named, _, err := findHosts(f, args[1:])
+		if err != nil {
+			return err
+		}
+		x := chosenChange{Book: b, hosts: slices.DeleteFunc(slices.Clone(b.Hosts), func(h fleet.Host) bool { return len(args) > 1 && !named[h.Name] })}
+		if len(x.hosts) == 0 {
+			return usage("none of these hosts belongs to %s; nothing was started", args[0])
+		}
+		if x.at, err = apply.Present(ctx, a.env(f, func() *watch.State { return &watch.State{} }, "command"), b); err != nil {
+			return err
+		}
+		return do(ctx, x)
+	})
+	return c
+}
+
+func (x chosenChange) judge(ctx context.Context) ([]change.Group, error) {
+	f, err := x.Facts(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return x.Judge(f, x.hosts, x.at), nil
+}
+
+func (a *app) printGroups(groups []change.Group) error {
+	if a.flags.output != "table" {
+		return emit(a, groups, nil)
+	}
+	a.printf("%s\n", strings.Join(changes.Picture(a.theme(), groups), "\n"))
+	return nil
+}
+
+func (a *app) changesShow() *cobra.Command {
+	return a.changeCommand(&cobra.Command{Use: "show CHANGE [HOST...]", Short: "Show the last preview or result for each host, without logging in"},
+		func(ctx context.Context, x chosenChange) error {
+			groups, err := x.judge(ctx)
+			if err != nil {
+				return err
+			}
+			return a.printGroups(groups)
+		})
+}
+
+func (a *app) changesScript() *cobra.Command {
+	c := &cobra.Command{Use: "script CHANGE HOST", Short: "Print the commands that apply a change to one host",
+		Long: `Print a shell script that sends a change to one host and applies it as Ringside would, with
+the marker check and the current holds. With --dry-run, the script only previews it.`}
+	return a.changeCommand(c, func(ctx context.Context, x chosenChange) error {
+		if len(x.hosts) != 1 {
+			return usage("name one host of %s", x.Change.Name)
+		}
+		f, err := x.Facts(ctx)
+		if err != nil {
+			return err
+		}
+		name := x.hosts[0].Name
+		h, _ := a.ssh.Host(name)
+		run := apply.NewRun(x.Book, h, f.Revision, actions.NewID(x.at.Now), x.Judge(f, x.hosts, x.at)[0].Effects)
+		run.Held, _ = x.at.Holds.Units(name, x.Units[name])
+		run.Preview = a.flags.dryRun
+		a.printf("%s", run.ByHand(x.Dir))
+		return nil
+	})
+}
+
+func (a *app) apply() *cobra.Command {
+	action, _ := a.registry.Get(apply.ApplyID)
+	c := &cobra.Command{Use: "apply CHANGE [HOST...]", Short: "Preview a change on its hosts, then apply it in waves",
+		Example: "  ringside apply base --dry-run\n  ringside apply base rack:r12 --wave 4",
+		Long: `Preview a change with Puppet, Ansible or a script on all its hosts, show what would happen,
+and ask before applying it: one host first, then in waves. A host whose marker does not
+name the change's environment gets nothing. Afterwards, Ringside checks that held units are
+still stopped and that the others have read their new files.
+
+--dry-run stops after the preview; it sends the files to a staging directory on the hosts.
+Without it, previews that are less than 15 minutes old are used again.
+The exit code is 3 if a host was left behind, failed, or still needs a restart.`}
+	values := map[string]*string{}
+	for _, arg := range action.Args[1:] { // the hosts are positional
+		values[arg.Name] = c.Flags().String(arg.Name, arg.Default, arg.Help)
+	}
+	return a.changeCommand(c, func(ctx context.Context, x chosenChange) error {
+		args := actions.Args{}
+		for name, value := range values {
+			args[name] = *value
+		}
+		if err := checkArgs(action, nil, args); err != nil {
+			return err
+		}
+		if a.flags.readOnly {
+			return actions.ErrReadOnly
+		}
+		a.complain("previewing %s on %s", x.Change.Name, fleet.Count(len(x.hosts), "host"))
+		if err := a.changes.Preview(ctx, x.Book, x.hosts, x.at, a.flags.dryRun); err != nil {
+			return err
+		}
+		groups, err := x.judge(ctx)
+		if err != nil {
+			return err
+		}
+		var names []string
+		var outcome error
+		for _, g := range groups {
+			names = append(names, g.Hosts...)
+			if !slices.Contains([]change.State{change.Ready, change.Current, change.Held}, g.State) {
+				outcome = said(ExitFailed)
+			}
+		}
+		ready := groups[0].State == change.Ready
+		if a.flags.output == "table" || a.flags.dryRun || !ready { // otherwise the data is the result of the run
+			if err := a.printGroups(groups); err != nil {
+				return err
+			}
+		}
+		if !ready {
+			a.suggestUnits(x)
+			return outcome
+		}
+		if a.flags.dryRun {
+			return cmp.Or(outcome, said(ExitPlanned))
+		}
+		store := watch.NewStore()
+		a.readClusters(ctx, a.clusters.All(), store)
+		args["hosts"] = fleet.Fold(names)
+		return cmp.Or(a.act(ctx, action, []fleet.Target{x.Target()}, store.State(), args), outcome)
+	})
+}
+
+// suggestUnits prints the commands that settle what earlier runs left open.
+func (a *app) suggestUnits(x chosenChange) {
+	units := map[string][]string{}
+	for _, h := range x.hosts {
+		r, _ := x.Record(h.Name) // it was just read
+		for verb, list := range map[string][]string{"stop": r.Started, "restart": r.Owed} {
+			for _, unit := range list {
+				units[verb] = append(units[verb], h.Name+"/"+unit)
+			}
+		}
+	}
+	for _, verb := range []string{"stop", "restart"} {
+		if units[verb] != nil {
+			a.complain("to fix this:\n  ringside units %s '%s'", verb, fleet.Fold(units[verb]))
+		}
+	}
+}
+
+// demoHolds returns the holds that a demo starts with.
+func (a *app) demoHolds() (out []actions.Hold) {
+	if a.demo != nil {
+		for t, why := range a.demo.Held {
+			out = append(out, actions.Hold{Target: t, By: "mika", Why: why, Since: time.Now().Add(-40 * time.Minute), Until: time.Now().Add(5 * time.Hour).Truncate(time.Hour)})
+		}
+	}
+	return out
+}

@@ -1,0 +1,301 @@
+package command
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/ssh/sshtest"
+)
+
+// changeBench is hosts with a daemon, and a change "c" for all of them.
+type changeBench struct {
+	*sshBench
+	dir string
+	in  func(host, script string) string // runs in the host's root directory, which $RINGSIDE_ROOT names
+}
+
+const initScript = `#!/bin/sh
+pid=${RINGSIDE_ROOT-}/run/swiftd.pid
+case $1 in
+status) [ -e "$pid" ] && echo running || { echo stopped; exit 3; } ;;
+start) [ -e "$pid" ] || { setsid sleep 9999 </dev/null >/dev/null 2>&1 & echo $! >"$pid"; } ;;
+stop) [ ! -e "$pid" ] || { kill "$(cat "$pid")"; rm "$pid"; } ;;
+restart) "$0" stop; "$0" start ;;
+esac
+`
+
+// newChangeBench prepares hosts. root is how a unit's files are reached on them.
+func newChangeBench(t *testing.T, hosts []fleet.Host, root, tool string, in func(host, script string) string) *changeBench {
+	dir := t.TempDir()
+	b := &changeBench{&sshBench{t: t, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir,
+		"RINGSIDE_SHARED": filepath.Join(dir, "shared"), "RINGSIDE_CONFIG": filepath.Join(dir, "ringside.yaml")}}, dir, in}
+	for i := range hosts {
+		h := &hosts[i]
+		h.Tags = []string{"swift"}
+		in(h.Name, fmt.Sprintf("mkdir -p run etc/init.d etc/ringside; echo environment=%s >etc/ringside/marker; echo 'workers = 4' >etc/swiftd.conf\n"+
+			"cat >etc/init.d/swiftd <<'END'\n%sEND\nchmod +x etc/init.d/swiftd; etc/init.d/swiftd restart", h.Environment, initScript))
+		t.Cleanup(func() { in(h.Name, "etc/init.d/swiftd stop") })
+	}
+	b.write("ringside.yaml", string(fleet.Starter(&fleet.Fleet{Hosts: hosts}))+fmt.Sprintf(`
+units: [{name: swiftd, hosts: "tag:swift", pid_file: %s/run/swiftd.pid, files: %[1]s/etc/swiftd.conf}]
+changes: [{name: c, hosts: "tag:swift", environment: %s, directory: files, %s}]
+`, root, hosts[0].Environment, tool))
+	return b
+}
+
+func (b *changeBench) write(name, text string) {
+	path := filepath.Join(b.dir, name)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		b.t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// is checks the configuration file and the daemon of a host.
+func (b *changeBench) is(host, want string) {
+	b.t.Helper()
+	if got := strings.Join(strings.Fields(b.in(host, "cat etc/swiftd.conf; etc/init.d/swiftd status || true")), " "); got != want {
+		b.t.Errorf("%s: got %q, want %q", host, got, want)
+	}
+}
+
+// scriptBench has hosts h1 to hN in this process. They share a file system, so the unit's
+// paths lead through the working directory.
+func scriptBench(t *testing.T, n int, more string) *changeBench {
+	t.Parallel()
+	names, _ := fleet.Expand(fmt.Sprintf("h[1-%d]", n))
+	farm := sshtest.Start(t, names...)
+	b := newChangeBench(t, farm.Hosts, "/proc/self/cwd", "script: run, dry_run: -n"+more, func(host, script string) string {
+		cmd := exec.Command("sh", "-ec", script)
+		cmd.Dir, cmd.Env = farm.Path(host, ""), append(os.Environ(), "RINGSIDE_ROOT="+farm.Path(host, ""))
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Errorf("%s: %v: %s", host, err, out)
+		}
+		return string(out)
+	})
+	b.Farm = farm
+	return b
+}
+
+// shellChange is a script that prints plan in its dry run, and otherwise sets the number of
+// workers and runs then. The pause keeps the file clearly newer than a running daemon.
+func shellChange(workers int, plan, then string) string {
+	return fmt.Sprintf("#!/bin/sh\ncd\nif [ \"$1\" = -n ]; then grep -q %d etc/swiftd.conf || printf 'write /proc/self/cwd/etc/swiftd.conf\\n%s\\n'; exit; fi\n"+
+		"sleep 0.06; echo 'workers = %[1]d' >etc/swiftd.conf\n%[3]s\n", workers, plan, then)
+}
+
+// troubles goes through the three accidents that changes exist to prevent. proper sets 8 workers
+// and restarts the daemon; sloppy sets 16, restarts nothing, and starts the daemon by a command.
+func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string, puppet bool) {
+	const yes = " -y --reason test --override test"
+	b.in(wrong, "echo environment=verification >etc/ringside/marker")
+	b.in(held, "etc/init.d/swiftd stop")
+	b.want(0, "hold add "+held+"/swiftd --reason swap")
+
+	b.write("files/"+entry, proper)
+	says, after := "left out: it would ", "workers = 4 stopped"
+	if puppet {
+		says, after = "1 change; swiftd stays stopped: on hold (swap)", "workers = 8 stopped"
+	}
+	b.want(ExitFailed, "apply c --dry-run", wrong+"  marker says verification, nothing was sent", held+"  "+says, "! restart swiftd")
+	b.is(normal, "workers = 4 running")
+	b.want(0, "apply c "+normal+" "+held+yes)
+	b.is(normal, "workers = 8 running")
+	b.is(held, after)
+	b.want(0, "changes show c "+normal, normal+"  up to date")
+
+	b.write("files/"+entry, sloppy)
+	b.want(ExitFailed, "apply c"+yes, "swiftd is not restarted, so it keeps the old configuration", "applied, restart owed",
+		"the change started swiftd despite a hold", "ringside units stop '"+held+"/swiftd'")
+	run := b.lastRun()
+	b.want(0, "changes show c", normal+"  restart owed")
+	b.want(0, "status", "started a unit that is on hold on "+held)
+	b.want(ExitBlocked, "units restart "+held+"/swiftd -y --reason test")
+	b.want(0, "units stop "+held+"/swiftd -y --reason test")
+	b.want(0, "units restart "+normal+"/swiftd -y --reason test")
+	documented(b.t, "changes list", decode(b.t, b.want(0, "changes list -o json", "2 up to date, 1 refused")))
+	documented(b.t, "changes show", decode(b.t, b.want(0, "changes show c -o json")))
+	b.is(held, "workers = 16 stopped")
+
+	b.want(0, "runs rollback "+run+" -y --reason test", "ringside units restart '"+normal+"/swiftd'")
+	b.is(normal, "workers = 8 running")
+	b.is(held, after)
+	if files := b.in(wrong, "find .ringside root/.ringside 2>/dev/null || true"); files != "" {
+		b.t.Errorf("the host with the wrong marker got files:\n%s", files)
+	}
+}
+
+// Promise (strangers): A host gets no file of a change unless its marker names the change's environment.
+func TestApplyScript(t *testing.T) {
+	scriptBench(t, 3, "").troubles("h1", "h2", "h3", "run",
+		shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"), shellChange(16, "kick", "etc/init.d/swiftd start"), false)
+}
+
+func realBench(t *testing.T, program, tool string, names ...string) *changeBench {
+	t.Parallel()
+	rig := sshtest.Real(t)
+	if _, err := exec.LookPath(program); err != nil && os.Getenv("RINGSIDE_REQUIRE_HOSTS") == "" {
+		t.Skip("needs " + program)
+	}
+	var hosts []fleet.Host
+	for _, name := range names {
+		rig.Reset(name)
+		rig.In(name, "mkdir -p var/lib/puppet var/cache/puppet var/log/puppet etc/puppet") // as its package would
+		hosts = append(hosts, rig.Host(name))
+	}
+	return newChangeBench(t, hosts, "", tool, rig.In)
+}
+
+func TestApplyRealPuppet(t *testing.T) {
+	b := realBench(t, "puppet", "puppet: site.pp", "h007", "h008", "h009")
+	const service = "service { 'swiftd': ensure => running, provider => base,\n" +
+		"start => '/etc/init.d/swiftd start', stop => '/etc/init.d/swiftd stop', status => '/etc/init.d/swiftd status' }\n"
+	b.troubles("h007", "h008", "h009", "site.pp",
+		`file { '/etc/swiftd.conf': content => "workers = 8\n" } ~> `+service,
+		`file { '/etc/swiftd.conf': content => "workers = 16\n" }`+"\n"+service+
+			"exec { 'kick': command => '/etc/init.d/swiftd start', unless => '/etc/init.d/swiftd status' }\n", true)
+	b.write("files/site.pp", "file {")
+	b.want(ExitFailed, "apply c h007", "Syntax error at end of input")
+}
+
+func TestApplyRealAnsible(t *testing.T) {
+	b := realBench(t, "ansible-playbook", "ansible: site.yml", "h010", "h011", "h012")
+	const play = "- hosts: swift\n  gather_facts: false\n  handlers: [{name: restart, sysvinit: {name: swiftd, state: restarted}}]\n  tasks:\n"
+	b.troubles("h010", "h011", "h012", "site.yml",
+		play+`  - {copy: {dest: /etc/swiftd.conf, content: "workers = 8\n"}, notify: restart}`,
+		play+`  - copy: {dest: /etc/swiftd.conf, content: "workers = 16\n"}`+"\n  - shell: /etc/init.d/swiftd start\n", false)
+}
+
+// slowChange skips a test that takes too long for every run of go test.
+func slowChange(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL")+os.Getenv("RINGSIDE_REQUIRE_HOSTS") == "" {
+		t.Skip("set RINGSIDE_TEST_ALL=1")
+	}
+}
+
+func TestApplyStops(t *testing.T) {
+	slowChange(t)
+	b := scriptBench(t, 6, "")
+	b.write("files/run", shellChange(8, "restart swiftd", `[ ! -e fail ] || { echo no luck; exit 1; }; etc/init.d/swiftd restart`))
+	b.Write("h1", "fail", "")
+	b.SetDown("h6", true)
+	b.want(ExitFailed, "apply c -y --reason test", "h6  connection lost", "apply on h1: no luck")
+	b.is("h2", "workers = 4 running") // the canary failed
+
+	b.Write("h3", "fail", "")
+	b.Write("h4", "fail", "")
+	b.want(ExitFailed, "apply c h[2-5] --wave 1 --max-failures 2 -y --reason test")
+	b.is("h2", "workers = 8 running")
+	b.is("h5", "workers = 4 running") // the budget spans waves
+	b.want(ExitFailed, "status", "failed or did not finish on h[1,3-4]", "has not reached h6")
+
+	// The next run finds nothing to change where the first one failed, but the restart is missing.
+	b.SetDown("h6", false)
+	b.want(ExitFailed, "apply c -y --reason test", "h[1,3-4]  restart owed")
+	b.is("h6", "workers = 8 running")
+	b.want(ExitFailed, "apply c", "ringside units restart 'h[1,3-4]/swiftd'")
+	b.want(0, "units restart h[1,3-4]/swiftd -y --reason test")
+	b.want(0, "apply c", "6 hosts  h[1-6]  up to date")
+}
+
+func TestApplyHaltsForHold(t *testing.T) {
+	slowChange(t)
+	b := scriptBench(t, 4, ", sudo: true")
+	b.write("files/run", shellChange(8, "kick", `echo "$RINGSIDE_HOLDS" >holds; etc/init.d/swiftd restart`))
+	for _, h := range b.Hosts {
+		b.in(h.Name, `mkdir bin; printf '#!/bin/sh\nshift; [ "$1" != -H ] || shift; echo >>$HOME/sudo; exec "$@"' >bin/sudo; chmod +x bin/sudo`)
+	}
+	b.in("h2", "etc/init.d/swiftd stop")
+	b.want(0, "hold add h2/swiftd --reason swap")
+	b.want(ExitFailed, "apply c --wave 1 -y --reason test", "despite a hold")
+	b.is("h3", "workers = 4 running")
+	if b.Read("h2", "holds") != "swiftd" || b.Read("h1", "sudo") == "" {
+		t.Errorf("RINGSIDE_HOLDS is %q; sudo was called %d times", b.Read("h2", "holds"), len(b.Read("h1", "sudo")))
+	}
+
+	t.Log("the printed script does the same by hand")
+	cmd := exec.Command("sh", "-c", b.want(0, "changes script c h4"))
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	b.is("h4", "workers = 8 running")
+}
+
+// TestApplySurvivesKills kills Ringside once for each of ten hosts.
+func TestApplySurvivesKills(t *testing.T) {
+	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
+		os.Exit(Main(context.Background(), Options{Args: strings.Fields(args)}))
+	}
+	slowChange(t)
+	b := scriptBench(t, 10, "")
+	b.write("files/run", shellChange(8, "restart swiftd", "echo x >>count; until [ -e go ] || [ ! -d $HOME ]; do sleep 0.02; done; etc/init.d/swiftd restart"))
+	args := "apply c --wave 1 -y --reason test"
+	for _, h := range b.Hosts {
+		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestApplySurvivesKills$")
+		child.Env = []string{"RINGSIDE_TEST_CHILD=" + args}
+		for name, value := range b.env {
+			child.Env = append(child.Env, name+"="+value)
+		}
+		if err := child.Start(); err != nil {
+			t.Fatal(err)
+		}
+		sshtest.Until(t, "the run on "+h.Name, func() bool { return b.Read(h.Name, "count") != "" })
+		child.Process.Kill()
+		child.Wait()
+		if h.Name == "h1" {
+			b.want(ExitFailed, "apply c h1 --dry-run", "is still running here")
+		}
+		b.Write(h.Name, "go", "")
+		args = "runs resume -y --reason test " + b.lastRun()
+	}
+	b.want(0, args)
+	b.want(0, "changes show c", "10 hosts  h[1-10]  up to date")
+	for _, h := range b.Hosts {
+		if got := b.Read(h.Name, "count"); got != "x" {
+			t.Errorf("%s counted %q", h.Name, got)
+		}
+	}
+}
+
+// TestApplyGuards uses the demo, which has a Swift cluster and a verification environment.
+func TestApplyGuards(t *testing.T) {
+	slowChange(t)
+	t.Parallel()
+	l, err := lab.Start(lab.Options{Seed: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	d, dir := &Demo{Fleet: l.Fleet()}, t.TempDir()
+	if d.Held, err = l.AddChanges(d.Fleet); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		args string
+		code int
+		says string
+	}{
+		{"timeouts sw021", ExitBlocked, "has not been applied cleanly in verification"},
+		{"timeouts-test", 0, "6 hosts"},
+		{"timeouts rack:t02 --wave 20", ExitBlocked, "partitions become unreadable"},
+		{"timeouts sw[021-032]", 0, "swiftd stays stopped"},
+	} {
+		var out bytes.Buffer
+		a := newApp(Options{Args: strings.Fields("apply -y --reason test " + c.args), Out: &out, Err: &out, Getenv: func(string) string { return "" }, Signals: make(chan os.Signal)})
+		a.demo, a.demoDir = d, dir
+		if code := execute(t, a); code != c.code || !strings.Contains(out.String(), c.says) {
+			t.Errorf("%s: exit code %d, want %d and %q\n%s", c.args, code, c.code, c.says, &out)
+		}
+	}
+}

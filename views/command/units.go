@@ -1,0 +1,75 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions/apply"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+)
+
+// findUnits resolves HOSTS/UNIT, or several of them joined by commas. It returns nothing if the
+// argument does not end in the name of a unit, or starts with an engine that is no host with units.
+func findUnits(f *fleet.Fleet, arg string) (out []fleet.Target, err error) {
+	scope, _, _ := strings.Cut(arg, "/")
+	_, isEngine := f.Engine(scope)
+	byHost := f.UnitsByHost()
+	for rest := arg; rest != ""; {
+		var hosts, unit string
+		hosts, rest, _ = strings.Cut(rest, "/")
+		unit, rest, _ = strings.Cut(rest, ",")
+		if !slices.ContainsFunc(f.Units, func(u fleet.Unit) bool { return u.Name == unit }) || isEngine && byHost[scope] == nil {
+			return nil, nil
+		}
+		named, byName, err := findHosts(f, []string{hosts})
+		if err != nil {
+			return nil, err
+		}
+		for _, h := range f.Hosts {
+			if named[h.Name] && slices.ContainsFunc(byHost[h.Name], func(u fleet.Unit) bool { return u.Name == unit }) {
+				out = append(out, apply.UnitTarget(h, unit))
+			} else if byName[h.Name] {
+				return nil, usage("%s has no unit %s", h.Name, unit)
+			}
+		}
+	}
+	return out, nil
+}
+
+// unitChoice selects units.
+type unitChoice struct{}
+
+func (unitChoice) flags(_ *app, cmd *cobra.Command) { cmd.ValidArgsFunction = cobra.NoFileCompletions }
+
+func (unitChoice) check(args []string) error {
+	if len(args) == 0 {
+		return usage("which units? Name them as HOSTS/UNIT, such as 'sw[001-004]/swiftd'")
+	}
+	return nil
+}
+
+func (unitChoice) targets(ctx context.Context, a *app, args []string) (out []fleet.Target, _ *watch.State, err error) {
+	f, err := a.load()
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, arg := range args {
+		units, err := findUnits(f, arg)
+		if units == nil {
+			return nil, nil, cmp.Or(err, usage(`%q matches no unit; write HOSTS/UNIT, with a name from "units:"`, arg))
+		}
+		for _, t := range units {
+			if !slices.Contains(out, t) {
+				out = append(out, t)
+			}
+		}
+	}
+	store := watch.NewStore()
+	a.readClusters(ctx, a.clusters.All(), store)
+	return out, store.State(), ctx.Err()
+}
