@@ -297,6 +297,9 @@ func (x *run) verdict(todo int) ending {
 	count := x.rec.Tally()
 	left := todo - x.handled
 	so := count.String() + ". Resume the run or roll it back."
+	if !x.rec.CanUndo() {
+		so = count.String() + ". Nothing can be rolled back; you can resume the run."
+	}
 	switch {
 	case x.undo:
 		end.status = RolledBack

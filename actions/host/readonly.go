@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -39,6 +40,12 @@ func ReadOnly(f *fleet.Fleet, command string) bool {
 // AskLimit is how long a read-only command may take by default.
 const AskLimit = 30 * time.Second
 
+// ask runs command $1. sshd lets a command run on when Ringside stops waiting, so one with
+// arguments, such as "du /", is ended on the host after $2 seconds.
+const ask = `exec 2>&1
+case $1 in *' '*) timeout 9 true >/dev/null 2>&1 && exec timeout "$2" sh -c "$1" ;; esac
+eval "$1"`
+
 // Ask runs a read-only command on hosts, up to parallel at a time or all at once for 0.
 // report is called from several goroutines, once for each host.
 func Ask(ctx context.Context, hosts []*ssh.Host, command string, limit time.Duration, parallel int, report func(i int, o Outcome)) {
@@ -51,7 +58,7 @@ func Ask(ctx context.Context, hosts []*ssh.Host, command string, limit time.Dura
 		defer func() { <-turns }()
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		r, err := h.Run(ctx, ssh.Script{Name: "command", Text: `exec 2>&1; eval "$1"`, Args: []string{command}})
+		r, err := h.Run(ctx, ssh.Script{Name: "command", Text: ask, Args: []string{command, strconv.Itoa(int(limit.Seconds()) + 5)}})
 		o := exited(h.Spec().Name, r.Code, cleanOutput(r.Out))
 		switch trouble := fleet.TroubleOf(err); {
 		case r.Cut:

@@ -56,6 +56,8 @@ type File struct {
 
 // stage sets f to the real file behind $1, and part to a hidden name beside it.
 const stage = `f=$1; [ ! -h "$f" ] || f=$(readlink -f "$f") || exit
+[ -d "${f%/*}/" ] || { echo "there is no directory ${f%/*}" >&2; exit 1; }
+[ ! -d "$f" ] || { echo "$f is a directory: write $f/ to copy into it" >&2; exit 1; }
 [ ! -e "$f" ] || [ -f "$f" ] || { echo "$f is not a regular file" >&2; exit 1; }
 part=${f%/*}/.${f##*/}.$$.part
 trap 'rm -f "$part"' EXIT; trap 'exit 1' HUP PIPE TERM

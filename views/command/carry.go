@@ -101,10 +101,24 @@ func (a *app) suggest(rec actions.RunRecord) {
 	}
 	flags := ""
 	for _, name := range slices.Sorted(maps.Keys(n.Args)) {
-		flags += " --" + name + " '" + strings.ReplaceAll(n.Args[name], "'", `'\''`) + "'"
+		flags += " --" + name + " " + singleQuoted(n.Args[name])
 	}
-	a.complain("%s\n  ringside %s %s '%s'%s", n.Why, group, verb, fleet.Fold(names), flags)
+	a.complain("%s\n  %s %s %s '%s'%s", n.Why, a.sameFleet(), group, verb, fleet.Fold(names), flags)
 }
+
+// sameFleet is the start of a command line that acts on the same fleet as this one. Another
+// fleet may have hosts of the same names.
+func (a *app) sameFleet() string {
+	switch {
+	case a.demo != nil:
+		return "ringside demo"
+	case a.flags.config != "":
+		return "ringside --config " + singleQuoted(a.flags.config)
+	}
+	return "ringside"
+}
+
+func singleQuoted(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
 
 func start(ctx context.Context, r *actions.Runner, j job, ok actions.Approval) (string, error) {
 	switch {
@@ -210,7 +224,7 @@ func (a *app) progress(rec actions.RunRecord, told map[int]time.Time) {
 			line += fmt.Sprintf("  %.1fs", d.Seconds())
 		}
 		if s.Error != "" {
-			line += ": " + s.Error
+			line += ": " + strings.TrimPrefix(s.Error, s.Name+": ")
 		}
 		fmt.Fprintln(a.Err, line)
 		if rec.Kind == host.RunID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {

@@ -151,7 +151,7 @@ func (a *app) runReadOnly(ctx context.Context, picked []fleet.Host, values actio
 		}
 	}
 	if len(names) > 0 && len(names) < len(list) {
-		a.complain("to retry where it failed:\n  ringside hosts run '%s' -- %s", fleet.Fold(names), values["command"])
+		a.complain("to retry where it failed:\n  %s hosts run '%s' -- %s", a.sameFleet(), fleet.Fold(names), values["command"])
 	}
 	return err
 }

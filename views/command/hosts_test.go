@@ -101,6 +101,15 @@ func TestHostsRunReadOnly(t *testing.T) {
 	}
 }
 
+func TestHostsRunReadOnlyEndsOnTheHost(t *testing.T) {
+	b := newSSHBench(t, 2)
+	b.Write("h1", "bin/timeout", "#!/bin/sh\necho limit $1\n")
+	b.Write("h2", "bin/timeout", "#!/bin/sh\nexit 127\n") // old busybox wants -t
+	os.Chmod(b.Path("h1", "bin/timeout"), 0o755)
+	os.Chmod(b.Path("h2", "bin/timeout"), 0o755)
+	b.want(0, "hosts run --all --timeout 2m -- echo plain", "limit 125", "plain")
+}
+
 func TestHostsRunPlan(t *testing.T) {
 	b := newSSHBench(t, 4)
 	b.Write("h2", "fail", "")
@@ -116,6 +125,8 @@ func TestHostsRunPlan(t *testing.T) {
 		}
 	}
 	b.want(ExitBlocked, "runs rollback -y "+b.lastRun())
+	config := b.env["RINGSIDE_CONFIG"]
+	b.want(ExitFailed, "hosts run h2 -y --config "+config+" -- exit 7", "s: exit code 7\n", "Nothing can be rolled back", "ringside --config '"+config+"' hosts run 'h2'")
 	b.want(ExitFailed, "hosts run h[2-3] -y --parallel 1 --max-failures 1 -- [ ! -e fail ]", "h3  not started")
 }
 
@@ -154,6 +165,8 @@ func TestHostsCopyAndFetch(t *testing.T) {
 	b.want(0, copyIt, "done")
 	first := b.lastRun()
 	b.want(0, copyIt, "skipped")
+	b.want(ExitFailed, strings.TrimSuffix(copyIt, "/"), "etc/ to copy into it")
+	b.want(ExitFailed, copyIt+"nowhere/", "there is no directory")
 	dir := t.TempDir()
 	b.want(ExitFailed, "hosts fetch --all etc/conf "+dir, "✓ 1 host  h1", "h2  etc/conf: no such file")
 	if got, _ := os.ReadFile(filepath.Join(dir, "h1", "conf")); string(got) != "new" {

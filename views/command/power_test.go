@@ -183,7 +183,7 @@ func TestPowerOff(t *testing.T) {
 	b.lab.BMC("sw003").Set(bmc.NeverSoftOff, true)
 	b.lab.BMC("sw004").Set(bmc.NeverSoftOff, true)
 	r := b.line(t, "power off rack:tokyo/r0 --yes --reason x --timeout 10s --wave 5")
-	if r.code != ExitFailed || !strings.Contains(r.err, "2 hosts are still on: cut the power?\n  ringside power force 'sw[003-004]'") {
+	if r.code != ExitFailed || !strings.Contains(r.err, "2 hosts are still on: cut the power?\n  ringside demo power force 'sw[003-004]'") {
 		t.Fatalf("%+v", r)
 	}
 	if !strings.Contains(r.out, "sw[001-002,005-010]  done") || !strings.Contains(r.out, "accepted, but not finished in time; now: on") {

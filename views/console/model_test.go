@@ -126,7 +126,7 @@ func TestKeysDoNotRefresh(t *testing.T) {
 	if r.home.typed != "jqX" {
 		t.Errorf("typed %q", r.home.typed)
 	}
-	if h := r.hints(); !strings.Contains(h, "keep it") || strings.Contains(h, "go to") {
+	if h := r.hints(); !strings.Contains(h, "accept") || strings.Contains(h, "go to") {
 		t.Errorf("while typing the hints are %q", h)
 	}
 	for _, line := range r.trail.last() {

@@ -209,7 +209,7 @@ func (m *model) hints() string {
 		return m.touring.subtitle(t, m.w)
 	}
 	if h := &m.hinted; h.w != m.w || h.theme != t || h.typing != typing || !slices.Equal(h.scopes, scopes) {
-		pairs := []string{"enter", "keep it", "esc", "drop it"}
+		pairs := []string{"enter", "accept", "esc", "cancel"}
 		if !typing {
 			pairs = nil
 			for _, b := range m.o.Keys.Hints(scopes...) {

@@ -36,6 +36,12 @@ unit() {
 			read -r line 2>/dev/null <"/proc/$child/stat" && printf 'worker:%s\n' "$line"
 		done
 	fi
+	# A new link to an old file is a change too, as in nginx's sites-enabled.
+	(
+		IFS='
+'
+		for f in $5; do [ ! -h "$f" ] || [ ! -e "$f" ] || stat -c 'changed:%z %n' "$f" 2>/dev/null; done
+	)
 	# A new process's entry in /proc is stamped with the current time, in fractions of a
 	# second even where date has none.
 	read -r line </proc/uptime

@@ -73,6 +73,22 @@ func TestScript(t *testing.T) {
 	}
 }
 
+func TestNewLinkToAnOldFileIsAChange(t *testing.T) {
+	t.Parallel()
+	farm := sshtest.Start(t, "h1")
+	farm.Write("h1", "bin/systemctl", fmt.Sprintf("#!/bin/sh\necho MainPID=%d\n", os.Getpid()))
+	os.Chmod(farm.Path("h1", "bin/systemctl"), 0o755)
+	link := farm.Path("h1", "etc/enabled")
+	units := []fleet.Unit{{Name: "web", Systemd: "web", Files: []string{link}}}
+	h := newSource(t, &fleet.Fleet{Hosts: farm.Hosts}).Hosts[0]
+	sshtest.Until(t, "a link newer than this process", func() bool {
+		os.Remove(link)
+		os.Symlink("/bin/sh", link)
+		f, err := read(t.Context(), h.Host, units)
+		return err == nil && f.Units[0].State == Stale
+	})
+}
+
 func TestUnitStates(t *testing.T) {
 	t.Parallel()
 	// The host booted at 10:00:00, and is read 1000 s later.
