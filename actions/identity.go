@@ -155,7 +155,14 @@ func hostWays(env *Env, t fleet.Target) (out []way) {
 		out = append(out, way{"bmc", b.Address, port(b.Port, 623, 443, 80), b.System})
 	}
 	if s := h.SSH; s != nil {
-		out = append(out, way{kind: "ssh", host: s.Address, rest: port(s.Port, 22)})
+		w := way{kind: "ssh", host: s.Address, rest: port(s.Port, 22)}
+		gateway := slices.ContainsFunc(env.Fleet.Hosts, func(o fleet.Host) bool {
+			return o.SSH != nil && o.SSH.Address == s.Address && o.SSH.Port == s.Port && o.SSH.User != s.User
+		})
+		if gateway { // it serves several hosts and picks one by the user name
+			w.rest += " " + s.User
+		}
+		out = append(out, w)
 	}
 	for _, ip := range h.IPs {
 		out = append(out, way{kind: "ssh", host: ip})

@@ -28,6 +28,11 @@ func TestKeysMeet(t *testing.T) {
 	haproxy := func(socket, key string) *fleet.Fleet {
 		return proxy(fleet.Traffic{HAProxy: &fleet.HAProxy{Socket: socket, Map: "/m", Key: key}})
 	}
+	gateway := func(user string) *fleet.Fleet {
+		f := host(nil, &fleet.SSH{Address: "10.0.0.1", User: user})
+		f.Hosts = append(f.Hosts, fleet.Host{Name: "y", SSH: &fleet.SSH{Address: "10.0.0.1", User: "y"}})
+		return f
+	}
 	for _, tt := range []struct {
 		name string
 		kind string
@@ -43,6 +48,9 @@ func TestKeysMeet(t *testing.T) {
 		{"a name and its address", fleet.KindHost, bmc("localhost", 0, ""), bmc("127.0.0.1", 0, ""), true},
 		{"ssh and ip", fleet.KindHost, host(nil, &fleet.SSH{Address: "10.0.0.1", Port: 22}), host(nil, nil, "10.0.0.1"), true},
 		{"ssh at two ports", fleet.KindHost, host(nil, &fleet.SSH{Address: "10.0.0.1", Port: 2201}), host(nil, &fleet.SSH{Address: "10.0.0.1"}), false},
+		{"two logins on one host", fleet.KindHost, host(nil, &fleet.SSH{Address: "10.0.0.1", User: "a"}), host(nil, &fleet.SSH{Address: "10.0.0.1", User: "b"}), true},
+		{"two hosts behind one gateway", fleet.KindHost, gateway("a"), gateway("b"), false},
+		{"one host behind a gateway", fleet.KindHost, gateway("a"), gateway("a"), true},
 		{"ssh is no BMC", fleet.KindHost, host(nil, &fleet.SSH{Address: "10.0.0.9"}), bmc("10.0.0.9", 0, ""), false},
 		{"local engine", fleet.KindEngine, engine(fleet.Engine{Address: "unix:///var/run/docker.sock"}), engine(fleet.Engine{Context: "default"}), true},
 		{"two engines", fleet.KindEngine, engine(fleet.Engine{Address: "tcp://10.0.0.1:2376"}), engine(fleet.Engine{Address: "tcp://10.0.0.2:2376"}), false},
