@@ -2,16 +2,16 @@ package console
 
 import "time"
 
-// ack finds out when a frame has arrived at the terminal, so that a slow link
-// gets new data no faster than it can show them. Some frames after new data it
-// asks for the device attributes; the answer is the credit for the next data,
-// after a rest as long as the answer took, which leaves the link free for keys.
-// It is a pure state machine: events in, what to do out.
+// ack detects when a frame has reached the terminal, so that a slow link gets new data no
+// faster than it can display them. A few frames after new data, it queries the device
+// attributes. The reply grants credit for the next update, after a pause as long as the
+// round trip, which keeps the link free for keys. It is a pure state machine: events in,
+// steps out.
 type ack struct {
 	phase ackPhase
 	gen   int
 	asked time.Time
-	owed  int // answers that are still under way
+	owed  int // outstanding replies
 }
 
 type ackPhase uint8
@@ -26,22 +26,22 @@ const (
 type ackEvent uint8
 
 const (
-	ackTick     ackEvent = iota // new data were given to the screen
-	ackDue                      // they have been painted by now
-	ackStill                    // they have been, and the screen looks as before
-	ackAnswered                 // the terminal answered
-	ackLate                     // it did not within ackLimit
-	ackRested                   // the rest is over
+	ackTick     ackEvent = iota // the screen received new data
+	ackDue                      // the data should be drawn by now
+	ackStill                    // the data were drawn and nothing changed
+	ackAnswered                 // the terminal replied
+	ackLate                     // no reply within ackLimit
+	ackRested                   // the pause is over
 )
 
-// ackMsg is a timer of the machine; an old generation means nothing any more.
+// ackMsg is a timer event. Events from an old generation are ignored.
 type ackMsg struct {
 	event ackEvent
 	gen   int
 }
 
-// ackStep is what to do: ask the terminal, give the pump its credit, and come
-// back with an event after some time.
+// ackStep tells the caller what to do: query the terminal, grant the pump credit, or deliver
+// an event after a delay.
 type ackStep struct {
 	ask, credit bool
 	after       time.Duration
@@ -49,8 +49,8 @@ type ackStep struct {
 }
 
 const (
-	// The question is flushed before the frame of the same renderer turn, so it
-	// must come some frames later to arrive behind the data.
+	// The renderer flushes a query before the frame of the same turn, so the query must wait
+	// a few frames to arrive after the data.
 	ackFrames = 3
 	ackLimit  = 5 * time.Second
 )
@@ -58,7 +58,7 @@ const (
 func (a *ack) on(event ackEvent, gen int, now time.Time) ackStep {
 	if event == ackAnswered {
 		a.owed = max(0, a.owed-1)
-		if a.phase != ackAsked || a.owed > 0 { // the answer to an older question
+		if a.phase != ackAsked || a.owed > 0 { // a reply to an older query
 			return ackStep{}
 		}
 		a.phase = ackResting
@@ -76,7 +76,7 @@ func (a *ack) on(event ackEvent, gen int, now time.Time) ackStep {
 		a.phase, a.asked = ackAsked, now
 		a.owed++
 		return ackStep{ask: true, after: ackLimit, then: ackMsg{ackLate, a.gen}}
-	case event == ackStill && a.phase == ackPainting, // nothing was sent that could arrive
+	case event == ackStill && a.phase == ackPainting, // nothing was sent, so there is nothing to wait for
 		event == ackLate && a.phase == ackAsked, event == ackRested && a.phase == ackResting:
 		a.phase = ackIdle
 		return ackStep{credit: true}
@@ -84,6 +84,6 @@ func (a *ack) on(event ackEvent, gen int, now time.Time) ackStep {
 	return ackStep{}
 }
 
-// pending reports whether an answer is under way, which would be printed into
-// the shell if the console left now.
+// pending reports whether a reply is outstanding. If the console exited now, the reply would
+// end up in the shell.
 func (a *ack) pending() bool { return a.phase == ackAsked }

@@ -11,14 +11,14 @@ import (
 	"ringside/views/kit"
 )
 
-// confirmForm is the lower part of a plan that waits for its confirmation: a key
-// alone where little can go wrong, else lines to fill in. A key that was meant for
-// elsewhere, or a word of other letters, is no answer then.
+// confirmForm is the confirmation area below a plan: a single key for low-risk plans, and
+// fields to fill in for the rest. With fields, a stray key or the wrong word cannot confirm
+// the plan.
 type confirmForm struct {
-	word   string // must be typed; "" when a key is enough
+	word   string // the word to type; "" if a key is enough
 	fields []confirmField
 	focus  int
-	hint   string // what is missing, after a try
+	hint   string // what is missing, after a failed attempt
 }
 
 type confirmField struct {
@@ -27,8 +27,8 @@ type confirmField struct {
 	input *kit.Input
 }
 
-// newConfirmForm asks for what the plan's risk demands. A run that is resumed
-// keeps the reason that it was started with.
+// newConfirmForm builds the form that the plan's risk requires. A resumed run keeps its
+// original reason.
 func newConfirmForm(p *actions.Plan, resumed bool, t *kit.Theme) confirmForm {
 	var f confirmForm
 	add := func(name, label, placeholder string) {
@@ -51,7 +51,7 @@ func newConfirmForm(p *actions.Plan, resumed bool, t *kit.Theme) confirmForm {
 		add("reason", "reason", "recorded with the run")
 	}
 	if p.Blocked() {
-		add("override", "override, because", "recorded; needed to go past a block")
+		add("override", "override reason", "required: a check blocks this plan")
 	}
 	if len(f.fields) > 0 {
 		f.fields[0].input.Focus()
@@ -78,19 +78,19 @@ func (f *confirmForm) has(name string) bool {
 	return slices.ContainsFunc(f.fields, func(x confirmField) bool { return x.name == name })
 }
 
-// missing says what still keeps the plan from running and in which field that
-// is, "" for nothing.
+// missing returns what still prevents the plan from running and the field to fix, or "" if
+// the form is complete.
 func (f *confirmForm) missing() (what, field string) {
 	switch {
 	case f.word != "" && f.value("word") != f.word:
 		return "type " + f.word + " exactly", "word"
 	case f.has("override") && f.value("override") == "":
-		return "say why the block does not count here", "override"
+		return "enter an override reason", "override"
 	}
 	return "", ""
 }
 
-// update takes a key or a paste; true means that the plan is confirmed.
+// update handles a key or a paste and reports whether the plan is now confirmed.
 func (f *confirmForm) update(msg tea.Msg) bool {
 	key, isKey := msg.(tea.KeyPressMsg)
 	k := ""

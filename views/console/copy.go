@@ -10,10 +10,10 @@ import (
 	"ringside/views/screen"
 )
 
-// copy puts text into the clipboard: by OSC 52, which the terminal at the user's
-// end understands over any number of hops, and inside tmux also by tmux itself,
-// which drops OSC 52 by default. The toast says which way was taken, since
-// nobody can tell whether a terminal took OSC 52.
+// copy puts text on the clipboard using OSC 52, which reaches the user's terminal across any
+// number of hops. Inside tmux, which drops OSC 52 by default, it also goes through tmux. The
+// toast names the method, because there is no way to know whether the terminal accepted OSC
+// 52.
 func (m *model) copy(c screen.Copy) tea.Cmd {
 	c.Text = hush.Mask(c.Text)
 	if m.o.Getenv("TMUX") == "" {
@@ -25,7 +25,7 @@ func (m *model) copy(c screen.Copy) tea.Cmd {
 		cmd := exec.CommandContext(ctx, "tmux", "load-buffer", "-w", "-")
 		cmd.Stdin = strings.NewReader(c.Text)
 		if err := cmd.Run(); err != nil {
-			return screen.Toast{Bad: true, Text: c.What + " sent to the terminal (OSC 52); tmux would not take it: " + oneLine(err)}
+			return screen.Toast{Bad: true, Text: c.What + " sent to the terminal (OSC 52); tmux refused it: " + oneLine(err)}
 		}
 		return screen.Toast{Text: c.What + " copied through tmux and the terminal"}
 	})

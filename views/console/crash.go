@@ -16,8 +16,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// crash takes the first panic of the process, wherever it happened, writes the
-// report and tells the one who attends the program.
+// crash captures the first panic anywhere in the process, writes the report and notifies
+// attend.
 type crash struct {
 	dir, version string
 	trail        *trail
@@ -49,13 +49,13 @@ func (c *crash) happened() bool {
 	}
 }
 
-// report writes what a defect report needs; it holds no text that was typed.
+// report writes a crash report and returns its path. The report contains no typed text.
 func (c *crash) report(e *CrashError, stack []byte) string {
 	if c.dir == "" {
 		return ""
 	}
 	now := time.Now()
-	text := fmt.Sprintf("ringside %s (%s %s/%s) crashed at %s in %s:\n%s\n\n%s\nThe last messages, newest last:\n%s\n",
+	text := fmt.Sprintf("ringside %s (%s %s/%s) crashed at %s in %s:\n%s\n\n%s\nRecent messages, newest last:\n%s\n",
 		c.version, runtime.Version(), runtime.GOOS, runtime.GOARCH, now.Format(time.RFC3339), e.Where, e.Value, stack,
 		strings.Join(c.trail.last(), "\n"))
 	file := filepath.Join(c.dir, "crash-"+now.Format("20060102-150405")+".txt")
@@ -65,13 +65,13 @@ func (c *crash) report(e *CrashError, stack []byte) string {
 	return file
 }
 
-// again lets a panic that comes after the console has ended take its usual way.
+// again re-raises a panic that occurs after the console has exited.
 func again(where string, value any, stack []byte) {
 	panic(hush.Mask(fmt.Sprintf("%s: %v\n%s", where, value, stack)))
 }
 
-// guarded is the model with every entry from Bubble Tea guarded. Bubble Tea
-// recovers by itself, but prints to the terminal and keeps no report.
+// guarded wraps the model and recovers from panics in every call from Bubble Tea. Bubble
+// Tea's own recovery prints to the terminal and saves no report.
 type guarded struct {
 	m     *model
 	crash *crash
@@ -108,8 +108,8 @@ func (g guarded) recover(where string) {
 
 var commandType = reflect.TypeFor[tea.Cmd]()
 
-// command guards a command and those that it answers with: a batch or a
-// sequence, whose type is not exported, is a slice of commands.
+// command guards cmd and any commands it returns. Batches and sequences are slices of
+// commands, detected by reflection because the type is not exported.
 func (g guarded) command(cmd tea.Cmd) tea.Cmd {
 	if cmd == nil {
 		return nil
@@ -127,7 +127,7 @@ func (g guarded) command(cmd tea.Cmd) tea.Cmd {
 	}
 }
 
-// trail keeps the kinds of the last messages for a crash report.
+// trail records the types of recent messages for a crash report.
 type trail struct {
 	mu   sync.Mutex
 	ring [64]string

@@ -13,7 +13,7 @@ import (
 type dialog struct {
 	kit.Overlay
 	answer func(result any) tea.Cmd
-	alone  bool // no key opened it: none was meant for it, esc neither
+	alone  bool // opened without a keypress, so no pending key, not even esc, is meant for it
 }
 
 // refresher is a dialog that shows live data.
@@ -21,10 +21,10 @@ type refresher interface {
 	Refresh(screen.Snapshot) tea.Cmd
 }
 
-// opener is a dialog that has something to do when it opens.
+// opener is a dialog that runs a command when it opens.
 type opener interface{ Open() tea.Cmd }
 
-// open puts a dialog on top. Answer gets what it returns, unless that is nil.
+// open shows a dialog. answer is called with its result, unless the result is nil.
 func (m *model) open(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
 	o.Restyle(m.look.Theme)
 	m.dialogs = append(m.dialogs, dialog{Overlay: o, answer: answer})
@@ -34,14 +34,14 @@ func (m *model) open(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
 	return nil
 }
 
-// openAlone is open for a dialog that no key asked for.
+// openAlone is like open, for a dialog that was not triggered by a key.
 func (m *model) openAlone(o kit.Overlay, answer func(any) tea.Cmd) tea.Cmd {
 	cmd := m.open(o, answer)
 	m.dialogs[len(m.dialogs)-1].alone = true
 	return cmd
 }
 
-// top is the dialog that has the focus, nil for none.
+// top returns the focused dialog, or nil.
 func (m *model) top() *dialog {
 	if len(m.dialogs) == 0 {
 		return nil

@@ -10,14 +10,14 @@ import (
 	"ringside/views/kit"
 )
 
-// help opens the keys of the place the user is in.
+// help shows the keys for the current view.
 func (m *model) help() tea.Cmd {
 	scopes := m.room().Scopes()
 	rows := helpRows(m.o.Keys, scopes, m.disabled)
 	return m.open(&helpDialog{title: "Keys: " + m.room().Title, rows: rows}, nil)
 }
 
-// disabled says why a key does nothing just now, "" when it does something.
+// disabled returns the reason a key currently does nothing, or "" if it is enabled.
 func (m *model) disabled(id keymap.ID) string {
 	a, ok := m.o.Registry.Get(string(id))
 	if !ok {
@@ -25,7 +25,7 @@ func (m *model) disabled(id keymap.ID) string {
 	}
 	targets := m.selection()
 	if len(targets) == 0 {
-		return "nothing is selected"
+		return "nothing selected"
 	}
 	why := m.why(a, targets)
 	if other, ok := m.o.Registry.Get(toggles[string(id)]); ok && why != "" && m.why(other, targets) == "" {
@@ -37,7 +37,7 @@ func (m *model) disabled(id keymap.ID) string {
 // helpRow is a heading (no keys) or a binding.
 type helpRow struct{ keys, text, why string }
 
-// helpRows lists the bindings of a place under the names of their scopes.
+// helpRows lists a view's bindings, with a heading for each scope.
 func helpRows(keys *keymap.Map, scopes []keymap.Scope, disabled func(keymap.ID) string) []helpRow {
 	var rows []helpRow
 	last := keymap.Scope("")
@@ -55,7 +55,7 @@ func helpRows(keys *keymap.Map, scopes []keymap.Scope, disabled func(keymap.ID) 
 	return rows
 }
 
-// helpDialog shows rows in two columns where there is room, and scrolls.
+// helpDialog is a scrollable list of rows, in two columns if they fit.
 type helpDialog struct {
 	title     string
 	rows      []helpRow
@@ -85,7 +85,7 @@ func (d *helpDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	return nil, nil, false
 }
 
-// Widths of help: one of two columns, a single one, and the keys in either.
+// Help widths: each of two columns, a single column, and the key labels.
 const (
 	helpColumn = 58
 	helpMost   = 80

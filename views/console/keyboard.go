@@ -12,13 +12,13 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// pastes tells pasted text from keys, for the whole console. Most terminals mark what
-// is pasted. For the others, text that arrives faster than anybody types is marked
-// here; so is text that tries to end its own mark.
+// pastes separates pasted text from keypresses for the whole console. Most terminals use
+// bracketed paste. For the rest, pastes adds brackets around text that arrives faster than
+// anyone can type. It also handles pasted text that tries to close its own bracket.
 type pastes struct {
-	marked bool      // the terminal's own mark is open
-	more   time.Time // until then, what comes belongs to a long paste
-	half   []byte    // a sequence that was cut in two, for the next read
+	marked bool      // inside the terminal's own paste brackets
+	more   time.Time // input before this time continues a long paste
+	half   []byte    // an incomplete sequence, saved for the next read
 	now    func() time.Time
 }
 
@@ -26,27 +26,26 @@ const (
 	pasteStart = "\x1b[200~"
 	pasteEnd   = "\x1b[201~"
 
-	// pasteKeys is how many different characters at once no hand types. A slow link
-	// may bring two keys together, and a key that is held down many of one kind.
+	// pasteKeys is the number of distinct characters in one read that indicates a paste. A
+	// slow link can deliver two keys together, and a held key repeats one character.
 	pasteKeys = 3
-	// typeAhead are keys that open a text field: what follows is meant for that.
+	// typeAhead lists the keys that open a text field; what follows is input for that field.
 	typeAhead = "/:"
-	// pasteLong is a paste that may come in several pieces, pasteGap apart at most.
+	// A paste of pasteLong bytes or more may arrive in pieces, up to pasteGap apart.
 	pasteLong = 1000
 	pasteGap  = 500 * time.Millisecond
 
-	halfMost = 64 // of half
+	halfMost = 64 // maximum length of half
 	markRoom = len(pasteStart) + len(pasteEnd) + halfMost
 )
 
-// mark returns what was read with marks around what was pasted: longer by markRoom at
-// most.
+// mark returns the input with brackets around pasted text. It adds at most markRoom bytes.
 func (p *pastes) mark(in []byte) []byte {
 	again := len(p.half) > 0
 	in = slices.Concat(p.half, in)
 	p.half = nil
 	pasted := p.marked || p.now().Before(p.more)
-	var text, rest []byte // rest: keys that are sequences, and answers of the terminal
+	var text, rest []byte // rest holds escape-sequence keys and terminal replies
 	for left := in; len(left) > 0; {
 		seq, _, n, state := ansi.DecodeSequence(left, ansi.NormalState, nil)
 		if state != ansi.NormalState && !again && len(left) <= halfMost && (p.marked || len(left) > 2) { // a lone esc is a key
@@ -54,7 +53,7 @@ func (p *pastes) mark(in []byte) []byte {
 			in = in[:len(in)-len(left)]
 			break
 		}
-		if string(seq) == "\x1bO" && len(left) > n { // a letter belongs to it
+		if string(seq) == "\x1bO" && len(left) > n { // an SS3 sequence includes the next letter
 			n++
 		}
 		seq, left = left[:n], left[n:]
@@ -86,7 +85,7 @@ func (p *pastes) mark(in []byte) []byte {
 	return slices.Concat(keys, []byte(pasteStart), text, []byte(pasteEnd), rest)
 }
 
-// burst reports whether text that came at once was not typed.
+// burst reports whether text from a single read looks pasted rather than typed.
 func burst(text []byte) bool {
 	seen := map[rune]bool{}
 	for _, r := range string(text[:min(len(text), pasteLong)]) {
@@ -100,7 +99,7 @@ func (p *pastes) read(from io.Reader, b []byte) (int, error) {
 	return copy(b, p.mark(b[:n])), err
 }
 
-// keys is an input that is no terminal, such as that of a test.
+// keys is an input that is not a terminal, such as a test's.
 type keys struct {
 	io.Reader
 	pastes
@@ -108,7 +107,8 @@ type keys struct {
 
 func (k *keys) Read(b []byte) (int, error) { return k.read(k.Reader, b) }
 
-// keyboard is a terminal. It is a file for Bubble Tea, which sets its mode.
+// keyboard is terminal input. It embeds the file so that Bubble Tea can set the terminal
+// mode.
 type keyboard struct {
 	*os.File
 	pastes
@@ -116,8 +116,8 @@ type keyboard struct {
 
 func (k *keyboard) Read(b []byte) (int, error) { return k.read(k.File, b) }
 
-// input is where the console reads from, nil for what Bubble Tea takes by itself: the
-// consoles of Windows tell keys from text in another way.
+// input returns the console's input, or nil to let Bubble Tea choose. Windows consoles
+// distinguish keys from pasted text differently.
 func input(o Options) io.Reader {
 	p := pastes{now: time.Now}
 	if o.In != nil {
@@ -131,12 +131,12 @@ func input(o Options) io.Reader {
 	}
 	tty, _, err := tea.OpenTTY()
 	if err != nil {
-		return nil // it says why
+		return nil // Bubble Tea will report the error
 	}
 	return &keyboard{tty, p}
 }
 
-// bare runs another program on the terminal itself: what is typed there is not ours.
+// bare runs another program directly on the terminal, bypassing paste detection.
 type bare struct{ tea.ExecCommand }
 
 func (b bare) SetStdin(in io.Reader) {

@@ -17,16 +17,16 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// How long the parts of leaving may take. A terminal that is gone (SIGHUP) or
-// stopped (ctrl-s) takes no more bytes, and Bubble Tea would wait for it for ever.
+// Timeouts for each stage of shutdown. A terminal that is gone (SIGHUP) or stopped (ctrl-s)
+// accepts no output, and Bubble Tea would wait for it forever.
 const (
 	leaveTime  = time.Second
 	resetTime  = 200 * time.Millisecond
 	settleTime = actions.DefaultStepTimeout + 5*time.Second
 )
 
-// attend waits for the end of the program, whatever it is, and sees to it that
-// the terminal is restored and the runs have come to a safe point.
+// attend waits for the program to end for any reason, then makes sure that the terminal is
+// restored and the runs have reached a safe point.
 func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash, tty *terminal, r Runner) error {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)
@@ -58,7 +58,7 @@ func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash
 	return settle(r, interrupt(r), signals, err)
 }
 
-// interrupt asks the runner to come to a safe point; the channel tells when.
+// interrupt asks the runner to stop at a safe point. The channel receives the result.
 func interrupt(r Runner) <-chan error {
 	settled := make(chan error, 1)
 	safe.Go("interrupt runs", func() {
@@ -69,26 +69,25 @@ func interrupt(r Runner) <-chan error {
 	return settled
 }
 
-// settle waits for the runs; a second signal ends the waiting.
+// settle waits for the runs to stop, or for a second signal.
 func settle(r Runner, settled <-chan error, signals <-chan os.Signal, err error) error {
 	if r.Busy() {
-		safe.Go("notice", func() { // the terminal may be gone: nobody waits for this line
-			fmt.Fprintln(os.Stderr, "ringside: waiting for the running steps to come to a safe point; ctrl+c leaves at once")
+		safe.Go("notice", func() { // the terminal may be gone, so don't wait for the write
+			fmt.Fprintln(os.Stderr, "ringside: waiting for running steps to reach a safe point; ctrl+c quits now")
 		})
 	}
 	select {
 	case e := <-settled:
 		if e != nil {
-			return errors.Join(err, fmt.Errorf("some runs did not come to a safe point; \"ringside runs list\" shows them: %w", e))
+			return errors.Join(err, fmt.Errorf("some runs did not reach a safe point; see \"ringside runs list\": %w", e))
 		}
 	case <-signals:
-		return errors.Join(err, fmt.Errorf("%w: runs were left in the middle of a step; \"ringside runs list\" shows them", ErrInterrupted))
+		return errors.Join(err, fmt.Errorf("%w: runs stopped in the middle of a step; see \"ringside runs list\"", ErrInterrupted))
 	}
 	return err
 }
 
-// end asks the program to leave, and restores the terminal without it when its
-// output is stuck.
+// end asks the program to quit. If its output is stuck, end restores the terminal itself.
 func end(p *tea.Program, done <-chan error, tty *terminal) {
 	safe.Go("quit", func() { p.Quit() })
 	select {
@@ -98,7 +97,7 @@ func end(p *tea.Program, done <-chan error, tty *terminal) {
 	}
 }
 
-// terminal remembers the state of the terminal before the program.
+// terminal holds the terminal's state from before the program started.
 type terminal struct {
 	in, out *os.File
 	state   *term.State
@@ -109,13 +108,12 @@ func saveTerminal(o Options) *terminal {
 		return &terminal{}
 	}
 	t := &terminal{in: os.Stdin, out: os.Stdout}
-	t.state, _ = term.GetState(t.in.Fd()) // no state: nothing to restore
+	t.state, _ = term.GetState(t.in.Fd()) // on error there is nothing to restore
 	return t
 }
 
-// reset leaves the alternate screen and turns off what the program turned on:
-// bracketed paste, focus reports, mouse, key protocols, styles; and it shows the
-// cursor again.
+// reset leaves the alternate screen, shows the cursor and turns off everything the program
+// enabled: bracketed paste, focus reports, mouse, key protocols and styles.
 const reset = "\x1b[?2026l\x1b[?2004l\x1b[?1004l\x1b[?1002l\x1b[?1003l\x1b[?1006l\x1b[>4m\x1b[<u\x1b[m\x1b[?1049l\x1b[?25h"
 
 func (t *terminal) restore() {
@@ -123,7 +121,7 @@ func (t *terminal) restore() {
 		return
 	}
 	done := make(chan struct{})
-	safe.Go("reset terminal", func() { // a write that hangs holds the terminal's mode too
+	safe.Go("reset terminal", func() { // a hung write also blocks changing the terminal mode
 		if t.state != nil {
 			_ = term.Restore(t.in.Fd(), t.state)
 		}
@@ -138,5 +136,5 @@ func (t *terminal) restore() {
 
 func isTerminal(f *os.File) bool { return term.IsTerminal(f.Fd()) }
 
-// oneLine makes an error fit for a line.
+// oneLine collapses an error message onto one line.
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

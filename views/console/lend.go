@@ -9,18 +9,18 @@ import (
 	"ringside/views/kit"
 )
 
-// lending is the wish of another program to have the terminal.
+// lending is a pending request to hand the terminal to another program.
 type lending struct {
-	run tea.Cmd // nil: there is none
+	run tea.Cmd // nil if there is no request
 	at  time.Time
 }
 
-// lendMsg says that the time may have come.
+// lendMsg triggers another attempt to hand over the terminal.
 type lendMsg struct{}
 
-// lend gives the terminal to another program, once nobody types: the rest of a word
-// whose first letter opened a shell is no command for it. An answer of the terminal
-// that is under way arrives meanwhile, or never.
+// lend hands the terminal to another program once typing has stopped. Otherwise, if the
+// first letter of a word opened a shell, the rest would become a shell command. The delay
+// also lets any outstanding terminal reply arrive.
 func (m *model) lend(run tea.Cmd) tea.Cmd {
 	m.lending = lending{run, m.o.Env.Now().Add(m.reading.time)}
 	return m.lendNow()
@@ -35,8 +35,8 @@ func (m *model) lendNow() tea.Cmd {
 	return run
 }
 
-// measure follows the terminal in how it measures text: Bubble Tea lays cells out
-// by grapheme clusters once the terminal has said that it knows mode 2027.
+// measure matches the terminal's text measurement. Bubble Tea lays out cells by grapheme
+// cluster once the terminal reports support for mode 2027.
 func measure(r tea.ModeReportMsg) {
 	if r.Mode == ansi.ModeUnicodeCore && (r.Value == ansi.ModeSet || r.Value == ansi.ModeReset || r.Value == ansi.ModePermanentlySet) {
 		kit.SetGraphemes(true)

@@ -152,7 +152,7 @@ func TestActs(t *testing.T) {
 	r.press("esc")
 	r.home.selection = nil
 	r.press("X")
-	r.sees("nothing is selected")
+	r.sees("nothing selected")
 	r.home.selection = []fleet.Target{container("a", ""), container("b", "")}
 	r.press("a")
 	r.sees("Act on 2 containers", "rename", "T  restart")
@@ -204,7 +204,7 @@ func TestQuitAsksWhileARunGoesOn(t *testing.T) {
 	if quits("q") {
 		t.Error("q leaves a running plan")
 	}
-	r.sees("Leave while a plan is running?", "1 run is going on")
+	r.sees("Quit while a plan is running?", "1 run is in progress")
 	if quits("n") || len(r.dialogs) > 0 {
 		t.Error("no does not stay")
 	}

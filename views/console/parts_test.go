@@ -189,7 +189,7 @@ func TestConfirmForm(t *testing.T) {
 		"wrong word":          {actions.Plan{Confirm: actions.Confirm{Kind: actions.TypeOut, Word: "web"}}, "wen⏎", "", "type web exactly"},
 		"half a word":         {actions.Plan{Confirm: actions.Confirm{Kind: actions.TypeOut, Word: "14"}}, "1⏎", "", "type 14 exactly"},
 		"blocked":             {actions.Plan{Confirm: actions.Confirm{Kind: actions.Yes}, Findings: block}, "y⏎", "", "type override exactly"},
-		"blocked, no reason":  {actions.Plan{Confirm: actions.Confirm{Kind: actions.Yes}, Findings: block}, "override⏎", "", "say why the block does not count here"},
+		"blocked, no reason":  {actions.Plan{Confirm: actions.Confirm{Kind: actions.Yes}, Findings: block}, "override⏎", "", "enter an override reason"},
 		"blocked, overridden": {actions.Plan{Confirm: actions.Confirm{Kind: actions.Yes}, Findings: block}, "override→aoi said so⏎", "|aoi said so", ""},
 		"blocked production": {actions.Plan{Confirm: actions.Confirm{Kind: actions.TypeOut, Word: "web"}, Findings: block},
 			"web⏎it burns⏎", "|it burns", ""},

@@ -9,26 +9,26 @@ import (
 	"ringside/views/kit"
 )
 
-// reading keeps people from answering a question that they have not read: a key that
-// was on its way when it appeared, or a word that was typed for another place.
+// reading stops users from answering a question they have not read, whether with a key
+// already in flight when it appeared or with a word meant for somewhere else.
 type reading struct {
-	question *kit.Question // of the top dialog
-	until    time.Time     // keys are dropped, and each one makes it longer
-	time     time.Duration // that a new question takes
-	gap      time.Duration // a longer pause ends what somebody types
+	question *kit.Question // the top dialog's question
+	until    time.Time     // keys are dropped until then, and each one extends it
+	time     time.Duration // initial delay for a new question
+	gap      time.Duration // a pause longer than this means typing has stopped
 }
 
 const (
 	readTime = 500 * time.Millisecond
 	typeGap  = 400 * time.Millisecond
-	slowGap  = 2 * time.Second // of who types slowly, or over a slow link
+	slowGap  = 2 * time.Second // allows for slow typists and slow links
 )
 
-// readMsg says that a question may have been read.
+// readMsg signals that a question's reading delay may have ended.
 type readMsg struct{ question *kit.Question }
 
-// newQuestion looks for one. It is called after every message, so that no dialog
-// has to think of it.
+// newQuestion detects a new question. It runs after every message, so dialogs do not have to
+// call it.
 func (m *model) newQuestion() tea.Cmd {
 	var q *kit.Question
 	if top := m.top(); top != nil {
@@ -45,7 +45,7 @@ func (m *model) newQuestion() tea.Cmd {
 	return m.read(readMsg{q})
 }
 
-// read lets keys count once the time is over.
+// read starts accepting keys once the delay has ended.
 func (m *model) read(msg readMsg) tea.Cmd {
 	if msg.question != m.reading.question || !msg.question.Early {
 		return nil
@@ -72,8 +72,8 @@ func (m *model) early() bool {
 	return true
 }
 
-// stray looks for a letter that means nothing to the question on top: it belongs to a
-// word that is meant for elsewhere, and so do the letters after it.
+// stray detects a letter that is not an answer to the top question. That letter is part of a
+// word meant for somewhere else, so the following letters are dropped too.
 func (m *model) stray(key tea.KeyPressMsg) tea.Cmd {
 	r, top := &m.reading, m.top()
 	if top == nil || top.Typing() || top.Question() == nil || top.Question() != r.question || key.Text == "" || strings.Contains(r.question.Letters, key.Text) {

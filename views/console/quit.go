@@ -9,14 +9,14 @@ import (
 	"ringside/views/kit"
 )
 
-// leaveMsg ends the program after the last answer of the terminal was waited for.
+// leaveMsg quits the program after waiting for the terminal's last reply.
 type leaveMsg struct{}
 
-// ackWait is how long leaving waits for an answer of the terminal, which would
-// otherwise be printed into the shell.
+// ackWait is how long to wait on exit for a terminal reply, which would otherwise end up in
+// the shell.
 const ackWait = 300 * time.Millisecond
 
-// closeOrQuit leaves what was opened from a list, such as a log; on a list, the program.
+// closeOrQuit closes a view opened from a list, such as a log. On a list, it quits.
 func (m *model) closeOrQuit() tea.Cmd {
 	if !m.room().Strip().Over {
 		return m.quit()
@@ -26,7 +26,7 @@ func (m *model) closeOrQuit() tea.Cmd {
 	return nil
 }
 
-// quit leaves the program, after a question when a run is going on.
+// quit exits the program, asking first if a run is in progress.
 func (m *model) quit() tea.Cmd {
 	if !m.o.Runner.Busy() {
 		return m.leave()
@@ -37,9 +37,9 @@ func (m *model) quit() tea.Cmd {
 			running++
 		}
 	}
-	ask := kit.NewAsk("Leave while a plan is running?",
-		fmt.Sprintf("%s going on. Leaving starts no new step, lets the running ones\ncome to their end, and keeps the rest: \"ringside runs resume\" goes on.", are(running, "run")),
-		"leave", "stay")
+	ask := kit.NewAsk("Quit while a plan is running?",
+		fmt.Sprintf("%s in progress. If you quit, running steps finish and\nno new steps start. To continue later: ringside runs resume", are(running, "run")),
+		"quit", "stay")
 	m.leaveAsk = ask
 	return m.open(ask, func(result any) tea.Cmd {
 		if result == true {
@@ -49,8 +49,8 @@ func (m *model) quit() tea.Cmd {
 	})
 }
 
-// interrupt is ctrl+c: it closes a dialog first; asked a second time while a plan
-// is running, it leaves.
+// interrupt handles ctrl+c. It closes the top dialog, if any. While a plan is running, a
+// second ctrl+c confirms the quit.
 func (m *model) interrupt() tea.Cmd {
 	if n := len(m.dialogs); n > 0 {
 		if m.dialogs[n-1].Overlay == kit.Overlay(m.leaveAsk) {
@@ -70,7 +70,7 @@ func (m *model) leave() tea.Cmd {
 	return after(ackWait, leaveMsg{})
 }
 
-// after sends a message after some time.
+// after returns a command that sends msg after d.
 func after(d time.Duration, msg tea.Msg) tea.Cmd {
 	return tea.Tick(d, func(time.Time) tea.Msg { return msg })
 }

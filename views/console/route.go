@@ -2,7 +2,7 @@ package console
 
 import "ringside/keymap"
 
-// layer is a part of the console that a key can go to.
+// layer is a part of the console that can receive a key.
 type layer uint8
 
 const (
@@ -13,16 +13,16 @@ const (
 	toConsole
 )
 
-// place is where the focus is, as far as keys are concerned.
+// place describes the current keyboard focus.
 type place struct {
 	Dialog bool // a dialog is open
-	Typing bool // a text input of the screen has the focus
+	Typing bool // one of the screen's text inputs has focus
 	Scopes []keymap.Scope
 }
 
-// route finds who gets a key: the top dialog, then the focused input, then the
-// screen, then the console itself. Own says which bindings are the console's.
-// Leaving is never taken away by an input; a dialog is left first.
+// route decides which layer gets a key: the top dialog, the focused input, the screen or the
+// console, in that order. own reports whether a binding is the console's. Interrupt always
+// goes to the console, even from an input or a dialog.
 func route(keys *keymap.Map, p place, key string, own func(keymap.ID) bool) (layer, keymap.ID) {
 	id, known := keys.Lookup(p.Scopes, key)
 	switch {

@@ -9,7 +9,7 @@ import (
 	"ringside/views/screen"
 )
 
-// stepLines is the run, step by step.
+// stepLines renders the run's steps.
 func (d *planDialog) stepLines(w int) []string {
 	t, now := d.theme, d.now()
 	if len(d.record.Steps) == 0 {
@@ -47,7 +47,7 @@ func (d *planDialog) stepLines(w int) []string {
 	return out
 }
 
-// follow is the first line to show so that the first running step is seen.
+// follow returns the scroll position that keeps the first running step visible.
 func (d *planDialog) follow(content []string, room int) int {
 	if d.phase != running {
 		return d.top
@@ -63,7 +63,7 @@ func (d *planDialog) follow(content []string, room int) int {
 	return min(max(0, line-room/2), max(0, len(content)-room))
 }
 
-// statusLook is how a status looks.
+// statusLook returns the glyph and style for a status.
 func statusLook(t *kit.Theme, s actions.Status) (string, kit.Style) {
 	switch s {
 	case actions.Running:
@@ -87,7 +87,7 @@ func share(done, total int64) float64 {
 	return min(1, float64(done)/float64(total))
 }
 
-// took is a length of time with one digit more than an age has.
+// took is like kit.Age, but shows tenths of a second for short durations.
 func took(d time.Duration) string {
 	if d < 10*time.Second {
 		return fmt.Sprintf("%.1fs", d.Seconds())

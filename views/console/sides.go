@@ -7,15 +7,14 @@ import (
 	"ringside/views/kit"
 )
 
-// sidesName is the columns of the names on the left of two sides.
+// sidesName is the width of the label column in a side-by-side comparison.
 const sidesName = 9
 
-// sidesLeast is how many rows are shown where room is short.
+// sidesLeast is the number of rows shown when space is short.
 const sidesLeast = 3
 
-// sidesLines puts what is and what will be side by side. What is the same on both
-// sides is quiet; a digest is shown whole, on as many lines as it takes. Where room is
-// short, the first rows must do.
+// sidesLines renders the current and planned states side by side. Unchanged rows are dimmed,
+// and digests wrap rather than truncate. If short is set, it shows only the first rows.
 func sidesLines(t *kit.Theme, s *actions.Sides, w int, short bool) []string {
 	if s == nil {
 		return nil
@@ -48,7 +47,7 @@ func sidesLines(t *kit.Theme, s *actions.Sides, w int, short bool) []string {
 	return append(out, "")
 }
 
-// chunks cuts what is one long word into pieces of the same length.
+// chunks splits one long word into pieces of equal length.
 func chunks(text string, w int) []string {
 	if kit.Width(text) <= w || strings.Contains(text, " ") || len(text) != kit.Width(text) {
 		return []string{text}
@@ -62,7 +61,8 @@ func chunks(text string, w int) []string {
 	return append(out, text)
 }
 
-// unsaid leaves out the notes on digests, which two sides show better.
+// unsaid returns a plan's findings, without the digest notes if the comparison already shows
+// them.
 func unsaid(p *actions.Plan) (out []actions.Finding) {
 	for _, f := range p.Findings {
 		if p.Sides == nil || f.Guard != "digest" || f.Level != actions.Note {

@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// How long a toast stays, and how many there may be.
+// Toast durations and size limits.
 const (
 	toastTime    = 4 * time.Second
 	toastBadTime = 8 * time.Second
@@ -18,7 +18,7 @@ const (
 	toastWidth   = 56
 )
 
-// toasts are short messages above the hint line, newest last.
+// toasts holds the short messages above the hint line, newest last.
 type toasts struct {
 	list []shownToast
 	next int
@@ -29,11 +29,11 @@ type shownToast struct {
 	id int
 }
 
-// toastOver ends one toast.
+// toastOver dismisses one toast.
 type toastOver struct{ id int }
 
 func (m *model) toast(t screen.Toast) tea.Cmd {
-	t.Text = fleet.Clean(t.Text) // errors of other programs may be in it
+	t.Text = fleet.Clean(t.Text) // it may contain errors from other programs
 	id := m.toasts.add(t)
 	if t.Bad {
 		return after(toastBadTime, toastOver{id})
@@ -59,7 +59,7 @@ func (t *toasts) drop(id int) {
 	}
 }
 
-// lines draws the toasts, each on one line of its own width.
+// lines renders the toasts; each line is only as wide as its text.
 func (t *toasts) lines(theme *kit.Theme, w int) []string {
 	var out []string
 	for _, s := range t.list {

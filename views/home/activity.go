@@ -9,7 +9,7 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// activityPane is what was done lately.
+// activityPane shows recent runs.
 var activityPane = screen.Glance{
 	Pane: glance.Pane{Name: "Activity", Good: 4, Spare: true, Fills: true,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 16, Want: 24, Flex: true}, {Min: 6, Want: 10, Priority: 2}, {Min: 10, Want: 11}, {Min: 4, Want: 4, Right: true}}},
@@ -18,7 +18,7 @@ var activityPane = screen.Glance{
 	},
 }
 
-// activity lists the newest runs: what, who, how it went, when.
+// activity returns a row for each recent run: title, user, status and age.
 func activity(s screen.Snapshot) []glance.Row {
 	out := make([]glance.Row, 0, len(s.Runs))
 	for _, r := range s.Runs {

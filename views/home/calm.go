@@ -12,7 +12,7 @@ import (
 
 const nothingKnown = "nothing configured yet: try ringside demo, or ringside init"
 
-// calm says in words that nothing is wrong, or what is not known yet.
+// calm returns the message shown when there are no problems, noting anything not read yet.
 func calm(all []glance.Census) string {
 	var things, asked []string
 	unread, sources, oldest := 0, 0, time.Duration(0)
@@ -28,9 +28,9 @@ func calm(all []glance.Census) string {
 	case sources == 0:
 		return nothingKnown
 	case unread == sources:
-		return "asking " + strings.Join(asked, " and ")
+		return "connecting to " + strings.Join(asked, " and ")
 	case unread > 0:
-		return fmt.Sprintf("nothing needs you so far; %s, %d still connecting", of, unread)
+		return fmt.Sprintf("no problems so far; %s, %d still connecting", of, unread)
 	}
-	return fmt.Sprintf("nothing needs you; %s, all read within %s", of, kit.Age(screen.Within(oldest)))
+	return fmt.Sprintf("no problems; %s, all checked within %s", of, kit.Age(screen.Within(oldest)))
 }

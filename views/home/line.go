@@ -9,8 +9,9 @@ import (
 	"ringside/views/screen/things"
 )
 
-// line is a plain system in the pane of its room: how many of its things are well, or
-// which are not. It leads to the worst of them; ok is false when the fleet has none.
+// line summarises a plain system for its room's pane: either all is OK, or it names the
+// things that are not. The row links to the worst one. ok is false if the system has no
+// things.
 func line(y *screen.System, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
 	if y.Line != nil {
 		return y.Line(s)
@@ -31,7 +32,7 @@ func line(y *screen.System, s *screen.Snapshot) (r glance.Row, c glance.Census, 
 			ill = append(ill, t.Target.String())
 		}
 	}
-	says := "all well"
+	says := "all OK"
 	if len(ill) > 0 {
 		says = fmt.Sprintf("%d of %d: %s", len(ill), len(all), strings.Join(ill, ", "))
 	}

@@ -127,11 +127,11 @@ func TestServiceRows(t *testing.T) {
 func TestServicesAreCounted(t *testing.T) {
 	s := served(screen.Snapshot{Fleet: &fleet.Fleet{}, Now: noon}, false)
 	s.Services[1].Proxies[0].At = time.Time{}
-	if got := calm([]glance.Census{of("services").Read(s).Census}); got != "nothing needs you so far; 2 services, 1 still connecting" {
+	if got := calm([]glance.Census{of("services").Read(s).Census}); got != "no problems so far; 2 services, 1 still connecting" {
 		t.Error(got)
 	}
 	s.Services[0].Proxies[0].At = time.Time{}
-	if got := calm([]glance.Census{of("services").Read(s).Census}); got != "asking 2 services" {
+	if got := calm([]glance.Census{of("services").Read(s).Census}); got != "connecting to 2 services" {
 		t.Error(got)
 	}
 }

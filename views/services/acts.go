@@ -10,11 +10,11 @@ import (
 	"ringside/views/screen"
 )
 
-const nothing = "there is no service here"
+const nothing = "no service selected"
 
 func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
 
-// deployAndSwap plans both as one; the release is asked for.
+// deployAndSwap requests a single plan for both; the console prompts for the release.
 func (s *Screen) deployAndSwap() tea.Cmd {
 	targets := s.Selection()
 	if len(targets) == 0 {
@@ -23,38 +23,38 @@ func (s *Screen) deployAndSwap() tea.Cmd {
 	return screen.Send(screen.Act{Action: "service.deploy", Targets: targets, Args: actions.Args{"swap": "true"}})
 }
 
-// cancel asks to cancel the run that works on the service.
+// cancel requests cancellation of the service's active run.
 func (s *Screen) cancel() tea.Cmd {
 	it := s.current()
 	switch {
 	case it == nil:
 		return toast(nothing)
 	case !it.underWay():
-		return toast("no run is going on with " + it.Service + ": there is nothing to cancel")
+		return toast("no active run on " + it.Service + " to cancel")
 	}
 	return screen.Send(screen.RunAct{Run: it.going.ID, What: "cancel"})
 }
 
-// resume plans to go on with a run that was left half way.
+// resume requests a plan to resume the service's unfinished run.
 func (s *Screen) resume() tea.Cmd {
 	it := s.current()
 	switch {
 	case it == nil:
 		return toast(nothing)
 	case it.underWay():
-		return toast("a run is going on with " + it.Service + "; x cancels it")
+		return toast("a run is in progress on " + it.Service + "; x cancels it")
 	case it.going == nil:
-		return toast("no run with " + it.Service + " was left half way")
+		return toast("no unfinished run on " + it.Service + " to resume")
 	}
 	return screen.Send(screen.RunAct{Run: it.going.ID, What: "resume"})
 }
 
-// clips are what can be copied of a service.
+// clips lists the copy menu's choices for a service.
 var clips = []screen.ClipOf[*item]{
 	{Key: "n", Title: "name", Text: func(it *item) string { return it.Service }},
-	{Key: "d", Title: "digest that is live", Text: func(it *item) string { return it.Digest }},
-	{Key: "o", Title: "digest of the other colour", Text: func(it *item) string { return it.OtherDigest }},
-	{Key: "r", Title: "run that deployed it", Text: func(it *item) string { return it.Run }},
+	{Key: "d", Title: "live digest", Text: func(it *item) string { return it.Digest }},
+	{Key: "o", Title: "idle digest", Text: func(it *item) string { return it.OtherDigest }},
+	{Key: "r", Title: "deploy run ID", Text: func(it *item) string { return it.Run }},
 	{Key: "j", Title: "row as JSON", Text: func(it *item) string {
 		b, err := json.Marshal(it.Row)
 		if err != nil {
@@ -64,8 +64,8 @@ var clips = []screen.ClipOf[*item]{
 	}, Long: true},
 }
 
-// copyMenu offers what can be copied: first what the place has besides, then of the
-// services, one line each.
+// copyMenu opens the copy menu: first the view's own choices, then those for the services,
+// with one line per service.
 func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
 		return toast(nothing)

@@ -14,12 +14,12 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// columns is every column in order; which are shown is a matter of room.
+// columns lists all columns in order. The width determines which are shown.
 var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "service", Title: "SERVICE", Min: 8, Want: 14}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.Service} }},
 	{Column: kit.Column{Key: "live", Title: "LIVE", Min: 14, Want: 18}, Cell: liveCell},
 	{Column: kit.Column{Key: "health", Title: "HEALTH", Min: 9, Want: 9}, Cell: healthCell},
-	{Column: kit.Column{Title: "OTHER", Min: 25, Want: 42, Flex: true}, Cell: otherCell},
+	{Column: kit.Column{Title: "IDLE", Min: 25, Want: 42, Flex: true}, Cell: otherCell},
 	{Column: kit.Column{Key: "sessions", Title: "OPEN", Min: 4, Want: 5, Right: true, Priority: 3}, Cell: func(s *Screen, it *item) kit.Cell {
 		if it.Sessions == nil {
 			return s.unknown()
@@ -35,7 +35,7 @@ var columns = []lists.Column[*Screen, *item]{
 		}
 		return kit.Cell{Text: screen.Since(*it.Deployed, s.snap.Now)}
 	}},
-	{Column: kit.Column{Key: "held", Title: "HELD", Min: 4, Want: 4, Right: true, Priority: 5}, Cell: func(s *Screen, it *item) kit.Cell {
+	{Column: kit.Column{Key: "held", Title: "KEPT", Min: 4, Want: 4, Right: true, Priority: 5}, Cell: func(s *Screen, it *item) kit.Cell {
 		if it.HeldUntil == nil {
 			return kit.Cell{Text: none}
 		}
@@ -50,7 +50,7 @@ var columns = []lists.Column[*Screen, *item]{
 	}},
 }
 
-// none stands where a value makes no sense, the unknown glyph where nothing was read.
+// none marks a value that does not apply. Unread values get the unknown glyph instead.
 const none = "-"
 
 func orNone(s string) string {
@@ -64,7 +64,7 @@ func (s *Screen) unknown() kit.Cell {
 	return kit.Cell{Text: s.look.Theme.Glyph.Unknown, Style: s.look.Theme.Unknown}
 }
 
-// rate is a number a second; style is for one above zero.
+// rate formats a per-second rate, using style if it is above zero.
 func (s *Screen) rate(n *float64, style kit.Style) kit.Cell {
 	switch {
 	case n == nil:
@@ -75,7 +75,7 @@ func (s *Screen) rate(n *float64, style kit.Style) kit.Cell {
 	return kit.Cell{Text: "0"}
 }
 
-// perSecond has at most four columns and two digits that count.
+// perSecond formats n in at most four columns, keeping at least two significant digits.
 func perSecond(n float64) string {
 	switch {
 	case n > 0 && n < 9.95:
@@ -94,14 +94,14 @@ func liveCell(s *Screen, it *item) kit.Cell {
 	case it.Live == "" && it.Seen != "": // a proxy is silent
 		return kit.Cell{Text: t.Glyph.Unknown + " " + it.Seen + " " + version(it.Version, it.Digest), Style: t.Unknown}
 	case it.Live == "":
-		return kit.Cell{Text: t.Glyph.Bad + " not decided", Style: t.Bad}
+		return kit.Cell{Text: t.Glyph.Bad + " unclear", Style: t.Bad}
 	case !it.Settled:
 		return kit.Cell{Text: t.Glyph.Warn + " " + it.Live + " " + version(it.Version, it.Digest), Style: t.Warn}
 	}
 	return kit.Cell{Text: t.Glyph.Good + " " + it.Live + " " + version(it.Version, it.Digest), Style: ink(t, fleet.Colour(it.Live))}
 }
 
-// unread says that a proxy was not read so far, and none failed.
+// unread reports whether a proxy has not been read yet and none has failed.
 func (it *item) unread() bool {
 	found := false
 	for _, p := range it.svc.Proxies {
@@ -139,7 +139,7 @@ func healthStyle(t *kit.Theme, health string) kit.Style {
 	return ""
 }
 
-// otherCell is the colour that is not live, or the run that works on the service.
+// otherCell shows the idle colour, or the service's current run.
 func otherCell(s *Screen, it *item) kit.Cell {
 	t := s.look.Theme
 	if it.going != nil {
@@ -165,7 +165,7 @@ func otherCell(s *Screen, it *item) kit.Cell {
 	return kit.Cell{Text: sign + " " + text, Style: style}
 }
 
-// otherText is the colour that is not live in words: "green 1.9.2 held 22m".
+// otherText describes the idle colour: "green 1.9.2 kept 22m".
 func otherText(it *item, now time.Time) string {
 	words := []string{it.Other}
 	if v := version(it.OtherVersion, it.OtherDigest); v != "" {
@@ -173,15 +173,15 @@ func otherText(it *item, now time.Time) string {
 	}
 	state := it.OtherState
 	switch {
-	case state == "not ready" && it.OtherHealth != "healthy" && it.OtherHealth != "running": // else a proxy finds it down
+	case state == "not ready" && it.OtherHealth != "healthy" && it.OtherHealth != "running": // otherwise it is a proxy that considers it down
 		state = it.OtherHealth
 	case state == "held" && it.HeldUntil != nil:
-		state += " " + kit.Age(it.HeldUntil.Sub(now))
+		state = "kept " + kit.Age(it.HeldUntil.Sub(now))
 	}
 	text := strings.Join(append(words, state), " ")
 	switch g := it.gate; {
 	case it.OtherState != "ready" || g.Status == "":
-	case g.Status == actions.Succeeded && g.Previews > 0: // short: the column is narrow
+	case g.Status == actions.Succeeded && g.Previews > 0: // abbreviated to fit the column
 		text += fmt.Sprintf(" %d/%d", g.Previews, g.Previews)
 	case g.String() != "":
 		text += ", " + g.String()

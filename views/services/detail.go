@@ -11,18 +11,18 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// detail is one service: what is done with it now, both colours side by side, its
-// proxies, and what was done with it before.
+// detail shows one service: its current run, both colours side by side, its proxies and its
+// history.
 type detail struct {
 	s      *Screen
 	it     *item
 	page   *lists.Text
-	side   *kit.TextPane // the history, beside the rest where there is room
+	side   *kit.TextPane // the history, shown alongside on wide terminals
 	prompt kit.Prompt
 	w, h   int
 
 	paper paper
-	words bool // everything in words, instead of the stage where both have no room
+	words bool // show the text instead of the stage when only one fits
 }
 
 func newDetail(s *Screen, it *item) *detail {
@@ -34,7 +34,8 @@ func newDetail(s *Screen, it *item) *detail {
 	return d
 }
 
-// refresh takes a new picture. A service that left the fleet stays as it was.
+// refresh applies a new snapshot. A service that was removed from the fleet keeps its last
+// state.
 func (d *detail) refresh() {
 	for _, it := range d.s.list.All() {
 		if it.Key() == d.it.Key() {
@@ -64,12 +65,12 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 	return d.s.copyMenu([]*item{d.it}, screen.Clip{Key: "t", Title: "this text", Lines: []string{text}, Long: true})
 }
 
-// twoPanes is the width from which on the history stands beside the rest.
+// twoPanes is the minimum width for showing the history alongside the page.
 const twoPanes = 120
 
 func (d *detail) wide() bool { return d.w >= twoPanes }
 
-// pageWidth is the width of the page, its margins not included.
+// pageWidth returns the page's width, excluding margins.
 func (d *detail) pageWidth() int {
 	if d.wide() {
 		return d.w*11/20 - 2
@@ -93,7 +94,7 @@ func (d *detail) resize(w, h int) {
 	d.fill()
 }
 
-// bothHigh is the height from which on the words stand below the stage.
+// bothHigh is the minimum height for showing the text below the stage.
 const bothHigh = 32
 
 // wordsHigh is enough for the words; on a taller screen the graph gets the rest.
@@ -110,10 +111,10 @@ func (d *detail) stageHeight() int {
 	return d.h - 2
 }
 
-// room is what is left to the words.
+// room returns the height left for the text.
 func (d *detail) room() int { return d.h - 2 - d.stageHeight() }
 
-// fill puts the lines into their panes.
+// fill regenerates the contents of both panes.
 func (d *detail) fill() {
 	if d.w <= 0 {
 		return
@@ -162,7 +163,7 @@ func (d *detail) view() string {
 	return b.String()
 }
 
-// headline is the service in one line: whom its users get first.
+// headline summarises the service in one line, starting with the live colour.
 func (d *detail) headline() string {
 	t, it := d.s.look.Theme, d.it
 	live := liveCell(d.s, it)
@@ -171,7 +172,7 @@ func (d *detail) headline() string {
 	return kit.Join(left, t.Dim.Paint(" "+right+" "), d.w, t.Glyph.Ellipsis)
 }
 
-// foot says what goes wrong, or how old the page is, and what is filtered.
+// foot shows the current error or the age of the data, and the filter.
 func (d *detail) foot() string {
 	t, it := d.s.look.Theme, d.it
 	left, style, note := " not read yet", t.Dim, ""

@@ -9,11 +9,11 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// runLines is a run step by step, w columns wide.
+// runLines renders a run's steps at width w.
 func runLines(t *kit.Theme, r *actions.RunRecord, now time.Time, w int) (out []string) {
 	head, style := t.Glyph.Busy+" "+r.Title, t.Busy
 	if !r.Alive {
-		head, style = t.Glyph.Warn+" left half way: "+r.Title, t.Warn
+		head, style = t.Glyph.Warn+" unfinished: "+r.Title, t.Warn
 	}
 	out = append(out, kit.Join(style.Paint(head), t.Dim.Paint(" "+r.Actor.User+" "+screen.Since(r.Created, now)), w, t.Glyph.Ellipsis))
 	for _, i := range r.Order() {
@@ -40,7 +40,7 @@ func runLines(t *kit.Theme, r *actions.RunRecord, now time.Time, w int) (out []s
 				out = append(out, "      "+t.Bad.Paint(l))
 			}
 		}
-		if n := len(s.Output); n > 0 { // what it counted, or last said
+		if n := len(s.Output); n > 0 { // its latest count or message
 			out = append(out, "      "+t.Dim.Paint(s.Output[n-1]))
 		}
 	}
@@ -49,9 +49,9 @@ func runLines(t *kit.Theme, r *actions.RunRecord, now time.Time, w int) (out []s
 			out = append(out, "  "+t.Bad.Paint(l))
 		}
 	}
-	hint := "x cancels it; in 7 Runs it can be seen whole"
+	hint := "x cancels it; for the full run, open 7 Runs"
 	if !r.Alive {
-		hint = "u goes on with it; in 7 Runs it can be rolled back too"
+		hint = "u resumes it; to roll it back, open 7 Runs"
 	}
 	return append(out, "  "+t.Dim.Paint(hint))
 }

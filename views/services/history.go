@@ -10,15 +10,15 @@ import (
 	"ringside/backends/impact"
 )
 
-// Event is one thing that was done with a service.
+// Event is one entry in a service's history.
 type Event struct {
 	Run      string     `json:"run"`
 	Service  string     `json:"service"`
 	What     string     `json:"what"`   // deploy, deploy and swap, swap, rollback, retire, settle
-	Status   string     `json:"status"` // as of a run
-	From     string     `json:"from"`   // the colour that users had
-	To       string     `json:"to"`     // the colour that they got; of a deploy alone, the colour that was filled
-	Was      string     `json:"was"`    // version
+	Status   string     `json:"status"` // the run's status
+	From     string     `json:"from"`   // the colour users were on
+	To       string     `json:"to"`     // the colour users moved to; for a plain deploy, the colour deployed to
+	Was      string     `json:"was"`    // the previous version
 	Version  string     `json:"version"`
 	Digest   string     `json:"digest"`
 	User     string     `json:"user"`
@@ -29,7 +29,7 @@ type Event struct {
 	Error    string     `json:"error"`
 }
 
-// recorded is what the plans on services have in common in the ledger.
+// recorded holds the ledger parameters common to all service plans.
 type recorded struct {
 	Service string         `json:"service"`
 	From    fleet.Colour   `json:"from"`
@@ -41,8 +41,7 @@ type recorded struct {
 	Swap    *recorded      `json:"swap"`
 }
 
-// History lists what was done with services, newest first, from their runs. Other runs
-// are left out.
+// History converts service runs to events, newest first. It ignores other runs.
 func History(runs []actions.RunRecord) (out []Event) {
 	for _, r := range runs {
 		verb, ok := strings.CutPrefix(r.Kind, "service.")
@@ -56,7 +55,7 @@ func History(runs []actions.RunRecord) (out []Event) {
 			e.Duration = &took
 		}
 		var p struct{ Service string }
-		_ = json.Unmarshal(r.Params, &p) // a run of another version tells less
+		_ = json.Unmarshal(r.Params, &p) // a run from another version may lack details
 		e.Service = p.Service
 		var rec recorded
 		if verb != "retire" && json.Unmarshal(r.Params, &rec) == nil {

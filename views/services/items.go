@@ -11,14 +11,14 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// item is one service of the list.
+// item is one service in the list.
 type item struct {
 	Row
 	svc   *impact.Service
-	place int                // in the fleet
-	text  string             // lower case: where a word of a filter is looked for
-	going *actions.RunRecord // the run that works on it, or that was left half way; nil: none
-	gate  releases.Gate      // of what is in the colour that is not live
+	place int                // index in the fleet
+	text  string             // lower-case text searched by the filter
+	going *actions.RunRecord // its active or unfinished run, or nil
+	gate  releases.Gate      // for the release in the idle colour
 }
 
 func (it *item) target() fleet.Target { return it.svc.Target() }
@@ -26,10 +26,10 @@ func (it *item) target() fleet.Target { return it.svc.Target() }
 // Key implements lists.Thing.
 func (it *item) Key() string { return it.target().Key() }
 
-// underWay says that a process works on the service now.
+// underWay reports whether a run is in progress on the service.
 func (it *item) underWay() bool { return it.going != nil && it.going.Alive }
 
-// read is when the oldest proxy of the service was read; zero when one never was.
+// read returns the time of the oldest proxy reading, or zero if a proxy was never read.
 func (it *item) read() (oldest time.Time) {
 	for i, p := range it.svc.Proxies {
 		if p.At.IsZero() {
@@ -42,7 +42,7 @@ func (it *item) read() (oldest time.Time) {
 	return oldest
 }
 
-// itemsOf lists the services of a picture, in the order of the fleet.
+// itemsOf returns a snapshot's services in fleet order.
 func itemsOf(s screen.Snapshot) []*item {
 	rows := Rows(s.Services, s.Holds, s.Now)
 	runs := releases.Going(s.Runs)
@@ -63,7 +63,7 @@ func itemsOf(s screen.Snapshot) []*item {
 	return items
 }
 
-// attention ranks services, what is worst first.
+// attention ranks services, worst first.
 func attention(it *item) int {
 	switch {
 	case it.unread():

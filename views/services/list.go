@@ -11,29 +11,29 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// kind is the list of services.
+// kind describes the list of services.
 var kind = lists.Kind[*Screen, *item]{
-	Empty:   "no service is configured: ringside init shows how one looks, docs/services.md what the proxy must be like",
+	Empty:   "no services configured; see ringside init and docs/services.md",
 	Columns: columns, Orders: orders, Language: language, Counts: counts, Foot: foot, ShowOrder: true,
 	Old: func(*Screen, *item) bool { return false },
 }
 
 var orders = []lists.Order[*item]{
-	{ID: "attention", Letter: "a", Title: "attention: what needs a human first", Number: func(it *item) float64 { return float64(attention(it)) }},
-	{ID: "fleet", Letter: "f", Title: "fleet: as configured", Number: func(it *item) float64 { return float64(it.place) }},
+	{ID: "attention", Letter: "a", Title: "problems first", Number: func(it *item) float64 { return float64(attention(it)) }},
+	{ID: "fleet", Letter: "f", Title: "as configured", Number: func(it *item) float64 { return float64(it.place) }},
 	{ID: "service", Letter: "n", Title: "name", Text: func(it *item) string { return strings.ToLower(it.Service) }},
-	{ID: "live", Letter: "l", Title: "version that is live", Text: func(it *item) string { return it.Version }},
+	{ID: "live", Letter: "l", Title: "live version", Text: func(it *item) string { return it.Version }},
 	{ID: "health", Letter: "h", Title: "health", Text: func(it *item) string { return it.Health }},
 	{ID: "sessions", Letter: "s", Title: "sessions, most first", Number: func(it *item) float64 { return down(it.Sessions) }},
-	{ID: "requests", Letter: "r", Title: "requests a second, most first", Number: func(it *item) float64 { return down(it.Requests) }},
-	{ID: "errors", Letter: "e", Title: "errors a second, most first", Number: func(it *item) float64 { return down(it.Errors) }},
+	{ID: "requests", Letter: "r", Title: "request rate, highest first", Number: func(it *item) float64 { return down(it.Requests) }},
+	{ID: "errors", Letter: "e", Title: "error rate, highest first", Number: func(it *item) float64 { return down(it.Errors) }},
 	{ID: "deployed", Letter: "d", Title: "deployed, newest first", Number: func(it *item) float64 {
 		if it.Deployed == nil {
 			return math.NaN()
 		}
 		return -float64(it.Deployed.Unix())
 	}},
-	{ID: "held", Letter: "u", Title: "held until, soonest first", Number: func(it *item) float64 {
+	{ID: "held", Letter: "u", Title: "kept until, soonest first", Number: func(it *item) float64 {
 		if it.HeldUntil == nil {
 			return math.NaN()
 		}
@@ -41,7 +41,7 @@ var orders = []lists.Order[*item]{
 	}},
 }
 
-// down makes the largest come first.
+// down returns a sort key that puts the largest value first.
 func down[T int | float64](n *T) float64 {
 	if n == nil {
 		return math.NaN()
@@ -49,7 +49,7 @@ func down[T int | float64](n *T) float64 {
 	return -float64(*n)
 }
 
-// language is what the filter of the list understands.
+// language defines the list's filter fields.
 var language = kit.Language[*item]{
 	Text: func(it *item) string { return it.text },
 	Name: func(it *item) string { return strings.ToLower(it.Service) },
@@ -72,7 +72,7 @@ func anyHas(list []string, text string) bool {
 	return slices.ContainsFunc(list, func(s string) bool { return contains(s, text) })
 }
 
-// counts are how many services are how.
+// counts summarises the services by state.
 func counts(s *Screen, all []*item) string {
 	t := s.look.Theme
 	silent, well, undecided, unread, ill, kept, busy, left, half := 0, 0, 0, 0, 0, 0, 0, 0, 0
@@ -107,20 +107,20 @@ func counts(s *Screen, all []*item) string {
 			out = append(out, style.Paint(glyph)+fmt.Sprintf(" %d %s", n, word))
 		}
 	}
-	add(undecided, t.Glyph.Bad, t.Bad, "not decided")
+	add(undecided, t.Glyph.Bad, t.Bad, "unclear")
 	add(silent, t.Glyph.Unknown, t.Unknown, "with a silent proxy")
-	add(ill, t.Glyph.Bad, t.Bad, "not well")
-	add(half, t.Glyph.Warn, t.Warn, "not settled")
-	add(left, t.Glyph.Warn, t.Warn, "left half way")
-	add(busy, t.Glyph.Busy, t.Busy, "being changed")
+	add(ill, t.Glyph.Bad, t.Bad, "unhealthy")
+	add(half, t.Glyph.Warn, t.Warn, "with unsaved config")
+	add(left, t.Glyph.Warn, t.Warn, "unfinished")
+	add(busy, t.Glyph.Busy, t.Busy, "changing")
 	add(unread, t.Glyph.Unknown, t.Unknown, "not read yet")
-	add(well, t.Glyph.Good, t.Good, "live and well")
+	add(well, t.Glyph.Good, t.Good, "healthy")
 	add(kept, t.Glyph.Off, t.Off, "can be rolled back")
 	return strings.Join(out, " "+t.Glyph.Bullet+" ")
 }
 
-// foot says of the service under the cursor what its line has no room for: what goes
-// wrong, what is done with it now, or where it is.
+// foot returns details that do not fit in the selected service's row: its error, its current
+// run, or where it runs.
 func foot(s *Screen, it *item) (text string, style kit.Style) {
 	t := s.look.Theme
 	switch {
@@ -129,7 +129,7 @@ func foot(s *Screen, it *item) (text string, style kit.Style) {
 	case it.going != nil:
 		text, style = releases.InShort(it.going, s.snap.Now)+", by "+it.going.Actor.User, t.Busy
 	case !it.Settled:
-		text, style = "a proxy keeps something else for its next start than it has live; K makes it follow", t.Warn
+		text, style = "a proxy restart would switch colours; K saves the live colour", t.Warn
 	default:
 		style = t.Text
 		text = strings.Join([]string{version(it.Digest, ""), "on " + strings.Join(it.Engines, " "), "behind " + strings.Join(it.Proxies, " "), it.Environment}, " "+t.Glyph.Bullet+" ")

@@ -1,6 +1,6 @@
-// Package services is the picture of the services: whom their users get, both colours
-// with their releases, and what was done with them. Everything in it is made by pure
-// functions of what is known; the same rows feed the screen and the command line.
+// Package services shows blue-green services: the live colour, the release in each colour
+// and the history. Rows are pure functions of the known state and feed both the screen and
+// the command line.
 package services
 
 import (
@@ -15,38 +15,38 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// Row is one service as data: flat, with stable names. What is not known is null.
+// Row is one service as a flat record with stable field names. Unknown values are null.
 type Row struct {
 	Service     string     `json:"service"`
 	Environment string     `json:"environment"`
-	Live        string     `json:"live"`    // blue, green; "" when no colour is live everywhere
-	Seen        string     `json:"seen"`    // the colour that those proxies have live which answer; the same as live when all do
-	Settled     bool       `json:"settled"` // every proxy keeps what it has live
-	Version     string     `json:"version"` // of what is live: the tag
+	Live        string     `json:"live"`    // blue or green; "" unless one colour is live everywhere
+	Seen        string     `json:"seen"`    // the live colour on the proxies that answer; equals Live if all do
+	Settled     bool       `json:"settled"` // every proxy's saved config matches its live colour
+	Version     string     `json:"version"` // the live release's tag
 	Digest      string     `json:"digest"`
 	Health      string     `json:"health"` // healthy, unhealthy, starting, running (no check), stopped, missing, unknown
-	Run         string     `json:"run"`    // that deployed it
+	Run         string     `json:"run"`    // the run that deployed it
 	By          string     `json:"by"`
 	Deployed    *time.Time `json:"deployed"`
 	Sessions    *int       `json:"sessions"` // open requests and streams
 	Requests    *float64   `json:"requests_per_second"`
 	Errors      *float64   `json:"errors_per_second"`
 
-	Other         string     `json:"other"`       // the colour that is not live
+	Other         string     `json:"other"`       // the idle colour
 	OtherState    string     `json:"other_state"` // empty, ready, held (for a rollback), gate failed, not ready, unknown
 	OtherVersion  string     `json:"other_version"`
 	OtherDigest   string     `json:"other_digest"`
 	OtherHealth   string     `json:"other_health"`
 	OtherSessions *int       `json:"other_sessions"`
-	HeldUntil     *time.Time `json:"held_until"` // a rollback to it is kept so long
+	HeldUntil     *time.Time `json:"held_until"` // kept for rollback until this time
 	HeldBy        string     `json:"held_by"`
 
 	Engines []string `json:"engines"`
 	Proxies []string `json:"proxies"`
-	Error   string   `json:"error"` // why something is not known, or no colour is live
+	Error   string   `json:"error"` // why a value is unknown or no colour is live
 }
 
-// Rows lists services in the order of the fleet.
+// Rows returns a row for each service, in fleet order.
 func Rows(list []impact.Service, holds []actions.Hold, now time.Time) []Row {
 	out := make([]Row, len(list))
 	for i := range list {
@@ -107,7 +107,7 @@ func known(n int) *int {
 	return &n
 }
 
-// trouble is why something of a service is not known.
+// trouble explains why part of a service's state is unknown.
 func trouble(s *impact.Service) string {
 	var out []string
 	if s.Live == "" {
@@ -115,7 +115,7 @@ func trouble(s *impact.Service) string {
 	}
 	for _, p := range s.Proxies {
 		if p.Missed != "" {
-			out = append(out, fmt.Sprintf("%s missed the switch to %s: users who arrive there may still get %s", p.Name, p.Missed, p.Missed.Other()))
+			out = append(out, fmt.Sprintf("%s missed the switch to %s: its users may still be on %s", p.Name, p.Missed, p.Missed.Other()))
 		}
 		if p.Err != nil {
 			out = append(out, p.Err.Error())
@@ -129,7 +129,7 @@ func trouble(s *impact.Service) string {
 	return strings.Join(out, "; ")
 }
 
-// Health is how a colour is in all: as its worst container.
+// Health returns a colour's overall health, which is that of its worst container.
 func Health(c *impact.ColourState) string {
 	worst := ""
 	order := []string{"", "healthy", "running", "starting", "stopped", "missing", "unhealthy", "unknown"}
@@ -156,34 +156,34 @@ func health(p impact.Place) string {
 	return "running"
 }
 
-// Part is one container or one proxy of a service as data.
+// Part is one container or proxy of a service, as a flat record.
 type Part struct {
 	Type      string     `json:"type"` // container or proxy
 	Service   string     `json:"service"`
-	Colour    string     `json:"colour"` // of a container
-	Live      bool       `json:"live"`   // it is of the colour that is live
+	Colour    string     `json:"colour"` // containers only
+	Live      bool       `json:"live"`   // belongs to the live colour
 	Engine    string     `json:"engine"`
 	Name      string     `json:"name"`
 	ID        string     `json:"id"`
-	Address   string     `json:"address"` // where it is published
+	Address   string     `json:"address"` // published address
 	State     string     `json:"state"`
 	Health    string     `json:"health"`
 	Image     string     `json:"image"`
 	Version   string     `json:"version"`
 	Digest    string     `json:"digest"`
-	Run       string     `json:"run"` // that made it
+	Run       string     `json:"run"` // the run that created it
 	By        string     `json:"by"`
 	Created   *time.Time `json:"created"`
-	Replaced  bool       `json:"replaced"` // an earlier deploy left it
+	Replaced  bool       `json:"replaced"` // left over from an earlier deploy
 	HeldUntil *time.Time `json:"held_until"`
 
-	Kind    string `json:"kind"`    // of a proxy: haproxy, caddy, nginx, traefik
-	LiveIs  string `json:"live_is"` // what it has live, in its own words
-	KeptIs  string `json:"kept_is"` // and what it keeps for its next start
-	Settled bool   `json:"settled"` // both are the same
+	Kind    string `json:"kind"`    // proxies only: haproxy, caddy, nginx or traefik
+	LiveIs  string `json:"live_is"` // the live target, in the proxy's own terms
+	KeptIs  string `json:"kept_is"` // the target in its saved config
+	Settled bool   `json:"settled"` // the two match
 	Blue    *int   `json:"blue_sessions"`
 	Green   *int   `json:"green_sessions"`
-	Notes   string `json:"notes"` // what a switch costs or risks
+	Notes   string `json:"notes"` // costs or risks of a switch
 	Error   string `json:"error"`
 }
 

@@ -12,24 +12,23 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is the services of a fleet: the list, and on top of it the service that was
-// opened.
+// Screen shows a fleet's services as a list, or the details of one service.
 type Screen struct {
 	list   *lists.List[*Screen, *item]
-	detail *detail // nil: the list is shown
+	detail *detail // nil while the list is shown
 	look   screen.Look
 	snap   screen.Snapshot
 	w, h   int
 
-	wanted string // key of a service to open as soon as it is known
+	wanted string // key of a service to select once it appears
 	then   keymap.ID
 
-	looking map[string][]string // what is looked at; made anew when that changes
+	looking map[string][]string // the visible subjects; replaced when they change
 }
 
 var _ screen.Screen = (*Screen)(nil)
 
-// New returns the screen.
+// New returns the services screen.
 func New() *Screen {
 	s := &Screen{look: screen.Look{Theme: kit.NewTheme(true, false)}, snap: screen.Snapshot{Fleet: &fleet.Fleet{}}}
 	s.list = lists.New(s, &kind)
@@ -37,7 +36,7 @@ func New() *Screen {
 	return s
 }
 
-// Name implements screen.Screen, as do the methods below.
+// Name and the methods below implement screen.Screen.
 func (s *Screen) Name() string                 { return "services" }
 func (s *Screen) Looking() map[string][]string { return s.looking }
 func (s *Screen) Turn(int) tea.Cmd             { return nil }
@@ -61,7 +60,7 @@ func (s *Screen) Typing() bool {
 	return s.list.Typing()
 }
 
-// Type takes a key or a paste.
+// Type handles a key or a paste.
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	if s.detail != nil {
 		return s.detail.prompt.Key(msg)
@@ -69,7 +68,7 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	return s.list.Type(msg)
 }
 
-// current is the service that is open, or under the cursor.
+// current returns the open service, or the one under the cursor.
 func (s *Screen) current() *item {
 	if s.detail != nil {
 		return s.detail.it
@@ -78,13 +77,13 @@ func (s *Screen) current() *item {
 	return it
 }
 
-// Selection is what an act would work on: acts on services take one at a time, and
-// say so when several are marked.
+// Selection returns the targets for an action. Service actions take a single target and
+// report an error if several are marked.
 func (s *Screen) Selection() (out []fleet.Target) {
 	if s.detail != nil {
 		return []fleet.Target{s.detail.it.target()}
 	}
-	if s.wanted != "" { // what was meant is not known yet: the cursor is on something else
+	if s.wanted != "" { // the requested service has not appeared yet, so the cursor is on another
 		return nil
 	}
 	for _, it := range s.list.Items() {
@@ -93,7 +92,7 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
-// Do carries out a key.
+// Do handles a key binding.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if s.wanted != "" {
 		s.then = id
@@ -125,7 +124,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// open shows a service in detail.
+// open shows a service's details.
 func (s *Screen) open(it *item) {
 	s.detail = newDetail(s, it)
 	s.detail.resize(s.w, s.h)
@@ -137,7 +136,7 @@ func (s *Screen) leave() {
 	s.lookAt()
 }
 
-// lookAt tells what is looked at: the proxies of the service that is open, or of all.
+// lookAt records the visible proxies: those of the open service, or of all services.
 func (s *Screen) lookAt() {
 	s.looking = map[string][]string{}
 	for _, svc := range s.snap.Fleet.Services {
@@ -149,7 +148,8 @@ func (s *Screen) lookAt() {
 	}
 }
 
-// Back leaves, in this order: something within the place, the detail, the screen.
+// Back clears the detail view's filter, or else closes that view, or else clears the list's
+// filter or marks.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	if s.detail == nil {
@@ -179,7 +179,7 @@ func (s *Screen) Restyle(l screen.Look) {
 	}
 }
 
-// Refresh takes a new picture.
+// Refresh applies a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	others := s.snap.Fleet != snap.Fleet
 	s.snap = snap
@@ -206,7 +206,7 @@ func (s *Screen) View() string {
 		return s.detail.view()
 	}
 	view := s.list.View()
-	if strings.Count(view, "\n")+1 != s.h { // hardly any room
+	if strings.Count(view, "\n")+1 != s.h { // too short for the minimum layout
 		return strings.Join(kit.Lines(view, s.w, s.h), "\n")
 	}
 	return view
@@ -219,9 +219,9 @@ func (s *Screen) Cursor() *tea.Cursor {
 	return s.list.Cursor()
 }
 
-// Show goes to a service by its target's key, or to the list.
+// Show selects the service with the given target key, or returns to the list.
 func (s *Screen) Show(subject string) tea.Cmd {
-	if s.detail != nil && s.detail.it.Key() == subject { // its graph goes on
+	if s.detail != nil && s.detail.it.Key() == subject { // keep its graph running
 		return nil
 	}
 	s.leave()
@@ -229,7 +229,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	if subject == "" {
 		return nil
 	}
-	s.list.Unmark() // an act that follows means the subject
+	s.list.Unmark() // so that the next action applies to the subject
 	if !s.list.Show(subject) {
 		s.wanted = subject
 	}

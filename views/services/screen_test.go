@@ -269,13 +269,13 @@ func TestActsAreAboutWhatIsSelected(t *testing.T) {
 	if fmt.Sprint(r.acts) != "[service.deploy service.swap service.rollback service.retire service.settle acts]" {
 		t.Errorf("acts %v", r.acts)
 	}
-	r.Press("enter").See("api  ● green 3.2.0", "BLUE 3.1.7", "kept 22 min", "b brings them back to BLUE 3.1.7 until").Press("tab").See("○ blue held 22m for a rollback").Press("tab")
+	r.Press("enter").See("api  ● green 3.2.0", "BLUE 3.1.7", "kept 22 min", "b brings them back to BLUE 3.1.7 until").Press("tab").See("○ blue kept 22m for rollback").Press("tab")
 	target("api")
 	r.Press("D")
 	if a, ok := r.Last().(screen.Act); !ok || a.Action != "service.deploy" || a.Args["swap"] != "true" || a.Targets[0].Name != "api" {
 		t.Errorf("D asks for %+v", r.Last())
 	}
-	for key, want := range map[string]string{"x": "no run is going on with api", "u": "no run with api was left half way"} {
+	for key, want := range map[string]string{"x": "no active run on api", "u": "no unfinished run on api"} {
 		r.Press(key)
 		if m, ok := r.Last().(screen.Toast); !ok || !strings.Contains(m.Text, want) {
 			t.Errorf("%s: %+v", key, r.Last())
@@ -292,7 +292,7 @@ func TestARunIsSeen(t *testing.T) {
 	w := newWorld()
 	swapping(w)
 	r := newRobot(t, w, 140, 37)
-	r.See("◐ swap 3/5: drain blue, 3 open, 16s left", "◐ 1 being changed")
+	r.See("◐ swap 3/5: drain blue, 3 open, 16s left", "◐ 1 changing")
 	r.Press("enter").See("◐ swap web from blue 1.9.1 to green 1.9.2", "◐ drain blue", "████████░░ 3 open, 16s left", "○ keep blue for 30m0s", "x cancels it", "green held for 10s: 812 answers, 0 errors")
 	if r.Press("x"); r.Last() != (screen.RunAct{Run: "r9", What: "cancel"}) {
 		t.Errorf("x asks for %+v", r.Last())
@@ -303,11 +303,11 @@ func TestARunIsSeen(t *testing.T) {
 	w.runs[0].Alive = false
 	w.runs[0].Steps[3].Status = actions.Pending
 	r.Tick()
-	r.See("! left half way: swap web", "u goes on with it")
+	r.See("! unfinished: swap web", "u resumes it")
 	if r.Press("u"); r.Last() != (screen.RunAct{Run: "r9", What: "resume"}) {
 		t.Errorf("u asks for %+v", r.Last())
 	}
-	r.Press("esc").See("! swap unfinished", "! 1 left half way")
+	r.Press("esc").See("! swap unfinished", "! 1 unfinished")
 }
 
 func TestWhatIsLookedAt(t *testing.T) {

@@ -17,29 +17,29 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// sideName is the columns of the names on the left of two colours.
+// sideName is the width of the label column next to the two colours.
 const sideName = 10
 
-// sides writes values of both colours side by side, blue on the left always: who
-// comes back finds them where they were.
+// sides writes the values of both colours side by side. Blue is always on the left, so
+// nothing moves after a swap.
 type sides struct {
 	*kit.Sheet
-	w int // of one side
+	w int // width of one side
 }
 
-// put adds a line; a value may bring styles of its own.
+// put adds a line. The values may contain styles.
 func (s sides) put(name string, blue, green string) {
 	t := s.Theme
 	s.Lines = append(s.Lines, t.Dim.Paint(kit.Fit(name, sideName, false, t.Glyph.Ellipsis))+" "+
 		kit.Fit(blue, s.w, false, t.Glyph.Ellipsis)+"  "+kit.Cut(green, s.w, t.Glyph.Ellipsis))
 }
 
-// both adds a line of what a function says of each colour.
+// both adds a line with the result of calling of on each colour.
 func (s sides) both(name string, of func(*impact.ColourState) string, blue, green *impact.ColourState) {
 	s.put(name, of(blue), of(green))
 }
 
-// colours puts both colours side by side.
+// colours renders both colours side by side.
 func (d *detail) colours(sheet *kit.Sheet, w int) {
 	t, it, now := sheet.Theme, d.it, d.s.snap.Now
 	s := sides{sheet, max(8, (w-sideName-3)/2)}
@@ -84,18 +84,18 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 		if c.Sessions < 0 {
 			return t.Unknown.Paint(t.Glyph.Unknown)
 		}
-		return fmt.Sprintf("%d requests and streams", c.Sessions)
+		return fleet.Count(c.Sessions, "session")
 	}, blue, green)
 	d.rates(s, "requests", t.Text, func(r traffic.Rate) float64 { return r.Requests })
 	d.rates(s, "errors", t.Bad, func(r traffic.Rate) float64 { return r.Errors })
 	for _, c := range []*impact.ColourState{blue, green} {
 		if c.Migration() {
-			told(sheet, w, "", t.Warn, t.Glyph.Warn+" "+string(c.Colour)+" came with a contract migration: what ran before it may not work any more")
+			told(sheet, w, "", t.Warn, t.Glyph.Warn+" "+string(c.Colour)+" included a contract migration: older releases may no longer work")
 		}
 	}
 }
 
-// role says what a colour is just now.
+// role describes a colour's current role.
 func (d *detail) role(c *impact.ColourState) string {
 	t, it := d.s.look.Theme, d.it
 	name := string(c.Colour)
@@ -107,28 +107,28 @@ func (d *detail) role(c *impact.ColourState) string {
 	}
 	state := it.OtherState
 	if it.HeldUntil != nil {
-		state = fmt.Sprintf("held %s for a rollback", kit.Age(it.HeldUntil.Sub(d.s.snap.Now)))
+		state = fmt.Sprintf("kept %s for rollback", kit.Age(it.HeldUntil.Sub(d.s.snap.Now)))
 	}
 	return t.Off.Paint(t.Glyph.Off) + " " + d.ink(c.Colour).Paint(name) + " " + state
 }
 
-// gate says how a release did at its gate, as far as the runs tell.
+// gate describes a release's gate result, if it is in the recent runs.
 func (d *detail) gate(c *impact.ColourState, g releases.Gate) string {
 	t := d.s.look.Theme
 	switch {
 	case c.Empty():
 		return t.Dim.Paint(none)
 	case g.Status == "":
-		return t.Dim.Paint("not among the newest runs")
+		return t.Dim.Paint("unknown (not in recent runs)")
 	case g.Previews > 0:
-		return fmt.Sprintf("%s, %d previews", g.Status, g.Previews)
+		return fmt.Sprintf("%s, %s", g.Status, fleet.Count(g.Previews, "test request"))
 	case g.Status == actions.Succeeded:
-		return t.Warn.Paint(t.Glyph.Warn + " answers not checked")
+		return t.Warn.Paint(t.Glyph.Warn + " responses not checked")
 	}
 	return string(g.Status)
 }
 
-// healthSign is the glyph of a health by its word.
+// healthSign returns the glyph for a health status.
 func healthSign(t *kit.Theme, word string) string {
 	switch word {
 	case "healthy", "running":
@@ -147,7 +147,7 @@ func healthText(t *kit.Theme, word string) string {
 	return healthStyle(t, word).Paint(healthSign(t, word) + " " + orNone(word))
 }
 
-// place is a colour on one engine.
+// place describes a colour on one engine.
 func (d *detail) place(p impact.Place) string {
 	t := d.s.look.Theme
 	word := health(p)
@@ -168,10 +168,10 @@ func (d *detail) place(p impact.Place) string {
 	return healthStyle(t, health(p)).Paint(healthSign(t, health(p))+" "+word) + " " + p.Container.Name + more
 }
 
-// sparkStep is the time of one column of a sparkline.
+// sparkStep is the time covered by one sparkline column.
 const sparkStep = 2 * time.Second
 
-// rates adds a line of a rate of both colours, on one scale, with its past.
+// rates adds a line with a rate and its history for both colours, on a shared scale.
 func (d *detail) rates(s sides, name string, style kit.Style, of func(traffic.Rate) float64) {
 	t := s.Theme
 	width := max(0, min(30, s.w-8))
@@ -206,8 +206,9 @@ func zeroNaN(n float64) float64 {
 	return n
 }
 
-// series is a rate over time, n steps up to the newest sample, over all proxies; NaN
-// where one of them does not know. A sample holds for the time since the one before.
+// series returns n steps of a rate, summed over all proxies and ending at the newest sample.
+// A step is NaN if any proxy has no value for it. Each sample covers the time since the
+// previous one.
 func series(proxies []impact.ProxyState, c fleet.Colour, n int, of func(traffic.Rate) float64) []float64 {
 	var end time.Time
 	for _, p := range proxies {
@@ -230,7 +231,7 @@ func series(proxies []impact.ProxyState, c fleet.Colour, n int, of func(traffic.
 
 func rateAt(past []traffic.Sample, c fleet.Colour, at time.Time, of func(traffic.Rate) float64) float64 {
 	last := past[len(past)-1]
-	if at.After(last.At) && at.Sub(last.At) < sparkStep { // this proxy is read a moment later than another
+	if at.After(last.At) && at.Sub(last.At) < sparkStep { // proxies are read at slightly different times
 		at = last.At
 	}
 	for i := len(past) - 1; i >= 0; i-- {
@@ -245,11 +246,10 @@ func rateAt(past []traffic.Sample, c fleet.Colour, at time.Time, of func(traffic
 	return math.NaN()
 }
 
-// proxies tells of each proxy what it has live, what it keeps, and what a switch
-// costs.
+// proxies shows each proxy's live colour, its saved config and the cost of a switch.
 func (d *detail) proxies(s *kit.Sheet, w int) {
 	t, now := s.Theme, d.s.snap.Now
-	s.Head("Proxies, in the order in which they are switched")
+	s.Head("Proxies, in switch order")
 	for _, p := range d.it.svc.Proxies {
 		name := t.Strong.Paint(p.Name)
 		if p.Kind != p.Name {
@@ -269,12 +269,12 @@ func (d *detail) proxies(s *kit.Sheet, w int) {
 		if v.Live == "" {
 			glyph, says = t.Bad.Paint(t.Glyph.Bad), v.LiveName+": "+v.Why
 		}
-		kept := "keeps the same"
+		kept := "saved config matches"
 		switch {
 		case !v.Keeps:
-			kept = "what it keeps cannot be seen"
+			kept = "saved config unknown"
 		case !v.Agrees():
-			glyph, kept = t.Warn.Paint(t.Glyph.Warn), t.Warn.Paint("keeps "+orName(v.Kept, v.KeptName)+" for its next start; K makes it follow")
+			glyph, kept = t.Warn.Paint(t.Glyph.Warn), t.Warn.Paint("saved config says "+orName(v.Kept, v.KeptName)+"; K fixes it")
 		}
 		right := t.Dim.Paint(" <" + kit.Age(screen.Within(max(0, now.Sub(p.At)))))
 		if p.Err != nil {
@@ -288,7 +288,7 @@ func (d *detail) proxies(s *kit.Sheet, w int) {
 			}
 		}
 		if v.Leaving > 0 {
-			s.Dim(fmt.Sprintf("    %d old processes finish their connections", v.Leaving))
+			s.Dim("    " + fleet.Count(v.Leaving, "old process") + " draining connections")
 		}
 		for _, n := range v.Notes {
 			told(s, w, "    ", t.Dim, n)
@@ -297,12 +297,12 @@ func (d *detail) proxies(s *kit.Sheet, w int) {
 			told(s, w, "    ", t.Warn, v.Insecure)
 		}
 		if p.Err != nil {
-			told(s, w, "    ", t.Warn, "does not answer now: "+p.Err.Error())
+			told(s, w, "    ", t.Warn, "not answering: "+p.Err.Error())
 		}
 	}
 }
 
-// told adds a text on as many lines as it takes.
+// told adds text, wrapped to width w.
 func told(s *kit.Sheet, w int, indent string, style kit.Style, text string) {
 	for _, l := range kit.Wrap(text, max(10, w-len(indent))) {
 		s.Text(indent + style.Paint(l))
@@ -316,10 +316,10 @@ func orName(c fleet.Colour, name string) string {
 	return name
 }
 
-// timeline is what was done with the service, newest first.
+// timeline lists the service's recent runs, newest first.
 func (d *detail) timeline(s *kit.Sheet, w int) {
 	t, now := s.Theme, d.s.snap.Now
-	s.Head("What was done, newest first")
+	s.Head("Recent runs")
 	n := 0
 	watched := map[string]string{}
 	for i := range d.s.snap.Runs {
@@ -338,9 +338,9 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 		if e.Was != "" {
 			what += t.Dim.Paint(" was " + e.Was)
 		}
-		right := " " + e.User + " " + screen.Since(e.Created, now)
+		right := " " + e.User + " " + screen.Since(e.Created, now) + " ago"
 		if e.Ended != nil {
-			right = " " + kit.Age(e.Ended.Sub(e.Created)) + " long," + right
+			right = " took " + kit.Age(e.Ended.Sub(e.Created)) + "," + right
 		}
 		s.Text(kit.Join(style.Paint(glyph)+" "+what, t.Dim.Paint(right), w, t.Glyph.Ellipsis))
 		switch {
@@ -353,10 +353,10 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 			told(s, w, "    ", t.Dim, text)
 		}
 		if e.Reason != "" {
-			told(s, w, "    ", t.Dim, "because: "+e.Reason)
+			told(s, w, "    ", t.Dim, "reason: "+e.Reason)
 		}
 	}
 	if n == 0 {
-		s.Dim("nothing among the newest runs")
+		s.Dim("no recent runs")
 	}
 }

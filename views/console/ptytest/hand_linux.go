@@ -7,9 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// rest waits until the program has read what was pressed: a hand is slower than any
-// program, and keys that arrive together are taken for pasted text. One that does not
-// read is not waited for.
+// rest waits until the program has read the last key, because keys that arrive together
+// would be treated as a paste. It gives up if the program is not reading.
 func (s *Session) rest() {
 	n, err := unix.IoctlGetInt(int(s.tty.Fd()), unix.TIOCGPTN)
 	if err != nil {
@@ -21,7 +20,7 @@ func (s *Session) rest() {
 	}
 	defer unix.Close(keyboard)
 	for range 200 {
-		time.Sleep(5 * time.Millisecond) // the kernel takes a moment to hand a key over
+		time.Sleep(5 * time.Millisecond) // the kernel needs a moment to deliver the key
 		if waiting, err := unix.IoctlGetInt(keyboard, unix.TIOCINQ); err != nil || waiting == 0 {
 			return
 		}

@@ -17,7 +17,7 @@ import (
 	"github.com/creack/pty"
 )
 
-// Session is a program that runs in a pseudo-terminal.
+// Session is a program running in a pseudo-terminal.
 type Session struct {
 	Cmd   *exec.Cmd
 	Start time.Time
@@ -36,21 +36,21 @@ type Session struct {
 	exit    error
 }
 
-// Write is one piece of output: when it was read and how long it was.
+// Write records one chunk of output: when it was read and its length.
 type Write struct {
 	At    time.Time
 	Bytes int
 }
 
-// Options of a session; zero values take 80x24 and xterm-256color.
+// Options configures a session. The zero value gives 80x24 and xterm-256color.
 type Options struct {
 	Width, Height int
-	Env           []string // NAME=value; a bare NAME is taken out of the environment
+	Env           []string // NAME=value; a bare NAME unsets the variable
 	Dir           string
-	Rate          int // bytes a second at which output is read, 0: at once
+	Rate          int // output read rate in bytes per second; 0 means unlimited
 }
 
-// Open starts a program. The test's end kills it if it still runs.
+// Open starts a program. It is killed if it is still running when the test ends.
 func Open(tb testing.TB, o Options, argv ...string) *Session {
 	tb.Helper()
 	w, h := o.Width, o.Height
@@ -137,23 +137,23 @@ func (s *Session) read() {
 	s.mu.Unlock()
 }
 
-// Screen is the text on the screen, a line each, without trailing spaces.
+// Screen returns the text on the screen, without trailing spaces on each line.
 func (s *Session) Screen() string { s.mu.Lock(); defer s.mu.Unlock(); return s.vt.text() }
 
 // Alt reports whether the alternate screen is on.
 func (s *Session) Alt() bool { s.mu.Lock(); defer s.mu.Unlock(); return s.vt.alt }
 
-// Strings are the operating system commands and the like that were received.
+// Strings returns the control strings (OSC, DCS and so on) received so far.
 func (s *Session) Strings() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append([]string(nil), s.vt.osc...)
 }
 
-// Raw is everything the program wrote.
+// Raw returns everything the program has written.
 func (s *Session) Raw() string { s.mu.Lock(); defer s.mu.Unlock(); return string(s.raw) }
 
-// Bytes is how much the program has written.
+// Bytes returns the number of bytes the program has written.
 func (s *Session) Bytes() int { s.mu.Lock(); defer s.mu.Unlock(); return s.total }
 
 // Since returns the writes that were read at or after t.
@@ -167,14 +167,14 @@ func (s *Session) Since(t time.Time) []Write {
 	return append([]Write(nil), s.writes[i:]...)
 }
 
-// Until waits until the screen satisfies ok, and returns when it did. The test
-// fails with the screen as it is when that takes longer than limit, or when the
-// program ends. The session is locked while ok runs.
+// Until waits until the screen satisfies ok and returns the time at which it did. If that
+// takes longer than limit, or the program exits, the test fails and prints the screen. The
+// session is locked while ok runs.
 func (s *Session) Until(what string, limit time.Duration, ok func(screen string) bool) time.Time {
 	s.tb.Helper()
 	at, done := s.until(limit, ok)
 	if !done {
-		s.tb.Fatalf("no %s within %v; the program ended: %v; the screen is:\n%s", what, limit, s.Gone(), s.Screen())
+		s.tb.Fatalf("no %s within %v; program exited: %v; screen:\n%s", what, limit, s.Gone(), s.Screen())
 	}
 	return at
 }
@@ -229,8 +229,8 @@ var keys = map[string]string{"esc": "\x1b", "enter": "\r", "up": "\x1b[A", "down
 	"pgdown": "\x1b[6~", "pgup": "\x1b[5~", "home": "\x1b[H", "end": "\x1b[F", "tab": "\t", "shift+tab": "\x1b[Z", "space": " ",
 	"backspace": "\x7f", "ctrl+c": "\x03", "ctrl+d": "\x04", "ctrl+l": "\x0c", "ctrl+p": "\x10", "ctrl+u": "\x15"}
 
-// Press writes keys by name, one after another; what is no name is written at once,
-// as a paste is by a terminal that does not mark it.
+// Press sends named keys one at a time. Any other string is written in one piece, like a
+// paste on a terminal without bracketed paste.
 func (s *Session) Press(names ...string) {
 	for _, n := range names {
 		if k, ok := keys[n]; ok {
@@ -250,7 +250,7 @@ func (s *Session) Insist(key, text string) {
 			return
 		}
 	}
-	s.tb.Fatalf("%s never brought %q; the screen is:\n%s", key, text, s.Screen())
+	s.tb.Fatalf("%s never produced %q; screen:\n%s", key, text, s.Screen())
 }
 
 // Resize changes the size of the terminal.
@@ -261,7 +261,7 @@ func (s *Session) Resize(w, h int) {
 	pty.Setsize(s.tty, &pty.Winsize{Rows: uint16(h), Cols: uint16(w)})
 }
 
-// Stall stops reading the output, as a dead link or ctrl+s does, or goes on.
+// Stall stops or resumes reading the output, to simulate a dead link or ctrl+s.
 func (s *Session) Stall(on bool) {
 	s.mu.Lock()
 	s.stalled = on
@@ -269,15 +269,14 @@ func (s *Session) Stall(on bool) {
 	s.mu.Unlock()
 }
 
-// Gone reports whether the program has ended.
+// Gone reports whether the program has exited.
 func (s *Session) Gone() bool { s.mu.Lock(); defer s.mu.Unlock(); return s.gone }
 
-// Exit waits for the end of the program and returns its exit code, -1 when a
-// signal ended it.
+// Exit waits for the program to exit and returns its exit code, or -1 if a signal killed it.
 func (s *Session) Exit(limit time.Duration) int {
 	s.tb.Helper()
 	if !s.wait(limit) {
-		s.tb.Fatalf("the program did not end within %v; the screen is:\n%s", limit, s.Screen())
+		s.tb.Fatalf("the program did not exit within %v; screen:\n%s", limit, s.Screen())
 	}
 	return s.Cmd.ProcessState.ExitCode()
 }
@@ -294,10 +293,10 @@ func (s *Session) wait(limit time.Duration) bool {
 	return s.gone
 }
 
-// HangUp closes the terminal, as the loss of an SSH session does.
+// HangUp closes the terminal, simulating a lost SSH session.
 func (s *Session) HangUp() { s.Cmd.Process.Signal(syscall.SIGHUP); s.tty.Close() }
 
-// CPU is the time that the program's threads have run (Linux).
+// CPU returns the CPU time used by the program's threads (Linux only).
 func (s *Session) CPU() time.Duration {
 	var sum time.Duration
 	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", s.Cmd.Process.Pid))
@@ -311,7 +310,7 @@ func (s *Session) CPU() time.Duration {
 	return sum
 }
 
-// PeakMemory is the largest resident size so far in bytes (Linux, VmHWM).
+// PeakMemory returns the peak resident size in bytes (Linux only, VmHWM).
 func (s *Session) PeakMemory() int64 {
 	b, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.Cmd.Process.Pid))
 	for l := range strings.SplitSeq(string(b), "\n") {

@@ -1,6 +1,6 @@
-// Package ptytest drives a terminal program in a pseudo-terminal: it presses
-// keys, keeps a model of the screen and meters bytes and time. Tests and
-// benchmarks of the real binary use it; nothing else does.
+// Package ptytest drives a terminal program in a pseudo-terminal: it presses keys, models
+// the screen and measures bytes and time. It is used only by tests and benchmarks of the
+// real binary.
 package ptytest
 
 import (
@@ -24,11 +24,11 @@ type vt struct {
 	top, bot int // scroll region, inclusive
 	wrapNext bool
 	last     string
-	pending  []byte // a sequence that has not ended yet
+	pending  []byte // an incomplete sequence
 	replies  []byte
 	alt      bool
 	osc      []string // every OSC, DCS, APC, PM and SOS string received
-	acks     int      // primary device attributes asked for
+	acks     int      // number of primary device attribute queries
 }
 
 func newVT(w, h int) *vt {
@@ -85,8 +85,8 @@ func (t *vt) write(p []byte) {
 	t.pending = append(t.pending[:0], b...)
 }
 
-// step consumes one control or character and returns its length, 0 when it has
-// not arrived whole.
+// step consumes one control sequence or character and returns its length, or 0 if it is
+// incomplete.
 func (t *vt) step(b []byte) int {
 	switch c := b[0]; {
 	case c == 0x1b:
@@ -113,7 +113,7 @@ func (t *vt) step(b []byte) int {
 
 func (t *vt) put(s string) {
 	w := ansi.StringWidth(s)
-	if w == 0 { // joins what stands before
+	if w == 0 { // combines with the previous character
 		if t.x > 0 {
 			i := t.x - 1
 			if t.wrapNext {
