@@ -10,7 +10,7 @@ const (
 	Power      Scope = "power"
 	Host       Scope = "host detail"
 	Hosts      Scope = "hosts"
-	HostFacts  Scope = "facts of a host"
+	HostFacts  Scope = "host facts"
 	HostOutput Scope = "command output"
 	Changes    Scope = "changes"
 	Containers Scope = "containers"
@@ -260,12 +260,12 @@ var Table = []Binding{
 	{ActBoot, Host, []string{"B"}, "boot", "set the boot device", 0},
 	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
-	{Login, Hosts, []string{"e"}, "ssh", "open your own ssh on this host", 12},
+	{Login, Hosts, []string{"e"}, "ssh", "open an SSH session on this host", 12},
 	{RunCommand, Hosts, []string{"!"}, "run", "run a command on this or marked hosts", 14},
 	{Acts, Hosts, []string{"a"}, "actions", "show actions for this or marked hosts", 50},
 	{Group, Hosts, []string{"b"}, "all hosts", "switch between summary and all hosts", 65},
 
-	{Login, HostFacts, []string{"e"}, "ssh", "open your own ssh on this host", 10},
+	{Login, HostFacts, []string{"e"}, "ssh", "open an SSH session on this host", 10},
 	{RunCommand, HostFacts, []string{"!"}, "run", "run a command on this host", 20},
 	{Acts, HostFacts, []string{"a"}, "actions", "show actions", 30},
 	{Wrap, HostFacts, []string{"w"}, "", "wrap long lines", 0},

@@ -43,8 +43,8 @@ type Demo struct {
 type Options struct {
 	Args    []string // excluding the program name
 	Version string   // "" means use the build info
-	Commit  string   // the same
-	Date    string   // the same; of the commit, RFC 3339
+	Commit  string   // likewise
+	Date    string   // likewise; the commit date, RFC 3339
 
 	// StartDemo starts the embedded fleet. It is supplied by main, the only package allowed
 	// to import the lab.

@@ -30,10 +30,10 @@ type handoverRow struct {
 	Until   *time.Time `json:"until"`
 }
 
-// handoverSections are the parts of the notes, in order. One without a text for the
-// empty case is left out when it is empty.
+// handoverSections lists the sections of the notes, in order. An empty section is omitted
+// unless it has a placeholder text.
 var handoverSections = []struct{ name, title, empty string }{
-	{"problems", "Still wrong", "No problems."},
+	{"problems", "Open problems", "No problems."},
 	{"unfinished", "Running or unfinished", ""},
 	{"changes", "Changes", "No runs."},
 	{"ending", "Ending soon", "Nothing."},
@@ -77,8 +77,8 @@ colours end soon.`,
 	return c
 }
 
-// readShift gives snap the runs since a time, plus older unfinished ones. A snapshot
-// tolerates an unreadable ledger; this does not, because "no holds" would be a lie.
+// readShift adds the runs since a given time to snap, plus older unfinished ones. Unlike a
+// snapshot, it fails if the ledger is unreadable, because "no holds" would be a lie.
 func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.Time) (err error) {
 	ctx, cancel := a.limited(ctx, readLimit)
 	defer cancel()
@@ -100,8 +100,8 @@ func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.T
 	return err
 }
 
-// problemNotes lists the problems. A start time after start only tells when this
-// command first noticed the problem, so it counts as unknown.
+// problemNotes lists the problems. A start time later than start is just when this command
+// first noticed the problem, so it counts as unknown.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	for _, p := range impact.Causes(snap.Problems) {
 		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: p.Acked}

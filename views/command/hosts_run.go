@@ -25,8 +25,8 @@ import (
 	"ringside/views/hosts"
 )
 
-// hostAction completes the command of an action on hosts. split separates the hosts from the
-// other words, which it puts into values. direct may do the work without a plan.
+// hostAction sets up the command for an action on hosts. split separates the hosts from the
+// other arguments, which it stores in values. direct may do the work without a plan.
 func (a *app) hostAction(c *cobra.Command, id string, split func(args []string, values actions.Args) []string,
 	direct func(context.Context, []fleet.Host, actions.Args) (done bool, err error)) *cobra.Command {
 	x, _ := a.registry.Get(id)
@@ -120,7 +120,7 @@ func (a *app) sshHosts(picked []fleet.Host) (out []*ssh.Host, names []string) {
 func (a *app) runReadOnly(ctx context.Context, picked []fleet.Host, values actions.Args) error {
 	list, names := a.sshHosts(picked)
 	if a.flags.dryRun {
-		a.complain("%s is read-only and would run at once on %s", values["command"], fleet.Fold(names))
+		a.complain("%s is read-only and would run immediately on %s", values["command"], fleet.Fold(names))
 		return nil
 	}
 	limit, _ := time.ParseDuration(values["timeout"])
@@ -169,7 +169,7 @@ func (a *app) printOutcomes(outcomes []host.Outcome) error {
 	return nil
 }
 
-// Bounds of fetch, which holds each file in memory.
+// Limits for fetch, which holds each file in memory.
 const (
 	fetchLimit    = 64 << 20
 	fetchParallel = 16
@@ -217,7 +217,7 @@ func (a *app) hostsFetch() *cobra.Command {
 }
 
 func (a *app) fetch(ctx context.Context, h *ssh.Host, turns chan struct{}, from, to string) error {
-	if err := h.Verify(ctx, time.Hour); err != nil { // first, so that a mute host takes no turn
+	if err := h.Verify(ctx, time.Hour); err != nil { // verify first, so an unresponsive host does not occupy a slot
 		return err
 	}
 	turns <- struct{}{}

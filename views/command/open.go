@@ -8,7 +8,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// openCommand is the command `open`.
+// openCommand returns the `open` command.
 func (a *app) openCommand() *cobra.Command {
 	return &cobra.Command{Use: "open SUBJECT", Short: "Open the console at the host, container or run that an alert names", Args: cobra.MinimumNArgs(1),
 		Long: `Open the console at SUBJECT: a name, a DNS name or IP address with or without a

@@ -13,7 +13,7 @@ import (
 type versionRow struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit"`
-	Date     string `json:"date"` // of the commit, RFC 3339
+	Date     string `json:"date"` // commit date, RFC 3339
 	Go       string `json:"go"`
 	Platform string `json:"platform"`
 }

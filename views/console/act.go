@@ -19,17 +19,18 @@ import (
 	"ringside/views/screen"
 )
 
-// toggles are actions whose key means the opposite where they make no sense.
+// toggles maps an action to its opposite, which its key triggers when the action does not
+// apply.
 var toggles = map[string]string{"container.pause": "container.unpause"}
 
-// act plans an action, after asking for what it must know.
+// act plans an action, first prompting for any arguments it needs.
 func (m *model) act(a screen.Act) tea.Cmd {
 	if len(a.Targets) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "nothing is selected to act on"})
+		return m.toast(screen.Toast{Bad: true, Text: "nothing selected"})
 	}
 	action, ok := m.o.Registry.Get(a.Action)
 	if !ok {
-		return m.toast(screen.Toast{Bad: true, Text: "there is no action " + a.Action})
+		return m.toast(screen.Toast{Bad: true, Text: "unknown action " + a.Action})
 	}
 	why := m.why(action, a.Targets)
 	if other, ok := m.o.Registry.Get(toggles[a.Action]); ok && why != "" && m.why(other, a.Targets) == "" {
@@ -44,22 +45,21 @@ func (m *model) act(a screen.Act) tea.Cmd {
 	return m.plan(action, a.Targets, a.Args)
 }
 
-// why says why an action makes no sense just now, "" when it does.
+// why returns the reason an action does not apply to targets, or "" if it does.
 func (m *model) why(a actions.Action, targets []fleet.Target) string {
 	switch {
 	case len(targets) > 1 && !a.Many:
-		return "it takes one at a time"
+		return "works on one target at a time"
 	case targets[0].Kind != a.Takes:
-		return "it is for a " + a.Takes
+		return "applies only to a " + a.Takes
 	case a.Why != nil:
 		return a.Why(m.o.Env, targets)
 	}
 	return ""
 }
 
-// asks reports whether an action cannot be planned without asking: it needs an
-// argument that is not given, or, with none given, one that only the present state
-// can suggest.
+// asks reports whether an action needs a prompt before planning: a required argument is
+// missing, or no arguments were given and one has a suggestion based on the current state.
 func asks(a actions.Action, have actions.Args) bool {
 	for _, x := range a.Args {
 		if x.Required && have[x.Name] == "" || x.Suggest != nil && have == nil {
@@ -69,8 +69,8 @@ func asks(a actions.Action, have actions.Args) bool {
 	return false
 }
 
-// ask offers the values that are known of the first argument that is needed, and takes
-// another one that is typed; without such an argument it asks for all of them.
+// ask offers the known values for the first missing argument that has choices, and also
+// accepts a typed value. If there is no such argument, it opens the full form.
 func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
 	i := slices.IndexFunc(a.Args, func(x actions.Arg) bool { return x.Required && have[x.Name] == "" && x.Choices != nil })
 	if i < 0 {
@@ -124,7 +124,7 @@ func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args)
 	}))
 }
 
-// moreLimit bounds the question for further values.
+// moreLimit is the timeout for fetching additional choices.
 const moreLimit = 5 * time.Second
 
 func offers(choices []actions.Choice) (items []kit.Item) {
@@ -134,7 +134,7 @@ func offers(choices []actions.Choice) (items []kit.Item) {
 	return items
 }
 
-// form asks for the arguments of an action, then plans it.
+// form prompts for an action's arguments, then plans it.
 func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args) tea.Cmd {
 	fields := make([]kit.Field, len(a.Args))
 	for i, x := range a.Args {
@@ -148,7 +148,7 @@ func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args
 		f.Check = func(text string) error {
 			switch {
 			case text == "" && x.Required:
-				return fmt.Errorf("%s is needed", x.Name)
+				return fmt.Errorf("%s is required", x.Name)
 			case text == "" || x.Check == nil:
 				return nil
 			}
@@ -187,7 +187,7 @@ func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args
 	return m.open(newPlanDialog(op, m.o.Runner, m.o.ReadOnly, m.o.Env.Now), m.followUp)
 }
 
-// followUp carries out what a plan dialog asked for when it closed.
+// followUp handles the request that a plan dialog returned when it closed.
 func (m *model) followUp(result any) tea.Cmd {
 	switch r := result.(type) {
 	case screen.RunAct:
@@ -202,7 +202,7 @@ func (m *model) followUp(result any) tea.Cmd {
 	return nil
 }
 
-// spoken are the verbs that make no sense in a title without their command's noun.
+// spoken holds titles for actions whose verb is unclear without its parent command.
 var spoken = map[string]string{"power.on": "power on", "power.off": "power off", "power.force": "force off", "power.cycle": "power cycle", "sync.run": "sync"}
 
 func title(a actions.Action, targets []fleet.Target) string {
@@ -210,18 +210,18 @@ func title(a actions.Action, targets []fleet.Target) string {
 	if len(targets) == 1 {
 		return verb + " " + targets[0].String()
 	}
-	return verb + " " + plural(len(targets), targets[0].Kind)
+	return verb + " " + fleet.Count(len(targets), targets[0].Kind)
 }
 
-// menu offers all acts for the targets; those that make no sense say why.
+// menu lists all actions for the targets. Those that do not apply show the reason.
 func (m *model) menu(targets []fleet.Target) tea.Cmd {
 	if len(targets) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "nothing is selected to act on"})
+		return m.toast(screen.Toast{Bad: true, Text: "nothing selected"})
 	}
 	list := m.o.Registry.All(targets[0].Kind)
 	letters := map[string]bool{}
 	items := make([]kit.Item, len(list))
-	for i, a := range list { // a key means in the menu what it means outside of it
+	for i, a := range list { // use the same keys as outside the menu
 		items[i] = kit.Item{ID: a.ID, Key: m.o.Keys.Key(keymap.ID(a.ID)), Title: a.Verb, Why: m.why(a, targets)}
 		letters[items[i].Key] = true
 	}
@@ -239,7 +239,7 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 		return m.toast(screen.Toast{Bad: true, Text: "no actions for a " + targets[0].Kind})
 	}
 	what := named(targets)
-	return m.open(kit.NewMenu("Act on "+what, items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
+	return m.open(kit.NewMenu("Actions for "+what, items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
 		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
 			return notes[i].start(m, targets)
@@ -248,10 +248,12 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 	})
 }
 
-// gentle are the actions that take nothing away, in the order in which a menu prefers them.
+// gentle lists the non-destructive actions, in order of preference for the initial
+// selection.
 var gentle = []string{"power.on", "container.start", "container.unpause", "power.identify"}
 
-// harmless is where a menu's cursor starts, so that a hasty enter does not plan a shutdown.
+// harmless returns the menu's initial selection, so that a hasty enter does not plan a
+// shutdown.
 func harmless(items []kit.Item) string {
 	for _, id := range gentle {
 		if slices.ContainsFunc(items, func(it kit.Item) bool { return it.ID == id && it.Why == "" }) {
@@ -261,9 +263,8 @@ func harmless(items []kit.Item) string {
 	return ""
 }
 
-// letter takes the first letter of a word that no other entry has, or else its
-// capital; the order of the entries is fixed, so an entry's letter is always the
-// same.
+// letter picks the first letter of word that is not taken, falling back to capitals. Entries
+// come in a fixed order, so each always gets the same letter.
 func letter(word string, taken map[string]bool) string {
 	for _, r := range word + strings.ToUpper(word) {
 		if l := string(r); unicode.IsLetter(r) && !taken[l] {

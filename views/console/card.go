@@ -9,8 +9,8 @@ import (
 	"ringside/views/kit"
 )
 
-// cardKey opens the card in the demo, wherever the key has no other meaning. On the card
-// it plays every scene.
+// cardKey opens the card in the demo, wherever the key is otherwise unbound. On the card, it
+// plays every scene.
 const cardKey = "t"
 
 // card is "Try this", the demo's greeting. Its result is the scenes to play, or a key that
@@ -67,7 +67,7 @@ func (c *card) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	return nil, nil, false
 }
 
-// Widths of the card's lines, and of the titles in them.
+// Widths of the card's lines and titles.
 const (
 	cardWidth = 66
 	cardTitle = 29
@@ -88,5 +88,5 @@ func (c *card) View(w, h int) string {
 	}
 	lines = append(lines, "")
 	line(len(tour.Scenes), cardKey, "Watch them all, in a minute", "any key takes over")
-	return t.Dialog("Try this", "everything here is safe to break", append(lines, ""), w, h, "enter", "play", "esc", "look around by yourself")
+	return t.Dialog("Try this", "everything here is safe to break", append(lines, ""), w, h, "enter", "play", "esc", "explore on your own")
 }

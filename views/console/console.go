@@ -1,6 +1,6 @@
-// Package console is the Bubble Tea program: it owns the screens, routes keys,
-// lays dialogs and toasts on top, and hands every wish of a screen on to the
-// actions. It is the only tea.Model; its Update never waits.
+// Package console is the Bubble Tea program. It owns the screens, routes keys, draws dialogs
+// and toasts on top, and passes the screens' requests to the actions. It is the only
+// tea.Model, and its Update never blocks.
 package console
 
 import (
@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -24,7 +23,7 @@ import (
 	"ringside/views/screen"
 )
 
-// Runner is what the console needs of an actions.Runner.
+// Runner is the part of actions.Runner that the console uses.
 type Runner interface {
 	Start(ctx context.Context, p *actions.Plan, a actions.Approval) (string, error)
 	Resume(ctx context.Context, id string, a actions.Approval) (string, error)
@@ -35,18 +34,18 @@ type Runner interface {
 	Busy() bool
 }
 
-// Command is one more entry of the palette, such as a fault of the demo. Run is
-// called outside of the event loop and must come back by itself.
+// Command is an extra palette entry, such as a demo fault. Run is called outside the event
+// loop and must not block indefinitely.
 type Command struct {
 	ID, Title string
 	Run       func() error
 }
 
-// Options are what a console is made of.
+// Options configures a console.
 type Options struct {
 	Fleet    *fleet.Fleet
 	Store    *watch.Store
-	Set      *watch.Set // nil: nothing is told what is looked at
+	Set      *watch.Set // if nil, sources do not learn what is visible
 	Env      *actions.Env
 	Registry *actions.Registry
 	Runner   Runner
@@ -54,52 +53,51 @@ type Options struct {
 	Rooms    []*screen.Room // the first one is home
 	Systems  screen.Systems
 	Extra    []Command
-	Faults   *tour.Faults // set in the demo, which greets with the "Try this" card
+	Faults   *tour.Faults // set in the demo, which opens with the "Try this" card
 	Tour     bool         // play the demo's tour unattended
 	Mouse    bool
 
 	ASCII    bool
 	ReadOnly bool
-	Dark     *bool  // nil: the terminal is asked for its background
-	Slow     *bool  // a slow link; nil: so over SSH
-	Banner   string // said in the header: "demo"
-	Open     string // a subject to go to at the start; see seek
+	Dark     *bool  // if nil, query the terminal's background colour
+	Slow     *bool  // whether the link is slow; if nil, true over SSH
+	Banner   string // shown in the header, such as "demo"
+	Open     string // a subject to open at startup; see seek
 	Version  string // for crash reports
 	StateDir string // where crash reports are written
 
-	In     io.Reader // nil: the terminal
-	Out    io.Writer // nil: the terminal
-	Width  int       // of Out, which cannot be asked
+	In     io.Reader // nil means the terminal
+	Out    io.Writer // nil means the terminal
+	Width  int       // size of Out, which cannot be queried
 	Height int
-	Getenv func(string) string // nil: os.Getenv
+	Getenv func(string) string // nil means os.Getenv
 }
 
-// Errors of Run that ask for an exit code of their own.
+// Errors from Run that have their own exit codes.
 var (
-	// ErrNoTerminal: there is no terminal that a console could be shown on.
+	// ErrNoTerminal means that there is no usable terminal.
 	ErrNoTerminal = errors.New("the console needs a terminal")
-	// ErrInterrupted: a signal, or the loss of the terminal, ended the console.
+	// ErrInterrupted means that a signal or the loss of the terminal ended the console.
 	ErrInterrupted = errors.New("interrupted")
 )
 
-// CrashError says that the console came to a defect of its own; the terminal was
-// restored.
+// CrashError reports a panic in the console. The terminal has been restored.
 type CrashError struct {
 	Where, Value string
-	Report       string // the report's file, "" when it could not be written
+	Report       string // path of the crash report; "" if it could not be written
 }
 
 func (e *CrashError) Error() string {
 	s := fmt.Sprintf("ringside crashed in %s: %s", e.Where, e.Value)
 	if e.Report != "" {
-		s += "\na report with the stack is in " + e.Report
+		s += "\ncrash report: " + e.Report
 	}
-	return s + "\nruns that were going on can be resumed: ringside runs list"
+	return s + "\nto list the runs you can resume: ringside runs list"
 }
 
-// Run shows the console until the user leaves (nil), ctx ends, a signal comes
-// (ErrInterrupted) or it crashes (*CrashError). When it returns, the terminal is
-// as it was before and no run of this process is going on.
+// Run shows the console until the user quits (nil), ctx is done or a signal arrives
+// (ErrInterrupted), or it crashes (*CrashError). When it returns, the terminal has been
+// restored and this process has no runs in progress.
 func Run(ctx context.Context, o Options) error {
 	if o.Getenv == nil {
 		o.Getenv = os.Getenv
@@ -135,7 +133,7 @@ func Run(ctx context.Context, o Options) error {
 	return err
 }
 
-// program makes the options of the tea.Program.
+// program returns the options for the tea.Program.
 func (m *model) program(ctx context.Context) []tea.ProgramOption {
 	opts := []tea.ProgramOption{tea.WithContext(ctx), tea.WithoutSignalHandler(), tea.WithFPS(m.fps)}
 	if in := input(m.o); in != nil {
@@ -147,14 +145,14 @@ func (m *model) program(ctx context.Context) []tea.ProgramOption {
 	return opts
 }
 
-// Frames a second: over a network nobody sees the difference, and half of the
-// wake-ups and most of the bytes are saved.
+// Frame rates. Over a network the lower rate looks the same, and it saves half the wake-ups
+// and most of the bytes.
 const (
 	fpsLocal  = 60
 	fpsRemote = 30
 )
 
-// remote reports whether the terminal is at the far end of a network.
+// remote reports whether the terminal is connected over a network.
 func remote(o Options) bool {
 	if o.Slow != nil {
 		return *o.Slow
@@ -162,35 +160,25 @@ func remote(o Options) bool {
 	return o.Getenv("SSH_TTY") != "" || o.Getenv("SSH_CONNECTION") != ""
 }
 
-// usable refuses what is no terminal, with the way that works there.
+// usable returns an error, suggesting the command line instead, if there is no usable
+// terminal.
 func usable(o Options) error {
 	if o.Out != nil {
 		return nil
 	}
-	const hint = "; the command line works everywhere: ringside containers list"
+	const hint = "; use the command line instead, for example ringside containers list"
 	if term := o.Getenv("TERM"); term == "dumb" {
-		return fmt.Errorf("%w that can move its cursor, and TERM is %q%s", ErrNoTerminal, term, hint)
+		return fmt.Errorf("%w with cursor movement, but TERM is %q%s", ErrNoTerminal, term, hint)
 	}
 	if !isTerminal(os.Stdout) {
-		return fmt.Errorf("%w, and the output is none%s", ErrNoTerminal, hint)
+		return fmt.Errorf("%w, but stdout is not one%s", ErrNoTerminal, hint)
 	}
 	return nil
 }
 
-// deadline bounds everything that a command of the console itself waits for.
+// deadline is the timeout for the console's own commands.
 const deadline = 10 * time.Second
 
 func (m *model) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), deadline)
-}
-
-// plural is "1 step", "3 steps".
-func plural(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	if strings.HasSuffix(one, "s") {
-		return fmt.Sprint(n, " ", one, "es")
-	}
-	return fmt.Sprint(n, " ", one, "s")
 }

@@ -12,7 +12,7 @@ import (
 	"ringside/views/screen"
 )
 
-// foundEntry makes the palette entry for something that a system has.
+// foundEntry builds the palette entry for one of a system's items.
 func foundEntry(system string, f screen.Found) entry {
 	e := newEntry(f.Name, f.Note, goes(system, f.Target.Key()))
 	e.target, e.secondary = f.Target, f.Secondary

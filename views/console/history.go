@@ -12,20 +12,19 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// How much of the ledger the console keeps at hand, and how often it looks for
-// what other consoles wrote.
+// The number of runs the console caches, and how often it polls for other consoles' changes.
 const (
 	historyLen  = 100
 	historyPace = 3 * time.Second
 )
 
-// history keeps the newest runs of the ledger, and what it has on hold.
+// history caches the ledger's recent runs and its holds.
 type history struct {
 	ledger actions.Ledger
-	turn   sync.Mutex // held for a whole read, so that an older one never overwrites a newer one
+	turn   sync.Mutex // held for a whole read, so an older read never overwrites a newer one
 	mu     sync.Mutex
 	list   []actions.RunRecord
-	hosts  map[string]string // on hold just now, with the reason: the end of a hold is news
+	hosts  map[string]string // hosts currently on hold, with the reason; used to detect expiry
 	held   []actions.Hold
 	acked  []actions.Ack
 	missed []actions.Late
@@ -40,7 +39,7 @@ func (h *history) runs() []actions.RunRecord {
 	return h.list
 }
 
-// holds are all holds of the ledger.
+// holds returns all holds in the ledger.
 func (h *history) holds() []actions.Hold {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -54,15 +53,15 @@ func (h *history) acks() []actions.Ack {
 	return h.acked
 }
 
-// late are the proxies that missed a switch.
+// late returns the proxies that missed a switch.
 func (h *history) late() []actions.Late {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.missed
 }
 
-// watch reads the ledger again and again until ctx is done and calls changed
-// when something in it is new. A ledger that cannot be read keeps the old list.
+// watch polls the ledger until ctx is done and calls changed after each change. If a read
+// fails, the cached data stay as they are.
 func (h *history) watch(ctx context.Context, changed func()) {
 	for h.ledger != nil {
 		h.read(ctx, changed)
@@ -112,7 +111,7 @@ func sameHold(a, b actions.Hold) bool {
 
 func sameLate(a, b actions.Late) bool { return a.Proxy == b.Proxy && a.Want == b.Want }
 
-// sameRun compares what a picture shows of a run.
+// sameRun reports whether two records of a run would be displayed the same.
 func sameRun(a, b actions.RunRecord) bool {
 	return a.ID == b.ID && a.Status == b.Status && a.Alive == b.Alive &&
 		slices.EqualFunc(a.Steps, b.Steps, func(x, y actions.StepRecord) bool {
@@ -120,8 +119,8 @@ func sameRun(a, b actions.RunRecord) bool {
 		})
 }
 
-// merge puts the runs of this process and those of the ledger into one list,
-// newest first. Of a run that is in both, the live picture is the newer one.
+// merge combines this process's runs with the ledger's, newest first. If a run is in both,
+// the live record wins because it is more recent.
 func merge(live, recorded []actions.RunRecord) []actions.RunRecord {
 	out := slices.Clone(live)
 	have := make(map[string]bool, len(live))

@@ -36,7 +36,7 @@ var (
 
 // start opens the form for a note on targets, or says why it cannot.
 func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
-	why := "nothing is selected"
+	why := "nothing selected"
 	if m.o.ReadOnly {
 		why = "this console is read-only"
 	} else if len(targets) > 0 {
@@ -120,8 +120,8 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 	})
 }
 
-// problemsOf returns the problems of targets. One that follows from another is left
-// out: it is shown, and acknowledged, with its cause.
+// problemsOf returns the problems of targets. It omits those caused by another problem,
+// which are shown and acknowledged with their cause.
 func (m *model) problemsOf(targets []fleet.Target) (out []impact.Problem) {
 	for _, p := range m.snap.Problems {
 		if p.Cause == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == p.Subject.Key() }) {
@@ -140,7 +140,7 @@ func (m *model) whyNoAck(targets []fleet.Target) string {
 
 func (m *model) askAck(targets []fleet.Target) tea.Cmd { return m.acknowledge(m.problemsOf(targets)) }
 
-// acknowledgeOne acknowledges the problem with an ID, and no other of its subject.
+// acknowledgeOne acknowledges only the problem with the given ID, not others on its subject.
 func (m *model) acknowledgeOne(id string) tea.Cmd {
 	i := slices.IndexFunc(m.snap.Problems, func(p impact.Problem) bool { return p.ID == id })
 	if i < 0 {
@@ -218,7 +218,7 @@ func record[T any](m *model, done string, items []T, write func(context.Context,
 	}
 }
 
-// named is the name of a single target, or "3 hosts".
+// named returns the name of a single target, or a count such as "3 hosts".
 func named(targets []fleet.Target) string {
 	if len(targets) == 1 {
 		return targets[0].String()

@@ -14,8 +14,8 @@ import (
 	"ringside/views/screen"
 )
 
-// model is the root. Only Bubble Tea's one goroutine touches it, except for the
-// pump and the history, which have their own locks.
+// model is the root model. Only Bubble Tea's goroutine accesses it, except for pump and
+// history, which have their own synchronisation.
 type model struct {
 	o       Options
 	trail   *trail
@@ -23,40 +23,40 @@ type model struct {
 	history *history
 
 	rooms                       []*screen.Room
-	at                          int   // the room that is shown
-	back                        []int // those before it, for esc
+	at                          int   // index of the current room
+	back                        []int // previous rooms, for esc
 	dialogs                     []dialog
 	reading                     reading
-	leaveAsk                    *kit.Ask // the question whether to leave
+	leaveAsk                    *kit.Ask // the quit confirmation
 	toasts                      toasts
 	snap                        screen.Snapshot
-	critical, warnings, running int // problems and runs of snap
-	acked                       int // problems that are acknowledged, and not counted above
+	critical, warnings, running int // counts of problems and runs in snap
+	acked                       int // acknowledged problems, not included above
 	sources                     []string
-	heard                       int  // of the sources, those that have told anything
-	insecure                    bool // a connection of snap is not verified
+	heard                       int  // number of sources that have reported
+	insecure                    bool // snap has an unverified connection
 	hinted                      hintLine
 	palette                     paletteCache
-	told                        map[string]bool     // runs of this process whose end was told
-	looking                     map[string][]string // what the sources were told last
+	told                        map[string]bool     // this process's runs whose end has been announced
+	looking                     map[string][]string // the subjects last sent to the sources
 
 	w, h      int
 	dark      bool
-	colours   bool // the terminal has any
+	colours   bool // the terminal supports colour
 	look      screen.Look
 	fps       int
 	ack       ack
 	slow      bool
 	painted   string // the last frame
-	repainted bool   // it changed since the last new data: a slow link is asked only then
+	repainted bool   // the frame changed since the last tick; only then is a slow link queried
 
-	leaving bool // the last answer of the terminal is waited for
+	leaving bool // waiting for the terminal's last reply before quitting
 	lending lending
 	clicked click
 
-	life      context.Context // ends with the console
+	life      context.Context // cancelled when the console exits
 	post      func(tea.Msg)   // sends a message from another goroutine
-	touring   *touring        // nil: a person has the keys
+	touring   *touring        // nil unless the tour is playing
 	stopTour  context.CancelFunc
 	nextScene int // where the card's cursor starts
 }
@@ -80,7 +80,7 @@ func newModel(o Options, t *trail) *model {
 	return m
 }
 
-// Init asks for the background and for the runs that were left unfinished.
+// Init queries the background colour and looks for unfinished runs.
 func (m *model) Init() tea.Cmd {
 	cmds := []tea.Cmd{m.unfinished()}
 	if m.o.Dark == nil {
@@ -107,10 +107,10 @@ func (m *model) Init() tea.Cmd {
 
 func (m *model) room() *screen.Room { return m.rooms[m.at] }
 
-// restyle gives everything the theme that fits the terminal.
+// restyle applies the theme that suits the terminal to all rooms and dialogs.
 func (m *model) restyle() {
 	t := kit.NewTheme(m.dark, m.o.ASCII)
-	if !m.colours { // bold is left of most styles; these need more than that
+	if !m.colours { // without colour, most styles reduce to bold; these need more
 		t.Selected, t.TabActive, t.Chrome = "7", "1;4", "7"
 	}
 	m.look = screen.Look{Theme: t, Marker: m.slow, Keys: m.o.Keys}
@@ -129,7 +129,7 @@ func (m *model) setProfile(p colorprofile.Profile) {
 	}
 }
 
-// Rows around the body: header and tabs above it, hints below.
+// Rows outside the body: the header and tabs above it, the hints below.
 const (
 	above = 2
 	below = 1
@@ -146,7 +146,7 @@ func (m *model) resize(w, h int) {
 
 func (m *model) small() bool { return m.w < minWidth || m.h < minHeight }
 
-// show goes to a room; what is shown now can be come back to.
+// show switches to a room and remembers the current one for esc.
 func (m *model) show(i int) tea.Cmd {
 	if i == m.at {
 		return nil
@@ -160,7 +160,7 @@ func (m *model) enter(i int) tea.Cmd {
 	return m.room().Refresh(m.snap)
 }
 
-// goTo carries out a screen's or the palette's wish to be elsewhere.
+// goTo handles a navigation request from a screen or the palette.
 func (m *model) goTo(g screen.Go) tea.Cmd {
 	for i, r := range m.rooms {
 		enter, here := r.Enter(g.Screen)
@@ -176,10 +176,10 @@ func (m *model) goTo(g screen.Go) tea.Cmd {
 	return nil
 }
 
-// opens are the words of screen.Go.Open as the keys that do the same.
+// opens maps the values of screen.Go.Open to the equivalent bindings.
 var opens = map[string]keymap.ID{"detail": keymap.Open, "logs": keymap.ShowLogs}
 
-// tellSources lets the sources read more of what is on screen.
+// tellSources tells the sources what is on screen, so they can read it in more detail.
 func (m *model) tellSources() {
 	if m.o.Set == nil {
 		return
@@ -191,5 +191,5 @@ func (m *model) tellSources() {
 	}
 }
 
-// selection is what an act would work on.
+// selection returns the targets for an action.
 func (m *model) selection() []fleet.Target { return m.room().Selection() }

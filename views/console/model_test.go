@@ -61,7 +61,7 @@ func TestFrame(t *testing.T) {
 	}
 	r.send(tea.WindowSizeMsg{Width: 44, Height: 10})
 	kittest.Check(t, r.frame(), 44, 10)
-	r.sees("a little too small", "It has 44x10; Ringside needs 60x15")
+	r.sees("is too small", "It is 44x10; Ringside needs 60x15")
 	r.press("X")
 	if len(r.dialogs) > 0 {
 		t.Error("a key acted on what cannot be seen")
@@ -162,7 +162,7 @@ func TestActs(t *testing.T) {
 	}
 	r.press("esc")
 	r.send(screen.Act{Action: "container.rename", Targets: r.home.selection})
-	r.sees("cannot rename: it takes one at a time")
+	r.sees("cannot rename: works on one target at a time")
 	r.press("ctrl+d") // a habit from elsewhere
 	r.sees("X: stop the container")
 }

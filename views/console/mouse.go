@@ -19,7 +19,7 @@ const (
 	wheelLines  = 3
 )
 
-// click is the last one, to tell a double click by.
+// click records the last click, to detect double clicks.
 type click struct {
 	y  int
 	at time.Time
@@ -102,7 +102,7 @@ func (a arrows) walk(y int) tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// arrowsAt is the top dialog, or else the list under the pointer.
+// arrowsAt returns the top dialog, or else the list under the pointer.
 func (m *model) arrowsAt(x, y int) arrows {
 	glyph := m.look.Theme.Glyph.Cursor
 	if top := m.top(); top != nil {
@@ -141,7 +141,7 @@ func cursorLine(lines []string, glyph string, column, top int) int {
 	return -1
 }
 
-// tabAt is the tab in column x of a tab strip, -1 for none.
+// tabAt returns the index of the tab at column x, or -1.
 func tabAt(names []string, x int) int {
 	for i, n := range names {
 		if x -= kit.Width(n) + 2; x < 0 {

@@ -18,7 +18,7 @@ import (
 // entry is one line of the palette.
 type entry struct {
 	title, note string
-	lower       string // what is searched
+	lower       string // lower-case search text
 	run         func(*model) tea.Cmd
 
 	// Set for things that a subject can name; see screen.Found.
@@ -31,8 +31,8 @@ func newEntry(title, note string, run func(*model) tea.Cmd) entry {
 	return entry{title: title, note: note, lower: strings.ToLower(title + " " + note), run: run}
 }
 
-// paletteCache keeps the entries that are made from the fleet and the state; ten
-// thousand containers are not listed again for every opening.
+// paletteCache caches the entries built from the fleet and its state, so that opening the
+// palette does not list ten thousand containers every time.
 type paletteCache struct {
 	seq     uint64
 	entries []entry
@@ -52,7 +52,8 @@ func (m *model) searchFor(query string) tea.Cmd {
 	})
 }
 
-// fixedEntries are rooms and their pages, acts on the selection and what else the console does.
+// fixedEntries returns the rooms, their pages, actions on the selection and the console's
+// own commands.
 func (m *model) fixedEntries() []entry {
 	var out []entry
 	for i, r := range m.rooms {
@@ -67,7 +68,7 @@ func (m *model) fixedEntries() []entry {
 	if targets := m.selection(); len(targets) > 0 {
 		for _, a := range m.o.Registry.All(targets[0].Kind) {
 			if m.why(a, targets) == "" {
-				out = append(out, newEntry(title(a, targets), "act", func(m *model) tea.Cmd {
+				out = append(out, newEntry(title(a, targets), "action", func(m *model) tea.Cmd {
 					return m.act(screen.Act{Action: a.ID, Targets: targets})
 				}))
 			}
@@ -83,7 +84,7 @@ func (m *model) fixedEntries() []entry {
 	return out
 }
 
-// extraEntries are what the program adds, such as the faults of the demo.
+// extraEntries returns the entries added by the caller, such as the demo's faults.
 func (m *model) extraEntries() []entry {
 	var out []entry
 	if m.o.Faults != nil {
@@ -104,7 +105,7 @@ func extra(c Command) tea.Cmd {
 	}
 }
 
-// fleetEntries are what the systems of the present state have.
+// fleetEntries returns the systems' entries for the current state.
 func (m *model) fleetEntries() []entry {
 	if m.palette.entries != nil && m.palette.seq == m.snap.State.Seq {
 		return m.palette.entries
@@ -126,7 +127,7 @@ func goes(to, subject string) func(*model) tea.Cmd {
 	return func(m *model) tea.Cmd { return m.goTo(screen.Go{Screen: to, Subject: subject}) }
 }
 
-// palette finds an entry by typing parts of it.
+// palette is a dialog that finds an entry as the user types.
 type palette struct {
 	entries []entry
 	direct  func(entries []entry, query string) []entry // listed before the search results
@@ -165,7 +166,7 @@ func (p *palette) Restyle(t *kit.Theme)    { p.theme = t; p.input.Restyle(t) }
 func (p *palette) Typing() bool            { return true }
 func (p *palette) Question() *kit.Question { return nil }
 
-// Cursor is in the input, which is the first line.
+// Cursor returns the cursor in the input, which is on the first line.
 func (p *palette) Cursor() *tea.Cursor {
 	if c := p.input.Cursor(); c != nil {
 		return moved(c, 2, 1)
@@ -206,11 +207,11 @@ func (p *palette) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	return cmd, nil, false
 }
 
-// Sizes of the palette.
+// Palette dimensions.
 const (
 	paletteRows  = 12
 	paletteWidth = 66
-	paletteMost  = 200 // found entries that are kept
+	paletteMost  = 200 // maximum number of results
 )
 
 func (p *palette) View(w, h int) string {
@@ -231,7 +232,7 @@ func (p *palette) View(w, h int) string {
 		case y == 0 && p.waiting:
 			lines = append(lines, kit.Fit(t.Dim.Paint("no match yet; still reading the fleet"), inner, false, ""))
 		case y == 0:
-			lines = append(lines, kit.Fit(t.Dim.Paint("nothing is called like that"), inner, false, ""))
+			lines = append(lines, kit.Fit(t.Dim.Paint("no match"), inner, false, ""))
 		default:
 			lines = append(lines, strings.Repeat(" ", inner))
 		}
@@ -239,16 +240,16 @@ func (p *palette) View(w, h int) string {
 	return t.Dialog("Go to", "", lines, w, h, "enter", "go", "↑↓", "choose", "esc", "close")
 }
 
-// fuzzyBelow is the number of plain matches below which fuzzy ones are added,
-// and fuzzyTime bounds how long they are looked for.
+// Fuzzy matches are added if there are fewer than fuzzyBelow exact ones. fuzzyTime limits
+// the time spent searching for them.
 const (
 	fuzzyBelow = 8
 	fuzzyChunk = 1000
 	fuzzyTime  = 8 * time.Millisecond
 )
 
-// search finds the entries that contain every word of the query, those that
-// begin with it first, and then those whose letters are in that order.
+// search returns the entries that contain every word of the query, prefix matches first,
+// followed by fuzzy matches.
 func search(entries []entry, query string) []int {
 	words := strings.Fields(strings.ToLower(query))
 	type hit struct{ index, rank int }
@@ -289,8 +290,8 @@ type source []entry
 func (s source) String(i int) string { return s[i].lower }
 func (s source) Len() int            { return len(s) }
 
-// match ranks an entry: 0 begins with the query, 1 has it at the start of a
-// word, 2 has it somewhere.
+// match ranks an entry: 0 if it starts with the query, 1 for a match at the start of a word,
+// and 2 for a match anywhere else.
 func match(text string, words []string) (rank int, ok bool) {
 	for i, w := range words {
 		at := strings.Index(text, w)

@@ -13,19 +13,19 @@ import (
 	"ringside/views/screen"
 )
 
-// operation is what a plan dialog is about: an action, or a run to be resumed or
-// rolled back.
+// operation is the subject of a plan dialog: an action, or a run to resume or roll back.
 type operation struct {
 	title string
 	args  actions.Args
-	undo  bool // the plan's steps are undone, last first
-	// build makes the plan; of a run that exists it also says how far each step is.
+	undo  bool // undo the plan's steps in reverse order
+	// build builds the plan. For an existing run, it also returns each step's state.
 	build func(context.Context) (*actions.Plan, []actions.StepRecord, error)
 	start func(context.Context, *actions.Plan, actions.Approval) (string, error)
-	edit  func() tea.Cmd // asks for the arguments again; nil: there are none
-	// next says what the end of the run suggests; it is offered, never done.
+	edit  func() tea.Cmd // prompts for the arguments again; nil if there are none
+	// next returns the follow-up for a finished run. It is offered, never run automatically.
 	next func(actions.RunRecord) (actions.Next, bool)
-	// stage is the place that shows the run, so that the dialog closes; zero: it stays.
+	// stage is the view that shows the run in place of the dialog. If zero, the dialog stays
+	// open.
 	stage screen.Go
 	// safe finds the targets of a blocked plan that can go ahead, and narrow plans the same
 	// action for them. Both are nil if there is only one target.
@@ -36,15 +36,15 @@ type operation struct {
 type phase uint8
 
 const (
-	building phase = iota // the plan is being made
-	refused               // it could not be made or started: err says why
-	review                // it can be read and confirmed
-	starting              // the ledger records it
-	running               // record shows how far it is
+	building phase = iota // the plan is being built
+	refused               // it could not be built or started; see err
+	review                // waiting for confirmation
+	starting              // being recorded in the ledger
+	running               // record holds the progress
 	ended
 )
 
-// planDialog shows a plan, takes the confirmation, and follows the run.
+// planDialog shows a plan, asks for confirmation and follows the run.
 type planDialog struct {
 	op       operation
 	runner   Runner
@@ -53,22 +53,22 @@ type planDialog struct {
 	theme    *kit.Theme
 
 	phase  phase
-	opened time.Time // start of building or starting
+	opened time.Time // when building or starting began
 	plan   *actions.Plan
-	was    []actions.StepRecord // how far the steps are already; nil for a new plan
-	safe   []fleet.Target       // of a blocked plan, those that can go ahead
+	was    []actions.StepRecord // the steps' previous state; nil for a new plan
+	safe   []fleet.Target       // the targets of a blocked plan that can go ahead
 	err    error
 	form   confirmForm
 
 	run    string // ID of the run
 	record actions.RunRecord
-	next   *actions.Next // what its end suggests, nil for nothing
+	next   *actions.Next // the suggested follow-up, or nil
 
-	question *kit.Question // whether to run it, or while it runs, whether to cancel it
+	question *kit.Question // whether to run the plan or, once it is running, to cancel it
 
-	all       bool // long lists are not folded
-	top, most int  // first line shown of the scrolled part, and how far it goes
-	scrolled  bool // by hand: the view does not follow the running step any more
+	all       bool // show long lists in full
+	top, most int  // current and maximum scroll position
+	scrolled  bool // the user scrolled, so stop following the running step
 	page      int
 	cursor    *tea.Cursor
 }
@@ -77,7 +77,7 @@ func newPlanDialog(op operation, r Runner, readOnly bool, now func() time.Time) 
 	return &planDialog{op: op, runner: r, readOnly: readOnly, now: now, theme: kit.NewTheme(true, false), page: 1}
 }
 
-// Answers of the dialog's own commands, and its clock.
+// Results of the dialog's commands, and its spinner tick.
 type (
 	builtMsg struct {
 		d    *planDialog
@@ -97,15 +97,14 @@ type (
 	spinMsg struct{ d *planDialog }
 )
 
-// How long making a plan may take, from when on a sign of life is shown, and how
-// often that moves.
+// The timeout for building a plan, the delay before the spinner appears, and its interval.
 const (
 	planTime  = 30 * time.Second
 	spinAfter = 300 * time.Millisecond
 	spinEvery = 250 * time.Millisecond
 )
 
-// Open makes the plan.
+// Open starts building the plan.
 func (d *planDialog) Open() tea.Cmd {
 	d.phase, d.opened, d.err, d.safe = building, d.now(), nil, nil
 	return tea.Batch(after(spinAfter, spinMsg{d}), func() tea.Msg {
@@ -119,22 +118,22 @@ func (d *planDialog) Open() tea.Cmd {
 // Restyle sets the theme.
 func (d *planDialog) Restyle(t *kit.Theme) { d.theme = t; d.form.restyle(t) }
 
-// Cursor is where the last View put the text cursor.
+// Cursor returns the text cursor's position in the last View.
 func (d *planDialog) Cursor() *tea.Cursor { return d.cursor }
 
-// Typing is true while a word or a reason is asked for.
+// Typing reports whether the dialog is asking for a word or a reason.
 func (d *planDialog) Typing() bool { return d.phase == review && len(d.form.fields) > 0 && !d.readOnly }
 
-// Question is nil where no key starts or stops anything.
+// Question returns nil unless a key could start or stop something.
 func (d *planDialog) Question() *kit.Question { return d.question }
 
-// early reports whether keys do not answer the question yet.
+// early reports whether it is too soon for a key to answer the question.
 func (d *planDialog) early() bool { return d.question != nil && d.question.Early }
 
-// asking reports whether it is asked whether to cancel the run.
+// asking reports whether the dialog is asking to confirm a cancellation.
 func (d *planDialog) asking() bool { return d.phase == running && d.question != nil }
 
-// Refresh takes the newest picture of the run.
+// Refresh updates the run from a new snapshot.
 func (d *planDialog) Refresh(s screen.Snapshot) tea.Cmd {
 	if d.phase != running {
 		return nil
@@ -154,7 +153,7 @@ func (d *planDialog) Refresh(s screen.Snapshot) tea.Cmd {
 	return nil
 }
 
-// Update takes keys for the phase, and the answers of its commands.
+// Update handles keys for the current phase and the results of the dialog's commands.
 func (d *planDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	switch msg := msg.(type) {
 	case builtMsg:
@@ -217,7 +216,7 @@ func (d *planDialog) refuse(err error) {
 
 func (d *planDialog) key(key tea.KeyPressMsg) (cmd tea.Cmd, result any, done bool) {
 	k := key.String()
-	if k == "esc" && !d.asking() { // while it runs, this sends it to the background
+	if k == "esc" && !d.asking() { // a running plan continues in the background
 		return nil, nil, true
 	}
 	switch d.phase {
@@ -293,7 +292,7 @@ func (d *planDialog) canResume() bool {
 	return !d.readOnly && (s == actions.Failed || s == actions.Cancelled || s == actions.Interrupted)
 }
 
-// canRollBack reports whether anything was done that can be taken back.
+// canRollBack reports whether the run did anything that can be undone.
 func (d *planDialog) canRollBack() bool {
 	if !d.canResume() {
 		return false
@@ -301,7 +300,7 @@ func (d *planDialog) canRollBack() bool {
 	return d.record.CanUndo()
 }
 
-// scroll moves the scrolled part, and says whether the key was meant for it.
+// scroll handles a scrolling key and reports whether key was one.
 func (d *planDialog) scroll(key string) bool {
 	by, ok := map[string]int{"up": -1, "down": 1, "pgup": -d.page, "pgdown": d.page}[key]
 	if !ok {
@@ -312,7 +311,7 @@ func (d *planDialog) scroll(key string) bool {
 	return true
 }
 
-// argsText lists the arguments that are not empty.
+// argsText lists the non-empty arguments.
 func (o operation) argsText() string {
 	var out []string
 	for _, k := range sortedKeys(o.args) {

@@ -79,7 +79,7 @@ func TestPlanDialogTellsOfWaves(t *testing.T) {
 	d.plan.Waves, d.plan.Pause, d.plan.Parallel = true, 10*time.Second, 20
 	d.plan.Steps = append(d.plan.Steps, d.plan.Steps[0])
 	d.plan.Steps[1].Stage = 1
-	if v := r.View().Content; !strings.Contains(v, "up to 20 at once, 10s between waves; the first failure stops it") {
+	if v := r.View().Content; !strings.Contains(v, "up to 20 at a time, 10 s between waves; stops at the first failure") {
 		t.Errorf("the pace is not told:\n%s", v)
 	}
 	r.press("enter")
@@ -125,7 +125,7 @@ func TestHeldPlanSaysByWhom(t *testing.T) {
 func TestReadOnlyRunsNothing(t *testing.T) {
 	r := newRig(t, func(o *Options) { o.ReadOnly = true })
 	r.press("X")
-	r.sees("read-only: this can be looked at, not run")
+	r.sees("Read-only mode: you can view this plan but not run it")
 	r.press("y", "enter")
 	if len(r.runner.started) > 0 {
 		t.Error("it ran")

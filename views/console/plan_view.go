@@ -13,15 +13,15 @@ import (
 	"ringside/views/kit"
 )
 
-// Sizes of the plan dialog.
+// Plan dialog dimensions.
 const (
-	planWidth = 92 // columns at most
-	foldAfter = 12 // steps that a plan shows before the rest is folded
-	foldLeast = 3  // and when room is short
-	lastLines = 3  // of a step's output
+	planWidth = 92 // maximum columns
+	foldAfter = 12 // steps shown before the rest are collapsed
+	foldLeast = 3  // the same, when space is short
+	lastLines = 3  // lines shown of a step's output
 )
 
-// View draws the phase: a part that scrolls, a part below it that stays, keys.
+// View draws the current phase: a scrolling part, a fixed part below it, and the keys.
 func (d *planDialog) View(w, h int) string {
 	inner := min(w, planWidth) - 4
 	content, fixed, note := d.content(inner, h-3)
@@ -51,26 +51,26 @@ func (d *planDialog) View(w, h int) string {
 	return d.theme.Dialog(d.op.title, note, lines, w, h, d.keys()...)
 }
 
-// fixedLine is a line of the part that does not scroll.
+// fixedLine is a line in the fixed part.
 type fixedLine struct {
 	text   string
-	cursor *tea.Cursor // relative to x, nil for none
+	cursor *tea.Cursor // relative to x; nil if there is none
 	x      int
 }
 
-// content is what the dialog says in w columns and about h rows.
+// content returns the dialog's lines for w columns and about h rows.
 func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, note string) {
 	t := d.theme
 	switch d.phase {
 	case building:
-		return []string{d.alive("looking at the world")}, nil, ""
+		return []string{d.alive("checking current state")}, nil, ""
 	case starting:
-		return []string{d.alive("taking the locks and writing it down")}, nil, ""
+		return []string{d.alive("locking targets and recording the run")}, nil, ""
 	case refused:
 		return d.refusal(w), nil, ""
 	case review:
 		if fixed = d.confirmLines(w); d.early() {
-			fixed = make([]fixedLine, len(fixed)) // what would be dropped is not asked for
+			fixed = make([]fixedLine, len(fixed)) // don't prompt for input that would be dropped
 		}
 		return d.planLines(w, h-len(fixed)), fixed, d.verdict()
 	}
@@ -87,7 +87,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	if d.phase == ended {
 		g, style := statusLook(t, d.record.Status)
 		head = style.Paint(g + " " + string(d.record.Status))
-		if d.record.Error == "" { // which begins with the count
+		if d.record.Error == "" { // an error already starts with the count
 			head += t.Dim.Paint("  " + count.String())
 		}
 	}
@@ -106,12 +106,12 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 		}
 	}
 	if d.asking() {
-		fixed = append(fixed, fixedLine{text: t.Warn.Paint("Cancel? The running steps are broken off, no new one starts.")})
+		fixed = append(fixed, fixedLine{text: t.Warn.Paint("Cancel? Running steps are stopped; no new steps start.")})
 	}
 	return d.stepLines(w), fixed, elapsed
 }
 
-// alive is a sign of life for what takes longer than a moment.
+// alive returns a spinner and label once the wait becomes noticeable.
 func (d *planDialog) alive(what string) string {
 	waited := d.now().Sub(d.opened)
 	if waited < spinAfter {
@@ -129,12 +129,13 @@ func (d *planDialog) refusal(w int) []string {
 		lines = append(lines, kit.Wrap("what   "+held.Lock.Title, w)...)
 		return append(lines, kit.Wrap("who    "+held.Lock.Holder(), w)...)
 	case errors.Is(d.err, actions.ErrNothingToDo):
-		return append([]string{t.Good.Paint(t.Glyph.Good + " there is nothing to do"), ""}, kit.Wrap(fleet.Clean(d.err.Error()), w)...)
+		return append([]string{t.Good.Paint(t.Glyph.Good + " nothing to do"), ""}, kit.Wrap(fleet.Clean(d.err.Error()), w)...)
 	}
 	return append([]string{t.Bad.Paint(t.Glyph.Bad + " nothing was started"), ""}, kit.Wrap(fleet.Clean(d.err.Error()), w)...)
 }
 
-// verdict is the plan in two words, for the title: how bad it is, and where.
+// verdict summarises the plan for the title: its risk and whether it is blocked or has
+// warnings.
 func (d *planDialog) verdict() string {
 	t, warnings := d.theme, 0
 	for _, f := range d.plan.Findings {
@@ -147,13 +148,13 @@ func (d *planDialog) verdict() string {
 	case d.plan.Blocked():
 		says = t.Bad.Paint(t.Glyph.Bad + " BLOCKED")
 	case warnings > 0:
-		says = t.Warn.Paint(t.Glyph.Warn + " " + strings.ToUpper(plural(warnings, "warning")))
+		says = t.Warn.Paint(t.Glyph.Warn + " " + strings.ToUpper(fleet.Count(warnings, "warning")))
 	}
 	return strings.TrimSpace(d.plan.Confirm.Why + "  " + says)
 }
 
-// planLines is the plan in words: what it means first, then the steps. The list of steps
-// gives way, so that no finding hides below the end.
+// planLines describes the plan: its impact first, then the steps. The step list shrinks so
+// that no finding is pushed off screen.
 func (d *planDialog) planLines(w, room int) []string {
 	names, final := d.stepNames()
 	head := d.meaning(w, final, actions.Note)
@@ -167,15 +168,15 @@ func (d *planDialog) planLines(w, room int) []string {
 	return slices.Concat(head, sides, d.stepList(names, min(foldAfter, max(foldLeast, room-len(head)-len(sides)-3))))
 }
 
-// stepList lists the steps, the rest folded after some.
+// stepList lists the steps, collapsing those beyond fold.
 func (d *planDialog) stepList(names []string, fold int) []string {
 	t, p := d.theme, d.plan
-	head := "What will happen"
+	head := "Steps"
 	switch {
 	case d.op.undo && len(names) == 0:
-		head = "There is nothing to undo"
+		head = "Nothing to undo"
 	case d.op.undo:
-		head = "What will be undone, last first"
+		head = "Undo steps"
 	}
 	out := []string{t.Strong.Paint(head)}
 	for i, n := range names {
@@ -186,16 +187,16 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 		out = append(out, fmt.Sprintf("  %s %s", t.Dim.Paint(fmt.Sprintf("%2d", i+1)), n))
 	}
 	if len(names) > 1 {
-		stop := "the first failure stops it"
+		stop := "stops at the first failure"
 		if p.StopAt > 1 {
-			stop = fmt.Sprintf("%d failures stop it", p.StopAt)
+			stop = fmt.Sprintf("stops after %d failures", p.StopAt)
 		}
 		at := "     one at a time"
 		if p.Parallel > 1 {
-			at = fmt.Sprintf("     up to %d at once", p.Parallel)
+			at = fmt.Sprintf("     up to %d at a time", p.Parallel)
 		}
 		if p.Waves && p.Pause > 0 && p.Steps[len(p.Steps)-1].Stage > 0 {
-			at += fmt.Sprintf(", %v between waves", p.Pause)
+			at += ", " + fleet.Span(p.Pause) + " between waves"
 		}
 		out = append(out, t.Dim.Paint(at+"; "+stop))
 	}
@@ -205,8 +206,7 @@ func (d *planDialog) stepList(names []string, fold int) []string {
 	return out
 }
 
-// meaning is what the plan breaks, by what the checks found, the worst first, and what
-// of it is for good.
+// meaning lists the checks' findings, worst first, and then what cannot be undone.
 func (d *planDialog) meaning(w int, final []string, least actions.Level) []string {
 	t := d.theme
 	findings := gathered(unsaid(d.plan))
@@ -214,21 +214,21 @@ func (d *planDialog) meaning(w int, final []string, least actions.Level) []strin
 	var out []string
 	for i, f := range findings {
 		if f.Level < least {
-			out = append(out, t.Dim.Paint(t.Glyph.Fold+" "+plural(len(findings)-i, "note")+": ctrl+a shows everything"))
+			out = append(out, t.Dim.Paint(t.Glyph.Fold+" "+fleet.Count(len(findings)-i, "note")+": ctrl+a shows everything"))
 			break
 		}
 		out = append(out, findingLines(t, f, w)...)
 	}
 	for _, f := range final {
-		out = append(out, hanging(t.Dim.Paint(t.Glyph.Bullet), "for good: "+f, w)...)
+		out = append(out, hanging(t.Dim.Paint(t.Glyph.Bullet), "cannot be undone: "+f, w)...)
 	}
 	if len(out) == 0 {
-		out = hanging(t.Good.Paint(t.Glyph.Good), "the checks found nothing against it", w)
+		out = hanging(t.Good.Paint(t.Glyph.Good), "the checks found no problems", w)
 	}
 	return append(out, "")
 }
 
-// hanging is a text behind a sign, its further lines below the first.
+// hanging wraps text after a sign, with a hanging indent.
 func hanging(sign, text string, w int) (out []string) {
 	for _, l := range kit.Wrap(text, w-2) {
 		out = append(out, sign+" "+l)
@@ -237,15 +237,15 @@ func hanging(sign, text string, w int) (out []string) {
 	return out
 }
 
-// stepNames lists the steps in the order in which they run, and why some of them
-// are for good, each reason once.
+// stepNames returns the steps in execution order, and the distinct reasons why some cannot
+// be undone.
 func (d *planDialog) stepNames() (names, final []string) {
 	count := map[string]int{}
 	for _, i := range d.order() {
 		s := d.plan.Steps[i]
 		why := s.Final
 		if why == "" && s.Undo == nil {
-			why = "there is no way back from this"
+			why = "this change is permanent"
 		}
 		if s.Undo == nil {
 			if count[why] == 0 {
@@ -270,8 +270,8 @@ func (d *planDialog) stepNames() (names, final []string) {
 	return names, final
 }
 
-// order lists the plan's steps as they will run: on the way back those that had an
-// effect, last first.
+// order returns the plan's steps in execution order. For a rollback, these are the steps
+// that had an effect, reversed.
 func (d *planDialog) order() []int {
 	run := actions.RunRecord{Steps: d.was}
 	if d.op.undo {
@@ -284,10 +284,10 @@ func (d *planDialog) order() []int {
 	return out
 }
 
-// gathered makes one finding of those that say the same of several subjects, so
-// that a plan for many targets can be read.
+// gathered merges findings that differ only in their subject, to keep plans for many targets
+// readable.
 func gathered(findings []actions.Finding) []actions.Finding {
-	const most = 3 // subjects that are named
+	const most = 3 // maximum number of subjects to name
 	type said struct {
 		level actions.Level
 		text  string
@@ -324,15 +324,15 @@ func findingLines(t *kit.Theme, f actions.Finding, w int) []string {
 	return hanging(look.style.Paint(look.glyph), text, w)
 }
 
-// confirmLines is what must be done so that the plan runs.
+// confirmLines renders the confirmation prompt.
 func (d *planDialog) confirmLines(w int) []fixedLine {
 	t, f := d.theme, &d.form
 	out := []fixedLine{{}}
 	switch {
 	case d.readOnly:
-		return append(out, fixedLine{text: t.Warn.Paint("Ringside runs read-only: this can be looked at, not run.")})
+		return append(out, fixedLine{text: t.Warn.Paint("Read-only mode: you can view this plan but not run it.")})
 	case len(f.fields) == 0:
-		return append(out, fixedLine{text: d.plan.Confirm.Why + ": enter runs it"})
+		return append(out, fixedLine{text: d.plan.Confirm.Why + ": press enter to run"})
 	}
 	if d.safe != nil {
 		out = append(out, fixedLine{text: d.offerLine(w)}, fixedLine{text: t.Dim.Paint("Or override the block:")})
@@ -350,11 +350,11 @@ func (d *planDialog) confirmLines(w int) []fixedLine {
 		if x.name == "word" && x.input.Value() != "" {
 			switch v := f.value("word"); {
 			case v == f.word:
-				feedback = t.Good.Paint(" " + t.Glyph.Good + " right")
+				feedback = t.Good.Paint(" " + t.Glyph.Good + " matches")
 			case strings.HasPrefix(f.word, v):
 				feedback = t.Dim.Paint(" " + t.Glyph.Ellipsis)
 			default:
-				feedback = t.Bad.Paint(" " + t.Glyph.Bad + " differs")
+				feedback = t.Bad.Paint(" " + t.Glyph.Bad + " wrong")
 			}
 		}
 		left := t.Focus.Paint(mark) + " " + style.Paint(kit.Fit(x.label, label, false, "")) + "  "
@@ -372,11 +372,11 @@ func (d *planDialog) confirmLines(w int) []fixedLine {
 
 func (d *planDialog) keys() []string {
 	if d.early() {
-		return []string{"esc", "leave it"}
+		return []string{"esc", "cancel"}
 	}
 	switch d.phase {
 	case refused:
-		keys := []string{"r", "try again", "esc", "close"}
+		keys := []string{"r", "retry", "esc", "close"}
 		if d.op.edit != nil {
 			keys = append(keys, "ctrl+o", "arguments")
 		}
@@ -385,13 +385,13 @@ func (d *planDialog) keys() []string {
 		return d.reviewKeys()
 	case running:
 		if d.asking() {
-			return []string{"y", "cancel it", "n", "let it run"}
+			return []string{"y", "cancel the run", "n", "keep running"}
 		}
-		return []string{"esc", "to the background", "x", "cancel"}
+		return []string{"esc", "run in background", "x", "cancel"}
 	case ended:
 		keys := []string{"enter", "close"}
 		if d.next != nil {
-			keys = append(keys, "n", "plan that")
+			keys = append(keys, "n", "plan it")
 		}
 		if d.canResume() {
 			keys = append(keys, "u", "resume")
@@ -415,7 +415,7 @@ func (d *planDialog) reviewKeys() []string {
 	default:
 		keys = append(keys, "enter", "run")
 	}
-	keys = append(keys, "esc", "leave it")
+	keys = append(keys, "esc", "cancel")
 	if d.op.edit != nil {
 		keys = append(keys, "ctrl+o", "arguments")
 	}

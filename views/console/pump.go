@@ -14,19 +14,19 @@ import (
 	"ringside/views/screen"
 )
 
-// How often new data may reach the screen.
+// Minimum intervals between screen updates.
 const (
 	paceFocused   = 250 * time.Millisecond
 	paceUnfocused = time.Second
-	paceAging     = time.Second // while something on the screen grows older visibly
+	paceAging     = time.Second // while an age on the screen is ticking
 )
 
-// tickMsg carries a new picture to the root.
+// tickMsg delivers a new snapshot to the root model.
 type tickMsg struct{ snap screen.Snapshot }
 
-// pump is the one goroutine that brings new data to the screen: at most once per
-// pace, only when something changed or grew older, and only when the root has
-// given credit for it. Since it alone waits for the program, sources never do.
+// pump is the only goroutine that sends new data to the screen. It sends at most once per
+// pace, only if something changed or aged, and only when the root model has granted credit.
+// Only the pump waits for the program, so sources never do.
 type pump struct {
 	store   *watch.Store
 	live    func() []actions.RunRecord
@@ -44,7 +44,7 @@ func newPump(o Options, h *history) *pump {
 	return p
 }
 
-// give tells the pump that the last picture has been dealt with.
+// give tells the pump that the last snapshot has been handled.
 func (p *pump) give() {
 	select {
 	case p.credit <- struct{}{}:
@@ -52,11 +52,11 @@ func (p *pump) give() {
 	}
 }
 
-// run sends pictures until ctx is done.
+// run sends snapshots until ctx is done.
 func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 	wake, stop := p.store.Subscribe()
 	defer stop()
-	next := time.Now() // when the picture looks older; the first one comes at once
+	next := time.Now() // when displayed ages next change; send the first snapshot immediately
 	for {
 		select {
 		case <-ctx.Done():
@@ -69,7 +69,7 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 			return
 		case <-p.credit:
 		}
-		select { // what happened meanwhile is in the picture that is taken now
+		select { // the snapshot below covers any pending change
 		case <-wake:
 		default:
 		}
@@ -84,13 +84,13 @@ func (p *pump) run(ctx context.Context, send func(tea.Msg)) {
 	}
 }
 
-// picture takes everything that screens draw from.
+// picture takes a snapshot for the screens.
 func (p *pump) picture() screen.Snapshot {
 	return p.painter.Paint(p.store.State(), screen.Ledger{Runs: merge(p.live(), p.history.runs()), Holds: p.history.holds(), Acks: p.history.acks(), Late: p.history.late()}, p.now())
 }
 
-// aging is the time until the picture looks older although nothing happened:
-// seconds count while a source is stale or a run goes on, else only minutes do.
+// aging returns the time until displayed ages change. They tick every second while a source
+// is stale or a run is in progress, and otherwise every minute.
 func aging(s screen.Snapshot) time.Duration {
 	for e := range s.State.All() {
 		slow := (strings.HasPrefix(e.Source, "swift/") || strings.HasPrefix(e.Source, "registry/")) && e.Err == nil // read every few minutes

@@ -6,6 +6,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 )
 
@@ -79,5 +80,5 @@ func are(n int, one string) string {
 	if n == 1 {
 		return "1 " + one + " is"
 	}
-	return plural(n, one) + " are"
+	return fleet.Count(n, one) + " are"
 }

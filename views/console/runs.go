@@ -8,18 +8,19 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/views/console/tour"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
 
-// runAct carries out a wish about a run: cancel after a question, resume and
-// roll back after the plan was looked at and confirmed once more.
+// runAct handles a request for a run. Cancelling asks first; resuming and rolling back show
+// the plan for confirmation again.
 func (m *model) runAct(a screen.RunAct) tea.Cmd {
 	runner := m.o.Runner
 	switch a.What {
 	case "cancel":
-		ask := kit.NewAsk("Cancel this run?", "No new step starts, and the running ones are broken off.\nWhat is done stays done; it can be rolled back later.", "cancel it", "let it run")
+		ask := kit.NewAsk("Cancel this run?", "Running steps are stopped and no new steps start.\nFinished steps stay; you can roll them back later.", "cancel the run", "keep running")
 		return m.open(ask, func(any) tea.Cmd {
 			return func() tea.Msg { runner.Cancel(a.Run); return nil }
 		})
@@ -39,7 +40,7 @@ func (m *model) runAct(a screen.RunAct) tea.Cmd {
 	return nil
 }
 
-// runLogs reads a run with its logs, which the list of runs does without.
+// runLogs reads a run including its logs, which the list of runs omits.
 func (m *model) runLogs(id string) tea.Cmd {
 	ledger := m.o.Env.Ledger
 	if ledger == nil {
@@ -50,13 +51,13 @@ func (m *model) runLogs(id string) tea.Cmd {
 		defer cancel()
 		run, err := ledger.Run(ctx, id)
 		if err != nil {
-			return screen.Toast{Bad: true, Text: "the logs cannot be read: " + oneLine(err)}
+			return screen.Toast{Bad: true, Text: "cannot read the logs: " + oneLine(err)}
 		}
 		return screen.RunLogs{Run: run}
 	}
 }
 
-// openRun opens the plan dialog for a run of the ledger.
+// openRun opens the plan dialog for a run in the ledger.
 func (m *model) openRun(id string, op operation) tea.Cmd {
 	op.next = m.o.Registry.Next
 	op.build = func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
@@ -73,8 +74,7 @@ func (m *model) openRun(id string, op operation) tea.Cmd {
 	return m.open(newPlanDialog(op, m.o.Runner, m.o.ReadOnly, m.o.Env.Now), m.followUp)
 }
 
-// tellEnds makes a toast for every run of this process that ended while no
-// dialog showed it.
+// tellEnds shows a toast for each of this process's runs that ended in the background.
 func (m *model) tellEnds() tea.Cmd {
 	var cmds []tea.Cmd
 	for _, r := range m.snap.Runs {
@@ -99,10 +99,10 @@ func (m *model) tellEnds() tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// suggest offers what the end of a run in the background suggests, such as to cut
-// the power of hosts that did not shut down. Saying yes only makes the plan.
+// suggest offers the follow-up to a background run, such as forcing off hosts that did not
+// shut down. Accepting only builds the plan.
 func (m *model) suggest(r actions.RunRecord, next actions.Next) tea.Cmd {
-	return m.openAlone(kit.NewAsk(r.Title, next.Why, "make the plan", "leave it"), func(any) tea.Cmd {
+	return m.openAlone(kit.NewAsk(r.Title, next.Why, "plan it", "not now"), func(any) tea.Cmd {
 		return m.act(screen.Act{Action: next.Action, Targets: next.Targets, Args: next.Args})
 	})
 }
@@ -123,10 +123,10 @@ func (m *model) staged(r actions.RunRecord) bool {
 	return stage.Screen == m.room().Screen.Name() && m.room().Strip().Over && len(selected) == 1 && selected[0].Key() == stage.Subject
 }
 
-// unfinishedMsg brings the runs that a console left half way.
+// unfinishedMsg delivers the runs that a console left unfinished.
 type unfinishedMsg struct{ runs []actions.RunRecord }
 
-// unfinished reads the ledger for runs whose process is gone.
+// unfinished looks in the ledger for runs whose process is gone.
 func (m *model) unfinished() tea.Cmd {
 	ledger := m.o.Env.Ledger
 	if ledger == nil {
@@ -137,7 +137,7 @@ func (m *model) unfinished() tea.Cmd {
 		defer cancel()
 		runs, err := ledger.Runs(ctx, actions.RunQuery{Unfinished: true, Limit: historyLen})
 		if err != nil {
-			return screen.Toast{Bad: true, Text: "the ledger cannot be read: " + oneLine(err)}
+			return screen.Toast{Bad: true, Text: "cannot read the ledger: " + oneLine(err)}
 		}
 		return unfinishedMsg{runs}
 	}
@@ -150,7 +150,7 @@ func (m *model) offer(runs []actions.RunRecord) tea.Cmd {
 	return m.openAlone(&unfinishedDialog{runs: runs, now: m.o.Env.Now, question: kit.Question{Letters: "kjubl"}}, nil)
 }
 
-// unfinishedDialog offers runs that were left half way, one line each.
+// unfinishedDialog lists unfinished runs, one per line.
 type unfinishedDialog struct {
 	runs  []actions.RunRecord
 	at    int
@@ -166,8 +166,8 @@ func (d *unfinishedDialog) Typing() bool         { return false }
 
 func (d *unfinishedDialog) Question() *kit.Question { return &d.question }
 
-// Update takes the choice for the run under the cursor; the dialog stays until
-// every run has one, or until later.
+// Update handles the choice for the selected run. The dialog stays open until every run is
+// handled or the user postpones the rest.
 func (d *unfinishedDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	key, ok := msg.(tea.KeyPressMsg)
 	if !ok {
@@ -195,13 +195,13 @@ func (d *unfinishedDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bo
 	return screen.Send(screen.RunAct{Run: run.ID, What: what}), nil, len(d.runs) == 0
 }
 
-// unfinishedShown is how many runs are listed at once.
+// unfinishedShown is the number of runs visible at a time.
 const unfinishedShown = 6
 
 // View draws the list around the cursor.
 func (d *unfinishedDialog) View(w, h int) string {
 	t, now := d.theme, d.now()
-	lines := []string{"A console ended while these were going on. What it did is done;", "what it did not start is not. Nothing goes on by itself.", ""}
+	lines := []string{"A console stopped during these runs. Finished steps stay.", "Nothing continues until you resume it.", ""}
 	top := max(0, d.at-unfinishedShown+1)
 	for i := top; i < min(len(d.runs), top+unfinishedShown); i++ {
 		r := d.runs[i]
@@ -219,5 +219,5 @@ func (d *unfinishedDialog) View(w, h int) string {
 	if d.question.Early {
 		keys = nil
 	}
-	return t.Dialog(plural(len(d.runs), "unfinished run"), "", append(lines, ""), w, h, keys...)
+	return t.Dialog(fleet.Count(len(d.runs), "unfinished run"), "", append(lines, ""), w, h, keys...)
 }

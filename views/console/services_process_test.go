@@ -48,16 +48,16 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.See("deploy web: image", "more options")
 	s.Press("2")
 	s.See("as typed")
-	s.Insist("enter", "What will happen")
+	s.Insist("enter", "Steps")
 	s.See("live now", "to deploy")
 	confirm(s, "✓ gate") // the service's page shows the run: no dialog covers it
-	s.See("GREEN 2 ", " ready ", "s sends them to GREEN 2")
+	s.See("GREEN 2 ", " ready ", "s swaps to GREEN 2")
 
 	s.Press("s")
 	s.See("live now", "live after")
 	confirm(s, "✓ switch")
 	live("be_web_green")
-	s.See("✓ keep", "Users are on GREEN 2. b brings them back to BLUE 1 until")
+	s.See("✓ keep", "Users are on GREEN 2. b rolls back to BLUE 1 until")
 	s.Press("b")
 	s.See("rollback web", "check that blue is up")
 	confirm(s, "Users are on BLUE 1.")
@@ -85,7 +85,7 @@ func TestAnIllReleaseFromHome(t *testing.T) {
 	s.See("deploy web and swap: image")
 	s.Press("i", "l", "l")
 	s.See("as typed")
-	s.Insist("enter", "What will happen")
+	s.Insist("enter", "Steps")
 	confirm(s, "It failed before the switch. Users are on BLUE 1.")
 	s.See("is not healthy")
 	if got := l.Proxies("web")[0].Live("web.example"); got != "be_web_blue" {

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// subject is what someone pasted from an alert or a chat, taken apart.
+// subject is the parsed form of text pasted from an alert or a chat.
 type subject struct {
 	text    string // without label, quotes, scheme and user
 	address string // text without a path: host or host:port

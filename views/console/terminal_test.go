@@ -132,7 +132,7 @@ func TestTwoConsolesStopTheSameContainer(t *testing.T) {
 		s.See("stop one/api-1", "enter runs it")
 	}
 	l.Engine("one").Slow(3 * time.Second) // so that the first is still at it
-	confirm(first, "to the background")
+	confirm(first, "run in background")
 	second.Press("enter")
 	second.Until("the holder's name", 60*time.Second, func(screen string) bool {
 		return strings.Contains(screen, "locked by") && strings.Contains(strings.Join(strings.Fields(screen), ""), fmt.Sprintf("pid%d", first.Cmd.Process.Pid))
@@ -156,7 +156,7 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	s.See("stop 4 containers", "enter runs it")
 	l.Engine("one").Slow(3 * time.Second)
 	l.Engine("two").Slow(3 * time.Second)
-	confirm(s, "to the background")
+	confirm(s, "run in background")
 	s.Cmd.Process.Signal(syscall.SIGKILL)
 	s.Exit(60 * time.Second)
 	l.Engine("one").Slow(0)
@@ -185,7 +185,7 @@ func TestHangUpReachesASafePoint(t *testing.T) {
 	s.See("restart 4 containers", "enter runs it")
 	l.Engine("one").Slow(time.Second)
 	l.Engine("two").Slow(time.Second)
-	confirm(s, "to the background")
+	confirm(s, "run in background")
 	s.HangUp()
 	s.Exit(60 * time.Second)
 	l.Engine("one").Slow(0)

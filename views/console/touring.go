@@ -21,8 +21,8 @@ type touring struct {
 	stop context.CancelFunc
 	loop bool // it starts over after the last scene
 
-	caption tour.Caption  // belongs to Update
-	seen    chan struct{} // a key has dismissed the last picture
+	caption tour.Caption  // accessed only by Update
+	seen    chan struct{} // a key has dismissed the last frame
 }
 
 // cue is something that a tour asks Update to do.
@@ -33,7 +33,7 @@ type cue struct {
 
 // play starts a tour of the scenes. Without scenes it plays all of them, over and over.
 func (m *model) play(scenes []tour.Scene) {
-	m.stopTour() // the one before may still be putting things back
+	m.stopTour() // the previous tour may still be resetting the fleet
 	ctx, cancel := context.WithCancel(m.life)
 	t := &touring{m: m, stop: cancel, loop: scenes == nil, seen: make(chan struct{}, 1)}
 	m.touring, m.stopTour = t, cancel

@@ -13,8 +13,8 @@ import (
 	"ringside/views/screen"
 )
 
-// Update hands each message to the part that it is meant for. It must stay
-// short: what a key costs is what the user feels.
+// Update dispatches each message. It must stay fast, because its cost is the key latency
+// that users feel.
 func (m *model) Update(msg tea.Msg) tea.Cmd {
 	cmd := m.handle(msg)
 	if q := m.newQuestion(); q != nil {
@@ -107,7 +107,7 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 	return nil
 }
 
-// tick puts a new picture in the place of the old one.
+// tick replaces the current snapshot.
 func (m *model) tick(snap screen.Snapshot) tea.Cmd {
 	m.take(snap)
 	cmds := []tea.Cmd{m.room().Refresh(snap), m.tellEnds(), m.seek()}
@@ -124,7 +124,7 @@ func (m *model) tick(snap screen.Snapshot) tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// link moves the frame acknowledgement on.
+// link advances the frame acknowledgement state machine.
 func (m *model) link(e ackEvent, gen int) tea.Cmd {
 	if e == ackDue && !m.repainted {
 		e = ackStill
@@ -146,8 +146,8 @@ func (m *model) link(e ackEvent, gen int) tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// spread gives the answer of a command to those that may have asked: the types
-// of such messages belong to one package each.
+// spread broadcasts a command's result to all dialogs and rooms. Each message type belongs
+// to one package, so the others ignore it.
 func (m *model) spread(msg tea.Msg) tea.Cmd {
 	var cmds []tea.Cmd
 	for i := len(m.dialogs) - 1; i >= 0; i-- {
@@ -169,7 +169,7 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 		return nil
 	}
 	s := m.room()
-	if m.small() { // nobody acts on what cannot be seen
+	if m.small() { // ignore keys for a screen that is not visible
 		if id, _ := m.o.Keys.Lookup(nil, key.String()); id == keymap.Quit || id == keymap.Interrupt {
 			return m.leave()
 		}
@@ -200,12 +200,12 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 	return m.habit(key.String(), p.Scopes)
 }
 
-// habits are keys of k9s and lazydocker, with what does the same here.
+// habits maps k9s and lazydocker keys to their equivalents here.
 var habits = map[string][]keymap.ID{
 	"s": {keymap.Shell}, "d": {keymap.Open}, "y": {keymap.Copy}, "x": {keymap.Acts}, "ctrl+d": {keymap.ActStop, keymap.ActOff}, "ctrl+k": {keymap.ActStop, keymap.ActForce}, "ctrl+a": {keymap.Palette},
 }
 
-// habit names the key that does here what this one does elsewhere.
+// habit shows a hint with Ringside's equivalent of a key from another tool.
 func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 	for _, b := range m.o.Keys.In(scopes...) {
 		if slices.Contains(habits[key], b.ID) {
@@ -218,8 +218,8 @@ func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 	return m.toast(screen.Toast{Text: key + " does nothing here. " + m.o.Keys.Key(keymap.Help) + " lists the keys."})
 }
 
-// paste gives text to the field that has the focus. Without one it is dropped: its
-// letters are no keys.
+// paste sends text to the focused field. Without one, the text is dropped so that it is
+// never run as keys.
 func (m *model) paste(msg tea.PasteMsg) tea.Cmd {
 	top, text := m.top(), strings.TrimSpace(msg.Content) != ""
 	switch {
@@ -233,10 +233,10 @@ func (m *model) paste(msg tea.PasteMsg) tea.Cmd {
 	return m.toast(screen.Toast{Text: "pasted text ignored: no text field is open here"})
 }
 
-// commands are the bindings that the console carries out itself.
+// commands holds the bindings that the console handles itself.
 var commands map[keymap.ID]func(*model) tea.Cmd
 
-func init() { // set here, since the table's functions lead back to it
+func init() { // set here to avoid an initialisation cycle
 	commands = map[keymap.ID]func(*model) tea.Cmd{
 		keymap.Quit:      (*model).closeOrQuit,
 		keymap.Interrupt: (*model).interrupt,
@@ -266,7 +266,7 @@ func (m *model) do(id keymap.ID) tea.Cmd {
 	return m.act(screen.Act{Action: string(id), Targets: m.selection()})
 }
 
-// jump goes to a room as it was left.
+// jump switches to a room without changing its state.
 func (m *model) jump(name string) tea.Cmd {
 	for i, r := range m.rooms {
 		if r.Name == name {
@@ -285,12 +285,12 @@ func (m *model) goBack() tea.Cmd {
 	return m.enter(last)
 }
 
-// refresh asks every source, and the screen for what it reads itself.
+// refresh refreshes every source and the screen's own data.
 func (m *model) refresh() tea.Cmd {
 	cmd := m.room().Do(keymap.Refresh)
 	if m.o.Set == nil {
 		return cmd
 	}
 	safe.Go("refresh", func() { m.o.Set.Refresh() })
-	return tea.Batch(cmd, m.toast(screen.Toast{Text: "reading everything again"}))
+	return tea.Batch(cmd, m.toast(screen.Toast{Text: "refreshing everything"}))
 }

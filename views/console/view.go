@@ -17,7 +17,7 @@ import (
 	"ringside/views/screen"
 )
 
-// View draws the frame. Layers are laid on top only while there are any.
+// View draws the frame. It composites layers only if there are any.
 func (m *model) View() tea.View {
 	v := tea.View{AltScreen: true, ReportFocus: true, WindowTitle: "ringside"}
 	if m.o.Mouse {
@@ -50,7 +50,7 @@ func moved(c *tea.Cursor, x, y int) *tea.Cursor {
 	return &at
 }
 
-// header says where we are, how bad it is and what is unusual about this console.
+// header shows the environment, the problem counts and any special modes.
 func (m *model) header() string {
 	t, f := m.look.Theme, m.o.Fleet
 	if m.touring != nil {
@@ -75,8 +75,8 @@ func (m *model) header() string {
 		right = append(right, t.Warn.Paint("insecure"))
 	}
 	critical, warnings := m.critical, m.warnings
-	bad, odd := fmt.Sprint(critical, " critical"), plural(warnings, "warning")
-	if m.w < 80 { // the signs must do
+	bad, odd := fmt.Sprint(critical, " critical"), fleet.Count(warnings, "warning")
+	if m.w < 80 { // room for glyphs and numbers only
 		bad, odd = fmt.Sprint(critical), fmt.Sprint(warnings)
 	}
 	if critical > 0 {
@@ -93,7 +93,7 @@ func (m *model) header() string {
 	case m.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.heard, n)))
 	default:
-		right = append(right, t.Good.Paint(t.Glyph.Good+" all well"))
+		right = append(right, t.Good.Paint(t.Glyph.Good+" all OK"))
 	}
 	right = append(right, m.snap.Now.Local().Format("15:04"))
 	status := " " + strings.Join(right, "  ") + " "
@@ -103,8 +103,8 @@ func (m *model) header() string {
 	return kit.Join(left, status, m.w, t.Glyph.Ellipsis)
 }
 
-// environments names the environment of the fleet, or the riskiest one and how
-// many others there are.
+// environments returns the fleet's environment or, if there are several, the riskiest one
+// and a count of the others.
 func environments(f *fleet.Fleet) string {
 	seen := map[string]bool{}
 	for _, e := range f.Engines {
@@ -125,7 +125,7 @@ func environments(f *fleet.Fleet) string {
 	return fmt.Sprintf("%s +%d", names[0], len(names)-1)
 }
 
-// risk orders environments; one that nobody knows comes before the harmless ones.
+// risk ranks environments. An unrecognised one ranks as riskier than the harmless ones.
 func risk(environment string) int {
 	order := []string{"production", "staging", "", "verification", "development"}
 	if i := slices.Index(order, environment); i >= 0 {
@@ -134,8 +134,8 @@ func risk(environment string) int {
 	return slices.Index(order, "")
 }
 
-// take makes a picture the one that is drawn, and counts what the header says of
-// it, so that a key does not pay for that.
+// take sets the current snapshot and precomputes the header's counts, so that keypresses do
+// not pay for them.
 func (m *model) take(snap screen.Snapshot) {
 	m.snap, m.acked = snap, 0
 	m.critical, m.warnings, m.running, m.heard = 0, 0, 0, 0
@@ -146,7 +146,7 @@ func (m *model) take(snap screen.Snapshot) {
 	}
 	for _, p := range snap.Problems {
 		switch {
-		case p.Cause != "": // it is told with that
+		case p.Cause != "": // counted with its cause
 		case p.Acked != "":
 			m.acked++
 		case p.Severity == impact.Critical:
@@ -163,20 +163,20 @@ func (m *model) take(snap screen.Snapshot) {
 	m.insecure = m.o.Systems.Insecure(&snap)
 }
 
-// tabs are the rooms, the one that is shown between brackets, and how many runs go on.
-// Where there is no room for all names, only that one has its name.
+// tabs shows the rooms, with the current one in brackets, and the number of active runs. If
+// the names do not all fit, only the current room is named.
 func (m *model) tabs() string {
 	t := m.look.Theme
 	names, room := m.tabNames()
 	going := ""
 	if m.running > 0 {
 		sign := fmt.Sprintf("%s %d", t.Glyph.Busy, m.running)
-		going = t.Busy.Paint(kit.Longest([]string{t.Glyph.Busy + " " + plural(m.running, "run") + " going on ", sign}, m.w-room))
+		going = t.Busy.Paint(kit.Longest([]string{t.Glyph.Busy + " " + fleet.Count(m.running, "run") + " active ", sign}, m.w-room))
 	}
 	return kit.Join(t.Tabs(names, m.at, min(room, m.w)), going, m.w, t.Glyph.Ellipsis)
 }
 
-// tabNames are the labels of the rooms, and the columns they take.
+// tabNames returns the rooms' labels and their total width.
 func (m *model) tabNames() (names []string, room int) {
 	names, keys := make([]string, len(m.rooms)), make([]string, len(m.rooms))
 	for i, r := range m.rooms {
@@ -193,8 +193,8 @@ func (m *model) tabNames() (names []string, room int) {
 	return names, room
 }
 
-// hintLine is the last hint line and what it was made for: it changes with the
-// place, not with a key.
+// hintLine caches the hint line and its inputs. It changes with the view, not with every
+// key.
 type hintLine struct {
 	scopes []keymap.Scope
 	typing bool
@@ -216,7 +216,7 @@ func (m *model) hints() string {
 				pairs = append(pairs, keymap.Label(b.Keys[0]), b.Short)
 			}
 		}
-		help := "" // while a field has the focus, its key is a character
+		help := "" // omitted while typing, when the help key is just a character
 		if !typing {
 			help = t.Keys(m.w, m.o.Keys.Key(keymap.Help), "help") + " "
 			if _, taken := m.o.Keys.Lookup(scopes, cardKey); m.o.Faults != nil && !taken {
@@ -230,9 +230,9 @@ func (m *model) hints() string {
 
 func (m *model) tooSmall() string {
 	lines := []string{
-		"This window is a little too small.",
-		fmt.Sprintf("It has %dx%d; Ringside needs %dx%d.", m.w, m.h, minWidth, minHeight),
-		"Make it larger, or press q to leave.",
+		"This window is too small.",
+		fmt.Sprintf("It is %dx%d; Ringside needs %dx%d.", m.w, m.h, minWidth, minHeight),
+		"Make it larger, or press q to quit.",
 	}
 	top := max(0, (m.h-len(lines))/2)
 	out := make([]string, 0, m.h)
@@ -245,7 +245,7 @@ func (m *model) tooSmall() string {
 	return strings.Join(kit.Lines(strings.Join(out, "\n"), m.w, m.h), "\n")
 }
 
-// layers lays dialogs and toasts over the frame.
+// layers draws dialogs and toasts over the frame.
 func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) {
 	for _, d := range m.dialogs {
 		box, x, y := m.place(d.Overlay)
@@ -270,7 +270,7 @@ func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) 
 	return strings.Join(base, "\n"), cursor
 }
 
-// place draws a dialog, and says where it goes: in the middle.
+// place renders a dialog and returns its centred position.
 func (m *model) place(d kit.Overlay) (box []string, x, y int) {
 	box = strings.Split(d.View(m.w-2, m.h-2), "\n")
 	w := 0
@@ -280,8 +280,8 @@ func (m *model) place(d kit.Overlay) (box []string, x, y int) {
 	return box, max(0, (m.w-w)/2), max(0, (m.h-len(box))/2)
 }
 
-// dim fades the page behind a plan or the card, so that only their colours count. A slow
-// link is spared the repaint.
+// dim fades the page behind a plan or the card, so that their colours stand out. It is
+// skipped on slow links to avoid the repaint.
 func (m *model) dim(frame []string, d kit.Overlay) {
 	_, plan := d.(*planDialog)
 	_, greeting := d.(*card)
@@ -294,8 +294,8 @@ func (m *model) dim(frame []string, d kit.Overlay) {
 	}
 }
 
-// splice puts text over line at column x. Characters of two columns that are cut
-// in half become spaces, so that what is right of them stays in its place.
+// splice overlays text on line at column x. A double-width character that is cut in half
+// becomes a space, so the rest of the line stays aligned.
 func splice(line, text string, x, w int) string {
 	end := x + kit.Width(text)
 	out := kit.Fit(ansi.Truncate(line, x, ""), x, false, "") + "\x1b[m" + text + "\x1b[m"
@@ -303,7 +303,7 @@ func splice(line, text string, x, w int) string {
 		return out
 	}
 	rest := ansi.TruncateLeft(line, end, "")
-	if kit.Width(rest) > w-end { // it keeps a character that is cut in half
+	if kit.Width(rest) > w-end { // TruncateLeft keeps a character that is cut in half
 		rest = ansi.TruncateLeft(line, end+1, "")
 	}
 	return out + strings.Repeat(" ", max(0, w-end-kit.Width(rest))) + rest

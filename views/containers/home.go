@@ -44,7 +44,7 @@ var atHome = screen.Glance{
 func engineCensus(s screen.Snapshot, n census) glance.Census {
 	c := glance.Census{Source: "engine", All: len(s.Fleet.Engines)}
 	if c.All > 0 {
-		c.Things = fmt.Sprintf("%s on %s", glance.Count(n.all, "container"), glance.Count(c.All, "engine"))
+		c.Things = fmt.Sprintf("%s on %s", fleet.Count(n.all, "container"), fleet.Count(c.All, "engine"))
 	}
 	for _, e := range s.Fleet.Engines {
 		entry, _ := s.State.Entry("docker/" + e.Name)

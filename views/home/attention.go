@@ -12,21 +12,21 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// attentionPane is what needs a human, of all systems.
+// attentionPane shows the problems of all systems.
 var attentionPane = screen.Glance{
 	Pane: glance.Pane{Name: "Attention", Why: true, Good: 3,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 14, Want: 26}, {Min: 20, Want: 30, Flex: true}, {Min: 4, Want: 4, Right: true}}},
 	Read: func(s screen.Snapshot) glance.Content {
 		c := glance.Content{Rows: attention(s)}
 		if n := len(c.Rows); n > 0 {
-			c.Notes = glance.Says(glance.Count(n, "problem"))
+			c.Notes = glance.Says(fleet.Count(n, "problem"))
 		}
 		return c
 	},
 }
 
-// attention lists the problems that stand alone: subject, what is wrong, since when. What
-// follows from one is folded under it.
+// attention lists the root-cause problems with their subject, description and age. Their
+// effects are nested under them.
 func attention(s screen.Snapshot) (out []glance.Row) {
 	follow := map[string][]impact.Problem{}
 	for _, p := range s.Problems {
@@ -62,7 +62,7 @@ func attention(s screen.Snapshot) (out []glance.Row) {
 	return out
 }
 
-// remedies are the keys that help, by how the ID of a problem starts.
+// remedies maps problem ID prefixes to the key that helps.
 var remedies = []struct {
 	problem string
 	glance.Remedy
@@ -80,7 +80,8 @@ var remedies = []struct {
 
 var readLogs = glance.Remedy{Key: keymap.ShowLogs, Does: "logs"}
 
-// effects words what follows from a cause. Services come first: their users feel it.
+// effects describes the consequences of a cause. Services come first, because they affect
+// users.
 func effects(cause impact.Problem, follow []impact.Problem) (out []string) {
 	for _, p := range follow {
 		text, _, _ := strings.Cut(p.Text, "; ")

@@ -10,15 +10,15 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// language is what the filter of home understands: it works on the lines of all panes.
+// language defines the home filter, which applies to the rows of all panes.
 var language = kit.Language[*glance.Row]{Text: rowText, Name: rowText}
 
 func rowText(r *glance.Row) string {
 	return strings.ToLower(strings.Join(r.Cells, " ") + " " + r.Line + " " + strings.Join(r.Effects, " ") + " " + r.Target.String())
 }
 
-// fill gives the panes what the filter lets through. One without such a line makes room
-// for the others, and so does a chart.
+// fill passes the matching rows to the panes. While filtering, charts and panes without a
+// match are hidden.
 func (s *Screen) fill() {
 	f, hits := language.Parse(s.query), 0
 	for i, p := range s.all {
@@ -42,7 +42,7 @@ func (s *Screen) fill() {
 	s.arrange()
 }
 
-// filter shows only the lines that match, and puts the cursor on the first.
+// filter shows only the matching rows and moves the cursor to the first.
 func (s *Screen) filter(query string) {
 	s.query, s.chosen = query, true
 	s.fill()
@@ -51,10 +51,11 @@ func (s *Screen) filter(query string) {
 	}
 }
 
-// Typing is true while the filter has the focus.
+// Typing reports whether the filter has focus.
 func (s *Screen) Typing() bool { return s.input.Focused() }
 
-// Type edits the filter. The arrows move the cursor meanwhile, tab goes to the next pane.
+// Type edits the filter. The arrow keys still move the cursor, and tab moves to the next
+// pane.
 func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	if k, ok := msg.(tea.KeyPressMsg); ok {
 		switch k.String() {
@@ -92,10 +93,10 @@ func (s *Screen) Back() bool {
 	return had
 }
 
-// filtered reports whether the filter has its line above the panes.
+// filtered reports whether the filter line is shown above the panes.
 func (s *Screen) filtered() bool { return s.query != "" || s.input.Focused() }
 
-// Cursor is in that line.
+// Cursor returns the text cursor in the filter line.
 func (s *Screen) Cursor() *tea.Cursor {
 	c := s.input.Cursor()
 	if c != nil {

@@ -8,8 +8,9 @@ import (
 	"ringside/views/kit"
 )
 
-// Panes share their borders, which gives each of them a line more at 80×24. So a pane's
-// width and height include its left and top border only; the screen adds the last ones.
+// Panes share their borders, which gains each of them a line at 80×24. A pane's width and
+// height therefore include only its left and top borders; the screen adds the right and
+// bottom edges.
 
 // cell is a pane or a graph, ready to be framed.
 type cell struct {
@@ -47,7 +48,7 @@ func frame(t *kit.Theme, rows [][]cell, w int) (out []string) {
 	return append(out, joints(t, t.Border.Paint(g.BL+strings.Repeat(g.H, w-2)+g.BR), above))
 }
 
-// rule is the top border of a cell, without corners.
+// rule returns a cell's top border, without corners.
 func (c cell) rule(t *kit.Theme) string {
 	line, head := t.Border, t.Strong
 	if c.focus {

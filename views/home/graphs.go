@@ -14,8 +14,8 @@ import (
 
 // Graphs fill the lines that the panes leave empty on a large screen.
 const (
-	graphLeast = 7  // lines of a graph, title included
-	graphWidth = 60 // columns that one needs
+	graphLeast = 7  // minimum height, including the title
+	graphWidth = 60 // minimum width
 )
 
 // graphs draws as many as fit into w×h. The events come last: beside the others, or below
@@ -49,8 +49,8 @@ const (
 	eventSteps = 24
 )
 
-// events counts what is known to have happened lately: runs, problems that began, and the
-// latest start or stop of each container.
+// events counts recent known events: runs, new problems and each container's latest start or
+// stop.
 func events(s *screen.Snapshot) glance.Graph {
 	end := s.Now.Truncate(eventStep).Add(eventStep)
 	var all, bad [eventSteps]float64

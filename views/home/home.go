@@ -1,5 +1,5 @@
-// Package home is the first screen: what needs a human, how the systems of the
-// fleet are, and what was done lately. Every act can be started from here.
+// Package home is the first screen: problems, the state of each system and recent runs. Any
+// action can be started from it.
 package home
 
 import (
@@ -19,15 +19,15 @@ import (
 
 // Screen is the home screen.
 type Screen struct {
-	all     []*pane // of all systems but the plain ones
+	all     []*pane // includes one for each system that is not plain
 	plain   screen.Systems
-	of      map[string]int // pane of a room, in all
-	shelves []shelf        // those that are shown
-	panes   []*pane        // the same in the order of tab
+	of      map[string]int // each room's index in all
+	shelves []shelf        // the visible shelves
+	panes   []*pane        // their panes, in tab order
 	focus   int
-	chosen  bool // the user has pressed a key: the focus stays where it is
+	chosen  bool // the user has pressed a key, so stop moving the focus
 	snap    screen.Snapshot
-	looking map[string][]string // what the panes want to know more of
+	looking map[string][]string // subjects that the panes want read in more detail
 	systems screen.Systems
 	w, h    int
 
@@ -35,14 +35,14 @@ type Screen struct {
 
 	input    *kit.Input // the filter
 	query    string
-	contents []glance.Content // of all panes, unfiltered
+	contents []glance.Content // every pane's content, unfiltered
 }
 
 var _ screen.Screen = (*Screen)(nil)
 
-// New returns the home screen: what needs a human, a pane for each system, the most
-// important first, and what was done. Where the room is short the last ones are left
-// out; a system that the fleet does not have shows none.
+// New returns the home screen: the problems, a pane for each system in order of importance,
+// and recent runs. If space is short, the last panes are dropped. Systems that the fleet
+// does not have get no pane.
 func New(systems screen.Systems) *Screen {
 	s := &Screen{input: kit.NewInput("/ ", "words  ~fuzzy  !not"), systems: systems, of: map[string]int{}}
 	s.all = append(s.all, newPane("", &attentionPane))
@@ -60,7 +60,7 @@ func New(systems screen.Systems) *Screen {
 	return s
 }
 
-// Name implements screen.Screen, as do the methods below.
+// Name and the methods below implement screen.Screen.
 func (s *Screen) Name() string        { return "home" }
 func (s *Screen) Strip() screen.Strip { return screen.Strip{Pages: []string{"Home"}} }
 func (s *Screen) Turn(int) tea.Cmd    { return nil }
@@ -99,8 +99,7 @@ func (s *Screen) Point(x, y int) (column int) {
 	return -1
 }
 
-// rowScopes are the keys that do something with the line under the cursor, by what it is
-// about.
+// rowScopes maps the kind of the selected row to its key scopes.
 var rowScopes = map[string][]keymap.Scope{
 	fleet.KindContainer: {keymap.HomeContainer, keymap.HomeActs},
 	fleet.KindHost:      {keymap.HomeHost, keymap.HomeActs},
@@ -111,7 +110,7 @@ var rowScopes = map[string][]keymap.Scope{
 	fleet.KindTag:       {keymap.HomeActs},
 }
 
-// kind is what the keys on a line act on.
+// kind returns the kind of target that a row's keys apply to.
 func kind(r *glance.Row) string {
 	if r.Targets != nil {
 		return r.Targets[0].Kind
@@ -119,7 +118,7 @@ func kind(r *glance.Row) string {
 	return r.Target.Kind
 }
 
-// Scopes names only keys that do something here.
+// Scopes returns only the scopes whose keys apply to the selected row.
 func (s *Screen) Scopes() []keymap.Scope {
 	var out []keymap.Scope
 	if r := s.focused().selected(); r != nil {
@@ -135,7 +134,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 	return append(out[:len(out):len(out)], keymap.Home, keymap.Movement)
 }
 
-// Refresh takes a new picture.
+// Refresh applies a new snapshot.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	if s.snap.Fleet != snap.Fleet {
 		s.looking = map[string][]string{}
@@ -173,7 +172,7 @@ func (s *Screen) Restyle(l screen.Look) {
 	}
 }
 
-// arrange lays the panes out.
+// arrange lays out the panes.
 func (s *Screen) arrange() {
 	if s.w <= 0 || s.h <= 0 {
 		return
@@ -248,7 +247,7 @@ func (s *Screen) View() string {
 	return strings.Join(out[:min(len(out), s.h)], "\n")
 }
 
-// Do carries out a key.
+// Do handles a key binding.
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if id == keymap.Refresh {
 		return nil
@@ -303,7 +302,7 @@ var moves = map[keymap.ID]func(*Screen){
 	keymap.Left:     func(s *Screen) { s.step(-1) },
 }
 
-// step goes to the next pane in which there is something to open.
+// step moves the focus to the next pane that has something to open.
 func (s *Screen) step(by int) {
 	n, i := len(s.panes), s.focus
 	for range n {
@@ -315,7 +314,7 @@ func (s *Screen) step(by int) {
 	s.setFocus(i)
 }
 
-// Selection is the target under the cursor, if it is one that acts are for.
+// Selection returns the selected row's targets, if it has any.
 func (s *Screen) Selection() []fleet.Target {
 	r := s.focused().selected()
 	switch {

@@ -1,25 +1,26 @@
 package home
 
-// shelf is panes side by side.
+// shelf is a row of panes.
 type shelf struct {
 	panes  []*pane
 	widths []int
 	height int
 
-	least, good, want int // heights: to be of any use, to be shown well, to show all
+	least, good, want int // heights: minimum, preferred, and enough to show everything
 }
 
-// leastHeight is the least height of any pane: its top border and two lines.
+// leastHeight is the minimum height of a pane: its top border and two lines.
 const leastHeight = 3
 
-// Widths from which on two and three panes stand side by side.
+// Minimum widths for two and three panes per shelf.
 const (
 	twoAbreast   = 78
 	threeAbreast = 180
 )
 
-// shelve puts panes on shelves w columns wide: whole ones alone, half ones beside
-// each other as many as have room, and what fills a gap beside the last of them.
+// shelve groups panes into shelves w columns wide. A full-width pane gets its own shelf,
+// half-width panes share one as far as they fit, and a filler takes the gap next to the last
+// of them.
 func shelve(panes []*pane, w int) []shelf {
 	most := 1
 	switch {
@@ -32,7 +33,7 @@ func shelve(panes []*pane, w int) []shelf {
 	room := func(i int) bool { return i >= 0 && out[i].panes[0].Half && len(out[i].panes) < most }
 	for _, p := range panes {
 		at := len(out) - 1
-		for p.Fills && at > 0 && !room(at) { // a whole one may stand below the gap
+		for p.Fills && at > 0 && !room(at) { // the gap may be above a full-width pane
 			at--
 		}
 		if room(at) && (p.Half || p.Fills && at > 0 && out[at-1].panes[0].Half) {
@@ -47,7 +48,7 @@ func shelve(panes []*pane, w int) []shelf {
 	return out
 }
 
-// measure shares the width and asks the panes how high they are.
+// measure divides the width among the panes and collects their heights.
 func (s *shelf) measure(w int) {
 	n := len(s.panes)
 	for i, p := range s.panes {
@@ -58,12 +59,11 @@ func (s *shelf) measure(w int) {
 	}
 }
 
-// arrange gives the shelves their heights, h lines in all, and leaves out those
-// that have no room. The first one, which is what needs a human, gets what it needs
-// up to nearly half. One that can be spared makes room so that the others are shown
-// well; otherwise all are shown as small as they can be before one is left out, the
-// last one first. What is left over is shared in their order. With graphs, spare lines are
-// left free for those.
+// arrange divides h lines among the shelves and drops those that do not fit. The first
+// shelf, which holds the problems, gets what it needs up to two fifths of h. Spare shelves
+// are dropped so that the others reach their preferred height. The rest shrink to their
+// minimum before any is dropped, starting from the last. Remaining lines are handed out in
+// order. If graphs is set, any surplus is left free for graphs.
 func arrange(shelves []shelf, h int, graphs bool) []shelf {
 	if len(shelves) == 0 {
 		return nil
@@ -96,7 +96,7 @@ func arrange(shelves []shelf, h int, graphs bool) []shelf {
 	return shelves
 }
 
-// share is the size of part i when a length is split into n parts.
+// share returns the size of part i when length is split into n parts.
 func share(length, i, n int) int { return length*(i+1)/n - length*i/n }
 
 func toBe(s shelf) int   { return s.least }

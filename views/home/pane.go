@@ -12,19 +12,19 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// pane is a system on the screen: a frame with a chart, a list, or both.
+// pane is one system's frame, containing a chart, a list or both.
 type pane struct {
 	*screen.Glance
-	screen string // where enter leads when no row is selected, "" for nowhere
+	screen string // the screen that enter opens if no row is selected, or ""
 	glance.Content
 	table   *kit.Table
 	theme   *kit.Theme
 	marker  bool
-	keys    *keymap.Map // nil: remedies are not shown
+	keys    *keymap.Map // if nil, remedies are not shown
 	focus   bool
 	w, h    int
-	shown   []glance.Row // rows, and those of more that have room
-	picture []string     // the chart as it was drawn last
+	shown   []glance.Row // Rows, plus as many of More as fit
+	picture []string     // the cached chart
 	cells   []kit.Cell
 }
 
@@ -32,7 +32,7 @@ func newPane(name string, s *screen.Glance) *pane {
 	return &pane{Glance: s, screen: name, table: &kit.Table{Columns: s.Columns}, theme: kit.NewTheme(true, false)}
 }
 
-// Len, Key, Heading and At are the table's rows.
+// Len, Key, Heading and At supply the table's rows.
 func (p *pane) Len() int           { return len(p.shown) }
 func (p *pane) Key(i int) string   { return p.shown[i].Key }
 func (p *pane) Heading(i int) bool { return p.shown[i].Group != "" }
@@ -65,10 +65,11 @@ func (p *pane) At(i int) kit.Row {
 	return kit.Row{Cells: p.cells, Line: r.Line, Dim: r.Dim}
 }
 
-// allRemedies is the width from which every line shows its key, not only the selected one.
+// allRemedies is the minimum width at which every row shows its key, not just the selected
+// one.
 const allRemedies = 110
 
-// unfold gives the effects of each row a line of their own, under the row.
+// unfold adds a line below each row that has effects.
 func unfold(rows []glance.Row) []glance.Row {
 	if !slices.ContainsFunc(rows, func(r glance.Row) bool { return r.Effects != nil }) {
 		return rows
@@ -88,7 +89,7 @@ func (p *pane) folded(i int) bool {
 	return i >= 0 && p.shown[i].Effects != nil && p.shown[i].Cells == nil
 }
 
-// effects names as many as fit, and counts the rest.
+// effects lists as many effects as fit and counts the rest.
 func (p *pane) effects(all []string) string {
 	g, text := p.theme.Glyph, ""
 	for n := len(all); n > 0; n-- {
@@ -118,14 +119,14 @@ func (p *pane) move(do func(*kit.Table)) {
 	}
 }
 
-// set takes what is to be shown now.
+// set replaces the pane's content.
 func (p *pane) set(c glance.Content) {
 	c.Rows = unfold(c.Rows)
 	p.Content, p.picture = c, nil
 	p.fit()
 }
 
-// selected is the row under the cursor, nil for none.
+// selected returns the row under the cursor, or nil.
 func (p *pane) selected() *glance.Row {
 	i := p.table.Cursor()
 	if i < 0 || i >= len(p.shown) || p.shown[i].Group != "" || p.listHeight() < 1 {
@@ -134,7 +135,7 @@ func (p *pane) selected() *glance.Row {
 	return &p.shown[i]
 }
 
-// height is what the pane needs in w columns to be shown well, and to show all.
+// height returns the pane's preferred and full heights at width w.
 func (p *pane) height(w int) (good, want int) {
 	good = p.Good
 	list := len(p.Rows) + len(p.More)
@@ -159,8 +160,8 @@ func (p *pane) resize(w, h int) {
 	p.fit()
 }
 
-// fit draws the chart and gives the list what is left: the rows, and more of them
-// as far as there is room.
+// fit draws the chart and gives the remaining lines to the list: Rows, then More as space
+// allows.
 func (p *pane) fit() {
 	if p.w < 4 || p.h < 2 {
 		return
@@ -175,12 +176,12 @@ func (p *pane) fit() {
 	}
 	p.table.Resize(max(0, p.w-2), max(1, p.listHeight())+p.hidden())
 	p.table.SetRows(p)
-	if p.folded(p.table.Cursor()) { // the cursor's own line is gone
+	if p.folded(p.table.Cursor()) { // the selected row has disappeared
 		p.table.Move(-1)
 	}
 }
 
-// hidden is the heading line when it is not shown.
+// hidden returns 1 if the heading line is hidden, and 0 otherwise.
 func (p *pane) hidden() int {
 	if p.Pane.Heading {
 		return 0
@@ -188,7 +189,7 @@ func (p *pane) hidden() int {
 	return 1
 }
 
-// listHeight is the room for the list, its heading included.
+// listHeight returns the height available for the list, including its heading.
 func (p *pane) listHeight() int {
 	h := p.h - 2 - len(p.picture)
 	if p.says() != "" {
@@ -197,7 +198,7 @@ func (p *pane) listHeight() int {
 	return h
 }
 
-// says is the line below the list.
+// says returns the explanation line below the list.
 func (p *pane) says() string {
 	i := p.table.Cursor()
 	if !p.Why || p.h-len(p.picture) < 4 || i < 0 || i >= len(p.shown) {
@@ -211,12 +212,12 @@ func (p *pane) restyle(l screen.Look) {
 	p.fit()
 }
 
-// view draws what is in the pane. Its last column is left empty, as a margin.
+// view draws the pane's content. The last column is left empty as a margin.
 func (p *pane) view() cell {
 	title, theme := p.Name, p.theme
 	if p.focus {
 		title = p.theme.Glyph.Fold + " " + title
-	} else { // no cursor: keys do not go here
+	} else { // hide the cursor in an unfocused pane
 		quiet := *p.theme
 		quiet.Glyph.Cursor = " "
 		theme = &quiet
@@ -236,7 +237,7 @@ func (p *pane) view() cell {
 	return cell{title, p.note(), p.focus, p.w, kit.Lines(strings.Join(lines, "\n"), p.w-1, max(0, p.h-2))}
 }
 
-// note is the longest note that fits beside the title, with its mark of the focus.
+// note returns the longest note that fits next to the title and its focus marker.
 func (p *pane) note() string {
 	if p.Notes == nil {
 		return ""

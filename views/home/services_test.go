@@ -98,9 +98,9 @@ func TestServiceRows(t *testing.T) {
 	}
 	s := served(screen.Snapshot{Fleet: &fleet.Fleet{}, Now: noon}, true)
 	want := "* web | blue 1.9.1 live | green 1.9.2 ready, gate 10/10 | 0 err  41 rps\n" +
-		"* api | green 3.2.0 live | blue 3.1.7 held 22m for rollback | 0 err  7.2 rps\n" +
+		"* api | green 3.2.0 live | blue 3.1.7 kept 22m for rollback | 0 err  7.2 rps\n" +
 		"x pay | blue 5.0.2 live | tokyo-1/pay-blue is unhealthy | 0 err  0 rps\n" +
-		"x search | not decided | east has green live, and west has blue | "
+		"x search | unclear | east has green live, and west has blue | "
 	if got := read(s); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -116,8 +116,8 @@ func TestServiceRows(t *testing.T) {
 	s.Services[1].Blue.Places[0].Known = false
 	s.Services[1].Green.Rate = traffic.Rate{}
 	s.Holds = nil
-	want = "! web | blue 1.9.1 live | a proxy keeps another colour for its next start | 0 err  41 rps\n" +
-		"* api | green 3.2.0 live | blue 3.1.7 not known | ? err  ? rps\n"
+	want = "! web | blue 1.9.1 live | a proxy restart would switch colours | 0 err  41 rps\n" +
+		"* api | green 3.2.0 live | blue 3.1.7 unknown | ? err  ? rps\n"
 	if got := read(s); !strings.HasPrefix(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -5,7 +5,7 @@ import "ringside/backends/fleet"
 // Found is something that the palette and "ringside open" can find.
 type Found struct {
 	Name   string
-	Note   string // what it is and where: "host tokyo r12"
+	Note   string // kind and location: "host tokyo r12"
 	Target fleet.Target
 
 	// Addresses are other ways to refer to it: host names, IP addresses, host:port

@@ -34,8 +34,8 @@ type System struct {
 	// Home is its pane on the home screen. A system with Things gets one line in its room's
 	// pane instead.
 	Home Glance
-	// Line is its line in the pane of its room, for a system with neither Home nor Things.
-	// ok is false if the fleet has nothing of it.
+	// Line returns its line in its room's pane, for a system with neither Home nor Things.
+	// ok is false if the fleet does not use the system.
 	Line func(*Snapshot) (r glance.Row, c glance.Census, ok bool)
 	// Things lists the items of a plain system. Package things derives the system's page,
 	// status, "ringside check" and its own command from them.

@@ -15,8 +15,7 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// atHome is the services, one line each: whom users get, what is in the other
-// colour, errors and requests.
+// atHome shows one line per service: the live colour, the idle colour, errors and requests.
 var atHome = screen.Glance{
 	Pane: glance.Pane{Good: 4,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 6, Want: 10}, {Min: 16, Want: 22}, {Min: 30, Want: 44, Flex: true}, {Min: 16, Want: 18, Right: true}}},
@@ -25,7 +24,7 @@ var atHome = screen.Glance{
 		if len(s.Services) == 0 {
 			return glance.Content{None: true}
 		}
-		c := glance.Content{Census: glance.Census{Source: "service", All: len(s.Services), Things: glance.Count(len(s.Services), "service")}}
+		c := glance.Content{Census: glance.Census{Source: "service", All: len(s.Services), Things: fleet.Count(len(s.Services), "service")}}
 		of := &glimpse{s, releases.Going(s.Runs), releases.Gates(s.Runs)}
 		for i := range s.Services {
 			svc := &s.Services[i]
@@ -45,26 +44,26 @@ var atHome = screen.Glance{
 			}
 		}
 		if changed > 0 {
-			c.Notes = glance.Says(fmt.Sprintf("%d being changed", changed))
+			c.Notes = glance.Says(fmt.Sprintf("%d changing", changed))
 		}
 		return c
 	},
 }
 
-// glimpse is what the runs tell of services.
+// glimpse is a snapshot plus what its runs say about each service.
 type glimpse struct {
 	screen.Snapshot
-	going map[string]*actions.RunRecord // by key of the service
-	gates map[string]releases.Gate      // by the run that deployed
+	going map[string]*actions.RunRecord // by service key
+	gates map[string]releases.Gate      // by ID of the deploying run
 }
 
-// row is a service in one line.
+// row summarises a service in one line.
 func (s *glimpse) row(svc *impact.Service) glance.Row {
 	t := svc.Target()
 	r := glance.Row{Key: t.Key(), Target: t}
 	seen := svc.Seen()
 	if seen == "" {
-		r.Sign, r.Cells = glance.Bad, []string{svc.Name, "not decided", svc.Why, ""}
+		r.Sign, r.Cells = glance.Bad, []string{svc.Name, "unclear", svc.Why, ""}
 		for _, p := range svc.Proxies {
 			if p.At.IsZero() && p.Err == nil {
 				r.Sign, r.Cells[1] = glance.Unknown, "not read yet"
@@ -95,7 +94,7 @@ func (s *glimpse) row(svc *impact.Service) glance.Row {
 	case !up:
 		r.Sign, r.Cells[2] = glance.Bad, why
 	case !svc.Settled():
-		r.Sign, r.Cells[2] = glance.Warn, "a proxy keeps another colour for its next start"
+		r.Sign, r.Cells[2] = glance.Warn, "a proxy restart would switch colours"
 	case live.Rate.Known && live.Rate.Errors > 0:
 		r.Sign = glance.Warn
 	}
@@ -110,14 +109,14 @@ func (s *glimpse) row(svc *impact.Service) glance.Row {
 	return r
 }
 
-// other is the colour that is not live: "green 1.9.2 ready".
+// other describes the idle colour: "green 1.9.2 ready".
 func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 	other := svc.Colour(c)
 	rel, _ := other.Release()
 	name := strings.TrimSpace(string(other.Colour) + " " + rel.Version)
 	for _, p := range other.Places {
 		if !p.Known || p.Err != nil {
-			return name + " not known"
+			return name + " unknown"
 		}
 	}
 	switch ready, _ := svc.Ready(other.Colour); {
@@ -129,7 +128,7 @@ func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 		return name + " not ready"
 	}
 	if h, ok := releases.Held(other, s.Holds, s.Now); ok && !h.Until.IsZero() {
-		return name + " held " + kit.Age(h.Until.Sub(s.Now)) + " for rollback"
+		return name + " kept " + kit.Age(h.Until.Sub(s.Now)) + " for rollback"
 	}
 	if g := s.gates[rel.Run].String(); g != "" {
 		return name + " ready, " + g
@@ -137,7 +136,7 @@ func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 	return name + " ready"
 }
 
-// rate is a number a second: small ones with one digit more.
+// rate formats a per-second rate, with one decimal for small values.
 func rate(n float64) string {
 	if n > 0 && n < 9.95 {
 		return fmt.Sprintf("%.1f", n)
@@ -145,8 +144,8 @@ func rate(n float64) string {
 	return fmt.Sprintf("%.0f", n)
 }
 
-// proxies names the proxies of all services: they are looked at as long as home shows
-// them.
+// proxies lists the proxies of all services, which are watched closely while the home screen
+// shows them.
 func proxies(f *fleet.Fleet) map[string][]string {
 	out := map[string][]string{}
 	for _, svc := range f.Services {
@@ -157,8 +156,8 @@ func proxies(f *fleet.Fleet) map[string][]string {
 	return out
 }
 
-// withGraphs adds a graph of each service's requests, for large screens. A column gets
-// wider in time as the paper fills, so after a while the graph changes once a minute.
+// withGraphs adds a graph of each service's requests, for large screens. Each column covers
+// more time as the paper fills, so eventually the graph changes only once a minute.
 func withGraphs(g screen.Glance) screen.Glance {
 	read, papers := g.Read, map[string]*paper{}
 	g.Read = func(s screen.Snapshot) glance.Content {
@@ -170,7 +169,7 @@ func withGraphs(g screen.Glance) screen.Glance {
 			p := papers[svc.Name]
 			p.take(svc.Proxies)
 			if requests, _ := p.since(time.Time{}); requests > 0 { // an idle service leaves the screen still
-				c.Graphs = append(c.Graphs, glance.Graph{Title: svc.Name, Note: "requests a second", Draw: func(t *kit.Theme, w, h int) []string {
+				c.Graphs = append(c.Graphs, glance.Graph{Title: svc.Name, Note: "requests per second", Draw: func(t *kit.Theme, w, h int) []string {
 					return p.draw(t, w, h-2, 2)
 				}})
 			}
@@ -180,5 +179,5 @@ func withGraphs(g screen.Glance) screen.Glance {
 	return g
 }
 
-// graphsMost is how many services get a graph on home.
+// graphsMost is the maximum number of services with a graph on the home screen.
 const graphsMost = 4

@@ -12,27 +12,27 @@ import (
 	"ringside/views/kit"
 )
 
-// paper is what users asked of a service, second by second, since somebody looks. It is
-// drawn like on paper: new seconds join at the right, nothing moves, and when the paper
-// is full, two columns become one.
+// paper records a service's requests per second since it came into view. It is drawn like a
+// chart recorder: new seconds are added on the right, nothing scrolls, and when the paper is
+// full, pairs of columns are merged.
 type paper struct {
 	seconds []second
-	end     time.Time // of the last one
+	end     time.Time // time of the last entry
 }
 
-// second is what all proxies answered in one.
+// second holds one second of traffic across all proxies.
 type second struct {
-	by     [2]float64 // requests that blue and green answered
+	by     [2]float64 // requests served by blue and green
 	failed float64
 	known  bool
 }
 
 func (s second) requests() float64 { return s.by[0] + s.by[1] }
 
-// paperMost is how much is kept: an hour.
+// paperMost is the number of seconds kept.
 const paperMost = 3600
 
-// take adds what the proxies told since the last time.
+// take appends the proxies' samples since the last call.
 func (p *paper) take(proxies []impact.ProxyState) {
 	var first, last time.Time
 	for _, x := range proxies {
@@ -69,7 +69,7 @@ func (p *paper) take(proxies []impact.ProxyState) {
 	}
 }
 
-// since counts requests and failures from a moment on.
+// since counts the requests and failures after from.
 func (p *paper) since(from time.Time) (requests, failed int) {
 	var all, bad float64
 	for i, s := range p.seconds {
@@ -80,7 +80,7 @@ func (p *paper) since(from time.Time) (requests, failed int) {
 	return int(math.Round(all)), int(math.Ceil(bad - 0.01))
 }
 
-// columns are the seconds on n columns.
+// columns averages the seconds into at most n columns.
 func (p *paper) columns(n int) []second {
 	per := 1
 	for len(p.seconds) > n*per {
@@ -104,8 +104,8 @@ func (p *paper) columns(n int) []second {
 	return out
 }
 
-// draw makes the graph, rows high and w columns wide, with an axis that names the colours
-// and a row of failures below it. Each second gets the same width, at most wide columns.
+// draw renders the graph, rows high and w columns wide, with an axis that names the colours
+// and a row of failures below it. All seconds get the same width, up to wide columns.
 func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
 	room := max(1, w-kit.BarsMargin-1)
 	for wide > 1 && wide*len(p.seconds) > room {
@@ -124,7 +124,7 @@ func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
 	return append(t.Bars(served, rows, axis(t, inks, cols, room)), t.BarRow("failed", failed))
 }
 
-// axis names the colours below the columns that they answered, where there is room.
+// axis labels each range of columns with the colour that served it, if the name fits.
 func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 	line := kit.Inked{}
 	for from := 0; from < len(cols); {
@@ -146,7 +146,7 @@ func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 	return line.String()
 }
 
-// most is the colour that answered most, as an index.
+// most returns the index of the colour that served the most requests.
 func (s second) most() int {
 	if s.by[1] > s.by[0] {
 		return 1

@@ -269,7 +269,7 @@ func TestActsAreAboutWhatIsSelected(t *testing.T) {
 	if fmt.Sprint(r.acts) != "[service.deploy service.swap service.rollback service.retire service.settle acts]" {
 		t.Errorf("acts %v", r.acts)
 	}
-	r.Press("enter").See("api  ● green 3.2.0", "BLUE 3.1.7", "kept 22 min", "b brings them back to BLUE 3.1.7 until").Press("tab").See("○ blue kept 22m for rollback").Press("tab")
+	r.Press("enter").See("api  ● green 3.2.0", "BLUE 3.1.7", "kept 22 min", "b rolls back to BLUE 3.1.7 until").Press("tab").See("○ blue kept 22m for rollback").Press("tab")
 	target("api")
 	r.Press("D")
 	if a, ok := r.Last().(screen.Act); !ok || a.Action != "service.deploy" || a.Args["swap"] != "true" || a.Targets[0].Name != "api" {

@@ -9,20 +9,18 @@ import (
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
-	"ringside/views/screen/glance"
 )
 
-// The stage is a service and what happens to it: both colours, whom the users get, their
-// requests in the ink of the colour that answered, and the run as a strip below.
+// The stage is the live view of a service: both colours, which one users are on, a graph of
+// requests coloured by the side that served them, and the run's progress below.
 
-// stageLeast is the least height in which the stage says anything; stageRest are its
-// lines beside those of the graph.
+// stageLeast is the stage's minimum height; stageRest is its height excluding the graph.
 const (
 	stageLeast = 15
 	stageRest  = 12
 )
 
-// stage draws it, exactly w×h.
+// stage draws the stage at exactly w×h.
 func (d *detail) stage(w, h int) []string {
 	t := d.s.look.Theme
 	side := (w - 4) / 2
@@ -31,15 +29,15 @@ func (d *detail) stage(w, h int) []string {
 	for i := range blue {
 		out = append(out, blue[i]+strings.Repeat(" ", w-2*side)+green[i])
 	}
-	out = append(out, " "+t.Dim.Paint("Requests a second"))
+	out = append(out, " "+t.Dim.Paint("Requests per second"))
 	out = append(out, d.paper.draw(t, w, max(1, h-stageRest), paperWide(w))...)
 	left, right := d.counted()
 	out = append(out, kit.Join(" "+left, t.Dim.Paint(right+" "), w, t.Glyph.Ellipsis), " "+d.strip(w-2), " "+kit.Cut(d.sentence(), w-2, t.Glyph.Ellipsis), " "+t.Bad.Paint(kit.Cut(d.cause(), w-2, t.Glyph.Ellipsis)))
 	return strings.Split(strings.Join(kit.Lines(strings.Join(out, "\n"), w, h), "\n"), "\n")
 }
 
-// paperWide is how many columns a second gets while there is room: a swap of half a minute
-// should fill the graph.
+// paperWide returns the columns per second while space lasts, chosen so that a 30-second
+// swap fills the graph.
 func paperWide(w int) int {
 	if w >= twoPanes {
 		return 4
@@ -49,7 +47,7 @@ func paperWide(w int) int {
 
 func (d *detail) ink(c fleet.Colour) kit.Style { return ink(d.s.look.Theme, c) }
 
-// ink is a colour's own. Nothing else on these pages is blue or green.
+// ink returns the style for a colour. Nothing else on these pages is blue or green.
 func ink(t *kit.Theme, c fleet.Colour) kit.Style {
 	if c == fleet.Green {
 		return t.Green
@@ -59,7 +57,7 @@ func ink(t *kit.Theme, c fleet.Colour) kit.Style {
 
 func upper(c fleet.Colour) string { return strings.ToUpper(string(c)) }
 
-// users points at the colour that users get; while they are moved, from where.
+// users draws an arrow to the live colour and, during a swap, a trail from the old one.
 func (d *detail) users(w, side int) string {
 	t, live := d.s.look.Theme, fleet.Colour(d.it.Live)
 	if live == "" {
@@ -83,7 +81,7 @@ func (d *detail) users(w, side int) string {
 	return kit.Fit(strings.Repeat(" ", max(0, at))+d.ink(live).Paint(text)+t.Dim.Paint(rate), w, false, t.Glyph.Ellipsis)
 }
 
-// box is one colour in four lines. Only that of the users has a border in its ink.
+// box draws one colour in four lines. Only the live one has a coloured border.
 func (d *detail) box(c fleet.Colour, w int) []string {
 	t, state, now := *d.s.look.Theme, d.it.svc.Colour(c), d.s.snap.Now
 	r, _ := state.Release()
@@ -128,7 +126,7 @@ func (d *detail) box(c fleet.Colour, w int) []string {
 // runShown is how long the last run stays on the stage.
 const runShown = 10 * time.Minute
 
-// run is what is done with the service, or was done lately; nil: nothing.
+// run returns the service's current or recent run, or nil.
 func (d *detail) run() (*actions.RunRecord, Event) {
 	for i := range d.s.snap.Runs {
 		r := &d.s.snap.Runs[i]
@@ -144,24 +142,24 @@ func (d *detail) run() (*actions.RunRecord, Event) {
 	return nil, Event{}
 }
 
-// counted says how the users fared since the run began, or since somebody looks.
+// counted summarises requests and failures since the run began, or since the view opened.
 func (d *detail) counted() (left, right string) {
 	t, from, since := d.s.look.Theme, time.Time{}, "in the last "+kit.Age(time.Duration(len(d.paper.seconds))*time.Second)
 	if r, e := d.run(); r != nil {
 		from, since = r.Created, "since the "+e.What+" began"
 	}
 	all, failed := d.paper.since(from)
-	right = fmt.Sprintf("%d requests %s", all, since)
+	right = fleet.Count(all, "request") + " " + since
 	switch {
 	case len(d.paper.seconds) == 0:
-		return t.Dim.Paint("the proxies have told nothing yet"), ""
+		return t.Dim.Paint("no data from the proxies yet"), ""
 	case failed > 0:
-		return t.Bad.Paint(t.Glyph.Bad + " " + glance.Count(failed, "failed request")), right
+		return t.Bad.Paint(t.Glyph.Bad + " " + fleet.Count(failed, "failed request")), right
 	}
 	return t.Strong.Paint("0 failed requests"), right
 }
 
-// sentence says in words who has the users, and what can be done about it.
+// sentence says which colour users are on and what to do next.
 func (d *detail) sentence() string {
 	t, it := d.s.look.Theme, d.it
 	if it.Live == "" {
@@ -174,7 +172,7 @@ func (d *detail) sentence() string {
 	case r != nil && r.Alive && !r.Status.Final() && e.To == it.Live && e.What != "rollback" && watched(r):
 		return upper(live) + " serves all users. If it fails now, Ringside rolls back."
 	case r != nil && r.Alive && !r.Status.Final():
-		return upper(live) + " serves all users meanwhile. x cancels."
+		return upper(live) + " still serves all users. x cancels."
 	case d.rolledBack():
 		return t.Strong.Paint("Rolled back automatically.") + " " + on
 	case r != nil && r.Status != actions.Succeeded && e.From == it.Live && moved(r):
@@ -182,22 +180,22 @@ func (d *detail) sentence() string {
 	case r != nil && r.Status != actions.Succeeded && e.From == it.Live:
 		return t.Strong.Paint("It failed before the switch.") + " " + on
 	case it.HeldUntil != nil:
-		return on + " b brings them back to " + d.release(live.Other()) + " until " + it.HeldUntil.Local().Format("15:04") + "."
+		return on + " b rolls back to " + d.release(live.Other()) + " until " + it.HeldUntil.Local().Format("15:04") + "."
 	}
 	if ok, _ := it.svc.Ready(live.Other()); ok {
-		return on + " s sends them to " + d.release(live.Other()) + "."
+		return on + " s swaps to " + d.release(live.Other()) + "."
 	}
 	return on
 }
 
-// rolledBack reports whether the last run moved users, failed, and brought them back.
+// rolledBack reports whether the last run moved users, failed and moved them back.
 func (d *detail) rolledBack() bool {
 	r, e := d.run()
 	return r != nil && r.Status == actions.Failed && e.From == d.it.Live && moved(r)
 }
 
-// watched says whether a run still looks after the users that it moved: until then it
-// brings them back by itself.
+// watched reports whether a run has yet to finish watching the new colour. Until it does, it
+// rolls back automatically on failure.
 func watched(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
 		if strings.HasPrefix(s.Name, "watch ") {
@@ -207,7 +205,7 @@ func watched(r *actions.RunRecord) bool {
 	return false
 }
 
-// moved says whether a run sent users anywhere.
+// moved reports whether a run has started switching users.
 func moved(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
 		if strings.HasPrefix(s.Name, "switch ") && !s.Started.IsZero() {
@@ -217,7 +215,7 @@ func moved(r *actions.RunRecord) bool {
 	return false
 }
 
-// cause is why the run did not end well, in the words of what failed.
+// cause returns the error of the step that failed, or else the run's error.
 func (d *detail) cause() string {
 	r, e := d.run()
 	why := e.Error
@@ -231,7 +229,7 @@ func (d *detail) cause() string {
 	return strings.Join(strings.Fields(why), " ")
 }
 
-// release names a colour with its version.
+// release formats a colour with its version.
 func (d *detail) release(c fleet.Colour) string {
 	r, _ := d.it.svc.Colour(c).Release()
 	return strings.TrimSpace(d.ink(c).Paint(upper(c)) + " " + r.Version)

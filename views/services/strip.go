@@ -11,13 +11,13 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// acts are the words of the strip, by how the names of steps begin.
+// acts maps step name prefixes to the labels in the strip.
 var acts = []struct{ begins, word string }{
 	{"copy ", "copy"}, {"pull ", "pull"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
 	{"check that ", "gate"}, {"check what ", "watch"}, {"watch ", "watch"}, {"drain ", "drain"}, {"keep ", "keep"}, {"stop ", "tidy"}, {"remove ", "tidy"}, {"release ", "tidy"},
 }
 
-// strip is the run in one line: its steps, those of one kind as one.
+// strip shows the run in one line, merging steps of the same kind.
 func (d *detail) strip(w int) string {
 	t := d.s.look.Theme
 	r, _ := d.run()
@@ -27,7 +27,7 @@ func (d *detail) strip(w int) string {
 	type part struct {
 		word   string
 		status actions.Status
-		more   string // how far it is
+		more   string // its progress
 	}
 	var parts []part
 	for _, i := range r.Order() {
@@ -74,7 +74,7 @@ func (d *detail) strip(w int) string {
 	return kit.Cut(strings.TrimRight(line, " "), w, t.Glyph.Ellipsis)
 }
 
-// minutes is a time that is left, rounded up: a fresh hold says the 30 min it was given.
+// minutes formats the time remaining, rounded up so that a new 30-minute hold shows 30 min.
 func minutes(d time.Duration) string {
 	if d > 90*time.Minute {
 		return kit.Age(d)

@@ -9,7 +9,7 @@ import (
 	"ringside/views/screen"
 )
 
-// System is the services of a fleet: what users call, in two colours.
+// System describes the fleet's blue-green services.
 func System(proxies *traffic.Set) screen.System {
 	y := screen.System{
 		Name: "services", Room: "services", Stages: true, Kinds: []string{fleet.KindService, fleet.KindProxy},

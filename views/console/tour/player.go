@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// player carries out a script. After the first error every method does nothing, so a
-// script needs no error handling.
+// player runs a script. After the first error every method does nothing, so scripts need no
+// error handling.
 type player struct {
 	*Tour
 	ctx     context.Context

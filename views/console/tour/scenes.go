@@ -15,11 +15,11 @@ import (
 	"ringside/views/screen"
 )
 
-// Scenes are the tour, in order. Except for p, each key is the one that does the same
+// Scenes lists the tour's scenes in order. Except for p, each scene's key does the same
 // thing in the console.
 var Scenes = []Scene{
 	{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
-	{"d", "Ship a bad release", "it rolls back by itself", badRelease, web},
+	{"d", "Ship a bad release", "it rolls back automatically", badRelease, web},
 	{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
 	{"y", "Copy a release to Shanghai", "only the missing layers travel", copyRelease, shanghai},
 	{"X", "Shut down the wrong host", "the plan says who it would hurt", shutdown, web},
@@ -82,7 +82,7 @@ func powerLoss(p *player) {
 		return cause != "" && slices.ContainsFunc(s.Problems, func(x impact.Problem) bool { return x.Cause == cause })
 	})
 	p.Console.Point(cause)
-	p.say("", "One line names the cause. What follows from it is folded underneath.")
+	p.say("", "One line names the cause. Its effects are listed underneath.")
 	p.rest(2500 * ms)
 	p.say("U", "powers it on, right from here. It is done when the BMC says so.")
 	p.press("U")
@@ -120,7 +120,7 @@ func shutdown(p *player) {
 	p.rest(2000 * ms)
 }
 
-// resetWeb puts the first release of each colour back, with users on BLUE. Only the idle
+// resetWeb restores the original release of each colour, with users on BLUE. Only the idle
 // colour can be deployed to, so this takes up to two deploys and two swaps.
 func resetWeb(p *player) {
 	p.idle(p.service())

@@ -16,23 +16,23 @@ import (
 	"ringside/views/screen"
 )
 
-// Reason is recorded with the runs that put things back, so the console can keep quiet
-// about them.
-const Reason = "demo: putting things back"
+// Reason is recorded with the runs that reset the demo, so the console can skip their
+// toasts.
+const Reason = "demo: resetting the fleet"
 
 // Scene is one entry of the "Try this" card.
 type Scene struct {
 	Key, Title, Promise string
 
 	play func(*player)
-	set  *set // what it changes
+	set  *set // the part of the fleet it changes
 }
 
-// set is a part of the fleet that scenes change. Reset puts it back, whatever a scene or
-// a visitor did to it.
+// set is a part of the fleet that scenes change. Reset restores it, whatever a scene or a
+// visitor did to it.
 type set struct{ reset func(*player) }
 
-// Faults are the things that only the lab can do to the fleet.
+// Faults injects the failures that only the lab can cause.
 type Faults struct {
 	CutPower func(host string)
 	Unpush   func(site, repository, tag string)
@@ -43,7 +43,7 @@ type Caption struct {
 	Title     string
 	At, Of    int    // the scene's place in the tour
 	Key, Text string // the key that a person would press here, if any
-	Over      bool   // the last picture stays until a key is pressed
+	Over      bool   // keep the last frame until a key is pressed
 }
 
 // Sight is what the console shows.
@@ -66,7 +66,7 @@ type Console interface {
 	Look(context.Context) (Sight, error)
 	// Refresh asks the named sources to read again now.
 	Refresh(sources ...string)
-	// End shows the card. With hold, it first leaves the last picture up until a key is
+	// End shows the card. If hold is set, it first keeps the last frame up until a key is
 	// pressed.
 	End(ctx context.Context, hold bool)
 }
@@ -83,8 +83,8 @@ type Tour struct {
 	}
 }
 
-// Play plays the scenes in order and puts back what they changed. That happens in the
-// background, while the next scene plays or the card is shown.
+// Play plays the scenes in order and resets what they changed. The reset runs in the
+// background, during the next scene or while the card is shown.
 func (t *Tour) Play(ctx context.Context, scenes []Scene) error {
 	p := &player{Tour: t, ctx: ctx}
 	resets := map[*set]chan error{}

@@ -3,7 +3,6 @@
 package glance
 
 import (
-	"fmt"
 	"time"
 
 	"ringside/backends/fleet"
@@ -63,9 +62,9 @@ type Row struct {
 	Why     string   // shown below the list while the row is selected
 	Dim     bool
 
-	Effects []string       // what follows from it, folded into a line underneath
+	Effects []string       // its consequences, shown on the line below
 	Remedy  Remedy         // the key that helps, if any
-	Targets []fleet.Target // what keys act on, if the line stands for several things
+	Targets []fleet.Target // the targets for actions, if the row covers several
 }
 
 // Remedy is a key that helps with a problem, and what it does.
@@ -126,12 +125,4 @@ func (c *Census) Add(e watch.Entry, now time.Time) {
 		return
 	}
 	c.Oldest = max(c.Oldest, age)
-}
-
-// Count is "1 host", "2 hosts".
-func Count(n int, one string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprint(n, " ", one, "s")
 }
