@@ -40,7 +40,7 @@ func TestHandoverMarkdown(t *testing.T) {
 	}
 	got := handoverMarkdown(slices.Concat(problemNotes(snap, now), runNotes(snap.Runs), holdNotes(snap, at(12))), now)
 	const want = `
-## Still wrong
+## Open problems
 
 - **critical** sw042: ![x]\(http://evil) \<b> (since 22 Nov 22:00)
 - **warning** sw089: BMC silent (start unknown); acknowledged by mika

@@ -155,7 +155,7 @@ func TestActs(t *testing.T) {
 	r.sees("nothing selected")
 	r.home.selection = []fleet.Target{container("a", ""), container("b", "")}
 	r.press("a")
-	r.sees("Act on 2 containers", "rename", "T  restart")
+	r.sees("Actions for 2 containers", "rename", "T  restart")
 	r.press("T")
 	if d := r.topPlan(); len(d.plan.Targets) != 2 || d.plan.Kind != "container.restart" {
 		t.Errorf("the menu planned %+v", d.plan)
@@ -356,10 +356,10 @@ func TestTabsFit(t *testing.T) {
 		width, running int
 		want           string
 	}{
-		{140, 2, " 1 Home  2 Machines [3 Containers] 4 Swift  5 Registries  6 Services  7 Runs" + strings.Repeat(" ", 46) + "◐ 2 runs going on"},
+		{140, 2, " 1 Home  2 Machines [3 Containers] 4 Swift  5 Registries  6 Services  7 Runs" + strings.Repeat(" ", 48) + "◐ 2 runs active"},
 		{80, 0, " 1 Home  2 Machines [3 Containers] 4 Swift  5 Registries  6 Services  7 Runs"},
 		{80, 2, " 1 Home  2 Machines [3 Containers] 4 Swift  5 Registries  6 Services  7 Runs ◐ 2"},
-		{60, 2, " 1  2 [3 Containers] 4  5  6  7" + strings.Repeat(" ", 11) + "◐ 2 runs going on"},
+		{60, 2, " 1  2 [3 Containers] 4  5  6  7" + strings.Repeat(" ", 13) + "◐ 2 runs active"},
 	} {
 		r.resize(c.width, 24)
 		r.running = c.running

@@ -100,7 +100,7 @@ func TestRunInTheBackgroundEndsInAToast(t *testing.T) {
 	if len(r.dialogs) > 0 || len(r.toasts.list) > 0 {
 		t.Fatal("not in the background")
 	}
-	r.sees("1 run going on")
+	r.sees("1 run active")
 	r.runner.runs[0].Status, r.runner.runs[0].Alive, r.runner.runs[0].Ended = actions.Succeeded, false, noon
 	r.tick()
 	r.tick()
@@ -174,7 +174,7 @@ func TestTheEndOfARunSuggests(t *testing.T) {
 	halt()
 	r.runner.runs = []actions.RunRecord{failed}
 	r.tick()
-	if v := r.View().Content; !strings.Contains(v, "web is still up: start it?") || !strings.Contains(v, "plan that") {
+	if v := r.View().Content; !strings.Contains(v, "web is still up: start it?") || !strings.Contains(v, "plan it") {
 		t.Fatalf("nothing is suggested:\n%s", v)
 	}
 	r.press("n")

@@ -77,10 +77,10 @@ func TestAnAnswerIsOfferedWhenItCounts(t *testing.T) {
 	if !d.early() {
 		t.Fatal("a new question can be answered")
 	}
-	r.misses("enter runs it", "enter run")
+	r.misses("press enter to run", "enter run")
 	r.now = noon.Add(readTime)
 	r.send(readMsg{d.question})
-	r.sees("enter runs it", "enter run")
+	r.sees("press enter to run", "enter run")
 }
 
 // To cancel a run is a question like any other: "proxy" does not do it.

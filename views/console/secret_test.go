@@ -81,7 +81,7 @@ credentials:
 	}
 	s.See("[Inspect]")
 	s.Press("T")
-	s.See("restart one/web-1", "enter runs it")
+	s.See("restart one/web-1", "press enter to run")
 	confirm(s, "succeeded", "enter close")
 	clean("the console", s.Raw())
 	s.Press("esc")

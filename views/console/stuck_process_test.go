@@ -89,7 +89,7 @@ func TestAStuckTerminalLosesNoRun(t *testing.T) {
 	s.Press("3")
 	s.See("4 up")
 	s.Press("*", "X")
-	s.See("stop 4 containers", "enter runs it")
+	s.See("stop 4 containers", "press enter to run")
 	l.Engine("one").Slow(300 * time.Millisecond)
 	l.Engine("two").Slow(300 * time.Millisecond)
 	confirm(s, "run in background")

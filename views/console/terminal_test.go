@@ -30,7 +30,7 @@ func open(t *testing.T, file string, home []string, args ...string) *ptytest.Ses
 // shown once it counts. One key only: a second one would close the dialog of a run that
 // has ended meanwhile.
 func confirm(s *ptytest.Session, until ...string) {
-	s.See("enter runs it")
+	s.See("press enter to run")
 	s.Press("enter")
 	s.See(until...)
 }
@@ -129,7 +129,7 @@ func TestTwoConsolesStopTheSameContainer(t *testing.T) {
 		s.Press("3")
 		s.See("api-1")
 		s.Press("X")
-		s.See("stop one/api-1", "enter runs it")
+		s.See("stop one/api-1", "press enter to run")
 	}
 	l.Engine("one").Slow(3 * time.Second) // so that the first is still at it
 	confirm(first, "run in background")
@@ -153,7 +153,7 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	s.Press("3")
 	s.See("4 up")
 	s.Press("*", "X")
-	s.See("stop 4 containers", "enter runs it")
+	s.See("stop 4 containers", "press enter to run")
 	l.Engine("one").Slow(3 * time.Second)
 	l.Engine("two").Slow(3 * time.Second)
 	confirm(s, "run in background")
@@ -165,7 +165,7 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	s = open(t, file, home)
 	s.See("stop 4 containers", "resume")
 	s.Insist("u", "resume run") // a dialog that opens by itself takes no key at first
-	s.See("enter runs it")
+	s.See("press enter to run")
 	confirm(s, "enter close") // a step is done before the run is
 	s.Press("esc")
 	s.Unsee("enter close")
@@ -182,7 +182,7 @@ func TestHangUpReachesASafePoint(t *testing.T) {
 	s.Press("3")
 	s.See("4 up")
 	s.Press("*", "T")
-	s.See("restart 4 containers", "enter runs it")
+	s.See("restart 4 containers", "press enter to run")
 	l.Engine("one").Slow(time.Second)
 	l.Engine("two").Slow(time.Second)
 	confirm(s, "run in background")
