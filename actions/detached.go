@@ -6,8 +6,8 @@ import (
 	"fmt"
 )
 
-// detached runs a step whose work continues without Ringside, and says whether the lane
-// may go on. ran is whether an earlier execution began it.
+// detached runs a step whose work continues without Ringside, and reports whether the lane
+// may continue. ran is true if an earlier execution started the step.
 func (x *run) detached(ctx context.Context, s Step, p *progress, ran bool) bool {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -81,7 +81,7 @@ type Step struct {
 	// Looks marks a read-only step. It has nothing to undo and is repeated on resume.
 	Looks bool
 	// Detached marks a step whose work continues without Ringside, such as a job on a host.
-	// Do starts the work or finds it again, and its result is final. When Ringside is told to
+	// Do starts the work or finds it again, and its result is final. When Ringside is asked to
 	// exit, Do's context ends with a cause other than context.Canceled, and the step is left
 	// for a resume.
 	Detached bool
@@ -107,7 +107,7 @@ type Step struct {
 
 // Removal describes a container that is permanently removed.
 type Removal struct {
-	Container fleet.Target // identified by name if its ID is not known yet
+	Container fleet.Target // identified by name if its ID is still unknown
 	Volumes   bool         // its anonymous volumes are removed too
 	Back      bool         // removed by Undo rather than Do
 }

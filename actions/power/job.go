@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// job is the state of one host's running step, passed to the functions of an act. A step
+// job is the state of one host's running step, passed to an action's functions. A step
 // runs in a single lane, so no locking is needed.
 type job struct {
 	Controller

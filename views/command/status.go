@@ -99,7 +99,7 @@ func (a *app) printSections(sections []section) error {
 		}
 		rows = append(rows, s.rows...)
 	}
-	if len(rows) == 0 { // empty output would suggest that all is well
+	if len(rows) == 0 { // empty output would suggest that there are no problems
 		a.complain("nothing was read: Ringside watches registries through their syncs, and there are none; test them with ringside check")
 	}
 	if a.flags.output == "table" {

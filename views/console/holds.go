@@ -48,7 +48,7 @@ func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
 	return n.ask(m, targets)
 }
 
-// holdable returns what a hold on t has to be set on: t itself, or the hosts behind a
+// holdable returns the targets to hold for t: t itself, or the hosts behind a
 // storage node, a disk or a range. The kinds are the same as for "ringside hold add".
 func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
 	if t.Kind == fleet.KindSite && t.Site == "" { // hosts without a site, folded into one problem

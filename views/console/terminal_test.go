@@ -47,7 +47,7 @@ func TestADeadEngineIsSeenAndComesBack(t *testing.T) {
 	t.Parallel()
 	l, file := served(t, two(0))
 	s := open(t, file, state(t))
-	s.See("Attention", "nothing")
+	s.See("Attention", "no problems")
 	s.Press("3")
 	s.See("web-1", "web-2", "4 up")
 	killed := time.Now()

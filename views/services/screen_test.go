@@ -160,7 +160,7 @@ func newWorld() *world {
 		record("r1", "service.deploy", "web", "deploy web 1.9.0b in green", 10*24*time.Hour, actions.Failed,
 			map[string]any{"colour": "green", "release": impact.Release{Version: "1.9.0b"}}),
 	}
-	w.runs[2].Error, w.runs[2].Reason = "green is not healthy after 1m0s: it is unhealthy", "ticket 4711"
+	w.runs[2].Error, w.runs[2].Reason = "green is not healthy after 1 min: it is unhealthy", "ticket 4711"
 	return w
 }
 
@@ -172,7 +172,7 @@ func swapping(w *world) {
 		actions.StepRecord{Name: "switch edge-1 to green", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-24 * time.Second)},
 		actions.StepRecord{Name: "watch green for 10s", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-14 * time.Second), Done: 10, Total: 10, Unit: "seconds", Output: []string{"green held for 10s: 812 answers, 0 errors"}},
 		actions.StepRecord{Name: "drain blue", Status: actions.Running, Started: noon.Add(-14 * time.Second), Done: 9, Total: 12, Unit: "sessions"},
-		actions.StepRecord{Name: "keep blue for 30m0s", Status: actions.Pending})
+		actions.StepRecord{Name: "keep blue for 30 min", Status: actions.Pending})
 	w.runs = append([]actions.RunRecord{r}, w.runs...)
 	w.proxy("web", "edge-1", fleet.Green, 41, 0)
 	w.proxy("web", "edge-2", fleet.Green, 39, 0)
@@ -293,7 +293,7 @@ func TestARunIsSeen(t *testing.T) {
 	swapping(w)
 	r := newRobot(t, w, 140, 37)
 	r.See("◐ swap 3/5: drain blue, 3 open, 16s left", "◐ 1 changing")
-	r.Press("enter").See("◐ swap web from blue 1.9.1 to green 1.9.2", "◐ drain blue", "████████░░ 3 open, 16s left", "○ keep blue for 30m0s", "x cancels it", "green held for 10s: 812 answers, 0 errors")
+	r.Press("enter").See("◐ swap web from blue 1.9.1 to green 1.9.2", "◐ drain blue", "████████░░ 3 open, 16s left", "○ keep blue for 30 min", "x cancels it", "green held for 10s: 812 answers, 0 errors")
 	if r.Press("x"); r.Last() != (screen.RunAct{Run: "r9", What: "cancel"}) {
 		t.Errorf("x asks for %+v", r.Last())
 	}

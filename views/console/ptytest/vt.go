@@ -11,9 +11,9 @@ import (
 	"github.com/charmbracelet/x/ansi"
 )
 
-// vt is as much of a terminal (ECMA-48, xterm) as it takes to know what text is
-// on the screen and to answer the queries a program sends at its start.
-// A wide character takes its cell and an empty one.
+// vt emulates just enough of a terminal (ECMA-48, xterm) to track the text on the screen and
+// answer a program's startup queries. A wide character occupies its own cell plus an empty
+// one.
 type vt struct {
 	w, h     int
 	cells    [][]cell
