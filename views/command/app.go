@@ -48,7 +48,7 @@ type app struct {
 
 	demo          *Demo  // nil except in a demo
 	demoDir       string // where a demo keeps its ledger
-	subject       string // what "ringside open" was given
+	subject       string // the argument of "ringside open"
 	fleet         *fleet.Fleet
 	set           *docker.Set
 	bmcs          *bmc.Set

@@ -97,10 +97,10 @@ func (d *detail) resize(w, h int) {
 // bothHigh is the minimum height for showing the text below the stage.
 const bothHigh = 32
 
-// wordsHigh is enough for the words; on a taller screen the graph gets the rest.
+// wordsHigh is enough for the text; on a taller screen the graph gets the rest.
 const wordsHigh = 18
 
-// stageHeight is what the stage takes, 0 when the words have the place.
+// stageHeight returns the stage's height, or 0 if only the text is shown.
 func (d *detail) stageHeight() int {
 	switch {
 	case d.words, d.h-2 < stageLeast, d.w < 60:
