@@ -158,7 +158,7 @@ func (d *planDialog) verdict() string {
 func (d *planDialog) planLines(w, room int) []string {
 	names, final := d.stepNames()
 	head := d.meaning(w, final, actions.Note)
-	if d.plan.Blocked() && !d.all && len(head)+foldLeast+2 > room { // what blocks it matters; the notes can wait
+	if d.plan.Blocked() && !d.all && len(head)+foldLeast+2 > room { // show the blockers and collapse the notes
 		head = d.meaning(w, final, actions.Warn)
 	}
 	sides := sidesLines(d.theme, d.plan.Sides, w, false)
