@@ -301,13 +301,13 @@ func TestCalmInWords(t *testing.T) {
 	none := screen.Snapshot{Fleet: &fleet.Fleet{}, Now: noon}
 	unread := screen.Snapshot{Fleet: fresh.Fleet, State: watch.NewStore().State(), Now: noon}
 	for want, s := range map[string]screen.Snapshot{
-		"no problems; 40 containers on 5 engines, all checked within 5s":        fresh,
-		"no problems; 40 containers on 5 engines, all checked within 15s":       old,
+		"no problems; 40 containers on 5 engines, all checked within 5s":     fresh,
+		"no problems; 40 containers on 5 engines, all checked within 15s":    old,
 		"no problems so far; 40 containers on 6 engines, 1 still connecting": half,
-		"nothing configured yet: try ringside demo, or ringside init":              none,
+		"nothing configured yet: try ringside demo, or ringside init":        none,
 		"connecting to 5 engines": unread,
 		"no problems; 40 containers on 5 engines, 120 storage nodes, all checked within 5s": swifted(fresh, false),
-		"no problems so far; 120 hosts, 40 containers on 5 engines, 2 still connecting":  powered(fresh),
+		"no problems so far; 120 hosts, 40 containers on 5 engines, 2 still connecting":     powered(fresh),
 	} {
 		screen := New(systems)
 		screen.Refresh(s)
