@@ -157,7 +157,7 @@ func (e *Engine) insecure() string {
 	return e.link.insecure
 }
 
-var errClosed = errors.New("Ringside closed the connection")
+var errClosed = errors.New("the connection was closed by Ringside")
 
 // errGone reports a container that was removed while being read.
 var errGone = errdefs.ErrNotFound.WithMessage("it has just been removed")

@@ -148,7 +148,7 @@ func hasPassword(a string) bool {
 
 func checkHostPort(u *url.URL) error {
 	if u.Path != "" && u.Path != "/" {
-		return fmt.Errorf("it must not have a path; set the remote socket with socket:")
+		return fmt.Errorf("it must not have a path; use the socket: key for the remote socket")
 	}
 	if u.Scheme == "tcp" && u.User != nil {
 		return fmt.Errorf("tcp:// does not take a user")

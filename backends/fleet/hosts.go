@@ -128,7 +128,7 @@ func checkHostAddress(a string) error {
 	}
 	if strings.Contains(a, ":") {
 		if _, err := netip.ParseAddr(a); err != nil {
-			return fmt.Errorf("it must be a host name or an IP address; set the port with port:")
+			return fmt.Errorf("it must be a host name or an IP address; use the port: key for the port")
 		}
 		return nil
 	}

@@ -114,7 +114,7 @@ func TestProblems(t *testing.T) {
 		"open brace":         {"hosts: [{name: a1, ssh: {address: 'x{n'}}]", `unmatched {`},
 		"bad IP":             {"hosts: [{name: 'a[1-300]', ssh: {address: '10.0.0.{n}'}}]", `10.0.0.256 is not a valid IP address`},
 		"address is URL":     {"hosts: [{name: a, bmc: {address: 'https://x'}}]", `without a scheme, user or path`},
-		"address with port":  {"hosts: [{name: a, bmc: {address: 'x:623'}}]", `set the port with port:`},
+		"address with port":  {"hosts: [{name: a, bmc: {address: 'x:623'}}]", `use the port: key`},
 		"bad port":           {"hosts: [{name: a, ssh: {address: b, port: 65536}}]", `f:1:43: port must be between 1 and 65535`},
 		"port is text":       {"hosts: [{name: a, ssh: {address: b, port: '22'}}]", `f:1:43: port must be a whole number, not a string`},
 		"name is number":     {"hosts: [{name: 12}]", `f:1:16: name must be a string, not a number`},
