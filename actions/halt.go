@@ -1,6 +1,6 @@
 package actions
 
-// Halt wraps an error of Do after which no further step may start, whatever StopAt allows.
+// Halt wraps an error from Do so that no further step starts, regardless of StopAt.
 func Halt(err error) error { return &halting{err} }
 
 type halting struct{ error }

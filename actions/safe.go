@@ -7,11 +7,12 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Safe finds the targets of a blocked plan that the action may still run on, all together.
-// Earlier targets win where only some of them can go. It returns nil if there are none.
+// Safe finds a subset of a blocked plan's targets that the action can safely run on
+// together. If only some can be included, earlier targets take priority. It returns nil if
+// there are none.
 //
-// The search asks only the guards, so it does not query every target again and again. The
-// result is then planned for real, to be sure.
+// The search uses only the guards, to avoid querying each target repeatedly. It then builds
+// a full plan to confirm the result.
 func (r *Registry) Safe(ctx context.Context, env *Env, blocked *Plan, args Args) []fleet.Target {
 	var kept []fleet.Target
 	var try func([]fleet.Target)

@@ -23,10 +23,10 @@ const (
 	StopID    = "units.stop"
 )
 
-// params are everything that the plan of a change is rebuilt from. The files are already on
-// the hosts, so the directory may change in the meantime.
+// params holds everything needed to rebuild the plan. The files are already on the hosts, so
+// the local directory may change in the meantime.
 type params struct {
-	ID       string       `json:"id"` // of the run, and of its jobs on the hosts
+	ID       string       `json:"id"` // identifies the run and its jobs on the hosts
 	Created  time.Time    `json:"created"`
 	Change   fleet.Change `json:"change"`
 	Revision string       `json:"revision"`
@@ -35,7 +35,7 @@ type params struct {
 	StopAt   int          `json:"stop_at"`
 }
 
-// foreseen is what the preview said about some hosts, without diffs.
+// foreseen is the preview result for a group of hosts, without diffs.
 type foreseen struct {
 	Hosts   []string        `json:"hosts"`
 	Effects []change.Effect `json:"effects"`
@@ -45,7 +45,7 @@ func (p *params) effects(host string) []change.Effect {
 	return p.Groups[slices.IndexFunc(p.Groups, func(g foreseen) bool { return slices.Contains(g.Hosts, host) })].Effects
 }
 
-// Actions returns the actions on changes and units; set returns those of the loaded fleet.
+// Actions returns the actions on changes and units. set returns the loaded fleet's changes.
 func Actions(set func() *Set) []actions.Action {
 	return []actions.Action{{
 		ID: ApplyID, Verb: "apply", Title: "Apply a change", Help: "Apply a previewed change: one host first, then in waves.", Takes: fleet.KindChange,
@@ -68,7 +68,7 @@ func Actions(set func() *Set) []actions.Action {
 	}, restart.action(set), stop.action(set)}
 }
 
-// recorded returns the steps of a run whose jobs the hosts still remember.
+// recorded returns a run's steps. It fails if the hosts may have discarded the run's jobs.
 func recorded(ctx context.Context, env *actions.Env, id string, created time.Time) ([]actions.StepRecord, error) {
 	if env.Now().Sub(created) > ssh.JobsKept {
 		return nil, fmt.Errorf("it is older than %s, so the hosts may have forgotten it", fleet.Span(ssh.JobsKept))
@@ -206,8 +206,8 @@ func where(hosts []fleet.Target) string {
 	return fleet.Count(len(hosts), "host")
 }
 
-// NewRun returns the run that applies a change to a host. It keeps the files that the
-// preview named and those of the change's units.
+// NewRun returns the run that applies a change to a host. The run backs up the files named
+// in the preview and the files of the change's units.
 func NewRun(b *change.Book, h *ssh.Host, revision, id string, effects []change.Effect) change.Run {
 	r := change.Run{Change: b.Change, Revision: revision, Host: h, ID: id}
 	for _, e := range effects {
@@ -221,13 +221,14 @@ func NewRun(b *change.Book, h *ssh.Host, revision, id string, effects []change.E
 	return r
 }
 
-// Steps log these lines, followed by the name of a unit, for next.
+// Steps log these prefixes, followed by a unit name. next reads them back.
 const (
 	loggedStarted = "started despite its hold: "
 	loggedOwed    = "restart owed: "
 )
 
-// next offers to stop held units that a run started or, failing that, the restarts it owes.
+// next offers to stop any held units that the run started. If there are none, it offers the
+// pending restarts.
 func next(rec actions.RunRecord) (actions.Next, bool) {
 	for _, x := range []struct{ logged, action, why string }{
 		{loggedStarted, StopID, "the change started %s on hold"},

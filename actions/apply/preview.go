@@ -1,6 +1,6 @@
 // Package apply previews changes on hosts and applies them in waves. It guards against three
-// accidents: files that reach the wrong environment, a daemon that was stopped on purpose and
-// is started again, and a file that is deployed but never read.
+// accidents: sending files to the wrong environment, starting a daemon that was stopped on
+// purpose, and deploying a file that the daemon never reloads.
 package apply
 
 import (
@@ -22,12 +22,12 @@ import (
 	"ringside/backends/ssh/survey"
 )
 
-// Set is the changes of a fleet and the hosts they reach.
+// Set holds a fleet's changes and the hosts they apply to.
 type Set struct {
 	Books []*change.Book
 
 	hosts    map[string]*survey.Host
-	patience time.Duration // the least that a preview waits for its slowest hosts
+	patience time.Duration // minimum time a preview waits for its slowest hosts
 }
 
 // NewSet prepares the changes of a fleet without reading anything.
@@ -50,7 +50,7 @@ func (s *Set) Book(name string) (*change.Book, error) {
 }
 
 const (
-	callLimit = time.Minute // of one short script
+	callLimit = time.Minute // timeout for one short script
 	runLimit  = 30 * time.Minute
 )
 
@@ -112,8 +112,8 @@ var errStraggler = errors.New("the preview took much longer than on the other ho
 // answer as it arrives. Hosts on hold are skipped. Unless again is set, so are hosts whose
 // preview is still valid and ready to be applied.
 //
-// Once half of the hosts have reported, the rest get three times as long again, and at least
-// a minute. A host that hangs therefore costs the others little.
+// Once half of the hosts have reported, the rest get a further three times the elapsed time
+// (at least a minute), so one hung host barely delays the others.
 func (s *Set) Preview(ctx context.Context, b *change.Book, hosts []fleet.Host, at change.Situation, again bool) error {
 	f, bundle, err := b.Pack(ctx)
 	if err != nil {
@@ -204,7 +204,8 @@ func (s *Set) preview(ctx context.Context, b *change.Book, run change.Run, bundl
 	return err
 }
 
-// note enters a preview into a record. A preview without effects proves the host clean.
+// note stores a preview in a record. A preview with no effects proves that the host is up to
+// date.
 func note(r *change.Record, b *change.Book, host, revision string, p *change.Preview) {
 	if r.Preview = p; p.Error+p.Refused != "" {
 		return
@@ -240,7 +241,8 @@ func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {
 	return job.State(ctx)
 }
 
-// why is a failure without the name of its host, so that equal failures fold.
+// why returns the error text without the host name, so that identical failures can be
+// grouped.
 func why(err error) string {
 	if e := (*fleet.Error)(nil); errors.As(err, &e) {
 		return e.Why
@@ -248,7 +250,7 @@ func why(err error) string {
 	return fleet.Clean(err.Error())
 }
 
-// silent is the progress of work that is not part of a run.
+// silent discards progress reports for work outside a run.
 type silent struct{ actions.Progress }
 
 func (silent) Amount(int64, int64, string) {}

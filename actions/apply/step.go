@@ -26,7 +26,7 @@ type hostStep struct {
 	run     change.Run
 	effects []change.Effect // as previewed
 	canary  bool
-	was     actions.StepRecord // before a resume
+	was     actions.StepRecord // the step's record before the run was resumed
 
 	restored bool
 }
@@ -34,7 +34,7 @@ type hostStep struct {
 func (x *hostStep) name() string { return x.run.Host.Spec().Name }
 func (x *hostStep) job() ssh.Job { return ssh.Job{Host: x.run.Host, ID: x.run.ID} }
 
-// owed is the error of a step that did its work, except for a restart.
+// owed is the error for a step that succeeded but left a restart pending.
 type owed struct{ error }
 
 func (x *hostStep) do(ctx context.Context, progress actions.Progress) error {
@@ -117,10 +117,10 @@ func (x *hostStep) foresees(u fleet.Unit, kinds ...change.Kind) bool {
 	return slices.ContainsFunc(x.effects, func(e change.Effect) bool { return e.On(u, kinds...) })
 }
 
-// outcome is how the units of a host compare with the time before a run.
+// outcome describes how a run changed a host's units.
 type outcome struct {
 	started, stale []string
-	disturbed      string // a held unit that was running and was touched
+	disturbed      string // a running held unit that was restarted or stopped
 	broken         error
 }
 
@@ -158,8 +158,8 @@ func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcom
 	return o, nil
 }
 
-// check looks at the host after the tool has ended, whether it failed or not, and closes the
-// host's record.
+// check inspects the host after the tool exits, successfully or not, and closes the host's
+// record.
 func (x *hostStep) check(ctx context.Context, progress actions.Progress, failed error) error {
 	r, err := x.book.Record(x.name())
 	if err != nil {
@@ -209,7 +209,7 @@ func (o outcome) log(progress actions.Progress) {
 	}
 }
 
-// undone never fails, so that a host that is away cannot stop the rollback of the others.
+// undone never fails, so an unreachable host cannot block the rollback of the others.
 // Restoring is safe to repeat.
 func (x *hostStep) undone(context.Context) (bool, error) { return x.restored, nil }
 

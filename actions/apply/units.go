@@ -52,7 +52,7 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 			}
 			var losses []actions.Finding
 			all := func(string) bool { return true }
-			if p.Waves, losses = pace(env, hosts, args, all); v == stop { // all of them are down in the end
+			if p.Waves, losses = pace(env, hosts, args, all); v == stop { // they all end up stopped
 				losses = outages(env, [][]string{slices.Concat(p.Waves...)}, all)
 			}
 			plan, err := v.plan(ctx, set(), env, p, nil)
@@ -100,7 +100,7 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 	if err != nil {
 		return nil, err
 	}
-	if v == restart { // holds on their hosts are found by the usual guard
+	if v == restart { // the standard guard finds holds on their hosts
 		held := slices.DeleteFunc(actions.Held(ctx, env, targets), func(f actions.Finding) bool { return !strings.Contains(f.Subject, "/") })
 		plan.Findings = append(plan.Findings, actions.Fold(held)...)
 	}

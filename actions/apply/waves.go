@@ -10,7 +10,7 @@ import (
 	"ringside/backends/impact"
 )
 
-// pacing are the arguments that all actions share.
+// pacing lists the arguments that all actions share.
 var pacing = []actions.Arg{
 	{Name: "wave", Help: "how many hosts at a time after the first (default: 10, or fewer if Swift needs it)", Check: positive},
 	{Name: "max-failures", Default: "3", Help: "stop after this many hosts have failed in the whole run", Check: positive},
@@ -57,8 +57,8 @@ func split(hosts []fleet.Host, size int) (waves [][]string) {
 	return waves
 }
 
-// outages asks what Swift would lose if the hosts of a wave restarted their daemons together.
-// It reports the largest of the worst waves.
+// outages reports what Swift would lose if all hosts in a wave restarted their daemons
+// together. It picks the most severe wave, and the largest if several tie.
 func outages(env *actions.Env, waves [][]string, restarts func(host string) bool) (out []actions.Finding) {
 	worst, size := actions.Warn, 0
 	for _, wave := range waves {

@@ -1,5 +1,6 @@
-// Package disk replaces a disk of a Swift node. The hands are a human's: Ringside checks that
-// the data is safe, shows which disk to pull, and watches the new one fill.
+// Package disk guides the replacement of a disk in a Swift node. A person swaps the disk;
+// Ringside checks that the data is safe, shows which disk to pull, and watches the new one
+// fill.
 package disk
 
 import (
@@ -28,16 +29,16 @@ type World struct {
 
 const id = "swift.replace"
 
-// params are everything that the plan is rebuilt from.
+// params holds everything needed to rebuild the plan.
 type params struct {
 	Target fleet.Target  `json:"target"`
 	Device string        `json:"device"` // its ID in the cluster
-	Name   string        `json:"name"`   // below /srv/node
-	Host   string        `json:"host"`   // "" if the node is no host of the fleet
+	Name   string        `json:"name"`   // directory under /srv/node
+	Host   string        `json:"host"`   // "" if the node is not a host in the fleet
 	Used   int64         `json:"used"`   // bytes on the old disk, 0 if unknown
 	Down   bool          `json:"down"`   // the old disk had failed
-	Serial string        `json:"serial"` // of the old disk, "" if unknown
-	Drive  *bmc.Drive    `json:"drive"`  // nil: nothing is lit
+	Serial string        `json:"serial"` // the old disk's serial number, "" if unknown
+	Drive  *bmc.Drive    `json:"drive"`  // nil if there is no light to turn on
 	Every  time.Duration `json:"every"`
 }
 
@@ -61,7 +62,7 @@ func Replace(w World) actions.Action {
 		}}
 }
 
-// look reads the cluster now, and finds a device by its label or ID.
+// look reads the cluster's current state and finds a device by label or ID.
 func (w World) look(ctx context.Context, env *actions.Env, cluster, device string) (*swift.Overview, *swift.DeviceView, error) {
 	c, ok := w.Cluster(cluster)
 	if !ok {
@@ -117,7 +118,7 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 	return plan, nil
 }
 
-// serial asks the host. It must be the host that it is supposed to be.
+// serial reads the disk's serial number from the host, after checking the host's marker.
 func (w World) serial(ctx context.Context, p params) (string, error) {
 	h, ok := w.SSH(p.Host)
 	if !ok {

@@ -15,11 +15,12 @@ import (
 	"ringside/backends/swift"
 )
 
-// waitLimit is how long a disk may take to arrive, and to fill.
+// waitLimit is how long to wait for the new disk, and then for it to fill.
 const waitLimit = 14 * 24 * time.Hour
 
-// plan builds the steps. Later ones reverse earlier ones, so the current state cannot say
-// which are done; as detached steps, those that succeeded are not repeated on resume.
+// plan builds the steps. Later steps reverse earlier ones, so the current state does not
+// show which are done. They are marked as detached so that a resume skips those that
+// succeeded.
 func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	var before, between, after []actions.Step
 	if h, ok := env.Fleet.Host(p.Host); ok {
@@ -53,8 +54,8 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	return &actions.Plan{Kind: id, Title: "replace disk " + p.Target.String(), Params: params, Targets: []fleet.Target{p.Target}, Steps: steps}, err
 }
 
-// hold keeps others from powering the host off meanwhile. It never touches someone else's
-// hold on the same host.
+// hold stops others from powering the host off during the replacement. It never touches
+// someone else's hold on the same host.
 type hold struct {
 	env    *actions.Env
 	target fleet.Target
@@ -139,7 +140,7 @@ func (w World) await(env *actions.Env, p params, met func(context.Context, param
 	}
 }
 
-// replaced tells a new disk from the old one that was merely mounted again.
+// replaced reports whether the disk is new, rather than the old one remounted.
 func (w World) replaced(ctx context.Context, p params, d *swift.DeviceView) bool {
 	if d.Usage.Used < p.Used/2 || p.Down && p.Used == 0 && d.Filling() {
 		return true

@@ -19,8 +19,8 @@ import (
 	"ringside/backends/ssh"
 )
 
-// file is a local file on its way to hosts. Sum pins its content: if it changes after the
-// plan was made, the hosts reject it.
+// file is a local file to copy to hosts. Sum pins its content: if the file changes after
+// planning, the hosts reject it.
 type file struct {
 	From string      `json:"from"`
 	To   string      `json:"to"`

@@ -19,7 +19,7 @@ import (
 	"ringside/backends/ssh"
 )
 
-// Hosts finds the hosts that have an SSH address.
+// Hosts looks up a host by name. It finds only hosts with an SSH address.
 type Hosts func(name string) (*ssh.Host, bool)
 
 // IDs of the actions.
@@ -29,12 +29,12 @@ const (
 	StampID = "hosts.stamp"
 )
 
-// callLimit bounds one short script.
+// callLimit is the timeout for one short script.
 const callLimit = 30 * time.Second
 
-// params are everything that a plan is rebuilt from.
+// params holds everything needed to rebuild a plan.
 type params struct {
-	ID       string                  `json:"id"` // of the run, and of its jobs on the hosts
+	ID       string                  `json:"id"` // identifies the run and its jobs on the hosts
 	Created  time.Time               `json:"created"`
 	Hosts    []string                `json:"hosts"`
 	Markers  map[string]fleet.Marker `json:"markers"` // as the plan showed them; hosts that did not answer are absent
@@ -46,14 +46,15 @@ type params struct {
 	File    *file         `json:"file,omitempty"`
 }
 
-// kind is what differs between the actions.
+// kind holds the parts that differ between the actions.
 type kind struct {
 	actions.Action
-	// patience is how long the plan waits for more markers once some host has answered. Those
-	// of slower hosts are checked when their turn comes.
+	// patience is how long planning waits for more markers after a host has answered. Slower
+	// hosts are checked when their step runs.
 	patience time.Duration
 	parse    func(actions.Args, *params) error
-	// leaveOut says why a host is not in the plan, given the error of reading its marker.
+	// leaveOut says why a host is excluded from the plan, given the error from reading its
+	// marker.
 	leaveOut func(*ssh.Host, error) string
 	title    func(p *params, hosts string) string
 	step     func(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step
@@ -112,7 +113,7 @@ func (hosts Hosts) find(names []string) (out []*ssh.Host, err error) {
 	return out, nil
 }
 
-// each calls f for all hosts side by side.
+// each calls f for all hosts concurrently.
 func each(hosts []*ssh.Host, f func(i int, h *ssh.Host)) {
 	var wg sync.WaitGroup
 	for i, h := range hosts {
@@ -216,8 +217,8 @@ func (k kind) plan(hosts Hosts, p *params, earlier []actions.StepRecord) (*actio
 	return plan, err
 }
 
-// checkMarker refuses a host whose marker contradicts the configuration, unless that is the
-// very marker that the plan showed and someone overrode.
+// checkMarker rejects a host whose marker contradicts the configuration, unless the plan
+// showed that same marker and the user overrode the block.
 func (p *params) checkMarker(ctx context.Context, h *ssh.Host) error {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
@@ -231,7 +232,7 @@ func (p *params) checkMarker(ctx context.Context, h *ssh.Host) error {
 	return nil
 }
 
-// pacing are the arguments that all actions share.
+// pacing lists the arguments that all actions share.
 var pacing = []actions.Arg{
 	{Name: "parallel", Help: "how many hosts at a time (default and limit: 64)", Check: positive},
 	{Name: "max-failures", Help: "start on no more hosts after this many have failed (default: never stop)", Check: positive},

@@ -19,10 +19,10 @@ const (
 	Succeeded State = "ok"
 	Failed    State = "failed"  // it ran and exited with an error code
 	NotRun    State = "not run" // Error says why
-	Unknown   State = "unknown" // it was started, and its end was not seen
+	Unknown   State = "unknown" // it started, but its result was never seen
 )
 
-// Outcome is what a command did on one host. Its text is clean.
+// Outcome is the result of a command on one host. Its text is safe to display.
 type Outcome struct {
 	Host   string `json:"host"`
 	State  State  `json:"state"`
@@ -43,7 +43,8 @@ func exited(host string, code int, output string) Outcome {
 
 func cleanOutput(b []byte) string { return strings.TrimRight(fleet.CleanLines(string(b)), "\n") }
 
-// why is a failure without the name of its host, so that equal failures fold.
+// why returns the error text without the host name, so that identical failures can be
+// grouped.
 func why(err error) string {
 	if e := (*fleet.Error)(nil); errors.As(err, &e) {
 		return e.Why
@@ -58,7 +59,7 @@ func plain(err error) error {
 	return errors.New(why(err))
 }
 
-// Outcomes returns the outcome of each step of a run of a command.
+// Outcomes returns the outcome of each step in a command's run.
 func Outcomes(rec actions.RunRecord) []Outcome {
 	out := make([]Outcome, len(rec.Steps))
 	for i, s := range rec.Steps {
@@ -78,13 +79,13 @@ func Outcomes(rec actions.RunRecord) []Outcome {
 	return out
 }
 
-// Group is the hosts with the same outcome.
+// Group is a set of hosts with the same outcome.
 type Group struct {
-	Outcome // of the first
+	Outcome // from the first host
 	Hosts   []string
 }
 
-// Fold joins equal outcomes: successes first, then the largest groups.
+// Fold groups identical outcomes: successes first, then the largest groups.
 func Fold(outcomes []Outcome) (out []Group) {
 	at := map[Outcome]int{}
 	for _, o := range outcomes {

@@ -12,9 +12,9 @@ import (
 	"ringside/backends/ssh"
 )
 
-// readOnly are the commands that run without a plan. A final * allows any arguments, so it
-// is only for programs that cannot change anything whatever they are given: "date -s" and
-// "hostname NAME" do.
+// readOnly lists the commands that run without a plan. A trailing * allows any arguments, so
+// use it only for programs that are harmless with any arguments. date and hostname are not:
+// consider "date -s" and "hostname NAME".
 var readOnly = []string{
 	"cat *", "df *", "dpkg-query *", "du *", "echo *", "false", "findmnt *", "free *", "getent *", "grep *", "head *", "id *",
 	"ls *", "lsblk *", "lscpu *", "lsmod", "md5sum *", "nproc *", "pgrep *", "ps *", "readlink *", "sha256sum *", "stat *",
@@ -24,7 +24,7 @@ var readOnly = []string{
 	"systemctl is-active *", "systemctl is-enabled *", "systemctl is-failed *", "systemctl list-units *", "systemctl show *", "systemctl status *", "systemctl --failed",
 }
 
-// plainWords has nothing that a shell gives a meaning to.
+// plainWords matches text without shell metacharacters.
 var plainWords = regexp.MustCompile(`^[A-Za-z0-9 _./:=,@+%-]+$`)
 
 // ReadOnly reports whether a command is on the built-in list, or on the fleet's.
@@ -40,14 +40,14 @@ func ReadOnly(f *fleet.Fleet, command string) bool {
 // AskLimit is how long a read-only command may take by default.
 const AskLimit = 30 * time.Second
 
-// ask runs command $1. sshd lets a command run on when Ringside stops waiting, so one with
-// arguments, such as "du /", is ended on the host after $2 seconds.
+// ask runs command $1. sshd leaves a command running after Ringside stops waiting, so a
+// command with arguments, such as "du /", is killed on the host after $2 seconds.
 const ask = `exec 2>&1
 case $1 in *' '*) timeout 9 true >/dev/null 2>&1 && exec timeout "$2" sh -c "$1" ;; esac
 eval "$1"`
 
-// Ask runs a read-only command on hosts, up to parallel at a time or all at once for 0.
-// report is called from several goroutines, once for each host.
+// Ask runs a read-only command on hosts, at most parallel at a time (0 means no limit). It
+// calls report once per host, from several goroutines.
 func Ask(ctx context.Context, hosts []*ssh.Host, command string, limit time.Duration, parallel int, report func(i int, o Outcome)) {
 	if parallel <= 0 {
 		parallel = len(hosts)

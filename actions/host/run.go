@@ -16,7 +16,7 @@ import (
 	"ringside/backends/ssh"
 )
 
-// contactLimit is how long a job is followed while its host does not answer.
+// contactLimit is how long to keep polling a job when its host does not answer.
 const contactLimit = 2 * time.Minute
 
 var run = kind{
@@ -98,7 +98,7 @@ func state(ctx context.Context, job ssh.Job) (ssh.JobState, error) {
 	return job.State(ctx)
 }
 
-// follow starts a job if it is absent, and waits for its end through lost connections.
+// follow starts a job if it is absent and waits for it to finish, reconnecting as needed.
 func follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, progress actions.Progress) (ssh.JobState, error) {
 	pause, heard := retry.Backoff{Min: 20 * time.Millisecond, Max: 2 * time.Second}, time.Now()
 	for started := s.Phase != ssh.Absent; s.Phase == ssh.Absent || s.Phase == ssh.Running; {
@@ -106,7 +106,7 @@ func follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, pr
 			limited, cancel := context.WithTimeout(ctx, callLimit)
 			err := job.Start(limited, command)
 			cancel()
-			if fleet.TroubleOf(err) == ssh.Failed && ctx.Err() == nil { // the host said no
+			if fleet.TroubleOf(err) == ssh.Failed && ctx.Err() == nil { // the host refused to start it
 				return s, actions.NothingDone(plain(err))
 			}
 			started = err == nil
@@ -128,8 +128,8 @@ func follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, pr
 	return s, nil
 }
 
-// abandon stops a job only if a human cancelled the run. When time is up or Ringside exits,
-// the job runs on: a package upgrade is worse off half done.
+// abandon stops a job only if the user cancelled the run. After a timeout, or when Ringside
+// exits, the job keeps running: interrupting a package upgrade would do more harm.
 func abandon(ctx context.Context, job ssh.Job) error {
 	if !errors.Is(context.Cause(ctx), context.Canceled) {
 		return errors.New("still running when time was up; resume the run to keep waiting")
@@ -166,7 +166,7 @@ func retryFailed(rec actions.RunRecord) (actions.Next, bool) {
 	return next, true
 }
 
-// Command returns the command of a run, "" if it is not the run of one.
+// Command returns the command that a run executed, or "" for any other kind of run.
 func Command(rec actions.RunRecord) string {
 	var p params
 	if rec.Kind != RunID || json.Unmarshal(rec.Params, &p) != nil {

@@ -70,7 +70,7 @@ func stopped(c *impact.ColourState) bool {
 // counts as alive, so a silent engine or proxy never blocks a rollback.
 func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 	if m.p.Was == (impact.Release{}) {
-		return nil // a first release: users had nothing before it either
+		return nil // first release: there is no earlier one to check
 	}
 	m.engines.Do(func() {
 		ctx, cancel := context.WithTimeout(ctx, service.AnswerLimit)

@@ -10,8 +10,8 @@ import (
 
 // Drive is a disk as its BMC sees it.
 type Drive struct {
-	Path string `json:"path"` // of its Redfish resource
-	Slot string `json:"slot"` // as it is labelled on the chassis, or else the BMC's name for it
+	Path string `json:"path"` // path of its Redfish resource
+	Slot string `json:"slot"` // the label on the chassis, or else the BMC's name for it
 }
 
 // driveLimit allows for a request per drive.
@@ -37,7 +37,7 @@ func (r driveResource) lit() bool {
 	return r.Indicator == "Lit" || r.Indicator == "Blinking"
 }
 
-// drives runs an operation that only Redfish has.
+// drives runs a drive operation. Only Redfish supports these.
 func (c *Controller) drives(ctx context.Context, op string, do func(context.Context, *redfish) error) error {
 	return c.call(ctx, op, driveLimit, func(ctx context.Context, d driver) error {
 		if r, ok := d.(*redfish); ok {
@@ -47,8 +47,8 @@ func (c *Controller) drives(ctx context.Context, op string, do func(context.Cont
 	})
 }
 
-// FindDrive finds the one drive that has a serial number and a light. It never guesses: the
-// wrong light gets a healthy disk pulled.
+// FindDrive finds the drive with the given serial number, which must be unique and have a
+// light. It never guesses, because lighting the wrong slot gets a healthy disk pulled.
 func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive, err error) {
 	err = c.drives(ctx, "find drive", func(ctx context.Context, d *redfish) error {
 		s, err := d.system(ctx)
@@ -92,7 +92,7 @@ func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive,
 	return found, err
 }
 
-// DriveLit reports whether a drive's light is on. That of a drive that is gone is not.
+// DriveLit reports whether a drive's light is on. A missing drive counts as unlit.
 func (c *Controller) DriveLit(ctx context.Context, drive Drive) (lit bool, err error) {
 	err = c.drives(ctx, "read drive light", func(ctx context.Context, d *redfish) error {
 		var r driveResource

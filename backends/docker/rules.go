@@ -9,7 +9,8 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// maxContainers is more than one engine can run, but still few enough to display.
+// maxContainers limits a container list. No engine runs this many, yet the list can still be
+// displayed.
 const maxContainers = 20_000
 
 const maxStats = 1 << 20

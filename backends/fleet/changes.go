@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Kinds of targets that belong to changes.
+// Target kinds used by changes.
 const (
 	KindChange = "change"
 	KindUnit   = "unit" // a daemon; Scope is its host
@@ -46,7 +46,7 @@ func (c Change) Dir(f *Fleet) string {
 	return filepath.Join(filepath.Dir(f.File), c.Directory)
 }
 
-// Selects returns the hosts of the change that have an SSH address, in fleet order.
+// Selects returns the change's hosts that have an SSH address, in fleet order.
 func (c Change) Selects(f *Fleet) (out []Host) {
 	var tests []func(Host) bool
 	for _, text := range c.Hosts {
@@ -61,7 +61,7 @@ func (c Change) Selects(f *Fleet) (out []Host) {
 	return out
 }
 
-// check reports what the tags of the fields cannot express.
+// check validates the rules that struct tags cannot express.
 func (c Change) check(d *decoder, v *value) {
 	switch tools := slices.DeleteFunc([]string{c.Puppet, c.Ansible, c.Script}, func(s string) bool { return s == "" }); {
 	case len(tools) != 1:

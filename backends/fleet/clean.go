@@ -115,7 +115,8 @@ func escape(s string) int {
 	return i
 }
 
-// c1 returns the length of a sequence that starts with an 8-bit control.
+// c1 returns the length of an escape sequence that starts with an 8-bit (C1) control
+// character.
 func c1(s string, r rune, n int) int {
 	switch r {
 	case 0x9b:

@@ -10,7 +10,7 @@ import (
 type HostsFrom struct {
 	Command []string
 	Every   time.Duration
-	SSH     SSH // for all its hosts, unless their variables say otherwise; has no address
+	SSH     SSH // defaults for its hosts, which their variables can override; no address
 }
 
 const hostsFromDoc = "More hosts, from a program that prints an Ansible inventory as JSON."
@@ -36,15 +36,16 @@ func (w *writer) hostsFrom(f *Fleet) {
 	}
 }
 
-// ValidHost reports whether a host from outside could have been written in the file. A name
-// or an address that starts with a dash could not.
+// ValidHost reports whether an inventory host would be valid in the configuration file. For
+// example, its name and address must not start with a dash.
 func ValidHost(h Host) bool {
 	return len(h.Name) <= 255 && nameSyntax.re.MatchString(h.Name) &&
 		(h.SSH == nil || h.SSH.Address != "" && h.SSH.Address[0] != '-' && checkHostAddress(h.SSH.Address) == nil)
 }
 
-// With returns the fleet with the hosts of its inventory. For a host that the file names too,
-// the file decides, and the inventory adds tags and fills the gaps.
+// With returns a copy of the fleet with the inventory's hosts added. If a host is also in
+// the file, the file takes precedence; the inventory only adds tags and fills in missing
+// fields.
 func (f *Fleet) With(hosts []Host) *Fleet {
 	out, at := *f, map[string]int{}
 	out.Hosts, out.Sites = slices.Clone(f.Hosts), slices.Clone(f.Sites)

@@ -46,8 +46,8 @@ func (m Marker) Conflict(h Host) string {
 	return ""
 }
 
-// For returns the marker that a host should have instead of m. Keys that the configuration
-// says nothing about are kept.
+// For returns the marker that should replace m on a host. It keeps any keys that the
+// configuration does not set.
 func (m Marker) For(h Host) Marker {
 	var words []string
 	rest := strings.Fields(string(m))

@@ -63,7 +63,7 @@ func (w *writer) readOnlyCommands(f *Fleet) {
 	}
 }
 
-// remotePath returns a path on another host, where nothing is relative to this file.
+// remotePath returns a path on another host, which must be absolute.
 func (d *decoder) remotePath(v *value) string {
 	if !strings.HasPrefix(v.text, "/") {
 		d.add(v.at, "", "a path on another host must be absolute")

@@ -54,8 +54,9 @@ func blamePartitions(problems []Problem, o *swift.Overview, dark []string, cause
 	}
 }
 
-// darkNodes names the storage nodes on dark hosts. When many nodes are down, they share one
-// problem of the cluster, which cannot be folded under any one host.
+// darkNodes adds a problem for each storage node on a powered-off host. Otherwise, when many
+// nodes are down, they share one cluster-wide problem that cannot be listed under a single
+// host.
 func darkNodes(problems []Problem, o *swift.Overview, dark []string, causes map[string]string) []Problem {
 	for _, h := range dark {
 		for _, n := range o.NodesOf(h) {

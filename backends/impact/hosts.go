@@ -22,8 +22,8 @@ const KindHosts = "hosts"
 type HostReport struct {
 	fleet.Host
 	Entry    watch.Entry
-	Facts    *survey.Facts    // the last known ones; nil if it never answered
-	Findings []survey.Finding // worst first; only the failure while it does not answer
+	Facts    *survey.Facts    // last known facts; nil if it never answered
+	Findings []survey.Finding // worst first; while it is unreachable, just that failure
 }
 
 // Level returns the level of the worst finding.
@@ -37,7 +37,7 @@ func (r *HostReport) Level() survey.Level {
 // bootTime is how long after power-on a host may take to answer.
 const bootTime = 5 * time.Minute
 
-// HostReports joins the hosts' own reports with those of their BMCs.
+// HostReports combines each host's own report with its BMC's.
 func HostReports(hosts []*survey.Host, state *watch.State, now time.Time) []*HostReport {
 	out, read, marked := make([]*HostReport, len(hosts)), 0, 0
 	for i, h := range hosts {
@@ -79,8 +79,8 @@ func noAnswer(r *HostReport, state *watch.State, now time.Time) survey.Finding {
 	return f
 }
 
-// HostGroup is a finding with the hosts that share it. Its Detail and Do are those of the
-// first host.
+// HostGroup is a finding and the hosts that share it. Detail and Do come from the first
+// host.
 type HostGroup struct {
 	survey.Finding
 	ID    string
@@ -97,7 +97,7 @@ func (g *HostGroup) Names() string {
 	return fleet.Fold(names)
 }
 
-// HostGroups joins equal findings over hosts, worst first.
+// HostGroups groups identical findings across hosts, worst first.
 func HostGroups(reports []*HostReport) (out []*HostGroup) {
 	type key struct {
 		text string

@@ -8,8 +8,8 @@ import (
 	"ringside/backends/swift"
 )
 
-// failingDaemons reports errors of the sharder and the relinker. The relinker's figures stay
-// in a node's cache for good, so they count only while a partition power is being changed.
+// failingDaemons reports sharder and relinker errors. The relinker's figures stay in a
+// node's cache indefinitely, so they count only during a partition power change.
 func failingDaemons(l *cluster) {
 	relinking := slices.ContainsFunc(l.o.Policies, func(p *swift.PolicyView) bool { return p.Ring.NextPartPower() > 0 })
 	var sharders, relinkers []*swift.NodeView

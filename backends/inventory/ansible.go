@@ -12,13 +12,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// group is a group of "ansible-inventory --list". Inventory scripts may give a plain list of
-// hosts instead.
+// group is one group in the output of "ansible-inventory --list". Inventory scripts may give
+// a plain list of hosts instead.
 type group struct {
 	Hosts    []string
 	Children []string
 	Vars     vars
-	Hostvars map[string]vars // of the entry "_meta" only
+	Hostvars map[string]vars // only in the "_meta" entry
 }
 
 func (g *group) UnmarshalJSON(text []byte) error {
@@ -31,8 +31,8 @@ func (g *group) UnmarshalJSON(text []byte) error {
 
 type vars map[string]any
 
-// get returns the first of some variables that is set. NetBox gives lists of one, and
-// Ansible wraps text that came from outside.
+// get returns the first of the named variables that is set. It unwraps NetBox's single-item
+// lists and Ansible's "unsafe" strings.
 func (v vars) get(names ...string) string {
 	for _, name := range names {
 		value := v[name]
@@ -54,8 +54,8 @@ func (v vars) get(names ...string) string {
 	return ""
 }
 
-// parse reads an inventory. skipped are the hosts whose name or address cannot be used. No
-// variable is kept but those that describe a host: the others may be secrets.
+// parse reads an inventory. skipped lists hosts with an unusable name or address. Only
+// variables that describe a host are kept, since the others may be secrets.
 func parse(text []byte, ssh fleet.SSH) (hosts []fleet.Host, skipped []string, err error) {
 	var groups map[string]group
 	if err := json.Unmarshal(text, &groups); err != nil {

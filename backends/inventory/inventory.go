@@ -1,5 +1,6 @@
-// Package inventory gets hosts from a program that prints an Ansible inventory. It keeps the
-// last good list on disk, so that a slow or broken program never costs Ringside its hosts.
+// Package inventory gets hosts from a program that prints an Ansible inventory. It caches
+// the last good list on disk, so the hosts remain available when the program is slow or
+// broken.
 package inventory
 
 import (
@@ -22,19 +23,19 @@ import (
 // Limit is how long the program may run.
 const Limit = 2 * time.Minute
 
-// Inventory is the hosts_from of one configuration file.
+// Inventory runs the hosts_from program of one configuration file.
 type Inventory struct {
 	from  fleet.HostsFrom
 	dir   string // where the program runs
 	cache string // file, "" for none
 }
 
-// List is the hosts at one time.
+// List is a snapshot of the inventory.
 type List struct {
 	Hosts   []fleet.Host
 	Skipped []string  // hosts whose name or address cannot be used
-	At      time.Time // zero: there never was a list
-	Warning string    `json:"-"` // why this is not a new list
+	At      time.Time // zero if no list was ever fetched
+	Warning string    `json:"-"` // why the list could not be refreshed or saved
 }
 
 // New returns the inventory of a fleet, nil if it has none. Its list is kept in stateDir.
@@ -60,9 +61,9 @@ func (i *Inventory) Kept() *List {
 	return &l
 }
 
-// Get returns the kept list, or a new one if that is older than maxAge. If the program fails,
-// or its list has shrunk suddenly and acceptShrink is not set, the kept list is returned with
-// a warning.
+// Get returns the cached list, refreshing it if it is older than maxAge. If the program
+// fails, or the list shrinks suddenly and acceptShrink is not set, Get returns the cached
+// list with a warning.
 func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink bool) *List {
 	kept := i.Kept()
 	if time.Since(kept.At) < maxAge {
@@ -89,8 +90,8 @@ func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink 
 	return l
 }
 
-// shrank reports a loss that is more likely an outage of the inventory's source than real:
-// all hosts, or more than two that are also more than a tenth.
+// shrank reports whether so many hosts have disappeared that the inventory's source is
+// probably down: either all of them, or more than two and more than 10%.
 func shrank(before, after int) bool {
 	return before > 0 && after == 0 || before-after > max(2, before/10)
 }
@@ -115,7 +116,7 @@ func (i *Inventory) run(ctx context.Context) (*List, error) {
 	return l, err
 }
 
-// Changes describes how a list differs from an earlier one, "" if it does not.
+// Changes describes how a list differs from an earlier one, or returns "" if they match.
 func (l *List) Changes(earlier *List) string {
 	before := map[string]fleet.Host{}
 	for _, h := range earlier.Hosts {

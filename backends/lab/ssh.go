@@ -10,11 +10,11 @@ import (
 	"ringside/backends/lab/sshd"
 )
 
-// demoUnit is the daemon of the demo. Its hosts are the watched ones; the others are read
+// demoUnit is the demo's daemon. Its hosts are polled in the background; the others are read
 // when the Hosts page is opened.
 var demoUnit = fleet.Unit{Name: "swiftd", Hosts: []string{"rack:t02", "rack:t06"}, PIDFile: "/run/swiftd.pid", Files: []string{"/etc/swiftd.conf"}}
 
-// sshStories is what is special about some hosts, by number.
+// sshStories gives some hosts, selected by number, a fault or quirk.
 var sshStories = []struct {
 	first, last int
 	apply       func(*sshd.Host)
@@ -30,7 +30,7 @@ var sshStories = []struct {
 	{201, 212, func(h *sshd.Host) { h.Kernel, h.Booted = "6.1.0-38-amd64", h.Booted.Add(-90*day) }},
 }
 
-// startSSH lets the hosts of the demo answer over SSH while they have power.
+// startSSH makes the demo's hosts answer over SSH while they are powered on.
 func (l *Lab) startSSH() (err error) {
 	l.systems = map[string]*sshd.Host{}
 	for i, spec := range l.opts.Hosts {

@@ -42,7 +42,7 @@ func NewFacts(sync string, from, to Side, repositories []*Repository, picks func
 	return &Facts{Sync: sync, From: from, To: to, Repositories: repositories, Counts: count(repositories), picks: picks}
 }
 
-// Side is one registry of a sync.
+// Side is the source or target registry of a sync.
 type Side struct {
 	Registry, Address, Site string
 	Insecure                string // why the connection is unverified; "" if verified

@@ -33,11 +33,11 @@ type settings struct {
 	Timeout          time.Duration
 
 	HaveProgram    bool // ssh is installed and was asked
-	NeedsProgram   bool // for a jump host, for example
-	OtherLogins    bool // ssh has ways to log in that this client lacks
+	NeedsProgram   bool // needs the system's ssh, for example for a jump host
+	OtherLogins    bool // ssh has authentication methods that this client lacks
 	AcceptsNewKeys bool
 
-	// What the answer depends on, for the cache.
+	// Used to invalidate the cache.
 	Files []string
 	Stamp string
 	At    time.Time
@@ -53,11 +53,11 @@ func (s *settings) agent() string {
 	return os.ExpandEnv(expandHome(s.Agent))
 }
 
-// cacheLimit is how long an answer of "ssh -G" counts while its files are unchanged.
+// cacheLimit is how long "ssh -G" output is cached if its files do not change.
 const cacheLimit = time.Hour
 
-// resolver asks "ssh -G". That costs a process per host, about as much as the login itself,
-// so the answers are cached on disk.
+// resolver runs "ssh -G". That takes one process per host and about as long as the login
+// itself, so the results are cached on disk.
 type resolver struct {
 	dir   string // "": no cache on disk
 	turns pacer
@@ -141,7 +141,7 @@ func configFiles(log string) (files []string) {
 	return slices.Compact(files)
 }
 
-// programOnly are the options that only ssh itself can honour.
+// programOnly lists the options that only the system's ssh supports.
 var programOnly = []string{"proxyjump", "proxycommand", "knownhostscommand", "revokedhostkeys", "bindaddress", "bindinterface", "verifyhostkeydns"}
 
 func parseSettings(text string) *settings {
@@ -169,7 +169,7 @@ func parseSettings(text string) *settings {
 	return s
 }
 
-// defaults are the settings without any ssh_config.
+// defaults returns the settings that apply without an ssh_config.
 func defaults(to fleet.SSH) *settings {
 	s := &settings{Host: to.Address, Port: strconv.Itoa(cmp.Or(to.Port, 22)), User: cmp.Or(to.User, account().Username),
 		KnownHosts: []string{cmp.Or(to.KnownHosts, expandHome("~/.ssh/known_hosts")), "/etc/ssh/ssh_known_hosts"},
@@ -211,7 +211,7 @@ func (r *resolver) cached(key string) *settings {
 	return r.cache[key]
 }
 
-// save writes the cache. If that fails, the next start is only slower.
+// save writes the cache. A failure only slows down the next start.
 func (r *resolver) save() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -10,13 +10,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Kinds of failure. A script that ran and exited with an error code is none of them.
+// Kinds of failure. A script's non-zero exit code does not count as one.
 const (
 	UnknownKey    fleet.Trouble = "unknown key"
 	ChangedKey    fleet.Trouble = "changed key"
 	Denied        fleet.Trouble = "login refused"
 	Refused       fleet.Trouble = "connection refused"
-	Mute          fleet.Trouble = "mute" // accepts connections and says nothing
+	Mute          fleet.Trouble = "mute" // accepts connections but never responds
 	Unreachable   fleet.Trouble = "unreachable"
 	Lost          fleet.Trouble = "connection lost"
 	Slow          fleet.Trouble = "timed out" // logged in, but the script did not finish
@@ -24,8 +24,8 @@ const (
 	Failed        fleet.Trouble = "failed"
 )
 
-// reason is a failure in words. why never names the host, so that hosts with the same
-// failure can be reported together; in hint, HOST stands for its address.
+// reason describes a failure. why never names the host, so that hosts with the same failure
+// can be reported together. In hint, HOST stands for the host's address.
 type reason struct {
 	trouble   fleet.Trouble
 	why, hint string
@@ -71,7 +71,7 @@ func dialFailure(err error) error {
 		return err
 	case errors.As(err, &dns):
 		return errNoName
-	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(err.Error(), "refused"): // Windows has its own number
+	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(err.Error(), "refused"): // Windows uses a different error number
 		return errRefused
 	case errors.As(err, &network) && network.Timeout():
 		return noAnswer(false)
@@ -100,7 +100,8 @@ func (h *Host) fail(op string, err error) error {
 		Hint: fleet.Clean(strings.ReplaceAll(r.hint, "HOST", h.spec.SSH.Address)), Err: err}
 }
 
-// lastLine returns the last line of a program's complaint, which is usually the cause.
+// lastLine returns the last line of a program's error message, which usually gives the
+// cause.
 func lastLine(text string) string {
 	text = strings.TrimSpace(fleet.CleanLines(text))
 	text = text[strings.LastIndexByte(text, '\n')+1:]

@@ -27,7 +27,7 @@ func (h *Host) Answer(ctx context.Context, s Script) ([]byte, error) {
 	return out, nil
 }
 
-// noSuchFile is the exit code with which a script reports fs.ErrNotExist.
+// noSuchFile is the exit code that a script uses to report fs.ErrNotExist.
 const noSuchFile = 44
 
 // ReadFile returns the content of a regular file of at most about limit bytes.
@@ -50,7 +50,7 @@ type File struct {
 	Path    string
 	Content io.Reader
 	Sum     string      // SHA-256 of Content, in hex
-	Mode    fs.FileMode // of a new file; an existing one keeps its mode and owner
+	Mode    fs.FileMode // for a new file; an existing one keeps its mode and owner
 	Backup  string      // ID under which the old file is kept for Restore; "" keeps nothing
 }
 
@@ -79,8 +79,8 @@ const restoreFile = stage + `d=$HOME/.ringside/jobs/$2
 [ -e "$d/kept" ] || { echo "the old $f was not kept" >&2; exit 1; }
 if [ -e "$d/before" ]; then cp -p "$d/before" "$part" && mv -f "$part" "$f"; else rm -f "$f"; fi`
 
-// WriteFile replaces a file so that readers see either the old or the new content: it
-// writes beside it, compares checksums, and renames.
+// WriteFile replaces a file atomically: it writes a temporary file in the same directory,
+// verifies the checksum, and renames it.
 func (h *Host) WriteFile(ctx context.Context, f File) error {
 	if f.Backup != "" {
 		f.Backup = Job{h, f.Backup}.name()
@@ -107,7 +107,8 @@ if [ -z "$2" ]; then rm -f "$1"; else mkdir -p "${1%/*}" && printf "%s\n" "$2" >
 set -- sh -c "$write" sh "${RINGSIDE_ROOT-}$1" "$2"
 if [ "$(id -u)" != 0 ] && command -v sudo >/dev/null; then "$@" 2>/dev/null || sudo -n "$@"; else "$@"; fi`
 
-// SetMarker writes the host's marker, with sudo if it has to. The empty marker removes it.
+// SetMarker writes the host's marker, using sudo if necessary. An empty marker removes the
+// file.
 func (h *Host) SetMarker(ctx context.Context, m fleet.Marker) error {
 	_, err := h.Output(ctx, Script{Name: "stamp", Text: stampMarker, Args: []string{fleet.MarkerFile, string(m)}})
 	return err

@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Host is one host with its kept connection. Every error of its methods is a
-// *fleet.Error.
+// Host is one host and its persistent connection. Its methods return only *fleet.Error
+// errors.
 type Host struct {
 	pool     *Pool
 	spec     fleet.Host
@@ -23,11 +23,11 @@ type Host struct {
 	mu      sync.Mutex
 	conn    *conn  // nil: not connected
 	login   *login // in progress, nil for none
-	failed  bool   // the latest login did
-	program bool   // the system's ssh serves this host
+	failed  bool   // the latest login failed
+	program bool   // this host is reached through the system's ssh
 }
 
-// conn is a connection with the number of calls that use it. Host.mu guards it.
+// conn is a reference-counted connection, guarded by Host.mu.
 type conn struct {
 	*gossh.Client
 	opened time.Time
@@ -37,10 +37,10 @@ type conn struct {
 }
 
 // login is one attempt to connect. All callers that need a connection share it, and it
-// carries on when they give up.
+// continues even if they give up.
 type login struct {
 	done     chan struct{}
-	accepted atomic.Bool // the TCP connection stands
+	accepted atomic.Bool // the TCP connection is established
 	err      error
 }
 
@@ -50,7 +50,7 @@ var errProgram = errors.New("needs the ssh program")
 // Spec returns the host as the fleet describes it.
 func (h *Host) Spec() fleet.Host { return h.spec }
 
-// Via says what serves the host: "built-in client" or "system ssh".
+// Via returns how the host is reached: "built-in client" or "system ssh".
 func (h *Host) Via() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -60,9 +60,9 @@ func (h *Host) Via() string {
 	return "built-in client"
 }
 
-// Verify logs in again unless the kept connection is younger than maxAge. An old
-// connection outlives a dead sshd, a new host key and a revoked login, so it proves
-// nothing about them. It stays in use if the new login fails.
+// Verify logs in again unless the current connection is newer than maxAge. An old connection
+// keeps working after sshd dies, the host key changes or the login is revoked, so it would
+// hide those problems. It stays in use if the new login fails.
 func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	h.mu.Lock()
 	fresh := h.program || h.conn != nil && !h.failed && time.Since(h.conn.opened) < maxAge
@@ -76,7 +76,7 @@ func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	return nil
 }
 
-// acquire returns the kept connection, after logging in if there is none.
+// acquire returns the current connection, logging in first if there is none.
 func (h *Host) acquire(ctx context.Context) (*conn, error) {
 	for tries := 0; ; tries++ {
 		h.mu.Lock()
@@ -99,7 +99,7 @@ func (h *Host) acquire(ctx context.Context) (*conn, error) {
 	}
 }
 
-// release ends one use of a connection. A suspect one gets no new users.
+// release ends one use of a connection. A suspect connection is not reused.
 func (h *Host) release(c *conn, suspect bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -171,9 +171,9 @@ func (h *Host) finish(l *login) {
 	safe.Go("ssh "+h.spec.Name, func() { _ = client.Wait(); retire() })
 }
 
-// open opens a channel on the kept connection, and returns the function that ends its use.
-// A kept connection may have died unnoticed. Nothing has been sent at this point, so it is
-// safe to try once more on a new one.
+// open opens a channel on the current connection and returns a function that releases it.
+// The connection may have died unnoticed. Nothing has been sent at this point, so it is safe
+// to retry once on a new one.
 func open[T interface{ Close() error }](ctx context.Context, h *Host, channel func(*gossh.Client) (T, error)) (ch T, release func(suspect bool), err error) {
 	type opened struct {
 		ch  T

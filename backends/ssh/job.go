@@ -8,18 +8,18 @@ import (
 	"time"
 )
 
-// Job is a command that runs detached on a host. It survives a lost connection and a killed
-// Ringside, and whoever knows its ID finds it again. It has a directory on the host, and
-// because mkdir succeeds only once, it cannot be started twice.
+// Job is a command that runs detached on a host. It survives a lost connection or Ringside
+// being killed, and can be found again by its ID. Each job has a directory on the host;
+// mkdir succeeds only once, so a job cannot start twice.
 type Job struct {
 	Host *Host
-	ID   string // of letters and digits
+	ID   string // letters and digits only
 }
 
-// JobsKept is how long a host remembers a job, at least.
+// JobsKept is the minimum time a host keeps a job's record.
 const JobsKept = 30 * 24 * time.Hour
 
-// Phase is how far a job is.
+// Phase is a job's stage of execution.
 type Phase string
 
 // Phases.
@@ -34,12 +34,12 @@ const (
 type JobState struct {
 	Phase  Phase
 	Code   int    // Exited only
-	Bytes  int64  // of output so far; Running only
+	Bytes  int64  // output size so far; Running only
 	Output []byte // its last 64 KB, stdout and stderr together; not while Running
 }
 
-// findJob sets d to the directory of job $1, or to nothing. /dev/shm is the fallback for a
-// full disk, which is just when a command is needed.
+// findJob sets d to the directory of job $1, or to "". It falls back to /dev/shm, because
+// commands must still run when the disk is full.
 const findJob = `id=$1 d= home=$HOME/.ringside/jobs shm=/dev/shm/ringside-jobs-$USER
 for base in "$home" "$shm"; do
 if [ -d "$base/$id" ] && [ -O "$base" ] && [ ! -h "$base" ]; then d=$base/$id; break; fi
@@ -60,7 +60,7 @@ if [ -d /proc/self ]; then tr -d '\000' 2>/dev/null <"/proc/$pid/cmdline" | grep
 }
 `
 
-// startJob keeps the first 4 MB of the output at most, and the last 64 KB, so that a chatty
+// startJob keeps only the first 4 MB and the last 64 KB of the output, so that a chatty
 // command cannot fill the disk.
 const startJob = findJob + `[ -z "$d" ] && create "$2" || exit 0
 detach=nohup; command -v setsid >/dev/null && detach=setsid
@@ -71,8 +71,8 @@ $detach sh -c 'echo $$ >"$0/pid"
 find "$home" -mindepth 1 -maxdepth 1 -mtime +31 -exec rm -r {} + 2>/dev/null
 exit 0`
 
-// jobState waits up to five seconds for the last output: a daemon that the command started may
-// hold the pipe open for good.
+// jobState waits at most five seconds for the remaining output, because a daemon started by
+// the command may hold the pipe open indefinitely.
 const jobState = findJob + `if [ -z "$d" ]; then echo ringside:absent; exit; fi
 if [ ! -e "$d/code" ] && { [ ! -s "$d/pid" ] && [ -z "$(find "$d" -prune -mmin +1)" ] || alive; }; then
 echo ringside:running $(wc -c 2>/dev/null <"$d/output"); exit

@@ -21,7 +21,7 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// stamp changes when any of the files does.
+// stamp returns a fingerprint that changes whenever one of the files changes.
 func stamp(files []string) string {
 	var b strings.Builder
 	for _, f := range files {
@@ -64,7 +64,7 @@ func (c *fileCache[T]) get(files []string, parse func([]string) (T, error)) (T, 
 // knownHosts are the host keys that the user trusts.
 type knownHosts struct {
 	lookUp      gossh.HostKeyCallback
-	authorities bool // there are @cert-authority lines, which only ssh itself judges fully
+	authorities bool // has @cert-authority lines, which only the system's ssh fully supports
 }
 
 func readKnownHosts(files []string) (k *knownHosts, err error) {
@@ -132,7 +132,7 @@ func (k *knownHosts) algorithms(address string) (out []string) {
 	return out
 }
 
-// identity is a key file. One that needs a passphrase has only its public half.
+// identity is a key file. If it needs a passphrase, only the public key is set.
 type identity struct {
 	signer gossh.Signer
 	public gossh.PublicKey
@@ -155,21 +155,21 @@ func readIdentity(files []string) (id identity, err error) {
 	return id, err
 }
 
-// keyring is what one login can offer.
+// keyring holds the keys available for one login.
 type keyring struct {
 	signers  []gossh.Signer
 	locked   bool // a key file needs a passphrase and is not in the agent
 	unusable bool // there is a key that only ssh itself can use: FIDO, a certificate
 }
 
-// signers collects the configured keys, then the agent's other ones. The connection to
-// the agent ends with ctx.
+// signers collects the configured keys, then the agent's remaining keys. The connection to
+// the agent closes when ctx ends.
 func (p *Pool) signers(ctx context.Context, s *settings) (k keyring) {
 	var held []gossh.Signer
 	if socket := s.agent(); socket != "" {
 		if c, err := (&net.Dialer{}).DialContext(ctx, "unix", socket); err == nil {
 			context.AfterFunc(ctx, func() { c.Close() })
-			held, _ = agent.NewClient(c).Signers() // without the agent, the files may still do
+			held, _ = agent.NewClient(c).Signers() // without the agent, the key files may still work
 		}
 	}
 	for _, file := range s.Identities {

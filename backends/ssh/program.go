@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// batch keeps ssh from asking questions behind the screen, and from setting up what the
-// user's ssh_config has for interactive logins.
+// batch stops ssh from prompting behind the console, and disables ssh_config options meant
+// for interactive logins.
 var batch = []string{"-T", "-a", "-x", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3",
 	"-o", "ClearAllForwardings=yes", "-o", "PermitLocalCommand=no", "-o", "RemoteCommand=none", "-o", "LogLevel=INFO"}
 
@@ -27,7 +27,8 @@ func (h *Host) Login() *exec.Cmd {
 // fails and when the script does; this line tells the two apart.
 const loggedIn = "ringside: logged in\n"
 
-// loginWatcher passes stderr on without the loggedIn line, and notes that it came.
+// loginWatcher forwards stderr without the loggedIn line, and records whether it saw that
+// line.
 type loginWatcher struct {
 	to   *bound.Output
 	seen atomic.Bool
@@ -87,7 +88,7 @@ func (h *Host) runProgram(ctx context.Context, s Script, out *capture, stderr *b
 // hungUp is what ssh prints when a connection breaks after the login.
 var hungUp = []string{"closed by remote host", "not responding", "client_loop:", "Connection reset"}
 
-// programSays translates what ssh prints when it cannot log in.
+// programSays maps ssh's login error messages to reasons.
 var programSays = []struct {
 	text string
 	is   *reason

@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// detach takes the terminal away from ssh, because the ssh of a ProxyJump ignores BatchMode
-// and would prompt on it. Cancelling ends both.
+// detach detaches ssh from the terminal, because the child ssh that ProxyJump starts ignores
+// BatchMode and would prompt there. Cancelling kills both processes.
 func detach(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -29,7 +29,8 @@ type Script struct {
 // DefaultLimit bounds the output of a script that sets no limit.
 const DefaultLimit = 256 << 10
 
-// Result is how a script ended. Its text is as the host sent it: clean it before showing it.
+// Result is the outcome of a script. Its text is raw host output: clean it before displaying
+// it.
 type Result struct {
 	Code   int // exit code; -1 when Cut
 	Out    []byte
@@ -38,8 +39,8 @@ type Result struct {
 	Delay  time.Duration // from the request to the first output; 0 when not measured
 }
 
-// command is all that the login shell sees, so it does not matter which shell that is. The
-// script follows as the first line of the input. A line that was cut short is not run.
+// command is the only text that the login shell sees, so any shell works. The script is sent
+// as the first line of stdin. A truncated line is not run.
 func (s Script) command() string {
 	return `sh -c 'IFS= read -r s && eval "$(printf %b "$s")"' ringside-` + s.Name
 }
@@ -134,8 +135,8 @@ func (h *Host) runBuiltIn(ctx context.Context, s Script, out *capture, stderr io
 	case errors.As(err, &exit):
 		r.Code, err = exit.ExitStatus(), nil
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		// sshd counts an abandoned session against its limit until the script ends, so the
-		// connection is given up as well.
+		// sshd counts an abandoned session against its limit until the script ends, so drop
+		// the connection too.
 		safe.Go("ssh "+h.spec.Name, func() { session.Close() })
 	case err != nil:
 		err = lost(err)

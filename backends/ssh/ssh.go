@@ -1,9 +1,9 @@
 // Package ssh runs scripts on hosts. Everything else that Ringside does there, from
 // reading facts to copying files, is built on Host.Run and needs only a POSIX shell.
 //
-// It speaks SSH itself and keeps one connection per host. What ssh_config means is left to
-// "ssh -G", and hosts that need more than Go's client can do, such as ProxyJump, FIDO keys
-// or GSSAPI, are served by the system's ssh.
+// It has a built-in SSH client and keeps one connection per host. It relies on "ssh -G" to
+// interpret ssh_config. Hosts that need features Go's client lacks, such as ProxyJump, FIDO
+// keys or GSSAPI, are reached through the system's ssh.
 package ssh
 
 import (
@@ -21,8 +21,9 @@ const (
 	idleLimit   = 5 * time.Minute // an unused connection is closed after this
 	maxSessions = 8               // per host; sshd allows 10 by default
 	loginLimit  = 10 * time.Second
-	// pipeLimit is how long to read from ssh after it has exited. A child of it may hold the
-	// pipes open, but a busy machine needs seconds just to drain them.
+	// pipeLimit is how long to keep reading after ssh exits. A limit is needed because a
+	// child process may hold the pipes open. It is generous because a busy machine can take
+	// seconds to drain them.
 	pipeLimit = 15 * time.Second
 )
 
@@ -41,11 +42,11 @@ type Pool struct {
 	known  fileCache[*knownHosts]
 
 	logins   pacer
-	programs pacer // a jump host drops connections from the tenth unfinished login on
+	programs pacer // a jump host starts dropping connections at ten pending logins
 }
 
-// NewPool prepares the hosts; nothing is opened before the first call. The answers of
-// "ssh -G" are cached in stateDir, unless that is "".
+// NewPool prepares the hosts without connecting to them. It caches "ssh -G" output in
+// stateDir, unless that is "".
 func NewPool(hosts []fleet.Host, stateDir string) *Pool {
 	p := &Pool{byName: map[string]*Host{}, logins: make(pacer, 64), programs: make(pacer, 8)}
 	p.config.dir, p.config.turns = stateDir, make(pacer, 2*runtime.NumCPU())
@@ -59,7 +60,7 @@ func NewPool(hosts []fleet.Host, stateDir string) *Pool {
 	return p
 }
 
-// All returns the hosts in the order of the fleet.
+// All returns the hosts in fleet order.
 func (p *Pool) All() []*Host { return p.all }
 
 // Host finds a host by name.

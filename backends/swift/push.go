@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Nodes are asked for their ring checksums once a minute, each at its own time. After a
-// ring push that would compare new answers with old ones and blame the wrong nodes. So the
-// first sign of a push makes Ringside ask everybody at once, and then more often for a while.
+// Each node is polled for its ring checksums once a minute, at staggered times. After a ring
+// push, that would compare new checksums with old ones and blame the wrong nodes. So at the
+// first sign of a push, Ringside polls all nodes at once, then polls more often for a while.
 const (
 	pushEvery = 10 * time.Second
 	pushLasts = 5 * time.Minute // after the last change
@@ -19,7 +19,8 @@ func (c *Cluster) pushing() bool {
 	return at != nil && time.Since(*at) < pushLasts
 }
 
-// compareSums takes two successive readings of one place's ring checksums.
+// compareSums detects a push by comparing two successive readings of one source's ring
+// checksums.
 func (c *Cluster) compareSums(before, now map[string]string) {
 	if before == nil || maps.Equal(before, now) {
 		return

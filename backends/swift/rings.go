@@ -41,7 +41,7 @@ type Rings struct {
 	frame *frame
 }
 
-// Broken is a file that could not be read.
+// Broken describes a file that could not be read.
 type Broken struct{ Name, Why string } // Name: "object.ring.gz", "swift.conf"
 
 // Ring finds a ring by its name: "account", "object-1".

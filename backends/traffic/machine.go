@@ -17,12 +17,13 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// machine is where a proxy runs: this one, or a host behind SSH. Drivers reach files, sockets
-// and processes only through it, so they behave the same in both places.
+// machine is where a proxy runs: the local machine or a host reached over SSH. Drivers
+// access files, sockets and processes only through it, so they behave the same in both
+// cases.
 type machine interface {
 	read(ctx context.Context, path string, limit int) ([]byte, error)
-	// replace changes a file as a whole. It cannot be cancelled, because it is also how a
-	// failed switch is put back.
+	// replace overwrites a file atomically. It cannot be cancelled, because it is also used
+	// to roll back a failed switch.
 	replace(path string, data []byte) error
 	modified(ctx context.Context, path string) (time.Time, error)
 	setModified(ctx context.Context, path string, at time.Time) error

@@ -51,16 +51,16 @@ func procFile(ctx context.Context, on machine, pid int, name string) (string, er
 	return string(text), err
 }
 
-// startJitter is how exactly the start of a process is known: the kernel counts it, and the
-// time since boot, in hundredths of a second.
+// startJitter is the margin of error in a process's start time. The kernel counts both that
+// time and the uptime in hundredths of a second.
 const startJitter = 50 * time.Millisecond
 
-// master is what can be seen of nginx's processes.
+// master is the observed state of nginx's processes.
 type master struct {
-	workers []int     // those that take requests, sorted
-	newest  time.Time // start of the newest of them, by their machine's clock
+	workers []int     // workers that accept requests, sorted
+	newest  time.Time // when the newest worker started, by that machine's clock
 	leaving []int     // workers that are finishing their connections
-	err     error     // why nothing is known
+	err     error     // why the processes could not be read
 }
 
 // pidOf reads a PID file.
@@ -118,8 +118,8 @@ func readMaster(ctx context.Context, on machine, pidFile string) (m master) {
 	return m
 }
 
-// hangUp tells nginx's master to reload. By now its number may belong to another process,
-// which a HUP would end.
+// hangUp tells nginx's master to reload. It checks the process first, because the PID may
+// have been reused and a HUP would kill the new owner.
 func hangUp(ctx context.Context, on machine, pidFile string) error {
 	pid, err := pidOf(ctx, on, pidFile)
 	if err != nil {
@@ -139,14 +139,15 @@ func hangUp(ctx context.Context, on machine, pidFile string) error {
 	return on.hangUp(ctx, pid)
 }
 
-// sameStart is how far the age of a process may differ from the uptime that it reports: a
-// slow machine reads a long configuration in between.
+// sameStart is how far a process's age may differ from its reported uptime. A slow machine
+// can take this long to load a large configuration.
 const sameStart = time.Minute
 
-// earlierThan finds the HAProxy processes that are finishing their connections after a
-// reload; the running one has them on its command line (-sf). It must be the process that
-// reported this uptime, and not its namesake on another machine or in a container. HAProxy's
-// clock stands still while it is stopped or its machine is paused: then the socket decides.
+// earlierThan finds old HAProxy processes that are still draining after a reload. The
+// current process lists them on its command line (-sf). pid must be the process that
+// reported this uptime, not one with the same PID on another machine or in a container.
+// HAProxy's clock stops while it is suspended or its machine is paused, so if the times
+// disagree, the socket is checked instead.
 func earlierThan(ctx context.Context, on machine, pid int, uptime time.Duration, socket string) (out []int, err error) {
 	_, sinceBoot, err := on.clock(ctx)
 	if err != nil {
@@ -173,7 +174,7 @@ func earlierThan(ctx context.Context, on machine, pid int, uptime time.Duration,
 		if err != nil {
 			return nil, err
 		}
-		if strings.TrimSpace(name) == "haproxy" { // the number may have been reused
+		if strings.TrimSpace(name) == "haproxy" { // the PID may have been reused
 			out = append(out, old)
 		}
 	}
@@ -206,8 +207,8 @@ func sockets(ctx context.Context, on machine, pid int) (map[string]bool, error) 
 	return mine, err
 }
 
-// connected counts the connections from some processes, which share a network namespace, to
-// any of some addresses.
+// connected counts connections from the given processes to any of the given addresses. The
+// processes must share a network namespace.
 func connected(ctx context.Context, on machine, pids []int, to []string) (n int, err error) {
 	var wanted []netip.AddrPort
 	for _, address := range to {
@@ -242,8 +243,8 @@ func connected(ctx context.Context, on machine, pids []int, to []string) (n int,
 	return n, nil
 }
 
-// kernelAddress reads "0100007F:1F90": words of four bytes in the machine's order, here
-// little-endian, and the port.
+// kernelAddress parses an address such as "0100007F:1F90": four-byte words in host byte
+// order (assumed little-endian), then the port.
 func kernelAddress(text string) netip.AddrPort {
 	host, port, _ := strings.Cut(text, ":")
 	var raw []byte

@@ -16,10 +16,10 @@ import (
 	"ringside/backends/ssh"
 )
 
-// remoteLimit bounds one short call to a host.
+// remoteLimit is the timeout for one short call to a host.
 const remoteLimit = 10 * time.Second
 
-// machineOf returns where a proxy runs; hosts are those of the fleet.
+// machineOf returns the machine that a proxy runs on, given the fleet's hosts.
 func machineOf(t fleet.Traffic, hosts []*ssh.Host) machine {
 	if t.SSH == "" {
 		return here{}
@@ -30,7 +30,7 @@ func machineOf(t fleet.Traffic, hosts []*ssh.Host) machine {
 	panic("traffic: the fleet has no SSH address for " + t.SSH) // checked when the file was read
 }
 
-// remote is a host behind SSH.
+// remote is a host reached over SSH.
 type remote struct{ host *ssh.Host }
 
 func (r remote) read(ctx context.Context, path string, limit int) ([]byte, error) {

@@ -26,7 +26,7 @@ type focus int
 const (
 	onChanges focus = iota
 	onGroups
-	onDiff // which then fills the page
+	onDiff // the diff fills the page
 )
 
 // Screen is the Changes page: the changes, the groups of hosts of the selected change, and
@@ -34,7 +34,7 @@ const (
 type Screen struct {
 	set      *apply.Set
 	readOnly bool
-	ctx      context.Context // of previews
+	ctx      context.Context // cancels previews
 	cancel   func()
 
 	theme  *kit.Theme
@@ -170,7 +170,7 @@ func (s *Screen) apply(r *row, hosts []fleet.Host) tea.Cmd {
 	return screen.Send(screen.Act{Action: apply.ApplyID, Targets: []fleet.Target{r.book.Target()}, Args: args})
 }
 
-// units asks for the plan of an action on the units that the records name.
+// units requests a plan for an action on the units named in the records.
 func (s *Screen) units(r *row, hosts []fleet.Host, action, none string, of func(change.Record) []string) tea.Cmd {
 	var targets []fleet.Target
 	if f := facts(r.book, &s.snap); f != nil {
@@ -208,7 +208,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	return nil
 }
 
-// Refresh judges the changes again only if something they depend on is new.
+// Refresh re-evaluates the changes only if one of their inputs has changed.
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	basis := []any{snap.Now.Truncate(10 * time.Second), snap.Holds}

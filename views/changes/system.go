@@ -1,5 +1,5 @@
-// Package changes is the Changes page: what each change would do on its hosts, folded so that
-// hosts with the same answer share a row.
+// Package changes is the Changes page. It shows what each change would do on its hosts;
+// hosts with the same result share a row.
 package changes
 
 import (
@@ -17,7 +17,7 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// System is the changes of a fleet.
+// System returns the system for a fleet's changes.
 func System(set *apply.Set, readOnly bool) screen.System {
 	y := screen.System{
 		Name: "changes", Room: "machines", Kinds: []string{fleet.KindChange},
@@ -106,14 +106,14 @@ type Summary struct {
 	VCS         string               `json:"vcs"`
 	Verified    bool                 `json:"verified"` // this revision was applied in verification
 	States      map[change.State]int `json:"-"`
-	Previewed   time.Time            `json:"previewed,omitzero"` // the oldest preview that still counts
+	Previewed   time.Time            `json:"previewed,omitzero"` // time of the oldest valid preview
 	Applied     time.Time            `json:"applied,omitzero"`   // when a host last got this revision
 	Error       string               `json:"error"`
 
 	Groups []change.Group `json:"-"`
 }
 
-// Summarize judges a change on all its hosts.
+// Summarize evaluates a change on all its hosts.
 func Summarize(set *apply.Set, b *change.Book, s *screen.Snapshot) Summary {
 	sum := Summary{Name: b.Change.Name, Environment: b.Change.Environment, Hosts: len(b.Hosts), States: map[change.State]int{}}
 	if e, _ := s.State.Entry(b.Name()); e.Err != nil {

@@ -55,7 +55,7 @@ func diff(t *kit.Theme, effects []change.Effect) (lines []string) {
 	return lines
 }
 
-// Picture returns the lines that show groups on the command line. Equal effects are shown once.
+// Picture renders groups for the command line. Identical effects are shown only once.
 func Picture(t *kit.Theme, groups []change.Group) (lines []string) {
 	shown := map[string]string{}
 	for _, g := range groups {

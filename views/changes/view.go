@@ -20,14 +20,14 @@ type row struct {
 
 func (r *row) Key() string { return r.book.Target().Key() }
 
-// group is one answer of the selected change.
+// group is a set of hosts with the same result for the selected change.
 type group struct {
 	change.Group
 	index int
 	names string
 }
 
-// Key changes with the hosts, so that a mark never comes to mean other hosts.
+// Key depends on the hosts, so a mark never carries over to different hosts.
 func (g *group) Key() string { return g.names }
 
 func changeColumn(c kit.Column, text func(*row) string) lists.Column[*Screen, *row] {
@@ -69,7 +69,7 @@ var groupKind = lists.Kind[*Screen, *group]{
 	Counts: func(*Screen, []*group) string { return "" },
 }
 
-// heights returns those of the two tables, with their headings.
+// heights returns the heights of the two tables, including their headings.
 func (s *Screen) heights() (changes, groups int) {
 	return 1 + max(1, min(len(s.changes.All()), s.h/5)), 1 + max(1, min(len(s.groups.All()), s.h/4))
 }
@@ -132,7 +132,8 @@ func (s *Screen) idleGroups() string {
 	return s.groups.ViewBelow()
 }
 
-// note says how old the picture is, and whether production is still closed to it.
+// note says when the change was last applied or previewed, and whether it still needs
+// verification before production.
 func (s *Screen) note(r *row) string {
 	ago := func(t time.Time) string {
 		if s.snap.Now.Sub(t) < time.Minute {

@@ -40,7 +40,7 @@ func (a *app) changesSystem() system {
 			return []*cobra.Command{a.apply(), c, units}
 		},
 		choosers: choosers{
-			fleet.KindChange: func(actions.Action) chooser { return thingChoice{s.Name, fleet.KindChange} }, // apply chooses for itself
+			fleet.KindChange: func(actions.Action) chooser { return thingChoice{s.Name, fleet.KindChange} }, // apply selects its own targets
 			fleet.KindUnit:   func(actions.Action) chooser { return unitChoice{} },
 		},
 		status: func(snap *screen.Snapshot) section {
@@ -238,7 +238,7 @@ The exit code is 3 if a host was left behind, failed, or still needs a restart.`
 			}
 		}
 		ready := groups[0].State == change.Ready
-		if a.flags.output == "table" || a.flags.dryRun || !ready { // otherwise the data is the result of the run
+		if a.flags.output == "table" || a.flags.dryRun || !ready { // otherwise the run's result is the only output
 			if err := a.printGroups(groups); err != nil {
 				return err
 			}
@@ -257,7 +257,8 @@ The exit code is 3 if a host was left behind, failed, or still needs a restart.`
 	})
 }
 
-// suggestUnits prints the commands that settle what earlier runs left open.
+// suggestUnits prints the commands that stop or restart units left in the wrong state by
+// earlier runs.
 func (a *app) suggestUnits(x chosenChange) {
 	units := map[string][]string{}
 	for _, h := range x.hosts {

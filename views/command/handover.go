@@ -100,8 +100,8 @@ func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.T
 	return err
 }
 
-// problemNotes lists the problems. A start time later than start is just when this command
-// first noticed the problem, so it counts as unknown.
+// problemNotes lists the problems. A time later than start only shows when this command
+// noticed the problem, so it is treated as unknown.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	for _, p := range impact.Causes(snap.Problems) {
 		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: p.Acked}
@@ -136,7 +136,8 @@ func runNotes(list []actions.RunRecord) (out []handoverRow) {
 	return out
 }
 
-// holdNotes lists old colours and holds, and the acknowledgements that end before soon.
+// holdNotes lists old colours, holds, and any acknowledgements that expire before the time
+// soon.
 func holdNotes(snap *screen.Snapshot, soon time.Time) (out []handoverRow) {
 	kept := map[string]bool{} // IDs of the containers of old colours, each of which has a hold
 	for _, s := range snap.Services {

@@ -15,8 +15,8 @@ import (
 	"ringside/views/screen"
 )
 
-// inventoryWait says when a command waits for the program of hosts_from. Most never do: a
-// rollback must not depend on it.
+// inventoryWait says when a command waits for the hosts_from program. Most commands never
+// do: a rollback must not depend on it.
 type inventoryWait int
 
 const (
@@ -25,7 +25,7 @@ const (
 	waitIfOld
 )
 
-// withInventory adds the hosts of hosts_from to a fleet that was just read.
+// withInventory adds the hosts_from hosts to a newly loaded fleet.
 func (a *app) withInventory(f *fleet.Fleet) *fleet.Fleet {
 	if a.inventory = inventory.New(f, a.stateDir()); a.inventory == nil {
 		return f
@@ -51,7 +51,7 @@ func listInUse(l *inventory.List) string {
 	return "using the list of " + l.At.Local().Format(time.DateTime)
 }
 
-// watchInventory makes a system refresh the inventory, and report what is wrong with it.
+// watchInventory makes a system refresh the inventory and report its problems.
 func (a *app) watchInventory(s *screen.System) {
 	if a.inventory == nil {
 		return
@@ -61,7 +61,7 @@ func (a *app) watchInventory(s *screen.System) {
 	every, inUse := a.fleet.HostsFrom.Every, a.listed
 	look := func(ctx context.Context) (any, error) {
 		l, out := inUse, &facts{}
-		if a.inventoryWait != waitIfOld { // otherwise this command has just asked
+		if a.inventoryWait != waitIfOld { // otherwise this command has just refreshed it
 			l = a.inventory.Get(ctx, every, false)
 		}
 		add := func(id, text, why string) {
@@ -96,7 +96,7 @@ func (a *app) watchInventory(s *screen.System) {
 	}
 }
 
-// listedHost is a host of the inventory as data.
+// listedHost is one inventory host in list output.
 type listedHost struct {
 	Host        string   `json:"host"`
 	Address     string   `json:"address"`

@@ -54,7 +54,7 @@ type sshRow struct {
 	Kind     string `json:"kind"` // ssh
 	Hosts    int    `json:"hosts"`
 	Answer   int    `json:"answer"`
-	Silent   int    `json:"silent"`   // without those known to be powered off
+	Silent   int    `json:"silent"`   // excludes hosts known to be powered off
 	Critical int    `json:"critical"` // problems
 	Warnings int    `json:"warnings"`
 }
@@ -85,7 +85,7 @@ func tallyHosts(reports []*impact.HostReport, problems []impact.Problem) sshRow 
 	return row
 }
 
-// hostFacts is one host as data.
+// hostFacts is one host in structured output.
 type hostFacts struct {
 	Host        string        `json:"host"`
 	Site        string        `json:"site"`
@@ -147,7 +147,8 @@ func (a *app) surveyHosts(ctx context.Context, choice *hostChoice, args []string
 	return impact.HostReports(list, store.State(), time.Now()), ctx.Err()
 }
 
-// printFacts prints hosts as data or with the given function. It fails if one did not answer.
+// printFacts prints hosts as structured output, or by calling table. It fails if any host
+// did not answer.
 func (a *app) printFacts(rows []hostFacts, table func() error) error {
 	if a.flags.output != "table" {
 		table = func() error { return emit(a, rows, nil) }
@@ -225,7 +226,7 @@ func (a *app) hostsShow() *cobra.Command {
 	return c
 }
 
-// theme is for text that the console shows as well.
+// theme returns the theme for output that is shared with the console.
 func (a *app) theme() *kit.Theme {
 	if !a.colours() {
 		return &kit.Theme{Glyph: a.glyphs()}
@@ -264,7 +265,7 @@ and configuration errors also exit with 3.`}
 		}
 		a.printf("HOSTS %s - %d of %d answer, %s | hosts=%d silent=%d critical=%d warnings=%d\n", []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}[code],
 			sum.Answer, sum.Hosts, fleet.Count(len(problems), "problem"), sum.Hosts, sum.Silent, sum.Critical, sum.Warnings)
-		for _, p := range problems { // in plugin output a bar starts performance data
+		for _, p := range problems { // in plugin output, "|" starts the performance data
 			a.printf("%s\n", strings.ReplaceAll(fmt.Sprintf("%s: %s: %s", p.Severity, p.Subject, p.Text), "|", "/"))
 		}
 		return said(code)

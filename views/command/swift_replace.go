@@ -15,7 +15,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// replaceDisk is declared before a fleet is loaded, so it looks its systems up late.
+// replaceDisk returns the action. It is declared before the fleet is loaded, so it looks up
+// its systems lazily.
 func (a *app) replaceDisk() actions.Action {
 	return disk.Replace(disk.World{
 		Cluster: func(name string) (*swift.Cluster, bool) { return a.clusters.Cluster(name) },

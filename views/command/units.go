@@ -13,8 +13,9 @@ import (
 	"ringside/backends/watch"
 )
 
-// findUnits resolves HOSTS/UNIT, or several of them joined by commas. It returns nothing if the
-// argument does not end in the name of a unit, or starts with an engine that is no host with units.
+// findUnits resolves a comma-separated list of HOSTS/UNIT. It returns nothing if the
+// argument does not end in a unit name, or if it starts with the name of an engine rather
+// than a host with units.
 func findUnits(f *fleet.Fleet, arg string) (out []fleet.Target, err error) {
 	scope, _, _ := strings.Cut(arg, "/")
 	_, isEngine := f.Engine(scope)

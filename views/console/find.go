@@ -56,7 +56,7 @@ func (m *model) problemEntries() (out []entry) {
 
 // A verb is something the palette can start on a named target: "reboot sw017".
 type verb struct {
-	words []string // the first is its proper name
+	words []string // the first is the canonical name
 	hint  string   // what to type after the word
 	fits  func(*model, []fleet.Target) bool
 	start func(*model, []fleet.Target) tea.Cmd
@@ -131,9 +131,9 @@ func (m *model) direct(entries []entry, query string) (out []entry) {
 	return append(out, hints...)
 }
 
-// seek serves "ringside open". The palette starts with the subject typed in, and is
-// searched again as the sources report. As soon as exactly one thing matches, the
-// console opens it. Any key hands the palette over to the user.
+// seek implements "ringside open". The palette starts with the subject typed in, and
+// searches again as the sources report. As soon as exactly one thing matches, the console
+// opens it. Any key hands the palette over to the user.
 func (m *model) seek() tea.Cmd {
 	at := slices.IndexFunc(m.dialogs, func(d dialog) bool { p, ok := d.Overlay.(*palette); return ok && p.seeking })
 	if at < 0 {

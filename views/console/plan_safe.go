@@ -23,8 +23,8 @@ func (d *planDialog) findSafe() tea.Cmd {
 	}
 }
 
-// offers reports whether enter plans the safe targets, which it does until the user starts
-// typing an override. The new plan needs its own confirmation.
+// offers reports whether enter would replan with only the safe targets. It does so until the
+// user starts typing an override. The new plan needs its own confirmation.
 func (d *planDialog) offers() bool {
 	return d.safe != nil && !slices.ContainsFunc(d.form.fields, func(f confirmField) bool { return f.input.Value() != "" })
 }

@@ -8,7 +8,7 @@ import (
 	"ringside/views/kit"
 )
 
-// Panes share their borders, which gains each of them a line at 80×24. A pane's width and
+// Panes share their borders, which gives each an extra line at 80×24. A pane's width and
 // height therefore include only its left and top borders; the screen adds the right and
 // bottom edges.
 

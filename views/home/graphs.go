@@ -18,8 +18,8 @@ const (
 	graphWidth = 60 // minimum width
 )
 
-// graphs draws as many as fit into w×h. The events come last: beside the others, or below
-// them if there is room for two rows.
+// graphs draws as many graphs as fit in w×h. The events graph comes last: beside the others,
+// or below them if there is room for two rows.
 func (s *Screen) graphs(w, h int) (out [][]cell) {
 	var all []glance.Graph
 	for _, c := range s.contents {
@@ -42,8 +42,8 @@ func (s *Screen) graphs(w, h int) (out [][]cell) {
 	return out
 }
 
-// The events graph covers six hours. It moves on only once per step, so a still screen
-// stays still.
+// The events graph covers six hours. It advances only once per step, so an idle screen is
+// not redrawn.
 const (
 	eventStep  = 15 * time.Minute
 	eventSteps = 24

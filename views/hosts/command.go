@@ -19,7 +19,7 @@ import (
 	"ringside/views/screen"
 )
 
-// command is one that was started from this page. A read-only one runs here. Any other
+// command is a command started from this page. A read-only command runs directly. Any other
 // becomes a plan, and its output is shown once its run appears.
 type command struct {
 	text    string

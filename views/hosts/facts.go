@@ -49,7 +49,7 @@ func BriefOf(f *survey.Facts) (b Brief) {
 	return b
 }
 
-// Says is the worst finding of a host, and how many more there are.
+// Says returns a host's worst finding and the number of other findings.
 func Says(r *impact.HostReport) string {
 	switch n := len(r.Findings); {
 	case n > 1:
@@ -62,7 +62,7 @@ func Says(r *impact.HostReport) string {
 	return "ok"
 }
 
-// sign is how a finding is marked; the zero Finding stands for a healthy host.
+// sign returns a finding's glyph and style. The zero Finding means a healthy host.
 func sign(t *kit.Theme, f survey.Finding) (string, kit.Style) {
 	switch g := t.Glyph; {
 	case f.Level == survey.Note:
@@ -146,7 +146,7 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 	return s.Lines
 }
 
-// ago stays the same for a minute, so that the screen does too.
+// ago formats an age. It changes at most once a minute, to avoid redraws.
 func ago(t, now time.Time) string {
 	if now.Sub(t) < time.Minute {
 		return "just now"

@@ -19,13 +19,14 @@ type story struct{ *impact.HostGroup }
 
 func (s *story) Key() string { return s.ID }
 
-// IDs of the rows that are no finding.
+// IDs of the rows that are not findings.
 const (
 	healthyID = "healthy"
 	unreadID  = "unread"
 )
 
-// stories folds the hosts; problems say since when some findings have lasted.
+// stories groups the hosts by finding. problems supplies start times for findings that lack
+// one.
 func stories(reports []*impact.HostReport, problems []impact.Problem) (out []*story) {
 	for _, g := range impact.HostGroups(reports) {
 		if i := slices.IndexFunc(problems, func(p impact.Problem) bool { return p.ID == g.ID }); i >= 0 && g.Since.IsZero() {
@@ -52,7 +53,7 @@ func stories(reports []*impact.HostReport, problems []impact.Problem) (out []*st
 	return out
 }
 
-// minutes is an age that changes at most once a minute.
+// minutes formats an age so that it changes at most once a minute.
 func minutes(t, now time.Time) string {
 	if !t.IsZero() && now.Sub(t) < time.Minute {
 		return "<1m"

@@ -15,10 +15,10 @@ import (
 	"ringside/views/screen"
 )
 
-// loginEnded is the end of an interactive ssh.
+// loginEnded reports that an interactive ssh session failed.
 type loginEnded struct{ problem string }
 
-// login gives the terminal to the user's own ssh, on the host under the cursor.
+// login hands the terminal to the user's own ssh, connecting to the host under the cursor.
 func (s *Screen) login() tea.Cmd {
 	name := s.open
 	if it, ok := s.list.Current(); ok && name == "" && s.unfolded.names != nil {
@@ -36,7 +36,7 @@ func (s *Screen) login() tea.Cmd {
 	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg {
 		var exit *exec.ExitError
 		switch said := strings.TrimSpace(fleet.CleanLines(run.said.String())); {
-		case errors.As(err, &exit) && exit.ExitCode() == 255: // any other code is that of the last command
+		case errors.As(err, &exit) && exit.ExitCode() == 255: // any other code comes from the last remote command
 			return loginEnded{fmt.Sprintf("ssh to %s failed: %s", name, said[strings.LastIndexByte(said, '\n')+1:])}
 		case err != nil && exit == nil:
 			return loginEnded{"cannot start ssh: " + fleet.Clean(err.Error())}
@@ -52,8 +52,8 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	return nil
 }
 
-// login is an interactive ssh. It keeps what ssh complains about, because the console
-// paints over it at once.
+// login is an interactive ssh session. It saves ssh's error messages, because the console
+// redraws over them immediately.
 type login struct {
 	*exec.Cmd
 	said *bound.Output

@@ -9,8 +9,8 @@ import (
 	"ringside/views/kit"
 )
 
-// Outputs returns the lines that show what a command did. Hosts with the same output share
-// an entry, and a long output that is nearly the most common one is shown as a difference.
+// Outputs renders a command's results. Hosts with the same output share an entry. Long
+// output that nearly matches the most common output is shown as a diff.
 func Outputs(t *kit.Theme, outcomes []host.Outcome) (lines []string) {
 	groups := host.Fold(outcomes)
 	for i, g := range groups {
@@ -62,7 +62,7 @@ func difference(a, b []string) (out []string) {
 	return out
 }
 
-// Tally says how far a command is: "98 of 100 done, 2 failed".
+// Tally summarises a command's progress: "98 of 100 done, 2 failed".
 func Tally(outcomes []host.Outcome) string {
 	done, failed := 0, 0
 	for _, o := range outcomes {

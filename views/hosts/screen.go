@@ -34,7 +34,7 @@ type Screen struct {
 	open     string // name of the host that is shown, "" for none
 	sheet    *kit.TextPane
 	prompt   kit.Prompt
-	command  *command // nil: none was run
+	command  *command // nil if no command has been run
 	output   *kit.TextPane
 }
 
@@ -145,7 +145,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.doInList(id)
 	case id == keymap.Group:
 		s.unfold(s.reports, "")
-	case id == keymap.Filter, id == keymap.Sort, id == keymap.Reverse: // these are about hosts
+	case id == keymap.Filter, id == keymap.Sort, id == keymap.Reverse: // these apply to the host list
 		s.unfold(s.reports, "")
 		return s.doInList(id)
 	case id == keymap.Open:

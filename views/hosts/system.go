@@ -1,5 +1,5 @@
-// Package hosts is the Hosts page: what the hosts' operating systems say, folded so that
-// hosts with the same story share a row, and commands run on them.
+// Package hosts is the Hosts page. It shows what the hosts' operating systems report, and
+// runs commands on them. Hosts with the same finding share a row.
 package hosts
 
 import (
@@ -13,7 +13,7 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// System is the hosts of a fleet as seen over SSH.
+// System returns the system for a fleet's hosts, as seen over SSH.
 func System(source *survey.Source, readOnly bool) screen.System {
 	watched := source.Watched()
 	y := screen.System{
@@ -32,7 +32,7 @@ func System(source *survey.Source, readOnly bool) screen.System {
 		},
 		Find: func(*screen.Snapshot) (out []screen.Found) {
 			for _, h := range source.Hosts {
-				if spec := h.Spec(); spec.BMC == nil { // the others are found through their power
+				if spec := h.Spec(); spec.BMC == nil { // the power system lists the others
 					out = append(out, screen.Found{Name: spec.Name, Note: "host " + spec.Site, Addresses: append([]string{spec.SSH.Address}, spec.IPs...),
 						Target: fleet.Target{Kind: impact.KindHosts, Name: spec.Name, Site: spec.Site, Environment: spec.Environment}})
 				}
@@ -46,10 +46,10 @@ func System(source *survey.Source, readOnly bool) screen.System {
 	return y
 }
 
-// subjectPrefix starts the key of a target of this system; a host or a range follows.
+// subjectPrefix is the prefix of this system's target keys. A host name or range follows it.
 const subjectPrefix = impact.KindHosts + "//"
 
-// homeLine sums up the watched hosts in the pane of the room.
+// homeLine summarises the watched hosts for the room's pane on Home.
 func homeLine(watched []*survey.Host, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
 	c = glance.Census{Things: fleet.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
 	troubled := 0

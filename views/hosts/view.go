@@ -10,7 +10,7 @@ import (
 	"ringside/views/kit"
 )
 
-// summaryHeight leaves the lower half of the page, at least, to the selected row.
+// summaryHeight reserves at least the lower half of the page for the selected row's details.
 func (s *Screen) summaryHeight() int { return max(2, min(1+len(s.summary.All()), s.h/2)) }
 
 func (s *Screen) View() string {
@@ -84,7 +84,7 @@ func (s *Screen) preview(h int) []string {
 	return lines
 }
 
-// spared returns the hosts of a story's rack that answer and are not part of it.
+// spared returns the hosts in a story's rack that answer and are unaffected.
 func (s *Screen) spared(it *story) (g impact.HostGroup) {
 	for _, r := range s.reports {
 		if it.Rack != "" && r.Rack == it.Rack && r.Site == it.Hosts[0].Site && r.Facts != nil && r.Entry.Err == nil && !slices.Contains(it.Hosts, r) {

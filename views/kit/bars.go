@@ -37,7 +37,7 @@ func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
 	return append(out, t.Dim.Paint(Fit("0", BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.BL+t.Glyph.H)+axis)
 }
 
-// BarRow is a graph of one line, to go under Bars. Zeros are dim.
+// BarRow draws a one-line graph to go under Bars. Zeros are dim.
 func (t *Theme) BarRow(label string, bars []Bar) string {
 	var line Inked
 	top := tallest(bars)
@@ -58,8 +58,8 @@ func tallest(bars []Bar) float64 {
 	return top
 }
 
-// block is the part of a bar that lies in one cell; from 1 on, the cell is full. A
-// measured zero is a line on the ground.
+// block returns the glyph for the part of a bar in one cell; a part of 1 or more fills it. A
+// measured zero is drawn as a line along the baseline.
 func (t *Theme) block(b Bar, part float64, ground bool) string {
 	steps := t.Glyph.Spark
 	switch {
@@ -73,7 +73,7 @@ func (t *Theme) block(b Bar, part float64, ground bool) string {
 	return steps[int(part*float64(len(steps)))]
 }
 
-// roundUp is the next of 1, 2, 5, 10, 15, 20, 50…
+// roundUp rounds n up to the next of 1, 2, 5, 10, 15, 20, 50…
 func roundUp(n float64) float64 {
 	size := math.Pow(10, math.Floor(math.Log10(n)))
 	for _, x := range []float64{1, 1.5, 2, 5} {
@@ -84,7 +84,7 @@ func roundUp(n float64) float64 {
 	return 10 * size
 }
 
-// Inked builds a line, and joins neighbouring cells of one style to save bytes.
+// Inked builds a line, merging adjacent cells of the same style to save bytes.
 type Inked struct {
 	Width int // so far
 

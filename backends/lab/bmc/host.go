@@ -75,7 +75,7 @@ func (b *BMC) host() fleet.Host {
 }
 
 // open opens the BMC's ports, reusing its previous port number. It does nothing if they are
-// open or the lab is closed.
+// already open or the lab is closed.
 func (b *BMC) open() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

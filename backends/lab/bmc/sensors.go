@@ -161,7 +161,7 @@ func (c *chassis) health() string {
 	return "OK"
 }
 
-// identify is the identify light.
+// identify is the state of the chassis identify light.
 type identify struct {
 	until  time.Time // zero unless it is on a timer
 	always bool

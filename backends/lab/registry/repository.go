@@ -115,7 +115,7 @@ func (r *Registry) Push(name, tag string, b Built) {
 	p.tags[tag] = b.Digest
 }
 
-// Unpush undoes Push. Blobs that other images use stay.
+// Unpush undoes Push, but keeps blobs that other images use.
 func (r *Registry) Unpush(name, tag string, b Built) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 
 const commands = "uname, uptime, hostname, df, cat, echo, sleep, true, false, systemctl start|stop|restart"
 
-// command runs a command line; takes is how long it would have lasted. The caller holds h.mu.
+// command runs a command line; takes is its simulated duration. The caller holds h.mu.
 func (h *Host) command(line string) (out string, code int, takes time.Duration) {
 	for part := range strings.SplitSeq(strings.ReplaceAll(line, "&&", ";"), ";") {
 		words := strings.Fields(part)

@@ -22,15 +22,15 @@ type Host struct {
 	Name              string
 	Kernel, Installed string
 	Booted            time.Time
-	Started, Changed  time.Time // of its daemon, zero when stopped; and of its configuration
-	LegDown           bool      // eth1 of bond0
+	Started, Changed  time.Time // when its daemon started (zero if stopped) and its configuration changed
+	LegDown           bool      // eth1 in bond0 is down
 	Disk              int       // percent of / in use
 	Files             map[string]string
 	Now               func() time.Time
 
 	mu      sync.Mutex
 	jobs    map[string]job
-	report  string             // of the last Puppet run
+	report  string             // from the last Puppet run
 	backups map[string]*string // nil: there was no file
 }
 
@@ -124,7 +124,7 @@ func (h *Host) script(name string, args []string, input string) (out string, cod
 	return out, code
 }
 
-// facts prints what the script of package survey would.
+// facts simulates the output of the survey package's script.
 func (h *Host) facts(args []string) string {
 	var b strings.Builder
 	now, eth1, failures := h.Now(), "up", 0

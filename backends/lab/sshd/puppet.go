@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Manifest is the only one that the simulated Puppet knows.
+// Manifest is the only manifest that the simulated Puppet supports.
 const Manifest = `file { '/etc/swiftd.conf': content => template('swift/swiftd.conf.erb'), notify => Service['swiftd'] }
 file { '/etc/sysctl.d/60-swift.conf': content => "net.core.somaxconn = 4096\n", notify => Service['swiftd'] }
 service { 'swiftd': ensure => running }
@@ -61,7 +61,7 @@ func (h *Host) job(command string) (out string, code int, takes time.Duration) {
 	return out, 0, time.Duration(300+h.Disk%7*100) * time.Millisecond
 }
 
-// revert undoes the manifest's files. The caller holds h.mu.
+// revert undoes the manifest's file changes. The caller holds h.mu.
 func (h *Host) revert() string {
 	h.Files[confFile], h.Changed = strings.Replace(h.Files[confFile], confLine, "", 1), h.Now()
 	delete(h.Files, sysctlFile)

@@ -1,5 +1,5 @@
-// Package sshd is an SSH server in this process, and the hosts of the demo behind it. One
-// port serves all hosts: the user name says which one is meant.
+// Package sshd provides an in-process SSH server and the demo's simulated hosts. All hosts
+// share one port; the user name selects the host.
 package sshd
 
 import (
@@ -28,7 +28,7 @@ type Session struct {
 	Stderr io.Writer
 }
 
-// Server accepts one key, which it creates.
+// Server is an SSH server that generates one key and accepts no other.
 type Server struct {
 	listener net.Listener
 	config   *ssh.ServerConfig
@@ -41,8 +41,8 @@ type Server struct {
 	wg     sync.WaitGroup
 }
 
-// Start starts a server and writes its key files into dir. Hosts for which up is false drop
-// their connections. The context of serve ends with the connection.
+// Start starts a server and writes its key files into dir. A host drops its connections if
+// up returns false. The context passed to serve is cancelled when the connection closes.
 func Start(dir string, up func(host string) bool, serve func(context.Context, Session) (code int)) (*Server, error) {
 	_, key, _ := ed25519.GenerateKey(nil) // the same key serves the host and the user
 	signer, _ := ssh.NewSignerFromKey(key)
@@ -75,7 +75,7 @@ func Start(dir string, up func(host string) bool, serve func(context.Context, Se
 	return s, nil
 }
 
-// SSH returns how a host is reached.
+// SSH returns the settings for connecting to a host.
 func (s *Server) SSH(host string) *fleet.SSH {
 	to := s.client
 	to.User = host

@@ -24,17 +24,17 @@ import (
 type Record struct {
 	Preview *Preview  `json:"preview,omitempty"` // nil once it was applied
 	Applied string    `json:"applied,omitempty"` // the revision that the host was last seen to have
-	At      time.Time `json:"at,omitzero"`       // when
+	At      time.Time `json:"at,omitzero"`       // when Applied was recorded
 	Owed    []string  `json:"owed,omitempty"`    // units that are older than their files
 
 	Run     string         `json:"run,omitempty"`     // the last run that began on the host
-	Open    bool           `json:"open,omitempty"`    // its end has not been seen
-	Before  map[string]int `json:"before,omitempty"`  // process IDs of the units before it; 0 for stopped
+	Open    bool           `json:"open,omitempty"`    // that run has not been seen to finish
+	Before  map[string]int `json:"before,omitempty"`  // the units' process IDs before that run; 0 if stopped
 	Failed  string         `json:"failed,omitempty"`  // stays until a later run or preview is clean
-	Started []string       `json:"started,omitempty"` // held units that it started
+	Started []string       `json:"started,omitempty"` // held units that the run started
 }
 
-// Preview is what a dry run on one host said.
+// Preview is the result of a dry run on one host.
 type Preview struct {
 	Key     string                      `json:"key"` // see Facts.Key
 	At      time.Time                   `json:"at"`
@@ -45,7 +45,7 @@ type Preview struct {
 	Error   string                      `json:"error,omitempty"`
 }
 
-// Facts are the state of a change. They are never modified.
+// Facts is an immutable snapshot of a change's state.
 type Facts struct {
 	Change   fleet.Change
 	Revision string
@@ -54,21 +54,21 @@ type Facts struct {
 	Busy     map[string]bool   // hosts that this process is previewing
 }
 
-// Key identifies the files together with the way they are run. A preview counts only for
-// the key that it was made with.
+// Key identifies the files and the options they are run with. A preview is valid only for
+// the key it was made with.
 func (f *Facts) Key() string {
 	c := f.Change
 	return fmt.Sprintf("%s %q", f.Revision, append([]string{c.Environment, c.Entry(), c.Program, c.DryRun, fmt.Sprint(c.Sudo)}, c.Args...))
 }
 
-// Book keeps the records of one change in a file for each host, so that several processes
-// can share them. As a source, it reads only this machine.
+// Book stores the records of one change, one file per host, so that several processes can
+// share them. As a source, it reads only local files.
 type Book struct {
 	*poll.Source
 	Change fleet.Change
 	Hosts  []fleet.Host
 	Units  map[string][]fleet.Unit // by host
-	Dir    string                  // of the change's files
+	Dir    string                  // directory of the change's files
 
 	state string // directory of the records
 
@@ -87,7 +87,7 @@ type cached struct {
 const (
 	every     = 30 * time.Second
 	readLimit = 20 * time.Second
-	rescan    = 5 * time.Second // the least time between two hashes of the directory
+	rescan    = 5 * time.Second // minimum interval between hashes of the directory
 )
 
 // Books returns a book for each change of a fleet. Records are kept below stateDir.
@@ -185,7 +185,7 @@ func (b *Book) load(host string) (r Record, err error) {
 	} else if err != nil {
 		return r, err
 	}
-	// File times are coarse, so a file that is still new may change without a new time.
+	// Timestamps are coarse, so a recently written file may change again and keep its mtime.
 	if c, ok := b.cache[host]; ok && c.file.ModTime().Equal(info.ModTime()) {
 		return c.record, nil
 	}
@@ -227,7 +227,8 @@ func (b *Book) Update(host string, change func(*Record)) error {
 	return fleet.WriteOwn(b.path(host), text)
 }
 
-// SetBusy notes that a preview on a host has begun or ended, and reports whether that is news.
+// SetBusy records that a preview on a host has started or ended, and reports whether the
+// state changed.
 func (b *Book) SetBusy(host string, busy bool) bool {
 	defer b.Refresh()
 	b.mu.Lock()

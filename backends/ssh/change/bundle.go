@@ -20,10 +20,10 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// maxBundle bounds the files of a change, which are held in memory.
+// maxBundle limits the total size of a change's files, which are held in memory.
 const maxBundle = 64 << 20
 
-// Bundle is the directory of a change at one moment.
+// Bundle is a snapshot of a change's directory.
 type Bundle struct {
 	Revision string // hash of the names, contents and executable bits of its files
 	VCS      string // "git 8c1f2ab-dirty"; "" outside a working copy

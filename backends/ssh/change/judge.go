@@ -11,7 +11,7 @@ import (
 	"ringside/backends/ssh/survey"
 )
 
-// Fresh is how long a preview can be applied.
+// Fresh is how long a preview remains valid.
 const Fresh = 15 * time.Minute
 
 // State is where a host stands with a change.
@@ -38,7 +38,7 @@ var States = []State{Ready, Current, Owing, Held, Refused, Failed, Unknown, Appl
 // "on hold until 09:00 (disk swap)".
 type Holds map[string]string
 
-// Units returns those units of a host that are on hold.
+// Units returns the host's units that are on hold.
 func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names []string) {
 	for _, u := range units {
 		if h[host+"/"+u.Name] != "" {
@@ -48,14 +48,14 @@ func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names 
 	return held, names
 }
 
-// Situation is what a verdict depends on besides the records.
+// Situation holds the inputs to a verdict other than the records.
 type Situation struct {
 	Holds Holds
-	Alive map[string]bool // IDs of the runs that are running
+	Alive map[string]bool // IDs of the runs in progress
 	Now   time.Time
 }
 
-// Group is the hosts for which a change means the same.
+// Group is a set of hosts with the same verdict.
 type Group struct {
 	Hosts    []string `json:"hosts"`
 	State    State    `json:"state"`
@@ -67,14 +67,14 @@ type Group struct {
 // Text is the group's line in a summary.
 func (g Group) Text() string { return strings.Join(append([]string{g.Says}, g.Warnings...), "; ") }
 
-// Valid reports whether the host has a preview that still counts.
+// Valid reports whether the host's preview is still valid.
 func (b *Book) Valid(f *Facts, host string, s Situation) bool {
 	p := f.Records[host].Preview
 	_, held := s.Holds.Units(host, b.Units[host])
 	return p != nil && p.Key == f.Key() && s.Now.Sub(p.At) < Fresh && slices.Equal(p.Held, held)
 }
 
-// Judge says what the change means for some of its hosts, with equal answers folded.
+// Judge evaluates the change for the given hosts and groups identical verdicts.
 func (b *Book) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 	at := map[string]int{}
 	for _, h := range hosts {
@@ -127,7 +127,7 @@ func (b *Book) judge(f *Facts, host string, s Situation) Group {
 	return g
 }
 
-// Owes describes owed restarts.
+// Owes describes pending restarts.
 func Owes(units []string) string {
 	return "restart owed: the old configuration of " + strings.Join(units, " and ") + " is still in use"
 }
@@ -147,7 +147,7 @@ func (r Record) Trouble(s Situation) string {
 	return ""
 }
 
-// foresee judges a preview that has effects.
+// foresee evaluates a preview that has effects.
 func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 	g := Group{State: Ready, Warnings: []string{}, Effects: slices.Clone(p.Effects)}
 	var spared []string
@@ -185,8 +185,8 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 	return g
 }
 
-// Verified reports whether a change in the verification environment has taken the same files
-// through to the end: on at least one host, and without trouble on any.
+// Verified reports whether the same files have been fully applied in the verification
+// environment: on at least one host, and with no problems on any.
 func Verified(f *Facts, others []*Facts) bool {
 	return slices.ContainsFunc(others, func(o *Facts) bool {
 		if o.Change.Environment != "verification" || o.Change.Entry() != f.Change.Entry() {

@@ -15,7 +15,7 @@ import (
 	"ringside/backends/ssh"
 )
 
-// Effect is one thing that a change would do. Its text is clean.
+// Effect is one thing that a change would do. Its text is safe to display.
 type Effect struct {
 	Kind Kind     `json:"kind"`
 	Name string   `json:"name"`           // a path, a service, or a description
@@ -31,21 +31,21 @@ const (
 	Start   Kind = "start"
 	Restart Kind = "restart"
 	Stop    Kind = "stop"
-	Command Kind = "command" // nobody can foresee what it does
+	Command Kind = "command" // its effect cannot be previewed
 	Other   Kind = "other"
 )
 
-// Bounds of what is kept of a report.
+// Limits on how much of a report is kept.
 const (
 	maxEffects = 2000
-	maxDiff    = 200 // lines of one effect
+	maxDiff    = 200 // lines per effect
 	maxLine    = 400 // bytes
 )
 
 // tool is one way to make a change.
 type tool struct {
 	command func(Run) string
-	// parse returns the effects in a report, or a failure if the report tells of one.
+	// parse returns the effects in a report, or a failure if the report contains one.
 	parse   func(report []byte, units []fleet.Unit) ([]Effect, error)
 	success []int // exit codes
 }
@@ -70,8 +70,8 @@ var (
 	stagedDir = regexp.MustCompile(`[^\s'"(]*/\.ringside/changes/[^/]+/[^/]+/(manifests/)?`)
 )
 
-// read judges a finished job. Its errors leave out what differs from host to host, so that
-// equal failures fold.
+// read evaluates a finished job. Its errors omit host-specific details, so that identical
+// failures can be grouped.
 func (t tool) read(report []byte, job ssh.JobState, units []fleet.Unit, host string) ([]Effect, error) {
 	effects, err := t.parse(report, units)
 	if !slices.Contains(t.success, job.Code) && !errors.As(err, new(failure)) {
@@ -128,7 +128,7 @@ func changedLines(diff string) (out []string) {
 	return out
 }
 
-// serviceNames returns what Puppet and Ansible may call a unit.
+// serviceNames returns the names that Puppet and Ansible may use for a unit.
 func serviceNames(u fleet.Unit) []string {
 	name := strings.TrimSuffix(cmp.Or(u.Systemd, u.Name), ".service")
 	return slices.Compact([]string{u.Name, name, name + ".service"})

@@ -15,8 +15,8 @@ import (
 	"ringside/backends/ssh"
 )
 
-// Run is one preview or application of a change on one host. On the host, the files of a
-// revision are in ~/.ringside/changes/NAME/REVISION, and what a run leaves is beside them.
+// Run is one preview or application of a change on one host. The host stores a revision's
+// files in ~/.ringside/changes/NAME/REVISION, and each run's output next to that directory.
 type Run struct {
 	Change   fleet.Change
 	Revision string
@@ -24,7 +24,7 @@ type Run struct {
 	ID       string
 	Preview  bool
 	Held     []fleet.Unit
-	Keep     []string // files to keep for a rollback
+	Keep     []string // files to back up for a rollback
 	Patterns []string // likewise, but expanded on the host
 }
 
@@ -49,7 +49,7 @@ func asRoot(sudo bool, script string) string {
 	return "exec sudo -n -H sh -c " + quote(script) + " sh\n"
 }
 
-// places sets $files and $out.
+// places returns shell code that sets $files and $out.
 func (r Run) places() string {
 	return fmt.Sprintf("base=$HOME/.ringside/changes/%s\nfiles=$base/%s out=$base/%s\n", r.Change.Name, r.Revision, quote(r.ID+"."+r.Host.Spec().Name))
 }
@@ -60,7 +60,7 @@ func (r Run) checkMarker() string {
 		fleet.MarkerFile, quote("environment="+r.Change.Environment))
 }
 
-// Refusal says why a host with this marker must get nothing of a change, "" if it may.
+// Refusal returns why a host with this marker must not receive a change, or "" if it may.
 func Refusal(c fleet.Change, h fleet.Host, m fleet.Marker) string {
 	switch env := m.Get("environment"); {
 	case m == "":
@@ -73,7 +73,8 @@ func Refusal(c fleet.Change, h fleet.Host, m fleet.Marker) string {
 	return m.Conflict(h)
 }
 
-// stageScript unpacks its input under a temporary name, so a staged revision is always whole.
+// stageScript unpacks its input under a temporary name, so a staged revision is always
+// complete.
 func (r Run) stageScript() string {
 	return asRoot(r.Change.Sudo, r.checkMarker()+r.places()+`(umask 077; mkdir -p "$base") || exit
 if [ -d "$files" ]; then touch "$files"; exit; fi
@@ -84,7 +85,7 @@ mkdir "$out.part" && tar -xzmof - -C "$out.part" && { [ -d "$files" ] || mv "$ou
 `)
 }
 
-// Stage sends the files to the host unless it has them. Nothing live is touched.
+// Stage sends the files to the host unless it already has them. It touches no live files.
 func (r Run) Stage(ctx context.Context, b Bundle) error {
 	s := ssh.Script{Name: "stage", Text: r.stageScript(), Input: bytes.NewReader(b.archive)}
 	result, err := r.Host.Run(ctx, s)
@@ -99,8 +100,8 @@ const sameFile = `owner() { ls -ldn "$1" | awk '{ print $1, $3, $4 }'; }
 same() { [ "$(owner "$1")" = "$(owner "$2")" ] && if [ -h "$1" ]; then [ "$(readlink "$1")" = "$(readlink "$2")" ]; else cmp -s "$1" "$2"; fi; } 2>/dev/null
 `
 
-// keepFile saves a file as N and its path as N.path. A file that does not exist yet has only
-// the latter.
+// keepFile saves a file as N and its path as N.path. If the file does not exist yet, it
+// writes only N.path.
 const keepFile = `n=0
 keep() {
 [ ! -h "$1" ] || { to=$(readlink -f "$1") && keep "$to"; }
@@ -110,7 +111,8 @@ n=$((n + 1))
 }
 `
 
-// forgetUnchanged leaves a rollback only the files that this run changed.
+// forgetUnchanged drops the backups of unchanged files, so a rollback restores only what
+// this run changed.
 const forgetUnchanged = `for p in "$out"/*.path; do
 f=$(cat "$p" 2>/dev/null) || continue
 if same "$f" "${p%.path}" || [ ! -e "$f" -a ! -e "${p%.path}" -a ! -h "${p%.path}" ]; then rm -f "$p" "${p%.path}"; fi
@@ -141,7 +143,7 @@ mkdir "$out" || exit
 `+toolOf(r.Change).command(r)+" </dev/null\ncode=$?\ncd\n"+forget+"exit $code\n")
 }
 
-// ByHand returns a script for this machine that does what Stage and Command do.
+// ByHand returns a script to run locally that is equivalent to Stage followed by Command.
 func (r Run) ByHand(dir string) string {
 	login := quote(r.Host.Login().Args...)
 	return fmt.Sprintf("set -e\ntar -czf - --exclude .git --exclude .svn -C %s . | %s %s\n%s sh <<'RINGSIDE'\n%sRINGSIDE\n",
@@ -203,14 +205,14 @@ func scriptCommand(r Run) string {
 	return quote(append([]string{"./" + r.Change.Script}, r.Change.Args...)...)
 }
 
-// maxReport bounds a report. Puppet writes about 1 KB for each resource.
+// maxReport limits the size of a report. Puppet writes about 1 KB per resource.
 const maxReport = 16 << 20
 
 // ErrRolledBack means that a run ended, but its files have been restored since.
 var ErrRolledBack = errors.New("it was rolled back; apply the change again")
 
-// Result fetches the report of a job that has ended and returns its effects. It fails if
-// the tool did. units are those of the host.
+// Result fetches the report of a finished job and returns its effects. It fails if the tool
+// failed. units are the host's units.
 func (r Run) Result(ctx context.Context, job ssh.JobState, units []fleet.Unit) ([]Effect, error) {
 	if job.Phase != ssh.Exited {
 		return nil, errors.New("it was killed, or the host restarted")
@@ -231,8 +233,8 @@ func (r Run) Result(ctx context.Context, job ssh.JobState, units []fleet.Unit) (
 	return toolOf(r.Change).read(report, job, units, r.Host.Spec().Name)
 }
 
-// Restore brings back the files that the run replaced and removes those that it created. It
-// returns their paths.
+// Restore restores the files that the run replaced and removes those it created. It returns
+// their paths.
 func (r Run) Restore(ctx context.Context) ([]string, error) {
 	out, err := r.Host.Output(ctx, ssh.Script{Name: "revert", Text: asRoot(r.Change.Sudo, r.places()+sameFile+`[ -d "$out" ] || exit 0
 for p in "$out"/*.path; do

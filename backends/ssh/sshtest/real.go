@@ -9,9 +9,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Rig is the hosts of .ci/hosts. Packages are tested side by side, so each keeps to its own:
-// h001 and h002 are for package ssh, h003 for package traffic, h004 to h006 for
-// package survey, and the rest for package command.
+// Rig gives access to the hosts started by .ci/hosts. Packages are tested in parallel, so
+// each has its own hosts: h001 and h002 for package ssh, h003 for package traffic, h004 to
+// h006 for package survey, and the rest for package command.
 type Rig struct {
 	Dir string
 	t   testing.TB
@@ -47,7 +47,7 @@ func (r *Rig) Reset(host string) {
 	r.rig("reset", host)
 }
 
-// Command returns the words that, put before a command, run it on a host.
+// Command returns the argument prefix that runs a command on a host.
 func (r *Rig) Command(host string) []string {
 	return []string{os.Getenv("RINGSIDE_TEST_HOSTS_RIG"), "in", r.Dir, host}
 }

@@ -1,5 +1,5 @@
-// Package sshtest gives tests hosts that answer over SSH in this process and run what they
-// are sent with this machine's sh.
+// Package sshtest provides in-process SSH hosts for tests. They run commands with the local
+// sh.
 package sshtest
 
 import (
@@ -18,8 +18,8 @@ import (
 	"ringside/backends/lab/sshd"
 )
 
-// Farm is some hosts. Each has a directory that is its home and stands in for its root
-// where the marker, /boot and /sys are concerned.
+// Farm is a set of test hosts. Each has a directory that serves as its home, and as its root
+// for the marker, /boot and /sys.
 type Farm struct {
 	Hosts []fleet.Host // in the environment "development"
 
@@ -73,10 +73,10 @@ func (f *Farm) SetDown(host string, down bool) {
 	}
 }
 
-// Path returns where a file of a host is on this machine.
+// Path returns the local path of a host's file.
 func (f *Farm) Path(host, file string) string { return filepath.Join(f.dir, host, file) }
 
-// Write writes a file of a host.
+// Write writes a file on a host.
 func (f *Farm) Write(host, file, text string) {
 	f.t.Helper()
 	path := f.Path(host, file)
@@ -91,8 +91,8 @@ func (f *Farm) Write(host, file, text string) {
 // Script puts a shell script in a host's PATH.
 func (f *Farm) Script(host, name, text string) {
 	f.t.Helper()
-	// Written by a child, because a file that this process has open for writing while another
-	// test forks cannot be executed.
+	// Use a child process to write the file. If this process had it open for writing while
+	// another test forked, it could not be executed.
 	cmd := exec.Command("sh", "-c", `mkdir -p bin && cat >bin/.new && chmod +x bin/.new && mv bin/.new "bin/$0"`, name)
 	cmd.Dir, cmd.Stdin = f.Path(host, ""), strings.NewReader("#!/bin/sh\n"+text+"\n")
 	if err := cmd.Run(); err != nil {
@@ -100,7 +100,7 @@ func (f *Farm) Script(host, name, text string) {
 	}
 }
 
-// Read returns a file of a host without its last newline, "" if there is none.
+// Read returns a host's file without the trailing newline, or "" if it does not exist.
 func (f *Farm) Read(host, file string) string {
 	text, _ := os.ReadFile(f.Path(host, file))
 	return strings.TrimSuffix(string(text), "\n")

@@ -9,7 +9,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Level is how much a finding matters.
+// Level is the severity of a finding.
 type Level uint8
 
 // Levels, in rising order. A Note is shown with the host, but is not a problem.
@@ -35,15 +35,15 @@ const (
 	KindKernel   = "kernel"
 )
 
-// Finding is one thing that is wrong with a host. Hosts with the same trouble have the same
-// Text; what differs between them is in Detail.
+// Finding is one problem on a host. Hosts with the same problem have the same Text;
+// host-specific information goes in Detail.
 type Finding struct {
 	Kind   string
 	Level  Level
 	Text   string
 	Detail string
 	Do     string
-	Since  time.Time // zero when the facts do not tell
+	Since  time.Time // zero if unknown
 }
 
 // Thresholds.

@@ -104,7 +104,7 @@ func bonds(host values) (out []Bond) {
 
 var (
 	dfLine = regexp.MustCompile(`^(.+?) +(\d+) +\d+ +-?\d+ +(\d+)% +(/.*)$`)
-	// notDisks are mounts that cannot fill up, or that only mirror another one.
+	// notDisks matches mounts that cannot fill up, or that only mirror another mount.
 	notDisks = regexp.MustCompile(`^/(proc|sys|dev)(/|$)|^/var/lib/(docker|containers|kubelet)/.+/|^/run/(containerd|docker|credentials)/`)
 )
 
@@ -199,7 +199,7 @@ func unit(spec fleet.Unit, v values) Unit {
 	boot := now.Add(clockError - seconds(v.one("clock")))
 	u.PID, u.Loaded = p.pid, boot.Add(p.started)
 	if !pidFile.IsZero() && u.Loaded.Sub(pidFile) > time.Minute && !strings.HasPrefix(spec.Name, p.name) {
-		return Unit{Name: spec.Name, State: Stopped} // the file is left over, and another process has the number now
+		return Unit{Name: spec.Name, State: Stopped} // stale PID file: another process has reused the PID
 	}
 	reloads := []time.Time{u.Loaded, pidFile}
 	for _, line := range v["worker"] {

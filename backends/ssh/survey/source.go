@@ -23,10 +23,10 @@ const Every = time.Minute
 // ReadLimit is how long logging in and reading one host may take.
 const ReadLimit = 20 * time.Second
 
-// firstWait keeps the logins out of the way of the console's first frame.
+// firstWait delays the logins so that they do not slow down the console's first frame.
 const firstWait = 500 * time.Millisecond
 
-// retryAfter is the wait after some kinds of failure, instead of Every.
+// retryAfter overrides Every after certain kinds of failure.
 var retryAfter = map[fleet.Trouble]time.Duration{
 	ssh.Unreachable: Every / 3, ssh.Refused: Every / 3, ssh.Lost: Every / 3, // it may be booting
 	ssh.Denied: 15 * time.Minute, // refused logins can get an account or address locked
@@ -49,7 +49,7 @@ type Host struct {
 	Source  string // name of its readings
 
 	units []fleet.Unit
-	asked atomic.Bool // for a reading before the next one is due
+	asked atomic.Bool // a reading was requested ahead of schedule
 	wake  chan struct{}
 }
 
@@ -77,7 +77,7 @@ func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
 	ReadAll(ctx, s.Watched(), report)
 }
 
-// ReadAll reads hosts side by side, whether they are watched or not.
+// ReadAll reads hosts concurrently, whether they are watched or not.
 func ReadAll(ctx context.Context, hosts []*Host, report func(fleet.Reading)) {
 	var wg sync.WaitGroup
 	for _, h := range hosts {

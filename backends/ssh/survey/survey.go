@@ -1,5 +1,5 @@
-// Package survey reads what a host really is: its kernel, marker, daemons, bonds and disks.
-// One read-only shell script does it, and nothing is installed on the host.
+// Package survey reads a host's actual state: its kernel, marker, daemons, bonds and disks.
+// It runs one read-only shell script and installs nothing on the host.
 package survey
 
 import (
@@ -14,7 +14,7 @@ import (
 	"ringside/backends/ssh"
 )
 
-// Facts are what one host said. They are never changed.
+// Facts is an immutable snapshot of what one host reported.
 type Facts struct {
 	Kernel    string // running
 	Installed string // newest kernel in /boot, "" when none is visible
@@ -23,7 +23,7 @@ type Facts struct {
 	Units     []Unit
 	Bonds     []Bond
 	Disks     []Disk // fullest first
-	Via       string // what served the connection
+	Via       string // which SSH client was used
 	Findings  []Finding
 
 	markerUnreadable bool
@@ -36,8 +36,8 @@ type Unit struct {
 	PID     int       `json:"pid,omitempty"`
 	Loaded  time.Time `json:"loaded,omitzero"`  // when it last started or reloaded
 	File    string    `json:"file,omitempty"`   // the configuration file that changed last
-	Changed time.Time `json:"changed,omitzero"` // when it did
-	Why     string    `json:"why,omitempty"`    // the state is unknown
+	Changed time.Time `json:"changed,omitzero"` // when File changed
+	Why     string    `json:"why,omitempty"`    // why the state is unknown
 }
 
 // UnitState is how a daemon is doing.

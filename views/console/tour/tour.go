@@ -46,7 +46,7 @@ type Caption struct {
 	Over      bool   // keep the last frame until a key is pressed
 }
 
-// Sight is what the console shows.
+// Sight is a snapshot of what the console shows.
 type Sight struct {
 	screen.Snapshot
 	Plan *actions.Plan // waiting for confirmation; nil if there is none
