@@ -261,7 +261,7 @@ func show(b *testing.B, engines []lab.EngineOptions, o ptytest.Options) *ptytest
 	s := ptytest.Open(b, o, binary(b), "--config", file)
 	s.See("Attention")
 	s.Press("3")
-	s.See("sorted by name")
+	s.See("sorted by")
 	calm(b, s)
 	return s
 }

@@ -50,7 +50,7 @@ type list struct {
 
 func newList(s *Screen) *list {
 	l := &list{List: lists.New(s, &kind), s: s}
-	l.SortBy("name")
+	l.SortBy("attention")
 	l.restyle()
 	return l
 }

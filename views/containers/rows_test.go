@@ -94,6 +94,7 @@ func listOf(w *world) *list {
 	s := newScreen(nil, nil)
 	s.Resize(80, 100)
 	s.Refresh(w.snapshot())
+	s.list().SortBy("name")
 	return s.list()
 }
 

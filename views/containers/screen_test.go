@@ -116,7 +116,18 @@ func newRobot(t testing.TB, w *world, e engine, width, height int) *robot {
 	r.screen = newScreen(func(string) (engine, bool) { return e, e != nil }, func() {})
 	r.screen.later = func(time.Duration, tea.Msg) tea.Cmd { return nil }
 	r.Start(t, r, r.screen, func() screen.Snapshot { return r.world.snapshot() }, width, height)
+	r.screen.list().SortBy("name") // so that rows stay put when a test changes their state
 	return r
+}
+
+func TestTheListOpensWithTroubleFirst(t *testing.T) {
+	t.Parallel()
+	s := newScreen(func(string) (engine, bool) { return nil, false }, func() {})
+	s.Resize(80, 21)
+	s.Refresh(newWorld().snapshot())
+	if got := shownNames(s.list()); !strings.HasPrefix(got, "worker api migrate ") {
+		t.Errorf("the list shows %q", got)
+	}
 }
 
 // fake is an engine that answers from memory.

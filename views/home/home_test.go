@@ -389,6 +389,20 @@ func TestCursorStays(t *testing.T) {
 	}
 }
 
+func TestCursorDoesNotFollowAnAcknowledgedProblem(t *testing.T) {
+	t.Parallel()
+	snap := picture(true)
+	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
+	first, next := snap.Problems[0], snap.Problems[1]
+	s.Show(first.ID)
+	first.Acked = "acknowledged by aoi"
+	snap.Problems = append(snap.Problems[1:], first)
+	s.Refresh(snap)
+	if got := s.focused().selected().Key; got != next.ID {
+		t.Errorf("cursor on %s, want %s", got, next.ID)
+	}
+}
+
 func BenchmarkRefreshAndView(b *testing.B) {
 	snap := powered(picture(true))
 	for i := range 10_000 {

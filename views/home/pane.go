@@ -119,11 +119,19 @@ func (p *pane) move(do func(*kit.Table)) {
 	}
 }
 
-// set replaces the pane's content.
+// set replaces the pane's content. The cursor follows its row, unless that is a problem that
+// was just acknowledged: then it stays behind, on the next one to deal with.
 func (p *pane) set(c glance.Content) {
+	at, open := p.table.Cursor(), ""
+	if r := p.selected(); r != nil && !r.Dim {
+		open = r.Problem
+	}
 	c.Rows = unfold(c.Rows)
 	p.Content, p.picture = c, nil
 	p.fit()
+	if r := p.selected(); open != "" && r != nil && r.Problem == open && r.Dim {
+		p.move(func(t *kit.Table) { t.Move(at - t.Cursor()) })
+	}
 }
 
 // selected returns the row under the cursor, or nil.
