@@ -11,6 +11,9 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"strings"
+
+	"github.com/spf13/cobra"
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
@@ -67,7 +70,7 @@ func Main(ctx context.Context, o Options) (code int) {
 			code = a.crashed("the command", v, debug.Stack())
 		}
 	}()
-	err := a.root().ExecuteContext(ctx)
+	err := miscounted(a.root().ExecuteContextC(ctx))
 	if e := errors.Join(flush(a.Out), a.close()); err == nil {
 		err = e
 	}
@@ -96,6 +99,14 @@ func exit(code int, format string, args ...any) error {
 }
 
 func usage(format string, args ...any) error { return exit(ExitUsage, format, args...) }
+
+// miscounted replaces cobra's "requires at least 1 arg(s)" with the command's usage line.
+func miscounted(c *cobra.Command, err error) error {
+	if err == nil || errors.As(err, new(*coded)) || !strings.Contains(err.Error(), " arg(s), ") {
+		return err
+	}
+	return usage("wrong number of arguments\nUsage: %s", c.UseLine())
+}
 
 // said returns an exit code without a message, for when everything is already printed.
 func said(code int) error {

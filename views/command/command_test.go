@@ -92,7 +92,7 @@ func (b *bench) typed(t *testing.T, in string, args ...string) result {
 }
 
 func execute(t *testing.T, a *app) int {
-	err := a.root().ExecuteContext(t.Context())
+	err := miscounted(a.root().ExecuteContextC(t.Context()))
 	if e := a.close(); err == nil {
 		err = e
 	}
@@ -146,6 +146,8 @@ func TestExitCodes(t *testing.T) {
 		{"engines pull dev --ref team/web:2 --dry-run", ExitPlanned, ""},
 		{"nonsense", ExitUsage, "unknown command"},
 		{"containers stpo", ExitUsage, `did you mean "stop"`},
+		{"open", ExitUsage, "Usage: ringside open SUBJECT"},
+		{"runs show a b", ExitUsage, "Usage: ringside runs show RUN"},
 		{"--nonsense", ExitUsage, "unknown flag"},
 		{"containers list -o xml", ExitUsage, "table, json, yaml"},
 		{"containers list --filter colour:red", ExitUsage, "unknown field \"colour\""},
