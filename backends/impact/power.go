@@ -112,7 +112,7 @@ var hostRules = [][]hostRule{
 			text: func(*host) string { return "powered off unexpectedly" }, many: func(*host) string { return "hosts powered off unexpectedly" },
 			why: whyChanged, do: "check its event log, then power it on", since: changed},
 		{name: "lost", severity: Critical, off: true, holds: lost,
-			text: func(l *host) string { return "went off after " + l.last().By + " turned it on" },
+			text: func(l *host) string { return "powered off unexpectedly after " + l.last().By + " turned it on" },
 			many: func(*host) string { return "hosts went off after being turned on" },
 			why:  func(l *host) string { return "run " + l.last().Run + " left it powered on" }, do: "check its event log, then power it on", since: changed},
 		{name: "overdue", severity: Warning, holds: overdue,

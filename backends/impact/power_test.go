@@ -62,7 +62,7 @@ func TestPower(t *testing.T) {
 		"off late after a failure": {changed(bmc.Off, bmc.On, time.Minute), []Asked{failed(ask(bmc.Off, ago(15*time.Minute), ago(12*time.Minute)))}, ""},
 		"off in a cycle":           {changed(bmc.Off, bmc.On, 10*time.Second), []Asked{{Host: "sw001", Verb: bmc.Cycle, Want: bmc.On, At: ago(12 * time.Second)}}, ""},
 		"off when on was asked":    {changed(bmc.Off, bmc.On, time.Minute), []Asked{ask(bmc.On, ago(2*time.Minute), ago(90*time.Second))}, "critical sw001: powered off unexpectedly"},
-		"lost since the start":     {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(2*time.Hour), ago(time.Hour))}, "critical sw001: went off after aoi turned it on"},
+		"lost since the start":     {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(2*time.Hour), ago(time.Hour))}, "critical sw001: powered off unexpectedly after aoi turned it on"},
 		"lost long ago":            {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(50*time.Hour), ago(49*time.Hour))}, ""},
 		"off was asked later":      {&bmc.Facts{Power: bmc.Off}, []Asked{ask(bmc.On, ago(2*time.Hour), ago(2*time.Hour)), ask(bmc.Off, ago(time.Hour), ago(time.Hour))}, ""},
 		"on by itself":             {changed(bmc.On, bmc.Off, time.Minute), nil, "warning sw001: powered on unexpectedly"},

@@ -222,7 +222,7 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 	letters := map[string]bool{}
 	items := make([]kit.Item, len(list))
 	for i, a := range list { // use the same keys as outside the menu
-		items[i] = kit.Item{ID: a.ID, Key: m.o.Keys.Key(keymap.ID(a.ID)), Title: a.Verb, Why: m.why(a, targets)}
+		items[i] = kit.Item{ID: a.ID, Key: m.o.Keys.Key(keymap.ID(a.ID)), Title: cmp.Or(spoken[a.ID], a.Verb), Why: m.why(a, targets)}
 		letters[items[i].Key] = true
 	}
 	for i, a := range list {

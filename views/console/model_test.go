@@ -164,7 +164,7 @@ func TestActs(t *testing.T) {
 	r.send(screen.Act{Action: "container.rename", Targets: r.home.selection})
 	r.sees("cannot rename: works on one target at a time")
 	r.press("ctrl+d") // a habit from elsewhere
-	r.sees("X: stop the container")
+	r.sees("does nothing here. Press X to stop the container.")
 }
 
 func TestArgumentsAreAskedFor(t *testing.T) {

@@ -163,7 +163,9 @@ func (d *planDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 		}
 	case safeMsg:
 		if msg.plan == d.plan {
-			d.safe = msg.safe
+			if d.safe = msg.safe; d.offers() {
+				d.form.hint = "" // left by an enter that came before the offer
+			}
 		}
 	case startedMsg:
 		if msg.d == d {

@@ -149,6 +149,8 @@ func (d *planDialog) verdict() string {
 		says = t.Bad.Paint(t.Glyph.Bad + " BLOCKED")
 	case warnings > 0:
 		says = t.Warn.Paint(t.Glyph.Warn + " " + strings.ToUpper(fleet.Count(warnings, "warning")))
+	case len(d.plan.Findings) > 0: // only notes, which could be mistaken for warnings
+		says = t.Good.Paint(t.Glyph.Done + " no warnings")
 	}
 	return strings.TrimSpace(d.plan.Confirm.Why + "  " + says)
 }
@@ -158,11 +160,12 @@ func (d *planDialog) verdict() string {
 func (d *planDialog) planLines(w, room int) []string {
 	names, final := d.stepNames()
 	head := d.meaning(w, final, actions.Note)
-	if d.plan.Blocked() && !d.all && len(head)+foldLeast+2 > room { // show the blockers and collapse the notes
+	steps := min(len(names), foldLeast) + 3
+	if d.plan.Blocked() && !d.all && len(head)+steps > room { // show the blockers and collapse the notes
 		head = d.meaning(w, final, actions.Warn)
 	}
 	sides := sidesLines(d.theme, d.plan.Sides, w, false)
-	if steps := min(len(names), foldLeast) + 3; len(head)+len(sides)+steps > room {
+	if len(head)+len(sides)+steps > room {
 		sides = sidesLines(d.theme, d.plan.Sides, w, true)
 	}
 	return slices.Concat(head, sides, d.stepList(names, min(foldAfter, max(foldLeast, room-len(head)-len(sides)-3))))

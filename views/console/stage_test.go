@@ -58,6 +58,37 @@ func TestEnterKeepsTheSafeTargets(t *testing.T) {
 	guardedRig(t, "db", "db").misses("Safe instead")
 }
 
+// However many notes a blocked plan has, it fits at 80x24 with its steps.
+func TestNotesMakeRoomForTheSteps(t *testing.T) {
+	t.Parallel()
+	r := guardedRig(t, "a", "db", "c")
+	p := r.topPlan().plan
+	for i := range 20 {
+		p.Findings = append(p.Findings, actions.Finding{Level: actions.Note, Text: fmt.Sprint("note ", i)})
+		if view := r.topPlan().View(80, 22); strings.Contains(view, " lines") {
+			t.Fatalf("scrolls with %d notes:\n%s", i+1, view)
+		}
+	}
+	p.Findings = p.Findings[len(p.Findings)-1:]
+	if view := r.topPlan().View(80, 22); !strings.Contains(view, "no warnings") {
+		t.Errorf("a plan with only a note has no verdict:\n%s", view)
+	}
+}
+
+func TestAnEarlyEnterLeavesNoComplaint(t *testing.T) {
+	t.Parallel()
+	r := guardedRig(t, "a", "db")
+	d := r.topPlan()
+	found := safeMsg{d.plan, d.safe}
+	d.safe = nil
+	r.press("enter")
+	r.sees("exactly")
+	d.Update(found)
+	if view := d.View(80, 22); strings.Contains(view, "exactly") {
+		t.Error(view)
+	}
+}
+
 func TestTheCardLetsOtherKeysThrough(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, func(o *Options) { o.Faults = &tour.Faults{} })

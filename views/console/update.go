@@ -209,7 +209,7 @@ var habits = map[string][]keymap.ID{
 func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 	for _, b := range m.o.Keys.In(scopes...) {
 		if slices.Contains(habits[key], b.ID) {
-			return m.toast(screen.Toast{Text: keymap.Label(b.Keys[0]) + ": " + b.Help})
+			return m.toast(screen.Toast{Text: key + " does nothing here. Press " + keymap.Label(b.Keys[0]) + " to " + b.Help + "."})
 		}
 	}
 	if habits[key] == nil {

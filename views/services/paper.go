@@ -124,7 +124,7 @@ func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
 	return append(t.Bars(served, rows, axis(t, inks, cols, room)), t.BarRow("failed", failed))
 }
 
-// axis labels each range of columns with the colour that served it, if the name fits.
+// axis labels each range of columns with the colour that served it, or with its initial.
 func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 	line := kit.Inked{}
 	for from := 0; from < len(cols); {
@@ -136,7 +136,7 @@ func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 		if to == len(cols) {
 			n = w - from
 		}
-		label := kit.Longest([]string{t.Glyph.H + name, name, strings.TrimSpace(name)}, n)
+		label := kit.Longest([]string{t.Glyph.H + name, name, name[1:], name[1:2] + " "}, n)
 		line.Add(ink, label)
 		n -= kit.Width(label)
 		line.Add(ink, strings.Repeat(t.Glyph.H, max(0, n)))

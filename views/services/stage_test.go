@@ -1,6 +1,7 @@
 package services
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -80,5 +81,19 @@ func TestAnIdleServiceStandsStill(t *testing.T) {
 	p.take(answered(0, 20, 99))
 	if after := strings.Join(p.draw(theme, 60, 3, 2), "\n"); after != before {
 		t.Errorf("the graph went from\n%s\nto\n%s", before, after)
+	}
+}
+
+// Without colour, only the axis shows who served a short range.
+func TestAxisNamesShortRanges(t *testing.T) {
+	t.Parallel()
+	var cols []second
+	for i, n := range []int{5, 5, 3, 6} {
+		var s second
+		s.by[i%2] = 1
+		cols = append(cols, slices.Repeat([]second{s}, n)...)
+	}
+	if got, want := kittest.Plain(axis(kit.NewTheme(true, false), [2]kit.Style{}, cols, 19)), "BLUE G ───B ─GREEN "; got != want {
+		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -87,6 +87,7 @@ func powerLoss(p *player) {
 	p.say("U", "powers it on, right from here. It is done when the BMC says so.")
 	p.press("U")
 	p.follow(p.confirm(500*ms), actions.Succeeded)
+	p.say("", unplugged+" is booting. Swift's alarm clears once its node answers again.")
 	p.rest(400 * ms)
 }
 
@@ -98,6 +99,7 @@ func copyRelease(p *player) {
 	p.send(tea.KeyPressMsg{Code: tea.KeyEscape})
 	p.say("esc", "sends a run to the background. Layers Shanghai has are not sent.")
 	p.follow(run, actions.Succeeded)
+	p.say("", "Shanghai has "+repository+":"+newVersion+" now, with the same digest.")
 	p.rest(1000 * ms)
 }
 
