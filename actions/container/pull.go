@@ -28,7 +28,7 @@ func pullOfContainers(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "container.pull", Verb: "pull", Title: "Pull images", Takes: fleet.KindContainer, Many: true,
 		Help: "Pull the images of containers again; running containers keep their current image.",
-		Args: []actions.Arg{{Name: "ref", Help: "a different image, such as registry.example/team/web:1.9.2; empty: the container's own"}},
+		Args: []actions.Arg{{Name: "ref", Help: "image to pull, such as registry.example/team/web:1.9.2 (default: the container's image)"}},
 		Why:  func(*actions.Env, []fleet.Target) string { return "" },
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			var out images

@@ -1,4 +1,4 @@
-// Package docker talks to Docker Engines with API 1.40 (Engine 20.10) or later. It is the
+// Package docker talks to Docker Engines with API 1.40 (Docker 19.03) or later. It is the
 // only package that imports the Engine API client, and it strips control sequences from
 // every string that an engine returns.
 package docker

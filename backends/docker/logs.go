@@ -31,7 +31,7 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 		var cancel context.CancelCauseFunc
 		ctx, cancel = context.WithCancelCause(ctx)
 		defer cancel(nil)
-		safe.Go("sign of life of "+e.Name(), func() { e.expectLife(ctx, cl, "follow the log", cancel) })
+		safe.Go("liveness check for "+e.Name(), func() { e.expectLife(ctx, cl, "follow the log", cancel) })
 	}
 	op := "read the log of " + id
 	in, err := cl.ContainerInspect(ctx, id, client.ContainerInspectOptions{})

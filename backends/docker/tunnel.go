@@ -257,7 +257,7 @@ var sshSays = []struct {
 	{"REMOTE HOST IDENTIFICATION HAS CHANGED", "the host key of HOST has changed", "possible attack; if the host was reinstalled: ssh-keygen -R HOST", true},
 	{"Host key verification failed", "unknown host key for HOST", "connect once by hand and compare the fingerprint: ssh HOST", true},
 	{"Permission denied", "HOST refused the login: permission denied", "check your key and agent; try: ssh HOST", true},
-	{"Too many authentication failures", "HOST refused the login: too many keys were tried", "specify one in ~/.ssh/config: IdentityFile and IdentitiesOnly", true},
+	{"Too many authentication failures", "HOST refused the login: too many keys were tried", "choose one key with IdentityFile and IdentitiesOnly in ~/.ssh/config", true},
 	{"Could not resolve hostname", "the name HOST cannot be resolved", "check the address", false},
 	{"Connection refused", "HOST refuses connections", "check that sshd is running", false},
 	{"timed out", "no answer from HOST", "check the host and the network", false},

@@ -126,7 +126,7 @@ func parseSSH(text string) (SSH, error) {
 		return SSH{}, fmt.Errorf("%q is not a valid user name", user)
 	}
 	if s.Address == "" || strings.HasPrefix(s.Address, "-") {
-		return SSH{}, fmt.Errorf("the host is missing")
+		return SSH{}, fmt.Errorf("the SSH address has no host name")
 	}
 	return s, checkHostAddress(s.Address)
 }

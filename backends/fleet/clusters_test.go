@@ -19,7 +19,7 @@ func TestClusterProblems(t *testing.T) {
 		"rings with a slip":  {clu("rings: {shh: h, path: /r}"), `unknown key "shh" (did you mean "ssh"?)`},
 		"relative over ssh":  {clu("rings: {ssh: h, path: etc/swift}"), `f:2:37: a remote path must be absolute`},
 		"bad ssh":            {clu("rings: {ssh: 'h:x', path: /r}"), `f:2:28: bad ssh target: the port must be a number between 1 and 65535`},
-		"ssh option":         {clu("rings: {ssh: '-oProxyCommand=x', path: /r}"), `the host is missing`},
+		"ssh option":         {clu("rings: {ssh: '-oProxyCommand=x', path: /r}"), `the SSH address has no host name`},
 		"ssh user option":    {clu("rings: {ssh: '-l@h', path: /r}"), `bad ssh target: it is not a valid user name`},
 		"two clusters":       {"clusters:\n- {name: a, rings: /r}\n- {name: a, rings: /r}", `f:3:10: cluster "a" is already defined on line 2`},
 		"no such site":       {"sites: {tokyo: {}}\n" + clu("rings: /r, site: tokio"), `unknown site "tokio" (did you mean "tokyo"?)`},

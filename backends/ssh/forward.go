@@ -18,7 +18,7 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 	case errors.Is(err, errProgram):
 		err = &reason{Misconfigured, "sockets cannot be reached on a host that needs the system's ssh, as for ProxyJump", "run Ringside on a machine that reaches HOST directly", err}
 	case errors.As(err, &refused):
-		err = &reason{Failed, "cannot connect to " + address + " there: " + refused.Message, "is it listening and open to your login, and does sshd allow forwarding?", err}
+		err = &reason{Failed, "cannot connect to " + address + " there: " + refused.Message, "check that it is listening, that your user can access it, and that sshd allows forwarding", err}
 	}
 	if err != nil {
 		return nil, h.fail("connect", err)

@@ -60,7 +60,7 @@ func problems(set *apply.Set, s *screen.Snapshot) (out []impact.Problem) {
 	for _, b := range set.Books {
 		add := func(severity impact.Severity, id, text, do string) {
 			out = append(out, impact.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
-				Text: text, Why: "from the records of its previews and runs", Do: do})
+				Text: text, Why: "based on its preview and run history", Do: do})
 		}
 		if e, _ := s.State.Entry(b.Name()); e.Err != nil {
 			add(impact.Warning, "unread", fleet.Short(e.Err), "check its directory in ringside.yaml")

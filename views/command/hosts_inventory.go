@@ -126,7 +126,7 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 			return err
 		}
 		if a.inventory == nil {
-			return usage("the configuration has no hosts_from")
+			return usage("no inventory is configured; add a hosts_from section to ringside.yaml")
 		}
 		l := a.inventory.Get(ctx, 0, *accept && !a.flags.dryRun && !a.flags.readOnly)
 		if l.Warning != "" {

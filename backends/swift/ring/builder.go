@@ -115,7 +115,7 @@ func (f *fields) text(key string) string {
 func (f *fields) list(key string) []pickled {
 	v, ok := f.get(key, isList)
 	if ok && len(v.ints) > 0 {
-		f.err = fmt.Errorf("%s is a list of numbers", key)
+		f.err = fmt.Errorf("%s must not be a list of plain numbers", key)
 	}
 	if !ok {
 		return nil

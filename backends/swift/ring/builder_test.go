@@ -116,7 +116,7 @@ func TestBadBuilders(t *testing.T) {
 		"min_part_hours":    {pickle(builder(object{"min_part_hours": -1})), "min_part_hours is -1"},
 		"version":           {pickle(builder(object{"version": "x"})), "version is a string, not an int"},
 		"devs a dict":       {pickle(builder(object{"devs": object{}})), "devs is a dict, not a list"},
-		"devs numbers":      {pickle(builder(object{"devs": []any{1, 2}})), "devs is a list of numbers"},
+		"devs numbers":      {pickle(builder(object{"devs": []any{1, 2}})), "devs must not be a list of plain numbers"},
 		"device a text":     {pickle(builder(object{"devs": []any{"d0"}})), "device 0 is a string"},
 		"device's port":     {pickle(builder(object{"devs": []any{with(device(0), "port", 1<<20)}})), "device 0: invalid ports"},
 		"device's id":       {pickle(builder(object{"devs": []any{with(device(0), "id", 5)}})), "device 0: mismatched ID 5"},
