@@ -56,3 +56,24 @@ func TestSplit(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+// A run that was killed never checked its host, so the next preview must.
+func TestStartedByUnfinishedRun(t *testing.T) {
+	t.Parallel()
+	farm := sshtest.Start(t, "h1")
+	farm.Write("h1", "d.pid", fmt.Sprintln(os.Getpid()))
+	f := &fleet.Fleet{Hosts: farm.Hosts}
+	f.Units = []fleet.Unit{{Name: "d", Hosts: []string{"h1"}, PIDFile: farm.Path("h1", "d.pid")}}
+	pool := ssh.NewPool(f.Hosts, "")
+	defer pool.Close()
+	s := NewSet(f, survey.NewSource(f, pool), t.TempDir())
+	p := &change.Preview{Held: []string{"d"}, Units: map[string]survey.UnitState{"d": survey.Running}}
+	for _, c := range []struct {
+		open      bool
+		pid, want int
+	}{{true, 0, 1}, {true, 7, 0}, {false, 0, 0}} {
+		if got := s.started(t.Context(), "h1", change.Record{Open: c.open, Before: map[string]int{"d": c.pid}}, p); len(got) != c.want {
+			t.Errorf("%+v: got %v %s", c, got, p.Error)
+		}
+	}
+}

@@ -144,6 +144,7 @@ func (s *Set) Preview(ctx context.Context, b *change.Book, hosts []fleet.Host, a
 			p := &change.Preview{Key: f.Key(), At: at.Now}
 			run.Held, p.Held = at.Holds.Units(h.Name, b.Units[h.Name])
 			err := s.preview(running, b, run, bundle, f.Records[h.Name], p)
+			started := s.started(ctx, h.Name, f.Records[h.Name], p)
 			switch {
 			case ctx.Err() != nil:
 				return
@@ -155,7 +156,10 @@ func (s *Set) Preview(ctx context.Context, b *change.Book, hosts []fleet.Host, a
 			case err != nil:
 				p.Error = why(err)
 			}
-			err = b.Update(h.Name, func(r *change.Record) { note(r, b, h.Name, f.Revision, p) })
+			err = b.Update(h.Name, func(r *change.Record) {
+				note(r, b, h.Name, f.Revision, p)
+				r.Started = slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.Started, started))))
+			})
 			mu.Lock()
 			defer mu.Unlock()
 			if failed = cmp.Or(failed, err); p.Error+p.Refused == "" {
@@ -224,6 +228,29 @@ func note(r *change.Record, b *change.Book, host, revision string, p *change.Pre
 			r.Applied, r.At = revision, p.At
 		}
 	}
+}
+
+// started returns the held units that run although they were stopped before the preview, since
+// a dry run may not be dry, or before a run whose end nobody saw.
+func (s *Set) started(ctx context.Context, host string, was change.Record, p *change.Preview) (out []string) {
+	stopped := slices.DeleteFunc(slices.Clone(p.Held), func(unit string) bool {
+		pid, known := was.Before[unit]
+		return p.Units[unit] != survey.Stopped && !(was.Open && known && pid == 0)
+	})
+	if len(stopped) == 0 || p.Units == nil {
+		return nil
+	}
+	facts, err := s.facts(ctx, host)
+	if err != nil {
+		p.Error = "the host could not be checked after the preview: " + why(err)
+		return nil
+	}
+	for _, u := range facts.Units {
+		if u.PID != 0 && slices.Contains(stopped, u.Name) {
+			out = append(out, u.Name)
+		}
+	}
+	return out
 }
 
 // facts reads the marker and the units of a host.

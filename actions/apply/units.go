@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -79,6 +80,13 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 	all := env.Fleet.UnitsByHost()
 	var targets []fleet.Target
 	var names []string
+	var known []actions.Hold // the guards report these, and the operator may override them
+	if v == restart {
+		var err error
+		if known, err = env.Ledger.Holds(ctx); err != nil {
+			return nil, err
+		}
+	}
 	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, _ actions.StepRecord) actions.Step {
 		name := h.Spec().Name
 		units := slices.DeleteFunc(slices.Clone(all[name]), func(u fleet.Unit) bool { return !slices.Contains(p.Units[name], u.Name) })
@@ -89,7 +97,12 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 			Do: func(ctx context.Context, progress actions.Progress) error {
 				err := errors.New("the unit is no longer configured")
 				if len(units) == len(p.Units[name]) {
-					err = v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress)
+					err = v.do(ctx, s, ssh.Job{Host: h, ID: p.ID}, units, progress, func() error {
+						if v == stop {
+							return nil
+						}
+						return heldSince(ctx, env, h.Spec(), units, known)
+					})
 				}
 				if err != nil && canary && v == restart {
 					return actions.Halt(err)
@@ -111,7 +124,23 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 	return plan, err
 }
 
-func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress) error {
+// heldSince fails if the host or one of the units is under a hold that is not among the known.
+func heldSince(ctx context.Context, env *actions.Env, h fleet.Host, units []fleet.Unit, known []actions.Hold) error {
+	holds, err := env.Ledger.Holds(ctx)
+	holds = slices.DeleteFunc(slices.Clone(holds), func(hold actions.Hold) bool {
+		return slices.ContainsFunc(known, func(k actions.Hold) bool {
+			return k.Target.Kind == hold.Target.Kind && k.Target.String() == hold.Target.String()
+		})
+	})
+	fresh := describe(env.Fleet, []fleet.Host{h}, map[string][]fleet.Unit{h.Name: units}, holds, env.Now())
+	if subjects := slices.Sorted(maps.Keys(fresh)); len(subjects) > 0 {
+		return fmt.Errorf("left alone: %s is now %s", subjects[0], fresh[subjects[0]])
+	}
+	return err
+}
+
+// do starts the command unless allowed objects, and waits for its effect.
+func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress, allowed func() error) error {
 	spec := job.Host.Spec()
 	facts, err := s.facts(ctx, spec.Name)
 	if err != nil {
@@ -129,6 +158,11 @@ func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Uni
 		commands = append(commands, change.UnitCommand(u, v.verb, sudo))
 	}
 	now, err := state(ctx, job)
+	if err == nil && now.Phase == ssh.Absent {
+		if err := allowed(); err != nil {
+			return actions.NothingDone(err)
+		}
+	}
 	if err == nil {
 		now, err = host.Follow(ctx, job, strings.Join(commands, " && "), now, progress)
 	}

@@ -138,6 +138,8 @@ func TestJudge(t *testing.T) {
 	}{
 		{puppet, survey.Running, false, []Effect{file, restart}, nil, "ready: 2 changes"},
 		{puppet, survey.Running, false, []Effect{file}, nil, "ready: 1 change; swiftd is not restarted, so it keeps the old configuration"},
+		{ansible, survey.Running, false, []Effect{restart, file}, nil, "ready: 2 changes; swiftd is restarted before its files change, so it keeps the old configuration"},
+		{ansible, survey.Running, false, []Effect{restart, file, restart}, nil, "ready: 3 changes"},
 		{puppet, survey.Stopped, false, []Effect{start}, nil, "ready: 1 change; starts swiftd, which is stopped and not on hold"},
 		{puppet, survey.Stopped, true, []Effect{file, start}, nil, "ready: 1 change; swiftd stays stopped: on hold"},
 		{puppet, survey.Stopped, true, []Effect{start}, nil, "on hold: nothing else to change; swiftd stays stopped: on hold"},
@@ -197,5 +199,12 @@ func TestConfiguration(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", entry, err, want)
 		}
+	}
+}
+
+func TestOneLineIsNotAnEarlyRestart(t *testing.T) {
+	effects, _ := parseScript([]byte("restart swiftd to load /etc/swiftd.conf\n"), []fleet.Unit{swiftd})
+	if len(effects) != 2 || startsEarly(swiftd, effects) {
+		t.Errorf("got %v", effects)
 	}
 }

@@ -167,6 +167,8 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 			g.Warnings = append(g.Warnings, "starts "+u.Name+", which is stopped and not on hold")
 		case !stopped && !has(Restart, Stop) && (has(File) || p.Units[u.Name] == survey.Stale):
 			g.Warnings = append(g.Warnings, u.Name+" is not restarted, so it keeps the old configuration")
+		case b.Change.Puppet == "" && startsEarly(u, p.Effects): // Puppet's report does not tell the order
+			g.Warnings = append(g.Warnings, u.Name+" is restarted before its files change, so it keeps the old configuration")
 		}
 	}
 	commands := 0
@@ -183,6 +185,18 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 	}
 	g.Says = strings.Join(append([]string{g.Says}, spared...), "; ")
 	return g
+}
+
+// startsEarly reports whether a file of a unit changes after the unit's last start.
+func startsEarly(u fleet.Unit, effects []Effect) bool {
+	written := false
+	for _, e := range slices.Backward(effects) {
+		if e.On(u, Start, Restart, Stop) {
+			return written && e.Kind != Stop
+		}
+		written = written || e.On(u, File)
+	}
+	return false
 }
 
 // Verified reports whether the same files have been fully applied in the verification

@@ -205,6 +205,8 @@ func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 				}
 			}
 		}
+		// Word order says nothing: "restart swiftd to load /etc/swiftd.conf" writes first.
+		slices.SortStableFunc(out[n:], func(a, b Effect) int { return len(b.Diff) - len(a.Diff) })
 		if len(out) == n && line != "" {
 			out = append(out, Effect{Kind: Other, Name: line})
 		}

@@ -201,6 +201,11 @@ func unit(spec fleet.Unit, v values) Unit {
 	if !pidFile.IsZero() && u.Loaded.Sub(pidFile) > time.Minute && !strings.HasPrefix(spec.Name, p.name) {
 		return Unit{Name: spec.Name, State: Stopped} // stale PID file: another process has reused the PID
 	}
+	// A pid file written at the start is stamped by the same clock as the other files, so it
+	// needs no allowance. That catches a file that is written just after a restart.
+	if pidFile.Nanosecond() != 0 && u.Loaded.Sub(pidFile) < time.Second {
+		u.Loaded = pidFile
+	}
 	reloads := []time.Time{u.Loaded, pidFile}
 	for _, line := range v["worker"] {
 		if w, ok := parseProcess(line); ok {

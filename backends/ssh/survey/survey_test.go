@@ -102,18 +102,21 @@ func TestUnitStates(t *testing.T) {
 		out  string
 		want UnitState
 	}{
-		"no process":            {"", Stopped},
-		"zombie":                {stat("process", "swiftd", "Z", 100), Stopped},
-		"frozen":                {stat("process", "a) b", "T", 100) + clock, Frozen},
-		"changed before":        {running + changed("10:01:39.999", "/etc/swiftd.conf"), Running},
-		"within the rounding":   {running + changed("10:01:40.015", "/etc/swiftd.conf"), Running},
-		"changed after":         {running + changed("10:01:40.1", "/etc/swiftd.conf"), Stale},
-		"stat without fraction": {stat("process", "swiftd", "S", 100) + "clock:1000.90 0\n" + changed("10:16:40.000000000", "/proc/self/stat") + changed("10:01:40.000000000", "/etc/swiftd.conf"), Running},
-		"pid file rewritten":    {running + changed("10:05:00.1", "/etc/swiftd.conf") + changed("10:05:01.1", swiftd.PIDFile), Running},
-		"workers replaced":      {running + changed("10:05:00.1", "/etc/swiftd.conf") + stat("worker", "w", "S", 100) + stat("worker", "w", "S", 301), Running},
-		"pid reused":            {stat("process", "vim", "S", 900) + clock + changed("10:01:40.1", swiftd.PIDFile), Stopped},
-		"no file":               {running, Unknown},
-		"hidden":                {"unknown:its process is hidden from this user\n", Unknown},
+		"no process":                   {"", Stopped},
+		"zombie":                       {stat("process", "swiftd", "Z", 100), Stopped},
+		"frozen":                       {stat("process", "a) b", "T", 100) + clock, Frozen},
+		"changed before":               {running + changed("10:01:39.999", "/etc/swiftd.conf"), Running},
+		"within the rounding":          {running + changed("10:01:40.015", "/etc/swiftd.conf"), Running},
+		"just after the pid file":      {running + changed("10:01:40.015", "/etc/swiftd.conf") + changed("10:01:40.005", swiftd.PIDFile), Stale},
+		"pid file without fraction":    {running + changed("10:01:40.015", "/etc/swiftd.conf") + changed("10:01:40.000", swiftd.PIDFile), Running},
+		"pid file of an earlier start": {running + changed("10:01:39.5", "/etc/swiftd.conf") + changed("10:01:30.5", swiftd.PIDFile), Running},
+		"changed after":                {running + changed("10:01:40.1", "/etc/swiftd.conf"), Stale},
+		"stat without fraction":        {stat("process", "swiftd", "S", 100) + "clock:1000.90 0\n" + changed("10:16:40.000000000", "/proc/self/stat") + changed("10:01:40.000000000", "/etc/swiftd.conf"), Running},
+		"pid file rewritten":           {running + changed("10:05:00.1", "/etc/swiftd.conf") + changed("10:05:01.1", swiftd.PIDFile), Running},
+		"workers replaced":             {running + changed("10:05:00.1", "/etc/swiftd.conf") + stat("worker", "w", "S", 100) + stat("worker", "w", "S", 301), Running},
+		"pid reused":                   {stat("process", "vim", "S", 900) + clock + changed("10:01:40.1", swiftd.PIDFile), Stopped},
+		"no file":                      {running, Unknown},
+		"hidden":                       {"unknown:its process is hidden from this user\n", Unknown},
 	} {
 		if got := unit(swiftd, fields(c.out)); got.State != c.want {
 			t.Errorf("%s: %+v, want %s", name, got, c.want)

@@ -1,0 +1,32 @@
+package command
+
+import (
+	"testing"
+
+	"ringside/backends/ssh/sshtest"
+)
+
+func TestPreviewThatStartsHeldUnit(t *testing.T) {
+	b := scriptBench(t, 1, "")
+	b.in("h1", "etc/init.d/swiftd stop")
+	b.want(0, "hold add h1/swiftd --reason swap")
+	b.write("files/run", "#!/bin/sh\ncd; etc/init.d/swiftd start; echo something\n")
+	b.want(ExitFailed, "apply c --dry-run", "the change started swiftd despite a hold")
+}
+
+func TestRestartRespectsLateHold(t *testing.T) {
+	b := scriptBench(t, 2, "")
+	b.in("h2", "etc/init.d/swiftd stop")
+	// The restart on h1 lasts until the hold on h2 is set.
+	b.in("h1", `sed -i 's|^restart)|restart) echo x >$HOME/began; until [ -e $HOME/go ] \|\| [ ! -d $HOME ]; do sleep 0.01; done;|' etc/init.d/swiftd`)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		b.want(ExitFailed, "units restart h[1-2]/swiftd -y --reason test", "left alone: h2/swiftd is now on hold (swap)")
+	}()
+	sshtest.Until(t, "the restart on h1", func() bool { return b.Read("h1", "began") != "" })
+	b.want(0, "hold add h2/swiftd --reason swap")
+	b.Write("h1", "go", "")
+	<-done
+	b.is("h2", "workers = 4 stopped")
+}
