@@ -321,7 +321,9 @@ func findingLines(t *kit.Theme, f actions.Finding, w int) []string {
 		style kit.Style
 	}{actions.Block: {t.Glyph.Bad, t.Bad}, actions.Warn: {t.Glyph.Warn, t.Warn}, actions.Note: {t.Glyph.Bullet, t.Dim}}[f.Level]
 	text := f.Text
-	if f.Subject != "" {
+	if strings.HasPrefix(text, "goes down:") { // the subject completes the sentence
+		text = f.Subject + " " + text
+	} else if f.Subject != "" {
 		text = f.Subject + ": " + text
 	}
 	return hanging(look.style.Paint(look.glyph), text, w)
