@@ -20,7 +20,9 @@ func (r *rig) expect(t *testing.T, want string) {
 	if r.s.Engines[0] == "eng-a" {
 		want = renamed(want)
 	}
-	if got := r.picture(t); got != want {
+	var got string
+	until(t, "every engine answers", func() bool { got = r.picture(t); return !strings.Contains(got, "not read") })
+	if got != want {
 		t.Errorf("there is\n%s\nwant\n%s", got, want)
 	}
 }

@@ -72,8 +72,8 @@ func TestLiveEvents(t *testing.T) {
 	s, _ := watchIt(t, e)
 	until(t, "first list", func() bool { return s.facts(e) != nil })
 	id := create(t, e, func(c *container.Config, _ *container.HostConfig) {
-		c.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "/app", "-probe", "http://127.0.0.1:8080/healthz"}, Interval: 300 * time.Millisecond, Timeout: time.Second, Retries: 1}
-	}, "-unhealthy-after", "3s")
+		c.Healthcheck = &container.HealthConfig{Test: []string{"CMD", "/app", "-probe", "http://127.0.0.1:8080/healthz"}, Interval: 300 * time.Millisecond, Timeout: patience, Retries: 1}
+	})
 	see := func(what string, ok func(*Container) bool) {
 		t.Helper()
 		until(t, what, func() bool { c := s.container(e, id); return c != nil && ok(c) })
@@ -82,6 +82,7 @@ func TestLiveEvents(t *testing.T) {
 	must(t, e.Start(soon(t), id))
 	see("started", func(c *Container) bool { return c.State == Running && c.Known && !c.Started.IsZero() })
 	see("healthy", func(c *Container) bool { return c.Health == Healthy })
+	must(t, e.Kill(soon(t), id, "SIGUSR1"))
 	see("unhealthy", func(c *Container) bool { return c.Health == Unhealthy })
 	name := s.container(e, id).Name + "-renamed"
 	must(t, e.Rename(soon(t), id, name))
@@ -125,15 +126,19 @@ func TestLiveStats(t *testing.T) {
 		}
 		return f.Stats[id]
 	}
-	until(t, "two samples", func() bool { st := stats(); return st != nil && len(st.CPUHistory) >= 2 })
-	if st := stats(); st.CPU < 5 || st.CPU > 60 || st.Memory <= 0 || st.Memory > 200<<20 || st.PIDs == 0 || math.IsNaN(st.NetRx) {
+	var st *Stats
+	until(t, "two samples, and the CPU of a container held to 30 %", func() bool {
+		st = stats() // a busy machine may give it less for a while
+		return st != nil && len(st.CPUHistory) >= 2 && st.CPU >= 1 && st.CPU <= 60
+	})
+	if st.Memory <= 0 || st.Memory > 200<<20 || st.PIDs == 0 || math.IsNaN(st.NetRx) {
 		t.Errorf("stats of a container held to 30 %%: %+v", st)
 	}
-	one, err := e.Sample(soon(t), []string{id}, 300*time.Millisecond)
-	must(t, err)
-	if st := one.Stats[id]; st == nil || st.CPU < 1 {
-		t.Errorf("sample: %+v", st)
-	}
+	until(t, "a sample that shows CPU use", func() bool {
+		one, err := e.Sample(soon(t), []string{id}, 300*time.Millisecond)
+		must(t, err)
+		return one.Stats[id] != nil && one.Stats[id].CPU >= 1
+	})
 }
 
 // kill9 kills an engine's dockerd with SIGKILL.

@@ -1,5 +1,6 @@
-// Command app is the only program in the test images. It serves /healthz, writes logs,
-// prints hostile escape sequences, and acts as a tiny shell when run as sh.
+// Command app is the only program in the test images. It serves /healthz, which fails after
+// SIGUSR1, writes logs, prints hostile escape sequences, and acts as a tiny shell when run
+// as sh.
 package main
 
 import (
@@ -24,7 +25,6 @@ func main() {
 	var (
 		probe   = flag.String("probe", "", "request this URL; exit 0 on 200")
 		addr    = flag.String("listen", "127.0.0.1:8080", "address of /healthz")
-		ill     = flag.Duration("unhealthy-after", 0, "become unhealthy after this long")
 		every   = flag.Duration("every", time.Second, "pause between log lines")
 		hostile = flag.Bool("hostile", false, "print control sequences")
 		long    = flag.Int("long", 0, "print one line of this many bytes")
@@ -39,15 +39,15 @@ func main() {
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
 	var sick atomic.Bool
+	ill := make(chan os.Signal, 1)
+	signal.Notify(ill, syscall.SIGUSR1)
+	go func() { <-ill; sick.Store(true) }()
 	http.HandleFunc("/healthz", func(w http.ResponseWriter, _ *http.Request) {
 		if sick.Load() {
 			http.Error(w, "sick \x1b]52;c;aGk=\x07", http.StatusServiceUnavailable)
 		}
 	})
 	go http.ListenAndServe(*addr, nil)
-	if *ill > 0 {
-		time.AfterFunc(*ill, func() { sick.Store(true) })
-	}
 	if *hostile {
 		fmt.Print("\x1b]52;c;aGk=\x07clip \x1b[2J\x1b[H\x1b[31mred\x1b[0m \u202egnp.exe 日本語 👩‍💻\r\n")
 		fmt.Fprint(os.Stderr, "10%\r20%\r\x9b31mdone\n")
