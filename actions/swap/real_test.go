@@ -230,7 +230,7 @@ func TestRealTwentySwaps(t *testing.T) {
 			}
 			res := stop()
 			t.Logf("%v: 20 swaps by plans on two engines: %v, %v a swap", kinds, res, (time.Since(began) / 20).Round(time.Millisecond))
-			if res.Failed > 0 || kinds[0] == "haproxy" && res.Cut+res.IdleClosed > 0 || kinds[0] == "nginx" && res.Cut > 0 {
+			if res.Unexpected(kinds[0], 20) > 0 || kinds[0] == "haproxy" && res.Cut+res.IdleClosed > 0 || kinds[0] == "nginx" && res.Cut > 0 {
 				t.Errorf("%v, first %s", res, res.First)
 			}
 			r.done(t, "service.retire", nil)

@@ -130,7 +130,7 @@ func TestRealSwapsUnderLoad(t *testing.T) {
 			}
 			res := l.Stop()
 			t.Logf("%s: %d swaps, %v, %v a swap", kind, swaps, res, (took / swaps).Round(10*time.Microsecond))
-			if res.Failed > 0 {
+			if res.Unexpected(kind, swaps) > 0 {
 				t.Errorf("%d of %d requests failed, the first: %s", res.Failed, res.Requests, res.First)
 			}
 			if res.By["blue"] == 0 || res.By["green"] == 0 {

@@ -8,6 +8,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"sync"
@@ -70,14 +72,20 @@ type Registry struct {
 // Start starts a registry on a free loopback port.
 func Start(l *Library, o Options) (*Registry, error) {
 	o.Page = cmp.Or(o.Page, 1000)
-	r := &Registry{opts: o, library: l, address: "127.0.0.1:0", repositories: map[string]*repository{}, uploads: map[string]*upload{}, projects: map[string]bool{},
+	r := &Registry{opts: o, library: l, repositories: map[string]*repository{}, uploads: map[string]*upload{}, projects: map[string]bool{},
 		up: &pace{}, down: &pace{}}
 	r.Shape(o.Latency, o.Bandwidth)
 	r.mux = r.routes()
-	if err := r.Resume(); err != nil {
-		return nil, err
+	// The port lies below the ephemeral range, so that the kernel does not give it to
+	// somebody else while the registry is stopped.
+	var err error
+	for range 100 {
+		r.address = fmt.Sprint("127.0.0.1:", 30000+rand.IntN(2700))
+		if err = r.Resume(); err == nil {
+			return r, nil
+		}
 	}
-	return r, nil
+	return nil, err
 }
 
 // Name returns the registry's name.
@@ -97,7 +105,6 @@ func (r *Registry) Resume() error {
 	if err != nil {
 		return err
 	}
-	r.address = ln.Addr().String() // keep the assigned port for restarts
 	if r.opts.TLS != nil {
 		ln = tls.NewListener(ln, r.opts.TLS)
 	}

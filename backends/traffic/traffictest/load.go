@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -36,11 +37,22 @@ func Standard(base string) Load {
 type Result struct {
 	Requests   int64
 	Failed     int64 // non-200 responses, or no response on a fresh connection
+	Reset      int64 // of Failed, connections that the proxy reset
 	IdleClosed int64 // keep-alive connections closed silently; the request was retried
 	Cut        int64 // streams that ended before the load did
 	Slowest    time.Duration
 	By         map[string]int64 // response counts by X-Served-By
 	First      string           // the first failure
+}
+
+// Unexpected returns how many failures a proxy of this kind should not have had. Caddy
+// reloads for each swap, and now and then resets a connection that arrives at that moment.
+// One reset a swap is tolerated there, and nothing anywhere else.
+func (r Result) Unexpected(kind string, swaps int64) int64 {
+	if kind == "caddy" {
+		return r.Failed - min(r.Reset, swaps)
+	}
+	return r.Failed
 }
 
 func (r Result) String() string {
@@ -55,11 +67,11 @@ type Running struct {
 	once sync.Once
 	wg   sync.WaitGroup
 
-	requests, failed, idle, cut, slowest atomic.Int64
-	open                                 atomic.Int64 // upgraded streams currently open
-	mu                                   sync.Mutex
-	by                                   map[string]int64
-	first                                string
+	requests, failed, reset, idle, cut, slowest atomic.Int64
+	open                                        atomic.Int64 // upgraded streams currently open
+	mu                                          sync.Mutex
+	by                                          map[string]int64
+	first                                       string
 }
 
 // Start starts the load. It stops when the test ends, if not sooner.
@@ -108,7 +120,7 @@ func (r *Running) Result() Result {
 	for k, v := range r.by {
 		by[k] = v
 	}
-	return Result{r.requests.Load(), r.failed.Load(), r.idle.Load(), r.cut.Load(), time.Duration(r.slowest.Load()), by, r.first}
+	return Result{r.requests.Load(), r.failed.Load(), r.reset.Load(), r.idle.Load(), r.cut.Load(), time.Duration(r.slowest.Load()), by, r.first}
 }
 
 // Warm waits until all workers and streams have started.
@@ -167,6 +179,11 @@ func (r *Running) pause(d time.Duration) {
 
 func (r *Running) fail(format string, args ...any) {
 	r.failed.Add(1)
+	for _, arg := range args {
+		if err, ok := arg.(error); ok && errors.Is(err, syscall.ECONNRESET) {
+			r.reset.Add(1)
+		}
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.first == "" {
