@@ -1,5 +1,4 @@
-// Package labtest runs tests that mostly wait for a lab, another process or a screen, rather
-// than use the CPU.
+// Package labtest runs tests that mostly wait for a lab, another process or a screen.
 package labtest
 
 import (
@@ -7,13 +6,15 @@ import (
 	"testing"
 )
 
-// together is the default for -parallel. Go's default is the number of cores, which leaves
-// them idle in these tests.
-const together = "16"
-
-// Run runs a package's tests from TestMain and returns the exit code.
+// Run runs a package's tests from its TestMain and returns the exit code. Unless -parallel
+// is set, it runs more tests at a time than Go's default of one per core, which would
+// leave the cores idle.
 func Run(m *testing.M) int {
 	flag.Parse()
+	together := "16"
+	if testing.Short() { // as with the race detector, where tests compute more than they wait
+		together = "8"
+	}
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {
 		_ = flag.Set(f.Name, together)
 	}
