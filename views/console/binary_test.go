@@ -87,7 +87,7 @@ var build = sync.OnceValues(func() (string, error) {
 	}
 	path := filepath.Join(dir, "ringside")
 	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "ringside") // as the tests are, so that nothing is compiled twice
-	if testing.Short() { // only the race detector needed cgo; without it the build is cached
+	if testing.Short() {                                                            // only the race detector needed cgo; without it the build is cached
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {

@@ -152,7 +152,7 @@ func TestBMCSessionsAreClosed(t *testing.T) {
 	for _, b := range specs { // a session that is only being opened is no session yet
 		until(t, "the console reads "+b.Name, func() bool { return reads(b.Name) > before[b.Name] })
 	}
-	s.See("unfinished run", "u resume") // what a signal interrupted is offered, and its keys count by now
+	s.See("unfinished run", "esc later") // what a signal interrupted is offered, and its keys count by now
 	s.Press("esc")
 	s.Unsee("unfinished run")
 	s.Press("q")

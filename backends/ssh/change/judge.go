@@ -167,7 +167,7 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 			g.Warnings = append(g.Warnings, "starts "+u.Name+", which is stopped and not on hold")
 		case !stopped && !has(Restart, Stop) && (has(File) || p.Units[u.Name] == survey.Stale):
 			g.Warnings = append(g.Warnings, u.Name+" is not restarted, so it keeps the old configuration")
-		case b.Change.Puppet == "" && startsEarly(u, p.Effects): // Puppet's report does not tell the order
+		case b.Change.Puppet == "" && startsEarly(u, p.Effects): // Puppet's report does not include the order
 			g.Warnings = append(g.Warnings, u.Name+" is restarted before its files change, so it keeps the old configuration")
 		}
 	}
