@@ -3,6 +3,7 @@ package swap_test
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -16,20 +17,27 @@ import (
 // Promise (gate): Errors of earlier releases and of previews never make a bad release look acceptable.
 func TestOldErrorsExcuseNothing(t *testing.T) {
 	t.Parallel()
-	l, r := newLab(t, shape{verify: 20 * time.Second, releases: map[string]lab.Release{"team/web:3": {Errors: 30}}})
-	for range 3000 { // green is empty: the proxy answers 503 and counts it
-		req, _ := http.NewRequestWithContext(t.Context(), "GET", l.Proxies("web")[0].URL(), nil)
-		req.Host = "web.example"
-		req.Header.Set("X-Ops-Preview", "green")
-		res, err := http.DefaultClient.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		res.Body.Close()
+	l, r := newLab(t, shape{verify: patience, releases: map[string]lab.Release{"team/web:3": {Errors: 30}}})
+	var wg sync.WaitGroup
+	for range 50 { // green is empty: the proxy answers 503 and counts it
+		wg.Go(func() {
+			for range 60 {
+				req, _ := http.NewRequestWithContext(t.Context(), "GET", l.Proxies("web")[0].URL(), nil)
+				req.Host = "web.example"
+				req.Header.Set("X-Ops-Preview", "green")
+				res, err := http.DefaultClient.Do(req)
+				if err != nil {
+					t.Error(err)
+					return
+				}
+				res.Body.Close()
+			}
+		})
 	}
+	wg.Wait()
 	r.s.Verify, r.fleet.Services[0].Verify = time.Millisecond, time.Millisecond
 	r.done(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
-	r.fleet.Services[0].Verify = 20 * time.Second
+	r.fleet.Services[0].Verify = patience
 	stop := r.load(t)
 	rec := r.act(t, "service.deploy", actions.Args{"image": "3", "swap": "true"})
 	stop()

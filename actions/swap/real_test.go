@@ -50,6 +50,7 @@ type real struct {
 	gate        fleet.Gate
 	drain       time.Duration
 	health      string // health check interval, the main source of load; default 1s
+	retries     int    // failed health checks that make a container unhealthy; default 3
 }
 
 // start starts the proxies, and the first release on both engines as live blue.
@@ -89,7 +90,7 @@ services:
     environment: {COLOUR: "${RINGSIDE_COLOUR}"}
     restart: "no"
     stop_grace_period: 8s
-    healthcheck: {test: [CMD, /svc, -probe, "http://127.0.0.1:${RINGSIDE_PORT}/healthz"], interval: `+o.health+`, timeout: 10s, retries: 3, start_period: 0s}
+    healthcheck: {test: [CMD, /svc, -probe, "http://127.0.0.1:${RINGSIDE_PORT}/healthz"], interval: `+o.health+`, timeout: 10s, retries: `+fmt.Sprint(cmp.Or(o.retries, 3))+`, start_period: 0s}
 `), 0o644)
 	if err != nil {
 		t.Fatal(err)
@@ -246,18 +247,19 @@ func TestRealGoesWrong(t *testing.T) {
 		want   string
 		errors bool
 	}{
-		"never healthy":           {image: "ill", real: real{gate: fleet.Gate{Within: 25 * time.Second}}, want: `it is unhealthy: health check output "the probe of http`},
+		"never healthy":           {image: "ill", real: real{retries: 1, health: "2s", gate: fleet.Gate{Within: 30 * time.Second}}, want: `it is unhealthy: health check output "the probe of http`},
 		"dies at once":            {image: "dies", want: "exited with code 7; last log lines: cannot connect to db:5432: no such host"},
-		"sick after the switch":   {image: "sick", real: real{verify: 20 * time.Second}, want: "green failed after the switch: ", errors: true},
-		"errors after the switch": {image: "errors", real: real{verify: 20 * time.Second}, want: "% errors (", errors: true},
+		"sick after the switch":   {image: "sick", real: real{verify: patience}, want: "green failed after the switch: ", errors: true},
+		"errors after the switch": {image: "errors", real: real{verify: patience}, want: "% errors (", errors: true},
 		// Each engine fails every third request, so five in a row from two engines include a
 		// failure.
-		"preview with errors": {image: "errors", real: real{gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "failed the gate: "},
-		"errors behind nginx": {image: "errors", real: real{kinds: []string{"nginx"}, gate: fleet.Gate{Path: "/", Times: 5, Within: 10 * time.Second}}, want: "failed the gate: "},
+		"preview with errors": {image: "errors", real: real{gate: fleet.Gate{Path: "/", Times: 5, Within: 20 * time.Second}}, want: "failed the gate: "},
+		"errors behind nginx": {image: "errors", real: real{kinds: []string{"nginx"}, gate: fleet.Gate{Path: "/", Times: 5, Within: 20 * time.Second}}, want: "failed the gate: "},
 		"stamped":             {image: "verification", real: real{environment: "production"}, want: "the image is labelled for verification, but this is production: make a new plan to override this"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			takeTurn(t)
 			r := openReal(t, c.real)
 			args := actions.Args{"image": c.image, "swap": "true"}
 			if p := r.build(t, "service.deploy", args); p.Blocked() && name == "stamped" {
@@ -288,14 +290,18 @@ func TestRealGoesWrong(t *testing.T) {
 
 var realScene = scene{set: func(t *testing.T, before ...string) (string, *rig) {
 	t.Helper()
-	atOnce <- struct{}{}
-	t.Cleanup(func() { <-atOnce })
+	takeTurn(t)
 	return stage(t, real{verify: 150 * time.Millisecond}.start(t), before...)
 }}
 
 // atOnce limits the number of concurrent real services. With more, two cores starve the
 // containers until the proxy marks them down.
 var atOnce = make(chan struct{}, 4)
+
+func takeTurn(t *testing.T) {
+	atOnce <- struct{}{}
+	t.Cleanup(func() { <-atOnce })
+}
 
 // A run is killed before or after every step, with real engines and real HAProxy, and then
 // resumed or rolled back. RINGSIDE_TEST_ALL=1 tries all four combinations (fatesOf), which

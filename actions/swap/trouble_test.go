@@ -69,11 +69,11 @@ func TestGoesWrong(t *testing.T) {
 			want: "green failed the gate: GET / returned 500, expected 200 (on tokyo-1, on tokyo-2, through haproxy)"},
 		"preview is slow": {shape: shape{releases: web(lab.Release{Slow: 80 * time.Millisecond}), gate: fleet.Gate{Path: "/", Latency: 40 * time.Millisecond, Within: 4 * time.Second}},
 			want: "over the limit of 40 ms"},
-		"sick after the switch": {shape: shape{releases: web(lab.Release{SickAfter: 10}), verify: 20 * time.Second}, errors: true,
+		"sick after the switch": {shape: shape{releases: web(lab.Release{SickAfter: 10}), verify: patience}, errors: true,
 			want: "green failed after the switch: "},
-		"errors after the switch": {shape: shape{releases: web(lab.Release{Errors: 30}), verify: 20 * time.Second}, errors: true,
+		"errors after the switch": {shape: shape{releases: web(lab.Release{Errors: 30}), verify: patience}, errors: true,
 			want: "% errors ("},
-		"dies after the switch": {shape: shape{verify: 20 * time.Second}, errors: true, want: "green failed after the switch: ",
+		"dies after the switch": {shape: shape{verify: patience}, errors: true, want: "green failed after the switch: ",
 			at: func(l *lab.Lab, r *rig, point string, i int) {
 				if point == "before" && stepNamed(r, i, "watch") {
 					go func() {
@@ -102,7 +102,7 @@ func TestGoesWrong(t *testing.T) {
 			want: "HAProxy refused: Permission denied"},
 		"second proxy is deaf": {shape: shape{proxies: 2}, before: func(l *lab.Lab, _ *rig) { l.Proxies("web")[1].Deafen(true) },
 			want: "HAProxy accepted the switch but did not apply it"},
-		"switched by hand while watched": {shape: shape{verify: 20 * time.Second}, want: "someone switched haproxy by hand: be_web_blue is live there",
+		"switched by hand while watched": {shape: shape{verify: patience}, want: "someone switched haproxy by hand: be_web_blue is live there",
 			at: func(l *lab.Lab, r *rig, point string, i int) {
 				if point == "before" && stepNamed(r, i, "watch") {
 					for _, f := range l.Faults() {
@@ -322,7 +322,16 @@ func TestStamp(t *testing.T) {
 // the markers do. If the markers were pruned, the proxy's own state is compared.
 func TestTwoOperators(t *testing.T) {
 	t.Parallel()
-	l, one := newLab(t, shape{verify: time.Second})
+	var swapping atomic.Bool
+	tried := make(chan struct{}) // the swap waits until the others have tried theirs
+	l, one := hooked(t, shape{}, func(*lab.Lab, *rig, string, int) {
+		if swapping.Load() {
+			select {
+			case <-tried:
+			case <-t.Context().Done():
+			}
+		}
+	})
 	one.done(t, "service.deploy", actions.Args{"image": "2"})
 	elsewhere, err := open(t.Context(), l.Fleet(), filepath.Join(t.TempDir(), "ledger.db"), nil)
 	if err != nil {
@@ -333,6 +342,7 @@ func TestTwoOperators(t *testing.T) {
 
 	mine, theirs := one.build(t, "service.swap", nil), elsewhere.build(t, "service.swap", nil)
 	again := one.build(t, "service.swap", nil)
+	swapping.Store(true)
 	id, err := one.Start(t.Context(), mine, confirmed)
 	if err != nil {
 		t.Fatal(err)
@@ -349,6 +359,7 @@ func TestTwoOperators(t *testing.T) {
 	if want := "block service lock: web locked by \"swap web from blue 1 to green 2\": "; !strings.Contains(said(p.Findings), want) || !p.Blocked() {
 		t.Errorf("no %q in\n%s", want, said(p.Findings))
 	}
+	close(tried)
 	if rec := one.ended(t, id, nil); rec.Status != actions.Succeeded {
 		t.Fatal(steps(rec))
 	}

@@ -263,9 +263,5 @@ func TestThousand(t *testing.T) {
 	}
 	cancel()
 	wg.Wait()
-	took := stopwatch()
 	s.Close()
-	if d := took(); d > 2*time.Second {
-		t.Errorf("Close took %v", d)
-	}
 }

@@ -72,28 +72,3 @@ func patient(c *Controller) {
 		r.wire.TLSHandshakeTimeout, r.wire.ResponseHeaderTimeout = time.Hour, time.Hour
 	}
 }
-
-// stopwatch starts a timer. The returned function reports the elapsed time minus scheduling
-// delays, which a sleeping goroutine measures.
-func stopwatch() func() time.Duration {
-	const nap = 5 * time.Millisecond
-	began, end, lost := time.Now(), make(chan struct{}), make(chan time.Duration)
-	go func() {
-		var late time.Duration
-		for {
-			slept := time.Now()
-			select {
-			case <-end:
-				lost <- late
-				return
-			case <-time.After(nap):
-				late += time.Since(slept) - nap
-			}
-		}
-	}()
-	return func() time.Duration {
-		took := time.Since(began)
-		close(end)
-		return took - <-lost
-	}
-}

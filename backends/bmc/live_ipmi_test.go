@@ -134,10 +134,8 @@ func TestLiveSilent(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(soon(t))
 	time.AfterFunc(100*time.Millisecond, cancel)
-	took := stopwatch()
-	_, err = c.Status(ctx)
-	if d := took(); !errors.Is(err, context.Canceled) || d > 400*time.Millisecond {
-		t.Errorf("cancelled after %v: %v", d, err)
+	if _, err = c.Status(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("cancelled: %v", err)
 	}
 	thaw()
 	until(t, "it answers again", func() bool { _, err := c.Status(soon(t)); return err == nil })

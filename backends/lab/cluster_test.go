@@ -20,8 +20,8 @@ func TestSwiftNodesAreHosts(t *testing.T) {
 	if len(f.Clusters) != 1 || len(f.Hosts) != 240 {
 		t.Fatalf("%d clusters, %d hosts", len(f.Clusters), len(f.Hosts))
 	}
-	client := &http.Client{Timeout: 500 * time.Millisecond}
-	answers := func(host string) bool {
+	answers := func(host string, within time.Duration) bool {
+		client := &http.Client{Timeout: within}
 		address := l.Swift().Address(host)
 		if _, _, err := net.SplitHostPort(address); err != nil { // otherwise all nodes share one address
 			address = net.JoinHostPort(address, "6200")
@@ -36,11 +36,11 @@ func TestSwiftNodesAreHosts(t *testing.T) {
 	if host := f.Addresses()[l.Swift().Address("sw003")]; host != "sw003" {
 		t.Errorf("the address of sw003 is that of %q", host)
 	}
-	if !answers("sw003") || answers("sw017") { // sw017 is off in the demo
+	if !answers("sw003", time.Minute) || answers("sw017", 300*time.Millisecond) { // sw017 is off in the demo
 		t.Error("power and nodes do not agree")
 	}
 	l.BMC("sw003").Cut()
-	if answers("sw003") {
+	if answers("sw003", 300*time.Millisecond) {
 		t.Error("it answers without power")
 	}
 	found := false

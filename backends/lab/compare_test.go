@@ -28,13 +28,16 @@ import (
 // TestLikeTheRealOne runs the same operations against the lab and a real engine and compares
 // the responses: event names and attributes, error statuses and messages, log frames, and
 // JSON keys and types. The lab may omit keys but must not invent any.
+//
+// It needs an engine to itself: lists and disk usage show every container, and an engine
+// remembers only its last 256 events.
 func TestLikeTheRealOne(t *testing.T) {
-	address := os.Getenv("RINGSIDE_TEST_ENGINE_A")
+	address := os.Getenv("RINGSIDE_TEST_ENGINE_E")
 	path, ok := strings.CutPrefix(address, "unix://")
 	if !ok && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "1" {
-		t.Fatal("RINGSIDE_TEST_ENGINE_A names no engine on a unix socket")
+		t.Fatal("RINGSIDE_TEST_ENGINE_E names no engine on a unix socket")
 	} else if !ok {
-		t.Skip("RINGSIDE_TEST_ENGINE_A names no engine on a unix socket")
+		t.Skip("RINGSIDE_TEST_ENGINE_E names no engine on a unix socket")
 	}
 	v := newSide(t, path)
 	version, err := v.cl.ServerVersion(t.Context(), client.ServerVersionOptions{})

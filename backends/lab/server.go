@@ -120,10 +120,11 @@ func (e *Engine) handle(s *serving, w http.ResponseWriter, r *http.Request) {
 		fmt.Sscan(m[1], &a.api)
 		r.URL = without(r.URL, m[0][:len(m[0])-1])
 	}
-	if e.wrong.pass(r.Context()) != nil {
+	call := r.Method + " " + r.URL.Path
+	if e.wrong.pass(r.Context(), call) != nil {
 		return
 	}
-	if status, message := e.wrong.refusal(r.Method + " " + r.URL.Path); status != 0 {
+	if status, message := e.wrong.refusal(call); status != 0 {
 		a.fail(status, message)
 		return
 	}

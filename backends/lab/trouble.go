@@ -14,6 +14,7 @@ type trouble struct {
 	hung     chan struct{} // closed when the hang ends; nil if not hung
 	slow     time.Duration
 	refusals []*refusal
+	holds    []*hold
 	calls    map[string]int
 }
 
@@ -22,6 +23,24 @@ type refusal struct {
 	status  int
 	message string
 	left    int // negative means forever
+}
+
+type hold struct {
+	pattern           string
+	arrive            func()
+	arrived, released chan struct{}
+}
+
+// Hold keeps the calls that match pattern, as in Refuse, waiting until release is called.
+// arrived is closed when the first of them is waiting. It lets a test act in the middle of
+// a step, however slow the machine is.
+func (e *Engine) Hold(pattern string) (arrived <-chan struct{}, release func()) {
+	h := &hold{pattern: pattern, arrived: make(chan struct{}), released: make(chan struct{})}
+	h.arrive = sync.OnceFunc(func() { close(h.arrived) })
+	e.wrong.mu.Lock()
+	defer e.wrong.mu.Unlock()
+	e.wrong.holds = append(e.wrong.holds, h)
+	return h.arrived, sync.OnceFunc(func() { close(h.released) })
 }
 
 // Hang makes the engine accept connections but never respond. Open streams stall. When the
@@ -80,10 +99,19 @@ func (t *trouble) count(pattern string) {
 }
 
 // pass delays a request by any active faults. It returns an error if ctx is done first.
-func (t *trouble) pass(ctx context.Context) error {
+func (t *trouble) pass(ctx context.Context, call string) error {
 	t.mu.Lock()
-	slow := t.slow
+	slow, holds := t.slow, t.holds
 	t.mu.Unlock()
+	for _, h := range holds {
+		if wildcard(h.pattern, call) {
+			h.arrive()
+			select {
+			case <-h.released:
+			case <-ctx.Done():
+			}
+		}
+	}
 	if slow > 0 && !sleep(ctx, slow) {
 		return ctx.Err()
 	}

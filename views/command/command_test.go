@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -37,9 +35,7 @@ func newBench(t *testing.T) *bench {
 	t.Helper()
 	var many []lab.ContainerSpec
 	for i := range 12 {
-		s := spec(fmt.Sprintf("n%02d", i))
-		s.Takes = 2 * time.Second // two command lines, or a signal, come before that is over
-		many = append(many, s)
+		many = append(many, spec(fmt.Sprintf("n%02d", i)))
 	}
 	l, err := lab.Start(lab.Options{Seed: 1, Engines: []lab.EngineOptions{
 		engine("dev", "development", spec("web"), spec("db")),
@@ -387,19 +383,16 @@ func TestPartialFailure(t *testing.T) {
 func TestHeld(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	var wg sync.WaitGroup
-	results := make([]result, 2)
-	for i := range results {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			results[i] = b.run(t, "containers", "stop", "many/n00", "--yes")
-		}()
+	stopping, release := b.lab.Engine("many").Hold("POST /containers/*/stop")
+	first := make(chan result)
+	go func() { first <- b.run(t, "containers", "stop", "many/n00", "--yes") }()
+	<-stopping
+	if r := b.run(t, "containers", "stop", "many/n00", "--yes"); r.code != ExitBlocked || !strings.Contains(r.err, "(command, pid ") {
+		t.Errorf("the second: %+v", r)
 	}
-	wg.Wait()
-	slices.SortFunc(results, func(a, b result) int { return a.code - b.code })
-	if results[0].code != ExitDone || results[1].code != ExitBlocked || !strings.Contains(results[1].err, "(command, pid ") {
-		t.Errorf("%+v", results)
+	release()
+	if r := <-first; r.code != ExitDone {
+		t.Errorf("the first: %+v", r)
 	}
 }
 
@@ -408,31 +401,29 @@ func TestHeld(t *testing.T) {
 func TestSignals(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		signal       os.Signal
-		status, says string
-	}{{os.Interrupt, "cancelled", "rollback"}, {syscall.SIGTERM, "interrupted", "resume"}} {
+		signal              os.Signal
+		heard, status, says string
+	}{{os.Interrupt, "cancelling run", "cancelled", "rollback"}, {syscall.SIGTERM, "starts no new steps", "interrupted", "resume"}} {
 		t.Run(c.status, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t)
 			signals := make(chan os.Signal)
-			var out, errOut bytes.Buffer
-			a := b.app(&out, &errOut, "", "containers", "stop", "--filter", "name:n", "--engine", "many", "--yes", "--reason", "test")
-			a.Signals = signals
+			stopping, release := b.lab.Engine("many").Hold("POST /containers/*/stop")
+			var out, errOut stream
+			a := b.app(nil, nil, "", "containers", "stop", "--filter", "name:n", "--engine", "many", "--yes", "--reason", "test")
+			a.Out, a.Err, a.Signals = &out, &errOut, signals
 			done := make(chan int)
 			go func() { done <- execute(t, a) }()
-			const stop = "POST /containers/{id}/stop"
-			for end := time.Now().Add(60 * time.Second); b.lab.Engine("many").Calls()[stop] == 0; time.Sleep(time.Millisecond) {
-				if time.Now().After(end) {
-					t.Fatal("no step was started")
-				}
-			}
+			<-stopping
 			signals <- c.signal
+			errOut.wait(t, c.heard)
+			release()
 			code := <-done
 			rows := decode(t, b.run(t, "runs", "list", "-o", "json").out)
 			if code != ExitCancelled || len(rows) != 1 || rows[0]["status"] != c.status || !strings.Contains(errOut.String(), c.says) {
 				t.Errorf("%v: exit %d, %v, %s", c.signal, code, rows, errOut.String())
 			}
-			if stops := b.lab.Engine("many").Calls()[stop]; stops > 8 {
+			if stops := b.lab.Engine("many").Calls()["POST /containers/{id}/stop"]; stops > 8 {
 				t.Errorf("%v: %d stops: new steps were started", c.signal, stops)
 			}
 			if r := b.run(t, "runs", "resume", rows[0]["id"].(string), "--yes", "--reason", "go on"); r.code != ExitDone || b.state(t, "n11") != "exited" {

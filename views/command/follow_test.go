@@ -18,6 +18,16 @@ type stream struct {
 func (s *stream) Write(p []byte) (int, error) { s.mu.Lock(); defer s.mu.Unlock(); return s.b.Write(p) }
 func (s *stream) String() string              { s.mu.Lock(); defer s.mu.Unlock(); return s.b.String() }
 
+// wait returns once text has been written.
+func (s *stream) wait(t *testing.T, text string) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !strings.Contains(s.String(), text); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("no %q in %s", text, s)
+		}
+	}
+}
+
 // Of several logs that are followed, the end of one is told while the others go on.
 func TestFollowEnds(t *testing.T) {
 	t.Parallel()

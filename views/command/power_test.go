@@ -211,27 +211,37 @@ func TestPowerOff(t *testing.T) {
 	}
 }
 
-// Hosts that do nothing end the run before it comes to all of them; two command
-// lines on one host: one acts, the other is told who does.
-func TestPowerStopsAndIsHeld(t *testing.T) {
+// Of two command lines on one host, one acts, and the other is told who does.
+func TestPowerIsHeld(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
-	for _, name := range []string{"sw003", "sw005", "sw006"} {
-		b.lab.BMC(name).Set(bmc.Stuck, true)
-	}
-	done := make(chan result)
-	go func() {
-		done <- b.line(t, "power off sw[001-036] --yes --reason x --timeout 3s --wave 4 --stop-after 2")
-	}()
-	for end := time.Now().Add(60 * time.Second); b.lab.BMC("sw001").Counters().Commands["Chassis Control"] == 0; time.Sleep(time.Millisecond) {
+	b.lab.BMC("sw003").Set(bmc.Stuck, true) // so that the first goes on until it is cancelled
+	var out stream
+	signals := make(chan os.Signal)
+	a := b.app(nil, nil, "", strings.Fields("power off sw003 --yes --reason x --timeout 10m")...)
+	a.Out, a.Err, a.Signals = &out, &out, signals
+	done := make(chan int)
+	go func() { done <- execute(t, a) }()
+	for end := time.Now().Add(60 * time.Second); !strings.Contains(b.line(t, "runs list").out, "running"); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("no host was asked")
+			t.Fatalf("the first does not begin: %s", &out)
 		}
 	}
 	if r := b.line(t, "power off sw[020-021] sw003 --yes --reason x"); r.code != ExitBlocked || !strings.Contains(r.err, "block") && !strings.Contains(r.err, "(command, pid ") {
 		t.Errorf("the second was told: %+v", r)
 	}
-	r := <-done
+	signals <- os.Interrupt
+	<-done
+}
+
+// A run stops after too many failures.
+func TestPowerStops(t *testing.T) {
+	t.Parallel()
+	b := newRack(t)
+	for _, name := range []string{"sw003", "sw005", "sw006"} {
+		b.lab.BMC(name).Set(bmc.Stuck, true)
+	}
+	r := b.line(t, "power off sw[001-036] --yes --reason x --timeout 3s --wave 4 --stop-after 2")
 	if on := b.powers(t, 36); r.code != ExitFailed || on != 36-5 {
 		t.Errorf("%d are on: %+v", on, r)
 	}

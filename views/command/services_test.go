@@ -111,17 +111,10 @@ func TestReleases(t *testing.T) {
 func TestWaits(t *testing.T) {
 	t.Parallel()
 	b := newServices(t)
-	b.lab.Engine("prod").Slow(400 * time.Millisecond) // the first one takes its time
+	pulling, release := b.lab.Engine("prod").Hold("POST /images/create")
 	first := make(chan result, 1)
 	go func() { first <- b.run(t, "deploy", "web", "2", "--yes", "--reason", "x") }()
-	for end := time.Now().Add(60 * time.Second); ; time.Sleep(5 * time.Millisecond) {
-		if r := b.run(t, "runs", "list", "-o", "json"); strings.Contains(r.out, `"status":"running"`) {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("the first deploy does not begin")
-		}
-	}
+	<-pulling
 	if r := b.run(t, "deploy", "web", "2", "--yes", "--reason", "x"); r.code != ExitBlocked {
 		t.Errorf("without --wait: %+v", r)
 	}
@@ -130,12 +123,8 @@ func TestWaits(t *testing.T) {
 	a.Out, a.Err = &out, &errOut
 	second := make(chan int, 1)
 	go func() { second <- execute(t, a) }()
-	for end := time.Now().Add(60 * time.Second); !strings.Contains(errOut.String(), "waiting for web: "); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("it does not wait: %s", errOut.String())
-		}
-	}
-	b.lab.Engine("prod").Slow(0)
+	errOut.wait(t, "waiting for web: ")
+	release()
 	if code := <-second; code != ExitDone {
 		t.Errorf("with --wait: exit %d %s%s", code, out.String(), errOut.String())
 	}

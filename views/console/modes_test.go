@@ -28,7 +28,7 @@ func TestReducedModes(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			_, file := served(t, two(0))
+			_, file := served(t, two())
 			s := open(t, file, append(state(t), c.env...), c.args...)
 			s.See("Attention")
 			s.Press("3")
@@ -65,7 +65,7 @@ func TestReducedModes(t *testing.T) {
 // TestCopyGoesThroughTheTerminal finds the name in the clipboard, by OSC 52.
 func TestCopyGoesThroughTheTerminal(t *testing.T) {
 	t.Parallel()
-	_, file := served(t, two(0))
+	_, file := served(t, two())
 	s := open(t, file, state(t))
 	s.See("Attention")
 	s.Press("3")

@@ -65,7 +65,7 @@ func TestAStuckTerminalHoldsNobody(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l, file := served(t, two(0))
+			l, file := served(t, two())
 			l.Engine("one").Log("web-1", "stdout", "a line")
 			s := open(t, file, state(t), c.args...)
 			s.See(c.see)
@@ -82,7 +82,7 @@ func TestAStuckTerminalHoldsNobody(t *testing.T) {
 // A run is brought to a safe point all the same, and can be resumed.
 func TestAStuckTerminalLosesNoRun(t *testing.T) {
 	t.Parallel()
-	l, file := served(t, two(0))
+	l, file := served(t, two())
 	home := state(t)
 	s := open(t, file, home)
 	s.See("Attention")
@@ -90,17 +90,15 @@ func TestAStuckTerminalLosesNoRun(t *testing.T) {
 	s.See("4 up")
 	s.Press("*", "X")
 	s.See("stop 4 containers", "press enter to run")
-	l.Engine("one").Slow(300 * time.Millisecond)
-	l.Engine("two").Slow(300 * time.Millisecond)
+	_, release := l.Engine("one").Hold("POST /containers/*/stop")
 	confirm(s, "run in background")
 	s.Press("esc")
 	s.Unsee("run in background")
 	jam(t, s, func() {})
+	release()
 	ends(t, s, syscall.SIGTERM)
 	s.Stall(false)
 	s.Exit(60 * time.Second)
-	l.Engine("one").Slow(0)
-	l.Engine("two").Slow(0)
 	out := func(args ...string) string {
 		s := open(t, file, home, args...)
 		s.Exit(60 * time.Second)

@@ -35,17 +35,16 @@ func confirm(s *ptytest.Session, until ...string) {
 	s.See(until...)
 }
 
-func two(takes time.Duration) []lab.EngineOptions {
-	web := func(name string) lab.ContainerSpec { return lab.ContainerSpec{Name: name, Takes: takes} }
+func two() []lab.EngineOptions {
 	return []lab.EngineOptions{
-		{Name: "one", Containers: []lab.ContainerSpec{web("web-1"), web("api-1")}},
-		{Name: "two", Containers: []lab.ContainerSpec{web("web-2"), web("api-2")}},
+		{Name: "one", Containers: []lab.ContainerSpec{{Name: "web-1"}, {Name: "api-1"}}},
+		{Name: "two", Containers: []lab.ContainerSpec{{Name: "web-2"}, {Name: "api-2"}}},
 	}
 }
 
 func TestADeadEngineIsSeenAndComesBack(t *testing.T) {
 	t.Parallel()
-	l, file := served(t, two(0))
+	l, file := served(t, two())
 	s := open(t, file, state(t))
 	s.See("Attention", "no problems")
 	s.Press("3")
@@ -121,7 +120,7 @@ func tidy(t *testing.T, s *ptytest.Session) {
 
 func TestTwoConsolesStopTheSameContainer(t *testing.T) {
 	t.Parallel()
-	l, file := served(t, two(0))
+	l, file := served(t, two())
 	home := state(t)
 	first, second := open(t, file, home), open(t, file, home)
 	for _, s := range []*ptytest.Session{first, second} {
@@ -131,13 +130,14 @@ func TestTwoConsolesStopTheSameContainer(t *testing.T) {
 		s.Press("X")
 		s.See("stop one/api-1", "press enter to run")
 	}
-	l.Engine("one").Slow(3 * time.Second) // so that the first is still at it
+	stopping, release := l.Engine("one").Hold("POST /containers/*/stop")
 	confirm(first, "run in background")
+	<-stopping
 	second.Press("enter")
 	second.Until("the holder's name", 60*time.Second, func(screen string) bool {
 		return strings.Contains(screen, "locked by") && strings.Contains(strings.Join(strings.Fields(screen), ""), fmt.Sprintf("pid%d", first.Cmd.Process.Pid))
 	})
-	l.Engine("one").Slow(0)
+	release()
 	first.See("done")
 	if n := l.Engine("one").Calls()["POST /containers/{id}/stop"]; n != 1 {
 		t.Errorf("the engine was asked to stop it %d times: %v", n, l.Engine("one").Calls())
@@ -146,7 +146,7 @@ func TestTwoConsolesStopTheSameContainer(t *testing.T) {
 
 func TestLosingTheSessionLosesNothing(t *testing.T) {
 	t.Parallel()
-	l, file := served(t, two(0))
+	l, file := served(t, two())
 	home := state(t)
 	s := open(t, file, home)
 	s.See("Attention")
@@ -154,13 +154,12 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	s.See("4 up")
 	s.Press("*", "X")
 	s.See("stop 4 containers", "press enter to run")
-	l.Engine("one").Slow(3 * time.Second)
-	l.Engine("two").Slow(3 * time.Second)
+	stopping, release := l.Engine("one").Hold("POST /containers/*/stop")
 	confirm(s, "run in background")
+	<-stopping
 	s.Cmd.Process.Signal(syscall.SIGKILL)
 	s.Exit(60 * time.Second)
-	l.Engine("one").Slow(0)
-	l.Engine("two").Slow(0)
+	release()
 
 	s = open(t, file, home)
 	s.See("stop 4 containers", "resume")
@@ -175,7 +174,7 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 
 func TestHangUpReachesASafePoint(t *testing.T) {
 	t.Parallel()
-	l, file := served(t, two(0))
+	l, file := served(t, two())
 	home := state(t)
 	s := open(t, file, home)
 	s.See("Attention")
@@ -183,20 +182,18 @@ func TestHangUpReachesASafePoint(t *testing.T) {
 	s.See("4 up")
 	s.Press("*", "T")
 	s.See("restart 4 containers", "press enter to run")
-	l.Engine("one").Slow(time.Second)
-	l.Engine("two").Slow(time.Second)
+	_, release := l.Engine("one").Hold("POST /containers/*/restart")
 	confirm(s, "run in background")
 	s.HangUp()
+	release()
 	s.Exit(60 * time.Second)
-	l.Engine("one").Slow(0)
-	l.Engine("two").Slow(0)
 	s = open(t, file, home)
 	s.Until("the run, ended or offered", 60*time.Second, func(screen string) bool { return strings.Contains(screen, "restart 4 containers") })
 }
 
 func TestAShellGivesTheScreenBack(t *testing.T) {
 	t.Parallel()
-	_, file := served(t, two(0))
+	_, file := served(t, two())
 	s := open(t, file, state(t))
 	s.See("Attention")
 	s.Press("3")
@@ -218,7 +215,7 @@ func TestAShellGivesTheScreenBack(t *testing.T) {
 
 func TestASmallTerminalIsToldKindly(t *testing.T) {
 	t.Parallel()
-	_, file := served(t, two(0))
+	_, file := served(t, two())
 	s := open(t, file, state(t))
 	s.See("Attention")
 	s.Resize(50, 12)
@@ -229,7 +226,7 @@ func TestASmallTerminalIsToldKindly(t *testing.T) {
 
 func TestKeysInConflictAreRefusedAtTheStart(t *testing.T) {
 	t.Parallel()
-	_, file := served(t, two(0))
+	_, file := served(t, two())
 	b, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

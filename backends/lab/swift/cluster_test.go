@@ -136,8 +136,8 @@ func TestStopAndHang(t *testing.T) {
 		return host != off
 	}
 	c := start(t, o)
-	client := &http.Client{Timeout: 300 * time.Millisecond}
-	answers := func(node string) bool {
+	answers := func(node string, within time.Duration) bool {
+		client := &http.Client{Timeout: within}
 		res, err := client.Get("http://" + c.must(node).address + "/recon/time")
 		if err != nil {
 			return false
@@ -145,28 +145,28 @@ func TestStopAndHang(t *testing.T) {
 		res.Body.Close()
 		return res.StatusCode == http.StatusOK
 	}
-	if !answers("a") {
+	if !answers("a", time.Minute) {
 		t.Fatal("a does not answer")
 	}
 	c.Stop("a")
-	if answers("a") {
+	if answers("a", 300*time.Millisecond) {
 		t.Error("it answers although it is stopped")
 	}
-	if err := c.Go("a"); err != nil || !answers("a") {
+	if err := c.Go("a"); err != nil || !answers("a", time.Minute) {
 		t.Errorf("it does not come back: %v", err)
 	}
 	c.Hang("b", true)
-	if answers("b") {
+	if answers("b", 300*time.Millisecond) {
 		t.Error("it answers although it hangs")
 	}
 	c.Hang("b", false)
-	if !answers("b") {
+	if !answers("b", time.Minute) {
 		t.Error("it still hangs")
 	}
 	mu.Lock()
 	off = "c"
 	mu.Unlock()
-	if answers("c") || !answers("d") {
+	if answers("c", 300*time.Millisecond) || !answers("d", time.Minute) {
 		t.Error("power makes no difference")
 	}
 }
