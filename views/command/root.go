@@ -42,7 +42,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	for _, s := range a.entries() {
 		root.AddCommand(grouped("act", s.commands()...)...)
 	}
-	root.AddCommand(grouped("act", a.runs(), a.hold())...)
+	root.AddCommand(grouped("act", a.runs(), a.hold(), a.testCommand())...)
 	root.AddCommand(grouped("set", a.initFile(), a.check(), a.schema(), a.demoCommand())...)
 	root.SetCompletionCommandGroupID("set")
 	root.SetHelpCommandGroupID("look")

@@ -1,0 +1,69 @@
+package results
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"strings"
+)
+
+var goEnds = map[string]Status{"pass": Passed, "fail": Failed, "skip": Skipped}
+
+// readGo reads "go test -json". A package is a setup: it counts only if it never ends, or fails
+// without a test to blame.
+func readGo(t *tally, in *bufio.Reader) error {
+	err := t.lines(in, func(line []byte) bool {
+		var e struct {
+			Action, Package, ImportPath, Test, Output string
+			Elapsed                                   float64
+		}
+		if json.Unmarshal(line, &e) != nil || e.Action == "" {
+			return true // the tool's own messages
+		}
+		built, _, _ := strings.Cut(e.ImportPath, " ")
+		pkg := cmp.Or(e.Package, strings.TrimSuffix(built, "_test"), "tests")
+		x := t.test(pkg)
+		if x.Setup = true; x.Status == NotRun && e.Package != "" {
+			x.Status = Lost
+		}
+		if e.Test != "" {
+			x = t.test(pkg + " " + e.Test)
+		}
+		switch text := strings.TrimSpace(e.Output); {
+		case e.Action == "run" && x.Status != Failed:
+			x.Status = Lost
+		case e.Action == "build-fail":
+			x.Status = Failed
+		case goEnds[e.Action] != "":
+			x.Seconds = e.Elapsed
+			t.end(x, goEnds[e.Action])
+		case strings.HasPrefix(text, "panic: "):
+			t.note(x, text+"\n")
+			x.panicked = true
+		case text != "" && !x.panicked && !strings.HasPrefix(text, "=== ") && !strings.HasPrefix(text, "--- ") && !strings.HasPrefix(text, "FAIL"):
+			t.note(x, text+"\n")
+		}
+		return true
+	})
+	for key, i := range t.index {
+		x := t.Tests[i]
+		for end := range len(key) {
+			if key[end] != ' ' && (key[end] != '/' || !strings.Contains(key[:end], " ")) {
+				continue
+			}
+			// Count the leaves. A parent that failed on its own account stays.
+			if p, ok := t.index[key[:end]]; ok && (x.Status.Bad() || !t.Tests[p].Status.Bad()) {
+				t.Tests[p].parent = true
+			}
+		}
+	}
+	for i := range t.Tests {
+		if x := &t.Tests[i]; x.Setup && x.Status == NotRun { // only a warning from its build
+			x.Status = Skipped
+		} else if x.Setup && x.Status == Lost && !x.parent {
+			t.problem("the stream ends before the result of %s", x.ID)
+			x.parent = true
+		}
+	}
+	return err
+}

@@ -1,0 +1,136 @@
+package results
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+)
+
+const (
+	maxToken = 16 << 20
+	maxDepth = 100
+)
+
+// lenient repairs what test runners write and XML forbids: control characters, and bytes that
+// are not UTF-8, which it reads as Latin-1. It also limits the size of a token.
+type lenient struct {
+	in   *bufio.Reader
+	left int
+	rest []byte
+	buf  [utf8.UTFMax]byte
+}
+
+func (l *lenient) ReadByte() (byte, error) {
+	if l.left--; l.left < 0 {
+		return 0, errors.New("an element is too large")
+	}
+	for len(l.rest) == 0 {
+		r, size, err := l.in.ReadRune()
+		switch {
+		case err != nil:
+			return 0, err
+		case r == utf8.RuneError && size == 1:
+			_ = l.in.UnreadRune() // it was just read
+			b, _ := l.in.ReadByte()
+			r = rune(b)
+		case r == 0x1b:
+			r = escape
+		case r < ' ' && r != '\t' && r != '\n' && r != '\r', r == 0xfffe, r == 0xffff:
+			continue
+		}
+		l.rest = utf8.AppendRune(l.buf[:0], r)
+	}
+	b := l.rest[0]
+	l.rest = l.rest[1:]
+	return b, nil
+}
+
+// escape stands in for ESC while the text is XML, so that colours can be removed as a whole.
+const escape = '\u241b'
+
+func unescape(text string) string { return strings.ReplaceAll(text, string(escape), "\x1b") }
+
+func (l *lenient) Read(p []byte) (n int, err error) {
+	if p[0], err = l.ReadByte(); err != nil {
+		return 0, err
+	}
+	return 1, nil
+}
+
+func attribute(e xml.StartElement, name string) string {
+	for _, a := range e.Attr {
+		if a.Name.Local == name {
+			return unescape(a.Value)
+		}
+	}
+	return ""
+}
+
+var junitEnds = map[string]Status{"failure": Failed, "error": Failed, "skipped": Skipped}
+
+func readJUnit(t *tally, in *bufio.Reader) error {
+	type element struct {
+		name         string
+		says, before int // the tests that a suite claims to have, and those that precede it
+	}
+	var open []element
+	var x *Test // the open testcase
+	status, cases, missing := Passed, 0, false
+	source := &lenient{in: in}
+	d := xml.NewDecoder(source)
+	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	for !t.full {
+		source.left = maxToken
+		token, err := d.Token()
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return fmt.Errorf("the file is cut off or damaged: %w", err)
+		}
+		switch e := token.(type) {
+		case xml.StartElement:
+			if len(open) == maxDepth {
+				return errors.New("the elements are nested too deeply")
+			}
+			says, _ := strconv.Atoi(attribute(e, "tests"))
+			open = append(open, element{e.Name.Local, says, cases})
+			if e.Name.Local == "testcase" && x == nil {
+				cases++
+				id := strings.TrimPrefix(attribute(e, "classname")+"."+attribute(e, "name"), ".")
+				x, status = t.test(fmt.Sprint(cases, id)), Passed // names may repeat
+				x.ID, x.Status = name(id), Lost
+				_, x.Setup = setUp(id)
+				if s, _ := strconv.ParseFloat(strings.ReplaceAll(attribute(e, "time"), ",", ""), 64); s > 0 && !math.IsInf(s, 0) {
+					x.Seconds = s
+				}
+			} else if s := junitEnds[e.Name.Local]; s != "" && x != nil {
+				if t.note(x, attribute(e, "message")+"\n"); status != Failed {
+					status = s
+				}
+			} else if s == Failed {
+				t.problem("a suite failed: %s", cmp.Or(name(attribute(e, "message")), "no reason given"))
+			}
+		case xml.CharData:
+			if x != nil && junitEnds[open[len(open)-1].name] != "" {
+				t.note(x, unescape(string(e)))
+			}
+		case xml.EndElement:
+			was := open[len(open)-1]
+			if open = open[:len(open)-1]; was.name == "testcase" && x != nil {
+				t.end(x, status)
+				x = nil
+			} else if found := cases - was.before; found < was.says && !missing {
+				t.problem("a suite claims %d tests, but lists %d", was.says, found)
+				missing = true // the suites around it would say the same
+			}
+		}
+	}
+	return nil
+}

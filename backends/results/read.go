@@ -1,0 +1,120 @@
+package results
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"ringside/backends/fleet"
+)
+
+// Format is a format of test results.
+type Format string
+
+// Formats lists the formats that Read knows.
+var Formats = []string{"subunit", "tap", "junit", "go"}
+
+var readers = map[Format]func(*tally, *bufio.Reader) error{"subunit": readSubunit, "tap": readTAP, "junit": readJUnit, "go": readGo}
+
+// Options says what to expect of a stream.
+type Options struct {
+	Format  Format     // "" guesses it from the first lines
+	Expect  []string   // names of tests that must be in it, as from "go test -list"
+	AtLeast int        // the number of tests that must be in it
+	Empty   bool       // it is fine if no test ran
+	Ended   func(Test) // called as each result arrives; may be nil
+}
+
+// Limits. A stream that exceeds one is red, or loses detail, but is never believed blindly.
+const (
+	maxTests  = 1 << 20
+	maxNames  = 128 << 20 // bytes, of all tests together
+	maxName   = 1 << 10
+	maxWhy    = 4 << 10
+	maxWhys   = 16 << 20
+	maxLine   = 1 << 20
+	lookAhead = 64 << 10
+)
+
+// Read reads results until the stream ends. Whatever goes wrong is a problem in the report.
+func Read(r io.Reader, o Options) *Report {
+	t := &tally{Report: Report{Format: o.Format}, options: o, index: map[string]int{}}
+	in := bufio.NewReaderSize(r, lookAhead)
+	if mark, _ := in.Peek(3); string(mark) == "\xef\xbb\xbf" {
+		_, _ = in.Discard(3) // it was just peeked
+	}
+	var err error
+	if t.Format == "" {
+		t.Format, err = guess(in)
+	}
+	if read := readers[t.Format]; read != nil {
+		err = read(t, in)
+	} else if err == nil {
+		err = fmt.Errorf("unknown format %q", t.Format)
+	}
+	if t.full {
+		err = errors.New("too many tests; the rest was not read")
+	}
+	if err != nil {
+		t.problem("%s", fleet.Clean(err.Error()))
+	}
+	return t.finish()
+}
+
+// guess recognises the format as soon as enough has arrived. Text may precede the results.
+func guess(in *bufio.Reader) (Format, error) {
+	for n := 1; ; n = in.Buffered() + 1 {
+		_, err := in.Peek(n)
+		head, _ := in.Peek(in.Buffered())
+		if bytes.HasPrefix(bytes.TrimSpace(head), []byte("<")) {
+			return "junit", nil
+		}
+		for i := range head {
+			if _, size := packetSize(head[i:]); size > 0 && size <= len(head)-i && intact(head[i:i+size]) {
+				return "subunit", nil
+			}
+		}
+		for line := range bytes.Lines(head) {
+			switch {
+			case line[len(line)-1] != '\n' && err == nil:
+			case line[0] == '{' && bytes.Contains(line, []byte(`"Action"`)):
+				return "go", nil
+			case isTAP(strings.TrimRight(string(line), "\r\n")):
+				return "tap", nil
+			}
+		}
+		switch first, _, _ := bytes.Cut(bytes.TrimSpace(head), []byte("\n")); {
+		case err == nil:
+		case err != io.EOF && err != bufio.ErrBufferFull:
+			return "", err
+		case len(first) == 0:
+			return "", errors.New("no test results: the output is empty")
+		default:
+			return "", fmt.Errorf("not a test result; it begins with: %.80s", first)
+		}
+	}
+}
+
+// lines calls each for every line, cut off at maxLine, until it returns false.
+func (t *tally) lines(in *bufio.Reader, each func(line []byte) bool) error {
+	var line []byte
+	for !t.full {
+		part, more, err := in.ReadLine()
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		if line = append(line, part[:min(len(part), maxLine-len(line))]...); more {
+			continue
+		}
+		if !each(line) {
+			break
+		}
+		line = line[:0]
+	}
+	return nil
+}

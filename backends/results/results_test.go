@@ -1,0 +1,176 @@
+package results
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+)
+
+// packet encodes a subunit packet with a time, a tag and, if there is text, a file.
+func packet(status uint16, id, file, text string) string {
+	str := func(p []byte, s string) []byte {
+		return append(binary.BigEndian.AppendUint16(p, 0x4000|uint16(len(s))), s...)
+	}
+	flags := 0x2000 | hasID | hasTime | hasTags | status
+	body := str(append(str([]byte{0x60, 0, 0, byte(status), 0}, id), 1), "worker-0")
+	if text != "" {
+		flags, body = flags|hasFile|hasMIME, str(str(str(body, "text/plain"), file), text)
+	}
+	p := binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16([]byte{signature}, flags), 0x4000|uint16(len(body)+9))
+	p = append(p, body...)
+	return string(binary.BigEndian.AppendUint32(p, crc32.ChecksumIEEE(p)))
+}
+
+func planned(ids ...string) (out string) {
+	for _, id := range ids {
+		out += packet(exists, id, "", "")
+	}
+	return out
+}
+
+func ran(id string, status uint16) string {
+	return packet(inProgress, id, "", "") + packet(0, id, "pythonlogging:''", "noise\n") + packet(status, id, "", "")
+}
+
+// goJSON turns "action test output" into events of the package p.
+func goJSON(events ...string) (out string) {
+	for _, e := range events {
+		f := append(strings.SplitN(e, " ", 3), "", "")
+		out += fmt.Sprintf("{\"Action\":%q,\"Package\":\"x/p\",\"Test\":%q,\"Output\":%q}\n", f[0], strings.Trim(f[1], "-"), f[2])
+	}
+	return out
+}
+
+const setUpB = "setUpClass (t.B)"
+
+var (
+	tempest = planned("t.A.one[id-1,smoke]", "t.B.one[id-2]", "t.B.two[id-3]", "t.BB.one") + ran("t.A.one[id-1,smoke]", 3) + ran("t.BB.one", 3)
+	good    = planned("a", "b") + ran("a", 3) + ran("b", 3)
+)
+
+// want is the verdict, the sum, then each bad test and each problem.
+var cases = []struct {
+	name, in string
+	o        Options
+	want     string
+}{
+	{"subunit", good, Options{}, "green 2 planned, 2 passed"},
+	{"subunit after text", "hello ン\n" + good + "ン bye\n", Options{}, "green 2 planned, 2 passed"},
+	{"subunit setUpClass fails", tempest + packet(0, setUpB, "traceback", "Traceback:\n") + packet(0, setUpB, "traceback", "KeyError: 500\n") + packet(6, setUpB, "", ""), Options{},
+		"red 4 planned, 2 passed, 2 not run; 1 setup failed|t.B.one not run setup failed: KeyError: 500|t.B.two not run setup failed: KeyError: 500|setUpClass (t.B) failed KeyError: 500"},
+	{"subunit class skipped", tempest + packet(5, setUpB, "reason", "no Cinder"), Options{}, "green 4 planned, 2 passed, 2 skipped"},
+	{"subunit statuses", ran("a", 4) + ran("b", 5) + ran("c", 6) + ran("c", 3) + ran("d", 7) + packet(inProgress, "e", "", ""), Options{},
+		"red 5 reported, 1 failed, 1 skipped, 1 failed as expected, 1 passed unexpectedly, 1 lost|a passed unexpectedly|c failed|e lost"},
+	{"subunit cut", good[:len(good)-3], Options{}, "red 2 planned, 1 passed, 1 lost|b lost|the stream ends inside the packet at byte 272"},
+	{"subunit flipped bit", good[:len(good)-6] + "X" + good[len(good)-5:], Options{}, "red 2 planned, 1 passed, 1 lost|b lost|the packet at byte 272 has a wrong checksum"},
+	{"subunit huge", good + "\xb3\x20\x00\xff\xff\xff\xff\x00", Options{}, "red 2 planned, 2 passed|the packet at byte 300 is damaged"},
+	{"subunit empty", "", Options{Format: "subunit"}, "red 0 reported|no test ran"},
+	{"subunit listed", ran("a[id-1]", 3), Options{Expect: []string{"a[id-1]", "b"}}, "red 2 planned, 1 passed, 1 not run|b not run expected, but not in the results"},
+
+	{"tap", "TAP version 13\n1..3\nok 1 - C# works\nok 2 # SKIP why\nnot ok 3 later # TODO soon\n", Options{}, "green 3 planned, 1 passed, 1 skipped, 1 failed as expected"},
+	{"tap plan last, no numbers", "ok\r\nok - b\r\n1..2", Options{}, "green 2 planned, 2 passed"},
+	{"tap short", "1..3\nok 1\nok 2\n", Options{}, "red 3 planned, 2 passed, 1 not run|3 not run"},
+	{"tap twice", "1..3\nok 1\nok 3\nok 3\n", Options{}, "red 3 planned, 2 passed, 1 not run|2 not run|test 3 is reported twice"},
+	{"tap long", "1..1\nok 1\nok 2\n", Options{}, "red 2 planned, 2 passed|test 2 is outside the plan 1..1"},
+	{"tap no plan", "ok 1\n", Options{}, "red 1 reported, 1 passed|there is no plan, so the stream may be incomplete"},
+	{"tap yaml", "1..1\n    ok 1 - sub\nnot ok 1 - \x1b[31mdisk\n  ---\n  ok 7\n  got: 23\n  ...\n", Options{}, "red 1 planned, 1 failed|1 disk failed got: 23"},
+	{"tap todo passes", "1..1\nok 1 # todo x\n", Options{}, "red 1 planned, 1 passed unexpectedly|1 passed unexpectedly x"},
+	{"tap bail", "1..2\nok 1\nBail out! no db\nok 2\n", Options{}, "red 2 planned, 1 passed, 1 not run|2 not run bailed out: no db|bailed out: no db"},
+	{"tap all skipped", "1..0 # SKIP why\n", Options{}, "red 0 planned|no test ran"},
+	{"tap all skipped, allowed", "1..0 # SKIP why\n", Options{Empty: true}, "green 0 planned"},
+	{"tap huge plan", "1..99999999999\n", Options{}, "red 0 planned|a plan of 99999999999 tests is too large"},
+
+	{"junit", "\xef\xbb\xbf<testsuites><testsuite tests='2'><testsuite><testcase name='a' time='1,234.5'/></testsuite><testcase name='a'><skipped/></testcase></testsuite></testsuites>", Options{}, "green 2 reported, 1 passed, 1 skipped"},
+	{"junit latin-1 and colours", "<?xml version='1.0' encoding='ISO-8859-1'?><testsuite><testcase classname='c' name='caf\xe9'><failure>\x1b[31mred\x1b[0m\x00</failure><system-out>x</system-out></testcase></testsuite>", Options{}, "red 1 reported, 1 failed|c.café failed red"},
+	{"junit setup", "<testsuite><testcase classname='' name='setUpClass (t.B)'><error message='boom'/></testcase></testsuite>", Options{}, "red 0 reported; 1 setup failed|setUpClass (t.B) failed boom"},
+	{"junit fewer", "<testsuites tests='3'><testsuite tests='3'><testcase name='a'/></testsuite></testsuites>", Options{}, "red 1 reported, 1 passed|a suite claims 3 tests, but lists 1"},
+	{"junit cut", "<testsuite><testcase name='a'/>", Options{}, "red 1 reported, 1 passed|the file is cut off or damaged: XML syntax error on line 1: unexpected EOF"},
+	{"junit count", "<testsuite><testcase name='a'/></testsuite>", Options{AtLeast: 2}, "red 1 reported, 1 passed|expected at least 2 tests, found 1"},
+	{"junit empty", "<testsuite tests='0'/>", Options{}, "red 0 reported|no test ran"},
+	{"junit deep", strings.Repeat("<a>", 200), Options{}, "red 0 reported|the elements are nested too deeply"},
+
+	{"go", "go: downloading x\n" + goJSON("start", "run A", "run A/x", "pass A/x", "pass A", "pass"), Options{Expect: []string{"A"}}, "green 1 planned, 1 passed"},
+	{"go subtest fails", goJSON("run A", "run A/x", "output A/x a.go:1: no", "output A/x --- FAIL: A/x", "fail A/x", "run A/y", "pass A/y", "fail A", "fail"), Options{}, "red 2 reported, 1 passed, 1 failed|x/p A/x failed a.go:1: no"},
+	{"go parent fails", goJSON("run A", "run A/x", "pass A/x", "fail A", "fail"), Options{}, "red 2 reported, 1 passed, 1 failed|x/p A failed"},
+	{"go build fails", `{"ImportPath":"x/p [x/p.test]","Action":"build-output","Output":"a.go:3: undefined: y\n"}` + "\n" + `{"ImportPath":"x/p [x/p.test]","Action":"build-fail"}` + "\n" + goJSON("start", "output - FAIL x/p [build failed]", "fail"), Options{}, "red 0 reported; 1 setup failed|x/p failed a.go:3: undefined: y"},
+	{"go timeout", goJSON("run A", "output A panic: test timed out", "output A goroutine 1", "fail"), Options{Expect: []string{"A", "B"}}, "red 2 planned, 1 not run, 1 lost|x/p A lost panic: test timed out|B not run expected, but not in the results"},
+	{"go TestMain fails", goJSON("run A", "pass A", "output - leak", "fail"), Options{}, "red 1 reported, 1 passed; 1 setup failed|x/p failed leak"},
+	{"go cut", goJSON("run A", "pass A"), Options{}, "red 1 reported, 1 passed|the stream ends before the result of x/p"},
+	{"go nothing selected", goJSON("start", "output - ok [no tests to run]", "pass"), Options{}, "red 0 reported|no test ran"},
+	{"go no test files", goJSON("start", "skip"), Options{}, "red 0 reported|no test ran"},
+
+	{"a log", "okay then\nok  \tx/p\t0.1s\n", Options{Empty: true}, "red 0 reported|not a test result; it begins with: okay then"},
+	{"nothing", "", Options{Empty: true}, "red 0 reported|no test results: the output is empty"},
+}
+
+func describe(r *Report) string {
+	parts := []string{map[bool]string{true: "green ", false: "red "}[r.Green()] + r.Sum()}
+	for _, x := range r.Bad() {
+		parts = append(parts, strings.TrimSpace(x.Name()+" "+string(x.Status)+" "+x.Reason()))
+	}
+	return strings.Join(append(parts, r.Problems...), "|")
+}
+
+func TestRead(t *testing.T) {
+	t.Parallel()
+	for _, c := range cases {
+		for _, in := range []io.Reader{strings.NewReader(c.in), iotest.OneByteReader(strings.NewReader(c.in))} {
+			if got := describe(Read(in, c.o)); got != c.want {
+				t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
+			}
+		}
+	}
+}
+
+// The rest of the stream is sent only once the first result has been reported.
+func TestResultsArriveLive(t *testing.T) {
+	t.Parallel()
+	for _, parts := range [][2]string{{ran("a", 3), ran("b", 3)}, {"ok 1\n", "ok 2\n1..2\n"}, {goJSON("run A", "pass A"), goJSON("pass")}} {
+		var stream bytes.Buffer
+		stream.WriteString(parts[0])
+		r := Read(&stream, Options{Ended: func(Test) { stream.WriteString(parts[1]); parts[1] = "" }})
+		if !r.Green() || stream.Len() > 0 || parts[1] != "" {
+			t.Errorf("%q: %s", parts[0], describe(r))
+		}
+	}
+}
+
+func TestOutputIsBounded(t *testing.T) {
+	t.Parallel()
+	r := Read(strings.NewReader("1..1\nnot ok 1 "+strings.Repeat("n", 2*maxName)+"\n"+strings.Repeat("# "+strings.Repeat("x", 999)+"\n", 20)+"# the end\n"), Options{})
+	if x := r.Tests[0]; len(x.ID) > maxName || len(x.Why) > maxWhy || x.Reason() != "the end" {
+		t.Errorf("%d bytes of name, %d of output, ending in %.20q", len(x.ID), len(x.Why), x.Reason())
+	}
+}
+
+// fuzz checks that nothing raw gets through, and that the verdict survives JUnit.
+func fuzz(f *testing.F, format Format) {
+	for _, c := range cases {
+		if strings.HasPrefix(c.name, string(format)) {
+			f.Add([]byte(c.in))
+		}
+	}
+	f.Fuzz(func(t *testing.T, in []byte) {
+		r := Read(bytes.NewReader(in), Options{Format: format})
+		if text := describe(r); strings.ContainsAny(text, "\x1b\x00\r") {
+			t.Errorf("raw text: %q", text)
+		}
+		if len(r.Tests) > 1000 {
+			return
+		}
+		if again := Read(bytes.NewReader(JUnit([]string{"<&>"}, []*Report{r})), Options{}); again.Green() != r.Green() {
+			t.Errorf("%s became %s", describe(r), describe(again))
+		}
+	})
+}
+
+func FuzzSubunit(f *testing.F) { fuzz(f, "subunit") }
+func FuzzTAP(f *testing.F)     { fuzz(f, "tap") }
+func FuzzJUnit(f *testing.F)   { fuzz(f, "junit") }
+func FuzzGo(f *testing.F)      { fuzz(f, "go") }
+func FuzzGuess(f *testing.F)   { fuzz(f, "") }
