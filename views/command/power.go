@@ -20,7 +20,7 @@ import (
 func (a *app) power() *cobra.Command {
 	c := group("power", "Host power through BMCs: status and control", "p")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
-	c.AddCommand(grouped("look", a.powerStatus(), a.watts(), a.sensors(), a.events(), a.info())...)
+	c.AddCommand(grouped("look", a.powerStatus(), a.watts(), a.sensors(), a.events(), a.info(), a.serialConsole())...)
 	for _, x := range a.registry.All(fleet.KindHost) {
 		if strings.HasPrefix(x.ID, "power.") {
 			c.AddCommand(a.actCommand(x))

@@ -44,6 +44,8 @@ type handshake struct {
 	role        byte
 	asked       byte // payload type of the last handshake message sent
 
+	serial bool // the last request was console data, not a command
+
 	k1, k2 []byte
 	seen   window
 	codes  map[string]bool // of all answers so far, while their sequence number has not changed
@@ -59,6 +61,7 @@ const (
 	protected     = 0xc0 // payload type: encrypted and authenticated
 	authenticated = 0x40 // payload type: authenticated only
 	shortestReply = 8    // addresses, checksums, command, completion code
+	serialHeader  = 4    // sequence numbers, count, status
 )
 
 // getCapabilities is the command Get Channel Authentication Capabilities.
@@ -66,6 +69,7 @@ const getCapabilities = 0x38
 
 // sent records an outgoing datagram.
 func (h *handshake) sent(p []byte) {
+	h.serial = len(p) >= header20 && p[rmcpHeader] == format20 && p[5]&^protected == byte(types.PayloadTypeSOL)
 	if len(p) < header20 || p[rmcpHeader] != format20 || p[5]&protected != 0 {
 		return
 	}
@@ -201,7 +205,11 @@ func (h *handshake) challenged(body []byte) bool {
 func (h *handshake) reply(p, body []byte) bool {
 	integrity := types.IntegrityAlg(h.suite[1])
 	n, known := crypto.IntegrityAuthCodeLen(integrity)
-	if p[5]&^protected != byte(types.PayloadTypeIPMI) || p[5]&authenticated == 0 || binary.LittleEndian.Uint32(p[6:]) != h.consoleID ||
+	kind, shortest := types.PayloadTypeIPMI, shortestReply
+	if h.serial { // console data that arrives at another time is dropped, and the BMC repeats it
+		kind, shortest = types.PayloadTypeSOL, serialHeader
+	}
+	if p[5]&^protected != byte(kind) || p[5]&authenticated == 0 || binary.LittleEndian.Uint32(p[6:]) != h.consoleID ||
 		!known || n == 0 || len(p) < header20+len(body)+2+n {
 		return false
 	}
@@ -217,7 +225,7 @@ func (h *handshake) reply(p, body []byte) bool {
 		}
 		plain, err = crypto.DecryptAESPayload(body, h.k2)
 	}
-	if err != nil || len(plain) < shortestReply || !h.isNew(binary.LittleEndian.Uint32(p[10:]), code) {
+	if err != nil || len(plain) < shortest || !h.isNew(binary.LittleEndian.Uint32(p[10:]), code) {
 		return false
 	}
 	h.told.Stage = Established

@@ -26,7 +26,7 @@ func (*hardware) Sensors() hal.SensorHAL    { return nil }
 func (*hardware) Network() hal.NetworkHAL   { return nil }
 func (*hardware) GPIO() hal.GPIOHAL         { return nil }
 func (*hardware) I2C() hal.I2CHAL           { return nil }
-func (*hardware) Console() hal.ConsoleHAL   { return nil }
+func (h *hardware) Console() hal.ConsoleHAL { return &h.bmc.tty }
 func (*hardware) Close() error              { return nil }
 func (h *hardware) Storage() hal.StorageHAL { return storage{h.bmc} }
 

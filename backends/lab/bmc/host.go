@@ -19,6 +19,7 @@ type BMC struct {
 	wrong   trouble
 	count   counters
 	logins  logins
+	tty     serial
 
 	lights sync.Map    // of the drives: bay to bool
 	dying  atomic.Bool // a restart was requested but not yet acknowledged

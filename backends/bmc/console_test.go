@@ -1,0 +1,49 @@
+package bmc
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	lab "ringside/backends/lab/bmc"
+)
+
+// Promise (strangers): Ringside never takes a serial console from a colleague unless you ask it to.
+func TestConsole(t *testing.T) {
+	t.Parallel()
+	c, _ := one(t, 1, lab.Spec{})
+	c.host.BMC.Timeout = time.Minute // no retransmissions on a stalled machine
+	var seen Transcript
+	keys, typed := io.Pipe()
+	defer typed.Close()
+	ctx, leave := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- c.Console(ctx, Serial{In: keys, Out: &seen}) }()
+	go io.WriteString(typed, "a\r")
+	until(t, "the echo", func() bool { return slices.Equal(seen.Lines(), []string{"a", "login:"}) })
+
+	brief := func(take bool) error {
+		return c.Console(t.Context(), Serial{In: strings.NewReader(""), Out: io.Discard, Take: take})
+	}
+	if e := trouble(t, brief(false)); e.Trouble != Taken {
+		t.Errorf("a second console: %v", e)
+	}
+	go io.WriteString(typed, "b")
+	until(t, "the first console still works", func() bool { return slices.Contains(seen.Lines(), "login: b") })
+	must(t, brief(true))
+	leave()
+	<-ended
+	must(t, brief(false)) // every console was freed
+}
+
+func TestTranscript(t *testing.T) {
+	t.Parallel()
+	var seen Transcript
+	io.WriteString(&seen, strings.Repeat("old\r\n", 2*keptLines)+strings.Repeat("x", 2*keptBytes)+"\n\x1b[2J\x1b]0;title\a\r\n\x1b[1mpanic")
+	if lines := seen.Lines(); len(lines) != keptLines+1 || len(lines[keptLines-1]) != keptBytes || lines[keptLines] != "panic" {
+		t.Errorf("%d lines, ending in %.20q", len(lines), lines[len(lines)-2:])
+	}
+}
