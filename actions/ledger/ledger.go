@@ -70,14 +70,17 @@ func openFile(ctx context.Context, path string) (*Ledger, error) {
 	l.read.SetMaxOpenConns(2)
 
 	// Switching to WAL needs an exclusive lock and ignores the busy timeout, so consoles
-	// that start simultaneously must retry.
-	ctx, cancel := context.WithTimeout(ctx, busy)
+	// that start simultaneously must retry. The migration itself may take longer than
+	// that, with a large ledger or on a slow disk.
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+	retries, stop := context.WithTimeout(ctx, busy)
+	defer stop()
 	pause := retry.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	var err error
 	for {
 		err = l.migrate(ctx)
-		if !isBusy(err) || !pause.Wait(ctx) {
+		if !isBusy(err) || !pause.Wait(retries) {
 			break
 		}
 	}

@@ -259,7 +259,7 @@ func TestRealGoesWrong(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			takeTurn(t)
+			takeTurn(t, atOnce)
 			r := openReal(t, c.real)
 			args := actions.Args{"image": c.image, "swap": "true"}
 			if p := r.build(t, "service.deploy", args); p.Blocked() && name == "stamped" {
@@ -290,18 +290,13 @@ func TestRealGoesWrong(t *testing.T) {
 
 var realScene = scene{set: func(t *testing.T, before ...string) (string, *rig) {
 	t.Helper()
-	takeTurn(t)
+	takeTurn(t, atOnce)
 	return stage(t, real{verify: 150 * time.Millisecond}.start(t), before...)
 }}
 
 // atOnce limits the number of concurrent real services. With more, two cores starve the
 // containers until the proxy marks them down.
 var atOnce = make(chan struct{}, 4)
-
-func takeTurn(t *testing.T) {
-	atOnce <- struct{}{}
-	t.Cleanup(func() { <-atOnce })
-}
 
 // A run is killed before or after every step, with real engines and real HAProxy, and then
 // resumed or rolled back. RINGSIDE_TEST_ALL=1 tries all four combinations (fatesOf), which

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -287,8 +288,21 @@ func (r *rig) picture(t testing.TB) string {
 // leave CPU for parallel tests, but still detects a 10 ms gap.
 func (r *rig) load(t testing.TB) func() traffictest.Result { return r.loadOf(t, 10*time.Millisecond) }
 
+// loaded limits how many services get traffic at once. Sixteen would take more than two
+// cores, and then the proxies miss their deadlines.
+var loaded = make(chan struct{}, 4)
+
+// takeTurn waits for room in limit. The turn lasts until done is called or the test ends.
+func takeTurn(t testing.TB, limit chan struct{}) (done func()) {
+	limit <- struct{}{}
+	done = sync.OnceFunc(func() { <-limit })
+	t.Cleanup(done)
+	return done
+}
+
 func (r *rig) loadOf(t testing.TB, pause time.Duration) func() traffictest.Result {
 	t.Helper()
+	done := takeTurn(t, loaded)
 	var all []*traffictest.Running
 	for _, p := range r.world.Proxies(r.s.Name) {
 		l := traffictest.Load{URL: p.Spec().URL, Host: p.Spec().Host, Fast: 2, Pause: pause, Slow: 1, Streams: 1}.Start(t)
@@ -296,6 +310,7 @@ func (r *rig) loadOf(t testing.TB, pause time.Duration) func() traffictest.Resul
 		all = append(all, l)
 	}
 	return func() (sum traffictest.Result) {
+		defer done()
 		sum.By = map[string]int64{}
 		for _, l := range all {
 			res := l.Stop()
