@@ -50,7 +50,6 @@ type real struct {
 	gate        fleet.Gate
 	drain       time.Duration
 	health      string // health check interval, the main source of load; default 1s
-	retries     int    // failed health checks that make a container unhealthy; default 3
 }
 
 // start starts the proxies, and the first release on both engines as live blue.
@@ -90,7 +89,7 @@ services:
     environment: {COLOUR: "${RINGSIDE_COLOUR}"}
     restart: "no"
     stop_grace_period: 8s
-    healthcheck: {test: [CMD, /svc, -probe, "http://127.0.0.1:${RINGSIDE_PORT}/healthz"], interval: `+o.health+`, timeout: 10s, retries: `+fmt.Sprint(cmp.Or(o.retries, 3))+`, start_period: 0s}
+    healthcheck: {test: [CMD, /svc, -probe, "http://127.0.0.1:${RINGSIDE_PORT}/healthz"], interval: `+o.health+`, timeout: 10s, retries: 3, start_period: 0s}
 `), 0o644)
 	if err != nil {
 		t.Fatal(err)
@@ -247,7 +246,7 @@ func TestRealGoesWrong(t *testing.T) {
 		want   string
 		errors bool
 	}{
-		"never healthy":           {image: "ill", real: real{retries: 1, health: "2s", gate: fleet.Gate{Within: 30 * time.Second}}, want: `it is unhealthy: health check output "the probe of http`},
+		"never healthy":           {image: "ill", real: real{gate: fleet.Gate{Within: 30 * time.Second}}, want: `it is unhealthy: health check output "the probe of http`},
 		"dies at once":            {image: "dies", want: "exited with code 7; last log lines: cannot connect to db:5432: no such host"},
 		"sick after the switch":   {image: "sick", real: real{verify: patience}, want: "green failed after the switch: ", errors: true},
 		"errors after the switch": {image: "errors", real: real{verify: patience}, want: "% errors (", errors: true},
