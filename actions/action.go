@@ -21,6 +21,7 @@ type Action struct {
 	Takes  string // target kind, such as fleet.KindContainer
 	Many   bool   // accepts multiple targets
 	Urgent bool   // its plans run even if the ledger is broken
+	Looks  bool   // it changes nothing that is live, so the console starts it without a dialog
 	Args   []Arg
 
 	// Why returns the reason the action does not currently apply to the targets, or "" if it

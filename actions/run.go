@@ -112,7 +112,7 @@ type StepRecord struct {
 // Changed returns the target of each step that had an effect.
 func (r *RunRecord) Changed() (out []fleet.Target) {
 	for _, s := range r.Steps {
-		if s.Status == Succeeded || s.Status == Sent || r.Back && s.Status == RolledBack {
+		if s.Status == Succeeded && s.Acted || s.Status == Sent || r.Back && s.Status == RolledBack {
 			out = append(out, s.Target)
 		}
 	}

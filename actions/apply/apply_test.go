@@ -31,10 +31,13 @@ func TestHangingPreviewBlocksNobody(t *testing.T) {
 	s := NewSet(f, survey.NewSource(f, pool), t.TempDir())
 	s.patience = 0
 	b, at := s.Books[0], change.Situation{Now: time.Now()}
-	if err := s.Preview(t.Context(), b, b.Hosts, at, true); err != nil {
-		t.Fatal(err)
-	}
 	facts, err := b.Facts(t.Context())
+	if err == nil {
+		err = s.previewAll(t.Context(), b, facts.Revision, b.Hosts, at, silent{})
+	}
+	if err == nil {
+		facts, err = b.Facts(t.Context())
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,6 +48,15 @@ func TestHangingPreviewBlocksNobody(t *testing.T) {
 		command, _ := os.ReadFile("/proc/" + farm.Read("h2", "pid") + "/cmdline")
 		return len(command) == 0
 	})
+}
+
+func TestGraceEndsBeforeReportsExpire(t *testing.T) {
+	s := &Set{patience: time.Minute}
+	for _, c := range [][3]time.Duration{{time.Second, 0, time.Minute}, {time.Minute, 0, 3 * time.Minute}, {6 * time.Minute, 90 * time.Second, 6 * time.Minute}} {
+		if got := s.grace(c[0], c[1]); got != c[2] {
+			t.Errorf("grace(%v, %v) = %v, want %v", c[0], c[1], got, c[2])
+		}
+	}
 }
 
 func TestSplit(t *testing.T) {

@@ -1,7 +1,6 @@
 package apply
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -18,6 +17,7 @@ import (
 
 // IDs of the actions.
 const (
+	PreviewID = "changes.preview"
 	ApplyID   = "changes.apply"
 	RestartID = "units.restart"
 	StopID    = "units.stop"
@@ -47,9 +47,9 @@ func (p *params) effects(host string) []change.Effect {
 
 // Actions returns the actions on changes and units. set returns the loaded fleet's changes.
 func Actions(set func() *Set) []actions.Action {
-	return []actions.Action{{
+	return []actions.Action{previewAction(set), {
 		ID: ApplyID, Verb: "apply", Title: "Apply a change", Help: "Apply a previewed change: one host first, then in waves.", Takes: fleet.KindChange,
-		Args: append([]actions.Arg{{Name: "hosts", Help: "only these hosts, as a range (default: all of the change)"}}, pacing...),
+		Args: append([]actions.Arg{hostsArg}, pacing...),
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			return set().build(ctx, env, targets[0].Name, args)
 		},
@@ -77,24 +77,44 @@ func recorded(ctx context.Context, env *actions.Env, id string, created time.Tim
 	return rec.Steps, err
 }
 
-func (s *Set) build(ctx context.Context, env *actions.Env, name string, args actions.Args) (*actions.Plan, error) {
+var hostsArg = actions.Arg{Name: "hosts", Help: "only these hosts, as a range (default: all of the change)"}
+
+// choose returns a change and those of its hosts that hostsArg names.
+func (s *Set) choose(name string, args actions.Args) (*change.Book, []fleet.Host, error) {
 	b, err := s.Book(name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	hosts := b.Hosts
-	if args["hosts"] != "" {
-		only, err := fleet.Expand(args["hosts"])
-		if err != nil {
-			return nil, &actions.ArgumentError{Err: err}
-		}
-		hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return !slices.Contains(only, h.Name) })
+	if args["hosts"] == "" {
+		return b, b.Hosts, nil
 	}
+	only, err := fleet.Expand(args["hosts"])
+	if err != nil {
+		return nil, nil, &actions.ArgumentError{Err: err}
+	}
+	return b, among(b.Hosts, only), nil
+}
+
+func among(hosts []fleet.Host, names []string) []fleet.Host {
+	return slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return !slices.Contains(names, h.Name) })
+}
+
+// current reads everything that Judge needs.
+func current(ctx context.Context, env *actions.Env, b *change.Book) (*change.Facts, change.Situation, error) {
 	f, err := b.Facts(ctx)
+	if err != nil {
+		return nil, change.Situation{}, err
+	}
+	at, err := Present(ctx, env, b)
+	return f, at, err
+}
+
+func (s *Set) build(ctx context.Context, env *actions.Env, name string, args actions.Args) (*actions.Plan, error) {
+	b, hosts, err := s.choose(name, args)
 	if err != nil {
 		return nil, err
 	}
-	at, err := Present(ctx, env, b)
+	f, at, err := current(ctx, env, b)
 	if err != nil {
 		return nil, err
 	}
@@ -125,9 +145,8 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 	if ready == nil {
 		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview with changes, less than %s old", name, fleet.Span(change.Fresh))
 	}
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return !slices.Contains(ready, h.Name) })
 	var losses []actions.Finding
-	p.Waves, losses = pace(env, hosts, args, func(host string) bool {
+	p.Waves, losses = pace(env, among(hosts, ready), args, func(host string) bool {
 		return slices.ContainsFunc(p.effects(host), func(e change.Effect) bool { return e.Kind == change.Restart || e.Kind == change.Stop })
 	})
 	plan, err := s.plan(env, p, nil)
@@ -188,7 +207,7 @@ func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*
 	plan, err := s.waves(p.Waves, earlier, func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step {
 		x := &hostStep{set: s, env: env, book: b, run: NewRun(b, h, p.Revision, p.ID, p.effects(h.Spec().Name)), effects: p.effects(h.Spec().Name), canary: canary, was: was}
 		x.run.Change = p.Change
-		return actions.Step{Name: "apply on " + h.Spec().Name, Timeout: cmp.Or(p.Change.Timeout, runLimit), Do: x.do, Undo: x.undo, Undone: x.undone}
+		return actions.Step{Name: "apply on " + h.Spec().Name, Timeout: limit(p.Change), Do: x.do, Undo: x.undo, Undone: x.undone}
 	})
 	if err != nil {
 		return nil, err

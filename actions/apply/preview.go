@@ -49,10 +49,10 @@ func (s *Set) Book(name string) (*change.Book, error) {
 	return nil, fmt.Errorf("there is no change %q; see ringside changes list", name)
 }
 
-const (
-	callLimit = time.Minute // timeout for one short script
-	runLimit  = 30 * time.Minute
-)
+const callLimit = time.Minute // timeout for one short script
+
+// limit is how long a change may run on one host.
+func limit(c fleet.Change) time.Duration { return cmp.Or(c.Timeout, 30*time.Minute) }
 
 // Situation describes holds and runs for the hosts of a change.
 func Situation(f *fleet.Fleet, b *change.Book, holds []actions.Hold, runs []actions.RunRecord, now time.Time) change.Situation {
@@ -108,50 +108,55 @@ func UnitTarget(h fleet.Host, unit string) fleet.Target {
 
 var errStraggler = errors.New("the preview took much longer than on the other hosts and was stopped")
 
-// Preview runs a change in its dry-run mode on all the given hosts at once and records each
-// answer as it arrives. Hosts on hold are skipped. Unless again is set, so are hosts whose
-// preview is still valid and ready to be applied.
-//
-// Once half of the hosts have reported, the rest get a further three times the elapsed time
-// (at least a minute), so one hung host barely delays the others.
-func (s *Set) Preview(ctx context.Context, b *change.Book, hosts []fleet.Host, at change.Situation, again bool) error {
+// grace is how long a preview waits for the rest once half of its hosts have reported: three
+// times the elapsed time, but not so long that the first report, which is age old, expires.
+func (s *Set) grace(elapsed, age time.Duration) time.Duration {
+	return max(s.patience, min(3*elapsed, change.Fresh/2-age))
+}
+
+// previewAll runs a change in its dry-run mode on all the given hosts at once and records each
+// answer as it arrives. It skips hosts that are on hold or busy. One hung host barely delays
+// the others: see grace.
+func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, hosts []fleet.Host, at change.Situation, progress actions.Progress) error {
 	f, bundle, err := b.Pack(ctx)
 	if err != nil {
 		return err
 	}
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool {
-		r := f.Records[h.Name]
-		ready := !again && b.Valid(f, h.Name, at) && len(r.Preview.Effects) > 0 && len(r.Started) == 0
-		return ready || at.Holds[h.Name] != "" || r.Open && at.Alive[r.Run] || !b.SetBusy(h.Name, true)
-	})
-	running, stop := context.WithCancel(ctx) // Follow stops a job only when it is cancelled
+	if f.Revision != revision {
+		return errors.New("its files have changed since; start a new preview")
+	}
+	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return taken(f, h.Name, at) || !b.SetBusy(h.Name, true) })
+	// Follow stops a job only on a plain cancellation, and no preview should outlive its run.
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer stop()
-	defer time.AfterFunc(cmp.Or(b.Change.Timeout, runLimit), stop).Stop()
+	defer context.AfterFunc(ctx, stop)()
+	began, id := time.Now(), actions.NewID(time.Now()) // a new ID on each resume: a report can be read only once
+	defer time.AfterFunc(limit(b.Change), stop).Stop()
 	var (
 		mu           sync.Mutex
 		wg           sync.WaitGroup
 		good, others int
 		failed       error
+		first        time.Time // of the good answers
 		timer        *time.Timer
 	)
-	began, id := time.Now(), actions.NewID(time.Now())
 	for _, h := range hosts {
 		wg.Add(1)
 		safe.Go("preview on "+h.Name, func() {
 			defer wg.Done()
 			defer b.SetBusy(h.Name, false)
 			run := change.Run{Change: b.Change, Revision: f.Revision, Host: s.hosts[h.Name].Host, ID: id, Preview: true}
-			p := &change.Preview{Key: f.Key(), At: at.Now}
+			p := &change.Preview{Key: f.Key()}
 			run.Held, p.Held = at.Holds.Units(h.Name, b.Units[h.Name])
 			err := s.preview(running, b, run, bundle, f.Records[h.Name], p)
 			started := s.started(ctx, h.Name, f.Records[h.Name], p)
-			switch {
+			switch p.At = at.Now.Add(time.Since(began)); {
 			case ctx.Err() != nil:
 				return
 			case err != nil && running.Err() != nil:
 				p.Error = errStraggler.Error()
-				if limit := cmp.Or(b.Change.Timeout, runLimit); time.Since(began) >= limit {
-					p.Error = "the preview did not finish within " + fleet.Span(limit) + " and was stopped"
+				if time.Since(began) >= limit(b.Change) {
+					p.Error = "the preview did not finish within " + fleet.Span(limit(b.Change)) + " and was stopped"
 				}
 			case err != nil:
 				p.Error = why(err)
@@ -163,13 +168,16 @@ func (s *Set) Preview(ctx context.Context, b *change.Book, hosts []fleet.Host, a
 			mu.Lock()
 			defer mu.Unlock()
 			if failed = cmp.Or(failed, err); p.Error+p.Refused == "" {
-				good++
+				if good++; good == 1 {
+					first = time.Now()
+				}
 			} else {
 				others++ // a quick failure says nothing about how long a preview takes
 			}
 			if timer == nil && good > 0 && 2*good >= len(hosts)-others {
-				timer = time.AfterFunc(max(s.patience, 3*time.Since(began)), stop)
+				timer = time.AfterFunc(s.grace(time.Since(began), time.Since(first)), stop)
 			}
+			progress.Amount(int64(good+others), int64(len(hosts)), "hosts")
 		})
 	}
 	wg.Wait()
@@ -277,7 +285,7 @@ func why(err error) string {
 	return fleet.Clean(err.Error())
 }
 
-// silent discards progress reports for work outside a run.
+// silent discards the progress of a single host.
 type silent struct{ actions.Progress }
 
 func (silent) Amount(int64, int64, string) {}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -120,7 +121,8 @@ func (x *hostStep) foresees(u fleet.Unit, kinds ...change.Kind) bool {
 // outcome describes how a run changed a host's units.
 type outcome struct {
 	started, stale []string
-	disturbed      string // a running held unit that was restarted or stopped
+	held           []string // the stale units that are on hold
+	disturbed      string   // a running held unit that was restarted or stopped
 	broken         error
 }
 
@@ -149,7 +151,9 @@ func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcom
 			case u.State == survey.Unknown:
 				o.broken = fmt.Errorf("cannot check %s: %s", u.Name, u.Why)
 			case u.State == survey.Stale:
-				o.stale = append(o.stale, u.Name)
+				if o.stale = append(o.stale, u.Name); held || holds[x.name()] != "" {
+					o.held = append(o.held, u.Name)
+				}
 			case u.State == survey.Stopped && !held && !x.foresees(spec, change.Stop) && (pid != 0 || x.foresees(spec, change.Start, change.Restart)):
 				o.broken = fmt.Errorf("%s is not running after the change", u.Name)
 			}
@@ -200,12 +204,17 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, failed 
 }
 
 func (o outcome) log(progress actions.Progress) {
+	for _, unit := range o.held {
+		progress.Log("%s keeps the old configuration while it is on hold", unit)
+	}
 	progress.Log("checked the units")
 	for _, unit := range o.started {
 		progress.Log("%s", loggedStarted+unit)
 	}
 	for _, unit := range o.stale {
-		progress.Log("%s", loggedOwed+unit)
+		if !slices.Contains(o.held, unit) {
+			progress.Log("%s", loggedOwed+unit)
+		}
 	}
 }
 
@@ -233,10 +242,34 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	for _, path := range paths {
 		progress.Log("restored %s", path)
 	}
-	o, unread := x.compare(ctx, nil)
-	if unread == nil {
-		o.log(progress)
+	if err := x.checkRestored(ctx, progress); err != nil {
+		return actions.Alone(fmt.Errorf("its files are restored, but its units could not be checked: %s; retry the rollback", why(err)))
 	}
 	x.restored = true
-	return x.book.Update(x.name(), func(r *change.Record) { *r = change.Record{Owed: o.stale, Started: r.Started} })
+	return nil
+}
+
+// checkRestored inspects the host after a rollback and resets its record. If the run was killed
+// here, nobody has checked its held units yet.
+func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress) error {
+	r, err := x.book.Record(x.name())
+	if err != nil {
+		return err
+	}
+	before := map[string]int{}
+	if r.Open {
+		maps.Copy(before, r.Before)
+	}
+	for _, unit := range r.Started {
+		before[unit] = 0
+	}
+	o, err := x.compare(ctx, before)
+	if err != nil {
+		return err
+	}
+	if o.disturbed != "" {
+		progress.Log("the change restarted or stopped %s despite a hold", o.disturbed)
+	}
+	o.log(progress)
+	return x.book.Update(x.name(), func(r *change.Record) { *r = change.Record{Owed: o.stale, Started: o.started} })
 }

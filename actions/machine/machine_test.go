@@ -61,7 +61,7 @@ func console(ctx context.Context, place, home, config string) (*Ledger, *actions
 
 func record(env *actions.Env, targets ...fleet.Target) actions.RunRecord {
 	return actions.RunRecord{ID: actions.NewID(time.Now()), Kind: "power.cycle", Title: "power-cycle " + targets[0].Name, Params: []byte("{}"),
-		Actor: env.Actor, Status: actions.Running, Created: time.Now(), Targets: targets, Alive: true, Steps: []actions.StepRecord{{Target: targets[0], Status: actions.Succeeded}}}
+		Actor: env.Actor, Status: actions.Running, Created: time.Now(), Targets: targets, Alive: true, Steps: []actions.StepRecord{{Target: targets[0], Status: actions.Succeeded, Acted: true}}}
 }
 
 // TestMain lets the test binary act as another account's console. It follows its arguments

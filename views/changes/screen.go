@@ -1,7 +1,6 @@
 package changes
 
 import (
-	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -34,8 +33,6 @@ const (
 type Screen struct {
 	set      *apply.Set
 	readOnly bool
-	ctx      context.Context // cancels previews
-	cancel   func()
 
 	theme  *kit.Theme
 	marker bool
@@ -54,7 +51,6 @@ var _ screen.Screen = (*Screen)(nil)
 // New returns the page.
 func New(set *apply.Set, readOnly bool) *Screen {
 	s := &Screen{set: set, readOnly: readOnly, diff: kit.NewTextPane()}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.changes, s.groups = lists.New(s, &changeKind), lists.New(s, &groupKind)
 	s.diff.SetWrap(true)
 	s.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
@@ -69,7 +65,7 @@ func (s *Screen) Type(tea.Msg) tea.Cmd         { return nil }
 func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
 func (s *Screen) Cursor() *tea.Cursor          { return nil }
 func (s *Screen) Looking() map[string][]string { return nil }
-func (s *Screen) Close()                       { s.cancel() }
+func (s *Screen) Close()                       {}
 
 func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Changes, keymap.Movement} }
 
@@ -113,9 +109,10 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case id == keymap.ApplyChange:
 		return s.apply(r, hosts)
 	case id == keymap.RestartOwed:
-		return s.units(r, hosts, apply.RestartID, "no restart is owed", func(r change.Record) []string { return r.Owed })
+		holds := apply.Situation(s.snap.Fleet, r.book, s.snap.Holds, nil, s.snap.Now).Holds
+		return s.units(r, hosts, apply.RestartID, "no restart is owed, or the units are on hold", func(host string, r change.Record) []string { return holds.Free(host, r.Owed) })
 	case id == keymap.StopStarted:
-		return s.units(r, hosts, apply.StopID, "no held unit was started", func(r change.Record) []string { return r.Started })
+		return s.units(r, hosts, apply.StopID, "no held unit was started", func(_ string, r change.Record) []string { return r.Started })
 	case id == keymap.Copy:
 		return screen.Send(screen.Copy{What: "the diff", Text: s.diff.Text()})
 	case id == keymap.Open && len(r.Groups) > 0:
@@ -136,46 +133,44 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 
 func toast(bad bool, text string) tea.Cmd { return screen.Send(screen.Toast{Bad: bad, Text: text}) }
 
-// preview runs in the background. The answers arrive as readings of the change.
+// request asks for an action on the change, limited to some of its hosts.
+func request(action string, r *row, hosts []fleet.Host) tea.Cmd {
+	args := actions.Args{}
+	if len(hosts) < len(r.book.Hosts) {
+		var names []string
+		for _, h := range hosts {
+			names = append(names, h.Name)
+		}
+		args["hosts"] = fleet.Fold(names)
+	}
+	return screen.Send(screen.Act{Action: action, Targets: []fleet.Target{r.book.Target()}, Args: args})
+}
+
+// preview starts a run in the background. The answers arrive as readings of the change.
 func (s *Screen) preview(r *row, hosts []fleet.Host) tea.Cmd {
 	if s.readOnly {
 		return toast(true, "a preview sends files to hosts, and this console is read-only")
 	}
-	at := apply.Situation(s.snap.Fleet, r.book, s.snap.Holds, s.snap.Runs, s.snap.Now)
-	return func() tea.Msg {
-		if err := s.set.Preview(s.ctx, r.book, hosts, at, true); err != nil {
-			return screen.Toast{Bad: true, Text: fleet.Short(err)}
-		}
-		return nil
-	}
+	return request(apply.PreviewID, r, hosts)
 }
 
 // apply asks for the plan, unless some hosts have no valid preview yet.
 func (s *Screen) apply(r *row, hosts []fleet.Host) tea.Cmd {
-	var due []fleet.Host
-	var names []string
-	for _, h := range hosts {
-		if slices.ContainsFunc(r.Groups, func(g change.Group) bool { return g.State == change.Due && slices.Contains(g.Hosts, h.Name) }) {
-			due = append(due, h)
-		}
-		names = append(names, h.Name)
-	}
-	if due != nil && !s.readOnly {
+	due := slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool {
+		return !slices.ContainsFunc(r.Groups, func(g change.Group) bool { return g.State == change.Due && slices.Contains(g.Hosts, h.Name) })
+	})
+	if len(due) > 0 && !s.readOnly {
 		return tea.Batch(toast(false, "previewing "+fleet.Count(len(due), "host")+" first; check the result, then apply"), s.preview(r, due))
 	}
-	args := actions.Args{}
-	if len(hosts) < len(r.book.Hosts) {
-		args["hosts"] = fleet.Fold(names)
-	}
-	return screen.Send(screen.Act{Action: apply.ApplyID, Targets: []fleet.Target{r.book.Target()}, Args: args})
+	return request(apply.ApplyID, r, hosts)
 }
 
 // units requests a plan for an action on the units named in the records.
-func (s *Screen) units(r *row, hosts []fleet.Host, action, none string, of func(change.Record) []string) tea.Cmd {
+func (s *Screen) units(r *row, hosts []fleet.Host, action, none string, of func(string, change.Record) []string) tea.Cmd {
 	var targets []fleet.Target
 	if f := facts(r.book, &s.snap); f != nil {
 		for _, h := range hosts {
-			for _, unit := range of(f.Records[h.Name]) {
+			for _, unit := range of(h.Name, f.Records[h.Name]) {
 				targets = append(targets, apply.UnitTarget(h, unit))
 			}
 		}

@@ -2,12 +2,14 @@ package changes
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"ringside/actions"
 	"ringside/actions/apply"
+	"ringside/actions/ledger"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/ssh"
@@ -55,7 +57,17 @@ func TestDemo(t *testing.T) {
 	if _, refused := start(t, 80, 20, true).Press("P").Last().(screen.Toast); !refused {
 		t.Error("a read-only console previewed a change")
 	}
-	start(t, 80, 20, false).See("not previewed yet").Press("A").Await("the preview", "8 ready, 1 refused")
+	home := func(want string) {
+		t.Helper()
+		snap := snapshot()
+		if r, _, _ := system.Line(&snap); r.Line != want {
+			t.Errorf("Home says %q, want %q", r.Line, want)
+		}
+	}
+	home("changes  timeouts-test: not previewed")
+	act, _ := start(t, 80, 20, false).See("not previewed yet").Press("A").Last().(screen.Act)
+	carryOut(t, set, &actions.Env{Fleet: f, Now: func() time.Time { return now }}, holds, act)
+	home("changes  timeouts: 8 ready, 1 refused")
 	for name, keys := range map[string][]string{"picture": nil, "diff": {"enter", "down", "enter"}} {
 		for _, size := range [][2]int{{80, 20}, {140, 36}} {
 			t.Run(fmt.Sprint(name, size[0]), func(t *testing.T) { start(t, size[0], size[1], false).Press(keys...).Looks(name).ASCII() })
@@ -69,12 +81,40 @@ func TestDemo(t *testing.T) {
 	if act, _ := start(t, 80, 20, false).Press("enter", "down", "space", "A").Last().(screen.Act); act.Action != apply.ApplyID || act.Args["hosts"] != "sw[027-028]" {
 		t.Errorf("marked hosts: %+v", act)
 	}
-	if err := set.Books[1].Update("sw025", func(r *change.Record) { r.Owed = []string{"swiftd"} }); err != nil {
-		t.Fatal(err)
+	for _, host := range []string{"sw025", "sw027"} { // the second one is on hold
+		if err := set.Books[1].Update(host, func(r *change.Record) { r.Owed = []string{"swiftd"} }); err != nil {
+			t.Fatal(err)
+		}
 	}
 	if act, _ := start(t, 80, 20, false).Press("R").Last().(screen.Act); act.Action != apply.RestartID || fmt.Sprint(act.Targets) != "[sw025/swiftd]" {
 		t.Errorf("owed restart: %+v", act)
 	}
+}
+
+// carryOut runs what the page asked for.
+func carryOut(t *testing.T, set *apply.Set, env *actions.Env, holds []actions.Hold, act screen.Act) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	book, err := ledger.Open(t.Context(), filepath.Join(t.TempDir(), "ledger.db"))
+	must(err)
+	defer book.Close()
+	for _, h := range holds {
+		must(book.Hold(t.Context(), h))
+	}
+	env.Ledger, env.Actor = book, ledger.SelfAs("console", "")
+	registry := actions.NewRegistry()
+	registry.Add(apply.Actions(func() *apply.Set { return set })...)
+	plan, err := registry.Build(t.Context(), env, act.Action, act.Targets, act.Args)
+	must(err)
+	runner := actions.NewRunner(env, registry, actions.Options{})
+	id, err := runner.Start(t.Context(), plan, actions.Approval{Confirmed: true})
+	must(err)
+	_, err = runner.Wait(t.Context(), id)
+	must(err)
 }
 
 // BenchmarkKey moves through 240 hosts that each have a diff of their own.

@@ -23,8 +23,7 @@ func System(set *apply.Set, readOnly bool) screen.System {
 		Name: "changes", Room: "machines", Kinds: []string{fleet.KindChange},
 		Screen:   func(func()) screen.Screen { return New(set, readOnly) },
 		Problems: func(s *screen.Snapshot) []impact.Problem { return problems(set, s) },
-		// A change needs a line on Home only when it has problems, and those are in Attention.
-		Line: func(*screen.Snapshot) (r glance.Row, c glance.Census, ok bool) { return r, c, false },
+		Line:     func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(set, s) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, b := range set.Books {
 				if facts(b, s) != nil {
@@ -113,13 +112,20 @@ type Summary struct {
 	Groups []change.Group `json:"-"`
 }
 
-// Summarize evaluates a change on all its hosts.
-func Summarize(set *apply.Set, b *change.Book, s *screen.Snapshot) Summary {
-	sum := Summary{Name: b.Change.Name, Environment: b.Change.Environment, Hosts: len(b.Hosts), States: map[change.State]int{}}
+// count returns a summary that only counts the hosts in each state.
+func count(b *change.Book, s *screen.Snapshot) Summary {
+	sum := Summary{Name: b.Change.Name, Environment: b.Change.Environment, Hosts: len(b.Hosts)}
 	if e, _ := s.State.Entry(b.Name()); e.Err != nil {
 		sum.Error = fleet.Short(e.Err)
+	} else if f := facts(b, s); f != nil {
+		sum.States = b.Count(f, apply.Situation(s.Fleet, b, s.Holds, s.Runs, s.Now))
 	}
-	f := facts(b, s)
+	return sum
+}
+
+// Summarize evaluates a change on all its hosts.
+func Summarize(set *apply.Set, b *change.Book, s *screen.Snapshot) Summary {
+	sum, f := count(b, s), facts(b, s)
 	if f == nil {
 		return sum
 	}
@@ -131,9 +137,6 @@ func Summarize(set *apply.Set, b *change.Book, s *screen.Snapshot) Summary {
 	}
 	at := apply.Situation(s.Fleet, b, s.Holds, s.Runs, s.Now)
 	sum.Revision, sum.VCS, sum.Verified, sum.Groups = f.Revision, f.VCS, change.Verified(f, all), b.Judge(f, b.Hosts, at)
-	for _, g := range sum.Groups {
-		sum.States[g.State] += len(g.Hosts)
-	}
 	for host, r := range f.Records {
 		if b.Valid(f, host, at) && (sum.Previewed.IsZero() || r.Preview.At.Before(sum.Previewed)) {
 			sum.Previewed = r.Preview.At
@@ -163,9 +166,8 @@ func (s Summary) Says() string {
 
 // worst returns the state that most needs attention.
 func (s Summary) worst() change.State {
-	order := []change.State{change.Failed, change.Applying, change.Previewing, change.Ready, change.Unknown, change.Owing, change.Refused, change.Due, change.Current, change.Held}
-	if i := slices.IndexFunc(order, func(state change.State) bool { return s.States[state] > 0 }); i >= 0 {
-		return order[i]
+	if i := slices.IndexFunc(urgency, func(state change.State) bool { return s.States[state] > 0 }); i >= 0 {
+		return urgency[i]
 	}
 	return change.Unknown
 }

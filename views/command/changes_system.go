@@ -3,7 +3,9 @@ package command
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -203,8 +205,8 @@ and ask before applying it: one host first, then in waves. A host whose marker d
 name the change's environment gets nothing. Afterwards, Ringside checks that held units are
 still stopped and that the others have read their new files.
 
---dry-run stops after the preview; it sends the files to a staging directory on the hosts.
-Without it, previews that are less than 15 minutes old are used again.
+The preview is a run of its own; it sends the files to a staging directory on the hosts.
+--dry-run stops after it. Without that flag, previews less than 15 minutes old are reused.
 The exit code is 3 if a host was left behind, failed, or still needs a restart.`}
 	values := map[string]*string{}
 	for _, arg := range action.Args[1:] { // the hosts are positional
@@ -221,18 +223,20 @@ The exit code is 3 if a host was left behind, failed, or still needs a restart.`
 		if a.flags.readOnly {
 			return actions.ErrReadOnly
 		}
-		a.complain("previewing %s on %s", x.Change.Name, fleet.Count(len(x.hosts), "host"))
-		if err := a.changes.Preview(ctx, x.Book, x.hosts, x.at, a.flags.dryRun); err != nil {
+		var names []string
+		for _, h := range x.hosts {
+			names = append(names, h.Name)
+		}
+		args["hosts"] = fleet.Fold(names)
+		if err := a.preview(ctx, &x, args["hosts"]); err != nil {
 			return err
 		}
 		groups, err := x.judge(ctx)
 		if err != nil {
 			return err
 		}
-		var names []string
 		var outcome error
 		for _, g := range groups {
-			names = append(names, g.Hosts...)
 			if !slices.Contains([]change.State{change.Ready, change.Current, change.Held}, g.State) {
 				outcome = said(ExitFailed)
 			}
@@ -252,9 +256,37 @@ The exit code is 3 if a host was left behind, failed, or still needs a restart.`
 		}
 		store := watch.NewStore()
 		a.readClusters(ctx, a.clusters.All(), store)
-		args["hosts"] = fleet.Fold(names)
 		return cmp.Or(a.act(ctx, action, []fleet.Target{x.Target()}, store.State(), args), outcome)
 	})
+}
+
+// preview runs the preview, if a host needs one, and brings x up to date. What went wrong on
+// the hosts is left to their picture.
+func (a *app) preview(ctx context.Context, x *chosenChange, hosts string) error {
+	env := a.world
+	plan, err := a.registry.Build(ctx, env, apply.PreviewID, []fleet.Target{x.Target()}, actions.Args{"hosts": hosts, "reuse": strconv.FormatBool(!a.flags.dryRun)})
+	if errors.Is(err, actions.ErrNothingToDo) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	runner := a.newRunner(env, nil)
+	id, err := runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: a.flags.reason})
+	if err != nil {
+		return err
+	}
+	a.complain("run %s: %s", id, plan.Title)
+	rec, err := runner.Wait(ctx, id)
+	if err != nil {
+		runner.Cancel(id) // whatever the signal, there is nothing to resume
+		_, _ = runner.Wait(context.WithoutCancel(ctx), id)
+		return exit(ExitCancelled, "the preview was cancelled; nothing was applied")
+	}
+	if step := rec.Steps[0]; rec.Status != actions.Succeeded && len(step.Output) == 0 {
+		return exit(ExitFailed, "run %s failed: %s", id, cmp.Or(step.Error, rec.Error))
+	}
+	x.at, err = apply.Present(ctx, env, x.Book)
+	return err
 }
 
 // suggestUnits prints the commands that stop or restart units left in the wrong state by
@@ -263,7 +295,7 @@ func (a *app) suggestUnits(x chosenChange) {
 	units := map[string][]string{}
 	for _, h := range x.hosts {
 		r, _ := x.Record(h.Name) // it was just read
-		for verb, list := range map[string][]string{"stop": r.Started, "restart": r.Owed} {
+		for verb, list := range map[string][]string{"stop": r.Started, "restart": x.at.Holds.Free(h.Name, r.Owed)} {
 			for _, unit := range list {
 				units[verb] = append(units[verb], h.Name+"/"+unit)
 			}
@@ -271,7 +303,7 @@ func (a *app) suggestUnits(x chosenChange) {
 	}
 	for _, verb := range []string{"stop", "restart"} {
 		if units[verb] != nil {
-			a.complain("to fix this:\n  ringside units %s '%s'", verb, fleet.Fold(units[verb]))
+			a.complain("to fix this:\n  %s units %s '%s'", a.sameFleet(), verb, fleet.Fold(units[verb]))
 		}
 	}
 }

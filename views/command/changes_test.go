@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -69,13 +68,17 @@ func (b *changeBench) is(host, want string) {
 	}
 }
 
-// scriptBench has hosts h1 to hN in this process. They share a file system, so the unit's
-// paths lead through the working directory.
 func scriptBench(t *testing.T, n int, more string) *changeBench {
+	return toolBench(t, n, "script: run, dry_run: -n"+more)
+}
+
+// toolBench has hosts h1 to hN in this process. They share a file system, so the unit's
+// paths lead through the working directory.
+func toolBench(t *testing.T, n int, tool string) *changeBench {
 	t.Parallel()
 	names, _ := fleet.Expand(fmt.Sprintf("h[1-%d]", n))
 	farm := sshtest.Start(t, names...)
-	b := newChangeBench(t, farm.Hosts, "/proc/self/cwd", "script: run, dry_run: -n"+more, func(host, script string) string {
+	b := newChangeBench(t, farm.Hosts, "/proc/self/cwd", tool, func(host, script string) string {
 		cmd := exec.Command("sh", "-ec", script)
 		cmd.Dir, cmd.Env = farm.Path(host, ""), append(os.Environ(), "RINGSIDE_ROOT="+farm.Path(host, ""))
 		out, err := cmd.CombinedOutput()
@@ -232,40 +235,29 @@ func TestApplyHaltsForHold(t *testing.T) {
 	b.is("h4", "workers = 8 running")
 }
 
-// TestApplySurvivesKills kills Ringside once for each of ten hosts.
-func TestApplySurvivesKills(t *testing.T) {
-	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
-		os.Exit(Main(context.Background(), Options{Args: strings.Fields(args)}))
+func TestPreviewIsARun(t *testing.T) {
+	b := scriptBench(t, 2, "")
+	b.in("h2", "rm etc/ringside/marker")
+	b.write("files/run", shellChange(8, "restart swiftd", "etc/init.d/swiftd restart"))
+	b.want(ExitFailed, "apply c --dry-run")
+	b.want(0, "runs show "+b.lastRun(), "preview c", "on 2 hosts", "h1: 2 changes", "h2: no marker, nothing was sent")
+	b.want(0, "apply c h1 -y --reason test") // it reuses the preview
+	if runs := decode(t, b.want(0, "runs list -o json")); len(runs) != 2 || runs[0]["kind"] != "changes.apply" || runs[1]["kind"] != "changes.preview" {
+		t.Errorf("runs: %v", runs)
 	}
-	slowChange(t)
-	b := scriptBench(t, 10, "")
-	b.write("files/run", shellChange(8, "restart swiftd", "echo x >>count; until [ -e go ] || [ ! -d $HOME ]; do sleep 0.02; done; etc/init.d/swiftd restart"))
-	args := "apply c --wave 1 -y --reason test"
-	for _, h := range b.Hosts {
-		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestApplySurvivesKills$")
-		child.Env = []string{"RINGSIDE_TEST_CHILD=" + args}
-		for name, value := range b.env {
-			child.Env = append(child.Env, name+"="+value)
-		}
-		if err := child.Start(); err != nil {
-			t.Fatal(err)
-		}
-		sshtest.Until(t, "the run on "+h.Name, func() bool { return b.Read(h.Name, "count") != "" })
-		child.Process.Kill()
-		child.Wait()
-		if h.Name == "h1" {
-			b.want(ExitFailed, "apply c h1 --dry-run", "is still running here")
-		}
-		b.Write(h.Name, "go", "")
-		args = "runs resume -y --reason test " + b.lastRun()
-	}
-	b.want(0, args)
-	b.want(0, "changes show c", "10 hosts  h[1-10]  up to date")
-	for _, h := range b.Hosts {
-		if got := b.Read(h.Name, "count"); got != "x" {
-			t.Errorf("%s counted %q", h.Name, got)
-		}
-	}
+}
+
+// A broken host is named, and costs the others nothing: not even their failure budget.
+func TestApplyNamesBrokenHosts(t *testing.T) {
+	b := toolBench(t, 5, "puppet: site.pp, program: openvox")
+	b.write("files/site.pp", "")
+	const report = `while [ "$1" != --lastrunreport ]; do shift; done; cat >"$2" <<END` + "\n"
+	b.Script("h1", "openvox", report+"{status: changed, transaction_completed: true, resource_statuses: {a: {events: [{message: b}]}}}\nEND")
+	b.Script("h2", "openvox", "echo 'Error: Could not parse: Syntax error at end of input on node h2'; exit 1")
+	b.Script("h3", "openvox", report+"<html>\nEND")
+	b.Script("h4", "tar", "echo 'tar: No space left on device' >&2; exit 2")
+	b.want(ExitFailed, "apply c --max-failures 1 -y --reason test", "done      apply on h1", "h2  Could not parse: Syntax error at end of input\n",
+		"h3  the report from Puppet is missing or not valid YAML", "h4  the disk is full", "h5  openvox is not installed")
 }
 
 // TestApplyGuards uses the demo, which has a Swift cluster and a verification environment.

@@ -14,8 +14,7 @@ import (
 )
 
 // findUnits resolves a comma-separated list of HOSTS/UNIT. It returns nothing if the
-// argument does not end in a unit name, or if it starts with the name of an engine rather
-// than a host with units.
+// argument can mean something else, such as a container.
 func findUnits(f *fleet.Fleet, arg string) (out []fleet.Target, err error) {
 	scope, _, _ := strings.Cut(arg, "/")
 	_, isEngine := f.Engine(scope)
@@ -24,7 +23,8 @@ func findUnits(f *fleet.Fleet, arg string) (out []fleet.Target, err error) {
 		var hosts, unit string
 		hosts, rest, _ = strings.Cut(rest, "/")
 		unit, rest, _ = strings.Cut(rest, ",")
-		if !slices.ContainsFunc(f.Units, func(u fleet.Unit) bool { return u.Name == unit }) || isEngine && byHost[scope] == nil {
+		known := slices.ContainsFunc(f.Units, func(u fleet.Unit) bool { return u.Name == unit })
+		if isEngine && (!known || byHost[scope] == nil) || !known && (unit == "" || !namesHost(f, hosts)) {
 			return nil, nil
 		}
 		named, byName, err := findHosts(f, []string{hosts})
@@ -35,11 +35,25 @@ func findUnits(f *fleet.Fleet, arg string) (out []fleet.Target, err error) {
 			if named[h.Name] && slices.ContainsFunc(byHost[h.Name], func(u fleet.Unit) bool { return u.Name == unit }) {
 				out = append(out, apply.UnitTarget(h, unit))
 			} else if byName[h.Name] {
-				return nil, usage("%s has no unit %s", h.Name, unit)
+				return nil, noUnit(h.Name, unit, byHost[h.Name])
 			}
 		}
 	}
 	return out, nil
+}
+
+// namesHost reports whether a name or range includes a host of the fleet.
+func namesHost(f *fleet.Fleet, arg string) bool {
+	names, _ := fleet.Expand(arg)
+	return slices.ContainsFunc(f.Hosts, func(h fleet.Host) bool { return slices.Contains(names, h.Name) })
+}
+
+func noUnit(host, unit string, has []fleet.Unit) error {
+	var names []string
+	for _, u := range has {
+		names = append(names, u.Name)
+	}
+	return usage("%s has no unit %q; it has %s", host, unit, cmp.Or(strings.Join(names, ", "), `none under "units:"`))
 }
 
 // unitChoice selects units.

@@ -41,8 +41,27 @@ func (m *model) act(a screen.Act) tea.Cmd {
 		return m.toast(screen.Toast{Bad: true, Text: "cannot " + action.Verb + ": " + why})
 	case asks(action, a.Args):
 		return m.ask(action, a.Targets, a.Args)
+	case action.Looks:
+		return m.startUnasked(action, a)
 	}
 	return m.plan(action, a.Targets, a.Args)
+}
+
+// startUnasked runs an action that changes nothing live, without a dialog.
+func (m *model) startUnasked(action actions.Action, a screen.Act) tea.Cmd {
+	registry, env, runner := m.o.Registry, m.o.Env, m.o.Runner
+	return func() tea.Msg {
+		ctx, cancel := context.WithTimeout(context.Background(), planTime)
+		defer cancel()
+		p, err := registry.Build(ctx, env, action.ID, a.Targets, a.Args)
+		if err == nil {
+			_, err = runner.Start(ctx, p, actions.Approval{Confirmed: true})
+		}
+		if err != nil {
+			return screen.Toast{Bad: true, Text: "cannot " + action.Verb + ": " + oneLine(err)}
+		}
+		return nil
+	}
 }
 
 // why returns the reason an action does not apply to targets, or "" if it does.

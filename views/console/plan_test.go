@@ -12,6 +12,18 @@ import (
 	"ringside/views/screen"
 )
 
+func TestActionThatOnlyLooksNeedsNoDialog(t *testing.T) {
+	r := newRig(t, func(o *Options) {
+		a, _ := o.Registry.Get("container.start")
+		a.ID, a.Looks = "container.look", true
+		o.Registry.Add(a)
+	})
+	r.send(screen.Act{Action: "container.look", Targets: r.home.selection})
+	if len(r.runner.started) != 1 || len(r.dialogs) > 0 {
+		t.Errorf("%d runs, %d dialogs", len(r.runner.started), len(r.dialogs))
+	}
+}
+
 func TestPlanDialog(t *testing.T) {
 	r := newRig(t)
 	for i := range 49 {

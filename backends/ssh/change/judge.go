@@ -48,6 +48,11 @@ func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names 
 	return held, names
 }
 
+// Free returns those of a host's units that no hold covers.
+func (h Holds) Free(host string, units []string) []string {
+	return slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return h[host]+h[host+"/"+unit] != "" })
+}
+
 // Situation holds the inputs to a verdict other than the records.
 type Situation struct {
 	Holds Holds
@@ -91,6 +96,15 @@ func (b *Book) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 	return out
 }
 
+// Count returns the number of hosts in each state. It is much cheaper than Judge.
+func (b *Book) Count(f *Facts, s Situation) map[State]int {
+	out := map[State]int{}
+	for _, h := range b.Hosts {
+		out[b.judge(f, h.Name, s).State]++
+	}
+	return out
+}
+
 func (b *Book) judge(f *Facts, host string, s Situation) Group {
 	r := f.Records[host]
 	p, valid := r.Preview, b.Valid(f, host, s)
@@ -113,7 +127,9 @@ func (b *Book) judge(f *Facts, host string, s Situation) Group {
 	case r.Trouble(s) != "":
 		g.State, g.Says = Failed, r.Trouble(s)
 	case len(r.Owed) > 0:
-		g.State, g.Says = Owing, Owes(r.Owed)
+		if g.State, g.Says = Owing, Owes(r.Owed); len(s.Holds.Free(host, r.Owed)) == 0 {
+			g.Says += "; " + s.Holds[host+"/"+r.Owed[0]]
+		}
 	case r.Applied == f.Revision:
 		g.State, g.Says = Current, "up to date"
 	case p != nil:

@@ -1,0 +1,114 @@
+package apply
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/change"
+)
+
+// lookParams holds everything needed to rebuild a preview.
+type lookParams struct {
+	Change   string   `json:"change"`
+	Revision string   `json:"revision"`
+	Hosts    []string `json:"hosts"`
+}
+
+// previewAction records a preview as a run. The run has one step for all hosts and takes no
+// locks, so a host that hangs in it never keeps a change from the others.
+func previewAction(set func() *Set) actions.Action {
+	return actions.Action{
+		ID: PreviewID, Verb: "preview", Title: "Preview a change", Help: "Show what a change would do on its hosts.", Takes: fleet.KindChange, Looks: true,
+		Args: []actions.Arg{hostsArg, {Name: "reuse", Flag: true, Help: "skip hosts whose preview is still valid"}},
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			b, hosts, err := set().choose(targets[0].Name, args)
+			if err != nil {
+				return nil, err
+			}
+			f, at, err := current(ctx, env, b)
+			if err != nil {
+				return nil, err
+			}
+			p := lookParams{Change: b.Change.Name, Revision: f.Revision}
+			for _, h := range hosts {
+				r := f.Records[h.Name]
+				ready := b.Valid(f, h.Name, at) && len(r.Preview.Effects) > 0 && len(r.Started) == 0
+				if !(ready && args["reuse"] == "true") && !taken(f, h.Name, at) {
+					p.Hosts = append(p.Hosts, h.Name)
+				}
+			}
+			if p.Hosts == nil {
+				return nil, fmt.Errorf("%w: the hosts are on hold or busy", actions.ErrNothingToDo)
+			}
+			return set().lookPlan(env, p)
+		},
+		Rebuild: func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p lookParams
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			return set().lookPlan(env, p)
+		},
+	}
+}
+
+// taken reports whether a host is on hold, or busy with another preview or run.
+func taken(f *change.Facts, host string, at change.Situation) bool {
+	r := f.Records[host]
+	return at.Holds[host] != "" || f.Busy[host] || r.Open && at.Alive[r.Run]
+}
+
+func (s *Set) lookPlan(env *actions.Env, p lookParams) (*actions.Plan, error) {
+	b, err := s.Book(p.Change)
+	if err != nil {
+		return nil, err
+	}
+	on := fleet.Count(len(p.Hosts), "host")
+	if len(p.Hosts) == 1 {
+		on = p.Hosts[0]
+	}
+	plan := &actions.Plan{Kind: PreviewID, Title: fmt.Sprintf("preview %s %s on %s", p.Change, change.Short(p.Revision), on), Steps: []actions.Step{{
+		Target: b.Target(), Name: "preview " + p.Change, Looks: true, Detached: true, Final: "a preview changes nothing that is live",
+		Timeout: limit(b.Change) + 5*time.Minute, // each host runs into its own limit first
+		Done:    func(context.Context) (bool, error) { return false, nil },
+		Do: func(ctx context.Context, progress actions.Progress) error {
+			return s.look(ctx, env, b, p, progress)
+		},
+	}}}
+	plan.Params, err = json.Marshal(p)
+	return plan, err
+}
+
+// look previews the hosts and logs the result, one line for each group. Hosts that have no
+// preview are part of that result: it fails only if none has one, or if a held unit was started.
+func (s *Set) look(ctx context.Context, env *actions.Env, b *change.Book, p lookParams, progress actions.Progress) error {
+	at, err := Present(ctx, env, b)
+	if err != nil {
+		return err
+	}
+	hosts := among(b.Hosts, p.Hosts)
+	if err := s.previewAll(ctx, b, p.Revision, hosts, at, progress); err != nil {
+		return err
+	}
+	f, at, err := current(ctx, env, b)
+	if err != nil {
+		return err
+	}
+	groups := b.Judge(f, hosts, at)
+	for _, g := range groups {
+		progress.Log("%s: %s", fleet.Fold(g.Hosts), g.Text())
+	}
+	switch {
+	case slices.ContainsFunc(hosts, func(h fleet.Host) bool { return len(f.Records[h.Name].Started) > 0 }):
+		return errors.New("a unit is running despite its hold")
+	case !slices.ContainsFunc(groups, func(g change.Group) bool { return g.State != change.Unknown }):
+		return errors.New("it failed on every host")
+	}
+	return nil
+}

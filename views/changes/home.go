@@ -1,0 +1,38 @@
+package changes
+
+import (
+	"cmp"
+	"slices"
+
+	"ringside/actions/apply"
+	"ringside/backends/ssh/change"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+)
+
+// urgency orders the states, starting with the one that most needs attention.
+var urgency = []change.State{change.Failed, change.Applying, change.Previewing, change.Ready, change.Unknown, change.Owing, change.Refused, change.Due, change.Current, change.Held}
+
+var homeSigns = map[change.State]glance.Sign{
+	change.Failed: glance.Bad, change.Applying: glance.Busy, change.Previewing: glance.Busy, change.Ready: glance.Busy,
+	change.Unknown: glance.Unknown, change.Owing: glance.Warn, change.Refused: glance.Warn, change.Due: glance.Off,
+}
+
+// homeLine shows the change that most needs attention in the room's pane on Home.
+func homeLine(set *apply.Set, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
+	if len(set.Books) == 0 {
+		return r, c, false
+	}
+	var all []row
+	for _, b := range set.Books {
+		all = append(all, row{count(b, s), b})
+	}
+	first := slices.MinFunc(all, func(a, b row) int {
+		return cmp.Compare(slices.Index(urgency, a.worst()), slices.Index(urgency, b.worst()))
+	})
+	r = glance.Row{Key: "changes", Target: first.book.Target(), Sign: homeSigns[first.worst()], Cells: []string{"changes"}, Line: "changes  " + first.Name + ": " + first.Says()}
+	if !slices.ContainsFunc(all, func(r row) bool { return r.Hosts == 0 || r.States[change.Current] < r.Hosts }) {
+		r.Line = "changes  all up to date"
+	}
+	return r, c, true // no census: changes are read from local files
+}
