@@ -36,6 +36,7 @@ type Controller struct {
 
 	closing context.Context // done when the controller is closed
 	shut    context.CancelFunc
+	linger  time.Duration // how long Close waits for the BMC
 
 	choosing turn // held during protocol detection
 	mu       sync.Mutex
@@ -56,7 +57,7 @@ type Controller struct {
 // newController returns the controller for h, which must have a BMC. It does not connect
 // until first use. s is the set's secret cache.
 func newController(h fleet.Host, cred fleet.Credential, s *secrets) *Controller {
-	c := &Controller{host: h, cred: cred, secrets: s, refresh: make(chan struct{}, 1), choosing: newTurn()}
+	c := &Controller{host: h, cred: cred, secrets: s, refresh: make(chan struct{}, 1), choosing: newTurn(), linger: closeLimit}
 	c.closing, c.shut = context.WithCancel(context.Background())
 	return c
 }
@@ -200,7 +201,7 @@ func (c *Controller) Close(ctx context.Context) error {
 	i, r := c.ipmi, c.redfish
 	c.driver, c.ipmi, c.redfish = nil, nil, nil
 	c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, closeLimit)
+	ctx, cancel := context.WithTimeout(ctx, c.linger)
 	defer cancel()
 	var err error
 	if i != nil {

@@ -51,7 +51,7 @@ func newFake(t *testing.T, plain bool) *fake {
 // listen opens a port for the service.
 func (f *fake) listen(t *testing.T, plain bool, conf *tls.Config) {
 	f.Server = httptest.NewUnstartedServer(f)
-	b := &fleet.BMC{Credential: "sim", Driver: "redfish", Plain: plain}
+	b := &fleet.BMC{Credential: "sim", Driver: "redfish", Plain: plain, Timeout: patience}
 	if plain {
 		f.Start()
 	} else {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	lab "ringside/backends/lab/bmc"
 )
@@ -31,6 +32,7 @@ func TestForgedAnswers(t *testing.T) {
 		}
 		return append([]byte{6, 0, 0xff, 7, 6, 0, 0xa3, 0xa2, 0xa1, 0xa0, 9, 0, 0, 0, byte(len(body)), 0}, body...)
 	}
+	sessionWaits(c, 5*time.Second) // the flood may overflow the socket's buffer
 	random := rand.New(rand.NewPCG(1, 2))
 	r.set(nil, func(p []byte) [][]byte {
 		var out [][]byte

@@ -239,7 +239,7 @@ func TestIPMIAccounts(t *testing.T) {
 func TestSlowIPMI(t *testing.T) {
 	t.Parallel()
 	l := start(t, fast, lab.Spec{Name: "sw001"})
-	const wait = 100 * time.Millisecond
+	const wait = 250 * time.Millisecond
 	r, h, err := newRelay(l.Hosts()[0], wait)
 	must(t, err)
 	t.Cleanup(r.close)

@@ -13,7 +13,9 @@ import (
 
 const patience = 60 * time.Second
 
+// opened closes a controller at the end of the test, however long its BMC takes to confirm.
 func opened(t testing.TB, c *Controller) *Controller {
+	c.linger = patience
 	t.Cleanup(func() {
 		if err := c.Close(context.Background()); err != nil {
 			t.Error(err)
@@ -61,14 +63,28 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// patient gives a controller a timeout longer than the test, so that any call that returns
-// was cancelled.
-func patient(c *Controller) {
+// brief is the timeout for a request that must go unanswered. All others get patience, so
+// that a busy machine causes neither failures nor retransmissions.
+const brief = 200 * time.Millisecond
+
+// waits sets an idle controller's timeout for requests, except those of an open IPMI session.
+func waits(c *Controller, d time.Duration) {
 	i, r := c.drivers()
 	if i != nil {
-		i.wait = time.Hour
+		i.wait = d
 	}
 	if r != nil {
-		r.wire.TLSHandshakeTimeout, r.wire.ResponseHeaderTimeout = time.Hour, time.Hour
+		r.wire.TLSHandshakeTimeout, r.wire.ResponseHeaderTimeout = d, d
 	}
 }
+
+// sessionWaits sets the timeout of an idle controller's open IPMI session, if it has one.
+func sessionWaits(c *Controller, d time.Duration) {
+	if i, _ := c.drivers(); i != nil && i.session != nil {
+		i.session.client.WithTimeout(d)
+	}
+}
+
+// patient gives a controller a timeout longer than the test, so that any call that returns
+// was cancelled.
+func patient(c *Controller) { waits(c, time.Hour) }

@@ -14,12 +14,21 @@ type bmcs struct {
 	*Set
 }
 
+// Hosts returns the lab's hosts, with patience as their timeout.
+func (l bmcs) Hosts() []fleet.Host {
+	hosts := l.BMCs.Hosts()
+	for _, h := range hosts {
+		h.BMC.Timeout = patience
+	}
+	return hosts
+}
+
 // start starts a lab with no spontaneous events. speed applies to requested actions.
 func start(t testing.TB, speed float64, hosts ...lab.Spec) bmcs {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Hosts: hosts, Seed: 7, Speed: speed})
 	must(t, err)
-	s := NewSet(&fleet.Fleet{Hosts: l.Hosts(), Credentials: l.Credentials()})
+	s := NewSet(&fleet.Fleet{Hosts: bmcs{BMCs: l}.Hosts(), Credentials: l.Credentials()})
 	t.Cleanup(func() {
 		s.Close()
 		if err := l.Close(); err != nil {

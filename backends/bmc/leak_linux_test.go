@@ -19,6 +19,9 @@ func TestNothingLeaks(t *testing.T) {
 	l := start(t, 1, hosts...)
 	round := func() {
 		s := NewSet(&fleet.Fleet{Hosts: l.Hosts(), Credentials: l.Credentials()})
+		for _, c := range s.All() {
+			c.linger = patience
+		}
 		s.Sweep(soon(t), nil, 20, func(_ string, _ *Facts, err error) { must(t, err) })
 		s.Close()
 	}

@@ -21,22 +21,24 @@ func TestLivePower(t *testing.T) {
 	c := s.controller(nil)
 	must(t, c.Switch(soon(t), TurnOn))
 	for _, row := range []struct {
-		verb Verb
-		want []Power // sequentially
+		verb        Verb
+		first, then Power // the simulator stays in first for a second or more
 	}{
-		{ForceOff, []Power{Off}},
-		{TurnOn, []Power{On}},
-		{SoftOff, []Power{On, Off}},
-		{TurnOn, []Power{On}},
-		{Cycle, []Power{Off, On}},
-		{Reset, []Power{On}},
+		{ForceOff, Off, Off},
+		{TurnOn, On, On},
+		{SoftOff, On, Off},
+		{TurnOn, On, On},
+		{Cycle, Off, On},
+		{Reset, On, On},
 	} {
+		began := time.Now()
 		must(t, c.Switch(soon(t), row.verb))
-		for _, want := range row.want {
-			becomes(t, c, want)
-			if f := status(t, c); want != Off && f.Power != s.tool("power", "status") {
-				t.Errorf("%s: ringside says %s", row.verb, f.Power)
-			}
+		if got := status(t, c).Power; got != row.first && time.Since(began) < 900*time.Millisecond {
+			t.Errorf("%s: at first %s", row.verb, got)
+		}
+		becomes(t, c, row.then)
+		if got := s.tool("power", "status"); got != row.then {
+			t.Errorf("%s: ipmitool says %s", row.verb, got)
 		}
 	}
 	if f := status(t, c); f.Driver != "ipmi" || f.Suite != 3 || f.Host != "sim001" || f.Health != OK {
@@ -47,7 +49,7 @@ func TestLivePower(t *testing.T) {
 // tool reads the power state with ipmitool.
 func (s simulator) tool(args ...string) Power {
 	s.t.Helper()
-	cmd := exec.Command("ipmitool", append([]string{"-I", "lanplus", "-H", s.address, "-U", "admin", "-E", "-C", "3"}, args...)...)
+	cmd := exec.Command("ipmitool", append([]string{"-I", "lanplus", "-H", s.address, "-U", "admin", "-E", "-C", "3", "-N", "20"}, args...)...)
 	cmd.Env = append(os.Environ(), "IPMITOOL_PASSWORD=secret")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
@@ -128,10 +130,13 @@ func TestLiveSilent(t *testing.T) {
 	c := s.controller(nil)
 	status(t, c)
 	thaw := s.freeze()
+	sessionWaits(c, brief)
+	waits(c, brief)
 	_, err := c.Status(soon(t))
 	if e := trouble(t, err); e.Trouble != Silent {
 		t.Errorf("%+v", e)
 	}
+	waits(c, patience)
 	ctx, cancel := context.WithCancel(soon(t))
 	time.AfterFunc(100*time.Millisecond, cancel)
 	if _, err = c.Status(ctx); !errors.Is(err, context.Canceled) {

@@ -99,7 +99,7 @@ func (s simulator) kill() {
 func (s simulator) start() { s.t.Helper(); s.rig("start", strconv.Itoa(s.number)) }
 
 func (s simulator) host(change func(*fleet.BMC)) fleet.Host {
-	b := &fleet.BMC{Address: s.address, Port: 623, Credential: "sim", Driver: "ipmi"}
+	b := &fleet.BMC{Address: s.address, Port: 623, Credential: "sim", Driver: "ipmi", Timeout: patience}
 	if change != nil {
 		change(b)
 	}

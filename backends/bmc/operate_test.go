@@ -115,7 +115,8 @@ func TestSensors(t *testing.T) {
 }
 
 func TestEvents(t *testing.T) {
-	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
+	const slow = 0.01 // the processor must not overheat and add an event
+	each(t, slow, func(t *testing.T, c *Controller, b *lab.BMC) {
 		b.Set(lab.SupplyFault, true)
 		b.Set(lab.FanFault, true)
 		all, err := c.Events(soon(t), 1000)
@@ -212,6 +213,8 @@ func TestCare(t *testing.T) {
 			t.Errorf("%+v", f)
 		}
 		must(t, c.RestartBMC(soon(t)))
+		waits(c, ipmiWait) // it drops what arrives while it restarts
+		sessionWaits(c, brief)
 		until(t, "it is away", func() bool { _, err := c.Status(soon(t)); return err != nil || b.Counters().Opened > 1 })
 		until(t, "it is back", func() bool { _, err := c.Status(soon(t)); return err == nil })
 	})

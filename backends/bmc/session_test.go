@@ -15,8 +15,7 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// All calls share one session, and a read is one datagram or request. On a busy machine, a
-// late response may cause a retry.
+// All calls share one session, and a read is one datagram or request.
 func TestOneSession(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		status(t, c)
@@ -25,16 +24,16 @@ func TestOneSession(t *testing.T) {
 			status(t, c)
 		}
 		after := b.Counters()
-		const late = 3
-		if d := after.Datagrams - before.Datagrams; !redfishOnly(c) && (d < 50 || d > 50+late) {
+		if d := after.Datagrams - before.Datagrams; !redfishOnly(c) && d != 50 {
 			t.Errorf("%d datagrams for 50 reads", d)
 		}
-		if d := after.Total() - before.Total(); d < 50 || d > 50+late {
+		if d := after.Total() - before.Total(); d != 50 {
 			t.Errorf("%d commands for 50 reads", d)
 		}
-		if after.Opened != 1 || after.Connections > 1+late {
+		if after.Opened != 1 || after.Connections > 1 {
 			t.Errorf("%d sessions, %d connections", after.Opened, after.Connections)
 		}
+		c.linger = patience
 		must(t, c.Close(soon(t)))
 		must(t, c.Close(soon(t)))
 		if n := b.Counters(); n.Open != 0 || n.Closed != 1 {
@@ -89,24 +88,26 @@ func TestLostDatagrams(t *testing.T) {
 
 	lost := 0
 	r.set(func([]byte) bool { lost++; return lost > 1 }, nil) // the first request
+	sessionWaits(c, ipmiWait)
 	status(t, c)
-	if lost < 2 {
-		t.Errorf("the read was sent %d times", lost)
-	}
-
-	sent, answers := 0, 0
-	r.set(func([]byte) bool { sent++; return true }, func(p []byte) [][]byte { // the response to the second request, after the read
-		if answers++; answers == 2 {
+	sessionWaits(c, patience)
+	r.set(nil, func(p []byte) [][]byte { // the response to the command, not to the read before it
+		if b.Counters().Commands["Chassis Control"] > 0 {
 			return nil
 		}
 		return [][]byte{p}
 	})
+	if lost < 2 {
+		t.Errorf("the read was sent %d times", lost)
+	}
+	waits(c, ipmiWait)
 	began := time.Now()
 	e := trouble(t, c.Switch(soon(t), Reset))
 	if e.Trouble != Silent || !strings.Contains(e.Why, "the command may still have run") {
 		t.Errorf("%+v", e)
 	}
 	r.set(nil, nil)
+	waits(c, patience)
 	if n := b.Counters().Commands["Chassis Control"]; n != 1 {
 		t.Errorf("Chassis Control arrived %d times: %v", n, b.Counters().Commands)
 	}
@@ -137,7 +138,9 @@ func TestLateChallenge(t *testing.T) {
 		}
 		return [][]byte{held, p}
 	})
+	waits(c, 5*time.Second) // once for the challenge, but also for every other answer
 	status(t, c)
+	r.set(nil, nil)
 	if n := b.Counters(); late != 2 || n.Opened != 1 {
 		t.Errorf("%d challenges were late, %+v", late, n)
 	}
@@ -150,6 +153,7 @@ func TestForgottenSession(t *testing.T) {
 		status(t, c)
 		b.Set(lab.SessionsFull, true) // ends our session
 		b.Set(lab.SessionsFull, false)
+		sessionWaits(c, brief)
 		must(t, c.Switch(soon(t), ForceOff))
 		until(t, "off", func() bool { return b.Power() == "Off" })
 		if n := b.Counters(); n.Open != 1 || n.Opened != 2 {

@@ -46,6 +46,12 @@ func TestTroubles(t *testing.T) {
 						status(t, c)
 					}
 					b.Set(row.fault, true)
+					if want != Booting { // which keeps the session, and answers
+						sessionWaits(c, brief)
+					}
+					if want == Silent {
+						waits(c, brief)
+					}
 					var f *Facts
 					var err error
 					until(t, "the trouble is "+string(want), func() bool { f, err = c.Status(soon(t)); return troubleOf(err) == want })
@@ -76,6 +82,8 @@ func TestRecovery(t *testing.T) {
 			status(t, c)
 		}
 		b.Restart(0)
+		waits(c, ipmiWait) // it drops what arrives while it restarts
+		sessionWaits(c, brief)
 		until(t, "it is back", func() bool { _, err := c.Status(soon(t)); return err == nil })
 	})
 }
@@ -109,7 +117,7 @@ func TestSlots(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		var others []*Controller
 		for range 4 {
-			o := newController(c.host, c.cred, c.secrets)
+			o := opened(t, newController(c.host, c.cred, c.secrets))
 			status(t, o)
 			others = append(others, o)
 		}

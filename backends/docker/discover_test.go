@@ -167,10 +167,7 @@ func TestConnectErrors(t *testing.T) {
 	must(t, err)
 	l.(*net.UnixListener).SetUnlinkOnClose(false)
 	l.Close()
-	tcp, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	closed := tcp.Addr().String()
-	tcp.Close()
+	const closed = "127.0.0.1:1"
 	t.Setenv("DOCKER_CONFIG", dir)
 	for want, spec := range map[string]fleet.Engine{
 		"does not exist":              {Address: "unix://" + dir + "/none.sock"},

@@ -20,6 +20,7 @@ import (
 // it returns is a *fleet.Error.
 type Engine struct {
 	spec      fleet.Engine
+	beatLimit time.Duration // timeout for a heartbeat
 	refresh   chan struct{} // signals Watch to refresh now
 	lookList  chan struct{} // signals the list watcher that looked has changed
 	lookStats chan struct{} // the same for the stats poller
@@ -38,7 +39,7 @@ type Engine struct {
 
 // New returns an Engine. It does not connect until first use.
 func New(spec fleet.Engine) *Engine {
-	return &Engine{spec: spec, refresh: make(chan struct{}, 1), lookList: make(chan struct{}, 1), lookStats: make(chan struct{}, 1)}
+	return &Engine{spec: spec, beatLimit: heartbeatLimit, refresh: make(chan struct{}, 1), lookList: make(chan struct{}, 1), lookStats: make(chan struct{}, 1)}
 }
 
 // Spec returns the engine's configuration.

@@ -192,6 +192,7 @@ func TestWatchBursts(t *testing.T) {
 func TestWatchSilence(t *testing.T) {
 	t.Parallel()
 	f, e := startFake(t, "1.41", 3)
+	e.beatLimit = heartbeatLimit
 	s, _ := watchIt(t, e)
 	until(t, "first list", func() bool { return s.facts(e) != nil })
 	f.silent.Store(true)

@@ -57,10 +57,10 @@ func TestLiveSSH(t *testing.T) {
 	if len(pids) != 1 {
 		t.Fatalf("%d ssh processes for one engine", len(pids))
 	}
-	at := time.Now()
+	at, before := time.Now(), s.count()
 	must(t, syscall.Kill(pids[0], syscall.SIGKILL))
-	until(t, "the loss is reported", func() bool { return s.get(e.Name()).Err != nil })
-	t.Logf("ssh killed: reported after %v as: %v", time.Since(at), s.get(e.Name()).Err)
+	until(t, "the loss is reported", func() bool { return s.failure(e.Name(), before) != nil })
+	t.Logf("ssh killed: reported after %v as: %v", time.Since(at), s.failure(e.Name(), before))
 	until(t, "recovery", func() bool { return s.get(e.Name()).Err == nil && len(children(t)) == 1 })
 	t.Logf("recovered %v after the kill", time.Since(at))
 }
@@ -68,6 +68,8 @@ func TestLiveSSH(t *testing.T) {
 func TestLiveSSHRefused(t *testing.T) {
 	spec := sshSpec(t)
 	real := liveEnv(t, "RINGSIDE_SSH")
+	defer func(d time.Duration) { saysWithin = d }(saysWithin)
+	saysWithin = patience
 	program := func(t *testing.T, options string) {
 		f := filepath.Join(t.TempDir(), "ssh")
 		must(t, os.WriteFile(f, fmt.Appendf(nil, "#!/bin/sh\nexec %s %s \"$@\"\n", real, options), 0o755))

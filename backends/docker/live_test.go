@@ -43,8 +43,11 @@ func live(t testing.TB, name string) *Engine {
 	return opened(t, fleet.Engine{Name: "eng-" + strings.ToLower(name), Site: "lab", Environment: "development", Address: liveEnv(t, "RINGSIDE_TEST_ENGINE_"+name)})
 }
 
+// opened returns an engine that a busy machine does not make look dead. Tests of silence
+// restore beatLimit.
 func opened(t testing.TB, spec fleet.Engine) *Engine {
 	e := New(spec)
+	e.beatLimit = patience
 	t.Cleanup(func() {
 		if err := e.Close(); err != nil {
 			t.Error(err)
@@ -142,6 +145,19 @@ func (s *sink) get(source string) fleet.Reading {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.last[source]
+}
+
+// failure returns the first error of a source after that many readings, even if it has
+// recovered since.
+func (s *sink) failure(source string, after int) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.all[after:] {
+		if r.Source == source && r.Err != nil {
+			return r.Err
+		}
+	}
+	return nil
 }
 
 func (s *sink) count() int {

@@ -68,7 +68,7 @@ func TestLiveList(t *testing.T) {
 }
 
 func TestLiveEvents(t *testing.T) {
-	e := live(t, "A")
+	e := live(t, "D") // on a shared engine, the facts never stay the same
 	s, _ := watchIt(t, e)
 	until(t, "first list", func() bool { return s.facts(e) != nil })
 	id := create(t, e, func(c *container.Config, _ *container.HostConfig) {
@@ -103,7 +103,7 @@ func TestLiveEvents(t *testing.T) {
 	still := s.get(e.Name())
 	until(t, "facts that stay while their age moves on", func() bool {
 		now := s.get(e.Name())
-		if now.Facts != still.Facts { // other tests use this engine as well
+		if now.Facts != still.Facts { // late events of the removal
 			still = now
 		}
 		return now.At.After(still.At)
@@ -179,6 +179,7 @@ func TestLiveEngineKilled(t *testing.T) {
 // A hung engine keeps its connections open but never responds.
 func TestLiveEngineHangs(t *testing.T) {
 	e := live(t, "D")
+	e.beatLimit = heartbeatLimit
 	s, _ := watchIt(t, e)
 	until(t, "first list", func() bool { return s.facts(e) != nil })
 	b, err := os.ReadFile(liveEnv(t, "RINGSIDE_TEST_DIR") + "/D/docker.pid")

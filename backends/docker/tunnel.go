@@ -131,7 +131,7 @@ func (t *tunnel) trouble() *reason {
 
 // saysWithin is how close in time ssh's message must be to a broken connection. An older
 // message was about a different connection.
-const saysWithin = 500 * time.Millisecond
+var saysWithin = 500 * time.Millisecond
 
 func (t *tunnel) start() (*sshRun, error) {
 	t.mu.Lock()

@@ -212,7 +212,7 @@ func (w *watcher) take() (ids []string, images bool) {
 func (w *watcher) heartbeat(ctx context.Context, cancel context.CancelCauseFunc) {
 	for pause(ctx, retry.OnBeat(0, heartbeatPause)) == nil {
 		at := time.Now()
-		limited, done := context.WithTimeout(ctx, heartbeatLimit)
+		limited, done := context.WithTimeout(ctx, w.beatLimit)
 		_, err := w.cl.Ping(limited, client.PingOptions{})
 		done()
 		switch {

@@ -36,7 +36,7 @@ func newRinged(t *testing.T) *ringed {
 	t.Cleanup(func() { l.Close() })
 	r := &ringed{t: t, lab: l, fleet: &fleet.Fleet{}, store: watch.NewStore()}
 	l.Fleet(r.fleet)
-	r.fleet.Clusters[0].Recon.Timeout = 5 * time.Second // allow for a busy machine
+	r.fleet.Clusters[0].Recon.Timeout = time.Minute // allow for a busy machine
 	r.Cluster = swift.New(r.fleet, r.fleet.Clusters[0])
 	return r
 }
@@ -137,12 +137,16 @@ func TestSwiftProblems(t *testing.T) {
 			want: []string{"warning objects: object replication: sw# finished its last pass # h ago"}},
 		"a wrong clock": {fault: func(c *lab.Cluster) { c.Skew("sw008", 90*time.Second) },
 			want: []string{"warning objects/sw008: its clock is off by # min"}},
-		"the proxy hangs": {fault: func(c *lab.Cluster) { c.HangProxy(true) },
+		"the proxy hangs": {again: true, fault: func(c *lab.Cluster) { c.HangProxy(true) },
 			want: []string{"critical objects: proxy #.#.#.#:# does not answer"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRinged(t)
+			if name == "the proxy hangs" { // needs a timeout, so watch until the nodes have answered within it
+				r.fleet.Clusters[0].Recon.Timeout = 2 * time.Second
+				r.Cluster = swift.New(r.fleet, r.fleet.Clusters[0])
+			}
 			slices.Sort(tt.want)
 			want := strings.Join(tt.want, "\n")
 			if tt.again {

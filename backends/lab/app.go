@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet/safe"
+	"ringside/backends/lab/ports"
 )
 
 // Release describes the behaviour of one tag of a service's image.
@@ -42,6 +43,7 @@ type app struct {
 	version string
 	release Release
 	server  *http.Server
+	port    net.Listener
 	ctx     context.Context // cancelled when the app stops
 	cancel  context.CancelFunc
 	served  atomic.Int64 // user requests
@@ -66,7 +68,7 @@ func (e *Engine) bind(c *instance) error {
 	}
 	a := &app{engine: e, c: c, name: c.name, version: tag, release: e.lab.releaseOf(repo, tag), streams: map[net.Conn]bool{}}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	a.server = &http.Server{Handler: a}
+	a.server, a.port = &http.Server{Handler: a}, ln
 	c.app = a
 	e.lab.apps.Add(1)
 	safe.Go("lab app "+c.name, func() {
@@ -85,6 +87,8 @@ func (e *Engine) unbind(c *instance) {
 	c.app = nil
 	a.cancel()
 	a.server.Close()
+	a.port.Close() // the server knows it only once Serve runs
+	ports.Settle()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for conn := range a.streams {

@@ -209,9 +209,15 @@ func (s *side) record() map[string]any {
 		must("inspect", err)
 		return in.Container.State.Health.Status == "healthy"
 	}
-	for deadline := time.Now().Add(60 * time.Second); !health() && time.Now().Before(deadline); {
-		time.Sleep(20 * time.Millisecond)
+	// Once it is healthy and has logged, the program also handles signals.
+	ready := func() {
+		for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+			if _, log := s.call(http.MethodGet, c+"/logs?stdout=1&tail=1"); health() && strings.Contains(string(log), "after the long line") {
+				return
+			}
+		}
 	}
+	ready()
 	maps.Copy(out, map[string]any{
 		"list running":    s.tree(`/containers/json?filters={"name":["` + s.name + `"]}`),
 		"inspect running": s.tree(c + "/json"),
@@ -252,9 +258,13 @@ func (s *side) record() map[string]any {
 	out["pause again"] = s.refused("POST", c+"/pause")
 	out["start paused"] = s.refused("POST", c+"/start")
 	out["remove paused"] = s.refused("DELETE", c)
-	for _, path := range []string{"/unpause", "/restart?t=2", "/kill", "/start", "/stop?t=2", "/rename?name=" + s.name + "-2"} {
+	for _, path := range []string{"/unpause", "/restart?t=60", "/kill", "/start", "/stop?t=60", "/rename?name=" + s.name + "-2"} {
 		if status, b := s.call("POST", "/containers/"+s.id+path); status >= 300 {
 			t.Fatalf("%s: %d %s", path, status, b)
+		}
+		if path == "/start" {
+			s.started(s.name)
+			ready()
 		}
 	}
 	out["inspect exited"] = s.tree("/containers/" + s.id + "/json")
@@ -316,7 +326,8 @@ func (s *side) events(since time.Time, out map[string]any) {
 		names = append(names, action)
 		out["event "+action] = v
 	}
-	out["events"] = exactly(strings.Join(names, " "))
+	// A real engine reports these two from different goroutines.
+	out["events"] = exactly(strings.ReplaceAll(strings.Join(names, " "), "stop die", "die stop"))
 }
 
 // hostPort is a free port, shared by both engines so that their responses match.

@@ -11,7 +11,6 @@ package lab
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"sync"
@@ -19,6 +18,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/ports"
 	"ringside/backends/lab/registry"
 	"ringside/backends/lab/sshd"
 	"ringside/backends/lab/swift"
@@ -44,7 +44,7 @@ type Lab struct {
 	ownDir   string // removed on Close
 	engines  []*Engine
 	services []*labService
-	blocks   []net.Listener // reserve the services' ports
+	ports    ports.Set      // of the services
 	apps     sync.WaitGroup // running apps
 	bmcs     *bmc.BMCs
 	cluster  *swift.Cluster // nil if there is none

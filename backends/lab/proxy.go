@@ -22,6 +22,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
+	"ringside/backends/lab/ports"
 )
 
 // Proxy simulates HAProxy in front of a service. It routes requests using a map of hosts to
@@ -88,6 +89,11 @@ func newProxy(l *Lab, name string, backends map[string][]string, colours map[str
 	if err := os.WriteFile(p.mapFile, []byte(text.String()), 0o644); err != nil {
 		return nil, err
 	}
+	port, err := l.ports.Free() // reserved, so that a stopped proxy gets it back
+	if err != nil {
+		return nil, err
+	}
+	p.address = fmt.Sprint("127.0.0.1:", port)
 	return p, p.start()
 }
 
@@ -97,15 +103,10 @@ func (p *Proxy) start() error {
 	if p.running != nil {
 		return nil
 	}
-	at := p.address
-	if at == "" {
-		at = "127.0.0.1:0"
-	}
-	ln, err := net.Listen("tcp", at)
+	ln, err := net.Listen("tcp", p.address)
 	if err != nil {
 		return err
 	}
-	p.address = ln.Addr().String()
 	if p.network == "unix" {
 		os.Remove(p.socket)
 	}
@@ -143,6 +144,7 @@ func (p *Proxy) Stop() {
 	r.admin.Close()
 	r.front.Close()
 	r.wg.Wait()
+	ports.Settle()
 }
 
 // Start restarts a stopped proxy, rereading its map file. It panics if its addresses cannot
@@ -270,7 +272,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // upstreams uses a new connection for each request, so that a stopping server cannot close a
 // reused one.
-var upstreams = &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}
+var upstreams = &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext}
 
 func (b *backend) forward(w http.ResponseWriter, r *http.Request) {
 	server := b.pick()

@@ -7,12 +7,9 @@ import (
 	"io"
 	"log"
 	"math"
-	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"time"
 
@@ -76,40 +73,15 @@ func (l *Lab) prepareServices() error {
 	return nil
 }
 
-// Service ports lie above the BMCs' ports and below the ephemeral range, because a port that
-// is free now must still be free when a container starts. They are allocated in blocks.
-// Listening on a block's first port reserves the rest, so labs in different processes do not
-// collide.
-const (
-	firstPort = 30_000
-	portCount = 2_700
-	portBlock = 16
-)
-
 // freePorts reserves n loopback ports until the lab is closed.
 func (l *Lab) freePorts(n int) (out []int, err error) {
-	for tries := 0; len(out) < n && tries < 500; tries++ {
-		first := firstPort + portBlock*rand.IntN(portCount/portBlock)
-		ln, e := listen(first)
-		if err = e; e != nil {
-			continue
+	out = make([]int, n)
+	for i := range out {
+		if out[i], err = l.ports.Free(); err != nil {
+			return nil, err
 		}
-		l.blocks = append(l.blocks, ln)
-		for port := first + 1; port < first+portBlock && len(out) < n; port++ {
-			if ln, e := listen(port); e == nil {
-				ln.Close()
-				out = append(out, port)
-			}
-		}
-	}
-	if len(out) < n {
-		return nil, err
 	}
 	return out, nil
-}
-
-func listen(port int) (net.Listener, error) {
-	return net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 }
 
 // startServices starts the proxies and the traffic.
@@ -216,9 +188,7 @@ func (l *Lab) stopServices() {
 		e.mu.Unlock()
 	}
 	l.apps.Wait()
-	for _, ln := range l.blocks {
-		ln.Close()
-	}
+	l.ports.Close()
 }
 
 // Proxies returns a service's proxies in switch order.

@@ -168,7 +168,10 @@ func killed(t *testing.T, b *proxy, at int64, from, to, repository string) {
 		}
 		select {
 		case err := <-ended:
-			t.Fatalf("the copy ended by itself: %v", err)
+			if _, up, _ := b.counts(); err != nil || up < at {
+				t.Fatalf("the copy ended by itself: %v", err)
+			}
+			return // it was faster than this loop
 		default:
 		}
 		if time.Now().After(deadline) {

@@ -18,6 +18,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringside/backends/fleet"
@@ -139,12 +140,7 @@ func TestTroubles(t *testing.T) {
 		_, err := New(s, nil).Digest(r.ctx, "team/web", "1")
 		return err
 	}
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	nobody := closed.Addr().String()
-	closed.Close()
+	const nobody = "127.0.0.1:1"
 	spec := func(change func(*fleet.Registry)) fleet.Registry {
 		s := r.spec(r.a)
 		change(&s)
@@ -319,7 +315,9 @@ func TestRetryAfter(t *testing.T) {
 			t.Errorf("%q: %v", text, got)
 		}
 	}
-	if got := retryAfter(time.Now().Add(90 * time.Second).UTC().Format(http.TimeFormat)); got < 88*time.Second || got > 90*time.Second {
-		t.Errorf("a date: %v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		if got := retryAfter(time.Now().Add(90 * time.Second).UTC().Format(http.TimeFormat)); got != 90*time.Second {
+			t.Errorf("a date: %v", got)
+		}
+	})
 }

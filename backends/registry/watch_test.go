@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/registry"
@@ -147,11 +149,20 @@ func (r *rig) watch(s *Sync) *collect {
 	return c
 }
 
-// facts returns the latest facts, or nil if there are none or the last sweep failed.
-func (c *collect) facts() *Facts {
+// last returns the latest reading of a source.
+func (c *collect) last(source string) fleet.Reading {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	f, _ := c.names["registry/tyo-sha"].Facts.(*Facts)
+	return c.names[source]
+}
+
+// swept waits for facts that meet a condition. It skips the progress of a slow first sweep.
+func (c *collect) swept(what string, ok func(*Facts) bool) (f *Facts) {
+	c.t.Helper()
+	c.t.until(what, func() bool {
+		f, _ = c.last("registry/tyo-sha").Facts.(*Facts)
+		return f != nil && !f.Swept.IsZero() && (ok == nil || ok(f))
+	})
 	return f
 }
 
@@ -163,8 +174,7 @@ func TestWatch(t *testing.T) {
 	r.push("team/web", "2", kib)
 	s := r.sync(nil)
 	c := r.watch(s)
-	r.until("first look", func() bool { return c.facts() != nil })
-	f := c.facts()
+	f := c.swept("first look", nil)
 	wants(t, "first", states(f), "team/web 1=equal 2=missing")
 	two, _ := f.Find("team/web", "2")
 	if !two.Older || two.Since.IsZero() || !f.LastMatch.IsZero() || f.Swept.IsZero() || f.Next.Before(f.Swept) || s.Latest() != f {
@@ -174,16 +184,14 @@ func TestWatch(t *testing.T) {
 	r.copy(s.Copier(f), "team/web", "2")
 	r.push("team/web", "3", kib)
 	s.Touched("team/web")
-	r.until("touched", func() bool { return c.facts() != f })
-	f = c.facts()
+	f = c.swept("touched", func(f *Facts) bool { _, found := f.Find("team/web", "3"); return found })
 	wants(t, "after a copy", states(f), "team/web 1=equal 2=equal 3=missing")
 	if three, _ := f.Find("team/web", "3"); three.Older || !f.LastMatch.IsZero() {
 		t.Errorf("%+v", three)
 	}
 	r.copy(s.Copier(f), "team/web", "3")
 	s.Refresh()
-	r.until("everything is there", func() bool { return c.facts().Counts.Behind() == 0 })
-	f = c.facts()
+	f = c.swept("everything is there", func(f *Facts) bool { return f.Counts.Behind() == 0 })
 	if f.LastMatch.IsZero() {
 		t.Error("the match was not seen")
 	}
@@ -192,49 +200,61 @@ func TestWatch(t *testing.T) {
 	before, _ := f.Find("team/web", "3")
 	r.b.Stop()
 	s.Refresh()
-	r.until("the failure", func() bool { return c.facts() == nil })
-	if err := c.names["registry/tyo-sha"].Err; fleet.TroubleOf(err) != Refused {
-		t.Error(err)
-	}
+	r.until("the failure", func() bool { return fleet.TroubleOf(c.last("registry/tyo-sha").Err) == Refused })
 	if err := r.b.Resume(); err != nil {
 		t.Fatal(err)
 	}
-	r.until("it is back", func() bool { return c.facts() != nil })
-	if after, _ := c.facts().Find("team/web", "3"); after != before {
+	if after, _ := c.swept("it is back", nil).Find("team/web", "3"); after != before {
 		t.Errorf("%+v, before %+v", after, before)
 	}
 }
 
+// A watched sync reports what its copies send, and then falls silent.
 func TestActivity(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, lab.Options{}, lab.Options{})
 	r.push("team/web", "1", 500*kib)
-	s := r.sync(func(s *fleet.Sync) { s.Bandwidth = 2 << 20 })
+	s := r.sync(nil)
 	c := r.watch(s)
-	r.until("first look", func() bool { return c.facts() != nil })
-	r.copy(s.Copier(c.facts()), "team/web", "1")
+	r.copy(s.Copier(c.swept("first look", nil)), "team/web", "1")
 	r.until("the last report", func() bool {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		a, _ := c.names["registry/tyo-sha/activity"].Facts.(*Activity)
-		return a != nil && a.Transfers == nil && a.Rate == 0
+		a, _ := c.last("registry/tyo-sha/activity").Facts.(*Activity)
+		return a != nil && a.Transfers == nil && a.Rate == 0 && a.Sent >= 6*500*kib
 	})
-	c.stop()
-	moving, fastest, most := 0, 0.0, 0
-	for _, x := range c.all {
-		a, ok := x.Facts.(*Activity)
-		if !ok {
-			continue
+}
+
+// Two transfers move at 1 MB/s each for two seconds.
+func TestActivityRate(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newActivity("s")
+		both := []*Transfer{a.begin(Transfer{Size: 2 << 20, State: Sending}), a.begin(Transfer{Size: 2 << 20, State: Sending})}
+		reports := make(chan *Activity)
+		go a.watch(t.Context(), "s", func(x fleet.Reading) {
+			select {
+			case reports <- x.Facts.(*Activity):
+			case <-t.Context().Done():
+			}
+		})
+		for left := 2*time.Second - activityEvery; left >= 0; left -= activityEvery {
+			synctest.Wait()
+			for _, tr := range both {
+				a.update(tr, func(tr *Transfer) { tr.Done += 256 * kib })
+			}
+			if got := <-reports; got.Rate != 2<<20 || len(got.Transfers) != 2 || got.ETA != left {
+				t.Errorf("with %v left: %+v", left, got)
+			}
 		}
-		if a.Rate > 0 {
-			moving++
+		a.end(both[0])
+		a.end(both[1])
+		last := <-reports
+		for last.Rate > 0 {
+			last = <-reports
 		}
-		fastest, most = max(fastest, a.Rate), max(most, len(a.Transfers))
-	}
-	last := c.names["registry/tyo-sha/activity"].Facts.(*Activity)
-	if moving < 3 || fastest < 1<<20 || fastest > 5<<20 || most < 2 || last.Sent < 6*500*kib || len(last.History) == 0 {
-		t.Errorf("%d reports of movement, at most %.0f B/s and %d transfers; %+v", moving, fastest, most, last)
-	}
+		if last.Transfers != nil || last.Sent != 4<<20 || fmt.Sprint(last.History) != fmt.Sprint([]float64{2 << 20, 2 << 20, 0}) {
+			t.Errorf("at the end: %+v", last)
+		}
+	})
 }
 
 // BenchmarkSweep compares 5,000 equal tags in 200 repositories.

@@ -244,7 +244,7 @@ func TestProxyTLS(t *testing.T) {
 		"no file":  {&fleet.TLS{CA: ca + "x"}, BadTLS},
 		"no PEM":   {&fleet.TLS{CA: "api_test.go"}, BadTLS},
 	} {
-		_, err := New(&fleet.Fleet{}, fleet.Cluster{Name: "a", Proxies: []string{s.URL}, TLS: c.tls}).Ping(t.Context())
+		_, err := New(&fleet.Fleet{}, fleet.Cluster{Name: "a", Proxies: []string{s.URL}, TLS: c.tls, Recon: fleet.Recon{Timeout: patience}}).Ping(t.Context())
 		if TroubleOf(err) != c.want {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -30,6 +30,10 @@ type world struct {
 	changed chan struct{}
 }
 
+// patience is the timeout for a node, so that a busy machine makes none look silent. A test
+// that needs a timeout sets its own, and then waits until everything else has answered too.
+const patience = time.Minute
+
 // small returns a cluster for tests to break: eight nodes in four zones.
 func small() lab.Options {
 	o := lab.Options{Name: "objects", Site: "tokyo", Environment: "production", Disks: 3, PartPower: 8, Calm: true}
@@ -48,6 +52,7 @@ func newWorld(t testing.TB, o lab.Options) *world {
 	t.Cleanup(func() { l.Close() })
 	w := &world{t: t, lab: l, fleet: &fleet.Fleet{}, entries: map[string]Entry{}, changed: make(chan struct{}, 1)}
 	l.Fleet(w.fleet)
+	w.fleet.Clusters[0].Recon.Timeout = patience
 	w.Cluster = New(w.fleet, w.fleet.Clusters[0])
 	return w
 }
@@ -182,7 +187,9 @@ func TestCalmCluster(t *testing.T) {
 			opts := small()
 			opts.ByPort = byPort
 			w := newWorld(t, opts)
+			began := time.Now()
 			o := w.sweep()
+			margin := 10*time.Millisecond + 2*time.Since(began) // for comparing two clocks
 			if !allUp(o) || o.DeviceCount() != (Count{Total: 24, Up: 24}) {
 				t.Fatalf("nodes %+v, devices %+v, proxies %+v", o.NodeCount(), o.DeviceCount(), o.ProxyCount())
 			}
@@ -201,7 +208,7 @@ func TestCalmCluster(t *testing.T) {
 				}
 			}
 			n := o.mustNode(t, "sw003")
-			if n.Host != "sw003" || n.State != Up || n.Zone != 3 || !n.DriftKnown || n.Drift.Abs() > time.Second || n.Facts.Version.Value != "2.33.0" {
+			if n.Host != "sw003" || n.State != Up || n.Zone != 3 || !n.DriftKnown || n.Drift.Abs() > margin || n.Facts.Version.Value != "2.33.0" {
 				t.Errorf("%+v", n)
 			}
 			if n.Facts.Memory.Known() || n.Facts.Memory.Why() != "not read yet" {
@@ -324,6 +331,9 @@ func TestFaults(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, small())
+			if slices.Contains([]string{"hung", "a disk holds a check back", "proxy"}, c.name) {
+				w.spec.Recon.Timeout = defaultLimit
+			}
 			w.watch()
 			w.until("a calm cluster", allUp)
 			c.do(w)
@@ -336,8 +346,9 @@ func TestFaults(t *testing.T) {
 func TestRecovers(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())
+	w.spec.Recon.Timeout = defaultLimit
 	w.watch()
-	w.until("a calm cluster", allUp)
+	w.until("a calm cluster", func(o *Overview) bool { return allUp(o) && o.Capacity.Unknown == 0 })
 	w.lab.Hang("sw002", true)
 	o := w.until("the silence", func(o *Overview) bool { return o.mustNode(t, "sw002").State == Down })
 	if n := o.mustNode(t, "sw002"); n.Facts == nil || n.Since.IsZero() || o.mustDevice(t, "sw002/d1").Usage == nil {
@@ -371,7 +382,6 @@ func TestHungNodesHoldUpNobody(t *testing.T) {
 		o.Nodes = append(o.Nodes, fmt.Sprintf("sw%03d", n+1))
 	}
 	w := newWorld(t, o)
-	w.spec.Recon.Timeout = time.Minute
 	for n := range 20 {
 		w.lab.Hang(o.Nodes[3*n], true)
 	}
@@ -399,14 +409,13 @@ func TestHungNodesHoldUpNobody(t *testing.T) {
 // it when it recovers.
 func TestOtherPort(t *testing.T) {
 	t.Parallel()
-	var hung atomic.Pointer[string] // address of the hung server
-	serve := func(at string) *httptest.Server {
-		ln, err := net.Listen("tcp", at)
-		if err != nil {
-			t.Fatal(err)
-		}
-		s := &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if at := hung.Load(); at != nil && *at == ln.Addr().String() {
+	var hung, dead atomic.Bool // the object server; it keeps its port, which others could take
+	serve := func(ails bool) *httptest.Server {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if ails && dead.Load() {
+				panic(http.ErrAbortHandler)
+			}
+			if ails && hung.Load() {
 				<-r.Context().Done()
 			}
 			w.Header().Set("Server", "x-server/1")
@@ -414,16 +423,15 @@ func TestOtherPort(t *testing.T) {
 			case "/recon/time":
 				fmt.Fprint(w, time.Now().Unix())
 			case "/recon/version":
-				fmt.Fprintf(w, `{"version":%q}`, ln.Addr())
+				fmt.Fprintf(w, `{"version":%q}`, r.Host)
 			default:
 				http.NotFound(w, r)
 			}
-		})}}
-		s.Start()
+		}))
+		t.Cleanup(s.Close)
 		return s
 	}
-	object, container := serve("127.0.0.1:0"), serve("127.0.0.1:0")
-	defer container.Close()
+	object, container := serve(true), serve(false)
 	portOf := func(s *httptest.Server) int { return s.Listener.Addr().(*net.TCPAddr).Port }
 	at, number := object.Listener.Addr().String(), portOf(object)
 	c := New(&fleet.Fleet{}, fleet.Cluster{Name: "a"})
@@ -434,15 +442,18 @@ func TestOtherPort(t *testing.T) {
 		asks string
 	}{
 		{func() {}, false, at},
-		{func() { object.Close() }, true, container.Listener.Addr().String()},
+		{func() { dead.Store(true) }, true, container.Listener.Addr().String()},
 		{func() {}, true, container.Listener.Addr().String()},
-		{func() { object = serve(at) }, false, container.Listener.Addr().String()}, // recovery is detected at the end of a sweep
+		{func() { dead.Store(false) }, false, container.Listener.Addr().String()}, // recovery is detected at the end of a sweep
 		{func() {}, false, at},
-		{func() { hung.Store(&at) }, true, container.Listener.Addr().String()},
-		{func() { hung.Store(nil) }, false, container.Listener.Addr().String()},
+		{func() { hung.Store(true) }, true, container.Listener.Addr().String()},
+		{func() { hung.Store(false) }, false, container.Listener.Addr().String()},
 		{func() {}, false, at},
 	} {
 		step.do()
+		if c.spec.Recon.Timeout = patience; hung.Load() {
+			c.spec.Recon.Timeout = 6 * time.Second // the other server has three quarters of it
+		}
 		clear(n.due)
 		clear(n.servers)
 		if _, err := n.sweep(t.Context()); err != nil {
@@ -452,7 +463,6 @@ func TestOtherPort(t *testing.T) {
 			t.Errorf("asked %s, want %s; servers %+v", n.facts.Version.Value, step.asks, n.facts.Servers)
 		}
 	}
-	object.Close()
 }
 
 // A sweep waits no longer for the API than for a node.
@@ -460,9 +470,19 @@ func TestSweepWithHungProxy(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())
 	w.lab.HangProxy(true)
-	o := w.sweep()
-	if TroubleOf(o.APIErr) != Silent || o.ProxyCount().Down != 1 || o.NodeCount().Up != 8 {
-		t.Errorf("%v, proxies %+v, nodes %+v", o.APIErr, o.ProxyCount(), o.NodeCount())
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	_ = w.Sweep(ctx, func(r fleet.Reading) { // the nodes answer without waiting for it
+		if w.put(r); w.overview().NodeCount().Up == 8 {
+			cancel()
+		}
+	})
+	if o := w.overview(); o.APIErr != nil || o.NodeCount().Up != 8 {
+		t.Errorf("%v, nodes %+v", o.APIErr, o.NodeCount())
+	}
+	w.spec.Recon.Timeout = 100 * time.Millisecond
+	if o := w.sweep(); TroubleOf(o.APIErr) != Silent || o.ProxyCount().Down != 1 {
+		t.Errorf("%v, proxies %+v", o.APIErr, o.ProxyCount())
 	}
 }
 
@@ -473,7 +493,11 @@ func TestNobodyAnswers(t *testing.T) {
 	for _, h := range w.fleet.Hosts {
 		w.lab.Hang(h.Name, true)
 	}
+	w.spec.Recon.Timeout = defaultLimit
 	o := w.sweep()
+	if n := w.lab.Requests(); n > 8 {
+		t.Errorf("%d requests: a hung node must cost one timeout, not one per check", n)
+	}
 	f := o.Policies[2].Figures
 	if !o.NobodyAnswers || o.NodeCount().Unknown != 8 || f.AtLeast.Degraded != 0 || f.AtMost.Unreadable != f.AtMost.Partitions {
 		t.Errorf("%v %+v %+v", o.NobodyAnswers, o.NodeCount(), f)
@@ -538,6 +562,7 @@ func TestStory(t *testing.T) {
 	t.Parallel()
 	o := lab.Options{Speed: 1}
 	w := newWorld(t, o)
+	w.lab.Stop("sw089") // it hangs, and a timeout short enough to wait for would hit others too
 	v := w.sweep()
 	stale := v.file(t, "object").Groups[1]
 	if v.NodeCount() != (Count{Total: 120, Up: 119, Down: 1}) || v.mustNode(t, "sw089").State != Down || len(stale.Members) != 2 || stale.Behind != 2 {

@@ -11,7 +11,6 @@ import (
 func TestRingPushAsksEverybody(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())
-	w.spec.Recon.Timeout = time.Minute
 	t.Cleanup(w.close)
 	rings, err := w.rings.read(t.Context(), w.put)
 	if err != nil {

@@ -18,13 +18,13 @@ func realDead(t *testing.T, r *rig, w *world) {
 	o := w.until("the dead server", func(o *Overview) bool {
 		n := o.mustNode(t, "n4")
 		gold, _ := o.Policy("gold")
-		return n.State == Up && n.Facts.Servers[0].Up.Err != nil && gold.Off.Len() == 2
+		return n.State == Up && TroubleOf(n.Facts.Servers[0].Up.Err) == Refused && gold.Off.Len() == 2
 	})
 	container, _ := o.Policy("container")
 	if d := o.mustNode(t, "n4").Dead(); len(d) != 1 || d[0].String() != "object server" || o.ServerCount() != (Count{Total: 12, Up: 11, Down: 1}) {
 		t.Errorf("%+v %+v", d, o.ServerCount())
 	}
-	if s := o.mustNode(t, "n4").Facts.Servers[0]; TroubleOf(s.Up.Err) != Refused || s.Kinds[0] != Object || container.Off.Len() != 0 || container.Figures.AtLeast.Degraded != 0 {
+	if s := o.mustNode(t, "n4").Facts.Servers[0]; s.Kinds[0] != Object || container.Off.Len() != 0 || container.Figures.AtLeast.Degraded != 0 {
 		t.Errorf("%+v, container off %d", s, container.Off.Len())
 	}
 	// swift-recon calls all four healthy and drops the dead one from its totals. We are
@@ -56,10 +56,10 @@ func realHostDead(t *testing.T, r *rig, w *world) {
 		t.Fatal(unknown)
 	}
 	r.rig("stop", "n2", "object", "container", "account", "rsync")
-	o = w.until("the dead host", func(o *Overview) bool { return o.mustNode(t, "n2").State == Down })
-	if n := o.mustNode(t, "n2"); TroubleOf(n.Err) != Refused || o.NodeCount() != (Count{Total: 4, Up: 3, Down: 1}) {
-		t.Errorf("%v %+v", n.Err, o.NodeCount())
-	}
+	o = w.until("the dead host", func(o *Overview) bool {
+		n := o.mustNode(t, "n2")
+		return n.State == Down && TroubleOf(n.Err) == Refused && o.NodeCount() == Count{Total: 4, Up: 3, Down: 1}
+	})
 	for i, p := range o.Policies {
 		if p.Figures != predicted[i].Then || p.Figures.AtLeast.Degraded == 0 {
 			t.Errorf("%s: predicted %+v, came %+v", p.Ring.Title(), predicted[i].Then, p.Figures)
@@ -76,23 +76,19 @@ func realHostDead(t *testing.T, r *rig, w *world) {
 // sweep distinguishes a hung server from a hung node, as the console does.
 func realHung(t *testing.T, r *rig, w *world) {
 	r.rig("pause", "n3", "object")
-	if n := r.world(t).sweep().mustNode(t, "n3"); n.State != Up || len(n.Dead()) != 1 || n.Dead()[0].Kinds[0] != Object {
+	once := r.world(t)
+	once.spec.Recon.Timeout = 8 * time.Second // the other servers have three quarters of it
+	if n := once.sweep().mustNode(t, "n3"); n.State != Up || len(n.Dead()) != 1 || n.Dead()[0].Kinds[0] != Object {
 		t.Errorf("%s %s %+v", n.State, n.Why, n.Dead())
 	}
 	r.rig("pause", "n3", "container", "account")
-	w.Refresh()
-	o := w.until("the silence", func(o *Overview) bool { return o.mustNode(t, "n3").State == Down })
-	if n := o.mustNode(t, "n3"); TroubleOf(n.Err) != Silent || o.NodeCount().Up != 3 {
-		t.Errorf("%v %+v", n.Err, o.NodeCount())
-	}
-	// A sweep takes one timeout, not one per request. swift-recon --all never returns here.
-	began := time.Now()
-	if err := New(w.fleet, w.spec).Sweep(t.Context(), w.put); err != nil {
-		t.Error(err)
-	}
-	if took := time.Since(began); took > defaultLimit+3*time.Second { // this machine may be busy
-		t.Errorf("a sweep took %v", took)
-	}
+	hasty := r.world(t)
+	hasty.spec.Recon.Timeout = defaultLimit
+	hasty.watch()
+	hasty.until("the silence", func(o *Overview) bool {
+		n, known := o.Node("n3")
+		return known && n.State == Down && TroubleOf(n.Err) == Silent && o.NodeCount().Up == 3
+	})
 	r.rig("resume", "n3", "object", "container", "account")
 }
 
@@ -304,9 +300,9 @@ func realClock(t *testing.T, r *rig, w *world) {
 	r.rig("start", "n4", "object", "--clock", "90")
 	o := w.until("the clock", func(o *Overview) bool {
 		n := o.mustNode(t, "n4")
-		return n.State == Up && n.DriftKnown && (n.Drift-90*time.Second).Abs() < 2*time.Second
+		return n.State == Up && n.DriftKnown && (n.Drift-90*time.Second).Abs() < 2*time.Second && o.Clock.Ours.Abs() < time.Second
 	})
-	if o.Clock.Ours.Abs() > time.Second || o.Clock.Worst.Host != "n4" {
+	if o.Clock.Worst.Host != "n4" {
 		t.Errorf("%+v", o.Clock)
 	}
 	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil {

@@ -132,7 +132,7 @@ func (r *rig) world(t testing.TB) *world {
 		f.Hosts = append(f.Hosts, fleet.Host{Name: n, IPs: []string{r.ip(n)}})
 	}
 	f.Clusters = []fleet.Cluster{{Name: "rig", Rings: fleet.RingFiles{Path: filepath.Join(r.dir, "rings")},
-		Proxies: []string{"http://" + r.ip("proxy") + ":8080"}, Auth: &fleet.SwiftAuth{TempAuth: "rig"}}}
+		Proxies: []string{"http://" + r.ip("proxy") + ":8080"}, Auth: &fleet.SwiftAuth{TempAuth: "rig"}, Recon: fleet.Recon{Timeout: patience}}}
 	w := &world{t: t, fleet: f, entries: map[string]Entry{}, changed: make(chan struct{}, 1)}
 	w.Cluster = New(f, f.Clusters[0])
 	return w
@@ -159,20 +159,20 @@ func serversUp(o *Overview) bool {
 // putObjects writes objects of a given size to a container with a given policy.
 func (w *world) putObjects(t testing.TB, container, policy string, count, size int) {
 	t.Helper()
-	err := w.api.session.do(t.Context(), "fill", func(ctx context.Context, sc *gophercloud.ServiceClient) error {
-		if err := containers.Create(ctx, sc, container, containers.CreateOpts{StoragePolicy: policy}).Err; err != nil {
-			return err
+	do := func(call func(context.Context, *gophercloud.ServiceClient) error) { // each with its own timeout
+		t.Helper()
+		if err := w.api.session.do(t.Context(), "fill", call); err != nil {
+			t.Fatal(err)
 		}
-		for i := range count {
-			body := bytes.Repeat([]byte{byte(i)}, size)
-			if err := objects.Create(ctx, sc, container, fmt.Sprintf("o%d", i), objects.CreateOpts{Content: bytes.NewReader(body)}).Err; err != nil {
-				return err
-			}
-		}
-		return nil
+	}
+	do(func(ctx context.Context, sc *gophercloud.ServiceClient) error {
+		return containers.Create(ctx, sc, container, containers.CreateOpts{StoragePolicy: policy}).Err
 	})
-	if err != nil {
-		t.Fatal(err)
+	for i := range count {
+		do(func(ctx context.Context, sc *gophercloud.ServiceClient) error {
+			body := bytes.Repeat([]byte{byte(i)}, size)
+			return objects.Create(ctx, sc, container, fmt.Sprintf("o%d", i), objects.CreateOpts{Content: bytes.NewReader(body)}).Err
+		})
 	}
 }
 
@@ -210,7 +210,7 @@ func TestReal(t *testing.T) {
 
 // Before any daemon has run, recon returns null, which means unknown, not 0.
 func realCold(t *testing.T, r *rig, w *world) {
-	o := w.until("four nodes", fourUp)
+	o := w.until("four nodes on time", func(o *Overview) bool { return fourUp(o) && o.mustNode(t, "n2").Drift.Abs() < time.Second })
 	if o.Replication[0].Known > 0 {
 		t.Fatal("the rig was used before: take it down and up again")
 	}
@@ -226,7 +226,7 @@ func realCold(t *testing.T, r *rig, w *world) {
 		t.Errorf("quarantine: %+v", o.Quarantine)
 	}
 	n := o.mustNode(t, "n2")
-	if n.Zone != 2 || n.Facts.Version.Value != "2.30.1" || n.Drift.Abs() > time.Second {
+	if n.Zone != 2 || n.Facts.Version.Value != "2.30.1" {
 		t.Errorf("%+v", n)
 	}
 	for _, s := range n.Facts.Servers {
@@ -282,7 +282,7 @@ func realWarm(t *testing.T, r *rig, w *world) {
 	took := time.Since(began)
 	o := w.until("every daemon's figures", func(o *Overview) bool {
 		for _, v := range o.Replication {
-			if v.Known != 4 {
+			if v.Known != 4 || v.OldestAt.Before(began) || v.OldestAt.After(time.Now()) { // a slow answer shifts the times
 				return false
 			}
 		}
@@ -290,7 +290,7 @@ func realWarm(t *testing.T, r *rig, w *world) {
 	})
 	for _, v := range o.Replication {
 		// Confusing minutes and seconds would be off by a factor of 60.
-		if v.Failures != 0 || v.Longest <= 0 || v.Longest > took || v.OldestAt.Before(began) || v.OldestAt.After(time.Now()) {
+		if v.Failures != 0 || v.Longest <= 0 || v.Longest > took {
 			t.Errorf("%s: %+v (the passes took %v)", v.Kind, v, took)
 		}
 	}

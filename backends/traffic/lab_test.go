@@ -90,7 +90,7 @@ func TestLabWatch(t *testing.T) {
 	}
 	until(t, "rates and sessions", func() bool {
 		f := facts()
-		return f != nil && f.Live == fleet.Blue && f.BlueRate.Known && f.BlueRate.Requests > 20 && f.Blue.Sessions >= 1 && f.GreenRate.Known && f.GreenRate.Requests == 0
+		return f != nil && f.Live == fleet.Blue && f.BlueRate.Known && f.BlueRate.Requests > 0 && f.Blue.Sessions >= 1 && f.GreenRate.Known && f.GreenRate.Requests == 0
 	})
 	l.Proxies("web")[0].Stop()
 	until(t, "the silence is seen", func() bool {

@@ -3,8 +3,11 @@ package traffic_test
 import (
 	"context"
 	"errors"
+	"io"
+	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +19,7 @@ import (
 
 var kinds = []string{"haproxy", "caddy", "nginx"}
 
-const patience = 30 * time.Second
+const patience = time.Minute
 
 // rig is one real proxy with both colours behind it.
 type rig struct {
@@ -68,6 +71,34 @@ func (r *rig) must(t testing.TB, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+// reload reloads HAProxy and waits until a new process answers, which has read the files.
+func (r *rig) reload(t testing.TB) {
+	t.Helper()
+	worker := func() string {
+		c, err := net.Dial("unix", r.Spec().HAProxy.Socket)
+		if err != nil {
+			return ""
+		}
+		defer c.Close()
+		c.SetDeadline(time.Now().Add(patience))
+		io.WriteString(c, "show info\n")
+		info, _ := io.ReadAll(c)
+		return string(regexp.MustCompile(`\nPid: \d+`).Find(info))
+	}
+	master, err := os.ReadFile(r.real.Get("HAPROXY_PID"))
+	r.must(t, err)
+	old := worker()
+	var sent time.Time
+	until(t, "the reload", func() bool {
+		if time.Since(sent) > 10*time.Second { // HAProxy misses signals just after starting
+			r.must(t, exec.Command("kill", "-USR2", strings.Fields(string(master))[0]).Run())
+			sent = time.Now()
+		}
+		now := worker()
+		return now != "" && now != old
+	})
 }
 
 // served sends a user request and returns the colour that answered.
@@ -147,12 +178,8 @@ func TestRealSwapsUnderLoad(t *testing.T) {
 // beforehand.
 func TestRealReload(t *testing.T) {
 	r := newRig(t, "haproxy")
-	pid := func() string { b, _ := os.ReadFile(r.real.Get("HAPROXY_PID")); return strings.Fields(string(b))[0] }
-	reload := func() {
-		r.must(t, exec.Command("kill", "-USR2", pid()).Run())
-	}
 	r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green))
-	reload()
+	r.reload(t)
 	until(t, "green after the reload", func() bool { v, err := r.Look(soon(t)); return err == nil && v.Live == fleet.Green && v.Agrees() })
 	// Edit the file by hand.
 	text, err := os.ReadFile(r.real.Get("HAPROXY_MAP"))
@@ -257,21 +284,12 @@ func TestRealSessionsOutliveReload(t *testing.T) {
 			l.Warm(t)
 			r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green)) // a switch reloads nginx anyway
 			if kind == "haproxy" {
-				pid, err := os.ReadFile(r.real.Get("HAPROXY_PID"))
-				r.must(t, err)
-				var sent time.Time
-				until(t, "the reload", func() bool {
-					if time.Since(sent) > 2*time.Second { // HAProxy misses signals just after starting
-						r.must(t, exec.Command("kill", "-USR2", strings.Fields(string(pid))[0]).Run())
-						sent = time.Now()
-					}
-					v, err := r.Look(soon(t))
-					return err == nil && v.Leaving > 0
-				})
+				r.reload(t)
 			}
-			if v := r.look(t); v.Blue.Sessions != 3 || v.Green.Sessions > 0 || v.Unseen != "" {
-				t.Errorf("3 streams are open on blue: %+v", v)
-			}
+			until(t, "three streams on blue, in a process that is leaving", func() bool {
+				v, err := r.Look(soon(t))
+				return err == nil && v.Leaving > 0 && v.Blue.Sessions == 3 && v.Green.Sessions <= 0 && v.Unseen == ""
+			})
 			l.Stop()
 			until(t, "no session", func() bool { return r.look(t).Blue.Sessions == 0 })
 		})

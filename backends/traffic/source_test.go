@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringside/backends/fleet"
@@ -44,28 +45,20 @@ func (still) look(context.Context) (*View, error) { return &View{Live: fleet.Blu
 // A proxy is polled slowly while off screen, and immediately when it comes on screen.
 func TestPaceOfWatching(t *testing.T) {
 	t.Parallel()
-	s := Source{New(fleet.Service{Name: "web"}, fleet.Traffic{Name: "haproxy", HAProxy: &fleet.HAProxy{}})}
-	s.drv = still{}
-	read := make(chan time.Time, 100)
-	next := func() time.Time {
-		t.Helper()
-		select {
-		case at := <-read:
-			return at
-		case <-time.After(30 * time.Second):
-			t.Fatal("it is not read any more")
-			return time.Time{}
+	synctest.Test(t, func(t *testing.T) {
+		s := Source{New(fleet.Service{Name: "web"}, fleet.Traffic{Name: "haproxy", HAProxy: &fleet.HAProxy{}})}
+		s.drv = still{}
+		read := make(chan time.Time, 100)
+		s.Look(nil)
+		go s.Watch(t.Context(), func(r fleet.Reading) { read <- r.At })
+		first := <-read
+		if gap := (<-read).Sub(first); gap < idleEvery-time.Second {
+			t.Errorf("nobody looks, and it is read every %v", gap)
 		}
-	}
-	s.Look(nil)
-	go s.Watch(t.Context(), func(r fleet.Reading) { read <- r.At })
-	first := next()
-	if gap := next().Sub(first); gap < idleEvery-time.Second {
-		t.Errorf("nobody looks, and it is read every %v", gap)
-	}
-	began := time.Now()
-	s.Look([]string{"web"})
-	if gap := next().Sub(began); gap > idleEvery/2 {
-		t.Errorf("it was read %v after somebody looked", gap)
-	}
+		began := time.Now()
+		s.Look([]string{"web"})
+		if gap := (<-read).Sub(began); gap != 0 {
+			t.Errorf("it was read %v after somebody looked", gap)
+		}
+	})
 }

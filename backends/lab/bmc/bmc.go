@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/ports"
 )
 
 // Credential is the name of the fleet credential for all BMCs.
@@ -44,7 +45,7 @@ type Options struct {
 type BMCs struct {
 	opts     Options
 	ownDir   string // removed on Close
-	ports    ports
+	ports    ports.Set
 	password string
 	trusted  *authority // nil without Redfish
 	stranger func() (*authority, error)
@@ -60,7 +61,7 @@ func Start(o Options) (*BMCs, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	s := &BMCs{opts: o, ports: newPorts(), password: rand.Text()[:16], byName: make(map[string]*BMC, len(o.Hosts))}
+	s := &BMCs{opts: o, password: rand.Text()[:16], byName: make(map[string]*BMC, len(o.Hosts))}
 	s.stranger = sync.OnceValues(func() (*authority, error) { return newAuthority("Somebody else's authority") })
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if err := s.start(); err != nil {
@@ -161,6 +162,7 @@ func (s *BMCs) Close() error {
 		b.close()
 	}
 	s.wg.Wait()
+	s.ports.Close()
 	switch {
 	case s.ownDir != "":
 		return os.RemoveAll(s.ownDir)

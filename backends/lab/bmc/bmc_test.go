@@ -98,6 +98,7 @@ func TestNothingStays(t *testing.T) {
 			t.Error("a silent BMC answered")
 		}
 		s.Host("a").Slow(time.Hour)
+		c.WithTimeout(brief)
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		if _, err := c.GetChassisStatus(ctx); err == nil {
 			t.Error("a BMC that takes an hour answered")

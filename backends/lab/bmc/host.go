@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/ports"
 )
 
 // BMC is one management controller and the host behind it.
@@ -86,7 +87,7 @@ func (b *BMC) open() error {
 	if b.port != 0 {
 		return b.listen(b.port)
 	}
-	return b.bmcs.ports.find(b.listen)
+	return b.bmcs.ports.Find(b.listen)
 }
 
 // listen opens the ports. The caller must hold b.mu.
@@ -124,6 +125,7 @@ func (b *BMC) shut() {
 		b.web.close()
 		b.web = nil
 	}
+	ports.Settle()
 }
 
 // Power returns the host's actual power state: On, Off, PoweringOn or PoweringOff.

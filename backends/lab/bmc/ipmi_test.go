@@ -28,11 +28,20 @@ func (p *peer) Close(ctx context.Context) (err error) {
 // connect opens a session with suite 17.
 func connect(t testing.TB, s *BMCs, b *BMC) (*peer, error) {
 	t.Helper()
+	return connectWithin(t, s, b, time.Minute)
+}
+
+// brief is the timeout for a request that may go unanswered.
+const brief = time.Second
+
+// connectWithin is connect with a timeout for each request.
+func connectWithin(t testing.TB, s *BMCs, b *BMC, limit time.Duration) (*peer, error) {
+	t.Helper()
 	c, err := client.NewClient("127.0.0.1", b.Port(), Username, s.password)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.WithTimeout(time.Second).WithRetry(1).WithCipherSuiteID(types.CipherSuiteID17)
+	c.WithTimeout(limit).WithRetry(1).WithCipherSuiteID(types.CipherSuiteID17)
 	if b.spec.Operator {
 		c.WithMaxPrivilegeLevel(types.PrivilegeLevelOperator)
 	}
@@ -40,6 +49,7 @@ func connect(t testing.TB, s *BMCs, b *BMC) (*peer, error) {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 		defer cancel()
+		c.WithTimeout(brief)
 		_ = p.Close(ctx)
 	})
 	return p, c.Connect(t.Context())
@@ -131,7 +141,12 @@ func TestIPMIFaults(t *testing.T) {
 		t.Helper()
 		kept := mustConnect(t, s, b)
 		b.Set(f, true)
-		if _, err := connect(t, s, b); err == nil || !is(err) {
+		kept.WithTimeout(brief)
+		limit := time.Minute
+		if f == Silent {
+			limit = brief
+		}
+		if _, err := connectWithin(t, s, b, limit); err == nil || !is(err) {
 			t.Errorf("%s: a new session: %v", f, err)
 		}
 		if _, err := kept.GetChassisStatus(t.Context()); err == nil {
@@ -174,10 +189,12 @@ func TestIPMIFaults(t *testing.T) {
 	if err := c.ColdReset(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+	until(t, "the restart, which follows its answer", func() bool { return b.Counters().Lost > before })
+	c.WithTimeout(brief)
 	if _, err := c.GetChassisStatus(t.Context()); !isTimeout(err) {
 		t.Errorf("a session that outlives a restart: %v", err)
 	}
-	until(t, "the BMC is back", func() bool { c, err := connect(t, s, b); _ = c; return err == nil })
+	until(t, "the BMC is back", func() bool { _, err := connectWithin(t, s, b, brief); return err == nil })
 	if n := b.Counters().Lost - before; n != 1 {
 		t.Errorf("%d sessions lost by the restart", n)
 	}

@@ -59,6 +59,7 @@ func (w *web) close() {
 	w.mu.Unlock()
 	w.cut()
 	w.server.Close()
+	w.listener.Close() // the server knows it only once Serve runs
 }
 
 // cut closes the open connections but keeps listening.

@@ -294,6 +294,7 @@ func TestRedfishFaults(t *testing.T) {
 	v.logIn()
 	v.want(http.StatusNoContent, "POST", "/redfish/v1/Managers/1/Actions/Manager.Reset", object{"ResetType": "GracefulRestart"})
 	v.token = ""
+	until(t, "the restart", func() bool { return b.Counters().Lost >= 2 })
 	until(t, "the BMC is back", func() bool {
 		res, _, err := v.ask("GET", "/redfish/v1/Systems/1", nil)
 		if err != nil || res.StatusCode == http.StatusOK {

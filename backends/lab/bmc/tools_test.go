@@ -45,8 +45,9 @@ func TestIpmitool(t *testing.T) {
 			t.Parallel()
 			s := startLab(t, Options{Speed: 20, Hosts: []Spec{{Name: "sw001", Model: 1}}})
 			b := s.Host("sw001")
+			wait := "20" // seconds: a retransmitted command would run twice
 			ask := func(args string) (string, error) {
-				return run(t, s, append([]string{path, "-I", "lanplus", "-H", "127.0.0.1", "-p", fmt.Sprint(b.Port()), "-U", Username, "-E", "-C", suite}, strings.Fields(args)...)...)
+				return run(t, s, append([]string{path, "-I", "lanplus", "-H", "127.0.0.1", "-p", fmt.Sprint(b.Port()), "-U", Username, "-E", "-C", suite, "-N", wait}, strings.Fields(args)...)...)
 			}
 			is := func(args string, wants ...string) {
 				t.Helper()
@@ -117,6 +118,7 @@ func TestIpmitool(t *testing.T) {
 			}
 			is("mc reset cold", "Sent cold reset command to MC")
 			until(t, "its session is lost, after the answer", func() bool { return b.Counters().Lost == 1 })
+			wait = "1" // it drops what arrives while it restarts
 			power("on")
 		})
 	}
@@ -137,7 +139,8 @@ func TestFreeIPMI(t *testing.T) {
 			}
 			ask := func(argv ...string) string {
 				t.Helper()
-				out, err := run(t, s, append(argv, "-D", "LAN_2_0", "-h", strings.Join(hosts, ","), "-u", Username, "-p", s.password, "-I", suite)...)
+				out, err := run(t, s, append(argv, "-D", "LAN_2_0", "-h", strings.Join(hosts, ","), "-u", Username, "-p", s.password, "-I", suite,
+					"--retransmission-timeout=20000", "--session-timeout=60000")...)
 				if err != nil {
 					t.Fatalf("%s: %v\n%s", argv, err, out)
 				}

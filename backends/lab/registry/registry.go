@@ -13,9 +13,11 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/fleet/safe"
+	"ringside/backends/lab/ports"
 )
 
 // Options configures a registry. The zero value has no latency, requires no login and
@@ -69,6 +71,15 @@ type Registry struct {
 	serial       int
 }
 
+// Registries have the ports between those of package ports and the ephemeral range, and
+// take them in turn, so that a stopped registry finds its port free again.
+const firstPort, portCount = 30_000, 2_700
+
+var (
+	portOffset = rand.Uint32N(portCount)
+	started    atomic.Uint32
+)
+
 // Start starts a registry on a free loopback port.
 func Start(l *Library, o Options) (*Registry, error) {
 	o.Page = cmp.Or(o.Page, 1000)
@@ -76,11 +87,9 @@ func Start(l *Library, o Options) (*Registry, error) {
 		up: &pace{}, down: &pace{}}
 	r.Shape(o.Latency, o.Bandwidth)
 	r.mux = r.routes()
-	// The port lies below the ephemeral range, so that the kernel does not give it to
-	// somebody else while the registry is stopped.
 	var err error
 	for range 100 {
-		r.address = fmt.Sprint("127.0.0.1:", 30000+rand.IntN(2700))
+		r.address = fmt.Sprint("127.0.0.1:", firstPort+(portOffset+started.Add(1))%portCount)
 		if err = r.Resume(); err == nil {
 			return r, nil
 		}
@@ -128,6 +137,7 @@ func (r *Registry) Stop() {
 	r.server.Close()
 	r.wrong.wake()
 	r.served.Wait()
+	ports.Settle()
 	r.server = nil
 }
 

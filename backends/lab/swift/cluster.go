@@ -59,6 +59,7 @@ type Cluster struct {
 	rings   []*ringFile // account, container, object, object-1
 	conf    string      // swift.conf
 	confMD5 string
+	guard   net.PacketConn // reserves the subnet; nil with ByPort
 
 	mu  sync.Mutex // guards the fault state in nodes and rings
 	ask int        // requests so far
@@ -144,14 +145,20 @@ func (c *Cluster) start() error {
 // listen opens the listeners of all nodes and the proxy.
 func (c *Cluster) listen() error {
 	if !c.opts.ByPort {
-		// Each process uses its own subnet of 127.0.0.0/8. On Linux the whole range is
-		// local; elsewhere only 127.0.0.1 is.
-		for try := range 8 {
-			net := fmt.Sprintf("127.%d", 64+(os.Getpid()+17*try)%180)
-			err := c.listenAt(net+".255.1:0", func(i int) string {
-				return fmt.Sprintf("%s.%d.%d:6200", net, i/250, i%250+1)
+		// Each cluster uses its own subnet of 127.0.0.0/8, and reserves it with a UDP socket,
+		// since its nodes may be stopped. On Linux the whole range is local; elsewhere only
+		// 127.0.0.1 is.
+		const subnets = 180
+		for try := range subnets {
+			subnet := fmt.Sprintf("127.%d", 64+(os.Getpid()+17*try)%subnets)
+			guard, err := net.ListenPacket("udp4", subnet+".255.1:6200")
+			if err != nil {
+				continue
+			}
+			err = c.listenAt(subnet+".255.1:0", func(i int) string {
+				return fmt.Sprintf("%s.%d.%d:6200", subnet, i/250, i%250+1)
 			})
-			if err == nil {
+			if c.guard = guard; err == nil {
 				return nil
 			}
 			c.stopListening()
@@ -184,6 +191,9 @@ func (c *Cluster) stopListening() {
 	}
 	if c.proxy != nil {
 		c.proxy.close()
+	}
+	if c.guard != nil {
+		c.guard.Close()
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"ringside/backends/fleet/safe"
+	"ringside/backends/lab/ports"
 )
 
 // server is an HTTP server that can be stopped, hung and restarted.
@@ -105,4 +106,5 @@ func (s *server) close() {
 		server.Close()
 		<-done
 	}
+	ports.Settle()
 }

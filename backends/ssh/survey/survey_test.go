@@ -228,13 +228,16 @@ func TestRealFaults(t *testing.T) {
 			for _, c := range faults {
 				for _, step := range [][2]string{{c[0], c[1]}, {c[2], ""}} {
 					rig.In(name, step[0])
-					f, err := read(t.Context(), h.Host, []fleet.Unit{swiftd})
-					if err != nil {
-						t.Fatal(err)
-					}
-					if got := strings.Join(texts(f), "; "); !strings.HasPrefix(got, step[1]) || step[1] == "" && got != "" || len(f.Disks) == 0 {
-						t.Errorf("after %s: %q, want %q; disks %v", step[0], got, step[1], f.Disks)
-					}
+					// A host that stalls between reading its two clocks misjudges that one reading.
+					sshtest.Until(t, fmt.Sprintf("%q after %s", step[1], step[0]), func() bool {
+						f, err := read(t.Context(), h.Host, []fleet.Unit{swiftd})
+						if err != nil {
+							t.Fatal(err)
+						}
+						got := strings.Join(texts(f), "; ")
+						t.Logf("after %s: %q", step[0], got)
+						return strings.HasPrefix(got, step[1]) && (step[1] != "" || got == "") && len(f.Disks) > 0
+					})
 				}
 			}
 		})

@@ -28,6 +28,9 @@ type Load struct {
 	Streams int
 }
 
+// patience is how long the load waits for anything. A busy machine is not a failure.
+const patience = 30 * time.Second
+
 // Standard returns the load used for the tables in blue-green.md.
 func Standard(base string) Load {
 	return Load{URL: base, Host: "demo.local", Fast: 16, Slow: 4, Streams: 5}
@@ -126,7 +129,7 @@ func (r *Running) Result() Result {
 // Warm waits until all workers and streams have started.
 func (r *Running) Warm(t testing.TB) {
 	t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
 		if int(r.open.Load()) == r.load.Streams && r.requests.Load() >= int64(2*(r.load.Fast+r.load.Slow)) {
 			return
 		}
@@ -195,7 +198,7 @@ func (c *conn) dial(host string) error {
 	if c.Conn != nil {
 		return nil
 	}
-	raw, err := net.DialTimeout("tcp", host, 5*time.Second)
+	raw, err := net.DialTimeout("tcp", host, patience)
 	if err == nil {
 		c.Conn, c.r, c.used = raw, bufio.NewReader(raw), false
 	}
@@ -213,7 +216,7 @@ func (r *Running) request(c *conn, head, body string) {
 			r.pause(5 * time.Millisecond)
 			return
 		}
-		c.SetDeadline(time.Now().Add(10 * time.Second))
+		c.SetDeadline(time.Now().Add(patience))
 		_, err := io.WriteString(c, head+"Host: "+r.load.Host+"\r\n\r\n"+body)
 		if err == nil {
 			_, err = c.r.Peek(1)
@@ -280,7 +283,7 @@ func (r *Running) stream(c *conn) {
 		return
 	}
 	defer c.drop()
-	c.SetDeadline(time.Now().Add(10 * time.Second))
+	c.SetDeadline(time.Now().Add(patience))
 	fmt.Fprintf(c, "GET /stream HTTP/1.1\r\nHost: %s\r\nConnection: Upgrade\r\nUpgrade: ticks\r\n\r\n", r.load.Host)
 	res, err := http.ReadResponse(c.r, nil)
 	switch {
@@ -297,7 +300,7 @@ func (r *Running) stream(c *conn) {
 	r.open.Add(1)
 	defer r.open.Add(-1)
 	for !r.stopped() {
-		c.SetDeadline(time.Now().Add(2 * time.Second)) // ticks come every 20 ms
+		c.SetDeadline(time.Now().Add(patience))
 		if _, err := c.r.ReadByte(); err != nil {
 			if !r.stopped() {
 				r.cut.Add(1)

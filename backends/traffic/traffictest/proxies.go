@@ -2,15 +2,16 @@ package traffictest
 
 import (
 	"bytes"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"ringside/backends/fleet"
+	"ringside/backends/lab/ports"
 )
 
 // Real is a set of real proxies for one test.
@@ -39,15 +40,16 @@ func Require(t testing.TB, kinds ...string) {
 	}
 }
 
-// FreeAddress returns a loopback address that is currently unused.
+// FreeAddress returns an unused loopback address, reserved until the test ends.
 func FreeAddress(t testing.TB) string {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	var s ports.Set
+	t.Cleanup(s.Close)
+	port, err := s.Free()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer ln.Close()
-	return ln.Addr().String()
+	return "127.0.0.1:" + strconv.Itoa(port)
 }
 
 // StartProxies runs real proxies (.ci/proxies) until the test ends; see Require. blue and

@@ -1,0 +1,78 @@
+// Package ports hands out ports of 127.0.0.1 that stay free while nothing listens on them,
+// so that a simulated server can refuse connections, or start late.
+//
+// The ports lie below the ephemeral range and are reserved in blocks. A UDP socket on a
+// block's first port reserves the rest, for TCP and UDP, against labs in any process.
+package ports
+
+import (
+	"math/rand/v2"
+	"net"
+	"syscall"
+)
+
+const (
+	first = 10_000
+	count = 20_000
+	block = 16
+	tries = 500
+)
+
+// Set is the ports of one owner. The zero value is ready to use.
+type Set struct {
+	guards     []*net.UDPConn
+	next, left int // in the newest block
+}
+
+// Find calls open with reserved ports until it succeeds.
+func (s *Set) Find(open func(port int) error) (err error) {
+	for range tries {
+		if s.left == 0 {
+			if err = s.reserve(); err != nil {
+				continue
+			}
+		}
+		s.next, s.left = s.next+1, s.left-1
+		if err = open(s.next); err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// Free returns a reserved TCP port that nothing listens on.
+func (s *Set) Free() (int, error) {
+	err := s.Find(func(port int) error {
+		ln, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+		if err != nil {
+			return err
+		}
+		defer Settle()
+		return ln.Close()
+	})
+	return s.next, err
+}
+
+func (s *Set) reserve() error {
+	port := first + block*rand.IntN(count/block)
+	guard, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: port})
+	if err == nil {
+		s.guards, s.next, s.left = append(s.guards, guard), port, block-1
+	}
+	return err
+}
+
+// Close gives up all ports.
+func (s *Set) Close() {
+	for _, guard := range s.guards {
+		guard.Close()
+	}
+	*s = Set{}
+}
+
+// Settle waits until sockets that were just closed have let go of their ports. A child
+// process holds a copy of every socket between its fork and its exec.
+func Settle() {
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+}
