@@ -477,8 +477,8 @@ func TestSweepWithHungProxy(t *testing.T) {
 			cancel()
 		}
 	})
-	if o := w.overview(); o.APIErr != nil || o.NodeCount().Up != 8 {
-		t.Errorf("%v, nodes %+v", o.APIErr, o.NodeCount())
+	if o := w.overview(); o.ProxyCount().Down != 0 || o.NodeCount().Up != 8 {
+		t.Errorf("proxies %+v, nodes %+v", o.ProxyCount(), o.NodeCount())
 	}
 	w.spec.Recon.Timeout = 100 * time.Millisecond
 	if o := w.sweep(); TroubleOf(o.APIErr) != Silent || o.ProxyCount().Down != 1 {
