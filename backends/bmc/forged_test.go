@@ -85,6 +85,7 @@ func TestReplayedAnswer(t *testing.T) {
 func TestWeakenedSuite(t *testing.T) {
 	t.Parallel()
 	c, _, r := through(t)
+	waits(c, doubtful)
 	r.set(nil, func(p []byte) [][]byte {
 		const openSessionResponse = 0x11
 		if len(p) > 48 && p[5] == openSessionResponse {

@@ -221,6 +221,9 @@ func TestIPMIAccounts(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			t.Parallel()
 			c, _ := one(t, fast, h.spec)
+			if h.spec.Key != "" && h.says != "" { // the BMC ignores what is signed with another key
+				waits(c, doubtful)
+			}
 			c.cred.Username = h.user
 			if h.key != "" {
 				c.second = account(t, "", h.key)

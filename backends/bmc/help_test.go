@@ -67,6 +67,10 @@ func until(t testing.TB, what string, ok func() bool) {
 // that a busy machine causes neither failures nor retransmissions.
 const brief = 200 * time.Millisecond
 
+// doubtful is the timeout for a login whose first steps must be answered, in one of three
+// attempts, and whose last must not.
+const doubtful = 3 * time.Second
+
 // waits sets an idle controller's timeout for requests, except those of an open IPMI session.
 func waits(c *Controller, d time.Duration) {
 	i, r := c.drivers()

@@ -88,9 +88,8 @@ func TestLostDatagrams(t *testing.T) {
 
 	lost := 0
 	r.set(func([]byte) bool { lost++; return lost > 1 }, nil) // the first request
-	sessionWaits(c, ipmiWait)
+	sessionWaits(c, ipmiTries*ipmiWait)                       // as long as each attempt waits for a command
 	status(t, c)
-	sessionWaits(c, patience)
 	r.set(nil, func(p []byte) [][]byte { // the response to the command, not to the read before it
 		if b.Counters().Commands["Chassis Control"] > 0 {
 			return nil

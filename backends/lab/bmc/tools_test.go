@@ -116,9 +116,9 @@ func TestIpmitool(t *testing.T) {
 			if c := b.Counters(); c.Open != 0 || c.Opened == 0 || c.Opened != c.Closed {
 				t.Errorf("sessions: %+v", c)
 			}
+			wait = "1" // it drops what arrives while it restarts
 			is("mc reset cold", "Sent cold reset command to MC")
 			until(t, "its session is lost, after the answer", func() bool { return b.Counters().Lost == 1 })
-			wait = "1" // it drops what arrives while it restarts
 			power("on")
 		})
 	}
