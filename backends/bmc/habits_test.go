@@ -221,13 +221,13 @@ func TestIPMIAccounts(t *testing.T) {
 		t.Run(h.name, func(t *testing.T) {
 			t.Parallel()
 			c, _ := one(t, fast, h.spec)
-			if h.spec.Key != "" && h.says != "" { // the BMC ignores what is signed with another key
-				waits(c, doubtful)
-			}
 			c.cred.Username = h.user
 			if h.key != "" {
 				c.second = account(t, "", h.key)
 				c.second.Name = "second"
+			}
+			if h.spec.Key != "" && h.says != "" { // the BMC ignores what is signed with another key
+				waits(c, doubtful)
 			}
 			f, err := c.Status(t.Context())
 			if h.says == "" && (err != nil || f.Power != On) || h.says != "" && (err == nil || !strings.Contains(err.Error(), h.says)) {
