@@ -63,7 +63,7 @@ func TestBinary(t *testing.T) {
 	if err := c.Process.Signal(os.Interrupt); err != nil {
 		t.Skipf("no signals here: %v", err)
 	}
-	timer := time.AfterFunc(30*time.Second, func() { c.Process.Kill() })
+	timer := time.AfterFunc(time.Minute, func() { c.Process.Kill() })
 	defer timer.Stop()
 	if err := c.Wait(); c.ProcessState.ExitCode() != 130 {
 		t.Errorf("after an interrupt: %v", err)

@@ -71,9 +71,11 @@ func TestOrder(t *testing.T) {
 	w.at = func(point string, i int) {
 		switch point {
 		case "before":
+			mu.Lock()
 			if n := now.Add(1); n > most.Load() {
 				most.Store(n)
 			}
+			mu.Unlock()
 			if i < 2 { // the first two lanes meet here, or the test times out
 				select {
 				case both <- struct{}{}:

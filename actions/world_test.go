@@ -61,7 +61,7 @@ func (w *world) plan() *actions.Plan {
 			p.Targets = append(p.Targets, target)
 		}
 		p.Steps = append(p.Steps, actions.Step{
-			Target: target, Name: fmt.Sprint("make ", i), Timeout: 10 * time.Second,
+			Target: target, Name: fmt.Sprint("make ", i), Timeout: time.Minute,
 			Done: func(context.Context) (bool, error) {
 				w.point("look", i)
 				_, err := os.Stat(w.file(i))

@@ -246,9 +246,11 @@ func TestTwoConsolesStopOne(t *testing.T) {
 		switch {
 		case first.err != nil:
 			t.Fatalf("nobody acts: %v, %v", first.err, second.err)
-		case second.err == nil: // the first had already finished, so the second found it done
-			if rec, _ := second.r.Wait(t.Context(), second.id); rec.Steps[0].Status != actions.Skipped {
-				t.Errorf("both acted: %+v", rec.Steps)
+		case second.err == nil: // one had already finished, so the other found it done
+			a, _ := first.r.Wait(t.Context(), first.id)
+			b, _ := second.r.Wait(t.Context(), second.id)
+			if (a.Steps[0].Status == actions.Skipped) == (b.Steps[0].Status == actions.Skipped) {
+				t.Errorf("exactly one must act: %+v, %+v", a.Steps, b.Steps)
 			}
 		case !errors.As(second.err, &held) || held.Lock.Run != first.id:
 			t.Errorf("the second was told: %v", second.err)

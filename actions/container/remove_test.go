@@ -3,10 +3,12 @@ package container_test
 import (
 	"archive/tar"
 	"bytes"
+	"context"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringside/actions"
 	"ringside/actions/remains"
@@ -22,10 +24,25 @@ func (r *rig) logging(t *testing.T, text string, env ...string) fleet.Target {
 	if r.lab != nil {
 		r.lab.Engine(target.Scope).Log(target.Name, "stdout", "echo: "+text)
 	}
+	r.logged(t, target, "echo: ")
 	if err := e.Stop(t.Context(), target.ID, nil); err != nil {
 		t.Fatal(err)
 	}
 	return target
+}
+
+// logged waits until a container's log has text. A started program has not printed yet.
+func (r *rig) logged(t *testing.T, target fleet.Target, text string) {
+	t.Helper()
+	e, _ := r.set.Engine(target.Scope)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for found := false; !found; time.Sleep(5 * time.Millisecond) {
+		err := e.Logs(ctx, target.ID, docker.LogOptions{Tail: 100, Stdout: true}, func(l docker.LogLine) { found = found || strings.Contains(l.Text, text) })
+		if err != nil {
+			t.Fatalf("no %q in the log: %v", text, err)
+		}
+	}
 }
 
 // Promise (way back): Before a container is removed, the end of its log is saved with the run, without the container's secrets.
@@ -149,6 +166,7 @@ func TestStopThatRemoves(t *testing.T) {
 				if r.lab != nil {
 					r.lab.Engine(target.Scope).Log(target.Name, "stdout", "line 3")
 				}
+				r.logged(t, target, "line 3")
 				r.write(t, target, map[string]int{"/shop": 2_000_000})
 				p := r.build(t, "container."+act, nil, target)
 				if strings.Contains(said(p.Findings), "loses 2 MB stored outside volumes: /shop") != gone || strings.Contains(p.Steps[0].Final, "--rm") != gone {

@@ -16,6 +16,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/container"
 	"ringside/actions/ledger"
+	"ringside/actions/remains"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -23,6 +24,8 @@ import (
 )
 
 const image = "ringside-test/app:v1"
+
+func init() { remains.ReadLimit = time.Minute }
 
 // rig is the full stack from the action registry to an engine.
 type rig struct {

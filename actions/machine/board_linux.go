@@ -43,8 +43,8 @@ const (
 	unfinished = ".new-" // name prefix of files still being written
 )
 
-// limit is the timeout for one read of the board, or one post.
-const limit = 2 * time.Second
+// limit is the timeout for one read of the board, or one post. Tests lengthen it.
+var limit = 2 * time.Second
 
 // do runs f with a timeout, which file I/O lacks.
 func (b *board) do(ctx context.Context, f func() error) error {

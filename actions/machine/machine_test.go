@@ -67,6 +67,7 @@ func record(env *actions.Env, targets ...fleet.Target) actions.RunRecord {
 // TestMain lets the test binary act as another account's console. It follows its arguments
 // and then stays alive until killed.
 func TestMain(m *testing.M) {
+	limit = 30 * time.Second // less than the 45 s after which the kernel breaks a lease
 	if os.Getenv("RINGSIDE_TEST_HOME") == "" {
 		os.Exit(m.Run())
 	}

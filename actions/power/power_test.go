@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringside/actions"
@@ -222,50 +223,54 @@ func TestWaves(t *testing.T) {
 // as a separate plan.
 func TestSoftOffThatNeverEnds(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 40, bmc.On)
-	for _, name := range []string{"sw007", "sw008", "sw033"} {
-		r.bmcs[name].never = true
-	}
-	rec := r.run(t, r.build(t, "off", actions.Args{"timeout": "8s", "stop-after": "9"}, r.hosts()...))
-	s := rec.Steps[6]
-	if rec.Status != actions.Failed || r.powers() != "37 off, 3 on" || s.Saw != "on" || !strings.Contains(s.Error, "accepted, but not finished in time; now: on") {
-		t.Fatalf("%s %s: %+v", rec.Status, r.powers(), s)
-	}
-	n, ok := r.reg.Next(rec)
-	if !ok || n.Action != "power.force" || n.Why != "3 hosts are still on: cut the power?" || len(n.Targets) != 3 {
-		t.Fatalf("suggested: %+v, %v", n, ok)
-	}
-	if r.sent("sw007") != "soft" {
-		t.Errorf("sw007 was sent %q: nobody asked for that", r.sent("sw007"))
-	}
-	kept, err := r.env.Ledger.Run(t.Context(), rec.ID)
-	if again, ok := r.reg.Next(kept); err != nil || !ok || len(again.Targets) != 3 {
-		t.Errorf("suggested from the ledger: %+v, %v", again, err)
-	}
-	p := r.build(t, "force", n.Args, n.Targets...)
-	if p.Confirm.Kind != actions.TypeOut || !strings.Contains(said(p.Findings), "warn data sw[007-008,033]: loses data not yet written to disk") {
-		t.Errorf("%+v\n%s", p.Confirm, said(p.Findings))
-	}
-	if rec = r.run(t, p); rec.Status != actions.Succeeded || r.powers() != "40 off" {
-		t.Errorf("%s %s: %s", rec.Status, rec.Error, r.powers())
-	}
-	if n, ok := r.reg.Next(rec); ok {
-		t.Errorf("suggested after all went well: %+v", n)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 40, bmc.On)
+		for _, name := range []string{"sw007", "sw008", "sw033"} {
+			r.bmcs[name].never = true
+		}
+		rec := r.run(t, r.build(t, "off", actions.Args{"timeout": "8s", "stop-after": "9"}, r.hosts()...))
+		s := rec.Steps[6]
+		if rec.Status != actions.Failed || r.powers() != "37 off, 3 on" || s.Saw != "on" || !strings.Contains(s.Error, "accepted, but not finished in time; now: on") {
+			t.Fatalf("%s %s: %+v", rec.Status, r.powers(), s)
+		}
+		n, ok := r.reg.Next(rec)
+		if !ok || n.Action != "power.force" || n.Why != "3 hosts are still on: cut the power?" || len(n.Targets) != 3 {
+			t.Fatalf("suggested: %+v, %v", n, ok)
+		}
+		if r.sent("sw007") != "soft" {
+			t.Errorf("sw007 was sent %q: nobody asked for that", r.sent("sw007"))
+		}
+		kept, err := r.env.Ledger.Run(t.Context(), rec.ID)
+		if again, ok := r.reg.Next(kept); err != nil || !ok || len(again.Targets) != 3 {
+			t.Errorf("suggested from the ledger: %+v, %v", again, err)
+		}
+		p := r.build(t, "force", n.Args, n.Targets...)
+		if p.Confirm.Kind != actions.TypeOut || !strings.Contains(said(p.Findings), "warn data sw[007-008,033]: loses data not yet written to disk") {
+			t.Errorf("%+v\n%s", p.Confirm, said(p.Findings))
+		}
+		if rec = r.run(t, p); rec.Status != actions.Succeeded || r.powers() != "40 off" {
+			t.Errorf("%s %s: %s", rec.Status, rec.Error, r.powers())
+		}
+		if n, ok := r.reg.Next(rec); ok {
+			t.Errorf("suggested after all went well: %+v", n)
+		}
+	})
 }
 
 // Rolling back a power-on shuts down gracefully, and makes the same offer.
 func TestRollbackThatNeverEnds(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 2, bmc.Off)
-	rec := r.run(t, r.build(t, "on", actions.Args{"timeout": "5s"}, r.hosts()...))
-	r.bmcs["sw002"].never = true
-	id, err := r.Rollback(t.Context(), rec.ID, confirmed)
-	rec = r.ended(t, id, err)
-	n, ok := r.reg.Next(rec)
-	if r.powers() != "1 off, 1 on" || !ok || n.Action != "power.force" || len(n.Targets) != 1 || n.Why != "sw002 is still on: cut the power?" {
-		t.Errorf("%s: %s, %+v %v", rec.Status, r.powers(), n, ok)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 2, bmc.Off)
+		rec := r.run(t, r.build(t, "on", actions.Args{"timeout": "5s"}, r.hosts()...))
+		r.bmcs["sw002"].never = true
+		id, err := r.Rollback(t.Context(), rec.ID, confirmed)
+		rec = r.ended(t, id, err)
+		n, ok := r.reg.Next(rec)
+		if r.powers() != "1 off, 1 on" || !ok || n.Action != "power.force" || len(n.Targets) != 1 || n.Why != "sw002 is still on: cut the power?" {
+			t.Errorf("%s: %s, %+v %v", rec.Status, r.powers(), n, ok)
+		}
+	})
 }
 
 // Wait for a host in transition, since BMCs drop requests during one.
@@ -450,78 +455,84 @@ func TestTwoConsoles(t *testing.T) {
 // If a response is lost, the observed state decides and nothing is resent.
 func TestLostAnswer(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 2, bmc.On)
-	var n atomic.Int64
-	r.at = func(point, host string) {
-		if point == "after" && n.Add(1) == 1 {
-			r.bmcs[host].silent = errLost // reads fail, but the command was executed
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 2, bmc.On)
+		var n atomic.Int64
+		r.at = func(point, host string) {
+			if point == "after" && n.Add(1) == 1 {
+				r.bmcs[host].silent = errLost // reads fail, but the command was executed
+			}
 		}
-	}
-	rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "2s"}, r.hosts("sw001")...))
-	next, ok := r.reg.Next(rec)
-	if rec.Status != actions.Failed || !rec.Steps[0].Acted || !ok || next.Action != "power.cycle" || !strings.Contains(next.Why, "cannot confirm that sw001 was power-cycled") {
-		t.Errorf("%+v; suggested %+v", rec.Steps, next)
-	}
-	r.bmcs["sw001"].silent = nil
-	id, err := r.Resume(t.Context(), rec.ID, confirmed)
-	rec = r.ended(t, id, err)
-	if !strings.Contains(rec.Steps[0].Error, "not repeated") || r.sent("sw001") != "cycle" {
-		t.Errorf("resumed: %s, sent %q", rec.Steps[0].Error, r.sent("sw001"))
-	}
-	// A definite refusal is retried on resume.
-	r.bmcs["sw002"].refuse = &fleet.Error{Trouble: bmc.SessionsFull, Why: "all its sessions are taken"}
-	rec = r.run(t, r.build(t, "cycle", nil, r.hosts("sw002")...))
-	r.bmcs["sw002"].refuse = nil
-	id, err = r.Resume(t.Context(), rec.ID, confirmed)
-	if rec = r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw002") != "cycle" {
-		t.Errorf("resumed: %s %s, sent %q", rec.Status, rec.Error, r.sent("sw002"))
-	}
+		rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "2s"}, r.hosts("sw001")...))
+		next, ok := r.reg.Next(rec)
+		if rec.Status != actions.Failed || !rec.Steps[0].Acted || !ok || next.Action != "power.cycle" || !strings.Contains(next.Why, "cannot confirm that sw001 was power-cycled") {
+			t.Errorf("%+v; suggested %+v", rec.Steps, next)
+		}
+		r.bmcs["sw001"].silent = nil
+		id, err := r.Resume(t.Context(), rec.ID, confirmed)
+		rec = r.ended(t, id, err)
+		if !strings.Contains(rec.Steps[0].Error, "not repeated") || r.sent("sw001") != "cycle" {
+			t.Errorf("resumed: %s, sent %q", rec.Steps[0].Error, r.sent("sw001"))
+		}
+		// A definite refusal is retried on resume.
+		r.bmcs["sw002"].refuse = &fleet.Error{Trouble: bmc.SessionsFull, Why: "all its sessions are taken"}
+		rec = r.run(t, r.build(t, "cycle", nil, r.hosts("sw002")...))
+		r.bmcs["sw002"].refuse = nil
+		id, err = r.Resume(t.Context(), rec.ID, confirmed)
+		if rec = r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw002") != "cycle" {
+			t.Errorf("resumed: %s %s, sent %q", rec.Status, rec.Error, r.sent("sw002"))
+		}
+	})
 }
 
 // If a host stays off after a power cycle, the run offers to turn it on.
 func TestCycleThatStaysOff(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 1, bmc.On)
-	r.at = func(point, host string) {
-		if point == "after" {
-			r.bmcs[host].write(state{Power: bmc.Off})
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 1, bmc.On)
+		r.at = func(point, host string) {
+			if point == "after" {
+				r.bmcs[host].write(state{Power: bmc.Off})
+			}
 		}
-	}
-	rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "1s"}, r.hosts()...))
-	if n, ok := r.reg.Next(rec); !ok || n.Action != "power.on" || n.Why != "sw001 is still off: turn on?" {
-		t.Errorf("%+v; suggested %+v", rec.Steps, n)
-	}
+		rec := r.run(t, r.build(t, "cycle", actions.Args{"timeout": "1s"}, r.hosts()...))
+		if n, ok := r.reg.Next(rec); !ok || n.Action != "power.on" || n.Why != "sw001 is still off: turn on?" {
+			t.Errorf("%+v; suggested %+v", rec.Steps, n)
+		}
+	})
 }
 
 func TestAsks(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, t.TempDir(), 2, bmc.Off)
-	rec := r.run(t, r.build(t, "on", nil, r.hosts()...))
-	r.bmcs["sw002"].never = true
-	off := r.run(t, r.build(t, "off", actions.Args{"timeout": "4s", "stop-after": "5"}, r.hosts()...))
-	light := r.run(t, r.build(t, "identify", nil, r.hosts()...))
-	asks := power.Asks([]actions.RunRecord{light, off, rec})
-	var got []string
-	for _, a := range asks {
-		got = append(got, fmt.Sprint(a.Host, " ", a.Verb, " ", a.Want, " ", a.Failed, " ", !a.Until.IsZero()))
-	}
-	if want := []string{"sw001 soft off false true", "sw002 soft off true true", "sw001 on on false true", "sw002 on on false true"}; !slices.Equal(got, want) {
-		t.Errorf("%q", got)
-	}
-	r.bmcs["sw002"].never = false
-	id, err := r.Rollback(t.Context(), rec.ID, confirmed)
-	back := power.Asks([]actions.RunRecord{r.ended(t, id, err)})
-	if len(back) != 2 || back[1].Verb != bmc.SoftOff || back[1].Want != bmc.Off {
-		t.Errorf("rollback: %+v", back)
-	}
-	rec.Steps[0].Status, rec.Steps[0].Ended, rec.Alive = actions.Running, time.Time{}, true
-	if a := power.Asks([]actions.RunRecord{rec})[0]; !a.Until.IsZero() || a.Failed {
-		t.Errorf("under way: %+v", a)
-	}
-	rec.Alive = false
-	if a := power.Asks([]actions.RunRecord{rec})[0]; a.Until.IsZero() || !a.Failed {
-		t.Errorf("its process is gone: %+v", a)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		r := newRig(t, t.TempDir(), 2, bmc.Off)
+		rec := r.run(t, r.build(t, "on", nil, r.hosts()...))
+		r.bmcs["sw002"].never = true
+		off := r.run(t, r.build(t, "off", actions.Args{"timeout": "4s", "stop-after": "5"}, r.hosts()...))
+		light := r.run(t, r.build(t, "identify", nil, r.hosts()...))
+		asks := power.Asks([]actions.RunRecord{light, off, rec})
+		var got []string
+		for _, a := range asks {
+			got = append(got, fmt.Sprint(a.Host, " ", a.Verb, " ", a.Want, " ", a.Failed, " ", !a.Until.IsZero()))
+		}
+		if want := []string{"sw001 soft off false true", "sw002 soft off true true", "sw001 on on false true", "sw002 on on false true"}; !slices.Equal(got, want) {
+			t.Errorf("%q", got)
+		}
+		r.bmcs["sw002"].never = false
+		id, err := r.Rollback(t.Context(), rec.ID, confirmed)
+		back := power.Asks([]actions.RunRecord{r.ended(t, id, err)})
+		if len(back) != 2 || back[1].Verb != bmc.SoftOff || back[1].Want != bmc.Off {
+			t.Errorf("rollback: %+v", back)
+		}
+		rec.Steps[0].Status, rec.Steps[0].Ended, rec.Alive = actions.Running, time.Time{}, true
+		if a := power.Asks([]actions.RunRecord{rec})[0]; !a.Until.IsZero() || a.Failed {
+			t.Errorf("under way: %+v", a)
+		}
+		rec.Alive = false
+		if a := power.Asks([]actions.RunRecord{rec})[0]; a.Until.IsZero() || !a.Failed {
+			t.Errorf("its process is gone: %+v", a)
+		}
+	})
 }
 
 // A Book holds the requests of the given runs and remembers earlier ones.

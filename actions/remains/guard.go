@@ -22,10 +22,13 @@ type Engines interface {
 	Engine(name string) (*docker.Engine, bool)
 }
 
+// ReadLimit is the total timeout for a plan. It is short because users may be waiting; tests
+// that share a busy engine lengthen it.
+var ReadLimit = 4 * time.Second
+
 const (
-	readLimit = 4 * time.Second // total for a plan, since users may be waiting
-	readMost  = 8               // concurrent reads
-	harmless  = 1_000_000       // losing fewer bytes than this is only a note
+	readMost = 8         // concurrent reads
+	harmless = 1_000_000 // losing fewer bytes than this is only a note
 )
 
 // Guard reports the data lost with the containers that a plan, or its rollback, removes.
@@ -43,7 +46,7 @@ func Guard(engines Engines) actions.Guard {
 
 // lost inspects the containers concurrently.
 func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo bool) []actions.Finding {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	ctx, cancel := context.WithTimeout(ctx, ReadLimit)
 	defer cancel()
 	sizes := map[string]func() map[string]int64{} // volume sizes by engine, read lazily
 	for _, r := range removed {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"ringside/actions"
 	"ringside/backends/docker"
@@ -121,7 +120,7 @@ func userHost(s fleet.Service, otherwise string) string {
 }
 
 // waysLimit is the timeout for Ways, which delays planning.
-const waysLimit = 3 * time.Second
+const waysLimit = readLimit
 
 // Ways determines how to reach the idle colour by trying each route on the live one. A route
 // that fails there cannot be used to test the idle colour; blind gives the reason for each

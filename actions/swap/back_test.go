@@ -123,6 +123,7 @@ func TestRollbackToTheSick(t *testing.T) {
 	l, r := newLab(t, shape{releases: map[string]lab.Release{"team/web:1": {Errors: 60}}})
 	r.load(t)
 	r.done(t, "service.deploy", argsOf("service.deploy"))
+	r.fleet.Services[0].Verify = hopeless // enough requests must arrive for an error rate
 	rec := r.act(t, "service.rollback", nil)
 	if rec.Status != actions.Failed || on(l) != "blue" || !strings.Contains(rec.Steps[len(rec.Steps)-1].Error, "it is unhealthy too") {
 		t.Errorf("%s, users are on %s\n%s", rec.Status, on(l), steps(rec))
@@ -165,7 +166,7 @@ func unreadable(p *lab.Proxy) {
 // it does not wait for the dead engine.
 func TestSwapWithDeadHost(t *testing.T) {
 	t.Parallel()
-	l, r := newLab(t, shape{proxies: 2, gate: fleet.Gate{Within: 10 * time.Second}})
+	l, r := newLab(t, shape{proxies: 2})
 	r.done(t, "service.deploy", actions.Args{"image": "2"})
 	r.crash(l, "tokyo-2")
 	l.Proxies("web")[1].Stop()
@@ -337,7 +338,7 @@ func TestTend(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() { defer close(ended); swap.Tend(ctx, r.env, r.reg, r.Start) }()
-	until(t, "the list is empty", func() bool { return r.listed(t) == "" })
+	until(t, "the list is empty", func() bool { return r.listed(t) == "" && !r.Busy() })
 	cancel()
 	<-ended
 	if on(l) != "blue blue" {

@@ -25,7 +25,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 		want    actions.Status
 	}{
 		"good":               {lab.Release{}, patience, actions.Succeeded},
-		"a third are errors": {lab.Release{Errors: 34}, 4 * time.Second, actions.Failed},
+		"a third are errors": {lab.Release{Errors: 34}, hopeless, actions.Failed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -31,6 +31,10 @@ import (
 
 const patience = time.Minute
 
+// hopeless is the time limit of a gate that must fail. The checks that lead up to the failure
+// share it, so it cannot be short.
+const hopeless = 10 * time.Second
+
 // world is what service plans act on: a lab fleet, or real engines and proxies.
 type world struct {
 	*docker.Set

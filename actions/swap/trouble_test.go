@@ -53,7 +53,7 @@ func TestGoesWrong(t *testing.T) {
 		errors bool                                             // the release itself may fail some requests
 		after  func(t *testing.T, l *lab.Lab, r *rig, rec actions.RunRecord)
 	}{
-		"never healthy": {shape: shape{releases: web(lab.Release{Ill: true}), gate: fleet.Gate{Within: 4 * time.Second}}, want: "is not healthy after 4 s: it is unhealthy"},
+		"never healthy": {shape: shape{releases: web(lab.Release{Ill: true}), gate: fleet.Gate{Within: hopeless}}, want: "is not healthy after 10 s: it is unhealthy"},
 		"dies at once":  {shape: shape{releases: web(lab.Release{Dies: true})}, want: " exited"},
 		"restarts in the gate": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/"}}, want: "exited and was restarted", at: func(l *lab.Lab, r *rig, point string, i int) {
 			if point == "before" && stepNamed(r, i, "gate") {
@@ -65,9 +65,9 @@ func TestGoesWrong(t *testing.T) {
 				l.Engine("tokyo-2").Remove("web-green-" + r.Live()[0].ID)
 			}
 		}},
-		"preview fails": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/", Within: 4 * time.Second}},
+		"preview fails": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/", Within: hopeless}},
 			want: "green failed the gate: GET / returned 500, expected 200 (on tokyo-1, on tokyo-2, through haproxy)"},
-		"preview is slow": {shape: shape{releases: web(lab.Release{Slow: 80 * time.Millisecond}), gate: fleet.Gate{Path: "/", Latency: 40 * time.Millisecond, Within: 4 * time.Second}},
+		"preview is slow": {shape: shape{releases: web(lab.Release{Slow: 80 * time.Millisecond}), gate: fleet.Gate{Path: "/", Latency: 40 * time.Millisecond, Within: hopeless}},
 			want: "over the limit of 40 ms"},
 		"sick after the switch": {shape: shape{releases: web(lab.Release{SickAfter: 10}), verify: patience}, errors: true,
 			want: "green failed after the switch: "},

@@ -328,16 +328,25 @@ func TestCancelAndResume(t *testing.T) {
 	for i := range 4 {
 		r.push("team/web", fmt.Sprint(i))
 	}
+	held, release := context.WithCancel(t.Context())
+	defer release()
+	r.b.OnRequest(func(kind string) int {
+		if kind == "manifest PUT" { // the run cannot end before it is cancelled
+			<-held.Done()
+		}
+		return 0
+	})
 	id, err := r.Start(t.Context(), r.plan("sync.run", nil, r.sync()), actions.Approval{Confirmed: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for end := time.Now().Add(60 * time.Second); r.b.Counts().Up < 500<<10; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("waited 30 s for the first bytes")
+			t.Fatal("waited a minute for the first bytes")
 		}
 	}
 	r.Cancel(id)
+	release()
 	rec := r.wait(id)
 	if rec.Status != actions.Cancelled {
 		t.Errorf("the run ended as %s", rec.Status)
@@ -445,7 +454,7 @@ func watched(t *testing.T, s *registry.Sync) {
 	}()
 	for end := time.Now().Add(60 * time.Second); s.Latest() == nil; time.Sleep(time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("waited 30 s for the first look")
+			t.Fatal("waited a minute for the first look")
 		}
 	}
 	cancel()

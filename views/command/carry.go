@@ -182,6 +182,9 @@ func (a *app) halt(r *actions.Runner, id string, cause error) {
 		a.complain("cancelling run %s; press ctrl-c again to quit now", id)
 		return
 	}
+	now, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = r.Interrupt(now) // does not wait, but makes the message below true
 	safe.Go("interrupt the run", func() {
 		ctx, cancel := context.WithTimeout(context.Background(), safePoint)
 		defer cancel()

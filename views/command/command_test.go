@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -341,24 +342,32 @@ func TestSilentEngine(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
 	b.lab.Engine("test").Hang(true)
-	r := b.run(t, "containers", "list", "-o", "json", "--read-timeout", "3s")
-	if rows := decode(t, r.out); r.code != ExitFailed || len(rows) != 17 || strings.Count(r.err, "ringside: ") != 1 || !strings.Contains(r.err, "engine test") {
-		t.Errorf("partial result: %+v", r)
+	b.run(t, "hold", "list") // creates the ledger
+	// The other engines must answer within the same timeout, so it is long and all wait at once.
+	var list, status, check, act, show result
+	var all sync.WaitGroup
+	for r, args := range map[*result]string{&list: "containers list -o json", &status: "status -o json", &check: "check",
+		&act: "containers stop db --yes", &show: "containers show test/web"} {
+		all.Go(func() { *r = b.line(t, args+" --read-timeout 15s") })
 	}
-	if r = b.run(t, "status", "-o", "json", "--read-timeout", "3s"); r.code != ExitFailed || decode(t, r.out)[1]["reachable"] != false {
-		t.Errorf("status: %+v", r)
+	all.Wait()
+	if list.code != ExitFailed || len(decode(t, list.out)) != 17 || strings.Count(list.err, "ringside: ") != 1 || !strings.Contains(list.err, "engine test") {
+		t.Errorf("partial result: %+v", list)
 	}
-	if r = b.run(t, "check", "--read-timeout", "3s"); r.code != ExitFailed || !strings.Contains(r.out, "✗ failed  engine  test") {
-		t.Errorf("check: %+v", r)
+	if status.code != ExitFailed || decode(t, status.out)[1]["reachable"] != false {
+		t.Errorf("status: %+v", status)
+	}
+	if check.code != ExitFailed || !strings.Contains(check.out, "✗ failed  engine  test") {
+		t.Errorf("check: %+v", check)
 	}
 	// A name without its engine may be meant for the silent one.
-	if r = b.run(t, "containers", "stop", "db", "--yes", "--read-timeout", "3s"); r.code != ExitFailed || !strings.Contains(r.err, "nothing was started") {
-		t.Errorf("act: %+v", r)
+	if act.code != ExitFailed || !strings.Contains(act.err, "nothing was started") {
+		t.Errorf("act: %+v", act)
 	}
-	if r = b.run(t, "containers", "show", "test/web", "--read-timeout", "3s"); r.code != ExitFailed || strings.Contains(r.err, "there is no") {
-		t.Errorf("show: %+v", r)
+	if show.code != ExitFailed || strings.Contains(show.err, "there is no") {
+		t.Errorf("show: %+v", show)
 	}
-	if r = b.run(t, "containers", "stop", "dev/db", "--yes"); r.code != ExitDone {
+	if r := b.run(t, "containers", "stop", "dev/db", "--yes"); r.code != ExitDone {
 		t.Errorf("act on ENGINE/NAME: %+v", r)
 	}
 }

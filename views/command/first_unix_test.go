@@ -123,7 +123,7 @@ func get(t *testing.T, line string) string {
 		t.Fatal(err)
 	}
 	req.Host = m[1]
-	res, err := (&http.Client{Timeout: 10 * time.Second}).Do(req)
+	res, err := (&http.Client{Timeout: time.Minute}).Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

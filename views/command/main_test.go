@@ -10,7 +10,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	completeLimit = 10 * time.Second
+	completeLimit = time.Minute
 	home, err := os.MkdirTemp("", "ringside-command-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

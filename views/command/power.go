@@ -81,10 +81,14 @@ func (a *app) powerRows(ctx context.Context, picked []fleet.Host) (rows []view.R
 	return rows, failed, ctx.Err()
 }
 
+// ledgerLimit is the timeout for what a read-only command takes from the ledger. It includes
+// opening it.
+const ledgerLimit = 5 * time.Second
+
 // lately returns the most recent runs. They are optional for a read-only command, so errors
 // are only logged.
 func (a *app) lately(ctx context.Context) []actions.RunRecord {
-	ctx, cancel := a.limited(ctx, time.Second)
+	ctx, cancel := a.limited(ctx, ledgerLimit)
 	defer cancel()
 	list, err := a.open().Runs(ctx, actions.RunQuery{Limit: 100})
 	if err != nil {
@@ -95,7 +99,7 @@ func (a *app) lately(ctx context.Context) []actions.RunRecord {
 
 // held returns the holds in the ledger. As in lately, errors are only logged.
 func (a *app) held(ctx context.Context) []actions.Hold {
-	ctx, cancel := a.limited(ctx, time.Second)
+	ctx, cancel := a.limited(ctx, ledgerLimit)
 	defer cancel()
 	list, err := a.open().Holds(ctx)
 	if err != nil {
@@ -106,7 +110,7 @@ func (a *app) held(ctx context.Context) []actions.Hold {
 
 // late returns the proxies that the ledger records as having missed a switch.
 func (a *app) late(ctx context.Context) []actions.Late {
-	ctx, cancel := a.limited(ctx, time.Second)
+	ctx, cancel := a.limited(ctx, ledgerLimit)
 	defer cancel()
 	list, err := a.open().Late(ctx)
 	if err != nil {

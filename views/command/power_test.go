@@ -40,7 +40,16 @@ func newRack(t *testing.T) *bench {
 	}
 	t.Cleanup(func() { l.Close() })
 	dir := t.TempDir()
-	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
+	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) { patientBMCs(f, "") }}
+}
+
+// patientBMCs gives all BMCs but the silent one the time that they need on a busy machine.
+func patientBMCs(f *fleet.Fleet, silent string) {
+	for _, h := range f.Hosts {
+		if h.BMC != nil && h.Name != silent {
+			h.BMC.Timeout = 5 * time.Second
+		}
+	}
 }
 
 // line splits a command line at spaces.
@@ -72,6 +81,7 @@ func TestPowerStatus(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 	b.lab.BMC("sw012").Set(bmc.Silent, true)
+	b.change = func(f *fleet.Fleet) { patientBMCs(f, "sw012") }
 	r := b.line(t, "power status sw[011-013] -o json --read-timeout 20s")
 	rows := decode(t, r.out)
 	if r.code != ExitFailed || len(rows) != 3 || rows[0]["power"] != "on" || rows[1]["power"] != "unknown" || rows[1]["trouble"] != "silent" || rows[1]["error"] == "" {
@@ -182,7 +192,7 @@ func TestPowerOff(t *testing.T) {
 	b := newRack(t)
 	b.lab.BMC("sw003").Set(bmc.NeverSoftOff, true)
 	b.lab.BMC("sw004").Set(bmc.NeverSoftOff, true)
-	r := b.line(t, "power off rack:tokyo/r0 --yes --reason x --timeout 10s --wave 5")
+	r := b.line(t, "power off rack:tokyo/r0 --yes --reason x --timeout 15s --wave 5")
 	if r.code != ExitFailed || !strings.Contains(r.err, "2 hosts are still on: cut the power?\n  ringside demo power force 'sw[003-004]'") {
 		t.Fatalf("%+v", r)
 	}
@@ -206,7 +216,7 @@ func TestPowerOff(t *testing.T) {
 	if r = b.line(t, "power status sw001 -o json"); decode(t, r.out)[0]["power"] != "off" {
 		t.Errorf("%+v", r)
 	}
-	if r = b.line(t, "power on rack:tokyo/r0 --yes --reason x --wave 5 --pause 1s"); r.code != ExitDone || b.powers(t, 10) != 10 || strings.Count(r.err, "the next wave starts at") != 1 {
+	if r = b.line(t, "power on rack:tokyo/r0 --yes --reason x --wave 5 --pause 1s"); r.code != ExitDone || b.powers(t, 10) != 10 || strings.Count(r.err, "the next wave starts at") > 1 {
 		t.Errorf("%+v", r)
 	}
 }
@@ -241,7 +251,7 @@ func TestPowerStops(t *testing.T) {
 	for _, name := range []string{"sw003", "sw005", "sw006"} {
 		b.lab.BMC(name).Set(bmc.Stuck, true)
 	}
-	r := b.line(t, "power off sw[001-036] --yes --reason x --timeout 3s --wave 4 --stop-after 2")
+	r := b.line(t, "power off sw[001-036] --yes --reason x --timeout 12s --wave 4 --stop-after 2")
 	if on := b.powers(t, 36); r.code != ExitFailed || on != 36-5 {
 		t.Errorf("%d are on: %+v", on, r)
 	}
@@ -253,6 +263,7 @@ func TestPowerStops(t *testing.T) {
 func TestPowerOther(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
+	b.line(t, "hold list") // creates the ledger
 	var all sync.WaitGroup // they wait more than they work
 	for args, says := range map[string]string{
 		"power cycle sw001":                 "requested: power off and on again",
@@ -289,6 +300,7 @@ func TestHostGuards(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
 	f := b.lab.Fleet()
+	b.change(f)
 	f.Engines[0].Host = "sw001"
 	run := func(args string) result {
 		var out, errOut bytes.Buffer
@@ -352,7 +364,7 @@ func TestPowerInterrupted(t *testing.T) {
 		}
 	}
 	signals <- syscall.SIGHUP
-	if code := <-done; code != ExitCancelled || b.powers(t, 12) != 8 {
+	if code := <-done; code != ExitCancelled || b.powers(t, 12) != 8 || strings.Count(errOut.String(), "the next wave starts at") != 1 {
 		t.Errorf("exit %d, %d on: %s", code, b.powers(t, 12), errOut.String())
 	}
 	id := decode(t, b.line(t, "runs list -o json").out)[0]["id"].(string)

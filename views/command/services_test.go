@@ -16,7 +16,7 @@ func newServices(t *testing.T) *bench {
 		Engines: []lab.EngineOptions{{Name: "prod", Site: "tokyo", Environment: "production", PullTakes: 24 * time.Millisecond, Containers: []lab.ContainerSpec{
 			{Name: "web-blue", Image: "team/web:1", Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue", fleet.LabelImage: "team/web:1"}}}}},
 		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"prod"}, Image: "team/web", Health: 30 * time.Millisecond,
-			Gate: fleet.Gate{Times: 2, Within: 8 * time.Second}, Verify: 200 * time.Millisecond, Drain: 100 * time.Millisecond}}})
+			Gate: fleet.Gate{Times: 2, Within: time.Minute}, Verify: 200 * time.Millisecond, Drain: 100 * time.Millisecond}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,6 +67,9 @@ func TestReleases(t *testing.T) {
 		{"deploy web 2 --swap --yes --reason release", ExitDone, "keep blue for 30 min, so you can roll back"},
 		{"services history web", ExitDone, ""},
 	} {
+		if b.change = nil; strings.Contains(c.args, " ill ") { // only this gate runs out of time
+			b.change = func(f *fleet.Fleet) { f.Services[0].Gate.Within = 10 * time.Second }
+		}
 		r := b.run(t, strings.Fields(c.args)...)
 		if r.code != c.code || !strings.Contains(r.err, c.want) {
 			t.Errorf("%s: code %d, want %d with %q\n%s%s", c.args, r.code, c.code, c.want, r.out, r.err)

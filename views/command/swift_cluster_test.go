@@ -29,7 +29,10 @@ func newStore(t *testing.T) *bench {
 	}
 	t.Cleanup(func() { l.Close() })
 	dir := t.TempDir()
-	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: patient}
+	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) {
+		patient(f)
+		patientBMCs(f, "")
+	}}
 }
 
 // patient gives the nodes of a cluster the time that they need on a busy machine.

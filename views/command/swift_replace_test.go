@@ -35,6 +35,7 @@ func newDiskBench(t *testing.T) (*bench, *sshtest.Farm) {
 	dir := t.TempDir()
 	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) {
 		patient(f)
+		patientBMCs(f, "")
 		f.Hosts[0].SSH, f.Hosts[1].SSH = farm.Hosts[0].SSH, farm.Hosts[1].SSH
 	}}, farm
 }

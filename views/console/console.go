@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -121,12 +123,15 @@ func Run(ctx context.Context, o Options) error {
 	if !o.ReadOnly && o.Env.Ledger != nil && len(o.Fleet.Services) > 0 {
 		safe.Go("late proxies", func() { swap.Tend(ctx, o.Env, o.Registry, o.Runner.Start) })
 	}
+	signals := make(chan os.Signal, 2) // caught before the program changes the terminal
+	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)
+	defer signal.Stop(signals)
 	done := make(chan error, 1)
 	safe.Go("console", func() {
 		_, err := p.Run()
 		done <- err
 	})
-	err := attend(ctx, p, done, crash, tty, o.Runner)
+	err := attend(ctx, p, done, crash, signals, tty, o.Runner)
 	for _, r := range m.rooms {
 		r.Close()
 	}

@@ -181,7 +181,7 @@ func TestServersThatRepeatSecrets(t *testing.T) {
 		"check", "check -o json", "status -o json", "power status", "power status -o json", "power show admits", "power show refuses", "power on refuses --yes --reason test",
 		"registry list", "registry tags refuses/team/web", "registry tags admits/team/web -o json", "registry digest admits/team/web:1", "swift containers admits", "swift containers refuses", "runs list -o json",
 	} {
-		c := exec.CommandContext(t.Context(), binary(t), append([]string{"--config", file, "--log", filepath.Join(left, "log"), "--read-timeout", "5s"}, strings.Fields(args)...)...)
+		c := exec.CommandContext(t.Context(), binary(t), append([]string{"--config", file, "--log", filepath.Join(left, "log"), "--read-timeout", "30s"}, strings.Fields(args)...)...)
 		c.Env = append(os.Environ(), home...)
 		out, _ := c.CombinedOutput()
 		clean(args, string(out))

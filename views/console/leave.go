@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -27,11 +25,7 @@ const (
 
 // attend waits for the program to end for any reason, then makes sure that the terminal is
 // restored and the runs have reached a safe point.
-func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash, tty *terminal, r Runner) error {
-	signals := make(chan os.Signal, 2)
-	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)
-	defer signal.Stop(signals)
-
+func attend(ctx context.Context, p *tea.Program, done <-chan error, crash *crash, signals <-chan os.Signal, tty *terminal, r Runner) error {
 	var err error
 	select {
 	case err = <-done:

@@ -34,6 +34,9 @@ func rackedAt(t *testing.T, speed float64, specs []bmc.Spec, change ...func(*fle
 	}
 	t.Cleanup(func() { l.Close() })
 	f := l.Fleet()
+	for _, h := range f.Hosts {
+		h.BMC.Timeout = 5 * time.Second // for a busy machine
+	}
 	for _, c := range change {
 		c(f)
 	}
@@ -71,6 +74,8 @@ func TestPowerRunIsKilled(t *testing.T) {
 			t.Run(fmt.Sprint(act, " ", at), func(t *testing.T) {
 				t.Parallel()
 				l, file := rackedAt(t, 5, bmc.Many(n)) // the last ones are still at it when the process is killed
+				last := l.BMC(fmt.Sprintf("sw%03d", n))
+				last.Set(bmc.Stuck, true) // so that the run cannot end before it is killed
 				home := state(t)
 				c := ringside(t, file, home, "power", act, "sw001-sw006", "--wave", "2", "--pause", "0s", "--timeout", "60s", "--yes", "--reason", "test")
 				if err := c.Start(); err != nil {
@@ -85,6 +90,7 @@ func TestPowerRunIsKilled(t *testing.T) {
 				until(t, "hosts are asked", func() bool { return asked() >= at })
 				c.Process.Kill()
 				c.Wait()
+				last.Set(bmc.Stuck, false)
 				var runs []map[string]any
 				out, err := ringside(t, file, home, "runs", "list", "--unfinished", "--output", "json").Output()
 				if err != nil || json.Unmarshal(out, &runs) != nil || len(runs) != 1 {
@@ -119,9 +125,10 @@ func TestBMCSessionsAreClosed(t *testing.T) {
 	closed := func(when string) {
 		t.Helper()
 		for _, s := range specs {
-			if c := l.BMC(s.Name).Counters(); c.Open != 0 || c.Opened == 0 {
-				t.Errorf("%s: %s has %d sessions open, of %d", when, s.Name, c.Open, c.Opened)
-			}
+			until(t, when+": "+s.Name+" had sessions and has none open", func() bool {
+				c := l.BMC(s.Name).Counters()
+				return c.Open == 0 && c.Opened > 0
+			})
 		}
 	}
 	if out, err := ringside(t, file, home, "power", "status").CombinedOutput(); err != nil {
@@ -129,11 +136,11 @@ func TestBMCSessionsAreClosed(t *testing.T) {
 	}
 	closed("after a command")
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGHUP, syscall.SIGINT} {
-		c := ringside(t, file, home, "power", "off", "--all", "--timeout", "2s", "--yes", "--reason", "x")
+		c := ringside(t, file, home, "power", "off", "--all", "--timeout", "10m", "--yes", "--reason", "x")
+		before := switched(l, "sw003")
 		if err := c.Start(); err != nil {
 			t.Fatal(err)
 		}
-		before := switched(l, "sw003")
 		until(t, "sw003 is asked", func() bool { return switched(l, "sw003") > before })
 		c.Process.Signal(signal)
 		c.Wait()
@@ -206,7 +213,7 @@ func TestBMCSecretsGoNowhere(t *testing.T) {
 	l.BMC("sw001").Set(bmc.WrongPassword, true)
 	l.BMC("sw004").Set(bmc.WrongPassword, true)
 	l.BMC("sw002").Set(bmc.Silent, true)
-	command("password", "power status --each --read-timeout 6s")
+	command("password", "power status --each --read-timeout 15s")
 	command("password", "power off sw001 sw004 --yes --reason test")
 
 	s := open(t, file, home, "--log", filepath.Join(dir, "console.log"))

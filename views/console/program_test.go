@@ -166,9 +166,10 @@ func TestPanicsGiveAReport(t *testing.T) {
 					t.Errorf("the report does not say %q:\n%s", want, report)
 				}
 			}
-			if out := p.out.String(); strings.LastIndex(out, "\x1b[?1049l") < strings.LastIndex(out, "\x1b[?1049h") {
-				t.Error("the screen was not given back")
-			}
+			p.until("the screen is given back", func() bool { // Run does not wait long for that
+				out := p.out.String()
+				return strings.LastIndex(out, "\x1b[?1049l") > strings.LastIndex(out, "\x1b[?1049h")
+			})
 		})
 	}
 }

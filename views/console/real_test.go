@@ -38,7 +38,7 @@ func run(t *testing.T, argv ...string) {
 func TestARealEngineIsKilledAndReturns(t *testing.T) {
 	victim, other := real(t, "RINGSIDE_TEST_ENGINE_C"), real(t, "RINGSIDE_TEST_ENGINE_A")
 	rig, dir := real(t, "RINGSIDE_TEST_RIG"), real(t, "RINGSIDE_TEST_DIR")
-	for n, host := range map[string]string{"victim-1": victim, "other-1": other} {
+	for n, host := range map[string]string{"victim-pair": victim, "other-pair": other} {
 		run(t, "docker", "-H", host, "run", "-d", "--network", "none", "--restart", "always", "--name", n, "ringside-test/app:v1")
 		t.Cleanup(func() { run(t, "docker", "-H", host, "rm", "-f", n) })
 	}
@@ -46,7 +46,10 @@ func TestARealEngineIsKilledAndReturns(t *testing.T) {
 	s := open(t, file, state(t))
 	s.See("Attention")
 	s.Press("3")
-	s.See("victim-1", "other-1")
+	s.See("sorted by")
+	s.Press("/") // other tests fill the list of engine A
+	s.Press("-pair", "enter")
+	s.See("victim-pair", "other-pair")
 
 	b, err := os.ReadFile(filepath.Join(dir, "C", "docker.pid"))
 	if err != nil {
@@ -60,13 +63,10 @@ func TestARealEngineIsKilledAndReturns(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	seen := s.Until("the victim's row stale", 60*time.Second, func(screen string) bool { return strings.Contains(line(screen, "victim-1"), "stale") })
+	seen := staleAlone(s, "victim-pair", "other-pair")
 	t.Logf("dockerd killed: stale with its age on the screen after %v", seen.Sub(killed).Round(time.Millisecond))
-	if row := line(s.Screen(), "other-1"); strings.Contains(row, "stale") || !strings.Contains(row, "running") {
-		t.Errorf("the other engine's row says %q", row)
-	}
 	back := time.Now()
 	run(t, rig, "engine", dir, "C")
-	seen = s.Until("the victim's row alive", 60*time.Second, func(screen string) bool { return strings.Contains(line(screen, "victim-1"), "running") })
+	seen = s.Until("the victim's row alive", 60*time.Second, func(screen string) bool { return strings.Contains(line(screen, "victim-pair"), "running") })
 	t.Logf("dockerd started again: live on the screen %v later", seen.Sub(back).Round(time.Millisecond))
 }

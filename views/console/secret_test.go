@@ -141,6 +141,7 @@ credentials:
 // function that it returns is called. Each is looked at some times: it begins as a copy
 // of who started it.
 func watchArguments(t *testing.T, secret string) (stop func()) {
+	binary(t) // looking is costly, so not during the build
 	end := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {

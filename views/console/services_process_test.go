@@ -3,24 +3,26 @@
 package console_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/backends/traffic"
+	"ringside/views/console/ptytest"
 )
 
 // releasing starts a lab with a service under steady traffic, and the configuration
-// that names it.
-func releasing(t *testing.T) (*lab.Lab, string) {
+// that names it. A release has the given time to get well.
+func releasing(t *testing.T, within time.Duration) (*lab.Lab, string) {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Seed: 1, Releases: map[string]lab.Release{"team/web:2": {}, "team/web:ill": {Ill: true}},
 		Engines: []lab.EngineOptions{{Name: "one", Site: "tokyo", Environment: "development", PullTakes: 24 * time.Millisecond, Containers: []lab.ContainerSpec{
 			{Name: "web-blue", Image: "team/web:1", Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue", fleet.LabelImage: "team/web:1", fleet.LabelBy: "tanaka"},
 				Health: &lab.HealthSpec{Test: []string{"CMD", "true"}, Interval: 30 * time.Millisecond}}}}},
 		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"one"}, Image: "team/web", Rate: 20, Health: 30 * time.Millisecond,
-			Gate: fleet.Gate{Times: 2, Within: 5 * time.Second}, Verify: 5 * time.Second, Drain: time.Second, Hold: 10 * time.Minute}}})
+			Gate: fleet.Gate{Times: 2, Within: within}, Verify: 5 * time.Second, Drain: time.Second, Hold: 10 * time.Minute}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +34,7 @@ func releasing(t *testing.T) (*lab.Lab, string) {
 // services alone; its users are served all the while.
 func TestAReleaseFromTheScreen(t *testing.T) {
 	t.Parallel()
-	l, file := releasing(t)
+	l, file := releasing(t, time.Minute)
 	s := open(t, file, state(t))
 	live := func(backend string) {
 		t.Helper()
@@ -48,7 +50,8 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.See("deploy web: image", "more options")
 	s.Press("2")
 	s.See("as typed")
-	s.Insist("enter", "Steps")
+	s.Press("enter")
+	s.See("Steps")
 	s.See("live now", "to deploy")
 	confirm(s, "✓ gate") // the service's page shows the run: no dialog covers it
 	s.See("GREEN 2 ", " ready ", "s swaps to GREEN 2")
@@ -77,15 +80,16 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 // A release that does not get well leaves the users where they are, and says why.
 func TestAnIllReleaseFromHome(t *testing.T) {
 	t.Parallel()
-	l, file := releasing(t)
+	l, file := releasing(t, 5*time.Second)
 	s := open(t, file, state(t))
 	s.See("green empty", "blue 1 live")
-	s.Insist("tab", "▸ Services") // once more around where a tab was one too many
+	focus(s, "Services")
 	s.Press("D")
 	s.See("deploy web and swap: image")
 	s.Press("i", "l", "l")
 	s.See("as typed")
-	s.Insist("enter", "Steps")
+	s.Press("enter")
+	s.See("Steps")
 	confirm(s, "It failed before the switch. Users are on BLUE 1.")
 	s.See("is not healthy")
 	if got := l.Proxies("web")[0].Live("web.example"); got != "be_web_blue" {
@@ -93,6 +97,25 @@ func TestAnIllReleaseFromHome(t *testing.T) {
 	}
 	s.Press("ctrl+c")
 	s.Exit(60 * time.Second)
+}
+
+// focus presses tab until a pane of home has the focus. Where it starts depends on whether
+// there are problems, so each key is followed by the palette, which shows that it was handled.
+func focus(s *ptytest.Session, pane string) {
+	for range 10 {
+		s.Press("tab", ":")
+		s.See("choose")
+		s.Press("esc")
+		there := false
+		s.Until("a pane with the focus", time.Minute, func(screen string) bool {
+			there = strings.Contains(screen, "▸ "+pane)
+			return strings.Contains(screen, "▸ ") && !strings.Contains(screen, "choose")
+		})
+		if there {
+			break
+		}
+	}
+	s.See("▸ " + pane)
 }
 
 // failures counts the answers of the proxy that were errors, over both colours.

@@ -51,16 +51,21 @@ func TestADeadEngineIsSeenAndComesBack(t *testing.T) {
 	s.See("web-1", "web-2", "4 up")
 	killed := time.Now()
 	l.Engine("one").Stop()
-	seen := s.See("stale")
+	seen := staleAlone(s, "web-1", "web-2")
 	t.Logf("killed at 0, shown as stale after %v", seen.Sub(killed).Round(time.Millisecond))
-	row := line(s.Screen(), "web-2")
-	if strings.Contains(row, "stale") || !strings.Contains(row, "running") {
-		t.Errorf("the other engine's row says %q", row)
-	}
 	s.Press("1")
 	s.See("one", "critical")
 	l.Engine("one").Start()
 	s.Unsee("critical")
+}
+
+// staleAlone waits until the row of one container is stale and that of another is not. On a
+// busy machine, a healthy engine may also miss a heartbeat.
+func staleAlone(s *ptytest.Session, dead, alive string) time.Time {
+	return s.Until("stale row of "+dead+" beside a live one of "+alive, time.Minute, func(screen string) bool {
+		other := line(screen, alive)
+		return strings.Contains(line(screen, dead), "stale") && strings.Contains(other, "running") && !strings.Contains(other, "stale")
+	})
 }
 
 func TestNothingRawReachesTheTerminal(t *testing.T) {
@@ -126,7 +131,7 @@ func TestTwoConsolesStopTheSameContainer(t *testing.T) {
 	for _, s := range []*ptytest.Session{first, second} {
 		s.See("Attention")
 		s.Press("3")
-		s.See("api-1")
+		s.See("api-1", "4 up")
 		s.Press("X")
 		s.See("stop one/api-1", "press enter to run")
 	}
@@ -162,9 +167,9 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	release()
 
 	s = open(t, file, home)
-	s.See("stop 4 containers", "resume")
-	s.Insist("u", "resume run") // a dialog that opens by itself takes no key at first
-	s.See("press enter to run")
+	s.See("stop 4 containers", "esc later") // the keys are shown once they count
+	s.Press("u")
+	s.See("resume run", "press enter to run")
 	confirm(s, "enter close") // a step is done before the run is
 	s.Press("esc")
 	s.Unsee("enter close")
@@ -197,7 +202,7 @@ func TestAShellGivesTheScreenBack(t *testing.T) {
 	s := open(t, file, state(t))
 	s.See("Attention")
 	s.Press("3")
-	s.See("api-1")
+	s.See("api-1", "4 up")
 	s.Press("e")
 	s.Normal("api-1")
 	s.Press("echo hel", "lo-$((1))", "enter")

@@ -29,7 +29,7 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 		t.Cleanup(x.Stop)
 		return x
 	}
-	near, far := start(lab.Options{Name: "tokyo"}), start(lab.Options{Name: "shanghai", Latency: 5 * time.Millisecond, Bandwidth: 4 << 20})
+	near, far := start(lab.Options{Name: "tokyo"}), start(lab.Options{Name: "shanghai", Latency: 5 * time.Millisecond})
 	push := func(tag string, size int64) {
 		near.Push("team/web", tag, lib.Build(lab.Image{Name: "team/web:" + tag, Platforms: []string{"linux/amd64"}, Layers: func(p string) []lab.Layer {
 			return []lab.Layer{{Name: "a " + tag + p, Size: size}, {Name: "b " + tag + p, Size: size}}
@@ -56,7 +56,7 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 	reg.Add(sync.Actions(set)...)
 	runner := actions.NewRunner(env, reg, actions.Options{Changed: w.store.Touch})
 	running := watch.Run(context.Background(), w.store, set.Syncs()[0])
-	defer running.Close(5 * time.Second)
+	defer running.Close(time.Minute)
 
 	r := newRobot(t, w, 100, 30)
 	r.Fresh = func() { w.now, w.runs = time.Now(), runner.Live() }
@@ -79,11 +79,14 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 		}
 	}
 	r.Await("a lag", "! 1 behind", "! missing  team/web:1", "not verified", "plain HTTP")
+	const crawl = 100 << 10 // bytes a second: no copy ends while the test waits to see it
+	near.Shape(0, crawl)
 	r.Press("y")
 	carryOut()
 	r.Await("a run", "◐ syncing", "0 of 1 tag")
 	r.page(transfersPage)
 	r.Await("its bars", "copy 1 tag", "sending", "B/s", "left", "team/web:1")
+	near.Shape(0, 0)
 	r.Await("its end", "no transfers", "sent since this console started")
 	r.page(tagsPage)
 	r.Await("both sides", "● equal   team/web:1")
@@ -98,6 +101,7 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 	r.page(tagsPage)
 	r.Await("another lag", "! missing team/web:2")
 	r.screen.Show("tag/tokyo/team/web:2")
+	near.Shape(0, crawl)
 	r.Press("y").pick("team/web:2")
 	carryOut()
 	r.page(transfersPage)

@@ -8,20 +8,28 @@ import (
 )
 
 // rest waits until the program has read the last key, because keys that arrive together
-// would be treated as a paste. It gives up if the program is not reading.
+// would be treated as a paste. It does not wait for a program that has exited or whose
+// output is stalled.
 func (s *Session) rest() {
 	n, err := unix.IoctlGetInt(int(s.tty.Fd()), unix.TIOCGPTN)
 	if err != nil {
 		return
 	}
-	keyboard, err := unix.Open(fmt.Sprint("/dev/pts/", n), unix.O_RDONLY|unix.O_NOCTTY|unix.O_NONBLOCK, 0)
+	keyboard, err := unix.Open(fmt.Sprint("/dev/pts/", n), unix.O_RDONLY|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0) // a child that inherited it would hide the exit
 	if err != nil {
 		return
 	}
 	defer unix.Close(keyboard)
-	for range 200 {
-		time.Sleep(5 * time.Millisecond) // the kernel needs a moment to deliver the key
-		if waiting, err := unix.IoctlGetInt(keyboard, unix.TIOCINQ); err != nil || waiting == 0 {
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
+		time.Sleep(5 * time.Millisecond)
+		// A poll waits for input that the kernel has not delivered yet; TIOCINQ alone misses it.
+		if _, err := unix.Poll([]unix.PollFd{{Fd: int32(keyboard), Events: unix.POLLIN}}, 0); err == unix.EINTR {
+			continue
+		}
+		s.mu.Lock()
+		deaf := s.stalled || s.gone
+		s.mu.Unlock()
+		if waiting, err := unix.IoctlGetInt(keyboard, unix.TIOCINQ); err != nil || waiting == 0 || deaf {
 			return
 		}
 	}
