@@ -31,6 +31,8 @@ var unbounded = map[string]struct {
 	"fleet.WriteNew": {"app.writeNew, which heeds --read-only", []string{"views/command/app.go"}},
 	"fleet.WriteOwn": {"app.writeNew, which heeds --read-only", []string{
 		"backends/inventory/inventory.go",                  // the last good list
+		"backends/install/book.go",                         // how far each install is
+		"backends/install/serve/http.go",                   // which boot has had its secrets
 		"backends/ssh/change/book.go",                      // what each host last said about a change
 		"backends/ssh/config.go",                           // the cache of ssh -G
 		"backends/swift/memory.go",                         // notes of our own, as the ledger

@@ -27,7 +27,10 @@ func startDemo() (*command.Demo, error) {
 		return nil, err
 	}
 	d := &command.Demo{Fleet: l.Fleet(), Close: l.Close}
-	if d.Held, err = l.AddChanges(d.Fleet); err != nil {
+	if d.Held, err = l.AddChanges(d.Fleet); err == nil {
+		err = l.AddInstalls(d.Fleet)
+	}
+	if err != nil {
 		l.Close()
 		return nil, err
 	}

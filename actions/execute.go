@@ -157,6 +157,9 @@ func (x *run) stages(steps []int) (out [][][]int) {
 // stage starts lanes in order, runs them in parallel and waits for them to finish.
 func (x *run) stage(lanes [][]int) {
 	workers := min(max(1, x.plan.Parallel), x.r.opts.Parallel, len(lanes))
+	if x.plan.Waiting {
+		workers = len(lanes)
+	}
 	next := make(chan []int)
 	var wg sync.WaitGroup
 	for range workers {

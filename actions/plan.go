@@ -32,6 +32,10 @@ type Plan struct {
 	Waves bool
 	Pause time.Duration // delay after a stage that changed something
 
+	// Waiting means that the steps mostly wait and pace themselves, so the runner's limit on
+	// lanes does not apply.
+	Waiting bool
+
 	// Harmless means that the plan affects nothing in use and cleans up after itself. Unless
 	// a guard warns, a single key confirms it, even in production.
 	Harmless bool

@@ -13,6 +13,7 @@ const (
 	HostFacts  Scope = "host facts"
 	HostOutput Scope = "command output"
 	Changes    Scope = "changes"
+	Installs   Scope = "installs"
 	Containers Scope = "containers"
 	Detail     Scope = "container detail"
 	Logs       Scope = "logs"
@@ -58,6 +59,7 @@ var Places = [][]Scope{
 	{HostFacts, Movement},
 	{HostOutput, Movement},
 	{Changes, Movement, Pages},
+	{Installs, Movement, Pages},
 	{Detail, Movement},
 	{Logs, Movement},
 	{Swift, Movement, Pages},
@@ -124,6 +126,12 @@ const (
 	ApplyChange ID = "changes.plan"
 	RestartOwed ID = "changes.restart"
 	StopStarted ID = "changes.stop"
+
+	Install       ID = "installs.run"
+	RetryInstall  ID = "installs.retry"
+	SkipStage     ID = "installs.skip"
+	SetAside      ID = "installs.aside"
+	SerialConsole ID = "installs.console"
 
 	WhatIf      ID = "swift.what_if"
 	NextSafe    ID = "swift.next_safe"
@@ -283,6 +291,15 @@ var Table = []Binding{
 	{RestartOwed, Changes, []string{"R"}, "restart", "do the restarts that are owed", 40},
 	{StopStarted, Changes, []string{"S"}, "", "stop held units that a change started", 0},
 	{Copy, Changes, []string{"c"}, "copy", "copy the hosts and their diff", 50},
+
+	{Install, Installs, []string{"I"}, "install", "erase and install these hosts", 10},
+	{RetryInstall, Installs, []string{"T"}, "retry", "retry these stuck hosts", 11},
+	{SkipStage, Installs, []string{"K"}, "skip", "skip the stage at which they are stuck", 12},
+	{SetAside, Installs, []string{"S"}, "set aside", "stop reporting these stuck hosts", 13},
+	{SerialConsole, Installs, []string{"C"}, "console", "open the serial console", 14},
+	{Open, Installs, []string{"enter"}, "hosts", "list the hosts of this row", 15},
+	{Mark, Installs, []string{"space"}, "mark", "mark or unmark a row", 30},
+	{Copy, Installs, []string{"c"}, "copy", "copy the hosts, cause and console", 50},
 
 	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
 	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},

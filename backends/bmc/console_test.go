@@ -42,7 +42,7 @@ func TestConsole(t *testing.T) {
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	var seen Transcript
-	io.WriteString(&seen, strings.Repeat("old\r\n", 2*keptLines)+strings.Repeat("x", 2*keptBytes)+"\n\x1b[2J\x1b]0;title\a\r\n\x1b[1mpanic")
+	io.WriteString(&seen, strings.Repeat("old\r\n", 2*keptLines)+strings.Repeat("x", 2*keptBytes)+"\n\x1b[2J\x1b]0;title\a\r\n\x1b[1m9%\b\bpanic")
 	if lines := seen.Lines(); len(lines) != keptLines+1 || len(lines[keptLines-1]) != keptBytes || lines[keptLines] != "panic" {
 		t.Errorf("%d lines, ending in %.20q", len(lines), lines[len(lines)-2:])
 	}

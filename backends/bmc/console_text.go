@@ -29,6 +29,8 @@ func (t *Transcript) Write(p []byte) (int, error) {
 		case b == '\n' || b == '\r':
 			t.lines, t.open = t.ended(t.lines), t.open[:0]
 			t.lines = t.lines[max(0, len(t.lines)-keptLines):]
+		case b == '\b': // a progress counter
+			t.open = t.open[:max(0, len(t.open)-1)]
 		case len(t.open) < keptBytes:
 			t.open = append(t.open, b)
 		}

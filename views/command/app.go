@@ -18,6 +18,7 @@ import (
 
 	"ringside/actions"
 	"ringside/actions/apply"
+	"ringside/actions/install"
 	"ringside/actions/ledger"
 	"ringside/actions/machine"
 	"ringside/actions/power"
@@ -55,6 +56,7 @@ type app struct {
 	ssh           *ssh.Pool
 	survey        *survey.Source
 	changes       *apply.Set
+	installs      *install.Set
 	proxies       *traffic.Set
 	clusters      *swift.Set
 	registries    *registry.Set
@@ -187,6 +189,7 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	a.ssh = ssh.NewPool(f.Hosts, a.stateDir())
 	a.survey = survey.NewSource(f, a.ssh)
 	a.changes = apply.NewSet(f, a.survey, cmp.Or(a.demoDir, a.stateDir()))
+	a.installs = a.newInstalls(f)
 	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)
 	if path := a.ledgerPath(); path != "" {
 		a.clusters.Remember(filepath.Dir(path))

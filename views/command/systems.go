@@ -18,6 +18,7 @@ func (a *app) entries() []system {
 		a.powerSystem(),
 		a.hostsSystem(),
 		a.changesSystem(),
+		a.installsSystem(),
 		a.containersSystem(),
 		a.swiftSystem(),
 		a.registriesSystem(),

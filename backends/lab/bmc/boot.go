@@ -85,6 +85,10 @@ func (c *chassis) start(at time.Time, cause event) {
 	}
 	c.log.add(at, cause)
 	c.run(false)
+	if c.netboot != nil && c.booted == "pxe" {
+		c.netboot()
+		return
+	}
 	if end, ok := bootEnds[c.booted]; ok { // the BIOS setup waits for input
 		c.then(at, cmp.Or(c.spec.BootsIn, c.between(bootTakes, 20*time.Second, 40*time.Second)), func(at time.Time) {
 			c.log.add(at, end)

@@ -34,6 +34,7 @@ type chassis struct {
 	running   bool   // the OS is running
 	booted    string // device of the last boot
 	boots     int
+	netboot   func()    // plays a boot from the network; nil for the usual one
 	started   time.Time // time of the last boot
 	identify  identify
 	restores  byte // restore policy: 0 off, 1 previous, 2 on (IPMI v2.0 section 28.8)

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"regexp"
 	"strings"
@@ -159,4 +160,12 @@ func (h *Host) df() string {
 	const blocks = 48_000_000
 	used := blocks / 100 * h.Disk
 	return fmt.Sprintf("Filesystem 1024-blocks     Used Available Capacity Mounted on\n/dev/md0   %11d %8d %9d %7d%% /\n", blocks, used, blocks-used, h.Disk)
+}
+
+// Install gives the host a fresh system with these files.
+func (h *Host) Install(files map[string]string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.Copy(h.Files, files)
+	h.Booted, h.Started = h.Now(), h.Now()
 }

@@ -1,0 +1,264 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/install"
+)
+
+// boot takes the host from power on to a login with the right marker.
+func (j *job) boot(ctx context.Context) error {
+	r := &j.record
+	logs, err := j.logs()
+	if err != nil {
+		return err
+	}
+	if r.Began.IsZero() {
+		select {
+		case j.turns <- struct{}{}:
+			j.endTurn = sync.OnceFunc(func() { <-j.turns })
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if int(j.failed.Load()) >= j.params.StopAt {
+			return stuck{"not started", "too many other hosts are stuck"}
+		}
+	}
+	console := j.listen(ctx)
+	defer console.stop()
+	if r.Stage == install.Power {
+		if err := j.powerOn(ctx, logs); err != nil {
+			return err
+		}
+	}
+	return j.follow(ctx, logs, console)
+}
+
+// powerOn boots the host from the network, once. A host that a killed run has powered on is
+// left running.
+func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
+	r := &j.record
+	failed := func(err error) error {
+		if t := fleet.TroubleOf(err); t == bmc.Silent || t == bmc.Refused { // without its address, so that a rack folds
+			return stuck{"not powered on", "its BMC does not answer"}
+		}
+		return stuck{"not powered on", fleet.Short(err)}
+	}
+	events, _ := logs.Of(j.Name, r.Began) // follow reports logs that cannot be read
+	f, err := j.bmc.Status(ctx)
+	switch {
+	case err != nil:
+		return failed(err)
+	case !r.Began.IsZero() && (f.Power != bmc.Off || len(events) > 0):
+		r.Reach(install.DHCP, j.env.Now())
+		return nil
+	case f.Power == bmc.Off:
+	case !j.On && !j.Released:
+		return stuck{"not started", "it is on, but was not when the plan was made: is somebody using it?"}
+	default:
+		if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
+			return failed(err)
+		}
+	}
+	logs.Forget(j.Name)
+	r.Began, r.Since = j.env.Now(), j.env.Now()
+	if err := j.save(); err != nil {
+		return err
+	}
+	kept, err := j.bmc.SetBoot(ctx, bmc.Boot{Device: bmc.PXE, EFI: !j.profile.Legacy, EFIKnown: true})
+	if err == nil && kept.Device != bmc.PXE {
+		err = errors.New("its BMC accepts the boot device, but does not keep it")
+	}
+	if err == nil {
+		err = j.power(ctx, bmc.TurnOn, bmc.On)
+	}
+	if err != nil {
+		return failed(err)
+	}
+	r.Saw(j.env.Now(), "powered on")
+	r.Reach(install.DHCP, j.env.Now())
+	return nil
+}
+
+// power sends a command once, and waits until the BMC shows its effect.
+func (j *job) power(ctx context.Context, verb bmc.Verb, want bmc.Power) error {
+	ctx, cancel := context.WithTimeout(ctx, j.profile.Limits[install.Power])
+	defer cancel()
+	if err := j.bmc.Switch(ctx, verb); err != nil && fleet.TroubleOf(err) != bmc.Silent { // an unanswered command may still have run
+		return err
+	}
+	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
+		if f, err := j.bmc.Status(ctx); err == nil && f.Power == want {
+			return nil
+		}
+		if !pause.Wait(ctx) {
+			return fmt.Errorf("its BMC got the command, but does not show the power %s", want)
+		}
+	}
+}
+
+// pxeOff clears the boot override and reads it back.
+func (j *job) pxeOff(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	kept, err := j.bmc.SetBoot(ctx, bmc.Boot{Device: bmc.NoDevice})
+	if err == nil && kept.Device == bmc.PXE {
+		return errors.New("its BMC keeps the network as its boot device")
+	}
+	return err
+}
+
+// follow watches the evidence until the host shows its marker, or a stage takes too long.
+func (j *job) follow(ctx context.Context, logs *install.Evidence, console *console) error {
+	r := &j.record
+	early := sync.OnceFunc(func() { _ = j.pxeOff(ctx) }) // repeated, and checked, at the end
+	login := &login{shell: j.shell}
+	watching := j.env.Now() // after a resume, the evidence may be older than any limit
+	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
+		now := j.env.Now() // before the logs are read, so that nothing in time is missed
+		events, unread := logs.Of(j.Name, r.Began)
+		if console.note(r); j.profile.Advance(r, events) {
+			return j.stopLoop(ctx)
+		}
+		if r.Stage > install.Answers {
+			j.endTurn()
+		}
+		if r.Stage > install.Kernel {
+			early()
+		}
+		if r.Stage == install.SSH || r.Stage == install.Installed && j.profile.Report == "" {
+			if marker := login.marker(ctx); marker != "" {
+				return j.accept(ctx, marker)
+			}
+		}
+		if err := j.save(); err != nil {
+			return err
+		}
+		if limit := j.profile.Limits[r.Stage]; now.Sub(r.Since) > limit && now.Sub(watching) > limit {
+			s := j.explain(ctx, events, unread, login)
+			s.missing += " within " + fleet.Span(limit)
+			return s
+		}
+		if !pause.Wait(ctx) {
+			return ctx.Err()
+		}
+	}
+}
+
+// stopLoop cuts the power before the installer can erase the disks again.
+func (j *job) stopLoop(ctx context.Context) error {
+	j.record.Stage, j.record.Used = install.Installed, false
+	s := stuck{"it did not boot from its disk", "it began to install itself again, so Ringside powered it off: put its disk first in the boot order"}
+	if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
+		s.cause = "it is installing itself again, and could not be powered off: " + fleet.Short(err)
+	}
+	return s
+}
+
+// accept checks the marker that the answer file wrote. It never writes one.
+func (j *job) accept(ctx context.Context, marker fleet.Marker) error {
+	r := &j.record
+	r.Reach(install.SSH, j.env.Now())
+	r.Saw(j.env.Now(), "logged in; the marker says %s", marker)
+	if conflict := marker.Conflict(j.host); conflict != "" {
+		return stuck{"its marker is wrong", conflict + ": did it get the wrong answer file?"}
+	}
+	if err := j.pxeOff(ctx); err != nil {
+		return stuck{"it could install itself again", fleet.Short(err)}
+	}
+	r.Reach(install.Change, j.env.Now())
+	return nil
+}
+
+func (j *job) explain(ctx context.Context, events []install.Event, unread error, login *login) (s stuck) {
+	r := &j.record
+	if r.Stage < install.SSH {
+		s.missing, s.cause = j.profile.Explain(r, events, j.peers())
+		r.Used = r.Used || s.cause == install.OldSystem
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // a silent BMC must not hold up the verdict
+	defer cancel()
+	switch f, err := j.bmc.Status(ctx); {
+	case r.Stage == install.SSH:
+		s = stuck{"no login and marker", login.trouble()}
+		if cause := install.Panicked(r.Console); cause != "" {
+			s.cause = cause
+		}
+	case err == nil && f.Power == bmc.Off:
+		s.cause = "it is powered off"
+	case r.Stage == install.Installed && j.profile.Report == "":
+		s.cause += "; " + login.trouble()
+	case unread != nil:
+		s.cause = "unknown: cannot read the evidence: " + fleet.Reason(unread)
+	}
+	return s
+}
+
+// peers returns the addresses of the hosts in the same rack that got their answer file.
+func (j *job) peers() (out []string) {
+	for _, h := range j.env.Fleet.Hosts {
+		if h.Site != j.host.Site || h.Rack != j.host.Rack {
+			continue
+		}
+		if r, _ := j.set.Book.Record(h.Name); r.Profile == j.Profile && r.Stage > install.Answers && r.Address != "" { // one that cannot be read is no peer
+			out = append(out, r.Address)
+		}
+	}
+	return out
+}
+
+// login reads the marker in the background, since a host that is booting may keep a connection
+// waiting for longer than its stage may take.
+type login struct {
+	shell Shell
+	busy  atomic.Bool
+	next  time.Time
+	pause retry.Backoff
+	last  atomic.Pointer[attempt]
+}
+
+type attempt struct {
+	marker fleet.Marker
+	err    error
+}
+
+// marker returns the marker once it has been read, and otherwise tries again if it is time to.
+func (l *login) marker(ctx context.Context) fleet.Marker {
+	if a := l.last.Load(); a != nil && a.err == nil && a.marker != "" {
+		return a.marker
+	}
+	if time.Now().Before(l.next) || !l.busy.CompareAndSwap(false, true) {
+		return ""
+	}
+	l.pause.Max = 5 * time.Second
+	l.next = time.Now().Add(l.pause.Next())
+	safe.Go("read a marker", func() {
+		defer l.busy.Store(false)
+		ctx, cancel := context.WithTimeout(ctx, callLimit)
+		defer cancel()
+		marker, err := l.shell.Marker(ctx)
+		l.last.Store(&attempt{marker, err})
+	})
+	return ""
+}
+
+// trouble says why there is no marker, in the same words for hosts with the same trouble.
+func (l *login) trouble() string {
+	switch a := l.last.Load(); {
+	case a == nil:
+		return "SSH does not answer"
+	case a.err == nil:
+		return "it has no marker: the answer file must write " + fleet.MarkerFile
+	default:
+		return "SSH fails: " + string(fleet.TroubleOf(a.err))
+	}
+}

@@ -1,0 +1,56 @@
+package install
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/install"
+)
+
+// console records a host's serial console while it boots. A BMC keeps no history, and a host
+// that hangs prints nothing more, so looking afterwards would be too late.
+type console struct {
+	bmc.Transcript
+	trouble atomic.Value // a string: why it is not being recorded
+	before  []string     // what an earlier run recorded
+	stop    func()
+}
+
+// listen returns once the console is open, or could not be opened. It never takes the console
+// from anybody, and keeps trying until it is free.
+func (j *job) listen(ctx context.Context) *console {
+	ctx, cancel := context.WithCancel(ctx)
+	tried, ended := make(chan struct{}), make(chan struct{})
+	c := &console{before: j.record.Console, stop: func() { cancel(); <-ended }}
+	ready := sync.OnceFunc(func() { close(tried) })
+	say := func(trouble string) { c.trouble.Store(trouble); ready() }
+	safe.Go("console of "+j.Name, func() {
+		defer close(ended)
+		defer ready()
+		for {
+			err := j.bmc.Console(ctx, bmc.Serial{Out: c, Opened: func() { say("") }})
+			if err != nil {
+				say(fleet.Reason(err))
+			}
+			if t := fleet.TroubleOf(err); t == bmc.Unsupported || t == bmc.WrongPassword || !retry.Rest(ctx, 10*time.Second, nil) {
+				return
+			}
+		}
+	})
+	<-tried
+	return c
+}
+
+// note copies the last lines into a record.
+func (c *console) note(r *install.Record) {
+	const kept = 30
+	lines := append(c.before[:len(c.before):len(c.before)], c.Lines()...)
+	r.Console = lines[max(0, len(lines)-kept):]
+	r.Deaf, _ = c.trouble.Load().(string)
+}

@@ -1,0 +1,192 @@
+package install
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/impact"
+	"ringside/backends/install"
+)
+
+// NewTag marks hosts that have never held anything.
+const NewTag = "new"
+
+// ours is how long an unfinished install shows that a host holds nothing else.
+const ours = 24 * time.Hour
+
+// Guards returns the check that only empty hosts are erased. It runs again when a plan starts
+// or resumes.
+func Guards(set func() *Set) []actions.Guard {
+	return []actions.Guard{{Name: "empty", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) (out []actions.Finding) {
+		var p params
+		if !Follows(plan.Kind) || plan.Undo || json.Unmarshal(plan.Params, &p) != nil {
+			return nil
+		}
+		var erased []string
+		var lent []fleet.Target
+		for _, e := range p.Hosts {
+			h, _ := env.Fleet.Host(e.Name)
+			if e.Lent {
+				lent = append(lent, impact.HostTarget(h))
+			}
+			r, err := set().Book.Record(e.Name)
+			if !e.Boot || r.Run == p.ID && !r.Began.IsZero() {
+				continue
+			}
+			erased = append(erased, e.Name)
+			if why := doubt(h, e, &r, env.Now()); err != nil {
+				out = append(out, block(e.Name, "cannot read its earlier installs: "+fleet.Reason(err)))
+			} else if why != "" {
+				out = append(out, block(e.Name, "may hold data: "+why+"; check, then name it in --release"))
+			}
+		}
+		known, unknown := inUse(env, erased)
+		return slices.Concat(known, unknown, out, actions.Held(ctx, env, lent))
+	}}}
+}
+
+func block(subject, text string) actions.Finding {
+	return actions.Finding{Guard: "empty", Level: actions.Block, Subject: subject, Text: text}
+}
+
+// doubt says why a host may hold data, or returns "".
+func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
+	tried := !r.Began.IsZero() && now.Sub(r.Began) < ours
+	switch {
+	case e.Released:
+	case r.Used:
+		return "a system has been seen on it"
+	case tried && r.Stage == install.Installed: // we have erased it already
+	case !slices.Contains(h.Tags, NewTag):
+		return "it is not tagged " + NewTag
+	case e.On && !tried:
+		return "it is tagged " + NewTag + ", but powered on"
+	}
+	return ""
+}
+
+// inUse returns what Ringside knows to be on the hosts, and what it could not read.
+func inUse(env *actions.Env, hosts []string) (known, unknown []actions.Finding) {
+	if hosts == nil {
+		return nil, nil
+	}
+	f, state := env.Fleet, env.State()
+	for _, c := range f.Clusters {
+		o := impact.Cluster(f, c, state, env.Now(), nil)
+		if o.Rings == nil || len(o.Rings.Broken) > 0 {
+			unknown = append(unknown, block(c.Name, "cannot read all its rings to see if they use these hosts"))
+		}
+		for _, host := range hosts {
+			if o.Rings != nil && len(o.NodesOf(host)) > 0 {
+				known = append(known, block(host, "has disks in the rings of "+c.Name+"; remove them from the rings first"))
+			}
+		}
+	}
+	services := impact.Services(f, state)
+	for _, e := range f.Engines {
+		if !slices.Contains(hosts, e.Host) {
+			continue
+		}
+		for _, s := range services {
+			if s.Live != "" && slices.Contains(s.Engines, e.Name) {
+				known = append(known, block(e.Host, fmt.Sprintf("serves %s (%s is live); move the service first", s.Name, s.Live)))
+			}
+		}
+		entry, _ := state.Entry("docker/" + e.Name)
+		if facts, _ := entry.Facts.(*docker.Facts); facts != nil && len(facts.Containers) > 0 {
+			known = append(known, block(e.Host, "has "+fleet.Count(len(facts.Containers), "container")+" on "+e.Name+"; remove them first"))
+		} else if facts == nil || entry.Err != nil {
+			unknown = append(unknown, block(e.Host, "runs engine "+e.Name+", which does not answer: its containers are unknown"))
+		}
+	}
+	return actions.Fold(known), unknown
+}
+
+// inUseError is a block that no override lifts.
+type inUseError []actions.Finding
+
+func (e inUseError) Error() string {
+	var parts []string
+	for _, f := range e {
+		parts = append(parts, f.Subject+": "+f.Text)
+	}
+	return "in use, so no override applies: " + strings.Join(parts, ". ")
+}
+
+func (inUseError) Unwrap() error { return actions.ErrBlocked }
+
+// inspect refuses hosts that are in use or could not be followed, and reads the power of those
+// to be erased.
+func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actions.Finding, error) {
+	var erased []string
+	byProfile := map[string][]string{}
+	for _, e := range p.Hosts {
+		if e.Boot {
+			erased, byProfile[e.Profile] = append(erased, e.Name), append(byProfile[e.Profile], e.Name)
+		}
+	}
+	if known, _ := inUse(env, erased); known != nil {
+		return nil, inUseError(known)
+	}
+	for name, hosts := range byProfile {
+		profile, _ := s.Book.Profile(name) // the plan has it
+		if err := Check(env.Fleet, profile, hosts); err != nil {
+			return nil, err
+		}
+	}
+	findings := make([]actions.Finding, len(p.Hosts))
+	var wg sync.WaitGroup
+	for i := range p.Hosts {
+		if e := &p.Hosts[i]; e.Boot {
+			wg.Add(1)
+			safe.Go("read "+e.Name, func() {
+				defer wg.Done()
+				b, _ := s.Reach(e.Name)
+				if f, err := b.Status(ctx); err != nil {
+					findings[i] = actions.Finding{Guard: "power", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it is installed only if it turns out to be off"}
+				} else {
+					e.On = f.Power != bmc.Off
+				}
+			})
+		}
+	}
+	wg.Wait()
+	return actions.Fold(slices.DeleteFunc(findings, func(f actions.Finding) bool { return f.Text == "" })), ctx.Err()
+}
+
+// Check returns an error unless a profile can follow and finish the install of the hosts.
+func Check(f *fleet.Fleet, p *install.Profile, hosts []string) error {
+	machines, err := p.ReadMachines()
+	if err != nil {
+		return err
+	}
+	lacking := func(has func(string) bool) string { return fleet.Fold(slices.DeleteFunc(slices.Clone(hosts), has)) }
+	macs := machines.MACs()
+	if names := lacking(func(host string) bool { return macs[host] != nil }); names != "" {
+		return fmt.Errorf("%s has no MAC address for %s", p.Machines, names)
+	}
+	if p.Change != "" {
+		changes := fleet.Changes.Of(f)
+		i := slices.IndexFunc(changes, func(c fleet.Change) bool { return c.Name == p.Change })
+		if i < 0 {
+			return fmt.Errorf("there is no change %q", p.Change)
+		}
+		covered := changes[i].Selects(f)
+		if names := lacking(func(host string) bool {
+			return slices.ContainsFunc(covered, func(h fleet.Host) bool { return h.Name == host })
+		}); names != "" {
+			return fmt.Errorf("the change %s is not for %s", p.Change, names)
+		}
+	}
+	return p.CheckLogs()
+}

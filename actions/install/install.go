@@ -1,0 +1,269 @@
+// Package install takes hosts from power on to tested. It erases only hosts that are known to be
+// empty, and never lets one install itself twice.
+package install
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/install"
+	"ringside/backends/ssh"
+)
+
+// IDs of the actions.
+const (
+	RunID   = "install.run"
+	RetryID = "install.retry"
+	SkipID  = "install.skip"
+	AsideID = "install.aside"
+)
+
+// Follows reports whether a run of this kind follows hosts through their install.
+func Follows(kind string) bool { return kind == RunID || kind == RetryID || kind == SkipID }
+
+// BMC is the part of a bmc.Controller that an install needs.
+type BMC interface {
+	Status(context.Context) (*bmc.Facts, error)
+	Switch(context.Context, bmc.Verb) error
+	SetBoot(context.Context, bmc.Boot) (bmc.Boot, error)
+	Console(context.Context, bmc.Serial) error
+}
+
+// Shell is the part of an ssh.Host that an install needs.
+type Shell interface {
+	Marker(context.Context) (fleet.Marker, error)
+	Run(context.Context, ssh.Script) (ssh.Result, error)
+}
+
+// Set holds what installs work with.
+type Set struct {
+	Book *install.Book
+	// Reach returns the ways to a host that has both a BMC and an SSH address.
+	Reach func(host string) (BMC, Shell)
+	// Apply previews a change on one host and applies it.
+	Apply func(ctx context.Context, env *actions.Env, change string, h fleet.Host, progress actions.Progress) error
+}
+
+// Target returns the install of a host as a target.
+func Target(h fleet.Host) fleet.Target {
+	return fleet.Target{Kind: fleet.KindInstall, Name: h.Name, Site: h.Site, Environment: h.Environment}
+}
+
+// params holds everything needed to rebuild a plan.
+type params struct {
+	ID     string  `json:"id"`
+	Kind   string  `json:"kind"`
+	Hosts  []entry `json:"hosts"`
+	Wave   int     `json:"wave"`
+	StopAt int     `json:"stop_at"`
+}
+
+// entry is what a plan does with one host.
+type entry struct {
+	Name     string `json:"name"`
+	Profile  string `json:"profile"`
+	After    string `json:"after,omitempty"`    // the run that had the host before
+	Boot     bool   `json:"boot,omitempty"`     // erase it, rather than continue where it is
+	Released bool   `json:"released,omitempty"` // the operator named it as safe to erase
+	On       bool   `json:"on,omitempty"`       // it was on when the plan was made
+	Lent     bool   `json:"lent,omitempty"`     // the run that left it behind still has its lock
+}
+
+func positive(text string) error {
+	if n, err := strconv.Atoi(text); err != nil || n < 1 {
+		return errors.New("it must be a number from 1 up")
+	}
+	return nil
+}
+
+var erasing = []actions.Arg{
+	{Name: "release", Help: "hosts that may be erased although they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
+	{Name: "wave", Default: "20", Help: "how many hosts may be between power on and their answer file at once", Check: positive},
+	{Name: "max-failures", Default: "10", Help: "power on no more hosts once this many are stuck", Check: positive},
+}
+
+// Actions returns the actions on installs. set returns those of the loaded fleet.
+func Actions(set func() *Set) []actions.Action {
+	profile := actions.Arg{Name: "profile", Help: "the profile to install", Required: true,
+		Suggest: func(env *actions.Env, _ []fleet.Target) string {
+			if all := fleet.Profiles.Of(env.Fleet); len(all) == 1 {
+				return all[0].Name
+			}
+			return ""
+		},
+		Choices: func(env *actions.Env, _ []fleet.Target) (out []actions.Choice) {
+			for _, p := range fleet.Profiles.Of(env.Fleet) {
+				out = append(out, actions.Choice{Value: p.Name})
+			}
+			return out
+		}}
+	all := []actions.Action{
+		{ID: RunID, Verb: "run", Title: "Install hosts", Help: "Erase hosts, install them from the network and test them.", Args: append([]actions.Arg{profile}, erasing...)},
+		{ID: RetryID, Verb: "retry", Title: "Retry installs", Help: "Boot stuck hosts again or, if they are installed, repeat the stage that failed.", Args: erasing},
+		{ID: SkipID, Verb: "skip", Title: "Skip a stage of installs", Help: "Continue stuck installs at their next stage."},
+		{ID: AsideID, Verb: "aside", Title: "Set installs aside", Help: "Leave stuck hosts as they are, and stop reporting them."},
+	}
+	for i := range all {
+		a := &all[i]
+		a.Takes, a.Many = fleet.KindInstall, true
+		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			return set().build(ctx, env, a.ID, targets, args)
+		}
+		a.Rebuild = func(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p params
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			return set().plan(env, &p)
+		}
+	}
+	return all
+}
+
+// Alive returns the IDs of the runs that are following installs now.
+func Alive(runs []actions.RunRecord) map[string]bool {
+	out := map[string]bool{}
+	for _, r := range runs {
+		if Follows(r.Kind) && r.Alive && !r.Status.Final() {
+			out[r.ID] = true
+		}
+	}
+	return out
+}
+
+// Locking returns the account's runs that hold a lock now.
+func Locking(ctx context.Context, ledger actions.Ledger) (runs []actions.RunRecord, err error) {
+	locks, err := ledger.Locks(ctx)
+	if err != nil && !errors.As(err, new(*actions.AloneError)) {
+		return nil, err
+	}
+	for _, l := range locks {
+		if l.Account != "" || slices.ContainsFunc(runs, func(r actions.RunRecord) bool { return r.ID == l.Run }) {
+			continue
+		}
+		r, err := ledger.Run(ctx, l.Run)
+		if err != nil {
+			return nil, err
+		}
+		runs = append(runs, r)
+	}
+	return runs, nil
+}
+
+func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+	runs, err := Locking(ctx, env.Ledger)
+	if err != nil {
+		return nil, err
+	}
+	alive := Alive(runs)
+	released, _ := fleet.Expand(args["release"]) // it was checked
+	p := &params{ID: actions.NewID(env.Now()), Kind: kind}
+	p.Wave, _ = strconv.Atoi(args["wave"])
+	p.StopAt, _ = strconv.Atoi(args["max-failures"])
+	for _, t := range targets {
+		r, err := s.Book.Record(t.Name)
+		if err != nil {
+			return nil, err
+		}
+		if why := refusal(kind, &r, r.State(alive[r.Run])); why != "" {
+			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s %s", t.Name, why)}
+		}
+		e := entry{Name: t.Name, Profile: r.Profile, After: r.Run, Released: slices.Contains(released, t.Name), Boot: kind == RunID || kind == RetryID && r.Stage <= install.Installed}
+		if kind == RunID {
+			e.Profile = args["profile"]
+		}
+		e.Lent = slices.ContainsFunc(runs, func(run actions.RunRecord) bool {
+			return alive[run.ID] && slices.ContainsFunc(run.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == e.Name })
+		})
+		p.Hosts = append(p.Hosts, e)
+	}
+	if _, err := s.plan(env, p); err != nil { // before any BMC is asked
+		return nil, err
+	}
+	findings, err := s.inspect(ctx, env, p)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := s.plan(env, p)
+	if err == nil {
+		plan.Findings = append(plan.Findings, findings...)
+	}
+	return plan, err
+}
+
+// refusal says why an action does not apply to a host, or returns "".
+func refusal(kind string, r *install.Record, state install.State) string {
+	switch {
+	case state == install.Running || state == install.Waiting:
+		return "is being installed by run " + r.Run
+	case kind == RunID:
+	case state != install.Stuck && state != install.Paused && state != install.Aside:
+		return "is not stuck: it is " + string(state)
+	case kind == SkipID && r.Stage == install.Power:
+		return "was not powered on, which cannot be skipped"
+	case kind == SkipID && r.Stage == install.SSH:
+		return "has not shown the right marker, which cannot be skipped"
+	}
+	return ""
+}
+
+// stepLimit only backs up the limits of the stages.
+const stepLimit = 7 * 24 * time.Hour
+
+func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) {
+	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: len(p.Hosts), StopAt: len(p.Hosts), Harmless: p.Kind == AsideID}
+	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, max(1, p.Wave)), evidence: map[string]*install.Evidence{}}
+	var names, erased []string
+	for _, e := range p.Hosts {
+		j, err := shared.job(e)
+		if err != nil {
+			return nil, err
+		}
+		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Do: j.do, Final: "an install cannot be undone"}
+		if e.Lent || p.Kind == AsideID {
+			step.Target = Target(j.host)
+		}
+		if p.Kind == AsideID {
+			step = s.aside(step.Target)
+		}
+		if names = append(names, e.Name); e.Boot {
+			erased = append(erased, e.Name)
+		}
+		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
+	}
+	where := fleet.Fold(names)
+	if len(where) > 30 {
+		where = fleet.Count(len(names), "host")
+	}
+	plan.Title = map[string]string{RunID: "install " + p.Hosts[0].Profile + " on ", RetryID: "retry the install of ", SkipID: "skip a stage of the install of ", AsideID: "set aside the install of "}[p.Kind] + where
+	if erased != nil {
+		plan.Findings = []actions.Finding{{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks is erased"}}
+	}
+	plan.Params, err = json.Marshal(p)
+	return plan, err
+}
+
+func (s *Set) aside(t fleet.Target) actions.Step {
+	set := func(aside bool) func(context.Context, actions.Progress) error {
+		return func(context.Context, actions.Progress) error {
+			r, err := s.Book.Record(t.Name)
+			if r.Aside = aside; err != nil {
+				return err
+			}
+			return s.Book.Put(r)
+		}
+	}
+	return actions.Step{Target: t, Name: "set " + t.Name + " aside", Do: set(true), Undo: set(false), Done: func(context.Context) (bool, error) {
+		r, err := s.Book.Record(t.Name)
+		return r.Aside, err
+	}}
+}

@@ -1,0 +1,144 @@
+package install
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/install"
+)
+
+func bubble(t *testing.T, f func(*testing.T)) {
+	t.Parallel()
+	synctest.Test(t, f)
+}
+
+func TestEachBrokenLinkIsNamed(t *testing.T) {
+	cases := [][2]string{
+		{"", "done: "}, {"colleague", "done: "},
+		{"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC got the command, but"},
+		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server hears it, but gives it no address: ignored"}, {"disk", "DHCP: it booted a system from its disk"},
+		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server answers 404 for its kernel"},
+		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server answers 404"},
+		{"hang", "install: the installer hangs"}, {"loop", "install: it began to install itself again"},
+		{"ssh", "SSH: SSH fails: connection refused"}, {"unmarked", "SSH: it has no marker"}, {"environment", "SSH: marker says production, should be verification"}, {"sticky", "SSH: its BMC keeps the network"},
+		{"tests", "tests: 2 planned, 1 passed, 1 not run"},
+	}
+	bubble(t, func(t *testing.T) {
+		var faults []string
+		for _, c := range cases {
+			faults = append(faults, c[0])
+		}
+		r := newRig(t, faults...)
+		run := r.start(RunID, fmt.Sprintf("h[1-%d]", len(cases)), actions.Args{})
+		r.wait(run)
+		rec, err := r.env.Ledger.Run(t.Context(), run)
+		r.must(err)
+		for i, c := range cases {
+			m := r.machines[fmt.Sprint("h", i+1)]
+			x := r.record(m.name)
+			if got := x.Stage.String() + ": " + x.Cause; !strings.HasPrefix(got, c[1]) || (rec.Steps[i].Status == actions.Succeeded) != (x.Stage == install.Done) {
+				t.Errorf("%s: %s: %s", c[0], rec.Steps[i].Status, got)
+			}
+			if took := rec.Steps[i].Ended.Sub(x.Since); strings.Contains(x.Missing, "within") && (took < time.Minute || took > time.Minute+5*time.Second) {
+				t.Errorf("%s was named after %v on the bubble's clock", c[0], took)
+			}
+			if m.boots > 1 || m.device == bmc.PXE && c[0] != "sticky" || (m.changes == 1) != (x.Stage > install.Change) || c[0] == "loop" && m.on || (x.Deaf != "") != (c[0] == "colleague") {
+				t.Errorf("%s: %d boots, device %s, %d changes, on: %v, console: %q", c[0], m.boots, m.device, m.changes, m.on, x.Deaf)
+			}
+		}
+	})
+}
+
+func TestWavesAndBudget(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "", "", "", "")
+		if status := r.wait(r.start(RunID, "h[1-5]", actions.Args{"wave": "2"})); status != actions.Succeeded || r.most != 2 {
+			t.Errorf("%s, with %d hosts booting at once", status, r.most)
+		}
+		r = newRig(t, "cable", "cable", "cable", "cable")
+		if r.wait(r.start(RunID, "h[1-4]", actions.Args{"wave": "1", "max-failures": "2"})); r.booting != 2 {
+			t.Errorf("%d hosts were powered on", r.booting)
+		}
+	})
+}
+
+// A killed run leaves the same record as one that is interrupted: the record is written first.
+func TestResumeNeverBootsTwice(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		for _, away := range []time.Duration{0, time.Hour} {
+			for after := time.Second; after < 40*time.Second; after += 16 * time.Second {
+				r := newRig(t, "")
+				run := r.start(RunID, "h1", actions.Args{})
+				time.Sleep(after)
+				r.must(r.runner.Interrupt(t.Context()))
+				time.Sleep(away)
+				r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+				_, err := r.runner.Resume(t.Context(), run, confirmed)
+				r.must(err)
+				if status, m := r.wait(run), r.machines["h1"]; status != actions.Succeeded || m.boots != 1 || m.changes != 1 {
+					t.Errorf("stopped after %v for %v: %s, %d boots: %+v", after, away, status, m.boots, r.record("h1"))
+				}
+			}
+		}
+	})
+}
+
+func TestRetrySkipAside(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "kernel", "tests", "tests", "environment", "hang")
+		r.set.Book.Profiles[0].Limits[install.Installed] = 5 * time.Minute
+		first := r.start(RunID, "h[1-5]", actions.Args{})
+		time.Sleep(2 * time.Minute) // h5 keeps the run, and its locks, alive
+		r.with("h1", func(m *machine) { m.fault = "" })
+		r.with("h2", func(m *machine) { m.fault = "" })
+		for _, refused := range [][3]string{{RetryID, "h5", "is being installed"}, {SkipID, "h4", "cannot be skipped"}} {
+			if _, err := r.build(refused[0], refused[1], nil); err == nil || !strings.Contains(err.Error(), refused[2]) {
+				t.Errorf("%s: %v", refused, err)
+			}
+		}
+		r.wait(r.start(RetryID, "h[1-2]", nil))
+		r.wait(r.start(SkipID, "h3", nil))
+		r.wait(r.start(AsideID, "h4", nil))
+		r.runner.Cancel(first)
+		r.wait(first)
+		got := ""
+		for _, host := range []string{"h1", "h2", "h3", "h4", "h5"} {
+			got += fmt.Sprint(r.record(host).State(false), " ", r.machines[host].boots, "; ")
+		}
+		if got != "tested 2; tested 1; untested 1; set aside 1; paused 1; " {
+			t.Error(got)
+		}
+	})
+}
+
+// Promise (data): An install erases only hosts that are tagged new, powered off and never seen with a system, or that you release by name.
+func TestUnknownIsNotEmpty(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "", "", "disk", "")
+		r.wait(r.start(RunID, "h[3-4]", actions.Args{}))
+		r.with("h3", func(m *machine) { m.on = false })
+		r.with("h2", func(m *machine) { m.on = true })
+		r.env.Fleet.Hosts[0].Tags = nil
+		r.set.Book.Profiles[0].Change = ""
+		for host, why := range map[string]string{"h1": "not tagged new", "h2": "but powered on", "h3": "a system has been seen", "h4": "a system has been seen"} {
+			for release, blocked := range map[string]bool{"": true, "h5": true, "h[1-4]": false} {
+				plan, err := r.build(RunID, host, actions.Args{"release": release})
+				if r.must(err); plan.Blocked() != blocked || blocked && !strings.Contains(plan.Findings[0].Text, why) {
+					t.Errorf("%s, with %q released: %+v", host, release, plan.Findings)
+				}
+			}
+		}
+		plan, err := r.build(RunID, "h5", actions.Args{})
+		r.must(err)
+		r.with("h5", func(m *machine) { m.on = true }) // while the plan waits for its confirmation
+		run, err := r.runner.Start(t.Context(), plan, confirmed)
+		if r.must(err); r.wait(run) != actions.Failed || r.machines["h5"].boots > 0 || !r.machines["h5"].on {
+			t.Errorf("a host that was switched on meanwhile: %+v", r.record("h5"))
+		}
+	})
+}

@@ -1,0 +1,190 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+)
+
+// run is what the hosts of one plan share.
+type run struct {
+	set    *Set
+	env    *actions.Env
+	params *params
+	turns  chan struct{} // held from power on to the answer file
+	failed atomic.Int64
+
+	mu       sync.Mutex
+	evidence map[string]*install.Evidence // by profile
+}
+
+// job takes one host through its stages. Its record says where it is, so a resumed job
+// continues there.
+type job struct {
+	*run
+	entry
+	host    fleet.Host
+	profile *install.Profile
+	bmc     BMC
+	shell   Shell
+
+	record, saved install.Record
+	progress      actions.Progress
+	endTurn       func()
+}
+
+func (x *run) job(e entry) (j *job, err error) {
+	j = &job{run: x, entry: e, endTurn: func() {}}
+	var ok bool
+	switch j.host, ok = x.env.Fleet.Host(e.Name); {
+	case !ok:
+		return nil, fmt.Errorf("%s is not in the fleet any more", e.Name)
+	case x.params.Kind == AsideID:
+		return j, nil
+	case j.host.BMC == nil || j.host.SSH == nil:
+		return nil, fmt.Errorf("%s needs both bmc: and ssh: in the configuration", e.Name)
+	}
+	j.bmc, j.shell = x.set.Reach(e.Name)
+	if j.profile, err = x.set.Book.Profile(e.Profile); err != nil {
+		return nil, &actions.ArgumentError{Err: err}
+	}
+	return j, nil
+}
+
+func (j *job) logs() (*install.Evidence, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.evidence[j.Profile] == nil {
+		machines, err := j.profile.ReadMachines()
+		if err != nil {
+			return nil, err
+		}
+		j.evidence[j.Profile] = install.NewEvidence(j.profile, machines, j.env.Fleet.Hosts)
+	}
+	return j.evidence[j.Profile], nil
+}
+
+func (j *job) done(context.Context) (bool, error) {
+	r, err := j.set.Book.Record(j.Name)
+	return r.Run != j.After && (r.Stage == install.Done || r.Aside), err
+}
+
+// stuck is the error of a stage that has failed.
+type stuck struct{ missing, cause string }
+
+func (s stuck) Error() string { return s.missing + ": " + s.cause }
+
+func (j *job) do(ctx context.Context, progress actions.Progress) error {
+	j.progress = progress
+	defer func() { j.endTurn() }()
+	if err := j.adopt(); err != nil {
+		return actions.NothingDone(err)
+	}
+	r := &j.record
+	err := j.stages(ctx)
+	if err == nil {
+		return j.save()
+	}
+	cancelled := errors.Is(context.Cause(ctx), context.Canceled)
+	if ctx.Err() != nil && !cancelled { // Ringside exits, and the host continues without it
+		return errors.Join(err, j.save())
+	}
+	if !r.Began.IsZero() && r.Stage <= install.SSH {
+		if err := j.pxeOff(context.WithoutCancel(ctx)); err != nil {
+			progress.Log("it may boot from the network again: %s", fleet.Reason(err))
+		}
+	}
+	if cancelled {
+		return errors.Join(errors.New("cancelled; the host stays as it is"), j.save())
+	}
+	s := stuck{"Ringside could not continue", fleet.Reason(err)}
+	errors.As(err, &s)
+	j.failed.Add(1)
+	r.Missing, r.Cause = s.missing, s.cause
+	err = errors.Join(fmt.Errorf("stuck at %s: %w", r.Stage, s), j.save())
+	for _, line := range r.Console[max(0, len(r.Console)-5):] {
+		progress.Log("console: %s", line)
+	}
+	if r.Began.IsZero() {
+		return actions.NothingDone(err)
+	}
+	return err
+}
+
+// adopt makes the host's record that of this run.
+func (j *job) adopt() (err error) {
+	if j.saved, err = j.set.Book.Record(j.Name); err != nil {
+		return err
+	}
+	r := &j.record
+	switch *r = j.saved; {
+	case r.Run == j.params.ID:
+	case r.Run != j.After:
+		return fmt.Errorf("run %s has taken over", r.Run)
+	case j.Boot:
+		*r = install.Record{Host: j.Name, Profile: j.Profile, Used: r.Used}
+	case j.params.Kind == SkipID:
+		r.Skipped = append(slices.Clone(r.Skipped), r.Stage)
+		r.Reach(r.Stage+1, j.env.Now())
+	}
+	r.Run, r.Missing, r.Cause, r.Aside, r.Since = j.params.ID, "", "", false, j.env.Now()
+	return j.save()
+}
+
+// save writes the record if it has changed.
+func (j *job) save() error {
+	if reflect.DeepEqual(j.record, j.saved) {
+		return nil
+	}
+	if r := &j.record; r.Stage != j.saved.Stage && r.Stage > install.Power {
+		j.progress.Log("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", r.Stage-1, r.Seen), ": "))
+	}
+	j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")
+	j.saved = j.record
+	return j.set.Book.Put(j.record)
+}
+
+func (j *job) stages(ctx context.Context) error {
+	r := &j.record
+	if r.Stage <= install.SSH {
+		if err := j.boot(ctx); err != nil {
+			return err
+		}
+	}
+	for _, s := range []struct {
+		stage install.Stage
+		do    func(context.Context) error
+	}{{install.Change, j.change}, {install.Tests, j.test}} {
+		if r.Stage == s.stage && j.profile.Has(s.stage) {
+			if err := j.save(); err != nil {
+				return err
+			}
+			if err := s.do(ctx); err != nil {
+				return err
+			}
+		}
+		r.Reach(s.stage+1, j.env.Now())
+	}
+	return nil
+}
+
+func (j *job) change(ctx context.Context) error {
+	if err := j.set.Apply(ctx, j.env, j.profile.Change, j.host, j.progress); err != nil {
+		return stuck{j.profile.Change + " was not applied", fleet.Reason(err)}
+	}
+	j.record.Saw(j.env.Now(), "%s was applied", j.profile.Change)
+	return nil
+}
+
+// callLimit bounds one call that has no limit of its own.
+const callLimit = time.Minute

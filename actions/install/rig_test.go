@@ -1,0 +1,246 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/ledger"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+	"ringside/backends/ssh"
+	"ringside/backends/watch"
+)
+
+// rig is a rack of machines for a synctest bubble.
+type rig struct {
+	*testing.T
+	set      *Set
+	env      *actions.Env
+	registry *actions.Registry
+	runner   *actions.Runner
+	log      string
+
+	mu            sync.Mutex // guards the machines too
+	machines      map[string]*machine
+	booting, most int // between power on and the answer file
+}
+
+// machine boots in 40 s, unless its fault stops it.
+type machine struct {
+	*rig
+	name, fault string
+	n           int
+	on, up      bool
+	device      bmc.Device
+	boots       int
+	changes     int
+	console     io.Writer
+	stop        func()
+}
+
+func newRig(t *testing.T, faults ...string) *rig {
+	dir := t.TempDir()
+	r := &rig{T: t, log: filepath.Join(dir, "log"), machines: map[string]*machine{}}
+	f, list := &fleet.Fleet{File: filepath.Join(dir, "ringside.yaml")}, ""
+	for i, fault := range faults {
+		m := &machine{rig: r, name: fmt.Sprint("h", i+1), n: i + 1, fault: fault, stop: func() {}}
+		r.machines[m.name], list = m, list+m.name+" "+m.mac()+"\n"
+		f.Hosts = append(f.Hosts, fleet.Host{Name: m.name, Environment: "verification", Tags: []string{NewTag}, BMC: &fleet.BMC{}, SSH: &fleet.SSH{Address: m.name}})
+	}
+	fleet.Changes.Set(f, fleet.Change{Name: "base", Hosts: []string{"tag:new"}})
+	fleet.Profiles.Set(f, fleet.Profile{Name: "p", Machines: "machines", Logs: []string{"log"}, Report: "/report", Change: "base", Tests: "check",
+		DHCPWithin: time.Minute, KernelWithin: time.Minute, AnswersWithin: time.Minute, InstallWithin: time.Minute, SSHWithin: time.Minute})
+	l, err := ledger.Open(t.Context(), filepath.Join(dir, "ledger.db"))
+	r.must(errors.Join(err, os.WriteFile(r.log, nil, 0o600), os.WriteFile(filepath.Join(dir, "machines"), []byte(list), 0o600)))
+	r.set = &Set{Book: install.NewBook(f, dir), Reach: func(host string) (BMC, Shell) { return r.machines[host], r.machines[host] },
+		Apply: func(_ context.Context, _ *actions.Env, _ string, h fleet.Host, _ actions.Progress) error {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.machines[h.Name].changes++
+			return nil
+		}}
+	set := func() *Set { return r.set }
+	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return &watch.State{} }, Ledger: l, Actor: ledger.SelfAs("command", ""), Now: time.Now}
+	r.registry = actions.NewRegistry(append(actions.Guards(), Guards(set)...)...)
+	r.registry.Add(Actions(set)...)
+	r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+	t.Cleanup(func() {
+		for _, m := range r.machines {
+			m.stop()
+		}
+		l.Close()
+	})
+	return r
+}
+
+func (r *rig) must(err error) {
+	if r.Helper(); err != nil {
+		r.Fatal(err)
+	}
+}
+
+var confirmed = actions.Approval{Confirmed: true, Reason: "test"}
+
+func (r *rig) build(id, hosts string, args actions.Args) (*actions.Plan, error) {
+	names, _ := fleet.Expand(hosts)
+	var targets []fleet.Target
+	for _, name := range names {
+		targets = append(targets, Target(fleet.Host{Name: name}))
+	}
+	if id == RunID {
+		args["profile"] = "p"
+	}
+	return r.registry.Build(r.Context(), r.env, id, targets, args)
+}
+
+func (r *rig) start(id, hosts string, args actions.Args) string {
+	r.Helper()
+	plan, err := r.build(id, hosts, args)
+	r.must(err)
+	run, err := r.runner.Start(r.Context(), plan, confirmed)
+	r.must(err)
+	return run
+}
+
+func (r *rig) wait(run string) actions.Status {
+	rec, err := r.runner.Wait(r.Context(), run)
+	r.must(err)
+	return rec.Status
+}
+
+func (r *rig) record(host string) *install.Record {
+	rec, err := r.set.Book.Record(host)
+	r.must(err)
+	return &rec
+}
+
+// with looks at a machine, or changes it.
+func (r *rig) with(host string, f func(*machine)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f(r.machines[host])
+}
+
+func (m *machine) mac() string { return fmt.Sprintf("52:54:00:00:00:%02x", m.n) }
+
+func (m *machine) Status(context.Context) (*bmc.Facts, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.fault == "silent" {
+		return nil, &fleet.Error{Trouble: bmc.Silent}
+	}
+	return &bmc.Facts{Power: map[bool]bmc.Power{true: bmc.On, false: bmc.Off}[m.on]}, nil
+}
+
+func (m *machine) SetBoot(_ context.Context, b bmc.Boot) (bmc.Boot, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.fault != "sticky" || m.device != bmc.PXE {
+		m.device = b.Device
+	}
+	return bmc.Boot{Device: m.device}, nil
+}
+
+func (m *machine) Switch(_ context.Context, v bmc.Verb) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stop(); m.fault == "bmc" {
+		return nil
+	}
+	if m.on, m.up = v == bmc.TurnOn, false; m.on && m.device == bmc.PXE {
+		var ctx context.Context
+		ctx, m.stop = context.WithCancel(context.Background())
+		m.boots, m.booting = m.boots+1, m.booting+1
+		m.most = max(m.most, m.booting)
+		go m.boot(ctx, m.fault)
+	}
+	return nil
+}
+
+func (m *machine) boot(ctx context.Context, fault string) {
+	ip := fmt.Sprint("10.0.0.", m.n)
+	if fault == "vlan" {
+		ip = fmt.Sprint("10.9.0.", m.n)
+	}
+	dhcp := func(text string) string { return "@S dnsmasq-dhcp[1]: 7 " + text }
+	get := func(path string, status int) string {
+		return fmt.Sprintf(`%s - - [@H] "GET %s HTTP/1.1" %d 1`, ip, path, status)
+	}
+	ack := dhcp("DHCPACK(br0) " + ip + " " + m.mac())
+	lease, kernel, answers, report := dhcp("vendor class: PXEClient\n")+ack, get("/vmlinuz", 200), get("/ks/a", 200), get("/report", 200)
+	script, broken := map[string][]string{
+		"cable": {}, "dhcp": {dhcp("DHCPDISCOVER(br0) " + m.mac() + " ignored")}, "disk": {dhcp("vendor class: udhcp\n") + ack},
+		"bootfile": {lease}, "kernel": {lease, get("/vmlinuz", 404)}, "vlan": {lease, kernel}, "initrd": {lease, kernel, "Kernel panic: Unable to mount root fs"},
+		"answer": {lease, kernel, get("/ks/a", 404)}, "hang": {lease, kernel, answers}, "ssh": {lease, kernel, answers, report},
+		"loop": {lease, kernel, answers, report, lease, kernel},
+	}[fault]
+	if !broken {
+		script = []string{lease, kernel, answers, report, "login:"}
+	}
+	for _, line := range script {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(8 * time.Second):
+		}
+		m.with(m.name, func(*machine) {
+			f, _ := os.OpenFile(m.log, os.O_APPEND|os.O_WRONLY, 0)
+			defer f.Close()
+			strings.NewReplacer("@S", time.Now().Format(time.Stamp), "@H", time.Now().Format("02/Jan/2006:15:04:05 -0700")).WriteString(f, line+"\n")
+			if m.up = line == "login:"; m.console != nil {
+				io.WriteString(m.console, line+"\n")
+			}
+			if line == answers {
+				m.booting--
+			}
+		})
+	}
+}
+
+func (m *machine) Console(ctx context.Context, s bmc.Serial) (err error) {
+	m.with(m.name, func(*machine) {
+		if m.fault == "colleague" && !s.Take {
+			err = &fleet.Error{Trouble: bmc.Taken, Why: "in use"}
+		} else {
+			m.console = s.Out
+		}
+	})
+	if err == nil {
+		s.Opened()
+		<-ctx.Done()
+	}
+	return err
+}
+
+func (m *machine) Marker(context.Context) (fleet.Marker, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case !m.up:
+		return "", &fleet.Error{Trouble: ssh.Refused}
+	case m.fault == "unmarked":
+		return "", nil
+	case m.fault == "environment":
+		return "environment=production", nil
+	}
+	return fleet.Marker("environment=verification host=" + m.name), nil
+}
+
+func (m *machine) Run(context.Context, ssh.Script) (ssh.Result, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.fault == "tests" {
+		return ssh.Result{Out: []byte("1..2\nok 1\n")}, nil // and exit code 0
+	}
+	return ssh.Result{Out: []byte("1..1\nok 1\n")}, nil
+}

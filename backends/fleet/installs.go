@@ -1,0 +1,55 @@
+package fleet
+
+import (
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// KindInstall is the kind of a host's install. Its name is the host's.
+const KindInstall = "install"
+
+// Profile says how hosts are installed from the network, and where the evidence is.
+type Profile struct {
+	Name     string   `key:"name" doc:"Name of the profile."`
+	Machines string   `key:"machines" need:"yes" doc:"File with a line for each host: its name, its MAC addresses and, optionally, its UUID."`
+	Logs     []string `key:"logs" doc:"Log files of the DHCP and web servers: dnsmasq, Kea, nginx, Apache or Caddy."`
+	Kernel   string   `key:"kernel" doc:"End of the kernel's path in those logs; vmlinuz when absent."`
+	Answers  string   `key:"answers" doc:"End of the answer file's path or, with a final slash, its directory; /ks/ when absent."`
+	Report   string   `key:"report" doc:"Path that the installer requests when it is done, if it does."`
+	Legacy   bool     `key:"legacy" doc:"Boot in legacy BIOS mode, not EFI."`
+
+	Change     string `key:"change" doc:"The change to apply once the marker is right."`
+	Tests      string `key:"tests" doc:"Command for sh on each host that prints subunit, TAP, JUnit or go test -json."`
+	LocalTests string `key:"local_tests" doc:"Like tests, but it runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
+
+	DHCPWithin    time.Duration `key:"dhcp_within" doc:"Time from power on to an address; 10m when absent."`
+	KernelWithin  time.Duration `key:"kernel_within" doc:"Time from the address to the kernel; 2m when absent."`
+	AnswersWithin time.Duration `key:"answers_within" doc:"Time from the kernel to the answer file; 5m when absent."`
+	InstallWithin time.Duration `key:"install_within" doc:"Time from the answer file to the report, or else to a login; 45m when absent."`
+	SSHWithin     time.Duration `key:"ssh_within" doc:"Time from then to a login and a marker; 10m when absent."`
+	TestsWithin   time.Duration `key:"tests_within" doc:"Time for the tests of one host; 30m when absent."`
+
+	Serve      string `key:"serve" doc:"IPv4 address and port of this machine, for ringside install serve."`
+	Files      string `key:"files" doc:"For serve: directory with the kernel, the initrd, and iPXE as undionly.kpxe and ipxe.efi."`
+	BootScript string `key:"boot_script" doc:"For serve: template of the iPXE script."`
+	AnswerFile string `key:"answer_file" doc:"For serve: template of the kickstart, preseed or autoinstall file."`
+}
+
+// Profiles is the section of the configuration file that declares install profiles.
+var Profiles = NewSection[Profile]("installs", "How new hosts are installed from the network.", `installs:
+  - {name: storage, machines: machines.txt, logs: [/var/log/dnsmasq.log, /var/log/nginx/access.log]}`)
+
+// check validates the rules that struct tags cannot express.
+func (p Profile) check(d *decoder, v *value) {
+	at, err := netip.ParseAddrPort(p.Serve)
+	switch {
+	case p.Serve == "" && p.Logs == nil:
+		d.add(v.at, "", `a profile needs "logs" to follow the install, or "serve"`)
+	case p.Serve == "":
+	case err != nil || !at.Addr().Is4() || at.Addr().IsUnspecified():
+		d.add(v.get("serve").at, "such as 10.30.0.5:8080", "serve needs an IPv4 address of this machine and a port")
+	case slices.Contains([]string{p.Files, p.BootScript, p.AnswerFile}, ""):
+		d.add(v.at, "", `"serve" needs "files", "boot_script" and "answer_file"`)
+	}
+}

@@ -1,0 +1,180 @@
+package install
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/poll"
+	"ringside/backends/fleet/retry"
+)
+
+// Source is the name under which a Book reports.
+const Source = "installs"
+
+// Facts holds the records, by host. Neither they nor the map are ever modified.
+type Facts struct{ Records map[string]*Record }
+
+// Book keeps one record for each host, as a file, so that every console of the account sees
+// the same installs.
+type Book struct {
+	Profiles []*Profile
+
+	dir     string
+	once    *poll.Source
+	changed chan struct{}
+
+	mu    sync.Mutex
+	cache map[string]cached
+	last  *Facts
+}
+
+type cached struct {
+	settled time.Time // the file's time, once that is old enough to show the next change
+	text    []byte
+	record  *Record
+}
+
+// NewBook prepares the installs of a fleet without reading anything.
+func NewBook(f *fleet.Fleet, stateDir string) *Book {
+	b := &Book{changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}}
+	if stateDir != "" {
+		b.dir = filepath.Join(stateDir, "installs")
+	}
+	for _, spec := range fleet.Profiles.Of(f) {
+		b.Profiles = append(b.Profiles, newProfile(f, spec, b.dir))
+	}
+	b.once = poll.New(Source, time.Minute, 20*time.Second, func(context.Context) (any, error) { return b.Facts() })
+	return b
+}
+
+// Profile finds a profile by name.
+func (b *Book) Profile(name string) (*Profile, error) {
+	if i := slices.IndexFunc(b.Profiles, func(p *Profile) bool { return p.Name == name }); i >= 0 {
+		return b.Profiles[i], nil
+	}
+	return nil, fmt.Errorf("there is no profile %q under installs: in ringside.yaml", name)
+}
+
+// Name implements watch.Source, as do Read and Watch.
+func (b *Book) Name() string { return Source }
+
+func (b *Book) Read(ctx context.Context, report func(fleet.Reading)) { b.once.Read(ctx, report) }
+
+// Watch reports only what is new, and reads every second only while something is moving.
+func (b *Book) Watch(ctx context.Context, report func(fleet.Reading)) {
+	var was any
+	var moved time.Time
+	for ctx.Err() == nil {
+		b.Read(ctx, func(r fleet.Reading) {
+			if ctx.Err() != nil || r.Err == nil && r.Facts == was {
+				return
+			}
+			if was != nil {
+				moved = time.Now()
+			}
+			was = r.Facts
+			report(r)
+		})
+		wait := 15 * time.Second
+		if time.Since(moved) < time.Hour {
+			wait = time.Second
+		}
+		retry.Rest(ctx, retry.OnBeat(wait, time.Second), b.changed)
+		retry.Rest(ctx, 100*time.Millisecond, nil) // hosts write in bursts
+	}
+}
+
+// Facts reads all records. It returns the same pointer for as long as nothing changes.
+func (b *Book) Facts() (*Facts, error) {
+	files, err := os.ReadDir(b.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	records := map[string]*Record{}
+	for _, file := range files {
+		if host, ok := strings.CutSuffix(file.Name(), ".json"); ok {
+			if records[host], err = b.load(host); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if !maps.Equal(records, b.last.Records) {
+		b.last = &Facts{records}
+	}
+	return b.last, nil
+}
+
+func (b *Book) path(host string) string { return filepath.Join(b.dir, host+".json") }
+
+// load returns the record of a host. The caller holds b.mu.
+func (b *Book) load(host string) (*Record, error) {
+	info, err := os.Stat(b.path(host))
+	if errors.Is(err, fs.ErrNotExist) {
+		return &Record{Host: host}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	c := b.cache[host]
+	if c.settled.Equal(info.ModTime()) {
+		return c.record, nil
+	}
+	if time.Since(info.ModTime()) > 2*time.Second {
+		c.settled = info.ModTime()
+	}
+	text, err := bound.File(b.path(host), bound.Small)
+	if err != nil {
+		return nil, err
+	}
+	if c.record == nil || !bytes.Equal(text, c.text) {
+		if c.text, c.record = text, new(Record); json.Unmarshal(text, c.record) != nil {
+			c.record = &Record{Host: host, Run: "unknown", Used: true, Missing: "its record is damaged", Cause: "install it again, or set it aside"}
+		}
+	}
+	b.cache[host] = c
+	return c.record, nil
+}
+
+// Record returns the record of a host, which has no Run if it was never installed.
+func (b *Book) Record(host string) (Record, error) {
+	if b.dir == "" {
+		return Record{}, errors.New("there is no directory for Ringside's state; set HOME or XDG_STATE_HOME")
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r, err := b.load(host)
+	if err != nil {
+		return Record{}, err
+	}
+	return *r, nil
+}
+
+// Put replaces the record of a host.
+func (b *Book) Put(r Record) error {
+	text, err := json.Marshal(r)
+	if err == nil {
+		err = fleet.WriteOwn(b.path(r.Host), text)
+	}
+	b.mu.Lock()
+	delete(b.cache, r.Host)
+	b.mu.Unlock()
+	select {
+	case b.changed <- struct{}{}:
+	default:
+	}
+	return err
+}

@@ -1,0 +1,172 @@
+package install
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Limits on reading logs.
+const (
+	maxBacklog = 32 << 20 // bytes of one file, in one read
+	maxLine    = 64 << 10
+	maxEvents  = 64 // of one host
+	maxStrays  = 1 << 10
+)
+
+// Evidence follows the logs of a profile and sorts their events by host. It is safe for
+// concurrent use.
+type Evidence struct {
+	profile  *Profile
+	machines Machines
+
+	mu     sync.Mutex
+	tails  []tail
+	at     map[string]string // the host at each address
+	events map[string][]Event
+	strays []Event // requests from addresses whose lease may be logged a moment later
+}
+
+// NewEvidence prepares to read the logs. The hosts' configured addresses identify them until
+// DHCP says otherwise.
+func NewEvidence(p *Profile, m Machines, hosts []fleet.Host) *Evidence {
+	e := &Evidence{profile: p, machines: m, at: map[string]string{}, events: map[string][]Event{}}
+	for _, path := range p.Logs {
+		e.tails = append(e.tails, tail{path: path})
+	}
+	for _, h := range hosts {
+		for _, ip := range Addresses(h) {
+			e.at[ip] = h.Name
+		}
+	}
+	return e
+}
+
+// Addresses returns the addresses that the configuration gives a host.
+func Addresses(h fleet.Host) []string {
+	if h.SSH == nil {
+		return h.IPs
+	}
+	return append([]string{h.SSH.Address}, h.IPs...)
+}
+
+// Forget drops what a host has done so far, before it is powered on.
+func (e *Evidence) Forget(host string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	_ = e.read(time.Now()) // Of reports logs that cannot be read
+	delete(e.events, host)
+}
+
+// Of returns what a host has done since a time, oldest first. The error names the logs that
+// could not be read.
+func (e *Evidence) Of(host string, since time.Time) ([]Event, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	err := e.read(time.Now())
+	since = since.Truncate(time.Second) // as in the logs
+	return slices.DeleteFunc(slices.Clone(e.events[host]), func(v Event) bool { return v.At.Before(since) }), err
+}
+
+func (e *Evidence) read(now time.Time) (err error) {
+	var fresh []Event
+	for i := range e.tails {
+		err = errors.Join(err, e.tails[i].read(now, func(v Event) {
+			if v.Kind != Fetched && e.machines[v.MAC] == "" && (v.Kind != Leased || e.at[v.IP] == "") {
+				return // a stranger
+			}
+			if v.Kind == Leased && v.IP != "" {
+				e.at[v.IP] = e.machines[v.MAC]
+			}
+			fresh = append(fresh, v)
+		}))
+	}
+	fresh, e.strays = append(e.strays, fresh...), nil
+	// Within a second, the lease comes first, whichever log was read first.
+	slices.SortStableFunc(fresh, func(a, b Event) int {
+		if c := a.At.Truncate(time.Second).Compare(b.At.Truncate(time.Second)); c != 0 {
+			return c
+		}
+		return int(a.Kind/Fetched - b.Kind/Fetched)
+	})
+	for _, v := range fresh {
+		host := e.machines[v.MAC]
+		if v.Kind == Fetched && e.at[v.IP] != "" {
+			host = e.at[v.IP]
+		}
+		if host != "" {
+			e.add(host, v)
+		} else if v.Kind == Fetched && now.Sub(v.At) < 10*time.Second && len(e.strays) < maxStrays {
+			e.strays = append(e.strays, v)
+		}
+	}
+	return err
+}
+
+// add keeps an event. An installer fetches thousands of packages, so the oldest events that
+// prove nothing make room first.
+func (e *Evidence) add(host string, v Event) {
+	list := e.events[host]
+	if len(list) == maxEvents {
+		i := max(0, slices.IndexFunc(list, func(v Event) bool { return e.profile.asks(v) <= DHCP || v.Status >= 400 }))
+		list = slices.Delete(list, i, i+1)
+	}
+	e.events[host] = append(list, v)
+}
+
+// tail reads what is added to a log, across rotations.
+type tail struct {
+	path   string
+	file   os.FileInfo // nil before the first read
+	offset int64
+	parser parser
+}
+
+// read calls each for the new events. Lines that arrive while Ringside watches get our time, so
+// a server with another clock or time zone does no harm.
+func (t *tail) read(now time.Time, each func(Event)) error {
+	info, err := os.Stat(t.path)
+	switch {
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		return fmt.Errorf("%s is not a regular file", t.path)
+	}
+	live := t.file != nil
+	if live && (!os.SameFile(t.file, info) || info.Size() < t.offset) {
+		t.offset = 0
+	}
+	if info.Size() == t.offset && live {
+		t.file = info
+		return nil
+	}
+	f, err := os.Open(t.path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	t.file, t.offset, t.parser.now = info, max(t.offset, info.Size()-maxBacklog), now
+	in := bufio.NewReaderSize(io.NewSectionReader(f, t.offset, info.Size()-t.offset), maxLine)
+	for {
+		line, err := in.ReadSlice('\n')
+		if err == io.EOF { // an unfinished line is read again
+			return nil
+		} else if err != nil && err != bufio.ErrBufferFull {
+			return err
+		}
+		t.offset += int64(len(line))
+		if v := t.parser.parse(string(line)); v.Kind != 0 {
+			if live {
+				v.At = now
+			}
+			each(v)
+		}
+	}
+}

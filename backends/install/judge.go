@@ -1,0 +1,150 @@
+package install
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// asks returns the stage that an event is part of, or Power if it is part of none.
+func (p *Profile) asks(e Event) Stage {
+	matches := func(pattern string) bool {
+		return pattern != "" && (strings.HasSuffix(e.Path, pattern) || strings.HasSuffix(pattern, "/") && strings.Contains(e.Path, pattern))
+	}
+	switch {
+	case e.Kind != Fetched && e.System:
+	case e.Kind != Fetched:
+		return DHCP
+	case matches(p.Report):
+		return Installed
+	case matches(p.Answers):
+		return Answers
+	case matches(p.Kernel):
+		return Kernel
+	}
+	return Power
+}
+
+func (e Event) worked() bool { return e.Kind == Leased || e.Kind == Fetched && e.Status/100 == 2 }
+
+func (e Event) String() string {
+	who := "asked for an address"
+	switch {
+	case e.Kind == Fetched && e.worked():
+		return e.Path + " sent to " + e.IP
+	case e.Kind == Fetched:
+		return fmt.Sprintf("error %d for %s", e.Status, e.Path)
+	case e.Kind == Leased && e.IP == "":
+		return "got its boot options by proxy DHCP"
+	case e.Kind == Leased:
+		who = "got " + e.IP + " by DHCP"
+	}
+	if e.System {
+		return "its operating system " + who
+	}
+	return who
+}
+
+// Advance moves a record as far as the events prove. It reports whether the host has asked for
+// the kernel again after its answer file, and so is about to install itself twice.
+func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
+	answered := false
+	for _, e := range events {
+		stage := p.asks(e)
+		if r.Address = cmp.Or(e.IP, r.Address); r.Stage < SSH {
+			r.Saw(e.At, "%s", e)
+		}
+		switch {
+		case !e.worked() || stage == Power || stage == Installed && r.Stage < Installed:
+			continue
+		case stage == Kernel && answered:
+			r.Saw(e.At, "%s", e)
+			return true
+		case stage == Answers:
+			if answered = true; r.Stage <= Answers {
+				r.Used = false // the installer erases it
+			}
+		}
+		r.Reach(stage+1, e.At)
+	}
+	return false
+}
+
+// missing says what should have happened at each stage.
+var missing = [Done]string{DHCP: "no address for its firmware", Kernel: "no kernel was sent", Answers: "no answer file was sent", Installed: "the installer did not finish"}
+
+// OldSystem is the cause for a host that booted from its disk. It has something to lose.
+const OldSystem = "it booted a system from its disk, not from the network: check its boot order and boot mode"
+
+// signs are lines on a console that explain themselves.
+var signs = []struct{ line, cause string }{
+	{"Unable to mount root fs", "its kernel panicked without a root file system: is the initrd missing or cut off?"},
+	{"Kernel panic", "its kernel panicked"},
+}
+
+// Panicked returns the cause if a console shows a kernel panic, and otherwise "".
+func Panicked(console []string) string {
+	for _, s := range signs {
+		if slices.ContainsFunc(console, func(line string) bool { return strings.Contains(line, s.line) }) {
+			return s.cause
+		}
+	}
+	return ""
+}
+
+// Explain says what is missing at the record's stage, and the likely cause. peers are the
+// addresses of hosts in the same rack that got further.
+func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, cause string) {
+	what = missing[r.Stage]
+	last := func(is func(Event) bool) (Event, bool) {
+		for _, e := range slices.Backward(events) {
+			if is(e) {
+				return e, true
+			}
+		}
+		return Event{}, false
+	}
+	if cause := Panicked(r.Console); cause != "" {
+		return what, cause
+	}
+	if e, ok := last(func(e Event) bool { return e.Kind == Fetched && p.asks(e) == r.Stage }); ok && r.Stage < Installed {
+		return what, fmt.Sprintf("the server answers %d for its %s", e.Status, r.Stage)
+	}
+	_, system := last(func(e Event) bool { return e.System })
+	ask, asked := last(func(e Event) bool { return e.Kind == Asked && !e.System })
+	file, loaded := last(func(e Event) bool { return e.Kind == Fetched })
+	switch own, theirs := networks(r.Address, peers); {
+	case r.Stage == DHCP && asked:
+		return what, "the DHCP server hears it, but gives it no address" + strings.TrimSuffix(": "+ask.Refusal, ": ")
+	case r.Stage <= Kernel && system:
+		return what, OldSystem
+	case r.Stage == DHCP:
+		return what, "no DHCP request arrived: check its cable and the VLAN of its switch port"
+	case r.Stage == Installed:
+		return what, "the installer hangs or waits for an answer: see its console"
+	case own != theirs:
+		return what, fmt.Sprintf("its address is in %s, but its rack is in %s: wrong VLAN on its switch port?", own, theirs)
+	case loaded && !file.worked():
+		return what, fmt.Sprintf("the server answers %d for a file that it needs to boot", file.Status)
+	case r.Stage == Kernel && !loaded:
+		return what, "it has an address, but loaded no boot file: does DHCP name one for it?"
+	}
+	return what, "it never asked for its " + r.Stage.String() + ": no HTTP from its network?"
+}
+
+// networks returns the /24 of an address and that of its peers, if at least two of them got
+// further and all are in one network. Otherwise it returns the same network twice.
+func networks(address string, peers []string) (own, theirs netip.Prefix) {
+	network := func(text string) netip.Prefix {
+		a, _ := netip.ParseAddr(text) // an invalid address gives the zero prefix
+		p, _ := a.Prefix(24)
+		return p
+	}
+	own = network(address)
+	if len(peers) < 2 || !own.IsValid() || !network(peers[0]).IsValid() || slices.ContainsFunc(peers, func(p string) bool { return network(p) != network(peers[0]) }) {
+		return own, own
+	}
+	return own, network(peers[0])
+}

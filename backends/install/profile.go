@@ -1,0 +1,129 @@
+// Package install follows hosts that are installed from the network. It reads the evidence in
+// the logs of DHCP and web servers, says how far each host is, and explains why one is stuck.
+package install
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Profile is a configured profile with its defaults filled in and its paths resolved.
+type Profile struct {
+	fleet.Profile
+	Limits [Done]time.Duration // for each stage; the change has its own
+	Served string              // where "install serve" keeps its logs
+}
+
+// Paths that "install serve" answers.
+const (
+	ServedAnswers = "/ks/"
+	ServedReport  = "/report"
+)
+
+func newProfile(f *fleet.Fleet, spec fleet.Profile, dir string) *Profile {
+	p := &Profile{Profile: spec, Limits: [Done]time.Duration{
+		Power: time.Minute, DHCP: cmp.Or(spec.DHCPWithin, 10*time.Minute), Kernel: cmp.Or(spec.KernelWithin, 2*time.Minute),
+		Answers: cmp.Or(spec.AnswersWithin, 5*time.Minute), Installed: cmp.Or(spec.InstallWithin, 45*time.Minute),
+		SSH: cmp.Or(spec.SSHWithin, 10*time.Minute), Tests: cmp.Or(spec.TestsWithin, 30*time.Minute)}}
+	p.Kernel, p.Answers, p.Logs = cmp.Or(p.Kernel, "vmlinuz"), cmp.Or(p.Answers, ServedAnswers), append([]string(nil), p.Logs...)
+	paths := []*string{&p.Machines, &p.Files, &p.BootScript, &p.AnswerFile}
+	for i := range p.Logs {
+		paths = append(paths, &p.Logs[i])
+	}
+	for _, path := range paths {
+		if *path != "" && !filepath.IsAbs(*path) {
+			*path, _ = filepath.Abs(filepath.Join(filepath.Dir(f.File), *path)) // if this fails, so does reading it
+		}
+	}
+	if p.Serve != "" {
+		p.Served, p.Answers = filepath.Join(dir, "served", p.Name), ServedAnswers
+		p.Logs = append(p.Logs, p.ServedLog())
+	}
+	return p
+}
+
+// ServedLog returns the file to which "install serve" and its dnsmasq log.
+func (p *Profile) ServedLog() string { return filepath.Join(p.Served, "log") }
+
+// Has reports whether the profile has anything to do at a stage.
+func (p *Profile) Has(s Stage) bool {
+	return (s != Change || p.Change != "") && (s != Tests || p.Tests+p.LocalTests != "")
+}
+
+// Machines maps MAC addresses and UUIDs, as ID returns them, to hosts.
+type Machines map[string]string
+
+// ID returns the usual spelling of a MAC address or UUID, or "" if text is neither.
+func ID(text string) string {
+	text = strings.ToLower(text)
+	if len(text) == 20 { // pxelinux puts the hardware type in front
+		text = strings.TrimPrefix(text, "01-")
+	}
+	if mac, err := net.ParseMAC(text); err == nil && len(mac) == 6 {
+		return mac.String()
+	}
+	if len(text) == 36 && strings.Count(text, "-") == 4 && strings.Trim(text, "0123456789abcdef-") == "" {
+		return text
+	}
+	return ""
+}
+
+// MACs returns the MAC addresses of each host.
+func (m Machines) MACs() map[string][]string {
+	out := map[string][]string{}
+	for id, host := range m {
+		if strings.Contains(id, ":") {
+			out[host] = append(out[host], id)
+		}
+	}
+	return out
+}
+
+// ReadMachines reads the profile's list of machines.
+func (p *Profile) ReadMachines() (Machines, error) {
+	text, err := fleet.ReadOwn(p.Machines)
+	if err != nil {
+		return nil, err
+	}
+	out := Machines{}
+	for i, line := range strings.Split(string(text), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		words := strings.Fields(strings.ReplaceAll(fleet.Clean(line), ",", " "))
+		for _, word := range words[min(1, len(words)):] {
+			switch id := ID(word); {
+			case id == "":
+				return nil, fmt.Errorf("%s:%d: %q is neither a MAC address nor a UUID", p.Machines, i+1, word)
+			case out[id] != "" && out[id] != words[0]:
+				return nil, fmt.Errorf("%s:%d: %s belongs to %s already", p.Machines, i+1, id, out[id])
+			default:
+				out[id] = words[0]
+			}
+		}
+	}
+	return out, nil
+}
+
+// CheckLogs returns an error unless the site's logs can be read.
+func (p *Profile) CheckLogs() error {
+	for _, path := range p.Logs {
+		if p.Serve != "" && path == p.ServedLog() {
+			continue
+		}
+		if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+			return fmt.Errorf("%s is not a regular file", path)
+		}
+		f, err := os.Open(path)
+		if err != nil {
+			return fmt.Errorf("cannot read the evidence: %w", err)
+		}
+		f.Close()
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+// Package serve is a boot service for sites that have none: proxy DHCP and TFTP by dnsmasq, and
+// HTTP. It answers only the machines of a running install.
+package serve
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/install"
+)
+
+// Server serves one profile.
+type Server struct {
+	Fleet   *fleet.Fleet
+	Book    *install.Book
+	Profile *install.Profile
+	Alive   func(context.Context) (map[string]bool, error) // the IDs of the running installs
+	Say     func(format string, args ...any)
+
+	machines install.Machines
+	log      io.Writer // the profile's evidence
+
+	mu    sync.Mutex
+	alive map[string]bool
+}
+
+const maxLog = 32 << 20
+
+// Run waits for an install, serves it, and returns when none is running any more.
+func (s *Server) Run(ctx context.Context) (err error) {
+	p := s.Profile
+	if s.machines, err = p.ReadMachines(); err != nil {
+		return err
+	}
+	if err := s.check(); err != nil {
+		return err
+	}
+	listener, err := net.Listen("tcp4", p.Serve)
+	if err != nil {
+		return err
+	}
+	defer listener.Close()
+	d, err := newDnsmasq(p)
+	if err != nil {
+		return err
+	}
+	if err := fleet.OwnDir(p.Served); err != nil {
+		return err
+	}
+	if info, err := os.Stat(p.ServedLog()); err == nil && info.Size() > maxLog {
+		_ = os.Remove(p.ServedLog()) // if it stays, it only grows
+	}
+	file, err := fleet.AppendOwn(p.ServedLog())
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	s.log, d.log = file, file
+	web := &http.Server{Handler: s, ReadHeaderTimeout: 30 * time.Second, IdleTimeout: time.Minute, WriteTimeout: time.Hour, MaxHeaderBytes: 16 << 10, ErrorLog: log.New(io.Discard, "", 0)}
+	defer web.Close()
+	safe.Go("boot service", func() { _ = web.Serve(listener) }) // it ends with Close
+	defer d.stop()
+	s.Say("listening on %s; waiting for ringside install run %s", p.Serve, p.Name)
+	return s.follow(ctx, d)
+}
+
+// follow keeps dnsmasq set to the machines of the running installs.
+func (s *Server) follow(ctx context.Context, d *dnsmasq) error {
+	macs := s.machines.MACs()
+	var served []string
+	for {
+		hosts, err := s.planned(ctx)
+		switch {
+		case err != nil:
+			return err
+		case hosts == nil && served != nil:
+			s.Say("the install has ended")
+			return nil
+		case !slices.Equal(hosts, served):
+			var all []string
+			for _, host := range hosts {
+				all = append(all, macs[host]...)
+			}
+			if err := d.start(all); err != nil {
+				return err
+			}
+			served = hosts
+			s.Say("serving %s", fleet.Fold(hosts))
+		}
+		if !retry.Rest(ctx, 500*time.Millisecond, d.ended) {
+			return ctx.Err()
+		}
+		select {
+		case <-d.ended:
+			return fmt.Errorf("dnsmasq has stopped: %s", d.lastWords())
+		default:
+		}
+	}
+}
+
+// planned returns the profile's hosts whose install is running.
+func (s *Server) planned(ctx context.Context) (hosts []string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	// A retry moves a host to a new run, so the runs are read after the records.
+	facts, err := s.Book.Facts()
+	if err != nil {
+		return nil, err
+	}
+	alive, err := s.Alive(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	s.alive = alive
+	s.mu.Unlock()
+	for host, r := range facts.Records {
+		if r.Profile == s.Profile.Name && alive[r.Run] {
+			hosts = append(hosts, host)
+		}
+	}
+	slices.Sort(hosts)
+	return hosts, nil
+}

@@ -1,0 +1,87 @@
+package serve
+
+import (
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+)
+
+const (
+	mac  = "52:54:00:00:00:01"
+	uuid = "11111111-2222-3333-4444-555555555555"
+)
+
+func newServer(t *testing.T, script string) (*Server, *strings.Builder) {
+	dir := t.TempDir()
+	for name, text := range map[string]string{"files/vmlinuz": "linux", "password": "correct-horse-9\n", "boot": script, "ks": "{{marker}} {{secret root}} {{ jinja }}"} {
+		path := filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil || os.WriteFile(path, []byte(text), 0o600) != nil {
+			t.Fatal(name, err)
+		}
+	}
+	f := &fleet.Fleet{File: filepath.Join(dir, "ringside.yaml"), Hosts: []fleet.Host{{Name: "h1", Environment: "production", SSH: &fleet.SSH{Address: "198.51.100.1"}}, {Name: "h2"}},
+		Credentials: map[string]fleet.Credential{"root": {Name: "root", Password: fleet.Secret{File: filepath.Join(dir, "password")}}}}
+	fleet.Profiles.Set(f, fleet.Profile{Name: "p", Serve: "198.51.100.5:80", Files: "files", BootScript: "boot", AnswerFile: "ks"})
+	book, log := install.NewBook(f, dir), &strings.Builder{}
+	return &Server{Fleet: f, Book: book, Profile: book.Profiles[0], Say: t.Logf, log: log, alive: map[string]bool{"r": true},
+		machines: install.Machines{mac: "h1", uuid: "h1", "52:54:00:00:00:02": "h2"}}, log
+}
+
+// Promise (secrets): The boot service answers only the machines of a running install, and gives the secrets in an answer file once, to that machine.
+func TestAnswers(t *testing.T) {
+	t.Parallel()
+	s, log := newServer(t, "kernel {{files}}/vmlinuz ks={{answers}} ${mac}")
+	get := func(method, from, path string, status int, want string) {
+		t.Helper()
+		r, w := httptest.NewRequest(method, path, nil), httptest.NewRecorder()
+		r.RemoteAddr = "198.51.100." + from + ":1"
+		if s.ServeHTTP(w, r); w.Code != status || status != 404 && w.Body.String() != want {
+			t.Errorf("%s from %s: %d %q", path, from, w.Code, w.Body)
+		}
+	}
+	put := func(r install.Record) {
+		if r.Host, r.Profile = "h1", "p"; s.Book.Put(r) != nil {
+			t.Fatal("cannot write the record")
+		}
+	}
+	const answers = "environment=production host=h1 correct-horse-9 {{ jinja }}"
+	began := time.Unix(1e9, 0)
+	for _, r := range []install.Record{{}, {Run: "r"}, {Run: "killed", Began: began}, {Run: "r", Began: began, Missing: "x"}} {
+		put(r)
+		get("GET", "1", "/boot/"+mac, 404, "")
+		get("GET", "1", "/ks/"+mac, 404, "")
+	}
+	put(install.Record{Run: "r", Began: began, Stage: install.Kernel})
+	get("GET", "2", "/boot/52:54:00:00:00:02", 404, "")
+	get("GET", "9", "/boot/52-54-00-00-00-01", 200, "kernel http://198.51.100.5:80/files/"+mac+"/vmlinuz ks=http://198.51.100.5:80/ks/"+mac+" ${mac}")
+	get("GET", "9", "/files/"+mac+"/vmlinuz", 200, "linux")
+	get("GET", "9", "/files/"+mac+"/../password", 404, "")
+	get("GET", "9", "/ks/"+mac, 403, "")
+	get("HEAD", "1", "/ks/"+mac, 200, "")
+	get("GET", "1", "/ks/"+uuid+"/meta-data", 200, "")
+	get("GET", "1", "/ks/"+uuid+"/user-data", 200, answers)
+	get("GET", "1", "/ks/"+mac, 403, "")
+
+	put(install.Record{Run: "r", Began: began.Add(time.Hour), Stage: install.Installed}) // a retry
+	get("GET", "1", "/ks/"+mac, 200, answers)
+	get("GET", "1", "/boot/"+mac, 403, "")
+	get("POST", "1", "/report", 200, "ok\n")
+	if text := log.String(); strings.Contains(text, "horse") || !strings.Contains(text, `"GET /files/`+mac+`/vmlinuz?id=`+mac+` HTTP/1.1" 200 5`) {
+		t.Errorf("the log:\n%s", text)
+	}
+}
+
+func TestTemplatesAreCheckedFirst(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]string{"{{hots}}": "no such placeholder", "{{secret root}}": "only the answer file"} {
+		if s, _ := newServer(t, script); s.check() == nil || !strings.Contains(s.check().Error(), want) {
+			t.Errorf("%s: %v", script, s.check())
+		}
+	}
+}

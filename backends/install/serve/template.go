@@ -1,0 +1,58 @@
+package serve
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+)
+
+// render fills in a template. Only {{word}} and {{secret NAME}} are placeholders, so that iPXE's
+// ${mac} and Jinja's {{ spaced }} stay as they are. secret is nil where secrets are not allowed.
+func (s *Server) render(path string, q request, secret func(fleet.Credential) (string, error)) (string, error) {
+	template, err := fleet.ReadOwn(path)
+	if err != nil {
+		return "", err
+	}
+	h, server := q.host, "http://"+s.Profile.Serve
+	values := map[string]string{"host": h.Name, "id": q.id, "site": h.Site, "rack": h.Rack, "role": h.Role, "environment": h.Environment,
+		"address": "", "marker": string(fleet.Marker("").For(h)), "server": s.Profile.Serve,
+		"files": server + "/files/" + q.id, "answers": server + install.ServedAnswers + q.id, "report": server + install.ServedReport + "?id=" + q.id}
+	if h.SSH != nil {
+		values["address"] = h.SSH.Address
+	}
+	out := regexp.MustCompile(`\{\{[a-z]+( [^{} ]+)?\}\}`).ReplaceAllStringFunc(string(template), func(placeholder string) string {
+		word := strings.Trim(placeholder, "{}")
+		value, known := values[word]
+		var failed error
+		switch name, isSecret := strings.CutPrefix(word, "secret "); {
+		case known:
+		case !isSecret:
+			failed = errors.New("no such placeholder")
+		case secret == nil:
+			failed = errors.New("only the answer file may hold secrets")
+		case s.Fleet.Credentials[name].Name == "":
+			failed = errors.New("no such credential")
+		default:
+			value, failed = secret(s.Fleet.Credentials[name])
+		}
+		if failed != nil {
+			err = cmp.Or(err, fmt.Errorf("%s: %s: %w", path, placeholder, failed))
+		}
+		return value
+	})
+	return out, err
+}
+
+// check finds mistakes in the profile before a machine does.
+func (s *Server) check() error {
+	_, files := os.Stat(s.Profile.Files)
+	_, script := s.render(s.Profile.BootScript, request{}, nil)
+	_, answers := s.render(s.Profile.AnswerFile, request{}, func(fleet.Credential) (string, error) { return "", nil })
+	return cmp.Or(files, script, answers)
+}

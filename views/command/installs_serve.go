@@ -1,0 +1,50 @@
+package command
+
+import (
+	"context"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	plans "ringside/actions/install"
+	"ringside/backends/install/serve"
+)
+
+func (a *app) installServe() *cobra.Command {
+	return &cobra.Command{Use: "serve PROFILE", Short: "Boot the hosts of a running install: proxy DHCP, TFTP and HTTP", Args: cobra.ExactArgs(1), GroupID: "act",
+		Long: `Be the boot service for a profile that has serve:, beside any DHCP server. It waits for
+ringside install run, answers only the machines of that run, and stops when it ends.
+It starts dnsmasq, which needs root.`,
+		ValidArgsFunction: a.completeProfiles,
+		RunE: a.run(func(ctx context.Context, args []string) error {
+			f, err := a.load()
+			if err != nil {
+				return err
+			}
+			p, err := a.installs.Book.Profile(args[0])
+			switch {
+			case err != nil:
+				return usage("%w", err)
+			case p.Serve == "":
+				return usage("the profile %s uses the site's own boot service; add serve: to use Ringside's", p.Name)
+			case a.flags.readOnly:
+				return actions.ErrReadOnly
+			case a.flags.dryRun:
+				a.complain("would serve %s on %s", p.Name, p.Serve)
+				return said(ExitPlanned)
+			}
+			var mu sync.Mutex
+			ledger := a.open()
+			return (&serve.Server{Fleet: f, Book: a.installs.Book, Profile: p,
+				Alive: func(ctx context.Context) (map[string]bool, error) {
+					runs, err := plans.Locking(ctx, ledger)
+					return plans.Alive(runs), err
+				},
+				Say: func(format string, args ...any) {
+					mu.Lock()
+					defer mu.Unlock()
+					a.complain(format, args...)
+				}}).Run(ctx)
+		})}
+}

@@ -1,0 +1,53 @@
+package command
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+)
+
+func installBench(t *testing.T) *bench {
+	l, err := lab.Start(lab.Options{Seed: 1, Speed: 100})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	dir := t.TempDir()
+	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) {
+		if err := l.AddInstalls(f); err != nil {
+			t.Error(err)
+		}
+		fleet.Profiles.Of(f)[0].AnswersWithin = time.Minute
+		fleet.Profiles.Of(f)[0].LocalTests = `printf '1..1\nok 1 %s\n' "$RINGSIDE_HOST"; exit 1`
+	}}
+}
+
+// Promise (data): No override lets an install erase a host with disks in a ring, containers or a live service.
+func TestInstall(t *testing.T) {
+	slowChange(t)
+	t.Parallel()
+	b := installBench(t)
+	for _, c := range []struct {
+		line string
+		code int
+		says []string
+	}{
+		{"run storage sw001,sw151 --release sw001,sw151 --override x --yes --reason x --read-timeout 1m", ExitBlocked, []string{"sw001: has disks in the rings", "sw151: serves web", "containers on tokyo-1"}},
+		{"run other sw121", ExitUsage, []string{"no profile"}},
+		{"run storage sw121,sw125 --yes --reason x --read-timeout 1m", ExitDone, nil},
+		{"list", ExitDone, []string{"sw[121,125]", "tested"}},
+		{"show sw121", ExitDone, []string{"4 planned, 4 passed (exit code 0)", "1 planned, 1 passed (exit code 1)"}},
+		{"show sw125 -o json", ExitDone, []string{`"state":"tested"`, "needs IPMI"}},
+		{"run storage sw121 --dry-run --read-timeout 1m", ExitBlocked, []string{"a system has been seen on it"}},
+	} {
+		r := b.line(t, "install "+c.line)
+		for _, want := range append(c.says, "") {
+			if r.code != c.code || !strings.Contains(r.out+r.err, want) {
+				t.Fatalf("%s: want %q: %+v", c.line, want, r)
+			}
+		}
+	}
+}

@@ -1,0 +1,225 @@
+package installs
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+	"github.com/charmbracelet/x/ansi"
+
+	"ringside/actions"
+	plans "ringside/actions/install"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/lists"
+	"ringside/views/screen/serial"
+)
+
+// Screen is the Installs page: the table, and the evidence for the selected row.
+type Screen struct {
+	book     *install.Book
+	bmcs     *bmc.Set
+	readOnly bool
+
+	theme *kit.Theme
+	snap  screen.Snapshot
+	w, h  int
+
+	facts *install.Facts // with alive, what hosts was computed from
+	alive map[string]bool
+	hosts []Host
+	only  []string // the hosts of the opened row; nil shows all, folded
+	list  *lists.List[*Screen, *Group]
+}
+
+var _ screen.Screen = (*Screen)(nil)
+
+// New returns the page.
+func New(book *install.Book, bmcs *bmc.Set, readOnly bool) *Screen {
+	s := &Screen{book: book, bmcs: bmcs, readOnly: readOnly}
+	s.list = lists.New(s, kind())
+	s.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
+	return s
+}
+
+// Name implements screen.Screen, as do the other exported methods.
+func (s *Screen) Name() string                 { return "installs" }
+func (s *Screen) Turn(int) tea.Cmd             { return nil }
+func (s *Screen) Typing() bool                 { return false }
+func (s *Screen) Type(tea.Msg) tea.Cmd         { return nil }
+func (s *Screen) Cursor() *tea.Cursor          { return nil }
+func (s *Screen) Looking() map[string][]string { return nil }
+func (s *Screen) Close()                       {}
+
+func (s *Screen) Scopes() []keymap.Scope { return []keymap.Scope{keymap.Installs, keymap.Movement} }
+
+func (s *Screen) Strip() screen.Strip {
+	if len(s.book.Profiles) == 0 {
+		return screen.Strip{Pages: []string{"Installs"}}
+	}
+	parts := counts(s.hosts)
+	return screen.Strip{Pages: []string{"Installs"}, Note: s.theme.Dim.Paint(strings.Join(parts[:min(len(parts), max(2, s.w/30))], " "+s.theme.Glyph.Bullet+" "))}
+}
+
+func (s *Screen) Selection() (out []fleet.Target) {
+	for _, g := range s.list.Items() {
+		for _, h := range g.Hosts {
+			out = append(out, plans.Target(h.Spec))
+		}
+	}
+	return out
+}
+
+var acts = map[keymap.ID]string{keymap.Install: plans.RunID, keymap.RetryInstall: plans.RetryID, keymap.SkipStage: plans.SkipID, keymap.SetAside: plans.AsideID}
+
+func (s *Screen) Do(id keymap.ID) tea.Cmd {
+	g, ok := s.list.Current()
+	switch {
+	case !ok:
+	case acts[id] != "":
+		act := screen.Act{Action: acts[id], Targets: s.Selection(), Args: actions.Args{}}
+		if id == keymap.Install && len(s.book.Profiles) == 1 && g.State == install.New {
+			act.Args["profile"] = s.book.Profiles[0].Name
+		} else if id == keymap.Install {
+			act.Args = nil // the console asks
+		}
+		return screen.Send(act)
+	case id == keymap.SerialConsole && len(g.Hosts) == 1:
+		return s.console(g.Spec.Name, false)
+	case id == keymap.Copy:
+		return screen.Send(screen.Copy{What: "the evidence", Text: ansi.Strip(strings.Join(slices.Concat([]string{g.Names + ": " + g.Says()}, s.evidence(g, 100), g.Console), "\n"))})
+	case id == keymap.Open || id == keymap.SerialConsole: // a console is for one host
+		if len(g.Hosts) > 1 {
+			s.open(g)
+		}
+	default:
+		s.list.Do(id)
+	}
+	return nil
+}
+
+func (s *Screen) open(g *Group) {
+	s.only = nil
+	for _, h := range g.Hosts {
+		s.only = append(s.only, h.Spec.Name)
+	}
+	s.list.Unmark()
+	s.fill()
+	s.list.Do(keymap.First)
+}
+
+// Messages about a serial console.
+type (
+	consoleEnded struct {
+		host string
+		err  error
+	}
+	consoleWanted struct{ host string }
+)
+
+func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
+
+func (s *Screen) console(host string, take bool) tea.Cmd {
+	c, ok := s.bmcs.Controller(host)
+	switch {
+	case s.readOnly:
+		return toast("Ringside is read-only, so it opens no console")
+	case !ok:
+		return toast(host + " has no BMC")
+	}
+	return screen.Send(screen.Borrow{Run: &serial.Session{Context: context.Background(), BMC: c, Take: take}, Done: func(err error) tea.Msg { return consoleEnded{host, err} }})
+}
+
+func (s *Screen) Update(msg tea.Msg) tea.Cmd {
+	switch m := msg.(type) {
+	case consoleWanted:
+		return s.console(m.host, true)
+	case consoleEnded:
+		if fleet.TroubleOf(m.err) == bmc.Taken {
+			ask := kit.NewAsk("Console in use", "A colleague or a running install has the console of "+m.host+". Taking it disconnects them.", "take it", "cancel")
+			return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
+				if result == true {
+					return consoleWanted{m.host}
+				}
+				return nil
+			}})
+		} else if m.err != nil {
+			return toast(m.host + ": " + fleet.Short(m.err))
+		}
+	}
+	return nil
+}
+
+func (s *Screen) Back() bool {
+	if s.list.Back() {
+		return true
+	}
+	opened := s.only != nil
+	s.only = nil
+	s.fill()
+	return opened
+}
+
+// Show selects the row of a problem, whose subject is a row's folded names.
+func (s *Screen) Show(subject string) tea.Cmd {
+	s.only = nil
+	s.fill()
+	if names, err := fleet.Expand(strings.TrimPrefix(subject, fleet.KindInstall+"//")); err == nil && len(names) > 0 {
+		s.showHost(names[0])
+	}
+	return nil
+}
+
+func (s *Screen) showHost(name string) {
+	for _, g := range s.list.All() {
+		if slices.ContainsFunc(g.Hosts, func(h Host) bool { return h.Spec.Name == name }) {
+			s.list.Show(g.Key())
+		}
+	}
+}
+
+func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
+	s.snap = snap
+	if f, alive := facts(&snap), plans.Alive(snap.Runs); f != s.facts || !maps.Equal(alive, s.alive) {
+		s.facts, s.alive, s.hosts = f, alive, Hosts(&snap)
+		s.fill()
+	}
+	return nil
+}
+
+// fill loads the rows. Rows of hosts that are moving come and go, so from there the cursor goes
+// to the most urgent row. On any other row it stays with the first host.
+func (s *Screen) fill() {
+	was, ok := s.list.Current()
+	hosts := slices.DeleteFunc(slices.Clone(s.hosts), func(h Host) bool { return s.only != nil && !slices.Contains(s.only, h.Spec.Name) })
+	if s.only == nil {
+		s.list.Load(Fold(hosts))
+	} else {
+		s.list.Load(fold(hosts, func(h Host) string { return h.Spec.Name }))
+	}
+	if ok && s.only == nil {
+		if was.State == install.Running || was.State == install.Waiting {
+			s.list.Do(keymap.First)
+		} else {
+			s.showHost(was.Spec.Name)
+		}
+	}
+	s.Resize(s.w, s.h)
+}
+
+func (s *Screen) Resize(w, h int) {
+	s.w, s.h = w, h
+	w, h = s.table()
+	s.list.Resize(w, h+1) // it is drawn without its status line
+}
+
+func (s *Screen) Restyle(l screen.Look) {
+	s.theme = l.Theme
+	s.list.Restyle(l.Theme, l.Marker)
+}

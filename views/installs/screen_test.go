@@ -1,0 +1,105 @@
+package installs
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	plans "ringside/actions/install"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+	"ringside/backends/watch"
+	"ringside/keymap"
+	"ringside/views/screen"
+	"ringside/views/screen/screentest"
+)
+
+type robot struct{ screentest.Robot[*robot] }
+
+var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// world has n hosts in racks of 20. In each rack, the 7th and 8th are stuck for one cause and
+// the 9th for another, and the next three are installing.
+func world(n int) (*install.Book, screen.Snapshot) {
+	f, facts, store := &fleet.Fleet{}, &install.Facts{Records: map[string]*install.Record{}}, watch.NewStore()
+	fleet.Profiles.Set(f, fleet.Profile{Name: "storage", Change: "base", Tests: "check"})
+	for i := range n {
+		name, at := fmt.Sprintf("sw%03d", i+1), now.Add(-4*time.Minute)
+		f.Hosts = append(f.Hosts, fleet.Host{Name: name, Rack: fmt.Sprintf("t%02d", i/20+1), Tags: []string{"new"}})
+		r := &install.Record{Host: name, Profile: "storage", Run: "r", Began: at, Since: at, SeenAt: at, Seen: "/debian/vmlinuz sent to 10.31.9.47",
+			Console: []string{"vmlinuz... ok", "[    2.13] 24 disks found", "wget: can't connect to remote host (10.30.0.5): No route to host"}}
+		switch i%20 + 1 {
+		case 7, 8:
+			r.Stage, r.Missing, r.Cause = install.Answers, "no answer file was sent within 2 min", "its address is in 10.31.9.0/24, but its rack is in 10.30.9.0/24: wrong VLAN on its switch port?"
+		case 9:
+			r.Stage, r.Missing, r.Cause, r.Tests = install.Tests, "the tests are red", "2 planned, 1 passed, 1 not run", []string{"2 planned, 1 passed, 1 not run (exit code 0)", "not run: 2"}
+		case 10, 11, 12:
+			r.Stage = install.Installed
+		case 13:
+			continue
+		default:
+			r.Stage, r.Tests = install.Done, []string{"2 planned, 2 passed (exit code 0)"}
+		}
+		facts.Records[name] = r
+	}
+	store.Put(fleet.Reading{Source: install.Source, At: now, Facts: facts})
+	return install.NewBook(f, ""), screen.Snapshot{Fleet: f, State: store.State(), Now: now, Runs: []actions.RunRecord{{ID: "r", Kind: plans.RunID, Alive: true, Status: actions.Running}}}
+}
+
+func TestPage(t *testing.T) {
+	t.Parallel()
+	book, snap := world(28)
+	start := func(t *testing.T, w, h int) *robot {
+		r := &robot{}
+		r.Start(t, r, New(book, bmc.NewSet(snap.Fleet), true), func() screen.Snapshot { return snap }, w, h)
+		return r
+	}
+	for _, size := range [][2]int{{80, 20}, {140, 36}} {
+		t.Run(fmt.Sprint(size[0]), func(t *testing.T) { start(t, size[0], size[1]).Looks("stuck").ASCII() })
+	}
+	for _, size := range [][2]int{{1, 1}, {20, 3}, {140, 2}} {
+		start(t, size[0], size[1]).Press("enter").Frame()
+	}
+	for want, keys := range map[string][]string{
+		"install.retry [sw007 sw008] map[]":             {"T"},
+		"install.aside [sw008] map[]":                   {"enter", "down", "S"},
+		"install.skip [sw009] map[]":                    {"enter", "esc", "down", "down", "K"},
+		"install.run [sw013] map[profile:storage]":      {"down", "down", "down", "down", "I"},
+		"install.retry [sw007 sw008 sw027 sw028] map[]": {"space", "space", "T"},
+	} {
+		if act, _ := start(t, 80, 20).Press(keys...).Last().(screen.Act); fmt.Sprint(act.Action, " ", act.Targets, " ", act.Args) != want {
+			t.Errorf("%s: %+v", keys, act)
+		}
+	}
+	if _, refused := start(t, 80, 20).Press("enter", "C").Last().(screen.Toast); !refused {
+		t.Error("a read-only console opened a serial console")
+	}
+}
+
+func TestOneProblemForEachCauseAndRack(t *testing.T) {
+	t.Parallel()
+	_, snap := world(28)
+	snap.Quiet = map[string]string{"sw028": "on hold"}
+	var got []string
+	for _, p := range problems(&snap) {
+		got = append(got, p.Subject.Name)
+	}
+	if fmt.Sprint(got) != "[sw[007-008] sw027 sw009]" {
+		t.Error(got)
+	}
+}
+
+// BenchmarkKey moves through the rows of 500 hosts, with new records before each key.
+func BenchmarkKey(b *testing.B) {
+	book, snap := world(500)
+	s := New(book, nil, false)
+	s.Resize(140, 36)
+	for i := 0; b.Loop(); i++ {
+		s.facts = nil
+		s.Refresh(snap)
+		s.Do([]keymap.ID{keymap.Down, keymap.Up}[i/40%2])
+		s.View()
+	}
+}

@@ -1,0 +1,189 @@
+package installs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/lists"
+)
+
+var titles = [install.Done]string{"POWER", "DHCP", "KERNEL", "ANSWERS", "INSTALL", "SSH", "CHANGE", "TESTS"}
+
+func kind() *lists.Kind[*Screen, *Group] {
+	type column = lists.Column[*Screen, *Group]
+	columns := []column{
+		{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, g *Group) kit.Cell {
+			glyph, style := signs[g.State].Look(s.theme)
+			return kit.Cell{Text: glyph, Style: style}
+		}},
+		{Column: kit.Column{Key: "count", Min: 3, Want: 3, Right: true}, Cell: func(_ *Screen, g *Group) kit.Cell { return kit.Cell{Text: fmt.Sprint(len(g.Hosts))} }},
+		{Column: kit.Column{Key: "hosts", Title: "HOSTS", Min: 10, Want: 14, Flex: true}, Cell: func(_ *Screen, g *Group) kit.Cell { return kit.Cell{Text: g.Names} }},
+	}
+	for stage, title := range titles {
+		indent := strings.Repeat(" ", (len(title)-1)/2)
+		columns = append(columns, column{Column: kit.Column{Key: title, Title: title, Min: len(title), Want: len(title)}, Cell: func(s *Screen, g *Group) kit.Cell {
+			glyph, style := s.mark(g, install.Stage(stage))
+			return kit.Cell{Text: indent + glyph, Style: style}
+		}})
+	}
+	columns = append(columns, column{Column: kit.Column{Key: "since", Title: "SINCE", Min: 5, Want: 5, Right: true, Priority: 1}, Cell: func(s *Screen, g *Group) kit.Cell {
+		return kit.Cell{Text: s.age(g.Since), Style: s.theme.Dim}
+	}})
+	return &lists.Kind[*Screen, *Group]{Columns: columns, Counts: func(*Screen, []*Group) string { return "" },
+		Orders: []lists.Order[*Group]{{ID: "state", Number: func(*Group) float64 { return 0 }}}}
+}
+
+// age counts in minutes, so that a still page is not redrawn every second.
+func (s *Screen) age(t time.Time) string {
+	if !t.IsZero() && s.snap.Now.Sub(t) < time.Minute {
+		return "<1m"
+	}
+	return screen.Since(t, s.snap.Now)
+}
+
+// mark returns the sign of one stage.
+func (s *Screen) mark(g *Group, stage install.Stage) (string, kit.Style) {
+	t := s.theme
+	switch p, err := s.book.Profile(g.Profile); {
+	case err == nil && !p.Has(stage):
+		return " ", t.Dim
+	case slices.Contains(g.Skipped, stage):
+		return t.Glyph.Barred, t.Warn
+	case stage < g.Stage:
+		return t.Glyph.Done, t.Good
+	case stage > g.Stage || g.State == install.New:
+		return t.Glyph.Bullet, t.Dim
+	case g.State == install.Paused || g.State == install.Aside:
+		return t.Glyph.Paused, t.Dim
+	}
+	return signs[g.State].Look(t)
+}
+
+// beside is the width from which the evidence stands beside the table.
+const beside = 132
+
+// table returns the size of the table, including its heading.
+func (s *Screen) table() (w, h int) {
+	if s.w >= beside {
+		return 80, s.h
+	}
+	return s.w, 1 + max(1, min(len(s.list.All()), s.h*2/5))
+}
+
+func (s *Screen) View() string {
+	if s.w <= 0 || s.h <= 0 {
+		return ""
+	}
+	g, ok := s.list.Current()
+	if !ok {
+		return strings.Join(kit.Lines("\n "+s.theme.Dim.Paint(s.empty()), s.w, s.h), "\n")
+	}
+	w, h := s.table()
+	lines := kit.Lines(s.list.ViewBelow(), w, h)
+	if s.w < beside {
+		return strings.Join(kit.Lines(strings.Join(append(lines, s.detail(g, s.w, s.h-h)...), "\n"), s.w, s.h), "\n")
+	}
+	for i, line := range kit.Lines(strings.Join(s.detail(g, s.w-w-2, h), "\n"), s.w-w-2, h) {
+		lines[i] += " " + s.theme.Border.Paint(s.theme.Glyph.V) + line
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (s *Screen) empty() string {
+	switch e, _ := s.snap.State.Entry(install.Source); {
+	case len(s.book.Profiles) == 0:
+		return "No install profiles. Add one under installs: in ringside.yaml."
+	case e.Err != nil:
+		return "Cannot read the installs: " + fleet.Short(e.Err)
+	case s.facts == nil:
+		return "Not read yet."
+	}
+	return "No installs yet. Hosts with the tag new appear here."
+}
+
+// detail returns the evidence for a row and, in the lines that are left, the end of its console.
+func (s *Screen) detail(g *Group, w, h int) []string {
+	where := ""
+	if g.Stuck() && g.Spec.Rack != "" {
+		where = "rack " + g.Spec.Rack
+	}
+	lines := append([]string{s.rule(g.Names+": "+g.Says(), where, w)}, s.evidence(g, w)...)
+	room := h - len(lines) - 1
+	if g.Began.IsZero() || room < 1 {
+		return lines
+	}
+	note := "recorded"
+	if g.State == install.Running && g.Stage <= install.SSH && g.Deaf == "" {
+		note = "live"
+	}
+	lines = append(lines, s.rule("console of "+g.Spec.Name, note, w))
+	var console []string
+	for _, line := range g.Console {
+		console = append(console, kit.Wrap(line, w-2)...)
+	}
+	if g.Deaf != "" {
+		for _, line := range kit.Wrap("not recorded: "+g.Deaf, w-2) {
+			console = append(console, s.theme.Unknown.Paint(line))
+		}
+	} else if console == nil {
+		console = []string{s.theme.Dim.Paint("it has printed nothing")}
+	}
+	for _, line := range console[max(0, len(console)-room):] {
+		lines = append(lines, " "+line)
+	}
+	return lines
+}
+
+var advice = map[install.State]string{
+	install.New:     "Not installed yet. Installing erases the disks, and asks first.",
+	install.Waiting: "Waiting for a place in the wave.",
+	install.Paused:  "Its run has stopped, so nothing follows it. Resume the run, or retry.",
+}
+
+func (s *Screen) evidence(g *Group, w int) []string {
+	t := s.theme
+	p := lists.Page{Theme: t, Width: w}
+	say := func(name, text string, style kit.Style) {
+		if text != "" {
+			p.Hang(t.Dim.Paint(fmt.Sprintf(" %-11s", name)), text, style)
+		}
+	}
+	if text := advice[g.State]; text != "" {
+		p.Hang(" ", text, t.Text)
+	}
+	if g.Seen != "" {
+		who := ""
+		if len(g.Hosts) > 1 {
+			who = g.Spec.Name + ": "
+		}
+		say("last seen", who+g.Seen+", "+s.age(g.SeenAt)+" ago", t.Text)
+	}
+	if profile, err := s.book.Profile(g.Profile); err == nil && g.State == install.Running && profile.Limits[g.Stage] > 0 {
+		say("limit", fleet.Span(profile.Limits[g.Stage])+" for this stage", t.Text)
+	}
+	say("missing", g.Missing, t.Text)
+	say("cause", g.Cause, t.Bad)
+	name := "tests"
+	for _, line := range g.Tests {
+		say(name, line, t.Text)
+		name = ""
+	}
+	return p.Lines
+}
+
+// rule is a line with a title on the left and a note on the right.
+func (s *Screen) rule(title, note string, w int) string {
+	t := s.theme
+	if note != "" {
+		note = " " + note + " "
+	}
+	title = " " + kit.Middle(title, max(0, w-7-kit.Width(note)), t.Glyph.Ellipsis) + " "
+	line := func(n int) string { return t.Border.Paint(strings.Repeat(t.Glyph.H, max(0, n))) }
+	return line(2) + t.Strong.Paint(title) + line(w-4-kit.Width(title)-kit.Width(note)) + t.Dim.Paint(note) + line(2)
+}
