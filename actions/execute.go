@@ -22,6 +22,7 @@ type run struct {
 	cancel context.CancelFunc
 	done   chan struct{} // closed once the outcome is recorded
 	halted chan struct{} // closed once no new steps may start
+	scribe scribe
 
 	mu       sync.Mutex
 	rec      RunRecord  // Steps are modified in place, under mu
@@ -342,9 +343,7 @@ func (x *run) record(steps ...StepRecord) error {
 	if len(steps) == 0 || x.unrecorded() != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), ledgerTimeout)
-	defer cancel()
-	err := x.r.env.Ledger.Step(ctx, x.id, steps...)
+	err := x.scribe.write(x.r.env.Ledger, x.id, steps)
 	if x.plan.Urgent && errors.Is(err, ErrBrokenLedger) {
 		x.mu.Lock()
 		defer x.mu.Unlock()

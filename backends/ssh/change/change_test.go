@@ -147,6 +147,7 @@ func TestJudge(t *testing.T) {
 		{puppet, survey.Running, false, []Effect{{Kind: Command}}, nil, "ready: 1 change; runs 1 command that cannot be previewed"},
 		{puppet, survey.Running, false, []Effect{restart}, func(r *Record) { r.Preview.At = now.Add(-Fresh) }, "not previewed: the preview is out of date"},
 		{puppet, survey.Running, false, []Effect{restart}, func(r *Record) { r.Preview.Key = "other" }, "not previewed: the preview is out of date"},
+		{puppet, survey.Running, false, nil, func(r *Record) { r.Preview.At, r.Preview.Refused = now.Add(-Fresh), "no marker" }, "not previewed: the preview is out of date; it said: no marker"},
 		{puppet, survey.Running, true, []Effect{restart}, func(r *Record) { r.Preview.Held = nil }, "not previewed: the preview is out of date"},
 		{puppet, survey.Running, false, []Effect{restart}, func(r *Record) { r.Failed = "no" }, "ready: 1 change; the last run did not succeed here"},
 		{puppet, survey.Running, false, nil, func(r *Record) { *r = Record{Run: "7", Open: true} }, "failed: run 7 did not finish here; resume it"},

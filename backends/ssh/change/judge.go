@@ -132,6 +132,8 @@ func (b *Book) judge(f *Facts, host string, s Situation) Group {
 		}
 	case r.Applied == f.Revision:
 		g.State, g.Says = Current, "up to date"
+	case p != nil && p.Refused+p.Error != "":
+		g.State, g.Says = Due, "the preview is out of date; it said: "+p.Refused+p.Error
 	case p != nil:
 		g.State, g.Says = Due, "the preview is out of date"
 	default:
