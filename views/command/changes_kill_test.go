@@ -57,7 +57,11 @@ func (b *changeBench) killDuring(host, args string) {
 	if err := cmd.Start(); err != nil {
 		b.t.Fatal(err)
 	}
-	sshtest.Until(b.t, "the run on "+host, func() bool { return b.Read(host, "count") != "" })
+	for _, h := range b.Hosts {
+		if sshtest.Until(b.t, "the run on "+h.Name, func() bool { return b.Read(h.Name, "count") != "" }); h.Name == host {
+			break
+		}
+	}
 	cmd.Process.Kill()
 	cmd.Wait()
 }
