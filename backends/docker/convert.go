@@ -12,6 +12,7 @@ import (
 	"github.com/moby/moby/api/types/network"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/redact"
 )
 
 // Labels that Docker Compose sets.
@@ -28,7 +29,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 		ID:      fleet.Clean(s.ID),
 		Name:    ownName(s.Names),
 		ImageID: fleet.Clean(s.ImageID),
-		Command: maskCommand(fleet.Clean(s.Command)),
+		Command: redact.Command(fleet.Clean(s.Command)),
 		Labels:  cleanMap(s.Labels),
 		State:   State(fleet.Clean(string(s.State))),
 		Status:  fleet.Clean(s.Status),

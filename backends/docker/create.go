@@ -22,6 +22,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/hush"
+	"ringside/backends/fleet/redact"
 )
 
 // Spec describes a container to create. Package compose builds one from a Compose file.
@@ -114,7 +115,7 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 		return "", nil, err
 	}
 	for _, kv := range s.Config.Env { // the engine may quote them in its errors
-		if k, v, _ := strings.Cut(kv, "="); maskValue(k, v, true) == hush.Masked {
+		if k, v, _ := strings.Cut(kv, "="); redact.Value(k, v, true) == hush.Masked {
 			hush.Add(v)
 		}
 	}

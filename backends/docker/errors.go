@@ -14,6 +14,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/redact"
 )
 
 // IsNotFound reports whether err means that the container or image does not exist.
@@ -54,7 +55,7 @@ func (e *Engine) fail(op string, err error) error {
 
 // said sanitises an engine's error text. Engines quote the command line and environment of a
 // container that fails to start, so it is masked the same way.
-func said(text string) string { return maskCommand(fleet.Clean(text)) }
+func said(text string) string { return redact.Command(fleet.Clean(text)) }
 
 // tunnelTrouble explains a connection that closed immediately because the remote host could
 // not open the engine's socket.

@@ -16,6 +16,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/redact"
 )
 
 // Inspect returns the full details of a container, by ID or name.
@@ -150,7 +151,7 @@ func (e *Engine) Top(ctx context.Context, id string) (*Processes, error) {
 	for _, row := range r.Processes {
 		row = cleanAll(row)
 		for i := range row {
-			row[i] = maskCommand(row[i])
+			row[i] = redact.Command(row[i])
 		}
 		p.Rows = append(p.Rows, row)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/moby/moby/client"
 
+	"ringside/backends/fleet/redact"
 	"ringside/backends/fleet/safe"
 )
 
@@ -111,7 +112,7 @@ func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]Log
 		}
 	})
 	for i, l := range out { // mask before truncating, or part of a secret could leak
-		l.Text = d.Hide(maskText(l.Text))
+		l.Text = d.Hide(redact.Text(l.Text))
 		if over := len(l.Text) - size; over > 0 {
 			l.Text, l.Cut = strings.ToValidUTF8(l.Text[:size], ""), l.Cut+over
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet/hush"
+	"ringside/backends/fleet/redact"
 )
 
 // Masked returns a copy of d with secrets masked, which is what every view shows by default.
@@ -18,23 +19,23 @@ func (d *Detail) Masked() *Detail {
 	var pairs []string
 	out.Env = slices.Clone(d.Env)
 	for i, v := range d.Env {
-		shown := maskValue(v.Name, v.Value, true)
+		shown := redact.Value(v.Name, v.Value, true)
 		out.Env[i].Value, out.Env[i].Secret = shown, shown != v.Value
 		if shown == hush.Masked && !hush.Common(v.Value) {
 			pairs = append(pairs, v.Value, hush.Masked) // it may also appear in a command line
 		}
 	}
 	out.repeated = strings.NewReplacer(pairs...)
-	out.Command = out.Hide(maskCommand(d.Command))
+	out.Command = out.Hide(redact.Command(d.Command))
 	out.Entrypoint, out.Cmd = out.command(d.Entrypoint, d.Cmd)
 	out.HealthTest, _ = out.command(d.HealthTest, nil)
 	out.HealthLog = slices.Clone(d.HealthLog)
 	for i := range out.HealthLog {
-		out.HealthLog[i].Output = out.Hide(maskText(d.HealthLog[i].Output))
+		out.HealthLog[i].Output = out.Hide(redact.Text(d.HealthLog[i].Output))
 	}
 	out.Labels = maps.Clone(d.Labels)
 	for k, v := range out.Labels {
-		out.Labels[k] = out.Hide(maskValue(k, v, false))
+		out.Labels[k] = out.Hide(redact.Value(k, v, false))
 	}
 	out.Raw = out.json(d.Raw)
 	return &out
@@ -51,7 +52,7 @@ func (d *Detail) Hide(text string) string {
 // command masks two parts of one command together, because the program in the first
 // determines what the flags in the second mean.
 func (d *Detail) command(first, second []string) (a, b []string) {
-	all := maskArgs(slices.Concat(first, second))
+	all := redact.Args(slices.Concat(first, second))
 	for i := range all {
 		all[i] = d.Hide(all[i])
 	}
@@ -64,7 +65,7 @@ func (d *Detail) json(raw []byte) []byte {
 	dec := json.NewDecoder(bytes.NewReader(raw))
 	dec.UseNumber()
 	if dec.Decode(&v) != nil {
-		return []byte(d.Hide(maskText(string(raw))))
+		return []byte(d.Hide(redact.Text(string(raw))))
 	}
 	return indented(d.value("", v))
 }
@@ -72,7 +73,7 @@ func (d *Detail) json(raw []byte) []byte {
 func (d *Detail) value(name string, v any) any {
 	switch v := v.(type) {
 	case string:
-		return d.Hide(maskValue(name, v, false))
+		return d.Hide(redact.Value(name, v, false))
 	case []any:
 		words, plain := texts(v)
 		if !plain {
@@ -87,7 +88,7 @@ func (d *Detail) value(name string, v any) any {
 		}
 		for i, w := range words {
 			if k, value, ok := strings.Cut(w, "="); ok {
-				words[i] = k + "=" + d.Hide(maskValue(k, value, true))
+				words[i] = k + "=" + d.Hide(redact.Value(k, value, true))
 			}
 		}
 		return words

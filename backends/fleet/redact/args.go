@@ -1,4 +1,4 @@
-package docker
+package redact
 
 import (
 	"path"
@@ -71,14 +71,14 @@ func isKey(word string) bool {
 	}, word))
 }
 
-// maskArgs masks the secrets in a command's arguments.
-func maskArgs(args []string) []string {
+// Args masks the secrets in a command's arguments.
+func Args(args []string) []string {
 	out := make([]string, len(args))
 	for i, word := range args {
 		if strings.ContainsAny(word, " \t\n") {
-			out[i] = maskCommand(word) // sh -c "…"
+			out[i] = Command(word) // sh -c "…"
 		} else {
-			out[i] = maskText(word)
+			out[i] = Text(word)
 		}
 	}
 	return byFlags(out)
@@ -178,10 +178,10 @@ var shellWords = regexp.MustCompile(`(?:[^\s"']|"[^"]*"|'[^']*')+`)
 // quoted matches a quoted run of several words, such as the command after sh -c.
 var quoted = regexp.MustCompile(`"[^"]*\s[^"]*"|'[^']*\s[^']*'`)
 
-// maskCommand masks the secrets in a command string.
-func maskCommand(text string) string {
-	text = quoted.ReplaceAllStringFunc(maskText(text), func(q string) string {
-		return q[:1] + maskCommand(q[1:len(q)-1]) + q[len(q)-1:]
+// Command masks the secrets in a command string.
+func Command(text string) string {
+	text = quoted.ReplaceAllStringFunc(Text(text), func(q string) string {
+		return q[:1] + Command(q[1:len(q)-1]) + q[len(q)-1:]
 	})
 	if strings.Contains(text, "|") {
 		text = replaceGroups(piped, text, nil)

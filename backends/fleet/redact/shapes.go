@@ -1,4 +1,4 @@
-package docker
+package redact
 
 import (
 	"regexp"
@@ -48,8 +48,8 @@ var (
 	connections = regexp.MustCompile(`([A-Za-z][\w .-]*?)\s*=\s*(?:\{([^}]*)\}|"([^"]*)"|([^;"{][^;]*))(?:;|$)`)
 )
 
-// maskText masks the secrets in arbitrary text.
-func maskText(text string) string {
+// Text masks the secrets in arbitrary text.
+func Text(text string) string {
 	for _, s := range shapes {
 		if strings.Contains(text, s.needs) {
 			text = replaceGroups(s.re, text, nil)

@@ -1,4 +1,9 @@
-package docker
+// Package redact masks secrets that Ringside was never told about; package hush masks the
+// others. It decides which parts of a variable, label, argument or output are secret: by
+// name, by shape (shapes.go) or by the preceding flag (args.go). It errs on the side of
+// masking, but keeps readable what operators need every day: paths, versions, digests,
+// addresses and public keys.
+package redact
 
 import (
 	"math"
@@ -10,21 +15,16 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// This is the only code that decides which parts of a variable, label, argument or output
-// are secret: by name, by shape (secretshapes.go) or by the preceding flag (secretargs.go).
-// It errs on the side of masking, but keeps readable what operators need every day: paths,
-// versions, digests, addresses and public keys.
-
-// maskValue masks the secret parts of a named value. Labels are full of hashes, so
+// Value masks the secret parts of a named value. Labels are full of hashes, so
 // random-looking values count as secrets only in variables.
-func maskValue(name, value string, variable bool) string {
+func Value(name, value string, variable bool) string {
 	switch {
 	case harmlessValue(value), name == "PWD" && strings.HasPrefix(value, "/"):
 		return value
 	case secretName(name), variable && looksRandom(value) && !describes(name, digestWords):
 		return hush.Masked
 	}
-	return maskCommand(value) // variables often hold command-line options
+	return Command(value) // variables often hold command-line options
 }
 
 var (
