@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"regexp"
 	"strings"
 	"syscall"
 
@@ -37,11 +38,31 @@ func (r *reason) Unwrap() error { return r.err }
 
 var (
 	errUnknownKey = &reason{UnknownKey, "host key is unknown", "log in once by hand and check the fingerprint: ssh HOST", nil}
-	errChangedKey = &reason{ChangedKey, "host key has changed", "someone may be intercepting the connection; if the host was reinstalled, remove the old key with ssh-keygen -R", nil}
 	errRefused    = &reason{Refused, "connection refused", "the host is up: is sshd running?", nil}
 	errNoName     = &reason{Unreachable, "host name does not resolve", "check the address HOST", nil}
 	errNoRoute    = &reason{Unreachable, "no route to the host", "is the host up, and the network?", nil}
 )
+
+// changedKey says how to forget a host's old key. name is the host as known_hosts has it.
+func changedKey(name, file string) *reason {
+	r := &reason{ChangedKey, "host key has changed", "someone may be intercepting the connection; if the host was reinstalled, ", nil}
+	if name == "" {
+		r.hint += "ssh HOST says how to remove the old key"
+	} else {
+		r.hint += "run: ssh-keygen -R " + shellWord(name) + " -f " + shellWord(file)
+	}
+	return r
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
+
+// shellWord quotes a word for the shell, if it needs that.
+func shellWord(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
 
 func noAnswer(accepted bool) *reason {
 	if accepted {

@@ -114,11 +114,14 @@ func (h *Host) SetMarker(ctx context.Context, m fleet.Marker) error {
 	return err
 }
 
-// diskSerial falls back on fstab, because a failed disk is often no longer mounted.
+// diskSerial falls back on fstab, because a failed disk is often no longer mounted. After
+// a reboot, a name like /dev/sdb in there may belong to a healthy disk.
 const diskSerial = `PATH=$PATH:/usr/sbin:/sbin
 dev=$(awk -v at="$1" '$1 !~ /^#/ && $2 == at { print $1; exit }' /proc/mounts "${RINGSIDE_ROOT-}/etc/fstab" 2>/dev/null)
 case $dev in *=*) dev=$(findfs "$(echo "$dev" | tr -d '"')") || exit ;; esac
 [ -n "$dev" ] || { echo "$1 is neither mounted nor in /etc/fstab" >&2; exit 1; }
+other=$(awk -v at="$1" -v dev="$dev" '$2 == at { here = 1 } $1 == dev { other = $2 } END { if (!here) print other }' "${RINGSIDE_ROOT-}/proc/mounts" 2>/dev/null)
+[ -z "$other" ] || { echo "/etc/fstab names $dev, but that is mounted at $other" >&2; exit 1; }
 printf ringside:; lsblk -nrso TYPE,SERIAL "$dev"`
 
 // DiskSerial returns the serial number of the one disk behind a mount point.

@@ -76,6 +76,18 @@ func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	return nil
 }
 
+// Connect logs in unless there is a connection. Unlike Verify, it is content with an old one
+// even if new logins fail.
+func (h *Host) Connect(ctx context.Context) error {
+	c, err := h.acquire(ctx)
+	if err == nil {
+		h.release(c, false)
+	} else if !errors.Is(err, errProgram) {
+		return h.fail("log in", err)
+	}
+	return nil
+}
+
 // acquire returns the current connection, logging in first if there is none.
 func (h *Host) acquire(ctx context.Context) (*conn, error) {
 	for tries := 0; ; tries++ {

@@ -97,7 +97,7 @@ func (k *knownHosts) check(address string, at net.Addr, key gossh.PublicKey) err
 	case errors.As(err, &revoked):
 		return &reason{ChangedKey, "host key is revoked", "", nil}
 	case errors.As(err, &mismatch) && len(mismatch.Want) > 0:
-		return errChangedKey
+		return changedKey(knownhosts.Normalize(address), mismatch.Want[0].Filename)
 	}
 	if host, _, _ := net.SplitHostPort(address); k.lookUp(net.JoinHostPort(host, "22"), at, key) == nil {
 		return nil

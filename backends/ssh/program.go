@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -93,7 +94,7 @@ var programSays = []struct {
 	text string
 	is   *reason
 }{
-	{"REMOTE HOST IDENTIFICATION HAS CHANGED", errChangedKey},
+	{"REMOTE HOST IDENTIFICATION HAS CHANGED", changedKey("", "")},
 	{"Host key verification failed", errUnknownKey},
 	{"Permission denied (", denied(1, false)},
 	{"Too many authentication failures", denied(1, false)},
@@ -104,7 +105,13 @@ var programSays = []struct {
 	{"timed out", noAnswer(false)},
 }
 
+// offending matches the file and the name of a changed key. The name may be a jump host's.
+var offending = regexp.MustCompile(`(?s)Offending \S+ key in ([^\n]+):\d+\s.*[Hh]ost key for (\S+) has changed`)
+
 func programFailure(stderr string) error {
+	if m := offending.FindStringSubmatch(stderr); m != nil {
+		return changedKey(m[2], m[1])
+	}
 	for _, row := range programSays {
 		if strings.Contains(stderr, row.text) {
 			return row.is

@@ -10,8 +10,8 @@ import (
 )
 
 // Rig gives access to the hosts started by .ci/hosts. Packages are tested in parallel, so
-// each has its own hosts: h001 and h002 for package ssh, h003 for package traffic, h004 to
-// h006 for package survey, and the rest for package command.
+// each has its own hosts: h001 and h002 for package ssh, h003 for package traffic, h004 for
+// package survey, h005 and h006 for package swap, and the rest for package command.
 type Rig struct {
 	Dir string
 	t   testing.TB

@@ -29,6 +29,7 @@ const (
 	KindNoMarker = "no marker"
 	KindUnit     = "unit"
 	KindStale    = "stale"
+	KindDeleted  = "deleted"
 	KindLostLeg  = "lost leg"
 	KindBond     = "bond"
 	KindDisk     = "disk"
@@ -65,7 +66,7 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 		out = append(out, Finding{Kind: KindNoMarker, Level: Note, Text: "no marker", Do: "ringside hosts stamp writes one"})
 	}
 	for _, u := range f.Units {
-		out = append(out, u.findings()...)
+		out = slices.Concat(out, u.findings(), u.deletions())
 	}
 	for _, b := range f.Bonds {
 		out = append(out, b.findings()...)
@@ -97,6 +98,20 @@ func (u Unit) findings() []Finding {
 			Detail: u.File + " changed " + fleet.Span(u.Changed.Sub(u.Loaded)) + " after it started"}}
 	}
 	return nil
+}
+
+// deletions reports files that are gone. A changed directory is only a note, because an
+// editor's swap file changes it too.
+func (u Unit) deletions() (out []Finding) {
+	for _, file := range u.Missing {
+		out = append(out, Finding{Kind: KindDeleted, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing, or hidden from this login",
+			Do: "restore it before the next restart, or take it out of the unit's files"})
+	}
+	if u.emptied != "" {
+		out = append(out, Finding{Kind: KindDeleted, Level: Note, Text: u.Name + " may have lost a file in " + u.emptied,
+			Detail: "the directory changed after the start, and none of its files did", Do: "if a file was deleted, a restart is due"})
+	}
+	return out
 }
 
 func (b Bond) findings() []Finding {

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -173,14 +174,16 @@ func unit(spec fleet.Unit, v values) Unit {
 		return Unit{Name: spec.Name, State: Stopped}
 	}
 	var now, pidFile time.Time
+	changed := map[string]time.Time{}
 	for _, line := range v["changed"] {
 		f := strings.SplitN(line, " ", 3)
 		if len(f) < 3 {
 			continue
 		}
 		at, err := time.Parse(time.DateTime, f[0]+" "+f[1])
-		switch file := strings.TrimPrefix(f[2], "+0000 "); {
-		case err != nil:
+		file := strings.TrimPrefix(f[2], "+0000 ")
+		switch changed[file] = at; {
+		case err != nil, strings.HasSuffix(file, directory):
 		case file == "/proc/self/stat":
 			now = at
 		case file == spec.PIDFile:
@@ -222,5 +225,22 @@ func unit(spec fleet.Unit, v values) Unit {
 	default:
 		u.State = Running
 	}
+	if u.File != "" {
+		u.findDeleted(spec, changed)
+	}
 	return u
+}
+
+// findDeleted looks for signs of deleted files, given the ctimes of what exists.
+func (u *Unit) findDeleted(spec fleet.Unit, changed map[string]time.Time) {
+	for _, file := range spec.Files {
+		if _, there := changed[file]; !there && !strings.ContainsAny(file, "*?[") {
+			u.Missing = append(u.Missing, file)
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(changed)) {
+		if dir, ok := strings.CutSuffix(file, directory); ok && u.State == Running && changed[file].After(u.Loaded) {
+			u.emptied = short(dir)
+		}
+	}
 }

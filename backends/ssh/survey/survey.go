@@ -5,7 +5,9 @@ package survey
 import (
 	"context"
 	_ "embed"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -34,10 +36,13 @@ type Unit struct {
 	Name    string    `json:"name"`
 	State   UnitState `json:"state"`
 	PID     int       `json:"pid,omitempty"`
-	Loaded  time.Time `json:"loaded,omitzero"`  // when it last started or reloaded
-	File    string    `json:"file,omitempty"`   // the configuration file that changed last
-	Changed time.Time `json:"changed,omitzero"` // when File changed
-	Why     string    `json:"why,omitempty"`    // why the state is unknown
+	Loaded  time.Time `json:"loaded,omitzero"`   // when it last started or reloaded
+	File    string    `json:"file,omitempty"`    // the configuration file that changed last
+	Changed time.Time `json:"changed,omitzero"`  // when File changed
+	Why     string    `json:"why,omitempty"`     // why the state is unknown
+	Missing []string  `json:"missing,omitempty"` // files that are named in full, but are not there
+
+	emptied string // a directory of its files that changed later than any of them
 }
 
 // UnitState is how a daemon is doing.
@@ -93,7 +98,7 @@ func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) 
 		if u.Workers {
 			workers = "yes"
 		}
-		s.Args = append(s.Args, u.Name, u.PIDFile, u.Systemd, workers, strings.Join(u.Files, "\n"))
+		s.Args = append(s.Args, u.Name, u.PIDFile, u.Systemd, workers, strings.Join(withDirectories(u.Files), "\n"))
 	}
 	r, err := h.Run(ctx, s)
 	if err == nil {
@@ -109,4 +114,19 @@ func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) 
 	}
 	f.Via, f.Findings = h.Via(), judge(h.Spec(), f, r.Delay)
 	return f, nil
+}
+
+// directory ends the name of a directory that is read only to notice deleted files.
+const directory = "/./"
+
+// withDirectories adds the directory of each pattern like conf.d/*, which changes when a file
+// is deleted. Patterns like /etc/swift*.conf share theirs with other programs.
+func withDirectories(files []string) []string {
+	out := slices.Clone(files)
+	for _, f := range files {
+		if strings.HasPrefix(path.Base(f), "*") {
+			out = append(out, path.Dir(f)+directory)
+		}
+	}
+	return out
 }

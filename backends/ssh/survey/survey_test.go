@@ -63,7 +63,7 @@ func TestScript(t *testing.T) {
 		}
 		return f.Units[1].State != Running
 	})
-	want := []string{"gone is stopped", "marker says verification, should be development", "old runs an old configuration: restart due",
+	want := []string{"gone is stopped", "marker says verification, should be development", "old runs an old configuration: restart due", "old lacks /nowhere",
 		"bond0 lost eth1, traffic runs on eth0", "reboot due: runs " + f.Kernel + ", has 999.10.0-1-amd64"}
 	if got := texts(f, KindDisk); !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
@@ -87,6 +87,26 @@ func TestNewLinkToAnOldFileIsAChange(t *testing.T) {
 		f, err := read(t.Context(), h.Host, units)
 		return err == nil && f.Units[0].State == Stale
 	})
+}
+
+func TestDeletedFiles(t *testing.T) {
+	t.Parallel()
+	farm := sshtest.Start(t, "h1")
+	farm.Script("h1", "systemctl", fmt.Sprintf("echo MainPID=%d", os.Getpid()))
+	units := []fleet.Unit{{Name: "web", Systemd: "web", Files: []string{"/bin/sh", "/etc/gone.conf", "/etc/optional*", farm.Path("h1", "conf.d/*.conf")}}}
+	h := newSource(t, &fleet.Fleet{Hosts: farm.Hosts}).Hosts[0]
+	var f *Facts
+	sshtest.Until(t, "a directory newer than this process", func() bool {
+		farm.Write("h1", "conf.d/site.conf", "")
+		os.Remove(farm.Path("h1", "conf.d/site.conf"))
+		var err error
+		f, err = read(t.Context(), h.Host, units)
+		return err == nil && f.Units[0].emptied != ""
+	})
+	want := []string{"web lacks /etc/gone.conf", "web may have lost a file in " + farm.Path("h1", "conf.d")}
+	if got := texts(f, KindDisk, KindNoMarker); !slices.Equal(got, want) || f.Units[0].State != Running {
+		t.Errorf("%s: %q, want %q", f.Units[0].State, got, want)
+	}
 }
 
 func TestUnitStates(t *testing.T) {
