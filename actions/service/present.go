@@ -178,14 +178,14 @@ func (w Without) Proxies(service string) (out []*traffic.Proxy) {
 // Views reads proxies concurrently. The result is nil for any that does not respond within
 // AnswerLimit.
 func Views(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
-	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
-	defer cancel()
 	out := make([]*traffic.View, len(proxies))
 	var wg sync.WaitGroup
 	for i, x := range proxies {
 		wg.Add(1)
 		safe.Go("look at "+x.Name(), func() {
 			defer wg.Done()
+			ctx, cancel := context.WithTimeout(ctx, x.Allow(AnswerLimit))
+			defer cancel()
 			out[i], _ = x.Look(ctx)
 		})
 	}

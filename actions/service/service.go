@@ -46,17 +46,17 @@ func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
 	var wg sync.WaitGroup
 	engines := map[string]impact.Reading[[]*docker.Container]{}
 	proxies := map[string]impact.Reading[*traffic.Facts]{}
-	side := func(what string, f func(context.Context)) {
+	side := func(what string, limit time.Duration, f func(context.Context)) {
 		wg.Add(1)
 		safe.Go("read "+what, func() {
 			defer wg.Done()
-			ctx, cancel := context.WithTimeout(ctx, readLimit)
+			ctx, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
 			f(ctx)
 		})
 	}
 	for _, name := range s.Engines {
-		side(name, func(ctx context.Context) {
+		side(name, readLimit, func(ctx context.Context) {
 			list, err := containers(ctx, w, name, s.Name)
 			mu.Lock()
 			defer mu.Unlock()
@@ -64,7 +64,7 @@ func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
 		})
 	}
 	for _, p := range w.Proxies(s.Name) {
-		side(p.Name(), func(ctx context.Context) {
+		side(p.Name(), p.Allow(readLimit), func(ctx context.Context) {
 			r := p.Read(ctx)
 			facts, _ := r.Facts.(*traffic.Facts)
 			mu.Lock()

@@ -55,7 +55,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	var silent error // error from the last check; used by a single lane, so no race
 	at := func(want fleet.Colour, free bool) func(context.Context) (bool, error) {
 		return func(ctx context.Context) (bool, error) {
-			ctx, cancel := context.WithTimeout(ctx, service.AnswerLimit)
+			ctx, cancel := context.WithTimeout(ctx, x.Allow(service.AnswerLimit))
 			defer cancel()
 			v, err := x.Look(ctx)
 			switch silent = err; {
@@ -119,7 +119,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 
 // force switches a running proxy whose saved config is inaccessible.
 func (m *moving) force(ctx context.Context, x *traffic.Proxy, to fleet.Colour) bool {
-	ctx, cancel := context.WithTimeout(ctx, service.AnswerLimit)
+	ctx, cancel := context.WithTimeout(ctx, x.Allow(service.AnswerLimit))
 	defer cancel()
 	return x.Force(ctx, to) == nil
 }

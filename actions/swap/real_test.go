@@ -22,6 +22,7 @@ import (
 	"ringside/actions/service"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/sshtest"
 	"ringside/backends/traffic/traffictest"
 )
 
@@ -45,6 +46,7 @@ var serial atomic.Int64
 // real describes a service on the real engines.
 type real struct {
 	kinds       []string // proxies; default haproxy twice
+	host        string   // of .ci/hosts, where the proxies run; default this machine
 	environment string
 	verify      time.Duration
 	gate        fleet.Gate
@@ -77,7 +79,13 @@ func (o real) start(t testing.TB) *fleet.Fleet {
 	}
 	p := freePorts(t, 4)
 	at := func(a, b int) string { return fmt.Sprintf("127.0.0.1:%d 127.0.0.1:%d", p[a], p[b]) }
-	px := traffictest.StartProxies(t, at(0, 1), at(2, 3), o.kinds...)
+	var in []string
+	var hosts []fleet.Host
+	if o.host != "" {
+		rig := sshtest.Real(t)
+		in, hosts = rig.Command(o.host), []fleet.Host{rig.Host(o.host)}
+	}
+	px := traffictest.StartProxiesIn(t, in, at(0, 1), at(2, 3), o.kinds...)
 	dir := t.TempDir()
 	compose := filepath.Join(dir, "compose.yaml")
 	err := os.WriteFile(compose, []byte(`name: svc
@@ -99,9 +107,11 @@ services:
 		Ports: fleet.Ports{Publish: fleet.Publish{IP: "127.0.0.1", Blue: p[0], Green: p[2]}, Engines: map[string]fleet.Publish{"eng-b": {IP: "127.0.0.1", Blue: p[1], Green: p[3]}}},
 		Gate:  o.gate, Verify: o.verify, Drain: o.drain, Hold: time.Hour}
 	for _, k := range o.kinds {
-		s.Traffic = append(s.Traffic, px.Traffic(k))
+		proxy := px.Traffic(k)
+		proxy.SSH = o.host
+		s.Traffic = append(s.Traffic, proxy)
 	}
-	f := &fleet.Fleet{Environment: o.environment, Services: []fleet.Service{s}, Engines: []fleet.Engine{
+	f := &fleet.Fleet{Environment: o.environment, Hosts: hosts, Services: []fleet.Service{s}, Engines: []fleet.Engine{
 		{Name: "eng-a", Site: "lab", Environment: o.environment, Address: liveEnv(t, "RINGSIDE_TEST_ENGINE_A")},
 		{Name: "eng-b", Site: "lab", Environment: o.environment, Address: liveEnv(t, "RINGSIDE_TEST_ENGINE_B")}}}
 	set := docker.NewSet(f.Engines)
@@ -234,6 +244,31 @@ func TestRealTwentySwaps(t *testing.T) {
 				t.Errorf("%v, first %s", res, res.First)
 			}
 			r.done(t, "service.retire", nil)
+		})
+	}
+}
+
+// Whole plans under load, with proxies whose sockets, files and processes only SSH reaches.
+func TestRealSwapsOverSSH(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("takes a minute; set RINGSIDE_TEST_ALL=1")
+	}
+	for kind, host := range map[string]string{"haproxy": "h005", "nginx": "h005", "caddy": "h006"} {
+		t.Run(kind, func(t *testing.T) {
+			r := openReal(t, real{kinds: []string{kind}, host: host, drain: 450 * time.Millisecond, health: "4s"})
+			stop := r.loadOf(t, 4*time.Millisecond)
+			r.done(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
+			for i, id := range []string{"service.rollback", "service.swap", "service.swap", "service.swap"} {
+				r.done(t, id, nil)
+				if st := r.look(t); st.Live != []fleet.Colour{fleet.Blue, fleet.Green}[i%2] || !st.Settled() {
+					t.Fatalf("after plan %d: live is %q, settled %v", i, st.Live, st.Settled())
+				}
+			}
+			res := stop()
+			t.Logf("5 switches: %v", res)
+			if res.Unexpected(kind, 5) > 0 || kind != "caddy" && res.Cut > 0 || res.By["blue"] == 0 || res.By["green"] == 0 {
+				t.Errorf("%v, first %s", res, res.First)
+			}
 		})
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"ringside/backends/impact"
 	"ringside/backends/lab"
 	"ringside/backends/registry"
+	"ringside/backends/ssh"
 	"ringside/backends/traffic"
 	"ringside/backends/traffic/traffictest"
 	"ringside/backends/watch"
@@ -39,6 +40,7 @@ const hopeless = 10 * time.Second
 type world struct {
 	*docker.Set
 	proxies *traffic.Set
+	hosts   *ssh.Pool
 }
 
 func (w world) Proxies(service string) []*traffic.Proxy { return w.proxies.Proxies(service) }
@@ -66,7 +68,8 @@ func open(ctx context.Context, f *fleet.Fleet, path string, at func(point string
 	if err != nil {
 		return nil, err
 	}
-	r := &rig{world: world{docker.NewSet(f.Engines), traffic.NewSet(f.Services)}, led: led, fleet: f, s: f.Services[0]}
+	hosts := ssh.NewPool(f.Hosts, "")
+	r := &rig{world: world{docker.NewSet(f.Engines), traffic.NewSet(f.Services, hosts.All()...), hosts}, led: led, fleet: f, s: f.Services[0]}
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return nil }, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
 	r.reg = actions.NewRegistry(slices.Concat(actions.Guards(), container.Guards(r.world), deploy.Guards(r.world), swap.Guards(r.world))...)
 	if r.sites, err = registry.NewSet(f); err != nil {
@@ -120,6 +123,7 @@ func watched(a actions.Action, at func(point string, step int)) actions.Action {
 
 func (r *rig) close() {
 	r.world.Close()
+	r.world.hosts.Close()
 	r.sites.Close()
 	r.led.Close()
 }

@@ -16,8 +16,8 @@ import (
 	"ringside/backends/traffic"
 )
 
-// Guards returns the check for rolling back a run that moved users. The old colour may
-// have died, been retired or received a new release since then, so it is checked like the
+// Guards returns the checks for plans that move users. By the time a run is rolled back, the
+// old colour may have died, been retired or received a new release, so it is checked like the
 // target of any other rollback.
 func Guards(w service.World) []actions.Guard {
 	return []actions.Guard{{Name: "back", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) []actions.Finding {
@@ -41,7 +41,7 @@ func Guards(w service.World) []actions.Guard {
 		}
 		judge(&t, st, true)
 		return unblocked(t.Findings)
-	}}}
+	}}, markerGuard(w)}
 }
 
 // moveOf returns how a plan moves users: as a swap, a rollback or the end of a deploy.

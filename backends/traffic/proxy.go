@@ -44,6 +44,7 @@ type Proxy struct {
 	spec    fleet.Traffic
 	gate    fleet.Gate
 	drv     driver
+	host    *ssh.Host // nil if it runs on this machine
 	refresh chan struct{}
 	idle    atomic.Bool // not on screen
 	rates   rates
@@ -56,6 +57,9 @@ type Proxy struct {
 func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	on := machineOf(t, hosts)
 	p := &Proxy{service: s.Name, spec: t, gate: s.Gate, refresh: make(chan struct{}, 1)}
+	if r, ok := on.(remote); ok {
+		p.host = r.host
+	}
 	switch {
 	case t.HAProxy != nil:
 		p.drv = &haproxy{*t.HAProxy, on}
@@ -82,6 +86,9 @@ func (p *Proxy) Target(environment string) fleet.Target {
 
 // Look reads the live colour, the saved colour and the sessions of both colours.
 func (p *Proxy) Look(ctx context.Context) (*View, error) {
+	if err := p.logIn(ctx); err != nil {
+		return nil, p.fail("read", err)
+	}
 	v, err := p.drv.look(ctx)
 	if err != nil {
 		return nil, p.fail("read", err)

@@ -19,6 +19,41 @@ import (
 // remoteLimit is the timeout for one short call to a host.
 const remoteLimit = 10 * time.Second
 
+// loginLimit is how long a reading waits for the login, so that a silent host delays a
+// rollback no longer than a silent local proxy does.
+const loginLimit = 5 * time.Second
+
+// Allow scales a time limit for reading the proxy. Over SSH a reading takes about twenty
+// round trips, which adds up to seconds between continents.
+func (p *Proxy) Allow(limit time.Duration) time.Duration {
+	if p.host != nil {
+		return 4 * limit
+	}
+	return limit
+}
+
+// logIn makes sure that there is a connection to the proxy's host, if it has one.
+func (p *Proxy) logIn(ctx context.Context) error {
+	if p.host == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginLimit)
+	defer cancel()
+	return p.host.Connect(ctx)
+}
+
+// MarkerConflict says how the marker of the proxy's host contradicts the configuration. It
+// returns "" if it does not, or if it cannot be read.
+func (p *Proxy) MarkerConflict(ctx context.Context) string {
+	if p.host == nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
+	defer cancel()
+	marker, _ := p.host.Marker(ctx)
+	return marker.Conflict(p.host.Spec())
+}
+
 // machineOf returns the machine that a proxy runs on, given the fleet's hosts.
 func machineOf(t fleet.Traffic, hosts []*ssh.Host) machine {
 	if t.SSH == "" {
@@ -33,16 +68,26 @@ func machineOf(t fleet.Traffic, hosts []*ssh.Host) machine {
 // remote is a host reached over SSH.
 type remote struct{ host *ssh.Host }
 
-func (r remote) read(ctx context.Context, path string, limit int) ([]byte, error) {
+// short makes a call that is safe to repeat, and repeats it once if the connection breaks.
+func short(ctx context.Context, call func(context.Context) ([]byte, error)) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
 	defer cancel()
-	return r.host.ReadFile(ctx, path, limit)
+	out, err := call(ctx)
+	if fleet.TroubleOf(err) == ssh.Lost {
+		return call(ctx)
+	}
+	return out, err
+}
+
+func (r remote) read(ctx context.Context, path string, limit int) ([]byte, error) {
+	return short(ctx, func(ctx context.Context) ([]byte, error) { return r.host.ReadFile(ctx, path, limit) })
 }
 
 func (r remote) replace(path string, data []byte) error {
-	ctx, cancel := context.WithTimeout(context.Background(), remoteLimit)
-	defer cancel()
-	return r.host.WriteFile(ctx, ssh.File{Path: path, Content: bytes.NewReader(data), Sum: fmt.Sprintf("%x", sha256.Sum256(data)), Mode: 0o644})
+	_, err := short(context.Background(), func(ctx context.Context) ([]byte, error) {
+		return nil, r.host.WriteFile(ctx, ssh.File{Path: path, Content: bytes.NewReader(data), Sum: fmt.Sprintf("%x", sha256.Sum256(data)), Mode: 0o644})
+	})
+	return err
 }
 
 func (r remote) dial(ctx context.Context, network, address string) (net.Conn, error) {
@@ -51,9 +96,9 @@ func (r remote) dial(ctx context.Context, network, address string) (net.Conn, er
 
 // lines runs a short script and returns the lines that it printed.
 func (r remote) lines(ctx context.Context, script string, args ...string) ([]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
-	defer cancel()
-	out, err := r.host.Answer(ctx, ssh.Script{Name: "proxy", Text: "export LC_ALL=C TZ=UTC0; printf ringside:\n" + script, Args: args, Limit: 16 << 20})
+	out, err := short(ctx, func(ctx context.Context) ([]byte, error) {
+		return r.host.Answer(ctx, ssh.Script{Name: "proxy", Text: "export LC_ALL=C TZ=UTC0; printf ringside:\n" + script, Args: args, Limit: 16 << 20})
+	})
 	return strings.Split(strings.TrimSpace(string(out)), "\n"), err
 }
 

@@ -113,7 +113,7 @@ func (p *Proxy) Refresh() {
 
 // Read polls once and returns the reading.
 func (p *Proxy) Read(ctx context.Context) fleet.Reading {
-	limited, cancel := context.WithTimeout(ctx, lookLimit)
+	limited, cancel := context.WithTimeout(ctx, p.Allow(lookLimit))
 	defer cancel()
 	began := time.Now()
 	v, err := p.Look(limited)
