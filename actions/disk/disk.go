@@ -40,6 +40,7 @@ type params struct {
 	Serial string        `json:"serial"` // the old disk's serial number, "" if unknown
 	Drive  *bmc.Drive    `json:"drive"`  // nil if there is no light to turn on
 	Every  time.Duration `json:"every"`
+	Forced bool          `json:"forced"` // it lacked other copies from the start, and the user overrode that
 }
 
 // Replace returns the action.
@@ -94,7 +95,9 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 		p.Used = d.Usage.Used
 	}
 	var findings []actions.Finding
-	for _, l := range impact.DiskLoss(o, d) {
+	losses := loss(ctx, env, o, d)
+	p.Forced = blocking(losses) != ""
+	for _, l := range losses {
 		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
 		_ = f.Level.UnmarshalText([]byte(l.Level))
 		findings = append(findings, f)

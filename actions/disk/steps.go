@@ -24,25 +24,26 @@ const waitLimit = 14 * 24 * time.Hour
 func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	var before, between, after []actions.Step
 	if h, ok := env.Fleet.Host(p.Host); ok {
-		hold := hold{env, impact.HostTarget(h), "replacing disk " + p.Target.String()}
+		hold := hold{env, impact.HostTarget(h), holdReason + p.Target.String()}
 		before = append(before, actions.Step{Name: "hold " + p.Host, Do: hold.set, Undo: hold.release, Undone: hold.gone})
 		after = append(after, actions.Step{Name: "release " + p.Host, Do: hold.release})
 	}
+	var light *lamp
 	if p.Drive != nil {
 		c, ok := w.BMC(p.Host)
 		if !ok {
 			return nil, fmt.Errorf("%s no longer has a BMC", p.Host)
 		}
-		before = append(before, actions.Step{Name: "light " + p.Drive.Slot, Timeout: 3 * time.Minute, Do: light(c, p, true), Undo: light(c, p, false),
-			Undone: func(ctx context.Context) (bool, error) {
-				lit, err := c.DriveLit(ctx, *p.Drive)
-				return !lit || err != nil, nil // a silent BMC must not keep the hold in place
-			}})
-		between = append(between, actions.Step{Name: "turn the light off", Timeout: 3 * time.Minute, Do: light(c, p, false)})
+		light = &lamp{c, p}
+		before = append(before, actions.Step{Name: "light " + p.Drive.Slot, Timeout: 3 * time.Minute, Do: light.set(true), Undo: light.set(false),
+			Undone: func(ctx context.Context) (bool, error) { return !light.lit(ctx), nil }})
+		between = append(between, actions.Step{Name: "turn the light off", Timeout: 3 * time.Minute, Do: light.set(false)})
 	}
 	steps := slices.Concat(before,
-		[]actions.Step{{Name: "wait for a new disk at /srv/node/" + p.Name, Timeout: waitLimit, Do: w.await(env, p, w.replaced)}}, between,
-		[]actions.Step{{Name: "wait until it has filled", Timeout: waitLimit, Do: w.await(env, p, filled)}}, after)
+		[]actions.Step{{Name: "wait for a new disk at /srv/node/" + p.Name, Timeout: waitLimit, Do: w.awaitDisk(env, p, light)}}, between,
+		[]actions.Step{{Name: "wait until it has filled", Timeout: waitLimit, Do: func(ctx context.Context, progress actions.Progress) error {
+			return w.await(ctx, env, p, progress, filled)
+		}}}, after)
 	for i := range steps {
 		s := &steps[i]
 		s.Target, s.Detached, s.Done = p.Target, true, func(context.Context) (bool, error) { return false, nil }
@@ -95,8 +96,21 @@ func (h hold) release(ctx context.Context, _ actions.Progress) error {
 	return h.env.Ledger.Release(ctx, h.target.Key())
 }
 
-// light switches the slot's light. A failure is reported and does not stop the replacement.
-func light(c *bmc.Controller, p params, on bool) func(context.Context, actions.Progress) error {
+// lamp is the light of the disk's slot.
+type lamp struct {
+	c *bmc.Controller
+	p params
+}
+
+// lit is false if the BMC is silent, which must not keep the hold in place.
+func (l *lamp) lit(ctx context.Context) bool {
+	lit, err := l.c.DriveLit(ctx, *l.p.Drive)
+	return lit && err == nil
+}
+
+// set switches the light. A failure is reported and does not stop the replacement.
+func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
+	c, p := l.c, l.p
 	return func(ctx context.Context, progress actions.Progress) error {
 		lit, err := !on, c.LightDrive(ctx, *p.Drive, p.Serial, on)
 		if err == nil {
@@ -115,30 +129,32 @@ func light(c *bmc.Controller, p params, on bool) func(context.Context, actions.P
 }
 
 // await polls the device until it meets a condition, and logs whenever its state changes.
-func (w World) await(env *actions.Env, p params, met func(context.Context, params, *swift.DeviceView) bool) func(context.Context, actions.Progress) error {
-	return func(ctx context.Context, progress actions.Progress) error {
-		for said := ""; ; {
-			_, d, err := w.look(ctx, env, p.Target.Scope, p.Device)
-			if err == nil && d.State == swift.DeviceOK && d.Usage != nil {
-				if progress.Amount(d.Usage.Used, d.Expected, "bytes"); met(ctx, p, d) {
-					return nil
-				}
+func (w World) await(ctx context.Context, env *actions.Env, p params, progress actions.Progress, met func(*swift.Overview, *swift.DeviceView) bool) error {
+	for said := ""; ; {
+		state := ""
+		if o, d, err := w.look(ctx, env, p.Target.Scope, p.Device); err != nil {
+			state = "cannot check the disk: " + fleet.Reason(err)
+		} else {
+			if mounted(d) {
+				progress.Amount(d.Usage.Used, d.Expected, "bytes")
 			}
-			state := ""
-			if err != nil {
-				state = "cannot check the disk: " + fleet.Reason(err)
-			} else {
-				state = "disk state: " + string(d.State)
+			if met(o, d) {
+				return nil
 			}
-			if state != said && ctx.Err() == nil {
-				progress.Log("%s", state)
-			}
-			if said = state; !retry.Rest(ctx, p.Every, nil) {
-				return fmt.Errorf("stopped waiting; resume the run, or roll it back to release the hold: %w", ctx.Err())
-			}
+			state = "disk state: " + string(d.State)
+		}
+		if state != said && ctx.Err() == nil {
+			progress.Log("%s", state)
+		}
+		if said = state; !retry.Rest(ctx, p.Every, nil) {
+			return fmt.Errorf("stopped waiting; resume the run, or roll it back to release the hold: %w", ctx.Err())
 		}
 	}
 }
+
+func mounted(d *swift.DeviceView) bool { return d.State == swift.DeviceOK && d.Usage != nil }
+
+func filled(_ *swift.Overview, d *swift.DeviceView) bool { return mounted(d) && d.Data == swift.Up }
 
 // replaced reports whether the disk is new, rather than the old one remounted.
 func (w World) replaced(ctx context.Context, p params, d *swift.DeviceView) bool {
@@ -151,5 +167,3 @@ func (w World) replaced(ctx context.Context, p params, d *swift.DeviceView) bool
 	serial, err := w.serial(ctx, p)
 	return err == nil && serial != p.Serial
 }
-
-func filled(_ context.Context, _ params, d *swift.DeviceView) bool { return d.Data == swift.Up }

@@ -6,9 +6,14 @@ import (
 
 // DiskLoss returns the effect on partitions of discarding a disk for good. Unlike a host that
 // is powered off, a disk that is already down still matters: it may hold the last copy.
-func DiskLoss(o *swift.Overview, d *swift.DeviceView) (out []Loss) {
+// The disks in leaving are about to be pulled too, so their copies do not count.
+func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceView) (out []Loss) {
 	var lost, weak, doubtful figures
-	effect, _ := o.WhatIf(swift.Selection{Devices: []string{d.ID()}})
+	gone := []string{d.ID()}
+	for _, other := range leaving {
+		gone = append(gone, other.ID())
+	}
+	effect, _ := o.WhatIf(swift.Selection{Devices: gone})
 	for _, w := range effect {
 		now, then := w.Now.AtMost, w.Then.AtMost
 		for _, m := range d.In {
@@ -28,12 +33,15 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView) (out []Loss) {
 	add("block", lost, "has no other good copy", "have no other good copy", "; bring the other disks back first")
 	add("warn", doubtful, "may have no other good copy", "may have no other good copy", "; some disks hold much less than others")
 	add("warn", weak, "falls below primary quorum", "fall below primary quorum", "")
+	for _, other := range leaving {
+		out = append(out, Loss{"partitions", "note", other.Label(), "is being replaced too, and counts as gone"})
+	}
 	for _, b := range o.Rings.Broken {
 		if unknownRing(o, b) {
 			out = append(out, Loss{"partitions", "block", d.Label(), b.Name + " cannot be read, so its partitions may have no other copy"})
 		}
 	}
-	if out == nil {
+	if len(out) == len(leaving) {
 		out = append(out, Loss{"partitions", "note", d.Label(), "all its partitions have another good copy"})
 	}
 	return append(out, unsettled(o)...)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
@@ -40,9 +41,23 @@ func newDiskBench(t *testing.T) (*bench, *sshtest.Farm) {
 	}}, farm
 }
 
+// othersToo sets or releases the holds of two more replacements.
+func othersToo(t *testing.T, b *bench, on bool) {
+	t.Helper()
+	for _, h := range []string{"sw002", "sw003"} {
+		args := []string{"hold", "release", h, "--yes", "--reason", "done"}
+		if on {
+			args = []string{"hold", "add", "host:" + h, "--reason", "replacing disk objects/" + h + "/d1"}
+		}
+		if r := b.run(t, args...); r.code != 0 {
+			t.Fatalf("%q: %+v", args, r)
+		}
+	}
+}
+
 // Promise (data): Ringside refuses to replace a disk while one of its partitions has no other good copy, even if the disk has already failed.
 func TestReplaceDiskChecks(t *testing.T) {
-	b, _ := newDiskBench(t)
+	b, farm := newDiskBench(t)
 	plan := func(disk string, code int, want string) {
 		t.Helper()
 		if r := b.line(t, "swift replace --dry-run "+disk); r.code != code || !strings.Contains(r.out+r.err, want) {
@@ -53,6 +68,13 @@ func TestReplaceDiskChecks(t *testing.T) {
 	plan("sw002/d1", ExitPlanned, "nothing will be lit; find it by its serial number LAB-SW002-D1: IPMI")
 	plan("sw003/d1", ExitPlanned, "nothing will be lit, because its serial number is unknown")
 	plan("sw001/d9", ExitUsage, "no device sw001/d9")
+	os.Remove(farm.Path("sw002", "proc")) // a link to the real one
+	farm.Write("sw002", "proc/mounts", "/dev/sdb1 /srv/node/d7 xfs rw 0 0\n")
+	plan("sw002/d1", ExitPlanned, "/etc/fstab names /dev/sdb1, but that is mounted at /srv/node/d7")
+	othersToo(t, b, true)
+	plan("sw001/d1", ExitBlocked, "is being replaced too")
+	othersToo(t, b, false)
+	plan("sw001/d1", ExitPlanned, "all its partitions have another good copy")
 	b.lab.Swift().Break("sw002", "d1")
 	b.lab.Swift().Break("sw003", "d1")
 	plan("sw001/d1", ExitBlocked, "no other good copy")
@@ -74,23 +96,30 @@ func TestReplaceDisk(t *testing.T) {
 		return err == nil && on == lit && strings.Contains(b.line(t, "hold list").out, "replacing disk") == held
 	}
 	// start leaves a cancelled run that was waiting for the disk.
-	start := func() (run string) {
+	start := func(meanwhile func()) (run string) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		a := b.app(new(bytes.Buffer), new(bytes.Buffer), "", "swift", "replace", "sw001/d1", "--every", "50ms", "--yes", "--reason", "broken")
 		go func() { defer close(done); a.root().ExecuteContext(ctx); a.close() }()
 		sshtest.Until(t, "the light and the hold", func() bool { return is(true, true) })
+		meanwhile()
 		cancel()
 		<-done
 		return b.objects(t, "runs list", 0)[0]["id"].(string)
 	}
 	b.line(t, "hold list") // creates the ledger
 	b.lab.Swift().Break("sw001", "d1")
-	if r := b.line(t, "runs rollback --yes --reason wrong "+start()); r.code != 0 || !is(false, false) {
+	othersLeave := func() {
+		othersToo(t, b, true)
+		sshtest.Until(t, "the light to go off", func() bool { return is(false, true) })
+		othersToo(t, b, false)
+		sshtest.Until(t, "the light to come back", func() bool { return is(true, true) })
+	}
+	if r := b.line(t, "runs rollback --yes --reason wrong "+start(othersLeave)); r.code != 0 || !is(false, false) {
 		t.Fatalf("after a rollback: %+v", r)
 	}
 
-	run := start()
+	run := start(func() {})
 	b.lab.Swift().Mount("sw001", "d1")
 	farm.Script("sw001", "lsblk", "echo disk NEW")
 	if r := b.line(t, "runs resume --yes --reason arrived "+run); r.code != 0 || !is(false, false) || !strings.Contains(r.err, "wait until it has filled") {

@@ -1,0 +1,60 @@
+package disk
+
+import (
+	"context"
+	"slices"
+
+	"ringside/actions"
+	"ringside/backends/impact"
+	"ringside/backends/swift"
+)
+
+// holdReason is followed by the disk's name.
+const holdReason = "replacing disk "
+
+// loss returns what pulling a disk would cost. It finds other replacements by their holds,
+// because a healthy disk that waits to be pulled still looks like a good copy.
+func loss(ctx context.Context, env *actions.Env, o *swift.Overview, d *swift.DeviceView) []impact.Loss {
+	holds, _ := env.Ledger.Holds(ctx) // without a ledger, the hold step fails
+	leaving := slices.DeleteFunc(slices.Clone(o.Devices), func(x *swift.DeviceView) bool {
+		why := holdReason + o.Cluster.Name + "/" + x.Label()
+		return x == d || !slices.ContainsFunc(holds, func(h actions.Hold) bool { return h.Why == why })
+	})
+	return impact.DiskLoss(o, d, leaving)
+}
+
+// blocking returns the first reason not to pull a disk, or "".
+func blocking(losses []impact.Loss) string {
+	if i := slices.IndexFunc(losses, func(l impact.Loss) bool { return l.Level == "block" }); i >= 0 {
+		return losses[i].Text
+	}
+	return ""
+}
+
+// awaitDisk waits for the new disk. Days may pass before somebody comes, so it keeps checking
+// the other copies, and the light is on only while the old disk may be pulled.
+func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, progress actions.Progress) error {
+		lit, warned := lamp != nil && lamp.lit(ctx), false
+		return w.await(ctx, env, p, progress, func(o *swift.Overview, d *swift.DeviceView) bool {
+			if mounted(d) && w.replaced(ctx, p, d) {
+				return true
+			}
+			why := ""
+			if !p.Forced {
+				why = blocking(loss(ctx, env, o, d))
+			}
+			switch {
+			case why != "" && !warned:
+				progress.Log("DO NOT pull the disk, or keep it if it is out: %s", why)
+			case why == "" && warned:
+				progress.Log("its partitions have other good copies again")
+			}
+			if warned = why != ""; lamp != nil && lit == warned {
+				lit = !warned
+				_ = lamp.set(lit)(ctx, progress) // it logs its failures
+			}
+			return false
+		})
+	}
+}
