@@ -269,17 +269,17 @@ var Table = []Binding{
 	{ActIdentify, Host, []string{"I"}, "identify", "turn the identify light on or off", 0},
 
 	{Login, Hosts, []string{"e"}, "ssh", "open an SSH session on this host", 12},
-	{RunCommand, Hosts, []string{"!"}, "run", "run a command on this or marked hosts", 14},
+	{RunCommand, Hosts, []string{"$"}, "run", "run a command on this or marked hosts", 14},
 	{Acts, Hosts, []string{"a"}, "actions", "show actions for this or marked hosts", 50},
 	{Group, Hosts, []string{"b"}, "all hosts", "switch between summary and all hosts", 65},
 
 	{Login, HostFacts, []string{"e"}, "ssh", "open an SSH session on this host", 10},
-	{RunCommand, HostFacts, []string{"!"}, "run", "run a command on this host", 20},
+	{RunCommand, HostFacts, []string{"$"}, "run", "run a command on this host", 20},
 	{Acts, HostFacts, []string{"a"}, "actions", "show actions", 30},
 	{Wrap, HostFacts, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, HostFacts, []string{"c"}, "copy", "copy this text", 40},
 
-	{RunCommand, HostOutput, []string{"!"}, "run", "run another command on these hosts", 10},
+	{RunCommand, HostOutput, []string{"$"}, "run", "run another command on these hosts", 10},
 	{RetryFailed, HostOutput, []string{"u"}, "retry", "run it again where it failed", 20},
 	{Wrap, HostOutput, []string{"w"}, "wrap", "wrap long lines", 30},
 	{Copy, HostOutput, []string{"c"}, "copy", "copy the output", 40},

@@ -41,9 +41,12 @@ type params struct {
 	Parallel int                     `json:"parallel,omitempty"`
 	StopAt   int                     `json:"stop_at,omitempty"`
 
-	Command string        `json:"command,omitempty"`
+	Command string        `json:"command,omitempty"` // with its secrets masked
 	Timeout time.Duration `json:"timeout,omitempty"`
 	File    *file         `json:"file,omitempty"`
+
+	typed   string   // the command as it runs; "" in a plan that was rebuilt
+	secrets []string // what Command leaves out
 }
 
 // kind holds the parts that differ between the actions.
@@ -212,7 +215,7 @@ func (k kind) plan(hosts Hosts, p *params, earlier []actions.StepRecord) (*actio
 				Text: "this may not be the host you mean: its " + conflict + "; leave it out, or override with a reason"})
 		}
 	}
-	plan.Findings = actions.Fold(plan.Findings)
+	plan.Findings = append(actions.Fold(plan.Findings), p.secretFindings()...)
 	plan.Params, err = json.Marshal(p)
 	return plan, err
 }

@@ -12,6 +12,8 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/hush"
+	"ringside/backends/fleet/redact"
 	"ringside/backends/fleet/retry"
 	"ringside/backends/ssh"
 )
@@ -27,9 +29,13 @@ var run = kind{
 		}, pacing...)},
 	patience: 3 * time.Second,
 	parse: func(args actions.Args, p *params) (err error) {
-		if p.Command = strings.TrimSpace(args["command"]); p.Command == "" {
+		switch p.typed = strings.TrimSpace(args["command"]); {
+		case p.typed == "":
 			return errors.New("the command is empty")
+		case leftOver.MatchString(p.typed):
+			return errors.New("the command contains " + hush.Masked + ": put the password back in its place")
 		}
+		p.Command, p.secrets = redact.Shell(p.typed)
 		p.Timeout, err = time.ParseDuration(cmp.Or(args["timeout"], "1h"))
 		return err
 	},
@@ -70,15 +76,18 @@ func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
 				if earlier.Unit != "" || len(earlier.Output) > 0 { // it was seen running
 					return errors.New("it ran before, but the host no longer knows the job; not started again")
 				}
+				if p.script() == "" {
+					return actions.NothingDone(errors.New("not started: the command's password was not recorded"))
+				}
 				if err := p.checkMarker(ctx, h); err != nil {
 					return err
 				}
 			}
-			if s, err = follow(ctx, job, p.Command, s, progress); err != nil {
+			if s, err = follow(ctx, job, p.script(), s, progress); err != nil {
 				return err
 			}
 			if len(earlier.Output) == 0 && len(s.Output) > 0 {
-				progress.Log("%s", cleanOutput(s.Output))
+				progress.Log("%s", p.hide(cleanOutput(s.Output)))
 			}
 			switch {
 			case s.Phase == ssh.Vanished:
@@ -163,10 +172,14 @@ func retryFailed(rec actions.RunRecord) (actions.Next, bool) {
 		}
 	}
 	next.Why = "the command failed or did not start on " + fleet.Count(len(next.Targets), "host")
+	if p.masked() {
+		next.Why += "; to retry, put the password in place of " + hush.Masked
+	}
 	return next, true
 }
 
-// Command returns the command that a run executed, or "" for any other kind of run.
+// Command returns the command that a run executed, with its secrets masked. It returns "" for
+// any other kind of run.
 func Command(rec actions.RunRecord) string {
 	var p params
 	if rec.Kind != RunID || json.Unmarshal(rec.Params, &p) != nil {

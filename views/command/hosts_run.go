@@ -18,6 +18,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/host"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/redact"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/impact"
 	"ringside/backends/ssh"
@@ -95,6 +96,8 @@ Commands that only read, such as uname, df and cat, run at once. Any other is a 
 asks first. It runs detached on the hosts, so it survives a lost connection, and
 "ringside runs resume" finds it again without running it twice.
 
+Passwords that Ringside recognises in the command are neither shown nor recorded.
+
 The exit code is 3 unless the command succeeded on every host.`}
 	return a.hostAction(c, host.RunID, func(args []string, values actions.Args) []string {
 		if n := c.ArgsLenAtDash(); n >= 0 {
@@ -119,8 +122,9 @@ func (a *app) sshHosts(picked []fleet.Host) (out []*ssh.Host, names []string) {
 
 func (a *app) runReadOnly(ctx context.Context, picked []fleet.Host, values actions.Args) error {
 	list, names := a.sshHosts(picked)
+	shown, _ := redact.Shell(values["command"])
 	if a.flags.dryRun {
-		a.complain("%s is read-only and would run immediately on %s", values["command"], fleet.Fold(names))
+		a.complain("%s is read-only and would run immediately on %s", shown, fleet.Fold(names))
 		return nil
 	}
 	limit, _ := time.ParseDuration(values["timeout"])
@@ -151,7 +155,7 @@ func (a *app) runReadOnly(ctx context.Context, picked []fleet.Host, values actio
 		}
 	}
 	if len(names) > 0 && len(names) < len(list) {
-		a.complain("to retry where it failed:\n  %s hosts run '%s' -- %s", a.sameFleet(), fleet.Fold(names), values["command"])
+		a.complain("to retry where it failed:\n  %s hosts run '%s' -- %s", a.sameFleet(), fleet.Fold(names), shown)
 	}
 	return err
 }

@@ -232,3 +232,29 @@ units: [{name: swiftd, hosts: "tag:db", pid_file: /nowhere}]`, to.Port, to.Ident
 	b.want(0, "hosts inventory --accept", "gone: h[1-2]")
 	b.want(ExitUsage, "hosts run --all -- true")
 }
+
+// Promise (secrets): A password that Ringside recognises in a command for hosts is not shown, recorded or left on the hosts, and a resume never runs the masked command.
+func TestHostsRunWithAPassword(t *testing.T) {
+	b := newSSHBench(t, 2)
+	b.SetDown("h2", true)
+	const secret, masked = "hunter2", `PASSWORD=******** sh -c 'echo "got $PASSWORD"; echo "$PASSWORD" | wc -c >>count'`
+	command := strings.Replace(masked, "********", secret, 1)
+	b.want(ExitPlanned, "hosts run h1 --dry-run -- "+command, "is not recorded")
+	b.want(ExitFailed, "hosts run --all -y -- "+command, "got ********", "put the password in place of", "--command 'PASSWORD=******** sh")
+	b.SetDown("h2", false)
+	b.want(ExitFailed, "runs resume -y "+b.lastRun(), "✓ 1 host  h1", "h2  not started: the command's password was not recorded")
+	b.want(ExitUsage, "hosts run h2 -y -- "+masked, "put the password back")
+	if h1, h2 := b.Read("h1", "count"), b.Read("h2", "count"); h1 != "8" || h2 != "" {
+		t.Errorf("the hosts counted %q and %q", h1, h2)
+	}
+	kept, _ := filepath.Glob(filepath.Join(b.env["HOME"], "ringside", "ledger.db*"))
+	jobs, _ := filepath.Glob(b.Path("h1", ".ringside/jobs/*"))
+	if len(kept) == 0 || len(jobs) != 1 {
+		t.Fatalf("ledger %v, jobs %v", kept, jobs)
+	}
+	for _, file := range append(kept, jobs[0]+"/command") {
+		if text, _ := os.ReadFile(file); bytes.Contains(text, []byte(secret)) {
+			t.Errorf("%s has the password", file)
+		}
+	}
+}

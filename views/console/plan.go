@@ -9,6 +9,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/redact"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -317,7 +318,7 @@ func (d *planDialog) scroll(key string) bool {
 func (o operation) argsText() string {
 	var out []string
 	for _, k := range sortedKeys(o.args) {
-		if v := o.args[k]; v != "" {
+		if v, _ := redact.Shell(o.args[k]); v != "" {
 			out = append(out, k+" "+v)
 		}
 	}

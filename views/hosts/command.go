@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/host"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/redact"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/views/kit"
@@ -23,6 +24,7 @@ import (
 // becomes a plan, and its output is shown once its run appears.
 type command struct {
 	text    string
+	masked  string // text without its secrets, as it is shown and recorded
 	targets []fleet.Target
 	planned time.Time // zero for a read-only command
 	cancel  func()
@@ -70,6 +72,7 @@ func (s *Screen) run(text string, targets []fleet.Target) tea.Cmd {
 	s.dropCommand()
 	ctx, cancel := context.WithCancel(context.Background())
 	c := &command{text: text, targets: targets, cancel: cancel}
+	c.masked, _ = redact.Shell(text)
 	s.command = c
 	s.output.Jump(false)
 	if !host.ReadOnly(s.snap.Fleet, text) {
@@ -124,7 +127,7 @@ func (s *Screen) fillOutput() {
 	c.shown = slices.Clone(c.outcomes)
 	c.mu.Unlock()
 	for _, r := range s.snap.Runs {
-		if !c.planned.IsZero() && r.Created.After(c.planned) && host.Command(r) == c.text {
+		if !c.planned.IsZero() && r.Created.After(c.planned) && host.Command(r) == c.masked {
 			c.shown = host.Outcomes(r)
 			break
 		}
@@ -134,5 +137,5 @@ func (s *Screen) fillOutput() {
 
 func (s *Screen) outputTitle() string {
 	t := s.theme
-	return kit.Join(" "+t.Strong.Paint("$ "+fleet.Clean(s.command.text)), t.Dim.Paint(" "+Tally(s.command.shown)+" "), s.w, t.Glyph.Ellipsis)
+	return kit.Join(" "+t.Strong.Paint("$ "+fleet.Clean(s.command.masked)), t.Dim.Paint(" "+Tally(s.command.shown)+" "), s.w, t.Glyph.Ellipsis)
 }

@@ -72,7 +72,7 @@ sw[101-114]: 14 hosts of rack t06 lost the same leg: check its switch`; strings.
 		"all":     func(r *robot) { r.Press("b", "down", "space") },
 		"host":    func(r *robot) { r.Press("enter", "enter") },
 		"output": func(r *robot) {
-			r.Press("b", "*", "!").Text("cat /etc/swiftd.conf").Press("enter")
+			r.Press("b", "*", "$").Text("cat /etc/swiftd.conf").Press("enter")
 			r.Await("the output", "46 of 46 done")
 		},
 	} {
@@ -87,21 +87,21 @@ sw[101-114]: 14 hosts of rack t06 lost the same leg: check its switch`; strings.
 	t.Run("tiny", func(t *testing.T) {
 		for _, size := range [][2]int{{1, 1}, {20, 3}, {40, 6}} {
 			r := start(t, size[0], size[1])
-			for _, key := range []string{"b", "esc", "enter", "enter", "!"} {
+			for _, key := range []string{"b", "esc", "enter", "enter", "$"} {
 				r.Press(key).Frame()
 			}
 		}
 	})
 	t.Run("retry", func(t *testing.T) {
 		r := start(t, 80, 20)
-		r.Press("/").Text("sw01").Press("enter", "*", "!").Text("true").Press("enter")
+		r.Press("/").Text("sw01").Press("enter", "*", "$").Text("true").Press("enter")
 		r.Await("the output", "3 of 3 done, 1 failed")
 		r.Press("u").Await("the retry", "1 of 1 done, 1 failed", "sw017")
 		r.Press("esc").See("3 marked")
 	})
 	t.Run("a command that changes something is a plan", func(t *testing.T) {
 		r := start(t, 80, 20)
-		act, ok := r.Press("!").Text("reboot").Press("enter").Last().(screen.Act)
+		act, ok := r.Press("$").Text("reboot").Press("enter").Last().(screen.Act)
 		if !ok || act.Action != host.RunID || act.Args["command"] != "reboot" || len(act.Targets) != 4 {
 			t.Fatalf("%+v", act)
 		}
