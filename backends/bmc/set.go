@@ -34,6 +34,18 @@ func NewSet(f *fleet.Fleet) *Set {
 	return s
 }
 
+// Inherit takes over the power history of an earlier set, so that a host that lost power is
+// still reported as such. Call it before the first use.
+func (s *Set) Inherit(earlier *Set) {
+	for _, old := range earlier.controllers {
+		if c, ok := s.byHost[old.host.Name]; ok {
+			old.mu.Lock()
+			c.known, c.was, c.changed = old.known, old.was, old.changed
+			old.mu.Unlock()
+		}
+	}
+}
+
 // Controller returns the controller of the named host.
 func (s *Set) Controller(host string) (*Controller, bool) { c, ok := s.byHost[host]; return c, ok }
 

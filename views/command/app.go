@@ -68,6 +68,8 @@ type app struct {
 	choosers      choosers
 	inventory     *inventory.Inventory           // nil without hosts_from
 	listed        *inventory.List                // its hosts that are in the fleet
+	newer         atomic.Pointer[newList]        // a later list that differs, nil for none
+	configured    *fleet.Fleet                   // the fleet without them
 	inventoryWait inventoryWait                  // set it before the fleet is loaded
 	runner        atomic.Pointer[actions.Runner] // the latest runner; a signal waits for its runs
 }
@@ -171,14 +173,22 @@ func (a *app) load() (*fleet.Fleet, error) {
 	if err != nil {
 		return nil, err
 	}
-	f = a.withInventory(f)
+	a.configured = f
+	if err := a.adopt(a.withInventory(f)); err != nil {
+		return nil, err
+	}
+	return a.fleet, nil
+}
+
+// adopt makes f the fleet of this invocation.
+func (a *app) adopt(f *fleet.Fleet) error {
 	if err := a.use(f); err != nil {
-		return nil, usage("%w", err)
+		return usage("%w", err)
 	}
 	a.fleet = f
 	a.closers = append(a.closers, a.set.Close, func() error { a.bmcs.Close(); return nil }, a.registries.Close, a.ssh.Close)
 	a.log.Info("fleet", "file", f.File, "engines", len(f.Engines), "hosts", len(f.Hosts), "clusters", len(f.Clusters), "registries", len(f.Registries))
-	return f, nil
+	return nil
 }
 
 // use creates the clients for a fleet's systems without connecting to them.
@@ -265,12 +275,15 @@ func (a *app) newRunner(env *actions.Env, changed func()) *actions.Runner {
 }
 
 // close closes everything the command opened, in reverse order.
-func (a *app) close() error {
+func (a *app) close() error { return a.closeFrom(0) }
+
+// closeFrom closes all but the first n things that the command opened.
+func (a *app) closeFrom(n int) error {
 	var errs []error
-	for i := len(a.closers) - 1; i >= 0; i-- {
+	for i := len(a.closers) - 1; i >= n; i-- {
 		errs = append(errs, a.closers[i]())
 	}
-	a.closers = nil
+	a.closers = a.closers[:n]
 	return withCode(errors.Join(errs...))
 }
 

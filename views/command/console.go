@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"os"
+	"sync/atomic"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/watch"
@@ -20,8 +22,7 @@ import (
 // closeLimit is how long to wait for the sources to stop before abandoning them.
 const closeLimit = 2 * time.Second
 
-// console wires everything together and runs the console. Nothing here waits for an engine,
-// a BMC or the ledger.
+// console runs the console, and again whenever it asks for the inventory's new hosts.
 func (a *app) console(ctx context.Context) error {
 	if a.flags.noColor {
 		os.Setenv("NO_COLOR", "1")
@@ -30,10 +31,33 @@ func (a *app) console(ctx context.Context) error {
 		return usage("--tour changes the demo fleet, so it cannot be used with --read-only")
 	}
 	a.inventoryWait = waitIfMissing
-	f, err := a.load()
-	if err != nil {
+	lasting := len(a.closers) // such as the log, which outlives a fleet
+	if _, err := a.load(); err != nil {
 		return err
 	}
+	a.insist()
+	var reload *console.Reload
+	for now := a; ; lasting = 0 {
+		err := now.showConsole(ctx, &a.runner, reload)
+		if !errors.As(err, &reload) {
+			if now != a {
+				err = errors.Join(err, now.close())
+			}
+			return err
+		}
+		if err := now.closeFrom(lasting); err != nil {
+			a.log.Error(err.Error())
+		}
+		if now, err = now.withNewHosts(); err != nil {
+			return err
+		}
+	}
+}
+
+// showConsole wires everything together and runs one console. Nothing here waits for an
+// engine, a BMC or the ledger. A signal waits for the runner that is stored in latest.
+func (a *app) showConsole(ctx context.Context, latest *atomic.Pointer[actions.Runner], reloaded *console.Reload) error {
+	f := a.fleet
 	keys, faults := keymap.New(keymap.Table, f.Keys)
 	if len(faults) > 0 {
 		return usage("%s: %w", source(f), errors.Join(faults...))
@@ -41,6 +65,7 @@ func (a *app) console(ctx context.Context) error {
 	store := watch.NewStore()
 	env := a.env(f, store.State, "console")
 	runner := a.newRunner(env, store.Touch)
+	latest.Store(runner)
 	systems := a.systems()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -53,6 +78,7 @@ func (a *app) console(ctx context.Context) error {
 		Rooms: systems.Rooms(home.New(systems), []screen.Screen{runs.New(), holds.New(systems)}, store.Touch), Systems: systems,
 		ASCII: a.flags.ascii, ReadOnly: a.flags.readOnly, Dark: dark(f.Theme),
 		Version: a.version(), StateDir: a.stateDir(), Getenv: a.Getenv, Open: a.subject, Mouse: a.flags.mouse,
+		NewHosts: a.newHosts, Reloaded: reloaded,
 	}
 	if a.demo != nil {
 		o.Banner, o.Extra = "demo", a.demo.Extra
@@ -60,8 +86,7 @@ func (a *app) console(ctx context.Context) error {
 			o.Faults, o.Tour = a.demo.Faults, a.flags.tour
 		}
 	}
-	a.insist()
-	err = console.Run(ctx, o)
+	err := console.Run(ctx, o)
 	if late := set.Close(closeLimit); late != nil {
 		a.log.Error(late.Error())
 	}

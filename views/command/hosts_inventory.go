@@ -74,9 +74,12 @@ func (a *app) watchInventory(s *screen.System) {
 		if len(l.Skipped) > 0 {
 			add("skipped", fleet.Count(len(l.Skipped), "host")+" left out: unusable name or address", strings.Join(l.Skipped, ", "))
 		}
-		if changes := l.Changes(inUse); changes != "" {
-			add("changed", "the hosts have changed: restart the console", changes)
+		var newer *newList
+		if changes := l.Changes(inUse); changes != "" && !l.At.IsZero() {
+			newer = &newList{l, changes}
+			add("changed", "the hosts have changed: r loads them", changes+"; no run may be in progress here")
 		}
+		a.newer.Store(newer)
 		return out, nil
 	}
 	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
@@ -94,6 +97,36 @@ func (a *app) watchInventory(s *screen.System) {
 		}
 		return others(snap)
 	}
+}
+
+// newList is a list of hosts that the console has yet to load.
+type newList struct {
+	*inventory.List
+	changes string
+}
+
+// newHosts says how the inventory differs from the fleet, "" if it does not.
+func (a *app) newHosts() string {
+	if l := a.newer.Load(); l != nil {
+		return l.changes
+	}
+	return ""
+}
+
+// withNewHosts returns a successor whose fleet has the latest list. The configuration is not
+// read again: a file that somebody is editing must not end the console.
+func (a *app) withNewHosts() (*app, error) {
+	next := newApp(a.Options)
+	next.Options, next.flags, next.log, next.signalled = a.Options, a.flags, a.log, a.signalled
+	next.configured, next.inventory, next.listed = a.configured, a.inventory, a.listed
+	if l := a.newer.Load(); l != nil {
+		next.listed = l.List
+	}
+	if err := next.adopt(a.configured.With(next.listed.Hosts)); err != nil {
+		return nil, err
+	}
+	next.bmcs.Inherit(a.bmcs)
+	return next, nil
 }
 
 // listedHost is one inventory host in list output.

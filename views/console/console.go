@@ -59,6 +59,9 @@ type Options struct {
 	Tour     bool         // play the demo's tour unattended
 	Mouse    bool
 
+	NewHosts func() string // says how the inventory differs from Fleet, "" if it does not; may be nil
+	Reloaded *Reload       // set if this console continues an earlier one
+
 	ASCII    bool
 	ReadOnly bool
 	Dark     *bool  // if nil, query the terminal's background colour
@@ -98,8 +101,8 @@ func (e *CrashError) Error() string {
 }
 
 // Run shows the console until the user quits (nil), ctx is done or a signal arrives
-// (ErrInterrupted), or it crashes (*CrashError). When it returns, the terminal has been
-// restored and this process has no runs in progress.
+// (ErrInterrupted), it needs a new fleet (*Reload), or it crashes (*CrashError). When it
+// returns, the terminal has been restored and this process has no runs in progress.
 func Run(ctx context.Context, o Options) error {
 	if o.Getenv == nil {
 		o.Getenv = os.Getenv
@@ -134,6 +137,9 @@ func Run(ctx context.Context, o Options) error {
 	err := attend(ctx, p, done, crash, signals, tty, o.Runner)
 	for _, r := range m.rooms {
 		r.Close()
+	}
+	if r := m.reloading.Load(); r != nil && err == nil {
+		return r
 	}
 	return err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	tea "charm.land/bubbletea/v2"
 	"github.com/charmbracelet/colorprofile"
@@ -54,6 +56,9 @@ type model struct {
 	lending lending
 	clicked click
 
+	touched   time.Time              // the last key or click
+	reloading atomic.Pointer[Reload] // why the program ends; Run reads it
+
 	life      context.Context // cancelled when the console exits
 	post      func(tea.Msg)   // sends a message from another goroutine
 	touring   *touring        // nil unless the tour is playing
@@ -63,7 +68,7 @@ type model struct {
 
 func newModel(o Options, t *trail) *model {
 	m := &model{o: o, trail: t, rooms: o.Rooms, dark: true, colours: true, fps: fpsLocal, slow: remote(o), told: map[string]bool{}, reading: reading{time: readTime}}
-	m.stopTour = func() {}
+	m.stopTour, m.touched = func() {}, o.Env.Now()
 	if m.slow {
 		m.fps = fpsRemote
 	}
@@ -82,13 +87,17 @@ func newModel(o Options, t *trail) *model {
 
 // Init queries the background colour and looks for unfinished runs.
 func (m *model) Init() tea.Cmd {
-	cmds := []tea.Cmd{m.unfinished()}
+	var cmds []tea.Cmd
 	if m.o.Dark == nil {
 		cmds = append(cmds, tea.RequestBackgroundColor)
 	}
 	for _, r := range m.rooms {
 		cmds = append(cmds, r.Refresh(m.snap))
 	}
+	if m.o.Reloaded != nil {
+		return tea.Batch(append(cmds, m.reloaded(m.o.Reloaded))...)
+	}
+	cmds = append(cmds, m.unfinished())
 	if m.o.Open != "" {
 		cmds = append(cmds, m.searchFor(m.o.Open))
 		m.top().Overlay.(*palette).seeking = true

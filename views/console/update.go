@@ -26,6 +26,7 @@ func (m *model) Update(msg tea.Msg) tea.Cmd {
 
 func (m *model) handle(msg tea.Msg) tea.Cmd {
 	if key, ok := msg.(tea.KeyPressMsg); ok {
+		m.touched = m.o.Env.Now()
 		if m.touring == nil {
 			return m.key(key)
 		}
@@ -46,6 +47,7 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 			return msg.do(m)
 		}
 	case tea.MouseMsg:
+		m.touched = m.o.Env.Now()
 		return m.mouse(msg)
 	case tea.PasteMsg:
 		return m.paste(msg)
@@ -110,7 +112,7 @@ func (m *model) handle(msg tea.Msg) tea.Cmd {
 // tick replaces the current snapshot.
 func (m *model) tick(snap screen.Snapshot) tea.Cmd {
 	m.take(snap)
-	cmds := []tea.Cmd{m.room().Refresh(snap), m.tellEnds(), m.seek()}
+	cmds := []tea.Cmd{m.room().Refresh(snap), m.tellEnds(), m.seek(), m.reloadUnattended()}
 	for _, d := range m.dialogs {
 		if r, ok := d.Overlay.(refresher); ok {
 			cmds = append(cmds, r.Refresh(snap))
@@ -203,6 +205,7 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 // habits maps k9s and lazydocker keys to their equivalents here.
 var habits = map[string][]keymap.ID{
 	"s": {keymap.Shell}, "d": {keymap.Open}, "y": {keymap.Copy}, "x": {keymap.Acts}, "ctrl+d": {keymap.ActStop, keymap.ActOff}, "ctrl+k": {keymap.ActStop, keymap.ActForce}, "ctrl+a": {keymap.Palette},
+	"!": {keymap.RunCommand},
 }
 
 // habit shows a hint with Ringside's equivalent of a key from another tool.
@@ -285,8 +288,11 @@ func (m *model) goBack() tea.Cmd {
 	return m.enter(last)
 }
 
-// refresh refreshes every source and the screen's own data.
+// refresh refreshes every source and the screen's own data, and loads new hosts.
 func (m *model) refresh() tea.Cmd {
+	if cmd := m.reload(); cmd != nil {
+		return cmd
+	}
 	cmd := m.room().Do(keymap.Refresh)
 	if m.o.Set == nil {
 		return cmd

@@ -1,0 +1,48 @@
+package console
+
+import (
+	"time"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/views/screen"
+)
+
+// Reload is the error with which Run asks to be called again with the inventory's new hosts.
+// Sources, screens and plans can therefore treat their fleet as immutable.
+type Reload struct {
+	Screen  string // where the user was
+	Changes string
+}
+
+func (r *Reload) Error() string { return "the hosts have changed: " + r.Changes }
+
+// unattended is how long after the last key Home loads new hosts by itself.
+const unattended = time.Minute
+
+// reload ends the program if there are new hosts and that interrupts nothing: no run, no
+// dialog, no open log or output. Otherwise it returns nil.
+func (m *model) reload() tea.Cmd {
+	if m.o.NewHosts == nil || m.leaving || m.lending.run != nil || len(m.dialogs) > 0 || m.room().Typing() || m.room().Strip().Over || m.o.Runner.Busy() {
+		return nil
+	}
+	changes := m.o.NewHosts()
+	if changes == "" {
+		return nil
+	}
+	m.reloading.Store(&Reload{Screen: m.room().Screen.Name(), Changes: changes})
+	return m.leave()
+}
+
+// reloadUnattended keeps a console on a wall up to date.
+func (m *model) reloadUnattended() tea.Cmd {
+	if m.at != 0 || m.o.Env.Now().Sub(m.touched) < unattended {
+		return nil
+	}
+	return m.reload()
+}
+
+// reloaded returns to where the user was, and says what happened.
+func (m *model) reloaded(r *Reload) tea.Cmd {
+	return tea.Batch(m.goTo(screen.Go{Screen: r.Screen}), m.toast(screen.Toast{Text: "loaded the inventory; " + r.Changes}))
+}
