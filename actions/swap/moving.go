@@ -103,7 +103,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 		}
 	}
 	return actions.Step{
-		Target: x.Target(m.s.Environment), Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Timeout: switchLimit, Together: together,
+		Target: x.Target(m.s.Environment), Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Timeout: x.Allow(switchLimit), Together: together,
 		Done: at(m.p.To, free), Do: move(m.p.From, m.p.To, free),
 		Undone: at(m.p.From, true),
 		Undo: func(ctx context.Context, pr actions.Progress) error {
