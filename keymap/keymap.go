@@ -85,7 +85,9 @@ func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 			m.index[b.Scope][k] = b.ID
 		}
 	}
-	faults = append(faults, m.hidden(overrides)...)
+	if len(overrides) > 0 {
+		faults = append(faults, m.hidden(overrides)...)
+	}
 	if len(faults) > 0 {
 		return nil, faults
 	}

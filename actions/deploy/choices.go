@@ -58,7 +58,7 @@ func (d *deployment) tags(ctx context.Context, env *actions.Env, targets []fleet
 		}
 	}
 	for tag, names := range in {
-		if tagSyntax.MatchString(tag) {
+		if registry.IsTag(tag) {
 			out = append(out, actions.Choice{Value: tag, Note: "in " + strings.Join(names, ", ")})
 		}
 	}
@@ -114,7 +114,7 @@ func choices(env *actions.Env, targets []fleet.Target) (out []actions.Choice) {
 		}
 	}
 	for tag, o := range tags {
-		if tagSyntax.MatchString(tag) && len(o.in)+len(o.on) > 0 {
+		if registry.IsTag(tag) && len(o.in)+len(o.on) > 0 {
 			out = append(out, actions.Choice{Value: tag, Note: o.note()})
 		}
 	}

@@ -8,12 +8,10 @@ import (
 	"strings"
 
 	"ringside/backends/fleet"
+	"ringside/backends/registry"
 )
 
-var (
-	tagSyntax    = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$`)
-	digestSyntax = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
-)
+var digestSyntax = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 
 // wanted is the requested image.
 type wanted struct {
@@ -40,7 +38,7 @@ func parseImage(text string) (w wanted, err error) {
 	switch {
 	case pinned && !digestSyntax.MatchString(w.digest):
 		return w, errors.New("a digest must be sha256: followed by 64 hex digits")
-	case w.tag != "" && !tagSyntax.MatchString(w.tag):
+	case w.tag != "" && !registry.IsTag(w.tag):
 		return w, errors.New("not a valid tag")
 	case w.tag == "" && w.digest == "":
 		return w, errors.New("missing tag or digest: use " + w.repository + ":TAG")

@@ -244,7 +244,7 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 		case of == nil:
 			c.unknown(k, s)
 			continue
-		case s.names != nil && !s.names.re.MatchString(k.name):
+		case s.names != nil && !s.names.re().MatchString(k.name):
 			c.add(k.at, "", "a name in %s must be %s", name, s.names.says)
 			continue
 		}
@@ -345,7 +345,7 @@ func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
 		c.add(v.at, "", "%s contains control characters", name)
 	case s.enum != nil && !slices.Contains(s.enum, v.text):
 		c.add(v.at, "", "%s must be one of %s%s", name, strings.Join(s.enum, ", "), DidYouMean(v.text, slices.Values(s.enum)))
-	case s.syntax != nil && !s.syntax.re.MatchString(v.text):
+	case s.syntax != nil && !s.syntax.re().MatchString(v.text):
 		c.add(v.at, "", "%s must be %s", name, s.syntax.says)
 	default:
 		ok = true

@@ -50,7 +50,7 @@ func (s *shape) jsonSchema() map[string]any {
 		s.jsonObject(out)
 	case kindDict:
 		out["additionalProperties"] = s.of.jsonSchema()
-		out["propertyNames"] = map[string]any{"pattern": s.names.re.String()}
+		out["propertyNames"] = map[string]any{"pattern": s.names.re().String()}
 	case kindList:
 		out["items"] = s.of.jsonSchema()
 	case kindNumber:
@@ -96,7 +96,7 @@ func (s *shape) jsonObject(out map[string]any) {
 func (s *shape) jsonText(out map[string]any) {
 	out["minLength"], out["maxLength"] = 1, s.longest()
 	if s.syntax != nil {
-		out["pattern"] = s.syntax.re.String()
+		out["pattern"] = s.syntax.re().String()
 	}
 	if s.enum != nil {
 		out["enum"] = s.enum

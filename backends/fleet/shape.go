@@ -1,6 +1,9 @@
 package fleet
 
-import "regexp"
+import (
+	"regexp"
+	"sync"
+)
 
 // kind is the type of a value in the configuration file.
 type kind uint8
@@ -79,10 +82,10 @@ func (s *shape) longest() int {
 // syntax is the required format of a string. The pattern must mean the same in RE2 and ECMA
 // 262, because it is also used in the JSON Schema.
 type syntax struct {
-	re   *regexp.Regexp
-	says string // completes "must be …"
+	re   func() *regexp.Regexp // compiles on first use, to keep the start fast
+	says string                // completes "must be …"
 }
 
 func written(pattern, says string) *syntax {
-	return &syntax{regexp.MustCompile(pattern), says}
+	return &syntax{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) }), says}
 }

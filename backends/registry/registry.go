@@ -158,12 +158,19 @@ func reading(stats *Stats) *call { return &call{patience: readPatience, stats: s
 // specification does not allow are dropped.
 var (
 	repositoryName = regexp.MustCompile(`^[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*)*$`)
-	tagName        = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]{0,127}$`)
-	digestText     = regexp.MustCompile(`^[a-z0-9]+(?:[.+_-][a-z0-9]+)*:[0-9a-f]{32,128}$`)
+	tagName        = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9._-]*$`)
+	digestText     = regexp.MustCompile(`^[a-z0-9]+(?:[.+_-][a-z0-9]+)*:[0-9a-f]+$`)
 )
 
 // IsDigest reports whether reference is a digest rather than a tag.
-func IsDigest(reference string) bool { return digestText.MatchString(reference) }
+func IsDigest(reference string) bool {
+	_, sum, _ := strings.Cut(reference, ":")
+	return len(sum) >= 32 && len(sum) <= 128 && digestText.MatchString(reference)
+}
+
+// IsTag reports whether name is a valid tag. Here and in IsDigest the length is checked
+// apart, because a counted repeat takes a millisecond to compile at every start.
+func IsTag(name string) bool { return len(name) <= 128 && tagName.MatchString(name) }
 
 const maxNames = 1_000_000 // per listing
 
@@ -250,7 +257,7 @@ func (r *Registry) tags(ctx context.Context, repository string, stats *Stats) (t
 		}
 		got, err := list.GetTags()
 		for _, t := range got {
-			if tagName.MatchString(t) {
+			if IsTag(t) {
 				tags = append(tags, t)
 			}
 		}

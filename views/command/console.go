@@ -15,6 +15,7 @@ import (
 	"ringside/views/console"
 	"ringside/views/holds"
 	"ringside/views/home"
+	"ringside/views/kit"
 	"ringside/views/runs"
 	"ringside/views/screen"
 )
@@ -30,6 +31,9 @@ func (a *app) console(ctx context.Context) error {
 	if a.flags.tour && a.flags.readOnly {
 		return usage("--tour changes the demo fleet, so it cannot be used with --read-only")
 	}
+	// The first symbol that is measured builds a table of 2 MB. Build it while the
+	// configuration loads.
+	safe.Go("width table", func() { kit.Width(kit.Unicode.Cursor) })
 	a.inventoryWait = waitIfMissing
 	lasting := len(a.closers) // such as the log, which outlives a fleet
 	if _, err := a.load(); err != nil {

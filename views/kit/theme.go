@@ -3,6 +3,7 @@ package kit
 import (
 	"image/color"
 	"strings"
+	"sync"
 
 	"charm.land/lipgloss/v2"
 )
@@ -17,15 +18,28 @@ type Theme struct {
 	Chrome, Tab, TabActive                  Style
 	Blue, Green                             Style // reserved for service colours
 
+	blues, greens [2]Style // fainter shades for the foot of a graph, faintest first
+
 	Glyph Glyphs
 }
 
 // NewTheme returns the theme for a dark or light background.
 func NewTheme(dark, ascii bool) *Theme {
-	t := &Theme{Dark: dark, Glyph: Unicode, Strong: sgr(lipgloss.NewStyle().Bold(true)), Match: sgr(lipgloss.NewStyle().Reverse(true))}
+	t := themes[dark]()
 	if ascii {
 		t.Glyph = ASCII
 	}
+	return &t
+}
+
+// themes builds each theme once: every widget asks for one when it is created.
+var themes = map[bool]func() Theme{
+	true:  sync.OnceValue(func() Theme { return buildTheme(true) }),
+	false: sync.OnceValue(func() Theme { return buildTheme(false) }),
+}
+
+func buildTheme(dark bool) Theme {
+	t := Theme{Dark: dark, Glyph: Unicode, Strong: sgr(lipgloss.NewStyle().Bold(true)), Match: sgr(lipgloss.NewStyle().Reverse(true))}
 	pick := lipgloss.LightDark(dark)
 	for _, c := range []struct {
 		style       *Style
@@ -51,6 +65,10 @@ func NewTheme(dark, ascii bool) *Theme {
 		{&t.TabActive, true, "24", "80"},
 		{&t.Blue, true, "26", "75"},
 		{&t.Green, true, "28", "114"},
+		{&t.blues[0], true, "111", "25"},
+		{&t.blues[1], true, "69", "32"},
+		{&t.greens[0], true, "114", "29"},
+		{&t.greens[1], true, "71", "71"},
 	} {
 		lightText, lightBack, _ := strings.Cut(c.light, "/")
 		darkText, darkBack, _ := strings.Cut(c.dark, "/")
