@@ -69,6 +69,7 @@ var remedies = []struct {
 }{
 	{"bmc/unasked/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"bmc/lost/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
+	{"bmc/off/", glance.Remedy{Key: keymap.ActOn, Does: "power on"}},
 	{"docker/loop/", readLogs},
 	{"docker/unhealthy/", readLogs},
 	{"docker/oom/", readLogs},

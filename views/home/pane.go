@@ -250,5 +250,20 @@ func (p *pane) note() string {
 	if p.Notes == nil {
 		return ""
 	}
-	return kit.Longest(p.Notes(p.theme), p.w-kit.Width(p.Name)-9)
+	notes := p.Notes(p.theme)
+	if n := p.below(); n > 0 && len(notes) > 0 {
+		notes = append([]string{fmt.Sprintf("%s %s %d below", notes[0], p.theme.Glyph.Bullet, n)}, notes...)
+	}
+	return kit.Longest(notes, p.w-kit.Width(p.Name)-9)
+}
+
+// below counts the problems that need scrolling to be seen.
+func (p *pane) below() (n int) {
+	_, to := p.table.Visible()
+	for i := to; i < len(p.shown); i++ {
+		if p.shown[i].Problem != "" && !p.folded(i) {
+			n++
+		}
+	}
+	return n
 }

@@ -60,6 +60,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	impact.Sort(s.Problems)
 	impact.Explain(p.fleet, s.Problems)
 	s.Problems = impact.Fallout(p.fleet, s.Problems, s.Clusters, s.Services)
+	s.Problems = impact.Absent(p.fleet, state, s.Problems, now)
 	acknowledge(s.Problems, l.Acks, now)
 	return s
 }

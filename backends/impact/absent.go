@@ -1,0 +1,80 @@
+package impact
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+)
+
+// Absent folds what does not answer on a host under one problem of that host, if the host is
+// off or its BMC is silent too. Being off is no problem by itself. problems must already
+// have been through Explain and Fallout, which handle unexpected power losses.
+//
+// The host's problem has its own ID, so an acknowledged "BMC silent" does not hide a storage
+// node that dies later.
+func Absent(f *fleet.Fleet, s *watch.State, problems []Problem, now time.Time) []Problem {
+	var causes []Problem
+	moved := map[string]string{} // the new cause of each folded problem
+	for _, p := range problems {
+		if p.Cause != "" || !unanswered(p) {
+			continue
+		}
+		cause, with, ok := absence(f, s, HostOf(f, p.Subject), problems, now)
+		if !ok {
+			continue
+		}
+		i := slices.IndexFunc(causes, func(c Problem) bool { return c.ID == cause.ID })
+		if i < 0 {
+			i, causes = len(causes), append(causes, cause)
+		}
+		causes[i].Severity, causes[i].Since = max(causes[i].Severity, p.Severity), earlier(causes[i].Since, p.Since)
+		moved[p.ID] = cause.ID
+		if with != "" {
+			moved[with] = cause.ID
+		}
+	}
+	if causes == nil {
+		return problems
+	}
+	for i := range problems {
+		p := &problems[i]
+		for _, id := range []string{p.ID, p.Cause} { // effects follow their cause
+			if to, ok := moved[id]; ok {
+				p.Cause = to
+			}
+		}
+	}
+	problems = append(problems, causes...)
+	Sort(problems)
+	return problems
+}
+
+// unanswered reports whether p says that an engine or a storage node does not answer.
+func unanswered(p Problem) bool {
+	return strings.HasPrefix(p.ID, "docker/unreachable/") || p.Subject.Kind == fleet.KindNode && strings.Contains(p.ID, "/silent/")
+}
+
+// absence returns the problem that explains why things on a host do not answer. with is the
+// ID of another problem that belongs under it, or "".
+func absence(f *fleet.Fleet, s *watch.State, name string, problems []Problem, now time.Time) (p Problem, with string, ok bool) {
+	h, _ := f.Host(name)
+	entry, _ := s.Entry("bmc/" + name)
+	facts, _ := entry.Facts.(*bmc.Facts)
+	p = Problem{Severity: Warning, System: "bmc", Subject: HostTarget(h)}
+	switch {
+	case entry.Err != nil:
+		with = "bmc/unreachable/" + name
+		p.ID, p.Text = "bmc/gone/"+name, "host does not answer"
+		p.Why, p.Do = "its BMC is silent too, so its power state is unknown", "check its power cables and network"
+		return p, with, trouble(entry.Err) == bmc.Silent && slices.ContainsFunc(problems, func(x Problem) bool { return x.ID == with })
+	case facts != nil && facts.Power == bmc.Off:
+		p.ID, p.Text, p.Since = "bmc/off/"+name, "powered off", facts.Changed
+		p.Why, p.Do = "its BMC reports that it is off", "power it on, or put it on hold"
+		return p, "", now.Sub(facts.Changed) >= askedGrace // until then, it may turn out to be a power loss
+	}
+	return p, "", false
+}
