@@ -60,6 +60,9 @@ type Arg struct {
 	Choices func(env *Env, targets []fleet.Target) []Choice
 	// More, if non-nil, queries servers for additional values while Choices are shown.
 	More func(ctx context.Context, env *Env, targets []fleet.Target) []Choice
+	// Failed, if non-nil, returns the values that went wrong when they were last tried, each
+	// with a note. The console never preselects them. runs are sorted newest first.
+	Failed func(runs []RunRecord, targets []fleet.Target) map[string]string
 }
 
 // Choice is a suggested value for an argument, with a short description.

@@ -50,7 +50,7 @@ func Actions(w service.World, r syncs.Registries) []actions.Action {
 		ID: "service.deploy", Verb: "deploy", Title: "Deploy a release", Takes: fleet.KindService,
 		Help: "Deploy a release to a service's idle colour and test it. With swap, also switch the users.",
 		Args: []actions.Arg{
-			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Help: "image to deploy: TAG, REPOSITORY:TAG or REPOSITORY@DIGEST"},
+			{Name: "image", Required: true, Check: checkImage, Choices: choices, More: d.tags, Failed: failed, Help: "image to deploy: TAG, REPOSITORY:TAG or REPOSITORY@DIGEST"},
 			{Name: "sync", Flag: true, Default: "false", Check: checkBool, Help: "first copy it to registries that lack it, using the configured syncs"},
 			{Name: "swap", Flag: true, Default: "false", Check: checkBool, Help: "swap if the gate passes"},
 			{Name: "contract-migration", Flag: true, Default: "false", Check: checkBool, Help: "the release includes a contract migration: older releases will not work after it"},

@@ -51,8 +51,8 @@ type ackStep struct {
 const (
 	// The renderer flushes a query before the frame of the same turn, so the query must wait
 	// a few frames to arrive after the data.
-	ackFrames = 3
-	ackLimit  = 5 * time.Second
+	ackAfter = 100 * time.Millisecond
+	ackLimit = 5 * time.Second
 )
 
 func (a *ack) on(event ackEvent, gen int, now time.Time) ackStep {
@@ -71,7 +71,7 @@ func (a *ack) on(event ackEvent, gen int, now time.Time) ackStep {
 	case event == ackTick:
 		a.gen++
 		a.phase = ackPainting
-		return ackStep{after: ackFrames * time.Second / fpsRemote, then: ackMsg{ackDue, a.gen}}
+		return ackStep{after: ackAfter, then: ackMsg{ackDue, a.gen}}
 	case event == ackDue && a.phase == ackPainting:
 		a.phase, a.asked = ackAsked, now
 		a.owed++

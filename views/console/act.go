@@ -8,13 +8,11 @@ import (
 	"slices"
 	"strings"
 	"time"
-	"unicode"
 
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
-	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -97,14 +95,19 @@ func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args)
 	}
 	arg := a.Args[i]
 	name := arg.Name
-	items := offers(arg.Choices(m.o.Env, targets))
+	var failed map[string]string
+	if arg.Failed != nil {
+		failed = arg.Failed(m.snap.Runs, targets)
+	}
+	items := offers(arg.Choices(m.o.Env, targets), failed)
 	var others []string
 	for _, x := range a.Args {
 		if x.Name != name {
 			others = append(others, x.Name)
 		}
 	}
-	items = append(items, kit.Item{Title: "more options", Note: strings.Join(others, ", ")})
+	items = append(items, kit.Item{ID: moreOptions, Title: moreOptions, Note: strings.Join(others, ", ")})
+	first := slices.IndexFunc(items, func(it kit.Item) bool { return failed[it.ID] == "" })
 	typed := func(text string) kit.Item {
 		it := kit.Item{ID: text, Title: text, Note: "as typed"}
 		if arg.Check != nil {
@@ -120,18 +123,18 @@ func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args)
 			head += " and " + k
 		}
 	}
-	menu := kit.NewMenu(head+": "+name, items, kit.MenuOptions{Filter: true, Width: 72, Typed: typed})
+	menu := kit.NewMenu(head+": "+name, items, kit.MenuOptions{Filter: true, Width: 72, Typed: typed, Selected: items[first].ID})
 	more := func() tea.Msg {
 		if arg.More == nil {
 			return nil
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), moreLimit)
 		defer cancel()
-		return kit.MoreItems{Menu: menu, Items: offers(arg.More(ctx, m.o.Env, targets))}
+		return kit.MoreItems{Menu: menu, Items: offers(arg.More(ctx, m.o.Env, targets), failed)}
 	}
 	return tea.Batch(more, m.open(menu, func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)
-		if item.ID == "" {
+		if item.ID == moreOptions {
 			return m.form(a, targets, have)
 		}
 		args := maps.Clone(have)
@@ -146,8 +149,14 @@ func (m *model) ask(a actions.Action, targets []fleet.Target, have actions.Args)
 // moreLimit is the timeout for fetching additional choices.
 const moreLimit = 5 * time.Second
 
-func offers(choices []actions.Choice) (items []kit.Item) {
+// moreOptions is the entry that opens the full form.
+const moreOptions = "more options"
+
+func offers(choices []actions.Choice, failed map[string]string) (items []kit.Item) {
 	for _, c := range choices {
+		if why := failed[c.Value]; why != "" {
+			c.Note = strings.TrimSuffix(why+", "+c.Note, ", ")
+		}
 		items = append(items, kit.Item{ID: c.Value, Title: c.Value, Note: c.Note})
 	}
 	return items
@@ -230,66 +239,4 @@ func title(a actions.Action, targets []fleet.Target) string {
 		return verb + " " + targets[0].String()
 	}
 	return verb + " " + fleet.Count(len(targets), targets[0].Kind)
-}
-
-// menu lists all actions for the targets. Those that do not apply show the reason.
-func (m *model) menu(targets []fleet.Target) tea.Cmd {
-	if len(targets) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "nothing selected"})
-	}
-	list := m.o.Registry.All(targets[0].Kind)
-	letters := map[string]bool{}
-	items := make([]kit.Item, len(list))
-	for i, a := range list { // use the same keys as outside the menu
-		items[i] = kit.Item{ID: a.ID, Key: m.o.Keys.Key(keymap.ID(a.ID)), Title: cmp.Or(spoken[a.ID], a.Verb), Why: m.why(a, targets)}
-		letters[items[i].Key] = true
-	}
-	for i, a := range list {
-		if items[i].Key == "" {
-			items[i].Key = letter(a.Verb, letters)
-		}
-	}
-	for _, n := range notes {
-		if n.why(m, targets) == "" {
-			items = append(items, kit.Item{ID: string(n.key), Key: m.o.Keys.Key(n.key), Title: n.verb})
-		}
-	}
-	if len(items) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "no actions for a " + targets[0].Kind})
-	}
-	what := named(targets)
-	return m.open(kit.NewMenu("Actions for "+what, items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
-		item, _ := result.(kit.Item)
-		if i := slices.IndexFunc(notes, func(n note) bool { return string(n.key) == item.ID }); i >= 0 {
-			return notes[i].start(m, targets)
-		}
-		return m.act(screen.Act{Action: item.ID, Targets: targets})
-	})
-}
-
-// gentle lists the non-destructive actions, in order of preference for the initial
-// selection.
-var gentle = []string{"power.on", "container.start", "container.unpause", "power.identify"}
-
-// harmless returns the menu's initial selection, so that a hasty enter does not plan a
-// shutdown.
-func harmless(items []kit.Item) string {
-	for _, id := range gentle {
-		if slices.ContainsFunc(items, func(it kit.Item) bool { return it.ID == id && it.Why == "" }) {
-			return id
-		}
-	}
-	return ""
-}
-
-// letter picks the first letter of word that is not taken, falling back to capitals. Entries
-// come in a fixed order, so each always gets the same letter.
-func letter(word string, taken map[string]bool) string {
-	for _, r := range word + strings.ToUpper(word) {
-		if l := string(r); unicode.IsLetter(r) && !taken[l] {
-			taken[l] = true
-			return l
-		}
-	}
-	return ""
 }

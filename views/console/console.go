@@ -121,6 +121,9 @@ func Run(ctx context.Context, o Options) error {
 	m := newModel(o, trail)
 	p := tea.NewProgram(guarded{m, crash}, m.program(ctx)...)
 	m.life, m.post = ctx, p.Send
+	if tick := takeClock(p); tick != nil {
+		safe.Go("frames", func() { m.frames.run(ctx, p.Send, tick) })
+	}
 	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
 	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })
 	if !o.ReadOnly && o.Env.Ledger != nil && len(o.Fleet.Services) > 0 {
@@ -146,7 +149,7 @@ func Run(ctx context.Context, o Options) error {
 
 // program returns the options for the tea.Program.
 func (m *model) program(ctx context.Context) []tea.ProgramOption {
-	opts := []tea.ProgramOption{tea.WithContext(ctx), tea.WithoutSignalHandler(), tea.WithFPS(m.fps)}
+	opts := []tea.ProgramOption{tea.WithContext(ctx), tea.WithoutSignalHandler()}
 	if in := input(m.o); in != nil {
 		opts = append(opts, tea.WithInput(in))
 	}
@@ -155,13 +158,6 @@ func (m *model) program(ctx context.Context) []tea.ProgramOption {
 	}
 	return opts
 }
-
-// Frame rates. Over a network the lower rate looks the same, and it saves half the wake-ups
-// and most of the bytes.
-const (
-	fpsLocal  = 60
-	fpsRemote = 30
-)
 
 // remote reports whether the terminal is connected over a network.
 func remote(o Options) bool {

@@ -16,13 +16,14 @@ import (
 	"ringside/views/screen"
 )
 
-// model is the root model. Only Bubble Tea's goroutine accesses it, except for pump and
-// history, which have their own synchronisation.
+// model is the root model. Only Bubble Tea's goroutine accesses it, except for pump,
+// history and frames, which have their own synchronisation.
 type model struct {
 	o       Options
 	trail   *trail
 	pump    *pump
 	history *history
+	frames  *frames
 
 	rooms                       []*screen.Room
 	at                          int   // index of the current room
@@ -46,7 +47,6 @@ type model struct {
 	dark      bool
 	colours   bool // the terminal supports colour
 	look      screen.Look
-	fps       int
 	ack       ack
 	slow      bool
 	painted   string // the last frame
@@ -67,11 +67,8 @@ type model struct {
 }
 
 func newModel(o Options, t *trail) *model {
-	m := &model{o: o, trail: t, rooms: o.Rooms, dark: true, colours: true, fps: fpsLocal, slow: remote(o), told: map[string]bool{}, reading: reading{time: readTime}}
+	m := &model{o: o, trail: t, rooms: o.Rooms, dark: true, colours: true, frames: newFrames(), slow: remote(o), told: map[string]bool{}, reading: reading{time: readTime}}
 	m.stopTour, m.touched = func() {}, o.Env.Now()
-	if m.slow {
-		m.fps = fpsRemote
-	}
 	if o.Dark != nil {
 		m.dark = *o.Dark
 	}

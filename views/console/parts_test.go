@@ -268,16 +268,6 @@ func TestSplice(t *testing.T) {
 	}
 }
 
-func TestLetters(t *testing.T) {
-	taken, got := map[string]bool{}, ""
-	for _, verb := range []string{"start", "stop", "restart", "kill", "pause", "unpause", "limits", "pull"} {
-		got += letter(verb, taken)
-	}
-	if got != "strkpulP" {
-		t.Error(got)
-	}
-}
-
 func TestGatheredFindings(t *testing.T) {
 	var in []actions.Finding
 	for _, name := range []string{"a", "b", "c", "d", "e"} {

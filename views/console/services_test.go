@@ -60,6 +60,12 @@ func deploying(planned *actions.Args) func(*Options) {
 				return []actions.Choice{{Value: "1.9.3", Note: "in tokyo"}, {Value: "1.9.2", Note: "live"}}
 			}, More: func(context.Context, *actions.Env, []fleet.Target) []actions.Choice {
 				return []actions.Choice{{Value: "1.9.3", Note: "in tokyo"}, {Value: "1.8", Note: "in shanghai"}}
+			}, Failed: func(runs []actions.RunRecord, _ []fleet.Target) map[string]string {
+				failed := map[string]string{}
+				for _, r := range runs {
+					failed[r.Title] = "failed last time"
+				}
+				return failed
 			}}, {Name: "swap", Help: "swap too", Default: "false", Flag: true}},
 			Build: func(_ context.Context, _ *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 				*planned = args
@@ -100,6 +106,18 @@ func TestChoicesAreOffered(t *testing.T) {
 	}
 	r.press("2", ".", "0", "enter", "enter")
 	if planned["image"] != "2.0" || planned["swap"] != "true" {
+		t.Errorf("planned with %v", planned)
+	}
+}
+
+func TestAFailedChoiceIsNotPreselected(t *testing.T) {
+	t.Parallel()
+	var planned actions.Args
+	r := newRig(t, deploying(&planned))
+	r.snap.Runs = []actions.RunRecord{{Title: "1.9.3", Status: actions.Failed}}
+	r.send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{{Kind: fleet.KindService, Name: "web"}}})
+	r.sees("failed last time, in tokyo")
+	if r.press("enter"); planned["image"] != "1.9.2" {
 		t.Errorf("planned with %v", planned)
 	}
 }

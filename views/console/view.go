@@ -17,7 +17,7 @@ import (
 	"ringside/views/screen"
 )
 
-// View draws the frame. It composites layers only if there are any.
+// View returns the frame, and asks the renderer to draw it.
 func (m *model) View() tea.View {
 	v := tea.View{AltScreen: true, ReportFocus: true, WindowTitle: "ringside"}
 	if m.o.Mouse {
@@ -28,20 +28,26 @@ func (m *model) View() tea.View {
 		return v
 	case m.small():
 		v.Content = m.tooSmall()
-		return v
+	default:
+		v.Content, v.Cursor = m.content()
 	}
+	changed := v.Content != m.painted
+	m.painted, m.repainted = v.Content, m.repainted || changed
+	m.frames.want(changed)
+	return v
+}
+
+// content draws the screen. It composites layers only if there are any.
+func (m *model) content() (content string, cursor *tea.Cursor) {
 	body := m.room().View()
-	content := m.header() + "\n" + m.tabs() + "\n" + body + "\n" + m.hints()
+	content = m.header() + "\n" + m.tabs() + "\n" + body + "\n" + m.hints()
 	if c := m.room().Cursor(); c != nil && len(m.dialogs) == 0 {
-		v.Cursor = moved(c, 0, above)
+		cursor = moved(c, 0, above)
 	}
 	if len(m.dialogs) > 0 || len(m.toasts.list) > 0 {
-		content, v.Cursor = m.layers(strings.Split(content, "\n"), v.Cursor)
+		return m.layers(strings.Split(content, "\n"), cursor)
 	}
-	v.Content = content
-	m.repainted = m.repainted || content != m.painted
-	m.painted = content
-	return v
+	return content, cursor
 }
 
 func moved(c *tea.Cursor, x, y int) *tea.Cursor {
@@ -252,6 +258,9 @@ func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) 
 		m.dim(base, d.Overlay)
 		for i, l := range box {
 			if y+i < len(base) {
+				if x <= 1 { // one column of the page is only noise beside the frame
+					base[y+i] = ""
+				}
 				base[y+i] = splice(base[y+i], l, x, m.w)
 			}
 		}

@@ -1,0 +1,59 @@
+package console
+
+import (
+	"testing"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/keymap"
+	"ringside/views/screen"
+)
+
+// placed is a screen with the given keys.
+type placed struct {
+	*fakeScreen
+	scopes []keymap.Scope
+}
+
+func (p *placed) Scopes() []keymap.Scope { return p.scopes }
+
+// One menu with an action for every binding, and some without one, stands for all menus. It
+// is opened on every screen.
+func TestMenuKeysNeverContradictDirectKeys(t *testing.T) {
+	t.Parallel()
+	here := &placed{fakeScreen: &fakeScreen{name: "home"}}
+	r := newRig(t, func(o *Options) {
+		o.Rooms, o.Registry = []*screen.Room{screen.NewRoom("home", here)}, actions.NewRegistry()
+		ids := []keymap.ID{"x.remove", "x.open", "x.copy"}
+		for _, b := range keymap.Table {
+			ids = append(ids, b.ID)
+		}
+		for _, id := range ids {
+			if _, known := o.Registry.Get(string(id)); !known {
+				o.Registry.Add(actions.Action{ID: string(id), Verb: string(id), Takes: fleet.KindHost})
+			}
+		}
+	})
+	for _, here.scopes = range keymap.Places {
+		for _, it := range r.menuItems([]fleet.Target{{Kind: fleet.KindHost, Name: "sw001"}}) {
+			own := r.o.Keys.Key(keymap.ID(it.ID))
+			direct, _ := r.o.Keys.Lookup(r.room().Scopes(), own)
+			switch {
+			case it.Key != "" && (it.Key != own || direct != "" && string(direct) != it.ID):
+				t.Errorf("%s: the menu has %q for %s", here.scopes[0], it.Key, it.ID)
+			case it.Key == "" && string(direct) == it.ID:
+				t.Errorf("%s: the menu lacks %q for %s", here.scopes[0], own, it.ID)
+			}
+		}
+	}
+}
+
+func TestMenuKeyFollowsAToggle(t *testing.T) {
+	t.Parallel()
+	r := newRig(t)
+	r.home.selection = []fleet.Target{container("paused", "")}
+	r.press("a", "Z")
+	if kind := r.topPlan().plan.Kind; kind != "container.unpause" {
+		t.Errorf("Z planned %s", kind)
+	}
+}
