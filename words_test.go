@@ -175,3 +175,15 @@ func TestWordChecksMatch(t *testing.T) {
 		}
 	}
 }
+
+// The copy and sort menus have letters of their own. None may take a key that moves the
+// menu's cursor.
+func TestMenuLettersLeaveTheCursorKeys(t *testing.T) {
+	t.Parallel()
+	letter := regexp.MustCompile(`\b(Key|Letter): "[jkgG]"`)
+	eachFile(t, ".go", func(path, text string) {
+		if found := letter.FindString(text); found != "" && strings.HasPrefix(filepath.ToSlash(path), "views/") && !strings.HasSuffix(path, "_test.go") {
+			t.Errorf("%s: %s moves the cursor in a menu; pick another letter", path, found)
+		}
+	})
+}

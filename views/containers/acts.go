@@ -59,7 +59,7 @@ func (s *Screen) clips() []screen.ClipOf[*item] {
 		{Key: "d", Title: "digest", Text: func(it *item) string { return it.c.Digest }},
 		{Key: "m", Title: "image", Text: func(it *item) string { return fullImage(it.c) }},
 		{Key: "s", Title: "docker command", Text: dockerCommand},
-		{Key: "j", Title: "row as JSON", Text: func(it *item) string { return it.src.row(it.c, s.now()).JSON() }, Long: true},
+		{Key: "J", Title: "row as JSON", Text: func(it *item) string { return it.src.row(it.c, s.now()).JSON() }, Long: true},
 	}
 }
 

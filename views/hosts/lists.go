@@ -134,7 +134,7 @@ var hostKind = lists.Kind[*Screen, *item]{
 	Orders: []lists.Order[*item]{
 		{ID: "name", Letter: "n", Title: "name", Text: func(it *item) string { return it.Name }},
 		{ID: "trouble", Letter: "t", Title: "trouble first", Down: true, Number: func(it *item) float64 { return float64(it.Level()) }},
-		{ID: "kernel", Letter: "k", Title: "kernel", Text: func(it *item) string { return BriefOf(it.Facts).Kernel }},
+		{ID: "kernel", Letter: "v", Title: "kernel", Text: func(it *item) string { return BriefOf(it.Facts).Kernel }},
 		{ID: "disk", Letter: "d", Title: "fullest disk", Down: true, Number: func(it *item) float64 {
 			if it.Facts == nil || len(it.Facts.Disks) == 0 {
 				return -1

@@ -30,11 +30,23 @@ func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
 		}
 		var line Inked
 		for _, b := range bars {
-			line.Add(b.Style, t.block(b, b.Value/top*float64(rows)-float64(row), row == 0))
+			line.Add(t.shade(b.Style, row, rows), t.block(b, b.Value/top*float64(rows)-float64(row), row == 0))
 		}
 		out = append(out, t.Dim.Paint(Fit(label, BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.V+" ")+line.String())
 	}
 	return append(out, t.Dim.Paint(Fit("0", BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.BL+t.Glyph.H)+axis)
+}
+
+// shade fades blue and green bars towards the foot of a graph, over its lower half.
+func (t *Theme) shade(s Style, row, rows int) Style {
+	switch quarter := 4 * row / rows; {
+	case rows < 4 || quarter >= len(t.blues):
+	case s == t.Blue:
+		return t.blues[quarter]
+	case s == t.Green:
+		return t.greens[quarter]
+	}
+	return s
 }
 
 // BarRow draws a one-line graph to go under Bars. Zeros are dim.
@@ -61,7 +73,7 @@ func tallest(bars []Bar) float64 {
 // block returns the glyph for the part of a bar in one cell; a part of 1 or more fills it. A
 // measured zero is drawn as a line along the baseline.
 func (t *Theme) block(b Bar, part float64, ground bool) string {
-	steps := t.Glyph.Spark
+	steps := t.Glyph.Top
 	switch {
 	case b.Gap, part <= 0 && !ground:
 		return " "

@@ -47,6 +47,7 @@ type Glyphs struct {
 	Done                                               string // for steps
 	Cursor, Mark, Up, Down, Fold, Open, More, Bullet   string
 	Spark                                              []string // lowest to highest
+	Top                                                []string // the top cell of a bar, lowest to highest
 	Full, Empty                                        string   // for bars
 	Lit, Unlit, Barred                                 string   // for maps
 	Arrow                                              string   // between the current and requested state
@@ -60,6 +61,7 @@ var Unicode = Glyphs{
 	Good: "●", Warn: "!", Bad: "✗", Busy: "◐", Off: "○", Paused: "‖", Unknown: "?", Stale: "~", Done: "✓",
 	Cursor: "▌", Mark: "◆", Up: "▲", Down: "▼", Fold: "▸", Open: "▾", More: "›", Bullet: "·",
 	Spark: []string{"▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"},
+	Top:   []string{"▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"},
 	Full:  "█", Empty: "░", Lit: "■", Unlit: "□", Barred: "⊘", Arrow: "→", H: "─", V: "│", TL: "┌", TR: "┐", BL: "└", BR: "┘", Ellipsis: "…",
 	TeeLeft: "├", TeeRight: "┤", TeeDown: "┬", TeeUp: "┴", Cross: "┼",
 }
@@ -69,6 +71,7 @@ var ASCII = Glyphs{
 	Good: "*", Warn: "!", Bad: "x", Busy: "%", Off: "o", Paused: "=", Unknown: "?", Stale: "~", Done: "*",
 	Cursor: ">", Mark: "#", Up: "^", Down: "v", Fold: "+", Open: "-", More: ">", Bullet: "-",
 	Spark: []string{"_", ".", "-", "=", "+", "*", "#", "@"},
+	Top:   []string{"_", ".", "=", "#"},
 	Full:  "#", Empty: ".", Lit: "#", Unlit: "o", Barred: "/", Arrow: "->", H: "-", V: "|", TL: "+", TR: "+", BL: "+", BR: "+", Ellipsis: "~",
 	TeeLeft: "+", TeeRight: "+", TeeDown: "+", TeeUp: "+", Cross: "+",
 }

@@ -37,7 +37,7 @@ func (s *Screen) clips() []screen.ClipOf[*item] {
 			}
 			return it.Spec.SSH.Address
 		}},
-		{Key: "j", Title: "row as JSON", Text: func(it *item) string {
+		{Key: "J", Title: "row as JSON", Text: func(it *item) string {
 			return rowOf(&it.Host, byHost(s.snap.Asked)[it.Spec.Name], s.snap.Now).JSON()
 		}, Long: true},
 	}

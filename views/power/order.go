@@ -30,7 +30,7 @@ var orders = []lists.Order[*item]{
 		}
 		return it.Facts.Driver
 	}},
-	{ID: "read", Letter: "g", Title: "last read, oldest first", Number: func(it *item) float64 {
+	{ID: "read", Letter: "o", Title: "last read, oldest first", Number: func(it *item) float64 {
 		if it.Entry.At.IsZero() {
 			return math.NaN()
 		}

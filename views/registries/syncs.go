@@ -128,7 +128,7 @@ var pairOrders = []lists.Order[*pair]{
 		}
 		return float64(p.Facts.LastMatch.Unix())
 	}},
-	{ID: "read", Letter: "g", Title: "last comparison, oldest first", Number: func(p *pair) float64 {
+	{ID: "read", Letter: "o", Title: "last comparison, oldest first", Number: func(p *pair) float64 {
 		if p.Entry.At.IsZero() {
 			return math.NaN()
 		}

@@ -76,7 +76,7 @@ var tagOrders = []lists.Order[*tag]{
 		}
 		return -float64(t.since.Unix())
 	}},
-	{ID: "read", Letter: "g", Title: "last comparison, oldest first", Number: func(t *tag) float64 {
+	{ID: "read", Letter: "o", Title: "last comparison, oldest first", Number: func(t *tag) float64 {
 		if at := t.checked(); !at.IsZero() {
 			return float64(at.Unix())
 		}

@@ -82,7 +82,7 @@ var orders = []lists.Order[*item]{
 	{ID: "who", Letter: "h", Title: "who", Text: func(r *item) string { return r.User }},
 	{ID: "host", Letter: "o", Title: "host", Text: func(r *item) string { return r.Host }},
 	{ID: "id", Letter: "i", Title: "id", Text: func(r *item) string { return r.ID }},
-	{ID: "took", Letter: "k", Title: "took", Number: func(r *item) float64 {
+	{ID: "took", Letter: "d", Title: "took", Number: func(r *item) float64 {
 		if r.Duration == nil {
 			return 0
 		}

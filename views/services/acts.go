@@ -55,7 +55,7 @@ var clips = []screen.ClipOf[*item]{
 	{Key: "d", Title: "live digest", Text: func(it *item) string { return it.Digest }},
 	{Key: "o", Title: "idle digest", Text: func(it *item) string { return it.OtherDigest }},
 	{Key: "r", Title: "deploy run ID", Text: func(it *item) string { return it.Run }},
-	{Key: "j", Title: "row as JSON", Text: func(it *item) string {
+	{Key: "J", Title: "row as JSON", Text: func(it *item) string {
 		b, err := json.Marshal(it.Row)
 		if err != nil {
 			return ""

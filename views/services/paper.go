@@ -136,7 +136,7 @@ func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 		if to == len(cols) {
 			n = w - from
 		}
-		label := kit.Longest([]string{t.Glyph.H + name, name, name[1:], name[1:2] + " "}, n)
+		label := kit.Longest([]string{t.Glyph.H + name, name, name[1:], name[1:2] + " ", name[1:2]}, n)
 		line.Add(ink, label)
 		n -= kit.Width(label)
 		line.Add(ink, strings.Repeat(t.Glyph.H, max(0, n)))

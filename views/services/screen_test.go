@@ -369,7 +369,7 @@ func TestCopy(t *testing.T) {
 	if c := pick("d"); !strings.HasPrefix(c.Text, "sha256:") || len(c.Text) != 71 {
 		t.Errorf("%+v", c)
 	}
-	if c := pick("j"); !strings.Contains(c.Text, `"other_state":"ready"`) {
+	if c := pick("J"); !strings.Contains(c.Text, `"other_state":"ready"`) {
 		t.Errorf("%+v", c)
 	}
 	r.Press("*")

@@ -60,7 +60,7 @@ func (d *detail) strip(w int) string {
 			return p.status != actions.Succeeded && p.status != actions.Failed && p.word != "switch"
 		}), part{word: "roll back", status: actions.Succeeded})
 	}
-	line := ""
+	var words []string
 	for _, p := range parts {
 		glyph, style := stepSign(t, p.status)
 		if p.status == actions.Succeeded || p.status == actions.RolledBack && d.rolledBack() {
@@ -69,9 +69,13 @@ func (d *detail) strip(w int) string {
 		if until := d.it.HeldUntil; p.word == "keep" && until != nil {
 			p.more = " " + minutes(until.Sub(d.s.snap.Now))
 		}
-		line += style.Paint(glyph) + " " + p.word + t.Dim.Paint(p.more) + "   "
+		words = append(words, style.Paint(glyph)+" "+p.word+t.Dim.Paint(p.more))
 	}
-	return kit.Cut(strings.TrimRight(line, " "), w, t.Glyph.Ellipsis)
+	line := strings.Join(words, "   ")
+	if kit.Width(line) > w {
+		line = strings.Join(words, "  ")
+	}
+	return kit.Cut(line, w, t.Glyph.Ellipsis)
 }
 
 // minutes formats the time remaining, rounded up so that a new 30-minute hold shows 30 min.
