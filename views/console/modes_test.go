@@ -4,6 +4,7 @@ package console_test
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -74,7 +75,10 @@ func TestCopyGoesThroughTheTerminal(t *testing.T) {
 	s.See("digest")
 	s.Press("enter")
 	s.See("OSC 52")
-	if sent := strings.Join(s.Strings(), "\n"); !strings.Contains(sent, "52;c;YXBpLTE=") { // api-1
-		t.Errorf("the terminal was sent %q", sent)
+	// The toast may be drawn before the text is sent.
+	for end := time.Now().Add(time.Minute); !slices.Contains(s.Strings(), "]52;c;YXBpLTE="); time.Sleep(10 * time.Millisecond) { // api-1
+		if time.Now().After(end) {
+			t.Fatalf("the terminal was sent %q", s.Strings())
+		}
 	}
 }
