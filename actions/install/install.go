@@ -3,6 +3,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -220,15 +221,15 @@ func refusal(kind string, r *install.Record, state install.State) string {
 const stepLimit = 7 * 24 * time.Hour
 
 func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) {
-	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: len(p.Hosts), StopAt: len(p.Hosts), Harmless: p.Kind == AsideID}
-	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, max(1, p.Wave)), evidence: map[string]*install.Evidence{}}
+	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: cmp.Or(p.Wave, len(p.Hosts)), StopAt: cmp.Or(p.StopAt, len(p.Hosts)), Harmless: p.Kind == AsideID}
+	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
 	var names, erased []string
 	for _, e := range p.Hosts {
 		j, err := shared.job(e)
 		if err != nil {
 			return nil, err
 		}
-		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Do: j.do, Final: "an install cannot be undone"}
+		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Do: j.do, Final: "Ringside keeps no copy of the disks"}
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}

@@ -131,7 +131,8 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 	case r.Stage == Kernel && !loaded:
 		return what, "it has an address, but loaded no boot file: does DHCP name one for it?"
 	}
-	return what, "it never asked for its " + r.Stage.String() + ": no HTTP from its network?"
+	// A web server logs a request only once it has ended.
+	return what, "no request for its " + r.Stage.String() + " was logged: no HTTP from its network, or a very slow download?"
 }
 
 // networks returns the /24 of an address and that of its peers, if at least two of them got
