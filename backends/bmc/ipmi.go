@@ -269,7 +269,11 @@ func (s *ipmiSession) end(ctx context.Context, politely bool) error {
 		s.conn.Deafen()
 	}
 	defer s.conn.Follow(ctx)()
-	return s.client.Close(ctx)
+	err := s.client.Close(ctx)
+	if both, ok := err.(interface{ Unwrap() []error }); ok { // closing the session, and the socket
+		return errors.Join(slices.DeleteFunc(slices.Clone(both.Unwrap()), func(err error) bool { return errors.Is(err, rmcp.ErrKept) })...)
+	}
+	return err
 }
 
 // drop discards an unresponsive session.

@@ -59,7 +59,18 @@ func (c *Conn) Dial(string, string) (net.Conn, error) {
 		return nil, net.ErrClosed
 	}
 	c.given = true
-	return c, nil
+	return kept{c}, nil
+}
+
+// ErrKept is what the library gets when it closes the socket. After a successful Close it would
+// forget the socket, and a keepalive that was waiting for its turn would panic.
+var ErrKept = errors.New("rmcp: closed")
+
+type kept struct{ *Conn }
+
+func (k kept) Close() error {
+	_ = k.Conn.Close() // nothing is buffered
+	return ErrKept
 }
 
 // Told returns what the BMC has reported so far.
