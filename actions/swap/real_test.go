@@ -266,7 +266,7 @@ func TestRealSwapsOverSSH(t *testing.T) {
 			}
 			res := stop()
 			t.Logf("5 switches: %v", res)
-			if res.Unexpected(kind, 5) > 0 || kind != "caddy" && res.Cut > 0 || res.By["blue"] == 0 || res.By["green"] == 0 {
+			if res.Unexpected(kind, 5) > 0 || kind != "caddy" && res.Cut > 0 || res.By["1 blue"] == 0 || res.By["2 green"] == 0 {
 				t.Errorf("%v, first %s", res, res.First)
 			}
 		})
