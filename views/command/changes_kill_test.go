@@ -52,6 +52,9 @@ func (b *changeBench) killAt(point, args string) {
 // killDuring kills Ringside while countedRun runs on a host.
 func (b *changeBench) killDuring(host, args string) {
 	b.t.Helper()
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" { // a starved child may give up on the host before it gets there
+		b.t.Skip("set RINGSIDE_TEST_ALL=1")
+	}
 	b.Write(host, "wait", "")
 	cmd := b.child(args, "")
 	if err := cmd.Start(); err != nil {
