@@ -251,7 +251,7 @@ func TestRealTwentySwaps(t *testing.T) {
 // Whole plans under load, with proxies whose sockets, files and processes only SSH reaches.
 func TestRealSwapsOverSSH(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
-		t.Skip("takes a minute; set RINGSIDE_TEST_ALL=1")
+		t.Skip("takes minutes; set RINGSIDE_TEST_ALL=1")
 	}
 	for kind, host := range map[string]string{"haproxy": "h005", "nginx": "h005", "caddy": "h006"} {
 		t.Run(kind, func(t *testing.T) {
