@@ -1,7 +1,6 @@
 package service
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/traffic"
 )
@@ -276,16 +276,17 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 	for _, e := range g.Service.Engines {
 		addresses = append(addresses, g.Service.Ports.On(e).Address(g.Colour))
 	}
-	var out bytes.Buffer
+	out := bound.NewOutput(1 << 20)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Stdout, cmd.Stderr = &out, &out
-	cmd.WaitDelay = time.Second
+	cmd.Stdout, cmd.Stderr = out, out
 	cmd.Env = append(os.Environ(), "RINGSIDE_SERVICE="+g.Service.Name, "RINGSIDE_COLOUR="+string(g.Colour), "RINGSIDE_DIGEST="+g.Digest,
 		"RINGSIDE_ADDRESSES="+strings.Join(addresses, " "))
-	err := cmd.Run()
+	err := bound.Run(cmd)
 	said := strings.TrimSpace(fleet.CleanLines(out.String())) // redact before truncating: half a secret would not be recognized
 	said = strings.ToValidUTF8(said[max(0, len(said)-2000):], "")
-	if said != "" {
+	if _, long := out.All(); long != nil {
+		p.Log("%s %v", argv[0], long)
+	} else if said != "" {
 		p.Log("%s", said)
 	}
 	if err != nil && ctx.Err() != nil {

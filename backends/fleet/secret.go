@@ -100,8 +100,7 @@ func runSecretCommand(ctx context.Context, argv []string) (string, error) {
 	out := bound.NewOutput(maxSecret)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
 	cmd.Stdout = out
-	cmd.WaitDelay = time.Second // a grandchild may keep the pipes open
-	err := cmd.Run()
+	err := bound.Run(cmd)
 	hush.Add(strings.TrimSpace(out.String())) // even if the command failed
 	var missing *exec.Error
 	var ended *exec.ExitError

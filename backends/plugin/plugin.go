@@ -78,8 +78,7 @@ func (s Spec) run(ctx context.Context) (any, error) {
 	out := bound.NewOutput(mostBytes)
 	cmd := exec.CommandContext(ctx, s.Command[0], s.Command[1:]...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.WaitDelay = time.Second // a grandchild may keep the pipes open
-	err := cmd.Run()
+	err := bound.Run(cmd)
 	var ended *exec.ExitError
 	switch {
 	case ctx.Err() != nil:

@@ -107,8 +107,7 @@ func askHelper(ctx context.Context, helper, server string) (login, error) {
 	cmd.Stdin = strings.NewReader(server)
 	out := bound.NewOutput(maxHelper) // stderr is discarded, since it may contain the secret
 	cmd.Stdout = out
-	cmd.WaitDelay = time.Second // a grandchild may keep the pipes open
-	err := cmd.Run()
+	err := bound.Run(cmd)
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
 		return login{}, broken("is not installed")

@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
@@ -118,8 +117,7 @@ func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, er
 	out, complaint := bound.NewOutput(limit), bound.NewOutput(4<<10)
 	cmd := exec.CommandContext(ctx, cmp.Or(os.Getenv("RINGSIDE_SSH"), "ssh"), args...)
 	cmd.Stdout, cmd.Stderr = out, complaint
-	cmd.WaitDelay = time.Second // a ProxyJump's ssh may keep the pipes open
-	err := cmd.Run()
+	err := bound.Run(cmd)
 	var exit *exec.ExitError
 	switch {
 	case err == nil:

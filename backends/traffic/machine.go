@@ -75,8 +75,7 @@ func (here) run(ctx context.Context, args []string) (string, error) {
 	out := bound.NewOutput(64 << 10)
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr = out, out
-	cmd.WaitDelay = time.Second // a grandchild may keep the pipes open
-	err := cmd.Run()
+	err := bound.Run(cmd)
 	return out.String(), err
 }
 

@@ -78,7 +78,7 @@ type ringFile struct {
 const swiftConf = `# The lab's cluster.
 [swift-hash]
 swift_hash_path_prefix = lab
-swift_hash_path_suffix = cluster
+swift_hash_path_suffix = 7c1e9b40d2a6
 
 [storage-policy:0]
 name = gold
