@@ -63,10 +63,9 @@ func (d *ipmi) setBoot(ctx context.Context, b Boot) error {
 	// IPMI has no way to say "keep the mode". Use that of an override that is set already,
 	// or else EFI, which most hosts use.
 	efi := b.EFI || !b.EFIKnown
-	if !b.EFIKnown && b.Device != NoDevice {
-		if now, err := d.flags(ctx); err == nil && now.BootFlagsValid {
-			efi = bool(now.BIOSBootType)
-		}
+	// The read also replaces an expired session, in which each command below would time out.
+	if now, err := d.flags(ctx); err == nil && now.BootFlagsValid && !b.EFIKnown {
+		efi = bool(now.BIOSBootType)
 	}
 	want := &types.BootOptionParam_BootFlags{BootFlagsValid: true, Persist: b.Persistent, BIOSBootType: types.BIOSBootType(efi),
 		BootDeviceSelector: ipmiDevices[b.Device]}
