@@ -76,6 +76,7 @@ type entry struct {
 	Boot     bool   `json:"boot,omitempty"`     // erase it, rather than continue where it is
 	Released bool   `json:"released,omitempty"` // the operator named it as safe to erase
 	On       bool   `json:"on,omitempty"`       // it was on when the plan was made
+	Skips    string `json:"skips,omitempty"`    // the stage to skip
 	Lent     bool   `json:"lent,omitempty"`     // the run that left it behind still has its lock
 }
 
@@ -182,6 +183,9 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 		if kind == RunID {
 			e.Profile = args["profile"]
 		}
+		if kind == SkipID {
+			e.Skips = r.Stage.String()
+		}
 		e.Lent = slices.ContainsFunc(runs, func(run actions.RunRecord) bool {
 			return alive[run.ID] && slices.ContainsFunc(run.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == e.Name })
 		})
@@ -236,6 +240,11 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		if p.Kind == AsideID {
 			step = s.aside(step.Target)
 		}
+		if e.Skips != "" {
+			step.Name, step.Final = "continue the install of "+e.Name, "the install goes on from there"
+			plan.Findings = append(plan.Findings, actions.Finding{Guard: "skip", Level: actions.Warn, Subject: e.Name,
+				Text: "its stage \"" + e.Skips + "\" has not passed, and is no longer checked; to give up on the host, set it aside"})
+		}
 		if names = append(names, e.Name); e.Boot {
 			erased = append(erased, e.Name)
 		}
@@ -246,8 +255,8 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		where = fleet.Count(len(names), "host")
 	}
 	plan.Title = map[string]string{RunID: "install " + p.Hosts[0].Profile + " on ", RetryID: "retry the install of ", SkipID: "skip a stage of the install of ", AsideID: "set aside the install of "}[p.Kind] + where
-	if erased != nil {
-		plan.Findings = []actions.Finding{{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks is erased"}}
+	if plan.Findings = actions.Fold(plan.Findings); erased != nil {
+		plan.Findings = append(plan.Findings, actions.Finding{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks is erased"})
 	}
 	plan.Params, err = json.Marshal(p)
 	return plan, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/power"
 	"ringside/backends/bmc"
 	"ringside/backends/install"
 )
@@ -101,8 +102,13 @@ func TestRetrySkipAside(t *testing.T) {
 				t.Errorf("%s: %v", refused, err)
 			}
 		}
-		r.wait(r.start(RetryID, "h[1-2]", nil))
-		r.wait(r.start(SkipID, "h3", nil))
+		if asks := power.Asks([]actions.RunRecord{r.ended(r.start(RetryID, "h[1-2]", nil))}); len(asks) != 2 || asks[0].Want != bmc.On {
+			t.Errorf("powering on would look unexpected: %+v", asks)
+		}
+		skip := r.ended(r.start(SkipID, "h3", nil))
+		if said := fmt.Sprint(skip.Findings, skip.Steps[0].Output); !strings.Contains(said, `"tests" has not passed`) || !strings.Contains(said, "[skipped tests]") {
+			t.Errorf("the skip says %s", said)
+		}
 		r.wait(r.start(AsideID, "h4", nil))
 		r.runner.Cancel(first)
 		r.wait(first)

@@ -146,7 +146,11 @@ func (j *job) save() error {
 	if reflect.DeepEqual(j.record, j.saved) {
 		return nil
 	}
-	if r := &j.record; r.Stage != j.saved.Stage && r.Stage > install.Power {
+	switch r := &j.record; {
+	case r.Stage == j.saved.Stage, r.Stage == install.Power:
+	case slices.Contains(r.Skipped, r.Stage-1):
+		j.progress.Log("skipped %s", r.Stage-1)
+	default:
 		j.progress.Log("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", r.Stage-1, r.Seen), ": "))
 	}
 	j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")

@@ -112,10 +112,12 @@ func (r *rig) start(id, hosts string, args actions.Args) string {
 	return run
 }
 
-func (r *rig) wait(run string) actions.Status {
+func (r *rig) wait(run string) actions.Status { return r.ended(run).Status }
+
+func (r *rig) ended(run string) actions.RunRecord {
 	rec, err := r.runner.Wait(r.Context(), run)
 	r.must(err)
-	return rec.Status
+	return rec
 }
 
 func (r *rig) record(host string) *install.Record {

@@ -23,6 +23,8 @@ var wants = map[string]struct {
 	"power.cycle":   {bmc.Cycle, bmc.On, ""},
 	"power.reset":   {bmc.Reset, bmc.On, ""},
 	"power.restart": {bmc.Restart, bmc.On, ""},
+	"install.run":   {bmc.TurnOn, bmc.On, ""},
+	"install.retry": {bmc.TurnOn, bmc.On, ""},
 }
 
 // Asks returns the power changes that runs requested, finished or not, in run order. A step

@@ -43,7 +43,7 @@ var atHome = screen.Glance{
 		slices.SortStableFunc(parts, func(a, b glance.Row) int { return cmp.Compare(grave[a.Sign], grave[b.Sign]) })
 		c.Rows = append(c.Rows, parts...)
 		c.Census.Things = fleet.Count(all.Total, "storage node")
-		if all.Unknown < all.Total {
+		if all.Total > 0 && !unread(all) {
 			c.Notes = glance.Says(upOf(all, " nodes"), fmt.Sprintf("%d/%d", all.Up, all.Total))
 		}
 		return c
@@ -145,7 +145,7 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 			lost = append(lost, n.Label())
 		}
 	}
-	if c.Total > 0 && c.Unknown == c.Total {
+	if unread(c) {
 		add(sign, "nodes", upOf(c, ""))
 		return out
 	}

@@ -55,10 +55,16 @@ func some(names []string, most int, between string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], between), len(names)-most)
 }
 
+// unread reports whether the first answers are still to come. Failures arrive sooner.
+func unread(c swift.Count) bool { return c.Up == 0 && c.Unknown > c.Down }
+
 // upOf says how many are up. Before the first answer there is nothing to count: never "0 of 120".
 func upOf(c swift.Count, what string) string {
-	if c.Total > 0 && c.Unknown == c.Total {
+	switch {
+	case unread(c) && c.Down == 0:
 		return fmt.Sprintf("%d%s, state unknown", c.Total, what)
+	case unread(c):
+		return fmt.Sprintf("%d%s, %d down, %d unknown", c.Total, what, c.Down, c.Unknown)
 	}
 	return fmt.Sprintf("%d of %d%s up", c.Up, c.Total, what)
 }
