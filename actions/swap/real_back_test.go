@@ -82,7 +82,37 @@ func TestRealProxyIsAway(t *testing.T) {
 	}
 }
 
-// processes returns the PIDs of an HAProxy master and its workers.
+// The files of a stopped nginx can still be read. It counts as a proxy that does not answer,
+// with or without a header that tells its colour.
+func TestRealRollbackPastAStoppedNginx(t *testing.T) {
+	for _, tells := range []string{"X-Upstream", ""} {
+		t.Run("tells "+tells, func(t *testing.T) {
+			t.Parallel()
+			var real *traffictest.Real
+			_, r := newLabOf(t, shape{}, func(f *fleet.Fleet) {
+				s := &f.Services[0]
+				at := func(c fleet.Colour) string {
+					return s.Ports.On("tokyo-1").Address(c) + " " + s.Ports.On("tokyo-2").Address(c)
+				}
+				real = traffictest.StartProxies(t, at(fleet.Blue), at(fleet.Green), "haproxy", "nginx")
+				s.Traffic = []fleet.Traffic{real.Traffic("haproxy"), real.Traffic("nginx")}
+				s.Traffic[1].Nginx.Tells = tells
+			})
+			r.done(t, "service.deploy", argsOf("service.deploy"))
+			for _, pid := range processes(t, real.Get("NGINX_PID")) {
+				syscall.Kill(pid, syscall.SIGKILL)
+			}
+			proxies := r.world.Proxies("web")
+			until(t, "nginx does not answer", func() bool { _, err := proxies[1].Look(soon(t)); return err != nil })
+			r.done(t, "service.rollback", nil)
+			if a, err := proxies[0].Probe(soon(t), "/"); err != nil || a.By != "blue" || r.listed(t) != "nginx to blue" {
+				t.Errorf("served by %s, %v; late are %q", a.By, err, r.listed(t))
+			}
+		})
+	}
+}
+
+// processes returns the PIDs of a master and its workers.
 func processes(t *testing.T, file string) (out []int) {
 	t.Helper()
 	text, err := os.ReadFile(file)

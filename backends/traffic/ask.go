@@ -45,6 +45,9 @@ func (p *Proxy) Probe(ctx context.Context, path string) (Answer, error) {
 	return a, p.fail("probe", err)
 }
 
+// unanswered is the error of a probe that got no response at all.
+type unanswered struct{ error }
+
 // tells probes the service and returns one response header.
 func (p *Proxy) tells(ctx context.Context, header string) (string, error) {
 	if !p.Asks() {
@@ -52,7 +55,7 @@ func (p *Proxy) tells(ctx context.Context, header string) (string, error) {
 	}
 	a, err := p.ask(ctx, p.gate.Path, "", "")
 	if err != nil {
-		return "", fmt.Errorf("cannot check what is active: %w", bare(err))
+		return "", unanswered{bare(err)}
 	}
 	return fleet.Clean(a.Header.Get(header)), nil
 }

@@ -46,7 +46,9 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 	}
 	m := readMaster(ctx, n.on, n.PID)
 	v.Leaving = len(m.leaving)
-	n.inForce(ctx, v, m)
+	if err := n.inForce(ctx, v, m); err != nil {
+		return nil, err
+	}
 	n.open(ctx, v, m)
 	return v, nil
 }
@@ -68,25 +70,34 @@ func (n *nginx) open(ctx context.Context, v *View, m master) {
 	}
 }
 
-// inForce determines which colour the running workers route to.
-func (n *nginx) inForce(ctx context.Context, v *View, m master) {
+// inForce determines which colour the running workers route to. It fails if nginx does not
+// answer, although its files can be read: a stopped proxy must not leave the colour of the
+// others in doubt, or it would block a rollback.
+func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
+	var told string
+	var err error
+	if n.Tells != "" || m.err != nil {
+		told, err = n.tells(ctx, n.Tells)
+		if silent := (unanswered{}); errors.As(err, &silent) {
+			return silent.error
+		}
+	}
 	if n.Tells != "" {
-		told, err := n.tells(ctx, n.Tells)
 		if err != nil {
 			v.Why = err.Error()
-			return
+			return nil
 		}
 		for _, c := range fleet.Colours {
 			for _, a := range n.Servers(c) {
 				if told == string(c) || len(named(told, a)) > 0 {
 					v.Live, v.LiveName = c, joined(n.Servers(c))
-					return
+					return nil
 				}
 			}
 		}
 		v.LiveName = told
 		v.Why = fmt.Sprintf("the header %s says %q, which matches neither colour", n.Tells, told)
-		return
+		return nil
 	}
 	changed, err := n.on.modified(ctx, n.Include)
 	switch {
@@ -105,6 +116,7 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) {
 	if v.Live == "" && v.Why == "" {
 		v.Why = "the upstream has " + v.KeptName + ", which match neither colour"
 	}
+	return nil
 }
 
 // upstreamServers returns the addresses in an upstream block's server lines.

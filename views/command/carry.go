@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,7 +86,31 @@ func (a *app) carryOut(ctx context.Context, env *actions.Env, j job) error {
 	if err != nil {
 		return err
 	}
-	return out
+	return cmp.Or(out, a.leftBehind(ctx, rec))
+}
+
+// leftBehind returns an error if a run went on without some of its proxies. A script must not
+// take that for success, since their users may still be on the other colour.
+func (a *app) leftBehind(ctx context.Context, rec actions.RunRecord) error {
+	skipped := map[string]bool{}
+	for _, s := range rec.Steps {
+		if s.Target.Kind == fleet.KindProxy && s.Status == actions.Skipped {
+			skipped[s.Target.Key()] = true
+		}
+	}
+	if len(skipped) == 0 {
+		return nil
+	}
+	late := slices.DeleteFunc(a.late(ctx), func(l actions.Late) bool { return !skipped[l.Proxy.Key()] })
+	if len(late) == 0 {
+		return nil
+	}
+	var names []string
+	for _, l := range late {
+		names = append(names, l.Proxy.Name)
+	}
+	return exit(ExitFailed, "the switch to %s is incomplete on %s; once that is fixed, run: %s services settle %s",
+		late[0].Want, strings.Join(names, ", "), a.sameFleet(), late[0].Proxy.Scope)
 }
 
 // suggest prints the follow-up command for a finished run. It never runs that command.

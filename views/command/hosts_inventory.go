@@ -3,11 +3,14 @@ package command
 import (
 	"context"
 	"math"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/poll"
 	"ringside/backends/impact"
@@ -77,11 +80,12 @@ func (a *app) watchInventory(s *screen.System) {
 		var newer *newList
 		if changes := l.Changes(inUse); changes != "" && !l.At.IsZero() {
 			newer = &newList{l, changes}
-			add("changed", "the hosts have changed: r loads them", changes+"; no run may be in progress here")
+			add("changed", "the hosts have changed: r loads them", changes+"; finish your runs first")
 		}
 		a.newer.Store(newer)
 		return out, nil
 	}
+	s.Guards = append(s.Guards, actions.Guard{Name: "inventory", Check: a.outdatedHosts})
 	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))
 	s.Checks = append(s.Checks, screen.Check{Kind: "inventory", Name: a.fleet.HostsFrom.Command[0], Do: func(context.Context) (string, error) {
 		if inUse.Warning != "" {
@@ -103,6 +107,24 @@ func (a *app) watchInventory(s *screen.System) {
 type newList struct {
 	*inventory.List
 	changes string
+}
+
+// outdatedHosts blocks a plan for hosts that the inventory has since changed or dropped. Their
+// old address may belong to another machine now.
+func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) (out []actions.Finding) {
+	newer := a.newer.Load()
+	if newer == nil || p.Undo {
+		return nil
+	}
+	for _, old := range a.listed.Hosts {
+		used := slices.ContainsFunc(p.Targets, func(t fleet.Target) bool {
+			return t.Kind == fleet.KindHost && t.Name == old.Name || t.Kind == fleet.KindUnit && t.Scope == old.Name
+		})
+		if used && !slices.ContainsFunc(newer.Hosts, func(h fleet.Host) bool { return h.Name == old.Name && reflect.DeepEqual(h, old) }) {
+			out = append(out, actions.Finding{Guard: "inventory", Level: actions.Block, Subject: old.Name, Text: "changed or removed in the inventory: press r to load it, then try again"})
+		}
+	}
+	return actions.Fold(out)
 }
 
 // newHosts says how the inventory differs from the fleet, "" if it does not.

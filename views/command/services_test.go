@@ -10,12 +10,14 @@ import (
 )
 
 // newServices is a bench with one service on a production engine.
-func newServices(t *testing.T) *bench {
+func newServices(t *testing.T) *bench { return newServicesBehind(t, 1) }
+
+func newServicesBehind(t *testing.T, proxies int) *bench {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Seed: 1, Releases: map[string]lab.Release{"team/web:2": {}, "team/web:ill": {Ill: true}},
 		Engines: []lab.EngineOptions{{Name: "prod", Site: "tokyo", Environment: "production", PullTakes: 24 * time.Millisecond, Containers: []lab.ContainerSpec{
 			{Name: "web-blue", Image: "team/web:1", Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue", fleet.LabelImage: "team/web:1"}}}}},
-		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"prod"}, Image: "team/web", Health: 30 * time.Millisecond,
+		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"prod"}, Image: "team/web", Proxies: proxies, Health: 30 * time.Millisecond,
 			Gate: fleet.Gate{Times: 2, Within: time.Minute}, Verify: 200 * time.Millisecond, Drain: 100 * time.Millisecond}}})
 	if err != nil {
 		t.Fatal(err)
@@ -107,6 +109,19 @@ func TestReleases(t *testing.T) {
 	}
 	if r := b.run(t, "check"); r.code != ExitFailed || !strings.Contains(r.out, "web/haproxy does not answer") {
 		t.Errorf("check with a dead proxy: %+v", r)
+	}
+}
+
+func TestIncompleteRollbackIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	b := newServicesBehind(t, 2)
+	if r := b.line(t, "deploy web 2 --swap --yes --reason x"); r.code != ExitDone {
+		t.Fatalf("deploy: %+v", r)
+	}
+	b.lab.Proxies("web")[1].Stop()
+	r := b.line(t, "rollback web --yes --reason x")
+	if r.code != ExitFailed || !strings.Contains(r.err, "the switch to blue is incomplete on haproxy-2") || b.lab.Proxies("web")[0].Live("web.example") != "be_web_blue" {
+		t.Errorf("rollback: %+v", r)
 	}
 }
 

@@ -24,6 +24,7 @@ var flags = []struct {
 	{"ldapsearch ldapmodify ldapadd ldapdelete ldapwhoami ldappasswd", "-w", true, true},
 	{"sqlcmd bcp mosquitto_pub mosquitto_sub ipmitool zip unzip", "-P", true, true},
 	{"influx k3s rke2", "-t", true, true},
+	{"swift swift-bench", "-K", true, true},
 	{"gitlab-runner", "-r", true, true},
 	{"snmpget snmpgetnext snmpwalk snmpbulkget snmpbulkwalk snmpset", "-c", true, true},
 }

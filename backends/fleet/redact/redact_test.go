@@ -103,6 +103,7 @@ func TestSecretArguments(t *testing.T) {
 		"samba.sh -u 'aoi;S3' -p":                        "samba.sh -u 'aoi;******** -p",
 		"agent -encrypt pUqJrVyVRj5jsiYEkMS3/abTfyGwyE=": "agent -encrypt ********",
 		"app --node prod-web-frontend-001-Tokyo2 -v":     "app --node prod-web-frontend-001-Tokyo2 -v",
+		"swift -U a:b -K S3 stat":                        "swift -U a:b -K ******** stat",
 		"k3s agent -t S3":                                "k3s agent -t ********",
 		"htpasswd -bn aoi S3":                            "htpasswd -bn aoi ********",
 		"redis-benchmark -a S3":                          "redis-benchmark -a ********",
