@@ -42,7 +42,12 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	steps := slices.Concat(before,
 		[]actions.Step{{Name: "wait for a new disk at /srv/node/" + p.Name, Timeout: waitLimit, Do: w.awaitDisk(env, p, light)}}, between,
 		[]actions.Step{{Name: "wait until it has filled", Timeout: waitLimit, Do: func(ctx context.Context, progress actions.Progress) error {
-			return w.await(ctx, env, p, progress, filled)
+			return w.await(ctx, env, p, progress, func(_ *swift.Overview, d *swift.DeviceView) bool {
+				if mounted(d) {
+					progress.Amount(min(d.Usage.Used, d.Expected), d.Expected, "bytes")
+				}
+				return mounted(d) && d.Data == swift.Up
+			})
 		}}}, after)
 	for i := range steps {
 		s := &steps[i]
@@ -135,9 +140,6 @@ func (w World) await(ctx context.Context, env *actions.Env, p params, progress a
 		if o, d, err := w.look(ctx, env, p.Target.Scope, p.Device); err != nil {
 			state = "cannot check the disk: " + fleet.Reason(err)
 		} else {
-			if mounted(d) {
-				progress.Amount(d.Usage.Used, d.Expected, "bytes")
-			}
 			if met(o, d) {
 				return nil
 			}
@@ -153,8 +155,6 @@ func (w World) await(ctx context.Context, env *actions.Env, p params, progress a
 }
 
 func mounted(d *swift.DeviceView) bool { return d.State == swift.DeviceOK && d.Usage != nil }
-
-func filled(_ *swift.Overview, d *swift.DeviceView) bool { return mounted(d) && d.Data == swift.Up }
 
 // replaced reports whether the disk is new, rather than the old one remounted.
 func (w World) replaced(ctx context.Context, p params, d *swift.DeviceView) bool {
