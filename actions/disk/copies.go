@@ -35,7 +35,7 @@ func blocking(losses []impact.Loss) string {
 // the other copies, and the light is on only while the old disk may be pulled.
 func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, progress actions.Progress) error {
-		lit, warned := lamp != nil && lamp.lit(ctx), false
+		lit, warned, first := lamp != nil && lamp.lit(ctx), false, true
 		return w.await(ctx, env, p, progress, func(o *swift.Overview, d *swift.DeviceView) bool {
 			if mounted(d) && w.replaced(ctx, p, d) {
 				return true
@@ -49,7 +49,10 @@ func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Co
 				progress.Log("DO NOT pull the disk, or keep it if it is out: %s", why)
 			case why == "" && warned:
 				progress.Log("its partitions have other good copies again")
+			case why == "" && first && lit: // the dialog shows only the running step's output
+				lamp.tell(progress)
 			}
+			first = false
 			if warned = why != ""; lamp != nil && lit == warned {
 				lit = !warned
 				_ = lamp.set(lit)(ctx, progress) // it logs its failures

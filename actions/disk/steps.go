@@ -113,6 +113,10 @@ func (l *lamp) lit(ctx context.Context) bool {
 	return lit && err == nil
 }
 
+func (l *lamp) tell(progress actions.Progress) {
+	progress.Log("%s is lit: pull the disk with the serial number %s", l.p.Drive.Slot, l.p.Serial)
+}
+
 // set switches the light. A failure is reported and does not stop the replacement.
 func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
 	c, p := l.c, l.p
@@ -127,7 +131,7 @@ func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
 		case lit != on:
 			progress.Log("the BMC accepted the request but does not show the change; go by the serial number %s", p.Serial)
 		case on:
-			progress.Log("%s is lit: pull the disk with the serial number %s", p.Drive.Slot, p.Serial)
+			l.tell(progress)
 		}
 		return nil
 	}

@@ -76,7 +76,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	}
 	kept, err := j.bmc.SetBoot(ctx, bmc.Boot{Device: bmc.PXE, EFI: !j.profile.Legacy, EFIKnown: true})
 	if err == nil && kept.Device != bmc.PXE {
-		err = errors.New("its BMC accepts the boot device, but does not keep it")
+		err = errors.New("its BMC accepted network boot, but did not save it")
 	}
 	if err == nil {
 		err = j.power(ctx, bmc.TurnOn, bmc.On)

@@ -241,9 +241,9 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 			step = s.aside(step.Target)
 		}
 		if e.Skips != "" {
-			step.Name, step.Final = "continue the install of "+e.Name, "the install goes on from there"
+			step.Name, step.Final = "continue the install of "+e.Name, "a skipped stage is not checked again"
 			plan.Findings = append(plan.Findings, actions.Finding{Guard: "skip", Level: actions.Warn, Subject: e.Name,
-				Text: "its stage \"" + e.Skips + "\" has not passed, and is no longer checked; to give up on the host, set it aside"})
+				Text: "skips the stage \"" + e.Skips + "\", which has not passed; to give up on the host instead, set it aside"})
 		}
 		if names = append(names, e.Name); e.Boot {
 			erased = append(erased, e.Name)

@@ -106,7 +106,7 @@ func TestRetrySkipAside(t *testing.T) {
 			t.Errorf("powering on would look unexpected: %+v", asks)
 		}
 		skip := r.ended(r.start(SkipID, "h3", nil))
-		if said := fmt.Sprint(skip.Findings, skip.Steps[0].Output); !strings.Contains(said, `"tests" has not passed`) || !strings.Contains(said, "[skipped tests]") {
+		if said := fmt.Sprint(skip.Findings, skip.Steps[0].Output); !strings.Contains(said, `"tests", which has not passed`) || !strings.Contains(said, "[skipped tests]") {
 			t.Errorf("the skip says %s", said)
 		}
 		r.wait(r.start(AsideID, "h4", nil))

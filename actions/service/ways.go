@@ -119,14 +119,11 @@ func userHost(s fleet.Service, otherwise string) string {
 	return otherwise
 }
 
-// waysLimit is the timeout for Ways, which delays planning.
-const waysLimit = readLimit
-
 // Ways determines how to reach the idle colour by trying each route on the live one. A route
 // that fails there cannot be used to test the idle colour; blind gives the reason for each
 // such engine or proxy.
 func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind map[string]string) {
-	ctx, cancel := context.WithTimeout(ctx, waysLimit)
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -256,7 +253,7 @@ func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colou
 		return nil // the gate cannot reach it there either
 	}
 	defer door.Close()
-	ctx, cancel := context.WithTimeout(ctx, waysLimit)
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
 	if _, err := traffic.At(door.Dial, at.String())(ctx, s.Gate.Path); err == nil {
 		return fmt.Errorf("another program is already listening on %s: stop it, or give %s a different port", at, c)

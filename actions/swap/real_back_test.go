@@ -24,15 +24,7 @@ func TestRealProxyIsAway(t *testing.T) {
 	}{"killed": {syscall.SIGKILL, "blue"}, "hangs": {syscall.SIGSTOP, "green"}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var real *traffictest.Real
-			_, r := newLabOf(t, shape{}, func(f *fleet.Fleet) {
-				s := &f.Services[0]
-				at := func(c fleet.Colour) string {
-					return s.Ports.On("tokyo-1").Address(c) + " " + s.Ports.On("tokyo-2").Address(c)
-				}
-				real = traffictest.StartProxies(t, at(fleet.Blue), at(fleet.Green), "haproxy", "haproxy2")
-				s.Traffic = []fleet.Traffic{real.Traffic("haproxy"), real.Traffic("haproxy2")}
-			})
+			real, r := behindReal(t, func(*fleet.Traffic) {}, "haproxy", "haproxy2")
 			r.done(t, "service.deploy", argsOf("service.deploy"))
 			pids := processes(t, real.Get("HAPROXY_PID"))
 			for _, pid := range pids {
@@ -88,16 +80,7 @@ func TestRealRollbackPastAStoppedNginx(t *testing.T) {
 	for _, tells := range []string{"X-Upstream", ""} {
 		t.Run("tells "+tells, func(t *testing.T) {
 			t.Parallel()
-			var real *traffictest.Real
-			_, r := newLabOf(t, shape{}, func(f *fleet.Fleet) {
-				s := &f.Services[0]
-				at := func(c fleet.Colour) string {
-					return s.Ports.On("tokyo-1").Address(c) + " " + s.Ports.On("tokyo-2").Address(c)
-				}
-				real = traffictest.StartProxies(t, at(fleet.Blue), at(fleet.Green), "haproxy", "nginx")
-				s.Traffic = []fleet.Traffic{real.Traffic("haproxy"), real.Traffic("nginx")}
-				s.Traffic[1].Nginx.Tells = tells
-			})
+			real, r := behindReal(t, func(nginx *fleet.Traffic) { nginx.Nginx.Tells = tells }, "haproxy", "nginx")
 			r.done(t, "service.deploy", argsOf("service.deploy"))
 			for _, pid := range processes(t, real.Get("NGINX_PID")) {
 				syscall.Kill(pid, syscall.SIGKILL)
@@ -110,6 +93,21 @@ func TestRealRollbackPastAStoppedNginx(t *testing.T) {
 			}
 		})
 	}
+}
+
+// behindReal returns a lab behind two real proxies. change edits the second one's configuration.
+func behindReal(t *testing.T, change func(*fleet.Traffic), first, second string) (real *traffictest.Real, r *rig) {
+	t.Helper()
+	_, r = newLabOf(t, shape{}, func(f *fleet.Fleet) {
+		s := &f.Services[0]
+		at := func(c fleet.Colour) string {
+			return s.Ports.On("tokyo-1").Address(c) + " " + s.Ports.On("tokyo-2").Address(c)
+		}
+		real = traffictest.StartProxies(t, at(fleet.Blue), at(fleet.Green), first, second)
+		s.Traffic = []fleet.Traffic{real.Traffic(first), real.Traffic(second)}
+		change(&s.Traffic[1])
+	})
+	return real, r
 }
 
 // processes returns the PIDs of a master and its workers.

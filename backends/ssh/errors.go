@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"regexp"
 	"strings"
 	"syscall"
 
@@ -49,19 +48,9 @@ func changedKey(name, file string) *reason {
 	if name == "" {
 		r.hint += "ssh HOST says how to remove the old key"
 	} else {
-		r.hint += "run: ssh-keygen -R " + shellWord(name) + " -f " + shellWord(file)
+		r.hint += "run: " + Quote("ssh-keygen", "-R", name, "-f", file)
 	}
 	return r
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
-
-// shellWord quotes a word for the shell, if it needs that.
-func shellWord(word string) string {
-	if plainWord.MatchString(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 func noAnswer(accepted bool) *reason {

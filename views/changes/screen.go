@@ -112,7 +112,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		holds := apply.Situation(s.snap.Fleet, r.book, s.snap.Holds, nil, s.snap.Now).Holds
 		return s.units(r, hosts, apply.RestartID, "no restart is owed, or the units are on hold", func(host string, r change.Record) []string { return holds.Free(host, r.Owed) })
 	case id == keymap.StopStarted:
-		return s.units(r, hosts, apply.StopID, "no held unit was started", func(_ string, r change.Record) []string { return r.Started })
+		return s.units(r, hosts, apply.StopID, "nothing to stop: no unit was started despite a hold", func(_ string, r change.Record) []string { return r.Started })
 	case id == keymap.Copy:
 		return screen.Send(screen.Copy{What: "the diff", Text: s.diff.Text()})
 	case id == keymap.Open && len(r.Groups) > 0:

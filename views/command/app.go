@@ -69,7 +69,7 @@ type app struct {
 	inventory     *inventory.Inventory           // nil without hosts_from
 	listed        *inventory.List                // its hosts that are in the fleet
 	newer         atomic.Pointer[newList]        // a later list that differs, nil for none
-	configured    *fleet.Fleet                   // the fleet without them
+	configured    *fleet.Fleet                   // the fleet without the inventory's hosts
 	inventoryWait inventoryWait                  // set it before the fleet is loaded
 	runner        atomic.Pointer[actions.Runner] // the latest runner; a signal waits for its runs
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringside/actions"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
@@ -96,10 +97,11 @@ func TestReplaceDisk(t *testing.T) {
 		return err == nil && on == lit && strings.Contains(b.line(t, "hold list").out, "replacing disk") == held
 	}
 	// start leaves a cancelled run that was waiting for the disk.
+	var a *app
 	start := func(meanwhile func()) (run string) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
-		a := b.app(new(bytes.Buffer), new(bytes.Buffer), "", "swift", "replace", "sw001/d1", "--every", "50ms", "--yes", "--reason", "broken")
+		a = b.app(new(bytes.Buffer), new(bytes.Buffer), "", "swift", "replace", "sw001/d1", "--every", "50ms", "--yes", "--reason", "broken")
 		go func() { defer close(done); a.root().ExecuteContext(ctx); a.close() }()
 		sshtest.Until(t, "the light and the hold", func() bool { return is(true, true) })
 		meanwhile()
@@ -107,7 +109,20 @@ func TestReplaceDisk(t *testing.T) {
 		<-done
 		return b.objects(t, "runs list", 0)[0]["id"].(string)
 	}
-	b.line(t, "hold list") // creates the ledger
+	b.line(t, "hold list")   // creates the ledger
+	oldDiskWorks := func() { // its contents are no progress
+		var wait actions.StepRecord
+		sshtest.Until(t, "a look at the disk", func() bool {
+			wait = a.runner.Load().Live()[0].Steps[2]
+			return strings.Contains(strings.Join(wait.Output, "\n"), "disk state")
+		})
+		if wait.Total != 0 || !strings.Contains(wait.Output[0], "is lit: pull the disk") {
+			t.Errorf("while it waits: %+v", wait)
+		}
+	}
+	if r := b.line(t, "runs rollback --yes --reason early "+start(oldDiskWorks)); r.code != 0 {
+		t.Fatalf("after a rollback: %+v", r)
+	}
 	b.lab.Swift().Break("sw001", "d1")
 	othersLeave := func() {
 		othersToo(t, b, true)

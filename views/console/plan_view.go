@@ -152,6 +152,9 @@ func (d *planDialog) verdict() string {
 	case len(d.plan.Findings) > 0: // only notes, which could be mistaken for warnings
 		says = t.Good.Paint(t.Glyph.Done + " no warnings")
 	}
+	if d.plan.Confirm.Why == fleet.Count(warnings, "warning") { // says has that already
+		return says
+	}
 	return strings.TrimSpace(d.plan.Confirm.Why + "  " + says)
 }
 

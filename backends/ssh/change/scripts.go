@@ -7,7 +7,6 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -28,36 +27,23 @@ type Run struct {
 	Patterns []string // likewise, but expanded on the host
 }
 
-var plainWord = regexp.MustCompile(`^[\w./=:,@+-]+$`)
-
-// quote makes words safe for a shell.
-func quote(words ...string) string {
-	out := slices.Clone(words)
-	for i, w := range words {
-		if !plainWord.MatchString(w) {
-			out[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(out, " ")
-}
-
 // asRoot wraps a script in sudo if the change asks for that.
 func asRoot(sudo bool, script string) string {
 	if !sudo {
 		return script
 	}
-	return "exec sudo -n -H sh -c " + quote(script) + " sh\n"
+	return "exec sudo -n -H sh -c " + ssh.Quote(script) + " sh\n"
 }
 
 // places returns shell code that sets $files and $out.
 func (r Run) places() string {
-	return fmt.Sprintf("base=$HOME/.ringside/changes/%s\nfiles=$base/%s out=$base/%s\n", r.Change.Name, r.Revision, quote(r.ID+"."+r.Host.Spec().Name))
+	return fmt.Sprintf("base=$HOME/.ringside/changes/%s\nfiles=$base/%s out=$base/%s\n", r.Change.Name, r.Revision, ssh.Quote(r.ID+"."+r.Host.Spec().Name))
 }
 
 // checkMarker repeats Refusal on the host, for whoever runs the commands by hand.
 func (r Run) checkMarker() string {
 	return fmt.Sprintf(`tr -s ' \t' '\n\n' <"${RINGSIDE_ROOT-}%s" | grep -qxF %s || { echo "the marker does not match" >&2; exit 1; }`+"\n",
-		fleet.MarkerFile, quote("environment="+r.Change.Environment))
+		fleet.MarkerFile, ssh.Quote("environment="+r.Change.Environment))
 }
 
 // Refusal returns why a host with this marker must not receive a change, or "" if it may.
@@ -129,14 +115,14 @@ func (r Run) Command() string {
 	if !r.Preview {
 		verb, keep, forget = "apply", sameFile+keepFile, forgetUnchanged
 		for _, path := range r.Keep {
-			keep += "keep " + quote(path) + "\n"
+			keep += "keep " + ssh.Quote(path) + "\n"
 		}
 		for _, pattern := range r.Patterns {
-			keep += "pattern=" + quote(pattern) + `; IFS=; for f in $pattern; do keep "$f"; done; unset IFS` + "\n"
+			keep += "pattern=" + ssh.Quote(pattern) + `; IFS=; for f in $pattern; do keep "$f"; done; unset IFS` + "\n"
 		}
 	}
 	return fmt.Sprintf("# %s %s\n", verb, r.Change.Name) + asRoot(r.Change.Sudo, r.checkMarker()+r.places()+
-		fmt.Sprintf("export RINGSIDE_HOLDS=%s RINGSIDE_ENVIRONMENT=%s\n", quote(strings.Join(held, " ")), quote(r.Change.Environment))+
+		fmt.Sprintf("export RINGSIDE_HOLDS=%s RINGSIDE_ENVIRONMENT=%s\n", ssh.Quote(strings.Join(held, " ")), ssh.Quote(r.Change.Environment))+
 		`[ -d "$files" ] || { echo "the staged files are gone; preview the change again" >&2; exit 1; }
 mkdir "$out" || exit
 `+keep+`cd "$files" || exit
@@ -145,14 +131,14 @@ mkdir "$out" || exit
 
 // ByHand returns a script to run locally that is equivalent to Stage followed by Command.
 func (r Run) ByHand(dir string) string {
-	login := quote(r.Host.Login().Args...)
+	login := ssh.Quote(r.Host.Login().Args...)
 	return fmt.Sprintf("set -e\ntar -czf - --exclude .git --exclude .svn -C %s . | %s %s\n%s sh <<'RINGSIDE'\n%sRINGSIDE\n",
-		quote(dir), login, quote("sh -c "+quote(r.stageScript())), login, r.Command())
+		ssh.Quote(dir), login, ssh.Quote("sh -c "+ssh.Quote(r.stageScript())), login, r.Command())
 }
 
 // needs fails with a clear message if a program is missing.
 func needs(program string) string {
-	return fmt.Sprintf("command -v %s >/dev/null || { echo %s >&2; exit 127; }\n", quote(program), quote(program+" is not installed"))
+	return fmt.Sprintf("command -v %s >/dev/null || { echo %s >&2; exit 127; }\n", ssh.Quote(program), ssh.Quote(program+" is not installed"))
 }
 
 // puppetCommand adds a manifest that turns the held services into no-ops.
@@ -167,12 +153,12 @@ func puppetCommand(r Run) string {
 	if r.Preview {
 		args = append(args, "--noop", "--show_diff", "--reports=none")
 	}
-	return needs(program) + `mkdir "$out/manifests" && cp -RL ` + quote("./"+r.Change.Puppet) + ` "$out/manifests/" || exit
-printf %s ` + quote(holds) + ` >"$out/manifests/zz-ringside-holds.pp" || exit
+	return needs(program) + `mkdir "$out/manifests" && cp -RL ` + ssh.Quote("./"+r.Change.Puppet) + ` "$out/manifests/" || exit
+printf %s ` + ssh.Quote(holds) + ` >"$out/manifests/zz-ringside-holds.pp" || exit
 set --
 [ ! -d modules ] || set -- --modulepath "$files/modules:\$basemodulepath"
 [ ! -f hiera.yaml ] || set -- "$@" --hiera_config "$files/hiera.yaml"
-` + quote(slices.Concat([]string{program, "apply"}, args, r.Change.Args)...) + ` "$@" --lastrunreport "$out/report" --lastrunfile "$out/summary" "$out/manifests"`
+` + ssh.Quote(slices.Concat([]string{program, "apply"}, args, r.Change.Args)...) + ` "$@" --lastrunreport "$out/report" --lastrunfile "$out/summary" "$out/manifests"`
 }
 
 //go:embed callback.py
@@ -191,18 +177,18 @@ func ansibleCommand(r Run) string {
 	if r.Preview {
 		args = append(args, "--check", "--diff")
 	}
-	return needs(program) + "printf %s " + quote(inventory) + ` >"$out/inventory" || exit
+	return needs(program) + "printf %s " + ssh.Quote(inventory) + ` >"$out/inventory" || exit
 cat >"$out/ringside.py" <<'PYTHON' || exit
 ` + callback + `PYTHON
 export LANG="${LANG:-C.UTF-8}" ANSIBLE_NOCOLOR=1 ANSIBLE_CALLBACK_PLUGINS="$out" RINGSIDE_REPORT="$out/report"
-` + quote(append(args, r.Change.Args...)...) + ` -i "$out/inventory" ` + quote("./"+r.Change.Ansible)
+` + ssh.Quote(append(args, r.Change.Args...)...) + ` -i "$out/inventory" ` + ssh.Quote("./"+r.Change.Ansible)
 }
 
 func scriptCommand(r Run) string {
 	if r.Preview {
-		return quote(append([]string{"./" + r.Change.Script, r.Change.DryRun}, r.Change.Args...)...) + ` >"$out/report"`
+		return ssh.Quote(append([]string{"./" + r.Change.Script, r.Change.DryRun}, r.Change.Args...)...) + ` >"$out/report"`
 	}
-	return quote(append([]string{"./" + r.Change.Script}, r.Change.Args...)...)
+	return ssh.Quote(append([]string{"./" + r.Change.Script}, r.Change.Args...)...)
 }
 
 // maxReport limits the size of a report. Puppet writes about 1 KB per resource.
@@ -263,7 +249,7 @@ true >"$out/restored"
 func UnitCommand(u fleet.Unit, verb string, sudo bool) string {
 	command := fmt.Sprintf(`"${RINGSIDE_ROOT-}"/etc/init.d/%s %s`, u.Name, verb)
 	if u.Systemd != "" {
-		command = quote("systemctl", verb, u.Systemd)
+		command = ssh.Quote("systemctl", verb, u.Systemd)
 	}
 	if sudo {
 		return "sudo -n " + command

@@ -1,0 +1,20 @@
+package ssh
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var plainWord = regexp.MustCompile(`^[\w./=:,@+-]+$`)
+
+// Quote makes words safe for a shell.
+func Quote(words ...string) string {
+	out := slices.Clone(words)
+	for i, w := range words {
+		if !plainWord.MatchString(w) {
+			out[i] = "'" + strings.ReplaceAll(w, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(out, " ")
+}
