@@ -51,5 +51,5 @@ func (p *params) secretFindings() []actions.Finding {
 		return nil
 	}
 	return []actions.Finding{{Guard: "secret", Level: actions.Note, Subject: "the command",
-		Text: "seems to contain a password. Ringside does not record it, so a resume cannot start the command on more hosts"}}
+		Text: "seems to contain a password. It is not recorded, so a resume cannot start the command on more hosts"}}
 }
