@@ -174,7 +174,7 @@ func (m *machine) boot(ctx context.Context, fault string) {
 	if fault == "vlan" {
 		ip = fmt.Sprint("10.9.0.", m.n)
 	}
-	dhcp := func(text string) string { return "@S dnsmasq-dhcp[1]: 7 " + text }
+	dhcp := func(text string) string { return fmt.Sprint("@S dnsmasq-dhcp[1]: ", m.n, " ", text) } // a transaction ID of its own
 	get := func(path string, status int) string {
 		return fmt.Sprintf(`%s - - [@H] "GET %s HTTP/1.1" %d 1`, ip, path, status)
 	}
