@@ -26,6 +26,7 @@ type Engine struct {
 	lookStats chan struct{} // the same for the stats poller
 	looked    atomic.Pointer[[]string]
 	latest    atomic.Pointer[Facts] // from the running Watch; nil while unreachable
+	stock     stock
 
 	excess atomic.Pointer[excess]                  // the last limit it exceeded
 	cut    atomic.Pointer[context.CancelCauseFunc] // cancels the running session

@@ -180,6 +180,7 @@ func (w *watcher) gather(ctx context.Context, stream client.EventsResult, cancel
 
 func (w *watcher) note(m events.Message) {
 	id := m.Actor.ID
+	w.stock.changed()
 	w.mu.Lock()
 	switch m.Type {
 	case events.ImageEventType:

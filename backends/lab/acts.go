@@ -229,7 +229,7 @@ func (e *Engine) remove(a *answer, r *http.Request, c *instance) {
 			e.die(c, 137, false)
 		}
 	}
-	e.forget(c)
+	e.forget(c, truthy(r.URL.Query().Get("v")))
 	a.done()
 }
 
@@ -244,8 +244,9 @@ func (e *Engine) whyNotRemoved(c *instance) string {
 	return fmt.Sprintf("cannot remove container %q: container is %s: %sremoving or force remove", "/"+c.name, c.state, first)
 }
 
-// forget removes a container that is not running.
-func (e *Engine) forget(c *instance) {
+// forget removes a container that is not running and, if volumes is set, its anonymous
+// volumes.
+func (e *Engine) forget(c *instance, volumes bool) {
 	if c.state == removing {
 		return // already removed on exit (--rm)
 	}
@@ -255,6 +256,7 @@ func (e *Engine) forget(c *instance) {
 	delete(e.containers, c.id)
 	delete(e.names, c.name)
 	e.order = slices.DeleteFunc(e.order, func(o *instance) bool { return o == c })
+	e.leaveVolumes(c, volumes)
 	e.emit(c, "destroy", nil)
 	c.wake()
 }

@@ -91,6 +91,9 @@ func (e *Engine) adopt(spec *ContainerSpec) *instance {
 		files: maps.Clone(spec.Files), policy: cmp.Or(spec.Policy, "no"), nanoCPUs: int64(spec.CPUs * 1e9), memory: spec.Memory, swap: 2 * spec.Memory,
 	}
 	c.imageID = e.images.add(c.image).id
+	for _, m := range c.volumeMounts() {
+		e.volume(VolumeSpec{Name: m.Name, Age: age})
+	}
 	switch c.state {
 	case running, paused:
 		c.started = now.Add(-up)

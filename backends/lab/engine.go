@@ -40,6 +40,7 @@ type Engine struct {
 	names      map[string]*instance
 	order      []*instance // oldest first
 	images     imageStore
+	volumes    map[string]*storedVolume
 	made       []string // explicitly created networks
 	execs      map[string]*execution
 	events     eventLog

@@ -166,7 +166,7 @@ func (e *Engine) Remove(name string) {
 	if c.up() {
 		e.die(c, 137, false)
 	}
-	e.forget(c)
+	e.forget(c, false)
 }
 
 // SetSpace makes the engine report its free space for images, as some storage drivers do.

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/moby/moby/api/types/container"
-	"github.com/moby/moby/api/types/volume"
 )
 
 // mountOf returns the mount containing file, or nil if it is in the container's writable
@@ -98,38 +97,4 @@ func (e *Engine) changes(a *answer, _ *http.Request, c *instance) {
 		out = append(out, container.FilesystemChange{Kind: kinds[p], Path: p})
 	}
 	a.json(http.StatusOK, out)
-}
-
-// diskUsage reports volume sizes only.
-func (e *Engine) diskUsage(a *answer, _ *http.Request) {
-	volumes := map[string]*volume.Volume{}
-	e.mu.Lock()
-	for _, c := range e.order {
-		for _, m := range c.mountPoints() {
-			if m.Type != "volume" {
-				continue
-			}
-			v := volumes[m.Name]
-			if v == nil {
-				v = &volume.Volume{Name: m.Name, Driver: "local", Scope: "local", Mountpoint: m.Source, UsageData: &volume.UsageData{}}
-				volumes[m.Name] = v
-			}
-			v.UsageData.RefCount++
-		}
-		for file, size := range c.files {
-			if m := c.mountOf(file); m != nil && volumes[m.Name] != nil {
-				volumes[m.Name].UsageData.Size += size
-			}
-		}
-	}
-	e.mu.Unlock()
-	items := []*volume.Volume{}
-	for _, name := range slices.Sorted(maps.Keys(volumes)) {
-		items = append(items, volumes[name])
-	}
-	if a.api < 52 {
-		a.json(http.StatusOK, map[string]any{"LayersSize": 0, "Images": []any{}, "Containers": []any{}, "Volumes": items, "BuildCache": []any{}})
-		return
-	}
-	a.json(http.StatusOK, map[string]any{"VolumeUsage": map[string]any{"TotalCount": len(items), "Items": items}})
 }

@@ -24,6 +24,7 @@ type image struct {
 	repo   string // repository the digest belongs to
 	size   int64
 	made   time.Time
+	layers []imageLayer // nil for the default; see stack
 }
 
 // imageStore holds an engine's images.
@@ -137,6 +138,7 @@ func (e *Engine) listImages(a *answer, r *http.Request) {
 		}
 		out = append(out, apiimage.Summary{
 			ID: img.id, RepoTags: tags, RepoDigests: img.digests(), Created: img.made.Unix(), Size: img.size, SharedSize: -1, Containers: -1,
+			Labels: e.lab.labelsOf(img),
 		})
 	}
 	e.mu.Unlock()
@@ -145,6 +147,10 @@ func (e *Engine) listImages(a *answer, r *http.Request) {
 }
 
 func (e *Engine) inspectImage(a *answer, r *http.Request) {
+	if ref, ok := strings.CutSuffix(r.PathValue("ref"), "/history"); ok {
+		e.imageHistory(a, ref)
+		return
+	}
 	ref, ok := strings.CutSuffix(r.PathValue("ref"), "/json")
 	if !ok {
 		a.fail(http.StatusNotFound, "page not found")
@@ -165,7 +171,7 @@ func (e *Engine) inspectImage(a *answer, r *http.Request) {
 		ID: img.id, RepoTags: e.images.tagsOf(img), RepoDigests: img.digests(), Created: img.made.UTC().Format(time.RFC3339Nano),
 		Architecture: "amd64", Os: "linux", Size: img.size, Config: &dockerspec.DockerOCIImageConfig{ImageConfig: ocispec.ImageConfig{Labels: e.lab.labelsOf(img)}},
 		GraphDriver: &storage.DriverData{Name: "overlay2", Data: map[string]string{}},
-		RootFS:      apiimage.RootFS{Type: "layers", Layers: []string{digestOf("layer", img.id)}},
+		RootFS:      apiimage.RootFS{Type: "layers", Layers: img.diffs()},
 	})
 }
 
@@ -195,6 +201,10 @@ func (e *Engine) removeImage(a *answer, r *http.Request) {
 			a.fail(http.StatusConflict, fmt.Sprintf("conflict: unable to delete %s (cannot be forced) - image is being used by running container %s", img.id[7:19], c.id[:12]))
 			return
 		}
+	}
+	if !byName && !force && len(tags) > 1 {
+		a.fail(http.StatusConflict, fmt.Sprintf("conflict: unable to delete %s (must be forced) - image is referenced in multiple repositories", img.id[7:19]))
+		return
 	}
 	out := []apiimage.DeleteResponse{}
 	for _, t := range tags {

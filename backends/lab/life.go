@@ -58,7 +58,7 @@ func (e *Engine) die(c *instance, code int, oom bool) {
 	e.applyPolicy(c)
 	c.wake()
 	if c.spec.Fleeting && c.state == exited && !c.again {
-		e.forget(c)
+		e.forget(c, true)
 	}
 }
 

@@ -56,6 +56,11 @@ var routes = []route{
 	{"POST /networks/create", (*Engine).createNetwork},
 	{"POST /networks/{id}/connect", (*Engine).connect},
 
+	{"GET /volumes", (*Engine).listVolumes},
+	{"POST /volumes/create", (*Engine).createVolume},
+	{"GET /volumes/{name}", (*Engine).oneVolume},
+	{"DELETE /volumes/{name}", (*Engine).oneVolume},
+
 	{"GET /images/json", (*Engine).listImages},
 	{"POST /images/create", (*Engine).pull},
 	{"GET /images/{ref...}", (*Engine).inspectImage}, // references contain slashes, so the handler strips /json

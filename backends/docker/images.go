@@ -1,0 +1,262 @@
+package docker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/moby/moby/api/types/image"
+	"github.com/moby/moby/client"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+)
+
+// Images is an immutable snapshot of one engine's images, reported by the source
+// "images/NAME".
+type Images struct {
+	Engine fleet.Engine
+	List   []*Image // sorted by name; without the intermediate images of builds
+	Sized  bool     // the sizes of the layers are known
+}
+
+// Image is an image on an engine.
+type Image struct {
+	ID      string   // "sha256:…"
+	Parent  string   // ID of the listed image that it was built on, if the engine built it
+	Tags    []string // "repository:tag"
+	Digests []string // "repository@sha256:…"
+	Labels  map[string]string
+	Created time.Time
+	Size    int64        // bytes, including the layers that it shares
+	Layers  []Layer      // lowest first
+	Rough   bool         // the engine's history does not account for Size
+	Users   []*Container // the containers created from it, in any state
+}
+
+// Name returns the image's first tag or, if it has none, its short ID.
+func (i *Image) Name() string {
+	if len(i.Tags) > 0 {
+		return i.Tags[0]
+	}
+	return fmt.Sprintf("%.12s", strings.TrimPrefix(i.ID, "sha256:"))
+}
+
+// Is reports whether ref names the image: by tag, repository digest, digest, ID or at least
+// 12 digits of the ID. The registry may be left out of a tag.
+func (i *Image) Is(ref string) bool {
+	if _, digest, ok := strings.Cut(ref, "@"); ok {
+		ref = digest
+	}
+	if hex := strings.TrimPrefix(ref, "sha256:"); len(hex) >= 12 && strings.Trim(hex, "0123456789abcdef") == "" {
+		return strings.HasPrefix(i.ID, "sha256:"+hex) || slices.ContainsFunc(i.Digests, func(d string) bool { return strings.Contains(d, "@sha256:"+hex) })
+	}
+	ref = strings.TrimPrefix(strings.TrimPrefix(ref, "docker.io/"), "library/")
+	if _, tag := splitImage(ref); tag == "" {
+		ref += ":latest"
+	}
+	return slices.ContainsFunc(i.Tags, func(tag string) bool { return tag == ref || ShortImage(tag) == ref })
+}
+
+// ShortImage returns an image reference without its registry.
+func ShortImage(ref string) string {
+	if host, rest, ok := strings.Cut(ref, "/"); ok && (strings.ContainsAny(host, ".:") || host == "localhost") {
+		return rest
+	}
+	return ref
+}
+
+const (
+	maxImages  = 20_000
+	imageLanes = 8 // concurrent inspects per engine
+)
+
+// Images reads the engine's images, their layers and the containers that use them. If sized
+// is set, it also reads the size of each layer. Only new images cost a request of their own.
+func (e *Engine) Images(ctx context.Context, sized bool) (*Images, error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	list, err := cl.ImageList(ctx, client.ImageListOptions{All: true})
+	if err != nil {
+		return nil, e.fail("list images", err)
+	}
+	if len(list.Items) > maxImages {
+		return nil, e.fail("list images", &reason{why: fmt.Sprintf("it lists more than %d images", maxImages), hint: "check that it is a Docker engine"})
+	}
+	digests := make(map[string][]string, len(list.Items))
+	for _, s := range list.Items {
+		digests[s.ID] = s.RepoDigests
+	}
+	containers, err := e.readList(ctx, cl, nil, digests)
+	if err != nil {
+		return nil, err
+	}
+	out := &Images{Engine: e.spec, Sized: sized}
+	if out.List, err = e.withLayers(ctx, cl, listed(list.Items, containers), sized); err != nil {
+		return nil, e.fail("inspect images", err)
+	}
+	slices.SortFunc(out.List, func(a, b *Image) int { return strings.Compare(a.Name(), b.Name()) })
+	return out, nil
+}
+
+// listed converts the engine's list. It leaves out the intermediate images of builds, which
+// the engine removes with the last image that is built on them.
+func listed(items []image.Summary, containers []*Container) (out []*Image) {
+	users, parents, hidden := map[string][]*Container{}, map[string]bool{}, map[string]string{}
+	for _, c := range containers {
+		users[c.ImageID] = append(users[c.ImageID], c)
+	}
+	for _, s := range items {
+		parents[s.ParentID] = true
+	}
+	for _, s := range items {
+		img := &Image{ID: fleet.Clean(s.ID), Parent: fleet.Clean(s.ParentID), Tags: imageNames(s.RepoTags), Digests: imageNames(s.RepoDigests),
+			Labels: cleanMap(s.Labels), Created: time.Unix(s.Created, 0), Size: max(0, s.Size), Users: users[s.ID]}
+		if parents[s.ID] && len(img.Tags)+len(img.Digests)+len(img.Users) == 0 {
+			hidden[img.ID] = img.Parent
+		} else {
+			out = append(out, img)
+		}
+	}
+	for _, img := range out {
+		for range len(hidden) { // bounded, in case the engine reports a cycle
+			above, ok := hidden[img.Parent]
+			if !ok {
+				break
+			}
+			img.Parent = above
+		}
+	}
+	return out
+}
+
+// imageNames sanitises and sorts tags or digests, without the placeholder of old engines.
+func imageNames(list []string) []string {
+	out := slices.DeleteFunc(cleanAll(list), func(s string) bool { return strings.HasPrefix(s, "<none>") })
+	slices.Sort(out)
+	return out
+}
+
+// layering is what is remembered about an image ID. An ID's layers never change.
+type layering struct {
+	layers       []Layer
+	sized, rough bool
+}
+
+// withLayers fills in the layers of images and returns those that still exist.
+func (e *Engine) withLayers(ctx context.Context, cl *client.Client, images []*Image, sized bool) ([]*Image, error) {
+	var before map[string]layering
+	if p := e.stock.layers.Load(); p != nil {
+		before = *p
+	}
+	var (
+		mu     sync.Mutex
+		wg     sync.WaitGroup
+		failed error
+		now    = make(map[string]layering, len(images))
+		jobs   = make(chan *Image)
+	)
+	for range imageLanes {
+		wg.Add(1)
+		safe.Go("inspect images of "+e.Name(), func() {
+			defer wg.Done()
+			for img := range jobs {
+				l, ok := before[img.ID]
+				var err error
+				if !ok || sized && !l.sized {
+					l, err = readLayers(ctx, cl, img, sized)
+				}
+				mu.Lock()
+				if err == nil {
+					now[img.ID], img.Layers, img.Rough = l, l.layers, l.rough
+				} else if !IsNotFound(err) {
+					failed = cmp.Or(failed, err)
+				}
+				mu.Unlock()
+			}
+		})
+	}
+	for _, img := range images {
+		jobs <- img
+	}
+	close(jobs)
+	wg.Wait()
+	e.stock.layers.Store(&now) // also after a timeout, so that the next attempt gets further
+	return slices.DeleteFunc(images, func(img *Image) bool { _, ok := now[img.ID]; return !ok }), failed
+}
+
+func readLayers(ctx context.Context, cl *client.Client, img *Image, sized bool) (layering, error) {
+	id, err := imageName(img.ID)
+	if err != nil {
+		return layering{}, err
+	}
+	in, err := cl.ImageInspect(ctx, id)
+	if err != nil {
+		return layering{}, err
+	}
+	l := layering{layers: Stack(cleanAll(in.RootFS.Layers)), sized: sized}
+	if !sized {
+		return l, nil
+	}
+	history, err := cl.ImageHistory(ctx, id)
+	l.rough = weigh(l.layers, history.Items, img.Size)
+	return l, err
+}
+
+// Names returns the tags of an image, by its ID.
+func (e *Engine) Names(ctx context.Context, id string) (tags []string, err error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	if _, err := imageName(id); err != nil {
+		return nil, e.fail("find image", err)
+	}
+	in, err := cl.ImageInspect(ctx, id)
+	return imageNames(in.RepoTags), e.fail("find image "+id, err)
+}
+
+// DropImage removes an image by its ID, with all of its tags. It never uses force, and it
+// removes no tag if a container uses the image. That error satisfies IsConflict.
+func (e *Engine) DropImage(ctx context.Context, id string) error {
+	cl, err := e.open()
+	if err != nil {
+		return err
+	}
+	if _, err := imageName(id); err != nil {
+		return e.fail("remove image", err)
+	}
+	defer e.stock.changed()
+	remove := func(ref string) error {
+		_, err := cl.ImageRemove(ctx, ref, client.ImageRemoveOptions{PruneChildren: true})
+		return err
+	}
+	op := "remove image " + id
+	if err = remove(id); !IsConflict(err) || !says("referenced in")(err) {
+		return e.fail(op, err)
+	}
+	// It has several names. The engine would remove all but the last, even if it is in use.
+	users, listErr := cl.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("ancestor", id)})
+	if listErr != nil || len(users.Items) > 0 {
+		return e.fail(op, cmp.Or(listErr, inUse))
+	}
+	in, err := cl.ImageInspect(ctx, id)
+	if err != nil {
+		return e.fail(op, err)
+	}
+	for _, name := range slices.Concat(imageNames(in.RepoTags), imageNames(in.RepoDigests)) {
+		if _, err := imageName(name); err != nil {
+			return e.fail(op, err)
+		}
+		if err := remove(name); err != nil && !IsNotFound(err) { // a digest goes with the last tag of its repository
+			return e.fail(op, err)
+		}
+	}
+	return nil
+}

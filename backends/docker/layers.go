@@ -1,0 +1,95 @@
+package docker
+
+import (
+	"crypto/sha256"
+	"regexp"
+	"slices"
+
+	"github.com/moby/moby/api/types/image"
+)
+
+// Layer is one layer of an image.
+type Layer struct {
+	Diff  string // digest of its content, as in RootFS.Layers
+	Chain Chain
+	Size  int64 // bytes; 0 unless the images were read with sizes
+}
+
+// Chain identifies a layer together with all layers below it. An engine stores each chain
+// once, and an image is built on another if it contains the chain of that image's top layer.
+type Chain [16]byte
+
+// Stack returns the layers with the given content digests, lowest first.
+func Stack(diffs []string) []Layer {
+	out := make([]Layer, len(diffs))
+	var below Chain
+	for i, d := range diffs {
+		sum := sha256.Sum256(append(below[:], d...))
+		below = Chain(sum[:16])
+		out[i] = Layer{Diff: d, Chain: below}
+	}
+	return out
+}
+
+// StartsWith reports whether base holds the lowest layers of the image.
+func (i *Image) StartsWith(base []Layer) bool {
+	n := len(base)
+	return n > 0 && n <= len(i.Layers) && i.Layers[n-1].Chain == base[n-1].Chain
+}
+
+// emptyLayer is the digest of an empty tar archive.
+const emptyLayer = "sha256:5f70bf18a086007016e948b04aed3b82103a36bea41755b6cddfaf10ace3c6ef"
+
+// setting matches the build instructions that never add a layer.
+var setting = regexp.MustCompile(`^(.*#\(nop\))?\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOSE|HEALTHCHECK|LABEL|MAINTAINER|ONBUILD|SHELL|STOPSIGNAL|USER|VOLUME)\b`)
+
+// weigh fills in the sizes of layers from an image's history, which is newest first. The
+// history does not say which entries are layers. Those with a size are; for the remaining
+// layers, it takes the earliest entries that can add one. Bytes that the history does not
+// explain go to the top layer, and rough reports whether they exceed 2 % of the total.
+func weigh(layers []Layer, history []image.HistoryResponseItem, total int64) (rough bool) {
+	spare := len(layers)
+	for _, h := range history {
+		if h.Size > 0 {
+			spare--
+		}
+	}
+	at, left := 0, total
+	for _, h := range slices.Backward(history) {
+		for h.Size > 0 && spare > 0 && at < len(layers) && layers[at].Diff == emptyLayer {
+			at, spare = at+1, spare-1
+		}
+		switch {
+		case at == len(layers):
+		case h.Size > 0:
+			layers[at].Size = min(h.Size, left)
+			at, left = at+1, left-layers[at].Size
+		case spare > 0 && !setting.MatchString(h.CreatedBy):
+			at, spare = at+1, spare-1
+		}
+	}
+	if len(layers) > 0 {
+		layers[len(layers)-1].Size += left
+	}
+	return left > total/50
+}
+
+// Frees returns the bytes that the engine frees if the images are removed in this order, for
+// each of them. A layer counts once, when its last user is removed.
+func (f *Images) Frees(removed []*Image) []int64 {
+	users := map[Chain]int{}
+	for _, img := range f.List {
+		for _, l := range img.Layers {
+			users[l.Chain]++
+		}
+	}
+	out := make([]int64, len(removed))
+	for i, img := range removed {
+		for _, l := range img.Layers {
+			if users[l.Chain]--; users[l.Chain] == 0 {
+				out[i] += l.Size
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,122 @@
+package docker
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
+
+	"ringside/backends/fleet"
+)
+
+// Volumes is an immutable snapshot of one engine's volumes, reported by the source
+// "volumes/NAME".
+type Volumes struct {
+	Engine fleet.Engine
+	List   []*VolumeUsage // sorted by name
+}
+
+// VolumeUsage is a volume, its size and its users.
+type VolumeUsage struct {
+	Name, Driver string
+	Anonymous    bool // the engine chose its name
+	External     bool // its data is not in the engine's own storage
+	Labels       map[string]string
+	Created      time.Time
+	Size         int64        // bytes; -1 if unknown
+	Users        []*Container // the containers that mount it, in any state
+	Listed       []*Container // Ringside's marker containers that name it in a label
+}
+
+// Volumes reads the engine's volumes. The engine walks all of their files to measure them.
+func (e *Engine) Volumes(ctx context.Context) (*Volumes, error) {
+	sizes, err := e.VolumeSizes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	out, err := e.VolumeUsers(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range out {
+		if n, ok := sizes[v.Name]; ok && !v.External {
+			v.Size = n
+		}
+	}
+	return &Volumes{Engine: e.spec, List: out}, nil
+}
+
+// VolumeUsers reads the named volume, or all volumes if name is "", without sizes.
+func (e *Engine) VolumeUsers(ctx context.Context, name string) (out []*VolumeUsage, err error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	var o client.VolumeListOptions
+	if name != "" {
+		o.Filters = make(client.Filters).Add("name", name) // matches substrings too
+	}
+	list, err := cl.VolumeList(ctx, o)
+	if err != nil {
+		return nil, e.fail("list volumes", err)
+	}
+	byName := map[string]*VolumeUsage{}
+	for _, v := range list.Items {
+		if name == "" || v.Name == name {
+			byName[v.Name] = &VolumeUsage{Name: fleet.Clean(v.Name), Driver: fleet.Clean(v.Driver), Anonymous: hexName.MatchString(v.Name),
+				External: v.Driver != "local" || v.Options["device"] != "", Labels: cleanMap(v.Labels), Created: stamp(v.CreatedAt), Size: -1}
+			out = append(out, byName[v.Name])
+		}
+	}
+	if len(out) == 0 {
+		return nil, nil
+	}
+	containers, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true})
+	if err != nil {
+		return nil, e.fail("list containers", err)
+	}
+	for i := range containers.Items {
+		c := e.container(&containers.Items[i], nil)
+		for _, m := range containers.Items[i].Mounts {
+			if v := byName[m.Name]; v != nil && m.Type == mount.TypeVolume && !slices.Contains(v.Users, c) {
+				v.Users = append(v.Users, c)
+			}
+		}
+		for _, word := range markerWords(c) {
+			if v := byName[word]; v != nil && !slices.Contains(v.Listed, c) {
+				v.Listed = append(v.Listed, c)
+			}
+		}
+	}
+	slices.SortFunc(out, func(a, b *VolumeUsage) int { return strings.Compare(a.Name, b.Name) })
+	return out, nil
+}
+
+// markerWords returns the names in Ringside's labels on a container that was never started.
+func markerWords(c *Container) (out []string) {
+	between := func(r rune) bool { return strings.ContainsRune(` ,;:="[]{}`, r) }
+	for label, value := range c.Labels {
+		if c.State == Created && strings.HasPrefix(label, "ringside.") {
+			out = append(out, strings.FieldsFunc(value, between)...)
+		}
+	}
+	return out
+}
+
+// RemoveVolume removes a volume and its data. If a container mounts it, the error satisfies
+// IsConflict.
+func (e *Engine) RemoveVolume(ctx context.Context, name string) error {
+	cl, err := e.open()
+	if err != nil {
+		return err
+	}
+	if err := e.checkID(name); err != nil {
+		return err
+	}
+	defer e.stock.changed()
+	_, err = cl.VolumeRemove(ctx, name, client.VolumeRemoveOptions{})
+	return e.fail("remove volume "+name, err)
+}

@@ -1,0 +1,166 @@
+package lab
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/moby/moby/api/types/volume"
+)
+
+// VolumeSpec describes a volume. Only Name is required.
+type VolumeSpec struct {
+	Name   string
+	Labels map[string]string
+	Size   int64 // bytes, besides the files of the containers that mount it
+	Age    time.Duration
+}
+
+// storedVolume is a volume on an engine. It outlives the containers that mount it.
+type storedVolume struct {
+	VolumeSpec
+	made time.Time
+}
+
+// AddVolume creates a volume or, if it exists, sets its size.
+func (e *Engine) AddVolume(spec VolumeSpec) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.volume(spec).Size = spec.Size
+}
+
+// volume returns the volume with the spec's name, creating it if necessary.
+func (e *Engine) volume(spec VolumeSpec) *storedVolume {
+	if e.volumes == nil {
+		e.volumes = map[string]*storedVolume{}
+	}
+	if e.volumes[spec.Name] == nil {
+		e.volumes[spec.Name] = &storedVolume{spec, e.now().Add(-spec.Age)}
+	}
+	return e.volumes[spec.Name]
+}
+
+// volumeMounts returns the container's mounts of volumes.
+func (c *instance) volumeMounts() []MountSpec {
+	return slices.DeleteFunc(slices.Clone(c.spec.Mounts), func(m MountSpec) bool { return cmp.Or(m.Type, "volume") != "volume" })
+}
+
+// writtenTo returns the size of the container's files in a volume.
+func (c *instance) writtenTo(name string) (n int64) {
+	for file, size := range c.files {
+		if m := c.mountOf(file); m != nil && m.Name == name {
+			n += size
+		}
+	}
+	return n
+}
+
+// leaveVolumes hands the files of a removed container over to its volumes. If anonymous is
+// set, it removes the anonymous volumes that no other container mounts.
+func (e *Engine) leaveVolumes(c *instance, anonymous bool) {
+	for _, m := range c.volumeMounts() {
+		if v := e.volumes[m.Name]; v != nil {
+			v.Size += c.writtenTo(m.Name)
+		}
+		if anonymous && len(m.Name) == 64 && len(e.mounters(m.Name)) == 0 {
+			delete(e.volumes, m.Name)
+		}
+	}
+}
+
+// mounters returns the containers that mount a volume.
+func (e *Engine) mounters(name string) (out []*instance) {
+	for _, c := range e.order {
+		if slices.ContainsFunc(c.spec.Mounts, func(m MountSpec) bool { return m.Name == name && cmp.Or(m.Type, "volume") == "volume" }) {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+func (v *storedVolume) wire() *volume.Volume {
+	return &volume.Volume{Name: v.Name, Driver: "local", Scope: "local", Mountpoint: "/var/lib/docker/volumes/" + v.Name + "/_data",
+		Labels: maps.Clone(v.Labels), CreatedAt: v.made.UTC().Format(time.RFC3339)}
+}
+
+// volumeList returns the volumes that match the filters, by name.
+func (e *Engine) volumeList(wanted filters, usage bool) []*volume.Volume {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	out := []*volume.Volume{}
+	for _, name := range slices.Sorted(maps.Keys(e.volumes)) {
+		v := e.volumes[name]
+		if !wanted.labels(v.Labels) || !wanted.any("name", func(want string) bool { return strings.Contains(name, want) }) {
+			continue
+		}
+		w := v.wire()
+		if usage {
+			w.UsageData = &volume.UsageData{Size: v.Size}
+			for _, c := range e.mounters(name) {
+				w.UsageData.RefCount++
+				w.UsageData.Size += c.writtenTo(name)
+			}
+		}
+		out = append(out, w)
+	}
+	return out
+}
+
+func (e *Engine) listVolumes(a *answer, r *http.Request) {
+	wanted, err := parseFilters(r.URL.Query().Get("filters"))
+	if err != nil {
+		a.fail(http.StatusBadRequest, err.Error())
+		return
+	}
+	a.json(http.StatusOK, map[string]any{"Volumes": e.volumeList(wanted, false), "Warnings": nil})
+}
+
+// createVolume returns the existing volume if the name is taken, as Docker does.
+func (e *Engine) createVolume(a *answer, r *http.Request) {
+	var req volume.CreateRequest
+	if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
+		a.fail(http.StatusBadRequest, "invalid JSON: "+err.Error())
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if req.Name == "" {
+		e.serial++
+		req.Name = digestOf("volume", strconv.Itoa(e.serial))[7:]
+	}
+	a.json(http.StatusCreated, e.volume(VolumeSpec{Name: req.Name, Labels: req.Labels}).wire())
+}
+
+// oneVolume inspects or removes a volume.
+func (e *Engine) oneVolume(a *answer, r *http.Request) {
+	name := r.PathValue("name")
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	switch v, users := e.volumes[name], e.mounters(name); {
+	case v == nil:
+		a.fail(http.StatusNotFound, "get "+name+": no such volume")
+	case r.Method == http.MethodGet:
+		a.json(http.StatusOK, v.wire())
+	case len(users) > 0:
+		a.fail(http.StatusConflict, fmt.Sprintf("remove %s: volume is in use - [%s]", name, users[0].id))
+	default:
+		delete(e.volumes, name)
+		a.done()
+	}
+}
+
+// diskUsage reports volume sizes only.
+func (e *Engine) diskUsage(a *answer, _ *http.Request) {
+	items := e.volumeList(nil, true)
+	if a.api < 52 {
+		a.json(http.StatusOK, map[string]any{"LayersSize": 0, "Images": []any{}, "Containers": []any{}, "Volumes": items, "BuildCache": []any{}})
+		return
+	}
+	a.json(http.StatusOK, map[string]any{"VolumeUsage": map[string]any{"TotalCount": len(items), "Items": items}})
+}
