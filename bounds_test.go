@@ -31,6 +31,7 @@ var unbounded = map[string]struct {
 	"fleet.WriteNew": {"app.writeNew, which heeds --read-only", []string{"views/command/app.go"}},
 	"fleet.WriteOwn": {"app.writeNew, which heeds --read-only", []string{
 		"backends/inventory/inventory.go",                  // the last good list
+		"backends/cloud/book.go",                           // the last list of instances, and their hours
 		"backends/install/book.go",                         // how far each install is
 		"backends/install/serve/http.go",                   // which boot has had its secrets
 		"backends/ssh/change/book.go",                      // what each host last said about a change

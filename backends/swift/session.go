@@ -4,19 +4,17 @@ import (
 	"context"
 	"net/http"
 	"os"
-	"regexp"
 	"sync"
 
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack"
-	"github.com/gophercloud/gophercloud/v2/openstack/config/clouds"
 	"github.com/gophercloud/gophercloud/v2/openstack/objectstorage/v1/containers"
 	"github.com/gophercloud/gophercloud/v2/openstack/objectstorage/v1/swauth"
 	"github.com/gophercloud/gophercloud/v2/pagination"
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
-	"ringside/backends/fleet/hush"
+	"ringside/backends/fleet/cloudsyaml"
 )
 
 // A session is an API login. Its token is reused until the cluster rejects it.
@@ -85,21 +83,11 @@ func (s *session) tempauth(ctx context.Context) (*gophercloud.ServiceClient, err
 	return swauth.NewObjectStorageV1(ctx, pc, swauth.AuthOpts{User: cred.Username, Key: key})
 }
 
-// quoted matches the values that the YAML parser quotes in its errors.
-var quoted = regexp.MustCompile("`[^`]*`|'[^']*'")
-
 // keystone logs in with the settings in clouds.yaml.
 func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, error) {
-	files, err := cloudFiles(os.Getenv)
+	auth, endpoint, tls, err := cloudsyaml.Read(s.cluster.spec.Auth.Cloud, "", os.Getenv)
 	if err != nil {
-		return nil, &reason{NoSecret, err.Error(), ""}
-	}
-	auth, endpoint, tls, err := clouds.Parse(append(files, clouds.WithCloudName(s.cluster.spec.Auth.Cloud))...)
-	if err != nil {
-		return nil, &reason{NoSecret, "clouds.yaml: " + fleet.Clean(quoted.ReplaceAllString(err.Error(), "a value")), "see https://docs.openstack.org/python-openstackclient for its format"}
-	}
-	for _, secret := range []string{auth.Password, auth.Passcode, auth.ApplicationCredentialSecret} {
-		hush.Login(auth.Username, secret)
+		return nil, &reason{NoSecret, err.Error(), "see https://docs.openstack.org/python-openstackclient for its format and places"}
 	}
 	s.client = newClient(tls, listing)
 	s.unverified = ""

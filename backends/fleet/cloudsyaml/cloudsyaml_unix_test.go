@@ -1,6 +1,6 @@
 //go:build unix
 
-package swift
+package cloudsyaml
 
 import (
 	"encoding/pem"
@@ -36,7 +36,7 @@ func TestStrangersClouds(t *testing.T) {
 		if name != "" {
 			write(name, "https://stranger.example/", 0o666)
 		}
-		options, err := cloudFiles(getenv)
+		options, err := cloudFiles("", getenv)
 		if name != "" {
 			if err == nil || !strings.Contains(err.Error(), name+" was not read") {
 				t.Errorf("%s: %v", name, err)

@@ -1,31 +1,56 @@
-package swift
+// Package cloudsyaml reads the OpenStack logins in clouds.yaml.
+package cloudsyaml
 
 import (
 	"bytes"
+	"cmp"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml"
+	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack/config/clouds"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/hush"
 )
+
+// quoted matches the values that the YAML parser quotes in its errors.
+var quoted = regexp.MustCompile("`[^`]*`|'[^']*'")
+
+// Read returns the settings of the named cloud and registers its secrets for masking. If
+// file is "", it looks in the usual places. Errors never quote the file's content.
+func Read(name, file string, getenv func(string) string) (auth gophercloud.AuthOptions, endpoint gophercloud.EndpointOpts, t *tls.Config, err error) {
+	files, err := cloudFiles(file, getenv)
+	if err != nil {
+		return auth, endpoint, nil, err
+	}
+	if auth, endpoint, t, err = clouds.Parse(append(files, clouds.WithCloudName(name))...); err != nil {
+		return auth, endpoint, nil, errors.New("clouds.yaml: " + fleet.Clean(quoted.ReplaceAllString(err.Error(), "a value")))
+	}
+	for _, secret := range []string{auth.Password, auth.Passcode, auth.ApplicationCredentialSecret} {
+		hush.Login(auth.Username, secret)
+	}
+	return auth, endpoint, t, nil
+}
 
 // cloudFiles reads clouds.yaml and its companion files from the locations OpenStack's client
 // uses. They determine where credentials are sent, so untrusted files are rejected and the
 // library is never left to open any itself.
-func cloudFiles(getenv func(string) string) ([]clouds.ParseOption, error) {
+func cloudFiles(file string, getenv func(string) string) ([]clouds.ParseOption, error) {
 	places := func(name string) []string {
 		own := filepath.Dir(filepath.Dir(fleet.UserFile(getenv)))
 		return []string{name, filepath.Join(own, "openstack", name), "/etc/openstack/" + name}
 	}
 	main := places("clouds.yaml")
-	if named := getenv("OS_CLIENT_CONFIG_FILE"); named != "" {
+	if named := cmp.Or(file, getenv("OS_CLIENT_CONFIG_FILE")); named != "" {
 		main = []string{named}
 	}
 	path, text, err := firstOwn(main)

@@ -1,0 +1,155 @@
+package cloud
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
+
+const (
+	keptFor  = 400 * 24 * time.Hour // how long a deleted instance stays in the book
+	mostBook = 256 << 20
+)
+
+// Span is a period during which an instance ran.
+type Span struct {
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+}
+
+// book is what Ringside has seen of a cloud: the last list, who owned the instances that are
+// gone, and when each one ran. Several processes may share its file. Each reads it before
+// it writes, and the next list repairs what a lost update missed.
+type book struct {
+	path string // "" keeps it in memory
+	mu   sync.Mutex
+	kept pages
+}
+
+type pages struct {
+	At        time.Time        `json:"at"`
+	Instances map[string]*page `json:"instances"`
+}
+
+type page struct {
+	Instance
+	Seen time.Time `json:"seen"`
+	Boot string    `json:"boot,omitempty"`
+	Ran  []Span    `json:"ran,omitempty"`
+}
+
+func newBook(dir string, c fleet.Cloud) *book {
+	if dir == "" {
+		return &book{}
+	}
+	// Two configuration files may use the same name for different clouds.
+	sum := sha256.Sum256([]byte(strings.Join([]string{c.OpenStack, c.AWS, c.Libvirt, c.Region, c.File, c.Endpoint, c.Host, c.Socket}, "\x00")))
+	return &book{path: filepath.Join(dir, "clouds", fmt.Sprintf("%s-%x.json", c.Name, sum[:4]))}
+}
+
+// load takes the file's content if it is newer. The caller holds mu.
+func (b *book) load() {
+	if b.kept.Instances == nil {
+		b.kept.Instances = map[string]*page{}
+	}
+	f, err := fleet.OpenOwn(b.path)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	var read pages
+	if text, err := bound.All(f, mostBook); err == nil && json.Unmarshal(text, &read) == nil && read.Instances != nil && read.At.After(b.kept.At) {
+		maps.DeleteFunc(read.Instances, func(_ string, p *page) bool { return p == nil })
+		b.kept = read
+	}
+}
+
+// note adds a list that was read at the given time.
+func (b *book) note(list []Instance, at time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.load()
+	for _, in := range list {
+		p := b.kept.Instances[in.ID]
+		if p == nil {
+			p = &page{}
+			b.kept.Instances[in.ID] = p
+		}
+		ran := in.ran
+		if in.State == Running {
+			ran.To = at
+		}
+		if ran.From.IsZero() && in.State == Running {
+			if ran.From = at; p.State == Running && p.Boot == in.boot { // it has not been started again
+				ran.From = p.Seen
+			}
+		}
+		if !ran.From.IsZero() && ran.To.After(ran.From) {
+			p.Ran = union(append(p.Ran, ran))
+		}
+		if in.State != Deleted || p.ID == "" { // a deleted instance may have lost its tags
+			p.Instance = in
+		}
+		p.State, p.Seen, p.Boot = in.State, at, in.boot
+	}
+	for id, p := range b.kept.Instances {
+		if !p.Seen.Equal(at) {
+			p.State, p.Parts, p.Tags = Deleted, nil, nil
+		}
+		if at.Sub(p.Seen) > keptFor {
+			delete(b.kept.Instances, id)
+		}
+	}
+	b.kept.At = at
+	if b.path == "" {
+		return
+	}
+	if text, err := json.Marshal(b.kept); err == nil {
+		_ = fleet.WriteOwn(b.path, text) // the list is still valid if it cannot be saved
+	}
+}
+
+// all returns every page, sorted by name, and the time of the last list.
+func (b *book) all() (out []page, at time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.load()
+	for _, p := range b.kept.Instances {
+		out = append(out, page{p.Instance, p.Seen, p.Boot, slices.Clone(p.Ran)})
+	}
+	slices.SortFunc(out, func(a, b page) int { return strings.Compare(a.Name+" "+a.ID, b.Name+" "+b.ID) })
+	return out, b.kept.At
+}
+
+// last returns the last list and its time, which is zero if there is none.
+func (b *book) last() (list []Instance, at time.Time) {
+	all, at := b.all()
+	for _, p := range all {
+		if p.State != Deleted {
+			list = append(list, p.Instance)
+		}
+	}
+	return list, at
+}
+
+// union sorts spans and joins those that overlap.
+func union(spans []Span) (out []Span) {
+	slices.SortFunc(spans, func(a, b Span) int { return a.From.Compare(b.From) })
+	for _, s := range spans {
+		if n := len(out) - 1; n < 0 || s.From.After(out[n].To) {
+			out = append(out, s)
+		} else if s.To.After(out[n].To) {
+			out[n].To = s.To
+		}
+	}
+	return out
+}

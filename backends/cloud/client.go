@@ -1,0 +1,300 @@
+package cloud
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/redact"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/fleet/safe"
+)
+
+const (
+	callLimit     = 45 * time.Second
+	mostInstances = 50_000
+	mostLog       = 64 << 10
+	// requestedFor is how long an instance is shown as on its way to a state that this
+	// process requested. A guest may ignore a request to shut down.
+	requestedFor = 10 * time.Minute
+)
+
+// Client is one cloud. It is safe for concurrent use, and its errors are *fleet.Error.
+type Client struct {
+	Spec fleet.Cloud
+	Kind string // "openstack", "ec2" or "kvm"
+
+	driver  driver
+	book    *book
+	refresh func() // asks the source for a new list
+
+	mu        sync.Mutex
+	requested map[string]request // by instance ID
+}
+
+type request struct {
+	state State
+	at    time.Time
+}
+
+// call runs f with a deadline and explains its error.
+func (c *Client) call(ctx context.Context, op string, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, callLimit)
+	defer cancel()
+	return c.fail(op, f(ctx))
+}
+
+func (c *Client) fail(op string, err error) error {
+	if err == nil {
+		return nil
+	}
+	r := explain(err)
+	return &fleet.Error{Where: "cloud " + c.Spec.Name, Op: op, Trouble: r.trouble, Why: clean(redact.Text(r.why)), Hint: r.hint, Err: err}
+}
+
+// List returns the instances that exist, sorted by name.
+func (c *Client) List(ctx context.Context) (list []Instance, err error) {
+	began := time.Now()
+	if err = c.call(ctx, "list instances", func(ctx context.Context) error {
+		list, err = c.driver.list(ctx, "")
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	for i := range list {
+		c.finish(&list[i])
+	}
+	slices.SortFunc(list, func(a, b Instance) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	c.book.note(list, began)
+	return slices.DeleteFunc(list, func(in Instance) bool { return in.State == Deleted }), nil
+}
+
+// Get returns one instance. If it does not exist, its state is Deleted.
+func (c *Client) Get(ctx context.Context, id string) (in Instance, err error) {
+	err = c.call(ctx, "read the instance", func(ctx context.Context) error {
+		if in, err = c.driver.get(ctx, id); is(err, NotFound) {
+			in, err = Instance{ID: id, State: Deleted}, nil
+		}
+		return err
+	})
+	if err != nil {
+		return Instance{}, err
+	}
+	if c.finish(&in) {
+		c.refresh()
+	}
+	return in, nil
+}
+
+// Create creates and starts an instance, unless an earlier call with the same name and
+// token did, and returns its ID. It fails if another instance has that name. EC2 may take a
+// few seconds to show a new instance, so Get can report it as Deleted at first.
+func (c *Client) Create(ctx context.Context, r Request) (id string, err error) {
+	defer c.refresh()
+	r.Tags = maps.Collect(maps.All(r.Tags))
+	if r.Token != "" {
+		r.Tags[tagToken] = r.Token
+	}
+	err = c.call(ctx, "create "+r.Name, func(ctx context.Context) error {
+		same, err := c.driver.list(ctx, r.Name)
+		if err != nil {
+			return err
+		}
+		same = slices.DeleteFunc(same, func(in Instance) bool { return in.Name != r.Name || in.State == Deleted })
+		i := slices.IndexFunc(same, func(in Instance) bool { return in.Tags[tagToken] == r.Token })
+		switch {
+		case i >= 0:
+			id = same[i].ID
+			if c.Kind == KVM && same[i].State == Stopped { // libvirt defines and starts in two calls
+				return c.driver.do(ctx, Start, id)
+			}
+		case len(same) > 0:
+			return &reason{Conflict, "another instance has this name", "choose a different name"}
+		default:
+			id, err = c.driver.create(ctx, r)
+		}
+		return err
+	})
+	return clean(id), err
+}
+
+// Tag sets tags and leaves the others alone. An empty value removes the tag.
+func (c *Client) Tag(ctx context.Context, id string, tags map[string]string) error {
+	defer c.refresh()
+	return c.call(ctx, "set tags", func(ctx context.Context) error { return c.driver.tag(ctx, id, tags) })
+}
+
+// Do asks for an instance to be started, stopped, rebooted or deleted. It succeeds if the
+// instance is in that state already, or on its way there.
+func (c *Client) Do(ctx context.Context, v Verb, id string) error {
+	defer c.refresh()
+	err := c.call(ctx, string(v), func(ctx context.Context) error {
+		err := c.driver.do(ctx, v, id)
+		if is(err, Conflict) && v != Reboot {
+			if in, e := c.driver.get(ctx, id); e == nil && cmp.Or(in.Requested, in.State) == v.Goal() {
+				return nil
+			}
+		}
+		if is(err, NotFound) && v == Delete {
+			return nil
+		}
+		return err
+	})
+	if err == nil && v != Reboot {
+		c.mu.Lock()
+		c.requested[id] = request{v.Goal(), time.Now()}
+		c.mu.Unlock()
+	}
+	return err
+}
+
+// Allowed asks whether Do would be permitted, and changes nothing. Only EC2 can be asked;
+// for the others it returns nil.
+func (c *Client) Allowed(ctx context.Context, v Verb, ids ...string) error {
+	e, ok := c.driver.(*ec2)
+	if !ok {
+		return nil
+	}
+	return c.call(ctx, string(v), func(ctx context.Context) error { return e.dryRun(ctx, v, ids) })
+}
+
+// ConsoleLog returns the end of what the instance wrote to its serial console.
+func (c *Client) ConsoleLog(ctx context.Context, id string) (text string, err error) {
+	err = c.call(ctx, "read the console log", func(ctx context.Context) error {
+		text, err = c.driver.consoleLog(ctx, id)
+		return err
+	})
+	text = strings.ReplaceAll(text[max(0, len(text)-mostLog):], "\r\n", "\n")
+	return redact.Text(fleet.CleanLines(text)), err
+}
+
+// History returns the cloud's own list of actions on an instance, newest first.
+func (c *Client) History(ctx context.Context, id string) (events []Event, err error) {
+	err = c.call(ctx, "list actions", func(ctx context.Context) error {
+		events, err = c.driver.history(ctx, id)
+		return err
+	})
+	for i, e := range events {
+		events[i] = Event{e.At, clean(e.Action), clean(e.By), clean(e.Error)}
+	}
+	return events, err
+}
+
+// Target returns an instance as the object of an action.
+func (c *Client) Target(in Instance) fleet.Target {
+	return fleet.Target{Kind: fleet.KindInstance, Scope: c.Spec.Name, ID: in.ID, Name: in.Name, Site: c.Spec.Site, Environment: c.Spec.Environment}
+}
+
+// OwnerTag returns the name of the tag that people set to claim an instance.
+func (c *Client) OwnerTag() string { return cmp.Or(c.Spec.OwnerTag, "owner") }
+
+// finish cleans what a driver has read and derives the rest. It reports whether the instance
+// has just reached a state that this process requested.
+func (c *Client) finish(in *Instance) (arrived bool) {
+	for _, s := range []*string{&in.ID, &in.Name, &in.Fault, &in.Size, &in.Zone, &in.Project} {
+		*s = clean(*s)
+	}
+	in.Name, in.Requested = cmp.Or(in.Name, in.ID), State(clean(string(in.Requested)))
+	for i := range in.Parts {
+		p := &in.Parts[i]
+		if p.Name = clean(p.Name); p.Kind == "address" {
+			in.Addresses = append(in.Addresses, p.Name)
+		}
+	}
+	tags, folded := map[string]string{}, map[string]string{}
+	for _, k := range slices.Sorted(maps.Keys(in.Tags)) {
+		if v := clean(redact.Value(k, in.Tags[k], false)); k != tagToken {
+			tags[clean(k)], folded[strings.ToLower(k)] = v, strings.TrimSpace(v)
+		}
+	}
+	in.Tags = tags
+	in.Owner = cmp.Or(folded[TagOwner], folded[strings.ToLower(c.OwnerTag())])
+	in.Project = cmp.Or(folded[TagProject], in.Project, c.Spec.Name)
+	in.Until, _ = ParseUntil(folded[TagUntil])
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	r, asked := c.requested[in.ID]
+	if arrived = asked && r.state == in.State; arrived || time.Since(r.at) > requestedFor || in.State == Failed {
+		delete(c.requested, in.ID)
+	} else if in.Requested == "" {
+		in.Requested = r.state
+	}
+	return arrived
+}
+
+// ParseUntil parses the value of TagUntil. A date without a time includes that whole day, in
+// UTC.
+func ParseUntil(text string) (time.Time, error) {
+	if t, err := time.Parse(time.DateOnly, text); err == nil {
+		return t.Add(24*time.Hour - time.Second), nil
+	}
+	return time.Parse(time.RFC3339, text)
+}
+
+// clean makes one line of a cloud's text safe to display.
+func clean(s string) string { return fleet.Clean(s[:min(len(s), 1024)]) }
+
+// newHTTP returns a client for a cloud's API. A page of 1,000 instances takes up to 10 MB.
+func newHTTP(t *tls.Config) *http.Client {
+	return &http.Client{
+		Transport: bound.NewTransport(&http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: t, TLSHandshakeTimeout: 10 * time.Second,
+			MaxIdleConnsPerHost: atOnce, IdleConnTimeout: 90 * time.Second}, bound.Rule{Most: 32 << 20, Within: callLimit}.Always),
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
+
+// patiently repeats a request, with growing pauses, while the cloud throttles it.
+func patiently(ctx context.Context, send func() error) error {
+	back := retry.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	for tries := 1; ; tries++ {
+		if err := send(); !is(err, Throttled) || tries == 8 || !back.Wait(ctx) {
+			return err
+		}
+	}
+}
+
+// atOnce is how many requests one cloud gets at a time.
+const atOnce = 8
+
+// each calls f for 0 to n-1, a few at a time. It stops at the first error.
+func each(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	var wg sync.WaitGroup
+	slots := make(chan struct{}, atOnce)
+	for i := 0; i < n && ctx.Err() == nil; i++ {
+		slots <- struct{}{}
+		wg.Add(1)
+		safe.Go("cloud request", func() {
+			defer func() { <-slots; wg.Done() }()
+			if err := f(ctx, i); err != nil {
+				cancel(err)
+			}
+		})
+	}
+	wg.Wait()
+	return context.Cause(ctx)
+}
+
+// gate is a mutex whose waiters give up when their context ends.
+type gate chan struct{}
+
+func (g gate) enter(ctx context.Context) error {
+	select {
+	case g <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (g gate) leave() { <-g }

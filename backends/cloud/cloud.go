@@ -1,0 +1,114 @@
+// Package cloud reads and controls the virtual machines of OpenStack, EC2 and KVM through
+// one type, Client.
+//
+// A call that changes something returns when the cloud has accepted it. The change is done
+// only when Get shows it.
+package cloud
+
+import (
+	"context"
+	"time"
+)
+
+// State is what an instance is doing, in the same words for every kind of cloud.
+type State string
+
+// States.
+const (
+	Pending State = "pending" // being created or started
+	Running State = "running"
+	Stopped State = "stopped"
+	Paused  State = "paused"
+	Failed  State = "error"
+	Deleted State = "deleted"
+	Unknown State = "unknown"
+
+	Rebooted State = "rebooted" // only ever requested
+)
+
+// Verb is a change of an instance's state.
+type Verb string
+
+// Verbs.
+const (
+	Start  Verb = "start"
+	Stop   Verb = "stop"
+	Reboot Verb = "reboot"
+	Delete Verb = "delete"
+)
+
+// Goal returns the state that the verb requests.
+func (v Verb) Goal() State {
+	return map[Verb]State{Start: Running, Stop: Stopped, Reboot: Rebooted, Delete: Deleted}[v]
+}
+
+// Tags that Ringside understands.
+const (
+	TagOwner   = "ringside.owner" // takes precedence over the cloud's owner tag
+	TagUntil   = "ringside.until" // the end date: 2026-12-31, or RFC 3339
+	TagProject = "project"
+	tagToken   = "ringside.token" // Request.Token
+)
+
+// Instance is a virtual machine. Its text is safe to display.
+type Instance struct {
+	ID        string            `json:"id"`
+	Name      string            `json:"name"`
+	State     State             `json:"state"`
+	Requested State             `json:"requested,omitempty"` // the state it is on its way to; "" if none
+	Fault     string            `json:"fault,omitempty"`     // the cloud's reason for Failed
+	Size      string            `json:"size"`
+	Zone      string            `json:"zone,omitempty"`
+	Project   string            `json:"project,omitempty"`
+	Addresses []string          `json:"addresses,omitempty"`
+	Tags      map[string]string `json:"tags,omitempty"`
+	Owner     string            `json:"owner,omitempty"`
+	Until     time.Time         `json:"until,omitzero"`
+	Created   time.Time         `json:"created,omitzero"` // libvirt knows it only for what Ringside created
+	Parts     []Part            `json:"parts,omitempty"`
+
+	ran  Span   // its latest period of running, if the cloud's list has it; To is zero while it runs
+	boot string // changes with every start, if the cloud has such a value
+}
+
+// Part is a volume or an address of an instance.
+type Part struct {
+	Kind string `json:"kind"` // "volume" or "address"
+	Name string `json:"name"`
+	Kept bool   `json:"kept"` // it outlives the instance
+}
+
+// Request describes a new instance.
+type Request struct {
+	Name     string
+	Image    string // OpenStack: a name or ID. EC2: an AMI ID. KVM: POOL/VOLUME, a qcow2 image
+	Size     string // OpenStack: a flavor. EC2: an instance type. KVM: processors and memory, as in 2c-4g
+	Network  string // OpenStack: a name, an ID or "none". EC2: a subnet ID. KVM: a network. "" is the default
+	UserData string // for cloud-init
+	Tags     map[string]string
+
+	// Token identifies the request, such as by the ID of a run. An instance with the same
+	// name and token counts as the result, so Create is safe to repeat.
+	Token string
+}
+
+// Event is an entry in the cloud's own list of actions on an instance.
+type Event struct {
+	At     time.Time `json:"at"`
+	Action string    `json:"action"`
+	By     string    `json:"by,omitempty"`
+	Error  string    `json:"error,omitempty"`
+}
+
+// driver is one kind of cloud. Client adds deadlines, cleans the text and explains errors.
+type driver interface {
+	// list returns all instances. If name is set, it may leave out those with other names.
+	list(ctx context.Context, name string) ([]Instance, error)
+	get(ctx context.Context, id string) (Instance, error)
+	create(ctx context.Context, r Request) (id string, err error)
+	tag(ctx context.Context, id string, tags map[string]string) error
+	do(ctx context.Context, v Verb, id string) error
+	consoleLog(ctx context.Context, id string) (string, error)
+	history(ctx context.Context, id string) ([]Event, error)
+	close()
+}

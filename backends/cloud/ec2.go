@@ -1,0 +1,216 @@
+package cloud
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// ec2Instance is an instance as EC2 describes it.
+type ec2Instance struct {
+	ID       string    `xml:"instanceId"`
+	State    string    `xml:"instanceState>name"`
+	Type     string    `xml:"instanceType"`
+	Zone     string    `xml:"placement>availabilityZone"`
+	Launched time.Time `xml:"launchTime"` // its latest start
+	Reason   string    `xml:"reason"`     // "User initiated (2026-11-03 10:00:00 GMT)"
+	Cause    string    `xml:"stateReason>message"`
+	Tags     []struct {
+		Key   string `xml:"key"`
+		Value string `xml:"value"`
+	} `xml:"tagSet>item"`
+	Volumes []struct {
+		ID      string `xml:"ebs>volumeId"`
+		Deleted bool   `xml:"ebs>deleteOnTermination"`
+	} `xml:"blockDeviceMapping>item"`
+	Interfaces []struct {
+		Private  string    `xml:"privateIpAddress"`
+		Public   string    `xml:"association>publicIp"`
+		Owner    string    `xml:"association>ipOwnerId"` // "amazon" unless it is an Elastic IP
+		IPv6     []string  `xml:"ipv6AddressesSet>item>ipv6Address"`
+		Attached time.Time `xml:"attachment>attachTime"`
+		Deleted  bool      `xml:"attachment>deleteOnTermination"`
+	} `xml:"networkInterfaceSet>item"`
+}
+
+// ec2States maps EC2's states to the state seen and the state requested.
+var ec2States = map[string][2]State{"pending": {Pending, Running}, "running": {Running}, "stopping": {Running, Stopped},
+	"stopped": {Stopped}, "shutting-down": {Running, Deleted}, "terminated": {Deleted}}
+
+var reasonTime = regexp.MustCompile(`\((\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) (?:GMT|UTC)\)`)
+
+func (x ec2Instance) instance(project string) Instance {
+	states := ec2States[x.State]
+	in := Instance{ID: x.ID, State: cmp.Or(states[0], Unknown), Requested: states[1], Size: x.Type, Zone: x.Zone, Project: project,
+		Created: x.Launched, Tags: map[string]string{}, ran: Span{From: x.Launched}}
+	if m := reasonTime.FindStringSubmatch(x.Reason); m != nil {
+		in.ran.To, _ = time.Parse(time.DateTime, m[1])
+	}
+	if strings.HasPrefix(x.Cause, "Server.") { // Amazon stopped it, or could not start it
+		in.Fault = x.Cause
+	}
+	for _, t := range x.Tags {
+		in.Tags[t.Key] = t.Value
+	}
+	in.Name = in.Tags["Name"]
+	for _, v := range x.Volumes {
+		in.Parts = append(in.Parts, Part{"volume", v.ID, !v.Deleted})
+	}
+	for _, n := range x.Interfaces {
+		if !n.Attached.IsZero() && n.Attached.Before(in.Created) { // the first interface is as old as the instance
+			in.Created = n.Attached
+		}
+		for _, a := range append([]string{n.Private}, n.IPv6...) {
+			if a != "" {
+				in.Parts = append(in.Parts, Part{"address", a, !n.Deleted})
+			}
+		}
+		if n.Public != "" {
+			in.Parts = append(in.Parts, Part{"address", n.Public, n.Owner != "amazon"})
+		}
+	}
+	return in
+}
+
+func (e *ec2) describe(ctx context.Context, form url.Values) (out []Instance, err error) {
+	for pages := 0; len(out) < mostInstances && pages < 1000; pages++ { // a page may be empty
+		var page struct {
+			Set *struct {
+				Instances []ec2Instance `xml:"item>instancesSet>item"`
+			} `xml:"reservationSet"`
+			Next string `xml:"nextToken"`
+		}
+		if err := e.send(ctx, "DescribeInstances", form, &page); err != nil {
+			return nil, err
+		}
+		if page.Set == nil {
+			return nil, &reason{Garbled, "the response is not a list of instances", "check the endpoint"}
+		}
+		for _, x := range page.Set.Instances {
+			out = append(out, x.instance(e.spec.AWS))
+		}
+		if page.Next == "" {
+			return out, nil
+		}
+		form.Set("NextToken", page.Next)
+	}
+	return nil, errEndless
+}
+
+func (e *ec2) list(ctx context.Context, name string) ([]Instance, error) {
+	form := url.Values{"MaxResults": {"1000"}}
+	if name != "" {
+		form["Filter.1.Name"], form["Filter.1.Value.1"] = []string{"tag:Name"}, []string{name}
+	}
+	return e.describe(ctx, form)
+}
+
+func (e *ec2) get(ctx context.Context, id string) (Instance, error) {
+	list, err := e.describe(ctx, instanceIDs(id))
+	if err != nil || len(list) == 0 {
+		return Instance{}, cmp.Or[error](err, errNoInstance)
+	}
+	return list[0], nil
+}
+
+func instanceIDs(ids ...string) url.Values {
+	form := url.Values{}
+	for i, id := range ids {
+		form.Set(fmt.Sprint("InstanceId.", i+1), id)
+	}
+	return form
+}
+
+var ec2Actions = map[Verb]string{Start: "StartInstances", Stop: "StopInstances", Reboot: "RebootInstances", Delete: "TerminateInstances"}
+
+func (e *ec2) do(ctx context.Context, v Verb, id string) error {
+	return e.send(ctx, ec2Actions[v], instanceIDs(id), nil)
+}
+
+func (e *ec2) dryRun(ctx context.Context, v Verb, ids []string) error {
+	form := instanceIDs(ids...)
+	form.Set("DryRun", "true")
+	return e.send(ctx, ec2Actions[v], form, nil)
+}
+
+// addTags adds the tags that have a value to a request, or else the names of those that
+// have none. It reports whether there were any.
+func addTags(form url.Values, prefix string, tags map[string]string, withValue bool) bool {
+	n := 0
+	for _, k := range slices.Sorted(maps.Keys(tags)) {
+		if (tags[k] != "") != withValue {
+			continue
+		}
+		n++
+		if form.Set(fmt.Sprintf("%sTag.%d.Key", prefix, n), k); withValue {
+			form.Set(fmt.Sprintf("%sTag.%d.Value", prefix, n), tags[k])
+		}
+	}
+	return n > 0
+}
+
+func (e *ec2) tag(ctx context.Context, id string, tags map[string]string) error {
+	for _, action := range []string{"DeleteTags", "CreateTags"} {
+		// DeleteTags without any tag would remove them all.
+		if form := (url.Values{"ResourceId.1": {id}}); addTags(form, "", tags, action == "CreateTags") {
+			if err := e.send(ctx, action, form, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (e *ec2) create(ctx context.Context, r Request) (string, error) {
+	form := url.Values{"ImageId": {r.Image}, "InstanceType": {r.Size}, "MinCount": {"1"}, "MaxCount": {"1"}, "TagSpecification.1.ResourceType": {"instance"}}
+	if r.Token != "" { // EC2's list lags, so the search by name may have missed an earlier attempt
+		form.Set("ClientToken", fmt.Sprintf("%x", sha256.Sum256([]byte(r.Token+"/"+r.Name))))
+	}
+	if r.Network != "" {
+		form.Set("SubnetId", r.Network)
+	}
+	if r.UserData != "" {
+		form.Set("UserData", base64.StdEncoding.EncodeToString([]byte(r.UserData)))
+	}
+	r.Tags["Name"] = r.Name
+	addTags(form, "TagSpecification.1.", r.Tags, true)
+	var answer struct {
+		ID string `xml:"instancesSet>item>instanceId"`
+	}
+	err := e.send(ctx, "RunInstances", form, &answer)
+	return answer.ID, err
+}
+
+func (e *ec2) consoleLog(ctx context.Context, id string) (string, error) {
+	var answer struct {
+		Output string `xml:"output"`
+	}
+	if err := e.send(ctx, "GetConsoleOutput", url.Values{"InstanceId": {id}}, &answer); err != nil {
+		return "", err
+	}
+	text, err := base64.StdEncoding.DecodeString(strings.TrimSpace(answer.Output))
+	return string(text), err
+}
+
+// history returns the latest start and stop. The full record is in CloudTrail.
+func (e *ec2) history(ctx context.Context, id string) (out []Event, err error) {
+	in, err := e.get(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if !in.ran.To.IsZero() {
+		out = append(out, Event{At: in.ran.To, Action: "stop", Error: in.Fault})
+	}
+	if in.ran.From.Sub(in.Created) > time.Minute {
+		out = append(out, Event{At: in.ran.From, Action: "start"})
+	}
+	return append(out, Event{At: in.Created, Action: "create"}), nil
+}

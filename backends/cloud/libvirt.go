@@ -1,0 +1,354 @@
+package cloud
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"encoding/xml"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// describedFor is how long a list reuses a domain's description. It takes two calls for
+// each domain, whereas the states of all domains take two calls in total.
+const describedFor = 10 * time.Minute
+
+// libvirt is the driver for one hypervisor.
+type libvirt struct {
+	spec fleet.Cloud
+	dial func(ctx context.Context, host, socket string) (net.Conn, error)
+	gate gate // held while connecting
+
+	mu        sync.Mutex
+	rpc       *rpc
+	described map[domain]description
+}
+
+// domain is libvirt's handle for a virtual machine.
+type domain struct {
+	name, uuid string
+	number     int // new for every start; -1 while it is off
+}
+
+func (x *xdr) domain() domain { return domain{x.string(), string(x.take(16)), x.int()} }
+func (d domain) arg() []byte  { return encode(d.name, []byte(d.uuid), d.number) }
+func (d domain) id() string {
+	u := d.uuid
+	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
+}
+
+// namespace identifies Ringside's element in a domain's metadata.
+const namespace = "urn:ringside:instance"
+
+// metadata is what Ringside keeps in a domain, since libvirt has no tags.
+type metadata struct {
+	XMLName xml.Name `xml:"instance"`
+	Created string   `xml:"created,attr,omitempty"`
+	Tags    []tag    `xml:"tag"`
+	Volumes []volume `xml:"volume"` // those that Ringside created
+}
+
+type tag struct {
+	Key   string `xml:"key,attr"`
+	Value string `xml:",chardata"`
+}
+
+type volume struct {
+	Pool string `xml:"pool,attr"`
+	Name string `xml:"name,attr"`
+	Path string `xml:"path,attr"`
+}
+
+type description struct {
+	Memory   int64 `xml:"memory"` // KiB
+	CPUs     int   `xml:"vcpu"`
+	Metadata struct {
+		Own metadata `xml:"urn:ringside:instance instance"`
+	} `xml:"metadata"`
+	Disks []struct {
+		File   string `xml:"file,attr"`
+		Device string `xml:"dev,attr"`
+		Volume string `xml:"volume,attr"`
+		Name   string `xml:"name,attr"`
+	} `xml:"devices>disk>source"`
+
+	addresses []string
+	expires   time.Time
+}
+
+// connect returns the open connection, or opens one.
+func (l *libvirt) connect(ctx context.Context) (c *rpc, err error) {
+	if err := l.gate.enter(ctx); err != nil {
+		return nil, err
+	}
+	defer l.gate.leave()
+	l.mu.Lock()
+	c = l.rpc
+	l.mu.Unlock()
+	if c != nil {
+		select {
+		case <-c.done:
+		default:
+			return c, nil
+		}
+	}
+	var conn net.Conn
+	if socket := cmp.Or(l.spec.Socket, "/var/run/libvirt/libvirt-sock"); l.spec.Host != "" {
+		conn, err = l.dial(ctx, l.spec.Host, socket)
+	} else {
+		conn, err = new(net.Dialer).DialContext(ctx, "unix", socket)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c = newRPC(conn)
+	x, err := c.call(ctx, procAuthList)
+	if err == nil && x.int() > 0 && x.int() == 2 { // polkit, which admits the group libvirt
+		_, err = c.call(ctx, procAuthPolkit)
+	}
+	if err == nil {
+		_, err = c.call(ctx, procOpen, optional(l.spec.Libvirt), 0)
+	}
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rpc, l.described = c, map[domain]description{}
+	return c, nil
+}
+
+func (l *libvirt) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.rpc != nil {
+		l.rpc.conn.Close()
+	}
+}
+
+func domains(ctx context.Context, c *rpc, flags int) (out []domain, err error) {
+	x, err := c.call(ctx, procListAllDomains, 1, flags)
+	if err != nil {
+		return nil, err
+	}
+	x.list(func() { out = append(out, x.domain()) })
+	if len(out) > mostInstances {
+		return nil, errEndless
+	}
+	return out, x.err
+}
+
+func (l *libvirt) list(ctx context.Context, name string) ([]Instance, error) {
+	c, err := l.connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if name != "" {
+		x, err := c.call(ctx, procLookupByName, name)
+		if is(err, NotFound) {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		in, err := l.read(ctx, c, x.domain(), true)
+		return []Instance{in}, err
+	}
+	const pausedOrOther = 32 | 128
+	all, err := domains(ctx, c, 0)
+	if err != nil {
+		return nil, err
+	}
+	unusual, err := domains(ctx, c, pausedOrOther)
+	if err != nil {
+		return nil, err
+	}
+	l.mu.Lock()
+	maps.DeleteFunc(l.described, func(_ domain, d description) bool { return time.Now().After(d.expires) })
+	l.mu.Unlock()
+	out := make([]Instance, len(all))
+	err = each(ctx, len(all), func(ctx context.Context, i int) (err error) {
+		if out[i], err = l.read(ctx, c, all[i], slices.Contains(unusual, all[i])); is(err, NotFound) {
+			return nil // deleted in the meantime
+		}
+		return err
+	})
+	return slices.DeleteFunc(out, func(in Instance) bool { return in.ID == "" }), err
+}
+
+// libvirtStates maps virDomainState to the state seen and the state requested.
+var libvirtStates = map[int][2]State{1: {Running}, 2: {Running}, 3: {Paused}, 4: {Running, Stopped}, 5: {Stopped}, 6: {Failed}, 7: {Paused}}
+
+// read returns a domain as an instance. Unless fresh is set, it may use an earlier
+// description and takes the domain to be either running or off.
+func (l *libvirt) read(ctx context.Context, c *rpc, d domain, fresh bool) (Instance, error) {
+	l.mu.Lock()
+	about, ok := l.described[d]
+	l.mu.Unlock()
+	if !ok || fresh {
+		var err error
+		if about, err = describe(ctx, c, d); err != nil {
+			return Instance{}, err
+		}
+		l.mu.Lock()
+		l.described[d] = about
+		l.mu.Unlock()
+	}
+	own := about.Metadata.Own
+	in := Instance{ID: d.id(), Name: d.name, State: Running, Size: kvmSize(about.CPUs, about.Memory>>10), Zone: l.spec.Host, Tags: own.tags(), boot: fmt.Sprint(d.number)}
+	if in.Created, _ = time.Parse(time.RFC3339, own.Created); d.number < 0 {
+		in.State = Stopped
+	}
+	if fresh {
+		x, err := c.call(ctx, procGetState, d.arg(), 0)
+		if err != nil {
+			return Instance{}, err
+		}
+		states := libvirtStates[x.int()]
+		if in.State, in.Requested = cmp.Or(states[0], Unknown), states[1]; in.State == Failed {
+			in.Fault = "the guest has crashed"
+		}
+	}
+	for _, disk := range about.Disks {
+		name := cmp.Or(disk.File, disk.Device, disk.Volume, disk.Name)
+		in.Parts = append(in.Parts, Part{"volume", name, !slices.ContainsFunc(own.Volumes, func(v volume) bool { return v.Path == name })})
+	}
+	for _, a := range about.addresses {
+		in.Parts = append(in.Parts, Part{Kind: "address", Name: a})
+	}
+	return in, nil
+}
+
+func describe(ctx context.Context, c *rpc, d domain) (about description, err error) {
+	x, err := c.call(ctx, procGetXMLDesc, d.arg(), 0)
+	if err != nil {
+		return about, err
+	}
+	if err := xml.Unmarshal([]byte(x.string()), &about); err != nil {
+		return about, err
+	}
+	about.expires = time.Now().Add(describedFor)
+	const leases, arp = 0, 2 // a guest on a bridge has no lease from libvirt
+	for _, source := range []int{leases, arp} {
+		if d.number < 0 || about.addresses != nil {
+			break
+		}
+		if x, err := c.call(ctx, procAddresses, d.arg(), source, 0); err == nil { // otherwise they are unknown
+			x.list(func() {
+				if x.string(); x.int() != 0 { // the interface's name and MAC address
+					x.string()
+				}
+				x.list(func() {
+					if _, address, _ := x.int(), x.string(), x.int(); x.err == nil {
+						about.addresses = append(about.addresses, address)
+					}
+				})
+			})
+		}
+	}
+	return about, nil
+}
+
+func (m metadata) tags() map[string]string {
+	out := map[string]string{}
+	for _, t := range m.Tags {
+		out[t.Key] = t.Value
+	}
+	return out
+}
+
+// with returns m with the given tags set, or removed if they are empty.
+func (m metadata) with(tags map[string]string) metadata {
+	all := m.tags()
+	maps.Copy(all, tags)
+	m.XMLName, m.Tags = xml.Name{}, nil
+	for _, k := range slices.Sorted(maps.Keys(all)) {
+		if all[k] != "" {
+			m.Tags = append(m.Tags, tag{k, all[k]})
+		}
+	}
+	return m
+}
+
+func (l *libvirt) find(ctx context.Context, id string) (*rpc, domain, error) {
+	raw, err := hex.DecodeString(strings.ReplaceAll(id, "-", ""))
+	if err != nil || len(raw) != 16 {
+		return nil, domain{}, errNoInstance
+	}
+	c, err := l.connect(ctx)
+	if err != nil {
+		return nil, domain{}, err
+	}
+	x, err := c.call(ctx, procLookupByUUID, raw)
+	if err != nil {
+		return nil, domain{}, err
+	}
+	d := x.domain()
+	return c, d, x.err
+}
+
+func (l *libvirt) get(ctx context.Context, id string) (Instance, error) {
+	c, d, err := l.find(ctx, id)
+	if err != nil {
+		return Instance{}, err
+	}
+	return l.read(ctx, c, d, true)
+}
+
+func (l *libvirt) tag(ctx context.Context, id string, tags map[string]string) error {
+	c, d, err := l.find(ctx, id)
+	if err != nil {
+		return err
+	}
+	about, err := describe(ctx, c, d)
+	if err != nil {
+		return err
+	}
+	text, _ := xml.Marshal(about.Metadata.Own.with(tags)) // it has only strings
+	const element, live, config = 2, 1, 2
+	flags := config
+	if d.number >= 0 {
+		flags |= live
+	}
+	_, err = c.call(ctx, procSetMetadata, d.arg(), element, optional(text), optional("ringside"), optional(namespace), flags)
+	l.mu.Lock()
+	delete(l.described, d)
+	l.mu.Unlock()
+	return err
+}
+
+func (l *libvirt) do(ctx context.Context, v Verb, id string) error {
+	c, d, err := l.find(ctx, id)
+	switch {
+	case err != nil:
+	case v == Delete:
+		err = remove(ctx, c, d)
+	case v == Reboot:
+		_, err = c.call(ctx, procReboot, d.arg(), 0)
+	case v == Stop:
+		_, err = c.call(ctx, procShutdown, d.arg())
+	case d.number >= 0: // paused, or running already
+		_, err = c.call(ctx, procResume, d.arg())
+	default:
+		_, err = c.call(ctx, procCreate, d.arg())
+	}
+	if in, e := l.get(ctx, id); err != nil && e == nil && in.State == v.Goal() {
+		return nil // libvirt's drivers have different codes for "already done"
+	}
+	return err
+}
+
+func (l *libvirt) consoleLog(context.Context, string) (string, error) {
+	return "", &reason{Unsupported, "libvirt keeps no console log", "run virsh console on the hypervisor"}
+}
+
+func (l *libvirt) history(context.Context, string) ([]Event, error) {
+	return nil, &reason{Unsupported, "libvirt keeps no list of actions", ""}
+}

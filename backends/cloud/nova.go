@@ -1,0 +1,231 @@
+package cloud
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// server is an instance as nova describes it.
+type server struct {
+	ID, Name, Status string
+	Task             string `json:"OS-EXT-STS:task_state"`
+	Zone             string `json:"OS-EXT-AZ:availability_zone"`
+	Created          time.Time
+	Metadata         map[string]string
+	Fault            struct{ Message string }
+	Flavor           struct {
+		Name string `json:"original_name"`
+	}
+	Addresses map[string][]struct {
+		Addr string
+		Type string `json:"OS-EXT-IPS:type"`
+	}
+	Volumes []struct {
+		ID      string
+		Deleted bool `json:"delete_on_termination"`
+	} `json:"os-extended-volumes:volumes_attached"`
+}
+
+var novaStates = map[string]State{
+	"ACTIVE": Running, "REBOOT": Running, "HARD_REBOOT": Running, "MIGRATING": Running, "PASSWORD": Running, "RESCUE": Running, "VERIFY_RESIZE": Running,
+	"BUILD": Pending, "REBUILD": Pending, "RESIZE": Pending, "REVERT_RESIZE": Pending,
+	"SHUTOFF": Stopped, "SHELVED": Stopped, "SHELVED_OFFLOADED": Stopped, "PAUSED": Paused, "SUSPENDED": Paused,
+	"ERROR": Failed, "DELETED": Deleted, "SOFT_DELETED": Deleted,
+}
+
+var novaTasks = map[string]State{"powering-on": Running, "powering-off": Stopped, "deleting": Deleted, "soft-deleting": Deleted}
+
+func (s server) instance(project string) Instance {
+	in := Instance{ID: s.ID, Name: s.Name, State: cmp.Or(novaStates[s.Status], Unknown), Requested: novaTasks[s.Task],
+		Size: s.Flavor.Name, Zone: s.Zone, Project: project, Tags: s.Metadata, Created: s.Created}
+	switch {
+	case in.State == Failed:
+		in.Fault = s.Fault.Message
+	case strings.HasPrefix(s.Task, "reboot"):
+		in.Requested = Rebooted
+	case in.State == Pending:
+		in.Requested = cmp.Or(in.Requested, Running)
+	}
+	for _, v := range s.Volumes {
+		in.Parts = append(in.Parts, Part{"volume", v.ID, !v.Deleted})
+	}
+	for _, network := range slices.Sorted(maps.Keys(s.Addresses)) {
+		for _, a := range s.Addresses[network] {
+			in.Parts = append(in.Parts, Part{"address", a.Addr, a.Type == "floating"})
+		}
+	}
+	return in
+}
+
+// links is how nova says that a list has another page.
+type links []struct{ Rel string }
+
+func (l links) more() bool {
+	return slices.ContainsFunc(l, func(l struct{ Rel string }) bool { return l.Rel == "next" })
+}
+
+var errEndless = &reason{Garbled, "the list does not end", ""}
+
+// list builds each page's address itself, so that the token goes only to the catalogue's host.
+func (n *nova) list(ctx context.Context, name string) (out []Instance, err error) {
+	query := url.Values{}
+	if name != "" {
+		query.Set("name", regexp.QuoteMeta(name))
+	}
+	for len(out) < mostInstances {
+		var page struct {
+			Servers *[]server
+			Links   links `json:"servers_links"`
+		}
+		s, err := n.send(ctx, compute, "GET", "servers/detail?"+query.Encode(), nil, &page)
+		if err != nil {
+			return nil, err
+		}
+		if page.Servers == nil {
+			return nil, &reason{Garbled, "the response is not a list of servers", "check the compute endpoint in the catalogue"}
+		}
+		for _, x := range *page.Servers {
+			out = append(out, x.instance(s.project.Name))
+			query.Set("marker", x.ID)
+		}
+		if !page.Links.more() || len(*page.Servers) == 0 {
+			return out, nil
+		}
+	}
+	return nil, errEndless
+}
+
+func serverPath(id string) string { return "servers/" + url.PathEscape(id) }
+
+func (n *nova) get(ctx context.Context, id string) (Instance, error) {
+	var answer struct{ Server server }
+	s, err := n.send(ctx, compute, "GET", serverPath(id), nil, &answer)
+	if err != nil {
+		return Instance{}, err
+	}
+	return answer.Server.instance(s.project.Name), nil
+}
+
+type object = map[string]any
+
+var novaActions = map[Verb]object{Start: {"os-start": nil}, Stop: {"os-stop": nil}, Reboot: {"reboot": object{"type": "SOFT"}}}
+
+func (n *nova) do(ctx context.Context, v Verb, id string) (err error) {
+	if v == Delete {
+		_, err = n.send(ctx, compute, "DELETE", serverPath(id), nil, nil)
+	} else {
+		_, err = n.send(ctx, compute, "POST", serverPath(id)+"/action", novaActions[v], nil)
+	}
+	return err
+}
+
+func (n *nova) tag(ctx context.Context, id string, tags map[string]string) error {
+	set := map[string]string{}
+	for k, v := range tags {
+		if v != "" {
+			set[k] = v
+		} else if _, err := n.send(ctx, compute, "DELETE", serverPath(id)+"/metadata/"+url.PathEscape(k), nil, nil); err != nil && !is(err, NotFound) {
+			return err
+		}
+	}
+	if len(set) == 0 {
+		return nil
+	}
+	_, err := n.send(ctx, compute, "POST", serverPath(id)+"/metadata", object{"metadata": set}, nil)
+	return err
+}
+
+func (n *nova) consoleLog(ctx context.Context, id string) (string, error) {
+	var answer struct{ Output string }
+	_, err := n.send(ctx, compute, "POST", serverPath(id)+"/action", object{"os-getConsoleOutput": object{"length": 1000}}, &answer)
+	return answer.Output, err
+}
+
+var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+// lookUp returns the ID of the flavor, image or network with the given name or ID.
+func (n *nova) lookUp(ctx context.Context, in service, what, name string) (string, error) {
+	if uuid.MatchString(name) {
+		return name, nil
+	}
+	path := what + "s"
+	if what != "flavor" { // nova cannot filter by name
+		path += "?name=" + url.QueryEscape(name)
+	}
+	var answer struct{ Flavors, Images, Networks []struct{ ID, Name string } }
+	if _, err := n.send(ctx, in, "GET", path, nil, &answer); err != nil {
+		return "", err
+	}
+	found := slices.DeleteFunc(slices.Concat(answer.Flavors, answer.Images, answer.Networks), func(x struct{ ID, Name string }) bool { return x.Name != name && x.ID != name })
+	switch len(found) {
+	case 0:
+		return "", &reason{Rejected, "there is no " + what + " " + name, "see: openstack " + what + " list"}
+	case 1:
+		return found[0].ID, nil
+	}
+	return "", &reason{Rejected, "several " + what + "s are named " + name, "use the ID"}
+}
+
+func (n *nova) create(ctx context.Context, r Request) (id string, err error) {
+	s := object{"name": r.Name, "metadata": r.Tags, "networks": cmp.Or(r.Network, "auto")}
+	if s["flavorRef"], err = n.lookUp(ctx, compute, "flavor", r.Size); err != nil {
+		return "", err
+	}
+	if s["imageRef"], err = n.lookUp(ctx, images, "image", r.Image); err != nil {
+		return "", err
+	}
+	if s["networks"] != "auto" && s["networks"] != "none" {
+		if id, err = n.lookUp(ctx, networks, "network", r.Network); err != nil {
+			return "", err
+		}
+		s["networks"] = []object{{"uuid": id}}
+	}
+	if r.UserData != "" {
+		s["user_data"] = base64.StdEncoding.EncodeToString([]byte(r.UserData))
+	}
+	var answer struct{ Server struct{ ID string } }
+	_, err = n.send(ctx, compute, "POST", "servers", object{"server": s}, &answer)
+	return answer.Server.ID, err
+}
+
+// novaTime parses the times in nova's records, which are in UTC but do not say so. It
+// returns zero for a missing time.
+func novaTime(text string) time.Time {
+	t, _ := time.Parse("2006-01-02T15:04:05", strings.TrimSuffix(text, "Z"))
+	return t
+}
+
+func (n *nova) history(ctx context.Context, id string) (out []Event, err error) {
+	for query := ""; len(out) < mostInstances; {
+		var page struct {
+			Actions []struct {
+				Action, Message string
+				At              string `json:"start_time"`
+				User            string `json:"user_id"`
+				Request         string `json:"request_id"`
+			} `json:"instanceActions"`
+			Links links
+		}
+		s, err := n.send(ctx, compute, "GET", serverPath(id)+"/os-instance-actions"+query, nil, &page)
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range page.Actions {
+			if a.User == s.user.ID { // only administrators may look up the names of others
+				a.User = s.user.Name
+			}
+			out, query = append(out, Event{novaTime(a.At), a.Action, a.User, a.Message}), "?marker="+url.QueryEscape(a.Request)
+		}
+		if !page.Links.more() || len(page.Actions) == 0 {
+			return out, nil
+		}
+	}
+	return nil, errEndless
+}

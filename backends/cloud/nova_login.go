@@ -1,0 +1,162 @@
+package cloud
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/gophercloud/gophercloud/v2"
+	"github.com/gophercloud/gophercloud/v2/openstack"
+	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/cloudsyaml"
+)
+
+// microversion is that of Queens (2018). It has everything that Ringside uses.
+const microversion = "2.60"
+
+// refusedFor is how long a refused password is not tried again. Keystone may lock an
+// account after a few failures.
+const refusedFor = 10 * time.Minute
+
+// nova is the driver for one OpenStack project in one region.
+type nova struct {
+	spec    fleet.Cloud
+	getenv  func(string) string
+	session atomic.Pointer[session]
+
+	gate      gate   // held while logging in
+	refused   string // the login that Keystone refused
+	refusedAt time.Time
+}
+
+type session struct {
+	provider *gophercloud.ProviderClient
+	endpoint gophercloud.EndpointOpts
+	project  tokens.Project
+	user     tokens.User
+}
+
+// service is an API in the catalogue, and the version that its endpoint may leave out.
+type service struct{ kind, version string }
+
+var compute, images, networks = service{"compute", ""}, service{"image", "v2/"}, service{"network", "v2.0/"}
+
+// client finds a service in the catalogue. It sends no request.
+func (s *session) client(to service) (*gophercloud.ServiceClient, error) {
+	where := s.endpoint
+	where.ApplyDefaults(to.kind)
+	address, err := s.provider.EndpointLocator(where)
+	if err != nil {
+		return nil, &reason{Rejected, "the catalogue has no " + to.kind + " service", "check region and interface in clouds.yaml"}
+	}
+	sc := &gophercloud.ServiceClient{ProviderClient: s.provider, Type: to.kind, Endpoint: strings.TrimSuffix(address, to.version) + to.version}
+	if to == compute {
+		sc.Microversion = microversion
+	}
+	return sc, nil
+}
+
+var errPassword = &reason{BadLogin, "Keystone refused the login", "check clouds.yaml; Ringside tries again when it changes"}
+
+// login returns the current session, or a new one if there is none or it has ended.
+func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
+	if err := n.gate.enter(ctx); err != nil {
+		return nil, err
+	}
+	defer n.gate.leave()
+	if s := n.session.Load(); s != nil && s != ended {
+		return s, nil
+	}
+	n.close()
+	n.session.Store(nil)
+	auth, endpoint, tls, err := cloudsyaml.Read(n.spec.OpenStack, n.spec.File, n.getenv)
+	if err != nil {
+		return nil, &reason{BadLogin, err.Error(), ""}
+	}
+	login := fmt.Sprint(auth.IdentityEndpoint, auth.Username, auth.UserID, auth.DomainName, auth.TenantName, auth.Password, auth.TokenID, auth.ApplicationCredentialID, auth.ApplicationCredentialSecret)
+	if login == n.refused && time.Since(n.refusedAt) < refusedFor {
+		return nil, errPassword
+	}
+	endpoint.Region = cmp.Or(n.spec.Region, endpoint.Region)
+	s := &session{endpoint: endpoint}
+	if s.provider, err = openstack.NewClient(auth.IdentityEndpoint); err != nil {
+		return nil, &reason{BadLogin, "clouds.yaml: auth_url is not a URL", ""}
+	}
+	s.provider.HTTPClient = *newHTTP(tls)
+	s.provider.UserAgent.Prepend("ringside")
+	if err = novaError(openstack.Authenticate(ctx, s.provider, auth)); is(err, BadLogin) {
+		n.refused, n.refusedAt, err = login, time.Now(), errPassword
+	} else if is(err, NotFound) { // not about an instance
+		err = &reason{BadLogin, "Keystone was not found", "check auth_url in clouds.yaml"}
+	}
+	if err != nil {
+		s.provider.HTTPClient.CloseIdleConnections()
+		return nil, err
+	}
+	if token, ok := s.provider.GetAuthResult().(interface{ ExtractInto(any) error }); ok {
+		_ = token.ExtractInto(&struct { // without them, names are missing and nothing else
+			Project *tokens.Project
+			User    *tokens.User
+		}{&s.project, &s.user})
+	}
+	n.session.Store(s)
+	return s, nil
+}
+
+// send makes one request. If the token has expired, it logs in again and repeats it.
+func (n *nova) send(ctx context.Context, to service, method, path string, body object, answer any) (s *session, err error) {
+	for range 2 {
+		if s, err = n.login(ctx, s); err != nil {
+			return nil, err
+		}
+		var sc *gophercloud.ServiceClient
+		if sc, err = s.client(to); err != nil {
+			return nil, err
+		}
+		err = patiently(ctx, func() error {
+			o := &gophercloud.RequestOpts{JSONResponse: answer, OkCodes: []int{200, 202, 204}}
+			if body != nil {
+				o.JSONBody = body
+			}
+			_, err := sc.Request(ctx, method, sc.ServiceURL(strings.TrimSuffix(path, "?")), o)
+			return novaError(err)
+		})
+		if !is(err, BadLogin) {
+			break
+		}
+	}
+	return s, err
+}
+
+var novaTroubles = map[int]fleet.Trouble{400: Rejected, 401: BadLogin, 403: Denied, 404: NotFound, 406: Unsupported, 409: Conflict, 413: Rejected, 429: Throttled, 501: Unsupported}
+
+// novaError reduces an error response to its message.
+func novaError(err error) error {
+	var res gophercloud.ErrUnexpectedResponseCode
+	if !errors.As(err, &res) {
+		return err
+	}
+	r := &reason{trouble: cmp.Or(novaTroubles[res.Actual], Broken), why: fmt.Sprint(res.Actual, " ", http.StatusText(res.Actual))}
+	var body map[string]struct{ Message string }
+	if json.Unmarshal(res.Body, &body) != nil && r.trouble == NotFound {
+		r.trouble = Broken // a proxy's 404 does not mean that the instance is gone
+	}
+	for _, fault := range body {
+		r.why = cmp.Or(fault.Message, r.why)
+	}
+	return r
+}
+
+func (n *nova) close() {
+	if s := n.session.Load(); s != nil {
+		s.provider.HTTPClient.CloseIdleConnections()
+	}
+}

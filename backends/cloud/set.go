@@ -1,0 +1,129 @@
+package cloud
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/poll"
+)
+
+// Kinds of cloud.
+const (
+	OpenStack = "openstack"
+	EC2       = "ec2"
+	KVM       = "kvm"
+)
+
+// Options holds what a Set needs from the program.
+type Options struct {
+	Dir    string              // where the last lists and the observed hours are kept; "" keeps them in memory
+	Getenv func(string) string // locates clouds.yaml and the AWS profiles
+	// Dial connects to a Unix socket on one of the fleet's hosts.
+	Dial func(ctx context.Context, host, socket string) (net.Conn, error)
+}
+
+// Set holds the clouds of a fleet.
+type Set struct {
+	clients []*Client
+	sources []*Source
+}
+
+// NewSet prepares the clouds without connecting to them.
+func NewSet(f *fleet.Fleet, o Options) *Set {
+	s := &Set{}
+	for _, spec := range fleet.Clouds.Of(f) {
+		spec.File = spec.Path(f)
+		c := &Client{Spec: spec, book: newBook(o.Dir, spec), requested: map[string]request{}}
+		switch {
+		case spec.OpenStack != "":
+			c.Kind, c.driver = OpenStack, &nova{spec: spec, getenv: o.Getenv, gate: make(gate, 1)}
+		case spec.AWS != "":
+			c.Kind, c.driver = EC2, &ec2{spec: spec, getenv: o.Getenv, gate: make(gate, 1), http: newHTTP(nil)}
+		default:
+			c.Kind, c.driver = KVM, &libvirt{spec: spec, dial: o.Dial, gate: make(gate, 1)}
+		}
+		source := &Source{client: c, Source: poll.New(c.Source(), c.Every(), callLimit, func(ctx context.Context) (any, error) {
+			list, err := c.List(ctx)
+			return &Facts{Instances: list}, err
+		})}
+		c.refresh = source.Refresh
+		s.clients, s.sources = append(s.clients, c), append(s.sources, source)
+	}
+	return s
+}
+
+// All returns the clouds in fleet order.
+func (s *Set) All() []*Client { return s.clients }
+
+// Client finds a cloud by name.
+func (s *Set) Client(name string) (*Client, bool) {
+	for _, c := range s.clients {
+		if c.Spec.Name == name {
+			return c, true
+		}
+	}
+	return nil, false
+}
+
+// Sources returns a source for each cloud, so that a slow one delays no other.
+func (s *Set) Sources() []*Source { return s.sources }
+
+// Close closes all connections.
+func (s *Set) Close() error {
+	for _, c := range s.clients {
+		c.driver.close()
+	}
+	return nil
+}
+
+// Source returns the name of the cloud's source.
+func (c *Client) Source() string { return fleet.KindCloud + "/" + c.Spec.Name }
+
+// Every returns the time between two lists.
+func (c *Client) Every() time.Duration { return cmp.Or(c.Spec.Every, time.Minute) }
+
+// Facts is a cloud's list of instances.
+type Facts struct {
+	Instances  []Instance
+	Remembered bool // from an earlier session; the cloud has not answered in this one
+}
+
+// Source is the watch.Source of a cloud. It first reports the list that an earlier session
+// saved, with that list's age.
+type Source struct {
+	*poll.Source
+	client *Client
+}
+
+// Recall reports the saved list, if there is one. It sends no request.
+func (s *Source) Recall(report func(fleet.Reading)) {
+	if list, at := s.client.book.last(); !at.IsZero() && at.Before(time.Now()) {
+		report(fleet.Reading{Source: s.Name(), At: at, Facts: &Facts{Instances: list, Remembered: true}})
+	}
+}
+
+// Read reports the saved list only if the cloud does not answer.
+func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
+	s.Source.Read(ctx, func(r fleet.Reading) {
+		if r.Err != nil {
+			s.Recall(report)
+		}
+		report(r)
+	})
+}
+
+// Watch leaves a pause after each list, so that a plan for 100 instances does not cause 100
+// lists.
+func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
+	s.Recall(report)
+	s.Source.Watch(ctx, func(r fleet.Reading) {
+		report(r)
+		select {
+		case <-ctx.Done():
+		case <-time.After(time.Second):
+		}
+	})
+}

@@ -1,0 +1,197 @@
+package cloud
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+type object = map[string]any
+
+// novaFault is an error response.
+type novaFault struct {
+	code    int
+	message string
+}
+
+const (
+	imageID, networkID = "00000000-0000-4000-8000-000000000001", "00000000-0000-4000-8000-000000000002"
+	novaTime           = "2006-01-02T15:04:05.000000"
+)
+
+var flavors = []string{"m1.small", "m1.medium", "m1.large"}
+
+// novaRequest has the parts of every request body that the simulation reads.
+type novaRequest struct {
+	Auth struct {
+		Identity struct {
+			Password struct{ User struct{ Password string } }
+		}
+	}
+	Server struct {
+		Name, ImageRef, FlavorRef string
+		Metadata                  map[string]string
+		UserData                  []byte `json:"user_data"`
+	}
+	Metadata map[string]string
+	Start    json.RawMessage `json:"os-start"`
+	Stop     json.RawMessage `json:"os-stop"`
+	Reboot   json.RawMessage `json:"reboot"`
+}
+
+// openStack serves Keystone, nova, and the lists of glance and neutron.
+func (c *Cloud) openStack() http.Handler {
+	mux := http.NewServeMux()
+	const login = "POST /v3/auth/tokens"
+	route := func(pattern string, f func(r *http.Request, body novaRequest, m *machine) any) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			var body novaRequest
+			_ = json.NewDecoder(r.Body).Decode(&body) // most requests have none
+			throttled := c.enter(pattern)
+			var answer any
+			m, code := c.find(r.PathValue("id")), http.StatusOK
+			switch {
+			case c.faults.LoggedOut, pattern == login && body.Auth.Identity.Password.User.Password != c.secret, pattern != login && r.Header.Get("X-Auth-Token") != c.token:
+				answer = novaFault{401, "The request you have made requires authentication."}
+			case pattern == login:
+				w.Header().Set("X-Subject-Token", c.token)
+				answer, code = f(r, body, m), http.StatusCreated
+			case throttled:
+				answer = novaFault{429, "This request was rate-limited."}
+			case c.faults.ReadOnly && r.Method != "GET":
+				answer = novaFault{403, "Policy doesn't allow this to be performed."}
+			case r.PathValue("id") != "" && (m == nil || m.state == deleted && !strings.HasSuffix(pattern, "actions")):
+				answer = novaFault{404, "Instance " + r.PathValue("id") + " could not be found."}
+			default:
+				answer = f(r, body, m)
+			}
+			if fault, ok := answer.(novaFault); ok {
+				answer, code = object{"error": object{"code": fault.code, "message": fault.message}}, fault.code
+			}
+			text, _ := json.Marshal(answer)
+			c.mu.Unlock()
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(code)
+			w.Write(text)
+		})
+	}
+	route(login, func(*http.Request, novaRequest, *machine) any {
+		var catalog []object
+		for kind, path := range map[string]string{"compute": "/v2.1", "image": "/image", "network": "/network"} {
+			catalog = append(catalog, object{"type": kind, "endpoints": []object{{"interface": "public", "region": "RegionOne", "url": c.url() + path}}})
+		}
+		return object{"token": object{"catalog": catalog, "project": object{"id": "p1", "name": c.opts.Name}, "user": object{"id": "u1", "name": "ops"}}}
+	})
+	for pattern, answer := range map[string]object{
+		"GET /image/v2/images":       {"images": []object{{"id": imageID, "name": "debian-13"}}},
+		"GET /network/v2.0/networks": {"networks": []object{{"id": networkID, "name": "default"}}},
+		"GET /v2.1/flavors":          {"flavors": []object{{"id": "0", "name": flavors[0]}, {"id": "1", "name": flavors[1]}, {"id": "2", "name": flavors[2]}}},
+	} {
+		route(pattern, func(*http.Request, novaRequest, *machine) any { return answer })
+	}
+	route("GET /v2.1/servers/detail", c.novaList)
+	route("POST /v2.1/servers", c.novaCreate)
+	route("POST /v2.1/servers/{id}/action", c.novaAction)
+	route("GET /v2.1/os-simple-tenant-usage/p1", c.novaUsage)
+	route("GET /v2.1/servers/{id}", func(_ *http.Request, _ novaRequest, m *machine) any { return object{"server": m.server()} })
+	route("DELETE /v2.1/servers/{id}", func(_ *http.Request, _ novaRequest, m *machine) any { return c.begin(m, "delete") })
+	route("POST /v2.1/servers/{id}/metadata", func(_ *http.Request, body novaRequest, m *machine) any {
+		maps.Copy(m.Tags, body.Metadata)
+		return object{"metadata": m.Tags}
+	})
+	route("DELETE /v2.1/servers/{id}/metadata/{key}", func(r *http.Request, _ novaRequest, m *machine) any {
+		if _, ok := m.Tags[r.PathValue("key")]; !ok {
+			return novaFault{404, "Metadata item was not found"}
+		}
+		delete(m.Tags, r.PathValue("key"))
+		return nil
+	})
+	route("GET /v2.1/servers/{id}/os-instance-actions", func(_ *http.Request, _ novaRequest, m *machine) any {
+		var list []object
+		for _, e := range slices.Backward(m.events) {
+			list = append(list, object{"action": e.action, "start_time": e.at.UTC().Format(novaTime), "user_id": "u1"})
+		}
+		return object{"instanceActions": list}
+	})
+	return mux
+}
+
+func (m *machine) server() object {
+	addresses := []object{{"addr": m.Address, "OS-EXT-IPS:type": "fixed"}}
+	if m.Public != "" {
+		addresses = append(addresses, object{"addr": m.Public, "OS-EXT-IPS:type": "floating"})
+	}
+	return object{"id": m.id, "name": m.Name, "created": m.created.UTC().Format(time.RFC3339), "metadata": m.Tags,
+		"status":                               map[string]string{building: "BUILD", running: "ACTIVE", stopped: "SHUTOFF", failed: "ERROR"}[m.state],
+		"OS-EXT-STS:task_state":                map[string]any{"create": "spawning", "start": "powering-on", "stop": "powering-off", "reboot": "rebooting", "delete": "deleting"}[m.task],
+		"OS-EXT-AZ:availability_zone":          "nova",
+		"os-extended-volumes:volumes_attached": []object{{"id": "7" + m.id[1:], "delete_on_termination": true}},
+		"flavor":                               object{"original_name": m.Size}, "fault": object{"message": m.Fault}, "addresses": object{"default": addresses}}
+}
+
+func next(more bool) []object {
+	if more {
+		return []object{{"rel": "next"}}
+	}
+	return nil
+}
+
+func (c *Cloud) novaList(r *http.Request, _ novaRequest, _ *machine) any {
+	name, err := regexp.Compile(r.FormValue("name"))
+	if err != nil {
+		return novaFault{400, err.Error()}
+	}
+	page, more := c.page(r.FormValue("marker"), c.opts.Page, func(m *machine) bool { return m.state != deleted && name.MatchString(m.Name) })
+	list := []object{}
+	for _, m := range page {
+		list = append(list, m.server())
+	}
+	return object{"servers": list, "servers_links": next(more)}
+}
+
+func (c *Cloud) novaUsage(r *http.Request, _ novaRequest, _ *machine) any {
+	start, _ := time.Parse("2006-01-02T15:04:05", r.FormValue("start"))
+	end, _ := time.Parse("2006-01-02T15:04:05", r.FormValue("end"))
+	page, more := c.page(r.FormValue("marker"), c.opts.Page, func(m *machine) bool {
+		return m.Fault == "" && m.created.Before(end) && (m.state != deleted || m.due.After(start))
+	})
+	var list []object
+	for _, m := range page {
+		o := object{"instance_id": m.id, "name": m.Name, "flavor": m.Size, "started_at": m.created.UTC().Format(novaTime)}
+		if m.state == deleted {
+			o["ended_at"] = m.due.UTC().Format(novaTime)
+		}
+		list = append(list, o)
+	}
+	return object{"tenant_usage": object{"server_usages": list}, "tenant_usage_links": next(more)}
+}
+
+func (c *Cloud) novaCreate(_ *http.Request, body novaRequest, _ *machine) any {
+	s := body.Server
+	if s.ImageRef != imageID || len(s.FlavorRef) != 1 || !strings.Contains("012", s.FlavorRef) {
+		return novaFault{400, "Invalid imageRef or flavorRef provided."}
+	}
+	m := c.add(Machine{Name: s.Name, Size: flavors[s.FlavorRef[0]-'0'], Tags: s.Metadata}, time.Now())
+	m.userData = string(s.UserData)
+	c.begin(m, "create")
+	return object{"server": object{"id": m.id}}
+}
+
+func (c *Cloud) novaAction(_ *http.Request, body novaRequest, m *machine) any {
+	for action, asked := range map[string]json.RawMessage{"start": body.Start, "stop": body.Stop, "reboot": body.Reboot} {
+		if asked == nil {
+			continue
+		}
+		if !c.begin(m, action) {
+			return novaFault{409, fmt.Sprintf("Cannot '%s' instance %s while it is in state %s", action, m.id, cmp.Or(m.task, m.state))}
+		}
+		return nil
+	}
+	return object{"output": m.consoleLog()}
+}
