@@ -24,6 +24,7 @@ import (
 	"ringside/actions/power"
 	plans "ringside/actions/swift"
 	"ringside/backends/bmc"
+	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/hush"
@@ -57,6 +58,7 @@ type app struct {
 	survey        *survey.Source
 	changes       *apply.Set
 	installs      *install.Set
+	clouds        *cloud.Set
 	proxies       *traffic.Set
 	clusters      *swift.Set
 	registries    *registry.Set
@@ -186,7 +188,7 @@ func (a *app) adopt(f *fleet.Fleet) error {
 		return usage("%w", err)
 	}
 	a.fleet = f
-	a.closers = append(a.closers, a.set.Close, func() error { a.bmcs.Close(); return nil }, a.registries.Close, a.ssh.Close)
+	a.closers = append(a.closers, a.set.Close, func() error { a.bmcs.Close(); return nil }, a.registries.Close, a.ssh.Close, a.clouds.Close)
 	a.log.Info("fleet", "file", f.File, "engines", len(f.Engines), "hosts", len(f.Hosts), "clusters", len(f.Clusters), "registries", len(f.Registries))
 	return nil
 }
@@ -200,6 +202,7 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	a.survey = survey.NewSource(f, a.ssh)
 	a.changes = apply.NewSet(f, a.survey, cmp.Or(a.demoDir, a.stateDir()))
 	a.installs = a.newInstalls(f)
+	a.clouds = a.newClouds(f)
 	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)
 	if path := a.ledgerPath(); path != "" {
 		a.clusters.Remember(filepath.Dir(path))
