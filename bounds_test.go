@@ -32,6 +32,8 @@ var unbounded = map[string]struct {
 	"fleet.WriteOwn": {"app.writeNew, which heeds --read-only", []string{
 		"backends/inventory/inventory.go",                  // the last good list
 		"backends/cloud/book.go",                           // the last list of instances, and their hours
+		"backends/build/book.go",                           // what each build made
+		"backends/build/scratch.go",                        // what to clean up after a build
 		"backends/install/book.go",                         // how far each install is
 		"backends/install/serve/http.go",                   // which boot has had its secrets
 		"backends/ssh/change/book.go",                      // what each host last said about a change

@@ -30,6 +30,9 @@ func startDemo() (*command.Demo, error) {
 	if d.Held, err = l.AddChanges(d.Fleet); err == nil {
 		err = l.AddInstalls(d.Fleet)
 	}
+	if err == nil {
+		d.Builder, err = l.AddBuilds(d.Fleet)
+	}
 	if err != nil {
 		l.Close()
 		return nil, err

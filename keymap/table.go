@@ -15,6 +15,7 @@ const (
 	Changes    Scope = "changes"
 	Installs   Scope = "installs"
 	Containers Scope = "containers"
+	Builds     Scope = "builds"
 	Detail     Scope = "container detail"
 	Logs       Scope = "logs"
 	Swift      Scope = "swift"
@@ -60,6 +61,7 @@ var Places = [][]Scope{
 	{HostOutput, Movement},
 	{Changes, Movement, Pages},
 	{Installs, Movement, Pages},
+	{Builds, Movement, Pages},
 	{Detail, Movement},
 	{Logs, Movement},
 	{Swift, Movement, Pages},
@@ -126,6 +128,10 @@ const (
 	ApplyChange ID = "changes.plan"
 	RestartOwed ID = "changes.restart"
 	StopStarted ID = "changes.stop"
+
+	Build       ID = "builds.run"
+	BuildSwap   ID = "builds.swap"
+	DeployBuilt ID = "builds.deploy"
 
 	Install       ID = "installs.run"
 	RetryInstall  ID = "installs.retry"
@@ -301,6 +307,16 @@ var Table = []Binding{
 	{Mark, Installs, []string{"space"}, "mark", "mark or unmark a row", 30},
 	{Copy, Installs, []string{"c"}, "copy", "copy the hosts, cause and console", 50},
 
+	{Build, Builds, []string{"B"}, "build", "build, stamp and push", 10},
+	{DeployBuilt, Builds, []string{"N"}, "deploy newest", "deploy the newest image by its digest", 11},
+	{BuildSwap, Builds, []string{"D"}, "build and swap", "build, deploy and swap in one run", 12},
+	{Open, Builds, []string{"enter"}, "run", "open the latest run and its log", 13},
+	{CancelRun, Builds, []string{"x"}, "cancel", "cancel the current run", 20},
+	{ResumeRun, Builds, []string{"u"}, "", "resume an unfinished run", 0},
+	{Acts, Builds, []string{"a"}, "actions", "show actions for this or marked builds", 40},
+	{Mark, Builds, []string{"space"}, "", "mark or unmark a build", 0},
+	{Copy, Builds, []string{"c"}, "copy", "copy the digest or the checksums", 50},
+
 	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
 	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},
 	{PickCluster, Swift, []string{"C"}, "", "choose a cluster", 0},
@@ -444,7 +460,7 @@ var Table = []Binding{
 	{CancelRun, Run, []string{"x"}, "cancel", "cancel the run", 10},
 	{ResumeRun, Run, []string{"u"}, "resume", "resume an unfinished run", 20},
 	{RollbackRun, Run, []string{"b"}, "roll back", "roll back an unfinished run", 30},
-	{ShowLogs, Run, []string{"l"}, "logs", "show the logs of removed containers", 35},
+	{ShowLogs, Run, []string{"l"}, "logs", "show the logs that the run saved", 35},
 	{Wrap, Run, []string{"w"}, "wrap", "wrap long lines", 0},
 	{Copy, Run, []string{"c"}, "copy", "copy the run's ID or its output", 40},
 }

@@ -15,8 +15,9 @@ var digestSyntax = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 
 // wanted is the requested image.
 type wanted struct {
-	repository  string // empty if only a tag or digest was given
-	tag, digest string // at least one is set
+	repository  string   // empty if only a tag or digest was given
+	tag, digest string   // at least one is set
+	unbuilt     *Unbuilt // set if the image does not exist yet
 }
 
 // parseImage parses TAG, :TAG, @DIGEST, REPOSITORY:TAG, REPOSITORY@DIGEST or

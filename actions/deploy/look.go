@@ -67,6 +67,11 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("deploy: image %q: %w", args["image"], err)}
 	}
+	return d.prepare(ctx, env, s, want, actions.NewID(env.Now()), args)
+}
+
+// prepare checks the service, its engines and the image, and returns the plan.
+func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Service, want wanted, run string, args actions.Args) (*actions.Plan, error) {
 	now := service.Now(ctx, env, d.World, s)
 	l := &look{deployment: d, env: env, s: s, st: now.Service, want: want}
 	l.Proxies(now)
@@ -79,12 +84,14 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 	} else {
 		l.Silent(now, actions.Block, fmt.Sprintf("its users may still be on %s, which this deploy replaces", l.colour))
 	}
-	l.p = params{Run: actions.NewID(env.Now()), Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
+	l.p = params{Run: run, Service: s.Name, Colour: l.colour, Migration: args["contract-migration"] == "true",
 		Release: impact.Release{Image: want.asked(s.Image), Version: want.tag, By: env.Actor.User, At: env.Now()}}
 	l.p.Release.Run, l.p.Silent, l.p.Behind = l.p.Run, now.Silent, now.Behind
 	l.ask(ctx)
-	l.askSyncs(ctx)
-	l.askLabels(ctx)
+	if want.unbuilt == nil {
+		l.askSyncs(ctx)
+		l.askLabels(ctx)
+	}
 	if err := l.judge(args["sync"] == "true"); err != nil {
 		return nil, err
 	}
@@ -143,7 +150,9 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 			return f
 		}
 	}
-	f.digest, f.resolve = e.Resolve(ctx, l.want.ref(repository))
+	if l.want.unbuilt == nil {
+		f.digest, f.resolve = e.Resolve(ctx, l.want.ref(repository))
+	}
 	digest := f.digest
 	if digest == "" {
 		digest = l.want.digest
@@ -224,7 +233,9 @@ func needs(ctx context.Context, e *docker.Engine, list []docker.Need) (wrong []s
 
 // judge turns the query results into findings and fills in the plan's places.
 func (l *look) judge(sync bool) error {
-	if err := l.judgeImage(sync); err != nil {
+	if l.want.unbuilt != nil {
+		l.judgeUnbuilt(*l.want.unbuilt)
+	} else if err := l.judgeImage(sync); err != nil {
 		return err
 	}
 	for i, f := range l.found {

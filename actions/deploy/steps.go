@@ -73,7 +73,7 @@ func (o on) pull() actions.Step {
 			return true, o.stamped(img)
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			if _, err := o.Pull(ctx, o.pinned(), layers(pr)); err != nil {
+			if _, err := o.Pull(ctx, o.pinned(), Layers(pr)); err != nil {
 				return fmt.Errorf("%w%s", err, fullDisk(err))
 			}
 			img, err := o.ImageOf(ctx, o.pinned())
@@ -281,8 +281,8 @@ func (o on) healthy() actions.Step {
 		})
 }
 
-// layers reports pull progress summed over all layers.
-func layers(pr actions.Progress) func(docker.PullProgress) {
+// Layers reports the progress of a pull or push, summed over all layers.
+func Layers(pr actions.Progress) func(docker.PullProgress) {
 	type amount struct{ done, total int64 }
 	by := map[string]amount{}
 	return func(u docker.PullProgress) {

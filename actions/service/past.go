@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 
 	"ringside/actions"
@@ -21,22 +22,46 @@ func Runs(ctx context.Context, env *actions.Env, s fleet.Service) []actions.RunR
 	return runs
 }
 
-// Gates maps the ID of each run that deployed a release to that release's latest gate step,
-// from either the deploy or a later swap. runs must be sorted newest first. Releases with no
-// gate in runs are omitted.
-func Gates(runs []actions.RunRecord) map[string]*actions.StepRecord {
-	out := map[string]*actions.StepRecord{}
+// Part returns the part of a run that concerns one service. A run that deploys several services
+// ends the name of each step with Tagged.
+func Part(r *actions.RunRecord, service string) *actions.RunRecord {
+	if !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return strings.HasSuffix(s.Name, Tagged(service)) }) || !Builds(r) {
+		return r
+	}
+	part := *r
+	part.Steps = nil
+	for _, s := range r.Steps {
+		if name, ours := strings.CutSuffix(s.Name, Tagged(service)); ours || s.Target.Kind == fleet.KindBuild {
+			s.Name, s.Error = name, strings.Replace(s.Error, s.Name, name, 1)
+			part.Steps = append(part.Steps, s)
+		}
+	}
+	return &part
+}
+
+// Tagged returns the end of a step's name that says which service the step belongs to.
+func Tagged(service string) string { return " (" + service + ")" }
+
+// Builds reports whether a run builds images, which it may then deploy.
+func Builds(r *actions.RunRecord) bool { return strings.HasPrefix(r.Kind, "build.") }
+
+// Deployed identifies a release by its service and the ID of the run that deployed it.
+type Deployed struct{ Service, Run string }
+
+// Gates returns each release's latest gate step, from either the deploy or a later swap. runs
+// must be sorted newest first. Releases with no gate in runs are omitted.
+func Gates(runs []actions.RunRecord) map[Deployed]*actions.StepRecord {
+	out := map[Deployed]*actions.StepRecord{}
 	for i := range runs {
-		for k := range runs[i].Steps {
-			s := &runs[i].Steps[k]
-			if !strings.HasPrefix(s.Name, "gate of ") || !strings.HasPrefix(runs[i].Kind, "service.") {
+		r := &runs[i]
+		for k := range r.Steps {
+			s := &r.Steps[k]
+			if !strings.HasPrefix(s.Name, "gate of ") || !strings.HasPrefix(r.Kind, "service.") && !Builds(r) {
 				continue
 			}
-			by := deployedBy(&runs[i])
-			if out[by] == nil && by != "" {
+			if by := (Deployed{s.Target.Name, deployedBy(r)}); out[by] == nil && by.Run != "" {
 				out[by] = s
 			}
-			break
 		}
 	}
 	return out
@@ -44,7 +69,7 @@ func Gates(runs []actions.RunRecord) map[string]*actions.StepRecord {
 
 // deployedBy returns the ID of the run that deployed the release that r tested.
 func deployedBy(r *actions.RunRecord) string {
-	if r.Kind == "service.deploy" {
+	if r.Kind == "service.deploy" || Builds(r) {
 		return r.ID
 	}
 	var p struct {

@@ -215,7 +215,8 @@ func Mark(list []impact.Service, late []actions.Late, runs []actions.RunRecord) 
 		s := &list[i]
 		for _, c := range fleet.Colours {
 			r, _ := s.Colour(c).Release()
-			s.Colour(c).Refused = gates[r.Run] != nil && gates[r.Run].Status == actions.Failed
+			gate := gates[Deployed{s.Name, r.Run}]
+			s.Colour(c).Refused = gate != nil && gate.Status == actions.Failed
 		}
 		var rest []impact.ProxyState
 		for k := range s.Proxies {

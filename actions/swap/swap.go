@@ -136,7 +136,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 			forward(&t, st, next)
 		}
 	}
-	if g := service.Gates(service.Runs(ctx, env, s))[p.Will.Run]; !p.Back && g != nil && g.Status == actions.Failed {
+	if g := service.Gates(service.Runs(ctx, env, s))[service.Deployed{Service: s.Name, Run: p.Will.Run}]; !p.Back && g != nil && g.Status == actions.Failed {
 		t.Add("gate", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), strings.TrimPrefix(g.Error, g.Name+": "))
 	}
 	if !p.Back {

@@ -64,6 +64,19 @@ func Behind(ctx context.Context, f *fleet.Fleet, r Registries, repository, tag s
 	return nil, errors.Join(errs...)
 }
 
+// Between returns the sync that would copy a new tag from one image repository to another, or
+// nil if there is none. It reads only the configuration, so the caller must fill in the digest.
+func Between(f *fleet.Fleet, r Registries, source, target, tag string) *Bring {
+	from, repository := registry.SplitImage(source, f.Registries)
+	to, name := registry.SplitImage(target, f.Registries)
+	for _, spec := range f.Syncs {
+		if s, ok := r.Sync(spec.Name); ok && spec.From == from && spec.To == to && spec.TargetName(repository) == name && s.Picks(repository, tag) {
+			return &Bring{Sync: impact.SyncTarget(f, spec), From: from, To: to, Repository: repository, Tag: tag}
+		}
+	}
+	return nil
+}
+
 // Step copies the tag the same way a sync run does. A rollback leaves the image in place: it
 // is harmless and speeds up the next attempt.
 func (b Bring) Step(r Registries) (actions.Step, error) {

@@ -26,6 +26,7 @@ var rules = []struct {
 	{regexp.MustCompile(`/volumes$`), bound.Rule{What: "its list of volumes", Most: 64 << 20}},
 	{regexp.MustCompile(`/events$`), bound.Rule{What: "one event", Kind: bound.Values}},
 	{regexp.MustCompile(`/images/create$`), bound.Rule{What: "one message", Kind: bound.Values, Within: time.Minute}},
+	{regexp.MustCompile(`/images/.+/push$`), bound.Rule{What: "one message", Kind: bound.Values, Within: time.Minute}},
 	{regexp.MustCompile(`/containers/[^/]+/logs$`), bound.Rule{Kind: bound.Free}}, // the splitter limits line length
 	{regexp.MustCompile(`/containers/[^/]+/json$`), bound.Rule{What: "one container"}},
 	// A container may have changed millions of files, which is not the engine's fault.

@@ -34,6 +34,7 @@ type Profile struct {
 	Files      string `key:"files" doc:"For serve: directory with the kernel, the initrd, and iPXE as undionly.kpxe and ipxe.efi."`
 	BootScript string `key:"boot_script" doc:"For serve: template of the iPXE script."`
 	AnswerFile string `key:"answer_file" doc:"For serve: template of the kickstart, preseed or autoinstall file."`
+	Build      string `key:"build" doc:"For serve: the build whose newest machine image the templates get as {{image}} and {{checksum}}."`
 }
 
 // Profiles is the section of the configuration file that declares install profiles.
@@ -46,6 +47,8 @@ func (p Profile) check(d *decoder, v *value) {
 	switch {
 	case p.Serve == "" && p.Logs == nil:
 		d.add(v.at, "", `a profile needs "logs" to follow the install, or "serve"`)
+	case p.Build != "" && (p.Serve == "" || !slices.ContainsFunc(Builds.Of(d.fleet), func(b Build) bool { return b.Name == p.Build })):
+		d.add(v.get("build").at, "", `"build" needs "serve", and a build of that name under "builds:"`)
 	case p.Serve == "":
 	case err != nil || !at.Addr().Is4() || at.Addr().IsUnspecified():
 		d.add(v.get("serve").at, "such as 10.30.0.5:8080", "serve needs an IPv4 address of this machine and a port")

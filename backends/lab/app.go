@@ -209,5 +209,8 @@ func (a *app) stream(w http.ResponseWriter, r *http.Request) {
 
 // labelsOf returns an image's labels.
 func (l *Lab) labelsOf(img *image) map[string]string {
+	if img.labels != nil {
+		return img.labels
+	}
 	return l.releaseOf(img.repo, cmp.Or(l.tagOf(img.repo, img.digest), "latest")).Labels
 }

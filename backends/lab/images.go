@@ -24,7 +24,8 @@ type image struct {
 	repo   string // repository the digest belongs to
 	size   int64
 	made   time.Time
-	layers []imageLayer // nil for the default; see stack
+	labels map[string]string // of an image that was built in the lab
+	layers []imageLayer      // nil for the default; see stack
 }
 
 // imageStore holds an engine's images.
@@ -62,6 +63,10 @@ func (s *imageStore) add(ref string) *image {
 	img := &image{
 		id: digestOf("image", dig), digest: dig, repo: repo,
 		size: 8<<20 + int64(mix(uint64(len(ref)), uint64(digestByte(ref)))%(400<<20)), made: s.engine.now().Add(-72 * time.Hour),
+	}
+	if built, ok := s.engine.lab.stamped.Load(dig); ok {
+		*img = built.(image)
+		img.repo = repo
 	}
 	if have := s.byID[img.id]; have != nil {
 		img = have

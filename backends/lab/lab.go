@@ -52,6 +52,8 @@ type Lab struct {
 	sshd    *sshd.Server // nil outside of the demo
 	systems map[string]*sshd.Host
 
+	stamped sync.Map // the images that were built and pushed, by digest
+
 	faults []Fault
 	wg     sync.WaitGroup // engines reacting to host power changes
 

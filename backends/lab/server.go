@@ -64,6 +64,8 @@ var routes = []route{
 	{"GET /images/json", (*Engine).listImages},
 	{"POST /images/create", (*Engine).pull},
 	{"GET /images/{ref...}", (*Engine).inspectImage}, // references contain slashes, so the handler strips /json
+	{"POST /images/{ref...}", (*Engine).push},
+	{"POST /commit", (*Engine).commit},
 	{"DELETE /images/{ref...}", (*Engine).removeImage},
 	{"GET /distribution/{ref...}", (*Engine).inspectDistribution},
 

@@ -24,6 +24,7 @@ import (
 	"ringside/actions/power"
 	plans "ringside/actions/swift"
 	"ringside/backends/bmc"
+	"ringside/backends/build"
 	"ringside/backends/cloud"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
@@ -59,6 +60,7 @@ type app struct {
 	changes       *apply.Set
 	installs      *install.Set
 	clouds        *cloud.Set
+	builds        *build.Book
 	proxies       *traffic.Set
 	clusters      *swift.Set
 	registries    *registry.Set
@@ -201,6 +203,7 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	a.ssh = ssh.NewPool(f.Hosts, a.stateDir())
 	a.survey = survey.NewSource(f, a.ssh)
 	a.changes = apply.NewSet(f, a.survey, cmp.Or(a.demoDir, a.stateDir()))
+	a.builds = a.newBuilds(f)
 	a.installs = a.newInstalls(f)
 	a.clouds = a.newClouds(f)
 	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)

@@ -83,6 +83,7 @@ func (a *app) carryOut(ctx context.Context, env *actions.Env, j job) error {
 		a.complain("run %s: %s", rec.ID, rec.Error)
 	}
 	a.suggest(rec)
+	a.offerBuilt(rec)
 	if err != nil {
 		return err
 	}
@@ -167,12 +168,14 @@ func (a *app) follow(ctx context.Context, r *actions.Runner, id string, j job, n
 		told[s.Index] = s.Ended
 	}
 	var rested time.Time
+	lines := map[int]string{}
 	tell := func() {
 		for _, rec := range r.Live() {
 			if rec.ID != id {
 				continue
 			}
 			a.progress(rec, told)
+			a.building(rec, lines)
 			if rec.Resting.After(rested) {
 				rested = rec.Resting
 				fmt.Fprintf(a.Err, "%s the next wave starts at %s\n", a.glyphs().Paused, rested.Local().Format(time.TimeOnly))
@@ -257,6 +260,9 @@ func (a *app) progress(rec actions.RunRecord, told map[int]time.Time) {
 		fmt.Fprintln(a.Err, line)
 		if rec.Kind == host.RunID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
 			continue // the output is available from ringside runs show
+		}
+		if s.Target.Kind == fleet.KindBuild { // its log was shown as it ran
+			s.Output = s.Output[max(0, len(s.Output)-5):]
 		}
 		for _, o := range s.Output {
 			fmt.Fprintln(a.Err, "    "+o)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 	"ringside/views/console"
@@ -38,6 +39,8 @@ type Demo struct {
 	Extra  []console.Command // faults that a presenter can inject
 	Faults *tour.Faults      // faults that the tour injects; nil means no tour
 	Close  func() error
+
+	Builder build.Simulation // stands in for Packer
 
 	Held map[fleet.Target]string // targets that start out on hold, with the reason
 }
@@ -63,6 +66,7 @@ type Options struct {
 
 // Main runs one command line and returns the exit code.
 func Main(ctx context.Context, o Options) (code int) {
+	build.Supervise()
 	a := newApp(o)
 	safe.OnPanic(func(where string, value any, stack []byte) { os.Exit(a.crashed(where, value, stack)) })
 	defer func() {

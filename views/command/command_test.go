@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 )
@@ -21,6 +22,8 @@ type bench struct {
 	lab    *lab.Lab
 	env    map[string]string
 	change func(*fleet.Fleet) // of what the lab says; nil for nothing
+
+	builder build.Simulation // stands in for Packer; change may set it
 }
 
 func engine(name, env string, containers ...lab.ContainerSpec) lab.EngineOptions {
@@ -68,7 +71,7 @@ func (b *bench) app(out, errOut *bytes.Buffer, in string, args ...string) *app {
 	if b.change != nil {
 		b.change(f)
 	}
-	a.demo = &Demo{Fleet: f}
+	a.demo = &Demo{Fleet: f, Builder: b.builder}
 	a.demoDir = filepath.Join(b.env["XDG_STATE_HOME"], "ringside")
 	return a
 }

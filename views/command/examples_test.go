@@ -189,6 +189,9 @@ func TestDocsRun(t *testing.T) {
 		if filepath.Base(path) == "installs.md" {
 			b.change = func(f *fleet.Fleet) { _ = l.AddInstalls(f) }
 		}
+		if filepath.Base(path) == "builds.md" {
+			b.change = func(f *fleet.Fleet) { b.builder, _ = l.AddBuilds(f) }
+		}
 		for _, args := range examples(t, path, text) {
 			line := strings.Join(args, " ")
 			c, _, err := lookUp(newRoot(), args)

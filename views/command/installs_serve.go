@@ -34,9 +34,18 @@ It starts dnsmasq, which needs root.`,
 				a.complain("would serve %s on %s", p.Name, p.Serve)
 				return said(ExitPlanned)
 			}
+			var image serve.Image
+			if p.Build != "" {
+				r, m, err := a.builds.MachineImage(ctx, p.Build)
+				if err != nil {
+					return err
+				}
+				image = serve.Image{File: m.File, SHA256: m.SHA256, Environment: r.Environment}
+				a.complain("serving %s, sha256 %s", m.File, m.SHA256)
+			}
 			var mu sync.Mutex
 			ledger := a.open()
-			return (&serve.Server{Fleet: f, Book: a.installs.Book, Profile: p,
+			return (&serve.Server{Fleet: f, Book: a.installs.Book, Profile: p, Image: image,
 				Alive: func(ctx context.Context) (map[string]bool, error) {
 					runs, err := plans.Locking(ctx, ledger)
 					return plans.Alive(runs), err

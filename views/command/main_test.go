@@ -6,10 +6,12 @@ import (
 	"testing"
 	"time"
 
+	"ringside/backends/build"
 	"ringside/backends/lab/labtest"
 )
 
 func TestMain(m *testing.M) {
+	build.Supervise()
 	completeLimit = time.Minute
 	home, err := os.MkdirTemp("", "ringside-command-")
 	if err != nil {

@@ -86,9 +86,9 @@ func statusStyle(s string) kit.Style {
 func (a *app) runsShow() *cobra.Command {
 	c := &cobra.Command{Use: "show RUN", Short: "Show a run with its steps and their output", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeRuns,
 		Long: `Show a run with its steps and their output. --output json or yaml lists the steps.
-Before a run removes a container, it saves the last lines of its log. --logs shows
-them below the step; JSON always includes them.`}
-	logs := c.Flags().Bool("logs", false, "show the saved logs of removed containers")
+A run saves the last lines of the log of a build, and of a container that it removes.
+--logs shows them below the step; JSON always includes them.`}
+	logs := c.Flags().Bool("logs", false, "show the saved logs of builds and removed containers")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		ctx, cancel := a.limited(ctx, readLimit)
 		defer cancel()

@@ -49,7 +49,7 @@ func (a *app) serviceActs(ids ...string) (out []*cobra.Command) {
 	return out
 }
 
-// serviceChoice selects one service and can wait for other runs on it to finish.
+// serviceChoice selects services and can wait for other runs on them to finish.
 type serviceChoice struct{ wait time.Duration }
 
 func (c *serviceChoice) flags(a *app, cmd *cobra.Command) {
@@ -70,12 +70,16 @@ func (c *serviceChoice) targets(ctx context.Context, a *app, args []string) ([]f
 	if err != nil {
 		return nil, nil, err
 	}
-	if c.wait > 0 && !a.flags.dryRun {
-		if err := a.waitFor(ctx, list[0], c.wait); err != nil {
-			return nil, nil, err
+	var targets []fleet.Target
+	for _, s := range list {
+		if c.wait > 0 && !a.flags.dryRun {
+			if err := a.waitFor(ctx, s, c.wait); err != nil {
+				return nil, nil, err
+			}
 		}
+		targets = append(targets, s.Target())
 	}
-	return []fleet.Target{list[0].Target()}, &watch.State{}, nil
+	return targets, &watch.State{}, nil
 }
 
 // waitPace is the interval for polling a service's lock.

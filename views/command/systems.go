@@ -20,6 +20,7 @@ func (a *app) entries() []system {
 		a.changesSystem(),
 		a.installsSystem(),
 		a.containersSystem(),
+		a.buildsSystem(),
 		a.swiftSystem(),
 		a.registriesSystem(),
 		a.servicesSystem(),

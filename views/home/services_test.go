@@ -42,7 +42,7 @@ func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 	}
 	add("web", fleet.Blue, 41, "1.9.1", "1.9.2")
 	s.Runs = append([]actions.RunRecord{{ID: "run-1.9.2", Kind: "service.deploy", Title: "deploy web 1.9.2 in green", Status: actions.Succeeded, Created: noon.Add(-time.Hour),
-		Targets: []fleet.Target{f.Services[0].Target()}, Steps: []actions.StepRecord{{Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10}}}}, s.Runs...)
+		Targets: []fleet.Target{f.Services[0].Target()}, Steps: []actions.StepRecord{{Target: f.Services[0].Target(), Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10}}}}, s.Runs...)
 	add("api", fleet.Green, 7.25, "3.1.7", "3.2.0")
 	s.Holds = []actions.Hold{{Target: fleet.Target{Kind: fleet.KindContainer, ID: "api3.1.7"}, Until: noon.Add(22 * time.Minute)}}
 	if trouble {

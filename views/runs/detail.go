@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -106,7 +107,11 @@ func step(t *kit.Theme, s Step, rec actions.StepRecord) []string {
 		under(t.Dim, "cannot be undone: "+s.Final)
 	}
 	if s.Log != "" {
-		out = append(out, "", t.Strong.Paint("  Log before removal"))
+		title := "  Log before removal"
+		if rec.Target.Kind == fleet.KindBuild {
+			title = "  Log of the build"
+		}
+		out = append(out, "", t.Strong.Paint(title))
 		for l := range strings.SplitSeq(s.Log, "\n") {
 			out = append(out, "  "+l)
 		}

@@ -2,10 +2,12 @@ package services
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/service"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
 )
@@ -45,7 +47,7 @@ type recorded struct {
 func History(runs []actions.RunRecord) (out []Event) {
 	for _, r := range runs {
 		verb, ok := strings.CutPrefix(r.Kind, "service.")
-		if !ok {
+		if !ok && !service.Builds(&r) {
 			continue
 		}
 		e := Event{Run: r.ID, What: verb, Status: string(r.Status), User: r.Actor.User, Created: r.Created, Reason: r.Reason, Error: r.Error}
@@ -53,6 +55,10 @@ func History(runs []actions.RunRecord) (out []Event) {
 			e.Ended = &r.Ended
 			took := r.Ended.Sub(r.Created).Seconds()
 			e.Duration = &took
+		}
+		if !ok {
+			out = append(out, e.afterBuild(&r)...)
+			continue
 		}
 		var p struct{ Service string }
 		_ = json.Unmarshal(r.Params, &p) // a run from another version may lack details
@@ -62,6 +68,23 @@ func History(runs []actions.RunRecord) (out []Event) {
 			e.fill(rec)
 		}
 		out = append(out, e)
+	}
+	return out
+}
+
+// afterBuild returns an event for each service that a run deploys after building its image.
+func (e Event) afterBuild(r *actions.RunRecord) (out []Event) {
+	var p struct{ Deploys []struct{ Params recorded } }
+	_ = json.Unmarshal(r.Params, &p) // a run from another version may lack details
+	for _, d := range p.Deploys {
+		one := e
+		one.Service, one.What = d.Params.Service, "deploy"
+		one.fill(d.Params)
+		undone := func(s actions.StepRecord) bool { return s.Status != actions.Succeeded && s.Status != actions.Skipped }
+		if r.Status.Final() && !slices.ContainsFunc(service.Part(r, one.Service).Steps, undone) {
+			one.Status, one.Error = string(actions.Succeeded), "" // whatever happened to later services
+		}
+		out = append(out, one)
 	}
 	return out
 }

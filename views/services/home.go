@@ -54,7 +54,7 @@ var atHome = screen.Glance{
 type glimpse struct {
 	screen.Snapshot
 	going map[string]*actions.RunRecord // by service key
-	gates map[string]releases.Gate      // by ID of the deploying run
+	gates releases.Results
 }
 
 // row summarises a service in one line.
@@ -130,7 +130,7 @@ func (s *glimpse) other(svc *impact.Service, c fleet.Colour) string {
 	if h, ok := releases.Held(other, s.Holds, s.Now); ok && !h.Until.IsZero() {
 		return name + " kept " + kit.Age(h.Until.Sub(s.Now)) + " for rollback"
 	}
-	if g := s.gates[rel.Run].String(); g != "" {
+	if g := s.gates.Of(svc.Name, rel).String(); g != "" {
 		return name + " ready, " + g
 	}
 	return name + " ready"

@@ -54,7 +54,7 @@ func itemsOf(s screen.Snapshot) []*item {
 		it.going = runs[it.Key()]
 		if seen := svc.Seen(); seen != "" {
 			r, _ := svc.Colour(seen.Other()).Release()
-			it.gate = gates[r.Run]
+			it.gate = gates.Of(svc.Name, r)
 		}
 		it.text = strings.ToLower(strings.Join(append([]string{svc.Name, svc.Environment, rows[i].Live, rows[i].Version, rows[i].Health, rows[i].Other,
 			rows[i].OtherState, rows[i].OtherVersion, rows[i].By, rows[i].Error}, append(rows[i].Engines, rows[i].Proxies...)...), "\x00"))

@@ -69,7 +69,7 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 	release("run", func(r impact.Release) string { return r.Run })
 	s.both("gate", func(c *impact.ColourState) string {
 		r, _ := c.Release()
-		return d.gate(c, gates[r.Run])
+		return d.gate(c, gates.Of(it.svc.Name, r))
 	}, blue, green)
 	s.both("health", func(c *impact.ColourState) string {
 		if word := Health(c); word != "missing" || it.Live == string(c.Colour) {

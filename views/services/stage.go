@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/service"
 	"ringside/backends/fleet"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -135,7 +136,7 @@ func (d *detail) run() (*actions.RunRecord, Event) {
 		}
 		for _, e := range History(d.s.snap.Runs[i : i+1]) {
 			if e.Service == d.it.Service {
-				return r, e
+				return service.Part(r, e.Service), e
 			}
 		}
 	}

@@ -114,7 +114,11 @@ func (s *Server) identify(q *request) bool {
 }
 
 func (s *Server) file(_ context.Context, q request) (io.ReadCloser, error) {
-	f, err := os.OpenInRoot(s.Profile.Files, cmp.Or(q.rest, "."))
+	dir, name := s.Profile.Files, cmp.Or(q.rest, ".")
+	if name == imagePath && s.Image.File != "" {
+		dir, name = filepath.Split(s.Image.File)
+	}
+	f, err := os.OpenInRoot(dir, name)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", fs.ErrNotExist, err)
 	}

@@ -27,6 +27,7 @@ type Server struct {
 	Profile *install.Profile
 	Alive   func(context.Context) (map[string]bool, error) // the IDs of the running installs
 	Say     func(format string, args ...any)
+	Image   Image // of the profile's build, if it names one
 
 	machines install.Machines
 	log      io.Writer // the profile's evidence
@@ -34,6 +35,12 @@ type Server struct {
 	mu    sync.Mutex
 	alive map[string]bool
 }
+
+// Image is a machine image for the installer to write to the disk.
+type Image struct{ File, SHA256, Environment string }
+
+// imagePath is where the image is among the files.
+const imagePath = "built/image"
 
 const maxLog = 32 << 20
 

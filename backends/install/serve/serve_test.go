@@ -77,6 +77,23 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
+func TestBuiltImage(t *testing.T) {
+	t.Parallel()
+	s, _ := newServer(t, "{{image}} {{checksum}}")
+	s.Book.Put(install.Record{Host: "h1", Profile: "p", Run: "r", Began: time.Unix(1e9, 0), Stage: install.Kernel})
+	for _, c := range []struct{ environment, path, want string }{
+		{"production", "/boot/" + mac, "http://198.51.100.5:80/files/" + mac + "/built/image 12ab"},
+		{"production", "/files/" + mac + "/built/image", "linux"},
+		{"verification", "/boot/" + mac, ""},
+	} {
+		s.Image = Image{File: filepath.Join(s.Profile.Files, "vmlinuz"), SHA256: "12ab", Environment: c.environment}
+		w := httptest.NewRecorder()
+		if s.ServeHTTP(w, httptest.NewRequest("GET", c.path, nil)); w.Body.String() != c.want {
+			t.Errorf("%+v: %d %q", c, w.Code, w.Body)
+		}
+	}
+}
+
 func TestTemplatesAreCheckedFirst(t *testing.T) {
 	t.Parallel()
 	for script, want := range map[string]string{"{{hots}}": "no such placeholder", "{{secret root}}": "only the answer file"} {

@@ -26,6 +26,12 @@ func (s *Server) render(path string, q request, secret func(fleet.Credential) (s
 	if h.SSH != nil {
 		values["address"] = h.SSH.Address
 	}
+	if s.Image.File != "" {
+		if built := s.Image.Environment; h.Environment == "production" && built != "" && built != h.Environment {
+			return "", refusal("the image was built for " + built + ", but this is production")
+		}
+		values["image"], values["checksum"] = values["files"]+"/"+imagePath, s.Image.SHA256
+	}
 	out := regexp.MustCompile(`\{\{[a-z]+( [^{} ]+)?\}\}`).ReplaceAllStringFunc(string(template), func(placeholder string) string {
 		word := strings.Trim(placeholder, "{}")
 		value, known := values[word]

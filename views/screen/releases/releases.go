@@ -21,12 +21,12 @@ func Going(runs []actions.RunRecord) map[string]*actions.RunRecord {
 	out := map[string]*actions.RunRecord{}
 	for i := range runs {
 		r := &runs[i]
-		if r.Status.Final() || !strings.HasPrefix(r.Kind, "service.") {
+		if r.Status.Final() || !strings.HasPrefix(r.Kind, "service.") && !service.Builds(r) {
 			continue
 		}
 		for _, t := range r.Targets {
 			if old := out[t.Key()]; t.Kind == fleet.KindService && (old == nil || r.Alive && !old.Alive) {
-				out[t.Key()] = r
+				out[t.Key()] = service.Part(r, t.Name)
 			}
 		}
 	}
@@ -51,9 +51,17 @@ func (g Gate) String() string {
 	return ""
 }
 
-// Gates maps the ID of the run that deployed a release to the release's latest gate result.
-func Gates(runs []actions.RunRecord) map[string]Gate {
-	out := map[string]Gate{}
+// Results holds the latest gate result of each release.
+type Results map[service.Deployed]Gate
+
+// Of returns the result of a service's release.
+func (all Results) Of(name string, r impact.Release) Gate {
+	return all[service.Deployed{Service: name, Run: r.Run}]
+}
+
+// Gates returns the gate results in runs.
+func Gates(runs []actions.RunRecord) Results {
+	out := Results{}
 	for by, s := range service.Gates(runs) {
 		out[by] = Gate{s.Status, s.Done}
 	}
@@ -111,6 +119,9 @@ func Amount(r *actions.RunRecord, s *actions.StepRecord, now time.Time) string {
 
 // verbOf returns a short name for what a run does.
 func verbOf(r *actions.RunRecord) string {
+	if service.Builds(r) {
+		return "rebuild"
+	}
 	verb, _ := strings.CutPrefix(r.Kind, "service.")
 	if verb == "deploy" && strings.HasPrefix(r.Title, "deploy and swap") {
 		return "deploy and swap"

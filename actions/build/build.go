@@ -1,0 +1,229 @@
+// Package build implements the actions that build images and, if wanted, deploy them in the same
+// run. All images are built and pushed before the first service is touched.
+package build
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/deploy"
+	"ringside/actions/service"
+	"ringside/backends/build"
+	"ringside/backends/fleet"
+	"ringside/backends/registry"
+)
+
+// Action IDs.
+const (
+	RunID     = "build.run"     // takes builds
+	RebuildID = "build.rebuild" // takes services
+)
+
+// Set is what builds need. Book is a function because actions are declared before a fleet is loaded.
+type Set struct {
+	deploy.Ahead
+	Book func() *build.Book
+}
+
+// Actions returns the actions.
+func (x Set) Actions() []actions.Action {
+	tag := actions.Arg{Name: "tag", Help: "tag of the container image (default: the build's, or the date and time)", Check: func(text string) error {
+		if !registry.IsTag(text) {
+			return errors.New("not a valid tag")
+		}
+		return nil
+	}}
+	flag := func(name, help string) actions.Arg {
+		return actions.Arg{Name: name, Help: help, Flag: true, Default: "false", Check: func(text string) error { _, err := strconv.ParseBool(text); return err }}
+	}
+	return []actions.Action{{
+		ID: RunID, Verb: "build", Title: "Build images", Takes: fleet.KindBuild, Many: true, Build: x.build, Rebuild: x.rebuild,
+		Help: "Build an image with Packer or docker build, stamp it and push it.",
+		Args: []actions.Arg{tag, flag("deploy", "then deploy it to its services and test it"), flag("swap", "then deploy it, and swap if the gate passes")},
+	}, {
+		ID: RebuildID, Verb: "rebuild", Title: "Rebuild, deploy and swap", Takes: fleet.KindService, Many: true, Build: x.renew, Rebuild: x.rebuild,
+		Help: "Rebuild the images of services on their newest base, then deploy and swap one service after another.",
+		Args: []actions.Arg{tag},
+		Why: func(env *actions.Env, targets []fleet.Target) string {
+			for _, t := range targets {
+				if _, _, err := Of(env.Fleet, t.Name); err != nil {
+					return err.Error()
+				}
+			}
+			return ""
+		},
+	}}
+}
+
+func runsImage(s fleet.Service, b fleet.Build) bool {
+	for _, image := range s.Images {
+		if image == b.Repository {
+			return true
+		}
+	}
+	return s.Image == b.Repository
+}
+
+// Of returns a service and the build that makes its image: the only one for its repository, or else
+// the only one for its environment.
+func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
+	s, err := service.Find(&actions.Env{Fleet: f}, fleet.Target{Name: name})
+	if err != nil {
+		return s, fleet.Build{}, err
+	}
+	found := slices.DeleteFunc(slices.Clone(fleet.Builds.Of(f)), func(b fleet.Build) bool { return !runsImage(s, b) })
+	if len(found) == 0 {
+		return s, fleet.Build{}, fmt.Errorf("no build makes %s, the image of %s: add one under builds: in ringside.yaml", s.Image, s.Name)
+	}
+	if len(found) > 1 {
+		found = slices.DeleteFunc(found, func(b fleet.Build) bool { return b.Environment != s.Environment })
+	}
+	if len(found) != 1 {
+		return s, fleet.Build{}, fmt.Errorf("several builds make the image of %s: give exactly one of them the service's environment", s.Name)
+	}
+	return s, found[0], nil
+}
+
+// Services returns the services that a build is deployed to: those of its environment that run its image.
+func Services(f *fleet.Fleet, b fleet.Build) []fleet.Service {
+	return slices.DeleteFunc(slices.Clone(f.Services), func(s fleet.Service) bool {
+		return !runsImage(s, b) || b.Environment != "" && s.Environment != b.Environment
+	})
+}
+
+// order is a build, and one service that gets its image, if any.
+type order struct {
+	build   fleet.Build
+	service *fleet.Service
+}
+
+func (x Set) build(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+	swap, _ := strconv.ParseBool(args["swap"])
+	deploys, _ := strconv.ParseBool(args["deploy"])
+	var orders []order
+	for _, t := range targets {
+		b, err := x.Book().Find(t.Name)
+		if err != nil {
+			return nil, &actions.ArgumentError{Err: err}
+		}
+		if orders = append(orders, order{build: b}); !swap && !deploys {
+			continue
+		}
+		for _, s := range Services(env.Fleet, b) {
+			orders = append(orders, order{b, &s})
+		}
+	}
+	if (swap || deploys) && len(orders) == len(targets) {
+		return nil, &actions.ArgumentError{Err: errors.New("nothing to deploy to: no service in the build's environment runs its image")}
+	}
+	return x.prepare(ctx, env, RunID, orders, args["tag"], swap)
+}
+
+func (x Set) renew(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+	var orders []order
+	for _, t := range targets {
+		s, b, err := Of(env.Fleet, t.Name)
+		if err != nil {
+			return nil, &actions.ArgumentError{Err: err}
+		}
+		orders = append(orders, order{b, &s})
+	}
+	return x.prepare(ctx, env, RebuildID, orders, args["tag"], true)
+}
+
+// prepare checks the builds and their deploys.
+func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders []order, tag string, swap bool) (*actions.Plan, error) {
+	p := params{Kind: kind, Run: actions.NewID(env.Now()), Swap: swap}
+	stamp := env.Now().UTC().Format("20060102-150405")
+	var t service.Tell
+	var sides *actions.Sides
+	for _, o := range orders {
+		b := o.build
+		one := built{b.Name, cmp.Or(tag, b.Tag, stamp)}
+		for _, other := range orders {
+			if tag == "" && b.Tag == "" && other.build.Repository == b.Repository && other.build.Name != b.Name {
+				one.Tag = stamp + "-" + b.Name
+			}
+		}
+		if !slices.Contains(p.Builds, one) {
+			p.Builds = append(p.Builds, one)
+			if err := x.judge(ctx, &t, b, one.Tag); err != nil {
+				return nil, fmt.Errorf("cannot build %s: %w", b.Name, err)
+			}
+		}
+		if o.service == nil {
+			continue
+		}
+		if i := slices.IndexFunc(p.Deploys, func(d deployed) bool { return d.Service == o.service.Name }); i >= 0 && p.Deploys[i].Build == b.Name {
+			continue
+		} else if i >= 0 {
+			return nil, fmt.Errorf("both %s and %s would be deployed to %s; name one of them", p.Deploys[i].Build, b.Name, o.service.Name)
+		}
+		plan, err := x.Prepare(ctx, env, *o.service, deploy.Unbuilt{Run: p.Run, Repository: b.Repository, Tag: one.Tag, Environment: b.Environment}, swap)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", o.service.Name, err)
+		}
+		p.Deploys, t.Findings, sides = append(p.Deploys, deployed{b.Name, o.service.Name, plan.Params}), append(t.Findings, plan.Findings...), plan.Sides
+	}
+	plan, err := x.plan(env, p)
+	if err != nil {
+		return nil, err
+	}
+	if plan.Findings = t.Findings; len(p.Deploys) == 1 {
+		plan.Sides = sides
+	}
+	return plan, nil
+}
+
+// judge adds the findings about one build.
+func (x Set) judge(ctx context.Context, t *service.Tell, b fleet.Build, tag string) error {
+	sources, err := x.Book().Check(ctx, b)
+	if err != nil {
+		return err
+	}
+	records, err := x.Book().Records(b.Name)
+	if err != nil {
+		return err
+	}
+	if last, ok := build.Newest(records); ok {
+		t.Add("build", actions.Note, b.Name, "took %s last time", fleet.Span(last.Ended.Sub(last.Began)))
+	}
+	if strings.HasSuffix(sources.Revision, "-dirty") {
+		level := actions.Note
+		if b.Environment == "production" {
+			level = actions.Warn
+		}
+		t.Add("revision", level, b.Name, "has uncommitted changes, so its revision will not say what is in the image")
+	}
+	if b.Engine == "" {
+		return nil
+	}
+	if !registry.IsTag(tag) {
+		return fmt.Errorf("%q is not a valid tag", tag)
+	}
+	if sources.Base == "" {
+		t.Add("base", actions.Note, b.Name, "its base is unknown, so it is neither pulled nor stamped; set base: in ringside.yaml")
+	}
+	e, ok := x.World.Engine(b.Engine)
+	if !ok {
+		return fmt.Errorf("engine %s is not in the fleet", b.Engine)
+	}
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	if _, _, err := e.Ping(ctx); err != nil {
+		t.Add("engine", actions.Block, b.Engine, "does not answer: %v", err)
+	} else if was, err := e.Resolve(ctx, b.Repository+":"+tag); err == nil {
+		level := actions.Warn
+		if tag == b.Tag {
+			level = actions.Note
+		}
+		t.Add("tag", level, b.Name, "replaces %s:%s (sha256 %s) in the registry; a rollback does not restore it", b.Repository, tag, service.Short(was))
+	}
+	return nil
+}

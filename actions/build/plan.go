@@ -1,0 +1,163 @@
+package build
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/actions/deploy"
+	"ringside/actions/service"
+	"ringside/actions/swap"
+	"ringside/backends/fleet"
+)
+
+// params holds everything needed to rebuild a plan. The digests are in the builds' records.
+type params struct {
+	Kind    string     `json:"kind"`
+	Run     string     `json:"run"`
+	Builds  []built    `json:"builds"`
+	Deploys []deployed `json:"deploys,omitempty"`
+	Swap    bool       `json:"swaps,omitempty"`
+}
+
+type built struct {
+	Name string `json:"name"`
+	Tag  string `json:"tag"`
+}
+
+type deployed struct {
+	Build   string          `json:"build"`
+	Service string          `json:"service"`
+	Params  json.RawMessage `json:"params"`
+}
+
+func (x Set) rebuild(_ context.Context, env *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+	var p params
+	if err := json.Unmarshal(raw, &p); err != nil {
+		return nil, fmt.Errorf("cannot read its parameters: %w", err)
+	}
+	return x.plan(env, p)
+}
+
+// plan builds the plan from its parameters alone.
+func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
+	raw, err := json.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	plan := &actions.Plan{ID: p.Run, Kind: p.Kind, Title: p.title(), Params: raw, Parallel: 1, Harmless: len(p.Deploys) == 0}
+	for _, b := range p.Builds {
+		j, err := x.job(env, p.Run, b)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range j.steps() {
+			s.Target, s.Stage = j.spec.Target(), len(plan.Steps)
+			plan.Steps = append(plan.Steps, s)
+		}
+		plan.Targets = append(plan.Targets, j.spec.Target())
+	}
+	var locks mutexes
+	for _, d := range p.Deploys {
+		part, err := x.deploy(env, p, d)
+		if err != nil {
+			return nil, err
+		}
+		first := plan.Steps[len(plan.Steps)-1].Stage + 1
+		for _, s := range part.Steps {
+			if s.Stage += first; s.Together != "" {
+				s.Together += " of " + d.Service // a failure leaves the earlier services alone
+			}
+			if len(p.Deploys) > 1 {
+				s.Name += service.Tagged(d.Service)
+			}
+			plan.Steps = append(plan.Steps, s)
+		}
+		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex)
+		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
+	}
+	if len(p.Deploys) > 1 {
+		plan.Restored = "The users of that service are on its old colour; the services before it keep the new image."
+	}
+	return plan, nil
+}
+
+func (x Set) deploy(env *actions.Env, p params, d deployed) (*actions.Plan, error) {
+	return x.Plan(env, d.Params, func() (string, error) {
+		r, err := x.Book().Record(d.Build, p.Run)
+		return r.Digest, err
+	})
+}
+
+func (p params) title() string {
+	var builds, services []string
+	for _, b := range p.Builds {
+		builds = append(builds, b.Name)
+	}
+	for _, d := range p.Deploys {
+		services = append(services, d.Service)
+	}
+	title := "build " + strings.Join(builds, ", ")
+	switch {
+	case services == nil:
+		return title
+	case p.Kind == RebuildID:
+		return "rebuild, deploy and swap " + strings.Join(services, ", then ")
+	case p.Swap:
+		return title + ", then deploy and swap " + strings.Join(services, ", then ")
+	}
+	return title + ", then deploy to " + strings.Join(services, ", then ")
+}
+
+// Guards applies the guards of deploys to each deploy that follows a build.
+func (x Set) Guards() (out []actions.Guard) {
+	for _, g := range slices.Concat(deploy.Guards(x.World), swap.Guards(x.World)) {
+		out = append(out, actions.Guard{Name: g.Name, Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) (found []actions.Finding) {
+			var p params
+			if plan.Kind != RunID && plan.Kind != RebuildID || json.Unmarshal(plan.Params, &p) != nil {
+				return nil
+			}
+			for _, d := range p.Deploys {
+				if part, err := x.deploy(env, p, d); err == nil {
+					part.Undo = plan.Undo
+					found = append(found, g.Check(ctx, env, part)...)
+				}
+			}
+			return found
+		}})
+	}
+	return out
+}
+
+// mutexes locks several services, or none of them.
+type mutexes []actions.Mutex
+
+func (all mutexes) Lock(ctx context.Context, run actions.RunRecord) error {
+	for i, m := range all {
+		if err := m.Lock(ctx, run); err != nil {
+			return errors.Join(err, all[:i].Unlock(context.WithoutCancel(ctx), run))
+		}
+	}
+	return nil
+}
+
+func (all mutexes) Unlock(ctx context.Context, run actions.RunRecord) (err error) {
+	for _, m := range all {
+		err = errors.Join(err, m.Unlock(ctx, run))
+	}
+	return err
+}
+
+// Step returns the step of a run that runs a build's program, or nil if there is none.
+func Step(run *actions.RunRecord, name string) *actions.StepRecord {
+	for i := range run.Steps {
+		if s := &run.Steps[i]; s.Target.Kind == fleet.KindBuild && s.Target.Name == name {
+			return s
+		}
+	}
+	return nil
+}

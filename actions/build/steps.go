@@ -1,0 +1,246 @@
+package build
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/deploy"
+	"ringside/actions/service"
+	"ringside/backends/build"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// Timeouts.
+const (
+	askLimit   = 20 * time.Second
+	buildLimit = time.Hour
+	pushLimit  = 30 * time.Minute
+)
+
+// job is one build in one run.
+type job struct {
+	book     *build.Book
+	env      *actions.Env
+	spec     fleet.Build
+	engine   *docker.Engine // nil if it makes no container image
+	run, tag string
+}
+
+func (x Set) job(env *actions.Env, run string, b built) (*job, error) {
+	spec, err := x.Book().Find(b.Name)
+	if err != nil {
+		return nil, err
+	}
+	e, ok := x.World.Engine(spec.Engine)
+	if spec.Engine != "" && !ok {
+		return nil, fmt.Errorf("engine %s is not in the fleet any more", spec.Engine)
+	}
+	return &job{x.Book(), env, spec, e, run, b.Tag}, nil
+}
+
+func (j *job) ref() string { return j.spec.Repository + ":" + j.tag }
+
+func (j *job) record() (build.Record, error) { return j.book.Record(j.spec.Name, j.run) }
+
+func (j *job) limit() time.Duration { return cmp.Or(j.spec.Timeout, buildLimit) }
+
+func (j *job) steps() []actions.Step {
+	steps := []actions.Step{{
+		Name: fmt.Sprintf("build %s with %s", j.spec.Name, build.Program(j.spec)), Timeout: j.limit(), Done: j.built, Do: j.build,
+		// A container image stays, like a pulled one: nothing depends on it.
+		Undo: func(_ context.Context, pr actions.Progress) error {
+			j.sweep(pr)
+			r, err := j.record()
+			if err != nil {
+				return err
+			}
+			return j.book.Withdraw(r)
+		},
+		Undone: func(context.Context) (bool, error) {
+			r, err := j.record()
+			return r.State != build.Built && r.State != build.Running, err
+		},
+	}}
+	if j.engine == nil {
+		return steps
+	}
+	return append(steps, actions.Step{
+		Name: "push " + j.ref(), Timeout: pushLimit, Do: j.push,
+		Done:   func(context.Context) (bool, error) { r, err := j.record(); return r.Digest != "", err },
+		Undo:   func(context.Context, actions.Progress) error { return nil },
+		Undone: func(context.Context) (bool, error) { return true, nil },
+	})
+}
+
+// built reports whether the run has built the image, and can still push it.
+func (j *job) built(ctx context.Context) (bool, error) {
+	r, err := j.record()
+	switch {
+	case r.State == build.Cancelled:
+		return false, actions.Observed(r.Error)
+	case err != nil || r.State != build.Built || j.engine == nil || r.Digest != "":
+		return r.State == build.Built, err
+	}
+	return j.tagged(ctx)
+}
+
+// tagged reports whether the tag on the engine names the image of this run.
+func (j *job) tagged(ctx context.Context) (bool, error) {
+	img, err := j.engine.ImageOf(ctx, j.ref())
+	if docker.IsNotFound(err) {
+		return false, nil
+	}
+	return img.Labels[fleet.LabelBuildRun] == j.run && img.Labels[fleet.LabelBuild] == j.spec.Name, err
+}
+
+func (j *job) sweep(pr actions.Progress) {
+	if err := j.book.Sweep(j.spec.Name); err != nil {
+		pr.Log("could not clean up after an earlier build: %v", err)
+	}
+}
+
+// build runs the build, cleans up and records how it ended.
+func (j *job) build(ctx context.Context, pr actions.Progress) error {
+	j.sweep(pr)
+	r := build.Record{Build: j.spec.Name, Run: j.run, By: j.env.Actor.User, State: build.Running, Began: j.env.Now(), Environment: j.spec.Environment}
+	if err := j.book.Put(r); err != nil {
+		return actions.NothingDone(err)
+	}
+	var left error
+	a, err := j.book.Begin(j.spec, j.run, j.engine.Environ)
+	if err == nil {
+		if err = j.make(ctx, pr, a, &r); err == nil {
+			// Before cleaning up, so that a kill does not cost a finished build.
+			r.State, r.Ended = build.Built, j.env.Now()
+			err = j.book.Put(r)
+		}
+		log := a.Log()
+		if r.Tail = log[max(0, len(log)-40):]; len(log) > 0 {
+			if err := pr.SaveLog(log); err != nil {
+				pr.Log("could not save the log: %v", err)
+			}
+		}
+		left = a.Close()
+	}
+	cleaned := "it was cleaned up"
+	if left != nil {
+		cleaned = "cleaning up failed: " + left.Error()
+		pr.Log("%s", cleaned)
+	}
+	if err == nil {
+		return j.book.Put(r)
+	}
+	switch r.State, r.Ended = build.Failed, j.env.Now(); {
+	case errors.Is(ctx.Err(), context.Canceled):
+		r.State, err = build.Cancelled, errors.New("the build was stopped")
+	case ctx.Err() != nil:
+		err = fmt.Errorf("it took longer than %s; raise timeout: in ringside.yaml if that is normal", fleet.Span(j.limit()))
+	}
+	err = fmt.Errorf("%w; %s", err, cleaned)
+	r.Error = fleet.Clean(err.Error())
+	return actions.NothingDone(errors.Join(err, j.book.Put(r)))
+}
+
+// make runs the program and takes over what it made.
+func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r *build.Record) error {
+	sources, err := j.book.Check(ctx, j.spec)
+	if err != nil {
+		return err
+	}
+	baseID := ""
+	if r.Revision = sources.Revision; j.engine != nil && sources.Base != "" && sources.Base != "scratch" {
+		if baseID, r.BaseDigest, err = j.pullBase(ctx, pr, sources.Base); err != nil {
+			return fmt.Errorf("cannot get its base: %w", err)
+		}
+		r.Base = sources.Base
+		pr.Log("base %s is sha256 %s", r.Base, service.Short(r.BaseDigest))
+		pr.Amount(0, 0, "")
+	}
+	labels := map[string]string{fleet.LabelBuild: r.Build, fleet.LabelBuildRun: r.Run, fleet.LabelEnvironment: r.Environment,
+		fleet.LabelRevision: r.Revision, fleet.LabelBaseName: r.Base, fleet.LabelBaseDigest: r.BaseDigest}
+	if err := a.Run(ctx, labels, func(lines []string) { pr.Log("%s", strings.Join(lines, "\n")) }); err != nil {
+		return err
+	}
+	result, err := a.Result(ctx)
+	switch {
+	case err != nil:
+	case j.engine == nil && result.Image != "":
+		err = errors.New("it made a container image, but has nowhere to push it: set engine: and repository: in ringside.yaml")
+	case j.engine != nil:
+		err = j.stamp(ctx, a, result.Image, baseID, labels)
+	}
+	if err == nil {
+		err = a.Keep()
+	}
+	if err != nil {
+		return err
+	}
+	if r.Machines = result.Machines; j.engine != nil {
+		r.Image = j.ref()
+	}
+	for _, m := range r.Machines {
+		if m.File == "" {
+			pr.Log("%s image %s", m.Builder, m.ID)
+		} else {
+			pr.Log("%s image %s has sha256 %s", m.Builder, m.File, m.SHA256)
+		}
+	}
+	return nil
+}
+
+// pullBase gets the newest version of the base, so that a rebuild picks up its fixes. An image that
+// was made on the engine and never pushed is used as it is, with its ID as the digest.
+func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (id, digest string, err error) {
+	if img, err := j.engine.ImageOf(ctx, base); err == nil && len(img.Digests) == 0 {
+		return img.ID, img.ID, nil
+	}
+	pr.Log("pulling the base, %s", base)
+	if digest, err = j.engine.Pull(ctx, base, deploy.Layers(pr)); err != nil {
+		return "", "", err
+	}
+	img, err := j.engine.ImageOf(ctx, base)
+	return img.ID, digest, err
+}
+
+// stamp checks the base of the new image, and gives it its labels and its name.
+func (j *job) stamp(ctx context.Context, a *build.Attempt, image, baseID string, labels map[string]string) error {
+	if image == "" {
+		return errors.New(`it made no container image: the template needs a docker builder with "commit": true`)
+	}
+	if baseID != "" {
+		if on, err := j.engine.BuiltOn(ctx, image, baseID); err != nil || !on {
+			return cmp.Or(err, fmt.Errorf("the image does not have the layers of %s: correct base: in ringside.yaml", labels[fleet.LabelBaseName]))
+		}
+	}
+	// Half a stamp would leave an image without a record, so a cancellation waits for it.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Minute)
+	defer cancel()
+	if j.spec.Packer == "" {
+		return j.engine.TagAs(ctx, image, j.ref())
+	}
+	return j.engine.Stamp(ctx, image, j.ref(), a.Name(), labels)
+}
+
+func (j *job) push(ctx context.Context, pr actions.Progress) error {
+	r, err := j.record()
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+	if ours, err := j.tagged(ctx); !ours {
+		return actions.NothingDone(cmp.Or(err, errors.New("the tag now names another image on the engine; resume the run to build again")))
+	}
+	if r.Digest, err = j.engine.Push(ctx, j.ref(), deploy.Layers(pr)); err != nil {
+		return actions.NothingDone(err)
+	}
+	if _, err := j.engine.Resolve(ctx, j.spec.Repository+"@"+r.Digest); err != nil {
+		return fmt.Errorf("the registry does not serve what was pushed: %w", err)
+	}
+	pr.Log("pushed %s", r.Pinned())
+	return j.book.Put(r)
+}

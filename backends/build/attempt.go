@@ -1,0 +1,145 @@
+package build
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+)
+
+// Attempt is one execution of a build. Everything that it writes goes to a scratch directory.
+// Close removes that directory, and all that the build started and did not hand over.
+type Attempt struct {
+	book    *Book
+	spec    fleet.Build
+	run     string
+	scratch scratch
+	log     log
+	release func() // lets the supervisor clean up, and waits for it
+}
+
+const scratchPrefix = "scratch-"
+
+// Begin prepares an attempt. engine returns the environment variables that point the docker
+// program at the build's engine; it may put files into dir.
+func (b *Book) Begin(spec fleet.Build, run string, engine func(dir string) ([]string, error)) (*Attempt, error) {
+	learnSecrets(spec)
+	a := &Attempt{book: b, spec: spec, run: run, release: func() {}, log: log{packer: spec.Packer != ""}, scratch: scratch{Began: time.Now()}}
+	s := &a.scratch
+	err := fleet.OwnDir(filepath.Join(b.dir, spec.Name))
+	if err == nil {
+		s.dir, err = os.MkdirTemp(filepath.Join(b.dir, spec.Name), scratchPrefix)
+	}
+	if err == nil {
+		s.Temp, err = os.MkdirTemp("", tempPrefix) // Packer's sockets need a short path
+	}
+	if err == nil && spec.Engine != "" && b.simulated == nil {
+		s.Docker, err = engine(s.dir)
+	}
+	if err == nil {
+		err = s.save()
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.sweep())
+	}
+	return a, nil
+}
+
+// Name is unique to the attempt. Close removes the containers whose names contain it.
+func (a *Attempt) Name() string { return a.scratch.name() }
+
+// Run runs the build and waits for it. labels go on an image that is built from a Dockerfile.
+// report receives the output a few times a second, cleaned and masked.
+func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func(lines []string)) error {
+	command, dir, err := a.prepare(ctx, labels)
+	if err != nil {
+		return err
+	}
+	env := append([]string{"RINGSIDE_BUILD=" + a.spec.Name, "RINGSIDE_ENVIRONMENT=" + a.spec.Environment, "RINGSIDE_REVISION=" + labels[fleet.LabelRevision],
+		"TMPDIR=" + a.scratch.Temp, "PACKER_TMP_DIR=" + a.scratch.dir, "CHECKPOINT_DISABLE=1", "PACKER_NO_COLOR=1",
+		"PACKER_CACHE_DIR=" + cmp.Or(os.Getenv("PACKER_CACHE_DIR"), filepath.Join(a.book.dir, ".cache"))}, a.scratch.Docker...)
+	out := &splitter{each: a.log.add}
+	ended := make(chan error, 1)
+	safe.Go("build "+a.spec.Name, func() {
+		defer close(ended)
+		defer out.flush()
+		if a.book.simulated != nil {
+			ended <- a.book.simulated.Run(ctx, command, dir, out)
+		} else {
+			ended <- a.supervised(ctx, command, dir, env, out)
+		}
+	})
+	tick := time.NewTicker(250 * time.Millisecond)
+	defer tick.Stop()
+	for running := true; running; {
+		select {
+		case <-tick.C:
+		case err = <-ended:
+			_, running = <-ended // once it is closed, the last line has arrived
+		}
+		if lines := a.log.news(); len(lines) > 0 {
+			report(lines)
+		}
+	}
+	if err != nil && !errors.Is(err, errSupervisor) {
+		err = fmt.Errorf("%s failed (%w): %s", command[0], err, a.log.why())
+	}
+	return cmp.Or(ctx.Err(), err)
+}
+
+// prepare returns the command of the build and the directory in which it runs.
+func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (command []string, dir string, _ error) {
+	file, dir := a.spec.Paths(a.book.fleet)
+	if a.spec.Packer == "" {
+		command = []string{"docker", "build", "--force-rm", "--iidfile", a.scratch.path(imageFile), "--file", file}
+		for _, name := range slices.Sorted(maps.Keys(labels)) {
+			command = append(command, "--label", name+"="+labels[name])
+		}
+		for _, v := range a.spec.Variables {
+			command = append(command, "--build-arg", v)
+		}
+		return slices.Concat(command, a.spec.Args, []string{"."}), dir, nil
+	}
+	command = []string{"packer", "build", "-machine-readable", "-on-error=cleanup"}
+	for _, v := range a.spec.Variables {
+		command = append(command, "-var", v)
+	}
+	template, err := filepath.Rel(dir, file)
+	if err == nil {
+		err = copyTree(ctx, dir, a.scratch.path(copyDir), a.book.dir)
+	}
+	if err == nil {
+		err = os.RemoveAll(a.manifestFile()) // left by a build by hand
+	}
+	return slices.Concat(command, a.spec.Args, []string{"./" + filepath.ToSlash(template)}), a.scratch.path(copyDir), err
+}
+
+// Log returns the end of the build's output, cleaned and masked.
+func (a *Attempt) Log() []string { return a.log.all() }
+
+// Close cleans up. An error says what may be left.
+func (a *Attempt) Close() error {
+	a.release()
+	if _, err := os.Stat(a.scratch.dir); errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	return a.scratch.sweep() // the supervisor failed, or never started
+}
+
+// Sweep cleans up after the earlier attempts of a build whose supervisors died too, as in a power
+// cut. The caller must hold the build's lock.
+func (b *Book) Sweep(name string) error {
+	dirs, err := b.entries(name, scratchPrefix, "")
+	for _, dir := range dirs {
+		err = errors.Join(err, loadScratch(filepath.Join(b.dir, name, dir)).sweep())
+	}
+	return err
+}

@@ -1,0 +1,131 @@
+package build
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/backends/fleet"
+)
+
+func TestBases(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"FROM debian:12\nRUN true":                                        "debian:12",
+		"from golang AS b\nFROM --platform=linux/amd64 \\\n alpine:3":     "alpine:3",
+		"FROM debian:12 AS Base\nFROM golang AS b\nFROM base":             "debian:12",
+		"ARG V=11\nARG R=\"debian\"\nFROM ${R}:$V\nARG R=x\nFROM ${R}:$V": "debian:12",
+		"FROM debian:$UNSET":                                              "",
+		"FROM scratch":                                                    "scratch",
+	} {
+		if got := dockerfileBase(text, []string{"V=12"}); got != want {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+	for text, want := range map[string]string{
+		`{"image": "debian:12", "disk_image": "x"}`:  "debian:12",
+		"source {\n  image  = \"debian:12\"\n}":      "debian:12",
+		"{\"image\": \"{{user `base`}}\"}":           "",
+		`[{"image": "debian"}, {"image": "alpine"}]`: "",
+	} {
+		if got := packerBase(text); got != want {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestLog(t *testing.T) {
+	t.Parallel()
+	learnSecrets(fleet.Build{Variables: []string{`db_password=fig,\nut-93`, "ssh_key=first-line-of-key\nsecond-line-of-key"}})
+	l := &log{packer: true}
+	out := &splitter{each: l.add}
+	for _, part := range []string{"1,,ui,say,a%!(PACKER_COMMA) b\\nc\n1,x,artifact,0,id,7\n", "1,,ui,message,\x1b[31mis fig%!(PACKER_COMMA)", "\\nut-93\n10%\r99%\r\n",
+		strings.Repeat("x", longestLine), "yy\nsecond-line-of-key\n1,x,error,it broke\\nbadly\nlast"} {
+		io.WriteString(out, part)
+	}
+	out.flush()
+	want := []string{"a, b", "c", "is ********", "99%", "(a line of 16 KB was left out)", "********", "last"}
+	if got := l.news(); !slices.Equal(got, want) || l.news() != nil || l.why() != "it broke badly" {
+		t.Errorf("%q; %q", got, l.why())
+	}
+	for i := range 3 * keptLines {
+		fmt.Fprintln(out, "line", i)
+	}
+	if all := l.all(); len(all) != keptLines+1 || all[0] != "(4008 earlier lines left out)" || all[keptLines] != "line 5999" {
+		t.Errorf("%d lines: %q", len(all), all[:2])
+	}
+}
+
+func TestResult(t *testing.T) {
+	t.Parallel()
+	for builds, want := range map[string]string{
+		`{"builder_type": "docker", "artifact_id": "old", "packer_run_uuid": "0"}, {"builder_type": "docker", "artifact_id": "new"}`: "new",
+		`{"builder_type": "docker", "artifact_id": "a"}, {"builder_type": "docker", "artifact_id": "b"}`:                             "more than one",
+		`{"builder_type": "amazon-ebs", "artifact_id": "ami-1\u001b[2J"}`:                                                            "{amazon-ebs ami-1 ",
+		`{"files": [{"name": "disk"}]}, {"files": [{"name": "./disk"}]}`:                                                             "disk 5 2cf24dba5fb0",
+		`{"files": [{"name": "../notes.json"}]}`:                                                                                     "outside the directory",
+		`{"files": [{"name": "gone"}]}`:                                                                                              "no such file",
+		`{"files": [{"name": "."}]}`:                                                                                                 "the manifest lists .",
+		`{"packer_run_uuid": "0"}`:                                                                                                   "lists nothing",
+		`{`:                                                                                                                          "cannot read",
+	} {
+		a := &Attempt{book: &Book{}, spec: fleet.Build{Packer: "x"}, scratch: scratch{dir: t.TempDir()}}
+		os.Mkdir(a.scratch.path(copyDir), 0o700)
+		os.WriteFile(a.scratch.path(copyDir, "disk"), []byte("hello"), 0o600)
+		os.WriteFile(a.manifestFile(), []byte(`{"builds": [`+builds+`]}`), 0o600)
+		if r, err := a.Result(t.Context()); !strings.Contains(fmt.Sprint(r, err), want) || len(r.Machines) > 1 {
+			t.Errorf("%s: %v, %v", builds, r, err)
+		}
+	}
+}
+
+func TestOldRecordsStayWithTheirImages(t *testing.T) {
+	t.Parallel()
+	b := NewBook(&fleet.Fleet{}, t.TempDir(), nil)
+	os.MkdirAll(filepath.Join(b.dir, "x", "00"), 0o700)
+	for i := range kept + 3 {
+		r := Record{Build: "x", Run: fmt.Sprintf("%02d", i), State: Built}
+		if r.Began = r.Began.AddDate(2000, 0, i); b.Put(r) != nil {
+			t.Fatal("not stored")
+		}
+	}
+	if all, _ := b.Records("x"); len(all) != kept+1 || all[kept].Run != "00" || all[kept-1].Run != "03" {
+		t.Errorf("%v", all)
+	}
+}
+
+func TestMachineImageIsVerified(t *testing.T) {
+	t.Parallel()
+	b, file := NewBook(&fleet.Fleet{}, t.TempDir(), nil), filepath.Join(t.TempDir(), "disk")
+	want := func(text string) {
+		t.Helper()
+		if _, m, err := b.MachineImage(t.Context(), "x"); !strings.Contains(fmt.Sprint(m.File, " ", err), text) {
+			t.Errorf("%v, %v; want %q", m, err, text)
+		}
+	}
+	want("no machine image yet")
+	os.WriteFile(file, []byte("hello"), 0o600)
+	m, _ := measure(t.Context(), file)
+	m.File = file
+	b.Put(Record{Build: "x", Run: "1", State: Built, Machines: []Machine{{File: "checksums", Size: 1}, m}})
+	want(file + " <nil>")
+	os.WriteFile(file, []byte("jello"), 0o600)
+	want("has changed")
+}
+
+func FuzzOutside(f *testing.F) {
+	f.Add("1,,ui,say,\x1b[2Ja\\nb\nFROM a AS b\n" + `{"builds": [{"files": null}]}`)
+	f.Fuzz(func(t *testing.T, text string) {
+		l := &log{packer: true}
+		io.WriteString(&splitter{each: l.add}, text)
+		if shown := strings.Join(l.all(), "") + l.why(); strings.ContainsAny(shown, "\x1b\a\r\n") {
+			t.Errorf("%q", shown)
+		}
+		parseManifest([]byte(text))
+		dockerfileBase(text, nil)
+	})
+}

@@ -1,0 +1,173 @@
+package build
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/hush"
+	"ringside/backends/fleet/redact"
+)
+
+// Limits on a build's output.
+const (
+	longestLine = 16 << 10 // bytes; a longer line is left out, because cutting it could split a secret
+	shownLine   = 500      // bytes that are kept of a line after masking
+	keptLines   = 2000
+)
+
+// splitter passes whole lines to each, which must not keep them.
+type splitter struct {
+	each   func(line []byte)
+	line   []byte
+	length int
+}
+
+func (s *splitter) Write(p []byte) (int, error) {
+	for rest := p; len(rest) > 0; {
+		part, after, whole := bytes.Cut(rest, []byte("\n"))
+		if s.length += len(part); s.length <= longestLine {
+			s.line = append(s.line, part...)
+		}
+		if rest = after; whole {
+			s.flush()
+		}
+	}
+	return len(p), nil
+}
+
+// flush ends the current line.
+func (s *splitter) flush() {
+	if s.length > longestLine {
+		s.line = fmt.Appendf(s.line[:0], "(a line of %d KB was left out)", s.length>>10)
+	}
+	if len(s.line) > 0 {
+		s.each(s.line)
+	}
+	s.line, s.length = s.line[:0], 0
+}
+
+// log holds the last lines of a build's output. They are cleaned only when somebody reads them, so
+// a flood costs little.
+type log struct {
+	packer bool // the lines are in Packer's machine-readable format
+
+	mu          sync.Mutex
+	ring        [keptLines][]byte
+	total, read int
+}
+
+func (l *log) add(line []byte) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ring[l.total%keptLines] = append(l.ring[l.total%keptLines][:0], line...)
+	l.total++
+}
+
+// raw returns the last n lines, and the number of lines before them.
+func (l *log) raw(n int) (lines []string, before int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before = max(0, l.total-min(n, keptLines))
+	for i := before; i < l.total; i++ {
+		lines = append(lines, string(l.ring[i%keptLines]))
+	}
+	return lines, before
+}
+
+// news returns the lines that arrived since the last call, or the last of them in a flood.
+func (l *log) news() []string {
+	lines, before := l.raw(50)
+	skip := max(0, l.read-before)
+	l.read = before + len(lines)
+	return l.shown(lines[skip:])
+}
+
+// all returns the end of the log.
+func (l *log) all() []string {
+	lines, before := l.raw(keptLines)
+	out := l.shown(lines)
+	before += max(0, len(out)-keptLines)
+	if out = out[max(0, len(out)-keptLines):]; before > 0 {
+		out = slices.Insert(out, 0, fmt.Sprintf("(%s left out)", fleet.Count(before, "earlier line")))
+	}
+	return out
+}
+
+func (l *log) shown(raw []string) (out []string) {
+	for _, text := range raw {
+		if kind, data := l.decode(text); kind == "ui" || kind == "" {
+			out = append(out, safeLines(data)...)
+		}
+	}
+	return out
+}
+
+// why returns the best explanation of a failure: Packer's error, or else the last line.
+func (l *log) why() string {
+	lines, _ := l.raw(100)
+	for _, text := range lines {
+		if kind, data := l.decode(text); kind == "error" {
+			return brief(safeLines(data))
+		}
+	}
+	for _, text := range slices.Backward(lines) {
+		if shown := l.shown([]string{text}); len(shown) > 0 {
+			return brief(shown)
+		}
+	}
+	return "it printed nothing"
+}
+
+func brief(lines []string) string {
+	return strings.Join(strings.Fields(strings.Join(lines[:min(4, len(lines))], " ")), " ")
+}
+
+var unescape = strings.NewReplacer("%!(PACKER_COMMA)", ",", `\n`, "\n", `\r`, "\r")
+
+// decode splits Packer's "time,target,type,data". Other lines have no kind.
+func (l *log) decode(line string) (kind, data string) {
+	fields := strings.SplitN(line, ",", 4)
+	if !l.packer || len(fields) < 4 || strings.Trim(fields[0], "0123456789") != "" {
+		return "", line
+	}
+	if kind, data = fields[2], fields[3]; kind == "ui" {
+		_, data, _ = strings.Cut(data, ",") // say, message or error
+	}
+	// Packer does not escape backslashes, so a secret that contains \n is masked before decoding.
+	return kind, unescape.Replace(hush.Mask(strings.ReplaceAll(data, "%!(PACKER_COMMA)", ",")))
+}
+
+// safeLines returns the lines of text that are not blank, without control sequences or secrets.
+func safeLines(text string) (out []string) {
+	for line := range strings.Lines(text) {
+		line = strings.TrimRight(line, "\r\n")
+		line = fleet.Clean(line[strings.LastIndexByte(line, '\r')+1:]) // a progress bar ends with its last state
+		if line = redact.Text(line[:min(len(line), 2*shownLine)]); len(line) > shownLine {
+			line = strings.ToValidUTF8(line[:shownLine], "") + "..."
+		}
+		if strings.TrimSpace(line) != "" {
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+// learnSecrets registers the secrets that a build could print: the declared ones, and the variables
+// whose names suggest one.
+func learnSecrets(spec fleet.Build) {
+	for _, v := range slices.Concat(os.Environ(), spec.Variables) {
+		name, value, _ := strings.Cut(v, "=")
+		if !slices.Contains(spec.Secrets, name) && redact.Value(name, value, false) != hush.Masked {
+			continue
+		}
+		for line := range strings.Lines(value) { // a key is printed line by line
+			hush.Add(cmp.Or(strings.TrimSpace(line), value))
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package build
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
+
+// Result is what a build made. It comes from Packer's manifest or Docker's iidfile, never from the
+// output, which any script of the build can write to.
+type Result struct {
+	Image    string // ID or name of the container image on the engine; "" if there is none
+	Machines []Machine
+}
+
+// artifact is an entry of Packer's manifest.
+type artifact struct {
+	Builder string `json:"builder_type"`
+	ID      string `json:"artifact_id"`
+	Run     string `json:"packer_run_uuid"`
+	Files   []struct{ Name string }
+}
+
+// parseManifest returns the artifacts of the last run. Packer appends to an existing manifest.
+func parseManifest(text []byte) ([]artifact, error) {
+	var m struct {
+		Builds []artifact
+		Last   string `json:"last_run_uuid"`
+	}
+	if err := json.Unmarshal(text, &m); err != nil {
+		return nil, fmt.Errorf("cannot read Packer's manifest: %s", fleet.Clean(err.Error()))
+	}
+	if m.Builds = slices.DeleteFunc(m.Builds, func(a artifact) bool { return a.Run != m.Last }); len(m.Builds) == 0 {
+		return nil, errors.New("the manifest lists nothing for this build")
+	}
+	return m.Builds, nil
+}
+
+func (a *Attempt) manifestName() string { return cmp.Or(a.spec.Manifest, "packer-manifest.json") }
+
+func (a *Attempt) manifestFile() string { return a.scratch.path(copyDir, a.manifestName()) }
+
+// Result reads what a successful Run made, and computes the checksums of its files.
+func (a *Attempt) Result(ctx context.Context) (r Result, _ error) {
+	if a.spec.Packer == "" {
+		id, err := bound.File(a.scratch.path(imageFile), 1<<10)
+		return Result{Image: fleet.Clean(strings.TrimSpace(string(id)))}, err
+	}
+	text, err := bound.File(a.manifestFile(), bound.Small)
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, fmt.Errorf("packer wrote no %s; set manifest: to the output of the template's manifest post-processor", a.manifestName())
+	} else if err != nil {
+		return r, err
+	}
+	artifacts, err := parseManifest(text)
+	for _, x := range artifacts {
+		switch id := fleet.Clean(x.ID); {
+		case len(x.Files) > 0:
+			for _, f := range x.Files {
+				m, err := a.collect(ctx, f.Name)
+				if err != nil {
+					return r, fmt.Errorf("the manifest lists %s: %s", fleet.Clean(f.Name), fleet.Clean(err.Error()))
+				}
+				m.Builder, r.Machines = fleet.Clean(x.Builder), slices.DeleteFunc(r.Machines, func(o Machine) bool { return o.File == m.File })
+				r.Machines = append(r.Machines, m)
+			}
+		case x.Builder == "docker" && r.Image != "" && r.Image != id:
+			return r, errors.New("the manifest lists more than one container image; choose one with args: [-only=NAME]")
+		case x.Builder == "docker":
+			r.Image = id
+		case x.Builder != "null":
+			r.Machines = append(r.Machines, Machine{Builder: fleet.Clean(x.Builder), ID: id})
+		}
+	}
+	return r, err
+}
+
+// collect sets a file aside for Keep and computes its checksum. A file that the template wrote
+// outside its directory stays where it is.
+func (a *Attempt) collect(ctx context.Context, name string) (Machine, error) {
+	if rel, err := filepath.Rel(a.scratch.path(copyDir), name); err == nil && filepath.IsLocal(rel) {
+		name = rel
+	}
+	path, final := name, name
+	switch {
+	case name != fleet.Clean(name):
+		return Machine{}, errors.New("its name has control characters or a secret")
+	case filepath.IsLocal(name):
+		path, final = a.scratch.path(keepDir, name), filepath.Join(a.book.files(a.spec.Name, a.run), name)
+		if _, err := os.Lstat(path); err == nil {
+			break // listed twice
+		}
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.Rename(a.scratch.path(copyDir, name), path)); err != nil {
+			return Machine{}, errors.New("there is no such file")
+		}
+	case !filepath.IsAbs(name):
+		return Machine{}, errors.New("it is outside the directory of the build")
+	}
+	m, err := measure(ctx, path)
+	m.File = final
+	return m, err
+}
+
+// measure returns the size and checksum of a file.
+func measure(ctx context.Context, path string) (Machine, error) {
+	info, err := os.Lstat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return Machine{}, cmp.Or(err, errors.New("it is not a regular file"))
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return Machine{}, err
+	}
+	defer f.Close()
+	defer context.AfterFunc(ctx, func() { f.Close() })()
+	sum := sha256.New()
+	size, err := io.Copy(sum, io.LimitReader(f, info.Size()))
+	return Machine{Size: size, SHA256: hex.EncodeToString(sum.Sum(nil))}, err
+}
+
+// Keep moves the files of the Result to their final place.
+func (a *Attempt) Keep() error {
+	to := a.book.files(a.spec.Name, a.run)
+	if err := os.RemoveAll(to); err != nil {
+		return err
+	}
+	if err := os.Rename(a.scratch.path(keepDir), to); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// MachineImage returns the largest file that the newest good run of a build made. It fails if the
+// file has changed since.
+func (b *Book) MachineImage(ctx context.Context, name string) (r Record, m Machine, err error) {
+	records, err := b.Records(name)
+	r, _ = Newest(records)
+	for _, other := range r.Machines {
+		if other.Size > m.Size {
+			m = other
+		}
+	}
+	if err != nil || m.File == "" {
+		return r, m, cmp.Or(err, fmt.Errorf("%s has no machine image yet: run ringside build %[1]s", name))
+	}
+	now, err := measure(ctx, m.File)
+	if err == nil && now.SHA256 != m.SHA256 {
+		err = fmt.Errorf("%s has changed since it was built: run ringside build %s", m.File, name)
+	}
+	return r, m, err
+}

@@ -1,0 +1,125 @@
+package build
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+
+	"ringside/backends/fleet/safe"
+)
+
+// The supervisor is Ringside's own binary, started in a session of its own, so a build has no
+// terminal to ask on. It copies the build's output to stdout, and then writes one line to stderr:
+// empty for success, or else the error. When its stdin closes, it stops the build and cleans up.
+// That happens when Ringside is finished, when the run is cancelled and when Ringside is killed,
+// so all three take the same path.
+
+const supervisorArg = "supervise-build"
+
+// grace is how long an interrupted build has to remove what it made, such as an instance in a cloud.
+const grace = 2 * time.Minute
+
+var errSupervisor = errors.New("the process that supervises the build was killed")
+
+// supervised runs a command under a supervisor, which stays until a.release is called.
+func (a *Attempt) supervised(ctx context.Context, command []string, dir string, env []string, out io.Writer) error {
+	self, err := executable()
+	if err != nil {
+		return err
+	}
+	cmd := exec.Command(self, append([]string{supervisorArg, a.scratch.dir, dir}, command...)...)
+	cmd.Args[0], cmd.Env, cmd.SysProcAttr = "ringside", append(os.Environ(), env...), ownSession()
+	leash, err1 := cmd.StdinPipe()
+	lines, err2 := cmd.StdoutPipe()
+	verdict, err3 := cmd.StderrPipe()
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	a.release = func() {
+		leash.Close()
+		_ = cmd.Wait() // Close checks what it left
+	}
+	defer context.AfterFunc(ctx, func() { leash.Close() })()
+	_, _ = io.Copy(out, lines) // without a verdict, it is an error anyway
+	line, err := bufio.NewReader(io.LimitReader(verdict, 4<<10)).ReadString('\n')
+	switch line = strings.TrimSpace(line); {
+	case err != nil:
+		return errSupervisor
+	case line != "":
+		return errors.New(brief(safeLines(line)))
+	}
+	return nil
+}
+
+// Supervise acts as the supervisor of a build and exits, if the process was started as one.
+// Otherwise it returns at once. A program that runs builds must call it first.
+func Supervise() {
+	if len(os.Args) < 5 || os.Args[1] != supervisorArg || !isScratch(os.Args[2]) {
+		return
+	}
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // Ringside may be gone
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, released := context.WithCancel(ctx)
+	safe.Go("wait for Ringside", func() {
+		_, _ = os.Stdin.Read(make([]byte, 1))
+		released()
+	})
+	s := loadScratch(os.Args[2])
+	verdict := ""
+	if err := s.run(ctx, os.Args[3], os.Args[4:]); err != nil {
+		verdict = err.Error()
+	}
+	os.Stdout.Close()
+	fmt.Fprintln(os.Stderr, verdict)
+	<-ctx.Done()
+	_ = s.sweep() // Ringside tries again, and reports the error
+	stop()
+	os.Exit(0)
+}
+
+// run runs the build until it ends or ctx is done.
+func (s *scratch) run(ctx context.Context, dir string, command []string) error {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
+	cmd.Dir, cmd.Env, cmd.SysProcAttr = dir, append(os.Environ(), s.mark()), ownGroup()
+	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = w, w, grace
+	cmd.Cancel = func() error { return signalGroup(cmd.Process, syscall.SIGINT) } // like ctrl-c
+	err = cmd.Start()
+	if w.Close(); err != nil {
+		return err
+	}
+	copied := make(chan struct{})
+	safe.Go("copy the output of a build", func() {
+		defer close(copied)
+		_, _ = io.Copy(io.MultiWriter(&splitter{each: s.noteImage}, heedless{os.Stdout}), r)
+	})
+	err = cmd.Wait()
+	// A daemon that the build started would keep the output open.
+	_ = signalGroup(cmd.Process, syscall.SIGKILL)
+	killMarked(s.mark())
+	defer time.AfterFunc(10*time.Second, func() { r.Close() }).Stop()
+	<-copied
+	return err
+}
+
+// heedless ignores write errors, so that a build can still clean up when nobody reads its output.
+type heedless struct{ to io.Writer }
+
+func (h heedless) Write(p []byte) (int, error) {
+	_, _ = h.to.Write(p)
+	return len(p), nil
+}

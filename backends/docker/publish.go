@@ -1,0 +1,132 @@
+package docker
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/distribution/reference"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
+
+	"ringside/backends/fleet"
+)
+
+// Environ returns the environment variables that point the docker program at this engine. It links
+// the engine's TLS files into dir, because docker expects fixed names.
+func (e *Engine) Environ(dir string) ([]string, error) {
+	env := []string{"DOCKER_HOST=" + e.spec.Address + e.spec.Socket, "DOCKER_CONTEXT=" + e.spec.Context, "DOCKER_TLS=", "DOCKER_TLS_VERIFY=", "DOCKER_CERT_PATH="}
+	t := e.spec.TLS
+	if t == nil {
+		return env, nil
+	}
+	for name, file := range map[string]string{"ca.pem": t.CA, "cert.pem": t.Cert, "key.pem": t.Key} {
+		if abs, err := filepath.Abs(file); file != "" {
+			if err := errors.Join(err, os.Symlink(abs, filepath.Join(dir, name))); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if t.SkipVerify {
+		return append(env, "DOCKER_CERT_PATH="+dir, "DOCKER_TLS=1"), nil
+	}
+	return append(env, "DOCKER_CERT_PATH="+dir, "DOCKER_TLS_VERIFY=1"), nil
+}
+
+// BuiltOn reports whether an image starts with the layers of base.
+func (e *Engine) BuiltOn(ctx context.Context, image, base string) (bool, error) {
+	cl, err := e.open()
+	if err != nil {
+		return false, err
+	}
+	var layers [2][]string
+	for i, ref := range []string{image, base} {
+		if _, err := imageName(ref); err != nil {
+			return false, e.fail("find image", err)
+		}
+		img, err := cl.ImageInspect(ctx, ref)
+		if err != nil {
+			return false, e.fail("find image "+fleet.Clean(ref), err)
+		}
+		layers[i] = img.RootFS.Layers
+	}
+	return len(layers[0]) >= len(layers[1]) && slices.Equal(layers[0][:len(layers[1])], layers[1]), nil
+}
+
+// Stamp makes an image named ref that is image with more labels. It commits a container that is
+// never started; scratch is that container's name.
+func (e *Engine) Stamp(ctx context.Context, image, ref, scratch string, labels map[string]string) error {
+	cl, err := e.open()
+	if err != nil {
+		return err
+	}
+	op := "stamp " + fleet.Clean(ref)
+	c, err := cl.ContainerCreate(ctx, client.ContainerCreateOptions{Name: scratch, Config: &container.Config{Image: image, Labels: labels},
+		HostConfig: &container.HostConfig{NetworkMode: "none"}})
+	if err != nil {
+		return e.fail(op, err)
+	}
+	if _, err := cl.ContainerCommit(ctx, c.ID, client.ContainerCommitOptions{Reference: ref, Comment: "stamped by Ringside"}); err != nil {
+		return e.fail(op, err)
+	}
+	return e.Remove(ctx, c.ID, true, true)
+}
+
+// TagAs gives an image another name.
+func (e *Engine) TagAs(ctx context.Context, image, ref string) error {
+	cl, err := e.open()
+	if err != nil {
+		return err
+	}
+	_, err = cl.ImageTag(ctx, client.ImageTagOptions{Source: image, Target: ref})
+	return e.fail("tag "+fleet.Clean(ref), err)
+}
+
+var pushedDigest = regexp.MustCompile(`: digest: (sha256:[0-9a-f]{64}) `)
+
+// Push has the engine push an image using the Docker CLI's stored credentials, and returns the
+// digest that the engine reports.
+func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {
+	cl, err := e.open()
+	if err != nil {
+		return "", err
+	}
+	op := "push " + fleet.Clean(ref)
+	named, err := reference.ParseNormalizedNamed(ref)
+	if err != nil {
+		return "", e.fail("push", badImage(ref))
+	}
+	auth, err := registryAuth(named)
+	if err != nil {
+		return "", e.fail(op, err)
+	}
+	if auth == "" {
+		auth = "e30=" // "{}": older engines insist on the header
+	}
+	stream, err := cl.ImagePush(ctx, ref, client.ImagePushOptions{RegistryAuth: auth})
+	if err != nil {
+		return "", e.fail(op, err)
+	}
+	defer stream.Close()
+	for m, err := range stream.JSONMessages(ctx) {
+		switch {
+		case err != nil:
+			return "", e.fail(op, err)
+		case m.Error != nil:
+			return "", e.fail(op, m.Error)
+		case m.Progress != nil && strings.HasPrefix(m.Status, "Pushing"):
+			progress(PullProgress{Layer: fleet.Clean(m.ID), Current: m.Progress.Current, Total: m.Progress.Total})
+		}
+		if found := pushedDigest.FindStringSubmatch(m.Status); found != nil {
+			digest = found[1]
+		}
+	}
+	if digest == "" {
+		return "", e.fail(op, &reason{why: "the engine reported no digest"})
+	}
+	return digest, nil
+}

@@ -1,0 +1,95 @@
+package fleet
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// KindBuild is the kind of a declared build.
+const KindBuild = "build"
+
+// Labels that Ringside stamps on the images it builds, along with LabelEnvironment. A value that
+// is unknown is set to "", so that the image does not inherit the one of its base.
+const (
+	LabelBuild      = "ringside.build"     // name of the build
+	LabelBuildRun   = "ringside.build.run" // ID of the run that built it
+	LabelRevision   = "org.opencontainers.image.revision"
+	LabelBaseName   = "org.opencontainers.image.base.name"
+	LabelBaseDigest = "org.opencontainers.image.base.digest"
+)
+
+// Build says how to build an image. Exactly one of Packer and Dockerfile is set.
+type Build struct {
+	Name        string        `key:"name" doc:"Name of the build."`
+	Environment string        `key:"environment"`
+	Packer      string        `key:"packer" doc:"Packer template, relative to this file. It needs the manifest post-processor."`
+	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to this file."`
+	Directory   string        `key:"directory" doc:"The files that the build uses (default: the directory of the template or Dockerfile). Packer runs in a copy of it."`
+	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes; packer-manifest.json when absent."`
+	Variables   []string      `key:"variables" doc:"NAME=VALUE, passed with -var or --build-arg. Keep secrets out."`
+	Secrets     []string      `key:"secrets" doc:"Environment variables that the build needs. Their values are masked in its log."`
+	Args        []string      `key:"args" doc:"Extra arguments for packer build or docker build."`
+	Engine      string        `key:"engine" doc:"The engine on which a container image is built."`
+	Repository  string        `key:"repository" doc:"Where the container image is pushed, such as registry.example/team/web."`
+	Tag         string        `key:"tag" doc:"Its tag (default: the date and time in UTC)."`
+	Base        string        `key:"base" doc:"The image that it is built on, or scratch (default: read from the template or Dockerfile)."`
+	Timeout     time.Duration `key:"timeout" doc:"How long the build may take; 1h when absent."`
+}
+
+// Builds is the section of the configuration file that declares builds.
+var Builds = NewSection[Build]("builds", "Images that Ringside builds with Packer or docker build.", `builds:
+  - {name: node, packer: images/node.json, variables: [release=12]}`)
+
+// Target returns the build as the target of a plan.
+func (b Build) Target() Target {
+	return Target{Kind: KindBuild, Name: b.Name, Environment: b.Environment}
+}
+
+// Paths returns the template or Dockerfile and the build's directory, as absolute paths.
+func (b Build) Paths(f *Fleet) (file, dir string) {
+	abs := func(path string) string {
+		if !filepath.IsAbs(path) {
+			path, _ = filepath.Abs(filepath.Join(filepath.Dir(f.File), path))
+		}
+		return filepath.Clean(path)
+	}
+	file = abs(cmp.Or(b.Packer, b.Dockerfile))
+	return file, abs(cmp.Or(b.Directory, filepath.Dir(file)))
+}
+
+var (
+	assignment     = regexp.MustCompile(`^[A-Za-z_][\w-]*=`)
+	bareRepository = regexp.MustCompile(`^([\w.-]+(:\d+)?/)?[a-z0-9][a-z0-9._/-]*$`)
+)
+
+// check validates the rules that struct tags cannot express.
+func (b Build) check(d *decoder, v *value) {
+	_, engine := d.fleet.Engine(b.Engine)
+	switch {
+	case (b.Packer == "") == (b.Dockerfile == ""):
+		d.add(v.at, "", `a build needs exactly one of "packer" and "dockerfile"`)
+	case b.Dockerfile != "" && b.Repository == "":
+		d.add(v.at, "", `a Dockerfile needs a "repository" and an "engine"`)
+	case (b.Engine == "") != (b.Repository == ""):
+		d.add(v.at, "", `"engine" and "repository" go together: the image is built on one and pushed to the other`)
+	case b.Engine != "" && !engine:
+		d.add(v.get("engine").at, `declare it under "engines:"`, "there is no engine %q", b.Engine)
+	case b.Repository != "" && !bareRepository.MatchString(b.Repository):
+		d.add(v.get("repository").at, "such as registry.example/team/web", "a repository is in lower case and has no tag or digest")
+	case b.Manifest != "" && !filepath.IsLocal(b.Manifest):
+		d.add(v.get("manifest").at, "", "%q is not inside the directory of the build", b.Manifest)
+	}
+	for _, text := range b.Variables {
+		if !assignment.MatchString(text) {
+			d.add(v.get("variables").at, "such as release=12", "a variable is written as NAME=VALUE")
+		}
+	}
+	for _, name := range b.Secrets {
+		if strings.Contains(name, "=") {
+			d.add(v.get("secrets").at, "such as NPM_TOKEN", "secrets do not belong in this file; name the environment variable")
+		}
+	}
+}

@@ -1,0 +1,143 @@
+package builds
+
+import (
+	"strings"
+
+	tea "charm.land/bubbletea/v2"
+
+	"ringside/actions"
+	plans "ringside/actions/build"
+	"ringside/backends/build"
+	"ringside/backends/fleet"
+	"ringside/keymap"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/lists"
+)
+
+// Screen is the Builds page: the table, and the details of the selected build.
+type Screen struct {
+	theme *kit.Theme
+	snap  screen.Snapshot
+	w, h  int
+	list  *lists.List[*Screen, *Item]
+}
+
+var _ screen.Screen = (*Screen)(nil)
+
+// New returns the page.
+func New() *Screen {
+	s := &Screen{}
+	s.list = lists.New(s, &kind)
+	s.Restyle(screen.Look{Theme: kit.NewTheme(true, false)})
+	return s
+}
+
+// Name implements screen.Screen, as do the other exported methods.
+func (s *Screen) Name() string                 { return "builds" }
+func (s *Screen) Turn(int) tea.Cmd             { return nil }
+func (s *Screen) Typing() bool                 { return false }
+func (s *Screen) Type(tea.Msg) tea.Cmd         { return nil }
+func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
+func (s *Screen) Cursor() *tea.Cursor          { return nil }
+func (s *Screen) Looking() map[string][]string { return nil }
+func (s *Screen) Back() bool                   { return s.list.Back() }
+func (s *Screen) Close()                       {}
+func (s *Screen) Scopes() []keymap.Scope       { return []keymap.Scope{keymap.Builds, keymap.Movement} }
+
+func (s *Screen) Strip() screen.Strip {
+	return screen.Strip{Pages: []string{"Builds"}, Note: s.theme.Dim.Paint(strings.Join(counts(s.list.All()), " "+s.theme.Glyph.Bullet+" "))}
+}
+
+func (s *Screen) Selection() (out []fleet.Target) {
+	for _, it := range s.list.Items() {
+		out = append(out, it.Spec.Target())
+	}
+	return out
+}
+
+func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
+
+func (s *Screen) Do(id keymap.ID) tea.Cmd {
+	it, ok := s.list.Current()
+	if !ok {
+		return nil
+	}
+	switch id {
+	case keymap.Build:
+		return screen.Send(screen.Act{Action: plans.RunID, Targets: s.Selection(), Args: actions.Args{}})
+	case keymap.BuildSwap:
+		return screen.Send(screen.Act{Action: plans.RunID, Targets: s.Selection(), Args: actions.Args{"swap": "true"}})
+	case keymap.DeployBuilt:
+		return s.deploy(it)
+	case keymap.CancelRun:
+		if it.Going == nil || !it.Going.Alive {
+			return toast("no active run of " + it.Build + " to cancel")
+		}
+		return screen.Send(screen.RunAct{Run: it.Run, What: "cancel"})
+	case keymap.ResumeRun:
+		if !it.unpushed() && (it.Going == nil || it.Going.Alive) {
+			return toast("no unfinished run of " + it.Build + " to resume")
+		}
+		return screen.Send(screen.RunAct{Run: it.Run, What: "resume"})
+	case keymap.Open:
+		if it.Run == "" {
+			return toast(it.Build + " has no run yet")
+		}
+		return screen.Send(screen.Go{Screen: "runs", Subject: it.Run, Open: "detail"})
+	case keymap.Copy:
+		return copyResult(it)
+	}
+	s.list.Do(id)
+	return nil
+}
+
+// deploy offers the newest image by its digest.
+func (s *Screen) deploy(it *Item) tea.Cmd {
+	r, _ := build.Newest(it.Records)
+	switch services := plans.Services(s.snap.Fleet, it.Spec); {
+	case r.Digest == "":
+		return toast(it.Build + " has not pushed a container image")
+	case len(services) == 0:
+		return toast("no service runs the image of " + it.Build)
+	case len(services) > 1:
+		return toast(fleet.Count(len(services), "service") + " run this image: copy it, and deploy it on the Services page")
+	default:
+		return screen.Send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{services[0].Target()}, Args: actions.Args{"image": r.Pinned()}})
+	}
+}
+
+// copyResult copies the newest image by its digest, and the checksums in the format of sha256sum.
+func copyResult(it *Item) tea.Cmd {
+	r, _ := build.Newest(it.Records)
+	lines := []string{r.Pinned()}
+	for _, m := range r.Machines {
+		lines = append(lines, m.ID+m.SHA256+"  "+m.File)
+	}
+	if text := strings.TrimSpace(strings.Join(lines, "\n")); text != "" {
+		return screen.Send(screen.Copy{What: "the result of " + it.Build, Text: text})
+	}
+	return toast(it.Build + " has made nothing yet")
+}
+
+func (s *Screen) Show(subject string) tea.Cmd {
+	s.list.Show(subject)
+	return nil
+}
+
+func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
+	s.snap = snap
+	s.list.Load(Items(&snap))
+	s.Resize(s.w, s.h)
+	return nil
+}
+
+func (s *Screen) Resize(w, h int) {
+	s.w, s.h = w, h
+	s.list.Resize(w, s.rows()+1) // it is drawn without its status line
+}
+
+func (s *Screen) Restyle(l screen.Look) {
+	s.theme = l.Theme
+	s.list.Restyle(l.Theme, l.Marker)
+}

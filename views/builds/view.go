@@ -1,0 +1,120 @@
+package builds
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringside/backends/build"
+	"ringside/backends/fleet"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/lists"
+	"ringside/views/screen/syncs"
+)
+
+var kind = lists.Kind[*Screen, *Item]{
+	Columns: []lists.Column[*Screen, *Item]{
+		{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, it *Item) kit.Cell {
+			glyph, style := it.sign().Look(s.theme)
+			return kit.Cell{Text: glyph, Style: style}
+		}},
+		{Column: kit.Column{Key: "name", Title: "BUILD", Min: 12, Want: 14}, Cell: func(_ *Screen, it *Item) kit.Cell { return kit.Cell{Text: it.Build} }},
+		{Column: kit.Column{Key: "environment", Title: "FOR", Min: 12, Want: 12, Priority: 1}, Cell: func(s *Screen, it *Item) kit.Cell {
+			return kit.Cell{Text: it.Spec.Environment, Style: s.theme.Dim}
+		}},
+		{Column: kit.Column{Key: "state", Title: "STATE", Min: 13, Want: 13}, Cell: func(_ *Screen, it *Item) kit.Cell { return kit.Cell{Text: string(it.State)} }},
+		{Column: kit.Column{Key: "age", Title: "AGE", Min: 4, Want: 4, Right: true}, Cell: func(s *Screen, it *Item) kit.Cell {
+			if it.State == build.Running {
+				return kit.Cell{Text: screen.Since(it.Began, s.snap.Now)}
+			}
+			return kit.Cell{Text: age(it.Began, s.snap.Now), Style: s.theme.Dim}
+		}},
+		{Column: kit.Column{Key: "result", Title: "RESULT", Min: 34, Want: 34, Flex: true}, Cell: func(_ *Screen, it *Item) kit.Cell { return kit.Cell{Text: it.Says()} }},
+	},
+	Counts: func(*Screen, []*Item) string { return "" },
+	Orders: []lists.Order[*Item]{{ID: "fleet", Number: func(*Item) float64 { return 0 }}},
+}
+
+// age counts in minutes, so that a still page is not redrawn every second.
+func age(t, now time.Time) string {
+	if !t.IsZero() && now.Sub(t) < time.Minute {
+		return "<1m"
+	}
+	return screen.Since(t, now)
+}
+
+// rows returns the height of the table, including its heading.
+func (s *Screen) rows() int { return 1 + max(1, min(len(s.list.All()), s.h/3)) }
+
+func (s *Screen) View() string {
+	if s.w <= 0 || s.h <= 0 {
+		return ""
+	}
+	it, ok := s.list.Current()
+	if !ok {
+		return strings.Join(kit.Lines("\n "+s.theme.Dim.Paint("No builds. Add one under builds: in ringside.yaml."), s.w, s.h), "\n")
+	}
+	p := lists.Page{Theme: s.theme, Width: s.w, Names: 9, Lines: kit.Lines(s.list.ViewBelow(), s.w, s.rows())}
+	p.Head(it.Build + ": " + cmp.Or(it.Spec.Packer, it.Spec.Dockerfile))
+	if e, _ := s.snap.State.Entry(build.Source); e.Err != nil {
+		p.Dim("Cannot read its records: " + fleet.Short(e.Err))
+	}
+	for _, fact := range it.Facts(s.snap.Now) {
+		p.Plain(fact[0], fact[1])
+	}
+	room := s.h - len(p.Lines)
+	if earlier := it.Records[min(1, len(it.Records)):]; len(earlier) > 0 && room >= 9 {
+		p.Head("Earlier builds")
+		for _, r := range earlier[:min(len(earlier), room/3-2)] {
+			glyph, style := signs[r.State].Look(s.theme)
+			p.Line(fmt.Sprintf(" %s %4s ago  %-11s %s", style.Paint(glyph), age(r.Began, s.snap.Now), r.State, Made(r)))
+		}
+	}
+	if room = s.h - len(p.Lines) - 2; room > 0 && len(it.Log) > 0 {
+		p.Head("Log")
+		for _, line := range it.Log[max(0, len(it.Log)-room):] {
+			p.Line("   " + line)
+		}
+	}
+	return strings.Join(kit.Lines(strings.Join(p.Lines, "\n"), s.w, s.h), "\n")
+}
+
+// Facts describes the latest build as pairs of a name and a text.
+func (it *Item) Facts(now time.Time) (out [][2]string) {
+	add := func(name, text string) {
+		if text != "" {
+			out = append(out, [2]string{name, text})
+		}
+	}
+	state := string(it.State)
+	if took := it.Took(now); it.State == build.Running {
+		state += " for " + fleet.Span(took)
+	} else if took > 0 {
+		state += ", took " + fleet.Span(took)
+	}
+	if usual := it.Usual(); usual > 0 {
+		state += " (last time " + fleet.Span(usual) + ")"
+	}
+	if it.Run != "" {
+		state += "; run " + it.Run + " by " + it.By
+	}
+	add("state", state)
+	add("error", it.Error)
+	add("revision", it.Revision)
+	if it.Base != "" {
+		add("base", it.Base+" "+it.BaseDigest[:min(19, len(it.BaseDigest))])
+	}
+	if add("image", it.Image); it.unpushed() {
+		add("sha256", "not pushed; resume the run to push it")
+	}
+	add("sha256", strings.TrimPrefix(it.Digest, "sha256:"))
+	for _, m := range it.Machines {
+		if add(m.Builder, m.ID); m.File != "" {
+			add(m.Builder, m.File+" ("+syncs.Size(m.Size)+")")
+			add("sha256", m.SHA256)
+		}
+	}
+	return out
+}

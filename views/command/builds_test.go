@@ -1,0 +1,221 @@
+//go:build linux
+
+package command
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/ssh/sshtest"
+)
+
+// twoServices returns a lab in which "web" and "api" have release 1 live on blue.
+func twoServices(t *testing.T) *bench {
+	t.Helper()
+	o := lab.Options{Seed: 1, Engines: []lab.EngineOptions{{Name: "e", Environment: "verification", PullTakes: time.Millisecond}}}
+	for _, name := range []string{"web", "api"} {
+		o.Engines[0].Containers = append(o.Engines[0].Containers, lab.ContainerSpec{Name: name + "-blue", Image: "team/" + name + ":1",
+			Labels: map[string]string{fleet.LabelService: name, fleet.LabelColour: "blue", fleet.LabelImage: "team/" + name + ":1"}})
+		o.Services = append(o.Services, lab.ServiceOptions{Name: name, Engines: []string{"e"}, Image: "team/" + name, Health: 30 * time.Millisecond,
+			Gate: fleet.Gate{Times: 1, Within: time.Minute}, Verify: time.Millisecond, Drain: time.Millisecond})
+	}
+	l, err := lab.Start(o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	l.Lack("team/web:2")
+	l.Lack("team/api:2")
+	dir := t.TempDir()
+	b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
+	b.change = func(f *fleet.Fleet) {
+		p, err := l.AddBuilds(f)
+		if err != nil {
+			t.Error(err)
+		}
+		p.Pause, b.builder = func(context.Context, string) error { return nil }, p
+	}
+	return b
+}
+
+func (b *bench) says(t *testing.T, code int, line string, parts ...string) string {
+	t.Helper()
+	r := b.line(t, line+" --read-timeout 1m")
+	for _, part := range append(parts, "") {
+		if r.code != code || !strings.Contains(r.out+r.err, part) {
+			t.Fatalf("%s: want exit %d and %q: %+v", line, code, part, r)
+		}
+	}
+	return r.out
+}
+
+// live checks the colour and version of each service, and that a built one runs by its digest.
+func (b *bench) live(t *testing.T, want string) {
+	t.Helper()
+	var got []string
+	for _, s := range decode(t, b.says(t, 0, "services list -o json")) {
+		got = append(got, fmt.Sprint(s["service"], " ", s["live"], " ", s["version"]))
+		if s["live"] == "green" {
+			b.says(t, 0, fmt.Sprint("builds show -o json ", s["service"]), s["digest"].(string))
+		}
+	}
+	if strings.Join(got, ", ") != want {
+		t.Fatalf("live: %q, want %q", got, want)
+	}
+}
+
+func (b *bench) lastRun(t *testing.T) string {
+	return decode(t, b.says(t, 0, "runs list -o json"))[0]["id"].(string)
+}
+
+func TestBuild(t *testing.T) {
+	t.Parallel()
+	b := twoServices(t)
+	b.says(t, ExitUsage, "build nope", `there is no build "nope"`)
+	b.says(t, ExitUsage, "build storage-node --swap", "nothing to deploy to")
+	b.says(t, 0, "build web --tag 2 -y", "to deploy it: ringside demo deploy web team/web:2@sha256:")
+	b.says(t, 0, "runs show --logs "+b.lastRun(t), "Log of the build", "make -C /src/web install")
+	b.says(t, 0, "builds show web", "base      debian:12.9 sha256:")
+	b.says(t, ExitPlanned, "build web --tag 2 --dry-run", "last time", "replaces team/web:2")
+	b.says(t, 0, "build storage-node -y", "storage-node.qcow2 has sha256")
+	if rows := decode(t, b.says(t, 0, "builds images -o json")); len(rows) != 2 || len(rows[0]["sha256"].(string)) != 64 {
+		t.Errorf("machine images: %v", rows)
+	}
+	b.live(t, "web blue 1, api blue 1")
+}
+
+func TestRebuildStopsAtTheFirstBadService(t *testing.T) {
+	t.Parallel()
+	b := twoServices(t)
+	add := b.change
+	b.change = func(f *fleet.Fleet) {
+		add(f)
+		f.Services[1].Gate.Command = []string{"false"}
+	}
+	b.says(t, ExitFailed, "rebuild web api --tag 2 -y --reason cve", "gate command false")
+	b.live(t, "web green 2, api blue 1")
+	b.says(t, 0, "services history web", "deploy and swap", "done")
+	b.says(t, 0, "runs rollback -y --reason test "+b.lastRun(t))
+	b.live(t, "web blue 1, api blue 1")
+}
+
+// Promise (way back): The rollback of a rebuild is refused if an old colour can no longer serve its users.
+func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
+	t.Parallel()
+	b := twoServices(t)
+	b.says(t, 0, "rebuild web api --tag 2 -y --reason cve")
+	run := b.lastRun(t)
+	b.says(t, 0, "retire web -y --reason test --override test")
+	b.says(t, ExitBlocked, "runs rollback -y --reason test "+run, "blue is not ready for users")
+	b.live(t, "web green 2, api green 2")
+}
+
+// labFleet is what a child process needs to know about a lab.
+type labFleet struct {
+	Engines  []fleet.Engine
+	Services []fleet.Service
+	Builds   []fleet.Build
+}
+
+// TestBuildAndSwapKilled kills Ringside at points of one run that builds, deploys and swaps.
+func TestBuildAndSwapKilled(t *testing.T) {
+	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
+		a := newApp(Options{Args: strings.Fields(args)})
+		if l := new(labFleet); json.Unmarshal([]byte(os.Getenv("RINGSIDE_TEST_LAB")), l) == nil {
+			a.demo, a.demoDir = &Demo{Fleet: &fleet.Fleet{Engines: l.Engines, Services: l.Services}}, filepath.Join(os.Getenv("XDG_STATE_HOME"), "ringside")
+			fleet.Builds.Set(a.demo.Fleet, l.Builds...)
+		}
+		a.shared = mortal{a.open(), os.Getenv("RINGSIDE_TEST_POINT")}
+		os.Exit(execute(t, a))
+	}
+	t.Parallel()
+	points := []string{"before done: switch haproxy to green"}
+	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
+		points = nil
+		for _, step := range []string{"build web with packer", "push team/web:2", "gate of green: 1 good test request in a row", "switch haproxy to green"} {
+			points = append(points, "after running: "+step, "before done: "+step, "after done: "+step)
+		}
+	}
+	for _, point := range points {
+		for then, want := range map[string]string{"resume": "web green 2, api blue 1", "rollback": "web blue 1, api blue 1"} {
+			t.Run(point+", "+then, func(t *testing.T) {
+				w, b := newWorkshop(t), twoServices(t)
+				b.env["XDG_STATE_HOME"] = w.dir
+				f := b.lab.Fleet()
+				b.change(f)
+				b.lab.Engine("e").AddImage(lab.ImageSpec{Ref: "made:1", Base: "debian:12.9"})
+				text, _ := json.Marshal(labFleet{f.Engines, f.Services, fleet.Builds.Of(f)})
+				w.env = append(w.env, "RINGSIDE_TEST_LAB="+string(text))
+				w.write("bin/docker", "#!/bin/sh\n")
+				w.write("bin/packer", `#!/bin/sh
+echo '{"builds": [{"builder_type": "docker", "artifact_id": "made:1"}]}' >packer-manifest.json`)
+				cmd, out := w.child("build web --tag 2 --swap -y --reason test", point)
+				if cmd.Run(); cmd.ProcessState.ExitCode() != -1 {
+					t.Fatalf("it was not killed:\n%s", out)
+				}
+				before := w.latest()
+				b.says(t, 0, "runs "+then+" -y --reason test "+b.lastRun(t))
+				b.live(t, want)
+				if after := w.latest(); before["state"] == "built" && after["began"] != before["began"] {
+					t.Errorf("it was built twice: %v, %v", before, after)
+				}
+				if all := decode(t, b.says(t, 0, "containers list -o json")); then == "rollback" && len(all) != 2 {
+					t.Errorf("containers after the rollback: %v", all)
+				}
+			})
+		}
+	}
+}
+
+// script makes a shell script stand in for Packer.
+func (w *workshop) script(text string) {
+	w.write("bin/packer", "#!/bin/sh\n"+text)
+	w.template(nullBuilder, "")
+}
+
+func TestBuildFloods(t *testing.T) {
+	if os.Getenv("RINGSIDE_REQUIRE_PACKER")+os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("set RINGSIDE_TEST_ALL=1")
+	}
+	w := newWorkshop(t)
+	w.script(`yes "1,,ui,say,$(printf %090d 0)" | head -n 1000000; head -c 100000000 /dev/zero; echo; echo the end; exit 1`)
+	cmd, out := w.child("build x -y", "")
+	cmd.Run()
+	if peak := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss; !strings.Contains(out.String(), "(a line of 97656 KB was left out)") || out.Len() > 1<<20 {
+		t.Errorf("%d bytes: %.500s", out.Len(), out)
+	} else {
+		t.Logf("peak memory: %d MB; CPU: %v", peak>>10, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
+	}
+	if w.ended("failed"); len(w.want(0, "runs show --logs "+w.latest()["run"].(string), "the end")) > 1<<20 {
+		t.Error("the run keeps too much")
+	}
+}
+
+// Promise (bounds): A build that is killed together with its supervisor is cleaned up by the next one.
+func TestBuildAfterAPowerCut(t *testing.T) {
+	w := newWorkshop(t)
+	w.script(`[ ! -e $WORKSHOP/supervisor ] || exit 7; mktemp; echo $PPID >$WORKSHOP/supervisor; exec sleep 600`)
+	cmd, _ := w.child("build x -y", "")
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	sshtest.Until(t, "the build", w.runs("sleep 600"))
+	w.want(0, "builds list", "running")
+	cmd.Process.Signal(syscall.SIGSTOP)
+	w.sh(`until grep -q '^State:.T' /proc/$1/status; do :; done; kill -9 $(cat supervisor) $1`, fmt.Sprint(cmd.Process.Pid))
+	cmd.Wait()
+	if r := w.latest(); r["state"] != "killed" || w.left() == "" {
+		t.Fatalf("%v; left: %s", r, w.left())
+	}
+	w.want(ExitFailed, "build x -y", "exit status 7")
+	w.ended("failed")
+}
