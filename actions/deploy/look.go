@@ -26,14 +26,15 @@ const askLimit = 20 * time.Second
 type look struct {
 	service.Tell
 	*deployment
-	env    *actions.Env
-	s      fleet.Service
-	st     impact.Service
-	want   wanted
-	colour fleet.Colour
-	p      params
-	found  []found           // indexed like places
-	labels map[string]string // the image's labels, if no engine has the image
+	env     *actions.Env
+	s       fleet.Service
+	st      impact.Service
+	want    wanted
+	colour  fleet.Colour
+	engines []string // where the colour runs
+	p       params
+	found   []found           // indexed like engines
+	labels  map[string]string // the image's labels, if no engine has the image
 }
 
 // found holds the results of querying one engine.
@@ -79,6 +80,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 		return nil, swap.Undecided("deploy", now, l.Findings)
 	}
 	l.colour = now.Live.Other()
+	l.engines = s.EnginesOf(l.colour)
 	if now.Colour(l.colour).Empty() {
 		l.Silent(now, actions.Warn, "no test requests go through it, and its users stay where they are until it is back")
 	} else {
@@ -121,9 +123,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 
 // ask queries all engines concurrently.
 func (l *look) ask(ctx context.Context) {
-	l.found = make([]found, len(l.s.Engines))
+	l.found = make([]found, len(l.engines))
 	var wg sync.WaitGroup
-	for i, name := range l.s.Engines {
+	for i, name := range l.engines {
 		wg.Add(1)
 		safe.Go("ask "+name, func() {
 			defer wg.Done()
@@ -239,7 +241,7 @@ func (l *look) judge(sync bool) error {
 		return err
 	}
 	for i, f := range l.found {
-		name := l.s.Engines[i]
+		name := l.engines[i]
 		p := place{Engine: name, Repository: l.repository(name)}
 		if f.compose != nil {
 			return fmt.Errorf("deploy: %w", f.compose)
@@ -265,7 +267,7 @@ func (l *look) judge(sync bool) error {
 	var open []string
 	for i, f := range l.found {
 		if f.spec.HostNetwork() {
-			open = append(open, l.s.Engines[i])
+			open = append(open, l.engines[i])
 		}
 	}
 	l.Addresses(l.st, l.colour, open...)

@@ -31,7 +31,7 @@ func (l *look) askSyncs(ctx context.Context) {
 	answers := map[string]*answer{} // by repository, which a site's engines share
 	var wg sync.WaitGroup
 	for i, f := range l.found {
-		repository := l.repository(l.s.Engines[i])
+		repository := l.repository(l.engines[i])
 		if f.err != nil || answers[repository] != nil {
 			continue
 		}
@@ -45,7 +45,7 @@ func (l *look) askSyncs(ctx context.Context) {
 	}
 	wg.Wait()
 	for i := range l.found {
-		if a := answers[l.repository(l.s.Engines[i])]; a != nil {
+		if a := answers[l.repository(l.engines[i])]; a != nil {
 			l.found[i].bring, l.found[i].asked = a.bring, a.err
 		}
 	}
@@ -75,7 +75,7 @@ func (l *look) theDigest() (digest, from string) {
 	}
 	for i, f := range l.found {
 		if f.resolve == nil && f.digest != "" && f.bring == nil {
-			return f.digest, "the registry of " + l.s.Engines[i]
+			return f.digest, "the registry of " + l.engines[i]
 		}
 	}
 	for _, f := range l.found {
@@ -97,7 +97,7 @@ func (l *look) askLabels(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	for i, f := range l.found {
-		where, repository := registry.SplitImage(l.repository(l.s.Engines[i]), l.env.Fleet.Registries)
+		where, repository := registry.SplitImage(l.repository(l.engines[i]), l.env.Fleet.Registries)
 		switch {
 		case f.digest == digest:
 		case f.brings(digest):
@@ -134,13 +134,13 @@ func (l *look) judgeImage(sync bool) error {
 	if digest == "" {
 		errs := []error{fmt.Errorf("deploy: no engine can pull %s; nothing was changed", l.p.Release.Image)}
 		for i, f := range l.found {
-			errs = append(errs, fmt.Errorf("%s: %w", l.s.Engines[i], errors.Join(f.err, f.resolve, f.asked)))
+			errs = append(errs, fmt.Errorf("%s: %w", l.engines[i], errors.Join(f.err, f.resolve, f.asked)))
 		}
 		return errors.Join(errs...)
 	}
 	l.p.Release.Digest = digest
 	for i, f := range l.found {
-		name := l.s.Engines[i]
+		name := l.engines[i]
 		l.judgeRegistry(name, f, from, sync)
 		l.judgeStamp(f.labels)
 	}

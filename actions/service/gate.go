@@ -82,7 +82,7 @@ func (e *endedError) Error() string { return e.text }
 // log lines of its newest container. restarts holds each container's restart count from
 // earlier polls, so that a crash loop also counts as an exit.
 func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
-	for _, name := range g.Service.Engines {
+	for _, name := range g.Service.EnginesOf(g.Colour) {
 		e, ok := g.World.Engine(name)
 		if !ok {
 			continue
@@ -166,7 +166,7 @@ func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err 
 func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readLimit)
 	defer cancel()
-	for _, name := range g.Service.Engines {
+	for _, name := range g.Service.EnginesOf(g.Colour) {
 		list, err := containers(ctx, g.World, name, g.Service.Name)
 		if err != nil {
 			continue
@@ -273,7 +273,7 @@ func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
 // command runs the operator's own check.
 func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) error {
 	var addresses []string
-	for _, e := range g.Service.Engines {
+	for _, e := range g.Service.EnginesOf(g.Colour) {
 		addresses = append(addresses, g.Service.Ports.On(e).Address(g.Colour))
 	}
 	out := bound.NewOutput(1 << 20)

@@ -33,9 +33,9 @@ type Present struct {
 func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Present {
 	missed := missedBy(ctx, env, s.Name)
 	p := Present{Service: Look(ctx, w, s)}
-	for _, x := range p.Blue.Places { // both colours have the same engines
-		if x.Err != nil {
-			p.Deaf = append(p.Deaf, x.Engine)
+	for _, e := range s.Engines {
+		if p.EngineErr(e) != nil {
+			p.Deaf = append(p.Deaf, e)
 		}
 	}
 	var sure, late []impact.ProxyState

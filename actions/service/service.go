@@ -129,6 +129,9 @@ func (t *Tell) Proxies(st Present) {
 // otherwise another program could pass the gate. On the engines listed in open, the
 // container uses host networking and may listen on any address.
 func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
+	for _, p := range st.Colour(c).Strays {
+		t.Add("proxy", actions.Block, p.Engine+"/"+p.Container.Name, "may get users, although colours: does not put %s on %s; remove it, and its server in the proxies", c, p.Engine)
+	}
 	for _, p := range st.Proxies {
 		if p.View == nil {
 			continue
@@ -148,7 +151,7 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 		if known == 0 {
 			continue
 		}
-		for _, e := range st.Engines {
+		for _, e := range st.EnginesOf(c) {
 			at := st.Ports.On(e)
 			if port := fmt.Sprint(at.Port(c)); !ports[port] {
 				t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml", side.Name, port, e, c)

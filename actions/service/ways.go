@@ -144,9 +144,9 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 		})
 	}
 	var names []string
-	for i, name := range st.Engines {
+	for _, name := range st.EnginesOf(st.Live.Other()) {
 		names = append(names, name)
-		try(name, func() (Way, error) { return wayAt(ctx, w, st, st.Colour(st.Live).Places[i]) })
+		try(name, func() (Way, error) { return wayAt(ctx, w, st, name) })
 	}
 	for _, x := range w.Proxies(st.Name) {
 		name := x.Spec().Name
@@ -163,13 +163,14 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 }
 
 // wayAt tests the live colour at its own address on an engine.
-func wayAt(ctx context.Context, w World, st impact.Service, live impact.Place) (Way, error) {
-	way := Way{Engine: live.Engine}
+func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way, error) {
+	way := Way{Engine: engine}
+	live, _ := st.Colour(st.Live).On(engine)
 	switch c := live.Container; {
-	case live.Err != nil:
-		return way, live.Err
+	case st.EngineErr(engine) != nil:
+		return way, st.EngineErr(engine)
 	case c == nil || c.State != docker.Running || c.Health == docker.Unhealthy: // a test would prove nothing
-		return way, reachable(w, st, live.Engine)
+		return way, reachable(w, st, engine)
 	}
 	x, err := way.open(ctx, w, st.Service, st.Live)
 	if err != nil {

@@ -51,6 +51,7 @@ type real struct {
 	verify      time.Duration
 	gate        fleet.Gate
 	drain       time.Duration
+	apart       bool   // blue runs only on the first engine, green only on the second
 	health      string // health check interval, the main source of load; default 1s
 }
 
@@ -85,7 +86,13 @@ func (o real) start(t testing.TB) *fleet.Fleet {
 		rig := sshtest.Real(t)
 		in, hosts = rig.Command(o.host), []fleet.Host{rig.Host(o.host)}
 	}
-	px := traffictest.StartProxiesIn(t, in, at(0, 1), at(2, 3), o.kinds...)
+	blue, green := at(0, 1), at(2, 3)
+	var colours map[fleet.Colour][]string
+	if o.apart {
+		blue, green = strings.Fields(blue)[0], strings.Fields(green)[1]
+		colours = map[fleet.Colour][]string{fleet.Blue: {"eng-a"}, fleet.Green: {"eng-b"}}
+	}
+	px := traffictest.StartProxiesIn(t, in, blue, green, o.kinds...)
 	dir := t.TempDir()
 	compose := filepath.Join(dir, "compose.yaml")
 	err := os.WriteFile(compose, []byte(`name: svc
@@ -103,7 +110,7 @@ services:
 		t.Fatal(err)
 	}
 	name := fmt.Sprintf("svc%d-%d", os.Getpid()%10_000, serial.Add(1))
-	s := fleet.Service{Name: name, Environment: o.environment, Engines: []string{"eng-a", "eng-b"}, Image: image, Compose: fleet.Compose{File: compose, Service: "svc"},
+	s := fleet.Service{Name: name, Environment: o.environment, Engines: []string{"eng-a", "eng-b"}, Colours: colours, Image: image, Compose: fleet.Compose{File: compose, Service: "svc"},
 		Ports: fleet.Ports{Publish: fleet.Publish{IP: "127.0.0.1", Blue: p[0], Green: p[2]}, Engines: map[string]fleet.Publish{"eng-b": {IP: "127.0.0.1", Blue: p[1], Green: p[3]}}},
 		Gate:  o.gate, Verify: o.verify, Drain: o.drain, Hold: time.Hour}
 	for _, k := range o.kinds {
@@ -117,7 +124,8 @@ services:
 	set := docker.NewSet(f.Engines)
 	t.Cleanup(func() { sweep(t, set, name); set.Close() })
 	var wg sync.WaitGroup
-	for _, e := range set.All() {
+	for _, name := range s.EnginesOf(fleet.Blue) {
+		e, _ := set.Engine(name)
 		wg.Go(func() {
 			if err := first(t.Context(), e, s); err != nil {
 				t.Error(err)
@@ -245,6 +253,24 @@ func TestRealTwentySwaps(t *testing.T) {
 			}
 			r.done(t, "service.retire", nil)
 		})
+	}
+}
+
+// A service with one colour on each engine is deployed, swapped and rolled back under load.
+func TestRealColoursApart(t *testing.T) {
+	t.Parallel()
+	r := openReal(t, real{kinds: []string{"haproxy"}, apart: true, drain: 450 * time.Millisecond, health: "4s"})
+	stop := r.loadOf(t, 4*time.Millisecond)
+	r.done(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
+	r.done(t, "service.rollback", nil)
+	r.done(t, "service.swap", nil)
+	res := stop()
+	t.Log(res)
+	if res.Failed+res.Cut > 0 {
+		t.Errorf("%v, first %s", res, res.First)
+	}
+	if got, want := r.picture(t), "live green, settled true; blue on eng-a: 1 running; green on eng-b: 2 running; 1 holds"; got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
 

@@ -205,6 +205,9 @@ func judge(t *service.Tell, st service.Present, back bool) {
 	if was.Digest != "" && was.Digest == will.Digest {
 		t.Add("digest", actions.Note, st.Name, "both colours have the same digest")
 	}
+	if !known(from) && from.Empty() {
+		t.Add("digest", actions.Warn, st.Name, "the release in %s is unknown, because its engines do not answer: %s may be newer or older", from.Colour, to.Colour)
+	}
 	if !same {
 		t.Add("digest", actions.Block, st.Name, "the engines run different releases in %s: deploy again", to.Colour)
 	}
@@ -314,7 +317,7 @@ func (a *way) plan(env *actions.Env, s fleet.Service, p Params) (*actions.Plan, 
 		locked = service.Without{World: locked, Deaf: p.Deaf}
 	}
 	return &actions.Plan{ID: p.Run, Kind: a.id, Urgent: p.Back, Sides: Sides(p), Restored: Restored(p), Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: max(1, len(p.Silent)), Steps: append([]actions.Step{gate(a.World, s, p)}, more...),
-		Title: fmt.Sprintf("%s %s from %s %s to %s %s", a.verb, s.Name, p.From, version(p.Was), p.To, version(p.Will)),
+		Title: fmt.Sprintf("%s %s from %s to %s", a.verb, s.Name, labelled(p.From, p.Was), labelled(p.To, p.Will)),
 		Mutex: service.Lock{World: locked, Service: s, Takeover: p.Takeover, Back: p.Back}}, nil
 }
 
@@ -330,12 +333,17 @@ func gate(w service.World, s fleet.Service, p Params) actions.Step {
 
 // Restored describes where users are after the switch is undone.
 func Restored(p Params) string {
-	return strings.TrimSpace(fmt.Sprintf("Users are on %s %s", p.From, version(p.Was))) + "."
+	return "Users are on " + labelled(p.From, p.Was) + "."
 }
 
 // Sides compares the live release with the one that will replace it.
 func Sides(p Params) *actions.Sides {
 	return service.Sides(service.Side{Title: "live now", Colour: p.From, Release: p.Was}, service.Side{Title: "live after", Colour: p.To, Release: p.Will})
+}
+
+// labelled returns a colour with its version, if that is known: "blue 1.9.2".
+func labelled(c fleet.Colour, r impact.Release) string {
+	return strings.TrimSpace(string(c) + " " + version(r))
 }
 
 func version(r impact.Release) string {

@@ -183,7 +183,7 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 // health checks the containers on each engine. An unreachable engine does not trigger a
 // rollback, since the proxies know whether users are being served.
 func (v *verifying) health(ctx context.Context) error {
-	for _, name := range v.s.Engines {
+	for _, name := range v.s.EnginesOf(v.p.To) {
 		e, ok := v.Engine(name)
 		if !ok {
 			continue

@@ -27,6 +27,10 @@ var service = &shape{kind: kindObject, doc: "A service with two colours, one of 
 	{name: "environment", shape: environmentShape},
 	{name: "engines", required: true, shape: &shape{kind: kindTexts, min: 1, max: maxName,
 		doc: "Engines the service runs on."}},
+	{name: "colours", shape: &shape{kind: kindObject, doc: "Engines of each colour. Default: both colours run on all engines.", fields: []field{
+		{name: "blue", required: true, shape: &shape{kind: kindTexts, min: 1, max: maxName, doc: "Engines that run blue."}},
+		{name: "green", required: true, shape: &shape{kind: kindTexts, min: 1, max: maxName, doc: "Engines that run green."}},
+	}}},
 	{name: "image", required: true, shape: image},
 	{name: "images", shape: &shape{kind: kindDict, names: nameSyntax, of: image, empty: true,
 		doc: "Image repository by site or engine, where it differs."}},

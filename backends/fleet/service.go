@@ -37,9 +37,10 @@ func (c Colour) Other() Colour {
 type Service struct {
 	Name        string
 	Environment string
-	Engines     []string          // names of the engines it runs on
-	Image       string            // repository without a tag: "registry.tyo.example:5000/team/web"
-	Images      map[string]string // overrides of Image, by site or engine
+	Engines     []string            // names of the engines it runs on
+	Colours     map[Colour][]string // the engines of each colour; nil if both run on all Engines
+	Image       string              // repository without a tag: "registry.tyo.example:5000/team/web"
+	Images      map[string]string   // overrides of Image, by site or engine
 	Compose     Compose
 	Ports       Ports
 	Gate        Gate
@@ -48,6 +49,14 @@ type Service struct {
 	Hold        time.Duration // how long the old colour is kept running for a rollback
 	Traffic     []Traffic     // the proxies, in switch order
 	Where       Position
+}
+
+// EnginesOf returns the engines on which a colour runs.
+func (s Service) EnginesOf(c Colour) []string {
+	if own, ok := s.Colours[c]; ok {
+		return own
+	}
+	return s.Engines
 }
 
 // Compose locates a service's container definition.

@@ -49,6 +49,7 @@ func (d *decoder) service(v *value, t *taken) {
 		t.names[s.Name] = v.at
 	}
 	engines := d.serviceEngines(v, &s)
+	d.colours(v.get("colours"), &s)
 	d.images(v.get("images"), &s, engines)
 	if c := v.get("compose"); c != nil {
 		s.Compose.Service = cmp.Or(c.str("service"), s.Name)
@@ -98,6 +99,28 @@ func (d *decoder) serviceEngines(v *value, s *Service) (found []Engine) {
 	return found
 }
 
+// colours decodes which engines each colour runs on.
+func (d *decoder) colours(v *value, s *Service) {
+	if v == nil || v.get("blue") == nil || v.get("green") == nil {
+		return
+	}
+	s.Colours = map[Colour][]string{}
+	for _, c := range Colours {
+		own := v.get(string(c))
+		for _, e := range own.texts() {
+			if !slices.Contains(s.Engines, e) {
+				d.add(own.at, `add it to the service's "engines:"`, "%q is not an engine of this service", e)
+			}
+		}
+		s.Colours[c] = slices.DeleteFunc(slices.Clone(s.Engines), func(e string) bool { return !slices.Contains(own.texts(), e) })
+	}
+	for _, e := range s.Engines {
+		if !slices.Contains(s.Colours[Blue], e) && !slices.Contains(s.Colours[Green], e) {
+			d.add(v.at, `give it a colour, or remove it from "engines:"`, "no colour runs on engine %q", e)
+		}
+	}
+}
+
 func engineNames(f *Fleet) func(func(string) bool) {
 	return func(yield func(string) bool) {
 		for _, e := range f.Engines {
@@ -138,9 +161,9 @@ func (d *decoder) ports(v *value, s *Service, t *taken) {
 			}
 		}
 	}
-	for _, e := range s.Engines {
-		p := s.Ports.On(e)
-		for _, c := range Colours {
+	for _, c := range Colours {
+		for _, e := range s.EnginesOf(c) {
+			p := s.Ports.On(e)
 			at := e + " " + p.Address(c)
 			if other, twice := t.ports[at]; twice && p.Port(c) > 0 {
 				d.add(v.at, "each colour needs its own host port", "%s on %s is already used by %s", p.Address(c), e, other)

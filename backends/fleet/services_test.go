@@ -46,6 +46,7 @@ func TestServiceProblems(t *testing.T) {
 	proxy := func(p string) string { return one("traffic: " + p) }
 	for name, c := range map[string]struct{ src, want string }{
 		"no such engine":      {with("services:\n- {name: web, engines: [ko], image: a, compose: {file: c}, ports: {blue: 1, green: 2}, traffic: {haproxy: " + hap + "}}"), `f:3:25: unknown engine "ko" (did you mean "ok"?)`},
+		"colour elsewhere":    {with("services:\n- {name: web, engines: [ok], colours: {blue: ok, green: far}, image: a, compose: {file: c}, ports: {blue: 1, green: 2}, traffic: {haproxy: " + hap + "}}"), `"far" is not an engine of this service`},
 		"engine twice":        {with("services:\n- {name: web, engines: [ok, ok], image: a, compose: {file: c}, ports: {blue: 1, green: 2}, traffic: {haproxy: " + hap + "}}"), `engine "ok" is listed twice`},
 		"two environments":    {"engines: [{name: a, context: x, environment: production}, {name: b, context: y, environment: development}]\nservices:\n- {name: web, engines: [a, b], image: a, compose: {file: c}, ports: {blue: 1, green: 2}, traffic: {haproxy: " + hap + "}}", `f:3:24: the engines of this service are in several environments: development, production`},
 		"proxies of one name": {with(begin + "traffic: [{haproxy: " + hap + "}, {haproxy: " + hap + "}]}"), `= give each proxy a unique name, such as name: edge-1`},

@@ -29,6 +29,9 @@ func (w *writer) service(s Service) {
 		images = append(images, kv{by, s.Images[by]})
 	}
 	w.fields(kv{"environment", s.Environment}, kv{"engines", s.Engines}, kv{"image", s.Image})
+	if s.Colours != nil {
+		w.fields(kv{"colours", raw(flow(kv{"blue", s.Colours[Blue]}, kv{"green", s.Colours[Green]}))})
+	}
 	if len(images) > 0 {
 		w.fields(kv{"images", raw(flow(images...))})
 	}

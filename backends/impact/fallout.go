@@ -71,16 +71,16 @@ func darkNodes(problems []Problem, o *swift.Overview, dark []string, causes map[
 
 // stranded reports what a service has lost to the powered-off hosts.
 func stranded(f *fleet.Fleet, svc *Service, causes map[string]string) (p Problem, ok bool) {
-	lost := 0
-	for _, name := range svc.Engines {
+	lost, engines := 0, svc.EnginesOf(svc.Live)
+	for _, name := range engines {
 		if e, _ := f.Engine(name); causes[e.Host] != "" {
 			lost, p.Cause = lost+1, causes[e.Host]
 		}
 	}
 	p.ID, p.System, p.Subject = "service/dark/"+svc.Name, "services", svc.Target()
-	p.Why, p.Do = "it runs on "+strings.Join(svc.Engines, ", "), "power the host on"
-	p.Severity, p.Text = Warning, fmt.Sprintf("has lost %d of its %d engines", lost, len(svc.Engines))
-	if lost == len(svc.Engines) {
+	p.Why, p.Do = "it runs on "+strings.Join(engines, ", "), "power the host on"
+	p.Severity, p.Text = Warning, fmt.Sprintf("has lost %d of its %d engines", lost, len(engines))
+	if lost == len(engines) {
 		p.Severity, p.Text = Critical, "is down"
 	}
 	return p, lost > 0

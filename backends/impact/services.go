@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,6 +51,13 @@ func (s *Service) Ready(c fleet.Colour) (bool, string) {
 	return true, ""
 }
 
+// EngineErr returns the reason why one of the service's engines cannot be read, or nil.
+func (s *Service) EngineErr(engine string) error {
+	blue, _ := s.Blue.On(engine)
+	green, _ := s.Green.On(engine)
+	return cmp.Or(blue.Err, green.Err)
+}
+
 // Settled reports whether every proxy was polled and matches its saved config.
 func (s *Service) Settled() bool {
 	return !slices.ContainsFunc(s.Proxies, func(p ProxyState) bool { return p.View == nil || !p.View.Agrees() })
@@ -68,10 +76,19 @@ type ProxyState struct {
 // ColourState is one colour of a service across all its engines.
 type ColourState struct {
 	Colour   fleet.Colour
-	Places   []Place // one per engine, in the service's order
+	Places   []Place // one per engine of this colour, in the service's order
+	Strays   []Place // running containers of this colour on the other colour's engines
 	Refused  bool    // according to the ledger, its release failed its last gate
 	Sessions int     // total across proxies; -1 if unknown
 	Rate     traffic.Rate
+}
+
+// On returns the colour's place on an engine. ok is false if it does not run there.
+func (c *ColourState) On(engine string) (p Place, ok bool) {
+	if i := slices.IndexFunc(c.Places, func(p Place) bool { return p.Engine == engine }); i >= 0 {
+		return c.Places[i], true
+	}
+	return Place{Engine: engine}, false
 }
 
 // Place is a colour on one engine.
@@ -175,7 +192,11 @@ func ServiceOf(s fleet.Service, engines map[string]Reading[[]*docker.Container],
 		for _, c := range []*ColourState{&out.Blue, &out.Green} {
 			p := Place{Engine: e, Known: !r.At.IsZero(), Err: r.Err}
 			p.choose(s.Name, c.Colour, r.Facts)
-			c.Places = append(c.Places, p)
+			if slices.Contains(s.EnginesOf(c.Colour), e) {
+				c.Places = append(c.Places, p)
+			} else if p.Container != nil && p.Container.State == docker.Running {
+				c.Strays = append(c.Strays, p)
+			}
 		}
 	}
 	for _, t := range s.Traffic {

@@ -22,18 +22,19 @@ import (
 type ServiceOptions struct {
 	Name    string
 	Engines []string
-	Image   string            // repository
-	Images  map[string]string // per-site overrides of Image
-	Live    fleet.Colour      // initial colour; default blue
-	Proxies int               // default 1
-	Rate    float64           // background traffic in requests per second; 0 for none
-	Wavy    bool              // the traffic rises and falls around Rate, as real traffic does
-	Gate    fleet.Gate        // zero fields default to a gate on /healthz
-	Health  time.Duration     // health check interval in the Compose file; default 1 s
-	Compose string            // extra lines for the service in the Compose file, indented four spaces
-	Verify  time.Duration     // default 10 s
-	Drain   time.Duration     // default 10 s
-	Hold    time.Duration     // default 30 min
+	Colours map[fleet.Colour][]string // the engines of each colour; nil for all
+	Image   string                    // repository
+	Images  map[string]string         // per-site overrides of Image
+	Live    fleet.Colour              // initial colour; default blue
+	Proxies int                       // default 1
+	Rate    float64                   // background traffic in requests per second; 0 for none
+	Wavy    bool                      // the traffic rises and falls around Rate, as real traffic does
+	Gate    fleet.Gate                // zero fields default to a gate on /healthz
+	Health  time.Duration             // health check interval in the Compose file; default 1 s
+	Compose string                    // extra lines for the service in the Compose file, indented four spaces
+	Verify  time.Duration             // default 10 s
+	Drain   time.Duration             // default 10 s
+	Hold    time.Duration             // default 30 min
 }
 
 // labService is one service of a running lab.
@@ -89,7 +90,7 @@ func (l *Lab) startServices() error {
 	for _, s := range l.services {
 		backends := map[string][]string{}
 		for _, c := range fleet.Colours {
-			for _, e := range s.Engines {
+			for _, e := range (fleet.Service{Engines: s.Engines, Colours: s.Colours}).EnginesOf(c) {
 				backends[s.backend(c)] = append(backends[s.backend(c)], s.ports[e].Address(c))
 			}
 		}
@@ -220,7 +221,7 @@ func (l *Lab) servesAt(engine string, labels map[string]string) string {
 // fleetServices describes the services as a configuration file would.
 func (l *Lab) fleetServices(engines []fleet.Engine) (out []fleet.Service) {
 	for _, s := range l.services {
-		f := fleet.Service{Name: s.Name, Engines: s.Engines, Image: s.Image, Images: s.Images, Compose: fleet.Compose{File: s.compose, Service: s.Name},
+		f := fleet.Service{Name: s.Name, Engines: s.Engines, Colours: s.Colours, Image: s.Image, Images: s.Images, Compose: fleet.Compose{File: s.compose, Service: s.Name},
 			Ports: fleet.Ports{Container: 8080, Publish: s.ports[s.Engines[0]], Engines: s.ports}, Gate: s.gate(),
 			Verify: cmp.Or(s.Verify, 10*time.Second), Drain: cmp.Or(s.Drain, 10*time.Second), Hold: cmp.Or(s.Hold, 30*time.Minute)}
 		for _, e := range engines {

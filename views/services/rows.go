@@ -121,9 +121,9 @@ func trouble(s *impact.Service) string {
 			out = append(out, p.Err.Error())
 		}
 	}
-	for _, p := range s.Blue.Places { // the engines are the same for both colours
-		if p.Err != nil {
-			out = append(out, p.Err.Error())
+	for _, e := range s.Engines {
+		if err := s.EngineErr(e); err != nil {
+			out = append(out, err.Error())
 		}
 	}
 	return strings.Join(out, "; ")

@@ -77,8 +77,13 @@ func (d *detail) colours(sheet *kit.Sheet, w int) {
 		}
 		return t.Dim.Paint(none)
 	}, blue, green)
-	for i, e := range it.Engines {
-		s.both("  "+e, func(c *impact.ColourState) string { return d.place(c.Places[i]) }, blue, green)
+	for _, e := range it.Engines {
+		s.both("  "+e, func(c *impact.ColourState) string {
+			if p, ok := c.On(e); ok {
+				return d.place(p)
+			}
+			return ""
+		}, blue, green)
 	}
 	s.both("open", func(c *impact.ColourState) string {
 		if c.Sessions < 0 {
