@@ -118,7 +118,7 @@ func (c *Controller) Switch(ctx context.Context, v Verb) error {
 		return c.fail("switch power", &reason{trouble: Unsupported, why: "unknown power command " + fleet.Clean(string(v))})
 	}
 	err := c.call(ctx, "switch power: "+string(v), actLimit, func(ctx context.Context, d driver) error {
-		return newSeam(c.host, d).power(ctx, v)
+		return switchPower(ctx, d, v)
 	})
 	c.expectChange()
 	return err
@@ -141,7 +141,7 @@ func (c *Controller) SetBoot(ctx context.Context, b Boot) (Boot, error) {
 	}
 	var kept Boot
 	err := c.call(ctx, "set boot device", actLimit, func(ctx context.Context, d driver) (err error) {
-		if err := newSeam(c.host, d).boot(ctx, b); err != nil {
+		if err := overrideBoot(ctx, d, b); err != nil {
 			return err
 		}
 		kept, err = d.boot(ctx)

@@ -3,45 +3,22 @@ package bmc
 import (
 	"context"
 	"errors"
-	"os"
 
-	"github.com/bmc-toolbox/bmclib/v2"
-	"github.com/bmc-toolbox/bmclib/v2/providers"
-	"github.com/jacobweinstock/registrar"
-
-	"ringside/backends/fleet"
+	bmclib "github.com/bmc-toolbox/bmclib/v2/bmc"
 )
 
-func init() {
-	// If set, the library prints HTTP requests to stdout, passwords included.
-	_ = os.Unsetenv("DEBUG_BMCLIB")
-}
+// Changes go through bmclib's provider interfaces, so that its drivers for other kinds of
+// machines can be added beside ours. Its client is not used, because it links every vendor's
+// driver into the binary. Reads bypass bmclib, which cannot represent faults, lights or
+// transitional states.
 
-// seam routes changes through bmclib's client, which has drivers for other kinds of
-// machines. Only our driver is registered, so no other is tried with the password. Reads
-// bypass it, because bmclib cannot represent faults, lights or transitional states.
-type seam struct {
-	client *bmclib.Client
-	to     *provider
-}
-
-// newSeam returns a client for a single change to one host. It holds no secrets or
-// connections and is not safe for concurrent use.
-func newSeam(h fleet.Host, d driver) seam {
-	reg := registrar.NewRegistry()
-	to := &provider{d: d}
-	reg.Register(d.name(), d.name(), registrar.Features{providers.FeaturePowerSet, providers.FeatureBootDeviceSet}, nil, to)
-	return seam{bmclib.NewClient(h.BMC.Address, "", "", bmclib.WithRegistry(reg), bmclib.WithPerProviderTimeout(actLimit)), to}
-}
-
-func (s seam) power(ctx context.Context, v Verb) error {
-	_, err := s.client.SetPowerState(ctx, string(v))
+func switchPower(ctx context.Context, d driver, v Verb) error {
+	_, _, err := bmclib.SetPowerStateFromInterfaces(ctx, actLimit, string(v), []any{&provider{d: d}})
 	return cause(err)
 }
 
-func (s seam) boot(ctx context.Context, b Boot) error {
-	s.to.mode = b.EFIKnown
-	_, err := s.client.SetBootDevice(ctx, string(b.Device), b.Persistent, b.EFI)
+func overrideBoot(ctx context.Context, d driver, b Boot) error {
+	_, _, err := bmclib.SetBootDeviceFromInterfaces(ctx, actLimit, string(b.Device), b.Persistent, b.EFI, []any{&provider{d: d, mode: b.EFIKnown}})
 	return cause(err)
 }
 
