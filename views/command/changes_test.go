@@ -178,6 +178,10 @@ func TestApplyRealAnsible(t *testing.T) {
 	b.troubles("h010", "h011", "h012", "site.yml",
 		play+`  - {copy: {dest: /etc/swiftd.conf, content: "workers = 8\n"}, notify: restart}`,
 		play+`  - copy: {dest: /etc/swiftd.conf, content: "workers = 16\n"}`+"\n  - shell: /etc/init.d/swiftd start\n", false)
+
+	// A dry run skips both tasks, but only the second one would not run.
+	b.write("files/site.yml", play+"  - {name: kick, shell: /etc/init.d/swiftd start}\n  - {shell: 'false', when: false}\n")
+	b.want(0, "apply c h010 --dry-run", "runs 1 command that cannot be previewed", "kick")
 }
 
 // slowChange skips a test that takes too long for every run of go test.

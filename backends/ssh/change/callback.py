@@ -14,7 +14,7 @@ class CallbackModule(CallbackBase):
         with open(os.environ["RINGSIDE_REPORT"], "a") as f:
             f.write(json.dumps(line) + "\n")
 
-    def result(self, result, failed=False):
+    def result(self, result, failed=False, skipped=False):
         task, items = result._task, result._result.get("results")
         for r in items if (task.loop or task.loop_with) and items else [result._result]:
             args = r.get("invocation", {}).get("module_args") or task.args
@@ -24,7 +24,7 @@ class CallbackModule(CallbackBase):
                 task=task.get_name(),
                 module=task.action.split(".")[-1],
                 changed=bool(r.get("changed")),
-                unchecked=bool(r.get("skipped") and "skip_reason" not in r and "skipped_reason" not in r),
+                unchecked=bool(r.get("skipped", skipped) and "skip_reason" not in r and "skipped_reason" not in r),
                 failed=bool(failed and r.get("failed", not items)),
                 message=str(r.get("msg", "")) if failed else "",
                 path=str(r.get("dest") or args.get("dest") or args.get("path") or ""),
@@ -37,7 +37,8 @@ class CallbackModule(CallbackBase):
         self.result(result)
 
     def v2_runner_on_skipped(self, result):
-        self.result(result)
+        # Ansible removes "skipped" from a task's result, though not from the items of a loop.
+        self.result(result, skipped=True)
 
     def v2_runner_on_failed(self, result, ignore_errors=False):
         self.result(result, not ignore_errors)
