@@ -181,7 +181,7 @@ func TestApplyRealAnsible(t *testing.T) {
 
 	// A dry run skips both tasks, but only the second one would not run.
 	b.write("files/site.yml", play+"  - {name: kick, shell: /etc/init.d/swiftd start}\n  - {shell: 'false', when: false}\n")
-	b.want(0, "apply c h010 --dry-run", "runs 1 command that cannot be previewed", "kick")
+	b.want(ExitPlanned, "apply c h010 --dry-run", "runs 1 command that cannot be previewed", "kick")
 }
 
 // slowChange skips a test that takes too long for every run of go test.
