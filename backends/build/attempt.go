@@ -131,7 +131,7 @@ func (a *Attempt) Close() error {
 	if _, err := os.Stat(a.scratch.dir); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	return a.scratch.sweep() // the supervisor failed, or never started
+	return loadScratch(a.scratch.dir).sweep() // the supervisor failed, or never started
 }
 
 // Sweep cleans up after the earlier attempts of a build whose supervisors died too, as in a power

@@ -2,6 +2,7 @@ package build
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,7 @@ type scratch struct {
 	Temp   string   // the build's TMPDIR
 	Docker []string // environment variables that select the engine; nil without one
 	Images []string // IDs that the build printed, oldest first
+	Step   string   // ID of the container that docker build started last
 
 	dir string
 }
@@ -77,6 +79,9 @@ func (s *scratch) noteImage(line []byte) {
 	if s.Docker == nil || len(s.Images) >= 1000 || !bytes.HasPrefix(line, []byte(" ---> ")) && !bytes.Contains(line, []byte("sha256:")) {
 		return
 	}
+	if id, ok := bytes.CutPrefix(line, []byte(" ---> Running in ")); ok && len(id) == 12 {
+		s.Step = string(id)
+	}
 	if m := printedImage.FindSubmatch(line); m != nil && !slices.Contains(s.Images, string(m[1])) {
 		s.Images = append(s.Images, string(m[1]))
 		_ = s.save() // only needed if the supervisor dies too
@@ -100,15 +105,16 @@ func (s *scratch) sweep() error {
 		if err := s.sweepContainers(ctx); err != nil {
 			return fmt.Errorf("its containers may still be on the engine, until the next build removes them: %w", err)
 		}
-		loadScratch(s.dir).sweepImages(ctx)
+		s.sweepImages(ctx)
 	}
 	return errors.Join(files, removeAll(s.dir))
 }
 
 // sweepContainers removes the containers that mount the scratch directory, as Packer's do, or that
-// have the attempt's name.
+// have the attempt's name. The engine itself removes the container of a stopped docker build.
 func (s *scratch) sweepContainers(ctx context.Context) (err error) {
-	for pause, tries := (retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}), 0; ; tries++ {
+	pause := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
+	for {
 		list, failed := output(ctx, s.Docker, "docker", "ps", "--all", "--no-trunc", "--format", "{{.ID}} {{.Names}} {{.Mounts}}")
 		var ours []string
 		for line := range strings.Lines(list) {
@@ -116,37 +122,35 @@ func (s *scratch) sweepContainers(ctx context.Context) (err error) {
 				ours = append(ours, strings.Fields(line)[0])
 			}
 		}
-		if failed != nil || len(ours) == 0 {
+		if failed != nil || len(ours) == 0 && (s.Step == "" || !strings.Contains("\n"+list, "\n"+s.Step)) {
 			return failed
 		}
-		if tries == 8 || tries > 0 && !pause.Wait(ctx) { // somebody else may be removing them
-			return errors.Join(err, errors.New("they cannot be removed"))
+		if len(ours) > 0 { // this fails while somebody else is removing them
+			_, err = output(ctx, s.Docker, "docker", append([]string{"rm", "--force", "--volumes"}, ours...)...)
 		}
-		_, err = output(ctx, s.Docker, "docker", append([]string{"rm", "--force", "--volumes"}, ours...)...)
+		if !pause.Wait(ctx) {
+			return cmp.Or(err, ctx.Err())
+		}
 	}
 }
 
 // sweepImages removes the images that the build printed, if they are newer than the build and have
 // no name. The engine refuses those on which another image is built.
 func (s *scratch) sweepImages(ctx context.Context) {
-	for pause, tries := (retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}), 0; len(s.Images) > 0 && tries < 10; tries++ {
-		list, _ := output(ctx, s.Docker, "docker", append([]string{"image", "inspect", "--format", "{{.Id}} {{.Created}} {{len .RepoTags}}{{len .RepoDigests}}"}, s.Images...)...)
-		var ours []string
-		for line := range strings.Lines(list) {
-			if f := strings.Fields(line); len(f) == 3 && f[2] == "00" {
-				if made, err := time.Parse(time.RFC3339Nano, f[1]); err == nil && made.After(s.Began) {
-					ours = slices.Insert(ours, 0, f[0])
-				}
+	if len(s.Images) == 0 {
+		return
+	}
+	list, _ := output(ctx, s.Docker, "docker", append([]string{"image", "inspect", "--format", "{{.Id}} {{.Created}} {{len .RepoTags}}{{len .RepoDigests}}"}, s.Images...)...)
+	var ours []string
+	for line := range strings.Lines(list) {
+		if f := strings.Fields(line); len(f) == 3 && f[2] == "00" {
+			if made, err := time.Parse(time.RFC3339Nano, f[1]); err == nil && made.After(s.Began) {
+				ours = slices.Insert(ours, 0, f[0])
 			}
 		}
-		if len(ours) == 0 {
-			return
-		}
-		// The engine removes the container of a cancelled docker build a moment later.
-		_, err := output(ctx, s.Docker, "docker", append([]string{"rmi", "--no-prune"}, ours...)...)
-		if err == nil || !strings.Contains(err.Error(), "being used by") || !pause.Wait(ctx) {
-			return
-		}
+	}
+	if len(ours) > 0 {
+		_, _ = output(ctx, s.Docker, "docker", append([]string{"rmi", "--no-prune"}, ours...)...)
 	}
 }
 

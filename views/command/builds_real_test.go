@@ -13,8 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"ringside/backends/ssh/sshtest"
+	"time"
 )
 
 // workshop is a configuration with one build, "x", and Ringside processes that run on it.
@@ -65,7 +64,7 @@ func (w *workshop) write(name, text string) {
 func (w *workshop) configure(keys string) {
 	text := "environment: verification\n"
 	if w.engine != "" {
-		text += fmt.Sprintf("engines: [{name: e, address: %q}]\n", w.engine)
+		text += os.ExpandEnv("engines: [{name: e, address: '$RINGSIDE_TEST_TLS', tls: {ca: '$RINGSIDE_TEST_TLS_CA', cert: '$RINGSIDE_TEST_TLS_CERT', key: '$RINGSIDE_TEST_TLS_KEY'}}]\n")
 		keys += fmt.Sprintf(", engine: e, repository: %q", w.repository)
 	}
 	w.write("ringside.yaml", text+"builds: [{name: x, "+keys+"}]\n")
@@ -94,6 +93,16 @@ func (w *workshop) want(code int, args string, parts ...string) string {
 	return out.String()
 }
 
+// until waits for a condition. Packer starts a process for each plugin, which is slow on a busy machine.
+func (w *workshop) until(what string, ok func() bool) {
+	w.t.Helper()
+	for end := time.Now().Add(5 * time.Minute); !ok(); time.Sleep(200 * time.Millisecond) {
+		if time.Now().After(end) {
+			w.t.Fatalf("still waiting for %s; left: %s", what, w.left())
+		}
+	}
+}
+
 func (w *workshop) latest() map[string]any { return decode(w.t, w.want(0, "builds list -o json"))[0] }
 
 // stop sends a signal to Ringside once the build is under way, and checks what is left and said.
@@ -103,13 +112,13 @@ func (w *workshop) stop(signal syscall.Signal, underWay func() bool) {
 	if err := cmd.Start(); err != nil {
 		w.t.Fatal(err)
 	}
-	sshtest.Until(w.t, "the build", underWay)
+	w.until("the build", underWay)
 	cmd.Process.Signal(signal)
 	cmd.Wait()
 	state := "cancelled"
 	if signal == syscall.SIGKILL {
 		state = "killed"
-		sshtest.Until(w.t, "the clean-up", func() bool { return w.left() == "" })
+		w.until("the clean-up", func() bool { return w.left() == "" })
 	} else if cmd.ProcessState.ExitCode() != ExitCancelled || !strings.Contains(out.String(), "the build was stopped; it was cleaned up") {
 		w.t.Errorf("exit %d:\n%s", cmd.ProcessState.ExitCode(), out)
 	}
@@ -167,7 +176,8 @@ func (w *workshop) sh(script string, args ...string) string {
 
 func (w *workshop) docker(args ...string) string { return w.sh(`docker "$@"`, args...) }
 
-// withEngine pushes a base image with a shell to the registry of .ci/engines.
+// withEngine pushes a base image with a shell to the registry of .ci/engines. Ringside reaches
+// the engine over TLS, the test through its socket.
 func (w *workshop) withEngine() *workshop {
 	if w.engine = os.Getenv("RINGSIDE_TEST_ENGINE_B"); w.engine == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
 		w.t.Skip("no real engine (see .ci/engines)")
@@ -227,13 +237,13 @@ func TestPackerFails(t *testing.T) {
 func TestPackerHostile(t *testing.T) {
 	w := packerWorkshop(t)
 	w.env = append(w.env, "LICENCE=plum,tree-4711", "NPM_TOKEN=quince-0815-x")
-	lines := "3000" // Packer is slow to pass them on; TestBuildFloods has the full size
+	flood := "seq 2100" // Packer is slow to pass them on; TestBuildFloods has the full size
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
-		lines = "100000"
+		flood = `yes "$(printf %010000d 0)" | head -n 10000`
 	}
 	w.write("src/hostile.sh", `read answer || echo no stdin; read answer </dev/tty || echo no terminal
 printf '\033]0;title\007\033[2Jred\n'; echo "$LICENCE and $NPM_TOKEN, db_password=sloe-1234"; printf %s "$LICENCE" | base64`)
-	w.template(nullBuilder, shellLocal(`yes "$(printf %01000d 0)" | head -n `+lines+`; sh hostile.sh`)+`, {"type": "breakpoint"}`)
+	w.template(nullBuilder, shellLocal(flood+"; sh hostile.sh")+`, {"type": "breakpoint"}`)
 	w.configure("packer: src/x.json, secrets: [LICENCE]")
 	said := w.want(ExitFailed, "build x -y", "can't ask")
 	said += w.want(0, "runs show --logs "+w.ended("failed")["run"].(string), "no stdin", "no terminal", "red", "earlier lines left out")
@@ -298,7 +308,7 @@ func TestRealContainerBuilds(t *testing.T) {
 					t.Errorf("no %s in %s", want, labels)
 				}
 			}
-			if got := w.docker("run", "--rm", "--entrypoint", "sh", pinned, "-c", "echo $A; cat /made"); got != "b\nhello" {
+			if got := w.docker("run", "--rm", "--network", "none", "--entrypoint", "sh", pinned, "-c", "echo $A; cat /made"); got != "b\nhello" {
 				t.Errorf("the image has %q", got)
 			}
 		})

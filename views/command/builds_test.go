@@ -15,7 +15,6 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
-	"ringside/backends/ssh/sshtest"
 )
 
 // twoServices returns a lab in which "web" and "api" have release 1 live on blue.
@@ -208,7 +207,7 @@ func TestBuildAfterAPowerCut(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	sshtest.Until(t, "the build", w.runs("sleep 600"))
+	w.until("the build", w.runs("sleep 600"))
 	w.want(0, "builds list", "running")
 	cmd.Process.Signal(syscall.SIGSTOP)
 	w.sh(`until grep -q '^State:.T' /proc/$1/status; do :; done; kill -9 $(cat supervisor) $1`, fmt.Sprint(cmd.Process.Pid))
