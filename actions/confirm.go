@@ -2,6 +2,7 @@ package actions
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 
 	"ringside/backends/fleet"
@@ -14,8 +15,11 @@ const ManyTargets = 10
 // environment is treated like a verification environment.
 func confirmation(p *Plan) Confirm {
 	word := strconv.Itoa(len(p.Targets))
-	if len(p.Targets) == 1 {
-		word = fleet.Spoken(p.Targets[0].Name)
+	// A build is only the means, so the user types what it is deployed to.
+	if changed := slices.DeleteFunc(slices.Clone(p.Targets), func(t fleet.Target) bool { return t.Kind == fleet.KindBuild }); len(changed) == 1 {
+		word = fleet.Spoken(changed[0].Name)
+	} else if len(p.Targets) == 1 {
+		word = p.Targets[0].Name
 	}
 	warns := 0
 	for _, f := range p.Findings {

@@ -34,6 +34,11 @@ func twoServices(t *testing.T) *bench {
 	t.Cleanup(func() { l.Close() })
 	l.Lack("team/web:2")
 	l.Lack("team/api:2")
+	return builderOn(t, l)
+}
+
+// builderOn returns a bench with a build for each service, and a Packer that never pauses.
+func builderOn(t *testing.T, l *lab.Lab) *bench {
 	dir := t.TempDir()
 	b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
 	b.change = func(f *fleet.Fleet) {
@@ -85,6 +90,9 @@ func TestBuild(t *testing.T) {
 	b.says(t, 0, "runs show --logs "+b.lastRun(t), "Log of the build", "make -C /src/web install")
 	b.says(t, 0, "builds show web", "base      debian:12.9 sha256:")
 	b.says(t, ExitPlanned, "build web --tag 2 --dry-run", "last time", "replaces team/web:2")
+	if r := b.typed(t, "no\n", "build", "web", "--tag", "2", "--swap", "--read-timeout", "1m"); !strings.Contains(strings.ToLower(strings.ReplaceAll(r.err, `"`, "")), "type web") {
+		t.Errorf("it does not ask for the name of the service: %+v", r)
+	}
 	b.says(t, 0, "build storage-node -y", "storage-node.qcow2 has sha256")
 	if rows := decode(t, b.says(t, 0, "builds images -o json")); len(rows) != 2 || len(rows[0]["sha256"].(string)) != 64 {
 		t.Errorf("machine images: %v", rows)
@@ -217,4 +225,26 @@ func TestBuildAfterAPowerCut(t *testing.T) {
 	}
 	w.want(ExitFailed, "build x -y", "exit status 7")
 	w.ended("failed")
+}
+
+func TestBuildReachesAnotherSite(t *testing.T) {
+	t.Parallel()
+	const near, far = "registry.tyo.example:5000/team/worker", "registry.sha.example:5000/team/worker"
+	l, err := lab.Start(lab.Options{Seed: 1, Sites: true, Engines: []lab.EngineOptions{{Name: "t", Site: "tokyo"}, {Name: "s", Site: "shanghai", PullTakes: time.Millisecond}},
+		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"s"}, Image: near, Images: map[string]string{"shanghai": far}, Health: 30 * time.Millisecond,
+			Gate: fleet.Gate{Times: 1, Within: time.Minute}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	b := builderOn(t, l)
+	if os.Getenv("RINGSIDE_TEST_ALL") != "" { // it copies 54 MB
+		b.says(t, 0, "build web --tag 2 --deploy -y --reason test", "copy team/worker:2 to shanghai")
+		pushed, _ := l.Registry("tokyo").Digest("team/worker", "2")
+		b.says(t, 0, "services list -o json", `"other_digest":"`+pushed+`"`)
+	}
+	b.says(t, ExitPlanned, "build web --tag 3 --deploy --dry-run", "copy team/worker:3 to shanghai")
+	add := b.change
+	b.change = func(f *fleet.Fleet) { add(f); f.Syncs = nil }
+	b.says(t, ExitBlocked, "build web --tag 3 --deploy --dry-run", "no sync copies")
 }

@@ -13,7 +13,7 @@ import (
 
 // acts maps step name prefixes to the labels in the strip.
 var acts = []struct{ begins, word string }{
-	{"copy ", "copy"}, {"pull ", "pull"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
+	{"build ", "build"}, {"push ", "build"}, {"copy ", "copy"}, {"pull ", "pull"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
 	{"check that ", "gate"}, {"check what ", "watch"}, {"watch ", "watch"}, {"drain ", "drain"}, {"keep ", "keep"}, {"stop ", "tidy"}, {"remove ", "tidy"}, {"release ", "tidy"},
 }
 
