@@ -122,7 +122,7 @@ func late(s *actions.Step, find func() (actions.Step, error)) {
 func (l *look) judgeUnbuilt(image Unbuilt) {
 	l.judgeStamp(map[string]string{fleet.LabelEnvironment: image.Environment})
 	seen := map[string]bool{image.Repository: true}
-	for _, engine := range l.s.Engines {
+	for _, engine := range l.engines {
 		to := l.repository(engine)
 		if seen[to] {
 			continue
