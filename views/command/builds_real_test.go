@@ -233,14 +233,11 @@ func TestPackerFails(t *testing.T) {
 	w.ended("failed")
 }
 
-// Promise (secrets): A build that asks for input, or prints control sequences, secrets or 100 MB, does no harm.
+// Promise (secrets): A build that asks for input, or prints control sequences, secrets or too much, does no harm.
 func TestPackerHostile(t *testing.T) {
 	w := packerWorkshop(t)
 	w.env = append(w.env, "LICENCE=plum,tree-4711", "NPM_TOKEN=quince-0815-x")
-	flood := "seq 2100" // Packer is slow to pass them on; TestBuildFloods has the full size
-	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
-		flood = `yes "$(printf %010000d 0)" | head -n 10000`
-	}
+	const flood = "seq 2100" // Packer takes minutes to pass on 100 MB, so TestBuildFloods has the full size
 	w.write("src/hostile.sh", `read answer || echo no stdin; read answer </dev/tty || echo no terminal
 printf '\033]0;title\007\033[2Jred\n'; echo "$LICENCE and $NPM_TOKEN, db_password=sloe-1234"; printf %s "$LICENCE" | base64`)
 	w.template(nullBuilder, shellLocal(flood+"; sh hostile.sh")+`, {"type": "breakpoint"}`)
