@@ -33,6 +33,9 @@ func startDemo() (*command.Demo, error) {
 	if err == nil {
 		d.Builder, err = l.AddBuilds(d.Fleet)
 	}
+	if err == nil {
+		err = l.AddClouds(d.Fleet)
+	}
 	if err != nil {
 		l.Close()
 		return nil, err

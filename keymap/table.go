@@ -14,6 +14,8 @@ const (
 	HostOutput Scope = "command output"
 	Changes    Scope = "changes"
 	Installs   Scope = "installs"
+	Instances  Scope = "instances"
+	Instance   Scope = "instance detail"
 	Containers Scope = "containers"
 	Builds     Scope = "builds"
 	Detail     Scope = "container detail"
@@ -62,6 +64,8 @@ var Places = [][]Scope{
 	{Changes, Movement, Pages},
 	{Installs, Movement, Pages},
 	{Builds, Movement, Pages},
+	{Instances, List, Movement, Pages},
+	{Instance, Movement},
 	{Detail, Movement},
 	{Logs, Movement},
 	{Swift, Movement, Pages},
@@ -138,6 +142,12 @@ const (
 	SkipStage     ID = "installs.skip"
 	SetAside      ID = "installs.aside"
 	SerialConsole ID = "installs.console"
+
+	StartInstance  ID = "instance.start"
+	StopInstance   ID = "instance.stop"
+	RebootInstance ID = "instance.reboot"
+	TagInstance    ID = "instance.tag"
+	ConsoleLog     ID = "instances.log"
 
 	WhatIf      ID = "swift.what_if"
 	NextSafe    ID = "swift.next_safe"
@@ -316,6 +326,18 @@ var Table = []Binding{
 	{Acts, Builds, []string{"a"}, "actions", "show actions for this or marked builds", 40},
 	{Mark, Builds, []string{"space"}, "", "mark or unmark a build", 0},
 	{Copy, Builds, []string{"c"}, "copy", "copy the digest or the checksums", 50},
+	{Group, Instances, []string{"b"}, "group", "group by owner, project, cloud or site", 35},
+	{Fold, Instances, []string{"-"}, "", "collapse or expand the group", 0},
+	{Acts, Instances, []string{"a"}, "actions", "show actions for this or marked items", 40},
+	{TagInstance, Instances, []string{"N"}, "owner", "set the owner, end date or tags", 45},
+	{ConsoleLog, Instances, []string{"l"}, "log", "show the console log", 50},
+	{StartInstance, Instances, []string{"U"}, "start", "start the instance", 0},
+	{StopInstance, Instances, []string{"X"}, "stop", "shut the instance down", 0},
+	{RebootInstance, Instances, []string{"T"}, "reboot", "reboot the instance", 0},
+	{Acts, Instance, []string{"a"}, "actions", "show actions", 10},
+	{TagInstance, Instance, []string{"N"}, "owner", "set the owner, end date or tags", 15},
+	{ConsoleLog, Instance, []string{"l"}, "log", "show the console log", 20},
+	{Copy, Instance, []string{"c"}, "copy", "copy this text", 30},
 
 	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
 	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},

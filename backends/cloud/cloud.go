@@ -71,6 +71,18 @@ type Instance struct {
 	boot string // changes with every start, if the cloud has such a value
 }
 
+// Status describes the state seen and the state requested: "running, requested: stopped".
+func (in Instance) Status() string {
+	text := string(in.State)
+	if in.Requested != "" {
+		text += ", requested: " + string(in.Requested)
+	}
+	if in.Fault != "" {
+		text += " (" + in.Fault + ")"
+	}
+	return text
+}
+
 // Part is a volume or an address of an instance.
 type Part struct {
 	Kind string `json:"kind"` // "volume" or "address"

@@ -25,6 +25,7 @@ var losses = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now t
 	containersOn,
 	partitionsOn,
 	servicesOn,
+	guestsOn,
 }
 
 // HostLoss returns the impact of losing all the given hosts at once.
@@ -32,6 +33,7 @@ func HostLoss(f *fleet.Fleet, s *watch.State, hosts []string, now time.Time) (ou
 	if f == nil {
 		return nil
 	}
+	f, hosts = withGuests(f, s, hosts)
 	set := make(map[string]bool, len(hosts))
 	for _, h := range hosts {
 		set[h] = true

@@ -18,6 +18,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/cloud"
 	"ringside/backends/lab/ports"
 	"ringside/backends/lab/registry"
 	"ringside/backends/lab/sshd"
@@ -51,6 +52,7 @@ type Lab struct {
 
 	sshd    *sshd.Server // nil outside of the demo
 	systems map[string]*sshd.Host
+	clouds  []*cloud.Cloud
 
 	stamped sync.Map // the images that were built and pushed, by digest
 
@@ -204,6 +206,10 @@ func (l *Lab) Close() error {
 		l.stopBuilds()
 	}
 	l.building.Wait()
+	for _, c := range l.clouds {
+		c.Close()
+	}
+	l.clouds = nil
 	if l.sshd != nil {
 		l.sshd.Close()
 	}

@@ -186,6 +186,9 @@ func TestDocsRun(t *testing.T) {
 		if filepath.Base(path) == "changes.md" {
 			b.change = func(f *fleet.Fleet) { _, _ = l.AddChanges(f) } // without them, the examples fail
 		}
+		if filepath.Base(path) == "instances.md" {
+			b.change = func(f *fleet.Fleet) { _ = l.AddClouds(f) }
+		}
 		if filepath.Base(path) == "installs.md" {
 			b.change = func(f *fleet.Fleet) { _ = l.AddInstalls(f) }
 		}

@@ -147,6 +147,9 @@ func (a *app) holdTargets(ctx context.Context, args []string) ([]fleet.Target, e
 				found, _, err = thingChoice{y.Name, kind}.targets(ctx, a, []string{name})
 			}
 		}
+		if name, ok := strings.CutPrefix(arg, fleet.KindInstance+":"); ok {
+			found, _, err = instanceChoice{}.targets(ctx, a, []string{name})
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -233,6 +233,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 		return nil, err
 	}
 	store := watch.NewStore()
+	f, targets = a.withGuests(ctx, f, targets, store)
 	var wg sync.WaitGroup
 	engines := enginesOf(f, targets)
 	for _, s := range servicesAt(f, targets, engines) {

@@ -19,6 +19,7 @@ func (a *app) entries() []system {
 		a.hostsSystem(),
 		a.changesSystem(),
 		a.installsSystem(),
+		a.instancesSystem(),
 		a.containersSystem(),
 		a.buildsSystem(),
 		a.swiftSystem(),

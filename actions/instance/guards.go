@@ -1,0 +1,70 @@
+package instance
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+)
+
+// Guards returns the checks for plans that take instances down. They are those of hosts.
+func Guards() []actions.Guard {
+	return []actions.Guard{{Name: "runs there", Check: runsThere}, {Name: "hold", Check: carried}}
+}
+
+func takesAway(env *actions.Env, p *actions.Plan) bool {
+	if env.Fleet == nil {
+		return false
+	}
+	if p.Undo {
+		return p.Kind == StartID
+	}
+	return p.Kind == StopID || p.Kind == RebootID || p.Kind == DeleteID
+}
+
+// runsThere reports what goes down with the instances.
+func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+	if !takesAway(env, p) {
+		return nil
+	}
+	for _, l := range impact.InstanceLoss(env.Fleet, env.State(), p.Targets, env.Now()) {
+		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
+		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
+		out = append(out, f)
+	}
+	return out
+}
+
+// carried blocks a plan for an instance that is a host on hold, or runs an engine or a
+// container on hold.
+func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+	if !takesAway(env, p) || env.Ledger == nil {
+		return nil
+	}
+	holds, err := env.Ledger.Holds(ctx)
+	if err != nil || len(holds) == 0 {
+		return nil // the hold guard already blocks on the error
+	}
+	f, hosts := impact.AsHosts(env.Fleet, env.State(), p.Targets)
+	var on []fleet.Target
+	for _, name := range hosts {
+		on = append(on, fleet.Target{Kind: fleet.KindHost, Name: name})
+	}
+	for _, e := range f.Engines {
+		if slices.Contains(hosts, e.Host) {
+			on = append(on, fleet.Target{Kind: fleet.KindEngine, Name: e.Name})
+		}
+	}
+	for _, h := range holds {
+		if (h.Until.IsZero() || h.Until.After(env.Now())) && slices.ContainsFunc(on, func(t fleet.Target) bool {
+			return h.Concerns(env, t) || h.On.Meet(actions.KeysOf(env, t)) || h.Account == "" && t.Kind == fleet.KindEngine && h.Target.Engine() == t.Name
+		}) {
+			out = append(out, actions.Finding{Guard: "hold", Level: actions.Block, Subject: h.Target.String(),
+				Text: fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or release the hold", h.By, h.Why)})
+		}
+	}
+	return out
+}

@@ -1,0 +1,224 @@
+// Package instance has the plans for virtual machines: start, stop, reboot, delete and tag.
+// A step is done when the cloud shows the new state, not when it accepts the request.
+package instance
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/cloud"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+)
+
+// Action IDs.
+const (
+	prefix   = "instance."
+	StartID  = prefix + "start"
+	StopID   = prefix + "stop"
+	RebootID = prefix + "reboot"
+	DeleteID = prefix + "delete"
+	TagID    = prefix + "tag"
+)
+
+// params is all that a plan is rebuilt from.
+type params struct {
+	Targets []fleet.Target `json:"targets"`
+	Asked   time.Time      `json:"asked"`
+	Timeout time.Duration  `json:"timeout,omitempty"`
+
+	// For TagID, one entry for each target: the new tags and their old values.
+	Set []map[string]string `json:"set,omitempty"`
+	Was []map[string]string `json:"was,omitempty"`
+}
+
+// planner builds plans. The clouds are looked up late, because actions are declared before
+// a fleet is loaded.
+type planner struct{ clouds func() *cloud.Set }
+
+// Actions returns the actions on instances.
+func Actions(clouds func() *cloud.Set) (out []actions.Action) {
+	r := planner{clouds}
+	for _, x := range []struct {
+		verb cloud.Verb
+		help string
+	}{
+		{cloud.Start, "Start instances and wait until they run."},
+		{cloud.Stop, "Shut instances down and wait until they are off."},
+		{cloud.Reboot, "Reboot running instances."},
+		{cloud.Delete, "Delete instances permanently, with the volumes and addresses that the plan lists."},
+	} {
+		a := r.action(string(x.verb), x.help)
+		a.Args = []actions.Arg{{Name: "timeout", Help: "how long each instance may take", Default: "10m", Check: func(text string) error {
+			if d, err := time.ParseDuration(text); err != nil || d <= 0 {
+				return fmt.Errorf("must be a duration such as 10m")
+			}
+			return nil
+		}}}
+		a.Why = func(env *actions.Env, targets []fleet.Target) string { return why(env, x.verb, targets) }
+		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			timeout, _ := time.ParseDuration(args["timeout"])
+			return r.build(ctx, x.verb, params{Targets: targets, Asked: env.Now(), Timeout: cmp.Or(timeout, 10*time.Minute)})
+		}
+		out = append(out, a)
+	}
+	return append(out, r.tagAction())
+}
+
+func (r planner) action(verb, help string) actions.Action {
+	return actions.Action{ID: prefix + verb, Verb: verb, Title: strings.ToUpper(verb[:1]) + verb[1:] + " instances", Help: help, Takes: fleet.KindInstance, Many: true,
+		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p params
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			return r.plan(verb, p)
+		}}
+}
+
+// needs reports whether a verb would change an instance.
+func needs(v cloud.Verb, in cloud.Instance) bool {
+	if v == cloud.Reboot {
+		return in.State == cloud.Running
+	}
+	return in.State != cloud.Deleted && (in.State != v.Goal() || in.Requested != "")
+}
+
+func why(env *actions.Env, v cloud.Verb, targets []fleet.Target) (why string) {
+	for _, t := range targets {
+		list, e := impact.Instances(env.State(), t.Scope)
+		i := slices.IndexFunc(list, func(in cloud.Instance) bool { return in.ID == t.ID })
+		if i < 0 || e.Err != nil || needs(v, list[i]) {
+			return ""
+		}
+		why = "it is " + string(list[i].State)
+	}
+	return why
+}
+
+func (r planner) client(t fleet.Target) (*cloud.Client, error) {
+	if c, ok := r.clouds().Client(t.Scope); ok && t.Kind == fleet.KindInstance {
+		return c, nil
+	}
+	return nil, fmt.Errorf("%s is not an instance in one of the fleet's clouds", t)
+}
+
+// read returns the current state of each target. For more than a few, it lists their clouds.
+func (r planner) read(ctx context.Context, targets []fleet.Target) ([]cloud.Instance, error) {
+	out, lists := make([]cloud.Instance, len(targets)), map[string][]cloud.Instance{}
+	for i, t := range targets {
+		c, err := r.client(t)
+		if _, listed := lists[t.Scope]; err == nil && len(targets) <= 3 {
+			out[i], err = c.Get(ctx, t.ID)
+		} else if err == nil {
+			if !listed {
+				lists[t.Scope], err = c.List(ctx)
+			}
+			out[i].State = cloud.Deleted
+			if n := slices.IndexFunc(lists[t.Scope], func(in cloud.Instance) bool { return in.ID == t.ID }); n >= 0 {
+				out[i] = lists[t.Scope][n]
+			}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Plan, error) {
+	all := p.Targets
+	now, err := r.read(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	var findings []actions.Finding
+	ids := map[string][]string{}
+	p.Targets = nil
+	for i, t := range all {
+		note := func(level actions.Level, text string) {
+			findings = append(findings, actions.Finding{Guard: "instances", Level: level, Subject: t.String(), Text: text})
+		}
+		if !needs(v, now[i]) {
+			note(actions.Note, "left out: it is "+string(now[i].State))
+			continue
+		}
+		p.Targets, ids[t.Scope] = append(p.Targets, t), append(ids[t.Scope], t.ID)
+		if c, _ := r.client(t); v == cloud.Delete {
+			note(actions.Warn, deleting(now[i], c.Kind))
+		} else if v != cloud.Start && now[i].Owner != "" {
+			note(actions.Note, "belongs to "+now[i].Owner)
+		}
+	}
+	if p.Targets == nil {
+		return nil, fmt.Errorf("%w: %s is %s", actions.ErrNothingToDo, all[0], now[0].State)
+	}
+	for _, c := range r.clouds().All() {
+		if ids[c.Spec.Name] == nil {
+			continue
+		}
+		if err := c.Allowed(ctx, v, ids[c.Spec.Name]...); fleet.TroubleOf(err) == cloud.Denied {
+			findings = append(findings, actions.Finding{Guard: "permission", Level: actions.Block, Subject: c.Spec.Name, Text: "the cloud would refuse: " + fleet.Reason(err)})
+		}
+	}
+	plan, err := r.plan(string(v), p)
+	if err == nil {
+		plan.Findings = findings
+	}
+	return plan, err
+}
+
+// deleting says whose an instance is, what is deleted with it, and what stays.
+func deleting(in cloud.Instance, kind string) string {
+	parts := map[bool][]string{}
+	if kind != cloud.KVM { // the disks that come with a size are not volumes
+		parts[false] = []string{"any local disk"}
+	}
+	for _, p := range in.Parts {
+		parts[p.Kept] = append(parts[p.Kept], p.Kind+" "+p.Name)
+	}
+	text := "owner: " + cmp.Or(in.Owner, "none") + "; deleted with it: " + cmp.Or(strings.Join(parts[false], ", "), "nothing")
+	if parts[true] != nil {
+		text += "; kept: " + strings.Join(parts[true], ", ")
+	}
+	return text
+}
+
+func (r planner) plan(verb string, p params) (*actions.Plan, error) {
+	raw, err := json.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	plan := &actions.Plan{Kind: prefix + verb, Title: verb + " " + fleet.Count(len(p.Targets), "instance"), Params: raw, Targets: p.Targets, Parallel: 16}
+	if len(p.Targets) == 1 {
+		plan.Title = verb + " " + p.Targets[0].String()
+	}
+	if plan.Kind == StartID { // one that fails must not keep the others off
+		plan.StopAt = len(p.Targets)
+	}
+	for i, t := range p.Targets {
+		c, err := r.client(t)
+		if err != nil {
+			return nil, err
+		}
+		m := machine{c, t.ID}
+		var s actions.Step
+		switch plan.Kind {
+		case TagID:
+			s, plan.Harmless = m.tagStep(p.Set[i], p.Was[i]), true
+		case RebootID:
+			s = m.rebootStep(p.Asked)
+		default:
+			s = m.stateStep(cloud.Verb(verb))
+		}
+		s.Target, s.Name, s.Timeout, s.Pace = t, verb+" "+t.String()+s.Name, p.Timeout, pace
+		plan.Steps = append(plan.Steps, s)
+	}
+	return plan, nil
+}

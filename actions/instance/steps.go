@@ -1,0 +1,119 @@
+package instance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/cloud"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+)
+
+// pace is the longest pause between two checks of an instance.
+const pace = 3 * time.Second
+
+// machine is one instance and its cloud.
+type machine struct {
+	cloud *cloud.Client
+	id    string
+}
+
+// is reports whether the instance has settled in a state. If not, the error says where it is.
+func (m machine) is(ctx context.Context, want cloud.State) (bool, error) {
+	in, err := m.cloud.Get(ctx, m.id)
+	if err != nil || settled(in, want) {
+		return err == nil, err
+	}
+	return false, actions.Observed(in.Status())
+}
+
+func settled(in cloud.Instance, want cloud.State) bool { return in.State == want && in.Requested == "" }
+
+func (m machine) ask(ctx context.Context, v cloud.Verb) error {
+	err := m.cloud.Do(ctx, v, m.id)
+	if cloud.Refused(err) {
+		return actions.NothingDone(err)
+	}
+	return err
+}
+
+var opposite = map[cloud.Verb]cloud.Verb{cloud.Start: cloud.Stop, cloud.Stop: cloud.Start}
+
+// stateStep starts, stops or deletes. It does its own waiting, so that it can fail as soon
+// as the cloud reports an error.
+func (m machine) stateStep(v cloud.Verb) actions.Step {
+	s := actions.Step{Detached: true, Final: "a deleted instance cannot be restored",
+		Done: func(ctx context.Context) (bool, error) { return m.is(ctx, v.Goal()) },
+		Do: func(ctx context.Context, p actions.Progress) error {
+			err := m.ask(ctx, v)
+			if err != nil && !cloud.Refused(err) { // only the response may have been lost
+				if in, e := m.cloud.Get(ctx, m.id); e == nil && (in.State == v.Goal() || in.Requested == v.Goal()) {
+					err = nil
+				}
+			}
+			if err != nil {
+				return err
+			}
+			return m.await(ctx, v, p)
+		}}
+	if back, ok := opposite[v]; ok {
+		s.Final = ""
+		s.Undo = func(ctx context.Context, _ actions.Progress) error { return m.ask(ctx, back) }
+		s.Undone = func(ctx context.Context) (bool, error) { return m.is(ctx, back.Goal()) }
+	}
+	return s
+}
+
+func (m machine) await(ctx context.Context, v cloud.Verb, p actions.Progress) error {
+	for last, pause := "unknown", (retry.Backoff{Min: 200 * time.Millisecond, Max: pace}); ; {
+		in, err := m.cloud.Get(ctx, m.id)
+		now := in.Status()
+		switch {
+		case err != nil:
+			now = "unknown: " + fleet.Reason(err)
+		case settled(in, v.Goal()):
+			return nil
+		case in.Requested == "" && (in.State == cloud.Failed || in.State == cloud.Deleted || in.Fault != ""):
+			return errors.New("accepted, but the instance is now " + now)
+		}
+		if now != last && ctx.Err() == nil {
+			last = now
+			p.Log("now: %s", now)
+		}
+		if !pause.Wait(ctx) {
+			return fmt.Errorf("accepted, but not finished; last seen: %s: %w", last, context.Cause(ctx))
+		}
+	}
+}
+
+// rebootStep reboots. Only OpenStack shows a reboot, so elsewhere the step ends as sent.
+func (m machine) rebootStep(asked time.Time) actions.Step {
+	var sent atomic.Bool
+	s := actions.Step{Once: true, Final: "a reboot cannot be undone",
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			err := m.ask(ctx, cloud.Reboot)
+			sent.Store(err == nil)
+			return err
+		},
+		Done: func(ctx context.Context) (bool, error) {
+			switch {
+			case !sent.Load():
+				return false, nil
+			case m.cloud.Kind != cloud.OpenStack:
+				return true, actions.Unconfirmed("this kind of cloud does not report reboots")
+			}
+			return m.is(ctx, cloud.Running)
+		}}
+	if m.cloud.Kind == cloud.OpenStack {
+		s.Begun = func(ctx context.Context) (bool, error) {
+			events, err := m.cloud.History(ctx, m.id)
+			return slices.ContainsFunc(events, func(e cloud.Event) bool { return e.Action == "reboot" && e.Error == "" && e.At.After(asked) }), err
+		}
+	}
+	return s
+}

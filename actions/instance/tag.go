@@ -1,0 +1,120 @@
+package instance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/cloud"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/hush"
+	"ringside/backends/fleet/redact"
+)
+
+func (r planner) tagAction() actions.Action {
+	a := r.action("tag", "Set the owner, the end date or other tags of instances.")
+	a.Args = []actions.Arg{
+		{Name: "owner", Help: "who is responsible for them"},
+		{Name: "until", Help: "their last day, as in 2026-12-31", Check: func(text string) error {
+			if _, err := cloud.ParseUntil(text); err != nil {
+				return errors.New("must be a date such as 2026-12-31")
+			}
+			return nil
+		}},
+		{Name: "set", Help: "other tags: KEY=VALUE,KEY=VALUE; an empty value removes the tag", Check: func(text string) error { _, err := parseTags(text); return err }},
+	}
+	a.Build = r.buildTags
+	return a
+}
+
+func parseTags(text string) (map[string]string, error) {
+	tags := map[string]string{}
+	for _, pair := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
+		k, v, ok := strings.Cut(pair, "=")
+		if k, v = strings.TrimSpace(k), strings.TrimSpace(v); !ok || k == "" {
+			return nil, errors.New("each tag must be KEY=VALUE")
+		}
+		if fleet.Clean(redact.Value(k, v, false)) != v {
+			return nil, fmt.Errorf("the value of %s looks like a secret, and tags are not private", fleet.Clean(k))
+		}
+		tags[k] = v
+	}
+	return tags, nil
+}
+
+// ownerKey returns the tag that decides an instance's owner, in the spelling that it has.
+func ownerKey(c *cloud.Client, in cloud.Instance) string {
+	for _, want := range []string{cloud.TagOwner, c.OwnerTag()} {
+		for _, k := range slices.Backward(slices.Sorted(maps.Keys(in.Tags))) {
+			if strings.EqualFold(k, want) {
+				return k
+			}
+		}
+	}
+	return c.OwnerTag()
+}
+
+func (r planner) buildTags(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+	common, err := parseTags(args["set"])
+	if err == nil && len(common) == 0 && args["owner"] == "" && args["until"] == "" {
+		err = errors.New("tag needs an owner, an end date or tags to set")
+	}
+	if err != nil {
+		return nil, &actions.ArgumentError{Err: err}
+	}
+	now, err := r.read(ctx, targets)
+	if err != nil {
+		return nil, err
+	}
+	p := params{Asked: env.Now()}
+	for i, t := range targets {
+		c, _ := r.client(t) // read has found it
+		set, was := maps.Clone(common), map[string]string{}
+		for key, value := range map[string]string{ownerKey(c, now[i]): args["owner"], cloud.TagUntil: args["until"]} {
+			if value != "" {
+				set[key] = fleet.Clean(value)
+			}
+		}
+		for k := range set {
+			was[k] = now[i].Tags[k]
+		}
+		if now[i].State != cloud.Deleted && !maps.Equal(set, was) {
+			p.Targets, p.Set, p.Was = append(p.Targets, t), append(p.Set, set), append(p.Was, was)
+		}
+	}
+	if p.Targets == nil {
+		return nil, fmt.Errorf("%w: the tags are already set", actions.ErrNothingToDo)
+	}
+	return r.plan("tag", p)
+}
+
+func (m machine) tagStep(set, was map[string]string) (s actions.Step) {
+	has := func(want map[string]string) func(context.Context) (bool, error) {
+		return func(ctx context.Context) (bool, error) {
+			in, err := m.cloud.Get(ctx, m.id)
+			for k, v := range want {
+				if in.Tags[k] != v {
+					return false, err
+				}
+			}
+			return err == nil, err
+		}
+	}
+	write := func(tags map[string]string) func(context.Context, actions.Progress) error {
+		return func(ctx context.Context, _ actions.Progress) error { return m.cloud.Tag(ctx, m.id, tags) }
+	}
+	s = actions.Step{Done: has(set), Do: write(set), Undone: has(was), Undo: write(was)}
+	for _, k := range slices.Sorted(maps.Keys(set)) {
+		if s.Name += " " + fleet.Clean(k) + "=" + set[k]; was[k] != "" {
+			s.Name += " (was " + was[k] + ")"
+		}
+		if strings.Contains(was[k], hush.Masked) {
+			s.Undo, s.Final = nil, "the old value of "+fleet.Clean(k)+" is a secret, which Ringside does not record"
+		}
+	}
+	return s
+}

@@ -1,0 +1,218 @@
+package impact
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/cloud"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+)
+
+// Instances returns a cloud's last known instances and the reading they came from.
+func Instances(s *watch.State, name string) ([]cloud.Instance, watch.Entry) {
+	e, _ := s.Entry(fleet.KindCloud + "/" + name)
+	if f, ok := e.Facts.(*cloud.Facts); ok {
+		return f.Instances, e
+	}
+	return nil, e
+}
+
+// Places finds the hosts and engines that an instance is, by its addresses and its name.
+type Places map[string][]fleet.Target
+
+// PlacesOf indexes a fleet. A host with a BMC is physical, so it is never an instance.
+func PlacesOf(f *fleet.Fleet) Places {
+	p := Places{}
+	add := func(t fleet.Target, addresses ...string) {
+		for _, a := range addresses {
+			if ip, err := netip.ParseAddr(a); err == nil {
+				a = ip.String()
+			} else {
+				a, _, _ = strings.Cut(strings.ToLower(a), ".")
+			}
+			if a != "" {
+				p[a] = append(p[a], t)
+			}
+		}
+	}
+	for _, h := range f.Hosts {
+		if h.BMC == nil {
+			if add(HostTarget(h), append([]string{h.Name}, h.IPs...)...); h.SSH != nil {
+				add(HostTarget(h), h.SSH.Address)
+			}
+		}
+	}
+	for _, e := range f.Engines {
+		if u, err := url.Parse(e.Address); err == nil && e.Host == "" {
+			add(EngineTarget(e), u.Hostname())
+		}
+	}
+	return p
+}
+
+// Of returns the hosts that an instance is, and the engines on it that name no host. Private
+// addresses repeat, so nothing in another site matches.
+func (p Places) Of(in *cloud.Instance, site string) (out []fleet.Target) {
+	name, _, _ := strings.Cut(strings.ToLower(in.Name), ".")
+	for _, key := range append([]string{name}, in.Addresses...) {
+		for _, t := range p[key] {
+			if (site == "" || t.Site == "" || t.Site == site) && !slices.Contains(out, t) {
+				out = append(out, t)
+			}
+		}
+	}
+	return out
+}
+
+// AsHosts returns a fleet in which the virtual machines that go down with the targets are
+// hosts, and the names of those hosts. With it, everything that judges the loss of a host
+// also judges instances. A target is an instance, or a host that is a hypervisor.
+func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fleet, []string) {
+	var hosts []string
+	var places Places
+	for _, c := range fleet.Clouds.Of(f) {
+		list, _ := Instances(s, c.Name)
+		whole := c.Host != "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == c.Host })
+		for i := range list {
+			in := &list[i]
+			if !(whole && in.State != cloud.Stopped) && !slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.ID == in.ID }) {
+				continue
+			}
+			if places == nil {
+				copied := *f
+				copied.Hosts, copied.Engines = slices.Clone(f.Hosts), slices.Clone(f.Engines)
+				f, places = &copied, PlacesOf(f)
+			}
+			hosts = append(hosts, adopt(f, c.Name+"/"+in.Name, in, places.Of(in, c.Site))...)
+		}
+	}
+	return f, hosts
+}
+
+// adopt returns the hosts that an instance is, adding one to f if there is none, and gives
+// them its addresses and its engines.
+func adopt(f *fleet.Fleet, name string, in *cloud.Instance, places []fleet.Target) (hosts []string) {
+	for i := range f.Hosts {
+		if h := &f.Hosts[i]; slices.Contains(places, HostTarget(*h)) {
+			hosts, h.IPs = append(hosts, h.Name), slices.Concat(h.IPs, in.Addresses)
+		}
+	}
+	if hosts == nil {
+		hosts, f.Hosts = []string{name}, append(f.Hosts, fleet.Host{Name: name, IPs: in.Addresses})
+	}
+	for i := range f.Engines {
+		if slices.Contains(places, EngineTarget(f.Engines[i])) {
+			f.Engines[i].Host = hosts[0]
+		}
+	}
+	return hosts
+}
+
+// withGuests adds the virtual machines of hypervisors to a list of hosts.
+func withGuests(f *fleet.Fleet, s *watch.State, hosts []string) (*fleet.Fleet, []string) {
+	targets := make([]fleet.Target, len(hosts))
+	for i, h := range hosts {
+		targets[i] = fleet.Target{Kind: fleet.KindHost, Name: h}
+	}
+	f, guests := AsHosts(f, s, targets)
+	return f, slices.Concat(hosts, guests)
+}
+
+// guestsOn returns the virtual machines that go down with hypervisors.
+func guestsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time) (out []Loss) {
+	for _, c := range fleet.Clouds.Of(f) {
+		if !hosts[c.Host] {
+			continue
+		}
+		list, e := Instances(s, c.Name)
+		if names := namesOf(list, func(in cloud.Instance) bool { return in.State != cloud.Stopped }); names != nil {
+			out = append(out, Loss{"instances", "warn", c.Host, fmt.Sprintf("runs %s of %s: %s", fleet.Count(len(names), "instance"), c.Name, some(names))})
+		} else if e.Facts == nil || e.Err != nil {
+			out = append(out, Loss{"instances", "warn", c.Host, "is the hypervisor " + c.Name + ", which does not answer: its instances are unknown"})
+		}
+	}
+	return out
+}
+
+// Labels of containers and tags of instances that belong to a sandbox.
+const sandboxName, sandboxOwner = "ringside.sandbox", "ringside.sandbox.owner"
+
+// InstanceLoss returns the impact of losing all the given instances at once.
+func InstanceLoss(f *fleet.Fleet, s *watch.State, targets []fleet.Target, now time.Time) []Loss {
+	f, hosts := AsHosts(f, s, targets)
+	if hosts == nil {
+		return nil
+	}
+	sandboxes := map[string]string{} // name to owner
+	for _, t := range targets {
+		list, _ := Instances(s, t.Scope)
+		if i := slices.IndexFunc(list, func(in cloud.Instance) bool { return in.ID == t.ID }); i >= 0 {
+			sandboxes[list[i].Tags[sandboxName]] = list[i].Tags[sandboxOwner]
+		}
+	}
+	for _, e := range f.Engines {
+		entry, _ := s.Entry("docker/" + e.Name)
+		if facts, ok := entry.Facts.(*docker.Facts); ok && slices.Contains(hosts, e.Host) {
+			for _, c := range facts.Containers {
+				sandboxes[c.Labels[sandboxName]] = c.Labels[sandboxOwner]
+			}
+		}
+	}
+	delete(sandboxes, "")
+	out := HostLoss(f, s, hosts, now)
+	for _, name := range slices.Sorted(maps.Keys(sandboxes)) {
+		out = append(out, Loss{"sandboxes", "warn", name, "this sandbox goes down: ask " + cmp.Or(sandboxes[name], "its owner") + " first"})
+	}
+	return out
+}
+
+func namesOf(list []cloud.Instance, wanted func(cloud.Instance) bool) (names []string) {
+	for _, in := range list {
+		if wanted(in) {
+			names = append(names, in.Name)
+		}
+	}
+	return names
+}
+
+// Overdue reports whether an instance still runs after its end date.
+func Overdue(in cloud.Instance, now time.Time) bool {
+	return in.State == cloud.Running && !in.Until.IsZero() && in.Until.Before(now)
+}
+
+// CloudProblems returns at most four problems for each cloud, however many instances share
+// them.
+func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem) {
+	for _, c := range fleet.Clouds.Of(f) {
+		list, e := Instances(s, c.Name)
+		add := func(id, text, why, do string, since time.Time) {
+			out = append(out, Problem{ID: "instances/" + c.Name + "/" + id, System: "instances", Severity: Warning, Text: text, Why: why, Do: do, Since: since, Scope: e.Source,
+				Subject: fleet.Target{Kind: fleet.KindCloud, Name: c.Name, Site: c.Site, Environment: c.Environment}})
+		}
+		if e.Err != nil {
+			add("unread", "cannot list its instances", fleet.Reason(e.Err), "run: ringside check", e.Since)
+			continue
+		}
+		for _, kind := range []struct {
+			id, one, several, do string
+			wanted               func(cloud.Instance) bool
+		}{
+			{"error", "has failed", "have failed", "see the fault on the Instances page", func(in cloud.Instance) bool { return in.State == cloud.Failed }},
+			{"unowned", "has no owner", "have no owner", "set one: ringside instances tag NAME --owner WHO", func(in cloud.Instance) bool { return in.Owner == "" }},
+			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or move the date", func(in cloud.Instance) bool { return Overdue(in, now) && in.Tags[sandboxName] == "" }},
+		} {
+			if names := namesOf(list, kind.wanted); names != nil {
+				add(kind.id, many(len(names), "instance "+kind.one, "instances "+kind.several), some(names), kind.do, time.Time{})
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,218 @@
+package instances
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/cloud"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/views/kit"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+	"ringside/views/screen/lists"
+)
+
+// Sign returns the machine's sign.
+func (m *Machine) Sign(now time.Time) glance.Sign {
+	switch {
+	case m.Entry.Err != nil, m.State == cloud.Unknown && m.Entry.Facts != nil:
+		return glance.Unknown
+	case m.State == cloud.Failed:
+		return glance.Bad
+	case m.Requested != "":
+		return glance.Busy
+	case m.Unowned(), impact.Overdue(m.Instance, now):
+		return glance.Warn
+	case m.State == cloud.Running:
+		return glance.Good
+	}
+	return glance.Off
+}
+
+var underWay = map[cloud.State]string{cloud.Running: "starting", cloud.Stopped: "stopping", cloud.Deleted: "deleting", cloud.Rebooted: "rebooting"}
+
+// Says returns the state in one word.
+func (m *Machine) Says() string { return cmp.Or(underWay[m.Requested], string(m.State)) }
+
+// Ends returns the time to the end date: "in 3d", "2d ago".
+func (m *Machine) Ends(now time.Time) string {
+	switch {
+	case m.Until.IsZero():
+		return ""
+	case m.Until.Before(now):
+		return kit.Age(now.Sub(m.Until)) + " ago"
+	}
+	return "in " + kit.Age(m.Until.Sub(now))
+}
+
+// Address returns the first address, or "".
+func (m *Machine) Address() string { return cmp.Or(m.Addresses...) }
+
+// Fields are what machines can be filtered and selected by.
+var Fields = []struct {
+	Name string
+	Of   func(*Machine) string
+}{
+	{"owner", func(m *Machine) string {
+		if m.Unowned() {
+			return "none"
+		}
+		return m.Owner
+	}},
+	{"project", func(m *Machine) string { return m.Project }},
+	{"cloud", func(m *Machine) string { return m.Cloud }},
+	{"site", func(m *Machine) string { return m.Target.Site }},
+	{"kind", func(m *Machine) string { return m.Kind }},
+	{"state", (*Machine).Says},
+	{"size", func(m *Machine) string { return m.Size }},
+	{"env", func(m *Machine) string { return m.Target.Environment }},
+}
+
+func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
+	type column = lists.Column[*Screen, *Machine]
+	plain := func(c kit.Column, text func(*Machine) string) column {
+		return column{Column: c, Cell: func(_ *Screen, m *Machine) kit.Cell { return kit.Cell{Text: text(m)} }}
+	}
+	dim := func(c kit.Column, text func(*Machine) string) column {
+		return column{Column: c, Cell: func(_ *Screen, m *Machine) kit.Cell { return kit.Cell{Text: text(m), Style: s.theme.Dim} }}
+	}
+	warnIf := func(text string, warn bool) kit.Cell {
+		if warn {
+			return kit.Cell{Text: text, Style: s.theme.Warn}
+		}
+		return kit.Cell{Text: text}
+	}
+	known := func(n float64, ok bool) float64 {
+		if !ok {
+			return math.NaN()
+		}
+		return n
+	}
+	owner, project, where := Fields[0].Of, Fields[1].Of, Fields[2].Of
+	k := &lists.Kind[*Screen, *Machine]{
+		Empty: "No instances.", Hint: "owner:none", PlainText: true,
+		Columns: []column{
+			{Column: kit.Column{Key: "attention", Min: 1, Want: 1}, Cell: func(_ *Screen, m *Machine) kit.Cell {
+				glyph, style := m.Sign(s.snap.Now).Look(s.theme)
+				return kit.Cell{Text: glyph, Style: style}
+			}},
+			plain(kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 18, Flex: true}, func(m *Machine) string { return m.Name }),
+			dim(kit.Column{Key: "kind", Title: "KIND", Min: 9, Want: 9, Priority: 7}, func(m *Machine) string { return m.Kind }),
+			dim(kit.Column{Key: "cloud", Title: "CLOUD", Min: 9, Want: 11}, where),
+			dim(kit.Column{Key: "project", Title: "PROJECT", Min: 8, Want: 10, Priority: 6}, project),
+			plain(kit.Column{Key: "state", Title: "STATE", Min: 8, Want: 9}, (*Machine).Says),
+			dim(kit.Column{Key: "size", Title: "SIZE", Min: 9, Want: 10, Priority: 2}, func(m *Machine) string { return m.Size }),
+			dim(kit.Column{Key: "address", Title: "ADDRESS", Min: 13, Want: 15, Priority: 4}, (*Machine).Address),
+			{Column: kit.Column{Key: "owner", Title: "OWNER", Min: 7, Want: 10}, Cell: func(_ *Screen, m *Machine) kit.Cell { return warnIf(owner(m), m.Unowned()) }},
+			{Column: kit.Column{Key: "ends", Title: "ENDS", Min: 7, Want: 7, Priority: 1}, Cell: func(_ *Screen, m *Machine) kit.Cell {
+				return warnIf(m.Ends(s.snap.Now), impact.Overdue(m.Instance, s.snap.Now))
+			}},
+			plain(kit.Column{Key: "cost", Title: "A DAY", Min: 9, Want: 10, Right: true, Priority: 1}, (*Machine).Cost),
+			plain(kit.Column{Key: "runs", Title: "RUNS", Min: 16, Want: 30, Priority: 5}, func(m *Machine) string { return strings.Join(m.Runs, ", ") }),
+			dim(kit.Column{Key: "age", Title: "AGE", Min: 4, Want: 4, Right: true, Priority: 3}, func(m *Machine) string { return screen.Since(m.Created, s.snap.Now) }),
+		},
+		Orders: []lists.Order[*Machine]{
+			{ID: "attention", Letter: "t", Title: "problems first", Down: true, Number: func(m *Machine) float64 {
+				switch { // no other change of state moves a row
+				case m.Kind == Metal:
+					return 0
+				case m.State == cloud.Failed:
+					return 3
+				case m.Unowned(), impact.Overdue(m.Instance, s.snap.Now):
+					return 2
+				}
+				return 1
+			}},
+			{ID: "name", Letter: "n", Title: "name", Text: func(m *Machine) string { return m.Name }},
+			{ID: "owner", Letter: "w", Title: "owner", Text: func(m *Machine) string { return m.Owner }},
+			{ID: "cost", Letter: "c", Title: "cost", Down: true, Number: func(m *Machine) float64 { return known(m.PerDay, m.Priced) }},
+			{ID: "ends", Letter: "e", Title: "end date", Number: func(m *Machine) float64 { return known(float64(m.Until.Unix()), !m.Until.IsZero()) }},
+			{ID: "age", Letter: "a", Title: "age", Number: func(m *Machine) float64 { return known(float64(m.Created.Unix()), !m.Created.IsZero()) }},
+		},
+		Language: kit.Language[*Machine]{
+			Name: func(m *Machine) string { return strings.ToLower(m.Name) },
+			Text: func(m *Machine) string {
+				return strings.ToLower(strings.Join(slices.Concat([]string{m.Name, m.ID, m.Cloud, m.Owner, m.Project, m.Size}, m.Addresses, m.Runs), "\x00"))
+			},
+		},
+		Old:         func(_ *Screen, m *Machine) bool { return m.Stale() },
+		Warnings:    (*Screen).warnings,
+		Counts:      func(_ *Screen, all []*Machine) string { return s.counts(all)[0] },
+		Brief:       func(_ *Screen, all []*Machine) string { return s.counts(all)[1] },
+		GroupCounts: (*Screen).counts,
+		Foot: func(_ *Screen, m *Machine) (string, kit.Style) {
+			parts := slices.Concat([]string{m.Status()}, m.Addresses[:min(2, len(m.Addresses))], m.Runs)
+			if m.Stale() && !m.Entry.At.IsZero() {
+				parts[0] = "was " + parts[0] + " " + s.ago(m.Entry.At)
+			}
+			return strings.Join(parts, " "+s.theme.Glyph.Bullet+" "), s.theme.Dim
+		},
+	}
+	for i, f := range Fields {
+		k.Language.Fields = append(k.Language.Fields, kit.FilterField[*Machine]{Name: f.Name, Match: func(m *Machine, text string) bool { return strings.HasPrefix(strings.ToLower(f.Of(m)), text) }})
+		if i < 4 {
+			k.Groupings = append(k.Groupings, lists.Grouping[*Screen, *Machine]{ID: f.Name, None: "no " + f.Name, Of: f.Of})
+		}
+	}
+	k.Groupings[0].Of = func(m *Machine) string {
+		if m.Unowned() {
+			return "(no owner)"
+		}
+		return m.Owner
+	}
+	k.Groupings[0].None = "hosts without an owner"
+	return k
+}
+
+// counts sums machines up, in a long and a short form.
+func (s *Screen) counts(all []*Machine) []string {
+	var hosts, unowned int
+	for _, m := range all {
+		if m.Kind == Metal {
+			hosts++
+		} else if m.Unowned() {
+			unowned++
+		}
+	}
+	var parts []string
+	add := func(wanted bool, text string) {
+		if wanted {
+			parts = append(parts, text)
+		}
+	}
+	total := Total(all)
+	add(hosts < len(all), fleet.Count(len(all)-hosts, "instance"))
+	add(hosts > 0, fleet.Count(hosts, "host"))
+	add(unowned > 0 && unowned < len(all), fmt.Sprint(unowned, " without an owner"))
+	add(total != "", total+" a day")
+	dot := " " + s.theme.Glyph.Bullet + " "
+	return []string{strings.Join(parts, dot), strings.Join(parts[:min(2, len(parts))], dot)}
+}
+
+// ago counts in minutes, so that a still page is not redrawn every second.
+func (s *Screen) ago(t time.Time) string {
+	if s.snap.Now.Sub(t) < time.Minute {
+		return "<1m ago"
+	}
+	return screen.Since(t, s.snap.Now) + " ago"
+}
+
+// warnings names the clouds that do not answer, with the age of their rows.
+func (s *Screen) warnings() (out []string) {
+	for _, c := range s.clouds.All() {
+		if e, _ := s.snap.State.Entry(c.Source()); e.Err != nil && e.At.IsZero() {
+			out = append(out, c.Spec.Name+" was never read: "+fleet.Reason(e.Err))
+		} else if e.Err != nil {
+			out = append(out, c.Spec.Name+" was last read "+s.ago(e.At)+": "+fleet.Reason(e.Err))
+		}
+	}
+	if len(out) > 3 {
+		return append(out[:2], fmt.Sprint(len(out)-2, " more clouds do not answer"))
+	}
+	return out
+}

@@ -1,0 +1,223 @@
+// Package instances is the Instances page: the virtual machines of all clouds and the
+// physical hosts in one list, each with its owner, end date and cost.
+package instances
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ringside/backends/bmc"
+	"ringside/backends/cloud"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/watch"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+)
+
+// System returns the system for a fleet's clouds.
+func System(clouds *cloud.Set) screen.System {
+	y := screen.System{
+		Name: "instances", Room: "machines", Kinds: []string{fleet.KindInstance, fleet.KindCloud},
+		Screen:   func(func()) screen.Screen { return New(clouds) },
+		Sources:  watch.Sources(clouds.Sources()),
+		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.CloudProblems(s.Fleet, s.State, s.Now) },
+		Line:     func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(clouds, s) },
+		Read: func(s *screen.Snapshot, scope func(string)) {
+			for _, c := range clouds.All() {
+				if e, _ := s.State.Entry(c.Source()); e.Facts != nil && !stale(e) {
+					scope(e.Source)
+				}
+			}
+		},
+		Find: func(s *screen.Snapshot) (out []screen.Found) {
+			for _, c := range clouds.All() {
+				list, _ := impact.Instances(s.State, c.Spec.Name)
+				for _, in := range list {
+					out = append(out, screen.Found{Name: in.Name, Note: strings.TrimSpace("instance " + c.Spec.Name + " " + in.Owner), Target: c.Target(in), Addresses: in.Addresses, Secondary: true})
+				}
+			}
+			return out
+		},
+	}
+	for _, c := range clouds.All() {
+		y.Checks = append(y.Checks, screen.Check{Kind: fleet.KindCloud, Name: c.Spec.Name, Do: func(ctx context.Context) (string, error) {
+			list, err := c.List(ctx)
+			return c.Kind + ", " + fleet.Count(len(list), "instance"), err
+		}})
+	}
+	return y
+}
+
+// Metal is the kind, the cloud and the size of a physical host.
+const Metal = "metal"
+
+// Machine is an instance or a physical host.
+type Machine struct {
+	cloud.Instance
+	Target      fleet.Target
+	Kind, Cloud string
+	Entry       watch.Entry
+	Runs        []string // what Ringside knows to run there
+	PerDay      float64  // what it costs in its current state
+	Unit        string
+	Priced      bool
+}
+
+// Key implements lists.Thing.
+func (m *Machine) Key() string { return m.Target.Key() }
+
+// Stale reports whether the machine's facts are only the last known ones.
+func (m *Machine) Stale() bool { return stale(m.Entry) }
+
+func stale(e watch.Entry) bool {
+	f, _ := e.Facts.(*cloud.Facts)
+	return e.Err != nil || f != nil && f.Remembered
+}
+
+// Unowned reports whether the machine is an instance that nobody has claimed.
+func (m *Machine) Unowned() bool { return m.Owner == "" && m.Kind != Metal }
+
+// Cost returns the cost of a day, or "" if the machine has no price.
+func (m *Machine) Cost() string {
+	if !m.Priced {
+		return ""
+	}
+	return Amount(m.PerDay, m.Unit)
+}
+
+// Amount formats a cost.
+func Amount(n float64, unit string) string { return strings.TrimSpace(fmt.Sprintf("%.2f %s", n, unit)) }
+
+var powerStates = map[bmc.Power][2]cloud.State{bmc.On: {cloud.Running}, bmc.Off: {cloud.Stopped},
+	bmc.TurningOn: {cloud.Stopped, cloud.Running}, bmc.TurningOff: {cloud.Running, cloud.Stopped}}
+
+// Machines returns the instances of all clouds and, if metal is set, the hosts with a BMC.
+func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine) {
+	places, runs := impact.PlacesOf(s.Fleet), running(s)
+	add := func(m *Machine, keys ...string) {
+		for _, key := range keys {
+			m.Runs = append(m.Runs, runs[key]...)
+		}
+		if m.PerDay, m.Unit, m.Priced = cloud.Price(s.Fleet, m.Cloud, m.Size); m.State == cloud.Running {
+			m.PerDay *= 24
+		} else {
+			m.PerDay, m.Priced = 0, m.Priced && m.State != cloud.Unknown
+		}
+		out = append(out, m)
+	}
+	for _, c := range clouds.All() {
+		list, e := impact.Instances(s.State, c.Spec.Name)
+		for _, in := range list {
+			keys := slices.Clone(in.Addresses)
+			for _, t := range places.Of(&in, c.Spec.Site) {
+				keys = append(keys, t.Key())
+			}
+			add(&Machine{Instance: in, Target: c.Target(in), Kind: c.Kind, Cloud: c.Spec.Name, Entry: e}, keys...)
+		}
+	}
+	for _, h := range s.Fleet.Hosts {
+		if h.BMC == nil || !metal {
+			continue
+		}
+		m := &Machine{Instance: cloud.Instance{Name: h.Name, State: cloud.Unknown, Size: Metal, Zone: h.Rack, Addresses: h.IPs}, Target: impact.HostTarget(h), Kind: Metal, Cloud: Metal}
+		m.Entry, _ = s.State.Entry("bmc/" + h.Name)
+		if f, ok := m.Entry.Facts.(*bmc.Facts); ok && powerStates[f.Power][0] != "" {
+			m.State, m.Requested = powerStates[f.Power][0], powerStates[f.Power][1]
+		}
+		for _, tag := range h.Tags {
+			if key, value, _ := strings.Cut(tag, "="); key == "owner" {
+				m.Owner = value
+			} else if key == cloud.TagProject {
+				m.Project = value
+			}
+		}
+		add(m, m.Key())
+	}
+	return out
+}
+
+// running returns what runs where. The key is that of a host or an engine, or the address
+// of a storage node that is no host of the fleet.
+func running(s *screen.Snapshot) map[string][]string {
+	out := map[string][]string{}
+	host := func(name string) string { return fleet.Target{Kind: fleet.KindHost, Name: name}.Key() }
+	for _, e := range s.Fleet.Engines {
+		key, text := host(e.Host), "engine "+e.Name
+		if e.Host == "" {
+			key = impact.EngineTarget(e).Key()
+		}
+		for _, svc := range s.Services {
+			if svc.Live != "" && slices.Contains(svc.Colour(svc.Live).Serving(), e.Name) {
+				out[key] = append(out[key], svc.Name+" "+strings.ToUpper(string(svc.Live))+" live")
+			}
+		}
+		entry, _ := s.State.Entry("docker/" + e.Name)
+		if f, ok := entry.Facts.(*docker.Facts); ok && entry.Err == nil {
+			text += " (" + fleet.Count(len(f.Containers), "container") + ")"
+		}
+		out[key] = append(out[key], text)
+	}
+	for _, o := range s.Clusters {
+		for _, n := range o.Nodes {
+			key := n.Name
+			if n.Host != "" {
+				key = host(n.Host)
+			}
+			out[key] = append(out[key], fleet.Count(len(n.Devices), "Swift disk"))
+		}
+	}
+	for _, c := range fleet.Clouds.Of(s.Fleet) {
+		out[host(c.Host)] = append(out[host(c.Host)], "hypervisor "+c.Name)
+	}
+	return out
+}
+
+// Total returns what the machines cost a day, in each unit, or "" if none has a price.
+func Total(machines []*Machine) string {
+	sums := map[string]float64{}
+	for _, m := range machines {
+		if m.Priced {
+			sums[m.Unit] += m.PerDay
+		}
+	}
+	var parts []string
+	for _, unit := range slices.Sorted(maps.Keys(sums)) {
+		parts = append(parts, Amount(sums[unit], unit))
+	}
+	return strings.Join(parts, " + ")
+}
+
+func homeLine(clouds *cloud.Set, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
+	var all, on, unowned, silent int
+	c = glance.Census{Source: "cloud", All: len(clouds.All())}
+	for _, client := range clouds.All() {
+		list, e := impact.Instances(s.State, client.Spec.Name)
+		if c.Add(e, s.Now); e.Err != nil {
+			silent++
+		}
+		for i := range list {
+			if all++; list[i].State == cloud.Running {
+				on++
+			}
+			if list[i].Owner == "" {
+				unowned++
+			}
+		}
+	}
+	c.Things = fleet.Count(all, "instance")
+	r = glance.Row{Key: "instances", Target: fleet.Target{Kind: fleet.KindCloud}, Cells: []string{"instances"}, Line: fmt.Sprintf("instances  %d of %d running", on, all)}
+	switch {
+	case silent > 0:
+		r.Sign, r.Line = glance.Unknown, "instances  "+fleet.Count(silent, "cloud")+" not answering"
+	case c.Unread > 0:
+		r.Sign, r.Line = glance.Off, "instances  not read yet"
+	case unowned > 0:
+		r.Sign, r.Line = glance.Warn, fmt.Sprintf("instances  %d, %d without an owner", all, unowned)
+	}
+	return r, c, c.All > 0
+}
