@@ -146,7 +146,7 @@ const (
 	StartInstance  ID = "instance.start"
 	StopInstance   ID = "instance.stop"
 	RebootInstance ID = "instance.reboot"
-	TagInstance    ID = "instance.tag"
+	AssignInstance ID = "instance.assign"
 	ConsoleLog     ID = "instances.log"
 
 	WhatIf      ID = "swift.what_if"
@@ -329,13 +329,13 @@ var Table = []Binding{
 	{Group, Instances, []string{"b"}, "group", "group by owner, project, cloud or site", 35},
 	{Fold, Instances, []string{"-"}, "", "collapse or expand the group", 0},
 	{Acts, Instances, []string{"a"}, "actions", "show actions for this or marked items", 40},
-	{TagInstance, Instances, []string{"N"}, "owner", "set the owner, end date or tags", 45},
+	{AssignInstance, Instances, []string{"N"}, "owner", "set the owner", 45},
 	{ConsoleLog, Instances, []string{"l"}, "log", "show the console log", 50},
 	{StartInstance, Instances, []string{"U"}, "start", "start the instance", 0},
 	{StopInstance, Instances, []string{"X"}, "stop", "shut the instance down", 0},
 	{RebootInstance, Instances, []string{"T"}, "reboot", "reboot the instance", 0},
 	{Acts, Instance, []string{"a"}, "actions", "show actions", 10},
-	{TagInstance, Instance, []string{"N"}, "owner", "set the owner, end date or tags", 15},
+	{AssignInstance, Instance, []string{"N"}, "owner", "set the owner", 15},
 	{ConsoleLog, Instance, []string{"l"}, "log", "show the console log", 20},
 	{Copy, Instance, []string{"c"}, "copy", "copy this text", 30},
 

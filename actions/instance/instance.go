@@ -24,16 +24,15 @@ const (
 	StopID   = prefix + "stop"
 	RebootID = prefix + "reboot"
 	DeleteID = prefix + "delete"
-	TagID    = prefix + "tag"
 )
 
 // params is all that a plan is rebuilt from.
 type params struct {
 	Targets []fleet.Target `json:"targets"`
-	Asked   time.Time      `json:"asked"`
+	Asked   time.Time      `json:"asked,omitzero"`
 	Timeout time.Duration  `json:"timeout,omitempty"`
 
-	// For TagID, one entry for each target: the new tags and their old values.
+	// When tags are set, one entry for each target: the new tags and their old values.
 	Set []map[string]string `json:"set,omitempty"`
 	Was []map[string]string `json:"was,omitempty"`
 }
@@ -68,7 +67,7 @@ func Actions(clouds func() *cloud.Set) (out []actions.Action) {
 		}
 		out = append(out, a)
 	}
-	return append(out, r.tagAction())
+	return append(out, r.tagActions()...)
 }
 
 func (r planner) action(verb, help string) actions.Action {
@@ -209,10 +208,10 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 		}
 		m := machine{c, t.ID}
 		var s actions.Step
-		switch plan.Kind {
-		case TagID:
+		switch {
+		case p.Set != nil:
 			s, plan.Harmless = m.tagStep(p.Set[i], p.Was[i]), true
-		case RebootID:
+		case plan.Kind == RebootID:
 			s = m.rebootStep(p.Asked)
 		default:
 			s = m.stateStep(cloud.Verb(verb))

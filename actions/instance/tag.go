@@ -15,20 +15,34 @@ import (
 	"ringside/backends/fleet/redact"
 )
 
-func (r planner) tagAction() actions.Action {
-	a := r.action("tag", "Set the owner, the end date or other tags of instances.")
-	a.Args = []actions.Arg{
-		{Name: "owner", Help: "who is responsible for them"},
-		{Name: "until", Help: "their last day, as in 2026-12-31", Check: func(text string) error {
+// tagActions returns three ways to set tags. Each needs one argument, so that the console
+// asks for it.
+func (r planner) tagActions() (out []actions.Action) {
+	for _, x := range []struct {
+		verb, help string
+		arg        actions.Arg
+	}{
+		{"assign", "Set the owner of instances.", actions.Arg{Name: "owner", Help: "who is responsible for them"}},
+		{"extend", "Set the end date of instances.", actions.Arg{Name: "until", Help: "their last day, as in 2026-12-31", Check: func(text string) error {
 			if _, err := cloud.ParseUntil(text); err != nil {
 				return errors.New("must be a date such as 2026-12-31")
 			}
 			return nil
-		}},
-		{Name: "set", Help: "other tags: KEY=VALUE,KEY=VALUE; an empty value removes the tag", Check: func(text string) error { _, err := parseTags(text); return err }},
+		}}},
+		{"tag", "Set or remove tags of instances.", actions.Arg{Name: "set", Help: "KEY=VALUE,KEY=VALUE; an empty value removes the tag", Check: func(text string) error {
+			_, err := parseTags(text)
+			return err
+		}}},
+	} {
+		a := r.action(x.verb, x.help)
+		x.arg.Required = true
+		a.Args = []actions.Arg{x.arg}
+		a.Build = func(ctx context.Context, _ *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			return r.buildTags(ctx, x.verb, targets, args)
+		}
+		out = append(out, a)
 	}
-	a.Build = r.buildTags
-	return a
+	return out
 }
 
 func parseTags(text string) (map[string]string, error) {
@@ -58,11 +72,8 @@ func ownerKey(c *cloud.Client, in cloud.Instance) string {
 	return c.OwnerTag()
 }
 
-func (r planner) buildTags(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+func (r planner) buildTags(ctx context.Context, verb string, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 	common, err := parseTags(args["set"])
-	if err == nil && len(common) == 0 && args["owner"] == "" && args["until"] == "" {
-		err = errors.New("tag needs an owner, an end date or tags to set")
-	}
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: err}
 	}
@@ -70,7 +81,7 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, targets []flee
 	if err != nil {
 		return nil, err
 	}
-	p := params{Asked: env.Now()}
+	var p params
 	for i, t := range targets {
 		c, _ := r.client(t) // read has found it
 		set, was := maps.Clone(common), map[string]string{}
@@ -89,7 +100,7 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, targets []flee
 	if p.Targets == nil {
 		return nil, fmt.Errorf("%w: the tags are already set", actions.ErrNothingToDo)
 	}
-	return r.plan("tag", p)
+	return r.plan(verb, p)
 }
 
 func (m machine) tagStep(set, was map[string]string) (s actions.Step) {

@@ -206,7 +206,7 @@ func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem
 			wanted               func(cloud.Instance) bool
 		}{
 			{"error", "has failed", "have failed", "see the fault on the Instances page", func(in cloud.Instance) bool { return in.State == cloud.Failed }},
-			{"unowned", "has no owner", "have no owner", "set one: ringside instances tag NAME --owner WHO", func(in cloud.Instance) bool { return in.Owner == "" }},
+			{"unowned", "has no owner", "have no owner", "set one: ringside instances assign NAME --owner WHO", func(in cloud.Instance) bool { return in.Owner == "" }},
 			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or move the date", func(in cloud.Instance) bool { return Overdue(in, now) && in.Tags[sandboxName] == "" }},
 		} {
 			if names := namesOf(list, kind.wanted); names != nil {

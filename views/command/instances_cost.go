@@ -78,6 +78,15 @@ Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 		if err := a.printCost(costRows(a.fleet, uses, *month, costKeys[*by]), *by, *asCSV); err != nil {
 			return err
 		}
+		var observed []string
+		for _, c := range a.clouds.All() {
+			if c.Kind != cloud.OpenStack {
+				observed = append(observed, c.Spec.Name)
+			}
+		}
+		if observed != nil {
+			a.complain("no complete records for %s: observed hours may miss time when no Ringside was watching", few(observed))
+		}
 		return failed
 	})
 	return c

@@ -101,12 +101,12 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 				glyph, style := m.Sign(s.snap.Now).Look(s.theme)
 				return kit.Cell{Text: glyph, Style: style}
 			}},
-			plain(kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 18, Flex: true}, func(m *Machine) string { return m.Name }),
+			plain(kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 16, Flex: true}, func(m *Machine) string { return m.Name }),
 			dim(kit.Column{Key: "kind", Title: "KIND", Min: 9, Want: 9, Priority: 7}, func(m *Machine) string { return m.Kind }),
 			dim(kit.Column{Key: "cloud", Title: "CLOUD", Min: 9, Want: 11}, where),
 			dim(kit.Column{Key: "project", Title: "PROJECT", Min: 8, Want: 10, Priority: 6}, project),
 			plain(kit.Column{Key: "state", Title: "STATE", Min: 8, Want: 9}, (*Machine).Says),
-			dim(kit.Column{Key: "size", Title: "SIZE", Min: 9, Want: 10, Priority: 2}, func(m *Machine) string { return m.Size }),
+			dim(kit.Column{Key: "size", Title: "SIZE", Min: 11, Want: 11, Priority: 2}, func(m *Machine) string { return m.Size }),
 			dim(kit.Column{Key: "address", Title: "ADDRESS", Min: 13, Want: 15, Priority: 4}, (*Machine).Address),
 			{Column: kit.Column{Key: "owner", Title: "OWNER", Min: 7, Want: 10}, Cell: func(_ *Screen, m *Machine) kit.Cell { return warnIf(owner(m), m.Unowned()) }},
 			{Column: kit.Column{Key: "ends", Title: "ENDS", Min: 7, Want: 7, Priority: 1}, Cell: func(_ *Screen, m *Machine) kit.Cell {

@@ -1,0 +1,120 @@
+package cloud
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	lab "ringside/backends/lab/cloud"
+)
+
+func TestSignatureMatchesBotocore(t *testing.T) {
+	t.Parallel()
+	req, err := http.NewRequest("POST", "https://ec2.ap-northeast-1.amazonaws.com", nil)
+	must(t, err)
+	k := &awsKeys{AccessKeyID: "AKID", SecretAccessKey: "se/cr+et", SessionToken: "to/ken=", region: "ap-northeast-1"}
+	k.sign(req, "Action=DescribeInstances&Version=2016-11-15", time.Date(2026, 11, 3, 10, 0, 0, 0, time.UTC))
+	const want = "AWS4-HMAC-SHA256 Credential=AKID/20261103/ap-northeast-1/ec2/aws4_request, SignedHeaders=content-type;host;x-amz-date;x-amz-security-token, Signature=c4051a7c5817a1fa3389be2ab33cb3f4060aae9f2574ad8ba6115832da408eea"
+	if got := req.Header.Get("Authorization"); got != want {
+		t.Error(got)
+	}
+}
+
+func TestProfiles(t *testing.T) {
+	t.Parallel()
+	if runtime.GOOS == "windows" {
+		t.Skip("the commands are for sh")
+	}
+	home := t.TempDir()
+	must(t, fleet.WriteOwn(filepath.Join(home, ".aws", "config"), []byte(`[default]
+region = eu-west-1
+[profile keys]
+region=cn-north-1
+[profile program]
+credential_process = echo '{"Version": 1, "AccessKeyId": "P", "SecretAccessKey": "from-the-program"}'
+region = us-east-1
+[profile broken]
+credential_process = echo leaked-by-the-program; exit 1
+[profile far]
+region = evil.example/
+`)))
+	must(t, os.WriteFile(filepath.Join(home, ".aws", "credentials"), []byte("[keys]\naws_access_key_id = K\n# aws_access_key_id = old\naws_secret_access_key = from-the-file\n[far]\naws_access_key_id=F\naws_secret_access_key=from-the-file"), 0o600))
+	env := map[string]string{"HOME": home, "AWS_ACCESS_KEY_ID": "E", "AWS_SECRET_ACCESS_KEY": "from-the-environment"}
+	for profile, want := range map[string]string{
+		"default": "E eu-west-1", "keys": "K cn-north-1", "program": "P us-east-1",
+		"broken": "the login has ended, or its credential_process failed", "far": "profile far has no valid region", "other": "there is no profile other",
+	} {
+		k, err := readProfile(t.Context(), fleet.Cloud{AWS: profile}, func(name string) string { return env[name] })
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = k.AccessKeyID + " " + k.region + fleet.Clean(k.SecretAccessKey)
+		}
+		if !strings.HasPrefix(got, want) || strings.Contains(got, "-the-") {
+			t.Errorf("%s: %s", profile, got)
+		}
+	}
+}
+
+func at(hour int) time.Time { return time.Date(2026, 11, 1, hour, 0, 0, 0, time.UTC) }
+
+func hoursOf(spans []Span) (text string) {
+	for _, s := range spans {
+		text += fmt.Sprintf(" %d-%d", s.From.Hour(), s.To.Hour())
+	}
+	return strings.TrimSpace(text)
+}
+
+func TestHoursFromNovaActions(t *testing.T) {
+	t.Parallel()
+	events := []Event{{At: at(12), Action: "shelve"}, {At: at(9), Action: "stop", Error: "Error"}, {At: at(8), Action: "reboot"},
+		{At: at(6), Action: "start"}, {At: at(4), Action: "stop"}, {At: at(3), Action: "attach_volume"}, {At: at(1), Action: "create"}}
+	if got := hoursOf(whileOn(Span{at(1), at(20)}, events)); got != "1-4 6-12" {
+		t.Error(got)
+	}
+}
+
+func TestObservedHours(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, seen := range []struct {
+		hour  int
+		state State
+		boot  string
+	}{{1, Running, "a"}, {3, Running, "a"}, {5, Running, "b"}, {6, Running, "b"}, {7, Stopped, ""}, {9, Running, "c"}, {10, Running, "c"}} {
+		// Each list is from another process.
+		newBook(dir, fleet.Cloud{}).note([]Instance{{ID: "1", Owner: "li", State: seen.state, boot: seen.boot}}, at(seen.hour))
+	}
+	b := newBook(dir, fleet.Cloud{})
+	b.note(nil, at(12))
+	pages, _ := b.all()
+	if left, _ := b.last(); len(left) != 0 || pages[0].Owner != "li" || hoursOf(pages[0].Ran) != "1-3 5-6 9-10" {
+		t.Errorf("%+v", pages)
+	}
+}
+
+func TestUsageLeavesOutTimeSpentOff(t *testing.T) {
+	eachKind(t, func(t *testing.T, kind string) {
+		r := start(t, lab.Options{Kind: kind, Page: 1, Machines: []lab.Machine{{Name: "a", Age: 30 * time.Hour, Off: 20 * time.Hour}, {Name: "b", Age: 50 * time.Hour, Off: 45 * time.Hour}}})
+		uses, err := r.Usage(t.Context(), Span{time.Now().Add(-100 * time.Hour), time.Now().Add(time.Hour)})
+		must(t, err)
+		if len(uses) != 2 || fmt.Sprintf("%.1f %.1f", uses[0].Hours(), uses[1].Hours()) != "10.0 5.0" || uses[0].Recorded != (kind == OpenStack) {
+			t.Errorf("%+v", uses)
+		}
+	}, OpenStack, EC2)
+}
+
+func FuzzLibvirtReply(f *testing.F) {
+	f.Add(encode(1, "name", make([]byte, 16), 3))
+	f.Add(encode(1<<31-1, -1))
+	f.Fuzz(func(_ *testing.T, b []byte) {
+		x := &xdr{rest: b}
+		x.list(func() { x.domain().id() })
+		_ = libvirtError(&xdr{rest: b})
+	})
+}

@@ -1,0 +1,159 @@
+//go:build unix
+
+package cloud
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	lab "ringside/backends/lab/cloud"
+	"ringside/backends/ssh/sshtest"
+)
+
+// libvirtd starts a daemon of its own for the test, and returns its directory and socket.
+func libvirtd(t *testing.T) (dir, socket string) {
+	if os.Getenv("RINGSIDE_REQUIRE_LIBVIRT") == "" {
+		t.Skip("needs libvirtd and RINGSIDE_REQUIRE_LIBVIRT=1")
+	}
+	dir, err := os.MkdirTemp("", "libvirt")
+	must(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	cmd := exec.Command("/usr/sbin/libvirtd")
+	cmd.Env = []string{"HOME=" + dir, "XDG_RUNTIME_DIR=" + dir, "PATH=/usr/bin:/bin"}
+	if os.Getuid() == 0 { // as root it would be the system's daemon
+		must(t, os.Chown(dir, 65534, 65534))
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
+	}
+	must(t, cmd.Start())
+	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
+	socket = filepath.Join(dir, "libvirt", "libvirt-sock")
+	sshtest.Until(t, "libvirtd listens", func() bool {
+		conn, err := net.Dial("unix", socket)
+		return err == nil && conn.Close() == nil
+	})
+	return dir, socket
+}
+
+func TestRealLibvirt(t *testing.T) {
+	t.Parallel()
+	_, socket := libvirtd(t)
+	c := open(t, "", fleet.Cloud{Name: "kvm", Libvirt: "test:///default", Socket: socket}).All()[0]
+	all := list(t, c)
+	if len(all) != 1 || all[0].Name != "test" || all[0].State != Running || all[0].Size != "2c-8g" || len(all[0].Addresses) == 0 {
+		t.Fatalf("%+v", all)
+	}
+	ctx := t.Context()
+	conn, d, err := c.driver.(*libvirt).find(ctx, all[0].ID)
+	must(t, err)
+	const procSuspend, procListVolumes = 34, 92
+	_, err = conn.call(ctx, procSuspend, d.arg())
+	must(t, err)
+	if in := list(t, c)[0]; in.State != Paused {
+		t.Errorf("suspended: %+v", in)
+	}
+	must(t, c.Do(ctx, Start, all[0].ID))
+	await(t, c, all[0].ID, Running)
+
+	pool, err := conn.call(ctx, procPoolLookup, "default-pool")
+	must(t, err)
+	_, err = conn.call(ctx, procVolCreateXML, pool.rest, fmt.Sprintf(volumeXML, "base.qcow2", 1<<20, "qcow2", ""), 0)
+	must(t, err)
+	life(t, c, Request{Image: "default-pool/base.qcow2", Size: "2c-512m"}) // the test driver takes no uploads
+	left, err := conn.call(ctx, procListVolumes, pool.rest, 10)
+	if must(t, err); left.int() != 1 || left.string() != "base.qcow2" {
+		t.Error("deleting must remove the instance's volume and keep the image")
+	}
+}
+
+func everything(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("needs RINGSIDE_TEST_ALL=1")
+	}
+}
+
+// The user data goes through libvirt's real storage driver, and other programs read it.
+func TestRealSeedImage(t *testing.T) {
+	everything(t)
+	dir, socket := libvirtd(t)
+	ctx := t.Context()
+	conn, err := open(t, "", fleet.Cloud{Name: "kvm", Libvirt: "storage:///session", Socket: socket}).All()[0].driver.(*libvirt).connect(ctx)
+	must(t, err)
+	const procPoolCreateXML = 76
+	pool, err := conn.call(ctx, procPoolCreateXML, `<pool type="dir"><name>p</name><target><path>`+dir+`</path></target></pool>`, 0)
+	must(t, err)
+	data := "#cloud-config\n" + strings.Repeat("# padding\n", 500)
+	seed := seedImage("instance-id: a\n", data)
+	vol, err := conn.call(ctx, procVolCreateXML, pool.rest, fmt.Sprintf(volumeXML, "seed", len(seed), "raw", ""), 0)
+	must(t, err)
+	_, err = conn.upload(ctx, seed, procVolUpload, vol.rest, uint64(0), uint64(len(seed)), 0)
+	must(t, err)
+	for want, argv := range map[string][]string{
+		"CIDATA\niso9660\n":       {"/sbin/blkid", "-p", "-o", "value", "-s", "LABEL", "-s", "TYPE", dir + "/seed"},
+		"instance-id: a\n" + data: {"bsdtar", "-xOf", dir + "/seed", "meta-data", "user-data"},
+	} {
+		if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); string(out) != want {
+			t.Errorf("%s: %v: %.200s", argv[0], err, out)
+		}
+	}
+}
+
+// botocore is Amazon's own client. It checks the double's signatures and its XML.
+func TestRealBotocoreAcceptsTheDouble(t *testing.T) {
+	everything(t)
+	r := start(t, lab.Options{Kind: EC2, Page: 2, Machines: append(machines(2), lab.Machine{Name: "x", Public: "203.0.113.9", Off: time.Hour})})
+	cmd := exec.Command("/usr/bin/python3", "-c", `
+import botocore.session, sys
+c = botocore.session.Session(profile="c").create_client("ec2", endpoint_url=sys.argv[1])
+all = [i for p in c.get_paginator("describe_instances").paginate() for r in p["Reservations"] for i in r["Instances"]]
+x = all[2]
+n = x["NetworkInterfaces"][0]
+print(len(all), x["State"]["Name"], x["Tags"], n["Association"]["PublicIp"], n["Attachment"]["DeleteOnTermination"], x["BlockDeviceMappings"][0]["Ebs"]["DeleteOnTermination"], x["StateTransitionReason"][:4])
+new = c.run_instances(ImageId="ami-1", MinCount=1, MaxCount=1, UserData="hello", TagSpecifications=[{"ResourceType": "instance", "Tags": [{"Key": "Name", "Value": "y"}]}])["Instances"][0]
+c.create_tags(Resources=[new["InstanceId"]], Tags=[{"Key": "owner", "Value": "li"}])
+print("hello" in c.get_console_output(InstanceId=new["InstanceId"])["Output"])`, r.Spec.Endpoint)
+	cmd.Env = []string{"AWS_SHARED_CREDENTIALS_FILE=" + r.Spec.File, "AWS_DEFAULT_REGION=ap-northeast-1", "HOME=" + r.dir}
+	if out, err := cmd.CombinedOutput(); string(out) != "3 stopped [{'Key': 'Name', 'Value': 'x'}] 203.0.113.9 True True User\nTrue\n" {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if in := list(t, r.Client)[3]; in.Name != "y" || in.Owner != "li" {
+		t.Errorf("%+v", in)
+	}
+}
+
+// TestRealNova needs the cloud of .ci/nova.
+func TestRealNova(t *testing.T) {
+	file := os.Getenv("RINGSIDE_TEST_NOVA")
+	if file == "" {
+		t.Skip("needs .ci/nova/novalab DIR up, and RINGSIDE_TEST_NOVA=DIR/clouds.yaml")
+	}
+	s := open(t, t.TempDir(), fleet.Cloud{Name: "a", OpenStack: "prod", File: file}, fleet.Cloud{Name: "b", OpenStack: "staging", File: file})
+	c, ctx, began := s.All()[0], context.Background(), time.Now()
+	images := struct{ Images []struct{ Name string } }{}
+	_, err := c.driver.(*nova).send(ctx, service{"image", "v2/"}, "GET", "images", nil, &images)
+	must(t, err)
+	life(t, c, Request{Image: images.Images[0].Name, Size: "m1.nano", Network: "none", UserData: "#cloud-config\n"})
+
+	uses, err := c.Usage(ctx, Span{began, began.Add(time.Hour)})
+	must(t, err)
+	i := slices.IndexFunc(uses, func(u Use) bool { return strings.HasPrefix(u.Name, "eval.") })
+	if i < 0 || !uses[i].Recorded || uses[i].Owner != "wang" || uses[i].Project != "prod" || len(uses[i].Ran) == 0 {
+		t.Fatalf("usage %+v", uses)
+	}
+	t.Logf("it ran %v", uses[i].Ran)
+	if _, err := c.Create(ctx, Request{Name: "x", Image: "none", Size: "m1.nano"}); fleet.TroubleOf(err) != Rejected {
+		t.Errorf("an unknown image: %v", err)
+	}
+	if other, err := s.All()[1].Usage(ctx, Span{began, began.Add(time.Hour)}); err != nil || slices.ContainsFunc(other, func(u Use) bool { return u.ID == uses[i].ID }) {
+		t.Errorf("the other project has %+v, %v", other, err)
+	}
+}

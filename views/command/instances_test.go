@@ -1,0 +1,211 @@
+package command
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/lab/cloud"
+)
+
+// cloudBench adds clouds to a bench.
+func cloudBench(t *testing.T, b *bench, options ...cloud.Options) (clouds []*cloud.Cloud) {
+	dir, err := os.MkdirTemp("", "clouds") // short enough for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	var specs []fleet.Cloud
+	for _, o := range options {
+		o.Dir, o.Environment = dir, "development"
+		c, err := cloud.Start(o)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(c.Close)
+		clouds, specs = append(clouds, c), append(specs, c.Spec())
+	}
+	b.change = func(f *fleet.Fleet) {
+		fleet.Clouds.Set(f, specs...)
+		fleet.Prices.Set(f, fleet.Price{Size: "m1.*", PerHour: "2 credits"}, fleet.Price{Size: "t3.small", Cloud: "aws", PerHour: "0.5 USD"})
+	}
+	return clouds
+}
+
+// says runs a command line and checks its exit code and its output.
+func (b *bench) says(t *testing.T, line string, code int, parts ...string) result {
+	t.Helper()
+	r := b.line(t, line+" --read-timeout 1m")
+	for _, want := range append(parts, "") {
+		if r.code != code || !strings.Contains(r.out+r.err, want) {
+			t.Fatalf("%s: want %d and %q: %+v", line, code, want, r)
+		}
+	}
+	return r
+}
+
+func threeClouds(t *testing.T) (*bench, []*cloud.Cloud) {
+	b, owned := newBench(t), map[string]string{"Owner": "mika"}
+	return b, cloudBench(t, b,
+		cloud.Options{Name: "os", Kind: cloud.OpenStack, Machines: []cloud.Machine{{Name: "a", Tags: owned}, {Name: "twin"}}},
+		cloud.Options{Name: "aws", Kind: cloud.EC2, Machines: []cloud.Machine{{Name: "b", Tags: owned, Public: "203.0.113.9"}, {Name: "twin"}}},
+		cloud.Options{Name: "kvm", Kind: cloud.KVM, Machines: []cloud.Machine{{Name: "c", Tags: owned}}})
+}
+
+func TestInstancePlans(t *testing.T) {
+	t.Parallel()
+	b, _ := threeClouds(t)
+	const yes = " --yes --reason x"
+	b.says(t, "instances stop twin", ExitUsage, "ambiguous")
+	b.says(t, "instances stop owner:nobody", ExitUsage, "no instance matches")
+	run := decode(t, b.says(t, "instances stop owner:mika -o json"+yes, ExitDone).out)[0]["run"]
+	if n := len(decode(t, b.says(t, "instances list state:stopped -o json", ExitDone).out)); n != 3 {
+		t.Errorf("%d are stopped", n)
+	}
+	b.says(t, "instances stop os/a"+yes, ExitDone, "nothing to do")
+	b.says(t, fmt.Sprint("runs rollback ", run, yes), ExitDone)
+	b.says(t, "instances list state:stopped -o json", ExitDone, "[]")
+	b.says(t, "instances reboot os/a aws/b"+yes, ExitDone, "sent, not confirmed")
+	b.says(t, "instances history os/a", ExitDone, "reboot by ops", "reboot 2 instances")
+	b.says(t, "instances assign os/a c --owner li"+yes, ExitDone, "Owner=li (was mika)")
+	b.says(t, "instances extend c --until 2020-01-01"+yes, ExitDone)
+	b.says(t, "instances tag c --set db_password=hunter2hunter2"+yes, ExitUsage, "looks like a secret")
+	b.says(t, "status", ExitDone, "1 instance has no owner", "1 instance runs past its end date")
+	b.says(t, "instances delete aws/b"+yes, ExitDone)
+	b.says(t, "instances show aws/b", ExitUsage, "no instance")
+}
+
+// Promise (data): Before instances are deleted, the plan names each one, its owner, and the volumes and addresses that go with it.
+func TestInstanceDeletionSaysWhatGoes(t *testing.T) {
+	t.Parallel()
+	b, clouds := threeClouds(t)
+	b.says(t, "instances delete b c --dry-run", 1, "owner: mika", "volume vol-", "kept: address 203.0.113.9", "kept: volume /var/lib/libvirt/images/c.qcow2")
+	clouds[1].Set(cloud.Faults{ReadOnly: true})
+	b.says(t, "instances delete b --yes --reason x", ExitBlocked, "the cloud would refuse")
+	b.says(t, "hold add instance:c --reason evidence", ExitDone)
+	b.says(t, "instances delete c --yes --reason x", ExitBlocked, "evidence")
+}
+
+func TestInstanceThatNeverStopsFailsAndResumes(t *testing.T) {
+	t.Parallel()
+	b, clouds := threeClouds(t)
+	clouds[0].Set(cloud.Faults{Hold: true})
+	b.says(t, "instances stop os/a --timeout 1ms --yes -o json", ExitFailed)
+	// This one is cancelled once the cloud has accepted the request.
+	var out, errOut bytes.Buffer
+	a := b.app(&out, &errOut, "", "instances", "stop", "os/a", "--yes", "-o", "json", "--read-timeout", "1m")
+	done := make(chan int)
+	go func() { done <- execute(t, a) }()
+	for !strings.Contains(b.says(t, "instances list os/a", ExitDone).out, "stopping") || a.runner.Load() == nil || len(a.runner.Load().Live()) == 0 {
+		time.Sleep(5 * time.Millisecond)
+	}
+	run := a.runner.Load().Live()[0].ID
+	if a.runner.Load().Cancel(run); <-done == ExitDone {
+		t.Fatalf("an accepted request counted as done: %s", &out)
+	}
+	clouds[0].Set(cloud.Faults{})
+	b.says(t, "runs resume "+run+" --yes", ExitDone)
+	if history := b.says(t, "instances history os/a", ExitDone).out; strings.Count(history, "stop by ops") != 1 {
+		t.Error(history)
+	}
+}
+
+func TestCloudWhoseLoginEndedShowsItsLastList(t *testing.T) {
+	t.Parallel()
+	b, clouds := threeClouds(t)
+	b.says(t, "check", ExitDone, "ec2, 2 instances")
+	clouds[1].Set(cloud.Faults{LoggedOut: true})
+	b.says(t, "instances list b -o json", ExitFailed, `"stale":true`, "log in to AWS again")
+	b.says(t, "instances stop a --yes", ExitFailed, "not every cloud answered")
+	b.says(t, "instances stop os/a --yes", ExitDone)
+	b.says(t, "cost", ExitFailed, "its hours are missing")
+}
+
+// Promise (way back): Stopping an instance has the guards of a host: the only live copy of a production service blocks it.
+func TestInstanceHasTheGuardsOfHosts(t *testing.T) {
+	t.Parallel()
+	web := lab.ContainerSpec{Name: "web-blue", Image: "team/web:1", Labels: map[string]string{"ringside.service": "web", "ringside.colour": "blue"}}
+	eval := lab.ContainerSpec{Name: "eval", Labels: map[string]string{"ringside.sandbox": "eval-wang", "ringside.sandbox.owner": "wang"}}
+	e := engine("e1", "production", web, eval)
+	e.Host = "node"
+	l, err := lab.Start(lab.Options{Seed: 1, Engines: []lab.EngineOptions{e}, Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"e1"}, Image: "team/web"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	dir := t.TempDir()
+	b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
+	cloudBench(t, b, cloud.Options{Name: "aws", Kind: cloud.EC2, Machines: []cloud.Machine{{Name: "app", Address: "10.9.0.5"}, {Name: "other"}}})
+	clouds := b.change
+	b.change = func(f *fleet.Fleet) {
+		clouds(f)
+		f.Hosts = append(f.Hosts, fleet.Host{Name: "node", IPs: []string{"10.9.0.5"}})
+	}
+	b.says(t, "instances stop app --yes --reason x", ExitBlocked, "its only healthy live copy", "runs 2 containers on engine e1", "ask wang first")
+	b.says(t, "instances list app --metal", ExitDone, "web BLUE live, engine e1 (2 containers)")
+	b.says(t, "hold add e1/eval --reason evidence", ExitDone)
+	b.says(t, "instances reboot app --dry-run", ExitBlocked, "goes down too, but was put on hold")
+	b.says(t, "instances stop other --yes", ExitDone)
+}
+
+func TestCost(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	// Each ran for the first ten hours of November 2025.
+	first := time.Date(2025, 11, 1, 0, 0, 0, 0, time.UTC)
+	ran := func(name, size, owner string) cloud.Machine {
+		return cloud.Machine{Name: name, Size: size, Tags: map[string]string{"owner": owner}, Age: time.Since(first) + 48*time.Hour, Off: time.Since(first.Add(10 * time.Hour))}
+	}
+	cloudBench(t, b, cloud.Options{Name: "os", Kind: cloud.OpenStack, Machines: []cloud.Machine{ran("a", "", "mika"), ran("b", "", "mika"), ran("c", "g1", "=1+1")}},
+		cloud.Options{Name: "aws", Kind: cloud.EC2, Machines: []cloud.Machine{ran("d", "", "mika")}})
+	var got []string
+	for _, r := range decode(t, b.says(t, "cost --month 2025-11 -o json", ExitDone, "no complete records for aws").out) {
+		hours, cost := r["hours"].(float64), r["cost"]
+		if cost != nil {
+			cost = fmt.Sprintf("%.1f an hour", cost.(float64)/hours)
+		}
+		got = append(got, fmt.Sprintf("%s %.0f %.0f %v %s", r["name"], hours, r["observed_hours"], cost, r["unit"]))
+	}
+	if want := "mika 20 0 2.0 an hour credits|mika 10 10 0.5 an hour USD|=1+1 10 0 <nil> "; strings.Join(got, "|") != want {
+		t.Errorf("%q", got)
+	}
+	b.says(t, "cost --month 2025-11 --by instance --csv", ExitDone, "month,instance,instances,hours,observed_hours,cost,unit,owner", ",,,'=1+1,os,g1,0\n")
+	b.says(t, "cost --month 2025-12 -o json", ExitDone, "[]")
+}
+
+// TestThousandInstances logs the figures in docs/performance.md. Every response takes 20 ms.
+func TestThousandInstances(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("needs RINGSIDE_TEST_ALL=1")
+	}
+	b := newBench(t)
+	var mu sync.Mutex
+	var options []cloud.Options
+	requests := map[string]int{}
+	for kind, n := range map[string]int{cloud.OpenStack: 450, cloud.EC2: 450, cloud.KVM: 100} {
+		o := cloud.Options{Name: kind, Kind: kind, Seen: func(string) { mu.Lock(); requests[kind]++; mu.Unlock() }}
+		for i := range n {
+			o.Machines = append(o.Machines, cloud.Machine{Name: fmt.Sprint("vm", i), Tags: map[string]string{"owner": "mika"}})
+		}
+		options = append(options, o)
+	}
+	for _, c := range cloudBench(t, b, options...) {
+		c.Set(cloud.Faults{Delay: 20 * time.Millisecond})
+	}
+	for _, flag := range []string{"", " --known"} {
+		began := time.Now()
+		if n := strings.Count(b.says(t, "instances list"+flag, ExitDone).out, "mika"); n != 1000 {
+			t.Errorf("%d instances", n)
+		}
+		mu.Lock()
+		t.Logf("list%s: %v, requests %v", flag, time.Since(began), requests)
+		clear(requests)
+		mu.Unlock()
+	}
+}

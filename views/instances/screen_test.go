@@ -1,0 +1,101 @@
+package instances
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/cloud"
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+	"ringside/keymap"
+	"ringside/views/screen"
+	"ringside/views/screen/screentest"
+)
+
+type robot struct{ screentest.Robot[*robot] }
+
+var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// world has three clouds, of which one has stopped answering, and a host. The first cloud
+// has extra more instances. No client can log in.
+func world(extra int) (*cloud.Set, screen.Snapshot) {
+	f := &fleet.Fleet{
+		Hosts:   []fleet.Host{{Name: "sw001", Site: "tokyo", Tags: []string{"owner=storage"}, BMC: &fleet.BMC{}}},
+		Engines: []fleet.Engine{{Name: "edge", Address: "ssh://10.0.0.7"}},
+	}
+	fleet.Clouds.Set(f, fleet.Cloud{Name: "private", OpenStack: "x", File: "/none", Site: "tokyo"}, fleet.Cloud{Name: "aws", AWS: "x", File: "/none"}, fleet.Cloud{Name: "kvm", Libvirt: "x"})
+	fleet.Prices.Set(f, fleet.Price{Size: "m1.*", PerHour: "0.5 USD"})
+	vm := func(name, owner string, state cloud.State) cloud.Instance {
+		return cloud.Instance{ID: "id-" + name, Name: name, Owner: owner, State: state, Size: "m1.small", Project: "shop", Created: now.Add(-72 * time.Hour)}
+	}
+	list := []cloud.Instance{vm("app", "田中", cloud.Running), vm("eval", "wang", cloud.Running), vm("lost", "", cloud.Running), vm("new", "li", cloud.Failed), vm("old", "li", cloud.Running)}
+	list[0].Addresses, list[0].Parts = []string{"10.0.0.7"}, []cloud.Part{{Kind: "address", Name: "10.0.0.7", Kept: true}}
+	list[1].Until, list[3].Fault, list[4].Requested = now.Add(-48*time.Hour), "No valid host was found", cloud.Stopped
+	for i := range extra {
+		list = append(list, vm(fmt.Sprint("vm", i), "ci", cloud.Running))
+	}
+	store := watch.NewStore()
+	store.Put(fleet.Reading{Source: "cloud/private", At: now, Facts: &cloud.Facts{Instances: list}})
+	store.Put(fleet.Reading{Source: "cloud/aws", At: now.Add(-4 * time.Minute), Facts: &cloud.Facts{Instances: []cloud.Instance{vm("bastion", "sato", cloud.Running)}}})
+	store.Put(fleet.Reading{Source: "cloud/aws", At: now, Err: &fleet.Error{Why: "Request has expired.", Hint: "log in to AWS again"}})
+	store.Put(fleet.Reading{Source: "bmc/sw001", At: now, Facts: &bmc.Facts{Power: bmc.On}})
+	run := actions.RunRecord{ID: "r1", Title: "start private/app", Status: actions.Succeeded, Created: now.Add(-time.Hour), Actor: actions.Actor{User: "ops"}, Targets: []fleet.Target{{Kind: fleet.KindInstance, ID: "id-app"}}}
+	return cloud.NewSet(f, cloud.Options{Getenv: func(string) string { return "" }}), screen.Snapshot{Fleet: f, State: store.State(), Now: now, Runs: []actions.RunRecord{run}}
+}
+
+func TestPage(t *testing.T) {
+	t.Parallel()
+	clouds, snap := world(0)
+	start := func(t *testing.T, w, h int) (*robot, *Screen) {
+		r, s := &robot{}, New(clouds)
+		r.Start(t, r, s, func() screen.Snapshot { return snap }, w, h)
+		return r, s
+	}
+	for _, size := range [][2]int{{80, 20}, {140, 36}} {
+		t.Run(fmt.Sprint(size[0]), func(t *testing.T) {
+			r, _ := start(t, size[0], size[1])
+			r.Looks("list").Press("b").Looks("owners").ASCII()
+		})
+	}
+	for _, size := range [][2]int{{1, 1}, {20, 3}, {140, 2}} {
+		r, _ := start(t, size[0], size[1])
+		r.Press("b").Frame()
+	}
+	r, s := start(t, 80, 20)
+	if r.Press("*"); len(s.Selection()) != 6 {
+		t.Errorf("a selection with instances must leave the host out: %v", s.Selection())
+	}
+	r.Press("esc", "/").Text("10.0.0.7").Press("enter", "enter").Await("the cloud's answer", "not found")
+	r.See("engine edge", "kept if the instance is deleted", "ringside  start private/app by ops, run r1")
+	r.Run(s.Show("cloud//aws"))
+	r.See("bastion", "was running 4m ago").Miss("lost")
+}
+
+func TestProblems(t *testing.T) {
+	t.Parallel()
+	clouds, snap := world(0)
+	var got []string
+	for _, p := range System(clouds).Problems(&snap) {
+		got = append(got, p.Subject.Name+": "+p.Text+": "+p.Why)
+	}
+	want := `["private: 1 instance has failed: new" "private: 1 instance has no owner: lost" "private: 1 instance runs past its end date: eval" "aws: cannot list its instances: Request has expired. (log in to AWS again)"]`
+	if fmt.Sprintf("%q", got) != want {
+		t.Errorf("%q", got)
+	}
+}
+
+// BenchmarkKey moves through 1,000 instances, with a new snapshot before each key.
+func BenchmarkKey(b *testing.B) {
+	clouds, snap := world(994)
+	s := New(clouds)
+	s.Resize(140, 36)
+	for i := 0; b.Loop(); i++ {
+		s.snap.State = nil
+		s.Refresh(snap)
+		s.Do([]keymap.ID{keymap.Down, keymap.Up}[i/40%2])
+		s.View()
+	}
+}
