@@ -9,7 +9,7 @@ import (
 func TestCloudsAndPricesAreChecked(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		`clouds: [{name: a, aws: p}]` + "\n" + `prices: [{size: "t3.*", cloud: a, per_hour: 0.5}]`: "<nil>",
+		`clouds: [{name: a, aws: p}]` + "\n" + `prices: [{size: "t3.*", cloud: a, per_hour: 0.5 USD}]`: "<nil>",
 
 		`clouds: [{name: a}]`:                                     "exactly one of",
 		`clouds: [{name: a, openstack: p, socket: /s}]`:           "does not apply",

@@ -68,7 +68,7 @@ func (m *model) why(a actions.Action, targets []fleet.Target) string {
 	case len(targets) > 1 && !a.Many:
 		return "works on one target at a time"
 	case targets[0].Kind != a.Takes:
-		return "applies only to a " + a.Takes
+		return "applies only to " + strings.TrimPrefix(fleet.Count(2, a.Takes), "2 ")
 	case a.Why != nil:
 		return a.Why(m.o.Env, targets)
 	}
