@@ -38,8 +38,8 @@ func cloudBench(t *testing.T, b *bench, options ...cloud.Options) (clouds []*clo
 	return clouds
 }
 
-// says runs a command line and checks its exit code and its output.
-func (b *bench) says(t *testing.T, line string, code int, parts ...string) result {
+// prints runs a command line and checks its exit code and its output.
+func (b *bench) prints(t *testing.T, line string, code int, parts ...string) result {
 	t.Helper()
 	r := b.line(t, line+" --read-timeout 1m")
 	for _, want := range append(parts, "") {
@@ -62,47 +62,47 @@ func TestInstancePlans(t *testing.T) {
 	t.Parallel()
 	b, _ := threeClouds(t)
 	const yes = " --yes --reason x"
-	b.says(t, "instances stop twin", ExitUsage, "ambiguous")
-	b.says(t, "instances stop owner:nobody", ExitUsage, "no instance matches")
-	run := decode(t, b.says(t, "instances stop owner:mika -o json"+yes, ExitDone).out)[0]["run"]
-	if n := len(decode(t, b.says(t, "instances list state:stopped -o json", ExitDone).out)); n != 3 {
+	b.prints(t, "instances stop twin", ExitUsage, "ambiguous")
+	b.prints(t, "instances stop owner:nobody", ExitUsage, "no instance matches")
+	run := decode(t, b.prints(t, "instances stop owner:mika -o json"+yes, ExitDone).out)[0]["run"]
+	if n := len(decode(t, b.prints(t, "instances list state:stopped -o json", ExitDone).out)); n != 3 {
 		t.Errorf("%d are stopped", n)
 	}
-	b.says(t, "instances stop os/a"+yes, ExitDone, "nothing to do")
-	b.says(t, fmt.Sprint("runs rollback ", run, yes), ExitDone)
-	b.says(t, "instances list state:stopped -o json", ExitDone, "[]")
-	b.says(t, "instances reboot os/a aws/b"+yes, ExitDone, "sent, not confirmed")
-	b.says(t, "instances history os/a", ExitDone, "reboot by ops", "reboot 2 instances")
-	b.says(t, "instances assign os/a c --owner li"+yes, ExitDone, "Owner=li (was mika)")
-	b.says(t, "instances extend c --until 2020-01-01"+yes, ExitDone)
-	b.says(t, "instances tag c --set db_password=hunter2hunter2"+yes, ExitUsage, "looks like a secret")
-	b.says(t, "status", ExitDone, "1 instance has no owner", "1 instance runs past its end date")
-	b.says(t, "instances delete aws/b"+yes, ExitDone)
-	b.says(t, "instances show aws/b", ExitUsage, "no instance")
+	b.prints(t, "instances stop os/a"+yes, ExitDone, "nothing to do")
+	b.prints(t, fmt.Sprint("runs rollback ", run, yes), ExitDone)
+	b.prints(t, "instances list state:stopped -o json", ExitDone, "[]")
+	b.prints(t, "instances reboot os/a aws/b"+yes, ExitDone, "sent, not confirmed")
+	b.prints(t, "instances history os/a", ExitDone, "reboot by ops", "reboot 2 instances")
+	b.prints(t, "instances assign os/a c --owner li"+yes, ExitDone, "Owner=li (was mika)")
+	b.prints(t, "instances extend c --until 2020-01-01"+yes, ExitDone)
+	b.prints(t, "instances tag c --set db_password=hunter2hunter2"+yes, ExitUsage, "looks like a secret")
+	b.prints(t, "status", ExitDone, "1 instance has no owner", "1 instance runs past its end date")
+	b.prints(t, "instances delete aws/b"+yes, ExitDone)
+	b.prints(t, "instances show aws/b", ExitUsage, "no instance")
 }
 
 // Promise (data): Before instances are deleted, the plan names each one, its owner, and the volumes and addresses that go with it.
 func TestInstanceDeletionSaysWhatGoes(t *testing.T) {
 	t.Parallel()
 	b, clouds := threeClouds(t)
-	b.says(t, "instances delete b c --dry-run", 1, "owner: mika", "volume vol-", "kept: address 203.0.113.9", "kept: volume /var/lib/libvirt/images/c.qcow2")
+	b.prints(t, "instances delete b c --dry-run", 1, "owner: mika", "volume vol-", "kept: address 203.0.113.9", "kept: volume /var/lib/libvirt/images/c.qcow2")
 	clouds[1].Set(cloud.Faults{ReadOnly: true})
-	b.says(t, "instances delete b --yes --reason x", ExitBlocked, "the cloud would refuse")
-	b.says(t, "hold add instance:c --reason evidence", ExitDone)
-	b.says(t, "instances delete c --yes --reason x", ExitBlocked, "evidence")
+	b.prints(t, "instances delete b --yes --reason x", ExitBlocked, "the cloud would refuse")
+	b.prints(t, "hold add instance:c --reason evidence", ExitDone)
+	b.prints(t, "instances delete c --yes --reason x", ExitBlocked, "evidence")
 }
 
 func TestInstanceThatNeverStopsFailsAndResumes(t *testing.T) {
 	t.Parallel()
 	b, clouds := threeClouds(t)
 	clouds[0].Set(cloud.Faults{Hold: true})
-	b.says(t, "instances stop os/a --timeout 1ms --yes -o json", ExitFailed)
+	b.prints(t, "instances stop os/a --timeout 1ms --yes -o json", ExitFailed)
 	// This one is cancelled once the cloud has accepted the request.
 	var out, errOut bytes.Buffer
 	a := b.app(&out, &errOut, "", "instances", "stop", "os/a", "--yes", "-o", "json", "--read-timeout", "1m")
 	done := make(chan int)
 	go func() { done <- execute(t, a) }()
-	for !strings.Contains(b.says(t, "instances list os/a", ExitDone).out, "stopping") || a.runner.Load() == nil || len(a.runner.Load().Live()) == 0 {
+	for !strings.Contains(b.prints(t, "instances list os/a", ExitDone).out, "stopping") || a.runner.Load() == nil || len(a.runner.Load().Live()) == 0 {
 		time.Sleep(5 * time.Millisecond)
 	}
 	run := a.runner.Load().Live()[0].ID
@@ -110,8 +110,8 @@ func TestInstanceThatNeverStopsFailsAndResumes(t *testing.T) {
 		t.Fatalf("an accepted request counted as done: %s", &out)
 	}
 	clouds[0].Set(cloud.Faults{})
-	b.says(t, "runs resume "+run+" --yes", ExitDone)
-	if history := b.says(t, "instances history os/a", ExitDone).out; strings.Count(history, "stop by ops") != 1 {
+	b.prints(t, "runs resume "+run+" --yes", ExitDone)
+	if history := b.prints(t, "instances history os/a", ExitDone).out; strings.Count(history, "stop by ops") != 1 {
 		t.Error(history)
 	}
 }
@@ -119,12 +119,12 @@ func TestInstanceThatNeverStopsFailsAndResumes(t *testing.T) {
 func TestCloudWhoseLoginEndedShowsItsLastList(t *testing.T) {
 	t.Parallel()
 	b, clouds := threeClouds(t)
-	b.says(t, "check", ExitDone, "ec2, 2 instances")
+	b.prints(t, "check", ExitDone, "ec2, 2 instances")
 	clouds[1].Set(cloud.Faults{LoggedOut: true})
-	b.says(t, "instances list b -o json", ExitFailed, `"stale":true`, "log in to AWS again")
-	b.says(t, "instances stop a --yes", ExitFailed, "not every cloud answered")
-	b.says(t, "instances stop os/a --yes", ExitDone)
-	b.says(t, "cost", ExitFailed, "its hours are missing")
+	b.prints(t, "instances list b -o json", ExitFailed, `"stale":true`, "log in to AWS again")
+	b.prints(t, "instances stop a --yes", ExitFailed, "not every cloud answered")
+	b.prints(t, "instances stop os/a --yes", ExitDone)
+	b.prints(t, "cost", ExitFailed, "its hours are missing")
 }
 
 // Promise (way back): Stopping an instance has the guards of a host: the only live copy of a production service blocks it.
@@ -147,11 +147,11 @@ func TestInstanceHasTheGuardsOfHosts(t *testing.T) {
 		clouds(f)
 		f.Hosts = append(f.Hosts, fleet.Host{Name: "node", IPs: []string{"10.9.0.5"}})
 	}
-	b.says(t, "instances stop app --yes --reason x", ExitBlocked, "its only healthy live copy", "runs 2 containers on engine e1", "ask wang first")
-	b.says(t, "instances list app --metal", ExitDone, "web BLUE live, engine e1 (2 containers)")
-	b.says(t, "hold add e1/eval --reason evidence", ExitDone)
-	b.says(t, "instances reboot app --dry-run", ExitBlocked, "goes down too, but was put on hold")
-	b.says(t, "instances stop other --yes", ExitDone)
+	b.prints(t, "instances stop app --yes --reason x", ExitBlocked, "its only healthy live copy", "runs 2 containers on engine e1", "ask wang first")
+	b.prints(t, "instances list app --metal", ExitDone, "web BLUE live, engine e1 (2 containers)")
+	b.prints(t, "hold add e1/eval --reason evidence", ExitDone)
+	b.prints(t, "instances reboot app --dry-run", ExitBlocked, "goes down too, but was put on hold")
+	b.prints(t, "instances stop other --yes", ExitDone)
 }
 
 func TestCost(t *testing.T) {
@@ -165,7 +165,7 @@ func TestCost(t *testing.T) {
 	cloudBench(t, b, cloud.Options{Name: "os", Kind: cloud.OpenStack, Machines: []cloud.Machine{ran("a", "", "mika"), ran("b", "", "mika"), ran("c", "g1", "=1+1")}},
 		cloud.Options{Name: "aws", Kind: cloud.EC2, Machines: []cloud.Machine{ran("d", "", "mika")}})
 	var got []string
-	for _, r := range decode(t, b.says(t, "cost --month 2025-11 -o json", ExitDone, "no complete records for aws").out) {
+	for _, r := range decode(t, b.prints(t, "cost --month 2025-11 -o json", ExitDone, "no complete records for aws").out) {
 		hours, cost := r["hours"].(float64), r["cost"]
 		if cost != nil {
 			cost = fmt.Sprintf("%.1f an hour", cost.(float64)/hours)
@@ -175,8 +175,8 @@ func TestCost(t *testing.T) {
 	if want := "mika 20 0 2.0 an hour credits|mika 10 10 0.5 an hour USD|=1+1 10 0 <nil> "; strings.Join(got, "|") != want {
 		t.Errorf("%q", got)
 	}
-	b.says(t, "cost --month 2025-11 --by instance --csv", ExitDone, "month,instance,instances,hours,observed_hours,cost,unit,owner", ",,,'=1+1,os,g1,0\n")
-	b.says(t, "cost --month 2025-12 -o json", ExitDone, "[]")
+	b.prints(t, "cost --month 2025-11 --by instance --csv", ExitDone, "month,instance,instances,hours,observed_hours,cost,unit,owner", ",,,'=1+1,os,g1,0\n")
+	b.prints(t, "cost --month 2025-12 -o json", ExitDone, "[]")
 }
 
 // TestThousandInstances logs the figures in docs/performance.md. Every response takes 20 ms.
@@ -200,7 +200,7 @@ func TestThousandInstances(t *testing.T) {
 	}
 	for _, flag := range []string{"", " --known"} {
 		began := time.Now()
-		if n := strings.Count(b.says(t, "instances list"+flag, ExitDone).out, "mika"); n != 1000 {
+		if n := strings.Count(b.prints(t, "instances list"+flag, ExitDone).out, "mika"); n != 1000 {
 			t.Errorf("%d instances", n)
 		}
 		mu.Lock()
