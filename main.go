@@ -36,6 +36,9 @@ func startDemo() (*command.Demo, error) {
 	if err == nil {
 		err = l.AddClouds(d.Fleet)
 	}
+	if err == nil {
+		err = l.AddEndpoints(d.Fleet)
+	}
 	if err != nil {
 		l.Close()
 		return nil, err

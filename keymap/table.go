@@ -29,6 +29,7 @@ const (
 	Tag        Scope = "tag detail"
 	Services   Scope = "services"
 	Service    Scope = "service detail"
+	Endpoints  Scope = "endpoints"
 	Things     Scope = "things" // the list of a plain system
 	Thing      Scope = "thing detail"
 	Runs       Scope = "runs"
@@ -77,6 +78,7 @@ var Places = [][]Scope{
 	{Tag, Movement},
 	{Services, List, Movement, Pages},
 	{Service, Movement},
+	{Endpoints, Movement, Pages},
 	{Things, List, Movement, Pages},
 	{Thing, Movement},
 	{Runs, List, Movement, Pages},
@@ -148,6 +150,8 @@ const (
 	RebootInstance ID = "instance.reboot"
 	AssignInstance ID = "instance.assign"
 	ConsoleLog     ID = "instances.log"
+
+	NewEndpoint ID = "endpoints.new"
 
 	WhatIf      ID = "swift.what_if"
 	NextSafe    ID = "swift.next_safe"
@@ -465,6 +469,11 @@ var Table = []Binding{
 	{Search, Service, []string{"/"}, "filter", "show only matching lines", 60},
 	{Wrap, Service, []string{"w"}, "", "wrap long lines", 0},
 	{Copy, Service, []string{"c"}, "copy", "copy the name, digest or this text", 70},
+
+	{Open, Endpoints, []string{"enter"}, "open", "show all details of this endpoint", 10},
+	{NewEndpoint, Endpoints, []string{"n"}, "new address", "probe any URL, for this session", 20},
+	{Copy, Endpoints, []string{"c"}, "copy", "copy the details and what to fix", 30},
+	{Filter, Endpoints, []string{"/"}, "filter", "filter: words, ~fuzzy, !not", 40},
 
 	{Acts, Things, []string{"a"}, "actions", "show actions for this or marked items", 50},
 	{Acts, Thing, []string{"a"}, "actions", "show actions", 10},

@@ -100,6 +100,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
 		sw.Will = l.p.Release
+		sw.Survey(ctx, env, &l.Tell)
 		l.p.Swap = &sw
 		swap.Migrations(&l.Tell, l.st, l.p.Migration)
 		l.Costs(l.st)

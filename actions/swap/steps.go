@@ -34,6 +34,10 @@ func Steps(env *actions.Env, w service.World, s fleet.Service, p Params, stage i
 		stage++
 	}
 	m := &moving{World: w, env: env, s: s, p: p, proxies: proxies}
+	before, after := m.legSteps()
+	for _, st := range before {
+		add(st)
+	}
 	for _, x := range proxies {
 		if !slices.Contains(p.Silent, x.Spec().Name) {
 			add(m.switchStep(x))
@@ -47,6 +51,9 @@ func Steps(env *actions.Env, w service.World, s fleet.Service, p Params, stage i
 	}
 	if len(p.Silent) > 0 {
 		stage++
+	}
+	for _, st := range after {
+		add(st)
 	}
 	v := &verifying{World: w, s: s, p: p, there: m.there}
 	add(v.step())

@@ -15,6 +15,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/service"
 	"ringside/backends/docker"
+	"ringside/backends/endpoint"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/backends/traffic"
@@ -65,6 +66,8 @@ type Params struct {
 	// Before holds each proxy's counters for the old colour at planning time. Later requests
 	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
+	// Legs holds what users got at planning time, by endpoint. See Survey.
+	Legs map[string]*endpoint.Report `json:"legs,omitempty"`
 }
 
 func (a *way) action() actions.Action {
@@ -141,6 +144,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	}
 	if !p.Back {
 		p.Ways = t.Gate(ctx, service.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
+		p.Survey(ctx, env, &t)
 	}
 	p.Takeover = t.Locks(ctx, env, service.Without{World: a.World, Deaf: p.Deaf}, s)
 	t.Findings = append(t.Findings, actions.Held(ctx, env, Around(env, s))...)

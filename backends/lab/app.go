@@ -24,6 +24,8 @@ type Release struct {
 	Errors    int               // percentage of requests that return 500
 	SickAfter int               // becomes unhealthy after this many user requests; 0 means never
 	Slow      time.Duration     // delay before every response
+	NoHTTP2   bool              // declines HTTP/2, if its proxy passes TLS through
+	AltSvc    string            // an Alt-Svc header that it sends
 	Labels    map[string]string // image labels
 }
 
@@ -68,7 +70,8 @@ func (e *Engine) bind(c *instance) error {
 	}
 	a := &app{engine: e, c: c, name: c.name, version: tag, release: e.lab.releaseOf(repo, tag), streams: map[net.Conn]bool{}}
 	a.ctx, a.cancel = context.WithCancel(context.Background())
-	a.server, a.port = &http.Server{Handler: a}, ln
+	ln = e.lab.secured(ln, a.release)
+	a.server, a.port = &http.Server{Handler: a, ErrorLog: nobody}, ln
 	c.app = a
 	e.lab.apps.Add(1)
 	safe.Go("lab app "+c.name, func() {
@@ -103,6 +106,9 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("X-Served-By", a.name)
 	w.Header().Set("X-Version", a.version)
+	if a.release.AltSvc != "" {
+		w.Header().Set("Alt-Svc", a.release.AltSvc)
+	}
 	if r.URL.Path == "/healthz" {
 		a.engine.mu.Lock()
 		well := a.c.health == "" || a.c.health == healthy

@@ -206,7 +206,7 @@ func Demo() []EngineOptions {
 // swapped immediately. The tags below exercise every action.
 var demoServices = []ServiceOptions{
 	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8, Wavy: true, Verify: 5 * time.Second},
-	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5, Wavy: true},
+	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5, Wavy: true, Passthrough: true},
 }
 
 // demoReleases are tags that a presenter can deploy.
@@ -216,7 +216,7 @@ var demoReleases = map[string]Release{
 	tokyo + "team/web:1.9.4":     {Ill: true},
 	tokyo + "team/web:1.9.5":     {SickAfter: 40},
 	tokyo + "team/web:1.9.6":     {Errors: 40},
-	tokyo + "team/api:1.4.1":     {},
+	tokyo + "team/api:1.4.1":     {NoHTTP2: true},
 }
 
 // colour makes a container one colour of a service.

@@ -47,6 +47,7 @@ type Lab struct {
 	services []*labService
 	ports    ports.Set      // of the services
 	apps     sync.WaitGroup // running apps
+	fronts   fronts
 	bmcs     *bmc.BMCs
 	cluster  *swift.Cluster // nil if there is none
 

@@ -35,6 +35,8 @@ type ServiceOptions struct {
 	Verify  time.Duration             // default 10 s
 	Drain   time.Duration             // default 10 s
 	Hold    time.Duration             // default 30 min
+
+	Passthrough bool // its containers terminate TLS themselves; see AddEndpoints
 }
 
 // labService is one service of a running lab.
@@ -167,6 +169,7 @@ func (s *labService) steady() {
 }
 
 func (l *Lab) stopServices() {
+	l.fronts.Close()
 	for _, s := range l.services {
 		if s.stop != nil {
 			s.stop()

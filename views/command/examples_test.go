@@ -195,6 +195,9 @@ func TestDocsRun(t *testing.T) {
 		if filepath.Base(path) == "builds.md" {
 			b.change = func(f *fleet.Fleet) { b.builder, _ = l.AddBuilds(f) }
 		}
+		if filepath.Base(path) == "endpoints.md" {
+			b.change = func(f *fleet.Fleet) { _ = l.AddEndpoints(f) }
+		}
 		for _, args := range examples(t, path, text) {
 			line := strings.Join(args, " ")
 			c, _, err := lookUp(newRoot(), args)

@@ -25,6 +25,7 @@ func (a *app) entries() []system {
 		a.swiftSystem(),
 		a.registriesSystem(),
 		a.servicesSystem(),
+		a.endpointsSystem(),
 		a.plain(plugins.System(a.fleet)),
 	}
 }

@@ -1,0 +1,247 @@
+package swap
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/service"
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/traffic"
+)
+
+const (
+	surveyLimit = time.Second     // for each leg at planning time, when someone is waiting
+	legsLimit   = 3 * time.Minute // for a whole comparison; what is left then is not measured
+)
+
+// endpointsOf returns the endpoints of a service.
+func endpointsOf(env *actions.Env, name string) []endpoint.Target {
+	return slices.DeleteFunc(endpoint.Of(env.Fleet), func(t endpoint.Target) bool { return t.Service != name })
+}
+
+// each calls f concurrently with 0 to n-1, and waits.
+func each(n int, f func(i int)) {
+	var wg sync.WaitGroup
+	for i := range n {
+		wg.Add(1)
+		safe.Go("compare legs", func() { defer wg.Done(); f(i) })
+	}
+	wg.Wait()
+}
+
+// Survey records the legs that users have now, which adds their comparison to the plan. They
+// are probed again just before the switch; this record serves a run that is resumed after
+// the switch. A rollback never calls it, so no probe can delay or block one.
+func (p *Params) Survey(ctx context.Context, env *actions.Env, tell *service.Tell) {
+	ctx, cancel := context.WithTimeout(ctx, 5*surveyLimit)
+	defer cancel()
+	targets := endpointsOf(env, p.Service)
+	reports := make([]*endpoint.Report, len(targets))
+	each(len(targets), func(i int) {
+		targets[i].Limit = surveyLimit
+		reports[i], _ = endpoint.Probe(ctx, targets[i]) // the step reports the error, if it persists
+	})
+	p.Legs = map[string]*endpoint.Report{}
+	for i, t := range targets {
+		p.Legs[t.Name] = reports[i]
+		if t.WarnOnly {
+			tell.Add("legs", actions.Note, t.Name, "a lost leg does not stop this swap, because warn_only is set")
+		}
+	}
+}
+
+// legs compares what users get before and after the switch.
+type legs struct {
+	*moving
+	targets []endpoint.Target
+	was     []*endpoint.Report // by target; nil if unknown
+}
+
+// legSteps returns the steps to run before the first switch and after the last one. There
+// are none for a rollback, or for a service without endpoints.
+func (m *moving) legSteps() (before, after []actions.Step) {
+	if m.p.Back || len(m.p.Legs) == 0 {
+		return nil, nil
+	}
+	l := &legs{moving: m, targets: endpointsOf(m.env, m.s.Name)}
+	for _, t := range l.targets {
+		l.was = append(l.was, m.p.Legs[t.Name])
+	}
+	gate := l.step(fmt.Sprintf("check that %s has all legs of %s", m.p.To, m.p.From), l.before)
+	watch := l.step("check what users get on each leg", l.after)
+	watch.Together = together
+	return []actions.Step{gate}, []actions.Step{watch}
+}
+
+// step returns a read-only step that calls check for each endpoint.
+func (l *legs) step(name string, check func(context.Context, actions.Progress, int) error) actions.Step {
+	return service.Check(actions.Step{Target: l.s.Target(), Name: name, Timeout: legsLimit + time.Minute}, func(ctx context.Context, pr actions.Progress) error {
+		limited, cancel := context.WithTimeout(ctx, legsLimit)
+		defer cancel()
+		errs := make([]error, len(l.targets))
+		each(len(l.targets), func(i int) {
+			if errs[i] = check(limited, pr, i); errs[i] != nil && l.targets[i].WarnOnly {
+				pr.Log("warning: %v", errs[i])
+				errs[i] = nil
+			}
+		})
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return cmp.Or(errs...)
+	})
+}
+
+// before measures what users have, and compares the colours while none of them is affected.
+func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
+	t := l.targets[i]
+	answering := service.Without{World: l.World, Silent: l.p.Silent}.Proxies(l.s.Name)
+	if slices.ContainsFunc(service.Views(ctx, answering), func(v *traffic.View) bool { return v != nil && v.Live == l.p.To }) {
+		pr.Log("%s: users have already moved, so the legs from planning time are used", t.Name)
+		return nil
+	}
+	was, err := endpoint.Probe(ctx, t)
+	if err != nil {
+		pr.Log("%s: not measured: %s", t.Name, fleet.Reason(err))
+		return nil
+	}
+	l.was[i] = was
+	pr.Log("%s on %s: %s", t.Name, l.p.From, endpoint.Tally{}.Add(was))
+	refuses := func(d endpoint.Difference) bool { return d.Level == endpoint.Critical }
+	if !t.Passthrough {
+		err = confirm(ctx, pr, fmt.Sprintf("%s, preview of %s", t.Name, l.p.To), refuses, l.preview(t, was))
+	} else {
+		engines := l.s.EnginesOf(l.p.To)
+		errs := make([]error, len(engines))
+		each(len(errs), func(i int) {
+			errs[i] = confirm(ctx, pr, fmt.Sprintf("%s, %s on %s", t.Name, l.p.To, engines[i]), refuses, l.colours(t, engines[i]))
+		})
+		err = cmp.Or(errs...) // all engines run the same release
+	}
+	if err != nil {
+		return fmt.Errorf("%w. Users stay on %s. If this is intended, set warn_only on the endpoint", err, l.p.From)
+	}
+	return nil
+}
+
+// after compares what users get now with what they had.
+func (l *legs) after(ctx context.Context, pr actions.Progress, i int) error {
+	t, was := l.targets[i], l.was[i]
+	if was == nil {
+		pr.Log("%s: not compared: its legs were not measured before the switch", t.Name)
+		return nil
+	}
+	t = again(t, was)
+	return confirm(ctx, pr, fmt.Sprintf("%s on %s", t.Name, l.p.To), func(d endpoint.Difference) bool { return d.Lost }, against(t, was))
+}
+
+// again returns a target for the addresses of was. It skips the legs that were silent then:
+// they cannot be lost, and would take the whole time limit.
+func again(t endpoint.Target, was *endpoint.Report) endpoint.Target {
+	t = t.Pinned(was)
+	t.Skip = func(at netip.AddrPort, p endpoint.Protocol) bool {
+		for a, leg := range was.Legs() {
+			if a.At == at && leg.Protocol == p {
+				return leg.Failure == endpoint.Silent || leg.State == endpoint.Unmeasured
+			}
+		}
+		return false
+	}
+	return t
+}
+
+// against returns a round that compares t with an earlier report.
+func against(t endpoint.Target, was *endpoint.Report) round {
+	return func(ctx context.Context, limit time.Duration) (outcome, error) {
+		if !slices.ContainsFunc(was.Addresses, func(a *endpoint.Address) bool { return a.Main().Answered() }) {
+			return outcome{}, errors.New("no leg answered from here before the switch")
+		}
+		t.Limit = limit
+		is, err := endpoint.Probe(ctx, t)
+		if err != nil {
+			return outcome{}, err
+		}
+		return outcome{endpoint.Compare(was, is, t.NoReplay), is}, nil
+	}
+}
+
+// preview returns a round that asks the proxy for the new colour by its preview header.
+func (l *legs) preview(t endpoint.Target, was *endpoint.Report) round {
+	t = again(t, was)
+	t.Header = http.Header{}
+	names := []string{string(l.p.To)}
+	for _, x := range l.s.Traffic {
+		if x.Preview != "" {
+			t.Header.Set(x.Preview, string(l.p.To))
+		}
+		names = append(names, x.Names(l.p.To)...)
+	}
+	return func(ctx context.Context, limit time.Duration) (outcome, error) {
+		o, err := against(t, was)(ctx, limit)
+		if err != nil {
+			return o, err
+		}
+		for _, leg := range o.is.Legs() {
+			if slices.Contains(names, leg.Colour) {
+				return o, nil
+			}
+		}
+		return o, errors.New("previews do not reach it, so its legs are compared after the switch")
+	}
+}
+
+// colours returns a round that probes both colours at their own ports on one engine. If the
+// old colour does not run there, its first engine stands in.
+func (l *legs) colours(t endpoint.Target, engine string) round {
+	return func(ctx context.Context, limit time.Duration) (outcome, error) {
+		t.Limit = limit
+		var sides [2]*endpoint.Report
+		var errs [2]error
+		each(2, func(i int) { sides[i], errs[i] = l.colour(ctx, t, engine, [2]fleet.Colour{l.p.From, l.p.To}[i]) })
+		if err := cmp.Or(errs[:]...); err != nil {
+			return outcome{}, err
+		}
+		if main := sides[0].Addresses[0].Main(); !main.Answered() {
+			return outcome{}, fmt.Errorf("%s does not answer at its own port: %s", l.p.From, main.Why)
+		}
+		return outcome{endpoint.Compare(sides[0], sides[1], t.NoReplay), sides[1]}, nil
+	}
+}
+
+func (l *legs) colour(ctx context.Context, t endpoint.Target, engine string, c fleet.Colour) (*endpoint.Report, error) {
+	if own := l.s.EnginesOf(c); len(own) > 0 && !slices.Contains(own, engine) {
+		engine = own[0]
+	}
+	e, ok := l.Engine(engine)
+	at, err := netip.ParseAddrPort(l.s.Ports.On(engine).Address(c))
+	if !ok || err != nil || slices.Contains(l.p.Deaf, engine) {
+		return nil, errors.New("the engine is unavailable")
+	}
+	door, err := e.Door(at)
+	if err != nil {
+		return nil, err
+	}
+	defer door.Close()
+	t.Addresses, t.Dial = []string{at.String()}, door.Dial
+	// Connecting first opens the tunnel, if there is one. Without one, UDP works too.
+	opening, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	if conn, err := door.Dial(opening); err == nil {
+		if peer, ok := conn.RemoteAddr().(*net.TCPAddr); ok && peer.Port == int(at.Port()) {
+			t.Addresses, t.Dial = []string{peer.String()}, nil
+		}
+		conn.Close()
+	}
+	return endpoint.Probe(ctx, t)
+}

@@ -1,0 +1,222 @@
+package endpoint
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Level is how serious a finding or a difference is.
+type Level int
+
+// The levels. Their values are the exit codes of monitoring plugins.
+const (
+	Note Level = iota // nothing is broken
+	Warning
+	Critical
+)
+
+func (l Level) String() string { return [...]string{"note", "warning", "critical"}[l] }
+
+// MarshalText implements encoding.TextMarshaler.
+func (l Level) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (l *Level) UnmarshalText(text []byte) error {
+	*l = map[string]Level{"warning": Warning, "critical": Critical}[string(text)]
+	return nil
+}
+
+// Finding is one thing that is wrong with an endpoint, or missing from it.
+type Finding struct {
+	Kind     string           `json:"kind"` // stable, such as "h3-fails"
+	Level    Level            `json:"level"`
+	Text     string           `json:"text"`
+	Users    string           `json:"users,omitempty"` // what users notice
+	Promised string           `json:"promised,omitempty"`
+	Answered string           `json:"answered,omitempty"`
+	Fix      string           `json:"fix,omitempty"`
+	Recipes  []Recipe         `json:"recipes,omitempty"`
+	At       []netip.AddrPort `json:"addresses,omitempty"` // empty if it is about the whole endpoint
+}
+
+// rule checks one address. It returns the zero Finding if it has nothing to say. The text may
+// contain "{on}", which stands for the addresses that share the finding.
+type rule func(*Report, *Address) Finding
+
+var rules = []rule{dead, badCertificate, expiring, serverError, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, unmeasured}
+
+// judge sets the state of each leg, and the findings.
+func (r *Report) judge() {
+	for a, l := range r.Legs() {
+		l.State = r.stateOf(a, l)
+	}
+	for _, a := range r.Addresses {
+		for i := range a.Others {
+			l := &a.Others[i]
+			if l.State = cmp.Or(l.State, Fails); l.Answered() {
+				l.State = Works
+			}
+		}
+	}
+	for _, check := range rules {
+		var found []Finding
+		for _, a := range r.Addresses {
+			f := check(r, a)
+			if f.Kind == "" {
+				continue
+			}
+			i := slices.IndexFunc(found, func(g Finding) bool { return g.Kind == f.Kind && g.Text == f.Text })
+			if i < 0 {
+				i, found = len(found), append(found, f)
+			}
+			found[i].At = append(found[i].At, a.At)
+		}
+		for _, f := range found {
+			f.Text = strings.ReplaceAll(f.Text, "{on}", r.on(f.At))
+			r.Findings = append(r.Findings, f)
+		}
+	}
+	r.Findings = append(r.Findings, r.aboutDNS()...)
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return int(b.Level - a.Level) })
+}
+
+func (r *Report) stateOf(a *Address, l *Leg) State {
+	switch {
+	case l.State == Unmeasured:
+		return Unmeasured
+	case l.Status >= 500, l.Protocol == HTTP3 && a.otherSite:
+		return Fails
+	case l.Answered():
+		return Works
+	case l.Protocol == HTTP3 && r.promisesHTTP3(a) == "" && (a.serves() || !r.anywhere(h3)):
+		return NotOffered
+	case l.Failure == NoALPN && l.Protocol == HTTP1 && a.serves(), l.Failure == NoALPN && l.Protocol == HTTP2 && r.promisesHTTP2() == "":
+		return NotOffered
+	}
+	return Fails
+}
+
+// anywhere reports whether the leg with index i answers at any address.
+func (r *Report) anywhere(i int) bool {
+	return slices.ContainsFunc(r.Addresses, func(a *Address) bool { return a.Legs[i].Answered() })
+}
+
+// inDNS reports whether the HTTPS record offers a protocol on the endpoint's own port.
+func (r *Report) inDNS(p Protocol) bool { return r.Record.offers(p) && r.Record.Port == r.Port }
+
+// announces reports whether the address's Alt-Svc header names its own port.
+func (r *Report) announces(a *Address) bool {
+	return slices.Contains(a.AltSvc, r.Port) || slices.Contains(a.AltSvc, a.At.Port())
+}
+
+// promisesHTTP3 says who promises HTTP/3 at an address, or returns "".
+func (r *Report) promisesHTTP3(a *Address) string {
+	who := ""
+	switch dns, header := r.inDNS(HTTP3), r.announces(a); {
+	case dns && header:
+		who = "DNS and the Alt-Svc header both announce"
+	case dns:
+		who = "the HTTPS record in DNS announces"
+	case header:
+		who = "the Alt-Svc header announces"
+	default:
+		return ""
+	}
+	return fmt.Sprintf("%s HTTP/3 on port %d", who, r.Port)
+}
+
+// promisesHTTP2 says why users may expect HTTP/2, or returns "".
+func (r *Report) promisesHTTP2() string {
+	switch {
+	case r.inDNS(HTTP2):
+		return "the HTTPS record in DNS announces HTTP/2"
+	case r.anywhere(h2):
+		return "other addresses offer HTTP/2"
+	}
+	return ""
+}
+
+// on names some of the endpoint's addresses: " on IPv6", " on 203.0.113.10", or "" for all.
+func (r *Report) on(list []netip.AddrPort) string {
+	var names []string
+	in, out := map[string]bool{}, map[string]bool{}
+	for _, a := range r.Addresses {
+		if slices.Contains(list, a.At) {
+			in[a.Family()], names = true, append(names, a.At.Addr().String())
+		} else {
+			out[a.Family()] = true
+		}
+	}
+	if len(out) == 0 {
+		return ""
+	}
+	for family := range in {
+		if len(in) == 1 && !out[family] {
+			return " on " + family
+		}
+	}
+	return " on " + Few(names, 2)
+}
+
+// Few joins up to most names, and counts the rest.
+func Few(names []string, most int) string {
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+}
+
+// aboutDNS returns the findings that concern the name rather than one address.
+func (r *Report) aboutDNS() (out []Finding) {
+	if len(r.Addresses) == 0 {
+		return []Finding{{Kind: "no-address", Level: Critical, Text: "the name has no address in DNS", Users: "nobody can reach " + r.Host, Fix: "check the name, or publish its A and AAAA records"}}
+	}
+	if r.pinned || slices.ContainsFunc(r.Findings, func(f Finding) bool { return strings.HasPrefix(f.Kind, "dns-") || strings.HasPrefix(f.Kind, "many-") }) {
+		return r.unannounced() // the list of addresses is incomplete
+	}
+	var own []string
+	native6, translated := false, false
+	for _, a := range r.Addresses {
+		if translated = translated || a.Translated == "NAT64"; a.Translated != "NAT64" {
+			own, native6 = append(own, a.At.Addr().String()), native6 || a.At.Addr().Is6()
+		}
+	}
+	if !native6 {
+		f := Finding{Kind: "ipv6-missing", Text: "IPv6 is not offered", Fix: "listen on IPv6, then publish an AAAA record", Recipes: r.recipes(forIPv6)}
+		if translated {
+			f.Text = "IPv6 is not offered: it answers only through this network's NAT64"
+		}
+		out = append(out, f)
+	}
+	if r.Record.here() {
+		var stale []string
+		for _, ip := range r.Record.Hints {
+			if !slices.Contains(own, ip.String()) {
+				stale = append(stale, ip.String())
+			}
+		}
+		if stale != nil {
+			out = append(out, Finding{Kind: "stale-hint", Level: Warning, Text: "the HTTPS record hints at an address that is not in DNS", Users: "some clients try that address first, and may wait for a time-out",
+				Promised: "the HTTPS record hints at " + Few(stale, 3), Answered: "the A and AAAA records list " + Few(own, 4), Fix: "publish those addresses as ipv4hint and ipv6hint, or remove the hints"})
+		}
+	}
+	return append(out, r.unannounced()...)
+}
+
+// unannounced reports HTTP/3 that works, but that clients are not told about.
+func (r *Report) unannounced() []Finding {
+	header := slices.ContainsFunc(r.Addresses, func(a *Address) bool { return len(a.AltSvc) > 0 })
+	switch {
+	case !r.anywhere(h3) || r.Record.offers(HTTP3) || !slices.ContainsFunc(r.Addresses, (*Address).serves):
+	case r.Record.here():
+		f := Finding{Kind: "h3-unannounced", Level: Warning, Text: "HTTP/3 works, but the HTTPS record leaves it out", Users: "first visits do not use HTTP/3",
+			Promised: "the HTTPS record has " + r.Record.String(), Fix: "publish alpn=" + strings.Join(append([]string{"h3"}, r.Record.ALPN...), ",")}
+		return []Finding{f}
+	case !header:
+		return []Finding{{Kind: "h3-unannounced", Text: "HTTP/3 works, but no Alt-Svc header announces it", Fix: fmt.Sprintf(`send the header Alt-Svc: h3=":%d"; ma=86400`, r.Port)}}
+	}
+	return nil
+}

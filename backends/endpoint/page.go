@@ -1,0 +1,106 @@
+package endpoint
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
+
+// How much of a response body is read, and for how long: it may be a stream.
+const (
+	mostBody = 32 << 10
+	bodyWait = 300 * time.Millisecond
+)
+
+// get sends the request and records the response. It does not follow redirects.
+func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, began time.Time, l *Leg) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, p.url.String(), nil)
+	if err != nil {
+		return err
+	}
+	req.Header.Set("User-Agent", "ringside")
+	req.Header.Set("Cache-Control", "no-cache")
+	maps.Copy(req.Header, p.Header)
+	res, err := t.RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer res.Body.Close()
+	l.Status, l.FirstByte = res.StatusCode, since(began)
+	l.RoundTrips++
+	l.Colour, l.server = fleet.Clean(res.Header.Get(fleet.ColourHeader)), strings.ToLower(res.Header.Get("Server"))
+	l.altSvc = altPorts(strings.Join(res.Header.Values("Alt-Svc"), ","), p.url.Hostname())
+	defer time.AfterFunc(max(bodyWait, p.Limit/10), cancel).Stop()
+	body := bound.Start(res.Body, mostBody)
+	if l.page = pageOf(res.StatusCode, res.Header.Get("Location"), body); ctx.Err() != nil {
+		l.page.cut = true
+	}
+	return nil
+}
+
+// page identifies a response well enough to tell one site from another.
+type page struct {
+	sum  [sha256.Size]byte
+	says string // its title, redirect or first line
+	cut  bool   // the body did not arrive in time
+}
+
+var (
+	title = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?is)<title[^>]*>(.*?)</title>`) })
+	// numbers matches what changes between requests to one site: times, counters, versions.
+	numbers = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9][0-9.:]*`) })
+)
+
+func pageOf(status int, location string, body []byte) page {
+	if location != "" {
+		body = []byte(location)
+	} else if m := title().FindSubmatch(body); m != nil {
+		body = m[1]
+	}
+	text := strings.TrimSpace(fleet.CleanLines(string(body)))
+	line, _, _ := strings.Cut(text, "\n")
+	return page{sum: sha256.Sum256(fmt.Appendf(nil, "%d %s", status, numbers().ReplaceAllString(text, "#"))), says: fmt.Sprintf(`%d "%.40s"`, status, line)}
+}
+
+// same reports whether two complete responses are the same page.
+func (p page) same(q page) bool { return p.sum == q.sum && !p.cut && !q.cut }
+
+// altPorts returns the ports on which an Alt-Svc header announces HTTP/3 for host. Entries
+// for other hosts are ignored.
+func altPorts(header, host string) (ports []uint16) {
+	const most = 3
+	for entry := range strings.SplitSeq(header, ",") {
+		entry, _, _ = strings.Cut(entry, ";")
+		name, value, _ := strings.Cut(strings.TrimSpace(entry), "=")
+		value = strings.Trim(value, `"`)
+		i := strings.LastIndexByte(value, ':')
+		if name != alpn[HTTP3] || i < 0 || i > 0 && !strings.EqualFold(value[:i], host) {
+			continue
+		}
+		if n, err := strconv.ParseUint(value[i+1:], 10, 16); err == nil && n > 0 && len(ports) < most && !slices.Contains(ports, uint16(n)) {
+			ports = append(ports, uint16(n))
+		}
+	}
+	return ports
+}
+
+// place names the leg's port: "UDP port 443".
+func (l *Leg) place() string {
+	if l.Protocol == HTTP3 {
+		return fmt.Sprint("UDP port ", l.Port)
+	}
+	return fmt.Sprint("TCP port ", l.Port)
+}

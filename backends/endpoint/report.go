@@ -1,0 +1,317 @@
+// Package endpoint probes an https URL the way its users reach it. One name is many ways in:
+// each address with each of HTTP/1.1, HTTP/2 and HTTP/3 is a leg, and any leg can break
+// alone. The package compares what answers with what DNS and the Alt-Svc header promise, and
+// one set of legs with another.
+package endpoint
+
+import (
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Protocol is an HTTP version.
+type Protocol string
+
+// The protocols.
+const (
+	HTTP1 Protocol = "HTTP/1.1"
+	HTTP2 Protocol = "HTTP/2"
+	HTTP3 Protocol = "HTTP/3"
+)
+
+// Protocols lists the protocols in the order of Address.Legs.
+var Protocols = [...]Protocol{HTTP1, HTTP2, HTTP3}
+
+// Indexes into Address.Legs.
+const (
+	h1 = iota
+	h2
+	h3
+)
+
+// alpn maps protocols to their names in TLS and DNS.
+var alpn = map[Protocol]string{HTTP1: "http/1.1", HTTP2: "h2", HTTP3: "h3"}
+
+// State is the verdict on one leg.
+type State string
+
+// The states of a leg.
+const (
+	Works      State = "works"
+	Fails      State = "fails"       // it is promised, or users need it
+	NotOffered State = "not offered" // it does not answer, and nothing promises it
+	Unmeasured State = "not measurable"
+)
+
+// Failure says why a leg got no response.
+type Failure string
+
+// The failures.
+const (
+	Refused     Failure = "refused" // nothing listens
+	Silent      Failure = "no answer"
+	Unreachable Failure = "unreachable"
+	NoALPN      Failure = "not accepted" // the server declines the protocol
+	WrongName   Failure = "wrong name"
+	Expired     Failure = "expired"
+	Untrusted   Failure = "untrusted"
+	Broken      Failure = "error"
+)
+
+// Answer is "yes", "no", or empty if it was not measured.
+type Answer string
+
+// The measured answers.
+const (
+	Yes Answer = "yes"
+	No  Answer = "no"
+)
+
+func answer(yes bool) Answer {
+	if yes {
+		return Yes
+	}
+	return No
+}
+
+// Millis is a duration in milliseconds.
+type Millis float64
+
+func since(t time.Time) Millis { return Millis(time.Since(t).Microseconds()) / 1000 }
+
+func (m Millis) String() string {
+	if m < 1 {
+		return "<1 ms"
+	}
+	return fmt.Sprintf("%.0f ms", float64(m))
+}
+
+// Report is the result of probing an endpoint once. It is never modified afterwards.
+type Report struct {
+	Name      string     `json:"name"`
+	URL       string     `json:"url"`
+	Host      string     `json:"host"`
+	Port      uint16     `json:"port"`
+	At        time.Time  `json:"read"`
+	Took      Millis     `json:"took_ms"`
+	Record    *Record    `json:"https_record"` // nil if there is none, or it is unknown
+	Addresses []*Address `json:"addresses"`
+	Findings  []Finding  `json:"findings"` // worst first
+	Stalled   bool       `json:"stalled"`  // this machine was too busy to measure some legs
+
+	pinned bool   // the addresses are not from DNS
+	server string // the kind of proxy, if the configuration names it
+}
+
+// Address is one address of an endpoint and its legs.
+type Address struct {
+	At         netip.AddrPort `json:"address"`
+	Translated string         `json:"translated,omitempty"` // such as "NAT64"; empty if it is reached directly
+	Legs       [3]Leg         `json:"legs"`
+	Others     []Leg          `json:"other_ports,omitempty"` // legs on other ports, which Alt-Svc or DNS name
+	AltSvc     []uint16       `json:"alt_svc_ports"`         // where the header announces HTTP/3
+	ECH        Answer         `json:"ech,omitempty"`         // whether it accepts the key in DNS
+	ECHKeys    []byte         `json:"ech_keys,omitempty"`    // the keys that it offers instead
+
+	otherSite bool // HTTP/3 consistently returns a different page
+}
+
+// Leg is one protocol at one address.
+type Leg struct {
+	Protocol Protocol `json:"protocol"`
+	Port     uint16   `json:"port"`
+	State    State    `json:"state"`
+	Failure  Failure  `json:"failure,omitempty"`
+	Why      string   `json:"why,omitempty"`
+
+	Status      int          `json:"status,omitempty"` // 0 if there was no response
+	TLS         string       `json:"tls,omitempty"`    // "1.3"; versions sort as text
+	Cipher      string       `json:"cipher,omitempty"`
+	KeyExchange string       `json:"key_exchange,omitempty"`
+	PostQuantum bool         `json:"post_quantum"`
+	Certificate *Certificate `json:"certificate,omitempty"`
+	Resumes     Answer       `json:"resumes,omitempty"`
+	EarlyData   Answer       `json:"zero_rtt,omitempty"` // Go cannot send early data over TCP
+	Migrates    Answer       `json:"migrates,omitempty"`
+	RoundTrips  int          `json:"round_trips,omitempty"` // from the first packet to the first byte
+	Connect     Millis       `json:"connect_ms,omitempty"`  // like the next two, counted from the first packet
+	Handshake   Millis       `json:"handshake_ms,omitempty"`
+	FirstByte   Millis       `json:"first_byte_ms,omitempty"`
+	Colour      string       `json:"colour,omitempty"` // the value of fleet.ColourHeader
+
+	page   page
+	steady bool // a second request returned the same page
+	altSvc []uint16
+	server string
+}
+
+// Certificate describes a server's certificate.
+type Certificate struct {
+	Names     []string  `json:"names"`
+	Issuer    string    `json:"issuer"`
+	NotBefore time.Time `json:"not_before"`
+	NotAfter  time.Time `json:"not_after"`
+	HoursLeft int       `json:"hours_left"` // negative once it has expired
+	SHA256    string    `json:"sha256"`
+}
+
+func certificateOf(c *x509.Certificate) *Certificate {
+	sum := sha256.Sum256(c.Raw)
+	out := &Certificate{Issuer: fleet.Clean(c.Issuer.String()), NotBefore: c.NotBefore, NotAfter: c.NotAfter,
+		HoursLeft: int(time.Until(c.NotAfter).Round(time.Hour).Hours()), SHA256: hex.EncodeToString(sum[:])}
+	for _, name := range c.DNSNames {
+		out.Names = append(out.Names, fleet.Clean(name))
+	}
+	for _, ip := range c.IPAddresses {
+		out.Names = append(out.Names, ip.String())
+	}
+	return out
+}
+
+// Left says how long the certificate remains valid: "61 days", "12 hours" or "expired".
+func (c *Certificate) Left(now time.Time) string {
+	if now.After(c.NotAfter) {
+		return "expired"
+	}
+	return roughly(c.NotAfter.Sub(now))
+}
+
+func roughly(d time.Duration) string {
+	switch {
+	case d < time.Hour:
+		return fmt.Sprintf("%d min", d/time.Minute)
+	case d < 3*day:
+		return fleet.Count(int(d.Round(time.Hour)/time.Hour), "hour")
+	}
+	return fleet.Count(int(d/day), "day")
+}
+
+const day = 24 * time.Hour
+
+// urgency rates the time that is left. The limits shrink with the certificate's lifetime,
+// since one that is issued for 12 hours is healthy with 5 hours left.
+func (c *Certificate) urgency(now time.Time) Level {
+	switch left, life := c.NotAfter.Sub(now), c.NotAfter.Sub(c.NotBefore); {
+	case left < min(2*day, life/12):
+		return Critical
+	case left < min(14*day, life/6):
+		return Warning
+	}
+	return Note
+}
+
+// secured records the facts of a completed handshake.
+func (l *Leg) secured(st tls.ConnectionState) {
+	l.TLS, l.Cipher = strings.TrimPrefix(tls.VersionName(st.Version), "TLS "), tls.CipherSuiteName(st.CipherSuite)
+	if st.CurveID != 0 {
+		l.KeyExchange = strings.TrimPrefix(st.CurveID.String(), "Curve")
+	}
+	l.PostQuantum = strings.Contains(l.KeyExchange, "MLKEM")
+	if len(st.PeerCertificates) > 0 {
+		l.Certificate = certificateOf(st.PeerCertificates[0])
+	}
+	l.RoundTrips++
+	if st.Version < tls.VersionTLS13 || st.HelloRetryRequest {
+		l.RoundTrips++
+	}
+}
+
+// Answered reports whether the leg returned a response, whatever its status.
+func (l *Leg) Answered() bool { return l.Status != 0 }
+
+// failed reports whether the leg was measured and returned no response.
+func (l *Leg) failed() bool { return !l.Answered() && l.State != Unmeasured }
+
+func (l *Leg) badCertificate() bool {
+	return l.Failure == WrongName || l.Failure == Expired || l.Failure == Untrusted
+}
+
+// Family returns "IPv4" or "IPv6".
+func (a *Address) Family() string {
+	if a.At.Addr().Is4() {
+		return "IPv4"
+	}
+	return "IPv6"
+}
+
+// String returns the family and the IP address: "IPv6 2001:db8::10". A translated address
+// names the translation instead of its family.
+func (a *Address) String() string {
+	if a.Translated != "" {
+		return a.Translated + " " + a.At.Addr().String()
+	}
+	return a.Family() + " " + a.At.Addr().String()
+}
+
+// Main returns the leg that best describes the address's TLS: the first that has a
+// certificate.
+func (a *Address) Main() *Leg {
+	return &a.Legs[max(0, slices.IndexFunc(a.Legs[:], func(l Leg) bool { return l.Certificate != nil }))]
+}
+
+// serves reports whether the address answers over TCP.
+func (a *Address) serves() bool { return a.Legs[h1].Answered() || a.Legs[h2].Answered() }
+
+// Legs yields every leg on the endpoint's own port.
+func (r *Report) Legs() iter.Seq2[*Address, *Leg] {
+	return func(yield func(*Address, *Leg) bool) {
+		for _, a := range r.Addresses {
+			for i := range a.Legs {
+				if !yield(a, &a.Legs[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Tally counts legs by state.
+type Tally map[State]int
+
+// Add counts the legs of r and returns t.
+func (t Tally) Add(r *Report) Tally {
+	for _, l := range r.Legs() {
+		t[l.State]++
+	}
+	return t
+}
+
+// String returns "5 of 6 legs work". Legs that are not offered are left out.
+func (t Tally) String() string {
+	all := t[Works] + t[Fails]
+	text := fmt.Sprintf("%d of %d legs work", t[Works], all)
+	switch {
+	case all == 0:
+		return "no leg was measured"
+	case all == 1:
+		text = fmt.Sprintf("%d of 1 leg works", t[Works])
+	}
+	if t[Unmeasured] > 0 {
+		text += fmt.Sprintf(", %d not measurable", t[Unmeasured])
+	}
+	return text
+}
+
+// Level returns the level of the worst finding.
+func (r *Report) Level() Level {
+	if len(r.Findings) == 0 {
+		return Note
+	}
+	return r.Findings[0].Level
+}
+
+// Blind reports whether nothing could be measured from here, and nothing is known to be wrong.
+func (r *Report) Blind() bool {
+	t := Tally{}.Add(r)
+	return t[Works]+t[Fails] == 0 && r.Level() == Note
+}

@@ -1,0 +1,78 @@
+package endpoint
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+)
+
+const (
+	atOnce    = 16               // endpoints that are probed concurrently
+	readLimit = time.Minute      // for one probe, including the wait for its turn
+	soon      = 30 * time.Second // the interval while an endpoint is broken or unknown
+	head      = 300 * time.Millisecond
+)
+
+// Source watches one endpoint. Its facts are a *Report.
+type Source struct {
+	target Target
+	turns  chan struct{} // shared by all sources of one call to Sources
+	again  chan struct{}
+}
+
+// Sources returns a source for each target.
+func Sources(targets []Target) (out []*Source) {
+	turns := make(chan struct{}, atOnce)
+	for _, t := range targets {
+		out = append(out, &Source{t, turns, make(chan struct{}, 1)})
+	}
+	return out
+}
+
+// Name implements watch.Source, as do Read and Watch.
+func (s *Source) Name() string { return s.target.Source() }
+
+func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) { report(s.read(ctx)) }
+
+func (s *Source) read(ctx context.Context) fleet.Reading {
+	ctx, cancel := fleet.Within(ctx, readLimit)
+	defer cancel()
+	select {
+	case s.turns <- struct{}{}:
+		defer func() { <-s.turns }()
+	case <-ctx.Done(): // Probe reports it
+	}
+	out := fleet.Reading{Source: s.Name(), At: time.Now()}
+	r, err := Probe(ctx, s.target)
+	if out.Took, out.Err = time.Since(out.At), err; err == nil {
+		out.Facts = r
+	}
+	return out
+}
+
+func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
+	// Handshakes are expensive, so the console's first frame gets a head start.
+	for wait := head; retry.Rest(ctx, wait, s.again); {
+		reading := s.read(ctx)
+		if ctx.Err() != nil {
+			return
+		}
+		report(reading)
+		wait = s.target.Interval()
+		if r, _ := reading.Facts.(*Report); r == nil || r.Stalled || r.Level() == Critical {
+			wait = min(wait, soon)
+		}
+		wait -= rand.N(wait / 10) // spread the endpoints over time
+	}
+}
+
+// Refresh implements watch.Refresher.
+func (s *Source) Refresh() {
+	select {
+	case s.again <- struct{}{}:
+	default:
+	}
+}

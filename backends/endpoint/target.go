@@ -1,0 +1,172 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+)
+
+// Target is an endpoint and the way to probe it.
+type Target struct {
+	fleet.Endpoint
+	Server string // "haproxy", "nginx" or "caddy", if known
+
+	// Via is a host name and port to resolve instead of the URL's: a proxy that is addressed
+	// by its own name.
+	Via    string
+	Header http.Header   // extra request headers
+	Limit  time.Duration // time limit for each leg; default usualLimit
+	// Dial, if set, replaces TCP connections. HTTP/3 cannot be measured through it.
+	Dial func(context.Context) (net.Conn, error)
+	// Skip, if set, selects legs to leave unmeasured.
+	Skip func(netip.AddrPort, Protocol) bool
+}
+
+// usualLimit keeps a whole probe under 4 s when packets are dropped.
+const usualLimit = 3 * time.Second
+
+// Of returns a fleet's endpoints: those in its configuration, then the https URL of each
+// proxy of a service that has none of its own.
+func Of(f *fleet.Fleet) (out []Target) {
+	if f == nil {
+		return nil
+	}
+	named := map[string]bool{}
+	for _, e := range fleet.Endpoints.Of(f) {
+		t := Target{Endpoint: e}
+		if home, err := os.UserHomeDir(); err == nil && strings.HasPrefix(e.CA, "~/") {
+			t.CA = filepath.Join(home, e.CA[2:])
+		} else if e.CA != "" && !filepath.IsAbs(e.CA) {
+			t.CA = filepath.Join(filepath.Dir(f.File), e.CA)
+		}
+		if s, ok := f.Service(e.Service); ok && len(s.Traffic) > 0 && !e.Passthrough {
+			t.Server = kindOf(s.Traffic[0])
+		}
+		out, named[e.Name] = append(out, t), true
+	}
+	for _, s := range f.Services {
+		if slices.ContainsFunc(out, func(t Target) bool { return t.Service == s.Name }) {
+			continue
+		}
+		for _, x := range s.Traffic {
+			u, port, err := fleet.ParseHTTPS(strings.TrimSuffix(x.URL, "/") + s.Gate.Path)
+			if err != nil {
+				continue
+			}
+			t := Target{Endpoint: fleet.Endpoint{Name: s.Name, Environment: s.Environment, Service: s.Name, CA: x.CA}, Server: kindOf(x)}
+			if len(s.Traffic) > 1 || named[t.Name] {
+				t.Name += "/" + x.Name
+			}
+			if x.Host != "" && x.Host != u.Host && x.Host != u.Hostname() {
+				t.Via = net.JoinHostPort(u.Hostname(), fmt.Sprint(port))
+			}
+			u.Host = cmp.Or(x.Host, u.Host)
+			if t.Via == "" && u.Port() == "" && port != 443 {
+				t.Via = net.JoinHostPort(u.Hostname(), fmt.Sprint(port))
+			}
+			t.URL = u.String()
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+func kindOf(x fleet.Traffic) string {
+	switch {
+	case x.HAProxy != nil:
+		return "haproxy"
+	case x.Nginx != nil:
+		return "nginx"
+	case x.Caddy != nil:
+		return "caddy"
+	}
+	return ""
+}
+
+// Parse returns the target that a user typed: the name of one of known, a URL or a host
+// name. A suffix such as @203.0.113.10:8443 selects one address.
+func Parse(text string, known []Target) (Target, error) {
+	what, address := text, ""
+	if i := strings.LastIndexByte(text, '@'); i > 0 {
+		if _, err := fleet.ParseAddress(text[i+1:], 443); err == nil {
+			what, address = text[:i], text[i+1:]
+		}
+	}
+	var t Target
+	if i := slices.IndexFunc(known, func(t Target) bool { return t.Name == what }); i >= 0 {
+		t = known[i]
+	} else {
+		if t.URL = what; !strings.Contains(what, "://") {
+			t.URL = "https://" + what
+		}
+		u, _, err := fleet.ParseHTTPS(t.URL)
+		if err != nil {
+			return t, err
+		}
+		t.Name = fleet.Clean(u.Host + strings.TrimSuffix(u.Path, "/"))
+	}
+	if address != "" {
+		t.Name, t.Addresses = t.Name+"@"+address, []string{address}
+	}
+	return t, nil
+}
+
+// Pinned returns a target that probes exactly the addresses of r, whatever DNS says by then.
+func (t Target) Pinned(r *Report) Target {
+	t.Addresses = nil
+	for _, a := range r.Addresses {
+		t.Addresses = append(t.Addresses, a.At.String())
+	}
+	return t
+}
+
+// Source returns the name of the endpoint's source.
+func (t Target) Source() string { return fleet.KindEndpoint + "/" + t.Name }
+
+// Subject returns the endpoint as the subject of problems and holds.
+func (t Target) Subject() fleet.Target {
+	return fleet.Target{Kind: fleet.KindEndpoint, Name: t.Name, Site: t.Site, Environment: t.Environment}
+}
+
+// Interval returns how often the endpoint is probed.
+func (t Target) Interval() time.Duration { return max(time.Second, cmp.Or(t.Every, 5*time.Minute)) }
+
+// prober is a target that has been parsed and is ready to use.
+type prober struct {
+	Target
+	url   *url.URL
+	port  uint16
+	roots *x509.CertPool
+}
+
+func (t Target) prober() (p *prober, err error) {
+	p = &prober{Target: t}
+	p.Limit = cmp.Or(t.Limit, usualLimit)
+	if p.url, p.port, err = fleet.ParseHTTPS(t.URL); err != nil {
+		return nil, err
+	}
+	if t.CA == "" {
+		_, _ = x509.SystemCertPool() // load it now, so that the first handshake's time is right
+		return p, nil
+	}
+	pem, err := fleet.ReadOwn(t.CA)
+	if err != nil {
+		return nil, err
+	}
+	if p.roots = x509.NewCertPool(); !p.roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("%s contains no certificate in PEM format", t.CA)
+	}
+	return p, nil
+}

@@ -1,0 +1,133 @@
+package endpoint
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+	"syscall"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
+
+// config returns the TLS settings for one leg. Old versions are allowed so that they can be
+// reported; a probe sends nothing secret.
+func (p *prober) config(protocol Protocol) *tls.Config {
+	return &tls.Config{ServerName: p.url.Hostname(), RootCAs: p.roots, NextProtos: []string{alpn[protocol]},
+		MinVersion: tls.VersionTLS10, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
+}
+
+// overTCP measures a leg with two connections. The second shows whether sessions resume.
+func (p *prober) overTCP(ctx context.Context, at netip.AddrPort, l *Leg) {
+	conf := p.config(l.Protocol)
+	if _, err := p.askTCP(ctx, at, conf, l); err != nil {
+		l.fail(err)
+		return
+	}
+	again := Leg{Protocol: l.Protocol}
+	if resumed, err := p.askTCP(ctx, at, conf, &again); err == nil {
+		l.Resumes, l.steady = answer(resumed), again.page.same(l.page)
+	}
+}
+
+func (p *prober) connect(ctx context.Context, at netip.AddrPort) (net.Conn, error) {
+	if p.Dial != nil {
+		return p.Dial(ctx)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", at.String())
+}
+
+var errNoALPN = errors.New("no application protocol")
+
+// askTCP sends one request on a new connection.
+func (p *prober) askTCP(ctx context.Context, at netip.AddrPort, conf *tls.Config, l *Leg) (resumed bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, p.Limit)
+	defer cancel()
+	began := time.Now()
+	raw, err := p.connect(ctx, at)
+	if err != nil {
+		return false, err
+	}
+	defer raw.Close()
+	l.Connect, l.RoundTrips = since(began), 1
+	c := tls.Client(raw, conf)
+	if err := c.HandshakeContext(ctx); err != nil {
+		return false, err
+	}
+	st := c.ConnectionState()
+	l.Handshake = since(began)
+	l.secured(st)
+	if l.Protocol == HTTP2 && st.NegotiatedProtocol != alpn[HTTP2] {
+		return false, errNoALPN
+	}
+	protocols := new(http.Protocols)
+	protocols.SetHTTP1(l.Protocol == HTTP1)
+	protocols.SetHTTP2(l.Protocol == HTTP2)
+	t := bound.NewTransport(&http.Transport{Protocols: protocols, DisableCompression: true,
+		DialTLSContext: func(context.Context, string, string) (net.Conn, error) { return c, nil }}, bound.Rule{Kind: bound.Free}.Always)
+	defer t.CloseIdleConnections()
+	return st.DidResume, p.get(ctx, t, http.MethodGet, began, l)
+}
+
+// hidden reports whether the server accepts the ECH keys in DNS, and returns the keys that it
+// offers instead.
+func (p *prober) hidden(ctx context.Context, at netip.AddrPort, keys []byte) (Answer, []byte) {
+	ctx, cancel := context.WithTimeout(ctx, p.Limit)
+	defer cancel()
+	raw, err := p.connect(ctx, at)
+	if err != nil {
+		return "", nil
+	}
+	defer raw.Close()
+	err = tls.Client(raw, &tls.Config{ServerName: p.url.Hostname(), RootCAs: p.roots, MinVersion: tls.VersionTLS13, EncryptedClientHelloConfigList: keys}).HandshakeContext(ctx)
+	var rejected *tls.ECHRejectionError
+	switch {
+	case err == nil:
+		return Yes, nil
+	case errors.As(err, &rejected):
+		return No, rejected.RetryConfigList
+	case errors.As(err, new(*tls.CertificateVerificationError)), strings.Contains(err.Error(), "remote error"):
+		return No, nil // it lacks the certificate for the key's public name, or TLS 1.3
+	}
+	return "", nil
+}
+
+// fail records why a leg got no response.
+func (l *Leg) fail(err error) {
+	var unverified *tls.CertificateVerificationError
+	var invalid x509.CertificateInvalidError
+	var slow net.Error
+	l.Why, l.RoundTrips = fleet.Clean(err.Error()), 0
+	switch {
+	case errors.As(err, &unverified):
+		l.Failure, l.Why = Untrusted, fleet.Clean(strings.TrimPrefix(unverified.Err.Error(), "x509: "))
+		l.Certificate = certificateOf(unverified.UnverifiedCertificates[0])
+		if errors.As(err, new(x509.HostnameError)) {
+			l.Failure = WrongName
+		} else if errors.As(err, &invalid) && invalid.Reason == x509.Expired && time.Now().After(l.Certificate.NotAfter) {
+			l.Failure = Expired
+		}
+	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOBUFS),
+		errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, syscall.EPERM):
+		l.unmeasured("this machine cannot send the request: " + l.Why)
+	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(l.Why, "actively refused"): // as Windows puts it
+		l.Failure, l.Why = Refused, l.place()+" is closed"
+	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EACCES):
+		l.Failure, l.Why = Unreachable, l.place()+" is unreachable"
+	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &slow) && slow.Timeout():
+		l.Failure, l.Why = Silent, "no answer on "+l.place()
+		if l.Handshake > 0 {
+			l.Why = "the handshake succeeds, but no response follows"
+		}
+	case strings.Contains(l.Why, errNoALPN.Error()):
+		l.Failure, l.Why = NoALPN, "the TLS handshake (ALPN) declines "+string(l.Protocol)
+	default:
+		l.Failure = Broken
+	}
+}

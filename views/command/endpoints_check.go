@@ -1,0 +1,200 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+	"ringside/views/endpoints"
+	"ringside/views/kit"
+)
+
+func (a *app) endpointsCheck() *cobra.Command {
+	var ca, nameserver string
+	var compare, details bool
+	c := &cobra.Command{Use: "check [NAME|URL...]", Short: "Probe every address and protocol, and say what to fix", ValidArgsFunction: a.completeEndpoints,
+		Long: `Probe each address of an endpoint with HTTP/1.1, HTTP/2 and HTTP/3, and compare what
+answers with what DNS and the Alt-Svc header promise. It needs no configuration. Without
+arguments, it checks all configured endpoints. Append @IP or @IP:PORT to probe one address.
+
+The exit code is 0 OK, 1 WARNING, 2 CRITICAL, or 3 UNKNOWN if nothing could be measured or
+the URL or configuration is invalid. A protocol that is not offered is no fault unless
+something promises it. --read-timeout sets the time limit of each leg (default 3s).`,
+		Example: "  ringside endpoints check www.example.com\n  ringside endpoints check --compare www.example.com@203.0.113.10 www.example.com@203.0.113.20"}
+	c.Flags().BoolVar(&compare, "compare", false, "show what users lose by moving from the first endpoint to the second")
+	c.Flags().BoolVar(&details, "details", false, "show all that was measured on each leg")
+	c.Flags().StringVar(&ca, "ca", "", "trust the CAs in this `file` instead of the system's")
+	c.Flags().StringVar(&nameserver, "nameserver", "", "ask the DNS server at this `address` instead of the system's")
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		targets, err := a.endpointTargets(args)
+		if compare && len(args) != 2 {
+			err = usage("--compare needs two endpoints")
+		}
+		if err == nil && nameserver != "" {
+			_, err = fleet.ParseAddress(nameserver, 53)
+		}
+		if err != nil {
+			return exit(pluginUnknown, "%w", err)
+		}
+		for i, t := range targets {
+			targets[i].CA, targets[i].Nameserver = cmp.Or(ca, t.CA), cmp.Or(nameserver, t.Nameserver)
+		}
+		all := a.probe(ctx, targets)
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if compare {
+			return a.printComparison(all[0], all[1])
+		}
+		return a.printVerdicts(all, details)
+	})
+	return c
+}
+
+// endpointVerdict is one endpoint's result for a monitoring system.
+type endpointVerdict struct {
+	Name   string `json:"name"`
+	URL    string `json:"url"`
+	Status string `json:"status"` // OK, WARNING, CRITICAL, UNKNOWN
+	Text   string `json:"text"`
+	*endpoint.Report
+
+	code int
+}
+
+func endpointVerdictOf(e endpoints.Endpoint) endpointVerdict {
+	v := endpointVerdict{Name: e.Name, URL: e.URL, Report: e.Report, code: pluginUnknown}
+	if e.Err != nil {
+		v.Text = fleet.Reason(e.Err)
+	} else if v.Text = (endpoint.Tally{}).Add(e.Report).String(); !e.Report.Blind() {
+		if v.code = int(e.Report.Level()); v.code != pluginOK {
+			v.Text = e.Report.Findings[0].Text + "; " + v.Text
+		}
+	}
+	v.Status = pluginWords[v.code]
+	return v
+}
+
+// perfdata returns a report's metrics in the format of monitoring plugins.
+func (v endpointVerdict) perfdata() string {
+	if v.Report == nil {
+		return ""
+	}
+	sum := endpoint.Tally{}.Add(v.Report)
+	text := fmt.Sprintf(" | legs=%d failed=%d", sum[endpoint.Works]+sum[endpoint.Fails], sum[endpoint.Fails])
+	var hours []int
+	for _, l := range v.Legs() {
+		if l.Certificate != nil {
+			hours = append(hours, l.Certificate.HoursLeft)
+		}
+	}
+	if hours != nil {
+		text += fmt.Sprint(" cert_hours=", slices.Min(hours))
+	}
+	return text
+}
+
+// pluginUrgency orders plugin codes: a critical endpoint must not hide behind an unknown one.
+var pluginUrgency = []int{pluginOK, pluginWarning, pluginUnknown, pluginCritical}
+
+func (a *app) printVerdicts(all []endpoints.Endpoint, details bool) error {
+	var list []endpointVerdict
+	for _, e := range all {
+		list = append(list, endpointVerdictOf(e))
+	}
+	// A monitoring system shows only the first line.
+	slices.SortStableFunc(list, func(x, y endpointVerdict) int {
+		return slices.Index(pluginUrgency, y.code) - slices.Index(pluginUrgency, x.code)
+	})
+	if a.flags.output != "table" {
+		return cmp.Or(emit(a, list, nil), said(list[0].code))
+	}
+	for i, v := range list {
+		perfdata := ""
+		if i > 0 {
+			a.printf("\n")
+		} else if !a.terminal(a.Out) {
+			perfdata = v.perfdata()
+		}
+		a.printf("ENDPOINT %s - %s%s\n", v.Status, unpiped(v.Name+": "+v.Text), perfdata)
+		if v.Report == nil {
+			continue
+		}
+		p := a.endpointSheet()
+		p.Grid(v.Report)
+		for _, f := range v.Findings {
+			if f.Level == endpoint.Note && len(list) > 1 && !details {
+				p.Headline(f.Level, f.Text)
+			} else {
+				p.Finding(f)
+			}
+		}
+		if details {
+			p.Details(v.Report)
+		}
+		a.printSheet(p)
+	}
+	return said(list[0].code)
+}
+
+// endpointComparison is the result of --compare.
+type endpointComparison struct {
+	Status      string                `json:"status"`
+	Text        string                `json:"text"`
+	Differences []endpoint.Difference `json:"differences"`
+	From        endpointVerdict       `json:"from"`
+	To          endpointVerdict       `json:"to"`
+}
+
+func (a *app) printComparison(from, to endpoints.Endpoint) error {
+	c, code := endpointComparison{From: endpointVerdictOf(from), To: endpointVerdictOf(to), Text: "no difference"}, pluginOK
+	for _, v := range []endpointVerdict{c.From, c.To} {
+		if v.code == pluginUnknown {
+			return exit(pluginUnknown, "cannot compare: %s: %s", v.Name, v.Text)
+		}
+	}
+	if c.Differences = endpoint.Compare(from.Report, to.Report, from.NoReplay || to.NoReplay); len(c.Differences) > 0 {
+		code, c.Text = int(c.Differences[0].Level), fleet.Count(len(c.Differences), "difference")
+	}
+	if c.Status = pluginWords[code]; a.flags.output != "table" {
+		return cmp.Or(emit(a, []endpointComparison{c}, nil), said(code))
+	}
+	a.printf("ENDPOINT %s - %s\n", c.Status, unpiped(fmt.Sprintf("from %s to %s: %s", from.Name, to.Name, c.Text)))
+	p := a.endpointSheet()
+	for _, d := range c.Differences {
+		p.Headline(d.Level, d.String())
+	}
+	for _, e := range []endpoints.Endpoint{from, to} {
+		p.Head(e.Name)
+		p.Grid(e.Report)
+	}
+	a.printSheet(p)
+	return said(code)
+}
+
+func (a *app) endpointSheet() *endpoints.Sheet {
+	theme, width := &kit.Theme{Glyph: a.glyphs()}, 1000 // a pipe gets whole lines
+	if a.colours() {
+		theme.Dim, theme.Strong, theme.Warn, theme.Unknown, theme.Bad, theme.Off = dim, bold, warn, warn, bad, dim
+	}
+	if a.terminal(a.Out) {
+		width = max(40, a.width())
+	}
+	return endpoints.NewSheet(theme, width, time.Now())
+}
+
+func (a *app) printSheet(p *endpoints.Sheet) {
+	for _, line := range p.Lines {
+		a.printf("%s\n", unpiped(line))
+	}
+}
+
+// unpiped removes "|", which starts the performance data in plugin output.
+func unpiped(text string) string { return strings.ReplaceAll(text, "|", "/") }

@@ -1,0 +1,130 @@
+// Package endpoints is the Endpoints page: a grid with one sign for each address and protocol,
+// and below it what is wrong and how to fix it.
+package endpoints
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"ringside/backends/endpoint"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/watch"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+)
+
+const name = "endpoints"
+
+// System returns the system for a fleet's endpoints.
+func System(f *fleet.Fleet) screen.System {
+	targets := endpoint.Of(f)
+	y := screen.System{
+		Name: name, Room: "services", Kinds: []string{fleet.KindEndpoint},
+		Sources:  watch.Sources(endpoint.Sources(targets)),
+		Screen:   func(func()) screen.Screen { return New(targets) },
+		Problems: func(s *screen.Snapshot) []impact.Problem { return problems(Seen(targets, s.State)) },
+		Line:     func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(Seen(targets, s.State)) },
+		Read: func(s *screen.Snapshot, scope func(string)) {
+			for _, e := range Seen(targets, s.State) {
+				if e.Report != nil {
+					scope(e.Source())
+				}
+			}
+		},
+		Find: func(*screen.Snapshot) (out []screen.Found) {
+			for _, t := range targets {
+				out = append(out, screen.Found{Name: t.Name, Note: strings.TrimSpace("endpoint " + t.Site), Target: t.Subject(), Addresses: []string{t.URL}, Secondary: t.Service != ""})
+			}
+			return out
+		},
+	}
+	for _, t := range targets {
+		y.Checks = append(y.Checks, screen.Check{Kind: fleet.KindEndpoint, Name: t.Name, Do: func(ctx context.Context) (string, error) {
+			r, err := endpoint.Probe(ctx, t)
+			if err != nil {
+				return "", err
+			}
+			if r.Level() == endpoint.Critical {
+				return "", errors.New(r.Findings[0].Text)
+			}
+			return endpoint.Tally{}.Add(r).String(), nil
+		}})
+	}
+	return y
+}
+
+// Endpoint is an endpoint and what is known about it.
+type Endpoint struct {
+	endpoint.Target
+	Report *endpoint.Report // the last one; nil if there is none yet
+	Err    error            // why the last probe failed
+}
+
+// Seen returns the current state of targets.
+func Seen(targets []endpoint.Target, state *watch.State) []Endpoint {
+	out := make([]Endpoint, len(targets))
+	for i, t := range targets {
+		e, _ := state.Entry(t.Source())
+		r, _ := e.Facts.(*endpoint.Report)
+		out[i] = Endpoint{t, r, e.Err}
+	}
+	return out
+}
+
+var signs = map[endpoint.Level]glance.Sign{endpoint.Note: glance.Good, endpoint.Warning: glance.Warn, endpoint.Critical: glance.Bad}
+
+func problems(all []Endpoint) (out []impact.Problem) {
+	for _, e := range all {
+		p := impact.Problem{System: name, Severity: impact.Warning, Subject: e.Subject(), Scope: e.Source()}
+		if e.Err != nil {
+			p.ID, p.Text, p.Why = e.Source()+"/unread", "cannot be probed", fleet.Reason(e.Err)
+			out = append(out, p)
+			continue
+		}
+		if e.Report == nil {
+			continue
+		}
+		for _, f := range e.Report.Findings {
+			if f.Level == endpoint.Note {
+				break
+			}
+			p.ID, p.Text, p.Do, p.Severity = e.Source()+"/"+f.Kind, f.Text, f.Fix, impact.Warning
+			if slices.ContainsFunc(out, func(q impact.Problem) bool { return q.ID == p.ID }) {
+				p.ID += "/" + f.At[0].String()
+			}
+			if f.Level == endpoint.Critical {
+				p.Severity = impact.Critical
+			}
+			if p.Why = f.Users; f.Answered != "" {
+				p.Why += "; " + f.Answered
+			}
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+// tally counts the legs of the endpoints whose state is current.
+func tally(all []Endpoint) endpoint.Tally {
+	sum := endpoint.Tally{}
+	for _, e := range all {
+		if e.Report != nil && e.Err == nil {
+			sum.Add(e.Report)
+		}
+	}
+	return sum
+}
+
+// homeLine takes a line of the Services pane only while users are turned away. Warnings are in
+// Attention.
+func homeLine(all []Endpoint) (r glance.Row, c glance.Census, ok bool) {
+	i := slices.IndexFunc(all, func(e Endpoint) bool { return e.Err == nil && e.Report != nil && e.Report.Level() == endpoint.Critical })
+	if i < 0 {
+		return r, c, false
+	}
+	return glance.Row{Key: name, Target: all[i].Subject(), Sign: glance.Bad, Cells: []string{name}, Line: name + "  " + tally(all).String()},
+		glance.Census{Things: fleet.Count(len(all), "endpoint")}, true
+}
