@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"time"
 
 	"github.com/bougou/go-ipmi/pkg/client"
 	"github.com/bougou/go-ipmi/pkg/command/transport"
@@ -21,12 +20,6 @@ type Serial struct {
 	Take   bool      // disconnect whoever has the console
 	Opened func()    // called once the console is open; may be nil
 }
-
-// How often the console is polled, with and without somebody at the keyboard.
-const (
-	typingPace    = 50 * time.Millisecond
-	listeningPace = 400 * time.Millisecond
-)
 
 // activations explains the completion codes of Activate Payload (IPMI v2.0 table 24-2).
 var activations = map[types.CompletionCode]reason{
@@ -65,22 +58,22 @@ func (c *Controller) Console(ctx context.Context, s Serial) error {
 	if err != nil {
 		return c.fail(op, err)
 	}
+	conn, cl := d.session.conn, d.session.client
+	messages, stopListening := conn.Listen()
+	defer stopListening()
 	if s.Opened != nil {
 		s.Opened()
 	}
-	pace := typingPace
-	if s.In == nil {
-		silent, end := io.Pipe()
-		defer end.Close()
-		s.In, pace = silent, listeningPace
+	transfer := stream{out: s.Out, send: func(r types.Request) {
+		if packet, err := cl.BuildRmcpRequest(ctx, r); err == nil {
+			_, _ = conn.Write(packet.Pack()) // as if it was lost on the way
+		}
+	}}
+	if err := transfer.run(ctx, messages, keysOf(ctx, s.In), d.wait); err != nil {
+		d.stale = err == errCutOff
+		return c.fail("read the serial console", err)
 	}
-	err = d.run(ctx, true, func(ctx context.Context, cl *client.Client) error {
-		return cl.SOLStream(ctx, s.In, s.Out, &client.SOLStreamOptions{PollInterval: pace})
-	})
-	if err == nil || ctx.Err() != nil {
-		return nil
-	}
-	return c.fail("read the serial console", &reason{trouble: Other, why: "the connection was lost", hint: "somebody may have taken the console", err: err})
+	return nil
 }
 
 func (d *ipmi) activate(ctx context.Context, take bool) error {

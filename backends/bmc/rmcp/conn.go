@@ -155,7 +155,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 func (c *Conn) Read(p []byte) (int, error) {
 	for {
 		c.mu.Lock()
-		deaf := c.deaf
+		deaf := c.deaf || c.handshake.listening
 		c.mu.Unlock()
 		if deaf {
 			return 0, errDeaf
@@ -197,6 +197,8 @@ func (c *Conn) SetReadDeadline(t time.Time) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
+	case c.handshake.listening:
+		return nil
 	case c.deaf || c.stopped != 0:
 		t = time.Unix(1, 0)
 	case c.once != nil:

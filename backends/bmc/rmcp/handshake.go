@@ -44,7 +44,8 @@ type handshake struct {
 	role        byte
 	asked       byte // payload type of the last handshake message sent
 
-	serial bool // the last request was console data, not a command
+	listening bool    // console data is accepted too
+	heard     Message // the last message accepted while listening
 
 	k1, k2 []byte
 	seen   window
@@ -69,7 +70,6 @@ const getCapabilities = 0x38
 
 // sent records an outgoing datagram.
 func (h *handshake) sent(p []byte) {
-	h.serial = len(p) >= header20 && p[rmcpHeader] == format20 && p[5]&^protected == byte(types.PayloadTypeSOL)
 	if len(p) < header20 || p[rmcpHeader] != format20 || p[5]&protected != 0 {
 		return
 	}
@@ -206,7 +206,7 @@ func (h *handshake) reply(p, body []byte) bool {
 	integrity := types.IntegrityAlg(h.suite[1])
 	n, known := crypto.IntegrityAuthCodeLen(integrity)
 	kind, shortest := types.PayloadTypeIPMI, shortestReply
-	if h.serial { // console data that arrives at another time is dropped, and the BMC repeats it
+	if h.listening && p[5]&^protected == byte(types.PayloadTypeSOL) { // console data that arrives at another time is dropped, and the BMC repeats it
 		kind, shortest = types.PayloadTypeSOL, serialHeader
 	}
 	if p[5]&^protected != byte(kind) || p[5]&authenticated == 0 || binary.LittleEndian.Uint32(p[6:]) != h.consoleID ||
@@ -228,7 +228,9 @@ func (h *handshake) reply(p, body []byte) bool {
 	if err != nil || len(plain) < shortest || !h.isNew(binary.LittleEndian.Uint32(p[10:]), code) {
 		return false
 	}
-	h.told.Stage = Established
+	if h.told.Stage = Established; h.listening {
+		h.heard = Message{kind == types.PayloadTypeSOL, bytes.Clone(plain)}
+	}
 	return true
 }
 
