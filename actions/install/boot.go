@@ -172,7 +172,11 @@ func (j *job) accept(ctx context.Context, marker fleet.Marker) error {
 	if conflict := marker.Conflict(j.host); conflict != "" {
 		return stuck{"its marker is wrong", conflict + ": did it get the wrong answer file?"}
 	}
-	if err := j.pxeOff(ctx); err != nil {
+	err := j.pxeOff(ctx)
+	for try := 1; err != nil && try < 3 && retry.Rest(ctx, time.Second, nil); try++ { // a BMC is often slow while its host boots
+		err = j.pxeOff(ctx)
+	}
+	if err != nil {
 		return stuck{"it could install itself again", fleet.Short(err)}
 	}
 	r.Reach(install.Change, j.env.Now())

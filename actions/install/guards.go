@@ -188,5 +188,8 @@ func Check(f *fleet.Fleet, p *install.Profile, hosts []string) error {
 			return fmt.Errorf("the change %s is not for %s", p.Change, names)
 		}
 	}
+	if p.Probes != "" && !slices.ContainsFunc(f.Clusters, func(c fleet.Cluster) bool { return c.Name == p.Probes }) {
+		return fmt.Errorf("there is no cluster %q to probe", p.Probes)
+	}
 	return p.CheckLogs()
 }

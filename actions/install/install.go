@@ -52,6 +52,8 @@ type Set struct {
 	Reach func(host string) (BMC, Shell)
 	// Apply previews a change on one host and applies it.
 	Apply func(ctx context.Context, env *actions.Env, change string, h fleet.Host, progress actions.Progress) error
+	// Probes checks that a Swift cluster accepts data and has settled.
+	Probes func(ctx context.Context, cluster string) []Probe
 }
 
 // Target returns the install of a host as a target.
@@ -227,7 +229,7 @@ const stepLimit = 7 * 24 * time.Hour
 func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) {
 	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: cmp.Or(p.Wave, len(p.Hosts)), StopAt: cmp.Or(p.StopAt, len(p.Hosts)), Harmless: p.Kind == AsideID}
 	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
-	var names, erased []string
+	var names, erased, finished, begun []string
 	for _, e := range p.Hosts {
 		j, err := shared.job(e)
 		if err != nil {
@@ -245,7 +247,20 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 			plan.Findings = append(plan.Findings, actions.Finding{Guard: "skip", Level: actions.Warn, Subject: e.Name,
 				Text: "skips the stage \"" + e.Skips + "\", which has not passed; to give up on the host instead, set it aside"})
 		}
-		if names = append(names, e.Name); e.Boot {
+		names = append(names, e.Name)
+		switch r, _ := s.Book.Record(e.Name); { // the step reports a record that cannot be read
+		case p.Kind == AsideID:
+		case r.Run != e.After && (r.Stage == install.Done || r.Aside):
+			finished = append(finished, e.Name)
+		case r.Run == p.ID && !r.Began.IsZero() && r.Stage <= install.Answers:
+			if j.takeTurn(); r.Stage == install.Power {
+				erased = append(erased, e.Name)
+			} else {
+				begun = append(begun, e.Name)
+			}
+		case r.Run == p.ID && !r.Began.IsZero():
+			begun = append(begun, e.Name)
+		case e.Boot:
 			erased = append(erased, e.Name)
 		}
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
@@ -255,8 +270,15 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		where = fleet.Count(len(names), "host")
 	}
 	plan.Title = map[string]string{RunID: "install " + p.Hosts[0].Profile + " on ", RetryID: "retry the install of ", SkipID: "skip a stage of the install of ", AsideID: "set aside the install of "}[p.Kind] + where
-	if plan.Findings = actions.Fold(plan.Findings); erased != nil {
-		plan.Findings = append(plan.Findings, actions.Finding{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks is erased"})
+	plan.Findings = actions.Fold(plan.Findings)
+	for _, f := range []actions.Finding{
+		{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks is erased"},
+		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(begun), Text: "already started; followed from the current stage, and not booted again"},
+		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished or set aside, and therefore left out"},
+	} {
+		if f.Subject != "" {
+			plan.Findings = append(plan.Findings, f)
+		}
 	}
 	plan.Params, err = json.Marshal(p)
 	return plan, err

@@ -1,6 +1,7 @@
 package install
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -25,6 +26,7 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server hears it, but gives it no address: ignored"}, {"disk", "DHCP: it booted a system from its disk"},
 		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server answers 404 for its kernel"},
 		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server answers 404"},
+		{"frozen", "answer file: nothing arrived after its kernel"}, {"route", "answer file: no request for its answer file was logged: no HTTP"},
 		{"hang", "install: the installer hangs"}, {"loop", "install: it began to install itself again"},
 		{"ssh", "SSH: SSH fails: connection refused"}, {"unmarked", "SSH: it has no marker"}, {"environment", "SSH: marker says production, should be verification"}, {"sticky", "SSH: its BMC keeps the network"},
 		{"tests", "tests: 2 planned, 1 passed, 1 not run"},
@@ -55,6 +57,21 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 	})
 }
 
+func TestASlowBMCDoesNotDelayTheVerdict(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "cable")
+		r.machines["h1"].slow = 20 * time.Second
+		run := r.start(RunID, "h1", actions.Args{})
+		time.Sleep(20*time.Second + time.Minute + 5*time.Second)
+		if !r.record("h1").Stuck() {
+			t.Error("no verdict 5 s after the limit")
+		}
+		if r.wait(run); r.machines["h1"].device == bmc.PXE {
+			t.Error("it would still boot from the network")
+		}
+	})
+}
+
 func TestWavesAndBudget(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "", "", "", "")
@@ -68,23 +85,38 @@ func TestWavesAndBudget(t *testing.T) {
 	})
 }
 
-// A killed run leaves the same record as one that is interrupted: the record is written first.
-func TestResumeNeverBootsTwice(t *testing.T) {
+func TestTestsAreCountedAsTheyArrive(t *testing.T) {
 	bubble(t, func(t *testing.T) {
-		for _, away := range []time.Duration{0, time.Hour} {
-			for after := time.Second; after < 40*time.Second; after += 16 * time.Second {
-				r := newRig(t, "")
-				run := r.start(RunID, "h1", actions.Args{})
-				time.Sleep(after)
-				r.must(r.runner.Interrupt(t.Context()))
-				time.Sleep(away)
-				r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
-				_, err := r.runner.Resume(t.Context(), run, confirmed)
-				r.must(err)
-				if status, m := r.wait(run), r.machines["h1"]; status != actions.Succeeded || m.boots != 1 || m.changes != 1 {
-					t.Errorf("stopped after %v for %v: %s, %d boots: %+v", after, away, status, m.boots, r.record("h1"))
-				}
-			}
+		r := newRig(t, "")
+		run := r.start(RunID, "h1", actions.Args{})
+		for r.record("h1").Stage < install.Tests {
+			time.Sleep(time.Second)
+		}
+		time.Sleep(2 * time.Second)
+		if seen := r.record("h1").Seen; seen != "1 test so far, 0 failed" || r.wait(run) != actions.Succeeded {
+			t.Error(seen)
+		}
+	})
+}
+
+func TestProbesAreTests(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "")
+		r.set.Book.Profiles[0].Probes = "tokyo"
+		if _, err := r.build(RunID, "h1", actions.Args{}); err == nil {
+			t.Error("an unknown cluster was accepted")
+		}
+		r.set.Book.Profiles[0].Probes = ""
+		run, failed := r.start(RunID, "h1", actions.Args{}), "2 nodes have not\nok 2 replicated"
+		synctest.Wait()
+		r.set.Book.Profiles[0].Probes = "tokyo"
+		r.set.Probes = func(context.Context, string) []Probe { return []Probe{{Name: "write"}, {"settled # TODO", failed}} }
+		if r.wait(run); !strings.HasPrefix(r.record("h1").Cause, "2 planned, 1 passed, 1 failed; first: 2 settled") {
+			t.Errorf("%+v", r.record("h1"))
+		}
+		failed = ""
+		if r.wait(r.start(RetryID, "h1", nil)); fmt.Sprint(r.record("h1").Tests) != "[2 planned, 2 passed (exit code 0) 2 planned, 2 passed (Swift tokyo)]" {
+			t.Errorf("%+v", r.record("h1"))
 		}
 	})
 }

@@ -18,11 +18,12 @@ import (
 
 // run is what the hosts of one plan share.
 type run struct {
-	set    *Set
-	env    *actions.Env
-	params *params
-	turns  chan struct{} // held from power on to the answer file
-	failed atomic.Int64
+	set     *Set
+	env     *actions.Env
+	params  *params
+	turns   chan struct{} // held from power on to the answer file
+	failed  atomic.Int64
+	probing probing
 
 	mu       sync.Mutex
 	evidence map[string]*install.Evidence // by profile
@@ -74,6 +75,15 @@ func (j *job) logs() (*install.Evidence, error) {
 	return j.evidence[j.Profile], nil
 }
 
+// takeTurn gives a host that is booting already its place in the wave, if one is free.
+func (j *job) takeTurn() {
+	select {
+	case j.turns <- struct{}{}:
+		j.endTurn = sync.OnceFunc(func() { <-j.turns })
+	default:
+	}
+}
+
 func (j *job) done(context.Context) (bool, error) {
 	r, err := j.set.Book.Record(j.Name)
 	return r.Run != j.After && (r.Stage == install.Done || r.Aside), err
@@ -100,9 +110,11 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		return errors.Join(err, j.save())
 	}
 	if !r.Began.IsZero() && r.Stage <= install.SSH {
-		if err := j.pxeOff(context.WithoutCancel(ctx)); err != nil {
-			progress.Log("it may boot from the network again: %s", fleet.Reason(err))
-		}
+		defer func() { // after the verdict is saved, which must not wait for a slow BMC
+			if err := j.pxeOff(context.WithoutCancel(ctx)); err != nil {
+				progress.Log("it may boot from the network again: %s", fleet.Reason(err))
+			}
+		}()
 	}
 	if cancelled {
 		return errors.Join(errors.New("cancelled; the host stays as it is"), j.save())

@@ -16,6 +16,7 @@ import (
 	"ringside/actions/ledger"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/install"
 	"ringside/backends/ssh"
 	"ringside/backends/watch"
@@ -42,6 +43,7 @@ type machine struct {
 	n           int
 	on, up      bool
 	device      bmc.Device
+	slow        time.Duration // to set the boot device
 	boots       int
 	changes     int
 	console     io.Writer
@@ -145,6 +147,7 @@ func (m *machine) Status(context.Context) (*bmc.Facts, error) {
 }
 
 func (m *machine) SetBoot(_ context.Context, b bmc.Boot) (bmc.Boot, error) {
+	time.Sleep(m.slow)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.fault != "sticky" || m.device != bmc.PXE {
@@ -184,6 +187,7 @@ func (m *machine) boot(ctx context.Context, fault string) {
 		"cable": {}, "dhcp": {dhcp("DHCPDISCOVER(br0) " + m.mac() + " ignored")}, "disk": {dhcp("vendor class: udhcp\n") + ack},
 		"bootfile": {lease}, "kernel": {lease, get("/vmlinuz", 404)}, "vlan": {lease, kernel}, "initrd": {lease, kernel, "Kernel panic: Unable to mount root fs"},
 		"answer": {lease, kernel, get("/ks/a", 404)}, "hang": {lease, kernel, answers}, "ssh": {lease, kernel, answers, report},
+		"frozen": {lease, kernel}, "route": {lease, kernel, dhcp("vendor class: udhcp\n") + ack},
 		"loop": {lease, kernel, answers, report, lease, kernel},
 	}[fault]
 	if !broken {
@@ -238,11 +242,14 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 	return fleet.Marker("environment=verification host=" + m.name), nil
 }
 
-func (m *machine) Run(context.Context, ssh.Script) (ssh.Result, error) {
+// Run prints two results, five seconds apart, and always exits with 0.
+func (m *machine) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
+	io.WriteString(s.Stream, "1..2\nok 1\n")
+	retry.Rest(ctx, 5*time.Second, nil)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.fault == "tests" {
-		return ssh.Result{Out: []byte("1..2\nok 1\n")}, nil // and exit code 0
+	if m.fault != "tests" {
+		io.WriteString(s.Stream, "ok 2\n")
 	}
-	return ssh.Result{Out: []byte("1..1\nok 1\n")}, nil
+	return ssh.Result{}, ctx.Err()
 }

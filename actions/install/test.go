@@ -1,13 +1,14 @@
 package install
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/fleet"
@@ -23,21 +24,24 @@ const (
 	maxListed  = 20      // tests named in a record
 )
 
-// test runs the tests on the host, then those on this machine. The count decides; the exit code
-// is only shown.
+// A suite runs tests and writes their results to out. The note is shown beside the count.
+type suite func(ctx context.Context, what string, out io.Writer) (note string, err error)
+
+// test runs the tests on the host, those on this machine, and then the Swift probes. The count
+// decides; the exit code is only shown.
 func (j *job) test(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, j.profile.Limits[install.Tests])
 	defer cancel()
 	r := &j.record
 	r.Tests = nil
 	for _, t := range []struct {
-		command string
-		run     func(context.Context, string) (report *results.Report, evidence string)
-	}{{j.profile.Tests, j.testThere}, {j.profile.LocalTests, j.testHere}} {
-		if t.command == "" {
+		what string
+		run  suite
+	}{{j.profile.Tests, j.testThere}, {j.profile.LocalTests, j.testHere}, {j.profile.Probes, j.probe}} {
+		if t.what == "" {
 			continue
 		}
-		report, evidence := t.run(ctx, t.command)
+		report, note := j.count(ctx, t.run, t.what)
 		if ctx.Err() != nil {
 			report.Problems = append([]string{"the tests were stopped after " + fleet.Span(j.env.Now().Sub(r.Since))}, report.Problems...)
 		}
@@ -46,7 +50,7 @@ func (j *job) test(ctx context.Context) error {
 		for _, x := range report.Bad() {
 			reasons = append(reasons, strings.TrimSuffix(fmt.Sprintf("%s: %s: %s", x.Status, x.Name(), x.Reason()), ": "))
 		}
-		r.Tests = append(append(r.Tests, report.Sum()+" ("+evidence+")"), reasons[:min(len(reasons), maxListed)]...)
+		r.Tests = append(append(r.Tests, report.Sum()+" ("+note+")"), reasons[:min(len(reasons), maxListed)]...)
 		if !report.Green() {
 			j.progress.Log("%s", strings.Join(r.Tests, "\n"))
 			if bad := report.Bad(); bad != nil {
@@ -58,6 +62,44 @@ func (j *job) test(ctx context.Context) error {
 	return nil
 }
 
+// count runs a suite and reads its results as they arrive. The record shows the count so far.
+func (j *job) count(ctx context.Context, run suite, what string) (report *results.Report, note string) {
+	in, out := io.Pipe()
+	var failed error
+	var ended, bad atomic.Int64
+	safe.Go("tests of "+j.Name, func() {
+		defer out.Close()
+		note, failed = run(ctx, what, out)
+	})
+	report = &results.Report{Problems: []string{"its results could not be read"}} // stays only after a panic
+	read := make(chan struct{})
+	safe.Go("results of "+j.Name, func() {
+		defer close(read)
+		defer io.Copy(io.Discard, in) // let the tests finish and clean up
+		report = results.Read(in, results.Options{Ended: func(t results.Test) {
+			if ended.Add(1); t.Status.Bad() {
+				bad.Add(1)
+			}
+		}})
+	})
+	for shown := int64(0); ; {
+		select {
+		case <-read:
+			if failed != nil {
+				report.Problems = append([]string{fleet.Reason(failed)}, report.Problems...)
+			}
+			return report, note
+		case <-time.After(time.Second):
+		}
+		if n := ended.Load(); n > shown {
+			shown = n
+			j.record.Saw(j.env.Now(), "%s so far, %d failed", fleet.Count(int(n), "test"), bad.Load())
+			_ = j.save() // the verdict is saved again, and checked
+			j.progress.Amount(n, 0, "tests")
+		}
+	}
+}
+
 func exited(code int, stderr string) string {
 	if last := strings.TrimSpace(fleet.CleanLines(stderr)); code != 0 && last != "" {
 		return fmt.Sprintf("exit code %d: %.200s", code, last[strings.LastIndexByte(last, '\n')+1:])
@@ -65,43 +107,66 @@ func exited(code int, stderr string) string {
 	return fmt.Sprint("exit code ", code)
 }
 
-func (j *job) testThere(ctx context.Context, command string) (*results.Report, string) {
-	out, err := j.shell.Run(ctx, ssh.Script{Name: "command", Text: `eval "$1"`, Args: []string{command}, Limit: maxResults})
-	report := results.Read(bytes.NewReader(out.Out), results.Options{})
-	if out.Cut {
+func (j *job) testThere(ctx context.Context, command string, out io.Writer) (string, error) {
+	r, err := j.shell.Run(ctx, ssh.Script{Name: "command", Text: `eval "$1"`, Args: []string{command}, Limit: maxResults, Stream: out})
+	if r.Cut {
 		err = bound.Exceeded(maxResults, "its test results")
 	}
 	if err != nil {
-		report.Problems = append([]string{fleet.Reason(err)}, report.Problems...)
-		return report, "no exit code"
+		return "no exit code", err
 	}
-	return report, exited(out.Code, out.Stderr)
+	return exited(r.Code, r.Stderr), nil
 }
 
-func (j *job) testHere(ctx context.Context, command string) (*results.Report, string) {
+func (j *job) testHere(ctx context.Context, command string, out io.Writer) (string, error) {
 	select { // this machine bears no more than a wave
 	case j.turns <- struct{}{}:
 		defer func() { <-j.turns }()
 	case <-ctx.Done():
 	}
-	in, out := io.Pipe()
 	stderr := bound.NewOutput(16 << 10)
 	c := exec.CommandContext(ctx, "sh", "-c", command)
 	c.Env = append(os.Environ(), "RINGSIDE_HOST="+j.Name, "RINGSIDE_ADDRESS="+j.host.SSH.Address)
 	c.Stdout, c.Stderr, c.WaitDelay = out, stderr, 10*time.Second
-	var failed error
-	safe.Go("tests of "+j.Name, func() {
-		failed = c.Run()
-		out.Close()
-	})
-	ended := int64(0)
-	report := results.Read(in, results.Options{Ended: func(results.Test) {
-		ended++
-		j.progress.Amount(ended, 0, "tests")
-	}})
-	_, _ = io.Copy(io.Discard, in) // let the tests finish and clean up
-	if c.ProcessState == nil {
-		return report, "not started: " + fleet.Reason(failed)
+	if err := c.Run(); c.ProcessState == nil {
+		return "not started", err
 	}
-	return report, exited(c.ProcessState.ExitCode(), stderr.String())
+	return exited(c.ProcessState.ExitCode(), stderr.String()), nil
+}
+
+// Probe is the outcome of one of Ringside's own checks.
+type Probe struct {
+	Name   string
+	Failed string // why; "" if it passed
+}
+
+// probing lets the hosts of a run share the probes of a cluster, which read all its nodes.
+type probing struct {
+	mu      sync.Mutex
+	started atomic.Int64 // rounds
+	cluster string
+	last    []Probe
+}
+
+// probe reports the Swift probes as TAP. It uses a round that started after it was called.
+func (j *job) probe(ctx context.Context, cluster string, out io.Writer) (string, error) {
+	p := &j.probing
+	before := p.started.Load()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.started.Load() == before || p.cluster != cluster {
+		p.started.Add(1)
+		if p.last, p.cluster = j.set.Probes(ctx, cluster), cluster; ctx.Err() != nil {
+			p.cluster = "" // the others have more time
+		}
+	}
+	fmt.Fprintf(out, "1..%d\n", len(p.last))
+	for i, x := range p.last {
+		if name := strings.ReplaceAll(fleet.Clean(x.Name), "#", ""); x.Failed == "" {
+			fmt.Fprintf(out, "ok %d %s\n", i+1, name)
+		} else {
+			fmt.Fprintf(out, "not ok %d %s\n# %s\n", i+1, name, fleet.Clean(x.Failed))
+		}
+	}
+	return "Swift " + cluster, nil
 }

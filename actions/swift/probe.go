@@ -153,6 +153,23 @@ func (p params) remove(c Cluster) actions.Step {
 	}
 }
 
+// RoundTrip does what a probe does, as part of another plan. If that is killed, the object
+// expires.
+func RoundTrip(ctx context.Context, c Cluster) error {
+	if _, err := look(ctx, c, ""); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*stepLimit)
+	defer cancel()
+	o := swift.NewTestObject("")
+	if _, err := c.WriteTest(ctx, o); err != nil {
+		return err
+	}
+	_, read := c.ReadTest(ctx, o)
+	_, deleted := c.DeleteTest(ctx, o)
+	return cmp.Or(read, deleted)
+}
+
 // Reads and deletes leave nothing to undo.
 func nothing(context.Context, actions.Progress) error { return nil }
 func always(context.Context) (bool, error)            { return true, nil }

@@ -115,6 +115,7 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 	_, system := last(func(e Event) bool { return e.System })
 	ask, asked := last(func(e Event) bool { return e.Kind == Asked && !e.System })
 	file, loaded := last(func(e Event) bool { return e.Kind == Fetched })
+	latest, _ := last(func(e Event) bool { return e.Kind != Fetched || p.asks(e) == Kernel })
 	switch own, theirs := networks(r.Address, peers); {
 	case r.Stage == DHCP && asked:
 		return what, "the DHCP server hears it, but gives it no address" + strings.TrimSuffix(": "+ask.Refusal, ": ")
@@ -130,6 +131,8 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 		return what, fmt.Sprintf("the server answers %d for a file that it needs to boot", file.Status)
 	case r.Stage == Kernel && !loaded:
 		return what, "it has an address, but loaded no boot file: does DHCP name one for it?"
+	case r.Stage == Answers && latest.Kind == Fetched:
+		return what, "nothing arrived after its kernel and boot files, not even a DHCP request: does it hang, or has it no network?"
 	}
 	// A web server logs a request only once it has ended.
 	return what, "no request for its " + r.Stage.String() + " was logged: no HTTP from its network, or a very slow download?"

@@ -54,7 +54,7 @@ func (p *Profile) ServedLog() string { return filepath.Join(p.Served, "log") }
 
 // Has reports whether the profile has anything to do at a stage.
 func (p *Profile) Has(s Stage) bool {
-	return (s != Change || p.Change != "") && (s != Tests || p.Tests+p.LocalTests != "")
+	return (s != Change || p.Change != "") && (s != Tests || p.Tests+p.LocalTests+p.Probes != "")
 }
 
 // Machines maps MAC addresses and UUIDs, as ID returns them, to hosts.

@@ -24,6 +24,8 @@ type Script struct {
 	Args  []string  // $1, $2 and so on; they need no quoting
 	Input io.Reader // nil for none
 	Limit int       // bytes of output after which Ringside stops reading; 0 for DefaultLimit
+
+	Stream io.Writer // if set, gets the output as it arrives, and Result.Out stays empty
 }
 
 // DefaultLimit bounds the output of a script that sets no limit.
@@ -67,7 +69,7 @@ func (h *Host) Run(ctx context.Context, s Script) (Result, error) {
 	case <-ctx.Done():
 		return Result{}, h.fail(s.Name, ctx.Err())
 	}
-	out := &capture{limit: cmp.Or(s.Limit, DefaultLimit), full: make(chan struct{})}
+	out := &capture{limit: cmp.Or(s.Limit, DefaultLimit), stream: s.Stream, full: make(chan struct{})}
 	stderr := bound.NewOutput(16 << 10)
 	r, err := h.runBuiltIn(ctx, s, out, stderr)
 	if errors.Is(err, errProgram) {
@@ -147,11 +149,13 @@ func (h *Host) runBuiltIn(ctx context.Context, s Script, out *capture, stderr io
 
 // capture keeps output up to a limit, and closes full when more arrives.
 type capture struct {
-	limit int
-	full  chan struct{}
+	limit  int
+	stream io.Writer // gets the output instead of b; may be nil
+	full   chan struct{}
 
 	mu    sync.Mutex
 	b     []byte
+	size  int
 	cut   bool
 	first time.Time
 }
@@ -162,8 +166,12 @@ func (c *capture) Write(p []byte) (int, error) {
 	if c.first.IsZero() {
 		c.first = time.Now()
 	}
-	n := min(len(p), c.limit-len(c.b))
-	c.b = append(c.b, p[:n]...)
+	n := min(len(p), c.limit-c.size)
+	if c.size += n; c.stream != nil && n > 0 {
+		_, _ = c.stream.Write(p[:n]) // the script runs on without its reader
+	} else {
+		c.b = append(c.b, p[:n]...)
+	}
 	if n < len(p) && !c.cut {
 		c.cut = true
 		close(c.full)

@@ -81,6 +81,10 @@ func TestEndlessOutput(t *testing.T) {
 }
 
 func testEndless(t *testing.T, h *Host) {
+	var streamed strings.Builder
+	if r, err := h.Run(t.Context(), Script{Name: "test", Text: "yes", Limit: 4, Stream: &streamed}); err != nil || !r.Cut || len(r.Out) > 0 || streamed.String() != "y\ny\n" {
+		t.Errorf("streamed %q: %+v, %v", &streamed, r, err)
+	}
 	if r, err := h.Run(t.Context(), Script{Name: "test", Text: "cat /dev/zero"}); err != nil || !r.Cut || len(r.Out) != DefaultLimit {
 		t.Errorf("%d bytes, cut %v, %v", len(r.Out), r.Cut, err)
 	}

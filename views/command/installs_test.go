@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,10 @@ func installBench(t *testing.T) *bench {
 		}
 		fleet.Profiles.Of(f)[0].AnswersWithin = time.Minute
 		fleet.Profiles.Of(f)[0].LocalTests = `printf '1..1\nok 1 %s\n' "$RINGSIDE_HOST"; exit 1`
+		probed := fleet.Profiles.Of(f)[0]
+		probed.Name, probed.Change, probed.Probes = "probed", "", f.Clusters[0].Name
+		f.Hosts[slices.IndexFunc(f.Hosts, func(h fleet.Host) bool { return h.Name == "sw123" })].Tags = nil
+		fleet.Profiles.Set(f, append(fleet.Profiles.Of(f), probed)...)
 	}}
 }
 
@@ -36,12 +41,14 @@ func TestInstall(t *testing.T) {
 		says []string
 	}{
 		{"run storage sw001,sw151 --release sw001,sw151 --override x --yes --reason x --read-timeout 1m", ExitBlocked, []string{"sw001: has disks in the rings", "sw151: serves web", "containers on tokyo-1"}},
+		{"run probed sw123 --yes --reason x --read-timeout 1m", ExitBlocked, []string{"it is not tagged new"}}, // it may hold a database that nobody declared
 		{"run other sw121", ExitUsage, []string{"no profile"}},
 		{"run storage sw121,sw125 --yes --reason x --read-timeout 1m", ExitDone, nil},
 		{"list", ExitDone, []string{"sw[121,125]", "tested"}},
 		{"show sw121", ExitDone, []string{"4 planned, 4 passed (exit code 0)", "1 planned, 1 passed (exit code 1)"}},
 		{"show sw125 -o json", ExitDone, []string{`"state":"tested"`, "needs IPMI"}},
 		{"run storage sw121 --dry-run --read-timeout 1m", ExitBlocked, []string{"a system has been seen on it"}},
+		{"run probed sw122 --yes --reason x --read-timeout 1m", ExitFailed, []string{"planned, 1 passed, ", "failed: 2 the ring "}}, // two of the demo's nodes are down
 	} {
 		r := b.line(t, "install "+c.line)
 		for _, want := range append(c.says, "") {

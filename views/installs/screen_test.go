@@ -2,6 +2,7 @@ package installs
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -72,6 +73,9 @@ func TestPage(t *testing.T) {
 		if act, _ := start(t, 80, 20).Press(keys...).Last().(screen.Act); fmt.Sprint(act.Action, " ", act.Targets, " ", act.Args) != want {
 			t.Errorf("%s: %+v", keys, act)
 		}
+	}
+	if frame := start(t, 80, 20).Press("G").Frame(); !strings.Contains(frame, "sw[001-006,014-026]") || !strings.Contains(frame, "19 hosts: tested") {
+		t.Errorf("the hosts of a row are cut off:\n%s", frame)
 	}
 	if _, refused := start(t, 80, 20).Press("enter", "C").Last().(screen.Toast); !refused {
 		t.Error("a read-only console opened a serial console")

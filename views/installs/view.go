@@ -15,6 +15,8 @@ import (
 
 var titles = [install.Done]string{"POWER", "DHCP", "KERNEL", "ANSWERS", "INSTALL", "SSH", "CHANGE", "TESTS"}
 
+const hostsWidth = 14
+
 func kind() *lists.Kind[*Screen, *Group] {
 	type column = lists.Column[*Screen, *Group]
 	columns := []column{
@@ -23,7 +25,7 @@ func kind() *lists.Kind[*Screen, *Group] {
 			return kit.Cell{Text: glyph, Style: style}
 		}},
 		{Column: kit.Column{Key: "count", Min: 3, Want: 3, Right: true}, Cell: func(_ *Screen, g *Group) kit.Cell { return kit.Cell{Text: fmt.Sprint(len(g.Hosts))} }},
-		{Column: kit.Column{Key: "hosts", Title: "HOSTS", Min: 10, Want: 14, Flex: true}, Cell: func(_ *Screen, g *Group) kit.Cell { return kit.Cell{Text: g.Names} }},
+		{Column: kit.Column{Key: "hosts", Title: "HOSTS", Min: 10, Want: hostsWidth, Flex: true}, Cell: func(_ *Screen, g *Group) kit.Cell { return kit.Cell{Text: g.Names} }},
 	}
 	for stage, title := range titles {
 		indent := strings.Repeat(" ", (len(title)-1)/2)
@@ -71,7 +73,7 @@ const beside = 132
 // table returns the size of the table, including its heading.
 func (s *Screen) table() (w, h int) {
 	if s.w >= beside {
-		return 80, s.h
+		return max(80, s.w-72), s.h
 	}
 	return s.w, 1 + max(1, min(len(s.list.All()), s.h*2/5))
 }
@@ -113,7 +115,12 @@ func (s *Screen) detail(g *Group, w, h int) []string {
 	if g.Stuck() && g.Spec.Rack != "" {
 		where = "rack " + g.Spec.Rack
 	}
-	lines := append([]string{s.rule(g.Names+": "+g.Says(), where, w)}, s.evidence(g, w)...)
+	who, list := g.Names, lists.Page{Theme: s.theme, Width: w}
+	if len(g.Hosts) > 1 && kit.Width(who) > hostsWidth { // the table may have cut it
+		who = fleet.Count(len(g.Hosts), "host")
+		list.Hang(s.label("hosts"), g.Names, s.theme.Text)
+	}
+	lines := slices.Concat([]string{s.rule(who+": "+g.Says(), where, w)}, s.evidence(g, w), list.Lines)
 	room := h - len(lines) - 1
 	if g.Began.IsZero() || room < 1 {
 		return lines
@@ -146,12 +153,14 @@ var advice = map[install.State]string{
 	install.Paused:  "Its run has stopped, so nothing follows it. Resume the run, or retry.",
 }
 
+func (s *Screen) label(name string) string { return s.theme.Dim.Paint(fmt.Sprintf(" %-11s", name)) }
+
 func (s *Screen) evidence(g *Group, w int) []string {
 	t := s.theme
 	p := lists.Page{Theme: t, Width: w}
 	say := func(name, text string, style kit.Style) {
 		if text != "" {
-			p.Hang(t.Dim.Paint(fmt.Sprintf(" %-11s", name)), text, style)
+			p.Hang(s.label(name), text, style)
 		}
 	}
 	if text := advice[g.State]; text != "" {

@@ -37,7 +37,7 @@ func (b *BMC) play(boot int, moments []Moment) {
 		if b.bmcs.ctx.Err() != nil || c.boots != boot || !c.powered() {
 			return
 		}
-		if b.tty.print([]byte(m.Console + "\r\n")); m.Do != nil {
+		if b.tty.show(m); m.Do != nil {
 			m.Do(now)
 		}
 		c.run(m.Up)

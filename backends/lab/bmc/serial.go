@@ -2,7 +2,9 @@ package bmc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"strings"
 	"sync"
 
 	"github.com/bougou/go-ipmi/pkg/hal"
@@ -14,6 +16,7 @@ type serial struct {
 	mu      sync.Mutex
 	open    bool
 	pending bytes.Buffer
+	stalled string // the last line of a host that has no system running
 }
 
 func (s *serial) Open(context.Context) (hal.ConsoleConn, error) {
@@ -31,10 +34,24 @@ func (s *serial) Close() error {
 	return nil
 }
 
-// Write echoes the keys, and answers enter with a login prompt.
+// Write echoes the keys, and answers enter with a login prompt. An installer repeats its last
+// line instead.
 func (s *serial) Write(p []byte) (int, error) {
-	s.print(bytes.ReplaceAll(p, []byte("\r"), []byte("\r\nlogin: ")))
+	s.mu.Lock()
+	prompt := cmp.Or(s.stalled, "login: ")
+	s.mu.Unlock()
+	s.print(bytes.ReplaceAll(p, []byte("\r"), []byte("\r\n"+prompt)))
 	return len(p), nil
+}
+
+// show prints one moment of a boot.
+func (s *serial) show(m Moment) {
+	s.print([]byte(m.Console + "\r\n"))
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.stalled = ""; !m.Up {
+		s.stalled = m.Console[strings.LastIndexByte(m.Console, '\n')+1:]
+	}
 }
 
 func (s *serial) print(p []byte) {

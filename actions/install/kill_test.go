@@ -1,0 +1,163 @@
+package install
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+	"ringside/backends/ssh"
+)
+
+// mortal is the way to a machine for a process that is killed at one point. From then on, its
+// calls do not arrive and what it writes to the record is lost.
+type mortal struct {
+	*machine
+	point string
+	dead  chan struct{}
+
+	once   sync.Once
+	left   *install.Record // as it was on disk at that point
+	counts sync.Mutex
+	calls  map[string]int
+}
+
+func (p *mortal) die() { p.once.Do(func() { p.left = p.record(p.name); close(p.dead) }) }
+
+// through makes a call unless the process is dead. A dead process never sees the answer.
+func through[T any](ctx context.Context, p *mortal, name string, call func() (T, error)) (answer T, err error) {
+	p.counts.Lock()
+	p.calls[name]++
+	name = fmt.Sprint(name, " ", p.calls[name])
+	p.counts.Unlock()
+	for _, when := range []string{"before ", "after "} {
+		if when+name == p.point {
+			p.die()
+		}
+		select {
+		case <-p.dead:
+			<-ctx.Done()
+			return *new(T), ctx.Err()
+		default:
+		}
+		if when == "before " {
+			answer, err = call()
+		}
+	}
+	return answer, err
+}
+
+func (p *mortal) Status(ctx context.Context) (*bmc.Facts, error) {
+	return through(ctx, p, "status", func() (*bmc.Facts, error) { return p.machine.Status(ctx) })
+}
+
+func (p *mortal) SetBoot(ctx context.Context, b bmc.Boot) (bmc.Boot, error) {
+	return through(ctx, p, "boot device", func() (bmc.Boot, error) { return p.machine.SetBoot(ctx, b) })
+}
+
+func (p *mortal) Switch(ctx context.Context, v bmc.Verb) error {
+	_, err := through(ctx, p, "switch", func() (any, error) { return nil, p.machine.Switch(ctx, v) })
+	return err
+}
+
+func (p *mortal) Marker(ctx context.Context) (fleet.Marker, error) {
+	return through(ctx, p, "marker", func() (fleet.Marker, error) { return p.machine.Marker(ctx) })
+}
+
+func (p *mortal) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
+	return through(ctx, p, "tests", func() (ssh.Result, error) { return p.machine.Run(ctx, s) })
+}
+
+// restart stops the runner, and returns a function that resumes a run with a new one.
+func (r *rig) restart() (resume func(run string)) {
+	r.must(r.runner.Interrupt(r.Context()))
+	return func(run string) {
+		r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+		_, err := r.runner.Resume(r.Context(), run, confirmed)
+		r.must(err)
+	}
+}
+
+// The hosts are on and released, so that they are powered off first. The first status is the
+// plan's. The points in time fall into the stages that make no calls.
+func TestKilledAtEveryPoint(t *testing.T) {
+	points := []string{"4s", "12s", "20s", "28s", "36s"}
+	for _, call := range []string{"status 2", "switch 1", "status 3", "boot device 1", "switch 2", "status 4", "boot device 2", "marker 1", "boot device 3", "change 1", "tests 1"} {
+		points = append(points, "before "+call, "after "+call)
+	}
+	for _, away := range []time.Duration{0, 10 * time.Minute} {
+		t.Run(fmt.Sprint("away for ", away), func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, make([]string, len(points))...)
+				for i, point := range points {
+					r.killAndResume(r.machines[fmt.Sprint("h", i+1)], point, away)
+				}
+			})
+		})
+	}
+}
+
+func (r *rig) killAndResume(m *machine, point string, away time.Duration) {
+	p := &mortal{machine: m, point: point, dead: make(chan struct{}), calls: map[string]int{}}
+	living := *r.set
+	r.set = &Set{Book: living.Book, Reach: func(string) (BMC, Shell) { return p, p },
+		Apply: func(ctx context.Context, env *actions.Env, change string, h fleet.Host, progress actions.Progress) error {
+			_, err := through(ctx, p, "change", func() (any, error) { return nil, living.Apply(ctx, env, change, h, progress) })
+			return err
+		}}
+	r.with(m.name, func(m *machine) { m.on = true })
+	run := r.start(RunID, m.name, actions.Args{"release": m.name})
+	if after, err := time.ParseDuration(point); err == nil {
+		time.AfterFunc(after, p.die)
+	}
+	select {
+	case <-p.dead:
+	case <-time.After(time.Hour):
+		r.Fatalf("the install never came to the point %q", point)
+	}
+	resume := r.restart()
+	r.must(living.Book.Put(*p.left))
+	time.Sleep(away)
+	r.set = &living
+	resume(run)
+	status := r.wait(run)
+	r.with(m.name, func(m *machine) {
+		if status != actions.Succeeded || r.record(m.name).State(false) != install.Tested || m.boots != 1 || m.changes == 0 || m.device == bmc.PXE || !m.up {
+			r.Errorf("killed %s: %s, %d boots, %d changes, device %s: %+v", point, status, m.boots, m.changes, m.device, r.record(m.name))
+		}
+	})
+}
+
+func TestResumeKeepsTheWaveAndSaysWhatIsLeft(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "", "", "")
+		run := r.start(RunID, "h[1-4]", actions.Args{"wave": "1"})
+		time.Sleep(62 * time.Second) // one is tested, one is installed, one boots and one waits
+		resume := r.restart()
+		plan, err := r.registry.Rebuild(t.Context(), r.env, r.ended(run), false)
+		r.must(err)
+		for host := range r.machines {
+			want := map[bool]string{true: "erased", false: "not booted again"}[r.record(host).Began.IsZero()]
+			if r.record(host).Stage == install.Done {
+				want = "left out"
+			}
+			said := slices.DeleteFunc(slices.Clone(plan.Findings), func(f actions.Finding) bool {
+				names, _ := fleet.Expand(f.Subject)
+				return !slices.Contains(names, host)
+			})
+			if len(plan.Findings) != 3 || len(said) != 1 || !strings.HasSuffix(said[0].Text, want) {
+				t.Errorf("%s should be %s: %+v", host, want, plan.Findings)
+			}
+		}
+		if resume(run); r.wait(run) != actions.Succeeded || r.most != 1 {
+			t.Errorf("%d hosts were booting at once", r.most)
+		}
+	})
+}
