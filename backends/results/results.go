@@ -5,6 +5,7 @@ package results
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -51,8 +52,18 @@ func (t Test) Name() string {
 	return t.ID
 }
 
-// Reason returns the most telling line of Why: the last one, as in a traceback.
+// Reason returns the most telling line of Why: the exception of a Python traceback, with the
+// details that Tempest adds, or else the last line.
 func (t Test) Reason() string {
+	if i := strings.LastIndex(t.Why, "\n  File \""); i >= 0 {
+		lines := append(strings.Split(t.Why[i+1:], "\n"), "")
+		if n := slices.IndexFunc(lines, func(l string) bool { return l != "" && l[0] != ' ' }); n >= 0 {
+			if strings.HasPrefix(lines[n+1], "Details: ") {
+				return lines[n] + " " + strings.TrimSpace(lines[n+1])
+			}
+			return strings.TrimSpace(lines[n])
+		}
+	}
 	return strings.TrimSpace(t.Why[strings.LastIndexByte(t.Why, '\n')+1:])
 }
 

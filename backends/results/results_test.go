@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -124,6 +126,27 @@ func TestRead(t *testing.T) {
 				t.Errorf("%s:\n got %s\nwant %s", c.name, got, c.want)
 			}
 		}
+	}
+}
+
+// Debian 12's Tempest 33 wrote this stream against a real Keystone, and exited with 0. The cloud had
+// no compute service, so one class failed to set up; another skipped itself.
+func TestRealTempest(t *testing.T) {
+	t.Parallel()
+	stream, err := os.ReadFile("testdata/tempest.subunit")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const class = "tempest.api.compute.servers.test_instance_actions_negative.InstanceActionsNegativeTestJSON"
+	const why = "tempest.lib.exceptions.EndpointNotFound: Endpoint not found"
+	got := strings.Split(describe(Read(bytes.NewReader(stream), Options{})), "|")
+	if !slices.EqualFunc(got, []string{
+		"red 6 planned, 3 passed, 1 skipped, 2 not run; 1 setup failed",
+		class + ".test_get_instance_action_invalid_request not run setup failed: " + why,
+		class + ".test_list_instance_actions_non_existent_server not run setup failed: " + why,
+		"setUpClass (" + class + ") failed " + why,
+	}, strings.HasPrefix) {
+		t.Error(strings.Join(got, "\n"))
 	}
 }
 
