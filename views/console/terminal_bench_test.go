@@ -35,6 +35,7 @@ func BenchmarkTerminal(b *testing.B) {
 		b.Run(fmt.Sprintf("power keys/%d hosts", n), func(b *testing.B) { benchPowerKeys(b, n) })
 		b.Run(fmt.Sprintf("power keys with marker/%d hosts", n), func(b *testing.B) { benchPowerKeys(b, n, "SSH_TTY=/dev/pts/0") })
 	}
+	b.Run("install keys/240 hosts", benchInstallKeys)
 	b.Run("still screen/an empty Bubble Tea program", func(b *testing.B) {
 		s := ptytest.Open(b, ptytest.Options{Env: []string{emptyEnv + "=1"}}, os.Args[0])
 		s.See("nothing happens here")
