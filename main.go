@@ -27,6 +27,7 @@ func startDemo() (*command.Demo, error) {
 		return nil, err
 	}
 	d := &command.Demo{Fleet: l.Fleet(), Close: l.Close}
+	l.AddStock(d.Fleet)
 	if d.Held, err = l.AddChanges(d.Fleet); err == nil {
 		err = l.AddInstalls(d.Fleet)
 	}

@@ -127,7 +127,7 @@ func placeOf(f *fleet.Fleet, t fleet.Target) place {
 	case fleet.KindEngine:
 		at.engine = t.Name
 		fallthrough
-	case fleet.KindContainer, fleet.KindImage:
+	case fleet.KindContainer, fleet.KindImage, fleet.KindVolume:
 		host = ""
 		if f != nil {
 			e, _ := f.Engine(at.engine)

@@ -49,7 +49,8 @@ var waysTo = map[string]func(*Env, fleet.Target) []way{
 	fleet.KindHost:      hostWays,
 	fleet.KindEngine:    engineWays,
 	fleet.KindContainer: containerWays,
-	fleet.KindImage:     imageWays,
+	fleet.KindImage:     storedWays,
+	fleet.KindVolume:    storedWays,
 	fleet.KindSite:      siteWays,
 	fleet.KindRack:      siteWays,
 	fleet.KindService:   serviceWays,
@@ -229,8 +230,9 @@ func containerWays(env *Env, t fleet.Target) []way {
 	return within(engineWays(env, fleet.Target{Name: t.Scope}), "container", t.Name)
 }
 
-func imageWays(env *Env, t fleet.Target) []way {
-	return within(engineWays(env, fleet.Target{Name: t.Scope}), "image", t.Name)
+// storedWays identifies an image or a volume.
+func storedWays(env *Env, t fleet.Target) []way {
+	return within(engineWays(env, fleet.Target{Name: t.Scope}), t.Kind, t.Name)
 }
 
 // carriers returns the addresses of a target's engine and host.
@@ -242,7 +244,7 @@ func carriers(env *Env, t fleet.Target) (out []way) {
 	switch t.Kind {
 	case fleet.KindEngine:
 		engine = t.Name
-	case fleet.KindContainer, fleet.KindImage:
+	case fleet.KindContainer, fleet.KindImage, fleet.KindVolume:
 		out = engineWays(env, fleet.Target{Name: engine})
 	default:
 		return nil

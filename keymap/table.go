@@ -20,6 +20,9 @@ const (
 	Builds     Scope = "builds"
 	Detail     Scope = "container detail"
 	Logs       Scope = "logs"
+	Images     Scope = "images"
+	Trace      Scope = "image trace"
+	Volumes    Scope = "volumes"
 	Swift      Scope = "swift"
 	SwiftNodes Scope = "storage nodes"
 	SwiftDisks Scope = "Swift disks"
@@ -69,6 +72,9 @@ var Places = [][]Scope{
 	{Instance, Movement},
 	{Detail, Movement},
 	{Logs, Movement},
+	{Images, List, Movement, Pages},
+	{Trace, Movement},
+	{Volumes, List, Movement, Pages},
 	{Swift, Movement, Pages},
 	{SwiftNodes, List, Swift, Movement, Pages},
 	{SwiftDisks, List, Swift, Movement, Pages},
@@ -123,6 +129,12 @@ const (
 	Copy     ID = "copy"
 	ShowLogs ID = "containers.logs"
 	Shell    ID = "containers.shell"
+
+	Attach        ID = "containers.attach"
+	RebuildTraced ID = "images.rebuild"
+	ShowTrace     ID = "images.trace"
+	Remove        ID = "images.remove"
+	Prune         ID = "images.prune"
 
 	ShowMap ID = "power.map"
 
@@ -257,10 +269,29 @@ var Table = []Binding{
 	{Acts, Containers, []string{"a"}, "actions", "show actions for this or marked items", 50},
 	{ShowLogs, Containers, []string{"l"}, "logs", "follow the log, or merge marked logs", 40},
 	{Shell, Containers, []string{"e"}, "shell", "open a shell in the container", 45},
+	{Attach, Containers, []string{"A"}, "", "attach to the main process", 0},
+	{ShowTrace, Containers, []string{"i"}, "", "trace its image", 0},
 	{ActStart, Containers, []string{"U"}, "start", "start the container", 0},
 	{ActStop, Containers, []string{"X"}, "stop", "stop the container", 0},
 	{ActRestart, Containers, []string{"T"}, "restart", "restart the container", 0},
 	{ActPause, Containers, []string{"Z"}, "pause", "pause or resume the container", 0},
+
+	{Remove, Images, []string{"X"}, "remove", "remove this or marked images", 1},
+	{Prune, Images, []string{"P"}, "prune", "remove all unused images that are shown", 2},
+	{ShowTrace, Images, []string{"i"}, "trace", "show who runs it, its bases and layers", 3},
+	{Acts, Images, []string{"a"}, "actions", "show actions for this or marked images", 50},
+	{Group, Images, []string{"b"}, "group", "group by use, engine or none", 65},
+	{Fold, Images, []string{"-"}, "", "collapse or expand the group", 0},
+
+	{RebuildTraced, Trace, []string{"B"}, "rebuild", "rebuild, deploy and swap its services", 10},
+	{Wrap, Trace, []string{"w"}, "", "wrap long lines", 0},
+	{Copy, Trace, []string{"c"}, "copy", "copy the trace", 20},
+
+	{Remove, Volumes, []string{"X"}, "remove", "remove this or marked volumes", 1},
+	{Prune, Volumes, []string{"P"}, "prune", "remove unused anonymous volumes", 2},
+	{Acts, Volumes, []string{"a"}, "actions", "show actions for this or marked volumes", 50},
+	{Group, Volumes, []string{"b"}, "group", "group by use, engine or none", 65},
+	{Fold, Volumes, []string{"-"}, "", "collapse or expand the group", 0},
 
 	{Acts, Power, []string{"a"}, "actions", "show actions for this or marked hosts", 50},
 	{Group, Power, []string{"b"}, "group", "group by site, rack, tag or none", 65},
@@ -436,6 +467,7 @@ var Table = []Binding{
 	{Copy, Registries, []string{"c"}, "", "copy the name, digest or this text", 0},
 
 	{ActCopyTag, Tags, []string{"A"}, "copy as", "copy the image to another tag", 52},
+	{ShowTrace, Tags, []string{"i"}, "", "show who runs the image", 0},
 	{ActDeleteTag, Tags, []string{"M", "delete"}, "delete", "delete the tag from a registry", 54},
 
 	{ActSync, Tag, []string{"y"}, "sync", "copy the tag where missing or outdated", 10},

@@ -41,11 +41,12 @@ func colours(_ context.Context, env *actions.Env, p *actions.Plan) (out []action
 
 // takesAway describes each kind of plan's effect on a container that others depend on.
 var takesAway = map[string]string{
-	"container.stop":    "goes down",
-	"container.kill":    "goes down",
-	"container.remove":  "goes down",
-	"container.pause":   "is paused",
-	"container.restart": "restarts",
+	"container.stop":     "goes down",
+	"container.kill":     "goes down",
+	"container.remove":   "goes down",
+	"container.pause":    "is paused",
+	"container.restart":  "restarts",
+	"container.recreate": "restarts",
 }
 
 // dependents reports running services in the same Compose project that depend on a target

@@ -109,7 +109,7 @@ func TestMachineImageIsVerified(t *testing.T) {
 	}
 	want("no machine image yet")
 	os.WriteFile(file, []byte("hello"), 0o600)
-	m, _ := measure(t.Context(), file)
+	m, _ := Measure(t.Context(), file)
 	m.File = file
 	b.Put(Record{Build: "x", Run: "1", State: Built, Machines: []Machine{{File: "checksums", Size: 1}, m}})
 	want(file + " <nil>")

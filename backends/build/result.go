@@ -109,13 +109,13 @@ func (a *Attempt) collect(ctx context.Context, name string) (Machine, error) {
 	case !filepath.IsAbs(name):
 		return Machine{}, errors.New("it is outside the directory of the build")
 	}
-	m, err := measure(ctx, path)
+	m, err := Measure(ctx, path)
 	m.File = final
 	return m, err
 }
 
-// measure returns the size and checksum of a file.
-func measure(ctx context.Context, path string) (Machine, error) {
+// Measure returns the size and checksum of a file.
+func Measure(ctx context.Context, path string) (Machine, error) {
 	info, err := os.Lstat(path)
 	if err != nil || !info.Mode().IsRegular() {
 		return Machine{}, cmp.Or(err, errors.New("it is not a regular file"))
@@ -156,7 +156,7 @@ func (b *Book) MachineImage(ctx context.Context, name string) (r Record, m Machi
 	if err != nil || m.File == "" {
 		return r, m, cmp.Or(err, fmt.Errorf("%s has no machine image yet: run ringside build %[1]s", name))
 	}
-	now, err := measure(ctx, m.File)
+	now, err := Measure(ctx, m.File)
 	if err == nil && now.SHA256 != m.SHA256 {
 		err = fmt.Errorf("%s has changed since it was built: run ringside build %s", m.File, name)
 	}

@@ -22,7 +22,8 @@ type stock struct {
 func (s *stock) changed() { s.changes.Add(1) }
 
 // Stock is a watch.Source for an engine's images or volumes. Reading them is expensive for
-// the engine, so it does so only while they are on screen, unless Always is set.
+// the engine, so it does so only while they are on screen, unless Always is set. Even then,
+// it reads sizes only for the screen.
 type Stock struct {
 	Always bool
 
@@ -48,7 +49,13 @@ func (e *Engine) ImageSource() *Stock {
 
 // VolumeSource returns the source "volumes/NAME", which reports *Volumes.
 func (e *Engine) VolumeSource() *Stock {
-	return e.source("volumes/", 5*time.Second, func(ctx context.Context, _ bool) (any, error) { return e.Volumes(ctx) })
+	return e.source("volumes/", 5*time.Second, func(ctx context.Context, shown bool) (any, error) {
+		if shown {
+			return e.Volumes(ctx)
+		}
+		list, err := e.VolumeUsers(ctx, "")
+		return &Volumes{Engine: e.spec, List: list}, err
+	})
 }
 
 func (e *Engine) source(prefix string, gap time.Duration, read func(context.Context, bool) (any, error)) *Stock {

@@ -12,6 +12,9 @@ import (
 	"ringside/backends/fleet"
 )
 
+// LabelSandbox holds the name of a sandbox on everything that belongs to it.
+const LabelSandbox = "ringside.sandbox"
+
 // Volumes is an immutable snapshot of one engine's volumes, reported by the source
 // "volumes/NAME".
 type Volumes struct {
@@ -28,7 +31,7 @@ type VolumeUsage struct {
 	Created      time.Time
 	Size         int64        // bytes; -1 if unknown
 	Users        []*Container // the containers that mount it, in any state
-	Listed       []*Container // Ringside's marker containers that name it in a label
+	Listed       []*Container // Ringside's marker containers that name it in a label, or share its sandbox
 }
 
 // Volumes reads the engine's volumes. The engine walks all of their files to measure them.
@@ -85,7 +88,15 @@ func (e *Engine) VolumeUsers(ctx context.Context, name string) (out []*VolumeUsa
 				v.Users = append(v.Users, c)
 			}
 		}
-		for _, word := range markerWords(c) {
+		words := markerWords(c)
+		if sandbox := c.Labels[LabelSandbox]; sandbox != "" && c.State == Created {
+			for _, v := range out {
+				if v.Labels[LabelSandbox] == sandbox {
+					words = append(words, v.Name)
+				}
+			}
+		}
+		for _, word := range words {
 			if v := byName[word]; v != nil && !slices.Contains(v.Listed, c) {
 				v.Listed = append(v.Listed, c)
 			}

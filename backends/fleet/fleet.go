@@ -170,7 +170,7 @@ func (t Target) Key() string {
 
 // Engine returns the engine that the target is on, or "".
 func (t Target) Engine() string {
-	if t.Kind == KindContainer || t.Kind == KindImage {
+	if t.Kind == KindContainer || t.Kind == KindImage || t.Kind == KindVolume {
 		return t.Scope
 	}
 	return ""

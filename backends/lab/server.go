@@ -41,6 +41,7 @@ var routes = []route{
 	{"POST /containers/{id}/update", with((*Engine).update)},
 	{"POST /containers/{id}/wait", with((*Engine).wait)},
 	{"POST /containers/{id}/resize", with((*Engine).resize)},
+	{"POST /containers/{id}/attach", with((*Engine).attach)},
 	{"POST /containers/{id}/exec", with((*Engine).createExec)},
 	{"HEAD /containers/{id}/archive", with((*Engine).statPath)},
 	{"PUT /containers/{id}/archive", with((*Engine).unpack)},

@@ -65,6 +65,10 @@ func (a *app) actCommand(x actions.Action) *cobra.Command {
 			return err
 		}
 		targets, state, err := choice.targets(ctx, a, args)
+		if errors.Is(err, actions.ErrNothingToDo) {
+			a.complain("%v", err)
+			return a.results(nil)
+		}
 		if err != nil {
 			return err
 		}

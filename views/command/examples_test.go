@@ -198,6 +198,9 @@ func TestDocsRun(t *testing.T) {
 		if filepath.Base(path) == "endpoints.md" {
 			b.change = func(f *fleet.Fleet) { _ = l.AddEndpoints(f) }
 		}
+		if filepath.Base(path) == "images.md" {
+			b.change = l.AddStock
+		}
 		for _, args := range examples(t, path, text) {
 			line := strings.Join(args, " ")
 			c, _, err := lookUp(newRoot(), args)

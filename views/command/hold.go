@@ -86,7 +86,7 @@ is released or expires. A hold on an engine, host, rack or site covers everythin
 on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
 If an engine and a host share a name, use engine:NAME or host:NAME.
 A daemon from "units:" is HOST/UNIT, as in sw001/swiftd.
-Prefix any other target with its kind, as in plugin:backup.
+Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node:22.
 
 --reason is required.`,
 		ValidArgsFunction: a.completeHoldable}
@@ -145,6 +145,8 @@ func (a *app) holdTargets(ctx context.Context, args []string) ([]fleet.Target, e
 		if kind, name, _ := strings.Cut(arg, ":"); name != "" && len(found) == 0 && err == nil {
 			if y := a.plainSystem(a.systems().Place(fleet.Target{Kind: kind}).Screen); y.Things != nil {
 				found, _, err = thingChoice{y.Name, kind}.targets(ctx, a, []string{name})
+			} else if kind == fleet.KindImage || kind == fleet.KindVolume {
+				found, _, err = (&stockChoice{kind: kind}).targets(ctx, a, []string{name})
 			}
 		}
 		if name, ok := strings.CutPrefix(arg, fleet.KindInstance+":"); ok {

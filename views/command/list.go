@@ -22,7 +22,7 @@ func (a *app) containers() *cobra.Command {
 	c := group("containers", "Containers on all engines: list, inspect, manage", "container", "c")
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 	c.AddCommand(grouped("look", a.list(), a.show(), a.logs())...)
-	c.AddCommand(a.acts(fleet.KindContainer)...)
+	c.AddCommand(append(a.acts(fleet.KindContainer), a.attach())...)
 	return c
 }
 

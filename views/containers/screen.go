@@ -24,6 +24,7 @@ type engine interface {
 	Top(ctx context.Context, id string) (*docker.Processes, error)
 	Logs(ctx context.Context, id string, o docker.LogOptions, line func(docker.LogLine)) error
 	Shell(ctx context.Context, id string, o docker.ShellOptions) (exitCode int, err error)
+	AttachTo(ctx context.Context, id string, a docker.Attachment) error
 }
 
 // Screen is the containers screen: the list, with any detail or log views opened from it
@@ -126,6 +127,13 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.act(id, items)
 	case keymap.Shell:
 		return s.shell(items)
+	case keymap.Attach:
+		return s.attach(items)
+	case keymap.ShowTrace:
+		if len(items) != 1 {
+			return toast(true, "select one container to trace")
+		}
+		return screen.Send(screen.Trace(items[0].c.ImageID))
 	case keymap.ShowLogs:
 		return s.openLogs(items)
 	}
@@ -153,6 +161,8 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 		return nil
 	case shellWanted:
 		return s.runShell(m.item)
+	case attachWanted:
+		return s.runAttach(m.item)
 	case shellEnded:
 		return s.shellEnded(m)
 	}

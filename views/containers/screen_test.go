@@ -185,6 +185,8 @@ func (f *fake) Logs(ctx context.Context, id string, o docker.LogOptions, line fu
 	return nil
 }
 
+func (f *fake) AttachTo(context.Context, string, docker.Attachment) error { return nil }
+
 func (f *fake) Shell(context.Context, string, docker.ShellOptions) (int, error) {
 	return 0, errors.New("not in this test")
 }

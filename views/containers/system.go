@@ -14,7 +14,7 @@ import (
 func System(engines *docker.Set, readOnly bool) screen.System {
 	return screen.System{
 		Sources: watch.Sources(engines.All()),
-		Name:    "containers", Room: "containers", Kinds: []string{fleet.KindEngine, fleet.KindContainer, fleet.KindImage},
+		Name:    "containers", Room: "containers", Kinds: []string{fleet.KindEngine, fleet.KindContainer},
 		Screen: func(touch func()) screen.Screen {
 			s := New(engines, touch)
 			s.ReadOnly = readOnly

@@ -75,6 +75,7 @@ var remedies = []struct {
 	{"docker/oom/", readLogs},
 	{"docker/restart", readLogs},
 	{"docker/exited/", readLogs},
+	{"images/base/", glance.Remedy{Key: keymap.Open, Does: "trace"}},
 	{"registry/lag/", glance.Remedy{Key: keymap.ActSync, Does: "sync"}},
 	{"service/up/", glance.Remedy{Key: keymap.ActSwap, Does: "swap"}},
 }

@@ -21,9 +21,22 @@ const noTag = "open the Tags tab to pick a tag"
 
 func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
 
-// acts maps the keys that plan an action or cancel a run to their handlers.
+// acts maps the keys that plan an action, cancel a run or open a trace to their handlers.
 var acts = map[keymap.ID]func(*Screen) tea.Cmd{
 	keymap.ActSync: (*Screen).syncNow, keymap.ActCopyTag: (*Screen).copyTag, keymap.ActDeleteTag: (*Screen).deleteTags, keymap.CancelRun: (*Screen).cancel,
+	keymap.ShowTrace: (*Screen).trace,
+}
+
+// trace opens the trace of the selected tag's image.
+func (s *Screen) trace() tea.Cmd {
+	if tags := s.picked(); len(tags) == 1 && len(s.snap.Fleet.Engines) > 0 {
+		for _, c := range tags[0].Cells {
+			if c.Digest != "" {
+				return screen.Send(screen.Trace(c.Digest))
+			}
+		}
+	}
+	return screen.Send(screen.Toast{Bad: true, Text: "a trace needs one tag, and engines to look on"})
 }
 
 // picked returns the tags an action would apply to, or nil on a page without tags.

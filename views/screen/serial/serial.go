@@ -1,4 +1,5 @@
-// Package serial lends the terminal to a host's serial console.
+// Package serial lends the terminal to a host's serial console or to a container's main
+// process.
 package serial
 
 import (
@@ -20,46 +21,64 @@ type Session struct {
 	BMC     *bmc.Controller
 	Take    bool
 
+	terminal
+}
+
+// Run returns when the user presses ctrl+].
+func (s *Session) Run() error {
+	return s.lend("the serial console", "\x1d", func(in io.Reader, out io.Writer) error {
+		return s.BMC.Console(s.Context, bmc.Serial{In: in, Out: out, Take: s.Take, Opened: func() {
+			fmt.Fprintf(s.out, "\r\nSerial console of %s. Press ctrl+] to leave.\r\n", s.BMC.Host().Name)
+		}})
+	})
+}
+
+// terminal is the user's terminal.
+type terminal struct {
 	in  io.Reader
 	out io.Writer
 }
 
-func (s *Session) SetStdin(in io.Reader)   { s.in = in }
-func (s *Session) SetStdout(out io.Writer) { s.out = out }
-func (s *Session) SetStderr(io.Writer)     {}
+func (t *terminal) SetStdin(in io.Reader)   { t.in = in }
+func (t *terminal) SetStdout(out io.Writer) { t.out = out }
+func (t *terminal) SetStderr(io.Writer)     {}
+
+type file interface{ Fd() uintptr }
 
 // tidy undoes what a host may have left behind: colours, a scroll region, a hidden cursor.
 const tidy = "\x1b[m\x1b7\x1b[r\x1b8\x1b[?25h\r\n"
 
-// Run returns when the user presses ctrl+].
-func (s *Session) Run() error {
-	in, ok := s.in.(interface{ Fd() uintptr })
+// lend calls use with the terminal in raw mode. The input ends at any of the keys in leave,
+// and the output is filtered.
+func (t *terminal) lend(what, leave string, use func(in io.Reader, out io.Writer) error) error {
+	in, ok := t.in.(file)
 	if !ok || !term.IsTerminal(in.Fd()) {
-		return errors.New("the serial console needs a terminal")
+		return errors.New(what + " needs a terminal")
 	}
 	before, err := term.MakeRaw(in.Fd())
 	if err != nil {
 		return fmt.Errorf("cannot switch the terminal to raw mode: %w", err)
 	}
 	defer func() { _ = term.Restore(in.Fd(), before) }()
-	keys, err := cancelreader.NewReader(s.in)
+	keys, err := cancelreader.NewReader(t.in)
 	if err != nil {
 		return fmt.Errorf("cannot read the keyboard: %w", err)
 	}
 	defer keys.Close()
 	defer keys.Cancel()
-	defer io.WriteString(s.out, tidy)
-	return s.BMC.Console(s.Context, bmc.Serial{In: keyboard{keys}, Out: &filter{to: s.out}, Take: s.Take, Opened: func() {
-		fmt.Fprintf(s.out, "\r\nSerial console of %s. Press ctrl+] to leave.\r\n", s.BMC.Host().Name)
-	}})
+	defer io.WriteString(t.out, tidy)
+	return use(keyboard{keys, leave}, &filter{to: t.out})
 }
 
-// keyboard ends at ctrl+].
-type keyboard struct{ io.Reader }
+// keyboard ends at any of the keys in leave.
+type keyboard struct {
+	io.Reader
+	leave string
+}
 
 func (k keyboard) Read(p []byte) (int, error) {
 	n, err := k.Reader.Read(p)
-	if i := bytes.IndexByte(p[:n], 0x1d); i >= 0 {
+	if i := bytes.IndexAny(p[:n], k.leave); i >= 0 {
 		return i, io.EOF
 	}
 	return n, err

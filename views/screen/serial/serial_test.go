@@ -28,7 +28,7 @@ func TestFilter(t *testing.T) {
 
 func TestKeyboardEnds(t *testing.T) {
 	t.Parallel()
-	if got, err := io.ReadAll(keyboard{strings.NewReader("ls\r\x1dreboot\r")}); err != nil || string(got) != "ls\r" {
+	if got, err := io.ReadAll(keyboard{strings.NewReader("ls\r\x1dreboot\r"), "\x1d"}); err != nil || string(got) != "ls\r" {
 		t.Errorf("%q, %v", got, err)
 	}
 }

@@ -1,0 +1,228 @@
+package container
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/remains"
+	"ringside/backends/docker"
+	"ringside/backends/fleet/retry"
+)
+
+// aside is the name of the old container afterwards, and staged that of the new one before.
+func (r recreation) aside() string  { return fmt.Sprintf("%s-old-%.6s", r.Old.Name, r.Old.ID) }
+func (r recreation) staged() string { return fmt.Sprintf("%s-new-%.6s", r.Old.Name, r.Old.ID) }
+
+// healthLimit is how long a new container may take to become healthy.
+const healthLimit = 5 * time.Minute
+
+// plan prepares all that it can while the old container still runs. Every step after the pull
+// is in one group, so a failure brings the old container back at once.
+func (r recreation) plan(engines Engines) (*actions.Plan, error) {
+	raw, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+	e, ok := engines.Engine(r.Old.Scope)
+	if !ok {
+		return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", r.Old.Scope, r.Old.Name)
+	}
+	x := recreating{r, e}
+	p := &actions.Plan{Kind: "container.recreate", Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
+		Restored: "The old container is back as " + r.Old.Name + "."}
+	p.Targets = append(p.Targets, r.Old)
+	add := func(wanted bool, s actions.Step) {
+		if s.Target, s.Together = r.Old, "recreate"; wanted {
+			p.Steps = append(p.Steps, s)
+		}
+	}
+	if add(r.Digest != "", x.pull()); r.Digest != "" {
+		p.Steps[0].Together = ""
+	}
+	add(true, x.create())
+	add(r.Running, x.stop())
+	// With these policies, the engine could start the old container again when it restarts.
+	add(r.Policy != "no" && r.Policy != "unless-stopped", x.change("turn off the restart policy of the old container", x.old, "no", r.Policy,
+		func(c *docker.Container) string { return c.Policy }, e.SetPolicy))
+	name := func(c *docker.Container) string { return c.Name }
+	add(true, x.change("rename the old container to "+r.aside(), x.old, r.aside(), r.Old.Name, name, e.Rename))
+	add(true, x.change("rename the new container to "+r.Old.Name, x.fresh, r.Old.Name, r.staged(), name, e.Rename))
+	add(r.Running, x.start())
+	return p, nil
+}
+
+// recreating builds the steps of a recreate.
+type recreating struct {
+	recreation
+	e *docker.Engine
+}
+
+// old returns the old container. Without it there is no way back, and that must be known
+// before the new one is touched.
+func (x recreating) old(ctx context.Context) (*docker.Container, error) {
+	c, err := x.e.Get(ctx, x.Old.ID)
+	if docker.IsNotFound(err) {
+		return nil, errors.New("the old container has been removed")
+	}
+	return c, err
+}
+
+// fresh returns the new container, or nil if it does not exist.
+func (x recreating) fresh(ctx context.Context) (*docker.Container, error) {
+	list, err := x.e.Labelled(ctx, labelRecreated+"="+x.Token)
+	if len(list) == 0 {
+		return nil, err
+	}
+	return list[0], nil
+}
+
+type finder func(context.Context) (*docker.Container, error)
+
+// is returns a check of the container that find returns. That may be nil.
+func is(find finder, test func(*docker.Container) bool) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (bool, error) {
+		c, err := find(ctx)
+		if err != nil || test(c) {
+			return err == nil, err
+		}
+		return false, actions.Observed(describe(c))
+	}
+}
+
+// with returns an operation on the container that find returns, provided that the old container
+// still exists.
+func (x recreating) with(find finder, do func(context.Context, actions.Progress, *docker.Container) error) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, pr actions.Progress) error {
+		if _, err := x.old(ctx); err != nil {
+			return actions.NothingDone(err)
+		}
+		c, err := find(ctx)
+		if c == nil && err == nil {
+			err = errors.New("the new container has been removed")
+		}
+		if err != nil {
+			return actions.NothingDone(err)
+		}
+		return do(ctx, pr, c)
+	}
+}
+
+// hasImage reports whether the reference names the image that the plan showed.
+func (x recreating) hasImage(ctx context.Context) (bool, error) {
+	id, digests, err := x.e.Image(ctx, x.Ref)
+	if docker.IsNotFound(err) {
+		return false, nil
+	}
+	return err == nil && (id == x.ImageID || hasDigest(digests, x.Digest)), err
+}
+
+var errMoved = errors.New("the tag has moved since the plan was made; make a new plan")
+
+func (x recreating) pull() actions.Step {
+	return actions.Step{Name: "pull " + x.Ref, Timeout: pullLimit, Done: x.hasImage,
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			digest, err := x.e.Pull(ctx, x.Ref, layers(pr))
+			if err == nil && digest != x.Digest {
+				return errMoved
+			}
+			return err
+		},
+		// A rollback leaves the image on the engine, where it does no harm.
+		Undo: func(context.Context, actions.Progress) error { return nil }, Undone: func(context.Context) (bool, error) { return true, nil }}
+}
+
+func (x recreating) create() actions.Step {
+	return actions.Step{Name: "create the new container as " + x.staged(),
+		Done: is(x.fresh, func(c *docker.Container) bool {
+			return c != nil && !slices.ContainsFunc(x.Networks, func(n string) bool { return !slices.Contains(c.Networks, n) })
+		}),
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			spec, err := x.e.Successor(ctx, x.Old.ID, x.Ref)
+			if err != nil {
+				return actions.NothingDone(err)
+			}
+			c, err := x.fresh(ctx)
+			if c == nil && err == nil {
+				c, err = x.make(ctx, pr, spec)
+			}
+			if err != nil {
+				return err
+			}
+			return x.e.Attach(ctx, c, spec)
+		},
+		Undo: x.with(x.fresh, func(ctx context.Context, pr actions.Progress, c *docker.Container) error {
+			return remains.Remove(ctx, pr, x.e, c.ID, true, false)
+		}),
+		Undone: is(x.fresh, func(c *docker.Container) bool { return c == nil })}
+}
+
+func (x recreating) make(ctx context.Context, pr actions.Progress, spec docker.Spec) (*docker.Container, error) {
+	if ok, err := x.hasImage(ctx); err != nil {
+		return nil, err
+	} else if !ok {
+		return nil, errMoved
+	}
+	spec.SetLabel(labelRecreated, x.Token)
+	id, warnings, err := x.e.Create(ctx, x.staged(), spec)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range warnings {
+		pr.Log("%s", w)
+	}
+	return x.e.Get(ctx, id)
+}
+
+func (x recreating) stop() actions.Step {
+	return actions.Step{Name: "stop the old container", Timeout: stopLimit(params{}),
+		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }),
+		Do:   func(ctx context.Context, _ actions.Progress) error { return x.e.Stop(ctx, x.Old.ID, nil) },
+		Undo: func(ctx context.Context, _ actions.Progress) error { return x.e.Start(ctx, x.Old.ID) }}
+}
+
+// change returns a step that changes one property of a container.
+func (x recreating) change(name string, find finder, to, from string, get func(*docker.Container) string, set func(ctx context.Context, id, value string) error) actions.Step {
+	setTo := func(value string) func(context.Context, actions.Progress) error {
+		return x.with(find, func(ctx context.Context, _ actions.Progress, c *docker.Container) error { return set(ctx, c.ID, value) })
+	}
+	return actions.Step{Name: name, Done: is(find, func(c *docker.Container) bool { return c != nil && get(c) == to }), Do: setTo(to), Undo: setTo(from)}
+}
+
+// fit reports whether a new container is up, has never crashed, and passes its health check.
+func fit(c *docker.Container) bool {
+	return c != nil && c.State == docker.Running && c.Restarts == 0 && (c.Health == "" || c.Health == docker.Healthy)
+}
+
+func (x recreating) start() actions.Step {
+	return actions.Step{Name: "start the new container and check that it stays up", Timeout: healthLimit + x.Watch,
+		Done: is(x.fresh, fit),
+		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
+			if err := x.e.Start(ctx, c.ID); err != nil {
+				return err
+			}
+			for until := time.Now().Add(x.Watch); ; {
+				now, err := x.e.Get(ctx, c.ID)
+				switch {
+				case err != nil:
+					return err
+				case now.State != docker.Running || now.Restarts > 0:
+					return errors.New("the new container did not stay up")
+				case now.Health == docker.Unhealthy:
+					return errors.New("the new container is unhealthy")
+				case fit(now) && !time.Now().Before(until):
+					return nil
+				case !retry.Rest(ctx, 250*time.Millisecond, nil):
+					return ctx.Err()
+				}
+			}
+		}),
+		Undo: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
+			return x.e.Stop(ctx, c.ID, nil)
+		}),
+		Undone: is(x.fresh, func(c *docker.Container) bool { return !lives(c) })}
+}

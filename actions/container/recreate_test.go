@@ -1,0 +1,203 @@
+package container_test
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+)
+
+// named inspects the container that has the target's name now.
+func (r *rig) named(t *testing.T, target fleet.Target) *docker.Detail {
+	t.Helper()
+	e, _ := r.set.Engine(target.Scope)
+	d, err := e.Inspect(t.Context(), target.Name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d.Plain
+}
+
+func (r *rig) recreate(t *testing.T, target fleet.Target, args actions.Args) actions.RunRecord {
+	t.Helper()
+	id, err := r.Start(t.Context(), r.build(t, "container.recreate", args, target), confirmed)
+	return r.ended(t, id, err)
+}
+
+func (r *rig) rollBack(t *testing.T, run actions.RunRecord) actions.RunRecord {
+	t.Helper()
+	id, err := r.Rollback(t.Context(), run.ID, confirmed)
+	return r.ended(t, id, err)
+}
+
+func (r *rig) isBack(t *testing.T, old fleet.Target) {
+	t.Helper()
+	e, _ := r.set.Engine(old.Scope)
+	left, err := e.Labelled(t.Context(), "ringside.recreated")
+	left = slices.DeleteFunc(left, func(c *docker.Container) bool { return !strings.HasPrefix(c.Name, old.Name) })
+	if c := r.named(t, old); c.ID != old.ID || c.State != docker.Running || c.Policy != "always" || err != nil || len(left) > 0 {
+		t.Fatalf("the old container is not back: %+v; left: %v, %v", c.Container, left, err)
+	}
+}
+
+func labWithOld(t *testing.T) (*lab.Lab, *rig, fleet.Target) {
+	l, r := newLab(t)
+	id := l.Engine("tokyo-1").Add(lab.ContainerSpec{Name: "db", Image: image, Policy: "always", Env: []string{"DB_PASSWORD=hunter2-hunter2"}, Networks: []string{"back", "front"},
+		Mounts: []lab.MountSpec{{Name: strings.Repeat("a", 64), Target: "/data"}}})
+	return l, r, fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", ID: id, Name: "db", Environment: "development"}
+}
+
+func TestRecreate(t *testing.T) {
+	t.Parallel()
+	l, r, old := labWithOld(t)
+	if _, err := r.reg.Build(t.Context(), r.env, "container.recreate", []fleet.Target{old}, nil); !errors.Is(err, actions.ErrNothingToDo) {
+		t.Fatalf("without a newer image: %v", err)
+	}
+	l.Push(image)
+	before := r.named(t, old)
+	run := r.recreate(t, old, actions.Args{"watch": "0"})
+	after := r.named(t, old)
+	if run.Status != actions.Succeeded || after.ImageID == before.ImageID || after.State != docker.Running || after.Policy != "always" ||
+		!slices.Equal(after.Env, before.Env) || !slices.Equal(after.MountList, before.MountList) || !slices.Equal(after.Networks, before.Networks) {
+		t.Fatalf("%+v\n%+v", run, after)
+	}
+	if aside := r.get(t, old); aside.State != docker.Exited || aside.Policy != "no" || bytes.Contains(run.Params, []byte("hunter2")) {
+		t.Fatalf("%+v\n%s", aside, run.Params)
+	}
+	r.rollBack(t, run)
+	r.isBack(t, old)
+}
+
+// Promise (way back): If any step of a recreate fails, the old container runs again under its name.
+func TestRecreateFailsSafely(t *testing.T) {
+	t.Parallel()
+	for _, call := range []string{"POST /containers/create", "POST /networks/*/connect", "POST /containers/*/stop", "POST /containers/*/update", "POST /containers/*/rename", "POST /containers/*/start"} {
+		t.Run(call, func(t *testing.T) {
+			t.Parallel()
+			l, r, old := labWithOld(t)
+			l.Push(image)
+			l.Engine("tokyo-1").Refuse(call, http.StatusInternalServerError, "no", 1)
+			run := r.recreate(t, old, actions.Args{"watch": "0"})
+			if run.Status == actions.Succeeded {
+				t.Fatalf("%+v", run)
+			}
+			r.isBack(t, old)
+			if run = r.recreate(t, old, actions.Args{"watch": "0"}); run.Status != actions.Succeeded {
+				t.Fatalf("%+v", run)
+			}
+		})
+	}
+}
+
+// A killed run is resumed by rebuilding its plan and skipping the steps that are done.
+func TestRecreateResumesAfterEveryStep(t *testing.T) {
+	t.Parallel()
+	l, r, old := labWithOld(t)
+	l.Push(image)
+	first := r.build(t, "container.recreate", actions.Args{"watch": "0"}, old)
+	for killedAt := range len(first.Steps) + 1 {
+		p, err := r.reg.Rebuild(t.Context(), r.env, actions.RunRecord{Kind: first.Kind, Params: first.Params}, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, s := range p.Steps {
+			if done, _ := s.Done(t.Context()); done != (i < killedAt) {
+				t.Fatalf("after %d steps, %q is done: %v", killedAt, s.Name, done)
+			}
+		}
+		if killedAt < len(p.Steps) {
+			if err := p.Steps[killedAt].Do(t.Context(), quiet{}); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+}
+
+type quiet struct{}
+
+func (quiet) Log(string, ...any)          {}
+func (quiet) Amount(int64, int64, string) {}
+func (quiet) SaveLog([]string) error      { return nil }
+
+func TestRecreateDoesNotRollBackToNothing(t *testing.T) {
+	t.Parallel()
+	l, r, old := labWithOld(t)
+	l.Push(image)
+	run := r.recreate(t, old, actions.Args{"watch": "0"})
+	l.Engine("tokyo-1").Remove(r.get(t, old).Name)
+	if run = r.rollBack(t, run); run.Status == actions.RolledBack || r.named(t, old).State != docker.Running {
+		t.Fatalf("%+v", run)
+	}
+}
+
+func TestRealRecreateAndAttach(t *testing.T) {
+	address := os.Getenv("RINGSIDE_TEST_ENGINE_B")
+	if address == "" || os.Getenv("RINGSIDE_TEST_ALL") != "1" {
+		t.Skip("needs RINGSIDE_TEST_ALL=1 and the engines of .ci/engines")
+	}
+	cli := func(in string, args ...string) string {
+		c := exec.Command("docker", append([]string{"-H", address}, args...)...)
+		c.Stdin, c.Env = strings.NewReader(in), append(os.Environ(), "DOCKER_BUILDKIT=0")
+		var out bytes.Buffer
+		c.Stderr = &out
+		id, err := c.Output()
+		if err != nil {
+			t.Errorf("docker %v: %v\n%s", args, err, &out)
+		}
+		return strings.TrimSpace(string(id))
+	}
+	for tag, more := range map[string]string{"1": `CMD ["-every", "1h"]`, "2": `CMD ["-every", "50ms"]`, "bad": `CMD ["-no-such-flag"]`} {
+		cli("FROM "+image+"\nENV VERSION="+tag+"\nLABEL version="+tag+"\nVOLUME /data\n"+more, "build", "-q", "-t", "recreate:"+tag, "-")
+		defer cli("", "rmi", "recreate:"+tag)
+	}
+	for _, n := range []string{"recreate-a", "recreate-b"} {
+		cli("", "network", "create", n)
+		defer cli("", "network", "rm", n)
+	}
+	old := fleet.Target{Kind: fleet.KindContainer, Scope: "b", Name: "recreate", Environment: "development"}
+	old.ID = cli("", "run", "-d", "--name", old.Name, "--restart", "always", "-e", "OWN=1", "-l", "own=1", "-m", "64m", "--network", "recreate-a", "--network-alias", "db",
+		"-v", "/scratch", "--mount", "type=volume,dst=/cache", "-v", t.TempDir()+":/host:ro", "--tmpfs", "/run", "recreate:1")
+	defer cli("", "rm", "-fv", old.ID)
+	cli("", "network", "connect", "recreate-b", old.ID)
+	r := newRig(t, []fleet.Engine{{Name: "b", Environment: "development", Address: address}})
+	before := r.named(t, old)
+
+	if run := r.recreate(t, old, actions.Args{"image": "recreate:bad", "watch": "1m"}); run.Status == actions.Succeeded {
+		t.Errorf("a container that crashes: %+v", run)
+	}
+	r.isBack(t, old)
+
+	run := r.recreate(t, old, actions.Args{"image": "recreate:2", "watch": "0"})
+	after := r.named(t, old)
+	source := func(a, b docker.Mount) bool {
+		return a.Source == b.Source && a.Target == b.Target && a.ReadOnly == b.ReadOnly
+	}
+	if run.Status != actions.Succeeded || !slices.EqualFunc(after.MountList, before.MountList, source) || after.Limits != before.Limits || after.Hostname == before.Hostname ||
+		!slices.Equal(after.Networks, before.Networks) || !slices.Contains(after.NetworkList[0].Aliases, "db") || after.Cmd[1] != "50ms" || after.Labels["own"]+after.Labels["version"] != "12" ||
+		!slices.Contains(after.Env, docker.EnvVar{Name: "VERSION", Value: "2"}) || !slices.Contains(after.Env, docker.EnvVar{Name: "OWN", Value: "1"}) {
+		t.Errorf("%+v\n%s", run, after.Raw)
+	}
+
+	e, _ := r.set.Engine("b")
+	keys, typing := io.Pipe()
+	if err := e.AttachTo(t.Context(), after.ID, docker.Attachment{In: keys, Out: closing{typing}, Opened: func(bool) {}}); err != nil || r.named(t, old).State != docker.Running {
+		t.Errorf("attach: %v", err)
+	}
+	r.rollBack(t, run)
+	r.isBack(t, old)
+}
+
+// closing detaches at the first output.
+type closing struct{ io.Closer }
+
+func (c closing) Write(p []byte) (int, error) { return len(p), c.Close() }

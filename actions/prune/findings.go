@@ -1,0 +1,111 @@
+package prune
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact/stock"
+)
+
+// named returns the removal of items that the user chose, and says why it skips some.
+func named(items []*stock.Item) (r stock.Removal, findings []actions.Finding) {
+	tell := func(it *stock.Item, level actions.Level, text string) {
+		findings = append(findings, actions.Finding{Guard: "needed", Level: level, Subject: it.Target.String(), Text: text})
+	}
+	var free []*stock.Item
+	for _, it := range items {
+		var users []string
+		for _, c := range it.Users {
+			users = append(users, fmt.Sprintf("%s (%s)", c.Name, c.State))
+		}
+		switch {
+		case len(users) > 0:
+			tell(it, actions.Warn, "is still needed by "+few(users)+"; skipped")
+		case it.Bound:
+			tell(it, actions.Warn, "is still needed by "+it.Why+"; skipped")
+		default:
+			if free = append(free, it); it.Use == stock.Kept {
+				tell(it, actions.Note, "a prune would keep it: "+it.Why)
+			}
+		}
+	}
+	r = stock.Remove(free)
+	for _, it := range r.Parents {
+		tell(it, actions.Warn, "the engine keeps it for an image that it built on it; skipped")
+	}
+	return r, findings
+}
+
+// kept sums up what a prune leaves, and why.
+func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
+	n := map[stock.Use]int{stock.Unused: -len(r.Items)}
+	for _, it := range items {
+		n[it.Use]++
+	}
+	why := map[stock.Use]string{stock.Running: "in use", stock.Stopped: "for stopped containers"}
+	if why[stock.Kept], why[stock.Unused] = "as bases or on hold", "outside this prune"; kind == fleet.KindVolume {
+		why[stock.Kept], why[stock.Unused] = "for sandboxes, holds or external storage", "named or newer"
+	}
+	var parts []string
+	for _, u := range slices.Backward(stock.Uses) {
+		if n[u] > 0 {
+			parts = append(parts, fmt.Sprint(n[u], " ", why[u]))
+		}
+	}
+	if parts == nil {
+		return nil
+	}
+	return []actions.Finding{{Guard: "needed", Level: actions.Note, Text: "keeps " + fleet.Count(len(items)-len(r.Items), kind) + ": " + strings.Join(parts, ", ")}}
+}
+
+// lost warns about what exists nowhere else.
+func lost(r stock.Removal) []actions.Finding {
+	var only []*stock.Item
+	var names []string
+	for _, it := range r.Items {
+		if it.Image != nil && len(it.Image.Digests) == 0 && !it.Nameless || it.Volume != nil && it.Size != 0 {
+			only, names = append(only, it), append(names, it.Target.Scope+"/"+it.Short())
+		}
+	}
+	if only == nil {
+		return nil
+	}
+	text := "cannot be pulled again, because no registry is known to have "
+	if only[0].Volume != nil {
+		text = "the data is lost for good: " + stock.Remove(only).Amount() + " in "
+	}
+	return []actions.Finding{{Guard: "data", Level: actions.Warn, Text: text + few(names)}}
+}
+
+// deploying warns about a deploy on the same engine. It pulls its image before it creates the
+// container, so for a moment the image looks unused.
+func deploying(r stock.Removal) (out []actions.Finding) {
+	seen := map[*docker.Images]bool{nil: true}
+	for _, it := range r.Items {
+		if seen[it.Among] {
+			continue
+		}
+		seen[it.Among] = true
+		for _, img := range it.Among.List {
+			for _, c := range img.Users {
+				if service := c.Labels[fleet.LabelLock]; service != "" {
+					out = append(out, actions.Finding{Guard: "lock", Level: actions.Warn, Subject: c.Engine,
+						Text: "a run on " + service + " is in progress and may need an image that it has just pulled; wait for it"})
+				}
+			}
+		}
+	}
+	return out
+}
+
+// few lists the first three names and counts the rest.
+func few(names []string) string {
+	if len(names) > 3 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,194 @@
+// Package prune implements the plans that remove images and volumes. A plan names each item
+// when it is built, and each step checks again that nothing needs its item. Nothing is forced,
+// and the engine's own prune is never used, so the plan that was confirmed is what is removed.
+package prune
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
+	"ringside/backends/impact/stock"
+)
+
+// Engines looks up engines by name. It is implemented by docker.Set.
+type Engines interface {
+	Engine(name string) (*docker.Engine, bool)
+}
+
+var olderThan = actions.Arg{Name: "older-than", Help: "only what was created longer ago, such as 30d or 12h",
+	Check: func(text string) error { _, err := age(text); return err }}
+
+// Images returns the actions on images.
+func Images(engines Engines) []actions.Action {
+	return []actions.Action{
+		action(engines, fleet.KindImage, "remove", "Remove images that no container uses."),
+		action(engines, fleet.KindImage, "prune", "Remove every image that nothing needs.",
+			actions.Arg{Name: "dangling", Flag: true, Default: "false", Help: "only images without a tag"}, olderThan),
+	}
+}
+
+// Volumes returns the actions on volumes.
+func Volumes(engines Engines) []actions.Action {
+	return []actions.Action{
+		action(engines, fleet.KindVolume, "remove", "Remove volumes that no container uses, with their data."),
+		action(engines, fleet.KindVolume, "prune", "Remove every anonymous volume that nothing needs.",
+			actions.Arg{Name: "named", Flag: true, Default: "false", Help: "also volumes with a name"}, olderThan),
+	}
+}
+
+// age parses a duration, which may be given in days.
+func age(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if days, ok := strings.CutSuffix(text, "d"); ok {
+		var n uint64
+		n, err = strconv.ParseUint(days, 10, 16)
+		d = time.Duration(n) * 24 * time.Hour
+	}
+	if err != nil || d < 0 {
+		return 0, errors.New("must be a duration, such as 30d or 12h")
+	}
+	return d, nil
+}
+
+func action(engines Engines, kind, verb, help string, args ...actions.Arg) actions.Action {
+	id := kind + "." + verb
+	return actions.Action{ID: id, Verb: verb, Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + kind + "s", Help: help, Takes: kind, Many: true, Args: args,
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			var held stock.Held // a removal leaves holds to the guard, which blocks it
+			if verb == "prune" && env.Ledger != nil {
+				holds, err := env.Ledger.Holds(ctx)
+				if err != nil {
+					return nil, fmt.Errorf("cannot read holds: %w", err)
+				}
+				held = Held(holds, env.Now())
+			}
+			items, findings := read(ctx, engines, targets, held)
+			var r stock.Removal
+			var left []actions.Finding
+			if verb == "prune" {
+				r = Rule(args, env.Now()).Pruned(items)
+				left = kept(kind, items, r)
+			} else {
+				r, left = named(items)
+			}
+			if findings = append(findings, left...); len(r.Items) == 0 {
+				return nil, nothing(verb, findings)
+			}
+			p, err := paramsOf(verb, r).plan(id, engines)
+			if err == nil {
+				frees := actions.Finding{Guard: "space", Level: actions.Note, Text: "frees " + r.Amount() + " in " + fleet.Count(len(r.Items), kind)}
+				p.Findings = actions.Fold(slices.Concat([]actions.Finding{frees}, findings, lost(r), deploying(r)))
+			}
+			return p, err
+		},
+		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p params
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, fmt.Errorf("cannot read its parameters: %w", err)
+			}
+			return p.plan(id, engines)
+		}}
+}
+
+// Rule returns the rule that the arguments of a prune describe.
+func Rule(args actions.Args, now time.Time) stock.Rule {
+	rule := stock.Rule{Dangling: args["dangling"] == "true", Named: args["named"] == "true"}
+	if d, err := age(args[olderThan.Name]); err == nil {
+		rule.Before = now.Add(-d)
+	}
+	return rule
+}
+
+// Held returns the targets that are on hold.
+func Held(holds []actions.Hold, now time.Time) stock.Held {
+	out := stock.Held{}
+	for _, h := range holds {
+		if h.Until.IsZero() || h.Until.After(now) {
+			out[h.Target.Key()] = true
+		}
+	}
+	return out
+}
+
+// read returns the current state of the targets, and a finding for those that it cannot find.
+func read(ctx context.Context, engines Engines, targets []fleet.Target, held stock.Held) (items []*stock.Item, findings []actions.Finding) {
+	ctx, cancel := context.WithTimeout(ctx, docker.StockLimit)
+	defer cancel()
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	found, failed := map[string]*stock.Item{}, map[string]error{}
+	for i, t := range targets {
+		if slices.ContainsFunc(targets[:i], func(o fleet.Target) bool { return o.Scope == t.Scope }) {
+			continue
+		}
+		wg.Add(1)
+		safe.Go("read "+t.Kind+"s of "+t.Scope, func() {
+			defer wg.Done()
+			list, err := readEngine(ctx, engines, t, held)
+			mu.Lock()
+			defer mu.Unlock()
+			failed[t.Scope] = err
+			for _, it := range list {
+				found[it.Key()] = it
+			}
+		})
+	}
+	wg.Wait()
+	seen := map[string]bool{}
+	for _, t := range targets {
+		switch err := failed[t.Scope]; {
+		case seen[t.Key()] || seen[t.Scope]:
+		case err != nil:
+			seen[t.Scope] = true
+			findings = append(findings, actions.Finding{Guard: "stale", Level: actions.Block, Subject: t.Scope,
+				Text: fmt.Sprintf("cannot be read: %s; leave it out, or override to continue with the others", fleet.Short(err))})
+		case found[t.Key()] == nil:
+			findings = append(findings, actions.Finding{Guard: "stale", Level: actions.Note, Subject: t.String(), Text: "is already gone"})
+		default:
+			items = append(items, found[t.Key()])
+		}
+		seen[t.Key()] = true
+	}
+	return items, findings
+}
+
+func readEngine(ctx context.Context, engines Engines, t fleet.Target, held stock.Held) ([]*stock.Item, error) {
+	e, ok := engines.Engine(t.Scope)
+	if !ok {
+		return nil, errors.New("it is not in the fleet")
+	}
+	if t.Kind == fleet.KindVolume {
+		f, err := e.Volumes(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return stock.Volumes(f, held), nil
+	}
+	f, err := e.Images(ctx, true)
+	if err != nil {
+		return nil, err
+	}
+	return stock.Images(f, held), nil
+}
+
+// nothing returns the error for a plan without steps.
+func nothing(verb string, findings []actions.Finding) error {
+	err, why := actions.ErrNothingToDo, ""
+	for _, f := range actions.Fold(findings) {
+		if why += "; " + strings.TrimSpace(f.Subject+" "+f.Text); f.Level > actions.Note {
+			err = errors.New("not possible, so nothing was changed")
+		}
+	}
+	return fmt.Errorf("%s: %w%s", verb, err, why)
+}

@@ -1,0 +1,131 @@
+package prune
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact/stock"
+)
+
+// params holds a plan's parameters as stored in the ledger.
+type params struct {
+	Title string `json:"title"`
+	Items []item `json:"items"`
+}
+
+// item is an image or volume as it was when the plan was built.
+type item struct {
+	fleet.Target
+	Short   string    `json:"short"`
+	Frees   int64     `json:"frees"` // bytes, once the items before it are removed
+	Image   string    `json:"image,omitempty"`
+	Tags    []string  `json:"tags,omitempty"`
+	Digests []string  `json:"digests,omitempty"`
+	Created time.Time `json:"created,omitzero"`
+}
+
+func paramsOf(verb string, r stock.Removal) (p params) {
+	engines := map[string]bool{}
+	for i, it := range r.Items {
+		x := item{Target: it.Target, Short: it.Target.Scope + "/" + it.Short(), Frees: r.Frees[i], Created: it.Created}
+		if it.Image != nil {
+			x.Image, x.Tags, x.Digests = it.Image.ID, it.Image.Tags, it.Image.Digests
+		}
+		p.Items, engines[x.Scope] = append(p.Items, x), true
+	}
+	first := p.Items[0]
+	what := fleet.Count(len(p.Items), first.Kind) + " on " + first.Scope
+	switch {
+	case len(p.Items) == 1:
+		what = first.Short
+	case len(engines) > 1:
+		what = fleet.Count(len(p.Items), first.Kind) + " on " + fleet.Count(len(engines), "engine")
+	}
+	p.Title = fmt.Sprintf("%s %s: frees %s", verb, what, r.Amount())
+	return p
+}
+
+// removeLimit is the timeout for one removal. An engine deletes the files before it answers.
+const removeLimit = 10 * time.Minute
+
+// plan builds the plan from its parameters alone. The steps run one at a time, because an
+// image must go before the one that it was built on.
+func (p params) plan(kind string, engines Engines) (*actions.Plan, error) {
+	raw, err := json.Marshal(p)
+	if err != nil {
+		return nil, err
+	}
+	plan := &actions.Plan{Kind: kind, Title: p.Title, Params: raw, Parallel: 1, StopAt: 3}
+	for _, it := range p.Items {
+		e, ok := engines.Engine(it.Scope)
+		if !ok {
+			return nil, fmt.Errorf("engine %s is not in the fleet any more", it.Scope)
+		}
+		step := it.volumeStep(e)
+		if it.Image != "" {
+			step = it.imageStep(e)
+		}
+		step.Target, step.Timeout, step.Name = it.Target, removeLimit, fmt.Sprintf("remove %s (%s)", it.Short, stock.Size(it.Frees))
+		plan.Targets, plan.Steps = append(plan.Targets, it.Target), append(plan.Steps, step)
+	}
+	return plan, nil
+}
+
+func (it item) imageStep(e *docker.Engine) actions.Step {
+	return actions.Step{Final: "a removed image must be pulled or built again",
+		Done: func(ctx context.Context) (bool, error) {
+			_, err := e.Names(ctx, it.Image)
+			if docker.IsNotFound(err) {
+				return true, nil
+			}
+			return false, err
+		},
+		Do: func(ctx context.Context, pr actions.Progress) error {
+			tags, err := e.Names(ctx, it.Image)
+			if err != nil {
+				return actions.NothingDone(err)
+			}
+			if i := slices.IndexFunc(tags, func(tag string) bool { return !slices.Contains(it.Tags, tag) }); i >= 0 {
+				return actions.LeftOut(errors.New("kept: it was tagged " + tags[i] + " after the plan was made"))
+			}
+			for _, d := range it.Digests {
+				pr.Log("to get it back, pull %s", d)
+			}
+			return unlessNeeded(e.DropImage(ctx, it.Image))
+		}}
+}
+
+func (it item) volumeStep(e *docker.Engine) actions.Step {
+	return actions.Step{Final: "the data in a removed volume is lost",
+		Done: func(ctx context.Context) (bool, error) {
+			now, err := e.VolumeUsers(ctx, it.Name)
+			return err == nil && len(now) == 0, err
+		},
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			now, err := e.VolumeUsers(ctx, it.Name)
+			switch {
+			case len(now) == 0:
+				return actions.NothingDone(err)
+			case !now[0].Created.Equal(it.Created):
+				return actions.LeftOut(errors.New("kept: it was changed or created again after the plan was made"))
+			case len(now[0].Listed) > 0: // the engine itself only protects a volume that is mounted
+				return actions.LeftOut(errors.New("kept: " + now[0].Listed[0].Name + " needs it now"))
+			}
+			return unlessNeeded(e.RemoveVolume(ctx, it.Name))
+		}}
+}
+
+// unlessNeeded turns the engine's refusal to remove what is in use into a skipped step.
+func unlessNeeded(err error) error {
+	if docker.IsConflict(err) {
+		return actions.LeftOut(errors.New("kept, because it is needed now: " + fleet.Reason(err)))
+	}
+	return err
+}

@@ -1,0 +1,123 @@
+package docker
+
+import (
+	"context"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	dockerspec "github.com/moby/docker-image-spec/specs-go/v1"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/api/types/network"
+	"github.com/moby/moby/client"
+)
+
+// Successor returns the spec of a container like the given one, but from another image. It has
+// the same settings, ports, networks and volumes, including the anonymous ones. Settings that
+// the container only inherited from its image are left to the new image.
+func (e *Engine) Successor(ctx context.Context, id, image string) (Spec, error) {
+	in, c, err := e.inspect(ctx, id)
+	if err != nil {
+		return Spec{}, err
+	}
+	old := &in.Container
+	if old.Config == nil || old.HostConfig == nil {
+		return Spec{}, e.fail("read container "+c.Name, &reason{why: "the engine did not report its configuration"})
+	}
+	cl, err := e.open()
+	if err != nil {
+		return Spec{}, err
+	}
+	from, err := imageName(c.ImageID)
+	if err != nil {
+		return Spec{}, e.fail("read the image of "+c.Name, err)
+	}
+	img, err := cl.ImageInspect(ctx, from)
+	if err != nil {
+		return Spec{}, e.fail("read the image of "+c.Name, err)
+	}
+	s := Spec{Config: *old.Config, Host: *old.HostConfig}
+	if img.Config != nil {
+		disinherit(&s.Config, img.Config)
+	}
+	s.Config.Image = image
+	mode := s.Host.NetworkMode
+	if strings.HasPrefix(old.ID, s.Config.Hostname) && len(s.Config.Hostname) == 12 || mode.IsContainer() || mode == network.NetworkHost {
+		s.Config.Hostname = "" // the engine chose it
+	}
+	for port := range s.Host.PortBindings { // only exposed ports are published
+		if s.Config.ExposedPorts == nil {
+			s.Config.ExposedPorts = network.PortSet{}
+		}
+		s.Config.ExposedPorts[port] = struct{}{}
+	}
+	keepVolumes(&s, old.Mounts)
+	if old.NetworkSettings != nil && !mode.IsContainer() {
+		s.Networks = map[string]*network.EndpointSettings{}
+		for name, ep := range old.NetworkSettings.Networks {
+			if s.Networks[name] = (&network.EndpointSettings{}); ep != nil {
+				s.Networks[name] = &network.EndpointSettings{IPAMConfig: ep.IPAMConfig, Links: ep.Links, DriverOpts: ep.DriverOpts, GwPriority: ep.GwPriority,
+					Aliases: slices.DeleteFunc(ep.Aliases, func(a string) bool { return len(a) == 12 && strings.HasPrefix(old.ID, a) })}
+			}
+		}
+	}
+	if mode == "default" && s.Networks[network.NetworkBridge] != nil {
+		s.Host.NetworkMode = network.NetworkBridge // so that Create starts with that one
+	}
+	return s, nil
+}
+
+// disinherit removes from a container's configuration what its image supplied.
+func disinherit(c *container.Config, img *dockerspec.DockerOCIImageConfig) {
+	c.Env = slices.DeleteFunc(c.Env, func(v string) bool { return slices.Contains(img.Env, v) })
+	maps.DeleteFunc(c.Labels, func(k, v string) bool { was, ok := img.Labels[k]; return ok && was == v })
+	maps.DeleteFunc(c.Volumes, func(path string, _ struct{}) bool { _, ok := img.Volumes[path]; return ok })
+	maps.DeleteFunc(c.ExposedPorts, func(p network.Port, _ struct{}) bool { _, ok := img.ExposedPorts[p.String()]; return ok })
+	// With an entrypoint of its own, a container does not inherit the image's command.
+	if slices.Equal(c.Entrypoint, img.Entrypoint) {
+		if c.Entrypoint = nil; slices.Equal(c.Cmd, img.Cmd) {
+			c.Cmd = nil
+		}
+	} else if len(c.Entrypoint) == 0 {
+		c.Entrypoint = []string{""} // it was cleared on purpose
+	}
+	for own, inherited := range map[*string]string{&c.User: img.User, &c.WorkingDir: img.WorkingDir, &c.StopSignal: img.StopSignal} {
+		if *own == inherited {
+			*own = ""
+		}
+	}
+	if reflect.DeepEqual(c.Healthcheck, img.Healthcheck) {
+		c.Healthcheck = nil
+	}
+}
+
+// keepVolumes mounts the anonymous volumes of a container by name. Otherwise its successor
+// would get empty ones.
+func keepVolumes(s *Spec, mounts []container.MountPoint) {
+	for _, m := range mounts {
+		named := func(bind string) bool { return strings.HasPrefix(bind, m.Name+":") }
+		if m.Type != mount.TypeVolume || m.Name == "" || slices.ContainsFunc(s.Host.Binds, named) {
+			continue
+		}
+		if i := slices.IndexFunc(s.Host.Mounts, func(o mount.Mount) bool { return strings.TrimSuffix(o.Target, "/") == m.Destination }); i >= 0 {
+			s.Host.Mounts[i].Source = m.Name
+			continue
+		}
+		s.Host.Binds = slices.DeleteFunc(s.Host.Binds, func(bind string) bool { return bind == m.Destination })
+		delete(s.Config.Volumes, m.Destination)
+		s.Host.Mounts = append(s.Host.Mounts, mount.Mount{Type: mount.TypeVolume, Source: m.Name, Target: m.Destination, ReadOnly: !m.RW})
+	}
+}
+
+// SetPolicy changes a container's restart policy. It takes the form of Container.Policy.
+func (e *Engine) SetPolicy(ctx context.Context, id, policy string) error {
+	name, count, _ := strings.Cut(policy, ":")
+	retries, _ := strconv.Atoi(count)
+	return e.act(id, "change the restart policy of", func(cl *client.Client) error {
+		_, err := cl.ContainerUpdate(ctx, id, client.ContainerUpdateOptions{RestartPolicy: &container.RestartPolicy{Name: container.RestartPolicyMode(name), MaximumRetryCount: retries}})
+		return err
+	})
+}

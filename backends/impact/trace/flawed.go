@@ -1,0 +1,89 @@
+package trace
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/distribution/reference"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/poll"
+	"ringside/backends/impact"
+	"ringside/backends/registry"
+)
+
+// Remote is an image in a registry, once for each of its platforms. Engines that only pull
+// finished images do not have their bases, so only a registry knows those layers.
+type Remote struct{ Images []*docker.Image }
+
+// Source returns a source of the *Remote that ref names, or nil if ref is not in one of the
+// registries.
+func Source(registries []*registry.Registry, name, ref string) *poll.Source {
+	named, err := reference.ParseDockerRef(ref)
+	if err != nil {
+		return nil
+	}
+	host := reference.Domain(named)
+	i := slices.IndexFunc(registries, func(r *registry.Registry) bool {
+		return r.Spec().Address == host || slices.Contains(r.Spec().Names, host)
+	})
+	if i < 0 {
+		return nil
+	}
+	var tags []string
+	version := digestOf(named.String())
+	if t, ok := named.(reference.Tagged); ok {
+		tags, version = []string{reference.FamiliarString(named)}, t.Tag()
+	}
+	return poll.New("base/"+name, 10*time.Minute, 30*time.Second, func(ctx context.Context) (any, error) {
+		digest, platforms, err := registries[i].Layers(ctx, reference.Path(named), version)
+		out := &Remote{}
+		for n, layers := range platforms {
+			out.Images = append(out.Images, &docker.Image{ID: fmt.Sprint(digest, "/", n), Tags: tags,
+				Digests: []string{reference.FamiliarName(named) + "@" + digest}, Layers: docker.Stack(layers)})
+		}
+		if registry.IsMissing(err) {
+			err = nil // an engine may still have it
+		}
+		return out, err
+	})
+}
+
+// Target returns the target of a flawed base.
+func Target(b fleet.Base) fleet.Target { return fleet.Target{Kind: fleet.KindBase, Name: b.Name} }
+
+// Problems reports the flawed bases that containers are built on, and those that cannot be
+// traced. rebuildable returns the services that a plan can rebuild.
+func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.Problem) {
+	if len(w.Engines) == 0 {
+		return nil
+	}
+	for _, b := range fleet.FlawedBases.Of(w.Fleet) {
+		t := w.Trace(b.Image)
+		p := impact.Problem{ID: "images/base/" + b.Name, System: "images", Severity: impact.Warning, Subject: Target(b)}
+		switch {
+		case len(t.Containers) > 0:
+			p.Text, p.Do = t.Summary(), "rebuild these images on a fixed base, and replace their containers"
+			p.Why = strings.TrimSuffix(docker.ShortImage(b.Image)+": "+cmp.Or(b.Why, "it is declared as flawed")+"; "+t.Gap(), "; ")
+			if services := rebuildable(t); services != nil {
+				p.Do = "run ringside rebuild"
+				for _, s := range services {
+					p.Do += " " + s.Name
+				}
+				p.Do += ", or open the trace"
+			}
+		case len(t.Roots) == 0 && len(w.Unread) == 0:
+			p.ID, p.Text = "images/untraced/"+b.Name, "cannot be traced, because its layers are unknown"
+			p.Why, p.Do = "no engine and no registry has reported "+b.Image, "pull it on one engine, or remove the entry from flawed_bases"
+		default:
+			continue
+		}
+		out = append(out, p)
+	}
+	return out
+}

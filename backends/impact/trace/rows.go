@@ -1,0 +1,155 @@
+package trace
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/build"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// Row is one station of a trace, from the build to the containers.
+type Row struct {
+	Kind  string `json:"kind"` // base, build, machine, profile, registry, image or container
+	Name  string `json:"name"`
+	Where string `json:"where"` // the engine or the registries
+	Note  string `json:"note"`
+
+	Digest      string `json:"digest,omitempty"`
+	Image       string `json:"image,omitempty"`
+	Base        string `json:"base,omitempty"` // what its image is built on
+	Host        string `json:"host,omitempty"`
+	Environment string `json:"environment,omitempty"`
+	Service     string `json:"service,omitempty"`
+	State       string `json:"state,omitempty"`
+	Live        bool   `json:"live"`
+}
+
+// Rows returns the stations of the trace, in order.
+func (t *Trace) Rows() (out []Row) {
+	add := func(r Row) {
+		if !slices.Contains(out, r) {
+			out = append(out, r)
+		}
+	}
+	for _, img := range t.Roots {
+		for _, name := range slices.Backward(t.world.Bases(img)) {
+			add(Row{Kind: "base", Name: name})
+		}
+		if r, ok := stamp(img); ok && !slices.ContainsFunc(t.Builds, func(b build.Record) bool { return b.Run == img.Labels[fleet.LabelBuildRun] }) {
+			add(r)
+		}
+	}
+	for _, b := range t.Builds {
+		r, _ := buildRow(b.Build, b.Revision, b.Environment, b.Base)
+		r.Where, r.Digest, r.Image = "run "+b.Run, b.Digest, b.Image
+		r.Note = strings.TrimPrefix(r.Note+", "+b.Ended.Local().Format(time.DateOnly)+" by "+b.By, ", ")
+		add(r)
+		for _, m := range b.Machines {
+			add(Row{Kind: "machine", Name: m.File + m.ID, Where: "run " + b.Run, Digest: m.SHA256, Environment: b.Environment, Note: m.Builder})
+		}
+		for _, p := range fleet.Profiles.Of(t.world.Fleet) {
+			if p.Build == b.Build && len(b.Machines) > 0 {
+				add(Row{Kind: "profile", Name: p.Name, Note: "installs the newest image of " + b.Build})
+			}
+		}
+	}
+	out = append(out, t.registries()...)
+	for _, c := range t.Copies {
+		r := Row{Kind: fleet.KindImage, Name: Name(c.Image), Where: c.Engine.Name, Environment: c.Engine.Environment, Base: t.world.Base(c.Image), Note: "no container"}
+		if len(c.Digests) > 0 {
+			r.Digest = digestOf(c.Digests[0])
+		}
+		if len(c.Users) > 0 {
+			r.Note = fleet.Count(len(c.Users), "container")
+		}
+		out = append(out, r)
+	}
+	for _, c := range t.Containers {
+		out = append(out, t.world.Row(c))
+	}
+	return out
+}
+
+// stamp returns the build that an image's labels name.
+func stamp(img *docker.Image) (r Row, ok bool) {
+	return buildRow(img.Labels[fleet.LabelBuild], img.Labels[fleet.LabelRevision], img.Labels[fleet.LabelEnvironment], img.Labels[fleet.LabelBaseName])
+}
+
+func buildRow(name, revision, environment, base string) (r Row, ok bool) {
+	r = Row{Kind: fleet.KindBuild, Name: name, Environment: environment, Base: base}
+	var notes []string
+	if commit, dirty := strings.CutSuffix(revision, "-dirty"); commit != "" {
+		notes = append(notes, fmt.Sprintf("revision %.12s", commit))
+		if dirty {
+			notes[0] += "-dirty"
+		}
+	}
+	if r.Environment != "" {
+		notes = append(notes, "for "+r.Environment)
+	}
+	r.Note = strings.Join(notes, ", ")
+	return r, r.Name+r.Note != ""
+}
+
+// Row returns the row of a container.
+func (w *World) Row(c Container) Row {
+	r := Row{Kind: fleet.KindContainer, Name: c.Name, Where: c.Engine, Digest: c.Digest, Image: Name(c.From), Base: w.Base(c.From),
+		Host: c.Host, Environment: c.Environment, Service: c.Service, State: string(c.State), Live: c.Live}
+	switch r.Note = r.State; {
+	case c.Live:
+		r.Note = "live"
+	case c.State == docker.Running:
+		r.Note = "idle"
+	}
+	if c.Environment != "" {
+		r.Note += " in " + c.Environment
+	}
+	if c.Colour != "" {
+		r.Note += ", " + strings.ToUpper(string(c.Colour))
+	}
+	return r
+}
+
+// registries returns the synced tags that point to one of the trace's images.
+func (t *Trace) registries() (out []Row) {
+	if t.world.Synced == nil {
+		return nil
+	}
+	digests := map[string]bool{digestOf(t.Ref): true}
+	images := slices.Clone(t.Roots)
+	for _, c := range t.Copies {
+		images = append(images, c.Image)
+	}
+	for _, img := range images {
+		for _, d := range img.Digests {
+			digests[digestOf(d)] = true
+		}
+	}
+	for _, row := range t.world.Synced.Rows {
+		r := Row{Kind: fleet.KindRegistry, Name: row.Repository + ":" + row.Tag}
+		var have, lack, syncs []string
+		for i, cell := range row.Cells {
+			if name := t.world.Synced.Registries[i]; cell.Digest != "" && digests[cell.Digest] {
+				have, r.Digest = append(have, name), cell.Digest
+			} else if cell.Known {
+				lack = append(lack, name)
+			}
+		}
+		if have == nil {
+			continue
+		}
+		for _, in := range row.In {
+			syncs = append(syncs, in.Sync.Sync)
+		}
+		r.Where, r.Note = strings.Join(have, ", "), "sync "+strings.Join(syncs, ", ")
+		if lack != nil {
+			r.Note += "; not in " + strings.Join(lack, ", ")
+		}
+		out = append(out, r)
+	}
+	return out
+}

@@ -1,0 +1,49 @@
+package command
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/views/screen/serial"
+)
+
+func (a *app) attach() *cobra.Command {
+	c := &cobra.Command{Use: "attach CONTAINER", Short: "Attach the terminal to a container's main process", Args: cobra.ExactArgs(1), GroupID: "act",
+		Long: `Show the output of a container's main process. If the container has a terminal and an
+open stdin, what you type goes to it; in production, that needs --yes. ctrl+] and ctrl+c
+leave, and the container keeps running.`}
+	p := &picking{}
+	p.flags(a, c, false)
+	c.ValidArgsFunction = a.completeContainers(false)
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		if a.flags.readOnly {
+			return actions.ErrReadOnly
+		}
+		if !a.terminal(a.In) || a.flags.dryRun {
+			return usage("attach needs a terminal and has no dry run; ringside containers logs -f shows the same output")
+		}
+		w, err := a.lookForAct(ctx, p.reach(args))
+		if err != nil {
+			return err
+		}
+		picked, err := p.pick(w, args)
+		if err != nil {
+			return err
+		}
+		one := picked[0]
+		if one.Environment == "production" && one.TTY && !a.flags.yes {
+			return usage("%s is in production, and what you type would go to its main process; add --yes to attach", one.Name)
+		}
+		e, _ := a.set.Engine(one.Engine)
+		s := &serial.Attachment{Context: ctx, Engine: e, ID: one.ID, Name: one.Name + " on " + one.Engine}
+		s.SetStdin(a.In)
+		s.SetStdout(a.Out)
+		if f, ok := fileOf(a.Out); ok {
+			s.SetStdout(f) // a prompt has no newline, so it must not wait in a buffer
+		}
+		return s.Run()
+	})
+	return c
+}

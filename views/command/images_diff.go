@@ -1,0 +1,125 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact/trace"
+	"ringside/backends/ssh/survey"
+	"ringside/backends/watch"
+)
+
+func (a *app) diff() *cobra.Command {
+	c := &cobra.Command{Use: "diff SERVICE ENVIRONMENT ENVIRONMENT", Short: "Show how a service differs between two environments", Args: cobra.ExactArgs(3),
+		Long: `Compare the live containers of a service in two environments: image, digest and base,
+configuration, variables, limits, and the kernels and markers of their hosts. SERVICE is
+a blue-green service, a Compose service or a container name. Secrets are compared, but
+not shown. The exit code is 3 if something did not answer.`,
+		Example: "  ringside diff web production verification", ValidArgsFunction: cobra.NoFileCompletions}
+	all := c.Flags().Bool("all", false, "also list what is the same")
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		if _, err := a.load(); err != nil {
+			return err
+		}
+		sources, err := a.traceSources("", "containers", "services")
+		if err != nil {
+			return err
+		}
+		state, partial := a.readSources(ctx, sources)
+		w := a.traceWorld(state)
+		var sides [2][]trace.Instance
+		var names [2][]string
+		for i, environment := range args[1:] {
+			if sides[i], err = a.instancesOf(ctx, w, state, args[0], environment); err != nil {
+				return err
+			}
+			if sides[i] == nil && partial != nil {
+				return exit(ExitFailed, "no engine that answered has a container of %s in %s", args[0], environment)
+			} else if sides[i] == nil {
+				return usage("%s has no container in %s; see ringside containers list", args[0], environment)
+			}
+			for _, in := range sides[i] {
+				names[i] = append(names[i], in.Engine.Engine+"/"+fleet.Spoken(in.Name))
+			}
+		}
+		rows := trace.Diff(sides)
+		compared := len(rows)
+		differing := slices.DeleteFunc(slices.Clone(rows), func(d trace.Difference) bool { return d.Same })
+		if !*all {
+			rows = differing
+		}
+		if a.flags.output == "table" {
+			a.printf("%s in %s compared\n%s: %s\n%s: %s\n\n", fleet.Count(len(differing), "difference"), fleet.Count(compared, "property"), args[1], few(names[0]), args[2], few(names[1]))
+		}
+		return errors.Join(emit(a, rows, differenceColumns(args[1:])), partial)
+	})
+	return c
+}
+
+func differenceColumns(environments []string) []column[trace.Difference] {
+	out := []column[trace.Difference]{
+		{title: "KIND", drop: 1, cell: text(func(d trace.Difference) string { return d.Kind })},
+		{title: "PROPERTY", flex: true, cell: text(func(d trace.Difference) string { return d.Name })},
+	}
+	for i, name := range environments {
+		out = append(out, column[trace.Difference]{title: strings.ToUpper(fleet.Clean(name)), cell: text(func(d trace.Difference) string {
+			if d.Kind == "image" && d.Name == "digest" && len(d.Values[i]) == len("sha256:")+64 {
+				return d.Values[i][:19]
+			}
+			return d.Values[i]
+		})})
+	}
+	return out
+}
+
+// instancesOf inspects the containers of a service in an environment.
+func (a *app) instancesOf(ctx context.Context, w *trace.World, state *watch.State, service, environment string) (out []trace.Instance, err error) {
+	ctx, cancel := a.limited(ctx, 3*readLimit)
+	defer cancel()
+	var all []*docker.Container
+	engines, bases := map[string]*docker.Facts{}, map[string]string{}
+	for _, f := range watch.Latest[*docker.Facts](state) {
+		all, engines[f.Engine] = append(all, f.Containers...), f
+	}
+	for _, c := range w.Containers() {
+		bases[c.ID] = w.Base(c.From)
+	}
+	containers := trace.Instances(w.Services, all, service, environment)
+	markers := a.markersOf(ctx, containers)
+	for _, c := range containers {
+		e, _ := a.set.Engine(c.Engine)
+		d, err := e.Inspect(ctx, c.ID)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, trace.Instance{Detail: d, Engine: engines[c.Engine], Base: bases[c.ID], Marker: markers[e.Spec().Host]})
+	}
+	return out, nil
+}
+
+// markersOf reads the markers of the containers' hosts, without the word that names the host.
+func (a *app) markersOf(ctx context.Context, containers []*docker.Container) map[string]string {
+	var hosts []*survey.Host
+	names := map[string]string{} // by source
+	for _, h := range a.survey.Hosts {
+		if slices.ContainsFunc(containers, func(c *docker.Container) bool { e, _ := a.fleet.Engine(c.Engine); return e.Host == h.Spec().Name }) {
+			hosts, names[h.Source] = append(hosts, h), h.Spec().Name
+		}
+	}
+	store, out := watch.NewStore(), map[string]string{}
+	survey.ReadAll(ctx, hosts, store.Put)
+	for e := range store.State().All() {
+		if f, ok := e.Facts.(*survey.Facts); !ok {
+			a.complain("%v", e.Err)
+		} else if out[names[e.Source]] = "(none)"; f.Marker != "" {
+			out[names[e.Source]] = strings.Join(slices.DeleteFunc(strings.Fields(string(f.Marker)), func(w string) bool { return strings.HasPrefix(w, "host=") }), " ")
+		}
+	}
+	return out
+}

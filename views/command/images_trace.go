@@ -1,0 +1,180 @@
+package command
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"ringside/backends/build"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/impact/trace"
+	"ringside/backends/watch"
+)
+
+func (a *app) trace() *cobra.Command {
+	c := &cobra.Command{Use: "trace IMAGE|DIGEST|CONTAINER|FILE", Short: "Find who runs an image, and what it is built on", Args: cobra.MaximumNArgs(1),
+		Long: `Follow an image from its build through the registries to the engines, containers,
+services and hosts. Images that are built on it are found by their layers, so they need
+no labels. For a container, its image is traced. The name of a flawed base works too.
+FILE is a machine image, which is found by its checksum, or the template of a build.
+The exit code is 3 if something did not answer.`,
+		Example: "  ringside trace debian:12.5\n  ringside trace tokyo-1/shop-api-1\n  ringside trace --all --output json"}
+	all := c.Flags().Bool("all", false, "list every container with its base")
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		if *all == (len(args) == 1) {
+			return usage("trace what? Name an image, a digest, a container or a file, or use --all")
+		}
+		f, err := a.load()
+		if err != nil {
+			return err
+		}
+		if *all {
+			return a.traceAll(ctx)
+		}
+		ref := args[0]
+		for _, b := range fleet.FlawedBases.Of(f) {
+			if b.Name == ref {
+				ref = b.Image
+			}
+		}
+		return a.traceOne(ctx, ref)
+	})
+	return c
+}
+
+// traceSources returns the sources for the images of all engines, for ref and the flawed bases
+// in their registries, and those of the named systems.
+func (a *app) traceSources(ref string, systems ...string) ([]watch.Source, error) {
+	sources, err := a.stockSources(fleet.KindImage, nil, false)
+	for _, b := range append(slices.Clone(fleet.FlawedBases.Of(a.fleet)), fleet.Base{Image: ref}) {
+		if s := trace.Source(a.registries.Registries(), b.Name, b.Image); s != nil {
+			sources = append(sources, s)
+		}
+	}
+	for _, y := range a.systems() {
+		if slices.Contains(systems, y.Name) {
+			sources = append(sources, y.Sources...)
+		}
+	}
+	return sources, err
+}
+
+func (a *app) traceWorld(state *watch.State) *trace.World {
+	return trace.Of(a.fleet, state, impact.Services(a.fleet, state), new(impact.ImagesMemo).Images(a.fleet, state))
+}
+
+func (a *app) traceAll(ctx context.Context) error {
+	sources, err := a.traceSources("", "services")
+	if err != nil {
+		return err
+	}
+	state, partial := a.readSources(ctx, sources)
+	w := a.traceWorld(state)
+	var rows []trace.Row
+	for _, c := range w.Containers() {
+		rows = append(rows, w.Row(c))
+	}
+	return errors.Join(emit(a, rows, []column[trace.Row]{
+		{title: "ENGINE", cell: text(func(r trace.Row) string { return r.Where })},
+		{title: "CONTAINER", flex: true, cell: text(func(r trace.Row) string { return r.Name })},
+		{title: "IMAGE", flex: true, cell: text(func(r trace.Row) string { return docker.ShortImage(r.Image) })},
+		{title: "BASE", flex: true, cell: text(func(r trace.Row) string { return docker.ShortImage(r.Base) })},
+		{title: "STATE", drop: 1, cell: text(func(r trace.Row) string { return r.Note })},
+	}), partial)
+}
+
+func (a *app) traceOne(ctx context.Context, ref string) error {
+	sources, err := a.traceSources(ref, "services", "registries", "builds")
+	if err != nil && len(a.builds.Builds) == 0 { // machine images need no engine
+		return err
+	}
+	state, partial := a.readSources(ctx, sources)
+	w := a.traceWorld(state)
+	t := w.Trace(ref)
+	if info, err := os.Stat(ref); !t.Found() && err == nil && info.Mode().IsRegular() {
+		if t, err = traceFile(ctx, w, ref); err != nil {
+			return err
+		}
+	}
+	if !t.Found() {
+		var containers []*docker.Container
+		for _, c := range w.Containers() {
+			containers = append(containers, c.Container)
+		}
+		c, err := resolve(containers, ref)
+		switch {
+		case err != nil:
+			return err
+		case c == nil && partial != nil:
+			return exit(ExitFailed, "nothing that answered has an image or a container %q", ref)
+		case c == nil:
+			return usage("no engine and no registry has an image or a container %q; to trace a base, pull it on one engine", ref)
+		}
+		t = w.Trace(c.ImageID)
+	}
+	if a.flags.output == "table" {
+		a.printf("%s\n", t.Summary())
+		if gap := t.Gap(); gap != "" {
+			a.printf("%s\n", gap)
+		}
+		a.printf("\n")
+	}
+	return errors.Join(emit(a, t.Rows(), traceColumns), partial)
+}
+
+// traceFile traces the newest image that a template has made, or a machine image.
+func traceFile(ctx context.Context, w *trace.World, path string) (*trace.Trace, error) {
+	path, _ = filepath.Abs(path)
+	for _, b := range fleet.Builds.Of(w.Fleet) {
+		if template, _ := b.Paths(w.Fleet); template != path {
+			continue
+		}
+		for _, r := range w.Builds {
+			if r.Build == b.Name && r.Digest != "" {
+				return w.Trace(r.Digest), nil
+			} else if r.Build == b.Name && len(r.Machines) > 0 && r.Machines[0].SHA256 != "" {
+				return w.Trace(r.Machines[0].SHA256), nil
+			}
+		}
+		return nil, usage("the build %s has no image to trace yet; run ringside build %[1]s", b.Name)
+	}
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return nil, err
+	}
+	m, err := build.Measure(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	if t := w.Trace(m.SHA256); t.Found() {
+		return t, nil
+	}
+	return nil, exit(ExitFailed, "no recorded build made %s: its SHA-256 is %s; see ringside builds images", path, m.SHA256)
+}
+
+var traceColumns = []column[trace.Row]{
+	{title: "KIND", cell: text(func(r trace.Row) string { return r.Kind })},
+	{title: "NAME", flex: true, cell: text(func(r trace.Row) string { return docker.ShortImage(r.Name) })},
+	{title: "WHERE", cell: text(func(r trace.Row) string { return r.Where })},
+	{title: "HOST", drop: 1, cell: text(func(r trace.Row) string { return r.Host })},
+	{title: "SERVICE", drop: 2, cell: text(func(r trace.Row) string { return r.Service })},
+	{title: "STATE", flex: true, cell: text(func(r trace.Row) string { return r.Note })},
+}
+
+// checkBase checks that the layers of a flawed base can be found.
+func (a *app) checkBase(ctx context.Context, b fleet.Base) (string, error) {
+	sources, err := a.traceSources("")
+	if err != nil {
+		return "", err
+	}
+	if t := trace.Of(a.fleet, watch.Once(ctx, sources...), nil, nil).Trace(b.Image); len(t.Roots) > 0 {
+		return "the layers of " + b.Image + " are known", nil
+	}
+	return "", errors.New("no engine and no registry has reported " + b.Image + "; pull it on one engine")
+}

@@ -1,0 +1,80 @@
+package images
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/watch"
+	"ringside/views/screen"
+	"ringside/views/screen/screentest"
+)
+
+type robot struct{ screentest.Robot[*robot] }
+
+var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+// demo reads the demo's engines once.
+func demo(t *testing.T) (*fleet.Fleet, *watch.Store) {
+	l, err := lab.Start(lab.Options{Seed: 1, Engines: lab.Demo(), Now: func() time.Time { return now }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	f, store := l.Fleet(), watch.NewStore()
+	l.AddStock(f)
+	f.Services = []fleet.Service{{Name: "web", Image: "team/web"}}
+	fleet.Builds.Set(f, fleet.Build{Name: "web", Repository: "team/web"})
+	set := docker.NewSet(f.Engines)
+	defer set.Close()
+	for _, e := range set.All() {
+		images, err := e.Images(t.Context(), true)
+		store.Put(fleet.Reading{Source: "images/" + e.Spec().Name, At: now, Facts: images, Err: err})
+		volumes, err := e.Volumes(t.Context())
+		store.Put(fleet.Reading{Source: "volumes/" + e.Spec().Name, At: now, Facts: volumes, Err: err})
+	}
+	return f, store
+}
+
+func TestPages(t *testing.T) {
+	t.Parallel()
+	f, store := demo(t)
+	start := func(t *testing.T, kind string, w, h int) (*robot, *Screen) {
+		r, s := &robot{}, New(kind)
+		r.Start(t, r, s, func() screen.Snapshot { return screen.Snapshot{Fleet: f, State: store.State(), Now: now} }, w, h)
+		return r, s
+	}
+	for _, size := range [][2]int{{80, 20}, {140, 36}} {
+		t.Run(fmt.Sprint(size[0]), func(t *testing.T) {
+			r, s := start(t, fleet.KindImage, size[0], size[1])
+			r.Looks("images").ASCII()
+			s.Show("base//CVE-2024-6387")
+			r.Looks("trace").ASCII()
+			if act := r.Press("B").Last().(screen.Act); act.Action != "build.rebuild" || len(act.Targets) != 1 || act.Targets[0].Name != "web" {
+				t.Errorf("B: %+v", act)
+			}
+			r, _ = start(t, fleet.KindVolume, size[0], size[1])
+			r.Looks("volumes").ASCII()
+		})
+	}
+
+	r, _ := start(t, fleet.KindImage, 80, 20)
+	r.Press("X")
+	if act := r.Last().(screen.Act); act.Action != "image.remove" || len(act.Targets) != 1 {
+		t.Errorf("X: %+v", act)
+	}
+	r.Press("i").See("Trace of", "no container has this image", "debian:12.5", "Layers").Press("esc")
+	r.Press("/").Text("engine:tokyo-test").Press("enter").See("P frees 820.0 MB in 1 image.").Press("P")
+	for _, target := range r.Last().(screen.Act).Targets {
+		if target.Scope != "tokyo-test" {
+			t.Errorf("P takes %v, which the filter hides", target)
+		}
+	}
+	store.Put(fleet.Reading{Source: "docker/tokyo-test", At: now, Err: errors.New("no answer")})
+	r.Tick()
+	r.See("cannot read tokyo-test").Miss("P frees")
+}

@@ -1,0 +1,74 @@
+// Package images provides the pages Images and Volumes, and the trace of an image. Both pages
+// are the same list over all engines, with what can be removed at the top.
+package images
+
+import (
+	"ringside/actions/build"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
+	"ringside/backends/impact/trace"
+	"ringside/backends/registry"
+	"ringside/views/screen"
+	"ringside/views/screen/glance"
+)
+
+func system(kind string) screen.System {
+	return screen.System{Name: kind + "s", Room: "containers", Kinds: []string{kind},
+		Screen:   func(func()) screen.Screen { return New(kind) },
+		Problems: func(*screen.Snapshot) []impact.Problem { return nil }, // a full disk is a problem of its host
+		Read:     func(*screen.Snapshot, func(string)) {},
+		Line:     func(*screen.Snapshot) (r glance.Row, c glance.Census, ok bool) { return r, c, false },
+	}
+}
+
+// System returns the system for a fleet's images. It reads them in the background only if
+// there are flawed bases to look for.
+func System(f *fleet.Fleet, engines *docker.Set, registries []*registry.Registry) screen.System {
+	y, bases := system(fleet.KindImage), fleet.FlawedBases.Of(f)
+	y.Kinds = append(y.Kinds, fleet.KindBase)
+	for _, e := range engines.All() {
+		source := e.ImageSource()
+		source.Always = len(bases) > 0
+		y.Sources = append(y.Sources, source)
+	}
+	if len(bases) == 0 || len(y.Sources) == 0 {
+		return y
+	}
+	for _, b := range bases {
+		if source := trace.Source(registries, b.Name, b.Image); source != nil {
+			y.Sources = append(y.Sources, source)
+		}
+	}
+	y.Problems = func(s *screen.Snapshot) []impact.Problem { return world(s).Problems(rebuildable(s.Fleet)) }
+	y.Find = func(*screen.Snapshot) (out []screen.Found) {
+		for _, b := range bases {
+			out = append(out, screen.Found{Name: b.Name, Note: "flawed base " + docker.ShortImage(b.Image), Target: trace.Target(b)})
+		}
+		return out
+	}
+	return y
+}
+
+// Volumes returns the system for a fleet's volumes.
+func Volumes(engines *docker.Set) screen.System {
+	y := system(fleet.KindVolume)
+	for _, e := range engines.All() {
+		y.Sources = append(y.Sources, e.VolumeSource())
+	}
+	return y
+}
+
+func world(s *screen.Snapshot) *trace.World { return trace.Of(s.Fleet, s.State, s.Services, s.Images) }
+
+// rebuildable returns a function that lists the services in a trace whose image has a build.
+func rebuildable(f *fleet.Fleet) func(*trace.Trace) []fleet.Target {
+	return func(t *trace.Trace) (out []fleet.Target) {
+		for _, s := range t.Services() {
+			if _, _, err := build.Of(f, s.Name); err == nil {
+				out = append(out, s.Target())
+			}
+		}
+		return out
+	}
+}
