@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/watch"
 )
 
@@ -182,7 +183,7 @@ func (r *Registry) Next(run RunRecord) (Next, bool) {
 
 func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
 	p.Findings = append(p.Findings, r.findings(ctx, env, p, false)...)
-	slices.SortStableFunc(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
+	sorts.Stable(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
 	p.Confirm = confirmation(p)
 }
 

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/match"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/impact"
 	"ringside/backends/registry"
 	"ringside/backends/watch"
@@ -123,7 +124,7 @@ func choices(env *actions.Env, targets []fleet.Target) (out []actions.Choice) {
 }
 
 func newestFirst(s fleet.Service, tags []actions.Choice) {
-	slices.SortFunc(tags, func(a, b actions.Choice) int {
+	sorts.Func(tags, func(a, b actions.Choice) int {
 		return cmp.Or(later(s.Environment, a.Value)-later(s.Environment, b.Value), match.Tags(b.Value, a.Value))
 	})
 }

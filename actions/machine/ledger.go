@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet/sorts"
 )
 
 // Place is the directory where a machine's accounts publish their posts.
@@ -170,7 +171,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 		}
 		out = append(out, r)
 	}
-	slices.SortStableFunc(out, func(a, b actions.RunRecord) int { return b.Created.Compare(a.Created) })
+	sorts.Stable(out, func(a, b actions.RunRecord) int { return b.Created.Compare(a.Created) })
 	if q.Limit > 0 && len(out) > q.Limit {
 		out = out[:q.Limit]
 	}
@@ -237,6 +238,6 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 			}
 		})
 	}
-	slices.SortStableFunc(out, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
+	sorts.Stable(out, func(a, b actions.Hold) int { return a.Since.Compare(b.Since) })
 	return out, nil
 }

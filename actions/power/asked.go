@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/bmc"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/impact"
 )
 
@@ -114,7 +115,7 @@ func (b *Book) settle() {
 	for _, p := range b.runs {
 		all = append(all, p.asks...)
 	}
-	slices.SortFunc(all, func(x, y impact.Asked) int {
+	sorts.Func(all, func(x, y impact.Asked) int {
 		return cmp.Or(y.At.Compare(x.At), strings.Compare(y.Run, x.Run), strings.Compare(x.Host, y.Host))
 	})
 	kept, used := map[string]int{}, map[string]bool{}

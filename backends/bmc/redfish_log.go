@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // maxLogPages limits how much of a log is read. Some BMCs return it oldest first, 50 entries
@@ -202,7 +203,7 @@ func (d *redfish) newest(ctx context.Context, path string, most int) ([]Event, e
 
 // newestFirst sorts by time, breaking ties by ID. Higher IDs are newer.
 func newestFirst(events []Event) {
-	slices.SortStableFunc(events, func(a, b Event) int {
+	sorts.Stable(events, func(a, b Event) int {
 		return cmp.Or(b.At.Compare(a.At), len(b.ID)-len(a.ID), strings.Compare(b.ID, a.ID))
 	})
 }

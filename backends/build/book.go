@@ -18,6 +18,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
 	"ringside/backends/fleet/poll"
+	"ringside/backends/fleet/sorts"
 )
 
 // Source is the name under which a Book reports.
@@ -133,7 +134,7 @@ func (b *Book) Records(name string) (out []Record, _ error) {
 			out = append(out, r)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Record) int { return b.Began.Compare(a.Began) })
+	sorts.Stable(out, func(a, b Record) int { return b.Began.Compare(a.Began) })
 	return out, err
 }
 

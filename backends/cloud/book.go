@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/sorts"
 )
 
 const (
@@ -126,7 +127,7 @@ func (b *book) all() (out []page, at time.Time) {
 	for _, p := range b.kept.Instances {
 		out = append(out, page{p.Instance, p.Seen, p.Boot, slices.Clone(p.Ran)})
 	}
-	slices.SortFunc(out, func(a, b page) int { return strings.Compare(a.Name+" "+a.ID, b.Name+" "+b.ID) })
+	sorts.Func(out, func(a, b page) int { return strings.Compare(a.Name+" "+a.ID, b.Name+" "+b.ID) })
 	return out, b.kept.At
 }
 
@@ -143,7 +144,7 @@ func (b *book) last() (list []Instance, at time.Time) {
 
 // union sorts spans and joins those that overlap.
 func union(spans []Span) (out []Span) {
-	slices.SortFunc(spans, func(a, b Span) int { return a.From.Compare(b.From) })
+	sorts.Func(spans, func(a, b Span) int { return a.From.Compare(b.From) })
 	for _, s := range spans {
 		if n := len(out) - 1; n < 0 || s.From.After(out[n].To) {
 			out = append(out, s)

@@ -16,6 +16,7 @@ import (
 	"ringside/backends/fleet/redact"
 	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
+	"ringside/backends/fleet/sorts"
 )
 
 const (
@@ -72,7 +73,7 @@ func (c *Client) List(ctx context.Context) (list []Instance, err error) {
 	for i := range list {
 		c.finish(&list[i])
 	}
-	slices.SortFunc(list, func(a, b Instance) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
+	sorts.Func(list, func(a, b Instance) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) })
 	c.book.note(list, began)
 	return slices.DeleteFunc(list, func(in Instance) bool { return in.State == Deleted }), nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/redact"
+	"ringside/backends/fleet/sorts"
 )
 
 // Labels that Docker Compose sets.
@@ -133,7 +134,7 @@ func ports(in []container.PortSummary) []Port {
 	for _, p := range in {
 		out = append(out, Port{IP: p.IP, Public: p.PublicPort, Private: p.PrivatePort, Protocol: fleet.Clean(p.Type)})
 	}
-	slices.SortFunc(out, func(a, b Port) int {
+	sorts.Func(out, func(a, b Port) int {
 		return cmp.Or(cmp.Compare(a.Private, b.Private), strings.Compare(a.Protocol, b.Protocol),
 			cmp.Compare(a.Public, b.Public), a.IP.Compare(b.IP))
 	})

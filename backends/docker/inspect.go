@@ -17,6 +17,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/redact"
+	"ringside/backends/fleet/sorts"
 )
 
 // Inspect returns the full details of a container, by ID or name.
@@ -99,7 +100,7 @@ func mounts(in []container.MountPoint) []Mount {
 			Target: fleet.Clean(m.Destination), Mode: fleet.Clean(m.Mode), ReadOnly: !m.RW,
 		})
 	}
-	slices.SortFunc(out, func(a, b Mount) int { return cmp.Compare(a.Target, b.Target) })
+	sorts.Func(out, func(a, b Mount) int { return cmp.Compare(a.Target, b.Target) })
 	return out
 }
 

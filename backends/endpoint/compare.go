@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"ringside/backends/fleet/sorts"
 )
 
 // Difference is one way in which a second report differs from a first.
@@ -76,7 +78,7 @@ func Compare(a, b *Report, noReplay bool) (out []Difference) {
 	if x, y := median(before), median(after); y > x*3/2 && y > x+20 {
 		out = append(out, Difference{Kind: "slower", Level: Warning, Text: fmt.Sprintf("slower: the median time to the first byte rises from %s to %s", x, y)})
 	}
-	slices.SortStableFunc(out, func(x, y Difference) int { return int(y.Level - x.Level) })
+	sorts.Stable(out, func(x, y Difference) int { return int(y.Level - x.Level) })
 	return out
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"ringside/backends/fleet/sorts"
 )
 
 // Level is how serious a finding or a difference is.
@@ -80,7 +82,7 @@ func (r *Report) judge() {
 		}
 	}
 	r.Findings = append(r.Findings, r.aboutDNS()...)
-	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return int(b.Level - a.Level) })
+	sorts.Stable(r.Findings, func(a, b Finding) int { return int(b.Level - a.Level) })
 }
 
 func (r *Report) stateOf(a *Address, l *Leg) State {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // mostAddresses limits how many addresses of each family are probed.
@@ -102,7 +103,7 @@ func (p *prober) lookUp(ctx context.Context, network, host string) ([]netip.Addr
 		ips[i] = ips[i].Unmap()
 	}
 	ips = slices.DeleteFunc(ips, func(ip netip.Addr) bool { return ip.Is4() != (network == "ip4") })
-	slices.SortFunc(ips, netip.Addr.Compare)
+	sorts.Func(ips, netip.Addr.Compare)
 	return slices.Compact(ips), err
 }
 

@@ -4,9 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
-	"slices"
 	"strings"
 	"unicode"
+
+	"ringside/backends/fleet/sorts"
 )
 
 // The first maxProblems problems in a file are reported, out of at most maxCollected. The
@@ -113,7 +114,7 @@ func (ps *problems) err() error {
 	if len(ps.list) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(ps.list, func(a, b Problem) int {
+	sorts.Stable(ps.list, func(a, b Problem) int {
 		return cmp.Or(a.Where.Line-b.Where.Line, a.Where.Column-b.Where.Column)
 	})
 	if n := len(ps.list) - maxProblems; n > 0 {

@@ -15,6 +15,8 @@ import (
 	"github.com/moby/moby/api/types/storage"
 	"github.com/opencontainers/go-digest"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
+
+	"ringside/backends/fleet/sorts"
 )
 
 // image is an image on an engine. Its tags are stored separately, since they can move.
@@ -147,7 +149,7 @@ func (e *Engine) listImages(a *answer, r *http.Request) {
 		})
 	}
 	e.mu.Unlock()
-	slices.SortFunc(out, func(x, y apiimage.Summary) int { return strings.Compare(x.ID, y.ID) })
+	sorts.Func(out, func(x, y apiimage.Summary) int { return strings.Compare(x.ID, y.ID) })
 	a.json(http.StatusOK, out)
 }
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"ringside/backends/fleet/sorts"
 )
 
 // line is one line of a log.
@@ -147,7 +149,7 @@ func (j *journal) last(n int, from, to time.Time, wanted func(line) bool) []line
 			out = append(out, l)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b line) int { return a.at.Compare(b.at) })
+	sorts.Stable(out, func(a, b line) int { return a.at.Compare(b.at) })
 	return out[max(0, len(out)-n):]
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // Activity describes a sync's transfers in progress. The source "registry/NAME/activity"
@@ -98,7 +99,7 @@ func (a *activity) snapshot() (running []Transfer, sent int64) {
 	for t := range a.running {
 		running = append(running, *t)
 	}
-	slices.SortFunc(running, func(x, y Transfer) int { return cmp.Or(x.Began.Compare(y.Began), cmp.Compare(x.Digest, y.Digest)) })
+	sorts.Func(running, func(x, y Transfer) int { return cmp.Or(x.Began.Compare(y.Began), cmp.Compare(x.Digest, y.Digest)) })
 	return running, a.sent
 }
 

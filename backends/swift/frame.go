@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // A frame is the layout of nodes and devices according to the rings alone. It is computed
@@ -82,7 +83,7 @@ func (r *Rings) makeFrame(spec fleet.Cluster) *frame {
 		n := byNode[name]
 		n.place.ec, n.place.relinking = ec, relinking
 		n.place.order(spec.Recon.Port)
-		slices.SortFunc(n.devices, func(a, b frameDevice) int { return strings.Compare(a.name, b.name) })
+		sorts.Func(n.devices, func(a, b frameDevice) int { return strings.Compare(a.name, b.name) })
 		f.nodes = append(f.nodes, *n)
 	}
 	return f
@@ -124,7 +125,7 @@ func (p *place) order(first int) {
 		}
 		return 2
 	}
-	slices.SortFunc(p.ports, func(a, b port) int { return cmp.Or(rank(a)-rank(b), a.number-b.number) })
+	sorts.Func(p.ports, func(a, b port) int { return cmp.Or(rank(a)-rank(b), a.number-b.number) })
 }
 
 // nodeName returns a node's unique name: its ring address, including the port with nodes_by:

@@ -15,6 +15,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
+	"ringside/backends/fleet/sorts"
 )
 
 // place is a storage node as the rings describe it.
@@ -54,7 +55,7 @@ func (p *place) turns(last int) []port {
 		seen[kind] = true
 	}
 	out := slices.Clone(p.ports)
-	slices.SortStableFunc(out, func(a, b port) int { return rank[a.number] - rank[b.number] })
+	sorts.Stable(out, func(a, b port) int { return rank[a.number] - rank[b.number] })
 	return out
 }
 

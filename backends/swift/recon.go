@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // The parsers in this file are pure functions from a recon response to facts. A false second
@@ -163,7 +164,7 @@ func parseUsage(b []byte) ([]Usage, bool, error) {
 		}
 		out = append(out, u)
 	}
-	slices.SortFunc(out, func(a, b Usage) int { return cmp.Compare(a.Device, b.Device) })
+	sorts.Func(out, func(a, b Usage) int { return cmp.Compare(a.Device, b.Device) })
 	return out, true, nil
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"ringside/backends/fleet/sorts"
 )
 
 // ReplicationView summarizes the passes of one kind of daemon. The age of the oldest
@@ -132,7 +134,7 @@ func (o *Overview) victims() {
 	for _, v := range found {
 		o.Victims = append(o.Victims, *v)
 	}
-	slices.SortFunc(o.Victims, func(a, b Victim) int {
+	sorts.Func(o.Victims, func(a, b Victim) int {
 		return cmp.Or(b.Reporters-a.Reporters, cmp.Compare(b.Failures, a.Failures), compareNodes(a.Address, b.Address), cmp.Compare(a.Device, b.Device))
 	})
 }

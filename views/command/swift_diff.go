@@ -13,6 +13,7 @@ import (
 	"github.com/docker/go-units"
 	"github.com/spf13/cobra"
 
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/swift/ring"
 )
 
@@ -279,7 +280,7 @@ func placeRows(name string, d *ring.Diff, by string) []placeRow {
 			out = append(out, r)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b placeRow) int { return cmp.Compare(b.In+b.Out, a.In+a.Out) })
+	sorts.Stable(out, func(a, b placeRow) int { return cmp.Compare(b.In+b.Out, a.In+a.Out) })
 	return out
 }
 

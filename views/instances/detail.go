@@ -14,6 +14,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 	"ringside/views/kit"
 )
 
@@ -161,6 +162,6 @@ func Timeline(t fleet.Target, events []cloud.Event, runs []actions.RunRecord) (o
 			out = append(out, e)
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Entry) int { return b.At.Compare(a.At) })
+	sorts.Stable(out, func(a, b Entry) int { return b.At.Compare(a.At) })
 	return out
 }

@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/impact"
 	"ringside/backends/watch"
 	"ringside/views/screen/hosts"
@@ -100,7 +101,7 @@ func byHost(asked []impact.Asked) map[string][]impact.Asked {
 		out[a.Host] = append(out[a.Host], a)
 	}
 	for _, list := range out {
-		slices.SortStableFunc(list, func(a, b impact.Asked) int {
+		sorts.Stable(list, func(a, b impact.Asked) int {
 			return cmp.Or(b.At.Compare(a.At), strings.Compare(b.Run, a.Run))
 		})
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/registry"
 	"ringside/views/kit"
 	"ringside/views/screen/syncs"
@@ -108,7 +109,7 @@ var blobRank = map[registry.TransferState]int{registry.Sending: 0, registry.Retr
 func (s *Screen) blobLines(g *page, a *registry.Activity) {
 	t := s.look.Theme
 	list := slices.Clone(a.Transfers)
-	slices.SortStableFunc(list, func(a, b registry.Transfer) int { return cmp.Compare(blobRank[a.State], blobRank[b.State]) })
+	sorts.Stable(list, func(a, b registry.Transfer) int { return cmp.Compare(blobRank[a.State], blobRank[b.State]) })
 	sending := 0
 	for _, x := range list {
 		if x.State == registry.Sending {

@@ -10,6 +10,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 	"ringside/views/kit"
@@ -140,7 +141,7 @@ func (l *located) path(r *swift.Rings, text, only string) error {
 			}
 		}
 	}
-	slices.SortStableFunc(l.places, func(a, b place) int { // most specific first
+	sorts.Stable(l.places, func(a, b place) int { // most specific first
 		return strings.Count(b.what, "/") - strings.Count(a.what, "/")
 	})
 	if len(l.places) == 0 {

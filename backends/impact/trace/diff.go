@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/impact"
 )
 
@@ -108,7 +109,7 @@ func Diff(sides [2][]Instance) (out []Difference) {
 		}
 		out = append(out, d)
 	}
-	slices.SortStableFunc(out, func(a, b Difference) int { return slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind) })
+	sorts.Stable(out, func(a, b Difference) int { return slices.Index(kinds, a.Kind) - slices.Index(kinds, b.Kind) })
 	return out
 }
 

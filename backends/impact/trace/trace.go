@@ -11,6 +11,7 @@ import (
 	"ringside/backends/build"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/impact"
 	"ringside/backends/watch"
 )
@@ -174,7 +175,7 @@ func (w *World) Trace(ref string) *Trace {
 			t.Builds = append(t.Builds, r)
 		}
 	}
-	slices.SortStableFunc(t.Containers, func(a, b Container) int { return b.rank() - a.rank() })
+	sorts.Stable(t.Containers, func(a, b Container) int { return b.rank() - a.rank() })
 	return t
 }
 

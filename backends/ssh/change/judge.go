@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/ssh/survey"
 )
 
@@ -90,7 +91,7 @@ func (b *Book) Judge(f *Facts, hosts []fleet.Host, s Situation) (out []Group) {
 		}
 		out[at[key]].Hosts = append(out[at[key]].Hosts, h.Name)
 	}
-	slices.SortStableFunc(out, func(a, b Group) int {
+	sorts.Stable(out, func(a, b Group) int {
 		return cmp.Or(slices.Index(States, a.State)-slices.Index(States, b.State), len(b.Hosts)-len(a.Hosts))
 	})
 	return out

@@ -12,6 +12,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // puppetReport is the part of Puppet's report that Ringside reads.
@@ -93,6 +94,6 @@ func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 		}
 	}
 	order := []Kind{File, Other, Command, Stop, Start, Restart}
-	slices.SortStableFunc(out, func(a, b Effect) int { return cmp.Compare(slices.Index(order, a.Kind), slices.Index(order, b.Kind)) })
+	sorts.Stable(out, func(a, b Effect) int { return cmp.Compare(slices.Index(order, a.Kind), slices.Index(order, b.Kind)) })
 	return out, nil
 }

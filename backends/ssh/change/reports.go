@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 	"ringside/backends/ssh"
 )
 
@@ -206,7 +207,7 @@ func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 			}
 		}
 		// Word order says nothing: "restart swiftd to load /etc/swiftd.conf" writes first.
-		slices.SortStableFunc(out[n:], func(a, b Effect) int { return len(b.Diff) - len(a.Diff) })
+		sorts.Stable(out[n:], func(a, b Effect) int { return len(b.Diff) - len(a.Diff) })
 		if len(out) == n && line != "" {
 			out = append(out, Effect{Kind: Other, Name: line})
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // parse reads the output of facts.sh; ok is false unless it is complete. Anything that a
@@ -99,7 +100,7 @@ func bonds(host values) (out []Bond) {
 			out = append(out, b)
 		}
 	}
-	slices.SortFunc(out, func(a, b Bond) int { return strings.Compare(a.Name, b.Name) })
+	sorts.Func(out, func(a, b Bond) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 
@@ -135,7 +136,7 @@ func disks(df string, mounts []string) (out []Disk) {
 			out = append(out, Disk{Mount: short(m[4]), Device: short(m[1]), Size: blocks << 10, Used: percent})
 		}
 	}
-	slices.SortStableFunc(out, func(a, b Disk) int { return b.Full() - a.Full() })
+	sorts.Stable(out, func(a, b Disk) int { return b.Full() - a.Full() })
 	return out
 }
 
