@@ -29,6 +29,7 @@ var layers = []layer{
 	{"backends/watch", []string{".", "backends"}},
 	{"backends/impact", []string{".", "backends"}},
 	{"backends/lab", []string{".", "backends/fleet"}},
+	{"backends/sandbox", []string{".", "backends/fleet", "backends/docker", "backends/cloud"}},
 	{"backends/traffic", []string{".", "backends/fleet", "backends/ssh"}},
 	{"backends", []string{".", "backends/fleet"}},
 	{"", []string{"backends/lab", "views/command", "views/console"}}, // main.go

@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"time"
 
@@ -29,7 +30,7 @@ func startDemo() (*command.Demo, error) {
 	d := &command.Demo{Fleet: l.Fleet(), Close: l.Close}
 	l.AddStock(d.Fleet)
 	if d.Held, err = l.AddChanges(d.Fleet); err == nil {
-		err = l.AddInstalls(d.Fleet)
+		err = errors.Join(l.AddInstalls(d.Fleet), l.AddSandboxes(d.Fleet))
 	}
 	if err == nil {
 		d.Builder, err = l.AddBuilds(d.Fleet)

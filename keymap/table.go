@@ -18,6 +18,7 @@ const (
 	Instance   Scope = "instance detail"
 	Containers Scope = "containers"
 	Builds     Scope = "builds"
+	Sandboxes  Scope = "sandboxes"
 	Detail     Scope = "container detail"
 	Logs       Scope = "logs"
 	Images     Scope = "images"
@@ -70,6 +71,7 @@ var Places = [][]Scope{
 	{Builds, Movement, Pages},
 	{Instances, List, Movement, Pages},
 	{Instance, Movement},
+	{Sandboxes, List, Movement, Pages},
 	{Detail, Movement},
 	{Logs, Movement},
 	{Images, List, Movement, Pages},
@@ -163,7 +165,12 @@ const (
 	AssignInstance ID = "instance.assign"
 	ConsoleLog     ID = "instances.log"
 
-	NewEndpoint ID = "endpoints.new"
+	NewEndpoint   ID = "endpoints.new"
+	NewSandbox    ID = "sandboxes.new"
+	ExtendSandbox ID = "sandboxes.extend"
+	SleepSandbox  ID = "sandboxes.sleep"
+	SandboxDone   ID = "sandboxes.done"
+	DropSandbox   ID = "sandboxes.drop"
 
 	WhatIf      ID = "swift.what_if"
 	NextSafe    ID = "swift.next_safe"
@@ -373,6 +380,11 @@ var Table = []Binding{
 	{AssignInstance, Instance, []string{"N"}, "owner", "set the owner", 15},
 	{ConsoleLog, Instance, []string{"l"}, "log", "show the console log", 20},
 	{Copy, Instance, []string{"c"}, "copy", "copy this text", 30},
+	{NewSandbox, Sandboxes, []string{"n"}, "new", "create a sandbox from a template", 5},
+	{ExtendSandbox, Sandboxes, []string{"+"}, "extend", "keep the sandbox for longer", 6},
+	{SleepSandbox, Sandboxes, []string{"Z"}, "sleep", "put the sandbox to sleep, or wake it", 7},
+	{DropSandbox, Sandboxes, []string{"X"}, "delete", "delete the sandbox and its data", 8},
+	{SandboxDone, Sandboxes, []string{"F"}, "done", "let the next reap delete the sandbox", 40},
 
 	{Locate, Swift, []string{"L"}, "locate", "locate an account, object or partition", 40},
 	{Probe, Swift, []string{"H"}, "test object", "write, read and delete a test object", 70},

@@ -26,6 +26,7 @@ var losses = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now t
 	partitionsOn,
 	servicesOn,
 	guestsOn,
+	sandboxesOn,
 }
 
 // HostLoss returns the impact of losing all the given hosts at once.

@@ -43,6 +43,11 @@ func (e *Engine) create(a *answer, r *http.Request) {
 			c.serves = net.JoinHostPort(p.IP, fmt.Sprint(p.Public))
 		}
 	}
+	for i, p := range spec.Ports {
+		if p.Public == 0 { // the engine chooses; nothing listens there
+			spec.Ports[i].Public = uint16(32768 + (e.serial*8+i)%28000)
+		}
+	}
 	e.emit(c, "create", nil)
 	a.json(http.StatusCreated, container.CreateResponse{ID: c.id, Warnings: []string{}})
 }

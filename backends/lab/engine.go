@@ -41,7 +41,7 @@ type Engine struct {
 	order      []*instance // oldest first
 	images     imageStore
 	volumes    map[string]*storedVolume
-	made       []string // explicitly created networks
+	networks   []madeNetwork
 	execs      map[string]*execution
 	events     eventLog
 	agenda     agenda

@@ -55,6 +55,7 @@ var routes = []route{
 
 	{"GET /networks", (*Engine).listNetworks},
 	{"POST /networks/create", (*Engine).createNetwork},
+	{"DELETE /networks/{id}", (*Engine).removeNetwork},
 	{"POST /networks/{id}/connect", (*Engine).connect},
 
 	{"GET /volumes", (*Engine).listVolumes},

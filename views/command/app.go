@@ -31,6 +31,7 @@ import (
 	"ringside/backends/fleet/hush"
 	"ringside/backends/inventory"
 	"ringside/backends/registry"
+	"ringside/backends/sandbox"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/survey"
 	"ringside/backends/swift"
@@ -61,6 +62,7 @@ type app struct {
 	installs      *install.Set
 	clouds        *cloud.Set
 	builds        *build.Book
+	sandboxes     *sandbox.Set
 	proxies       *traffic.Set
 	clusters      *swift.Set
 	registries    *registry.Set
@@ -207,6 +209,7 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	a.installs = a.newInstalls(f)
 	a.clouds = a.newClouds(f)
 	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)
+	a.sandboxes = sandbox.NewSet(f, a.set, a.clouds, cmp.Or(a.demoDir, a.stateDir()))
 	if path := a.ledgerPath(); path != "" {
 		a.clusters.Remember(filepath.Dir(path))
 	}

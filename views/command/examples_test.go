@@ -201,6 +201,9 @@ func TestDocsRun(t *testing.T) {
 		if filepath.Base(path) == "images.md" {
 			b.change = l.AddStock
 		}
+		if filepath.Base(path) == "sandboxes.md" {
+			b.change = func(f *fleet.Fleet) { _ = l.AddSandboxes(f) }
+		}
 		for _, args := range examples(t, path, text) {
 			line := strings.Join(args, " ")
 			c, _, err := lookUp(newRoot(), args)

@@ -142,7 +142,9 @@ func (a *app) holdTargets(ctx context.Context, args []string) ([]fleet.Target, e
 	var rest []string
 	for _, arg := range args {
 		found, err := inFleet(f, arg)
-		if kind, name, _ := strings.Cut(arg, ":"); name != "" && len(found) == 0 && err == nil {
+		if kind, name, _ := strings.Cut(arg, ":"); kind == fleet.KindSandbox && name != "" {
+			found, _, err = new(sandboxChoice).targets(ctx, a, []string{name})
+		} else if name != "" && len(found) == 0 && err == nil {
 			if y := a.plainSystem(a.systems().Place(fleet.Target{Kind: kind}).Screen); y.Things != nil {
 				found, _, err = thingChoice{y.Name, kind}.targets(ctx, a, []string{name})
 			} else if kind == fleet.KindImage || kind == fleet.KindVolume {

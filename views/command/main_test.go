@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"testing"
@@ -8,11 +9,15 @@ import (
 
 	"ringside/backends/build"
 	"ringside/backends/lab/labtest"
+	"ringside/backends/sandbox"
 )
 
 func TestMain(m *testing.M) {
 	build.Supervise()
-	completeLimit = time.Minute
+	completeLimit, sandbox.ReadLimit = time.Minute, time.Minute
+	if os.Getenv("RINGSIDE_TEST_MAIN") != "" { // a test's shell script runs this program as ringside
+		os.Exit(Main(context.Background(), Options{Args: os.Args[1:]}))
+	}
 	home, err := os.MkdirTemp("", "ringside-command-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -24,6 +24,7 @@ func (a *app) entries() []system {
 		a.imagesSystem(),
 		a.buildsSystem(),
 		a.volumesSystem(),
+		a.sandboxesSystem(),
 		a.swiftSystem(),
 		a.registriesSystem(),
 		a.servicesSystem(),

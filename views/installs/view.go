@@ -120,7 +120,7 @@ func (s *Screen) detail(g *Group, w, h int) []string {
 		who = fleet.Count(len(g.Hosts), "host")
 		list.Hang(s.label("hosts"), g.Names, s.theme.Text)
 	}
-	lines := slices.Concat([]string{s.rule(who+": "+g.Says(), where, w)}, s.evidence(g, w), list.Lines)
+	lines := slices.Concat([]string{lists.Rule(s.theme, who+": "+g.Says(), where, w)}, s.evidence(g, w), list.Lines)
 	room := h - len(lines) - 1
 	if g.Began.IsZero() || room < 1 {
 		return lines
@@ -129,7 +129,7 @@ func (s *Screen) detail(g *Group, w, h int) []string {
 	if g.State == install.Running && g.Stage <= install.SSH && g.Deaf == "" {
 		note = "live"
 	}
-	lines = append(lines, s.rule("console of "+g.Spec.Name, note, w))
+	lines = append(lines, lists.Rule(s.theme, "console of "+g.Spec.Name, note, w))
 	var console []string
 	for _, line := range g.Console {
 		console = append(console, kit.Wrap(line, w-2)...)
@@ -184,15 +184,4 @@ func (s *Screen) evidence(g *Group, w int) []string {
 		name = ""
 	}
 	return p.Lines
-}
-
-// rule is a line with a title on the left and a note on the right.
-func (s *Screen) rule(title, note string, w int) string {
-	t := s.theme
-	if note != "" {
-		note = " " + note + " "
-	}
-	title = " " + kit.Middle(title, max(0, w-7-kit.Width(note)), t.Glyph.Ellipsis) + " "
-	line := func(n int) string { return t.Border.Paint(strings.Repeat(t.Glyph.H, max(0, n))) }
-	return line(2) + t.Strong.Paint(title) + line(w-4-kit.Width(title)-kit.Width(note)) + t.Dim.Paint(note) + line(2)
 }

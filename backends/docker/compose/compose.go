@@ -50,35 +50,49 @@ const maxFile = 4 << 20
 
 // Read reads one service. Its errors include the file name and, if known, the line.
 func Read(ctx context.Context, src Source) (*Container, error) {
-	silence()
-	text, err := readSmall(src.File)
+	r, env, err := open(src)
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the Compose file: %w", err)
+		return nil, err
 	}
-	env, err := environment(src)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", src.File, err)
-	}
-	r := &reader{Source: src, text: text, missing: map[string]bool{}}
 	p, err := r.load(ctx, env, true)
 	if err != nil {
 		return nil, r.fail(err)
 	}
-	s, ok := p.Services[src.Service]
+	c, err := r.convert(p, r.unresolved(ctx, env))
+	if err != nil {
+		return nil, err
+	}
+	return c.out, nil
+}
+
+// open reads a file and its variables.
+func open(src Source) (*reader, types.Mapping, error) {
+	silence()
+	text, err := readSmall(src.File)
+	if err != nil {
+		return nil, nil, fmt.Errorf("cannot read the Compose file: %w", err)
+	}
+	env, err := environment(src)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", src.File, err)
+	}
+	return &reader{Source: src, text: text, missing: map[string]bool{}}, env, nil
+}
+
+// convert converts the reader's service.
+func (r *reader) convert(p *types.Project, unresolved func() (*types.Project, error)) (*conversion, error) {
+	s, ok := p.Services[r.Service]
 	if !ok {
-		return nil, r.at(fmt.Errorf("no service named %q", src.Service), "services")
+		return nil, r.at(fmt.Errorf("no service named %q", r.Service), "services")
 	}
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	if err := r.relative(ctx, env); err != nil {
+	if err := r.relative(unresolved); err != nil {
 		return nil, err
 	}
 	c := &conversion{reader: r, project: p, s: s, out: &Container{Image: s.Image}}
-	if err := c.run(); err != nil {
-		return nil, err
-	}
-	return c.out, nil
+	return c, c.run()
 }
 
 // silence keeps the library's warnings off the terminal. This package rejects whatever they
@@ -125,8 +139,9 @@ func environment(src Source) (types.Mapping, error) {
 type reader struct {
 	Source
 	text    []byte
+	sandbox bool
 	missing map[string]bool // variables that are unset and have no default
-	strange []string        // unsupported keys, relative to the service
+	strange []string        // unsupported keys, as paths from the top of the file
 }
 
 func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*types.Project, error) {
@@ -138,7 +153,9 @@ func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*ty
 		ConfigFiles: []types.ConfigFile{{Filename: r.File, Content: r.text}}}
 	p, err := loader.LoadWithContext(ctx, details, func(o *loader.Options) {
 		o.SetProjectName(project(env, dir, r.Service))
-		o.SelectedServices = []string{r.Service}
+		if r.Service != "" {
+			o.SelectedServices = []string{r.Service}
+		}
 		o.Profiles = []string{"*"}
 		o.ResolvePaths, o.SkipResolveEnvironment, o.SkipResolveLabels = resolve, true, true
 		o.ResourceLoaders = []loader.ResourceLoader{&strangers{dirs: map[string]bool{dir: true}}}
@@ -214,9 +231,7 @@ var supported = sync.OnceValue(func() []tree.Path {
 
 func (r *reader) found(list []loader.UnsupportedAttribute) {
 	for _, u := range list {
-		if key, ok := strings.CutPrefix(string(u.Path), "services."+r.Service+"."); ok {
-			r.strange = append(r.strange, key)
-		}
+		r.strange = append(r.strange, string(u.Path))
 	}
 }
 
@@ -237,22 +252,27 @@ func (r *reader) substitute(text string, m template.Mapping) (string, error) {
 func (r *reader) check() error {
 	var errs []error
 	seen := map[string]bool{}
-	for _, key := range r.strange {
-		if !seen[key] {
+	for _, path := range r.strange {
+		key, ours := strings.CutPrefix(path, "services."+r.Service+".")
+		if ours && !seen[key] {
 			errs = append(errs, r.refuse(key, why(plain(key))))
 		}
 		seen[key] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.missing)) {
 		if r.uses(name) {
-			err := fmt.Errorf("the variable %s is not set; if it may be empty, write ${%s:-}", name, name)
-			if name != strings.ToUpper(name) { // it could be the tail of a password containing $
-				err = errors.New("a lowercase variable is not set; write a literal $ as $$")
-			}
-			errs = append(errs, r.at(err, "services", r.Service))
+			errs = append(errs, r.at(unset(name), "services", r.Service))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// unset returns the error for a variable that has no value.
+func unset(name string) error {
+	if name != strings.ToUpper(name) { // it could be the tail of a password containing $
+		return errors.New("a lowercase variable is not set; write a literal $ as $$")
+	}
+	return fmt.Errorf("the variable %s is not set; if it may be empty, write ${%s:-}", name, name)
 }
 
 // plain replaces user-chosen names in a path with *, for lookups:
@@ -277,11 +297,16 @@ func (r *reader) uses(name string) bool {
 	return regexp.MustCompile(`(?m)^\s*extends\s*:`).MatchString(part)
 }
 
+// unresolved returns a function that loads the file once more, with its paths as written.
+func (r *reader) unresolved(ctx context.Context, env types.Mapping) func() (*types.Project, error) {
+	raw := &reader{Source: r.Source, text: r.text, missing: map[string]bool{}}
+	return sync.OnceValues(func() (*types.Project, error) { return raw.load(ctx, env, false) })
+}
+
 // relative rejects bind mounts relative to the Compose file, which are meaningless on
 // another host.
-func (r *reader) relative(ctx context.Context, env types.Mapping) error {
-	raw := &reader{Source: r.Source, text: r.text, missing: map[string]bool{}}
-	p, err := raw.load(ctx, env, false)
+func (r *reader) relative(unresolved func() (*types.Project, error)) error {
+	p, err := unresolved()
 	if err != nil {
 		return r.fail(err)
 	}
@@ -350,5 +375,8 @@ func unquoted(err error) string {
 
 // refuse returns the error for an unsupported key.
 func (r *reader) refuse(key, why string) error {
+	if r.sandbox {
+		why = forSandboxes.Replace(why)
+	}
 	return r.at(fmt.Errorf("cannot use %s in service %s: %s", key, r.Service, why), append([]string{"services", r.Service}, strings.Split(key, ".")...)...)
 }

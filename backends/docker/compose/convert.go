@@ -30,6 +30,7 @@ type conversion struct {
 	project *types.Project
 	s       types.ServiceConfig
 	out     *Container
+	volumes []string // for a sandbox: the project's own
 	errs    []error
 }
 
@@ -40,6 +41,9 @@ func (c *conversion) bad(key, format string, args ...any) {
 func (c *conversion) run() error {
 	for _, part := range []func(){c.process, c.health, c.isolation, c.resources, c.networks, c.ports, c.mounts, c.restart, c.needs, c.single} {
 		part()
+	}
+	if c.sandbox {
+		c.separate()
 	}
 	return errors.Join(c.errs...)
 }
@@ -212,6 +216,8 @@ func (c *conversion) ports() {
 			c.bad("ports", "mode %s is only for Swarm", p.Mode)
 		case !ok || p.Target > math.MaxUint16:
 			c.bad("ports", "%d/%s is not a valid port", p.Target, p.Protocol)
+		case c.sandbox:
+			c.publish(p, port)
 		case p.Published != "" && p.Published != "0":
 			c.bad("ports", "both colours would publish %s: list only the container port (%d) here, and set ports: {blue, green} in ringside.yaml", p.Published, p.Target)
 		case p.HostIP != "":

@@ -66,3 +66,13 @@ func (p *Page) Dot(parts ...string) string {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(s string) bool { return s == "" })
 	return strings.Join(parts, " "+p.Theme.Glyph.Bullet+" ")
 }
+
+// Rule returns a line with a title on the left and a note on the right.
+func Rule(t *kit.Theme, title, note string, w int) string {
+	if note != "" {
+		note = " " + note + " "
+	}
+	title = " " + kit.Middle(title, max(0, w-7-kit.Width(note)), t.Glyph.Ellipsis) + " "
+	line := func(n int) string { return t.Border.Paint(strings.Repeat(t.Glyph.H, max(0, n))) }
+	return line(2) + t.Strong.Paint(title) + line(w-4-kit.Width(title)-kit.Width(note)) + t.Dim.Paint(note) + line(2)
+}

@@ -1,0 +1,174 @@
+package sandbox
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/sandbox"
+)
+
+// createLimit allows for pulling large images.
+const createLimit = 30 * time.Minute
+
+// creation runs an order. The lease comes first, so that whatever follows is reaped even if
+// nobody ever resumes the run.
+type creation struct {
+	sandbox.Handle
+	order
+	lease sandbox.Lease
+}
+
+func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
+	raw, err := json.Marshal(o)
+	if err != nil {
+		return nil, err
+	}
+	p := &actions.Plan{Kind: UpID, Params: raw, Harmless: true}
+	c := creation{order: o}
+	if c.Handle, err = Ordered(set, p); err != nil {
+		return nil, err
+	}
+	if c.lease, err = sandbox.ParseLease(o.Lease); err != nil {
+		return nil, err
+	}
+	t := o.Items[0].Target
+	reserve, reserved := once(c.reserve)
+	start, startedOnce := once(c.Wake)
+	await, ready := once(c.await)
+	steps := []actions.Step{
+		{Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return reserved() || s.Built })},
+		{Name: "create " + o.Makes, Do: c.build, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return s.Built })},
+		{Name: "start " + t.String(), Do: start, Done: started(c.Handle, startedOnce)},
+	}
+	for i := range steps {
+		if steps[i].Final = "the sandbox existed before"; !o.Exists {
+			steps[i].Undo = func(ctx context.Context, p actions.Progress) error { return c.withdraw(ctx, p.Log) }
+			steps[i].Undone = holds(c.Handle, true, deleted)
+		}
+	}
+	if o.Exists {
+		steps = steps[1:]
+	}
+	if o.Wait {
+		steps = append(steps, actions.Step{Name: "wait until " + t.String() + " is healthy", Looks: true, Do: await,
+			Done: func(context.Context) (bool, error) { return ready(), nil }, Undo: func(context.Context, actions.Progress) error { return nil },
+			Undone: func(context.Context) (bool, error) { return true, nil }})
+	}
+	for _, s := range steps {
+		s.Target, s.Timeout = t, createLimit
+		p.Steps = append(p.Steps, refreshing(set, s))
+	}
+	p.Title, p.Targets = "create sandbox "+t.Name+" on "+t.Scope, append(p.Targets, t)
+	return p, nil
+}
+
+// template returns what to create. A run does not record it, since it may hold secrets.
+func (c creation) template(ctx context.Context) (sandbox.Recipe, error) {
+	if c.recipe != nil {
+		return *c.recipe, nil
+	}
+	return c.Set.Recipe(ctx, &c.lease)
+}
+
+func (c creation) withdraw(ctx context.Context, log sandbox.Log) error {
+	return c.Delete(ctx, func(*sandbox.Sandbox, *sandbox.Facts) error { return nil }, log)
+}
+
+// reserve stores the lease and then reads every place again. Of two callers that reserve the
+// same name at once, at least one sees the other, and withdraws.
+func (c creation) reserve(ctx context.Context) error {
+	_, _, err := c.Read(ctx)
+	if errors.Is(err, sandbox.ErrGone) {
+		if !c.Set.Now().Before(c.lease.Ends) {
+			return actions.NothingDone(errors.New("its lease would already have ended; create a new sandbox"))
+		}
+		var r sandbox.Recipe
+		if r, err = c.template(ctx); err == nil {
+			err = c.Place.Reserve(ctx, r, c.lease)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, sandbox.ReadLimit)
+	defer cancel()
+	all := c.Set.Survey(limited, slices.DeleteFunc(c.Set.Used(), func(p sandbox.Place) bool { return slices.Contains(c.Silent, p.Target().Name) })).Sandboxes
+	why := ""
+	if twin := namesake(all, &sandbox.Sandbox{Lease: c.lease}); twin != nil && !twin.Deleting {
+		why = fmt.Sprintf("somebody else is creating %s at the same time", twin.Target())
+	}
+	// Of those that were only reserved, the earlier ones count, so that not everybody withdraws.
+	ahead := slices.DeleteFunc(all, func(s *sandbox.Sandbox) bool {
+		return !s.Built && (s.Created.After(c.lease.Created) || s.Created.Equal(c.lease.Created) && s.ID > c.ID)
+	})
+	if over := sandbox.LimitsOf(c.Set.Fleet, c.lease.Owner).Crowded(&c.lease, ahead); over != nil && !c.Over {
+		why = over[0]
+	}
+	if why == "" {
+		return nil
+	}
+	// Once it is built, somebody else has joined it and uses it.
+	errBuilt := errors.New("built")
+	err = c.Delete(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
+		if s.Built {
+			return errBuilt
+		}
+		return nil
+	}, func(string, ...any) {})
+	if errors.Is(err, errBuilt) {
+		return nil
+	}
+	return errors.Join(errors.New(why), err)
+}
+
+// build creates the parts and lists them in the lease.
+func (c creation) build(ctx context.Context, p actions.Progress) error {
+	s, _, err := c.Read(ctx)
+	if err == nil {
+		err = s.Usable(c.Set.Now())
+	}
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+	r, err := c.template(ctx)
+	if err != nil {
+		return actions.NothingDone(err)
+	}
+	failed, dropped := c.Place.Build(ctx, r, s, p.Log), false
+	_, err = c.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
+		if dropped = s.Deleting || s.Lost != ""; dropped {
+			return errors.New("the sandbox was deleted while it was being created")
+		}
+		if failed == nil {
+			s.Built, s.Listed = true, s.List()
+		}
+		return nil
+	})
+	if dropped { // whoever deleted it has not seen the parts that came later
+		err = errors.Join(err, c.withdraw(ctx, p.Log))
+	}
+	return errors.Join(failed, err)
+}
+
+// await waits until every part is ready, and fails as soon as one cannot become so.
+func (c creation) await(ctx context.Context) error {
+	s, _, err := c.Read(ctx)
+	if err != nil {
+		return err
+	}
+	for pause := (retry.Backoff{Min: 50 * time.Millisecond, Max: time.Second}); ; {
+		waits, err := c.Place.Awaited(ctx, s)
+		if waits == "" {
+			return err
+		}
+		if !pause.Wait(ctx) {
+			return errors.New(waits)
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package sandbox
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
+)
+
+// Guards returns the checks that concern sandboxes.
+func Guards() []actions.Guard {
+	return []actions.Guard{{Name: "sandbox", Check: own}, {Name: "sandbox", Check: members, Advises: true}}
+}
+
+// own checks the plans of this package: a hold on an engine or a container covers its sandbox.
+func own(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+	var record params
+	if !strings.HasPrefix(p.Kind, "sandbox.") || p.Kind == ExtendID || json.Unmarshal(p.Params, &record) != nil {
+		return nil
+	}
+	var targets []fleet.Target
+	for _, it := range record.Items {
+		targets = append(targets, it.Touches...)
+		if p.Kind == UpID && p.Undo {
+			out = append(out, actions.Finding{Guard: "sandbox", Level: actions.Warn, Subject: it.Target.String(), Text: "deletes the sandbox with all its data, if this run created it"})
+		}
+	}
+	return append(out, actions.Held(ctx, env, targets)...)
+}
+
+// disturbing lists the actions on containers that affect their users.
+var disturbing = []string{"container.stop", "container.kill", "container.restart", "container.pause", "container.remove", "container.rename", "container.recreate"}
+
+// members says whose sandbox a plan on containers disturbs.
+func members(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+	if !slices.Contains(disturbing, p.Kind) || env.State == nil {
+		return nil
+	}
+	for _, t := range p.Targets {
+		e, _ := env.State().Entry("docker/" + t.Scope)
+		facts, _ := e.Facts.(*docker.Facts)
+		if facts == nil {
+			continue
+		}
+		i := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID })
+		if i < 0 {
+			continue
+		}
+		name, owner := sandbox.Of(facts.Containers[i])
+		f := actions.Finding{Guard: "sandbox", Level: actions.Warn, Subject: t.String(), Text: fmt.Sprintf("belongs to %s's sandbox %s", owner, name)}
+		switch _, err := sandbox.ParseLease(facts.Containers[i].Labels); {
+		case name == "":
+			continue
+		case err == nil:
+			f.Text = fmt.Sprintf("holds the lease of %s's sandbox %s, which is never reaped without it", owner, name)
+		case p.Kind == "container.rename":
+			f.Text += ", and is no longer deleted with it under another name"
+		case owner == env.Actor.User:
+			f.Level = actions.Note
+		}
+		out = append(out, f)
+	}
+	return out
+}

@@ -1,0 +1,185 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
+)
+
+func checkLifetime(text string) error {
+	d, err := fleet.ParseLifetime(text)
+	if err == nil && d == 0 {
+		return errors.New("it must be longer than 0")
+	}
+	return err
+}
+
+// tooLong blocks a plan that lets a sandbox end later than its owner may.
+func (b *planner) tooLong(s *sandbox.Sandbox, ends time.Time) {
+	if most, now := sandbox.LimitsOf(b.set.Fleet, s.Owner).Longest, b.set.Now(); most > 0 && ends.Sub(now) > most {
+		b.say(actions.Block, s, "%s may keep a sandbox for %s from now, and this one would end in %s", s.Owner, fleet.Span(most), left(ends, now))
+	}
+}
+
+// crowded blocks a plan that gives an owner too many sandboxes or too much memory.
+func (b *planner) crowded(s *sandbox.Sandbox) bool {
+	reasons := sandbox.LimitsOf(b.set.Fleet, s.Owner).Crowded(&s.Lease, b.Sandboxes)
+	for _, why := range reasons {
+		b.say(actions.Block, s, "%s", why)
+	}
+	return len(reasons) > 0
+}
+
+var extend = verb{
+	Action: actions.Action{ID: ExtendID, Verb: "extend", Title: "Extend sandboxes", Help: "Keep sandboxes for longer.",
+		Args: []actions.Arg{{Name: "by", Default: "1d", Help: "how much longer, such as 8h or 3d; from now if it has ended", Check: checkLifetime,
+			Suggest: func(*actions.Env, []fleet.Target) string { return "1d" }}}},
+	harmless: true,
+	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
+		if s.Deleting {
+			return b.say(actions.Warn, s, "it is being deleted, so it cannot be extended")
+		}
+		by, _ := fleet.ParseLifetime(b.args["by"])
+		if it.To = s.Ends.Add(by); s.Ends.Before(b.set.Now()) {
+			it.To = b.set.Now().Add(by).Truncate(time.Second)
+		}
+		b.tooLong(s, it.To)
+		if why := b.Facts[s.Place.Name].Skewed(); why != "" {
+			b.say(actions.Warn, s, "the new end may be wrong: %s", why)
+		}
+		if !s.Running() {
+			b.say(actions.Note, s, "it stays stopped until you wake it")
+		}
+		return true
+	},
+	step: func(h sandbox.Handle, it item) actions.Step {
+		step := actions.Step{Name: "keep " + it.Target.String() + " until " + stamp(it.To), Final: "it had no lease",
+			Done: holds(h, false, func(s *sandbox.Sandbox) bool { return !s.Deleting && !s.Ends.Before(it.To) }),
+			Do: changing(h, func(s *sandbox.Sandbox) {
+				if s.Lost != "" { // its terms are unknown, so it gets the usual ones
+					l := sandbox.NewLease(fleet.Template{}, h.Set.Now())
+					l.ID, l.Name, l.Owner, l.Ends, l.Built, l.Listed = s.ID, s.Name, s.Owner, it.To, true, s.List()
+					if s.Lease = l; !s.Running() {
+						s.Awake = time.Time{}
+					}
+				}
+				s.Extend(it.To)
+			})}
+		if !it.Ends.IsZero() {
+			step.Undone = holds(h, true, func(s *sandbox.Sandbox) bool { return !s.Ends.Equal(it.To) })
+			step.Undo = changing(h, func(s *sandbox.Sandbox) {
+				if s.Ends.Equal(it.To) { // a later extension stands
+					s.Ends = it.Ends
+				}
+			})
+		}
+		return step
+	},
+}
+
+var done = verb{
+	Action: actions.Action{ID: DoneID, Verb: "done", Title: "Mark sandboxes as done", Help: "Say that sandboxes are no longer needed, so that the next reap deletes them."},
+	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
+		switch {
+		case s.Lost != "":
+			return b.say(actions.Warn, s, "it has no lease; drop it instead")
+		case s.Done || s.Deleting:
+			return b.say(actions.Note, s, "it is already marked")
+		}
+		b.others(s)
+		b.say(actions.Note, s, "the next reap deletes it with all its data; until then, extend keeps it")
+		return true
+	},
+	step: func(h sandbox.Handle, it item) actions.Step {
+		return actions.Step{Name: "mark " + it.Target.String() + " as done",
+			Done: holds(h, true, func(s *sandbox.Sandbox) bool { return s.Done || s.Deleting }),
+			Do: func(ctx context.Context, _ actions.Progress) error {
+				_, err := h.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
+					s.Done = true
+					return it.unchanged(s)
+				})
+				return err
+			},
+			Undo: changing(h, func(s *sandbox.Sandbox) { s.Done = false })}
+	},
+}
+
+// unchanged refuses to end a sandbox whose lease is not the one that the plan showed.
+func (it item) unchanged(s *sandbox.Sandbox) error {
+	if !s.Deleting && !s.Ends.Equal(it.Ends) {
+		return actions.NothingDone(errors.New("its end has changed since the plan was made; check it and try again"))
+	}
+	return nil
+}
+
+func asleep(s *sandbox.Sandbox) bool { return !s.Running() && s.Awake.IsZero() }
+
+var sleep = verb{
+	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing until they wake."},
+	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
+		if asleep(s) {
+			return b.say(actions.Note, s, "it is already stopped")
+		}
+		b.others(s)
+		for _, text := range s.InUse() {
+			b.say(actions.Note, s, "%s", text)
+		}
+		return true
+	},
+	step: func(h sandbox.Handle, it item) actions.Step {
+		return actions.Step{Name: "stop " + it.Target.String(), Done: holds(h, false, asleep),
+			Do:   func(ctx context.Context, _ actions.Progress) error { return h.Sleep(ctx) },
+			Undo: func(ctx context.Context, _ actions.Progress) error { return h.Wake(ctx) }}
+	},
+}
+
+var wake = verb{
+	Action: actions.Action{ID: WakeID, Verb: "wake", Title: "Wake sandboxes", Help: "Start stopped sandboxes again; their ports may change."},
+	wide:   true, harmless: true,
+	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
+		if err := s.Usable(b.set.Now()); err != nil {
+			return b.say(actions.Warn, s, "%v", err)
+		}
+		if s.Awake.IsZero() {
+			b.crowded(s)
+			s.Awake = b.set.Now() // it counts for the next one in this plan
+		}
+		if missing := s.Missing(); missing != nil {
+			b.say(actions.Warn, s, "somebody has removed its %s", strings.Join(missing, ", "))
+		}
+		return true
+	},
+	step: func(h sandbox.Handle, it item) actions.Step {
+		do, done := once(h.Wake)
+		return actions.Step{Name: "start " + it.Target.String(), Do: do, Done: started(h, done), Undone: holds(h, true, asleep),
+			Undo: func(ctx context.Context, _ actions.Progress) error { return h.Sleep(ctx) }}
+	},
+}
+
+// once returns a step's action, and a function that reports whether it has succeeded.
+func once(f func(context.Context) error) (do func(context.Context, actions.Progress) error, done func() bool) {
+	succeeded := false // a step's functions run one after the other
+	return func(ctx context.Context, _ actions.Progress) error {
+		err := f(ctx)
+		succeeded = err == nil
+		return err
+	}, func() bool { return succeeded }
+}
+
+// started checks that a sandbox is awake. A container that is not running may be a job that has
+// finished, which is only known once the step has started it.
+func started(h sandbox.Handle, acted func() bool) func(context.Context) (bool, error) {
+	return holds(h, false, func(s *sandbox.Sandbox) bool {
+		for _, p := range s.Parts {
+			if !p.Running && !acted() && (p.Kind == sandbox.Container || p.Kind == sandbox.Instance) {
+				return false
+			}
+		}
+		return !s.Awake.IsZero()
+	})
+}

@@ -1,0 +1,213 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
+)
+
+var drop = verb{
+	Action: actions.Action{ID: DropID, Verb: "drop", Title: "Delete sandboxes", Help: "Delete sandboxes now, with all their data."},
+	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
+		if s.Shared && deleted(s) {
+			return b.say(actions.Warn, s, "only parts that others use are left: %s", strings.Join(s.InUse(), "; "))
+		}
+		if s.Lost != "" {
+			b.say(actions.Warn, s, "%s may still need it: %s", s.Owner, s.Lost)
+		}
+		b.others(s)
+		b.doomed = append(b.doomed, s)
+		return true
+	},
+	step: func(h sandbox.Handle, it item) actions.Step {
+		return deleting(h, it, func(s *sandbox.Sandbox, _ *sandbox.Facts) error { return it.unchanged(s) })
+	},
+}
+
+// deleted reports whether a sandbox has nothing left that can be removed.
+func deleted(s *sandbox.Sandbox) bool {
+	return s.Shared && len(s.Parts) > 0 && len(s.InUse()) == len(s.Parts)
+}
+
+func deleting(h sandbox.Handle, it item, may sandbox.Change) actions.Step {
+	return actions.Step{Name: "delete " + it.Target.String(), Final: "its data is gone", Done: holds(h, true, deleted),
+		Do: func(ctx context.Context, p actions.Progress) error { return h.Delete(ctx, may, p.Log) }}
+}
+
+// measureLimit is how long a plan waits for the sizes of what it deletes.
+const measureLimit = 3 * time.Second
+
+// inventory lists everything that the plan deletes, and what it leaves alone.
+func (b *planner) inventory() {
+	ctx, cancel := context.WithTimeout(b.ctx, measureLimit)
+	defer cancel()
+	uses := b.set.Measure(ctx, b.doomed)
+	for _, s := range b.doomed {
+		own := *s
+		own.Parts = nil
+		for _, p := range s.Parts {
+			if len(p.Users) == 0 {
+				own.Parts = append(own.Parts, p)
+			}
+		}
+		for _, kind := range sandbox.PartKinds {
+			if names := own.Names(kind, uses[s.ID]); names != nil {
+				b.say(actions.Note, s, "deletes %s: %s", fleet.Count(len(names), kind), strings.Join(names, ", "))
+			}
+		}
+		for _, text := range s.InUse() {
+			b.say(actions.Warn, s, "%s, so it is left alone", text)
+		}
+	}
+}
+
+var reap = verb{
+	Action: actions.Action{ID: ReapID, Verb: "reap", Title: "Reap sandboxes", Help: "Warn owners, stop the sandboxes that have ended, and delete those whose grace is over."},
+	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
+		it.Chore = s.Due(b.set.Now())
+		switch {
+		case s.Lost != "":
+			return b.say(actions.Note, s, "left alone: %s; extend it or drop it", s.Lost)
+		case s.Shared && it.Chore == "":
+			return b.say(actions.Note, s, "left alone: %s", strings.Join(s.InUse(), "; "))
+		case it.Chore == "", it.Chore == sandbox.Warn && sandbox.LimitsOf(b.set.Fleet, s.Owner).Command == "":
+			return false
+		case b.Facts[s.Place.Name].Skewed() != "":
+			return b.say(actions.Warn, s, "left alone: %s", b.Facts[s.Place.Name].Skewed())
+		}
+		// Anything that blocks one sandbox would block the whole reap.
+		if held := actions.Held(b.ctx, b.env, append(it.Touches, it.Target)); len(held) > 0 {
+			return b.say(actions.Note, s, "left alone: %s", strings.TrimPrefix(held[0].Subject+": ", ": ")+held[0].Text)
+		}
+		if holder := Busy(b.ctx, b.env, it.Target); holder != "" {
+			return b.say(actions.Note, s, "left alone: locked by %s", holder)
+		}
+		if it.Chore == sandbox.Delete {
+			b.doomed = append(b.doomed, s)
+		}
+		return true
+	},
+	step: func(h sandbox.Handle, it item) actions.Step { return chores[it.Chore](chore{h, it}) },
+}
+
+// Busy describes the run on this machine that has locked a sandbox, or returns "".
+func Busy(ctx context.Context, env *actions.Env, t fleet.Target) string {
+	locks, _ := env.Ledger.Locks(ctx) // the lock guard reports errors
+	for _, l := range locks {
+		if l.Concerns(env, t) {
+			return l.Holder()
+		}
+	}
+	return ""
+}
+
+// chore is what a reap does to one sandbox.
+type chore struct {
+	sandbox.Handle
+	item item
+}
+
+var errNotDue = errors.New("left alone: its lease has changed since the plan was made")
+
+// due refuses the chore unless it is still due, by two clocks.
+func (c chore) due(s *sandbox.Sandbox, f *sandbox.Facts) error {
+	if why := f.Skewed(); why != "" {
+		return actions.NothingDone(errors.New("left alone: " + why))
+	}
+	if s.Due(c.Set.Now()) != c.item.Chore {
+		return actions.LeftOut(errNotDue)
+	}
+	return nil
+}
+
+// read returns the sandbox if the chore is still due.
+func (c chore) read(ctx context.Context) (*sandbox.Sandbox, error) {
+	s, f, err := c.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s, c.due(s, f)
+}
+
+func (c chore) notify(ctx context.Context, s *sandbox.Sandbox, event, format string, args ...any) error {
+	text := fmt.Sprintf("Your sandbox %s on %s %s. To keep it, run: ringside sandbox extend %[1]s", s.Name, s.Place.Name, fmt.Sprintf(format, args...))
+	return sandbox.LimitsOf(c.Set.Fleet, s.Owner).Notify(ctx, s, event, text)
+}
+
+var chores = map[sandbox.Chore]func(chore) actions.Step{
+	sandbox.Delete: func(c chore) actions.Step { return deleting(c.Handle, c.item, c.due) },
+	sandbox.Warn: func(c chore) actions.Step {
+		return actions.Step{Name: "warn the owner of " + c.item.Target.String(), Final: "the message is sent", Do: c.warn,
+			Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return !s.Warned.IsZero() })}
+	},
+	sandbox.Stop: func(c chore) actions.Step {
+		return actions.Step{Name: "stop " + c.item.Target.String() + ", which has ended", Final: "extend and wake it instead", Do: c.stop,
+			Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return !s.Stopped.IsZero() && s.Due(c.Set.Now()) != sandbox.Stop })}
+	},
+	sandbox.Spare: func(c chore) actions.Step {
+		return actions.Step{Name: "keep the rest of " + c.item.Target.String() + " for a day, now that nobody uses it", Final: "it only changes the lease",
+			Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return !s.Shared }),
+			Do: func(ctx context.Context, _ actions.Progress) error {
+				_, err := c.Update(ctx, func(s *sandbox.Sandbox, f *sandbox.Facts) error {
+					err := c.due(s, f)
+					s.Shared, s.Spared = false, c.Set.Now().Add(sandbox.SpareFor)
+					return err
+				})
+				return err
+			}}
+	},
+}
+
+// warn sends the warning before it records it: two are better than none.
+func (c chore) warn(ctx context.Context, _ actions.Progress) error {
+	s, err := c.read(ctx)
+	if err == nil {
+		err = c.notify(ctx, s, "ending", "ends in %s, at %s", left(s.Ends, c.Set.Now()), stamp(s.Ends))
+	}
+	if err == nil {
+		_, err = c.Update(ctx, func(s *sandbox.Sandbox, f *sandbox.Facts) error {
+			err := c.due(s, f)
+			s.Warned = c.Set.Now()
+			return err
+		})
+	}
+	return err
+}
+
+// stop stops a sandbox and tells its owner. The grace begins only when both have succeeded.
+func (c chore) stop(ctx context.Context, _ actions.Progress) error {
+	was, err := c.read(ctx)
+	if err != nil {
+		return err
+	}
+	if err := c.Sleep(ctx); err != nil {
+		return err
+	}
+	told := false
+	_, err = c.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
+		now := c.Set.Now()
+		if now.Before(s.Ends) || s.Lost != "" {
+			return errNotDue
+		}
+		if s.Stopped = now; told {
+			return nil
+		}
+		told = true
+		return c.notify(ctx, s, "stopped", "has ended and was stopped. It will be deleted with all its data at %s", stamp(s.Deletion(now)))
+	})
+	if !errors.Is(err, errNotDue) {
+		return err
+	}
+	if was.Running() { // somebody extended it while it was stopping
+		if err := c.Wake(ctx); err != nil {
+			return err
+		}
+	}
+	return actions.LeftOut(errNotDue)
+}

@@ -1,0 +1,248 @@
+// Package sandbox has the plans for sandboxes. A plan only proposes: each of its steps reads the
+// lease again and decides on what it finds then.
+package sandbox
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
+)
+
+// Action IDs.
+const (
+	UpID     = "sandbox.up"
+	ExtendID = "sandbox.extend"
+	DoneID   = "sandbox.done"
+	SleepID  = "sandbox.sleep"
+	WakeID   = "sandbox.wake"
+	DropID   = "sandbox.drop"
+	ReapID   = "sandbox.reap"
+)
+
+// verb is an action on existing sandboxes.
+type verb struct {
+	actions.Action
+	// plan completes the item for one sandbox and adds findings. It returns false to leave
+	// the sandbox out.
+	plan func(*planner, *sandbox.Sandbox, *item) bool
+	step func(sandbox.Handle, item) actions.Step
+	// wide verbs read every place that has sandboxes, to count the owner's.
+	wide bool
+	// harmless verbs take nothing away from anybody.
+	harmless bool
+}
+
+// Actions returns the actions. They are declared before a fleet is loaded, so set is a function.
+func Actions(set func() *sandbox.Set) []actions.Action {
+	out := []actions.Action{upAction(set)}
+	for _, v := range []verb{extend, done, sleep, wake, drop, reap} {
+		a := v.Action
+		a.Takes, a.Many = fleet.KindSandbox, true
+		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			return v.build(&planner{ctx: ctx, env: env, set: set(), args: args}, targets)
+		}
+		a.Rebuild = func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var p params
+			if err := json.Unmarshal(raw, &p); err != nil {
+				return nil, err
+			}
+			return v.assemble(set(), p)
+		}
+		out = append(out, a)
+	}
+	return out
+}
+
+// params is what a run records.
+type params struct {
+	Items []item `json:"items"`
+}
+
+// item is one sandbox in a plan.
+type item struct {
+	Target  fleet.Target   `json:"target"`
+	ID      string         `json:"id"`
+	Touches []fleet.Target `json:"touches,omitempty"` // its place and containers, which may be on hold
+	Ends    time.Time      `json:"ends"`              // as the plan saw it
+	To      time.Time      `json:"to,omitzero"`       // extend: the new end
+	Chore   sandbox.Chore  `json:"chore,omitempty"`   // reap
+}
+
+// planner holds what a plan is built from, and its findings.
+type planner struct {
+	ctx  context.Context
+	env  *actions.Env
+	set  *sandbox.Set
+	args actions.Args
+
+	sandbox.Survey
+	findings []actions.Finding
+	doomed   []*sandbox.Sandbox // those that the plan deletes
+}
+
+func (b *planner) survey(places []sandbox.Place) {
+	ctx, cancel := context.WithTimeout(b.ctx, sandbox.ReadLimit)
+	defer cancel()
+	b.Survey = b.set.Survey(ctx, places)
+}
+
+// say adds a finding. It returns false, for callers that leave the sandbox out.
+func (b *planner) say(level actions.Level, s *sandbox.Sandbox, format string, args ...any) bool {
+	b.findings = append(b.findings, actions.Finding{Guard: "sandbox", Level: level, Subject: s.Target().String(), Text: fmt.Sprintf(format, args...)})
+	return false
+}
+
+// others warns if the sandbox is somebody else's and they may still need it. A job's
+// sandbox is also that of the account which runs the job.
+func (b *planner) others(s *sandbox.Sandbox) {
+	if now := b.set.Now(); s.Owner != b.env.Actor.User && (s.Job == "" || s.By != b.env.Actor.User) && s.Usable(now) == nil {
+		b.say(actions.Warn, s, "belongs to %s, who has it for another %s", s.Owner, left(s.Ends, now))
+	}
+}
+
+// left returns the time until t, as people say it.
+func left(t, now time.Time) string {
+	if d := t.Sub(now); d >= time.Minute {
+		return fleet.Span(d.Round(time.Minute))
+	}
+	return fleet.Span(t.Sub(now))
+}
+
+func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
+
+func (v verb) build(b *planner, targets []fleet.Target) (*actions.Plan, error) {
+	var places []sandbox.Place
+	if v.wide {
+		places = b.set.Used()
+	}
+	for _, t := range targets {
+		p, err := b.set.Place(t.Scope)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(places, p) {
+			places = append(places, p)
+		}
+	}
+	b.survey(places)
+	var p params
+	for _, t := range targets {
+		if b.Facts[t.Scope] == nil && v.ID != ReapID {
+			return nil, errors.Join(b.Silent...)
+		}
+	}
+	for _, s := range b.Sandboxes {
+		it := item{Target: s.Target(), ID: s.ID, Touches: touches(s), Ends: s.Ends}
+		if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Scope == s.Place.Name && t.Name == s.Name }) && v.plan(b, s, &it) {
+			p.Items = append(p.Items, it)
+		}
+	}
+	if len(p.Items) == 0 {
+		return nil, nothing(b.findings)
+	}
+	b.inventory()
+	plan, err := v.assemble(b.set, p)
+	if err == nil {
+		plan.Findings = actions.Fold(b.findings)
+	}
+	return plan, err
+}
+
+// nothing explains an empty plan. A warning means that the request could not be met.
+func nothing(findings []actions.Finding) error {
+	err, why := actions.ErrNothingToDo, ""
+	for _, f := range actions.Fold(findings) {
+		why += "; " + f.Subject + ": " + f.Text
+		if f.Level > actions.Note {
+			err = actions.ErrNoWay
+		}
+	}
+	return fmt.Errorf("%w%s", err, why)
+}
+
+// touches returns what a hold on which protects the sandbox.
+func touches(s *sandbox.Sandbox) []fleet.Target {
+	out := []fleet.Target{s.Place}
+	for _, p := range s.Parts {
+		if p.Kind != sandbox.Network {
+			t := s.Place
+			t.Kind, t.Scope, t.Name = p.Kind, s.Place.Name, p.Name
+			if p.Kind != sandbox.Volume {
+				t.ID = p.ID
+			}
+			out = append(out, t)
+		}
+	}
+	return out
+}
+
+// stepLimit allows for slow stops and large volumes.
+const stepLimit = 10 * time.Minute
+
+func (v verb) assemble(set *sandbox.Set, p params) (*actions.Plan, error) {
+	raw, err := json.Marshal(p)
+	// One sandbox that fails must not keep the others from their turn.
+	plan := &actions.Plan{Kind: v.ID, Params: raw, Parallel: 4, StopAt: len(p.Items) + 1, Harmless: v.harmless}
+	for _, it := range p.Items {
+		place, err := set.Place(it.Target.Scope)
+		if err != nil {
+			return nil, err
+		}
+		step := v.step(sandbox.Handle{Set: set, Place: place, ID: it.ID}, it)
+		step.Target, step.Timeout = it.Target, stepLimit
+		plan.Targets, plan.Steps = append(plan.Targets, it.Target), append(plan.Steps, refreshing(set, step))
+	}
+	plan.Title = v.Verb + " " + fleet.Count(len(p.Items), "sandbox")
+	if len(p.Items) == 1 {
+		plan.Title = v.Verb + " sandbox " + p.Items[0].Target.Name
+	}
+	return plan, err
+}
+
+// refreshing makes the console show the effect of a step without waiting for its next poll.
+func refreshing(set *sandbox.Set, step actions.Step) actions.Step {
+	for _, f := range []*func(context.Context, actions.Progress) error{&step.Do, &step.Undo} {
+		if do := *f; do != nil {
+			*f = func(ctx context.Context, p actions.Progress) error {
+				defer set.Refresh(step.Target.Scope)
+				return do(ctx, p)
+			}
+		}
+	}
+	return step
+}
+
+// holds returns a step's check: whether the sandbox meets a condition, and gone if it no
+// longer exists.
+func holds(h sandbox.Handle, gone bool, condition func(*sandbox.Sandbox) bool) func(context.Context) (bool, error) {
+	return func(ctx context.Context) (bool, error) {
+		ctx, cancel := context.WithTimeout(ctx, sandbox.ReadLimit)
+		defer cancel()
+		s, _, err := h.Read(ctx)
+		if errors.Is(err, sandbox.ErrGone) {
+			return gone, nil
+		}
+		return err == nil && condition(s), err
+	}
+}
+
+// changing returns a step's action that changes the lease of a sandbox that is not being deleted.
+func changing(h sandbox.Handle, change func(*sandbox.Sandbox)) func(context.Context, actions.Progress) error {
+	return func(ctx context.Context, _ actions.Progress) error {
+		_, err := h.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
+			if s.Deleting {
+				return actions.NothingDone(sandbox.ErrDeleting)
+			}
+			change(s)
+			return nil
+		})
+		return err
+	}
+}

@@ -1,0 +1,212 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
+)
+
+// TemplateTarget returns the target that up takes.
+func TemplateTarget(name string) fleet.Target {
+	return fleet.Target{Kind: fleet.KindTemplate, Name: name}
+}
+
+// checkText rejects what a label or a cloud's tag could not hold.
+func checkText(text string) error {
+	if text != fleet.Clean(text) || len(text) > 200 {
+		return errors.New("use one line of plain text, up to 200 bytes")
+	}
+	return nil
+}
+
+func upAction(set func() *sandbox.Set) actions.Action {
+	return actions.Action{ID: UpID, Verb: "up", Title: "Create a sandbox", Help: "Create a sandbox from a template.", Takes: fleet.KindTemplate,
+		Args: []actions.Arg{
+			{Name: "owner", Help: "whose it is; default: you, or ci with a job", Check: checkText,
+				Suggest: func(env *actions.Env, _ []fleet.Target) string { return env.Actor.User }},
+			{Name: "keep", Help: "how long, such as 8h or 3d; default: the template's", Check: checkLifetime},
+			{Name: "purpose", Help: "what it is for", Check: checkText},
+			{Name: "set", Help: "variables for the template, as NAME=VALUE", Check: func(s string) error { return cmp.Or(checkText(s), sandbox.CheckSet(s)) }},
+			{Name: "name", Help: "its name; default: from the template, the owner or job, and the variables", Check: sandbox.CheckName},
+			{Name: "engine", Help: "where to create it; default: the engine with the most free memory"},
+			{Name: "job", Help: "the CI job it serves; it is then deleted as soon as it ends", Check: checkText},
+			{Name: "wait", Flag: true, Help: "wait until every service is healthy"},
+		},
+		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			return (&planner{ctx: ctx, env: env, set: set(), args: args}).up(targets[0].Name)
+		},
+		Rebuild: func(_ context.Context, _ *actions.Env, raw json.RawMessage) (*actions.Plan, error) {
+			var o order
+			if err := json.Unmarshal(raw, &o); err != nil {
+				return nil, err
+			}
+			return o.assemble(set())
+		}}
+}
+
+// order is what a run of up records. Its one item is the sandbox.
+type order struct {
+	params
+	Lease  map[string]string `json:"lease"`
+	Exists bool              `json:"exists,omitempty"`  // an earlier up reserved it
+	Over   bool              `json:"over,omitempty"`    // the plan showed that it exceeds a limit
+	Wait   bool              `json:"wait,omitempty"`    // until it is healthy
+	Silent []string          `json:"silent,omitempty"`  // places that did not answer, and are not asked again
+	Makes  string            `json:"creates,omitempty"` // for the name of the step
+
+	recipe *sandbox.Recipe // as the plan showed it; nil in a resumed run
+}
+
+// Ordered returns the sandbox that a plan of up creates.
+func Ordered(set *sandbox.Set, p *actions.Plan) (sandbox.Handle, error) {
+	var o order
+	if err := json.Unmarshal(p.Params, &o); err != nil {
+		return sandbox.Handle{}, err
+	}
+	place, err := set.Place(o.Items[0].Target.Scope)
+	return sandbox.Handle{Set: set, Place: place, ID: o.Items[0].ID}, err
+}
+
+// lease returns the lease that the arguments ask for.
+func (b *planner) lease(t fleet.Template) sandbox.Lease {
+	l := sandbox.NewLease(t, b.set.Now())
+	l.Owner, l.Purpose, l.Job = cmp.Or(b.args["owner"], b.env.Actor.User), b.args["purpose"], b.args["job"]
+	l.By = b.env.Actor.User
+	if keep, err := fleet.ParseLifetime(b.args["keep"]); err == nil {
+		l.Ends = l.Created.Add(keep)
+	}
+	if l.Job != "" { // nobody is there to be warned, or to want its data
+		l.Owner, l.Warn, l.Grace = cmp.Or(b.args["owner"], "ci"), 0, 0
+	}
+	vars, words := strings.Fields(b.args["set"]), []string{t.Name, cmp.Or(l.Job, l.Owner)}
+	slices.Sort(vars)
+	for _, v := range vars {
+		_, value, _ := strings.Cut(v, "=")
+		words = append(words, value)
+	}
+	l.Set, l.Name = strings.Join(vars, " "), cmp.Or(b.args["name"], sandbox.NameFrom(words...))
+	return l
+}
+
+func (b *planner) up(template string) (*actions.Plan, error) {
+	t, err := b.set.Template(template)
+	if err != nil {
+		return nil, &actions.ArgumentError{Err: err}
+	}
+	s := &sandbox.Sandbox{Lease: b.lease(t)}
+	recipe, err := b.set.Recipe(b.ctx, &s.Lease)
+	if err != nil {
+		return nil, &actions.ArgumentError{Err: err}
+	}
+	s.Memory = recipe.Limit
+	b.survey(b.set.Used())
+	o := order{recipe: &recipe, Wait: b.args["wait"] == "true", Makes: strings.Join(recipe.Makes, ", ")}
+	if earlier := namesake(b.Sandboxes, s); earlier != nil {
+		if err := b.join(earlier, s); err != nil {
+			return nil, err
+		}
+		s, o.Exists = earlier, true
+	} else {
+		if s.Place, err = b.choose(t); err != nil {
+			return nil, err
+		}
+		b.tooLong(s, s.Ends)
+		o.Over = b.crowded(s)
+		b.say(actions.Note, s, "%s", terms(&s.Lease))
+	}
+	for _, p := range b.set.Used() {
+		if name := p.Target().Name; b.Facts[name] == nil {
+			o.Silent = append(o.Silent, name)
+			b.say(actions.Note, s, "%s does not answer, so its sandboxes were not counted", name)
+		}
+	}
+	o.Lease, o.Items = s.Labels(), []item{{Target: s.Target(), ID: s.ID, Touches: []fleet.Target{s.Place}}}
+	plan, err := o.assemble(b.set)
+	if err == nil {
+		plan.Findings = b.findings
+	}
+	return plan, err
+}
+
+func terms(l *sandbox.Lease) string {
+	text := fmt.Sprintf("it is stopped in %s and deleted %s later", fleet.Span(l.Ends.Sub(l.Created)), fleet.Span(l.Grace))
+	if l.Grace == 0 {
+		text = "it is deleted in " + fleet.Span(l.Ends.Sub(l.Created))
+	}
+	if l.Price > 0 {
+		text += fmt.Sprintf("; price per hour: %g", l.Price)
+	}
+	return text
+}
+
+// namesake returns another sandbox with the name of s. If there are several, it returns the one
+// that has come furthest, so that everybody picks the same.
+func namesake(all []*sandbox.Sandbox, s *sandbox.Sandbox) (found *sandbox.Sandbox) {
+	rank := func(o *sandbox.Sandbox) string {
+		return fmt.Sprintf("%t %t %t %s", o.Deleting, !o.Built, len(o.Parts) == 0, o.ID)
+	}
+	for _, o := range all {
+		if o.Name == s.Name && o.ID != s.ID && (found == nil || rank(o) < rank(found)) {
+			found = o
+		}
+	}
+	return found
+}
+
+// join checks that the sandbox which already has the name is the one that is asked for.
+func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
+	err := earlier.Usable(b.set.Now())
+	if err == nil && (earlier.Owner != asked.Owner || earlier.Template != asked.Template || earlier.Job != asked.Job || earlier.Set != asked.Set) {
+		err = fmt.Errorf("it is %s's, from template %s; choose another --name", earlier.Owner, strings.TrimSpace(earlier.Template+" "+earlier.Set))
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %s already exists: %w", actions.ErrNoWay, earlier.Target(), err)
+	}
+	if earlier.Awake.IsZero() {
+		b.crowded(earlier)
+	}
+	b.say(actions.Note, earlier, "it already exists, and still ends at %s", stamp(earlier.Ends))
+	return nil
+}
+
+// choose returns the place for a new sandbox.
+func (b *planner) choose(t fleet.Template) (fleet.Target, error) {
+	var able []sandbox.Place
+	var allowed []string
+	problems := b.Silent
+	for _, p := range b.set.Places {
+		name := p.Target().Name
+		if !p.Takes(t) {
+			continue
+		}
+		allowed = append(allowed, name)
+		switch f := b.Facts[name]; {
+		case f == nil || b.args["engine"] != "" && b.args["engine"] != name:
+		case f.Skewed() != "":
+			problems = append(problems, errors.New(f.Skewed()))
+		default:
+			able = append(able, p)
+		}
+	}
+	switch {
+	case allowed == nil:
+		return fleet.Target{}, &actions.ArgumentError{Err: sandbox.Nowhere(t)}
+	case b.args["engine"] != "" && !slices.Contains(allowed, b.args["engine"]):
+		return fleet.Target{}, &actions.ArgumentError{Err: fmt.Errorf("template %s runs only on %s", t.Name, strings.Join(allowed, ", "))}
+	case able == nil:
+		return fleet.Target{}, fmt.Errorf("there is nowhere to create the sandbox: %w", errors.Join(problems...))
+	}
+	p, err := sandbox.Roomiest(b.ctx, able)
+	if err != nil {
+		return fleet.Target{}, err
+	}
+	return p.Target(), nil
+}

@@ -1,0 +1,147 @@
+package docker
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/api/types/mount"
+	"github.com/moby/moby/client"
+
+	"ringside/backends/fleet"
+)
+
+// Holdings lists an engine's containers, and those of its networks and volumes that have a
+// certain label, each with the containers that depend on it.
+type Holdings struct {
+	Clock      time.Time // the engine's own; zero if it does not report one
+	Memory     int64     // of its host, in bytes
+	Containers []*Container
+	Networks   []Resource
+	Volumes    []Resource
+	Users      map[string][]*Container // by the ID of a container, network or volume
+}
+
+// Resource is a network or a volume. A volume's ID is "volume/" and its name.
+type Resource struct {
+	ID, Name string
+	Labels   map[string]string
+}
+
+// Holdings reads the engine without inspecting anything, in four requests. It lists the
+// containers last, so that who uses what is the most recent fact.
+func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	info, err := cl.Info(ctx, client.InfoOptions{})
+	if err != nil {
+		return nil, e.fail("read engine info", err)
+	}
+	labelled := make(client.Filters).Add("label", label)
+	networks, err := cl.NetworkList(ctx, client.NetworkListOptions{Filters: labelled})
+	if err != nil {
+		return nil, e.fail("list networks", err)
+	}
+	volumes, err := cl.VolumeList(ctx, client.VolumeListOptions{Filters: labelled})
+	if err != nil {
+		return nil, e.fail("list volumes", err)
+	}
+	list, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true})
+	if err != nil {
+		return nil, e.fail("list containers", err)
+	}
+	h := &Holdings{Memory: info.Info.MemTotal, Users: map[string][]*Container{}}
+	h.Clock, _ = time.Parse(time.RFC3339Nano, info.Info.SystemTime)
+	for i := range list.Items {
+		h.Containers = append(h.Containers, e.container(&list.Items[i], nil))
+	}
+	users := func(id string, uses func(*container.Summary, *Container) bool) {
+		for i, c := range h.Containers {
+			if uses(&list.Items[i], c) {
+				h.Users[id] = append(h.Users[id], c)
+			}
+		}
+	}
+	for _, n := range networks.Items {
+		r := Resource{fleet.Clean(n.ID), fleet.Clean(n.Name), cleanMap(n.Labels)}
+		h.Networks = append(h.Networks, r)
+		users(r.ID, func(_ *container.Summary, c *Container) bool {
+			return slices.ContainsFunc(c.Networks, func(ref string) bool { return refersTo(ref, r.ID, r.Name) })
+		})
+	}
+	for _, v := range volumes.Items {
+		r := Resource{"volume/" + fleet.Clean(v.Name), fleet.Clean(v.Name), cleanMap(v.Labels)}
+		h.Volumes = append(h.Volumes, r)
+		users(r.ID, func(s *container.Summary, _ *Container) bool {
+			return slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool {
+				// The engine does not protect a volume whose directory is mounted by its path.
+				return m.Type == mount.TypeVolume && m.Name == v.Name || v.Mountpoint != "" && strings.HasPrefix(m.Source+"/", v.Mountpoint+"/")
+			})
+		})
+	}
+	for i, guest := range h.Containers {
+		if ref, ok := strings.CutPrefix(list.Items[i].HostConfig.NetworkMode, "container:"); ok {
+			for _, c := range h.Containers {
+				if refersTo(ref, c.ID, c.Name) {
+					h.Users[c.ID] = append(h.Users[c.ID], guest)
+				}
+			}
+		}
+	}
+	return h, nil
+}
+
+// refersTo reports whether ref is an object's name, its ID or the usual short form of that.
+func refersTo(ref, id, name string) bool {
+	return ref == name || len(ref) >= 12 && strings.HasPrefix(id, ref)
+}
+
+// RemoveNetwork removes a network. The engine refuses if a running container is on it.
+func (e *Engine) RemoveNetwork(ctx context.Context, id string) error {
+	cl, err := e.open()
+	if err != nil {
+		return err
+	}
+	if err := e.checkID(id); err != nil {
+		return err
+	}
+	_, err = cl.NetworkRemove(ctx, id, client.NetworkRemoveOptions{})
+	return e.fail("remove network "+id, err)
+}
+
+// MakeVolume creates the volume of a mount and returns its labels. If a volume of that name
+// exists, the engine keeps it as it is, so only the labels show whose it is.
+func (e *Engine) MakeVolume(ctx context.Context, m mount.Mount) (labels map[string]string, err error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	o := client.VolumeCreateOptions{Name: m.Source, Labels: m.VolumeOptions.Labels}
+	if d := m.VolumeOptions.DriverConfig; d != nil {
+		o.Driver, o.DriverOpts = d.Name, d.Options
+	}
+	r, err := cl.VolumeCreate(ctx, o)
+	return cleanMap(r.Volume.Labels), e.fail("create volume "+fleet.Clean(m.Source), err)
+}
+
+// ImageVolumes returns the paths at which an image asks for anonymous volumes.
+func (e *Engine) ImageVolumes(ctx context.Context, ref string) ([]string, error) {
+	cl, err := e.open()
+	if err != nil {
+		return nil, err
+	}
+	name, err := imageName(ref)
+	if err != nil {
+		return nil, e.fail("find image", err)
+	}
+	img, err := cl.ImageInspect(ctx, name)
+	if err != nil || img.Config == nil {
+		return nil, e.fail("find image "+fleet.Clean(ref), err)
+	}
+	return slices.Sorted(maps.Keys(img.Config.Volumes)), nil
+}

@@ -1,0 +1,95 @@
+package fleet
+
+import (
+	"errors"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// Kinds of targets for sandboxes. A sandbox's Scope is the engine or cloud that holds it.
+const (
+	KindSandbox  = "sandbox"
+	KindTemplate = "template"
+)
+
+// Template says what a sandbox is made of, and how it ends.
+type Template struct {
+	Name    string   `key:"name" doc:"Name of the template."`
+	Compose string   `key:"compose" doc:"Compose file with the sandbox's services."`
+	Engines []string `key:"engines" doc:"Engines that may run it; all that are not in production when absent."`
+
+	Cloud    string `key:"cloud" doc:"Instead of compose: the cloud in which the sandbox is one instance."`
+	Image    string `key:"image" doc:"For cloud: the instance's image."`
+	Size     string `key:"size" doc:"For cloud: its flavor or instance type."`
+	Network  string `key:"network" doc:"For cloud: its network or subnet."`
+	UserData string `key:"user_data" doc:"For cloud: file with its user data."`
+	Memory   string `key:"memory" doc:"For cloud: the memory that counts towards the owner's limit, such as 4GB."`
+
+	Keep  string `key:"keep" doc:"How long a sandbox is kept without --keep, such as 8h or 3d; 1d when absent."`
+	Warn  string `key:"warn" doc:"How long before its end the owner is warned; 1d when absent."`
+	Grace string `key:"grace" doc:"How long it stays stopped before it is deleted; 1d when absent."`
+	Price int    `key:"price" doc:"Units that an hour costs while it is awake."`
+}
+
+// Owner holds the limits of somebody who has sandboxes, and how to reach them.
+type Owner struct {
+	Name      string `key:"name" doc:"Name of the owner. The entry named default applies to everybody, unless their own entry sets a key."`
+	Sandboxes int    `key:"sandboxes" doc:"How many sandboxes they may have."`
+	Memory    string `key:"memory" doc:"How much memory their sandboxes may have while awake, such as 8GB."`
+	Longest   string `key:"longest" doc:"How far ahead a sandbox may end, such as 14d."`
+	Notify    string `key:"notify" doc:"Command for sh that sends $RINGSIDE_MESSAGE to $RINGSIDE_OWNER."`
+}
+
+// The sections of the configuration file that declare sandboxes.
+var (
+	Templates = NewSection[Template]("sandboxes", "Templates for sandboxes: environments with an owner and an end.", `sandboxes:
+  - {name: eval, compose: eval.yaml, keep: 3d, price: 2}`)
+	Owners = NewSection[Owner]("owners", "Limits for the owners of sandboxes, and how to notify them.", `owners:
+  - {name: default, sandboxes: 4, memory: 8GB, longest: 14d}`)
+)
+
+var lifetime = regexp.MustCompile(`^(?:([0-9]{1,4})d)?((?:[0-9]{1,5}[hms]){0,3})$`)
+
+// ParseLifetime parses a duration that may have days: "3d", "1d12h", "90m" or "0s".
+func ParseLifetime(text string) (time.Duration, error) {
+	m := lifetime.FindStringSubmatch(text)
+	if m == nil || text == "" {
+		return 0, errors.New("expected a duration such as 90m, 8h or 3d")
+	}
+	days, _ := strconv.Atoi(m[1])       // 0 if there are none
+	rest, _ := time.ParseDuration(m[2]) // likewise
+	return time.Duration(days)*24*time.Hour + rest, nil
+}
+
+// check validates the rules that struct tags cannot express.
+func (t Template) check(d *decoder, v *value) {
+	switch {
+	case (t.Compose == "") == (t.Cloud == ""):
+		d.add(v.at, "", `a template needs either "compose" or "cloud"`)
+	case t.Cloud != "" && (t.Image == "" || t.Size == "" || t.Engines != nil):
+		d.add(v.at, "", `"cloud" needs "image" and "size", and takes no "engines"`)
+	case t.Compose != "" && t.Image+t.Size+t.Network+t.UserData+t.Memory != "":
+		d.add(v.at, "set them in the Compose file", `"image", "size", "network", "user_data" and "memory" are only for "cloud"`)
+	}
+	for _, name := range t.Engines {
+		if _, ok := d.fleet.Engine(name); !ok && !d.gaps {
+			d.add(v.get("engines").at, `name it under "engines:"`, "there is no engine %q", name)
+		}
+	}
+	checkAmounts(d, v, "keep", "warn", "grace")
+}
+
+func (Owner) check(d *decoder, v *value) { checkAmounts(d, v, "longest") }
+
+// checkAmounts validates an entry's memory and the named lifetimes.
+func checkAmounts(d *decoder, v *value, lifetimes ...string) {
+	for _, key := range lifetimes {
+		if _, err := ParseLifetime(v.str(key)); err != nil && v.str(key) != "" {
+			d.add(v.get(key).at, "", "%s: %v", key, err)
+		}
+	}
+	if _, err := ParseBytes(v.str("memory"), false); err != nil && v.str("memory") != "" {
+		d.add(v.get("memory").at, "", "memory: %v", err)
+	}
+}

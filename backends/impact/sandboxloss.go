@@ -1,0 +1,34 @@
+package impact
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
+	"ringside/backends/watch"
+)
+
+// sandboxesOn returns the running sandboxes that go down with the hosts, and their owners.
+func sandboxesOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time) (out []Loss) {
+	for _, e := range f.Engines {
+		entry, _ := s.Entry("docker/" + e.Name)
+		facts, _ := entry.Facts.(*docker.Facts)
+		if e.Host == "" || !hosts[e.Host] || facts == nil {
+			continue
+		}
+		var names []string
+		for _, c := range facts.Containers {
+			if name, owner := sandbox.Of(c); name != "" && c.State == docker.Running {
+				names = append(names, name+" of "+owner)
+			}
+		}
+		slices.Sort(names)
+		if names = slices.Compact(names); names != nil {
+			out = append(out, Loss{Guard: "sandboxes", Level: "warn", Subject: e.Host, Text: fmt.Sprintf("takes down %s: %s", fleet.Count(len(names), "sandbox"), some(names))})
+		}
+	}
+	return out
+}

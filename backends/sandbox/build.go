@@ -1,0 +1,148 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/moby/moby/api/types/mount"
+
+	"ringside/backends/docker"
+	"ringside/backends/docker/compose"
+)
+
+// Build creates everything with the sandbox's labels, so that it can be found again whenever
+// this process dies. It never adopts something that merely has the right name.
+func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error {
+	for order, m := range r.members {
+		name := s.Name + "-" + m.Service + "-1"
+		spec, err := e.prepare(ctx, m, s, log)
+		if err != nil {
+			return err
+		}
+		var needs []string
+		for _, n := range m.Needs {
+			needs = append(needs, n.Service+":"+n.Condition+":false")
+		}
+		spec.Config.Image, spec.Config.Labels = m.Image, s.stamp(name, spec.Config.Labels)
+		maps.Copy(spec.Config.Labels, map[string]string{labelOrder: strconv.Itoa(order), labelSerial: "", labelNeeds: strings.Join(needs, ","),
+			"com.docker.compose.project": s.Name, "com.docker.compose.service": m.Service})
+		if _, _, err := e.Create(ctx, name, spec); err != nil && !docker.IsConflict(err) {
+			return err
+		}
+		c, err := e.Get(ctx, name)
+		for pause := patience(); docker.IsNotFound(err) && pause.Wait(ctx); { // somebody else is still creating it
+			c, err = e.Get(ctx, name)
+		}
+		if err != nil {
+			return err
+		}
+		if belongs(c.Name, c.Labels) != s.ID {
+			return taken(Container, name)
+		}
+		if err := e.Attach(ctx, c, spec); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func taken(kind, name string) error {
+	return fmt.Errorf("%s %s exists and does not belong to this sandbox; drop the sandbox and choose another name", kind, name)
+}
+
+// stamp returns the labels of a part: the template's own, and those that make it the sandbox's.
+func (l *Lease) stamp(name string, own map[string]string) map[string]string {
+	out := map[string]string{}
+	maps.Copy(out, own)
+	out[Label], out[labelID], out[labelOwner], out[labelPart] = l.Name, l.ID, l.Owner, name
+	return out
+}
+
+// prepare provides the image, networks and volumes of a service, and returns its container.
+func (e engine) prepare(ctx context.Context, m compose.Member, s *Sandbox, log Log) (docker.Spec, error) {
+	spec := m.Clone()
+	wanted, err := e.ImageVolumes(ctx, m.Image)
+	if docker.IsNotFound(err) {
+		log("pulling %s", m.Image)
+		if _, err = e.Pull(ctx, m.Image, func(docker.PullProgress) {}); err == nil {
+			wanted, err = e.ImageVolumes(ctx, m.Image)
+		}
+	}
+	if err != nil {
+		return spec, err
+	}
+	if err := e.makeNetworks(ctx, spec, s); err != nil {
+		return spec, err
+	}
+	spec.Host.Mounts = withImageVolumes(spec, wanted)
+	for i := range spec.Host.Mounts {
+		v := &spec.Host.Mounts[i]
+		if v.Type != mount.TypeVolume || v.Source != "" && !slices.Contains(m.Volumes, v.Source) {
+			continue // it is not the sandbox's
+		}
+		// An anonymous volume could not be found once its container is gone, so it gets a name.
+		v.Source = cmp.Or(v.Source, fmt.Sprintf("%s_%s_%.4x", s.Name, m.Service, sha256.Sum256([]byte(v.Target))))
+		options := *cmp.Or(v.VolumeOptions, &mount.VolumeOptions{})
+		options.Labels, v.VolumeOptions = s.stamp(v.Source, options.Labels), &options
+		labels, err := e.MakeVolume(ctx, *v)
+		if err != nil {
+			return spec, err
+		}
+		if belongs(v.Source, labels) != s.ID {
+			return spec, taken(Volume, v.Source)
+		}
+	}
+	return spec, nil
+}
+
+func (e engine) makeNetworks(ctx context.Context, spec docker.Spec, s *Sandbox) error {
+	if len(spec.Own) == 0 {
+		return nil
+	}
+	spec.Own = maps.Clone(spec.Own)
+	for name, n := range spec.Own {
+		n.Labels = s.stamp(name, n.Labels)
+		spec.Own[name] = n
+	}
+	if _, err := e.MakeNetworks(ctx, spec); err != nil && !docker.IsConflict(err) {
+		return err
+	}
+	h, err := e.Holdings(ctx, Label)
+	if err != nil {
+		return err
+	}
+	for name := range spec.Own {
+		if !slices.ContainsFunc(h.Networks, func(n docker.Resource) bool { return n.Name == name && belongs(name, n.Labels) == s.ID }) {
+			return taken(Network, name)
+		}
+	}
+	return nil
+}
+
+// withImageVolumes returns a container's mounts, and one more for each path at which the engine
+// would otherwise create an anonymous volume because the image asks for one.
+func withImageVolumes(spec docker.Spec, wanted []string) []mount.Mount {
+	mounts, covered := slices.Clone(spec.Host.Mounts), map[string]bool{}
+	for _, m := range mounts {
+		covered[path.Clean(m.Target)] = true
+	}
+	for _, bind := range spec.Host.Binds {
+		covered[path.Clean(strings.Split(bind, ":")[1])] = true
+	}
+	for target := range spec.Host.Tmpfs {
+		covered[path.Clean(target)] = true
+	}
+	for _, target := range wanted {
+		if target = path.Join("/", target); !covered[target] {
+			mounts, covered[target] = append(mounts, mount.Mount{Type: mount.TypeVolume, Target: target}), true
+		}
+	}
+	return mounts
+}

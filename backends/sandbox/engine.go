@@ -1,0 +1,222 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+)
+
+// engine is a Docker engine as a Place.
+type engine struct{ *docker.Engine }
+
+// Labels that only engines have.
+const (
+	// labelPart repeats the object's own name. A container inherits the labels of its image,
+	// so one that somebody starts from a commit of ours has all the others.
+	labelPart  = Label + ".part"
+	labelOrder = Label + ".order"
+	labelNeeds = "com.docker.compose.depends_on"
+)
+
+func (e engine) Target() fleet.Target {
+	s := e.Spec()
+	return fleet.Target{Kind: fleet.KindEngine, Name: s.Name, Site: s.Site, Environment: s.Environment}
+}
+
+func (e engine) Takes(t fleet.Template) bool {
+	return t.Compose != "" && (slices.Contains(t.Engines, e.Spec().Name) || t.Engines == nil && e.Spec().Environment != "production")
+}
+
+// belongs returns the ID of the sandbox that an object belongs to, or "".
+func belongs(name string, labels map[string]string) string {
+	if labels[labelPart] != name || !validID.MatchString(labels[labelID]) || !validName.MatchString(labels[Label]) {
+		return ""
+	}
+	return labels[labelID]
+}
+
+// Of returns the sandbox that a container belongs to and its owner, or "".
+func Of(c *docker.Container) (name, owner string) {
+	if belongs(c.Name, c.Labels) == "" {
+		return "", ""
+	}
+	return c.Labels[Label], c.Labels[labelOwner]
+}
+
+func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
+	h, err := e.Holdings(ctx, Label)
+	if err != nil {
+		return nil, time.Time{}, err
+	}
+	found := map[string]*Sandbox{}
+	of := func(name string, labels map[string]string) *Sandbox {
+		id := belongs(name, labels)
+		if id != "" && found[id] == nil {
+			found[id] = &Sandbox{Lease: Lease{ID: id, Name: labels[Label], Owner: labels[labelOwner]}, Place: e.Target()}
+		}
+		return found[id]
+	}
+	for _, c := range h.Containers {
+		s := of(c.Name, c.Labels)
+		if s == nil {
+			continue
+		}
+		if serial, err := strconv.Atoi(c.Labels[labelSerial]); err == nil {
+			s.markers = append(s.markers, marker{c, serial})
+			continue
+		}
+		p := Part{Kind: Container, ID: c.ID, Name: c.Name, Running: up(c), Users: strangers(h, c.ID, s.ID), Addresses: e.addresses(c),
+			service: c.Service, needs: strings.FieldsFunc(c.Labels[labelNeeds], func(r rune) bool { return r == ',' })}
+		p.order, _ = strconv.Atoi(c.Labels[labelOrder])
+		s.Parts = append(s.Parts, p)
+	}
+	for kind, list := range map[string][]docker.Resource{Volume: h.Volumes, Network: h.Networks} {
+		for _, r := range list {
+			if s := of(r.Name, r.Labels); s != nil {
+				s.Parts = append(s.Parts, Part{Kind: kind, ID: r.ID, Name: r.Name, Users: strangers(h, r.ID, s.ID)})
+			}
+		}
+	}
+	for _, s := range found {
+		s.readMarkers()
+		slices.SortFunc(s.Parts, func(a, b Part) int {
+			return cmp.Or(slices.Index(PartKinds, a.Kind)-slices.Index(PartKinds, b.Kind), a.order-b.order, strings.Compare(a.Name, b.Name))
+		})
+	}
+	return slices.Collect(maps.Values(found)), h.Clock, nil
+}
+
+func up(c *docker.Container) bool {
+	return c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting
+}
+
+// strangers returns the containers outside a sandbox that depend on one of its parts, directly
+// or through one of its containers.
+func strangers(h *docker.Holdings, part, sandbox string) (names []string) {
+	for _, user := range h.Users[part] {
+		for _, c := range append([]*docker.Container{user}, h.Users[user.ID]...) {
+			if belongs(c.Name, c.Labels) != sandbox {
+				names = append(names, c.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// addresses returns a container's published ports, each once.
+func (e engine) addresses(c *docker.Container) (out []Address) {
+	host := "127.0.0.1"
+	if u, err := url.Parse(docker.Address(e.Spec())); err == nil && (u.Scheme == "tcp" || u.Scheme == "ssh") {
+		host = u.Hostname()
+	}
+	ports := slices.Clone(c.Ports)
+	slices.SortStableFunc(ports, func(a, b docker.Port) int { return cmp.Or(int(a.Private)-int(b.Private), a.IP.Compare(b.IP)) }) // IPv4 first
+	for _, p := range ports {
+		a := Address{c.Service, int(p.Private), p.Protocol, host, int(p.Public)}
+		if p.IP.IsValid() && !p.IP.IsUnspecified() {
+			a.Host = p.IP.String()
+		}
+		if p.Public != 0 && up(c) && !slices.ContainsFunc(out, func(b Address) bool { return b.Inside == a.Inside && b.Protocol == a.Protocol }) {
+			out = append(out, a)
+		}
+	}
+	return out
+}
+
+// Start starts the containers in order, each once what it depends on is ready.
+func (e engine) Start(ctx context.Context, s *Sandbox) error {
+	for _, p := range s.Parts {
+		if p.Kind != Container || p.Running {
+			continue
+		}
+		for _, need := range p.needs {
+			service, condition, _ := strings.Cut(strings.TrimSuffix(need, ":false"), ":")
+			i := slices.IndexFunc(s.Parts, func(p Part) bool { return p.service == service })
+			if i < 0 {
+				return fmt.Errorf("%s depends on %s, which no longer exists", p.service, service)
+			}
+			for pause := patience(); condition != "service_started"; {
+				if waits, err := e.awaited(ctx, s.Parts[i], condition == "service_completed_successfully"); err != nil {
+					return err
+				} else if waits == "" {
+					break
+				} else if !pause.Wait(ctx) {
+					return fmt.Errorf("%s: %w", waits, ctx.Err())
+				}
+			}
+		}
+		if err := e.Engine.Start(ctx, p.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e engine) Awaited(ctx context.Context, s *Sandbox) (string, error) {
+	for _, p := range s.Parts {
+		if p.Kind != Container {
+			continue
+		}
+		if waits, err := e.awaited(ctx, p, false); waits != "" || err != nil {
+			return waits, err
+		}
+	}
+	return "", nil
+}
+
+// awaited says what a container is still doing. One that has exited with 0 was a job, and is ready.
+func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error) {
+	c, err := e.Get(ctx, p.ID)
+	switch {
+	case err != nil:
+		return "", err
+	case c.State == docker.Exited && c.ExitCode == 0:
+		return "", nil
+	case c.State == docker.Exited || c.State == docker.Dead:
+		return "", fmt.Errorf("%s exited with code %d; see ringside containers logs %s/%s", p.service, c.ExitCode, c.Engine, c.Name)
+	case c.Health == docker.Unhealthy:
+		return "", fmt.Errorf("%s is unhealthy; see ringside containers logs %s/%s", p.service, c.Engine, c.Name)
+	case c.Health == docker.Starting:
+		return p.service + " is not healthy yet", nil
+	case c.State != docker.Running || toExit:
+		return fmt.Sprintf("%s is still %s", p.service, c.State), nil
+	}
+	return "", nil
+}
+
+func (e engine) Stop(ctx context.Context, s *Sandbox) error {
+	for _, p := range slices.Backward(s.Parts) {
+		if !p.Running {
+			continue
+		}
+		if err := e.Engine.Stop(ctx, p.ID, nil); err != nil && !docker.IsNotFound(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e engine) Remove(ctx context.Context, p Part) (err error) {
+	switch p.Kind {
+	case Container:
+		err = e.Engine.Remove(ctx, p.ID, true, false) // its volumes are parts of their own
+	case Volume:
+		err = e.RemoveVolume(ctx, p.Name)
+	case Network:
+		err = e.RemoveNetwork(ctx, p.ID)
+	}
+	if docker.IsNotFound(err) {
+		return nil
+	}
+	return err
+}

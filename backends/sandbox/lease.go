@@ -1,0 +1,182 @@
+// Package sandbox keeps sandboxes: environments that are made from a template for somebody, and
+// that end. All that is known about one is in its lease, which is stored with the sandbox, so
+// every console sees the same. Leases, limits and the bill do not depend on where that is; a
+// Place does.
+package sandbox
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Label holds the name of the sandbox on everything that belongs to one. All other labels
+// begin with it.
+const Label = "ringside.sandbox"
+
+const (
+	labelID    = Label + ".id"
+	labelOwner = Label + ".owner"
+)
+
+// Lease says whose a sandbox is and when it ends.
+type Lease struct {
+	ID       string // random, so a new sandbox is never taken for an earlier one of its name
+	Name     string
+	Owner    string
+	By       string // who created it
+	Purpose  string
+	Template string
+	Job      string // the CI job that it serves
+	Set      string // variables for the template: "VERSION=4.0 DB=small"
+
+	Created, Ends time.Time
+	Warn          time.Duration // how long before Ends the owner is warned
+	Grace         time.Duration // how long it stays stopped before it is deleted
+	Memory        int64         // the sum of its memory limits; 0 if it is unlimited
+	Price         float64       // units for an hour while it is awake
+
+	Built  bool      // everything was created
+	Listed []string  // what it had then: "volume:eval-wang_db"
+	Awake  time.Time // since when; zero while it is stopped
+	Used   Hours     // before Awake
+
+	Warned  time.Time
+	Stopped time.Time // when it was stopped because it had ended
+	Done    bool      // its owner no longer needs it
+
+	// Deleting is set before the first part is removed, and never cleared. From then on, the
+	// sandbox cannot be extended.
+	Deleting bool
+	Shared   bool      // parts were left because others use them
+	Spared   time.Time // until when those parts stay now that nobody uses them
+}
+
+// fields returns the lease's fields by the end of their labels.
+func (l *Lease) fields() map[string]any {
+	return map[string]any{"": &l.Name, ".id": &l.ID, ".owner": &l.Owner, ".by": &l.By, ".purpose": &l.Purpose, ".template": &l.Template, ".job": &l.Job, ".set": &l.Set,
+		".created": &l.Created, ".ends": &l.Ends, ".warn": &l.Warn, ".grace": &l.Grace, ".memory": &l.Memory, ".price": &l.Price,
+		".built": &l.Built, ".parts": &l.Listed, ".awake": &l.Awake, ".used": &l.Used, ".warned": &l.Warned, ".stopped": &l.Stopped,
+		".done": &l.Done, ".deleting": &l.Deleting, ".shared": &l.Shared, ".spared": &l.Spared}
+}
+
+// Labels returns the lease as labels or tags. Fields that are not set have none.
+func (l Lease) Labels() map[string]string {
+	out := map[string]string{}
+	for key, field := range l.fields() {
+		if text := format(field); text != "" {
+			out[Label+key] = text
+		}
+	}
+	return out
+}
+
+func format(field any) string {
+	switch v := field.(type) {
+	case *string:
+		return *v
+	case *time.Time:
+		if !v.IsZero() {
+			return v.UTC().Format(time.RFC3339)
+		}
+	case *time.Duration:
+		return v.String()
+	case *int64:
+		return strconv.FormatInt(*v, 10)
+	case *float64:
+		return strconv.FormatFloat(*v, 'f', -1, 64)
+	case *bool:
+		if *v {
+			return "true"
+		}
+	case *[]string:
+		return strings.Join(*v, " ")
+	case *Hours:
+		var months []string
+		for _, month := range slices.Sorted(maps.Keys(*v)) {
+			months = append(months, fmt.Sprintf("%s=%.4f", month, (*v)[month]))
+		}
+		return strings.Join(months[max(0, len(months)-12):], " ") // a cloud's tags are short
+	}
+	return ""
+}
+
+var (
+	validName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,47}$`)
+	validID   = regexp.MustCompile(`^[0-9a-f]{12}$`)
+)
+
+// ParseLease is the reverse of Labels. A lease that it cannot read in full is an error, because
+// a guess could delete the sandbox too early.
+func ParseLease(labels map[string]string) (l Lease, err error) {
+	fields := l.fields()
+	for _, key := range slices.Sorted(maps.Keys(fields)) {
+		if text := labels[Label+key]; text != "" && parse(text, fields[key]) != nil {
+			err = fmt.Errorf("the label %s is invalid", Label+key)
+		}
+	}
+	if err == nil && (!validName.MatchString(l.Name) || !validID.MatchString(l.ID) || l.Ends.IsZero() || labels[Label+".grace"] == "" || l.Grace < 0) {
+		err = errors.New("its name, ID, end or grace is missing")
+	}
+	return l, err
+}
+
+func parse(text string, field any) (err error) {
+	switch v := field.(type) {
+	case *string:
+		*v = text
+	case *time.Time:
+		*v, err = time.Parse(time.RFC3339, text)
+	case *time.Duration:
+		*v, err = time.ParseDuration(text)
+	case *int64:
+		*v, err = strconv.ParseInt(text, 10, 64)
+	case *float64:
+		if *v, err = strconv.ParseFloat(text, 64); !(*v >= 0 && *v < 1e9) { // JSON has no NaN
+			*v, err = 0, strconv.ErrRange
+		}
+	case *bool:
+		*v, err = strconv.ParseBool(text)
+	case *[]string:
+		*v = strings.Fields(text)
+	case *Hours:
+		*v = Hours{}
+		for word := range strings.FieldsSeq(text) {
+			month, number, _ := strings.Cut(word, "=")
+			var hours float64
+			err = errors.Join(err, parse(number, &hours))
+			(*v)[month] = hours
+		}
+	}
+	return err
+}
+
+// Vars returns the variables in Set.
+func (l *Lease) Vars() map[string]string {
+	vars := map[string]string{}
+	for word := range strings.FieldsSeq(l.Set) {
+		name, value, _ := strings.Cut(word, "=")
+		vars[name] = value
+	}
+	return vars
+}
+
+// Extend moves the end to a later time and cancels everything that the earlier end began.
+func (l *Lease) Extend(to time.Time) {
+	l.Ends, l.Warned, l.Stopped, l.Done = later(l.Ends, to), time.Time{}, time.Time{}, false
+}
+
+// Sleep stops counting hours.
+func (l *Lease) Sleep(now time.Time) { l.Used, l.Awake = l.Hours(now), time.Time{} }
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

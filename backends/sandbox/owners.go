@@ -1,0 +1,88 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
+
+// Limits are an owner's limits. Zero means that there is none.
+type Limits struct {
+	Sandboxes int
+	Memory    int64
+	Longest   time.Duration
+	Command   string // for sh: notifies the owner
+}
+
+// LimitsOf returns an owner's limits: their own, and the default ones for the rest.
+func LimitsOf(f *fleet.Fleet, owner string) Limits {
+	var own, usual fleet.Owner
+	for _, o := range fleet.Owners.Of(f) {
+		switch o.Name {
+		case owner:
+			own = o
+		case "default":
+			usual = o
+		}
+	}
+	l := Limits{Sandboxes: cmp.Or(own.Sandboxes, usual.Sandboxes), Command: cmp.Or(own.Notify, usual.Notify)}
+	// Both were validated with the file, and are zero if they are empty.
+	l.Memory, _ = fleet.ParseBytes(cmp.Or(own.Memory, usual.Memory), false)
+	l.Longest, _ = fleet.ParseLifetime(cmp.Or(own.Longest, usual.Longest))
+	return l
+}
+
+// Crowded returns the limits on number and memory that an owner exceeds if the sandbox of l is
+// awake besides the others.
+func (lim Limits) Crowded(l *Lease, others []*Sandbox) (out []string) {
+	names, memory := []string{}, l.Memory
+	for _, s := range others {
+		if s.Owner != l.Owner || s.ID == l.ID || s.Deleting {
+			continue
+		}
+		names = append(names, s.Name)
+		if !s.Awake.IsZero() {
+			memory += s.Memory
+		}
+	}
+	if lim.Sandboxes > 0 && len(names) >= lim.Sandboxes && !l.Built {
+		out = append(out, fmt.Sprintf("%s may have %s and already has %s; drop one first", l.Owner, fleet.Count(lim.Sandboxes, "sandbox"), fleet.Fold(names)))
+	}
+	switch {
+	case lim.Memory > 0 && l.Memory == 0:
+		out = append(out, fmt.Sprintf("%s may use %s of memory, but template %s has no limit; set mem_limit on every service, or memory for an instance", l.Owner, Size(lim.Memory), l.Template))
+	case lim.Memory > 0 && memory > lim.Memory:
+		out = append(out, fmt.Sprintf("%s may use %s of memory and would use %s; put a sandbox to sleep first", l.Owner, Size(lim.Memory), Size(memory)))
+	}
+	return out
+}
+
+// notifyLimit is how long the notify command may take.
+const notifyLimit = 30 * time.Second
+
+// Notify runs the owner's notify command, if there is one. Everything reaches the command as
+// variables, so no name can change what it does.
+func (lim Limits) Notify(ctx context.Context, s *Sandbox, event, message string) error {
+	if lim.Command == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, notifyLimit)
+	defer cancel()
+	out := bound.NewOutput(4 << 10)
+	cmd := exec.CommandContext(ctx, "sh", "-c", lim.Command)
+	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Env = append(os.Environ(), "RINGSIDE_OWNER="+s.Owner, "RINGSIDE_SANDBOX="+s.Name, "RINGSIDE_EVENT="+event,
+		"RINGSIDE_ENDS="+s.Ends.UTC().Format(time.RFC3339), "RINGSIDE_MESSAGE="+message)
+	if err := bound.Run(cmd); err != nil {
+		return &fleet.Error{Where: "owner " + s.Owner, Op: "notify", Why: cmp.Or(fleet.Clean(strings.TrimSpace(out.String())), err.Error()),
+			Hint: "fix the notify command; the next reap tries again", Err: err}
+	}
+	return nil
+}

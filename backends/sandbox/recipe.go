@@ -1,0 +1,159 @@
+package sandbox
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/docker/compose"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/hush"
+	"ringside/backends/fleet/redact"
+)
+
+// Template returns the template with a name.
+func (s *Set) Template(name string) (fleet.Template, error) {
+	var names []string
+	for _, t := range fleet.Templates.Of(s.Fleet) {
+		if t.Name == name {
+			return t, nil
+		}
+		names = append(names, t.Name)
+	}
+	if names == nil {
+		return fleet.Template{}, errors.New("there are no templates; add one under sandboxes: in ringside.yaml")
+	}
+	return fleet.Template{}, fmt.Errorf("unknown template %q; the fleet has %s", fleet.Clean(name), strings.Join(names, ", "))
+}
+
+// Recipe is a template, read for one sandbox.
+type Recipe struct {
+	fleet.Template
+	Limit int64    // the memory it may use; 0 if that is unlimited
+	Makes []string // what it creates: "db (postgres:16)"
+
+	members  []compose.Member
+	userData string
+}
+
+// Recipe reads the template of a lease.
+func (s *Set) Recipe(ctx context.Context, l *Lease) (r Recipe, err error) {
+	if r.Template, err = s.Template(l.Template); err != nil {
+		return r, err
+	}
+	if r.Cloud != "" {
+		return s.instance(r, l)
+	}
+	if r.members, err = compose.ReadProject(ctx, s.path(r.Compose), l.Name, l.Vars()); err != nil {
+		return r, err
+	}
+	for _, m := range r.members {
+		r.Limit += m.Host.Memory
+		r.Makes = append(r.Makes, fleet.Clean(m.Service+" ("+m.Image+")"))
+	}
+	if slices.ContainsFunc(r.members, func(m compose.Member) bool { return m.Host.Memory == 0 }) {
+		r.Limit = 0
+	}
+	return r, nil
+}
+
+// instance completes the recipe of an instance. Only the variables of the lease are replaced,
+// so a script in the user data keeps its own.
+func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
+	var pairs []string
+	for name, value := range l.Vars() {
+		pairs = append(pairs, "${"+name+"}", value)
+	}
+	fill := strings.NewReplacer(pairs...).Replace
+	if r.UserData != "" {
+		text, err := fleet.ReadOwn(s.path(r.UserData))
+		if err != nil {
+			return r, fmt.Errorf("cannot read the user data of template %s: %w", r.Name, err)
+		}
+		r.userData = fill(string(text))
+	}
+	if r.Image = fill(r.Image); strings.Contains(r.Image, "${") {
+		return r, fmt.Errorf("template %s %w for its image %s: use --set", r.Name, compose.ErrUnset, r.Image)
+	}
+	r.Limit, _ = fleet.ParseBytes(r.Memory, false) // 0 if there is none
+	r.Makes = []string{"an instance (" + r.Image + ", " + r.Size + ")"}
+	return r, nil
+}
+
+// NewLease returns a lease with a new ID and a template's terms.
+func NewLease(t fleet.Template, now time.Time) Lease {
+	span := func(text string) time.Duration {
+		d, _ := fleet.ParseLifetime(cmp.Or(text, "1d")) // validated with the file
+		return d
+	}
+	id := make([]byte, 6)
+	rand.Read(id)
+	now = now.Truncate(time.Second)
+	return Lease{Price: float64(t.Price), ID: hex.EncodeToString(id), Template: t.Name, Created: now, Awake: now, Ends: now.Add(span(t.Keep)), Warn: span(t.Warn), Grace: span(t.Grace)}
+}
+
+var notInName = regexp.MustCompile(`[^a-z0-9]+`)
+
+// NameFrom makes a sandbox's name from words. If that loses more than the dots of a version,
+// it adds a hash, so that different jobs get different names.
+func NameFrom(words ...string) string {
+	whole := strings.Join(words, "-")
+	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(whole), "-"), "-")
+	if name == strings.ReplaceAll(whole, ".", "-") && validName.MatchString(name) {
+		return name
+	}
+	sum := sha256.Sum256([]byte(whole))
+	return strings.TrimPrefix(strings.TrimRight(name[:min(len(name), 39)], "-")+"-"+hex.EncodeToString(sum[:4]), "-")
+}
+
+// CheckName rejects a name that engines or Compose would not accept.
+func CheckName(name string) error {
+	if !validName.MatchString(name) {
+		return errors.New("use up to 48 lowercase letters, digits and hyphens")
+	}
+	return nil
+}
+
+var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
+
+// CheckSet rejects variables that are malformed, or that are secrets: the lease is public.
+func CheckSet(set string) error {
+	for word := range strings.FieldsSeq(set) {
+		name, value, _ := strings.Cut(word, "=")
+		if !assignment.MatchString(word) {
+			return errors.New("expected NAME=VALUE, without spaces")
+		}
+		if strings.Contains(redact.Value(name, value, true), hush.Masked) {
+			return fmt.Errorf("%s looks like a secret, and everybody can read a lease; put it in the environment instead", name)
+		}
+	}
+	return nil
+}
+
+// Check reads a template as if for a new sandbox, and describes it.
+func (s *Set) Check(ctx context.Context, t fleet.Template) (string, error) {
+	if !slices.ContainsFunc(s.Places, func(p Place) bool { return p.Takes(t) }) {
+		return "", Nowhere(t)
+	}
+	r, err := s.Recipe(ctx, &Lease{Name: "check", Template: t.Name})
+	if errors.Is(err, compose.ErrUnset) {
+		return "checked only when it is used: " + err.Error(), nil
+	}
+	return strings.Join(r.Makes, ", "), err
+}
+
+// Nowhere is the error for a template that no place takes.
+func Nowhere(t fleet.Template) error {
+	if t.Cloud != "" {
+		return fmt.Errorf("template %s names the cloud %s, which is not under clouds: in ringside.yaml", t.Name, t.Cloud)
+	}
+	return fmt.Errorf("template %s has nowhere to run; engines in production are used only if it names them under engines", t.Name)
+}

@@ -1,0 +1,209 @@
+package sandbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/backends/cloud"
+	"ringside/backends/docker"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/poll"
+	"ringside/backends/fleet/safe"
+)
+
+// Place is somewhere that sandboxes live: an engine or a cloud. It reports only what carries
+// a sandbox's labels, and it changes only what it has reported.
+type Place interface {
+	Target() fleet.Target
+	// Takes reports whether a template's sandboxes may be created here.
+	Takes(fleet.Template) bool
+	// Read returns the sandboxes, and the time by the place's own clock if it has one.
+	Read(context.Context) ([]*Sandbox, time.Time, error)
+	// Measure returns what sandboxes use, by their IDs.
+	Measure(context.Context, []*Sandbox) map[string]Use
+	// Room returns the memory that is neither used nor promised to a sandbox.
+	Room(context.Context) (int64, error)
+
+	// Reserve stores a new lease. Build creates whatever its sandbox still lacks.
+	Reserve(context.Context, Recipe, Lease) error
+	Build(context.Context, Recipe, *Sandbox, Log) error
+	// Write replaces the lease that was read. It returns ErrChanged if somebody else was first.
+	Write(ctx context.Context, was *Sandbox, l Lease) error
+
+	Start(context.Context, *Sandbox) error
+	Stop(context.Context, *Sandbox) error
+	// Awaited names a part that is not ready yet. It is an error if one has failed.
+	Awaited(context.Context, *Sandbox) (string, error)
+
+	Remove(context.Context, Part) error
+	// Forget removes the lease of a sandbox that has no parts.
+	Forget(context.Context, *Sandbox) error
+}
+
+// Log reports progress.
+type Log func(format string, args ...any)
+
+// Errors of changes to a lease.
+var (
+	ErrChanged  = errors.New("somebody else changed its lease at the same time")
+	ErrGone     = errors.New("the sandbox no longer exists")
+	ErrDeleting = errors.New("the sandbox is being deleted")
+)
+
+// Set holds the places of a fleet.
+type Set struct {
+	Fleet  *fleet.Fleet
+	Places []Place
+	Now    func() time.Time
+
+	dir     string // for the bill
+	sources []*poll.Source
+}
+
+// NewSet returns the places of a fleet. dir is where the charges of deleted sandboxes are kept.
+func NewSet(f *fleet.Fleet, engines *docker.Set, clouds *cloud.Set, dir string) *Set {
+	s := &Set{Fleet: f, Now: time.Now, dir: dir}
+	for _, e := range engines.All() {
+		s.Places = append(s.Places, engine{e})
+	}
+	for _, c := range clouds.All() {
+		if p := (inCloud{c}); slices.ContainsFunc(fleet.Templates.Of(f), p.Takes) { // listing a cloud is slow
+			s.Places = append(s.Places, p)
+		}
+	}
+	s.watch()
+	return s
+}
+
+// Place returns the place with a name.
+func (s *Set) Place(name string) (Place, error) {
+	for _, p := range s.Places {
+		if p.Target().Name == name {
+			return p, nil
+		}
+	}
+	return nil, fmt.Errorf("%q is neither an engine nor the cloud of a template", name)
+}
+
+// Used returns the places that some template may use.
+func (s *Set) Used() []Place {
+	return slices.DeleteFunc(slices.Clone(s.Places), func(p Place) bool { return !slices.ContainsFunc(fleet.Templates.Of(s.Fleet), p.Takes) })
+}
+
+// path resolves a path of the configuration file.
+func (s *Set) path(p string) string {
+	if filepath.IsAbs(p) {
+		return p
+	}
+	return filepath.Join(filepath.Dir(s.Fleet.File), p)
+}
+
+// Facts is one reading of a place.
+type Facts struct {
+	Place     fleet.Target
+	Sandboxes []*Sandbox
+	Skew      time.Duration // how far its clock is ahead of ours
+}
+
+// Skewed describes how the clocks differ, or returns "" if they agree.
+func (f *Facts) Skewed() string {
+	if f.Skew.Abs() <= MaxSkew {
+		return ""
+	}
+	return fmt.Sprintf("the clocks of %s and of this machine differ by %s", f.Place.Name, fleet.Span(f.Skew.Abs()))
+}
+
+// ReadLimit is how long a place has to answer. Tests lengthen it.
+var ReadLimit = 15 * time.Second
+
+// Read reads one place.
+func (s *Set) Read(ctx context.Context, p Place) (*Facts, error) {
+	before := s.Now()
+	list, clock, err := p.Read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	f := &Facts{Place: p.Target(), Sandboxes: list}
+	if !clock.IsZero() { // it was read at some point during the call
+		f.Skew = max(0, clock.Sub(s.Now())) + min(0, clock.Sub(before))
+	}
+	Sort(f.Sandboxes)
+	return f, nil
+}
+
+// Survey is one reading of several places.
+type Survey struct {
+	Sandboxes []*Sandbox
+	Facts     map[string]*Facts // of the places that answered, by name
+	Silent    []error           // of the others
+}
+
+// Survey reads places concurrently.
+func (s *Set) Survey(ctx context.Context, places []Place) Survey {
+	facts, errs := make([]*Facts, len(places)), make([]error, len(places))
+	each(places, func(i int, p Place) { facts[i], errs[i] = s.Read(ctx, p) })
+	out := Survey{Facts: map[string]*Facts{}}
+	for i, f := range facts {
+		if f == nil {
+			out.Silent = append(out.Silent, errs[i])
+			continue
+		}
+		out.Facts[f.Place.Name], out.Sandboxes = f, append(out.Sandboxes, f.Sandboxes...)
+	}
+	Sort(out.Sandboxes)
+	return out
+}
+
+// Measure measures sandboxes, in all their places concurrently.
+func (s *Set) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
+	var mu sync.Mutex
+	out := map[string]Use{}
+	each(s.Places, func(_ int, p Place) {
+		here := slices.DeleteFunc(slices.Clone(list), func(b *Sandbox) bool { return b.Place != p.Target() })
+		if len(here) == 0 {
+			return
+		}
+		uses := p.Measure(ctx, here)
+		mu.Lock()
+		defer mu.Unlock()
+		for id, u := range uses {
+			out[id] = u
+		}
+	})
+	return out
+}
+
+// Roomiest returns the place with the most room, of those that answer.
+func Roomiest(ctx context.Context, places []Place) (Place, error) {
+	if len(places) == 1 {
+		return places[0], nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, ReadLimit)
+	defer cancel()
+	rooms, errs := make([]int64, len(places)), make([]error, len(places))
+	each(places, func(i int, p Place) { rooms[i], errs[i] = p.Room(ctx) })
+	best := -1
+	for i := range places {
+		if errs[i] == nil && (best < 0 || rooms[i] > rooms[best]) {
+			best = i
+		}
+	}
+	if best < 0 {
+		return nil, errors.Join(errs...)
+	}
+	return places[best], nil
+}
+
+func each(places []Place, do func(int, Place)) {
+	var wg sync.WaitGroup
+	for i, p := range places {
+		wg.Add(1)
+		safe.Go("sandboxes on "+p.Target().Name, func() { defer wg.Done(); do(i, p) })
+	}
+	wg.Wait()
+}

@@ -1,0 +1,74 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/lab/bmc"
+)
+
+// The demo's sandboxes are written by hand, so this also holds them to the real labels.
+func TestSandboxesOfTheDemo(t *testing.T) {
+	t.Parallel()
+	var dev lab.EngineOptions
+	for _, e := range lab.Demo() {
+		if e.Name == "shanghai-dev" {
+			dev = e
+		}
+	}
+	l, err := lab.Start(lab.Options{Engines: []lab.EngineOptions{dev}, Hosts: []bmc.Spec{}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { l.Close() })
+	dir, demo := t.TempDir(), l.Fleet()
+	if err := l.AddSandboxes(demo); err != nil {
+		t.Fatal(err)
+	}
+	b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) { *f = *demo }}
+	for _, c := range []struct {
+		args string
+		code int
+		says string
+	}{
+		{"sandbox list --read-timeout 1m", ExitDone, "ended 19h ago"},
+		{"sandbox show eval-wang --read-timeout 1m", ExitDone, "eval-wang_db 8.1 GB"},
+		{"sandbox show eval-tanaka -o env", ExitDone, "SANDBOX_API_PORT_8080=9000\n"},
+		{"sandbox list -o env", ExitUsage, "table, json, yaml"},
+		{"status --read-timeout 1m", ExitDone, "sandbox has ended and holds 9.0 GB"},
+		{"check --read-timeout 1m", ExitDone, "db (postgres:16.4)"},
+		{"sandbox reap --yes", ExitDone, ""},
+		{"containers stop eval-tanaka-db-1 --dry-run --read-timeout 1m", ExitPlanned, "belongs to tanaka's sandbox eval-tanaka"},
+		{"sandbox up eval --set DB_PASSWORD=hunter2222", ExitUsage, "looks like a secret"},
+		{"sandbox up eval --keep 15d -y", ExitBlocked, "for 14 days"},
+		{"sandbox up ci --job=", ExitUsage, "is its variable set"},
+		{"sandbox up nothing", ExitUsage, "the fleet has eval, ci"},
+		{"sandbox up ci --owner mika", ExitUsage, "needs confirmation"},
+		{"sandbox up ci --owner mika -y", ExitDone, "db:5432 at 127.0.0.1:"},
+		{"sandbox drop --job 404", ExitDone, "job 404 has no sandbox"},
+		{"sandbox drop eval-tanaka -y", ExitUsage, "belongs to tanaka"},
+		{"sandbox wake eval-wang -y", ExitBlocked, "extend it first"},
+		{"sandbox done eval-wang -y", ExitDone, ""},
+		{"hold add sandbox:eval-wang --reason audit", ExitDone, ""},
+		{"sandbox reap --yes", ExitDone, "left alone"},
+		{"hold release shanghai-dev/eval-wang", ExitDone, ""},
+		{"sandbox reap", ExitPlanned, "deletes 3 containers"},
+		{"sandbox show eval-wang", ExitDone, "by the next reap"},
+		{"sandbox reap --yes", ExitDone, "deleted volume eval-wang_db"},
+		{"sandbox show eval-wang", ExitUsage, "no sandbox named"},
+		{"sandbox bill -o json", ExitDone, `"owner":"tanaka","sandboxes":1,"sandboxes_limit":4`},
+	} {
+		if r := b.run(t, strings.Fields(c.args)...); r.code != c.code || !strings.Contains(r.out+r.err, c.says) || strings.Contains(fmt.Sprint(r), "hunter2222") {
+			t.Errorf("%s: exit %d:\n%s%s", c.args, r.code, r.out, r.err)
+		}
+	}
+	l.Engine("shanghai-dev").Stop()
+	for _, args := range []string{"sandbox reap --yes", "sandbox list", "sandbox drop --job 404", "sandbox show eval-tanaka"} {
+		if r := b.run(t, strings.Fields(args)...); r.code != ExitFailed || !strings.Contains(r.err, "shanghai-dev") {
+			t.Errorf("%s without the engine: %+v", args, r)
+		}
+	}
+}

@@ -1,0 +1,173 @@
+package command
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	plans "ringside/actions/sandbox"
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
+	"ringside/backends/sandbox"
+	"ringside/backends/watch"
+	"ringside/views/sandboxes"
+)
+
+func (a *app) sandboxUp() *cobra.Command {
+	x, _ := a.registry.Get(plans.UpID)
+	c := &cobra.Command{Use: "up TEMPLATE", GroupID: "act", Args: cobra.ExactArgs(1), Short: "Create a sandbox from a template and print where to reach it",
+		Long: `Create a sandbox from one of the templates under sandboxes: in ringside.yaml.
+
+The same command twice is one sandbox: the second completes or wakes it, and prints its
+addresses. --job implies --yes, and --output env prints the addresses as variables.`,
+		Example: "  ringside sandbox up eval --owner tanaka --keep 3d --set VERSION=4.0\n  ringside sandbox up ci --job \"$CI_JOB_ID\" --keep 2h --wait --output env",
+		ValidArgsFunction: func(*cobra.Command, []string, string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
+			a.quiet()
+			f, _ := a.load()
+			for _, t := range fleet.Templates.Of(f) {
+				out = append(out, t.Name)
+			}
+			return out, cobra.ShellCompDirectiveNoFileComp
+		}}
+	var vars []string
+	for _, arg := range x.Args {
+		switch {
+		case arg.Name == "set":
+			c.Flags().StringArrayVar(&vars, arg.Name, nil, arg.Help+"; may be repeated")
+		case arg.Flag:
+			c.Flags().Bool(arg.Name, false, arg.Help)
+		default:
+			c.Flags().String(arg.Name, "", arg.Help)
+		}
+	}
+	a.allowEnv(c)
+	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		values := actions.Args{}
+		for _, arg := range x.Args {
+			values[arg.Name] = c.Flag(arg.Name).Value.String()
+		}
+		values["set"] = strings.Join(vars, " ")
+		if err := sandbox.CheckSet(values["set"]); err != nil { // checkArgs would print the secret
+			return usage("--set: %w", err)
+		}
+		if err := checkArgs(x, args, values); err != nil {
+			return err
+		}
+		if c.Flag("job").Changed && values["job"] == "" {
+			return usage("--job is empty; is its variable set?")
+		}
+		if values["job"] != "" {
+			a.forJob(values["job"])
+		}
+		return a.upSandbox(ctx, args[0], values)
+	})
+	return c
+}
+
+// forJob confirms plans on behalf of a CI job, which has nobody to ask.
+func (a *app) forJob(id string) {
+	a.flags.yes, a.flags.reason = true, cmp.Or(a.flags.reason, "job "+id)
+}
+
+// upTries is how often up starts over after it gave way to a concurrent one.
+const upTries = 6
+
+func (a *app) upSandbox(ctx context.Context, template string, args actions.Args) error {
+	f, err := a.load()
+	if err != nil {
+		return err
+	}
+	env := a.env(f, func() *watch.State { return &watch.State{} }, "command")
+	pause, waited := retry.Backoff{Min: 100 * time.Millisecond, Max: 3 * time.Second}, false
+	for try := 1; ; pause.Wait(ctx) {
+		plan, err := a.sandboxPlan(ctx, env, plans.UpID, []fleet.Target{plans.TemplateTarget(template)}, args)
+		if errors.Is(err, sandbox.ErrDeleting) && try < upTries { // perhaps one that is giving way
+			try++
+			continue
+		} else if err != nil {
+			return err
+		}
+		if holder := plans.Busy(ctx, env, plan.Targets[0]); holder != "" && !a.flags.dryRun {
+			if !waited {
+				a.complain("waiting for %s", holder)
+			}
+			waited = true
+			continue
+		}
+		if a.flags.dryRun {
+			return a.carryOut(ctx, env, job{plan: plan})
+		}
+		a.tellNotes(plan)
+		out := a.Out
+		a.Out = io.Discard // the result is the sandbox, not the run
+		failed := withCode(a.carryOut(ctx, env, job{plan: plan}))
+		a.Out = out
+		s, err := a.ordered(ctx, plan)
+		// A run that withdrew, or found the sandbox locked, left nothing behind.
+		gaveWay := codeOf(failed) == ExitFailed && (errors.Is(err, sandbox.ErrGone) || err == nil && s.Deleting) || codeOf(failed) == ExitBlocked && !plan.Blocked()
+		if try++; failed != nil && gaveWay && try <= upTries {
+			continue
+		}
+		if err := cmp.Or(failed, err); err != nil {
+			return err
+		}
+		return a.printSandboxes([]*sandboxes.Row{{Sandbox: s, Now: a.sandboxes.Now()}})
+	}
+}
+
+// ordered reads the sandbox of a plan of up.
+func (a *app) ordered(ctx context.Context, plan *actions.Plan) (*sandbox.Sandbox, error) {
+	h, err := plans.Ordered(a.sandboxes, plan)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := a.limited(ctx, sandbox.ReadLimit)
+	defer cancel()
+	s, _, err := h.Read(ctx)
+	return s, err
+}
+
+// allowEnv lets a command take --output env as well.
+func (a *app) allowEnv(c *cobra.Command) {
+	c.PersistentPreRunE = func(*cobra.Command, []string) error {
+		if a.flags.output == "env" {
+			return a.startLog()
+		}
+		return a.begin()
+	}
+}
+
+var (
+	notInVariable = regexp.MustCompile(`[^A-Z0-9]+`)
+	notInValue    = regexp.MustCompile(`[^A-Za-z0-9.:_-]`)
+)
+
+// variables returns a sandbox's addresses as lines of NAME=VALUE. They never need quoting, so
+// a shell, a dotenv file and $GITHUB_ENV all read them the same way.
+func variables(s *sandbox.Sandbox) string {
+	var b strings.Builder
+	seen := map[string]bool{}
+	set := func(value any, name string) {
+		if name = notInVariable.ReplaceAllString(strings.ToUpper("sandbox "+name), "_"); !seen[name] {
+			fmt.Fprintf(&b, "%s=%s\n", name, notInValue.ReplaceAllString(fmt.Sprint(value), "_"))
+		}
+		seen[name] = true
+	}
+	set(s.Name, "name")
+	for _, at := range s.Addresses() {
+		set(at.Host, at.Service+" host")
+		if at.Port != 0 {
+			set(at.Port, at.Service+" port")
+			set(at.Port, strings.TrimSuffix(fmt.Sprintf("%s port %d %s", at.Service, at.Inside, at.Protocol), " tcp"))
+		}
+	}
+	return b.String()
+}
