@@ -13,6 +13,7 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/sorts"
 )
 
 // engine is a Docker engine as a Place.
@@ -88,7 +89,7 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 	}
 	for _, s := range found {
 		s.readMarkers()
-		slices.SortFunc(s.Parts, func(a, b Part) int {
+		sorts.Func(s.Parts, func(a, b Part) int {
 			return cmp.Or(slices.Index(PartKinds, a.Kind)-slices.Index(PartKinds, b.Kind), a.order-b.order, strings.Compare(a.Name, b.Name))
 		})
 	}
@@ -120,7 +121,7 @@ func (e engine) addresses(c *docker.Container) (out []Address) {
 		host = u.Hostname()
 	}
 	ports := slices.Clone(c.Ports)
-	slices.SortStableFunc(ports, func(a, b docker.Port) int { return cmp.Or(int(a.Private)-int(b.Private), a.IP.Compare(b.IP)) }) // IPv4 first
+	sorts.Stable(ports, func(a, b docker.Port) int { return cmp.Or(int(a.Private)-int(b.Private), a.IP.Compare(b.IP)) }) // IPv4 first
 	for _, p := range ports {
 		a := Address{c.Service, int(p.Private), p.Protocol, host, int(p.Public)}
 		if p.IP.IsValid() && !p.IP.IsUnspecified() {
