@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"strings"
 
 	"github.com/charmbracelet/x/term"
@@ -42,59 +43,47 @@ const (
 	bold kit.Style = "1"
 )
 
-// emit prints a list in the requested format.
+// emit prints a list in the requested format. It is compiled once for each type of row, so
+// the work is done in functions that are not generic.
 func emit[T any](a *app, list []T, columns []column[T]) error {
-	switch a.flags.output {
-	case "json":
-		b, err := listJSON(list)
-		if err != nil {
-			return err
-		}
-		_, err = a.Out.Write(b)
-		return err
-	case "yaml":
-		b, err := listJSON(list)
-		if err == nil {
-			b, err = yaml.JSONToYAML(b)
-		}
-		if err != nil {
-			return err
-		}
-		_, err = a.Out.Write(b)
-		return err
-	}
-	cells := make([][]cell, len(list))
-	for i, x := range list {
-		for _, c := range columns {
-			cells[i] = append(cells[i], c.cell(x))
-		}
+	if a.flags.output == "json" || a.flags.output == "yaml" {
+		return a.encode(len(list), func(i int) any { return list[i] })
 	}
 	heads := make([]head, len(columns))
 	for i, c := range columns {
 		heads[i] = head{c.title, c.right, c.flex, c.drop}
 	}
+	return a.tabulate(heads, len(list), func(row, column int) cell { return columns[column].cell(list[row]) })
+}
+
+// tabulate prints a table of n rows.
+func (a *app) tabulate(heads []head, n int, at func(row, column int) cell) error {
+	cells := make([][]cell, n)
+	for row := range cells {
+		for column := range heads {
+			cells[row] = append(cells[row], at(row, column))
+		}
+	}
 	_, err := a.Out.Write([]byte(a.table(heads, cells)))
 	return err
 }
 
-// listJSON encodes a list of flat objects, one per line.
-func listJSON[T any](list []T) ([]byte, error) {
-	if len(list) == 0 {
-		return []byte("[]\n"), nil
-	}
-	var b bytes.Buffer
-	before := "["
-	for _, x := range list {
-		b.WriteString(before)
-		before = ",\n "
-		one, err := plainJSON(x)
-		if err != nil {
-			return nil, err
+// encode prints n flat objects as YAML, or as JSON with one object per line.
+func (a *app) encode(n int, at func(i int) any) (err error) {
+	lines := make([][]byte, n)
+	for i := range lines {
+		if lines[i], err = plainJSON(at(i)); err != nil {
+			return err
 		}
-		b.Write(one)
 	}
-	b.WriteString("]\n")
-	return b.Bytes(), nil
+	b := fmt.Appendf(nil, "[%s]\n", bytes.Join(lines, []byte(",\n ")))
+	if a.flags.output == "yaml" {
+		if b, err = yaml.JSONToYAML(b); err != nil {
+			return err
+		}
+	}
+	_, err = a.Out.Write(b)
+	return err
 }
 
 // plainJSON encodes x without HTML escaping.

@@ -3,6 +3,8 @@ package lists
 import (
 	"cmp"
 	"slices"
+
+	"ringside/backends/fleet/sorts"
 )
 
 // Part is a set of items that are read together, such as one engine's containers. Call Set
@@ -61,7 +63,7 @@ func (l *List[S, T]) Merge(parts ...*Part[T]) {
 		return
 	}
 	l.prepare(fresh)
-	slices.SortFunc(fresh, l.compare)
+	sorts.Func(fresh, l.compare)
 	ranked := l.spare[:0]
 	for _, e := range l.ranked {
 		if e.part.fresh || e.part.round != l.round {

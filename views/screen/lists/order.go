@@ -8,6 +8,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
+	"ringside/backends/fleet/sorts"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -94,7 +95,7 @@ func compareTexts(a, b string, down bool) int {
 func (l *List[S, T]) sort() {
 	l.table.Sort, l.table.Reverse = l.order.ID, l.descending()
 	l.prepare(l.ranked)
-	slices.SortFunc(l.ranked, l.compare)
+	sorts.Func(l.ranked, l.compare)
 	l.sorted()
 }
 
