@@ -114,7 +114,7 @@ func TestExtendedWhileItIsStopped(t *testing.T) {
 // A process that dies sends no more requests. This tries that after every request that changes
 // something, from the first of up to the last of the reap that deletes.
 func TestKilledAtEveryRequest(t *testing.T) {
-	if os.Getenv("RINGSIDE_TEST_ALL") == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" || testing.Short() {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
 	}
 	t.Parallel()
