@@ -35,7 +35,7 @@ func named(items []*stock.Item) (r stock.Removal, findings []actions.Finding) {
 	}
 	r = stock.Remove(free)
 	for _, it := range r.Parents {
-		tell(it, actions.Warn, "the engine keeps it for an image that it built on it; skipped")
+		tell(it, actions.Warn, "is still needed by an image that this engine built on it; skipped")
 	}
 	return r, findings
 }
@@ -60,6 +60,29 @@ func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 		return nil
 	}
 	return []actions.Finding{{Guard: "needed", Level: actions.Note, Text: "keeps " + fleet.Count(len(items)-len(r.Items), kind) + ": " + strings.Join(parts, ", ")}}
+}
+
+// aliases names the tags that go with an image. Someone who chose one tag may expect the
+// others to stay, as with docker rmi, so they get a warning.
+func aliases(r stock.Removal, held stock.Held, chosen bool) (out []actions.Finding) {
+	for _, it := range r.Items {
+		if it.Image == nil {
+			continue
+		}
+		f := actions.Finding{Guard: "tags", Level: actions.Note, Subject: it.Target.String()}
+		if chosen {
+			f.Level = actions.Warn
+		}
+		if tags := it.Image.Tags; len(tags) > 1 {
+			f.Text = "is removed with all its tags: " + strings.Join(tags, ", ")
+			out = append(out, f)
+		}
+		if name := held.Alias(it); name != "" {
+			f.Guard, f.Level, f.Text = "hold", actions.Block, "is on hold as "+name+"; skip it or release the hold"
+			out = append(out, f)
+		}
+	}
+	return out
 }
 
 // lost warns about what exists nowhere else.

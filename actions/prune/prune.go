@@ -65,15 +65,18 @@ func action(engines Engines, kind, verb, help string, args ...actions.Arg) actio
 	id := kind + "." + verb
 	return actions.Action{ID: id, Verb: verb, Title: strings.ToUpper(verb[:1]) + verb[1:] + " " + kind + "s", Help: help, Takes: kind, Many: true, Args: args,
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
-			var held stock.Held // a removal leaves holds to the guard, which blocks it
-			if verb == "prune" && env.Ledger != nil {
+			var held, spared stock.Held
+			if env.Ledger != nil {
 				holds, err := env.Ledger.Holds(ctx)
 				if err != nil {
 					return nil, fmt.Errorf("cannot read holds: %w", err)
 				}
 				held = Held(holds, env.Now())
 			}
-			items, findings := read(ctx, engines, targets, held)
+			if verb == "prune" { // a removal is blocked by a hold instead
+				spared = held
+			}
+			items, findings := read(ctx, engines, targets, spared)
 			var r stock.Removal
 			var left []actions.Finding
 			if verb == "prune" {
@@ -88,7 +91,7 @@ func action(engines Engines, kind, verb, help string, args ...actions.Arg) actio
 			p, err := paramsOf(verb, r).plan(id, engines)
 			if err == nil {
 				frees := actions.Finding{Guard: "space", Level: actions.Note, Text: "frees " + r.Amount() + " in " + fleet.Count(len(r.Items), kind)}
-				p.Findings = actions.Fold(slices.Concat([]actions.Finding{frees}, findings, lost(r), deploying(r)))
+				p.Findings = actions.Fold(slices.Concat([]actions.Finding{frees}, findings, aliases(r, held, verb == "remove"), lost(r), deploying(r)))
 			}
 			return p, err
 		},

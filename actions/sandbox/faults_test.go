@@ -8,6 +8,8 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +19,7 @@ import (
 	"ringside/actions"
 	plans "ringside/actions/sandbox"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/sandbox"
 )
 
@@ -327,5 +330,51 @@ func TestLeasePrunedByHand(t *testing.T) {
 	b.do(plans.ExtendID, "by", "1h")
 	if s := b.only(); s.Owner != "wang" || s.Ends.Sub(b.now()) != time.Hour || s.Grace != day {
 		t.Errorf("%+v", s)
+	}
+}
+
+func TestJobIsKnownWithoutItsLease(t *testing.T) {
+	t.Parallel()
+	b := newWorld(t).bastion()
+	b.do(plans.UpID, "job", "12")
+	b.call("DELETE /containers/eval-12-lease-"+b.only().ID+"-2", "")
+	if s := b.only(); s.Lost == "" || s.Job != "12" {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestSecondUpDoesNotRepeatAMigration(t *testing.T) {
+	t.Parallel()
+	b := newWorld(t).bastion()
+	b.must(os.WriteFile(filepath.Join(b.dir, "eval.yaml"), []byte(`services:
+  migrate: {image: "team/app:1"}
+  web: {image: "team/app:1", depends_on: {migrate: {condition: service_completed_successfully}}}`), 0o600))
+	first := b.start(b.planned(plans.UpID))
+	for pause := (retry.Backoff{Min: time.Millisecond, Max: 100 * time.Millisecond}); !slices.ContainsFunc(b.list(), (*sandbox.Sandbox).Running); {
+		if !pause.Wait(t.Context()) {
+			return
+		}
+	}
+	b.call("POST /containers/eval-wang-migrate-1/stop", "")
+	if rec := first(); rec.Status != actions.Succeeded {
+		t.Fatal(story(rec))
+	}
+	if b.do(plans.UpID); b.only().Parts[0].Running {
+		t.Error("the migration runs again")
+	}
+}
+
+func TestEngineOutOfAddresses(t *testing.T) {
+	t.Parallel()
+	b := newWorld(t).bastion()
+	b.Engine("a").Refuse("POST /networks/create", 404, "could not find an available, non-overlapping IPv4 address pool among the defaults to assign to the network", 1)
+	contains(t, story(b.start(b.planned(plans.UpID))()), "enlarge default-address-pools")
+}
+
+func TestMisspeltVariable(t *testing.T) {
+	t.Parallel()
+	b := newWorld(t).bastion()
+	if got := said(b.planned(plans.UpID, "set", "VERSIO=2 VERSION=2").Findings); strings.Count(got, "does not mention") != 1 || !strings.Contains(got, "variable VERSIO;") {
+		t.Error(got)
 	}
 }

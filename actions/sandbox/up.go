@@ -122,6 +122,9 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		o.Over = b.crowded(s)
 		b.say(actions.Note, s, "%s", terms(&s.Lease))
 	}
+	for _, name := range b.set.Unused(t, &s.Lease) {
+		b.say(actions.Note, s, "template %s does not mention the variable %s; check its spelling", t.Name, name)
+	}
 	for _, p := range b.set.Used() {
 		if name := p.Target().Name; b.Facts[name] == nil {
 			o.Silent = append(o.Silent, name)

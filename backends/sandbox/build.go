@@ -61,7 +61,7 @@ func taken(kind, name string) error {
 func (l *Lease) stamp(name string, own map[string]string) map[string]string {
 	out := map[string]string{}
 	maps.Copy(out, own)
-	out[Label], out[labelID], out[labelOwner], out[labelPart] = l.Name, l.ID, l.Owner, name
+	out[Label], out[labelID], out[labelOwner], out[labelJob], out[labelPart] = l.Name, l.ID, l.Owner, l.Job, name
 	return out
 }
 
@@ -112,6 +112,9 @@ func (e engine) makeNetworks(ctx context.Context, spec docker.Spec, s *Sandbox) 
 		spec.Own[name] = n
 	}
 	if _, err := e.MakeNetworks(ctx, spec); err != nil && !docker.IsConflict(err) {
+		if strings.Contains(err.Error(), "address pool") {
+			return fmt.Errorf("%w; the engine has no addresses left for a network: drop a sandbox, or enlarge default-address-pools in its daemon.json", err)
+		}
 		return err
 	}
 	h, err := e.Holdings(ctx, Label)

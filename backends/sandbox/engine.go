@@ -62,7 +62,7 @@ func (e engine) Read(ctx context.Context) ([]*Sandbox, time.Time, error) {
 	of := func(name string, labels map[string]string) *Sandbox {
 		id := belongs(name, labels)
 		if id != "" && found[id] == nil {
-			found[id] = &Sandbox{Lease: Lease{ID: id, Name: labels[Label], Owner: labels[labelOwner]}, Place: e.Target()}
+			found[id] = &Sandbox{Lease: Lease{ID: id, Name: labels[Label], Owner: labels[labelOwner], Job: labels[labelJob]}, Place: e.Target()}
 		}
 		return found[id]
 	}
@@ -134,10 +134,14 @@ func (e engine) addresses(c *docker.Container) (out []Address) {
 	return out
 }
 
-// Start starts the containers in order, each once what it depends on is ready.
+// Start starts the containers in order, each once what it depends on is ready. It does not
+// repeat a job, such as a migration, under a running service that waited for it.
 func (e engine) Start(ctx context.Context, s *Sandbox) error {
 	for _, p := range s.Parts {
-		if p.Kind != Container || p.Running {
+		served := func(o Part) bool {
+			return o.Running && slices.Contains(o.needs, p.service+":service_completed_successfully:false")
+		}
+		if p.Kind != Container || p.Running || slices.ContainsFunc(s.Parts, served) {
 			continue
 		}
 		for _, need := range p.needs {

@@ -22,6 +22,7 @@ const Label = "ringside.sandbox"
 const (
 	labelID    = Label + ".id"
 	labelOwner = Label + ".owner"
+	labelJob   = Label + ".job"
 )
 
 // Lease says whose a sandbox is and when it ends.

@@ -65,6 +65,20 @@ func (s *Set) Recipe(ctx context.Context, l *Lease) (r Recipe, err error) {
 	return r, nil
 }
 
+// Unused returns the variables of a lease that its template never mentions.
+func (s *Set) Unused(t fleet.Template, l *Lease) (names []string) {
+	text, _ := fleet.ReadOwn(s.path(cmp.Or(t.Compose, t.UserData))) // Recipe reports a missing file
+	words := notInVariable.Split(t.Image+" "+string(text), -1)
+	for word := range strings.FieldsSeq(l.Set) {
+		if name, _, _ := strings.Cut(word, "="); !slices.Contains(words, name) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+var notInVariable = regexp.MustCompile(`\W+`)
+
 // instance completes the recipe of an instance. Only the variables of the lease are replaced,
 // so a script in the user data keeps its own.
 func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {

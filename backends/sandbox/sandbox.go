@@ -18,8 +18,8 @@ type Sandbox struct {
 	Place fleet.Target // the engine or cloud
 	Parts []Part       // containers in the order in which they start, then volumes and networks
 
-	// Lost says why there is no lease, as after "docker container prune". Only the name, ID
-	// and owner are known then, and the sandbox is never reaped.
+	// Lost says why there is no lease, as after "docker container prune". Only the name, ID,
+	// owner and job are known then, and the sandbox is never reaped.
 	Lost string
 
 	markers []marker          // on an engine: the containers that hold its lease, oldest first

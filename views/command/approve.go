@@ -133,7 +133,7 @@ func (a *app) approve(ctx context.Context, j job) (actions.Approval, error) {
 			}
 		}
 		if p.Confirm.Kind == actions.TypeOut && a.flags.reason == "" {
-			return ok, usage("%s: %s needs --reason WHY with --yes; nothing was started", j.title(), p.Confirm.Why)
+			return ok, usage("%s needs --reason WHY with --yes (%s); nothing was started", j.title(), p.Confirm.Why)
 		}
 		return ok, nil
 	}

@@ -273,8 +273,11 @@ func (c *sandboxChoice) targets(ctx context.Context, a *app, args []string) ([]f
 		a.forJob(c.job)
 		if found = slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return s.Job != c.job }); len(found) == 0 {
 			// A job cleans up even if it failed before it had a sandbox.
+			if partial != nil {
+				return nil, nil, exit(ExitFailed, "no sandbox of job %q was found, but not everything answered", c.job)
+			}
 			a.complain("job %s has no sandbox", fleet.Clean(c.job))
-			err = cmp.Or(partial, error(&coded{code: ExitDone}))
+			err = &coded{code: ExitDone}
 		}
 	}
 	return sandboxTargets(found), &watch.State{}, err

@@ -67,7 +67,7 @@ func TestSandboxesOfTheDemo(t *testing.T) {
 	}
 	l.Engine("shanghai-dev").Stop()
 	for _, args := range []string{"sandbox reap --yes", "sandbox list", "sandbox drop --job 404", "sandbox show eval-tanaka"} {
-		if r := b.run(t, strings.Fields(args)...); r.code != ExitFailed || !strings.Contains(r.err, "shanghai-dev") {
+		if r := b.run(t, strings.Fields(args)...); r.code != ExitFailed || !strings.Contains(r.err, "shanghai-dev") || strings.Contains(r.err, "has no sandbox") {
 			t.Errorf("%s without the engine: %+v", args, r)
 		}
 	}

@@ -51,6 +51,9 @@ func (s *Screen) runAttach(it *item) tea.Cmd {
 		if err != nil {
 			return screen.Toast{Bad: true, Text: "cannot attach to " + it.c.Name + ": " + fleet.Reason(err)}
 		}
+		if run.Cut {
+			return screen.Toast{Bad: true, Text: run.Ended()}
+		}
 		return screen.Toast{Text: "detached from " + it.c.Name}
 	}})
 }

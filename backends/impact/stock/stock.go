@@ -64,6 +64,21 @@ func (it *Item) Short() string {
 // Held is the set of target keys that are on hold.
 type Held map[string]bool
 
+// Alias returns another name under which an image is on hold, or "". An image goes by its
+// first tag, so a new tag can change its name after the hold was added.
+func (h Held) Alias(it *Item) string {
+	if it.Image == nil {
+		return ""
+	}
+	t := it.Target
+	for _, t.Name = range append([]string{(&docker.Image{ID: it.Image.ID}).Name()}, it.Image.Tags...) {
+		if t.Name != it.Target.Name && h[t.Key()] {
+			return t.Name
+		}
+	}
+	return ""
+}
+
 func newItem(kind, name string, e fleet.Engine, users []*docker.Container, held Held) *Item {
 	it := &Item{Target: fleet.Target{Kind: kind, Scope: e.Name, Name: name, Site: e.Site, Environment: e.Environment}, Use: Unused, Users: users}
 	if len(users) == 0 {
@@ -101,6 +116,9 @@ func Images(f *docker.Images, held Held) []*Item {
 	for i, img := range f.List {
 		it := newItem(fleet.KindImage, img.Name(), f.Engine, img.Users, held)
 		it.Image, it.Among, it.Nameless, it.Size, it.Created = img, f, len(img.Tags) == 0, img.Size, img.Created
+		if held.Alias(it) != "" {
+			it.keep("on hold", false)
+		}
 		if img.Size == 0 && strings.HasPrefix(img.Name(), "ringside-") {
 			it.keep("Ringside's markers", false)
 		}

@@ -79,8 +79,9 @@ func (w *World) Bases(img *docker.Image) (names []string) {
 	for at, l := range slices.Backward(img.Layers) {
 		var base *docker.Image
 		for _, b := range w.tops[l.Chain] {
-			// Of images with the same layers, the oldest is the base of the others.
-			older := b.ID != img.ID && !b.Created.IsZero() && b.Created.Before(img.Created)
+			// Of images with the same layers, the oldest is the base of the others. One with
+			// the same name is another engine's build of the same image.
+			older := b.ID != img.ID && Name(b) != Name(img) && !b.Created.IsZero() && b.Created.Before(img.Created)
 			if (at < len(img.Layers)-1 || older) && (base == nil || b.Created.Before(base.Created)) {
 				base = b
 			}

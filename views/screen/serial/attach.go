@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/charmbracelet/x/term"
 
@@ -20,6 +21,7 @@ type Attachment struct {
 	Context  context.Context
 	Engine   Attacher
 	ID, Name string
+	Cut      bool // set by Run: the session ended although the user did not leave
 
 	terminal
 }
@@ -28,14 +30,36 @@ type Attachment struct {
 // never sent, because it would stop most containers.
 func (s *Attachment) Run() error {
 	return s.lend("attach", "\x1d\x03", func(in io.Reader, out io.Writer) error {
-		return s.Engine.AttachTo(s.Context, s.ID, docker.Attachment{In: in, Out: out, Size: s.size, Opened: func(input bool) {
-			keys := "It takes no input."
+		keys := &watched{Reader: in}
+		err := s.Engine.AttachTo(s.Context, s.ID, docker.Attachment{In: keys, Out: out, Size: s.size, Opened: func(input bool) {
+			takes := "It takes no input."
 			if input {
-				keys = "What you type goes to its main process."
+				takes = "What you type goes to its main process."
 			}
-			fmt.Fprintf(s.out, "\r\nAttached to %s. %s\r\nPress ctrl+] or ctrl+c to leave; it keeps running.\r\n", s.Name, keys)
+			fmt.Fprintf(s.out, "\r\nAttached to %s. %s\r\nPress ctrl+] or ctrl+c to leave; it keeps running.\r\n", s.Name, takes)
 		}})
+		if s.Cut = err == nil && !keys.ended.Load(); s.Cut {
+			fmt.Fprintf(s.out, "\r\n%s.", s.Ended())
+		}
+		return err
 	})
+}
+
+// Ended describes a session that was cut.
+func (s *Attachment) Ended() string {
+	return s.Name + " closed the connection; its main process may have exited"
+}
+
+// watched notes the end of the user's input.
+type watched struct {
+	io.Reader
+	ended atomic.Bool
+}
+
+func (w *watched) Read(p []byte) (int, error) {
+	n, err := w.Reader.Read(p)
+	w.ended.Store(err != nil)
+	return n, err
 }
 
 func (s *Attachment) size() (width, height uint16) {
