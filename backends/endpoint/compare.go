@@ -107,7 +107,7 @@ func pairs(a, b *Report) (out []pair) {
 		}
 		name := is.Family()
 		if slices.ContainsFunc(b.Addresses, func(x *Address) bool { return x != is && x.Family() == name }) {
-			name = is.At.Addr().String()
+			name = is.ip()
 		}
 		out = append(out, pair{name, was, is})
 	}

@@ -48,7 +48,7 @@ type Finding struct {
 // contain "{on}", which stands for the addresses that share the finding.
 type rule func(*Report, *Address) Finding
 
-var rules = []rule{dead, badCertificate, expiring, serverError, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, unmeasured}
+var rules = []rule{dead, badCertificate, expiring, serverError, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, clientError, unmeasured}
 
 // judge sets the state of each leg, and the findings.
 func (r *Report) judge() {
@@ -147,7 +147,7 @@ func (r *Report) on(list []netip.AddrPort) string {
 	in, out := map[string]bool{}, map[string]bool{}
 	for _, a := range r.Addresses {
 		if slices.Contains(list, a.At) {
-			in[a.Family()], names = true, append(names, a.At.Addr().String())
+			in[a.Family()], names = true, append(names, a.ip())
 		} else {
 			out[a.Family()] = true
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"regexp"
@@ -44,7 +45,11 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	l.Colour, l.server = fleet.Clean(res.Header.Get(fleet.ColourHeader)), strings.ToLower(res.Header.Get("Server"))
 	l.altSvc = altPorts(strings.Join(res.Header.Values("Alt-Svc"), ","), p.url.Hostname())
 	defer time.AfterFunc(max(bodyWait, p.Limit/10), cancel).Stop()
-	body := bound.Start(res.Body, mostBody)
+	body, err := bound.All(io.LimitReader(res.Body, mostBody), mostBody) // a longer body is no error
+	if err != nil && ctx.Err() == nil {
+		l.Status = 0
+		return fmt.Errorf("the response breaks off after %s: %w", fleet.Count(len(body), "byte"), err)
+	}
 	if l.page = pageOf(res.StatusCode, res.Header.Get("Location"), body); ctx.Err() != nil {
 		l.page.cut = true
 	}

@@ -23,12 +23,15 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	if err != nil {
 		return fail(err)
 	}
-	r := &Report{Name: t.Name, URL: fleet.Clean(t.URL), Host: fleet.Clean(p.url.Hostname()), Port: p.port, At: time.Now(), server: t.Server}
+	r := &Report{Name: t.Name, URL: t.ShownURL(), Host: fleet.Clean(p.url.Hostname()), Port: p.port, At: time.Now(), server: t.Server}
 	lost := watchStalls()
 	var g group
 	record := sync.OnceValue(func() *Record { return p.record(ctx) })
 	g.start(func() { record() })
 	err = p.resolve(ctx, r)
+	for _, a := range r.Addresses {
+		a.twin = slices.ContainsFunc(r.Addresses, func(b *Address) bool { return b != a && b.At.Addr() == a.At.Addr() })
+	}
 	for _, a := range r.Addresses {
 		g.start(func() { p.address(ctx, a, record) })
 	}

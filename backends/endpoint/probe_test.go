@@ -14,9 +14,11 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringside/backends/fleet"
@@ -32,6 +34,7 @@ type site struct {
 	altPort                                int // offset from the real port; -1 for no header
 	page, pageOnUDP                        func() string
 	status                                 int
+	length                                 string // Content-Length, whatever is sent
 }
 
 // rig is app.test on IPv4 and IPv6, with its DNS.
@@ -99,6 +102,9 @@ func (g rig) start(t testing.TB) (Target, []byte) {
 		h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if s.altPort >= 0 {
 				w.Header().Set("Alt-Svc", fmt.Sprintf(`h3=":%d"; ma=60`, port+s.altPort))
+			}
+			if s.length != "" {
+				w.Header().Set("Content-Length", s.length)
 			}
 			w.WriteHeader(cmp.Or(s.status, 200))
 			switch {
@@ -182,7 +188,8 @@ func TestEachFaultIsNamedOnce(t *testing.T) {
 	}{
 		{"healthy", rig{}, "", ""},
 		{"every page differs", both(site{page: changing}), "", ""},
-		{"not found", both(site{status: 404}), "", ""},
+		{"not found", both(site{status: 404}), "note: returns status 404", "path"},
+		{"cut off", rig{four: site{length: "5000", noUDP: true}}, "critical: connections fail on IPv4", "log"},
 		{"no HTTP/3, none promised", rig{four: site{noUDP: true, altPort: -1}, six: site{noUDP: true, altPort: -1}, alpn: []string{"h2"}}, "note: HTTP/3 is not offered", "turn on HTTP/3"},
 		{"no listener on IPv6", rig{six: site{down: true}}, "critical: no answer on IPv6", "remove the AAAA record"},
 		{"dead IPv4", rig{four: site{down: true}}, "critical: no answer on IPv4", "remove its A record"},
@@ -253,6 +260,53 @@ func TestAProbeThatIsCutShortIsNoResult(t *testing.T) {
 	target.Dial = func(context.Context) (net.Conn, error) { cancel(); return nil, context.Canceled }
 	if r, err := Probe(ctx, target); err == nil {
 		t.Errorf("%+v", r)
+	}
+}
+
+// mute is an endpoint whose packets are dropped.
+func mute(url string, addresses ...string) Target {
+	return Target{Endpoint: fleet.Endpoint{URL: url, Addresses: addresses}, Dial: func(ctx context.Context) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() }}
+}
+
+func TestTheWaitForATurnIsNotATimeOut(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		targets := slices.Repeat([]Target{mute("https://app.test/", "192.0.2.1")}, atOnce*int(readLimit/usualLimit+1))
+		var g group
+		var unread atomic.Int64
+		for _, s := range Sources(targets) {
+			g.start(func() {
+				if s.read(t.Context()).Err != nil {
+					unread.Add(1)
+				}
+			})
+		}
+		if g.Wait(); unread.Load() > 0 {
+			t.Errorf("%d of %d endpoints were not probed", unread.Load(), len(targets))
+		}
+	})
+}
+
+func TestNamesInAReport(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		r, err := Probe(t.Context(), mute("https://bücher.test:8443/?token=hunter2hunter2", "192.0.2.1:81", "192.0.2.1:82", "192.0.2.2"))
+		check(t, err)
+		if got := fmt.Sprint(r.Host, r.Addresses); got != "xn--bcher-kva.test[IPv4 192.0.2.1:81 IPv4 192.0.2.1:82 IPv4 192.0.2.2]" || strings.Contains(r.URL, "hunter2") {
+			t.Error(got, r.URL)
+		}
+	})
+}
+
+// Advice that left out IPv6 would announce HTTP/3 where nothing listens.
+func TestRecipesCoverEachFamily(t *testing.T) {
+	t.Parallel()
+	r := report(same)
+	for _, want := range []bool{true, false} {
+		if got := fmt.Sprint(r.recipes(forHTTP3)); strings.Contains(got, "quic6@:443") != want || strings.Contains(got, "[::]:443 quic") != want {
+			t.Errorf("%v: %s", r.Addresses, got)
+		}
+		r.Addresses = r.Addresses[1:]
 	}
 }
 

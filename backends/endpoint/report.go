@@ -124,6 +124,7 @@ type Address struct {
 	ECHKeys    []byte         `json:"ech_keys,omitempty"`    // the keys that it offers instead
 
 	otherSite bool // HTTP/3 consistently returns a different page
+	twin      bool // another address differs only in its port
 }
 
 // Leg is one protocol at one address.
@@ -248,9 +249,17 @@ func (a *Address) Family() string {
 // names the translation instead of its family.
 func (a *Address) String() string {
 	if a.Translated != "" {
-		return a.Translated + " " + a.At.Addr().String()
+		return a.Translated + " " + a.ip()
 	}
-	return a.Family() + " " + a.At.Addr().String()
+	return a.Family() + " " + a.ip()
+}
+
+// ip returns the IP address, with the port if that is needed to tell it from another.
+func (a *Address) ip() string {
+	if a.twin {
+		return a.At.String()
+	}
+	return a.At.Addr().String()
 }
 
 // Main returns the leg that best describes the address's TLS: the first that has a

@@ -22,6 +22,9 @@ func dead(r *Report, a *Address) Finding {
 	switch {
 	case l.Failure == Broken || l.Failure == NoALPN:
 		f.Kind, f.Text, f.Users, f.Fix = "broken", "connections fail{on}", "visitors see a connection error", "check the server's TLS settings and its log"
+		if l.Handshake > 0 {
+			f.Fix = "check the server's log"
+		}
 	case !others(false):
 		f.Kind, f.Users = "down", "visitors see an error, or wait for a time-out"
 	case record == "AAAA" && !others(true):
@@ -86,6 +89,16 @@ func serverError(_ *Report, a *Address) Finding {
 				f.Text = string(l.Protocol) + " " + f.Text
 			}
 			return f
+		}
+	}
+	return Finding{}
+}
+
+// clientError notes a status that shows a working leg, but perhaps a mistyped URL.
+func clientError(_ *Report, a *Address) Finding {
+	for _, l := range a.Legs {
+		if l.Status/100 == 4 {
+			return Finding{Kind: "status-4xx", Text: fmt.Sprintf("returns status %d{on}", l.Status), Fix: "if that is not expected, check the URL's path"}
 		}
 	}
 	return Finding{}

@@ -11,7 +11,7 @@ import (
 
 const (
 	atOnce    = 16               // endpoints that are probed concurrently
-	readLimit = time.Minute      // for one probe, including the wait for its turn
+	readLimit = time.Minute      // for one probe, once it has its turn
 	soon      = 30 * time.Second // the interval while an endpoint is broken or unknown
 	head      = 300 * time.Millisecond
 )
@@ -38,13 +38,13 @@ func (s *Source) Name() string { return s.target.Source() }
 func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) { report(s.read(ctx)) }
 
 func (s *Source) read(ctx context.Context) fleet.Reading {
-	ctx, cancel := fleet.Within(ctx, readLimit)
-	defer cancel()
 	select {
 	case s.turns <- struct{}{}:
 		defer func() { <-s.turns }()
 	case <-ctx.Done(): // Probe reports it
 	}
+	ctx, cancel := fleet.Within(ctx, readLimit+4*s.target.Limit)
+	defer cancel()
 	out := fleet.Reading{Source: s.Name(), At: time.Now()}
 	r, err := Probe(ctx, s.target)
 	if out.Took, out.Err = time.Since(out.At), err; err == nil {

@@ -15,7 +15,10 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/net/idna"
+
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/redact"
 )
 
 // Target is an endpoint and the way to probe it.
@@ -132,6 +135,9 @@ func (t Target) Pinned(r *Report) Target {
 	return t
 }
 
+// ShownURL returns the URL without the secrets that its query may hold.
+func (t Target) ShownURL() string { return fleet.Clean(redact.Text(t.URL)) }
+
 // Source returns the name of the endpoint's source.
 func (t Target) Source() string { return fleet.KindEndpoint + "/" + t.Name }
 
@@ -156,6 +162,10 @@ func (t Target) prober() (p *prober, err error) {
 	p.Limit = cmp.Or(t.Limit, usualLimit)
 	if p.url, p.port, err = fleet.ParseHTTPS(t.URL); err != nil {
 		return nil, err
+	}
+	// DNS and certificates know bücher.example only as xn--bcher-kva.example.
+	if host, err := idna.Lookup.ToASCII(p.url.Hostname()); err == nil {
+		p.url.Host = host + strings.TrimPrefix(p.url.Host, p.url.Hostname())
 	}
 	if t.CA == "" {
 		_, _ = x509.SystemCertPool() // load it now, so that the first handshake's time is right

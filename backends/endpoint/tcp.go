@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"net"
 	"net/http"
 	"net/netip"
@@ -124,9 +125,13 @@ func (l *Leg) fail(err error) {
 		l.Failure, l.Why = Silent, "no answer on "+l.place()
 		if l.Handshake > 0 {
 			l.Why = "the handshake succeeds, but no response follows"
+		} else if l.Connect > 0 {
+			l.Why = l.place() + " is open, but the TLS handshake gets no answer"
 		}
 	case strings.Contains(l.Why, errNoALPN.Error()):
 		l.Failure, l.Why = NoALPN, "the TLS handshake (ALPN) declines "+string(l.Protocol)
+	case err == io.EOF:
+		l.Failure, l.Why = Broken, "the server closes the connection without an answer"
 	default:
 		l.Failure = Broken
 	}

@@ -71,7 +71,7 @@ type endpointVerdict struct {
 }
 
 func endpointVerdictOf(e endpoints.Endpoint) endpointVerdict {
-	v := endpointVerdict{Name: e.Name, URL: e.URL, Report: e.Report, code: pluginUnknown}
+	v := endpointVerdict{Name: e.Name, URL: e.ShownURL(), Report: e.Report, code: pluginUnknown}
 	if e.Err != nil {
 		v.Text = fleet.Reason(e.Err)
 	} else if v.Text = (endpoint.Tally{}).Add(e.Report).String(); !e.Report.Blind() {
@@ -160,6 +160,11 @@ func (a *app) printComparison(from, to endpoints.Endpoint) error {
 		if v.code == pluginUnknown {
 			return exit(pluginUnknown, "cannot compare: %s: %s", v.Name, v.Text)
 		}
+	}
+	// Without a leg that works, "no difference" would pass for good news.
+	works := func(v endpointVerdict) bool { return endpoint.Tally{}.Add(v.Report)[endpoint.Works] > 0 }
+	if len(from.Report.Addresses) == 0 || !works(c.From) && !works(c.To) {
+		return exit(pluginUnknown, "cannot compare: %s: %s", c.From.Name, c.From.Text)
 	}
 	if c.Differences = endpoint.Compare(from.Report, to.Report, from.NoReplay || to.NoReplay); len(c.Differences) > 0 {
 		code, c.Text = int(c.Differences[0].Level), fleet.Count(len(c.Differences), "difference")

@@ -50,7 +50,7 @@ type endpointRow struct {
 
 func endpointRows(all []endpoints.Endpoint) (out []endpointRow) {
 	for _, e := range all {
-		r := endpointRow{Kind: fleet.KindEndpoint, Name: e.Name, URL: e.URL}
+		r := endpointRow{Kind: fleet.KindEndpoint, Name: e.Name, URL: e.ShownURL()}
 		switch {
 		case e.Err != nil:
 			r.Error = fleet.Reason(e.Err)
@@ -134,8 +134,6 @@ func (a *app) probe(ctx context.Context, targets []endpoint.Target) []endpoints.
 	for i := range targets {
 		targets[i].Limit = a.flags.readTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute+4*a.flags.readTimeout)
-	defer cancel()
 	var wg sync.WaitGroup
 	for i, source := range endpoint.Sources(targets) { // each on its own, since two may have the same name
 		wg.Add(1)
@@ -152,7 +150,7 @@ func (a *app) completeEndpoints(*cobra.Command, []string, string) (out []cobra.C
 	a.quiet()
 	f, _ := a.load()
 	for _, t := range endpoint.Of(f) {
-		out = append(out, cobra.CompletionWithDesc(t.Name, t.URL))
+		out = append(out, cobra.CompletionWithDesc(t.Name, t.ShownURL()))
 	}
 	return out, cobra.ShellCompDirectiveNoFileComp
 }

@@ -36,6 +36,7 @@ func TestEndpoints(t *testing.T) {
 		{"check web.example@127.0.0.1 search.example@127.0.0.1:9 -o json", pluginCritical, `[{"name":"search.example@127.0.0.1:9"`},
 		{"check --compare web.example@127.0.0.1 search.example@127.0.0.1", pluginCritical, "HTTP/3 on IPv4: lost"},
 		{"check --compare search.example@127.0.0.1 web.example@127.0.0.1", pluginOK, "now answers"},
+		{"check --compare web.example@127.0.0.1:9 search.example@127.0.0.1:9", pluginUnknown, "cannot compare"},
 		{"check web.example --ca /nowhere", pluginUnknown, "ENDPOINT UNKNOWN"},
 		{"check --compare web.example", pluginUnknown, "needs two"},
 		{"check http://web.example", pluginUnknown, "https://"},

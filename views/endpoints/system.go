@@ -36,7 +36,7 @@ func System(f *fleet.Fleet) screen.System {
 		},
 		Find: func(*screen.Snapshot) (out []screen.Found) {
 			for _, t := range targets {
-				out = append(out, screen.Found{Name: t.Name, Note: strings.TrimSpace("endpoint " + t.Site), Target: t.Subject(), Addresses: []string{t.URL}, Secondary: t.Service != ""})
+				out = append(out, screen.Found{Name: t.Name, Note: strings.TrimSpace("endpoint " + t.Site), Target: t.Subject(), Addresses: []string{t.ShownURL()}, Secondary: t.Service != ""})
 			}
 			return out
 		},

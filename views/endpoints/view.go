@@ -206,7 +206,7 @@ func (s *Screen) details(r *row, w int) []string {
 		}
 		p.Details(r.Report)
 	}
-	return append([]string{s.rule(fleet.Clean(r.URL), s.age(r), w)}, p.Lines...)
+	return append([]string{s.rule(r.ShownURL(), s.age(r), w)}, p.Lines...)
 }
 
 // rule is a line with a title on the left and a note on the right.
