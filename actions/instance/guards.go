@@ -10,6 +10,9 @@ import (
 	"ringside/backends/impact"
 )
 
+// tagSandbox names the sandbox that an instance is.
+const tagSandbox = "ringside.sandbox"
+
 // Guards returns the checks for plans that take instances down. They are those of hosts.
 func Guards() []actions.Guard {
 	return []actions.Guard{{Name: "runs there", Check: runsThere}, {Name: "hold", Check: carried}}
@@ -35,11 +38,19 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 		out = append(out, f)
 	}
+	if p.Kind == DeleteID { // an idle engine loses nothing by a stop, but all its data by this
+		f, hosts := impact.AsHosts(env.Fleet, env.State(), p.Targets)
+		for _, e := range f.Engines {
+			if slices.Contains(hosts, e.Host) {
+				out = append(out, actions.Finding{Guard: "runs there", Level: actions.Warn, Subject: e.Name, Text: "this engine is deleted too, with the containers, images and volumes on the deleted disks"})
+			}
+		}
+	}
 	return out
 }
 
-// carried blocks a plan for an instance that is a host on hold, or runs an engine or a
-// container on hold.
+// carried blocks a plan for an instance that is a host or a sandbox on hold, or runs an
+// engine or a container on hold.
 func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	if !takesAway(env, p) || env.Ledger == nil {
 		return nil
@@ -58,9 +69,17 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 			on = append(on, fleet.Target{Kind: fleet.KindEngine, Name: e.Name})
 		}
 	}
+	for _, t := range p.Targets {
+		list, _ := impact.Instances(env.State(), t.Scope)
+		for _, in := range list {
+			if name := in.Tags[tagSandbox]; in.ID == t.ID && name != "" {
+				on = append(on, fleet.Target{Kind: fleet.KindSandbox, Scope: t.Scope, ID: name, Name: name})
+			}
+		}
+	}
 	for _, h := range holds {
 		if (h.Until.IsZero() || h.Until.After(env.Now())) && slices.ContainsFunc(on, func(t fleet.Target) bool {
-			return h.Concerns(env, t) || h.On.Meet(actions.KeysOf(env, t)) || h.Account == "" && t.Kind == fleet.KindEngine && h.Target.Engine() == t.Name
+			return h.Concerns(env, t) || h.On.Meet(actions.KeysOf(env, t)) || h.Account == "" && t.Kind == fleet.KindEngine && (h.Target.Engine() == t.Name || h.Target.Kind == fleet.KindSandbox && h.Target.Scope == t.Name)
 		}) {
 			out = append(out, actions.Finding{Guard: "hold", Level: actions.Block, Subject: h.Target.String(),
 				Text: fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or release the hold", h.By, h.Why)})

@@ -55,6 +55,9 @@ func parseTags(text string) (map[string]string, error) {
 		if fleet.Clean(redact.Value(k, v, false)) != v {
 			return nil, fmt.Errorf("the value of %s looks like a secret, and tags are not private", fleet.Clean(k))
 		}
+		if _, err := cloud.ParseUntil(v); err != nil && v != "" && strings.EqualFold(k, cloud.TagUntil) {
+			return nil, errors.New(cloud.TagUntil + " must be a date such as 2026-12-31")
+		}
 		tags[k] = v
 	}
 	return tags, nil
@@ -83,7 +86,10 @@ func (r planner) buildTags(ctx context.Context, verb string, targets []fleet.Tar
 	}
 	var p params
 	for i, t := range targets {
-		c, _ := r.client(t) // read has found it
+		c, _ := r.client(t)                                             // read has found it
+		if now[i].Tags[tagSandbox] == now[i].Name && verb == "assign" { // its lease would write the old owner again
+			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s is a sandbox, whose owner cannot change; leave it out", t)}
+		}
 		set, was := maps.Clone(common), map[string]string{}
 		for key, value := range map[string]string{ownerKey(c, now[i]): args["owner"], cloud.TagUntil: args["until"]} {
 			if value != "" {

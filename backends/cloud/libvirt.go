@@ -100,6 +100,9 @@ func (l *libvirt) connect(ctx context.Context) (c *rpc, err error) {
 		}
 	}
 	var conn net.Conn
+	if strings.Contains(l.spec.Libvirt, "socket=") { // the default socket may be another hypervisor's
+		return nil, &reason{Rejected, "a socket in the URI is not supported", "move it to the cloud's key socket"}
+	}
 	if socket := cmp.Or(l.spec.Socket, "/var/run/libvirt/libvirt-sock"); l.spec.Host != "" {
 		conn, err = l.dial(ctx, l.spec.Host, socket)
 	} else {

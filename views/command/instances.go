@@ -151,7 +151,9 @@ func (a *app) findInstances(ctx context.Context, args []string) ([]*instances.Ma
 		return nil, err
 	}
 	state, partial := a.readOnce(ctx, sources)
-	if partial {
+	if partial && len(sources) == 1 {
+		return nil, said(ExitFailed)
+	} else if partial {
 		return nil, exit(ExitFailed, "not every cloud answered; use CLOUD/NAME or cloud:CLOUD to leave the others out")
 	}
 	list, err := pickMachines(instances.Machines(a.clouds, &screen.Snapshot{Fleet: a.fleet, State: state}, false), args)

@@ -92,6 +92,34 @@ func TestInstanceDeletionSaysWhatGoes(t *testing.T) {
 	b.prints(t, "instances delete c --yes --reason x", ExitBlocked, "evidence")
 }
 
+func TestInstanceThatIsASandbox(t *testing.T) {
+	t.Parallel()
+	b, _ := threeClouds(t)
+	clouds := b.change
+	b.change = func(f *fleet.Fleet) {
+		clouds(f)
+		fleet.Templates.Set(f, fleet.Template{Name: "vm", Cloud: "aws", Image: "ami-1", Size: "t3.small"}, fleet.Template{Name: "bad", Cloud: "kvm", Image: "nonsense", Size: "2c-4g"})
+	}
+	if r := b.prints(t, "sandbox up bad --yes", ExitFailed); strings.Count(r.out+r.err, "KVM needs a size") != 1 {
+		t.Errorf("a refusal was tried again: %+v", r)
+	}
+	b.prints(t, "sandbox up vm --name mine --yes", ExitDone)
+	b.prints(t, "instances assign mine --owner li --yes", ExitUsage, "is a sandbox")
+	b.prints(t, "instances tag b --set ringside.until=soon --yes", ExitUsage, "must be a date")
+	b.prints(t, "hold add sandbox:mine --reason evidence", ExitDone)
+	b.prints(t, "instances delete mine --yes --reason x", ExitBlocked, "evidence")
+	b.prints(t, "instances stop aws/b --dry-run", ExitPlanned)
+}
+
+func TestLibvirtSocketInTheURIIsRefused(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	b.change = func(f *fleet.Fleet) {
+		fleet.Clouds.Set(f, fleet.Cloud{Name: "kvm", Libvirt: "test:///default?socket=/other"})
+	}
+	b.prints(t, "instances list", ExitFailed, "a socket in the URI")
+}
+
 func TestInstanceThatNeverStopsFailsAndResumes(t *testing.T) {
 	t.Parallel()
 	b, clouds := threeClouds(t)
@@ -123,6 +151,9 @@ func TestCloudWhoseLoginEndedShowsItsLastList(t *testing.T) {
 	clouds[1].Set(cloud.Faults{LoggedOut: true})
 	b.prints(t, "instances list b -o json", ExitFailed, `"stale":true`, "log in to AWS again")
 	b.prints(t, "instances stop a --yes", ExitFailed, "not every cloud answered")
+	if r := b.prints(t, "instances stop aws/b --yes", ExitFailed, "log in to AWS again"); strings.Contains(r.err, "CLOUD/NAME") {
+		t.Error(r.err)
+	}
 	b.prints(t, "instances stop os/a --yes", ExitDone)
 	b.prints(t, "cost", ExitFailed, "its hours are missing")
 }
@@ -149,6 +180,7 @@ func TestInstanceHasTheGuardsOfHosts(t *testing.T) {
 	}
 	b.prints(t, "instances stop app --yes --reason x", ExitBlocked, "its only healthy live copy", "runs 2 containers on engine e1", "ask wang first")
 	b.prints(t, "instances list app --metal", ExitDone, "web BLUE live, engine e1 (2 containers)")
+	b.prints(t, "instances delete app --dry-run", ExitBlocked, "this engine is deleted too")
 	b.prints(t, "hold add e1/eval --reason evidence", ExitDone)
 	b.prints(t, "instances reboot app --dry-run", ExitBlocked, "goes down too, but was put on hold")
 	b.prints(t, "instances stop other --yes", ExitDone)

@@ -8,12 +8,14 @@ import (
 	"io"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
 	plans "ringside/actions/sandbox"
+	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/retry"
 	"ringside/backends/sandbox"
@@ -106,6 +108,7 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 			return a.carryOut(ctx, env, job{plan: plan})
 		}
 		a.tellNotes(plan)
+		refused := watchRefusal(plan, try == 1)
 		out := a.Out
 		a.Out = io.Discard // the result is the sandbox, not the run
 		failed := withCode(a.carryOut(ctx, env, job{plan: plan}))
@@ -113,7 +116,7 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 		s, err := a.ordered(ctx, plan)
 		// A run that withdrew, or found the sandbox locked, left nothing behind.
 		gaveWay := codeOf(failed) == ExitFailed && (errors.Is(err, sandbox.ErrGone) || err == nil && s.Deleting) || codeOf(failed) == ExitBlocked && !plan.Blocked()
-		if try++; failed != nil && gaveWay && try <= upTries {
+		if try++; failed != nil && gaveWay && !refused.Load() && try <= upTries {
 			continue
 		}
 		if err := cmp.Or(failed, err); err != nil {
@@ -121,6 +124,20 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 		}
 		return a.printSandboxes([]*sandboxes.Row{{Sandbox: s, Now: a.sandboxes.Now()}})
 	}
+}
+
+// watchRefusal reports whether a cloud failed the plan's first step. Asking again would not
+// help, and could create a second instance. A name that is taken is worth one more try, since
+// it may be that of the same sandbox, which the next plan joins.
+func watchRefusal(plan *actions.Plan, first bool) *atomic.Bool {
+	refused, do := new(atomic.Bool), plan.Steps[0].Do
+	plan.Steps[0].Do = func(ctx context.Context, p actions.Progress) error {
+		err := do(ctx, p)
+		var e *fleet.Error
+		refused.Store(errors.As(err, &e) && strings.HasPrefix(e.Where, "cloud ") && !(first && e.Trouble == cloud.Conflict))
+		return err
+	}
+	return refused
 }
 
 // ordered reads the sandbox of a plan of up.
