@@ -170,13 +170,15 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 	}
 	for _, l := range held {
 		// We can neither stop another account's run nor verify what it claims to be.
-		level, hint := Warn, "wait, or skip this target"
+		guard, level, hint := "lock", Warn, "wait, or skip this target"
 		if l.Account != "" {
 			level, hint = Block, "wait, ask its owner, or override"
+		} else if p.Urgent && l.Yields(ctx, env) {
+			guard, hint = yieldGuard, "it is still building, so the rollback goes first and that run will not deploy"
 		}
 		for _, t := range p.Targets {
 			if l.Concerns(env, t) {
-				out = append(out, Finding{Guard: "lock", Level: level, Subject: t.String(),
+				out = append(out, Finding{Guard: guard, Level: level, Subject: t.String(),
 					Text: fmt.Sprintf("locked by %q: %s; %s", l.Title, l.Holder(), hint)})
 			}
 		}

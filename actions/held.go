@@ -1,6 +1,7 @@
 package actions
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
@@ -25,6 +26,16 @@ func (e *AloneError) Unwrap() error { return e.Why }
 // Concerns reports whether the lock applies to t, even if its holder uses another name.
 func (l Lock) Concerns(env *Env, t fleet.Target) bool {
 	return l.Account == "" && l.Target == t.Key() || l.Keys.Meet(KeysOf(env, t))
+}
+
+// Yields reports whether the lock gives way to a rollback, because its run is one of this
+// account's and is still building.
+func (l Lock) Yields(ctx context.Context, env *Env) bool {
+	if env.Ledger == nil || l.Account != "" {
+		return false
+	}
+	run, err := env.Ledger.Run(ctx, l.Run)
+	return err == nil && run.Building()
 }
 
 // Concerns reports whether the hold applies to t, either directly or through its engine,

@@ -119,5 +119,16 @@ func (r *RunRecord) Changed() (out []fleet.Target) {
 	return out
 }
 
+// Building reports whether the run has only built images so far, and has not touched the
+// services that it locks.
+func (r RunRecord) Building() bool {
+	for _, s := range r.Steps {
+		if s.Acted && s.Target.Kind != fleet.KindBuild {
+			return false
+		}
+	}
+	return len(r.Steps) > 0 && r.Steps[0].Target.Kind == fleet.KindBuild
+}
+
 // Unfinished reports whether the run's process exited before completing it.
 func (r RunRecord) Unfinished() bool { return !r.Status.Final() && !r.Alive }

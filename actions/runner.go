@@ -58,10 +58,15 @@ func (a Approval) Past(run string) bool {
 // Past reports whether r overrides the given run's lock.
 func (r RunRecord) Past(run string) bool { return past(r.Override, r.Findings, run) }
 
-// past reports whether the user saw run's lock in the plan and overrode it.
+// yieldGuard marks the finding about a lock that gives way to a rollback.
+const yieldGuard = "building"
+
+// past reports whether the user saw run's lock in the plan, and either overrode it or was told
+// that it gives way.
 func past(override string, seen []Finding, run string) bool {
-	return override != "" && slices.ContainsFunc(seen, func(f Finding) bool {
-		return strings.HasSuffix(f.Guard, "lock") && f.Level == Block && strings.Contains(f.Text, run)
+	return slices.ContainsFunc(seen, func(f Finding) bool {
+		overridden := override != "" && strings.HasSuffix(f.Guard, "lock") && f.Level == Block
+		return (overridden || f.Guard == yieldGuard) && strings.Contains(f.Text, run)
 	})
 }
 

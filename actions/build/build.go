@@ -16,6 +16,7 @@ import (
 	"ringside/actions/service"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
+	"ringside/backends/impact/trace"
 	"ringside/backends/registry"
 )
 
@@ -153,7 +154,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 		}
 		if !slices.Contains(p.Builds, one) {
 			p.Builds = append(p.Builds, one)
-			if err := x.judge(ctx, &t, b, one.Tag); err != nil {
+			if err := x.judge(ctx, env, &t, kind, b, one.Tag); err != nil {
 				return nil, fmt.Errorf("cannot build %s: %w", b.Name, err)
 			}
 		}
@@ -182,7 +183,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 }
 
 // judge adds the findings about one build.
-func (x Set) judge(ctx context.Context, t *service.Tell, b fleet.Build, tag string) error {
+func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind string, b fleet.Build, tag string) error {
 	sources, err := x.Book().Check(ctx, b)
 	if err != nil {
 		return err
@@ -224,6 +225,20 @@ func (x Set) judge(ctx context.Context, t *service.Tell, b fleet.Build, tag stri
 			level = actions.Note
 		}
 		t.Add("tag", level, b.Name, "replaces %s:%s (sha256 %s) in the registry; a rollback does not restore it", b.Repository, tag, service.Short(was))
+	}
+	if flaws := fleet.FlawedBases.Of(env.Fleet); len(flaws) > 0 && sources.Base != "" && sources.Base != "scratch" {
+		digest, _ := e.Resolve(ctx, sources.Base) // if this fails, the build says so when it pulls the base
+		for _, flaw := range flaws {
+			level := actions.Warn
+			if _, pinned, ok := strings.Cut(flaw.Image, "@"); ok && pinned == digest || flaw.Image == digest {
+				if kind == RebuildID {
+					level = actions.Block
+				}
+			} else if !trace.SameName(flaw.Image, sources.Base) {
+				continue
+			}
+			t.Add("flawed base", level, b.Name, "is built on %s, the flawed base %s; build on a fixed base, or the new image keeps the flaw", sources.Base, flaw.Name)
+		}
 	}
 	return nil
 }

@@ -167,10 +167,17 @@ func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run 
 			}
 			what := "its process died"
 			if held.alive {
-				if !past(held.Run) {
+				holder, err := load(ctx, tx, "WHERE id = ?", held.Run)
+				switch {
+				case err != nil:
+					return err
+				case !past(held.Run), run.Override == "" && !slices.ContainsFunc(holder, actions.RunRecord.Building):
 					return &actions.HeldError{Target: target, Lock: held.Lock}
+				case run.Override == "":
+					what = "it gave way to a rollback"
+				default:
+					what = "it was overridden"
 				}
-				what = "it was overridden"
 			}
 			why := fmt.Sprintf("%s; run %s took over the lock on %s", what, run.ID, target)
 			if _, err := tx.ExecContext(ctx, "UPDATE runs SET status = ?, error = ?, session = '' WHERE id = ? AND status IN (?, ?)",

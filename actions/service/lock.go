@@ -204,6 +204,9 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 			continue
 		}
 		seen[lock.Run] = true
+		if t.Back && lock.Yields(ctx, env) {
+			continue // the guard of the ledger's locks says so
+		}
 		level, what := judge(ctx, env, lock)
 		t.Add("service lock", level, s.Name, "locked by %q: %s; %s", lock.Title, lock.Holder(), what)
 	}

@@ -95,7 +95,10 @@ func ContainerTarget(s fleet.Service, engine string, id, name string) fleet.Targ
 }
 
 // Tell collects findings while a plan is being built.
-type Tell struct{ Findings []actions.Finding }
+type Tell struct {
+	Findings []actions.Finding
+	Back     bool // the plan is a rollback
+}
 
 // Add adds one finding.
 func (t *Tell) Add(guard string, level actions.Level, subject, format string, args ...any) {

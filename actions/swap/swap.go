@@ -114,7 +114,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 	if !a.hold {
 		presume(ctx, env, &st)
 	}
-	var t service.Tell
+	t := service.Tell{Back: !a.hold}
 	t.Proxies(st)
 	if st.Live == "" {
 		return nil, Undecided(a.verb, st, t.Findings)

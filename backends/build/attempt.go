@@ -31,8 +31,7 @@ const scratchPrefix = "scratch-"
 // Begin prepares an attempt. engine returns the environment variables that point the docker
 // program at the build's engine; it may put files into dir.
 func (b *Book) Begin(spec fleet.Build, run string, engine func(dir string) ([]string, error)) (*Attempt, error) {
-	learnSecrets(spec)
-	a := &Attempt{book: b, spec: spec, run: run, release: func() {}, log: log{packer: spec.Packer != ""}, scratch: scratch{Began: time.Now()}}
+	a := &Attempt{book: b, spec: spec, run: run, release: func() {}, log: log{packer: spec.Packer != "", secrets: learnSecrets(spec)}, scratch: scratch{Began: time.Now()}}
 	s := &a.scratch
 	err := fleet.OwnDir(filepath.Join(b.dir, spec.Name))
 	if err == nil {

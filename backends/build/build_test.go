@@ -60,6 +60,19 @@ func TestLog(t *testing.T) {
 	}
 }
 
+func TestDeclaredSecretThatIsAWord(t *testing.T) {
+	t.Parallel()
+	a, err := NewBook(&fleet.Fleet{}, t.TempDir(), nil).Begin(fleet.Build{Name: "x", Packer: "x", Secrets: []string{"A", "B"}, Variables: []string{"A=zebraquux", "B=902817"}}, "1", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer a.Close()
+	io.WriteString(&splitter{each: a.log.add}, "1,,ui,say,got zebraquux\nand 902817\n")
+	if got := a.Log(); !slices.Equal(got, []string{"got ********", "and ********"}) {
+		t.Errorf("%q", got)
+	}
+}
+
 func TestResult(t *testing.T) {
 	t.Parallel()
 	for builds, want := range map[string]string{

@@ -55,7 +55,8 @@ func (s *splitter) flush() {
 // log holds the last lines of a build's output. They are cleaned only when somebody reads them, so
 // a flood costs little.
 type log struct {
-	packer bool // the lines are in Packer's machine-readable format
+	packer  bool     // the lines are in Packer's machine-readable format
+	secrets []string // masked wherever they appear; hush lets a plain word or a number through
 
 	mu          sync.Mutex
 	ring        [keptLines][]byte
@@ -134,13 +135,20 @@ var unescape = strings.NewReplacer("%!(PACKER_COMMA)", ",", `\n`, "\n", `\r`, "\
 func (l *log) decode(line string) (kind, data string) {
 	fields := strings.SplitN(line, ",", 4)
 	if !l.packer || len(fields) < 4 || strings.Trim(fields[0], "0123456789") != "" {
-		return "", line
+		return "", l.mask(line)
 	}
 	if kind, data = fields[2], fields[3]; kind == "ui" {
 		_, data, _ = strings.Cut(data, ",") // say, message or error
 	}
 	// Packer does not escape backslashes, so a secret that contains \n is masked before decoding.
-	return kind, unescape.Replace(hush.Mask(strings.ReplaceAll(data, "%!(PACKER_COMMA)", ",")))
+	return kind, unescape.Replace(l.mask(hush.Mask(strings.ReplaceAll(data, "%!(PACKER_COMMA)", ","))))
+}
+
+func (l *log) mask(text string) string {
+	for _, secret := range l.secrets {
+		text = strings.ReplaceAll(hush.Mask(text), secret, hush.Masked) // hush first, for a secret that contains this one
+	}
+	return text
 }
 
 // safeLines returns the lines of text that are not blank, without control sequences or secrets.
@@ -159,15 +167,18 @@ func safeLines(text string) (out []string) {
 }
 
 // learnSecrets registers the secrets that a build could print: the declared ones, and the variables
-// whose names suggest one.
-func learnSecrets(spec fleet.Build) {
+// whose names suggest one. It returns the declared ones of 4 characters or more.
+func learnSecrets(spec fleet.Build) (declared []string) {
 	for _, v := range slices.Concat(os.Environ(), spec.Variables) {
 		name, value, _ := strings.Cut(v, "=")
 		if !slices.Contains(spec.Secrets, name) && redact.Value(name, value, false) != hush.Masked {
 			continue
 		}
 		for line := range strings.Lines(value) { // a key is printed line by line
-			hush.Add(cmp.Or(strings.TrimSpace(line), value))
+			if secret := hush.Add(cmp.Or(strings.TrimSpace(line), value)); len(secret) >= 4 && slices.Contains(spec.Secrets, name) {
+				declared = append(declared, secret)
+			}
 		}
 	}
+	return declared
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -124,6 +125,51 @@ func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
 	b.says(t, 0, "retire web -y --reason test --override test")
 	b.says(t, ExitBlocked, "runs rollback -y --reason test "+run, "blue is not ready for users")
 	b.live(t, "web green 2, api green 2")
+}
+
+// Promise (way back): A run that is still building does not block the rollback of its service, and does not deploy afterwards.
+func TestRollbackWhileBuilding(t *testing.T) {
+	t.Parallel()
+	b := twoServices(t)
+	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
+	building, finish, ended := make(chan struct{}), make(chan struct{}), make(chan result)
+	slow := &bench{lab: b.lab, env: b.env}
+	slow.change = func(f *fleet.Fleet) {
+		p, _ := b.lab.AddBuilds(f)
+		hold := sync.OnceFunc(func() { close(building); <-finish })
+		p.Pause, slow.builder = func(context.Context, string) error { hold(); return nil }, p
+	}
+	go func() { ended <- slow.line(t, "build web --tag 3 --swap -y --reason test --read-timeout 1m") }()
+	select {
+	case <-building:
+	case r := <-ended:
+		t.Fatalf("%+v", r)
+	}
+	run := b.lastRun(t)
+	wait := sync.OnceValue(func() result { close(finish); return <-ended })
+	defer wait()
+	b.says(t, ExitBlocked, "swap web -y --reason test", "locked by")
+	b.says(t, 0, "rollback web -y --reason test", "the rollback goes first")
+	if r := wait(); r.code == 0 {
+		t.Errorf("the run went on: %+v", r)
+	}
+	b.says(t, 0, "runs show "+run, "it gave way to a rollback")
+	if r := b.line(t, "runs resume -y --reason test --read-timeout 1m "+run); r.code == 0 {
+		t.Errorf("a resume replaced the live colour: %+v", r)
+	}
+	b.live(t, "web blue 1, api blue 1")
+}
+
+func TestRebuildOnAFlawedBase(t *testing.T) {
+	t.Parallel()
+	b := twoServices(t)
+	add, flawed := b.change, "debian:12.9"
+	b.change = func(f *fleet.Fleet) { add(f); fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-1", Image: flawed}) }
+	b.says(t, 0, "build web --tag 2 -y --reason test", "the flawed base CVE-1")
+	flawed = fmt.Sprint("debian@", decode(t, b.says(t, 0, "builds show web -o json"))[0]["base_digest"])
+	b.says(t, ExitBlocked, "rebuild web -y --reason cve", "the flawed base CVE-1")
+	flawed = "debian@sha256:" + strings.Repeat("0", 64)
+	b.says(t, ExitPlanned, "rebuild web --dry-run")
 }
 
 // labFleet is what a child process needs to know about a lab.

@@ -308,7 +308,7 @@ func resultRows(j job, rec actions.RunRecord) []resultRow {
 		if rank(s.Status) > rank(actions.Status(out[i].Status)) {
 			out[i].Status = string(s.Status)
 		}
-		if s.Error != "" {
+		if s.Error != "" && !strings.HasSuffix(out[i].Error, s.Error) {
 			out[i].Error = strings.TrimPrefix(out[i].Error+"; "+s.Error, "; ")
 		}
 	}

@@ -119,6 +119,17 @@ func TestTraceAndFlawedBases(t *testing.T) {
 	wantResult(t, b.run(t, "trace", "debian:12"), ExitFailed, summary, "there may be more on test")
 }
 
+func TestTraceAfterTheTagHasMoved(t *testing.T) {
+	t.Parallel()
+	b := stocked(t)
+	e := b.lab.Engine("dev")
+	e.AddImage(lab.ImageSpec{Ref: "debian:12", Dangling: true})
+	e.AddImage(lab.ImageSpec{Ref: "debian:13"})
+	b.change = func(f *fleet.Fleet) { fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-1", Image: "debian:13"}) }
+	wantResult(t, b.run(t, "trace", "debian:13"), ExitDone, "no container has", "also trace debian@sha256:")
+	wantResult(t, b.run(t, "status"), ExitDone, "the tag may have moved")
+}
+
 // Promise (secrets): A diff says that a secret differs between environments, and shows neither value.
 func TestDiff(t *testing.T) {
 	t.Parallel()

@@ -114,7 +114,7 @@ func (a *app) traceOne(ctx context.Context, ref string) error {
 		case c == nil && partial != nil:
 			return exit(ExitFailed, "nothing that answered has an image or a container %q", ref)
 		case c == nil:
-			return usage("no engine and no registry has an image or a container %q; to trace a base, pull it on one engine", ref)
+			return usage("found no image and no container %q; to trace a base, pull it on one engine, or give its full name in a configured registry", ref)
 		}
 		t = w.Trace(c.ImageID)
 	}

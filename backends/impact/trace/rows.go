@@ -57,7 +57,13 @@ func (t *Trace) Rows() (out []Row) {
 			}
 		}
 	}
-	out = append(out, t.registries()...)
+	synced := t.registries()
+	for _, img := range t.world.Remote { // read from its registry, which may have no sync
+		if host, _, _ := strings.Cut(img.Digests[0], "/"); img.Is(t.Ref) && !slices.ContainsFunc(synced, func(r Row) bool { return r.Digest == digestOf(img.Digests[0]) }) {
+			add(Row{Kind: fleet.KindRegistry, Name: docker.ShortImage(Name(img)), Where: host, Digest: digestOf(img.Digests[0])})
+		}
+	}
+	out = append(out, synced...)
 	for _, c := range t.Copies {
 		r := Row{Kind: fleet.KindImage, Name: Name(c.Image), Where: c.Engine.Name, Environment: c.Engine.Environment, Base: t.world.Base(c.Image), Note: "no container"}
 		if len(c.Digests) > 0 {

@@ -164,7 +164,7 @@ func (w *World) Trace(ref string) *Trace {
 		for _, img := range e.List {
 			root := slices.ContainsFunc(t.Roots, func(r *docker.Image) bool { return r.ID == img.ID }) || img.Is(ref)
 			stamped := digests[img.Labels[fleet.LabelBaseDigest]] ||
-				!pinned && t.Roots == nil && img.Labels[fleet.LabelBaseName] != "" && sameName(img.Labels[fleet.LabelBaseName], ref)
+				!pinned && img.Labels[fleet.LabelBaseName] != "" && SameName(img.Labels[fleet.LabelBaseName], ref)
 			if root || stamped || slices.ContainsFunc(t.Roots, func(r *docker.Image) bool { return img.StartsWith(r.Layers) }) {
 				t.Copies = append(t.Copies, Copy{img, e.Engine, root})
 				t.Containers = append(t.Containers, w.users(e.Engine, img)...)
@@ -182,8 +182,8 @@ func (w *World) Trace(ref string) *Trace {
 
 func digestOf(repoDigest string) string { return repoDigest[strings.IndexByte(repoDigest, '@')+1:] }
 
-// sameName compares two references without Docker Hub's implied prefixes.
-func sameName(a, b string) bool {
+// SameName compares two references without Docker Hub's implied prefixes.
+func SameName(a, b string) bool {
 	short := func(s string) string { return strings.TrimPrefix(strings.TrimPrefix(s, "docker.io/"), "library/") }
 	return short(a) == short(b)
 }
@@ -268,10 +268,35 @@ func (t *Trace) Summary() string {
 		fleet.Count(len(t.Containers), "container"), fleet.Count(len(services), "service"), fleet.Count(len(hosts), "host"), have, what, are)
 }
 
-// Gap says which engines the trace does not cover, or returns "".
+// Gap says what the trace may have missed, or returns "".
 func (t *Trace) Gap() string {
 	if len(t.world.Unread) == 0 {
+		return t.moved()
+	}
+	return strings.TrimSuffix("there may be more on "+fleet.Fold(t.world.Unread)+", which Ringside has not read; "+t.moved(), "; ")
+}
+
+// moved describes the containers outside the trace that are built on an untagged image from the
+// repository of a traced tag. Pulling a newer base takes the tag from the old one, so that the
+// containers with its flaws would otherwise drop out of the trace unnoticed.
+func (t *Trace) moved() (text string) {
+	if strings.Contains(t.Ref, "sha256:") || len(t.Roots) == 0 || len(t.Roots[0].Digests) == 0 {
 		return ""
 	}
-	return "there may be more on " + fleet.Fold(t.world.Unread) + ", which Ringside has not read"
+	repository, _, _ := strings.Cut(t.Roots[0].Digests[0], "@")
+	t.world.each(func(old *docker.Image) {
+		if text != "" || len(old.Tags) > 0 || len(old.Digests) == 0 || !strings.HasPrefix(old.Digests[0], repository+"@") {
+			return
+		}
+		n := 0
+		t.world.each(func(img *docker.Image) {
+			if len(img.Layers) > len(old.Layers) && img.StartsWith(old.Layers) && !slices.ContainsFunc(t.Copies, func(c Copy) bool { return c.Image == img }) {
+				n += len(img.Users)
+			}
+		})
+		if n > 0 {
+			text = fmt.Sprintf("the tag may have moved: also trace %s, the base of %s", docker.ShortImage(Name(old)), fleet.Count(n, "other container"))
+		}
+	})
+	return text
 }
