@@ -68,8 +68,13 @@ func TestRecreate(t *testing.T) {
 	run := r.recreate(t, old, actions.Args{"watch": "0"})
 	after := r.named(t, old)
 	if run.Status != actions.Succeeded || after.ImageID == before.ImageID || after.State != docker.Running || after.Policy != "always" ||
-		!slices.Equal(after.Env, before.Env) || !slices.Equal(after.MountList, before.MountList) || !slices.Equal(after.Networks, before.Networks) {
-		t.Fatalf("%+v\n%+v", run, after)
+		!slices.Equal(after.MountList, before.MountList) || !slices.Equal(after.Networks, before.Networks) {
+		t.Fatalf("%s %s\n%+v\n%+v", run.Status, run.Error, after.Container, after.MountList)
+	}
+	// Inspect masks a password once it is known, so read the real value another way.
+	e, _ := r.set.Engine(old.Scope)
+	if spec, err := e.Successor(t.Context(), after.ID, image); err != nil || !slices.Equal(spec.Config.Env, []string{"DB_PASSWORD=hunter2-hunter2"}) {
+		t.Fatalf("the new container has the variables %q: %v", spec.Config.Env, err)
 	}
 	if aside := r.get(t, old); aside.State != docker.Exited || aside.Policy != "no" || bytes.Contains(run.Params, []byte("hunter2")) {
 		t.Fatalf("%+v\n%s", aside, run.Params)
