@@ -18,7 +18,9 @@ import (
 	"ringside/backends/lab"
 )
 
-// twoServices returns a lab in which "web" and "api" have release 1 live on blue.
+// twoServices returns a lab in which "web" and "api" have release 1 live on blue. Its
+// tests do not run in parallel: beside Packer and Puppet, the lab's proxy can miss the few
+// seconds that a switch gives it.
 func twoServices(t *testing.T) *bench {
 	t.Helper()
 	o := lab.Options{Seed: 1, Engines: []lab.EngineOptions{{Name: "e", Environment: "verification", PullTakes: time.Millisecond}}}
@@ -83,7 +85,6 @@ func (b *bench) lastRun(t *testing.T) string {
 }
 
 func TestBuild(t *testing.T) {
-	t.Parallel()
 	b := twoServices(t)
 	b.says(t, ExitUsage, "build nope", `there is no build "nope"`)
 	b.says(t, ExitUsage, "build storage-node --swap", "nothing to deploy to")
@@ -102,7 +103,6 @@ func TestBuild(t *testing.T) {
 }
 
 func TestRebuildStopsAtTheFirstBadService(t *testing.T) {
-	t.Parallel()
 	b := twoServices(t)
 	add := b.change
 	b.change = func(f *fleet.Fleet) {
@@ -118,7 +118,6 @@ func TestRebuildStopsAtTheFirstBadService(t *testing.T) {
 
 // Promise (way back): The rollback of a rebuild is refused if an old colour can no longer serve its users.
 func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
-	t.Parallel()
 	b := twoServices(t)
 	b.says(t, 0, "rebuild web api --tag 2 -y --reason cve")
 	run := b.lastRun(t)
@@ -129,7 +128,6 @@ func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
 
 // Promise (way back): A run that is still building does not block the rollback of its service, and does not deploy afterwards.
 func TestRollbackWhileBuilding(t *testing.T) {
-	t.Parallel()
 	b := twoServices(t)
 	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
 	building, finish, ended := make(chan struct{}), make(chan struct{}), make(chan result)
@@ -161,7 +159,6 @@ func TestRollbackWhileBuilding(t *testing.T) {
 }
 
 func TestRebuildOnAFlawedBase(t *testing.T) {
-	t.Parallel()
 	b := twoServices(t)
 	add, flawed := b.change, "debian:12.9"
 	b.change = func(f *fleet.Fleet) { add(f); fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-1", Image: flawed}) }
@@ -190,7 +187,6 @@ func TestBuildAndSwapKilled(t *testing.T) {
 		a.shared = mortal{a.open(), os.Getenv("RINGSIDE_TEST_POINT")}
 		os.Exit(execute(t, a))
 	}
-	t.Parallel()
 	points := []string{"before done: switch haproxy to green"}
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
 		points = nil
@@ -274,7 +270,6 @@ func TestBuildAfterAPowerCut(t *testing.T) {
 }
 
 func TestBuildReachesAnotherSite(t *testing.T) {
-	t.Parallel()
 	const near, far = "registry.tyo.example:5000/team/worker", "registry.sha.example:5000/team/worker"
 	l, err := lab.Start(lab.Options{Seed: 1, Sites: true, Engines: []lab.EngineOptions{{Name: "t", Site: "tokyo"}, {Name: "s", Site: "shanghai", PullTakes: time.Millisecond}},
 		Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"s"}, Image: near, Images: map[string]string{"shanghai": far}, Health: 30 * time.Millisecond,

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"testing"
@@ -23,7 +24,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Setenv("DOCKER_CONFIG", home) // not that of whoever runs the tests
+	os.Setenv("DOCKER_CONFIG", home)               // not that of whoever runs the tests
+	if os.Getenv("RINGSIDE_REQUIRE_HOSTS") != "" { // real tools keep both cores busy; more at once would only miss deadlines
+		_ = flag.Set("test.parallel", "6")
+	}
 	code := labtest.Run(m)
 	os.RemoveAll(home)
 	os.Exit(code)
