@@ -194,7 +194,13 @@ func (m *model) form(a actions.Action, targets []fleet.Target, have actions.Args
 func (m *model) plan(a actions.Action, targets []fleet.Target, args actions.Args) tea.Cmd {
 	op := operation{
 		title: title(a, targets),
-		args:  args,
+		retitle: func(p *actions.Plan) string {
+			if n := len(p.Targets); n > 0 && n < len(targets) && p.Targets[0].Kind == targets[0].Kind {
+				return title(a, p.Targets)
+			}
+			return title(a, targets)
+		},
+		args: args,
 		build: func(ctx context.Context) (*actions.Plan, []actions.StepRecord, error) {
 			p, err := m.o.Registry.Build(ctx, m.o.Env, a.ID, targets, args)
 			return p, nil, err

@@ -17,8 +17,10 @@ import (
 // operation is the subject of a plan dialog: an action, or a run to resume or roll back.
 type operation struct {
 	title string
-	args  actions.Args
-	undo  bool // undo the plan's steps in reverse order
+	// retitle returns the title for a built plan, which may leave targets out. It may be nil.
+	retitle func(*actions.Plan) string
+	args    actions.Args
+	undo    bool // undo the plan's steps in reverse order
 	// build builds the plan. For an existing run, it also returns each step's state.
 	build func(context.Context) (*actions.Plan, []actions.StepRecord, error)
 	start func(context.Context, *actions.Plan, actions.Approval) (string, error)

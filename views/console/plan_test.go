@@ -24,6 +24,18 @@ func TestActionThatOnlyLooksNeedsNoDialog(t *testing.T) {
 	}
 }
 
+// A prune of nine images may remove only two, and the title must not claim more.
+func TestTitleCountsWhatIsPlanned(t *testing.T) {
+	r := newRig(t)
+	r.home.selection = append(r.home.selection, container("db", ""), container("cache", ""))
+	r.press("T")
+	d := r.topPlan()
+	d.plan.Targets = d.plan.Targets[:2]
+	if frame := d.View(78, 22); !strings.Contains(frame, "restart 2 containers") {
+		t.Error(frame)
+	}
+}
+
 func TestPlanDialog(t *testing.T) {
 	r := newRig(t)
 	for i := range 49 {

@@ -49,7 +49,11 @@ func (d *planDialog) View(w, h int) string {
 	for i := range lines {
 		lines[i] = kit.Fit(lines[i], inner, false, d.theme.Glyph.Ellipsis)
 	}
-	return d.theme.Dialog(d.op.title, note, lines, w, h, d.keys()...)
+	title := d.op.title
+	if d.plan != nil && d.op.retitle != nil {
+		title = d.op.retitle(d.plan)
+	}
+	return d.theme.Dialog(title, note, lines, w, h, d.keys()...)
 }
 
 // fixedLine is a line in the fixed part.
