@@ -55,6 +55,9 @@ func TestEndlessEngine(t *testing.T) {
 		{"facts", &pour{path: `^/info$`, first: `{"Name":"`, again: text}, "it sends more than 8 MB for one response", 8 << 20},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			if testing.Short() && c.most > 2<<20 {
+				t.Skip("with the race detector, reading this much can outlast the engine's deadline")
+			}
 			t.Parallel()
 			f, e := startFake(t, "1.41", 1)
 			f.odd = c.answer
