@@ -29,20 +29,12 @@ var kind = lists.Kind[*Screen, *Item]{
 			if it.State == build.Running {
 				return kit.Cell{Text: screen.Since(it.Began, s.snap.Now)}
 			}
-			return kit.Cell{Text: age(it.Began, s.snap.Now), Style: s.theme.Dim}
+			return kit.Cell{Text: screen.Minutes(it.Began, s.snap.Now), Style: s.theme.Dim}
 		}},
 		{Column: kit.Column{Key: "result", Title: "RESULT", Min: 34, Want: 34, Flex: true}, Cell: func(_ *Screen, it *Item) kit.Cell { return kit.Cell{Text: it.Says()} }},
 	},
 	Counts: func(*Screen, []*Item) string { return "" },
 	Orders: []lists.Order[*Item]{{ID: "fleet", Number: func(*Item) float64 { return 0 }}},
-}
-
-// age counts in minutes, so that a still page is not redrawn every second.
-func age(t, now time.Time) string {
-	if !t.IsZero() && now.Sub(t) < time.Minute {
-		return "<1m"
-	}
-	return screen.Since(t, now)
 }
 
 // rows returns the height of the table, including its heading.
@@ -69,7 +61,7 @@ func (s *Screen) View() string {
 		p.Head("Earlier builds")
 		for _, r := range earlier[:min(len(earlier), room/3-2)] {
 			glyph, style := signs[r.State].Look(s.theme)
-			p.Line(fmt.Sprintf(" %s %4s ago  %-11s %s", style.Paint(glyph), age(r.Began, s.snap.Now), r.State, Made(r)))
+			p.Line(fmt.Sprintf(" %s %4s ago  %-11s %s", style.Paint(glyph), screen.Minutes(r.Began, s.snap.Now), r.State, Made(r)))
 		}
 	}
 	if room = s.h - len(p.Lines) - 2; room > 0 && len(it.Log) > 0 {

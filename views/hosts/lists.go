@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
@@ -53,14 +52,6 @@ func stories(reports []*impact.HostReport, problems []impact.Problem) (out []*st
 	return out
 }
 
-// minutes formats an age so that it changes at most once a minute.
-func minutes(t, now time.Time) string {
-	if !t.IsZero() && now.Sub(t) < time.Minute {
-		return "<1m"
-	}
-	return screen.Since(t, now)
-}
-
 var storyKind = lists.Kind[*Screen, *story]{
 	Columns: []lists.Column[*Screen, *story]{
 		{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, it *story) kit.Cell {
@@ -79,7 +70,7 @@ var storyKind = lists.Kind[*Screen, *story]{
 			return kit.Cell{Text: it.Text, Style: style}
 		}},
 		{Column: kit.Column{Key: "since", Title: "SINCE", Min: 5, Want: 5, Right: true, Priority: 1}, Cell: func(s *Screen, it *story) kit.Cell {
-			return kit.Cell{Text: minutes(it.Since, s.snap.Now), Style: s.theme.Dim}
+			return kit.Cell{Text: screen.Minutes(it.Since, s.snap.Now), Style: s.theme.Dim}
 		}},
 	},
 	Orders: []lists.Order[*story]{{ID: "trouble", Down: true, Number: func(it *story) float64 { return float64(it.Level) }}},
@@ -128,7 +119,7 @@ var hostKind = lists.Kind[*Screen, *item]{
 		briefColumn(kit.Column{Key: "links", Title: "LINKS", Min: 10, Want: 12, Priority: 4}, func(b Brief) string { return b.Links }),
 		briefColumn(kit.Column{Key: "disk", Title: "DISK", Min: 8, Want: 14, Priority: 3}, func(b Brief) string { return b.Disk }),
 		{Column: kit.Column{Key: "read", Title: "READ", Min: 4, Want: 4, Right: true}, Cell: func(s *Screen, it *item) kit.Cell {
-			return kit.Cell{Text: minutes(it.Entry.At, s.snap.Now), Style: s.theme.Dim}
+			return kit.Cell{Text: screen.Minutes(it.Entry.At, s.snap.Now), Style: s.theme.Dim}
 		}},
 	},
 	Orders: []lists.Order[*item]{

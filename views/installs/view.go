@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -35,18 +34,10 @@ func kind() *lists.Kind[*Screen, *Group] {
 		}})
 	}
 	columns = append(columns, column{Column: kit.Column{Key: "since", Title: "SINCE", Min: 5, Want: 5, Right: true, Priority: 1}, Cell: func(s *Screen, g *Group) kit.Cell {
-		return kit.Cell{Text: s.age(g.Since), Style: s.theme.Dim}
+		return kit.Cell{Text: screen.Minutes(g.Since, s.snap.Now), Style: s.theme.Dim}
 	}})
 	return &lists.Kind[*Screen, *Group]{Columns: columns, Counts: func(*Screen, []*Group) string { return "" },
 		Orders: []lists.Order[*Group]{{ID: "state", Number: func(*Group) float64 { return 0 }}}}
-}
-
-// age counts in minutes, so that a still page is not redrawn every second.
-func (s *Screen) age(t time.Time) string {
-	if !t.IsZero() && s.snap.Now.Sub(t) < time.Minute {
-		return "<1m"
-	}
-	return screen.Since(t, s.snap.Now)
 }
 
 // mark returns the sign of one stage.
@@ -171,7 +162,7 @@ func (s *Screen) evidence(g *Group, w int) []string {
 		if len(g.Hosts) > 1 {
 			who = g.Spec.Name + ": "
 		}
-		say("last seen", who+g.Seen+", "+s.age(g.SeenAt)+" ago", t.Text)
+		say("last seen", who+g.Seen+", "+screen.Minutes(g.SeenAt, s.snap.Now)+" ago", t.Text)
 	}
 	if profile, err := s.book.Profile(g.Profile); err == nil && g.State == install.Running && profile.Limits[g.Stage] > 0 {
 		say("limit", fleet.Span(profile.Limits[g.Stage])+" for this stage", t.Text)

@@ -14,6 +14,15 @@ func Since(t, now time.Time) string {
 	return kit.Age(now.Sub(t))
 }
 
+// Minutes is like Since, but changes at most once a minute, so that a still page is not redrawn
+// every second.
+func Minutes(t, now time.Time) string {
+	if !t.IsZero() && now.Sub(t) < time.Minute {
+		return "<1m"
+	}
+	return Since(t, now)
+}
+
 // Within rounds a recent age up to a coarse step, so that an idle screen is not redrawn
 // every second.
 func Within(age time.Duration) time.Duration {
