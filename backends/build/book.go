@@ -182,8 +182,15 @@ func (b *Book) Put(r Record) error {
 		err = fleet.WriteOwn(b.files(r.Build, r.Run)+".json", text)
 	}
 	all, _ := b.Records(r.Build)
-	for _, old := range all[min(kept, len(all)):] {
-		if _, gone := os.Stat(b.files(old.Build, old.Run)); errors.Is(gone, fs.ErrNotExist) && old.Run != r.Run {
+	newer := map[string]bool{} // a template that writes to an absolute path overwrites its earlier images
+	for i, old := range all {
+		needed := i < kept || old.Run == r.Run
+		for _, m := range old.Machines {
+			_, err := os.Stat(m.File)
+			needed = needed || m.ID != "" || !newer[m.File] && !errors.Is(err, fs.ErrNotExist)
+			newer[m.File] = true
+		}
+		if !needed {
 			os.Remove(b.files(old.Build, old.Run) + ".json")
 		}
 	}

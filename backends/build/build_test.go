@@ -99,14 +99,18 @@ func TestResult(t *testing.T) {
 func TestOldRecordsStayWithTheirImages(t *testing.T) {
 	t.Parallel()
 	b := NewBook(&fleet.Fleet{}, t.TempDir(), nil)
-	os.MkdirAll(filepath.Join(b.dir, "x", "00"), 0o700)
-	for i := range kept + 3 {
-		r := Record{Build: "x", Run: fmt.Sprintf("%02d", i), State: Built}
+	own, outside := filepath.Join(b.dir, "x", "00", "disk"), filepath.Join(t.TempDir(), "disk")
+	os.MkdirAll(filepath.Dir(own), 0o700)
+	os.WriteFile(own, nil, 0o600)
+	os.WriteFile(outside, nil, 0o600)
+	made := map[int][]Machine{0: {{File: own}}, 1: {{ID: "ami-1"}}, 2: {{File: outside}}, 3: {{File: outside}}, 4: {{File: outside + ".gone"}}}
+	for i := range kept + 6 {
+		r := Record{Build: "x", Run: fmt.Sprintf("%02d", i), State: Built, Machines: made[i]}
 		if r.Began = r.Began.AddDate(2000, 0, i); b.Put(r) != nil {
 			t.Fatal("not stored")
 		}
 	}
-	if all, _ := b.Records("x"); len(all) != kept+1 || all[kept].Run != "00" || all[kept-1].Run != "03" {
+	if all, _ := b.Records("x"); len(all) != kept+3 || all[kept-1].Run+all[kept].Run+all[kept+1].Run+all[kept+2].Run != "06030100" {
 		t.Errorf("%v", all)
 	}
 }
@@ -128,6 +132,27 @@ func TestMachineImageIsVerified(t *testing.T) {
 	want(file + " <nil>")
 	os.WriteFile(file, []byte("jello"), 0o600)
 	want("has changed")
+}
+
+func TestCloudImage(t *testing.T) {
+	t.Parallel()
+	b := NewBook(&fleet.Fleet{}, t.TempDir(), nil)
+	want := func(c fleet.Cloud, text string) {
+		t.Helper()
+		if id, err := b.CloudImage("x", c); !strings.Contains(fmt.Sprintf("%q %v", id, err), text) {
+			t.Errorf("%q, %v; want %s", id, err, text)
+		}
+	}
+	want(fleet.Cloud{AWS: "a"}, "there is no build")
+	b.Builds = []fleet.Build{{Name: "x"}}
+	want(fleet.Cloud{AWS: "a"}, "no machine image yet")
+	b.Put(Record{Build: "x", Run: "1", State: Built, Environment: "verification", Machines: []Machine{{Builder: "openstack", ID: "0f-1"}, {Builder: "amazon-ebs", ID: "east:ami-1,west:ami-2"}}})
+	want(fleet.Cloud{OpenStack: "o"}, `"0f-1" <nil>`)
+	want(fleet.Cloud{AWS: "a", Region: "west"}, `"ami-2" <nil>`)
+	want(fleet.Cloud{AWS: "a", Region: "north"}, "made no image for")
+	want(fleet.Cloud{AWS: "a"}, "one of ami-1, ami-2")
+	want(fleet.Cloud{OpenStack: "o", Environment: "production"}, "was built for verification")
+	want(fleet.Cloud{Libvirt: "l"}, "into a pool")
 }
 
 func FuzzOutside(f *testing.F) {

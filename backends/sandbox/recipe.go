@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/build"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/hush"
@@ -96,6 +97,17 @@ func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
 	}
 	if r.Image = fill(r.Image); strings.Contains(r.Image, "${") {
 		return r, fmt.Errorf("template %s %w for its image %s: use --set", r.Name, compose.ErrUnset, r.Image)
+	}
+	if name, ok := strings.CutPrefix(r.Image, "build:"); ok {
+		clouds := fleet.Clouds.Of(s.Fleet)
+		i := slices.IndexFunc(clouds, func(c fleet.Cloud) bool { return c.Name == r.Cloud })
+		if i < 0 {
+			return r, Nowhere(r.Template)
+		}
+		var err error
+		if r.Image, err = build.NewBook(s.Fleet, s.dir, nil).CloudImage(name, clouds[i]); err != nil {
+			return r, fmt.Errorf("template %s has no image: %w", r.Name, err)
+		}
 	}
 	r.Limit, _ = fleet.ParseBytes(r.Memory, false) // 0 if there is none
 	r.Makes = []string{"an instance (" + r.Image + ", " + r.Size + ")"}

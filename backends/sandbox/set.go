@@ -61,7 +61,7 @@ type Set struct {
 	Places []Place
 	Now    func() time.Time
 
-	dir     string // for the bill
+	dir     string // for the bill and the records of builds
 	sources []*poll.Source
 }
 

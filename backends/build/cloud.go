@@ -1,0 +1,45 @@
+package build
+
+import (
+	"fmt"
+	"strings"
+
+	"ringside/backends/fleet"
+)
+
+// CloudImage returns the ID of the image that the newest good run of a build made for a cloud.
+func (b *Book) CloudImage(name string, c fleet.Cloud) (string, error) {
+	if _, err := b.Find(name); err != nil {
+		return "", err
+	}
+	records, err := b.Records(name)
+	r, built := Newest(records)
+	var ids []string
+	for _, m := range r.Machines {
+		switch {
+		case c.OpenStack != "" && m.Builder == "openstack":
+			ids = append(ids, m.ID)
+		case c.AWS != "" && strings.HasPrefix(m.Builder, "amazon-"):
+			for one := range strings.SplitSeq(m.ID, ",") { // "eu-west-1:ami-1,us-east-1:ami-2"
+				if region, id, ok := strings.Cut(one, ":"); ok && (c.Region == "" || c.Region == region) {
+					ids = append(ids, id)
+				}
+			}
+		}
+	}
+	switch {
+	case err != nil:
+		return "", err
+	case c.Libvirt != "":
+		return "", fmt.Errorf("%s is a KVM cloud: copy the file that ringside builds images lists into a pool, and name it as POOL/VOLUME", c.Name)
+	case !built:
+		return "", fmt.Errorf("%s has no machine image yet: run ringside build %[1]s", name)
+	case len(ids) == 0:
+		return "", fmt.Errorf("the newest run of %s made no image for %s; see ringside builds images", name, c.Name)
+	case len(ids) > 1:
+		return "", fmt.Errorf("%s made several images that may fit %s: name one of %s, or set region: for an EC2 cloud", name, c.Name, strings.Join(ids, ", "))
+	case c.Environment == "production" && r.Environment != "" && r.Environment != c.Environment:
+		return "", fmt.Errorf("%s is in production, and the image of %s was built for %s", c.Name, name, r.Environment)
+	}
+	return ids[0], nil
+}
