@@ -2,7 +2,9 @@ package command
 
 import (
 	"context"
+	"errors"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -20,6 +22,22 @@ type chooser interface {
 	check(args []string) error
 	// targets resolves the selection and reads the state that guards need.
 	targets(ctx context.Context, a *app, args []string) ([]fleet.Target, *watch.State, error)
+}
+
+// narrowing is a flag whose comma-separated values narrow a selection. It refuses an empty
+// value, so that a script's unset variable does not select everything.
+type narrowing []string
+
+func (n *narrowing) String() string { return strings.Join(*n, ",") }
+func (n *narrowing) Type() string   { return "stringSlice" } // cobra offers such a flag again
+
+func (n *narrowing) Set(text string) error {
+	values := strings.Split(text, ",")
+	if slices.Contains(values, "") {
+		return errors.New("a value is empty; is its variable set?")
+	}
+	*n = append(*n, values...)
+	return nil
 }
 
 // containerChoice selects containers.
@@ -124,7 +142,7 @@ type clusterChoice struct{}
 func (clusterChoice) flags(a *app, cmd *cobra.Command) { cmd.ValidArgsFunction = a.completeClusters }
 
 func (clusterChoice) check(args []string) error {
-	if len(args) == 0 {
+	if len(args) == 0 || args[0] == "" {
 		return usage("which cluster? Give its name")
 	}
 	return nil

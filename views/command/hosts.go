@@ -23,9 +23,9 @@ type hostChoice struct {
 
 func (c *hostChoice) flags(a *app, cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringSliceVar(&c.sites, "site", nil, "only hosts at this `SITE` (repeatable)")
-	f.StringSliceVar(&c.racks, "rack", nil, "only hosts in this `RACK` or SITE/RACK (repeatable)")
-	f.StringSliceVar(&c.tags, "tag", nil, "only hosts with this `TAG`; repeat to require several tags")
+	f.Var((*narrowing)(&c.sites), "site", "only hosts at this `SITE` (repeatable)")
+	f.Var((*narrowing)(&c.racks), "rack", "only hosts in this `RACK` or SITE/RACK (repeatable)")
+	f.Var((*narrowing)(&c.tags), "tag", "only hosts with this `TAG`; repeat to require several tags")
 	f.StringArrayVar(&c.except, "except", nil, "exclude these `HOSTS` (repeatable)")
 	what, _ := c.needs()
 	f.BoolVar(&c.all, "all", false, "all hosts whose "+what+" is configured")

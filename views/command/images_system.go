@@ -211,7 +211,7 @@ type stockChoice struct {
 
 func (c *stockChoice) flags(a *app, cmd *cobra.Command) {
 	c.cmd = cmd
-	cmd.Flags().StringSliceVar(&c.engines, "engine", nil, "only on this `ENGINE` (repeatable)")
+	cmd.Flags().Var((*narrowing)(&c.engines), "engine", "only on this `ENGINE` (repeatable)")
 	_ = cmd.RegisterFlagCompletionFunc("engine", a.completeEngines)
 	if cmd.ValidArgsFunction = cobra.NoFileCompletions; c.prune {
 		cmd.Flags().BoolVar(&c.all, "all", false, "on all engines")

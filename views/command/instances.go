@@ -74,6 +74,11 @@ func (a *app) cloudsFor(args []string) (out []watch.Source, err error) {
 	if len(a.clouds.All()) == 0 {
 		return nil, usage("the fleet has no clouds; add them under clouds: in ringside.yaml")
 	}
+	for _, arg := range args {
+		if _, value, _ := strings.Cut(arg, ":"); value == "" && filterOf(arg) != nil {
+			return nil, usage("the filter %s has no value; is its variable set?", arg)
+		}
+	}
 	names := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return filterOf(arg) != nil })
 	for i, c := range a.clouds.All() {
 		other := func(arg string) bool {

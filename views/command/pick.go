@@ -22,7 +22,7 @@ type picking struct {
 
 func (p *picking) flags(a *app, c *cobra.Command, many bool) {
 	f := c.Flags()
-	f.StringSliceVar(&p.engines, "engine", nil, "only containers on this `ENGINE` (repeatable)")
+	f.Var((*narrowing)(&p.engines), "engine", "only containers on this `ENGINE` (repeatable)")
 	_ = c.RegisterFlagCompletionFunc("engine", a.completeEngines)
 	if !many {
 		return

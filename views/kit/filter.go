@@ -27,6 +27,7 @@ type FilterField[T any] struct {
 // Filter is a parsed query. The zero Filter matches every row.
 type Filter[T any] struct {
 	Unknown []string // prefixes before a colon that are not field names
+	Blank   bool     // a term such as "name:" or "!" has no text, so it was left out
 
 	lang  *Language[T]
 	terms []term[T]
@@ -55,6 +56,7 @@ func (l *Language[T]) Parse(query string) Filter[T] {
 			}
 		}
 		if t.text == "" {
+			f.Blank = true
 			continue
 		}
 		if l.Special != nil && t.field == nil && !t.fuzzy {
