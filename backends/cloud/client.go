@@ -26,6 +26,8 @@ const (
 	// requestedFor is how long an instance is shown as on its way to a state that this
 	// process requested. A guest may ignore a request to shut down.
 	requestedFor = 10 * time.Minute
+	// lag is how long EC2 may still show the fault of an earlier attempt after a request.
+	lag = 15 * time.Second
 )
 
 // Client is one cloud. It is safe for concurrent use, and its errors are *fleet.Error.
@@ -44,6 +46,7 @@ type Client struct {
 type request struct {
 	state State
 	at    time.Time
+	shown bool // the cloud has shown the instance on its way
 }
 
 // call runs f with a deadline and explains its error.
@@ -93,6 +96,26 @@ func (c *Client) Get(ctx context.Context, id string) (in Instance, err error) {
 		c.refresh()
 	}
 	return in, nil
+}
+
+// GetAll is Get for several instances. For more than a few it lists the cloud instead, except
+// on KVM, whose list may have earlier tags and disks.
+func (c *Client) GetAll(ctx context.Context, ids []string) ([]Instance, error) {
+	out := make([]Instance, len(ids))
+	if len(ids) <= 3 || c.Kind == KVM {
+		return out, each(ctx, len(ids), func(ctx context.Context, i int) (err error) {
+			out[i], err = c.Get(ctx, ids[i])
+			return err
+		})
+	}
+	list, err := c.List(ctx)
+	for i, id := range ids {
+		out[i] = Instance{ID: id, Name: id, State: Deleted}
+		if n := slices.IndexFunc(list, func(in Instance) bool { return in.ID == id }); n >= 0 {
+			out[i] = list[n]
+		}
+	}
+	return out, err
 }
 
 // Create creates and starts an instance, unless an earlier call with the same name and
@@ -151,7 +174,7 @@ func (c *Client) Do(ctx context.Context, v Verb, id string) error {
 	})
 	if err == nil && v != Reboot {
 		c.mu.Lock()
-		c.requested[id] = request{v.Goal(), time.Now()}
+		c.requested[id] = request{state: v.Goal(), at: time.Now()}
 		c.mu.Unlock()
 	}
 	return err
@@ -197,9 +220,9 @@ func (c *Client) Target(in Instance) fleet.Target {
 // OwnerTag returns the name of the tag that people set to claim an instance.
 func (c *Client) OwnerTag() string { return cmp.Or(c.Spec.OwnerTag, "owner") }
 
-// finish cleans what a driver has read and derives the rest. It reports whether the instance
-// has just reached a state that this process requested.
-func (c *Client) finish(in *Instance) (arrived bool) {
+// finish cleans what a driver has read and derives the rest. It reports whether a request
+// of this process has just come to an end.
+func (c *Client) finish(in *Instance) (ended bool) {
 	for _, s := range []*string{&in.ID, &in.Name, &in.Fault, &in.Size, &in.Zone, &in.Project} {
 		*s = clean(*s)
 	}
@@ -224,12 +247,20 @@ func (c *Client) finish(in *Instance) (arrived bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r, asked := c.requested[in.ID]
-	if arrived = asked && r.state == in.State; arrived || time.Since(r.at) > requestedFor || in.State == Failed {
-		delete(c.requested, in.ID)
-	} else if in.Requested == "" {
-		in.Requested = r.state
+	if !asked {
+		return false
 	}
-	return arrived
+	gaveUp := in.Fault != "" && in.Requested == "" && (r.shown || time.Since(r.at) > lag)
+	switch {
+	case in.State == r.state, in.State == Failed, in.State == Deleted, gaveUp, time.Since(r.at) > requestedFor:
+		delete(c.requested, in.ID)
+		return true
+	case in.Requested == "":
+		in.Requested = r.state
+	default:
+		c.requested[in.ID] = request{r.state, r.at, true}
+	}
+	return false
 }
 
 // ParseUntil parses the value of TagUntil. A date without a time includes that whole day, in

@@ -56,7 +56,7 @@ type Instance struct {
 	Name      string            `json:"name"`
 	State     State             `json:"state"`
 	Requested State             `json:"requested,omitempty"` // the state it is on its way to; "" if none
-	Fault     string            `json:"fault,omitempty"`     // the cloud's reason for Failed
+	Fault     string            `json:"fault,omitempty"`     // why it failed, or why the cloud turned it off
 	Size      string            `json:"size"`
 	Zone      string            `json:"zone,omitempty"`
 	Project   string            `json:"project,omitempty"`

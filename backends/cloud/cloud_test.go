@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -173,6 +174,84 @@ func TestAcceptedIsNotDone(t *testing.T) {
 		r.cloud.Set(lab.Faults{})
 		await(t, r.Client, id, Stopped)
 	})
+}
+
+func TestRequestEndsWhenTheInstanceIsDeleted(t *testing.T) {
+	eachKind(t, func(t *testing.T, kind string) {
+		r := start(t, lab.Options{Kind: kind, Machines: machines(1)})
+		id := list(t, r.Client)[0].ID
+		must(t, r.Do(t.Context(), Stop, id))
+		must(t, open(t, r.dir, r.Spec).All()[0].Do(t.Context(), Delete, id))
+		if in, err := r.Get(t.Context(), id); in.Status() != "deleted" {
+			t.Error(in.Status(), err)
+		}
+	})
+}
+
+func TestFailedStartInEC2(t *testing.T) {
+	t.Parallel()
+	r := start(t, lab.Options{Kind: EC2, Machines: []lab.Machine{{Name: "a", Age: 2 * time.Hour, Off: time.Hour}}})
+	in := list(t, r.Client)[0]
+	if in.Fault != "" {
+		t.Errorf("a user stopped it: %s", in.Status())
+	}
+	for _, why := range []string{"Server.InsufficientInstanceCapacity: Insufficient capacity", "Client.InternalError: Client error on launch"} {
+		r.cloud.Set(lab.Faults{Hold: true})
+		must(t, r.Do(t.Context(), Start, in.ID))
+		list(t, r.Client)
+		r.cloud.Set(lab.Faults{NoStart: why})
+		if got := list(t, r.Client)[0].Status(); got != "stopped ("+why+")" {
+			t.Error(got)
+		}
+	}
+	// Right after a request, EC2 may still show the fault of the previous one.
+	r.requested[in.ID] = request{state: Running, at: time.Now().Add(time.Hour)}
+	if in := list(t, r.Client)[0]; in.Requested != Running {
+		t.Error(in.Status())
+	}
+	r.requested[in.ID] = request{state: Running, at: time.Now().Add(-2 * lag)}
+	if in := list(t, r.Client)[0]; in.Requested != "" {
+		t.Error(in.Status())
+	}
+}
+
+func TestGetAllSeesTheChangesOfOthers(t *testing.T) {
+	eachKind(t, func(t *testing.T, kind string) {
+		r := start(t, lab.Options{Kind: kind, Machines: machines(4)})
+		var ids []string
+		for _, in := range list(t, r.Client) {
+			ids = append(ids, in.ID)
+		}
+		other := open(t, r.dir, r.Spec).All()[0]
+		must(t, other.Tag(t.Context(), ids[1], map[string]string{"owner": "li"}))
+		must(t, other.Do(t.Context(), Delete, ids[2]))
+		now, err := r.GetAll(t.Context(), ids)
+		if must(t, err); now[0].Owner != "mika" || now[1].Owner != "li" || now[2].State != Deleted {
+			t.Errorf("%+v", now)
+		}
+	})
+}
+
+func TestConsoleLogOfKVM(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "log")
+	must(t, os.WriteFile(file, []byte(strings.Repeat("early\r\n", mostLog)+"\x1b[2Jlogin: "), 0o600))
+	r := start(t, lab.Options{Kind: KVM, Machines: []lab.Machine{{Name: "a", Log: file}, {Name: "b"}, {Name: "c", Log: file + "2"}, {Name: "d", Log: dir}}})
+	all := list(t, r.Client)
+	for i, want := range []string{"login: ", "virsh edit", "sudo tail " + file + "2", "not a regular file"} {
+		text, err := r.ConsoleLog(t.Context(), all[i].ID)
+		if got := fmt.Sprint(text, err); !strings.Contains(got, want) || strings.Contains(got, "\x1b") {
+			t.Errorf("%s: %s", all[i].Name, got[max(0, len(got)-200):])
+		}
+	}
+	l := r.driver.(*libvirt) // it is connected, so it does not dial the host
+	l.spec.Host, l.tail = "hv", func(_ context.Context, host, file string, _ int) ([]byte, error) {
+		return []byte(host + ":" + filepath.Base(file)), nil
+	}
+	if text, err := r.ConsoleLog(t.Context(), all[0].ID); text != "hv:log" {
+		t.Errorf("on a host: %q, %v", text, err)
+	}
 }
 
 func TestRefreshSendsOneRequestForEachPage(t *testing.T) {

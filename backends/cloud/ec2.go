@@ -47,6 +47,9 @@ var ec2States = map[string][2]State{"pending": {Pending, Running}, "running": {R
 
 var reasonTime = regexp.MustCompile(`\((\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) (?:GMT|UTC)\)`)
 
+// onPurpose matches the causes that mean that a user or the guest turned an instance off.
+var onPurpose = regexp.MustCompile(`^Client\.(User|Instance)Initiated`)
+
 func (x ec2Instance) instance(project string) Instance {
 	states := ec2States[x.State]
 	in := Instance{ID: x.ID, State: cmp.Or(states[0], Unknown), Requested: states[1], Size: x.Type, Zone: x.Zone, Project: project,
@@ -54,7 +57,7 @@ func (x ec2Instance) instance(project string) Instance {
 	if m := reasonTime.FindStringSubmatch(x.Reason); m != nil {
 		in.ran.To, _ = time.Parse(time.DateTime, m[1])
 	}
-	if strings.HasPrefix(x.Cause, "Server.") { // Amazon stopped it, or could not start it
+	if !onPurpose.MatchString(x.Cause) { // Amazon stopped it, or could not start it
 		in.Fault = x.Cause
 	}
 	for _, t := range x.Tags {
@@ -207,10 +210,12 @@ func (e *ec2) history(ctx context.Context, id string) (out []Event, err error) {
 		return nil, err
 	}
 	if !in.ran.To.IsZero() {
-		out = append(out, Event{At: in.ran.To, Action: "stop", Error: in.Fault})
+		out = append(out, Event{At: in.ran.To, Action: "stop"})
 	}
 	if in.ran.From.Sub(in.Created) > time.Minute {
 		out = append(out, Event{At: in.ran.From, Action: "start"})
 	}
-	return append(out, Event{At: in.Created, Action: "create"}), nil
+	out = append(out, Event{At: in.Created, Action: "create"})
+	out[0].Error = in.Fault
+	return out, nil
 }

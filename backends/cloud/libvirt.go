@@ -24,6 +24,7 @@ const describedFor = 10 * time.Minute
 type libvirt struct {
 	spec fleet.Cloud
 	dial func(ctx context.Context, host, socket string) (net.Conn, error)
+	tail func(ctx context.Context, host, file string, most int) ([]byte, error)
 	gate gate // held while connecting
 
 	mu        sync.Mutex
@@ -78,6 +79,8 @@ type description struct {
 		Volume string `xml:"volume,attr"`
 		Name   string `xml:"name,attr"`
 	} `xml:"devices>disk>source"`
+	Serials  []console `xml:"devices>serial"`
+	Consoles []console `xml:"devices>console"`
 
 	addresses []string
 	expires   time.Time
@@ -346,10 +349,6 @@ func (l *libvirt) do(ctx context.Context, v Verb, id string) error {
 		return nil // libvirt's drivers have different codes for "already done"
 	}
 	return err
-}
-
-func (l *libvirt) consoleLog(context.Context, string) (string, error) {
-	return "", &reason{Unsupported, "libvirt keeps no console log", "run virsh console on the hypervisor"}
 }
 
 func (l *libvirt) history(context.Context, string) ([]Event, error) {

@@ -30,7 +30,7 @@ const (
 	diskXML    = `<disk type="file" device="disk"><driver name="qemu" type="%s"/><source file="%s"/><target dev="%s" bus="virtio"/></disk>`
 	domainXML  = `<domain type="%s"><name>%s</name><metadata>%s</metadata><vcpu>%s</vcpu><memory unit="%s">%s</memory>
 <os><type>hvm</type></os><features><acpi/></features><cpu mode="host-model"/>
-<devices>%s<interface type="network"><source network="%s"/><model type="virtio"/></interface><console type="pty"/></devices></domain>`
+<devices>%s<interface type="network"><source network="%s"/><model type="virtio"/></interface><console type="pty">%s</console></devices></domain>`
 )
 
 // create defines and starts a domain. Its disk is a copy-on-write layer over the image, and
@@ -93,11 +93,14 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 	text, _ := xml.Marshal(own) // it has only strings
 	// libvirt requires a prefix on the element.
 	element := strings.NewReplacer("<instance", `<ringside:instance xmlns:ringside="`+namespace+`"`, "</instance", "</ringside:instance").Replace(string(text))
-	kind := "kvm"
+	kind, log := "kvm", ""
 	if strings.HasPrefix(l.spec.Libvirt, "test:") {
 		kind = "test"
 	}
-	x, err := c.call(ctx, procDefineXML, fmt.Sprintf(domainXML, kind, esc(r.Name), element, size[1], strings.ToUpper(size[3])+"iB", size[2], disks, esc(cmp.Or(r.Network, "default"))))
+	if !strings.Contains(l.spec.Libvirt, "/session") { // a user's own daemon cannot write there
+		log = `<log file="/var/log/libvirt/qemu/` + esc(r.Name) + `-console.log"/>`
+	}
+	x, err := c.call(ctx, procDefineXML, fmt.Sprintf(domainXML, kind, esc(r.Name), element, size[1], strings.ToUpper(size[3])+"iB", size[2], disks, esc(cmp.Or(r.Network, "default")), log))
 	if err != nil {
 		return "", err
 	}

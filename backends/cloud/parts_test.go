@@ -109,6 +109,20 @@ func TestUsageLeavesOutTimeSpentOff(t *testing.T) {
 	}, OpenStack, EC2)
 }
 
+func TestDeletingAStoppedInstanceAddsNoHours(t *testing.T) {
+	t.Parallel()
+	r := start(t, lab.Options{Kind: EC2, Machines: []lab.Machine{{Name: "a", Age: 30 * time.Hour, Off: 20 * time.Hour}}})
+	id := list(t, r.Client)[0].ID
+	for _, faults := range []lab.Faults{{Hold: true}, {}} { // shutting down, then terminated
+		r.cloud.Set(faults)
+		must(t, r.Do(t.Context(), Delete, id))
+		uses, err := r.Usage(t.Context(), Span{time.Now().Add(-100 * time.Hour), time.Now().Add(time.Hour)})
+		if must(t, err); len(uses) != 1 || fmt.Sprintf("%.1f", uses[0].Hours()) != "10.0" {
+			t.Errorf("%+v: %+v", faults, uses)
+		}
+	}
+}
+
 func FuzzLibvirtReply(f *testing.F) {
 	f.Add(encode(1, "name", make([]byte, 16), 3))
 	f.Add(encode(1<<31-1, -1))

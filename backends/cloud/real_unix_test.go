@@ -5,48 +5,21 @@ package cloud
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
+	"ringside/backends/cloud/cloudtest"
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/cloud"
-	"ringside/backends/ssh/sshtest"
 )
-
-// libvirtd starts a daemon of its own for the test, and returns its directory and socket.
-func libvirtd(t *testing.T) (dir, socket string) {
-	if os.Getenv("RINGSIDE_REQUIRE_LIBVIRT") == "" {
-		t.Skip("needs libvirtd and RINGSIDE_REQUIRE_LIBVIRT=1")
-	}
-	dir, err := os.MkdirTemp("", "libvirt")
-	must(t, err)
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	cmd := exec.Command("/usr/sbin/libvirtd")
-	cmd.Env = []string{"HOME=" + dir, "XDG_RUNTIME_DIR=" + dir, "PATH=/usr/bin:/bin"}
-	if os.Getuid() == 0 { // as root it would be the system's daemon
-		must(t, os.Chown(dir, 65534, 65534))
-		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
-	}
-	must(t, cmd.Start())
-	t.Cleanup(func() { cmd.Process.Kill(); cmd.Wait() })
-	socket = filepath.Join(dir, "libvirt", "libvirt-sock")
-	sshtest.Until(t, "libvirtd listens", func() bool {
-		conn, err := net.Dial("unix", socket)
-		return err == nil && conn.Close() == nil
-	})
-	return dir, socket
-}
 
 func TestRealLibvirt(t *testing.T) {
 	t.Parallel()
-	_, socket := libvirtd(t)
+	dir, socket := cloudtest.Libvirtd(t)
 	c := open(t, "", fleet.Cloud{Name: "kvm", Libvirt: "test:///default", Socket: socket}).All()[0]
 	all := list(t, c)
 	if len(all) != 1 || all[0].Name != "test" || all[0].State != Running || all[0].Size != "2c-8g" || len(all[0].Addresses) == 0 {
@@ -73,6 +46,20 @@ func TestRealLibvirt(t *testing.T) {
 	if must(t, err); left.int() != 1 || left.string() != "base.qcow2" {
 		t.Error("deleting must remove the instance's volume and keep the image")
 	}
+
+	must(t, os.WriteFile(dir+"/log", []byte("login: "), 0o600))
+	for i, port := range []string{`<serial type="file"><source path="%s"/></serial>`, `<console type="pty"><log file="%s"/></console>`} {
+		x, err := conn.call(ctx, procDefineXML, fmt.Sprintf(`<domain type="test"><name>d%d</name><memory>1024</memory><os><type>hvm</type></os><devices>`+port+`</devices></domain>`, i, dir+"/log"))
+		must(t, err)
+		if text, err := c.ConsoleLog(ctx, x.domain().id()); text != "login: " {
+			t.Errorf("%s: %q, %v", port, text, err)
+		}
+	}
+	id, err := c.Create(ctx, Request{Name: "new", Image: "default-pool/base.qcow2", Size: "1c-1g"})
+	must(t, err)
+	if _, err := c.ConsoleLog(ctx, id); !strings.Contains(fmt.Sprint(err), "sudo tail /var/log/libvirt/qemu/new-console.log") { // the test driver writes none
+		t.Errorf("a new domain must log its console: %v", err)
+	}
 }
 
 func everything(t *testing.T) {
@@ -84,7 +71,7 @@ func everything(t *testing.T) {
 // The user data goes through libvirt's real storage driver, and other programs read it.
 func TestRealSeedImage(t *testing.T) {
 	everything(t)
-	dir, socket := libvirtd(t)
+	dir, socket := cloudtest.Libvirtd(t)
 	ctx := t.Context()
 	conn, err := open(t, "", fleet.Cloud{Name: "kvm", Libvirt: "storage:///session", Socket: socket}).All()[0].driver.(*libvirt).connect(ctx)
 	must(t, err)

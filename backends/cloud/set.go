@@ -23,6 +23,8 @@ type Options struct {
 	Getenv func(string) string // locates clouds.yaml and the AWS profiles
 	// Dial connects to a Unix socket on one of the fleet's hosts.
 	Dial func(ctx context.Context, host, socket string) (net.Conn, error)
+	// Tail returns the last bytes of a file on one of the fleet's hosts.
+	Tail func(ctx context.Context, host, file string, most int) ([]byte, error)
 }
 
 // Set holds the clouds of a fleet.
@@ -43,7 +45,7 @@ func NewSet(f *fleet.Fleet, o Options) *Set {
 		case spec.AWS != "":
 			c.Kind, c.driver = EC2, &ec2{spec: spec, getenv: o.Getenv, gate: make(gate, 1), http: newHTTP(nil)}
 		default:
-			c.Kind, c.driver = KVM, &libvirt{spec: spec, dial: o.Dial, gate: make(gate, 1)}
+			c.Kind, c.driver = KVM, &libvirt{spec: spec, dial: o.Dial, tail: o.Tail, gate: make(gate, 1)}
 		}
 		source := &Source{client: c, Source: poll.New(c.Source(), c.Every(), callLimit, func(ctx context.Context) (any, error) {
 			list, err := c.List(ctx)

@@ -36,6 +36,12 @@ func (h *Host) ReadFile(ctx context.Context, path string, limit int) ([]byte, er
 		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 44; }; printf ringside:; cat <"$1"`})
 }
 
+// Tail returns the last bytes of a regular file.
+func (h *Host) Tail(ctx context.Context, path string, most int) ([]byte, error) {
+	return h.Answer(ctx, Script{Name: "tail", Args: []string{path, fmt.Sprint(most)}, Limit: most + 4<<10,
+		Text: `[ -f "$1" ] || { echo "$1: no such file, or no permission to see it" >&2; exit 44; }; printf ringside:; tail -c "$2" <"$1"`})
+}
+
 const sha256Of = `sum() { s=$({ sha256sum || shasum -a 256 || sha256; } 2>/dev/null <"$1") && echo "${s%% *}" || { echo "cannot checksum $1" >&2; exit 1; }; }
 `
 

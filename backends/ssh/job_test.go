@@ -103,6 +103,9 @@ func testFiles(t *testing.T, h *Host) {
 	if _, err := h.ReadFile(ctx, path, 1000); err == nil {
 		t.Error("a file beyond the limit was read")
 	}
+	if end, err := h.Tail(ctx, path, 12); string(end) != binary[:12] {
+		t.Errorf("its end: %q, %v", end, err)
+	}
 	cut := file(path, "whole", "")
 	cut.Content = strings.NewReader("who")
 	if err := h.WriteFile(ctx, cut); err == nil || !strings.Contains(err.Error(), "checksum") {

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
+	"ringside/backends/ssh"
 	"ringside/backends/watch"
 	"ringside/views/instances"
 	"ringside/views/screen"
@@ -21,13 +22,27 @@ import (
 
 func (a *app) newClouds(f *fleet.Fleet) *cloud.Set {
 	pool := a.ssh
-	return cloud.NewSet(f, cloud.Options{Dir: cmp.Or(a.demoDir, a.stateDir()), Getenv: a.Getenv, Dial: func(ctx context.Context, host, socket string) (net.Conn, error) {
-		h, ok := pool.Host(host)
-		if !ok {
-			return nil, &fleet.Error{Where: "host " + host, Op: "connect", Why: "it is not in the fleet, or has no SSH address"}
+	hypervisor := func(name string) (*ssh.Host, error) {
+		if h, ok := pool.Host(name); ok {
+			return h, nil
 		}
-		return h.Dial(ctx, "unix", socket)
-	}})
+		return nil, &fleet.Error{Where: "host " + name, Op: "connect", Why: "it is not in the fleet, or has no SSH address"}
+	}
+	return cloud.NewSet(f, cloud.Options{Dir: cmp.Or(a.demoDir, a.stateDir()), Getenv: a.Getenv,
+		Dial: func(ctx context.Context, host, socket string) (net.Conn, error) {
+			h, err := hypervisor(host)
+			if err != nil {
+				return nil, err
+			}
+			return h.Dial(ctx, "unix", socket)
+		},
+		Tail: func(ctx context.Context, host, file string, most int) ([]byte, error) {
+			h, err := hypervisor(host)
+			if err != nil {
+				return nil, err
+			}
+			return h.Tail(ctx, file, most)
+		}})
 }
 
 func (a *app) instancesSystem() system {

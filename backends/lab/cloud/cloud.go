@@ -51,6 +51,7 @@ type Machine struct {
 	Age        time.Duration // time since it was created
 	Off        time.Duration // time since it stopped; 0 if it runs
 	Fault      string        // OpenStack only: why it is in state ERROR
+	Log        string        // KVM only: the file that its console is logged to
 }
 
 // Faults is how a cloud misbehaves.
@@ -62,6 +63,7 @@ type Faults struct {
 	LoggedOut bool          // no token or login works
 	ReadOnly  bool          // changes are not permitted
 	Hold      bool          // changes are accepted but do not finish
+	NoStart   string        // EC2 only: starts are accepted, and then fail for this reason
 }
 
 // States of a machine.
@@ -85,6 +87,7 @@ type machine struct {
 	events    []event   // oldest first
 	userData  string
 	token     string // EC2's client token
+	cause     string // why EC2 could not start it
 	metadata  string // libvirt's element
 	disks     []string
 }
@@ -239,6 +242,10 @@ func (c *Cloud) enter(op string) (throttled bool) {
 	now := time.Now()
 	for _, m := range c.machines {
 		if m.task == "" || c.faults.Hold || now.Before(m.due) {
+			continue
+		}
+		if m.cause = ""; m.task == "start" && c.faults.NoStart != "" {
+			m.task, m.cause = "", c.faults.NoStart
 			continue
 		}
 		if to := tasks[m.task].to; to == running && m.state != running {

@@ -159,9 +159,14 @@ func (c *Cloud) describeInstances(form url.Values, only *machine) string {
 func (m *machine) ec2() string {
 	state := cmp.Or(map[string]string{"create": "pending", "start": "pending", "stop": "stopping", "delete": "shutting-down"}[m.task],
 		map[string]string{stopped: "stopped", deleted: "terminated"}[m.state], "running")
-	var reason, public, tags string
+	var reason, cause, public, tags string
 	if m.state == stopped || m.state == deleted {
-		reason = "User initiated (" + m.ended.UTC().Format(time.DateTime) + " GMT)"
+		at := m.ended
+		if m.state == deleted { // even if it was off before
+			at = m.due
+		}
+		reason = "User initiated (" + at.UTC().Format(time.DateTime) + " GMT)"
+		cause = cmp.Or(m.cause, "Client.UserInitiatedShutdown: User initiated shutdown")
 	}
 	if m.Public != "" {
 		public = "<association><publicIp>" + m.Public + "</publicIp><ipOwnerId>123456789012</ipOwnerId></association>"
@@ -171,10 +176,10 @@ func (m *machine) ec2() string {
 		tags += "<item><key>" + html.EscapeString(k) + "</key><value>" + html.EscapeString(v) + "</value></item>"
 	}
 	const stamp = "2006-01-02T15:04:05.000Z"
-	return fmt.Sprintf(`<item><instanceId>%s</instanceId><instanceState><name>%s</name></instanceState><reason>%s</reason>
+	return fmt.Sprintf(`<item><instanceId>%s</instanceId><instanceState><name>%s</name></instanceState><reason>%s</reason><stateReason><message>%s</message></stateReason>
 <instanceType>%s</instanceType><launchTime>%s</launchTime><placement><availabilityZone>%sa</availabilityZone></placement><tagSet>%s</tagSet>
 <blockDeviceMapping><item><ebs><volumeId>vol%s</volumeId><deleteOnTermination>true</deleteOnTermination></ebs></item></blockDeviceMapping>
 <networkInterfaceSet><item><privateIpAddress>%s</privateIpAddress>%s
 <attachment><attachTime>%s</attachTime><deleteOnTermination>true</deleteOnTermination></attachment></item></networkInterfaceSet></item>`,
-		m.id, state, reason, html.EscapeString(m.Size), m.started.UTC().Format(stamp), region, tags, m.id[1:], m.Address, public, m.created.UTC().Format(stamp))
+		m.id, state, reason, html.EscapeString(cause), html.EscapeString(m.Size), m.started.UTC().Format(stamp), region, tags, m.id[1:], m.Address, public, m.created.UTC().Format(stamp))
 }

@@ -191,12 +191,15 @@ func (m *machine) xml() string {
 		}
 		m.metadata += "</instance>"
 	}
-	disks := ""
+	devices := ""
+	if m.Log != "" {
+		devices = `<serial type="pty"><log file="` + html.EscapeString(m.Log) + `"/></serial>`
+	}
 	for _, d := range m.disks {
-		disks += `<disk type="file" device="disk"><source file="` + poolPath + html.EscapeString(d) + `"/></disk>`
+		devices += `<disk type="file" device="disk"><source file="` + poolPath + html.EscapeString(d) + `"/></disk>`
 	}
 	return fmt.Sprintf(`<domain type="kvm"><name>%s</name><metadata>%s</metadata><memory unit="KiB">%d</memory><vcpu>%d</vcpu><devices>%s</devices></domain>`,
-		html.EscapeString(m.Name), m.metadata, memory<<10, cpus, disks)
+		html.EscapeString(m.Name), m.metadata, memory<<10, cpus, devices)
 }
 
 // pack writes ints, strings and raw bytes as XDR.

@@ -1,0 +1,2 @@
+// Package cloudtest starts a real libvirtd for tests.
+package cloudtest
