@@ -10,9 +10,6 @@ import (
 	"ringside/backends/impact"
 )
 
-// tagSandbox names the sandbox that an instance is.
-const tagSandbox = "ringside.sandbox"
-
 // Guards returns the checks for plans that take instances down. They are those of hosts.
 func Guards() []actions.Guard {
 	return []actions.Guard{{Name: "runs there", Check: runsThere}, {Name: "hold", Check: carried}}
@@ -70,11 +67,8 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		}
 	}
 	for _, t := range p.Targets {
-		list, _ := impact.Instances(env.State(), t.Scope)
-		for _, in := range list {
-			if name := in.Tags[tagSandbox]; in.ID == t.ID && name != "" {
-				on = append(on, fleet.Target{Kind: fleet.KindSandbox, Scope: t.Scope, ID: name, Name: name})
-			}
+		if s := impact.SandboxOf(env.State(), t); s != nil {
+			on = append(on, fleet.Target{Kind: fleet.KindSandbox, Scope: t.Scope, ID: s.Name, Name: s.Name})
 		}
 	}
 	for _, h := range holds {

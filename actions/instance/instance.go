@@ -108,25 +108,22 @@ func (r planner) client(t fleet.Target) (*cloud.Client, error) {
 	return nil, fmt.Errorf("%s is not an instance in one of the fleet's clouds", t)
 }
 
-// read returns the current state of each target. For more than a few, it lists their clouds.
+// read returns the current state of each target.
 func (r planner) read(ctx context.Context, targets []fleet.Target) ([]cloud.Instance, error) {
-	out, lists := make([]cloud.Instance, len(targets)), map[string][]cloud.Instance{}
+	ids, now := map[string][]string{}, map[string][]cloud.Instance{}
+	for _, t := range targets {
+		ids[t.Scope] = append(ids[t.Scope], t.ID)
+	}
+	out := make([]cloud.Instance, len(targets))
 	for i, t := range targets {
 		c, err := r.client(t)
-		if _, listed := lists[t.Scope]; err == nil && len(targets) <= 3 {
-			out[i], err = c.Get(ctx, t.ID)
-		} else if err == nil {
-			if !listed {
-				lists[t.Scope], err = c.List(ctx)
-			}
-			out[i].State = cloud.Deleted
-			if n := slices.IndexFunc(lists[t.Scope], func(in cloud.Instance) bool { return in.ID == t.ID }); n >= 0 {
-				out[i] = lists[t.Scope][n]
-			}
+		if err == nil && now[t.Scope] == nil {
+			now[t.Scope], err = c.GetAll(ctx, ids[t.Scope])
 		}
 		if err != nil {
 			return nil, err
 		}
+		out[i], now[t.Scope] = now[t.Scope][0], now[t.Scope][1:]
 	}
 	return out, nil
 }

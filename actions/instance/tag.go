@@ -13,6 +13,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/hush"
 	"ringside/backends/fleet/redact"
+	"ringside/backends/sandbox"
 )
 
 // tagActions returns three ways to set tags. Each needs one argument, so that the console
@@ -37,8 +38,8 @@ func (r planner) tagActions() (out []actions.Action) {
 		a := r.action(x.verb, x.help)
 		x.arg.Required = true
 		a.Args = []actions.Arg{x.arg}
-		a.Build = func(ctx context.Context, _ *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
-			return r.buildTags(ctx, x.verb, targets, args)
+		a.Build = func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+			return r.buildTags(ctx, env, x.verb, targets, args)
 		}
 		out = append(out, a)
 	}
@@ -75,7 +76,7 @@ func ownerKey(c *cloud.Client, in cloud.Instance) string {
 	return c.OwnerTag()
 }
 
-func (r planner) buildTags(ctx context.Context, verb string, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+func (r planner) buildTags(ctx context.Context, env *actions.Env, verb string, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 	common, err := parseTags(args["set"])
 	if err != nil {
 		return nil, &actions.ArgumentError{Err: err}
@@ -84,12 +85,9 @@ func (r planner) buildTags(ctx context.Context, verb string, targets []fleet.Tar
 	if err != nil {
 		return nil, err
 	}
-	var p params
+	p, gone := params{}, 0
 	for i, t := range targets {
-		c, _ := r.client(t)                                             // read has found it
-		if now[i].Tags[tagSandbox] == now[i].Name && verb == "assign" { // its lease would write the old owner again
-			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s is a sandbox, whose owner cannot change; leave it out", t)}
-		}
+		c, _ := r.client(t) // read has found it
 		set, was := maps.Clone(common), map[string]string{}
 		for key, value := range map[string]string{ownerKey(c, now[i]): args["owner"], cloud.TagUntil: args["until"]} {
 			if value != "" {
@@ -99,14 +97,43 @@ func (r planner) buildTags(ctx context.Context, verb string, targets []fleet.Tar
 		for k := range set {
 			was[k] = now[i].Tags[k]
 		}
-		if now[i].State != cloud.Deleted && !maps.Equal(set, was) {
+		if now[i].State == cloud.Deleted {
+			gone++
+		} else if why := againstLease(env, now[i], set); why != "" {
+			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s is a sandbox, %s", t, why)}
+		} else if !maps.Equal(set, was) {
 			p.Targets, p.Set, p.Was = append(p.Targets, t), append(p.Set, set), append(p.Was, was)
 		}
+	}
+	if gone == len(targets) {
+		return nil, fmt.Errorf("%w: %s is deleted", actions.ErrNothingToDo, targets[0])
 	}
 	if p.Targets == nil {
 		return nil, fmt.Errorf("%w: the tags are already set", actions.ErrNothingToDo)
 	}
 	return r.plan(verb, p)
+}
+
+// againstLease says why an instance that is a sandbox cannot take the tags, or returns "". Its
+// lease would undo them, or they would get around the owner's limit.
+func againstLease(env *actions.Env, in cloud.Instance, set map[string]string) string {
+	s := sandbox.OfInstance(in)
+	if s == nil {
+		return ""
+	}
+	for k, v := range set {
+		until, _ := cloud.ParseUntil(v)
+		most := sandbox.LimitsOf(env.Fleet, s.Owner).Longest
+		switch k = strings.ToLower(k); {
+		case k == cloud.TagOwner && v != s.Owner:
+			return "whose owner cannot change; leave it out"
+		case k == cloud.TagUntil && until.Before(s.Ends):
+			return "whose end can only be made later than " + s.Ends.UTC().Format("2006-01-02 15:04 UTC") + "; to end it sooner, run: ringside sandbox done " + s.Name
+		case k == cloud.TagUntil && most > 0 && until.Sub(env.Now()) > most:
+			return "which " + s.Owner + " may keep for " + fleet.Span(most) + " from now; choose an earlier date"
+		}
+	}
+	return ""
 }
 
 func (m machine) tagStep(set, was map[string]string) (s actions.Step) {

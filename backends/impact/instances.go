@@ -3,7 +3,6 @@ package impact
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net/netip"
 	"net/url"
 	"slices"
@@ -11,8 +10,8 @@ import (
 	"time"
 
 	"ringside/backends/cloud"
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 )
 
@@ -142,36 +141,28 @@ func guestsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time
 	return out
 }
 
-// Labels of containers and tags of instances that belong to a sandbox.
-const sandboxName, sandboxOwner = "ringside.sandbox", "ringside.sandbox.owner"
-
 // InstanceLoss returns the impact of losing all the given instances at once.
 func InstanceLoss(f *fleet.Fleet, s *watch.State, targets []fleet.Target, now time.Time) []Loss {
 	f, hosts := AsHosts(f, s, targets)
 	if hosts == nil {
 		return nil
 	}
-	sandboxes := map[string]string{} // name to owner
-	for _, t := range targets {
-		list, _ := Instances(s, t.Scope)
-		if i := slices.IndexFunc(list, func(in cloud.Instance) bool { return in.ID == t.ID }); i >= 0 {
-			sandboxes[list[i].Tags[sandboxName]] = list[i].Tags[sandboxOwner]
-		}
-	}
-	for _, e := range f.Engines {
-		entry, _ := s.Entry("docker/" + e.Name)
-		if facts, ok := entry.Facts.(*docker.Facts); ok && slices.Contains(hosts, e.Host) {
-			for _, c := range facts.Containers {
-				sandboxes[c.Labels[sandboxName]] = c.Labels[sandboxOwner]
-			}
-		}
-	}
-	delete(sandboxes, "")
 	out := HostLoss(f, s, hosts, now)
-	for _, name := range slices.Sorted(maps.Keys(sandboxes)) {
-		out = append(out, Loss{"sandboxes", "warn", name, "this sandbox goes down: ask " + cmp.Or(sandboxes[name], "its owner") + " first"})
+	for _, t := range targets {
+		if box := SandboxOf(s, t); box != nil {
+			out = append(out, Loss{"sandboxes", "warn", box.Name, "this sandbox goes down: ask " + cmp.Or(box.Owner, "its owner") + " first"})
+		}
 	}
 	return out
+}
+
+// SandboxOf returns the sandbox that an instance is according to the last list, or nil.
+func SandboxOf(s *watch.State, t fleet.Target) *sandbox.Sandbox {
+	list, _ := Instances(s, t.Scope)
+	if i := slices.IndexFunc(list, func(in cloud.Instance) bool { return in.ID == t.ID }); i >= 0 {
+		return sandbox.OfInstance(list[i])
+	}
+	return nil
 }
 
 func namesOf(list []cloud.Instance, wanted func(cloud.Instance) bool) (names []string) {
@@ -207,7 +198,7 @@ func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem
 		}{
 			{"error", "has failed", "have failed", "see the fault on the Instances page", func(in cloud.Instance) bool { return in.State == cloud.Failed }},
 			{"unowned", "has no owner", "have no owner", "set one: ringside instances assign NAME --owner WHO", func(in cloud.Instance) bool { return in.Owner == "" }},
-			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or move the date", func(in cloud.Instance) bool { return Overdue(in, now) && in.Tags[sandboxName] == "" }},
+			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or move the date", func(in cloud.Instance) bool { return Overdue(in, now) && sandbox.OfInstance(in) == nil }},
 		} {
 			if names := namesOf(list, kind.wanted); names != nil {
 				add(kind.id, many(len(names), "instance "+kind.one, "instances "+kind.several), some(names), kind.do, time.Time{})

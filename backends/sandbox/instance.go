@@ -45,9 +45,18 @@ func (c inCloud) Read(ctx context.Context) (out []*Sandbox, _ time.Time, err err
 	return out, time.Time{}, err
 }
 
-// sandbox returns the sandbox that an instance is, or nil. From its first change on, the lease
-// names the instance by its ID, so a clone with the same name and tags is not taken for it.
 func (c inCloud) sandbox(in cloud.Instance) *Sandbox {
+	s := OfInstance(in)
+	if s != nil {
+		s.Place = c.Target()
+	}
+	return s
+}
+
+// OfInstance returns the sandbox that an instance is, without its place, or nil. From its first
+// change on, the lease names the instance by its ID, so a clone with the same name and tags is
+// not taken for it.
+func OfInstance(in cloud.Instance) *Sandbox {
 	if belongs(in.ID, in.Tags) == "" && belongs(in.Name, in.Tags) == "" {
 		return nil
 	}
@@ -55,7 +64,7 @@ func (c inCloud) sandbox(in cloud.Instance) *Sandbox {
 	for _, address := range in.Addresses {
 		p.Addresses = append(p.Addresses, Address{Host: address})
 	}
-	s := &Sandbox{Place: c.Target(), Parts: []Part{p}, tags: in.Tags}
+	s := &Sandbox{Parts: []Part{p}, tags: in.Tags}
 	var err error
 	if s.Lease, err = ParseLease(in.Tags); err != nil {
 		s.Lease, s.Lost = Lease{ID: in.Tags[labelID], Name: in.Tags[Label], Owner: in.Owner}, "its lease cannot be read: "+err.Error()
@@ -136,7 +145,7 @@ func (c inCloud) bring(ctx context.Context, s *Sandbox, v cloud.Verb) error {
 		switch {
 		case err != nil || in.State == v.Goal():
 			return err
-		case in.State == cloud.Failed || in.State == cloud.Deleted:
+		case in.State == cloud.Failed, in.State == cloud.Deleted, asked && in.Fault != "" && in.Requested == "":
 			return fmt.Errorf("instance %s is in state %s", s.Name, strings.TrimSpace(string(in.State)+" "+in.Fault))
 		case !asked && in.State != cloud.Pending:
 			asked, err = true, c.Do(ctx, v, in.ID)

@@ -13,6 +13,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 	"ringside/views/instances"
 	"ringside/views/kit"
@@ -301,7 +302,14 @@ func (a *app) instanceHistory(ctx context.Context, c *cloud.Client, m *instances
 	if err != nil {
 		return err
 	}
-	return emit(a, instances.Timeline(m.Target, events, runs), []column[instances.Entry]{
+	if s := sandbox.OfInstance(m.Instance); s != nil {
+		more, err := a.open().Runs(ctx, actions.RunQuery{Target: s.Target().Key(), Limit: 100})
+		if err != nil {
+			return err
+		}
+		runs = append(runs, more...)
+	}
+	return emit(a, instances.Timeline(m, events, runs), []column[instances.Entry]{
 		{title: "WHEN", cell: text(func(e instances.Entry) string { return e.At.Local().Format(time.DateTime) })},
 		{title: "SOURCE", cell: text(func(e instances.Entry) string { return e.Source })},
 		{title: "ACTION", flex: true, cell: text(instances.Entry.Text)},

@@ -39,7 +39,7 @@ type costItem struct {
 	Owner   string       `json:"owner"`
 	Project string       `json:"project"`
 	Size    string       `json:"size"`
-	PerHour float64      `json:"per_hour"`
+	PerHour *float64     `json:"per_hour"` // null without a price
 	Hours   float64      `json:"hours"`
 	Ran     []cloud.Span `json:"ran"`
 }
@@ -75,7 +75,7 @@ Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 			return err
 		}
 		uses, failed := a.readUsage(ctx, cloud.Span{From: from, To: from.AddDate(0, 1, 0)})
-		if err := a.printCost(costRows(a.fleet, uses, *month, costKeys[*by]), *by, *asCSV); err != nil {
+		if err := a.printCost(costRows(a.fleet, uses, *month, *by), *by, *asCSV); err != nil {
 			return err
 		}
 		var observed []string
@@ -116,14 +116,20 @@ func (a *app) readUsage(ctx context.Context, period cloud.Span) (uses map[string
 	return uses, failed
 }
 
-// costRows sums usage up by key. Different units are never added together.
-func costRows(f *fleet.Fleet, uses map[string][]cloud.Use, month string, key func(costItem) string) (rows []*costRow) {
-	at := map[string]*costRow{}
+// costRows sums usage up by one of costKeys. Different units are never added together.
+func costRows(f *fleet.Fleet, uses map[string][]cloud.Use, month, by string) (rows []*costRow) {
+	key, at := costKeys[by], map[string]*costRow{}
 	for _, c := range fleet.Clouds.Of(f) {
 		for _, u := range uses[c.Name] {
 			price, unit, priced := cloud.Price(f, c.Name, u.Size)
-			item := costItem{c.Name, u.ID, u.Name, u.Owner, u.Project, u.Size, price, math.Round(u.Hours()*100) / 100, u.Ran}
+			item := costItem{c.Name, u.ID, u.Name, u.Owner, u.Project, u.Size, nil, math.Round(u.Hours()*100) / 100, u.Ran}
 			id := fmt.Sprintf("%q %q %v", key(item), unit, priced)
+			if priced {
+				item.PerHour = &price
+			}
+			if by == "instance" { // several may share a name
+				id += u.ID
+			}
 			r := at[id]
 			if r == nil {
 				if r = (&costRow{Month: month, Name: key(item), Unit: unit}); priced {
@@ -156,7 +162,7 @@ func (a *app) printCost(rows []*costRow, by string, asCSV bool) error {
 	if asCSV {
 		records := [][]string{{"month", by, "instances", "hours", "observed_hours", "cost", "unit"}}
 		if by == "instance" {
-			records[0] = append(records[0], "owner", "project", "size", "per_hour")
+			records[0] = append(records[0], "owner", "project", "size", "per_hour", "id")
 		}
 		for _, r := range rows {
 			record := []string{r.Month, asText(name(r)), fmt.Sprint(r.Instances), hours(r.Hours), hours(r.Observed), "", r.Unit}
@@ -164,15 +170,23 @@ func (a *app) printCost(rows []*costRow, by string, asCSV bool) error {
 				record[5] = instances.Amount(*r.Cost, "")
 			}
 			if x := r.Items[0]; by == "instance" {
-				record = append(record, asText(x.Owner), asText(x.Project), asText(x.Size), fmt.Sprint(x.PerHour))
+				perHour := ""
+				if x.PerHour != nil {
+					perHour = fmt.Sprint(*x.PerHour)
+				}
+				record = append(record, asText(x.Owner), asText(x.Project), asText(x.Size), perHour, asText(x.ID))
 			}
 			records = append(records, record)
 		}
 		return csv.NewWriter(a.Out).WriteAll(records)
 	}
+	which := column[*costRow]{title: "INSTANCES", right: true, drop: 1, cell: number(func(r *costRow) int { return r.Instances })}
+	if by == "instance" {
+		which = column[*costRow]{title: "ID", drop: 1, cell: text(func(r *costRow) string { return r.Items[0].ID })}
+	}
 	return emit(a, rows, []column[*costRow]{
 		{title: strings.ToUpper(by), flex: true, cell: text(name)},
-		{title: "INSTANCES", right: true, drop: 1, cell: number(func(r *costRow) int { return r.Instances })},
+		which,
 		{title: "HOURS", right: true, cell: text(func(r *costRow) string { return hours(r.Hours) })},
 		{title: "OBSERVED", right: true, cell: func(r *costRow) cell { return cell{hours(r.Observed), dim} }},
 		{title: "COST", right: true, cell: func(r *costRow) cell {

@@ -99,16 +99,52 @@ func TestInstanceThatIsASandbox(t *testing.T) {
 	b.change = func(f *fleet.Fleet) {
 		clouds(f)
 		fleet.Templates.Set(f, fleet.Template{Name: "vm", Cloud: "aws", Image: "ami-1", Size: "t3.small"}, fleet.Template{Name: "bad", Cloud: "kvm", Image: "nonsense", Size: "2c-4g"})
+		fleet.Owners.Set(f, fleet.Owner{Name: "default", Longest: "14d"})
 	}
 	if r := b.prints(t, "sandbox up bad --yes", ExitFailed); strings.Count(r.out+r.err, "KVM needs a size") != 1 {
 		t.Errorf("a refusal was tried again: %+v", r)
 	}
 	b.prints(t, "sandbox up vm --name mine --yes", ExitDone)
 	b.prints(t, "instances assign mine --owner li --yes", ExitUsage, "is a sandbox")
+	b.prints(t, "instances tag mine --set ringside.owner=li --yes", ExitUsage, "is a sandbox")
+	b.prints(t, "instances extend mine --until 2020-01-01 --yes", ExitUsage, "can only be made later", "ringside sandbox done mine")
+	b.prints(t, "instances extend mine --until 2999-01-01 --yes", ExitUsage, "may keep for")
+	b.prints(t, "instances extend mine --yes --until "+time.Now().AddDate(0, 0, 5).Format(time.DateOnly), ExitDone)
+	b.prints(t, "instances history mine", ExitDone, "create sandbox mine on aws by", "extend aws/mine")
+	b.prints(t, "instances stop mine --dry-run", ExitPlanned, "this sandbox goes down")
+	b.prints(t, "instances tag b --set ringside.sandbox=b --yes", ExitDone) // as on a clone
+	b.prints(t, "instances assign b --owner li --yes", ExitDone)
 	b.prints(t, "instances tag b --set ringside.until=soon --yes", ExitUsage, "must be a date")
 	b.prints(t, "hold add sandbox:mine --reason evidence", ExitDone)
 	b.prints(t, "instances delete mine --yes --reason x", ExitBlocked, "evidence")
 	b.prints(t, "instances stop aws/b --dry-run", ExitPlanned)
+}
+
+func TestSandboxWithoutAnAddressSaysSo(t *testing.T) {
+	t.Parallel()
+	b, _ := threeClouds(t)
+	clouds := b.change
+	b.change = func(f *fleet.Fleet) {
+		clouds(f)
+		fleet.Templates.Set(f, fleet.Template{Name: "vm", Cloud: "kvm", Image: "default/debian-13.qcow2", Size: "2c-4g"})
+	}
+	if r := b.prints(t, "sandbox up vm --name mine --yes -o env", ExitDone, "SANDBOX_HOST="); strings.Contains(r.err, "no address") {
+		t.Error(r.err)
+	}
+	b.prints(t, "sandbox sleep mine --yes", ExitDone) // libvirt knows no address of a domain that is off
+	b.prints(t, "sandbox show mine -o env", ExitDone, "SANDBOX_NAME=mine", "has no address")
+}
+
+func TestReadTimeoutEndsTheWaitForACloud(t *testing.T) {
+	t.Parallel()
+	b, clouds := threeClouds(t)
+	b.prints(t, "instances list", ExitDone)
+	for _, c := range clouds {
+		c.Set(cloud.Faults{Hang: true})
+	}
+	if r := b.line(t, "instances list -o json --read-timeout 50ms"); r.code != ExitFailed || strings.Count(r.out, `"stale":true`) != 5 {
+		t.Errorf("%+v", r)
+	}
 }
 
 func TestLibvirtSocketInTheURIIsRefused(t *testing.T) {
@@ -162,7 +198,8 @@ func TestCloudWhoseLoginEndedShowsItsLastList(t *testing.T) {
 func TestInstanceHasTheGuardsOfHosts(t *testing.T) {
 	t.Parallel()
 	web := lab.ContainerSpec{Name: "web-blue", Image: "team/web:1", Labels: map[string]string{"ringside.service": "web", "ringside.colour": "blue"}}
-	eval := lab.ContainerSpec{Name: "eval", Labels: map[string]string{"ringside.sandbox": "eval-wang", "ringside.sandbox.owner": "wang"}}
+	eval := lab.ContainerSpec{Name: "eval", Labels: map[string]string{"ringside.sandbox": "eval-wang", "ringside.sandbox.owner": "wang",
+		"ringside.sandbox.id": "0123456789ab", "ringside.sandbox.part": "eval"}}
 	e := engine("e1", "production", web, eval)
 	e.Host = "node"
 	l, err := lab.Start(lab.Options{Seed: 1, Engines: []lab.EngineOptions{e}, Services: []lab.ServiceOptions{{Name: "web", Engines: []string{"e1"}, Image: "team/web"}}})
@@ -178,12 +215,26 @@ func TestInstanceHasTheGuardsOfHosts(t *testing.T) {
 		clouds(f)
 		f.Hosts = append(f.Hosts, fleet.Host{Name: "node", IPs: []string{"10.9.0.5"}})
 	}
-	b.prints(t, "instances stop app --yes --reason x", ExitBlocked, "its only healthy live copy", "runs 2 containers on engine e1", "ask wang first")
+	b.prints(t, "instances stop app --yes --reason x", ExitBlocked, "its only healthy live copy", "runs 2 containers on engine e1", "eval-wang of wang")
+	if r := b.prints(t, "instances stop app --dry-run -o json", ExitBlocked); strings.Count(r.out, "eval-wang") != 1 {
+		t.Errorf("the sandbox must be named once: %s", r.out)
+	}
 	b.prints(t, "instances list app --metal", ExitDone, "web BLUE live, engine e1 (2 containers)")
 	b.prints(t, "instances delete app --dry-run", ExitBlocked, "this engine is deleted too")
 	b.prints(t, "hold add e1/eval --reason evidence", ExitDone)
 	b.prints(t, "instances reboot app --dry-run", ExitBlocked, "goes down too, but was put on hold")
 	b.prints(t, "instances stop other --yes", ExitDone)
+}
+
+func TestCostKeepsNamesakesApart(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	web := func(owner string) cloud.Machine {
+		return cloud.Machine{Name: "web", Tags: map[string]string{"owner": owner}, Age: time.Since(time.Date(2025, 10, 1, 0, 0, 0, 0, time.UTC))}
+	}
+	cloudBench(t, b, cloud.Options{Name: "aws", Kind: cloud.EC2, Machines: []cloud.Machine{web("mika"), web("li")}})
+	const row = "aws/web,1,720.00,720.00,360.00,USD,"
+	b.prints(t, "cost --month 2025-11 --by instance --csv", ExitDone, row+"mika,aws,t3.small,0.5,i-", row+"li,aws,t3.small,0.5,i-")
 }
 
 func TestCost(t *testing.T) {
@@ -207,7 +258,7 @@ func TestCost(t *testing.T) {
 	if want := "mika 20 0 2.0 an hour credits|mika 10 10 0.5 an hour USD|=1+1 10 0 <nil> "; strings.Join(got, "|") != want {
 		t.Errorf("%q", got)
 	}
-	b.prints(t, "cost --month 2025-11 --by instance --csv", ExitDone, "month,instance,instances,hours,observed_hours,cost,unit,owner", ",,,'=1+1,os,g1,0\n")
+	b.prints(t, "cost --month 2025-11 --by instance --csv", ExitDone, "month,instance,instances,hours,observed_hours,cost,unit,owner", ",,,'=1+1,os,g1,,")
 	b.prints(t, "cost --month 2025-12 -o json", ExitDone, "[]")
 }
 

@@ -177,7 +177,9 @@ func (a *app) printSandboxes(rows []*sandboxes.Row) error {
 	}
 	for _, r := range rows {
 		if a.flags.output == "env" {
-			a.printf("%s", variables(r.Sandbox))
+			if a.printf("%s", variables(r.Sandbox)); len(r.Addresses()) == 0 {
+				a.complain("%s has no address, so only its name is set; if it is still booting, try: ringside sandbox show %s --output env", r.Target(), r.Name)
+			}
 			continue
 		}
 		a.printf("%s: %s\n", r.Target(), strings.TrimSuffix(string(r.State(r.Now))+"; "+r.Purpose, "; "))

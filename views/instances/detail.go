@@ -15,6 +15,7 @@ import (
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/sorts"
+	"ringside/backends/sandbox"
 	"ringside/views/kit"
 )
 
@@ -93,7 +94,7 @@ func (s *Screen) fill() {
 		events = a.events
 	}
 	if !d.log {
-		for _, e := range Timeline(d.Target, events, s.snap.Runs) {
+		for _, e := range Timeline(d.Machine, events, s.snap.Runs) {
 			sheet.Text(fmt.Sprintf("  %s  %-8s  %s", s.theme.Dim.Paint(e.At.In(s.snap.Now.Location()).Format("2006-01-02 15:04")), e.Source, e.Text()))
 		}
 	}
@@ -148,13 +149,18 @@ func (e Entry) Text() string {
 	return text
 }
 
-// Timeline merges the cloud's actions with the runs that had t as a target, newest first.
-func Timeline(t fleet.Target, events []cloud.Event, runs []actions.RunRecord) (out []Entry) {
+// Timeline merges the cloud's actions with the runs on an instance, or on the sandbox that it
+// is, newest first.
+func Timeline(m *Machine, events []cloud.Event, runs []actions.RunRecord) (out []Entry) {
+	box := sandbox.OfInstance(m.Instance)
 	for _, e := range events {
 		out = append(out, Entry{Event: e, Source: "cloud"})
 	}
 	for _, r := range runs {
-		if slices.ContainsFunc(r.Targets, func(x fleet.Target) bool { return x.Key() == t.Key() }) {
+		if slices.ContainsFunc(r.Targets, func(t fleet.Target) bool {
+			// An earlier sandbox may have had the same name.
+			return t.Key() == m.Key() || box != nil && t.Kind == fleet.KindSandbox && t.Scope == m.Cloud && t.Name == box.Name && !r.Created.Before(box.Created)
+		}) {
 			e := Entry{cloud.Event{At: r.Created, Action: r.Title, By: r.Actor.User}, "ringside", r.ID}
 			if r.Status != actions.Succeeded {
 				e.Error = string(r.Status)

@@ -169,6 +169,23 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 	return k
 }
 
+// widen makes room for the cells that mislead when they are cut. It makes none for an IPv6
+// address.
+func (s *Screen) widen(all []*Machine) {
+	for i := range s.columns {
+		c := &s.columns[i]
+		if c.Key != "address" && c.Key != "ends" && c.Key != "cost" {
+			continue
+		}
+		for _, m := range all {
+			if w := min(kit.Width(c.Cell(s, m).Text), len("255.255.255.255")); w > c.Min {
+				c.Min = w
+				s.list.SetColumns(s.columns)
+			}
+		}
+	}
+}
+
 // counts sums machines up, in a long and a short form.
 func (s *Screen) counts(all []*Machine) []string {
 	var hosts, unowned int

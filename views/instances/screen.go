@@ -18,13 +18,14 @@ import (
 
 // Screen is the Instances page: the list, and the details or the console log of one instance.
 type Screen struct {
-	clouds *cloud.Set
-	theme  *kit.Theme
-	snap   screen.Snapshot
-	w, h   int
-	list   *lists.List[*Screen, *Machine]
-	open   *detail // nil shows the list
-	text   *kit.TextPane
+	clouds  *cloud.Set
+	theme   *kit.Theme
+	snap    screen.Snapshot
+	w, h    int
+	list    *lists.List[*Screen, *Machine]
+	columns []lists.Column[*Screen, *Machine]
+	open    *detail // nil shows the list
+	text    *kit.TextPane
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -32,7 +33,8 @@ var _ screen.Screen = (*Screen)(nil)
 // New returns the page.
 func New(clouds *cloud.Set) *Screen {
 	s := &Screen{clouds: clouds, theme: kit.NewTheme(true, false), text: kit.NewTextPane(), snap: screen.Snapshot{State: &watch.State{}}}
-	s.list = lists.New(s, s.kind())
+	kind := s.kind()
+	s.list, s.columns = lists.New(s, kind), kind.Columns
 	s.text.SetWrap(true)
 	s.Restyle(screen.Look{Theme: s.theme})
 	return s
@@ -153,7 +155,9 @@ func (s *Screen) Show(subject string) tea.Cmd {
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	changed := snap.State != s.snap.State
 	if s.snap = snap; changed {
-		s.list.Load(Machines(s.clouds, &s.snap, true))
+		all := Machines(s.clouds, &s.snap, true)
+		s.widen(all)
+		s.list.Load(all)
 		s.list.Resize(s.w, s.h) // the number of warnings may have changed
 	}
 	if s.open == nil {

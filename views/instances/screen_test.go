@@ -74,6 +74,18 @@ func TestPage(t *testing.T) {
 	r.See("bastion", "was running 4m ago").Miss("lost")
 }
 
+func TestLongCostAndEndAreNotCut(t *testing.T) {
+	t.Parallel()
+	clouds, snap := world(0)
+	fleet.Prices.Set(snap.Fleet, fleet.Price{Size: "m1.*", PerHour: "8 credits"})
+	snap.Now = now.AddDate(0, 0, 800)
+	for _, w := range []int{80, 140} {
+		r := &robot{}
+		r.Start(t, r, New(clouds), func() screen.Snapshot { return snap }, w, 20)
+		r.See("114w ago 192.00 credits")
+	}
+}
+
 func TestProblems(t *testing.T) {
 	t.Parallel()
 	clouds, snap := world(0)
