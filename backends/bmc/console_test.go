@@ -39,6 +39,33 @@ func TestConsole(t *testing.T) {
 	must(t, brief(false)) // every console was freed
 }
 
+func TestConsoleOnlyListens(t *testing.T) {
+	t.Parallel()
+	c, l := one(t, 1, lab.Spec{})
+	c.host.BMC.Timeout = time.Minute // no retransmissions on a stalled machine
+	l.Unbox(func(int) []lab.Moment { return []lab.Moment{{Console: "no route to host"}} })
+	var seen Transcript
+	opened := make(chan struct{})
+	ended := make(chan error, 1)
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	go func() { ended <- c.Console(ctx, Serial{Out: &seen, Opened: func() { close(opened) }}) }()
+	select {
+	case <-opened:
+	case err := <-ended:
+		t.Fatal(err)
+	}
+	_, err := c.SetBoot(ctx, Boot{Device: PXE})
+	must(t, err)
+	must(t, c.Switch(ctx, TurnOn))
+	until(t, "the host's output", func() bool {
+		_, _ = c.Status(ctx) // the simulated host starts when somebody looks
+		return slices.Contains(seen.Lines(), "no route to host")
+	})
+	leave()
+	<-ended
+}
+
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	var seen Transcript

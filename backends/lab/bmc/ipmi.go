@@ -242,11 +242,16 @@ func (v *life) WriteTo(p []byte, to net.Addr) (int, error) {
 // Close leaves the port open, because it outlives the server.
 func (v *life) Close() error { return nil }
 
-// sleepy is a clock whose tickers never fire. Sessions are expired when a new one is opened,
-// so the 3-second sweep is unnecessary.
+// sleepy is a clock that lets hundreds of BMCs rest. Sessions are expired when a new one is
+// opened, so the 3-second sweep never runs. An open serial console sends ten times a second.
 type sleepy struct{ clock.Clock }
 
-func (sleepy) NewTicker(time.Duration) clock.Ticker { return never{} }
+func (s sleepy) NewTicker(d time.Duration) clock.Ticker {
+	if d == ipmibmc.DefaultSessionEvictInterval {
+		return never{}
+	}
+	return s.Clock.NewTicker(100 * time.Millisecond)
+}
 
 type never struct{}
 
