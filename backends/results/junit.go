@@ -78,11 +78,12 @@ var junitEnds = map[string]Status{"failure": Failed, "error": Failed, "skipped":
 func readJUnit(t *tally, in *bufio.Reader) error {
 	type element struct {
 		name         string
-		says, before int // the tests that a suite claims to have, and those that precede it
+		says, before int  // the tests that a suite claims to have, and those that precede it
+		failed       bool // it claims a failure
 	}
 	var open []element
 	var x *Test // the open testcase
-	status, cases, missing := Passed, 0, false
+	status, cases, missing, failures := Passed, 0, false, false
 	source := &lenient{in: in}
 	d := xml.NewDecoder(source)
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
@@ -99,13 +100,18 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 			if len(open) == maxDepth {
 				return errors.New("the elements are nested too deeply")
 			}
+			failures = failures || junitEnds[e.Name.Local] == Failed
 			says, _ := strconv.Atoi(attribute(e, "tests"))
-			open = append(open, element{e.Name.Local, says, cases})
+			failed := strings.Trim(attribute(e, "failures")+attribute(e, "errors"), "0") != ""
+			open = append(open, element{e.Name.Local, says, cases, failed})
 			if e.Name.Local == "testcase" && x == nil {
 				cases++
 				id := strings.TrimPrefix(attribute(e, "classname")+"."+attribute(e, "name"), ".")
 				x, status = t.test(fmt.Sprint(cases, id)), Passed // names may repeat
 				x.ID, x.Status = name(id), Lost
+				if s := attribute(e, "status"); s == "notrun" || s == "disabled" { // GoogleTest and CTest
+					status = Skipped
+				}
 				_, x.Setup = setUp(id)
 				if s, _ := strconv.ParseFloat(strings.ReplaceAll(attribute(e, "time"), ",", ""), 64); s > 0 && !math.IsInf(s, 0) {
 					x.Seconds = s
@@ -129,6 +135,9 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 			} else if found := cases - was.before; found < was.says && !missing {
 				t.problem("a suite claims %d tests, but lists %d", was.says, found)
 				missing = true // the suites around it would say the same
+			} else if was.failed && !failures {
+				t.problem("a suite claims failures, but lists none")
+				failures = true
 			}
 		}
 	}
