@@ -33,14 +33,14 @@ func (j *job) boot(ctx context.Context) error {
 			return stuck{"not started", "too many other hosts are stuck"}
 		}
 	}
-	console := j.listen(ctx)
-	defer console.stop()
+	j.console = j.listen(ctx)
+	defer j.console.stop()
 	if r.Stage == install.Power {
 		if err := j.powerOn(ctx, logs); err != nil {
 			return err
 		}
 	}
-	return j.follow(ctx, logs, console)
+	return j.follow(ctx, logs)
 }
 
 // powerOn boots the host from the network, once. A host that a killed run has powered on is
@@ -118,7 +118,7 @@ func (j *job) pxeOff(ctx context.Context) error {
 }
 
 // follow watches the evidence until the host shows its marker, or a stage takes too long.
-func (j *job) follow(ctx context.Context, logs *install.Evidence, console *console) error {
+func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	r := &j.record
 	early := sync.OnceFunc(func() { _ = j.pxeOff(ctx) }) // repeated, and checked, at the end
 	login := &login{shell: j.shell}
@@ -126,7 +126,7 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence, console *conso
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
 		now := j.env.Now() // before the logs are read, so that nothing in time is missed
 		events, unread := logs.Of(j.Name, r.Began)
-		if console.note(r); j.profile.Advance(r, events) {
+		if j.console.note(r); j.profile.Advance(r, events, j.judged) {
 			return j.stopLoop(ctx)
 		}
 		if r.Stage > install.Answers {
@@ -140,7 +140,7 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence, console *conso
 				return j.accept(ctx, marker)
 			}
 		}
-		if err := j.save(); err != nil {
+		if err := j.update(); err != nil {
 			return err
 		}
 		if limit := j.profile.Limits[r.Stage]; now.Sub(r.Since) > limit && now.Sub(watching) > limit {

@@ -20,6 +20,7 @@ type console struct {
 	trouble atomic.Value // a string: why it is not being recorded
 	before  []string     // what an earlier run recorded
 	stop    func()
+	ended   chan struct{} // closed once the BMC has freed it, which may take seconds
 }
 
 // listen returns once the console is open, or could not be opened. It never takes the console
@@ -27,7 +28,7 @@ type console struct {
 func (j *job) listen(ctx context.Context) *console {
 	ctx, cancel := context.WithCancel(ctx)
 	tried, ended := make(chan struct{}), make(chan struct{})
-	c := &console{before: j.record.Console, stop: func() { cancel(); <-ended }}
+	c := &console{before: j.record.Console, stop: cancel, ended: ended}
 	ready := sync.OnceFunc(func() { close(tried) })
 	say := func(trouble string) { c.trouble.Store(trouble); ready() }
 	safe.Go("console of "+j.Name, func() {

@@ -72,6 +72,19 @@ func TestASlowBMCDoesNotDelayTheVerdict(t *testing.T) {
 	})
 }
 
+// The log still shows the loop, but the operator has mended it.
+func TestAnOldLoopDoesNotCutThePowerAgain(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "loop")
+		r.wait(r.start(RunID, "h1", actions.Args{}))
+		time.Sleep(time.Minute)
+		r.with("h1", func(m *machine) { m.on, m.up = true, true })
+		if status := r.wait(r.start(SkipID, "h1", nil)); status != actions.Succeeded || !r.machines["h1"].on {
+			t.Errorf("%s: %+v", status, r.record("h1"))
+		}
+	})
+}
+
 func TestWavesAndBudget(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "", "", "", "")

@@ -40,8 +40,11 @@ type job struct {
 	shell   Shell
 
 	record, saved install.Record
+	savedAt       time.Time
 	progress      actions.Progress
 	endTurn       func()
+	judged        time.Time // when the operator chose to continue; a loop before that is over
+	console       *console  // nil until the host has its turn
 }
 
 func (x *run) job(e entry) (j *job, err error) {
@@ -96,7 +99,11 @@ func (s stuck) Error() string { return s.missing + ": " + s.cause }
 
 func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	j.progress = progress
-	defer func() { j.endTurn() }()
+	defer func() {
+		if j.endTurn(); j.console != nil {
+			<-j.console.ended // after the verdict is saved
+		}
+	}()
 	if err := j.adopt(); err != nil {
 		return actions.NothingDone(err)
 	}
@@ -138,6 +145,9 @@ func (j *job) adopt() (err error) {
 	if j.saved, err = j.set.Book.Record(j.Name); err != nil {
 		return err
 	}
+	if j.saved.Stuck() || !j.Boot {
+		j.judged = j.env.Now()
+	}
 	r := &j.record
 	switch *r = j.saved; {
 	case r.Run == j.params.ID:
@@ -165,9 +175,20 @@ func (j *job) save() error {
 	default:
 		j.progress.Log("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", r.Stage-1, r.Seen), ": "))
 	}
-	j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")
-	j.saved = j.record
+	if j.savedAt.IsZero() || j.record.Stage != j.saved.Stage { // it writes to the ledger
+		j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")
+	}
+	j.saved, j.savedAt = j.record, time.Now()
 	return j.set.Book.Put(j.record)
+}
+
+// update saves a new stage at once. Other news, such as lines on the console, waits so that a
+// run writes about 50 records a second at most.
+func (j *job) update() error {
+	if j.record.Stage == j.saved.Stage && time.Since(j.savedAt) < time.Duration(len(j.params.Hosts))*time.Second/50 {
+		return nil
+	}
+	return j.save()
 }
 
 func (j *job) stages(ctx context.Context) error {

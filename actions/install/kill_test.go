@@ -127,9 +127,12 @@ func (r *rig) killAndResume(m *machine, point string, away time.Duration) {
 	time.Sleep(away)
 	r.set = &living
 	resume(run)
-	status := r.wait(run)
+	status, changes := r.wait(run), 1
+	if point == "after change 1" { // it was applied, but not recorded; a real change finds nothing to do then
+		changes = 2
+	}
 	r.with(m.name, func(m *machine) {
-		if status != actions.Succeeded || r.record(m.name).State(false) != install.Tested || m.boots != 1 || m.changes == 0 || m.device == bmc.PXE || !m.up {
+		if status != actions.Succeeded || r.record(m.name).State(false) != install.Tested || m.boots != 1 || m.changes != changes || m.device == bmc.PXE || !m.up {
 			r.Errorf("killed %s: %s, %d boots, %d changes, device %s: %+v", point, status, m.boots, m.changes, m.device, r.record(m.name))
 		}
 	})

@@ -43,7 +43,7 @@ type machine struct {
 	n           int
 	on, up      bool
 	device      bmc.Device
-	slow        time.Duration // to set the boot device
+	slow        time.Duration // to set the boot device, and to free the console
 	boots       int
 	changes     int
 	console     io.Writer
@@ -224,6 +224,7 @@ func (m *machine) Console(ctx context.Context, s bmc.Serial) (err error) {
 	if err == nil {
 		s.Opened()
 		<-ctx.Done()
+		time.Sleep(m.slow)
 	}
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 )
 
 // asks returns the stage that an event is part of, or Power if it is part of none.
@@ -48,8 +49,9 @@ func (e Event) String() string {
 }
 
 // Advance moves a record as far as the events prove. It reports whether the host has asked for
-// the kernel again after its answer file, and so is about to install itself twice.
-func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
+// the kernel again after its answer file, and so is about to install itself twice. Such requests
+// count only from a time on.
+func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool) {
 	answered := false
 	for _, e := range events {
 		stage := p.asks(e)
@@ -59,7 +61,7 @@ func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
 		switch {
 		case !e.worked() || stage == Power || stage == Installed && r.Stage < Installed:
 			continue
-		case stage == Kernel && answered:
+		case stage == Kernel && answered && !e.At.Before(from):
 			r.Saw(e.At, "%s", e)
 			return true
 		case stage == Answers:
