@@ -1,5 +1,6 @@
 // Package swift implements the Swift probe, which checks that a cluster accepts data by
-// writing an object, reading it back and deleting it.
+// writing an object, reading it back and deleting it. On request it checks the expirer and the
+// auditors too.
 //
 // The object's name is chosen at planning time and stored in Params, so that a killed run
 // can find its object again. The content is derived from the name.
@@ -9,6 +10,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -27,6 +29,8 @@ type Cluster interface {
 	WriteTest(ctx context.Context, o swift.TestObject) (time.Duration, error)
 	ReadTest(ctx context.Context, o swift.TestObject) (time.Duration, error)
 	DeleteTest(ctx context.Context, o swift.TestObject) (time.Duration, error)
+	CheckExpirer(ctx context.Context, policy string, within time.Duration) error
+	CheckAuditors(ctx context.Context) error
 }
 
 // Clusters looks up clusters by name.
@@ -44,6 +48,7 @@ const stepLimit = 60 * time.Second
 type params struct {
 	fleet.Target
 	swift.TestObject
+	Daemons time.Duration `json:"daemons,omitempty"` // how long to wait for the expirer; 0 checks no daemons
 }
 
 // Actions returns the cluster actions.
@@ -51,7 +56,8 @@ func Actions(c Clusters) []actions.Action {
 	return []actions.Action{{
 		ID: Probe, Verb: "probe", Title: "Write a test object", Takes: fleet.KindCluster,
 		Help: "Write a 4 KiB object, read it back, verify it and delete it.",
-		Args: []actions.Arg{{Name: "policy", Help: "storage policy to use; empty: the default policy"}},
+		Args: []actions.Arg{{Name: "policy", Help: "storage policy to use; empty: the default policy"},
+			{Name: "daemons", Help: "also check the auditors, and wait this long for the expirer, such as 15m", Check: checkWait}},
 		Build: func(ctx context.Context, _ *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 			cluster, ok := c.Cluster(targets[0].Name)
 			if !ok {
@@ -61,7 +67,8 @@ func Actions(c Clusters) []actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			plan, err := params{targets[0], swift.NewTestObject(args["policy"])}.plan(cluster)
+			wait, _ := time.ParseDuration(args["daemons"]) // it was checked
+			plan, err := params{targets[0], swift.NewTestObject(args["policy"]), wait}.plan(cluster)
 			if err != nil {
 				return nil, err
 			}
@@ -80,6 +87,13 @@ func Actions(c Clusters) []actions.Action {
 			return p.plan(cluster)
 		},
 	}}
+}
+
+func checkWait(text string) error {
+	if d, err := time.ParseDuration(text); text != "" && (err != nil || d <= 0) {
+		return errors.New("it must be a duration, such as 15m")
+	}
+	return nil
 }
 
 // look queries the proxy's capabilities, so that a missing or refused login is reported
@@ -120,6 +134,9 @@ func (p params) plan(c Cluster) (*actions.Plan, error) {
 		s.Target, s.Stage, s.Timeout, s.Together = p.Target, i, stepLimit, "object"
 		plan.Steps = append(plan.Steps, s)
 	}
+	if p.Daemons > 0 {
+		plan.Steps = append(plan.Steps, p.daemons(c)...)
+	}
 	return plan, nil
 }
 
@@ -131,16 +148,30 @@ func (p params) write(c Cluster) actions.Step {
 	}
 }
 
-// read has no observable effect and is safe to repeat.
 func (p params) read(c Cluster) actions.Step {
-	equal := false // Done and Do run in the same lane
-	do := timed("read back", p.TestObject, c.ReadTest)
+	return p.check("read it back and compare it", timed("read back", p.TestObject, c.ReadTest))
+}
+
+// daemons returns the steps that check what a round trip cannot show.
+func (p params) daemons(c Cluster) []actions.Step {
+	auditors := p.check("check the auditors of every node", func(ctx context.Context, _ actions.Progress) error { return c.CheckAuditors(ctx) })
+	expirer := p.check("wait until the expirer removes an expired object", func(ctx context.Context, _ actions.Progress) error {
+		return c.CheckExpirer(ctx, p.Policy, p.Daemons)
+	})
+	auditors.Stage, auditors.Timeout = 3, stepLimit
+	expirer.Stage, expirer.Timeout = 4, stepLimit+p.Daemons
+	return []actions.Step{auditors, expirer}
+}
+
+// check returns a step that leaves nothing behind and is safe to repeat.
+func (p params) check(name string, do func(context.Context, actions.Progress) error) actions.Step {
+	passed := false // Done and Do run in the same lane
 	return actions.Step{
-		Name: "read it back and compare it", Undo: nothing, Undone: always,
-		Done: func(context.Context) (bool, error) { return equal, nil },
+		Target: p.Target, Name: name, Undo: nothing, Undone: always,
+		Done: func(context.Context) (bool, error) { return passed, nil },
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			err := do(ctx, pr)
-			equal = err == nil
+			passed = err == nil
 			return err
 		},
 	}

@@ -22,7 +22,7 @@ type Profile struct {
 	Change     string `key:"change" doc:"The change to apply once the marker is right."`
 	Tests      string `key:"tests" doc:"Command for sh on each host that prints subunit, TAP, JUnit or go test -json."`
 	LocalTests string `key:"local_tests" doc:"Like tests, but it runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
-	Probes     string `key:"probes" doc:"Swift cluster that must pass swift probe and swift settled after the other tests."`
+	Probes     string `key:"probes" doc:"Swift cluster that must pass swift probe --daemons and swift settled after the other tests."`
 
 	DHCPWithin    time.Duration `key:"dhcp_within" doc:"Time from power on to an address; 10m when absent."`
 	KernelWithin  time.Duration `key:"kernel_within" doc:"Time from the address to the kernel; 2m when absent."`

@@ -230,6 +230,7 @@ type Updater struct {
 type Auditor struct {
 	Took        time.Duration // duration of the last pass; zero if not reported
 	Started     time.Time     // in our clock's time; zero if not reported
+	Latest      time.Time     // like Started, but the newest if there is an auditor for each disk
 	Errors      int64
 	Quarantined int64
 	Bytes       int64

@@ -115,6 +115,7 @@ func parseAuditor(b []byte, kind Kind, skew time.Duration) (Auditor, bool, error
 	a := Auditor{Errors: failed.count()}
 	a.Took, _ = took.span(unitSecond)
 	a.Started, _ = since.moment(skew)
+	a.Latest = a.Started
 	return a, took.ok || since.ok, err
 }
 
@@ -148,8 +149,12 @@ func parseObjectAuditor(b json.RawMessage, skew time.Duration) (Auditor, bool, e
 		a.Errors += one.Errors.count()
 		a.Quarantined += one.Quarantined.count()
 		a.Bytes += one.Bytes.count()
-		if t, ok := one.Start.moment(skew); ok && (a.Started.IsZero() || t.Before(a.Started)) {
+		t, ok := one.Start.moment(skew)
+		if ok && (a.Started.IsZero() || t.Before(a.Started)) {
 			a.Started = t
+		}
+		if ok && t.After(a.Latest) {
+			a.Latest = t
 		}
 		found = true
 	}

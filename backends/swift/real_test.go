@@ -187,7 +187,7 @@ func TestReal(t *testing.T) {
 		name string
 		do   func(*testing.T, *rig, *world)
 	}{
-		{"cold", realCold}, {"object", realObject}, {"warm", realWarm}, {"tools", realTools},
+		{"cold", realCold}, {"object", realObject}, {"warm", realWarm}, {"tools", realTools}, {"daemons", realDaemons},
 		{"object server dead", realDead}, {"what-if", realWhatIf}, {"host dead", realHostDead}, {"hung", realHung},
 		{"unmounted", realUnmounted}, {"no directory", realNoDirectory}, {"stray directory", realStray},
 		{"full disk", realFull}, {"replaced disk", realReplaced},

@@ -182,8 +182,8 @@ func TestOddAnswers(t *testing.T) {
 		{"an auditor for each disk", `{"object_auditor_stats_ALL":{"d1":{"errors":1,"quarantined":2,"bytes_processed":10,"start_time":1795396478},"d2":{"errors":0,"quarantined":1,"bytes_processed":5,"start_time":1795396400}}}`,
 			func(b []byte) (any, bool, error) {
 				a, ok, err := parseAuditor(b, Object, 0)
-				return fmt.Sprint(a.Errors, a.Quarantined, a.Bytes, a.Started.Unix()), ok, err
-			}, "1 3 15 1795396400"},
+				return fmt.Sprint(a.Errors, a.Quarantined, a.Bytes, a.Started.Unix(), a.Latest.Unix()), ok, err
+			}, "1 3 15 1795396400 1795396478"},
 		{"failures that are floats", `{"replication_time":1.5,"replication_last":1795396476,"replication_stats":{"failure":2.0,"failure_nodes":{"10.0.0.1":{"d1":2.0}}}}`,
 			func(b []byte) (any, bool, error) {
 				r, ok, err := parseReplication(b, Container, 0)

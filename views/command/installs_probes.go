@@ -13,17 +13,25 @@ import (
 	"ringside/backends/watch"
 )
 
-// probeCluster runs the checks of "swift probe" and "swift settled" as the tests of an install.
+// expiryWait allows for a pass of the container updater and then one of the expirer. By default,
+// each runs every 5 min.
+const expiryWait = 15 * time.Minute
+
+// probeCluster runs the checks of "swift probe --daemons" and "swift settled" as the tests of an install.
 func (a *app) probeCluster(ctx context.Context, name string) []plans.Probe {
-	out := []plans.Probe{{Name: "a test object is written, read back and deleted"}}
 	c, ok := a.clusters.Cluster(name)
 	if !ok {
-		out[0].Failed = "there is no cluster " + name
-		return out
+		return []plans.Probe{{Name: "the cluster is configured", Failed: "there is no cluster " + name}}
 	}
-	if err := probes.RoundTrip(ctx, c); err != nil {
-		out[0].Failed = fleet.Reason(err)
+	outcome := func(name string, err error) plans.Probe {
+		if err != nil {
+			return plans.Probe{Name: name, Failed: fleet.Reason(err)}
+		}
+		return plans.Probe{Name: name}
 	}
+	out := []plans.Probe{outcome("a test object is written, read back and deleted", probes.RoundTrip(ctx, c)),
+		outcome("the expirer removes an expired object", c.CheckExpirer(ctx, "", expiryWait)),
+		outcome("the auditors run", c.CheckAuditors(ctx))}
 	store := watch.NewStore()
 	a.readClusters(ctx, []*swift.Cluster{c}, store)
 	rows := settledRows(impact.Cluster(a.fleet, c.Spec(), store.State(), time.Now(), nil))

@@ -135,6 +135,23 @@ func TestSwiftProbe(t *testing.T) {
 	}
 }
 
+func TestSwiftProbeOfDaemons(t *testing.T) {
+	t.Parallel()
+	b := newStore(t)
+	probe := func(wait string, code int, says string) {
+		t.Helper()
+		if r := b.line(t, "swift probe objects --yes --daemons "+wait); r.code != code || !strings.Contains(r.out+r.err, says) {
+			t.Errorf("want %q: %+v", says, r)
+		}
+	}
+	probe("soon", ExitUsage, "a duration")
+	probe("5m", ExitDone, "the expirer")
+	b.lab.Swift().StopExpirer(true)
+	probe("1s", ExitFailed, "the expirer") // on a busy machine, the write may use up the second
+	b.lab.Swift().Stop("sw002")
+	probe("5m", ExitFailed, "sw002: no answer, so the auditors are unknown")
+}
+
 // A power plan says what it takes from the cluster, with what is already off, and
 // is not done where data would go.
 func TestPowerPlanSeesPartitions(t *testing.T) {

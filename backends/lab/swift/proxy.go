@@ -27,6 +27,7 @@ type proxy struct {
 	containers map[string]*container
 	broken     int // if nonzero, the status for every request to the account
 	garbled    bool
+	noExpirer  bool
 }
 
 type container struct {
@@ -84,6 +85,13 @@ func (c *Cluster) Garble(on bool) {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()
 	c.proxy.garbled = on
+}
+
+// StopExpirer keeps objects that were told to expire. Otherwise they are removed at once.
+func (c *Cluster) StopExpirer(on bool) {
+	c.proxy.mu.Lock()
+	defer c.proxy.mu.Unlock()
+	c.proxy.noExpirer = on
 }
 
 // HangProxy makes the proxy accept connections but never respond.
@@ -244,6 +252,8 @@ func (p *proxy) container(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusCreated)
 	case c == nil:
 		http.Error(w, "Not Found", http.StatusNotFound)
+	case c.objects[r.FormValue("prefix")] != nil: // the only listing that is simulated
+		fmt.Fprintln(w, r.FormValue("prefix"))
 	default:
 		w.WriteHeader(http.StatusNoContent)
 	}
@@ -272,6 +282,11 @@ func (p *proxy) object(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusCreated)
 	case !there:
 		http.Error(w, "Not Found", http.StatusNotFound)
+	case r.Method == http.MethodPost:
+		if r.Header.Get("X-Delete-After") != "" && !p.noExpirer {
+			delete(c.objects, name)
+		}
+		w.WriteHeader(http.StatusAccepted)
 	case r.Method == http.MethodDelete:
 		delete(c.objects, name)
 		w.WriteHeader(http.StatusNoContent)
