@@ -2,9 +2,11 @@ package images
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -15,6 +17,8 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/impact/stock"
 	"ringside/backends/impact/trace"
+	"ringside/backends/registry"
+	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -41,6 +45,16 @@ type Screen struct {
 	base    fleet.Base     // set if that is a flawed base
 	rebuild []fleet.Target // the services in the trace that can be rebuilt
 	text    *kit.TextPane
+
+	registries []*registry.Registry
+	remote     remote // of the open trace
+}
+
+// remote is what a registry says about an image that the engines may not have.
+type remote struct {
+	ref    string
+	images []*docker.Image
+	gap    string // why its layers are not known
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -59,11 +73,18 @@ func New(kind string) *Screen {
 // Name implements screen.Screen, as do the other exported methods.
 func (s *Screen) Name() string             { return s.kind + "s" }
 func (s *Screen) Turn(int) tea.Cmd         { return nil }
-func (s *Screen) Update(tea.Msg) tea.Cmd   { return nil }
 func (s *Screen) Typing() bool             { return s.list.Typing() }
 func (s *Screen) Type(msg tea.Msg) tea.Cmd { return s.list.Type(msg) }
 func (s *Screen) Cursor() *tea.Cursor      { return s.list.Cursor() }
 func (s *Screen) Close()                   {}
+
+func (s *Screen) Update(msg tea.Msg) tea.Cmd {
+	if r, ok := msg.(remote); ok && r.ref == s.traced {
+		s.remote = r
+		s.fillTrace()
+	}
+	return nil
+}
 
 func (s *Screen) Looking() map[string][]string {
 	out := map[string][]string{}
@@ -153,9 +174,31 @@ func (s *Screen) copy() tea.Cmd {
 }
 
 func (s *Screen) open(ref string, base fleet.Base) {
-	s.traced, s.base = ref, base
+	s.traced, s.base, s.remote = ref, base, remote{}
 	s.text.Jump(false)
 	s.fillTrace()
+}
+
+// askRegistry reads the layers of the traced image, if it is in a configured registry.
+func (s *Screen) askRegistry() tea.Cmd {
+	ref := s.traced
+	source := trace.Source(s.registries, "", ref)
+	if source == nil {
+		return nil
+	}
+	s.remote.gap = "reading its layers from the registry"
+	s.fillTrace()
+	return func() tea.Msg {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		r := remote{ref: ref, gap: "there may be more: the registry did not give its layers"}
+		for _, facts := range watch.Latest[*trace.Remote](watch.Once(ctx, source)) {
+			if len(facts.Images) > 0 {
+				r.images, r.gap = facts.Images, ""
+			}
+		}
+		return r
+	}
 }
 
 func (s *Screen) Back() bool {
@@ -177,7 +220,9 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	}
 	if ref, ok := strings.CutPrefix(subject, screen.TracePrefix); ok {
 		s.open(ref, fleet.Base{})
-	} else if s.list.Unmark(); s.list.Show(subject) {
+		return s.askRegistry()
+	}
+	if s.list.Unmark(); s.list.Show(subject) {
 		s.moved = true
 	} else if len(s.list.All()) == 0 {
 		s.wanted = subject

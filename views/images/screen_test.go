@@ -9,6 +9,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/registry"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 	"ringside/views/screen/screentest"
@@ -77,4 +78,43 @@ func TestPages(t *testing.T) {
 	store.Put(fleet.Reading{Source: "docker/tokyo-test", At: now, Err: errors.New("no answer")})
 	r.Tick()
 	r.See("cannot read tokyo-test").Miss("P frees")
+}
+
+func TestTraceWrapsBetweenWords(t *testing.T) {
+	t.Parallel()
+	f, store := demo(t)
+	r, s := &robot{}, New(fleet.KindImage)
+	r.Start(t, r, s, func() screen.Snapshot { return screen.Snapshot{Fleet: f, State: store.State(), Now: now} }, 73, 20)
+	s.Show("base//CVE-2024-6387")
+	r.See("\n production")
+}
+
+// No engine has the base, and no label names it.
+func TestTraceOfABaseInARegistry(t *testing.T) {
+	t.Parallel()
+	l, err := lab.Start(lab.Options{Seed: 1, Sites: true, Engines: []lab.EngineOptions{{Name: "e", Site: "tokyo"}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	f, store := l.Fleet(), watch.NewStore()
+	set, err := registry.NewSet(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer set.Close()
+	digest, platforms, err := set.Registries()[0].Layers(t.Context(), "team/web", "1.9.2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	app := &docker.Image{ID: "sha256:1", Tags: []string{"app:1"}, Layers: docker.Stack(append(platforms[0], "sha256:2")), Users: []*docker.Container{{Name: "on-top"}}}
+	store.Put(fleet.Reading{Source: "images/e", At: now, Facts: &docker.Images{Engine: f.Engines[0], List: []*docker.Image{app}}})
+	r, s := &robot{}, System(f, docker.NewSet(nil), set.Registries()).Screen(nil)
+	r.Start(t, r, s, func() screen.Snapshot { return screen.Snapshot{Fleet: f, State: store.State(), Now: now} }, 80, 20)
+	ask := s.Show(screen.TracePrefix + f.Registries[0].Address + "/team/web@" + digest)
+	r.See("reading its layers")
+	s.Update(ask())
+	r.See("1 container of 1 service on 1 host has this base", "on-top").Miss("reading")
+	s.Update(s.Show(screen.TracePrefix + f.Registries[0].Address + "/team/none@" + digest)())
+	r.See("there may be more")
 }

@@ -27,6 +27,11 @@ func system(kind string) screen.System {
 func System(f *fleet.Fleet, engines *docker.Set, registries []*registry.Registry) screen.System {
 	y, bases := system(fleet.KindImage), fleet.FlawedBases.Of(f)
 	y.Kinds = append(y.Kinds, fleet.KindBase)
+	y.Screen = func(func()) screen.Screen {
+		s := New(fleet.KindImage)
+		s.registries = registries
+		return s
+	}
 	for _, e := range engines.All() {
 		source := e.ImageSource()
 		source.Always = len(bases) > 0

@@ -91,30 +91,39 @@ func (s *Screen) fillTrace() {
 		return
 	}
 	th := s.look.Theme
-	t, sheet := world(&s.snap).Trace(s.traced), kit.Sheet{Theme: th}
+	w := world(&s.snap)
+	w.Remote = append(w.Remote, s.remote.images...)
+	t, sheet := w.Trace(s.traced), kit.Sheet{Theme: th}
+	say := func(style kit.Style, text string) {
+		for _, line := range kit.Wrap(text, s.w-2) {
+			sheet.Text(style.Paint(line))
+		}
+	}
 	name, style := s.traced, th.Text
 	if len(t.Roots) > 0 {
 		name = trace.Name(t.Roots[0])
 	}
 	sheet.Head("Trace of " + name)
 	if s.base.Name != "" {
-		sheet.Text(strings.TrimSuffix(s.base.Name+": "+s.base.Why, ": "))
+		say(th.Text, strings.TrimSuffix(s.base.Name+": "+s.base.Why, ": "))
 		style = th.Warn
 	}
 	if t.Found() {
-		sheet.Text(style.Paint(t.Summary()))
+		say(style, t.Summary())
 	} else if t.Gap() == "" {
 		sheet.Text("No engine has this image.")
 	}
-	if gap := t.Gap(); gap != "" {
-		sheet.Text(th.Unknown.Paint(gap))
+	for _, gap := range []string{t.Gap(), s.remote.gap} {
+		if gap != "" {
+			say(th.Unknown, gap)
+		}
 	}
 	if s.rebuild = rebuildable(s.snap.Fleet)(t); s.rebuild != nil {
 		var names []string
 		for _, service := range s.rebuild {
 			names = append(names, service.Name)
 		}
-		sheet.Text(s.key(keymap.RebuildTraced, "B") + " rebuilds, deploys and swaps " + strings.Join(names, ", ") + ".")
+		say(th.Text, s.key(keymap.RebuildTraced, "B")+" rebuilds, deploys and swaps "+strings.Join(names, ", ")+".")
 	}
 	rows := t.Rows()
 	wide := min(40, max(20, s.w*3/10))
@@ -128,11 +137,18 @@ func (s *Screen) fillTrace() {
 				sheet.Head(headings[kind])
 			}
 			headed = true
-			line := kit.Fit(kit.Middle(docker.ShortImage(r.Name), wide, th.Glyph.Ellipsis), wide, false, "") + "  " + kit.Fit(r.Where, 16, false, th.Glyph.Ellipsis) + "  " + r.Note
+			indent := wide + 20
+			notes := append(kit.Wrap(r.Note, max(20, s.w-2-indent)), "")
+			line := kit.Fit(kit.Middle(docker.ShortImage(r.Name), wide, th.Glyph.Ellipsis), wide, false, "") + "  " + kit.Fit(r.Where, 16, false, th.Glyph.Ellipsis) + "  " + notes[0]
 			if s.w >= 120 && r.Kind == fleet.KindContainer {
 				line = kit.Fit(line, wide+48, false, th.Glyph.Ellipsis) + th.Dim.Paint(r.Host+"  "+docker.ShortImage(r.Image))
 			}
 			sheet.Text(strings.TrimRight(line, " "))
+			for _, more := range notes[1:] {
+				if more != "" {
+					sheet.Text(strings.Repeat(" ", indent) + more)
+				}
+			}
 		}
 	}
 	for _, e := range t.Copies {

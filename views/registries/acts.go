@@ -30,9 +30,9 @@ var acts = map[keymap.ID]func(*Screen) tea.Cmd{
 // trace opens the trace of the selected tag's image.
 func (s *Screen) trace() tea.Cmd {
 	if tags := s.picked(); len(tags) == 1 && len(s.snap.Fleet.Engines) > 0 {
-		for _, c := range tags[0].Cells {
-			if c.Digest != "" {
-				return screen.Send(screen.Trace(c.Digest))
+		for i, c := range tags[0].Cells {
+			if r, ok := s.snap.Fleet.Registry(s.images.Registries[i]); ok && c.Digest != "" {
+				return screen.Send(screen.Trace(r.Address + "/" + tags[0].nameAt(r.Name) + "@" + c.Digest))
 			}
 		}
 	}

@@ -64,6 +64,15 @@ func (t *Trace) Rows() (out []Row) {
 		}
 	}
 	out = append(out, synced...)
+	for _, c := range t.Copies { // engines remember where they pulled or pushed an image
+		for _, d := range c.Digests {
+			r := Row{Kind: fleet.KindRegistry, Name: docker.ShortImage(Name(c.Image)), Digest: digestOf(d), Note: "pulled or pushed; not checked"}
+			r.Where, _, _ = strings.Cut(d, "/")
+			if docker.ShortImage(d) != d && !slices.ContainsFunc(out, func(o Row) bool { return o.Kind == r.Kind && o.Digest == r.Digest }) {
+				out = append(out, r)
+			}
+		}
+	}
 	for _, c := range t.Copies {
 		r := Row{Kind: fleet.KindImage, Name: Name(c.Image), Where: c.Engine.Name, Environment: c.Engine.Environment, Base: t.world.Base(c.Image), Note: "no container"}
 		if len(c.Digests) > 0 {
