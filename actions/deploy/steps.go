@@ -206,7 +206,7 @@ func (o on) spec(ctx context.Context) (docker.Spec, error) {
 		spec.Config.Image = o.place.Repository + ":" + v + "@" + o.p.Release.Digest
 	}
 	for k, v := range map[string]string{fleet.LabelService: o.s.Name, fleet.LabelColour: string(o.p.Colour), fleet.LabelRun: o.p.Run,
-		fleet.LabelImage: o.p.Release.Image, fleet.LabelBy: o.p.Release.By} {
+		fleet.LabelImage: o.p.Release.Image, fleet.LabelBy: o.p.Release.By, fleet.LabelOrder: actions.NewID(time.Now())} {
 		spec.SetLabel(k, v)
 	}
 	if o.p.Migration {

@@ -17,18 +17,33 @@ import (
 // ahead returns the idle colour's release if it was deployed after the live one, in which
 // case a rollback would move users forward. Users have either never been on it or were just
 // rolled back from it. Deploys go to the idle colour, so an older release there is the one
-// that users had before. Run IDs sort by time.
+// that users had before.
 func ahead(ctx context.Context, env *actions.Env, st service.Present) (next impact.Release, ok bool) {
 	now, _ := st.Colour(st.Live).Release()
 	for _, p := range st.Colour(st.Live.Other()).Places {
 		if p.Container == nil || now.Run == "" {
 			continue
 		}
-		if r := impact.ReleaseOf(p.Container); r.Run > now.Run {
+		if r := impact.ReleaseOf(p.Container); order(p.Container) > liveOrder(st) {
 			return r, !swapped(ctx, env, st, r, now)
 		}
 	}
 	return next, false
+}
+
+// order sorts containers by when they were deployed.
+func order(c *docker.Container) string {
+	return cmp.Or(c.Labels[fleet.LabelOrder], c.Labels[fleet.LabelRun])
+}
+
+// liveOrder returns the order of the live colour's newest container.
+func liveOrder(st service.Present) (newest string) {
+	for _, p := range st.Colour(st.Live).Places {
+		if p.Container != nil {
+			newest = max(newest, order(p.Container))
+		}
+	}
+	return newest
 }
 
 // swapped reports whether the last run that moved users was a swap between the given
@@ -78,7 +93,7 @@ func forward(t *service.Tell, st service.Present, next impact.Release) {
 	to := st.Live.Other()
 	text := fmt.Sprintf("not a rollback: %s %s was deployed after live %s %s", to, version(next), st.Live, version(now))
 	for _, p := range st.Colour(to).Places {
-		i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return c.Labels[fleet.LabelRun] < now.Run })
+		i := slices.IndexFunc(p.Others, func(c *docker.Container) bool { return order(c) < liveOrder(st) })
 		if i >= 0 {
 			text += fmt.Sprintf(". To get %s back into %s, run: ringside runs rollback %s; then roll back again", version(impact.ReleaseOf(p.Others[i])), to, next.Run)
 			break

@@ -6,6 +6,7 @@ const (
 	LabelService   = "ringside.service"   // name of the service
 	LabelColour    = "ringside.colour"    // blue or green
 	LabelRun       = "ringside.run"       // ID of the run that created it
+	LabelOrder     = "ringside.order"     // when it was deployed, in the form of a run ID; a resumed run deploys long after its ID
 	LabelImage     = "ringside.image"     // as requested: "registry.example/team/web:1.9.2"
 	LabelBy        = "ringside.by"        // user who created it
 	LabelMigration = "ringside.migration" // "contract" if the release cannot be rolled back instantly
