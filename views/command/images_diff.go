@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -36,9 +37,12 @@ not shown. The exit code is 3 if something did not answer.`,
 		var sides [2][]trace.Instance
 		var names [2][]string
 		for i, environment := range args[1:] {
-			if sides[i], err = a.instancesOf(ctx, w, state, args[0], environment); err != nil {
+			containers := trace.Instances(w.Services, containersIn(state), args[0], environment)
+			markers, unread := a.markersOf(ctx, containers)
+			if sides[i], err = a.instancesOf(ctx, w, state, containers, markers); err != nil {
 				return err
 			}
+			partial = cmp.Or(partial, unread)
 			if sides[i] == nil && partial != nil {
 				return exit(ExitFailed, "no engine that answered has a container of %s in %s", args[0], environment)
 			} else if sides[i] == nil {
@@ -78,20 +82,24 @@ func differenceColumns(environments []string) []column[trace.Difference] {
 	return out
 }
 
-// instancesOf inspects the containers of a service in an environment.
-func (a *app) instancesOf(ctx context.Context, w *trace.World, state *watch.State, service, environment string) (out []trace.Instance, err error) {
+func containersIn(state *watch.State) (all []*docker.Container) {
+	for _, f := range watch.Latest[*docker.Facts](state) {
+		all = append(all, f.Containers...)
+	}
+	return all
+}
+
+// instancesOf inspects containers.
+func (a *app) instancesOf(ctx context.Context, w *trace.World, state *watch.State, containers []*docker.Container, markers map[string]string) (out []trace.Instance, err error) {
 	ctx, cancel := a.limited(ctx, 3*readLimit)
 	defer cancel()
-	var all []*docker.Container
 	engines, bases := map[string]*docker.Facts{}, map[string]string{}
 	for _, f := range watch.Latest[*docker.Facts](state) {
-		all, engines[f.Engine] = append(all, f.Containers...), f
+		engines[f.Engine] = f
 	}
 	for _, c := range w.Containers() {
 		bases[c.ID] = w.Base(c.From)
 	}
-	containers := trace.Instances(w.Services, all, service, environment)
-	markers := a.markersOf(ctx, containers)
 	for _, c := range containers {
 		e, _ := a.set.Engine(c.Engine)
 		d, err := e.Inspect(ctx, c.ID)
@@ -103,8 +111,11 @@ func (a *app) instancesOf(ctx context.Context, w *trace.World, state *watch.Stat
 	return out, nil
 }
 
-// markersOf reads the markers of the containers' hosts, without the word that names the host.
-func (a *app) markersOf(ctx context.Context, containers []*docker.Container) map[string]string {
+// markersOf reads the markers of the containers' hosts, without the word that names the host. It
+// reports the hosts that do not answer, and returns the exit code for them.
+func (a *app) markersOf(ctx context.Context, containers []*docker.Container) (_ map[string]string, partial error) {
+	ctx, cancel := a.limited(ctx, 3*readLimit)
+	defer cancel()
 	var hosts []*survey.Host
 	names := map[string]string{} // by source
 	for _, h := range a.survey.Hosts {
@@ -117,9 +128,10 @@ func (a *app) markersOf(ctx context.Context, containers []*docker.Container) map
 	for e := range store.State().All() {
 		if f, ok := e.Facts.(*survey.Facts); !ok {
 			a.complain("%v", e.Err)
+			partial = said(ExitFailed)
 		} else if out[names[e.Source]] = "(none)"; f.Marker != "" {
 			out[names[e.Source]] = strings.Join(slices.DeleteFunc(strings.Fields(string(f.Marker)), func(w string) bool { return strings.HasPrefix(w, "host=") }), " ")
 		}
 	}
-	return out
+	return out, partial
 }

@@ -110,6 +110,8 @@ func TestTraceAndFlawedBases(t *testing.T) {
 	const summary = "2 containers of 2 services on 2 hosts have this base; 1 is live in production"
 	wantResult(t, b.run(t, "trace", "CVE-1"), ExitDone, summary, "team/web:1.9")
 	wantResult(t, b.run(t, "trace", "prod/api"), ExitDone, "1 container of 1 service on 1 host has this image", "debian:12")
+	b.lab.Engine("prod").AddImage(lab.ImageSpec{Ref: "unsynced.example/team/cron:1", Base: "debian:12"})
+	wantResult(t, b.run(t, "trace", "debian:12", "-o", "json"), ExitDone, `"kind":"registry","name":"team/cron:1","where":"unsynced.example"`)
 	wantResult(t, b.run(t, "trace", "alpine:3"), ExitUsage, "pull it on one engine")
 	r := b.run(t, "status")
 	if wantResult(t, r, ExitDone, summary, "cannot be traced"); strings.Contains(r.out, "CVE-3") {
@@ -141,6 +143,10 @@ func TestDiff(t *testing.T) {
 		t.Errorf("it shows a secret, or what is the same: %s", r.out)
 	}
 	wantResult(t, b.run(t, "diff", "api", "production", "verification"), ExitUsage, "api has no container in verification")
+	b.change = func(f *fleet.Fleet) {
+		f.Hosts, f.Engines[2].Host = []fleet.Host{{Name: "mute", SSH: &fleet.SSH{Address: "127.0.0.1", Port: 1}}}, "mute"
+	}
+	wantResult(t, b.run(t, "diff", "web", "production", "verification"), ExitFailed, "mute", "team/web:1.9")
 }
 
 func TestTraceOfAFile(t *testing.T) {
