@@ -227,13 +227,16 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 		t.Add("tag", level, b.Name, "replaces %s:%s (sha256 %s) in the registry; a rollback does not restore it", b.Repository, tag, service.Short(was))
 	}
 	if flaws := fleet.FlawedBases.Of(env.Fleet); len(flaws) > 0 && sources.Base != "" && sources.Base != "scratch" {
-		digest, _ := e.Resolve(ctx, sources.Base) // if this fails, the build says so when it pulls the base
+		digest, err := e.Resolve(ctx, sources.Base)
 		for _, flaw := range flaws {
 			level := actions.Warn
 			if _, pinned, ok := strings.Cut(flaw.Image, "@"); ok && pinned == digest || flaw.Image == digest {
 				if kind == RebuildID {
 					level = actions.Block
 				}
+			} else if err != nil && strings.Contains(flaw.Image, "sha256:") && flaw.Image != sources.Base {
+				t.Add("flawed base", level, b.Name, "it is unknown whether %s is the flawed base %s: %v", sources.Base, flaw.Name, err)
+				continue
 			} else if !trace.SameName(flaw.Image, sources.Base) {
 				continue
 			}

@@ -54,8 +54,8 @@ func (j *job) steps() []actions.Step {
 	steps := []actions.Step{{
 		Name: fmt.Sprintf("build %s with %s", j.spec.Name, build.Program(j.spec)), Timeout: j.limit(), Done: j.built, Do: j.build,
 		// A container image stays, like a pulled one: nothing depends on it.
-		Undo: func(_ context.Context, pr actions.Progress) error {
-			j.sweep(pr)
+		Undo: func(ctx context.Context, pr actions.Progress) error {
+			j.sweep(ctx, pr, j.run)
 			r, err := j.record()
 			if err != nil {
 				return err
@@ -99,15 +99,18 @@ func (j *job) tagged(ctx context.Context) (bool, error) {
 	return img.Labels[fleet.LabelBuildRun] == j.run && img.Labels[fleet.LabelBuild] == j.spec.Name, err
 }
 
-func (j *job) sweep(pr actions.Progress) {
-	if err := j.book.Sweep(j.spec.Name); err != nil {
+func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
+	waiting := func() { pr.Log("waiting for an earlier build to end and clean up") }
+	if err := j.book.Sweep(ctx, j.spec.Name, run, waiting); err != nil {
 		pr.Log("could not clean up after an earlier build: %v", err)
 	}
 }
 
 // build runs the build, cleans up and records how it ended.
 func (j *job) build(ctx context.Context, pr actions.Progress) error {
-	j.sweep(pr)
+	if j.sweep(ctx, pr, ""); ctx.Err() != nil {
+		return actions.NothingDone(ctx.Err())
+	}
 	r := build.Record{Build: j.spec.Name, Run: j.run, By: j.env.Actor.User, State: build.Running, Began: j.env.Now(), Environment: j.spec.Environment}
 	if err := j.book.Put(r); err != nil {
 		return actions.NothingDone(err)

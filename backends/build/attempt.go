@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 )
 
@@ -22,6 +23,7 @@ type Attempt struct {
 	spec    fleet.Build
 	run     string
 	scratch scratch
+	inUse   *os.File // see hold
 	log     log
 	release func() // lets the supervisor clean up, and waits for it
 }
@@ -35,9 +37,10 @@ func (b *Book) Begin(spec fleet.Build, run string, engine func(dir string) ([]st
 	s := &a.scratch
 	err := fleet.OwnDir(filepath.Join(b.dir, spec.Name))
 	if err == nil {
-		s.dir, err = os.MkdirTemp(filepath.Join(b.dir, spec.Name), scratchPrefix)
+		s.dir, err = os.MkdirTemp(filepath.Join(b.dir, spec.Name), scratchPrefix+run+"-")
 	}
 	if err == nil {
+		a.inUse = hold(s.dir)
 		s.Temp, err = os.MkdirTemp("", tempPrefix) // Packer's sockets need a short path
 	}
 	if err == nil && spec.Engine != "" && b.simulated == nil {
@@ -47,6 +50,7 @@ func (b *Book) Begin(spec fleet.Build, run string, engine func(dir string) ([]st
 		err = s.save()
 	}
 	if err != nil {
+		defer a.inUse.Close()
 		return nil, errors.Join(err, s.sweep())
 	}
 	return a, nil
@@ -126,6 +130,7 @@ func (a *Attempt) Log() []string { return a.log.all() }
 
 // Close cleans up. An error says what may be left.
 func (a *Attempt) Close() error {
+	defer a.inUse.Close()
 	a.release()
 	if _, err := os.Stat(a.scratch.dir); errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -134,11 +139,20 @@ func (a *Attempt) Close() error {
 }
 
 // Sweep cleans up after the earlier attempts of a build whose supervisors died too, as in a power
-// cut. The caller must hold the build's lock.
-func (b *Book) Sweep(name string) error {
-	dirs, err := b.entries(name, scratchPrefix, "")
+// cut: those of one run, or all if run is "". It waits for an attempt that is still alive, because
+// killing Packer while it cleans up would leave its instance in a cloud.
+func (b *Book) Sweep(ctx context.Context, name, run string, waiting func()) error {
+	dirs, err := b.entries(name, scratchPrefix+run, "")
 	for _, dir := range dirs {
-		err = errors.Join(err, loadScratch(filepath.Join(b.dir, name, dir)).sweep())
+		if dir = filepath.Join(b.dir, name, dir); held(dir) {
+			waiting()
+		}
+		for pause := (retry.Backoff{Min: 50 * time.Millisecond, Max: time.Second}); held(dir); {
+			if !pause.Wait(ctx) {
+				return ctx.Err()
+			}
+		}
+		err = errors.Join(err, loadScratch(dir).sweep())
 	}
 	return err
 }

@@ -43,3 +43,23 @@ func killMarked(variable string) {
 		}
 	}
 }
+
+// hold marks a scratch directory as in use, until the file is closed or the process dies. On a
+// file system without locks it has no effect.
+func hold(dir string) *os.File {
+	f, err := os.Open(dir)
+	if err == nil {
+		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_SH)
+	}
+	return f
+}
+
+// held reports whether a process holds a scratch directory.
+func held(dir string) bool {
+	f, err := os.Open(dir)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == syscall.EWOULDBLOCK
+}

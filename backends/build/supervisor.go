@@ -75,7 +75,7 @@ func Supervise() {
 		_, _ = os.Stdin.Read(make([]byte, 1))
 		released()
 	})
-	s := loadScratch(os.Args[2])
+	s, inUse := loadScratch(os.Args[2]), hold(os.Args[2])
 	verdict := ""
 	if err := s.run(ctx, os.Args[3], os.Args[4:]); err != nil {
 		verdict = err.Error()
@@ -84,6 +84,7 @@ func Supervise() {
 	fmt.Fprintln(os.Stderr, verdict)
 	<-ctx.Done()
 	_ = s.sweep() // Ringside tries again, and reports the error
+	inUse.Close()
 	stop()
 	os.Exit(0)
 }
