@@ -280,10 +280,10 @@ func (x *run) finish(todo int) {
 	if lost := x.unrecorded(); lost != nil {
 		end.note(fmt.Sprintf("this run was not recorded: %v", lost))
 	}
-	if err == nil && !x.absent {
+	if (err == nil || errors.As(err, new(TakenOver))) && !x.absent {
 		err = x.r.end(end)
 	}
-	if err != nil {
+	if err != nil && !errors.As(err, new(TakenOver)) { // whoever took over has recorded the outcome
 		x.r.mu.Lock()
 		x.r.unended = append(x.r.unended, end)
 		x.r.mu.Unlock()
@@ -316,6 +316,8 @@ func (x *run) verdict(todo int) ending {
 	switch {
 	case x.refused != nil:
 		end.status, end.message = Failed, "not started: "+x.refused.Error()
+	case errors.As(x.broken, new(TakenOver)):
+		end.status, end.message = Failed, "stopped: "+x.broken.Error()
 	case x.broken != nil:
 		end.status, end.message = Failed, fmt.Sprintf("stopped: cannot write to the ledger: %v. %s", x.broken, so)
 	case x.waits:

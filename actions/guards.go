@@ -171,10 +171,11 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 	for _, l := range held {
 		// We can neither stop another account's run nor verify what it claims to be.
 		guard, level, hint := "lock", Warn, "wait, or skip this target"
-		if l.Account != "" {
+		service := func(t fleet.Target) bool { return t.Kind == fleet.KindService && l.Concerns(env, t) }
+		if (p.Urgent || p.Undo) && slices.ContainsFunc(p.Targets, service) && l.Yields(ctx, env) {
+			guard, hint = yieldGuard, GivesWay
+		} else if l.Account != "" {
 			level, hint = Block, "wait, ask its owner, or override"
-		} else if p.Urgent && l.Yields(ctx, env) {
-			guard, hint = yieldGuard, "it is still building, so the rollback goes first and that run will not deploy"
 		}
 		for _, t := range p.Targets {
 			if l.Concerns(env, t) {

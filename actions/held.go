@@ -13,6 +13,11 @@ func (e *HeldError) Error() string {
 	return fmt.Sprintf("%s is locked by %s: %s", e.Target, e.Lock.Holder(), e.Lock.Title)
 }
 
+// TakenOver says why a process may no longer continue its run.
+type TakenOver string
+
+func (t TakenOver) Error() string { return string(t) }
+
 // AloneError explains why locks and holds apply only to this account, rather than to all
 // accounts on the machine.
 type AloneError struct{ Why error }
@@ -28,11 +33,10 @@ func (l Lock) Concerns(env *Env, t fleet.Target) bool {
 	return l.Account == "" && l.Target == t.Key() || l.Keys.Meet(KeysOf(env, t))
 }
 
-// Yields reports whether the lock gives way to a rollback, because its run is one of this
-// account's and is still building.
+// Yields reports whether the lock gives way to a rollback, because its run is still building.
 func (l Lock) Yields(ctx context.Context, env *Env) bool {
-	if env.Ledger == nil || l.Account != "" {
-		return false
+	if env.Ledger == nil || l.Account != "" || l.Building {
+		return l.Building
 	}
 	run, err := env.Ledger.Run(ctx, l.Run)
 	return err == nil && run.Building()

@@ -2,6 +2,7 @@ package actions
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"time"
 
@@ -122,13 +123,11 @@ func (r *RunRecord) Changed() (out []fleet.Target) {
 // Building reports whether the run has only built images so far, and has not touched the
 // services that it locks.
 func (r RunRecord) Building() bool {
-	for _, s := range r.Steps {
-		if s.Acted && s.Target.Kind != fleet.KindBuild {
-			return false
-		}
-	}
-	return len(r.Steps) > 0 && r.Steps[0].Target.Kind == fleet.KindBuild
+	return len(r.Steps) > 0 && r.Steps[0].Target.Kind == fleet.KindBuild && !slices.ContainsFunc(r.Steps, StepRecord.EndsBuilding)
 }
+
+// EndsBuilding reports whether the step has touched something other than a build.
+func (s StepRecord) EndsBuilding() bool { return s.Acted && s.Target.Kind != fleet.KindBuild }
 
 // Unfinished reports whether the run's process exited before completing it.
 func (r RunRecord) Unfinished() bool { return !r.Status.Final() && !r.Alive }

@@ -61,6 +61,9 @@ func (r RunRecord) Past(run string) bool { return past(r.Override, r.Findings, r
 // yieldGuard marks the finding about a lock that gives way to a rollback.
 const yieldGuard = "building"
 
+// GivesWay ends the text of that finding.
+const GivesWay = "it is still building, so the rollback goes first and that run will not deploy"
+
 // past reports whether the user saw run's lock in the plan, and either overrode it or was told
 // that it gives way.
 func past(override string, seen []Finding, run string) bool {

@@ -59,7 +59,7 @@ func (x *run) step(i int) bool {
 	was = x.change(i, func(r *StepRecord) { r.Acted = ran || !s.Looks })
 	if err := x.record(was); err != nil {
 		x.change(i, func(r *StepRecord) {
-			r.Status, r.Acted, r.Error = Pending, ran, fmt.Sprintf("%s: not run: cannot write to the ledger: %v", s.Name, err)
+			r.Status, r.Acted, r.Error = Pending, ran, fmt.Sprintf("%s: not run, because it cannot be recorded: %v", s.Name, err)
 		})
 		return false
 	}

@@ -62,6 +62,9 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		plan.Targets = append(plan.Targets, j.spec.Target())
 	}
 	var locks mutexes
+	if len(p.Deploys) > 0 {
+		plan.Steps = append(plan.Steps, locks.claim(p.Run, plan.Steps[len(plan.Steps)-1]))
+	}
 	for _, d := range p.Deploys {
 		part, err := x.deploy(env, p, d)
 		if err != nil {
@@ -77,7 +80,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 			}
 			plan.Steps = append(plan.Steps, s)
 		}
-		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex)
+		plan.Targets, locks = append(plan.Targets, part.Targets...), append(locks, part.Mutex.(service.Lock))
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
 	}
 	if len(p.Deploys) > 1 {
@@ -134,7 +137,26 @@ func (x Set) Guards() (out []actions.Guard) {
 }
 
 // mutexes locks several services, or none of them.
-type mutexes []actions.Mutex
+type mutexes []service.Lock
+
+// claim returns the step that follows the builds. Until then, the locks give way to a rollback.
+func (all *mutexes) claim(run string, after actions.Step) actions.Step {
+	claimed := false
+	return actions.Step{Name: "check that no rollback came first", Target: after.Target, Stage: after.Stage + 1, Looks: true,
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			for _, l := range *all {
+				if err := l.Claim(ctx, run); err != nil {
+					return actions.NothingDone(err)
+				}
+			}
+			claimed = true
+			return nil
+		},
+		Done:   func(context.Context) (bool, error) { return claimed, nil },
+		Undo:   func(context.Context, actions.Progress) error { return nil },
+		Undone: func(context.Context) (bool, error) { return true, nil },
+	}
+}
 
 func (all mutexes) Lock(ctx context.Context, run actions.RunRecord) error {
 	for i, m := range all {

@@ -31,8 +31,8 @@ var advice = map[int]string{
 
 // wrap adds the file path and a suggested fix to err.
 func (l *Ledger) wrap(doing string, err error) error {
-	if err == nil {
-		return nil
+	if err == nil || errors.As(err, new(actions.TakenOver)) {
+		return err
 	}
 	code := code(err)
 	if code == sqlite3.SQLITE_CORRUPT || code == sqlite3.SQLITE_NOTADB {

@@ -25,15 +25,16 @@ type Ledger struct {
 	board *board
 	env   func() *actions.Env // used to identify targets
 
-	mu      sync.Mutex
-	taken   map[string]func() // unlock functions, by run ID
-	trouble error             // error from the last post
-	posted  sync.Once
+	mu       sync.Mutex
+	taken    map[string]func() // unlock functions, by run ID
+	building map[string]post   // the posts that give way to a rollback, by run ID
+	trouble  error             // error from the last post
+	posted   sync.Once
 }
 
 // Share shares a ledger's locks and holds with all accounts that post in place.
 func Share(own actions.Ledger, place string, env func() *actions.Env) *Ledger {
-	return &Ledger{Ledger: own, board: newBoard(place), env: env, taken: map[string]func(){}}
+	return &Ledger{Ledger: own, board: newBoard(place), env: env, taken: map[string]func(){}, building: map[string]post{}}
 }
 
 // Begin implements actions.Ledger.
@@ -56,7 +57,7 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run string) bool, record func() error) error {
 	env := l.env()
 	actions.Resolve(ctx, env, run.Targets...)
-	p := post{Run: run.ID, Text: run.Title, Person: run.Actor.Person, Console: run.Actor.Console, PID: run.Actor.PID, Since: env.Now(), Keys: actions.KeysOf(env, run.Targets...)}
+	p := post{Run: run.ID, Text: run.Title, Person: run.Actor.Person, Console: run.Actor.Console, PID: run.Actor.PID, Since: env.Now(), Keys: actions.KeysOf(env, run.Targets...), Building: run.Building()}
 	free, err := l.board.take(ctx, p, func(o post) bool { return past(o.Run) })
 	var taken *takenError
 	if errors.As(err, &taken) {
@@ -79,10 +80,31 @@ func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run 
 	l.give(run.ID)
 	if free != nil {
 		l.mu.Lock()
-		l.taken[run.ID] = free
+		if l.taken[run.ID] = free; p.Building {
+			l.building[run.ID] = p
+		}
 		l.mu.Unlock()
 	}
 	return nil
+}
+
+// Step implements actions.Ledger. Once a run has finished building, it is posted again, so that
+// it no longer gives way.
+func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
+	l.mu.Lock()
+	p, building := l.building[run]
+	l.mu.Unlock()
+	if building && slices.ContainsFunc(steps, actions.StepRecord.EndsBuilding) {
+		p.Building = false
+		free, err := l.board.take(ctx, p, func(post) bool { return true }) // the service's own lock decides a race
+		if l.failed(err); free != nil {
+			l.give(run)
+			l.mu.Lock()
+			l.taken[run] = free
+			l.mu.Unlock()
+		}
+	}
+	return l.Ledger.Step(ctx, run, steps...)
 }
 
 // give releases a run's shared locks.
@@ -90,6 +112,7 @@ func (l *Ledger) give(run string) {
 	l.mu.Lock()
 	free := l.taken[run]
 	delete(l.taken, run)
+	delete(l.building, run)
 	l.mu.Unlock()
 	if free != nil {
 		free()
@@ -111,6 +134,8 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 	err := l.Ledger.End(ctx, run, status, message, at)
 	if err == nil {
 		l.tell(ctx, run)
+	}
+	if err == nil || errors.As(err, new(actions.TakenOver)) {
 		l.give(run)
 	}
 	return err

@@ -64,6 +64,15 @@ func record(env *actions.Env, targets ...fleet.Target) actions.RunRecord {
 		Actor: env.Actor, Status: actions.Running, Created: time.Now(), Targets: targets, Alive: true, Steps: []actions.StepRecord{{Target: targets[0], Status: actions.Succeeded, Acted: true}}}
 }
 
+var web = fleet.Target{Kind: fleet.KindService, Name: "web"}
+
+// building returns a run that builds the image of a service before it deploys it.
+func building(env *actions.Env, service fleet.Target) actions.RunRecord {
+	run := record(env, service)
+	run.Steps = []actions.StepRecord{{Target: fleet.Target{Kind: fleet.KindBuild, Name: "x"}, Acted: true}, {Index: 1, Target: service}}
+	return run
+}
+
 // TestMain lets the test binary act as another account's console. It follows its arguments
 // and then stays alive until killed.
 func TestMain(m *testing.M) {
@@ -75,8 +84,13 @@ func TestMain(m *testing.M) {
 	l, env, err := console(context.Background(), os.Getenv("RINGSIDE_TEST_PLACE"), os.Getenv("RINGSIDE_TEST_HOME"), config)
 	if run := record(env, target); err == nil && do != "hold" {
 		run.Reason = "it smokes"
+		if do == "building" || do == "deploying" {
+			run = building(env, web)
+		}
 		if err = l.Begin(context.Background(), run); do == "ran" {
 			err = errors.Join(err, l.End(context.Background(), run.ID, actions.Succeeded, "", time.Now()))
+		} else if do == "deploying" {
+			err = errors.Join(err, l.Step(context.Background(), run.ID, actions.StepRecord{Index: 1, Target: web, Acted: true}))
 		}
 	} else if err == nil {
 		err = l.Hold(context.Background(), actions.Hold{Target: target, By: env.Actor.User, Why: "new disks", Since: time.Now()})
@@ -160,6 +174,49 @@ func findings(t *testing.T, env *actions.Env, targets ...fleet.Target) (out []st
 		}
 	}
 	return out
+}
+
+// rollback returns the record of a rollback of web, with what the guards have found.
+func rollback(t *testing.T, env *actions.Env) actions.RunRecord {
+	run := record(env, web)
+	for _, g := range actions.Guards() {
+		run.Findings = append(run.Findings, g.Check(t.Context(), env, &actions.Plan{Targets: run.Targets, Urgent: true})...)
+	}
+	return run
+}
+
+func TestBuildOfAnotherAccountGivesWay(t *testing.T) {
+	asRoot(t)
+	for do, yields := range map[string]bool{"building": true, "deploying": false} {
+		place := place(t)
+		l, env := here(t, place, "sw")
+		as(t, mika, place, do, "sw", "")
+		if l.Begin(t.Context(), record(env, web)) == nil {
+			t.Errorf("%s: it gave way to a run that is no rollback", do)
+		}
+		run := rollback(t, env)
+		if err := l.Begin(t.Context(), run); (err == nil) != yields || (&actions.Plan{Findings: run.Findings}).Blocked() == yields {
+			t.Errorf("%s: %v, %v", do, err, run.Findings)
+		}
+	}
+}
+
+func TestRunThatGaveWayLeavesNoLock(t *testing.T) {
+	l, env := here(t, place(t), "sw")
+	build := building(env, web)
+	if err := l.Begin(t.Context(), build); err != nil {
+		t.Fatal(err)
+	}
+	back := rollback(t, env)
+	if err := errors.Join(l.Begin(t.Context(), back), l.End(t.Context(), back.ID, actions.Succeeded, "", time.Now())); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.End(t.Context(), build.ID, actions.Failed, "", time.Now()); !errors.As(err, new(actions.TakenOver)) {
+		t.Error(err)
+	}
+	if locks := must(l.Locks(t.Context())); len(locks) > 0 {
+		t.Errorf("%+v", locks)
+	}
 }
 
 // Promise (strangers): Two accounts of a machine never act on one server at once, whatever their configurations call it.

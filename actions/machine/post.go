@@ -31,6 +31,8 @@ type post struct {
 	Keys    actions.Keys `json:"keys"`
 	On      actions.Keys `json:"on,omitempty"`
 
+	Building bool `json:"building,omitempty"` // the run gives way to a rollback
+
 	account account // the file's owner, regardless of its content
 	state   state
 }
@@ -107,7 +109,7 @@ func (p post) over(now time.Time) bool {
 
 // lock converts another account's or process's run to a Lock.
 func (p post) lock() actions.Lock {
-	l := actions.Lock{Run: p.Run, Title: p.Text, Since: p.Since, Keys: p.Keys,
+	l := actions.Lock{Run: p.Run, Title: p.Text, Since: p.Since, Keys: p.Keys, Building: p.Building,
 		Actor: actions.Actor{User: p.account.with(p.Person), Host: hostname(), PID: p.PID, Console: p.Console}}
 	if !p.account.ours() {
 		l.Account = p.account.String()

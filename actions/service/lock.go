@@ -24,12 +24,13 @@ const lockFor = 2 * time.Hour
 
 // Marker labels, in addition to fleet.LabelLock and fleet.LabelRun.
 const (
-	lockTitle   = "ringside.lock.title"
-	lockUser    = "ringside.lock.user"
-	lockHost    = "ringside.lock.host"
-	lockPID     = "ringside.lock.pid"
-	lockConsole = "ringside.lock.console"
-	lockSince   = "ringside.lock.since"
+	lockTitle    = "ringside.lock.title"
+	lockUser     = "ringside.lock.user"
+	lockHost     = "ringside.lock.host"
+	lockPID      = "ringside.lock.pid"
+	lockConsole  = "ringside.lock.console"
+	lockSince    = "ringside.lock.since"
+	lockBuilding = "ringside.lock.building" // set while the marker gives way to a rollback
 )
 
 // Lock is an actions.Mutex implemented as a marker container, never started, on each of a
@@ -138,7 +139,7 @@ func (l Lock) take(ctx context.Context, e *docker.Engine, run actions.RunRecord)
 			return err
 		case c.Labels[fleet.LabelRun] == run.ID:
 			return nil
-		case !slices.Contains(l.Takeover, c.ID):
+		case !slices.Contains(l.Takeover, c.ID) && !((l.Back || run.Back) && heldBy(l.Service, c).Building):
 			return &actions.HeldError{Target: l.Service.Target(), Lock: heldBy(l.Service, c)}
 		}
 		if err := e.Remove(ctx, c.ID, true, false); err != nil && !docker.IsNotFound(err) {
@@ -158,7 +159,39 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	} {
 		s.SetLabel(k, v)
 	}
+	if run.Building() {
+		s.SetLabel(lockBuilding, "true")
+	}
 	return s
+}
+
+// Claim replaces the markers of a run that has finished building with ones that no longer give
+// way. It fails if a rollback has taken one of them.
+func (l Lock) Claim(ctx context.Context, run string) error {
+	gone := fmt.Errorf("it gave way to a rollback of %s, or its lock was removed; check the service, then deploy the image", l.Service.Name)
+	for _, m := range l.read(ctx) {
+		if m.err != nil {
+			continue // as in Lock
+		}
+		if m.is == nil || m.is.Labels[fleet.LabelRun] != run {
+			return gone
+		}
+		was := heldBy(l.Service, m.is)
+		if !was.Building {
+			continue
+		}
+		err := m.engine.Remove(ctx, m.is.ID, true, false)
+		if docker.IsNotFound(err) {
+			return gone
+		}
+		if err == nil {
+			err = l.take(ctx, m.engine, actions.RunRecord{ID: run, Title: was.Title, Actor: was.Actor})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // heldBy returns the lock described by a marker's labels.
@@ -168,7 +201,7 @@ func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
 	if err != nil {
 		since = c.Created
 	}
-	return actions.Lock{Target: s.Target().Key(), Run: c.Labels[fleet.LabelRun], Title: c.Labels[lockTitle], Since: since,
+	return actions.Lock{Target: s.Target().Key(), Run: c.Labels[fleet.LabelRun], Title: c.Labels[lockTitle], Since: since, Building: c.Labels[lockBuilding] != "",
 		Actor: actions.Actor{User: c.Labels[lockUser], Host: c.Labels[lockHost], PID: pid, Console: c.Labels[lockConsole]}}
 }
 
@@ -205,12 +238,24 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 		}
 		seen[lock.Run] = true
 		if t.Back && lock.Yields(ctx, env) {
-			continue // the guard of the ledger's locks says so
+			if !inLedger(ctx, env, lock.Run) { // otherwise the guard of the ledger's locks says so
+				t.Add("service lock", actions.Warn, s.Name, "locked by %q: %s; %s", lock.Title, lock.Holder(), actions.GivesWay)
+			}
+			continue
 		}
 		level, what := judge(ctx, env, lock)
 		t.Add("service lock", level, s.Name, "locked by %q: %s; %s", lock.Title, lock.Holder(), what)
 	}
 	return takeover
+}
+
+// inLedger reports whether the ledger knows of a lock that the run holds.
+func inLedger(ctx context.Context, env *actions.Env, run string) bool {
+	if env.Ledger == nil {
+		return false
+	}
+	held, _ := env.Ledger.Locks(ctx)
+	return slices.ContainsFunc(held, func(l actions.Lock) bool { return l.Run == run })
 }
 
 // judge returns the finding level and advice for a marker. The ledger knows whether local
