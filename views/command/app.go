@@ -78,6 +78,7 @@ type app struct {
 	configured    *fleet.Fleet                   // the fleet without the inventory's hosts
 	inventoryWait inventoryWait                  // set it before the fleet is loaded
 	runner        atomic.Pointer[actions.Runner] // the latest runner; a signal waits for its runs
+	hungUp        atomic.Bool                    // the first signal was SIGHUP
 }
 
 // globals holds the flags shared by all commands.

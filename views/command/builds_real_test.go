@@ -237,18 +237,36 @@ func TestPackerFails(t *testing.T) {
 func TestPackerHostile(t *testing.T) {
 	w := packerWorkshop(t)
 	w.env = append(w.env, "LICENCE=plum,tree-4711", "NPM_TOKEN=quince-0815-x")
-	const flood = "seq 2100" // Packer takes minutes to pass on 100 MB, so TestBuildFloods has the full size
+	const flood = "seq 2100" // TestPackerFloods has the full size
 	w.write("src/hostile.sh", `read answer || echo no stdin; read answer </dev/tty || echo no terminal
-printf '\033]0;title\007\033[2Jred\n'; echo "$LICENCE and $NPM_TOKEN, db_password=sloe-1234"; printf %s "$LICENCE" | base64`)
+printf '\033]0;title\007\033[2Jcrimson\n'; echo "$LICENCE and $NPM_TOKEN, db_password=sloe-1234"; printf %s "$LICENCE" | base64`)
 	w.template(nullBuilder, shellLocal(flood+"; sh hostile.sh")+`, {"type": "breakpoint"}`)
 	w.configure("packer: src/x.json, secrets: [LICENCE]")
 	said := w.want(ExitFailed, "build x -y", "can't ask")
-	said += w.want(0, "runs show --logs "+w.ended("failed")["run"].(string), "no stdin", "no terminal", "red", "earlier lines left out")
+	said += w.want(0, "runs show --logs "+w.ended("failed")["run"].(string), "no stdin", "no terminal", "crimson", "earlier lines left out")
 	said += w.sh(`cat ringside/builds/x/*.json; grep -ra -e tree-4711 -e quince-0815 -e sloe-1234 ringside || true`)
 	for _, bad := range []string{"\x1b", "\a", "tree-4711", "quince-0815", "sloe-1234", "cGx1bSx0cmVl"} {
 		if strings.Contains(said, bad) {
 			t.Errorf("%q got out", bad)
 		}
+	}
+}
+
+// Packer itself needs minutes of CPU to pass on 100 MB, and the more lines, the longer. So these
+// lines are long, and TestBuildFloods has a million short ones from a stand-in.
+func TestPackerFloods(t *testing.T) {
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
+		t.Skip("set RINGSIDE_TEST_ALL=1")
+	}
+	w := packerWorkshop(t)
+	w.template(nullBuilder, shellLocal("yes $(printf %015624d 0) | head -n 6400; echo the end"))
+	cmd, out := w.child("build x -y", "")
+	if err := cmd.Run(); err != nil || out.Len() > 5<<20 {
+		t.Fatalf("%v; %d bytes: %.500s", err, out.Len(), out)
+	}
+	t.Logf("peak memory of any one process: %d MB; CPU of all: %v; printed: %d kB", cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss>>10, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), out.Len()>>10)
+	if log := w.want(0, "runs show --logs "+w.ended("built")["run"].(string), "the end", "earlier lines left out"); len(log) > 2<<20 {
+		t.Errorf("the run keeps %d bytes", len(log))
 	}
 }
 

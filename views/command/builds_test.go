@@ -5,8 +5,11 @@ package command
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -126,12 +129,11 @@ func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
 	b.live(t, "web green 2, api green 2")
 }
 
-// Promise (way back): A run that is still building does not block the rollback of its service, and does not deploy afterwards.
-func TestRollbackWhileBuilding(t *testing.T) {
-	b := twoServices(t)
-	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
+// building starts a build of web that will swap, and holds it in Packer. It returns the run, and a
+// function that lets it go on and returns how it ended.
+func (b *bench) building(t *testing.T, env map[string]string) (run string, wait func() result) {
 	building, finish, ended := make(chan struct{}), make(chan struct{}), make(chan result)
-	slow := &bench{lab: b.lab, env: b.env}
+	slow := &bench{lab: b.lab, env: env}
 	slow.change = func(f *fleet.Fleet) {
 		p, _ := b.lab.AddBuilds(f)
 		hold := sync.OnceFunc(func() { close(building); <-finish })
@@ -143,19 +145,82 @@ func TestRollbackWhileBuilding(t *testing.T) {
 	case r := <-ended:
 		t.Fatalf("%+v", r)
 	}
-	run := b.lastRun(t)
-	wait := sync.OnceValue(func() result { close(finish); return <-ended })
-	defer wait()
+	wait = sync.OnceValue(func() result { close(finish); return <-ended })
+	t.Cleanup(func() { wait() })
+	return (&bench{lab: b.lab, env: env}).lastRun(t), wait
+}
+
+// Promise (way back): A run that is still building does not block the rollback of its service, and does not deploy afterwards.
+func TestRollbackWhileBuilding(t *testing.T) {
+	b := twoServices(t)
+	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
+	run, wait := b.building(t, b.env)
 	b.says(t, ExitBlocked, "swap web -y --reason test", "locked by")
 	b.says(t, 0, "rollback web -y --reason test", "the rollback goes first")
-	if r := wait(); r.code == 0 {
-		t.Errorf("the run went on: %+v", r)
+	if r := wait(); r.code != ExitFailed || !strings.Contains(r.err, "failed: stopped: it gave way to a rollback") || strings.Contains(r.err, "ledger") || strings.Contains(r.err, "stay locked") {
+		t.Errorf("%+v", r)
 	}
 	b.says(t, 0, "runs show "+run, "it gave way to a rollback")
 	if r := b.line(t, "runs resume -y --reason test --read-timeout 1m "+run); r.code == 0 {
 		t.Errorf("a resume replaced the live colour: %+v", r)
 	}
 	b.live(t, "web blue 1, api blue 1")
+}
+
+// The build has a ledger of its own, as it would on another machine.
+func TestRollbackWhileSomebodyElseIsBuilding(t *testing.T) {
+	for _, back := range []string{"rollback web", "runs rollback "} {
+		t.Run(back, func(t *testing.T) {
+			b := twoServices(t)
+			if b.says(t, 0, "rebuild web --tag 2 -y --reason cve"); back != "rollback web" {
+				back += b.lastRun(t)
+			}
+			_, wait := b.building(t, map[string]string{"HOME": b.env["HOME"], "XDG_STATE_HOME": t.TempDir()})
+			b.says(t, ExitBlocked, "swap web -y --reason test", "locked by")
+			b.says(t, ExitPlanned, "rollback web --dry-run -o json", "the rollback goes first")
+			b.says(t, 0, back+" -y --reason test")
+			wantResult(t, wait(), ExitFailed, "it gave way to a rollback of web")
+			b.live(t, "web blue 1, api blue 1")
+		})
+	}
+}
+
+func TestBuildThatDeploysNoLongerGivesWay(t *testing.T) {
+	b := twoServices(t)
+	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
+	_, wait := b.building(t, map[string]string{"HOME": b.env["HOME"], "XDG_STATE_HOME": t.TempDir()})
+	arrived, release := b.lab.Engine("e").Hold("POST /containers/*/start")
+	defer release()
+	ended := make(chan result, 1)
+	go func() { ended <- wait() }()
+	select {
+	case <-arrived:
+	case r := <-ended:
+		t.Fatalf("%+v", r)
+	}
+	if plan := b.says(t, ExitBlocked, "rollback web --dry-run -o json", "override to take over the lock"); strings.Contains(plan, "goes first") {
+		t.Error(plan)
+	}
+}
+
+// The run that deploys last has the older ID.
+func TestRollbackAfterAnOlderRunWasResumed(t *testing.T) {
+	b := twoServices(t)
+	add := b.change
+	b.change = func(f *fleet.Fleet) {
+		add(f)
+		b.builder.(*lab.Packer).Pause = func(context.Context, string) error { return errors.New("no mirror") }
+	}
+	b.says(t, ExitFailed, "build web --tag 3 --swap -y --reason test")
+	older := b.lastRun(t)
+	b.change = add
+	b.says(t, 0, "build web --tag 2 --swap -y --reason test")
+	b.says(t, 0, "build web --tag 4 --swap -y --reason test")
+	b.says(t, 0, "retire web -y --reason test --override test")
+	b.says(t, 0, "runs resume -y --reason test "+older)
+	b.live(t, "web green 3, api blue 1")
+	b.says(t, 0, "rollback web -y --reason test")
+	b.live(t, "web blue 4, api blue 1")
 }
 
 func TestRebuildOnAFlawedBase(t *testing.T) {
@@ -167,6 +232,8 @@ func TestRebuildOnAFlawedBase(t *testing.T) {
 	b.says(t, ExitBlocked, "rebuild web -y --reason cve", "the flawed base CVE-1")
 	flawed = "debian@sha256:" + strings.Repeat("0", 64)
 	b.says(t, ExitPlanned, "rebuild web --dry-run")
+	b.lab.Lack("debian:12.9")
+	b.says(t, ExitPlanned, "rebuild web --dry-run -o json", "it is unknown whether debian:12.9 is the flawed base CVE-1")
 }
 
 // labFleet is what a child process needs to know about a lab.
@@ -190,7 +257,7 @@ func TestBuildAndSwapKilled(t *testing.T) {
 	points := []string{"before done: switch haproxy to green"}
 	if os.Getenv("RINGSIDE_TEST_ALL") != "" {
 		points = nil
-		for _, step := range []string{"build web with packer", "push team/web:2", "gate of green: 1 good test request in a row", "switch haproxy to green"} {
+		for _, step := range []string{"build web with packer", "push team/web:2", "check that no rollback came first", "gate of green: 1 good test request in a row", "switch haproxy to green"} {
 			points = append(points, "after running: "+step, "before done: "+step, "after done: "+step)
 		}
 	}
@@ -267,6 +334,78 @@ func TestBuildAfterAPowerCut(t *testing.T) {
 	}
 	w.want(ExitFailed, "build x -y", "exit status 7")
 	w.ended("failed")
+}
+
+// start runs a command in the background, and returns once the file "awaited" exists.
+func (w *workshop) start(cmd *exec.Cmd) {
+	w.t.Helper()
+	if err := cmd.Start(); err != nil {
+		w.t.Fatal(err)
+	}
+	w.until("the build", w.has("awaited"))
+}
+
+func (w *workshop) has(name string) func() bool {
+	return func() bool { _, err := os.Stat(filepath.Join(w.dir, name)); return err == nil }
+}
+
+// await defines a shell function that creates "awaited" and waits for the file "go".
+const await = `await() { touch $WORKSHOP/awaited; until [ -e $WORKSHOP/go ] || [ ! -e $WORKSHOP ]; do echo waiting; sleep 0.1; done; }; `
+
+func TestNextBuildLetsAKilledOneCleanUp(t *testing.T) {
+	w := newWorkshop(t)
+	w.script(await + `[ ! -e $WORKSHOP/awaited ] || exit 7; trap 'await; touch $WORKSHOP/cleaned; exit' INT; touch $WORKSHOP/awaited; while :; do sleep 0.1; done`)
+	first, _ := w.child("build x -y", "")
+	w.start(first)
+	first.Process.Kill()
+	first.Wait()
+	next, out := w.child("build x -y", "")
+	said := new(stream)
+	next.Stderr = said
+	w.start(next)
+	w.until("the next build", func() bool {
+		return strings.Contains(said.String(), "waiting for an earlier build") || strings.Contains(said.String(), "exit status 7")
+	})
+	w.write("go", "")
+	if next.Wait(); !w.has("cleaned")() || !strings.Contains(said.String(), "exit status 7") {
+		t.Errorf("the first one was cut short, or the next did not run:\n%s%s", said, out)
+	}
+	w.ended("failed")
+}
+
+// A build that is running when the SSH session is lost still finishes.
+func TestBuildOutlastsItsSession(t *testing.T) {
+	for _, lost := range []string{"pipe", "terminal"} {
+		t.Run(lost, func(t *testing.T) {
+			if lost == "terminal" && os.Getenv("RINGSIDE_TEST_ALL") == "" {
+				t.Skip("set RINGSIDE_TEST_ALL=1")
+			}
+			w := newWorkshop(t)
+			w.script(await + `await; echo '{"builds": [{"builder_type": "openstack", "artifact_id": "1"}]}' >packer-manifest.json; echo finished`)
+			cmd, _ := w.child("build x -y", "")
+			cmd.Stderr = nil
+			pipe, _ := cmd.StderrPipe()
+			if lost == "pipe" {
+				pipe.Close()
+				w.start(cmd)
+				run := w.latest()["run"].(string)
+				w.until("a line that it cannot print", func() bool {
+					return strings.Contains(w.want(0, "runs show "+run), "waiting") || w.latest()["state"] != "running"
+				})
+			} else {
+				w.start(cmd)
+				go io.Copy(io.Discard, pipe)
+				for range 2 { // longer than Ringside waits for any other step
+					cmd.Process.Signal(syscall.SIGHUP)
+					time.Sleep((tidyTime + safePoint + patience + 5*time.Second) / 2)
+				}
+			}
+			w.write("go", "")
+			cmd.Wait()
+			w.ended("built")
+			w.want(0, "runs list -o json", `"status":"done"`)
+		})
+	}
 }
 
 func TestBuildReachesAnotherSite(t *testing.T) {

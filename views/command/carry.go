@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"os/signal"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"ringside/actions"
@@ -163,6 +166,10 @@ const safePoint = actions.DefaultStepTimeout + 5*time.Second
 // follow prints each step as it finishes, until the run ends. A signal cancels the run or
 // stops it at a safe point; either outcome is recorded.
 func (a *app) follow(ctx context.Context, r *actions.Runner, id string, j job, news <-chan struct{}) (actions.RunRecord, error) {
+	// Without a terminal, a lost SSH session only closes the pipes. The run goes on unseen.
+	pipes := make(chan os.Signal, 1)
+	signal.Notify(pipes, syscall.SIGPIPE)
+	defer signal.Stop(pipes)
 	told := map[int]time.Time{}
 	for _, s := range j.was {
 		told[s.Index] = s.Ended

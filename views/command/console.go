@@ -44,6 +44,9 @@ func (a *app) console(ctx context.Context) error {
 	for now := a; ; lasting = 0 {
 		err := now.showConsole(ctx, &a.runner, reload)
 		if !errors.As(err, &reload) {
+			if r := a.runner.Load(); r != nil {
+				a.finishBuilds(r)
+			}
 			if now != a {
 				err = errors.Join(err, now.close())
 			}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/fleet/safe"
 )
 
@@ -30,7 +31,8 @@ const (
 )
 
 // watchSignals cancels the context on the first signal: ctrl-c cancels, any other signal
-// interrupts. A second signal exits immediately; the ledger has the unfinished runs.
+// interrupts. A second signal exits immediately; the ledger has the unfinished runs. SIGHUP
+// never counts as a second one, because both the kernel and the shell send it.
 func (a *app) watchSignals(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.signalled = ctx
@@ -48,7 +50,7 @@ func (a *app) watchSignals(ctx context.Context) context.Context {
 			select {
 			case s := <-signals:
 				switch {
-				case !first.IsZero() && time.Since(first) < echo:
+				case !first.IsZero() && (time.Since(first) < echo || s == syscall.SIGHUP):
 					continue
 				case !first.IsZero():
 					within(wordTime, func() { a.complain("quit without waiting; \"ringside runs list\" shows unfinished runs") })
@@ -78,7 +80,20 @@ func (a *app) insist() {
 	}
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	safe.Go("forced exit", func() { <-signals; a.lastWayOut() })
+	safe.Go("forced exit", func() {
+		a.hungUp.Store(<-signals == syscall.SIGHUP)
+		a.lastWayOut()
+	})
+}
+
+// finishBuilds waits for the runs that are in the middle of a build, if the terminal has hung
+// up. A build cannot continue without Ringside, and its own timeout bounds the wait.
+func (a *app) finishBuilds(r *actions.Runner) {
+	for _, rec := range r.Live() {
+		if a.hungUp.Load() && rec.Building() {
+			_, _ = r.Wait(context.Background(), rec.ID)
+		}
+	}
 }
 
 func (a *app) lastWayOut() {
@@ -94,6 +109,7 @@ func (a *app) lastWayOut() {
 		ctx, cancel := context.WithTimeout(context.Background(), safePoint)
 		defer cancel()
 		_ = r.Interrupt(ctx) // the ledger records what did not finish
+		a.finishBuilds(r)
 	}
 	if works {
 		time.Sleep(patience)

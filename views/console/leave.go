@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -63,22 +64,27 @@ func interrupt(r Runner) <-chan error {
 	return settled
 }
 
-// settle waits for the runs to stop, or for a second signal.
+// settle waits for the runs to stop, or for a second signal. SIGHUP does not count, because
+// both the kernel and the shell send it.
 func settle(r Runner, settled <-chan error, signals <-chan os.Signal, err error) error {
 	if r.Busy() {
 		safe.Go("notice", func() { // the terminal may be gone, so don't wait for the write
 			fmt.Fprintln(os.Stderr, "ringside: waiting for running steps to reach a safe point; ctrl+c quits now")
 		})
 	}
-	select {
-	case e := <-settled:
-		if e != nil {
-			return errors.Join(err, fmt.Errorf("some runs did not reach a safe point; see \"ringside runs list\": %w", e))
+	for {
+		select {
+		case e := <-settled:
+			if e != nil {
+				return errors.Join(err, fmt.Errorf("some runs did not reach a safe point; see \"ringside runs list\": %w", e))
+			}
+			return err
+		case s := <-signals:
+			if s != syscall.SIGHUP {
+				return errors.Join(err, fmt.Errorf("%w: runs stopped in the middle of a step; see \"ringside runs list\"", ErrInterrupted))
+			}
 		}
-	case <-signals:
-		return errors.Join(err, fmt.Errorf("%w: runs stopped in the middle of a step; see \"ringside runs list\"", ErrInterrupted))
 	}
-	return err
 }
 
 // end asks the program to quit. If its output is stuck, end restores the terminal itself.
