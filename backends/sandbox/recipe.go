@@ -13,7 +13,6 @@ import (
 	"strings"
 	"time"
 
-	"ringside/backends/build"
 	"ringside/backends/docker/compose"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/hush"
@@ -105,7 +104,7 @@ func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
 			return r, Nowhere(r.Template)
 		}
 		var err error
-		if r.Image, err = build.NewBook(s.Fleet, s.dir, nil).CloudImage(name, clouds[i]); err != nil {
+		if r.Image, err = s.BuiltImage(name, clouds[i]); err != nil {
 			return r, fmt.Errorf("template %s has no image: %w", r.Name, err)
 		}
 	}

@@ -60,8 +60,10 @@ type Set struct {
 	Fleet  *fleet.Fleet
 	Places []Place
 	Now    func() time.Time
+	// BuiltImage returns the newest image that a build made for a cloud, for "image: build:NAME".
+	BuiltImage func(build string, c fleet.Cloud) (id string, _ error)
 
-	dir     string // for the bill and the records of builds
+	dir     string // for the bill
 	sources []*poll.Source
 }
 

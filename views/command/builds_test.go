@@ -408,6 +408,18 @@ func TestBuildOutlastsItsSession(t *testing.T) {
 	}
 }
 
+func TestSandboxFromABuild(t *testing.T) {
+	w := newWorkshop(t)
+	w.script(`echo '{"builds": [{"builder_type": "amazon-ebs", "artifact_id": "east:ami-1,west:ami-2"}]}' >packer-manifest.json`)
+	w.write("ringside.yaml", `environment: verification
+builds: [{name: x, packer: src/x.json}]
+clouds: [{name: c, aws: default, region: west, endpoint: "http://127.0.0.1:1"}]
+sandboxes: [{name: vm, cloud: c, image: "build:x", size: t3.large}]`)
+	w.want(ExitUsage, "sandbox up vm --dry-run", "x has no machine image yet")
+	w.want(0, "build x -y")
+	w.want(ExitFailed, "check", "an instance (ami-2, t3.large)") // the cloud does not answer
+}
+
 func TestBuildReachesAnotherSite(t *testing.T) {
 	const near, far = "registry.tyo.example:5000/team/worker", "registry.sha.example:5000/team/worker"
 	l, err := lab.Start(lab.Options{Seed: 1, Sites: true, Engines: []lab.EngineOptions{{Name: "t", Site: "tokyo"}, {Name: "s", Site: "shanghai", PullTakes: time.Millisecond}},
