@@ -235,7 +235,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		if err != nil {
 			return nil, err
 		}
-		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Do: j.do, Final: "Ringside keeps no copy of the disks"}
+		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Final: "Ringside keeps no copy of the disks"}
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}

@@ -92,6 +92,12 @@ func (j *job) done(context.Context) (bool, error) {
 	return r.Run != j.After && (r.Stage == install.Done || r.Aside), err
 }
 
+// untouched keeps a rollback from reporting that it has undone an unfinished install.
+func (j *job) untouched(context.Context) (bool, error) {
+	r, err := j.set.Book.Record(j.Name)
+	return r.Run == j.After || r.Run == j.params.ID && r.Began.IsZero(), err
+}
+
 // stuck is the error of a stage that has failed.
 type stuck struct{ missing, cause string }
 

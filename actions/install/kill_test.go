@@ -138,6 +138,21 @@ func (r *rig) killAndResume(m *machine, point string, away time.Duration) {
 	})
 }
 
+func TestAnUnfinishedInstallIsNotRolledBack(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "")
+		run := r.start(RunID, "h1", actions.Args{})
+		time.Sleep(30 * time.Second) // its disks are being erased
+		r.restart()
+		r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+		_, err := r.runner.Rollback(t.Context(), run, confirmed)
+		r.must(err)
+		if rec := r.ended(run); rec.Status == actions.RolledBack || !strings.Contains(rec.Steps[0].Error, "cannot be undone") {
+			t.Errorf("%s: %+v", rec.Status, rec.Steps[0])
+		}
+	})
+}
+
 func TestResumeKeepsTheWaveAndSaysWhatIsLeft(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "", "", "")

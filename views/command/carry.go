@@ -233,6 +233,8 @@ func (a *app) halt(r *actions.Runner, id string, cause error) {
 // verdict converts a run's outcome to an exit code and a hint about what to do next.
 func verdict(rec actions.RunRecord, cause error) error {
 	switch {
+	case rec.Status == actions.Interrupted && !slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return s.Final == "" }):
+		return exit(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: ringside runs resume %[1]s", rec.ID)
 	case rec.Status == actions.Interrupted:
 		return exit(ExitCancelled, "run %s was interrupted; to continue: ringside runs resume %[1]s; to undo it: ringside runs rollback %[1]s", rec.ID)
 	case rec.Status == actions.Cancelled:

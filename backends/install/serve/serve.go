@@ -53,15 +53,15 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	if err := s.check(); err != nil {
 		return err
 	}
+	d, err := newDnsmasq(p)
+	if err != nil {
+		return err
+	}
 	listener, err := net.Listen("tcp4", p.Serve)
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
-	d, err := newDnsmasq(p)
-	if err != nil {
-		return err
-	}
 	if err := fleet.OwnDir(p.Served); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (s *Server) follow(ctx context.Context, d *dnsmasq) error {
 			s.Say("serving %s", fleet.Fold(hosts))
 		}
 		if !retry.Rest(ctx, 500*time.Millisecond, d.ended) {
-			return ctx.Err()
+			return fmt.Errorf("the boot service has stopped: %w", ctx.Err())
 		}
 		select {
 		case <-d.ended:
