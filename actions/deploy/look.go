@@ -73,7 +73,7 @@ func (d *deployment) build(ctx context.Context, env *actions.Env, targets []flee
 
 // prepare checks the service, its engines and the image, and returns the plan.
 func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Service, want wanted, run string, args actions.Args) (*actions.Plan, error) {
-	now := service.Now(ctx, env, d.World, s)
+	now := service.NowWithin(ctx, env, d.World, s, askLimit)
 	l := &look{deployment: d, env: env, s: s, st: now.Service, want: want}
 	l.Proxies(now)
 	if now.Live == "" {
@@ -144,6 +144,9 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		return found{err: fmt.Errorf("engine %s is not in the fleet any more", name)}
 	}
 	f.engine = e
+	if f.err = l.st.EngineErr(name); f.err != nil { // what the deploy would replace and keep there is unknown
+		return f
+	}
 	repository := l.repository(name)
 	if f.spec, f.compose = Describe(ctx, l.s, name, l.colour); f.compose == nil {
 		if f.networks, f.err = e.LacksNetworks(ctx, f.spec.NetworkNames()...); f.err != nil {

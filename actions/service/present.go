@@ -31,8 +31,13 @@ type Present struct {
 
 // Now reads a service's current state and determines which proxies are reliable.
 func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Present {
+	return NowWithin(ctx, env, w, s, readLimit)
+}
+
+// NowWithin is like Now, for plans that would rather wait for an engine than go without it.
+func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, engineLimit time.Duration) Present {
 	missed := missedBy(ctx, env, s.Name)
-	p := Present{Service: Look(ctx, w, s)}
+	p := Present{Service: look(ctx, w, s, engineLimit)}
 	for _, e := range s.Engines {
 		if p.EngineErr(e) != nil {
 			p.Deaf = append(p.Deaf, e)

@@ -42,6 +42,10 @@ func Find(env *actions.Env, t fleet.Target) (fleet.Service, error) {
 
 // Look reads a service's containers and proxies concurrently, bypassing cached state.
 func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
+	return look(ctx, w, s, readLimit)
+}
+
+func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) impact.Service {
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	engines := map[string]impact.Reading[[]*docker.Container]{}
@@ -56,7 +60,7 @@ func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
 		})
 	}
 	for _, name := range s.Engines {
-		side(name, readLimit, func(ctx context.Context) {
+		side(name, engineLimit, func(ctx context.Context) {
 			list, err := containers(ctx, w, name, s.Name)
 			mu.Lock()
 			defer mu.Unlock()

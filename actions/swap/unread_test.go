@@ -1,0 +1,21 @@
+package swap_test
+
+import (
+	"strings"
+	"testing"
+
+	"ringside/actions"
+)
+
+// A deploy that could not list an engine's containers would neither replace the idle colour
+// there nor keep the live one for a rollback, however well the engine answers afterwards.
+func TestDeployNeedsEveryEnginesContainers(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t, shape{})
+	engine := r.s.Engines[1]
+	l.Engine(engine).Refuse("GET /containers/json", 500, "too busy", 1)
+	p := r.build(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
+	if want := "block engine: " + engine + " does not answer"; !strings.Contains(said(p.Findings), want) {
+		t.Errorf("want %q in\n%s", want, said(p.Findings))
+	}
+}
