@@ -14,9 +14,9 @@ import (
 	"ringside/views/kit"
 )
 
-// Thing is an item in a list.
+// Thing is an item in a list: a pointer. The constraint has only methods, not comparable,
+// because the compiler then generates one copy of this package for all pointer types.
 type Thing interface {
-	comparable
 	Key() string // stable identity, used to keep the cursor on the item
 }
 
@@ -274,7 +274,7 @@ func (l *List[S, T]) Lines(onScreen bool) iter.Seq[T] {
 // Current returns the item under the cursor; ok is false on a heading.
 func (l *List[S, T]) Current() (it T, ok bool) {
 	at := l.current()
-	return at.it, at.it != it
+	return at.it, any(at.it) != any(it)
 }
 
 // Items returns the marked items. Without marks, it returns the item or the group under the
