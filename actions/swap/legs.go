@@ -112,6 +112,12 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 		return nil
 	}
 	was, err := endpoint.Probe(ctx, t)
+	for _, t.Limit = range roundLimits[1:] { // a leg that is missing here could be lost unnoticed
+		if err != nil || !was.Stalled {
+			break
+		}
+		was, err = endpoint.Probe(ctx, t)
+	}
 	if err != nil {
 		pr.Log("%s: not measured: %s", t.Name, fleet.Reason(err))
 		return nil
@@ -129,10 +135,10 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 		})
 		err = cmp.Or(errs...) // all engines run the same release
 	}
-	if err != nil {
+	if err != nil && !t.WarnOnly {
 		return fmt.Errorf("%w. Users stay on %s. If this is intended, set warn_only on the endpoint", err, l.p.From)
 	}
-	return nil
+	return err
 }
 
 // after compares what users get now with what they had.
@@ -184,6 +190,9 @@ func (l *legs) preview(t endpoint.Target, was *endpoint.Report) round {
 	for _, x := range l.s.Traffic {
 		if x.Preview != "" {
 			t.Header.Set(x.Preview, string(l.p.To))
+		}
+		if x.Nginx != nil {
+			t.Tells = cmp.Or(t.Tells, x.Nginx.Tells)
 		}
 		names = append(names, x.Names(l.p.To)...)
 	}

@@ -62,6 +62,7 @@ func TestLegsInASwap(t *testing.T) {
 				switched := slices.ContainsFunc(rec.Steps, func(s actions.StepRecord) bool { return strings.HasPrefix(s.Name, "switch ") && !s.Started.IsZero() })
 				live := l.Proxies("web")[0].Live("web.example")
 				ok := live == "be_web_"+c.live && switched == c.switched && (rec.Status == actions.Succeeded) == (c.live == "green") && strings.Contains(steps(rec), c.says)
+				ok = ok && strings.Contains(steps(rec), "Users stay on blue") != switched
 				if !ok {
 					t.Logf("%s is live\n%s", live, steps(rec))
 				}

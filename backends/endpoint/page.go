@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -42,7 +43,7 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	defer res.Body.Close()
 	l.Status, l.FirstByte = res.StatusCode, since(began)
 	l.RoundTrips++
-	l.Colour, l.server = fleet.Clean(res.Header.Get(fleet.ColourHeader)), strings.ToLower(res.Header.Get("Server"))
+	l.Colour, l.server = fleet.Clean(cmp.Or(res.Header.Get(fleet.ColourHeader), res.Header.Get(p.Tells))), strings.ToLower(res.Header.Get("Server"))
 	l.altSvc = altPorts(strings.Join(res.Header.Values("Alt-Svc"), ","), p.url.Hostname())
 	defer time.AfterFunc(max(bodyWait, p.Limit/10), cancel).Stop()
 	body, err := bound.All(io.LimitReader(res.Body, mostBody), mostBody) // a longer body is no error

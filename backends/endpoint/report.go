@@ -148,7 +148,7 @@ type Leg struct {
 	Connect     Millis       `json:"connect_ms,omitempty"`  // like the next two, counted from the first packet
 	Handshake   Millis       `json:"handshake_ms,omitempty"`
 	FirstByte   Millis       `json:"first_byte_ms,omitempty"`
-	Colour      string       `json:"colour,omitempty"` // the value of fleet.ColourHeader
+	Colour      string       `json:"colour,omitempty"` // from fleet.ColourHeader or Target.Tells
 
 	page   page
 	steady bool // a second request returned the same page

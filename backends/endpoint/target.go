@@ -30,6 +30,7 @@ type Target struct {
 	// by its own name.
 	Via    string
 	Header http.Header   // extra request headers
+	Tells  string        // a response header that names the colour, if fleet.ColourHeader is missing
 	Limit  time.Duration // time limit for each leg; default usualLimit
 	// Dial, if set, replaces TCP connections. HTTP/3 cannot be measured through it.
 	Dial func(context.Context) (net.Conn, error)
