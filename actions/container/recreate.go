@@ -109,6 +109,8 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 	switch {
 	case err != nil && localErr != nil:
 		return nil, err
+	case err != nil && local == c.ImageID && !docker.IsUnknownImage(err) && !docker.IsDenied(err):
+		return nil, fmt.Errorf("recreate: cannot tell whether there is a newer %s: %w", r.Ref, err)
 	case err != nil:
 		r.ImageID = local
 		tell("image", actions.Note, "uses the engine's own "+r.Ref+", because the registry did not confirm it: "+fleet.Reason(err))

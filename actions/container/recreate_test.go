@@ -63,6 +63,10 @@ func TestRecreate(t *testing.T) {
 	if _, err := r.reg.Build(t.Context(), r.env, "container.recreate", []fleet.Target{old}, nil); !errors.Is(err, actions.ErrNothingToDo) {
 		t.Fatalf("without a newer image: %v", err)
 	}
+	l.Engine("tokyo-1").Refuse("GET /distribution/*", http.StatusInternalServerError, "connection refused", 1)
+	if _, err := r.reg.Build(t.Context(), r.env, "container.recreate", []fleet.Target{old}, nil); err == nil || errors.Is(err, actions.ErrNothingToDo) {
+		t.Fatalf("with the registry down: %v", err)
+	}
 	l.Push(image)
 	before := r.named(t, old)
 	run := r.recreate(t, old, actions.Args{"watch": "0"})
