@@ -220,14 +220,20 @@ func TestSharedWithAStranger(t *testing.T) {
 	t.Parallel()
 	b := ended(t)
 	p := b.planned(plans.ReapID) // the stranger comes after the plan
-	b.call("POST /containers/create?name=backup", `{"Image": "team/app:1", "HostConfig": {"NetworkMode": "eval-wang_default",
-		"Mounts": [{"Type": "volume", "Source": "eval-wang_data", "Target": "/in"}]}}`)
+	const backup = `{"Image": "team/app:1", "HostConfig": {"NetworkMode": "eval-wang_default",
+		"Mounts": [{"Type": "volume", "Source": "eval-wang_data", "Target": "/in"}]}}`
+	b.call("POST /containers/create?name=backup", backup)
 	contains(t, story(b.start(p)()), "done delete", "left alone: volume eval-wang_data is used by backup", "network eval-wang_default is used by backup")
 	b.add(30 * day)
 	contains(t, b.idle(), "volume eval-wang_data is used by backup")
 	if got := fmt.Sprint(b.only().List()); got != "[volume:eval-wang_data network:eval-wang_default]" {
 		t.Fatal(got)
 	}
+	b.call("DELETE /containers/backup", "")
+	b.do(plans.ReapID)
+	b.add(day / 2)
+	b.call("POST /containers/create?name=backup", backup) // the day starts over
+	b.do(plans.ReapID)
 	b.call("DELETE /containers/backup", "")
 	b.do(plans.ReapID)
 	b.add(day - time.Second) // the stranger may only be recreated

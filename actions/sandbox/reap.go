@@ -150,18 +150,23 @@ var chores = map[sandbox.Chore]func(chore) actions.Step{
 		return actions.Step{Name: "stop " + c.item.Target.String() + ", which has ended", Final: "extend and wake it instead", Do: c.stop,
 			Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return !s.Stopped.IsZero() && s.Due(c.Set.Now()) != sandbox.Stop })}
 	},
-	sandbox.Spare: func(c chore) actions.Step {
-		return actions.Step{Name: "keep the rest of " + c.item.Target.String() + " for a day, now that nobody uses it", Final: "it only changes the lease",
-			Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return !s.Shared }),
-			Do: func(ctx context.Context, _ actions.Progress) error {
-				_, err := c.Update(ctx, func(s *sandbox.Sandbox, f *sandbox.Facts) error {
-					err := c.due(s, f)
-					s.Shared, s.Spared = false, c.Set.Now().Add(sandbox.SpareFor)
-					return err
-				})
+	sandbox.Spare: func(c chore) actions.Step { return c.sharing(false, "for a day, now that nobody uses it") },
+	sandbox.Share: func(c chore) actions.Step { return c.sharing(true, "while others use it") },
+}
+
+// sharing returns a step that records whether others use what is left of a sandbox. The spare
+// day starts over each time they stop.
+func (c chore) sharing(shared bool, howLong string) actions.Step {
+	return actions.Step{Name: "keep the rest of " + c.item.Target.String() + " " + howLong, Final: "it only changes the lease",
+		Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return s.Shared == shared }),
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			_, err := c.Update(ctx, func(s *sandbox.Sandbox, f *sandbox.Facts) error {
+				err := c.due(s, f)
+				s.Shared, s.Spared = shared, c.Set.Now().Add(sandbox.SpareFor)
 				return err
-			}}
-	},
+			})
+			return err
+		}}
 }
 
 // warn sends the warning before it records it: two are better than none.

@@ -11,6 +11,7 @@ const (
 	Stop   Chore = "stop"   // it has ended
 	Delete Chore = "delete" // its grace is over, or its owner is done
 	Spare  Chore = "spare"  // others have stopped using what is left of it
+	Share  Chore = "share"  // others are using what is left of it again
 )
 
 // SpareFor is how long a shared part must be unused before a reap deletes it. Its user may only
@@ -29,6 +30,8 @@ func (s *Sandbox) Due(now time.Time) Chore {
 		return Delete
 	case s.Shared && len(s.InUse()) == 0:
 		return Spare
+	case !s.Shared && now.Before(s.Spared) && len(s.InUse()) > 0:
+		return Share
 	case s.Shared || now.Before(s.Spared):
 	case s.Deleting || s.Done:
 		return Delete

@@ -13,11 +13,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringside/backends/docker"
 )
 
 // Label holds the name of the sandbox on everything that belongs to one. All other labels
 // begin with it.
-const Label = "ringside.sandbox"
+const Label = docker.LabelSandbox
 
 const (
 	labelID    = Label + ".id"

@@ -28,7 +28,7 @@ func (a *app) sandboxesSystem() system {
 			return a.sandboxes.Check(ctx, t)
 		}})
 	}
-	choose := func(actions.Action) chooser { return &sandboxChoice{} }
+	choose := func(x actions.Action) chooser { return &sandboxChoice{tidies: x.Verb == "drop" || x.Verb == "done"} }
 	return system{
 		System:   s,
 		choosers: choosers{fleet.KindSandbox: choose, fleet.KindTemplate: choose}, // up has its own command
@@ -251,7 +251,10 @@ func (a *app) completeSandboxes(c *cobra.Command, _ []string, _ string) (out []c
 }
 
 // sandboxChoice selects sandboxes by name, or those of a CI job.
-type sandboxChoice struct{ job string }
+type sandboxChoice struct {
+	job    string
+	tidies bool // a job cleans up even if it failed before it had a sandbox
+}
 
 func (c *sandboxChoice) flags(a *app, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = a.completeSandboxes
@@ -274,9 +277,11 @@ func (c *sandboxChoice) targets(ctx context.Context, a *app, args []string) ([]f
 	if c.job != "" {
 		a.forJob(c.job)
 		if found = slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return s.Job != c.job }); len(found) == 0 {
-			// A job cleans up even if it failed before it had a sandbox.
 			if partial != nil {
 				return nil, nil, exit(ExitFailed, "no sandbox of job %q was found, but not everything answered", c.job)
+			}
+			if !c.tidies {
+				return nil, nil, usage("job %q has no sandbox; see ringside sandbox list", c.job)
 			}
 			a.complain("job %s has no sandbox", fleet.Clean(c.job))
 			err = &coded{code: ExitDone}

@@ -48,6 +48,7 @@ func TestSandboxesOfTheDemo(t *testing.T) {
 		{"sandbox up nothing", ExitUsage, "the fleet has eval, ci"},
 		{"sandbox up ci --owner mika", ExitUsage, "needs confirmation"},
 		{"sandbox up ci --owner mika -y", ExitDone, "db:5432 at 127.0.0.1:"},
+		{"sandbox wake --job 404", ExitUsage, `job "404" has no sandbox`},
 		{"sandbox drop --job 404", ExitDone, "job 404 has no sandbox"},
 		{"sandbox drop eval-tanaka -y", ExitUsage, "belongs to tanaka"},
 		{"sandbox wake eval-wang -y", ExitBlocked, "extend it first"},

@@ -73,7 +73,7 @@ func (s *Screen) silent() (out []string) {
 			if e.Facts != nil {
 				text = "last read " + relative(e.At, s.snap.Now)
 			}
-			out = append(out, s.theme.Warn.Paint(fmt.Sprintf(" %s %s: %s; %s", s.theme.Glyph.Warn, place, fleet.Short(e.Err), text)))
+			out = append(out, fmt.Sprintf("%s: %s; %s", place, fleet.Short(e.Err), text))
 		}
 	}
 	return out
