@@ -115,8 +115,9 @@ func (it item) volumeStep(e *docker.Engine) actions.Step {
 				return actions.NothingDone(err)
 			case !now[0].Created.Equal(it.Created):
 				return actions.LeftOut(errors.New("kept: it was changed or created again after the plan was made"))
-			case len(now[0].Listed) > 0: // the engine itself only protects a volume that is mounted
-				return actions.LeftOut(errors.New("kept: " + now[0].Listed[0].Name + " needs it now"))
+			}
+			if users := slices.Concat(now[0].Users, now[0].Listed); len(users) > 0 { // the engine only protects a volume that is mounted by name
+				return actions.LeftOut(errors.New("kept: " + users[0].Name + " needs it now"))
 			}
 			return unlessNeeded(e.RemoveVolume(ctx, it.Name))
 		}}

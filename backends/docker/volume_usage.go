@@ -30,8 +30,10 @@ type VolumeUsage struct {
 	Labels       map[string]string
 	Created      time.Time
 	Size         int64        // bytes; -1 if unknown
-	Users        []*Container // the containers that mount it, in any state
+	Users        []*Container // the containers that mount it by name or by path, in any state
 	Listed       []*Container // Ringside's marker containers that name it in a label, or share its sandbox
+
+	path string // of its data on the host
 }
 
 // Volumes reads the engine's volumes. The engine walks all of their files to measure them.
@@ -70,7 +72,7 @@ func (e *Engine) VolumeUsers(ctx context.Context, name string) (out []*VolumeUsa
 	for _, v := range list.Items {
 		if name == "" || v.Name == name {
 			byName[v.Name] = &VolumeUsage{Name: fleet.Clean(v.Name), Driver: fleet.Clean(v.Driver), Anonymous: hexName.MatchString(v.Name),
-				External: v.Driver != "local" || v.Options["device"] != "", Labels: cleanMap(v.Labels), Created: stamp(v.CreatedAt), Size: -1}
+				External: v.Driver != "local" || v.Options["device"] != "", Labels: cleanMap(v.Labels), Created: stamp(v.CreatedAt), Size: -1, path: v.Mountpoint}
 			out = append(out, byName[v.Name])
 		}
 	}
@@ -84,7 +86,11 @@ func (e *Engine) VolumeUsers(ctx context.Context, name string) (out []*VolumeUsa
 	for i := range containers.Items {
 		c := e.container(&containers.Items[i], nil)
 		for _, m := range containers.Items[i].Mounts {
-			if v := byName[m.Name]; v != nil && m.Type == mount.TypeVolume && !slices.Contains(v.Users, c) {
+			v := byName[m.Name]
+			if m.Type != mount.TypeVolume {
+				v = volumeAt(out, m.Source)
+			}
+			if v != nil && !slices.Contains(v.Users, c) {
 				v.Users = append(v.Users, c)
 			}
 		}
@@ -104,6 +110,17 @@ func (e *Engine) VolumeUsers(ctx context.Context, name string) (out []*VolumeUsa
 	}
 	slices.SortFunc(out, func(a, b *VolumeUsage) int { return strings.Compare(a.Name, b.Name) })
 	return out, nil
+}
+
+// volumeAt returns the volume that holds a path on the host, or nil. The engine does not
+// protect a volume that is mounted by its path.
+func volumeAt(volumes []*VolumeUsage, path string) *VolumeUsage {
+	for _, v := range volumes {
+		if rest, ok := strings.CutPrefix(path, v.path); ok && v.path != "" && (rest == "" || rest[0] == '/') {
+			return v
+		}
+	}
+	return nil
 }
 
 // markerWords returns the names in Ringside's labels on a container that was never started.

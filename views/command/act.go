@@ -102,7 +102,7 @@ func checkArgs(x actions.Action, args []string, values actions.Args) error {
 		if arg.Required && v == "" {
 			return usage("%s needs --%s: %s", x.Verb, arg.Name, arg.Help)
 		}
-		if given && v != "" && arg.Check != nil {
+		if given && arg.Check != nil { // even if empty: a script's variable may be unset
 			if err := arg.Check(v); err != nil {
 				return usage("--%s %q: %w", arg.Name, v, err)
 			}

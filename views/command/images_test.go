@@ -30,7 +30,8 @@ func stocked(t *testing.T) *bench {
 		e.AddImage(spec)
 	}
 	e.AddVolume(lab.VolumeSpec{Name: "eval-db", Labels: map[string]string{"ringside.sandbox": "eval"}})
-	for _, name := range []string{anonymous, leased, "old-db"} {
+	e.Add(lab.ContainerSpec{Name: "by-path", Image: "team/db:1.10", State: "exited", Mounts: []lab.MountSpec{{Type: "bind", Source: "/var/lib/docker/volumes/uploads/_data/2026", Target: "/in"}}})
+	for _, name := range []string{anonymous, leased, "old-db", "uploads"} {
 		e.AddVolume(lab.VolumeSpec{Name: name, Size: 7e6})
 	}
 	return b
@@ -62,6 +63,7 @@ func TestPruneKeepsWhatIsNeeded(t *testing.T) {
 	wantResult(t, b.run(t, "images", "prune", "--engine", "dev", "--dry-run"), ExitPlanned, "frees 600.0 MB in 4 images", "1 for stopped containers")
 	wantResult(t, b.run(t, "images", "prune", "--engine", "dev", "--dry-run", "--dangling"), ExitPlanned, "frees 50.0 MB")
 	wantResult(t, b.run(t, "images", "prune", "--engine", "dev", "--dry-run", "--older-than", "30d"), ExitPlanned, "frees 20.0 MB in 1 image")
+	wantResult(t, b.run(t, "images", "prune", "--all", "--yes", "--older-than="), ExitUsage, "must be a duration")
 	wantResult(t, b.run(t, "images", "prune"), ExitUsage, "--engine or --all")
 	wantResult(t, b.run(t, "images", "remove", "team/shop:2", "--yes"), ExitFailed, "still needed by shop-green (exited)")
 
@@ -75,7 +77,7 @@ func TestPruneKeepsWhatIsNeeded(t *testing.T) {
 	wantResult(t, b.run(t, "volumes", "remove", "eval-db", "--yes"), ExitFailed, "still needed by sandbox eval")
 	wantResult(t, b.run(t, "volumes", "prune", "--all", "--dry-run"), ExitPlanned, "frees 7.0 MB", "lost for good")
 	wantResult(t, b.run(t, "volumes", "prune", "--all", "--named", "--yes", "--reason", "tidy"), ExitDone)
-	if got, want := b.stored(t, "volumes"), []string{leased, strings.Repeat("c", 64), "eval-db"}; !slices.Equal(got, want) {
+	if got, want := b.stored(t, "volumes"), []string{leased, strings.Repeat("c", 64), "eval-db", "uploads"}; !slices.Equal(got, want) {
 		t.Errorf("volumes: got %v, want %v", got, want)
 	}
 }

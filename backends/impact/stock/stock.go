@@ -252,6 +252,9 @@ func (r *Removal) addImages(list []*Item) {
 
 // Amount returns Total as text.
 func (r Removal) Amount() string {
+	if r.Rough && r.Total == 0 {
+		return "an unknown amount"
+	}
 	if r.Rough {
 		return "about " + Size(r.Total)
 	}
