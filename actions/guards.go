@@ -36,7 +36,7 @@ func environments(_ context.Context, _ *Env, p *Plan) []Finding {
 		if env == "" {
 			env = "an unknown environment"
 		}
-		parts = append(parts, fmt.Sprintf("%d in %s (%s)", len(targets), env, few(targets)))
+		parts = append(parts, fmt.Sprintf("%d in %s (%s)", len(targets), env, fleet.Few(targets, 3)))
 	}
 	slices.Sort(parts)
 	return []Finding{{Guard: "environment", Level: Warn, Text: fmt.Sprintf("the targets span %d environments: %s", len(names), strings.Join(parts, ", "))}}
@@ -209,12 +209,4 @@ func Fold(list []Finding) (out []Finding) {
 		}
 	}
 	return out
-}
-
-// few lists the first three names and counts the rest.
-func few(names []string) string {
-	if len(names) > 3 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
-	}
-	return strings.Join(names, ", ")
 }

@@ -24,7 +24,7 @@ func named(items []*stock.Item) (r stock.Removal, findings []actions.Finding) {
 		}
 		switch {
 		case len(users) > 0:
-			tell(it, actions.Warn, "is still needed by "+few(users)+"; skipped")
+			tell(it, actions.Warn, "is still needed by "+fleet.Few(users, 3)+"; skipped")
 		case it.Bound:
 			tell(it, actions.Warn, "is still needed by "+it.Why+"; skipped")
 		default:
@@ -101,7 +101,7 @@ func lost(r stock.Removal) []actions.Finding {
 	if only[0].Volume != nil {
 		text = "the data is lost for good: " + stock.Remove(only).Amount() + " in "
 	}
-	return []actions.Finding{{Guard: "data", Level: actions.Warn, Text: text + few(names)}}
+	return []actions.Finding{{Guard: "data", Level: actions.Warn, Text: text + fleet.Few(names, 3)}}
 }
 
 // deploying warns about a deploy on the same engine. It pulls its image before it creates the
@@ -123,12 +123,4 @@ func deploying(r stock.Removal) (out []actions.Finding) {
 		}
 	}
 	return out
-}
-
-// few lists the first three names and counts the rest.
-func few(names []string) string {
-	if len(names) > 3 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
-	}
-	return strings.Join(names, ", ")
 }

@@ -14,6 +14,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/docker"
+	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 )
 
@@ -109,7 +110,7 @@ func layer(left docker.Left) []actions.Finding {
 	}
 	f := actions.Finding{Level: grade(left.Written), Text: "loses " + amount + " stored outside volumes"}
 	if len(where) > 0 {
-		f.Text += ": " + few(where)
+		f.Text += ": " + fleet.Few(where, 3)
 	}
 	return []actions.Finding{f}
 }
@@ -148,12 +149,4 @@ func size(n int64) string {
 		return "size unknown"
 	}
 	return strings.Replace(units.CustomSize("%.1f %s", float64(n), 1000, []string{"bytes", "kB", "MB", "GB", "TB", "PB"}), ".0 ", " ", 1)
-}
-
-// few lists the first three names and counts the rest.
-func few(names []string) string {
-	if len(names) > 3 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
-	}
-	return strings.Join(names, ", ")
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -65,7 +64,7 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) (out []actio
 		}
 		slices.Sort(names)
 		out = append(out, actions.Finding{Guard: "running", Level: level, Subject: t.String(),
-			Text: fmt.Sprintf("in use by %s: they keep running but cannot be recreated; deploy another tag first", few(names))})
+			Text: fmt.Sprintf("in use by %s: they keep running but cannot be recreated; deploy another tag first", fleet.Few(names, 3))})
 	}
 	return out
 }
@@ -97,12 +96,4 @@ func comesBack(env *actions.Env, r Registries, p *actions.Plan) (out []actions.F
 		}
 	}
 	return out
-}
-
-// few lists the first three names and counts the rest.
-func few(names []string) string {
-	if len(names) > 3 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:3], ", "), len(names)-3)
-	}
-	return strings.Join(names, ", ")
 }

@@ -218,7 +218,7 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, de
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(unknown)) {
-			tell("stale", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", fleet.Count(len(unknown[why]), "tag"), few(unknown[why]), why))
+			tell("stale", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", fleet.Count(len(unknown[why]), "tag"), fleet.Few(unknown[why], 3), why))
 		}
 	}
 	refused := p.prepare(ctx, s, facts)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/fleet"
 	"ringside/backends/fleet/sorts"
 )
 
@@ -23,7 +24,7 @@ func (d Difference) String() string {
 	if len(d.Legs) == 0 {
 		return d.Text
 	}
-	return Few(d.Legs, 3) + ": " + d.Text
+	return fleet.Few(d.Legs, 3) + ": " + d.Text
 }
 
 // Compare returns what changes for users who move from a to b, worst first. A leg that either
@@ -168,7 +169,7 @@ func compareCertificates(a, b *Report, was, is *Certificate) (out []Difference) 
 		out = append(out, Difference{Kind: "expiring", Level: Critical, Text: "the new certificate expires in " + is.Left(b.At)})
 	}
 	if missing := slices.DeleteFunc(slices.Clone(was.Names), is.covers); len(missing) > 0 && a.Host == b.Host {
-		out = append(out, Difference{Kind: "names", Level: Critical, Text: "the new certificate lacks " + Few(missing, 3)})
+		out = append(out, Difference{Kind: "names", Level: Critical, Text: "the new certificate lacks " + fleet.Few(missing, 3)})
 	}
 	if was.Issuer != is.Issuer {
 		out = append(out, Difference{Kind: "issuer", Level: Warning, Text: "the issuer is " + is.Issuer + " instead of " + was.Issuer})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringside/backends/fleet"
 	"ringside/backends/fleet/sorts"
 )
 
@@ -160,15 +161,7 @@ func (r *Report) on(list []netip.AddrPort) string {
 			return " on " + family
 		}
 	}
-	return " on " + Few(names, 2)
-}
-
-// Few joins up to most names, and counts the rest.
-func Few(names []string, most int) string {
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	return " on " + fleet.Few(names, 2)
 }
 
 // aboutDNS returns the findings that concern the name rather than one address.
@@ -202,7 +195,7 @@ func (r *Report) aboutDNS() (out []Finding) {
 		}
 		if stale != nil {
 			out = append(out, Finding{Kind: "stale-hint", Level: Warning, Text: "the HTTPS record hints at an address that is not in DNS", Users: "some clients try that address first, and may wait for a time-out",
-				Promised: "the HTTPS record hints at " + Few(stale, 3), Answered: "the A and AAAA records list " + Few(own, 4), Fix: "publish those addresses as ipv4hint and ipv6hint, or remove the hints"})
+				Promised: "the HTTPS record hints at " + fleet.Few(stale, 3), Answered: "the A and AAAA records list " + fleet.Few(own, 4), Fix: "publish those addresses as ipv4hint and ipv6hint, or remove the hints"})
 		}
 	}
 	return append(out, r.unannounced()...)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"ringside/backends/fleet"
 )
 
 // dead reports an address at which nothing answers over TCP.
@@ -63,7 +65,7 @@ func (c *Certificate) isFor() string {
 	if len(c.Names) == 0 {
 		return "the certificate lists no names"
 	}
-	return "the certificate is for " + Few(c.Names, 3)
+	return "the certificate is for " + fleet.Few(c.Names, 3)
 }
 
 // expiring reports the valid certificate that runs out first. UDP may have its own.

@@ -192,7 +192,7 @@ func (s *Screen) summary(w, h int) []string {
 	if len(p.Lines) >= h {
 		p.Lines = append(p.Lines[:h-2], s.theme.Dim.Paint(" "+s.theme.Glyph.Ellipsis+" open it to see the rest"))
 	}
-	return append([]string{s.rule(title, s.age(r), w)}, p.Lines...)
+	return append([]string{lists.Rule(s.theme, title, s.age(r), w)}, p.Lines...)
 }
 
 // details returns everything about the row's endpoint.
@@ -206,16 +206,5 @@ func (s *Screen) details(r *row, w int) []string {
 		}
 		p.Details(r.Report)
 	}
-	return append([]string{s.rule(r.ShownURL(), s.age(r), w)}, p.Lines...)
-}
-
-// rule is a line with a title on the left and a note on the right.
-func (s *Screen) rule(title, note string, w int) string {
-	t := s.theme
-	if note != "" {
-		note = " " + note + " "
-	}
-	title = " " + kit.Middle(title, max(0, w-7-kit.Width(note)), t.Glyph.Ellipsis) + " "
-	line := func(n int) string { return t.Border.Paint(strings.Repeat(t.Glyph.H, max(0, n))) }
-	return line(2) + t.Strong.Paint(title) + line(w-4-kit.Width(title)-kit.Width(note)) + t.Dim.Paint(note) + line(2)
+	return append([]string{lists.Rule(s.theme, r.ShownURL(), s.age(r), w)}, p.Lines...)
 }

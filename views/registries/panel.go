@@ -136,7 +136,7 @@ func (s *Screen) behindLines(g *page, p *pair, h int) {
 		name := kit.Fit(t.name, max(10, min(36, g.Width-48)), false, g.Theme.Glyph.Ellipsis)
 		line := " " + style.Paint(glyph+" "+kit.Fit(string(t.in.State), 8, false, "")) + " " + name + g.Theme.Dim.Paint(fmt.Sprintf("%6s", sinceText(t.in.Since, t.in.Older, s.snap.Now)))
 		if n := t.engines(); len(n) > 0 {
-			line += "  running on " + few(n, 3)
+			line += "  running on " + fleet.Few(n, 3)
 		} else if t.in.Why != "" {
 			line += "  " + t.in.Why
 		}

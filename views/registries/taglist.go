@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/fleet"
 	"ringside/backends/registry"
 	"ringside/views/kit"
 	"ringside/views/screen"
@@ -152,7 +153,7 @@ func tagFoot(s *Screen, t *tag) (string, kit.Style) {
 		}
 	}
 	if len(names) > 0 {
-		parts = append(parts, "running on "+few(names, 3))
+		parts = append(parts, "running on "+fleet.Few(names, 3))
 	}
 	return t.name + ": " + strings.Join(parts, " "+theme.Glyph.Bullet+" "), style
 }

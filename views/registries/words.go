@@ -24,14 +24,6 @@ func short(digest string) string {
 	return digest[:min(len(digest), 7)]
 }
 
-// few joins up to most names and counts the rest.
-func few(names []string, most int) string {
-	if len(names) <= most {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-}
-
 // A tally is the number of items in one state.
 type tally struct {
 	sign sign
