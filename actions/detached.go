@@ -19,7 +19,7 @@ func (x *run) detached(ctx context.Context, s Step, p *progress, ran bool) bool 
 	case err == nil:
 		return x.result(p.index, Succeeded, nil)
 	case errors.Is(context.Cause(ctx), errLeft):
-		return x.leave(p.index, "may still be running; resume the run to follow it")
+		return x.leave(p.index, "may still be running; resume the run to keep tracking it")
 	case errors.As(err, &nothing) && !ran:
 		x.change(p.index, func(r *StepRecord) { r.Acted = false })
 	}

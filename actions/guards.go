@@ -46,7 +46,7 @@ func count(_ context.Context, _ *Env, p *Plan) []Finding {
 	if len(p.Targets) <= ManyTargets {
 		return nil
 	}
-	return []Finding{{Guard: "count", Level: Note, Text: fmt.Sprintf("%d targets: check that you mean all of them", len(p.Targets))}}
+	return []Finding{{Guard: "count", Level: Note, Text: fmt.Sprintf("%d targets: check that all of them are intended", len(p.Targets))}}
 }
 
 // holds blocks plans whose targets are on hold.

@@ -278,7 +278,7 @@ func pending(p *Plan) []StepRecord {
 		if s.Undo == nil {
 			out[i].Final = s.Final
 			if s.Final == "" {
-				out[i].Final = "this step has no undo"
+				out[i].Final = "this step cannot be undone"
 			}
 		}
 	}

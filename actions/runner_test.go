@@ -174,7 +174,7 @@ func TestTheWorldDecides(t *testing.T) {
 			Done: func(context.Context) (bool, error) { return false, actions.Observed("still running") },
 			Do:   func(context.Context, actions.Progress) error { return nil }}, actions.Failed, "accepted, but not finished in time; now: still running"},
 		{"an error, and done", actions.Step{Done: yes,
-			Do: func(context.Context, actions.Progress) error { there.Store(true); return bad }}, actions.Succeeded, "but it worked: connection reset"},
+			Do: func(context.Context, actions.Progress) error { there.Store(true); return bad }}, actions.Succeeded, "but took effect: connection reset"},
 		{"an error, and not done", actions.Step{Done: yes,
 			Do: func(context.Context, actions.Progress) error { return bad }}, actions.Failed, "connection reset; now: not done yet"},
 		{"too slow", actions.Step{Timeout: 30 * time.Millisecond, Done: yes,

@@ -139,7 +139,7 @@ func (x *run) once(ctx context.Context, i int, earlier StepRecord) bool {
 	x.mu.Lock()
 	x.unsure++
 	x.mu.Unlock()
-	why := fmt.Errorf("%s: not repeated: an earlier attempt may have worked; check %s, then decide", earlier.Name, earlier.Target)
+	why := fmt.Errorf("%s: not repeated: an earlier attempt may have worked; check %s before retrying", earlier.Name, earlier.Target)
 	switch {
 	case strings.HasPrefix(earlier.Error, why.Error()): // already reported by an earlier resume
 		why = errors.New(earlier.Error)
@@ -222,7 +222,7 @@ func (x *run) settled(ctx, base context.Context, s Step, p *progress, acted erro
 	x.saw(p.index, seen)
 	if !blind(seen) && there == !back {
 		if acted != nil {
-			p.Log("the request returned an error, but it worked: %v", acted)
+			p.Log("the request returned an error, but took effect: %v", acted)
 		}
 		return unconfirmed(seen)
 	}

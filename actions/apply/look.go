@@ -74,7 +74,7 @@ func (s *Set) lookPlan(env *actions.Env, p lookParams) (*actions.Plan, error) {
 		on = p.Hosts[0]
 	}
 	plan := &actions.Plan{Kind: PreviewID, Title: fmt.Sprintf("preview %s %s on %s", p.Change, change.Short(p.Revision), on), Steps: []actions.Step{{
-		Target: b.Target(), Name: "preview " + p.Change, Looks: true, Detached: true, Final: "a preview changes nothing that is live",
+		Target: b.Target(), Name: "preview " + p.Change, Looks: true, Detached: true, Final: "a preview does not change the live system",
 		Timeout: limit(b.Change) + 5*time.Minute, // each host runs into its own limit first
 		Done:    func(context.Context) (bool, error) { return false, nil },
 		Do: func(ctx context.Context, progress actions.Progress) error {

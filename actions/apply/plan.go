@@ -71,13 +71,13 @@ func Actions(set func() *Set) []actions.Action {
 // recorded returns a run's steps. It fails if the hosts may have discarded the run's jobs.
 func recorded(ctx context.Context, env *actions.Env, id string, created time.Time) ([]actions.StepRecord, error) {
 	if env.Now().Sub(created) > ssh.JobsKept {
-		return nil, fmt.Errorf("it is older than %s, so the hosts may have forgotten it", fleet.Span(ssh.JobsKept))
+		return nil, fmt.Errorf("it is older than %s, so the hosts may no longer have a record of it", fleet.Span(ssh.JobsKept))
 	}
 	rec, err := env.Ledger.Run(ctx, id)
 	return rec.Steps, err
 }
 
-var hostsArg = actions.Arg{Name: "hosts", Help: "only these hosts, as a range (default: all of the change)"}
+var hostsArg = actions.Arg{Name: "hosts", Help: "only these hosts, as a range (default: all of the change's hosts)"}
 
 // choose returns a change and those of its hosts that hostsArg names.
 func (s *Set) choose(name string, args actions.Args) (*change.Book, []fleet.Host, error) {
@@ -143,7 +143,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 		}
 	}
 	if ready == nil {
-		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview with changes, less than %s old", name, fleet.Span(change.Fresh))
+		return nil, fmt.Errorf("no host is ready for %s: a host needs a preview that shows changes and is less than %s old", name, fleet.Span(change.Fresh))
 	}
 	var losses []actions.Finding
 	p.Waves, losses = pace(env, among(hosts, ready), args, func(host string) bool {
@@ -250,7 +250,7 @@ const (
 // pending restarts.
 func next(rec actions.RunRecord) (actions.Next, bool) {
 	for _, x := range []struct{ logged, action, why string }{
-		{loggedStarted, StopID, "the change started %s on hold"},
+		{loggedStarted, StopID, "the change started %s despite a hold"},
 		{loggedOwed, RestartID, "the old configuration is still in use by %s"},
 	} {
 		n := actions.Next{Action: x.action, Args: actions.Args{}}

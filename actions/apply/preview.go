@@ -123,7 +123,7 @@ func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, h
 		return err
 	}
 	if f.Revision != revision {
-		return errors.New("its files have changed since; start a new preview")
+		return errors.New("its files have changed in the meantime; start a new preview")
 	}
 	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return taken(f, h.Name, at) || !b.SetBusy(h.Name, true) })
 	// Follow stops a job only on a plain cancellation, and no preview should outlive its run.

@@ -78,7 +78,7 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 // plan was made, and opens the host's record.
 func (x *hostStep) prepare(ctx context.Context) error {
 	if x.was.Unit != "" || len(x.was.Output) > 0 { // it was seen running
-		return errors.New("it ran before, but the host no longer knows the job; apply the change again")
+		return errors.New("it ran before, but the host no longer has a record of the job; apply the change again")
 	}
 	holds, err := x.holds(ctx)
 	if err != nil {

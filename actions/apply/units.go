@@ -27,7 +27,7 @@ type unitVerb struct {
 }
 
 var (
-	restart = unitVerb{RestartID, "restart", "Restart units", "Restart daemons so that they read their configuration.", survey.Running}
+	restart = unitVerb{RestartID, "restart", "Restart units", "Restart daemons so that they reload their configuration.", survey.Running}
 	stop    = unitVerb{StopID, "stop", "Stop units", "Stop daemons, even if they are on hold.", survey.Stopped}
 )
 
@@ -93,7 +93,7 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 		for _, unit := range p.Units[name] {
 			targets, names = append(targets, UnitTarget(h.Spec(), unit)), append(names, unit)
 		}
-		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10 * time.Minute, Final: "a process cannot be brought back",
+		return actions.Step{Name: v.verb + " " + strings.Join(p.Units[name], ", ") + " on " + name, Timeout: 10 * time.Minute, Final: "the old process cannot be restored",
 			Do: func(ctx context.Context, progress actions.Progress) error {
 				err := errors.New("the unit is no longer configured")
 				if len(units) == len(p.Units[name]) {

@@ -12,13 +12,13 @@ import (
 
 // pacing lists the arguments that all actions share.
 var pacing = []actions.Arg{
-	{Name: "wave", Help: "how many hosts at a time after the first (default: 10, or fewer if Swift needs it)", Check: positive},
+	{Name: "wave", Help: "hosts per wave after the first host (default: 10, or fewer if Swift requires it)", Check: positive},
 	{Name: "max-failures", Default: "3", Help: "stop after this many hosts have failed in the whole run", Check: positive},
 }
 
 func positive(text string) error {
 	if n, err := strconv.Atoi(text); err != nil || n < 1 {
-		return errors.New("it must be a number from 1 up")
+		return errors.New("it must be a number, at least 1")
 	}
 	return nil
 }

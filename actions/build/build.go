@@ -80,13 +80,13 @@ func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
 	}
 	found := slices.DeleteFunc(slices.Clone(fleet.Builds.Of(f)), func(b fleet.Build) bool { return !runsImage(s, b) })
 	if len(found) == 0 {
-		return s, fleet.Build{}, fmt.Errorf("no build makes %s, the image of %s: add one under builds: in ringside.yaml", s.Image, s.Name)
+		return s, fleet.Build{}, fmt.Errorf("no build produces %s, the image of %s: add one under builds: in ringside.yaml", s.Image, s.Name)
 	}
 	if len(found) > 1 {
 		found = slices.DeleteFunc(found, func(b fleet.Build) bool { return b.Environment != s.Environment })
 	}
 	if len(found) != 1 {
-		return s, fleet.Build{}, fmt.Errorf("several builds make the image of %s: give exactly one of them the service's environment", s.Name)
+		return s, fleet.Build{}, fmt.Errorf("several builds produce the image of %s: give exactly one of them the service's environment", s.Name)
 	}
 	return s, found[0], nil
 }
@@ -200,7 +200,7 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 		if b.Environment == "production" {
 			level = actions.Warn
 		}
-		t.Add("revision", level, b.Name, "has uncommitted changes, so its revision will not say what is in the image")
+		t.Add("revision", level, b.Name, "has uncommitted changes, so its revision will not match the image's contents")
 	}
 	if b.Engine == "" {
 		return nil

@@ -84,7 +84,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		plan.Parallel, plan.Restored, plan.Mutex = max(plan.Parallel, part.Parallel), part.Restored, locks
 	}
 	if len(p.Deploys) > 1 {
-		plan.Restored = "The users of that service are on its old colour; the services before it keep the new image."
+		plan.Restored = "That service's users are on its old colour; earlier services keep the new image."
 	}
 	return plan, nil
 }

@@ -143,7 +143,7 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	case errors.Is(ctx.Err(), context.Canceled):
 		r.State, err = build.Cancelled, errors.New("the build was stopped")
 	case ctx.Err() != nil:
-		err = fmt.Errorf("it took longer than %s; raise timeout: in ringside.yaml if that is normal", fleet.Span(j.limit()))
+		err = fmt.Errorf("it took longer than %s; raise timeout: in ringside.yaml if that is expected", fleet.Span(j.limit()))
 	}
 	err = fmt.Errorf("%w; %s", err, cleaned)
 	r.Error = fleet.Clean(err.Error())
@@ -174,7 +174,7 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	switch {
 	case err != nil:
 	case j.engine == nil && result.Image != "":
-		err = errors.New("it made a container image, but has nowhere to push it: set engine: and repository: in ringside.yaml")
+		err = errors.New("it produced a container image, but has nowhere to push it: set engine: and repository: in ringside.yaml")
 	case j.engine != nil:
 		err = j.stamp(ctx, a, result.Image, baseID, labels)
 	}
@@ -214,7 +214,7 @@ func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (i
 // stamp checks the base of the new image, and gives it its labels and its name.
 func (j *job) stamp(ctx context.Context, a *build.Attempt, image, baseID string, labels map[string]string) error {
 	if image == "" {
-		return errors.New(`it made no container image: the template needs a docker builder with "commit": true`)
+		return errors.New(`it produced no container image: the template needs a docker builder with "commit": true`)
 	}
 	if baseID != "" {
 		if on, err := j.engine.BuiltOn(ctx, image, baseID); err != nil || !on {
@@ -236,13 +236,13 @@ func (j *job) push(ctx context.Context, pr actions.Progress) error {
 		return actions.NothingDone(err)
 	}
 	if ours, err := j.tagged(ctx); !ours {
-		return actions.NothingDone(cmp.Or(err, errors.New("the tag now names another image on the engine; resume the run to build again")))
+		return actions.NothingDone(cmp.Or(err, errors.New("the tag now points to a different image on the engine; resume the run to build again")))
 	}
 	if r.Digest, err = j.engine.Push(ctx, j.ref(), deploy.Layers(pr)); err != nil {
 		return actions.NothingDone(err)
 	}
 	if _, err := j.engine.Resolve(ctx, j.spec.Repository+"@"+r.Digest); err != nil {
-		return fmt.Errorf("the registry does not serve what was pushed: %w", err)
+		return fmt.Errorf("the registry does not serve the pushed image: %w", err)
 	}
 	pr.Log("pushed %s", r.Pinned())
 	return j.book.Put(r)

@@ -12,7 +12,7 @@ import (
 )
 
 var timeoutArg = actions.Arg{Name: "timeout", Check: checkTimeout,
-	Help: "time to stop before it is killed, such as 30s; empty: the container's or engine's default"}
+	Help: "how long to wait before killing it, such as 30s; empty: the container's or engine's default"}
 
 // acts lists the actions that make one request per container.
 var acts = []act{
@@ -171,7 +171,7 @@ func comesBack(c *docker.Container, _ params) []actions.Finding {
 		return nil
 	}
 	return []actions.Finding{{Guard: "restart policy", Level: actions.Note,
-		Text: `its restart policy is "always": the engine starts it again after an engine restart ("unless-stopped" does not)`}}
+		Text: `its restart policy is "always": it starts again when the engine restarts ("unless-stopped" does not)`}}
 }
 
 func killed(c *docker.Container, _ params) []actions.Finding {

@@ -295,8 +295,8 @@ func TestDependents(t *testing.T) {
 	store.Put(fleet.Reading{Source: "docker/tokyo-1", At: time.Now(), Facts: &docker.Facts{Engine: "tokyo-1", Containers: all}})
 	env := &actions.Env{State: store.State, Now: time.Now}
 	for _, tt := range []struct{ kind, targets, want string }{
-		{"container.stop", "db1", "warn dependents: db is needed by web in project shop, which stays up while this one goes down: include it, or expect errors"},
-		{"container.restart", "db1", "db is needed by web in project shop, which stays up while this one restarts"},
+		{"container.stop", "db1", "warn dependents: db is needed by web in project shop, which stays up while this container goes down: include it, or expect errors"},
+		{"container.restart", "db1", "db is needed by web in project shop, which stays up while this container restarts"},
 		{"container.start", "db1", ""},
 		{"container.stop", "db1 web1 web2", ""},
 		{"container.stop", "db1 web1", "by web in project shop"},

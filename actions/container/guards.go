@@ -73,7 +73,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) (out []act
 			}
 			f := actions.Finding{Guard: "dependents", Level: actions.Warn, Subject: facts.Engine + "/" + c.Name}
 			who := fmt.Sprintf("%s is needed by %s in project %s", c.Service, strings.Join(users, ", "), c.Project)
-			if f.Text = fmt.Sprintf("%s, which stays up while this one %s: include it, or expect errors", who, effect); others > 0 {
+			if f.Text = fmt.Sprintf("%s, which stays up while this container %s: include it, or expect errors", who, effect); others > 0 {
 				f.Level, f.Text = actions.Note, fmt.Sprintf("%s; still running after this: %d", who, others)
 			}
 			out = append(out, f)

@@ -39,7 +39,7 @@ func recreate(engines Engines) actions.Action {
 		ID: "container.recreate", Verb: "recreate", Title: "Recreate a container", Takes: fleet.KindContainer,
 		Help: "Replace a container with one from a newer image, with the same settings and volumes.",
 		Args: []actions.Arg{
-			{Name: "image", Help: "the new image (default: what the container's tag points to now)"},
+			{Name: "image", Help: "the new image (default: the image that the container's tag now points to)"},
 			{Name: "watch", Default: "5s", Check: checkTimeout, Help: "how long the new container must stay up"},
 		},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
@@ -73,7 +73,7 @@ func managed(c *docker.Container) string {
 	case c.Labels["com.docker.swarm.task.id"] != "":
 		return "is a Swarm task: update its service instead"
 	case c.Fleeting:
-		return "was started with --rm, so there would be no way back"
+		return "was started with --rm, so a rollback would be impossible"
 	case c.State == docker.Paused || c.State == docker.Removing || c.State == docker.Dead:
 		return "is " + string(c.State)
 	}
@@ -113,7 +113,7 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 		return nil, fmt.Errorf("recreate: cannot tell whether there is a newer %s: %w", r.Ref, err)
 	case err != nil:
 		r.ImageID = local
-		tell("image", actions.Note, "uses the engine's own "+r.Ref+", because the registry did not confirm it: "+fleet.Reason(err))
+		tell("image", actions.Note, "uses the engine's local copy of "+r.Ref+", because the registry did not confirm it: "+fleet.Reason(err))
 	case hasDigest(digests, digest):
 		r.ImageID = local
 	default:
@@ -123,7 +123,7 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 		return nil, fmt.Errorf("recreate: %w: %s already has the newest %s", actions.ErrNothingToDo, t, r.Ref)
 	}
 	if left, err := e.Left(ctx, c.ID); err != nil {
-		tell("data", actions.Warn, "files that it wrote outside volumes stay in the old container; cannot read how much")
+		tell("data", actions.Warn, "files that it wrote outside volumes stay in the old container; their size is unknown")
 	} else if left.Written >= 1e6 {
 		tell("data", actions.Warn, stock.Size(left.Written)+" that it wrote outside volumes stays in the old container")
 	}

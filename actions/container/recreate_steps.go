@@ -34,7 +34,7 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	}
 	x := recreating{r, e}
 	p := &actions.Plan{Kind: "container.recreate", Title: "recreate " + r.Old.String() + " from " + docker.ShortImage(r.Ref), Params: raw, Parallel: 1,
-		Restored: "The old container is back as " + r.Old.Name + "."}
+		Restored: "The old container was restored as " + r.Old.Name + "."}
 	p.Targets = append(p.Targets, r.Old)
 	add := func(wanted bool, s actions.Step) {
 		if s.Target, s.Together = r.Old, "recreate"; wanted {

@@ -256,7 +256,7 @@ func (l *look) judge(sync bool) error {
 		}
 		for _, n := range f.networks {
 			if _, own := f.spec.Own[n]; own {
-				l.Add("network", actions.Note, name, "has no network %s yet: it will be created, as docker compose up does", n)
+				l.Add("network", actions.Note, name, "has no network %s yet: it will be created, as with docker compose up", n)
 			} else {
 				l.Add("network", actions.Block, name, "has no network %s: run docker network create %[1]s, or start its Compose project", n)
 			}

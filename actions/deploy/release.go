@@ -148,7 +148,7 @@ func (l *look) judgeImage(sync bool) error {
 	was, _ := l.st.Colour(l.st.Live).Release()
 	l.Add("digest", actions.Note, l.s.Name, "users are on %s; %s becomes %s", service.Holds(l.st.Live, was), l.colour, service.Named(l.p.Release))
 	if was.Digest == digest {
-		l.Add("digest", actions.Note, l.s.Name, "users already have this release")
+		l.Add("digest", actions.Note, l.s.Name, "users are already on this release")
 	}
 	return nil
 }

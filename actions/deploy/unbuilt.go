@@ -135,5 +135,5 @@ func (l *look) judgeUnbuilt(image Unbuilt) {
 		}
 	}
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest", actions.Note, l.s.Name, "users are on %s; %s gets the new image, by its digest", service.Holds(l.st.Live, was), l.colour)
+	l.Add("digest", actions.Note, l.s.Name, "users are on %s; %s gets the new image, by digest", service.Holds(l.st.Live, was), l.colour)
 }

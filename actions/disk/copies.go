@@ -46,7 +46,7 @@ func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Co
 			}
 			switch {
 			case why != "" && !warned:
-				progress.Log("DO NOT pull the disk, or keep it if it is out: %s", why)
+				progress.Log("DO NOT pull the disk; if it is already out, keep it: %s", why)
 			case why == "" && warned:
 				progress.Log("its partitions have other good copies again")
 			case why == "" && first && lit: // the dialog shows only the running step's output

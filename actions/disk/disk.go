@@ -46,10 +46,10 @@ type params struct {
 // Replace returns the action.
 func Replace(w World) actions.Action {
 	return actions.Action{ID: id, Verb: "replace", Title: "Replace a disk", Takes: fleet.KindDevice,
-		Help: "Light a disk's slot, hold its host, and wait until its replacement has filled.",
+		Help: "Light a disk's slot, put its host on hold, and wait until the new disk has filled.",
 		Args: []actions.Arg{{Name: "every", Default: "30s", Help: "how often to check the disk", Check: func(text string) error {
 			if d, err := time.ParseDuration(text); err != nil || d <= 0 {
-				return errors.New("it must be a time such as 30s")
+				return errors.New("it must be a duration such as 30s")
 			}
 			return nil
 		}}},
@@ -104,9 +104,9 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 	}
 	slot := actions.Finding{Guard: "slot", Level: actions.Warn, Subject: d.Label()}
 	if p.Serial, err = w.serial(ctx, p); err != nil {
-		slot.Text = "nothing will be lit, because its serial number is unknown: " + fleet.Reason(err)
+		slot.Text = "no slot will be lit, because its serial number is unknown: " + fleet.Reason(err)
 	} else if p.Drive, err = w.drive(ctx, p); err != nil {
-		slot.Text = "nothing will be lit; find it by its serial number " + p.Serial + ": " + fleet.Reason(err)
+		slot.Text = "no slot will be lit; find the disk by its serial number " + p.Serial + ": " + fleet.Reason(err)
 	} else {
 		slot.Level, slot.Text = actions.Note, "it is in "+p.Drive.Slot+", serial number "+p.Serial
 	}

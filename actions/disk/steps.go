@@ -127,9 +127,9 @@ func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
 		}
 		switch {
 		case err != nil:
-			progress.Log("the light was NOT switched: %s; go by the serial number %s", fleet.Reason(err), p.Serial)
+			progress.Log("the light was NOT switched: %s; find the disk by serial number %s", fleet.Reason(err), p.Serial)
 		case lit != on:
-			progress.Log("the BMC accepted the request but does not show the change; go by the serial number %s", p.Serial)
+			progress.Log("the BMC accepted the request but does not show the change; find the disk by serial number %s", p.Serial)
 		case on:
 			l.tell(progress)
 		}

@@ -83,7 +83,7 @@ func Actions(hosts Hosts) (out []actions.Action) {
 				return nil, err
 			}
 			if env.Now().Sub(p.Created) > ssh.JobsKept {
-				return nil, fmt.Errorf("it is older than %s, so the hosts may have forgotten it", fleet.Span(ssh.JobsKept))
+				return nil, fmt.Errorf("it is older than %s, so the hosts may no longer have a record of it", fleet.Span(ssh.JobsKept))
 			}
 			earlier, err := env.Ledger.Run(ctx, p.ID)
 			if err != nil {
@@ -137,7 +137,7 @@ func (k kind) readMarkers(ctx context.Context, hosts []*ssh.Host) ([]fleet.Marke
 		case errs[i] == nil:
 			giveUp.Reset(k.patience)
 		case errors.Is(errs[i], context.Canceled):
-			errs[i] = errors.New("no answer so far")
+			errs[i] = errors.New("no answer yet")
 		}
 	})
 	return markers, errs
@@ -177,7 +177,7 @@ func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets 
 		}
 	}
 	if findings = actions.Fold(findings); len(p.Hosts) == 0 {
-		return nil, fmt.Errorf("%s: no host remains; %s %s", k.Verb, findings[0].Subject, findings[0].Text)
+		return nil, fmt.Errorf("%s: no hosts are left; %s %s", k.Verb, findings[0].Subject, findings[0].Text)
 	}
 	plan, err := k.plan(hosts, p, nil)
 	if err == nil {
@@ -212,7 +212,7 @@ func (k kind) plan(hosts Hosts, p *params, earlier []actions.StepRecord) (*actio
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 		if conflict := p.Markers[step.Target.Name].Conflict(h.Spec()); conflict != "" {
 			plan.Findings = append(plan.Findings, actions.Finding{Guard: "marker", Level: actions.Block, Subject: step.Target.Name,
-				Text: "this may not be the host you mean: its " + conflict + "; leave it out, or override with a reason"})
+				Text: "this may not be the intended host: its " + conflict + "; skip it, or override with a reason"})
 		}
 	}
 	plan.Findings = append(actions.Fold(plan.Findings), p.secretFindings()...)
@@ -238,12 +238,12 @@ func (p *params) checkMarker(ctx context.Context, h *ssh.Host) error {
 // pacing lists the arguments that all actions share.
 var pacing = []actions.Arg{
 	{Name: "parallel", Help: "how many hosts at a time (default and limit: 64)", Check: positive},
-	{Name: "max-failures", Help: "start on no more hosts after this many have failed (default: never stop)", Check: positive},
+	{Name: "max-failures", Help: "skip the remaining hosts once this many have failed (default: no limit)", Check: positive},
 }
 
 func positive(text string) error {
 	if n, err := strconv.Atoi(text); err != nil || n < 1 {
-		return errors.New("it must be a number from 1 up")
+		return errors.New("it must be a number, at least 1")
 	}
 	return nil
 }

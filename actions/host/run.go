@@ -24,7 +24,7 @@ const contactLimit = 2 * time.Minute
 var run = kind{
 	Action: actions.Action{ID: RunID, Verb: "run", Title: "Run a command", Help: "Run a shell command on hosts.", Next: retryFailed,
 		Args: append([]actions.Arg{
-			{Name: "command", Help: "the command, for sh", Required: true},
+			{Name: "command", Help: "the command to run with sh", Required: true},
 			{Name: "timeout", Help: "how long to wait for it on each host (default: 1h; 30s for a read-only command)", Check: duration},
 		}, pacing...)},
 	patience: 3 * time.Second,
@@ -33,7 +33,7 @@ var run = kind{
 		case p.typed == "":
 			return errors.New("the command is empty")
 		case leftOver.MatchString(p.typed):
-			return errors.New("the command contains " + hush.Masked + ": put the password back in its place")
+			return errors.New("the command contains " + hush.Masked + ": replace it with the password")
 		}
 		p.Command, p.secrets = redact.Shell(p.typed)
 		p.Timeout, err = time.ParseDuration(cmp.Or(args["timeout"], "1h"))
@@ -45,7 +45,7 @@ var run = kind{
 
 func duration(text string) error {
 	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
-		return errors.New("it must be a time such as 90s or 2h")
+		return errors.New("it must be a duration such as 90s or 2h")
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
 			}
 			if s.Phase == ssh.Absent {
 				if earlier.Unit != "" || len(earlier.Output) > 0 { // it was seen running
-					return errors.New("it ran before, but the host no longer knows the job; not started again")
+					return errors.New("it ran before, but the host no longer has a record of the job; not started again")
 				}
 				if p.script() == "" {
 					return actions.NothingDone(errors.New("not started: the command's password was not recorded"))
@@ -91,7 +91,7 @@ func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
 			}
 			switch {
 			case s.Phase == ssh.Vanished:
-				return errors.New("ended without an exit code: it was killed, or the host restarted")
+				return errors.New("finished without an exit code: it was killed, or the host restarted")
 			case s.Code != 0:
 				return fmt.Errorf(exitCode, s.Code)
 			}
@@ -141,7 +141,7 @@ func follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, pr
 // exits, the job keeps running: interrupting a package upgrade would do more harm.
 func abandon(ctx context.Context, job ssh.Job) error {
 	if !errors.Is(context.Cause(ctx), context.Canceled) {
-		return errors.New("still running when time was up; resume the run to keep waiting")
+		return errors.New("still running at the timeout; resume the run to keep waiting")
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
@@ -173,7 +173,7 @@ func retryFailed(rec actions.RunRecord) (actions.Next, bool) {
 	}
 	next.Why = "the command failed or did not start on " + fleet.Count(len(next.Targets), "host")
 	if p.masked() {
-		next.Why += "; to retry, put the password in place of " + hush.Masked
+		next.Why += "; to retry, enter the password in place of " + hush.Masked
 	}
 	return next, true
 }

@@ -51,5 +51,5 @@ func (p *params) secretFindings() []actions.Finding {
 		return nil
 	}
 	return []actions.Finding{{Guard: "secret", Level: actions.Note, Subject: "the command",
-		Text: "seems to contain a password. It is not recorded, so a resume cannot start the command on more hosts"}}
+		Text: "appears to contain a password. It is not recorded, so a resumed run cannot start the command on more hosts"}}
 }

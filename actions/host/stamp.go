@@ -16,7 +16,7 @@ var stamp = kind{
 		case unread != nil:
 			return why(unread)
 		case h.Spec().Environment == "":
-			return "the configuration gives it no environment"
+			return "it has no environment configured"
 		}
 		return ""
 	},

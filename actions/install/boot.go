@@ -63,7 +63,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 		return nil
 	case f.Power == bmc.Off:
 	case !j.On && !j.Released:
-		return stuck{"not started", "it is on, but was not when the plan was made: is somebody using it?"}
+		return stuck{"not started", "it is on, but was not when the plan was made: check whether someone is using it"}
 	default:
 		if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
 			return failed(err)
@@ -101,7 +101,7 @@ func (j *job) power(ctx context.Context, verb bmc.Verb, want bmc.Power) error {
 			return nil
 		}
 		if !pause.Wait(ctx) {
-			return fmt.Errorf("its BMC got the command, but does not show the power %s", want)
+			return fmt.Errorf("its BMC received the command, but does not report that the power is %s", want)
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (j *job) pxeOff(ctx context.Context) error {
 	defer cancel()
 	kept, err := j.bmc.SetBoot(ctx, bmc.Boot{Device: bmc.NoDevice})
 	if err == nil && kept.Device == bmc.PXE {
-		return errors.New("its BMC keeps the network as its boot device")
+		return errors.New("its BMC is still set to boot from the network")
 	}
 	return err
 }
@@ -157,9 +157,9 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 // stopLoop cuts the power before the installer can erase the disks again.
 func (j *job) stopLoop(ctx context.Context) error {
 	j.record.Stage, j.record.Used = install.Installed, false
-	s := stuck{"it did not boot from its disk", "it began to install itself again, so Ringside powered it off: put its disk first in the boot order"}
+	s := stuck{"it did not boot from its disk", "it started to reinstall itself, so Ringside powered it off: put its disk first in the boot order"}
 	if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
-		s.cause = "it is installing itself again, and could not be powered off: " + fleet.Short(err)
+		s.cause = "it is reinstalling itself and could not be powered off: " + fleet.Short(err)
 	}
 	return s
 }
@@ -170,14 +170,14 @@ func (j *job) accept(ctx context.Context, marker fleet.Marker) error {
 	r.Reach(install.SSH, j.env.Now())
 	r.Saw(j.env.Now(), "logged in; the marker says %s", marker)
 	if conflict := marker.Conflict(j.host); conflict != "" {
-		return stuck{"its marker is wrong", conflict + ": did it get the wrong answer file?"}
+		return stuck{"its marker is wrong", conflict + ": check that it got the right answer file"}
 	}
 	err := j.pxeOff(ctx)
 	for try := 1; err != nil && try < 3 && retry.Rest(ctx, time.Second, nil); try++ { // a BMC is often slow while its host boots
 		err = j.pxeOff(ctx)
 	}
 	if err != nil {
-		return stuck{"it could install itself again", fleet.Short(err)}
+		return stuck{"it might reinstall itself", fleet.Short(err)}
 	}
 	r.Reach(install.Change, j.env.Now())
 	return nil
@@ -193,7 +193,7 @@ func (j *job) explain(ctx context.Context, events []install.Event, unread error,
 	defer cancel()
 	switch f, err := j.bmc.Status(ctx); {
 	case r.Stage == install.SSH:
-		s = stuck{"no login and marker", login.trouble()}
+		s = stuck{"no login or marker", login.trouble()}
 		if cause := install.Panicked(r.Console); cause != "" {
 			s.cause = cause
 		}

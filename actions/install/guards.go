@@ -47,7 +47,7 @@ func Guards(set func() *Set) []actions.Guard {
 			if why := doubt(h, e, &r, env.Now()); err != nil {
 				out = append(out, block(e.Name, "cannot read its earlier installs: "+fleet.Reason(err)))
 			} else if why != "" {
-				out = append(out, block(e.Name, "may hold data: "+why+"; check, then name it in --release"))
+				out = append(out, block(e.Name, "may contain data: "+why+"; check, then name it in --release"))
 			}
 		}
 		known, unknown := inUse(env, erased)
@@ -65,7 +65,7 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 	switch {
 	case e.Released:
 	case r.Used:
-		return "a system has been seen on it"
+		return "an operating system has been seen on it"
 	case tried && r.Stage == install.Installed: // we have erased it already
 	case !slices.Contains(h.Tags, NewTag):
 		return "it is not tagged " + NewTag
@@ -120,7 +120,7 @@ func (e inUseError) Error() string {
 	for _, f := range e {
 		parts = append(parts, f.Subject+": "+f.Text)
 	}
-	return "in use, so no override applies: " + strings.Join(parts, ". ")
+	return "in use, so this cannot be overridden: " + strings.Join(parts, ". ")
 }
 
 func (inUseError) Unwrap() error { return actions.ErrBlocked }
@@ -153,7 +153,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				defer wg.Done()
 				b, _ := s.Reach(e.Name)
 				if f, err := b.Status(ctx); err != nil {
-					findings[i] = actions.Finding{Guard: "power", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it is installed only if it turns out to be off"}
+					findings[i] = actions.Finding{Guard: "power", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off"}
 				} else {
 					e.On = f.Power != bmc.Off
 				}
@@ -185,7 +185,7 @@ func Check(f *fleet.Fleet, p *install.Profile, hosts []string) error {
 		if names := lacking(func(host string) bool {
 			return slices.ContainsFunc(covered, func(h fleet.Host) bool { return h.Name == host })
 		}); names != "" {
-			return fmt.Errorf("the change %s is not for %s", p.Change, names)
+			return fmt.Errorf("the change %s does not apply to %s", p.Change, names)
 		}
 	}
 	if p.Probes != "" && !slices.ContainsFunc(f.Clusters, func(c fleet.Cluster) bool { return c.Name == p.Probes }) {

@@ -84,15 +84,15 @@ type entry struct {
 
 func positive(text string) error {
 	if n, err := strconv.Atoi(text); err != nil || n < 1 {
-		return errors.New("it must be a number from 1 up")
+		return errors.New("it must be a number, at least 1")
 	}
 	return nil
 }
 
 var erasing = []actions.Arg{
-	{Name: "release", Help: "hosts that may be erased although they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
-	{Name: "wave", Default: "20", Help: "how many hosts may be between power on and their answer file at once", Check: positive},
-	{Name: "max-failures", Default: "10", Help: "power on no more hosts once this many are stuck", Check: positive},
+	{Name: "release", Help: "hosts that may be erased even though they are not new, by name or range", Check: func(text string) error { _, err := fleet.Expand(text); return err }},
+	{Name: "wave", Default: "20", Help: "maximum number of hosts that are powered on but have not fetched their answer file yet", Check: positive},
+	{Name: "max-failures", Default: "10", Help: "stop powering on hosts once this many are stuck", Check: positive},
 }
 
 // Actions returns the actions on installs. set returns those of the loaded fleet.
@@ -112,8 +112,8 @@ func Actions(set func() *Set) []actions.Action {
 		}}
 	all := []actions.Action{
 		{ID: RunID, Verb: "run", Title: "Install hosts", Help: "Erase hosts, install them from the network and test them.", Args: append([]actions.Arg{profile}, erasing...)},
-		{ID: RetryID, Verb: "retry", Title: "Retry installs", Help: "Boot stuck hosts again or, if they are installed, repeat the stage that failed.", Args: erasing},
-		{ID: SkipID, Verb: "skip", Title: "Skip a stage of installs", Help: "Continue stuck installs at their next stage."},
+		{ID: RetryID, Verb: "retry", Title: "Retry installs", Help: "Boot stuck hosts again, or repeat the failed stage if they are already installed.", Args: erasing},
+		{ID: SkipID, Verb: "skip", Title: "Skip an install stage", Help: "Continue stuck installs at their next stage."},
 		{ID: AsideID, Verb: "aside", Title: "Set installs aside", Help: "Leave stuck hosts as they are, and stop reporting them."},
 	}
 	for i := range all {
@@ -216,9 +216,9 @@ func refusal(kind string, r *install.Record, state install.State) string {
 	case state != install.Stuck && state != install.Paused && state != install.Aside:
 		return "is not stuck: it is " + string(state)
 	case kind == SkipID && r.Stage == install.Power:
-		return "was not powered on, which cannot be skipped"
+		return "was not powered on, and that stage cannot be skipped"
 	case kind == SkipID && r.Stage == install.SSH:
-		return "has not shown the right marker, which cannot be skipped"
+		return "has not reported the right marker, and that stage cannot be skipped"
 	}
 	return ""
 }
@@ -272,9 +272,9 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 	plan.Title = map[string]string{RunID: "install " + p.Hosts[0].Profile + " on ", RetryID: "retry the install of ", SkipID: "skip a stage of the install of ", AsideID: "set aside the install of "}[p.Kind] + where
 	plan.Findings = actions.Fold(plan.Findings)
 	for _, f := range []actions.Finding{
-		{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks is erased"},
-		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(begun), Text: "already started; followed from the current stage, and not booted again"},
-		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished or set aside, and therefore left out"},
+		{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks will be erased"},
+		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(begun), Text: "already started; tracked from the current stage, without booting again"},
+		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished or set aside; skipped"},
 	} {
 		if f.Subject != "" {
 			plan.Findings = append(plan.Findings, f)

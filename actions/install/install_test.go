@@ -22,13 +22,13 @@ func bubble(t *testing.T, f func(*testing.T)) {
 func TestEachBrokenLinkIsNamed(t *testing.T) {
 	cases := [][2]string{
 		{"", "done: "}, {"colleague", "done: "},
-		{"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC got the command, but"},
-		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server hears it, but gives it no address: ignored"}, {"disk", "DHCP: it booted a system from its disk"},
-		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server answers 404 for its kernel"},
-		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server answers 404"},
+		{"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC received the command, but"},
+		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server received its request, but offered no address: ignored"}, {"disk", "DHCP: it booted from its disk"},
+		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server returned 404 for its kernel"},
+		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server returned 404"},
 		{"frozen", "answer file: nothing arrived after its kernel"}, {"route", "answer file: no request for its answer file was logged: no HTTP"},
-		{"hang", "install: the installer hangs"}, {"loop", "install: it began to install itself again"},
-		{"ssh", "SSH: SSH fails: connection refused"}, {"unmarked", "SSH: it has no marker"}, {"environment", "SSH: marker says production, should be verification"}, {"sticky", "SSH: its BMC keeps the network"},
+		{"hang", "install: the installer hangs"}, {"loop", "install: it started to reinstall itself"},
+		{"ssh", "SSH: SSH fails: connection refused"}, {"unmarked", "SSH: it has no marker"}, {"environment", "SSH: marker says production, should be verification"}, {"sticky", "SSH: its BMC is still set to boot from the network"},
 		{"tests", "tests: 2 planned, 1 passed, 1 not run"},
 	}
 	bubble(t, func(t *testing.T) {
@@ -176,7 +176,7 @@ func TestUnknownIsNotEmpty(t *testing.T) {
 		r.with("h2", func(m *machine) { m.on = true })
 		r.env.Fleet.Hosts[0].Tags = nil
 		r.set.Book.Profiles[0].Change = ""
-		for host, why := range map[string]string{"h1": "not tagged new", "h2": "but powered on", "h3": "a system has been seen", "h4": "a system has been seen"} {
+		for host, why := range map[string]string{"h1": "not tagged new", "h2": "but powered on", "h3": "an operating system has been seen", "h4": "an operating system has been seen"} {
 			for release, blocked := range map[string]bool{"": true, "h5": true, "h[1-4]": false} {
 				plan, err := r.build(RunID, host, actions.Args{"release": release})
 				if r.must(err); plan.Blocked() != blocked || blocked && !strings.Contains(plan.Findings[0].Text, why) {

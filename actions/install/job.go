@@ -130,7 +130,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		}()
 	}
 	if cancelled {
-		return errors.Join(errors.New("cancelled; the host stays as it is"), j.save())
+		return errors.Join(errors.New("cancelled; the host is left as it is"), j.save())
 	}
 	s := stuck{"Ringside could not continue", fleet.Reason(err)}
 	errors.As(err, &s)

@@ -162,7 +162,7 @@ func TestResumeKeepsTheWaveAndSaysWhatIsLeft(t *testing.T) {
 		plan, err := r.registry.Rebuild(t.Context(), r.env, r.ended(run), false)
 		r.must(err)
 		for host := range r.machines {
-			want := map[bool]string{true: "erased", false: "not booted again"}[r.record(host).Began.IsZero()]
+			want := map[bool]string{true: "erased", false: "without booting again"}[r.record(host).Began.IsZero()]
 			if r.record(host).Stage == install.Done {
 				want = "left out"
 			}

@@ -54,9 +54,9 @@ func (j *job) test(ctx context.Context) error {
 		if !report.Green() {
 			j.progress.Log("%s", strings.Join(r.Tests, "\n"))
 			if bad := report.Bad(); bad != nil {
-				return stuck{"the tests are red", report.Sum() + "; first: " + bad[0].Name()}
+				return stuck{"the tests failed", report.Sum() + "; first: " + bad[0].Name()}
 			}
-			return stuck{"the tests are red", reasons[0]}
+			return stuck{"the tests failed", reasons[0]}
 		}
 	}
 	return nil

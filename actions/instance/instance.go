@@ -48,10 +48,10 @@ func Actions(clouds func() *cloud.Set) (out []actions.Action) {
 		verb cloud.Verb
 		help string
 	}{
-		{cloud.Start, "Start instances and wait until they run."},
+		{cloud.Start, "Start instances and wait until they are running."},
 		{cloud.Stop, "Shut instances down and wait until they are off."},
 		{cloud.Reboot, "Reboot running instances."},
-		{cloud.Delete, "Delete instances permanently, with the volumes and addresses that the plan lists."},
+		{cloud.Delete, "Delete instances permanently, with the volumes and addresses listed in the plan."},
 	} {
 		a := r.action(string(x.verb), x.help)
 		a.Args = []actions.Arg{{Name: "timeout", Help: "how long each instance may take", Default: "10m", Check: func(text string) error {
@@ -142,7 +142,7 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 			findings = append(findings, actions.Finding{Guard: "instances", Level: level, Subject: t.String(), Text: text})
 		}
 		if !needs(v, now[i]) {
-			note(actions.Note, "left out: it is "+string(now[i].State))
+			note(actions.Note, "skipped: it is "+string(now[i].State))
 			continue
 		}
 		p.Targets, ids[t.Scope] = append(p.Targets, t), append(ids[t.Scope], t.ID)

@@ -24,13 +24,13 @@ func (r planner) tagActions() (out []actions.Action) {
 		arg        actions.Arg
 	}{
 		{"assign", "Set the owner of instances.", actions.Arg{Name: "owner", Help: "who is responsible for them"}},
-		{"extend", "Set the end date of instances.", actions.Arg{Name: "until", Help: "their last day, as in 2026-12-31", Check: func(text string) error {
+		{"extend", "Set the end date of instances.", actions.Arg{Name: "until", Help: "their last day, such as 2026-12-31", Check: func(text string) error {
 			if _, err := cloud.ParseUntil(text); err != nil {
 				return errors.New("must be a date such as 2026-12-31")
 			}
 			return nil
 		}}},
-		{"tag", "Set or remove tags of instances.", actions.Arg{Name: "set", Help: "KEY=VALUE,KEY=VALUE; an empty value removes the tag", Check: func(text string) error {
+		{"tag", "Set or remove tags on instances.", actions.Arg{Name: "set", Help: "KEY=VALUE,KEY=VALUE; an empty value removes the tag", Check: func(text string) error {
 			_, err := parseTags(text)
 			return err
 		}}},

@@ -14,7 +14,7 @@ import (
 type newerError int
 
 func (v newerError) Error() string {
-	return fmt.Sprintf("it was written by a newer ringside (schema %d, this one supports %d): upgrade ringside, or set XDG_STATE_HOME to another directory",
+	return fmt.Sprintf("it was written by a newer ringside (schema %d, this version supports %d): upgrade ringside, or set XDG_STATE_HOME to another directory",
 		int(v), len(migrations))
 }
 

@@ -74,7 +74,7 @@ func (b *board) usable() error {
 		return err
 	}
 	if o := owner(fi); !fi.IsDir() || o != 0 && !o.ours() || fi.Mode().Perm()&0o022 != 0 && fi.Mode()&fs.ModeSticky == 0 {
-		return fmt.Errorf("others could change our files in %s: make it a sticky directory owned by root", b.base)
+		return fmt.Errorf("other users could modify Ringside's files in %s: make it a sticky directory owned by root", b.base)
 	}
 	if unix.Access(b.base, unix.W_OK|unix.X_OK) != nil && !ours(b.usual()) {
 		return fmt.Errorf("%s is not writable", b.base)

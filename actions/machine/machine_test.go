@@ -506,7 +506,7 @@ func TestOtherHome(t *testing.T) {
 func TestAlone(t *testing.T) {
 	open := place(t)
 	os.Chmod(open, 0o777)
-	for name, place := range map[string]string{"not there": filepath.Join(open, "none"), "others could change our files": open} {
+	for name, place := range map[string]string{"not there": filepath.Join(open, "none"), "other users could modify": open} {
 		l, env := here(t, place, "sw")
 		run := record(env, host("sw001"))
 		if err := errors.Join(l.Begin(t.Context(), run), l.End(t.Context(), run.ID, actions.Succeeded, "", time.Now())); err != nil {

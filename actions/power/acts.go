@@ -12,7 +12,7 @@ import (
 var acts = []act{
 	{
 		verb: "on", title: "Turn hosts on", does: "turn on", surge: true,
-		help: "Turn hosts on, in waves. Done when the BMC reports them on.",
+		help: "Turn hosts on, in waves. Waits until the BMC reports them on.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already on", bmc.On),
 		done:  is(bmc.On), do: turnOn, undo: softOff, undone: is(bmc.Off),
@@ -20,7 +20,7 @@ var acts = []act{
 	},
 	{
 		verb: "off", title: "Shut hosts down", does: "shut down",
-		help: "Shut hosts down through their operating system. Hosts still on after the timeout stay on; you can then force them off.",
+		help: "Shut hosts down through their operating system. Hosts that do not shut down in time are left on; you can then force them off.",
 		args: []actions.Arg{timeoutArg}, parse: parseTimeout, limit: limit,
 		there: inState("is already off", bmc.Off),
 		done:  is(bmc.Off), do: softOff, undo: turnOn, undone: is(bmc.On),

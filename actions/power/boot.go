@@ -77,7 +77,7 @@ func bootNotes(s seen, p params) (out []actions.Finding) {
 		return nil
 	}
 	if !p.Boot.EFIKnown && !s.Boot.EFIKnown {
-		note("boot mode unknown: over IPMI Ringside asks for EFI unless you choose legacy")
+		note("boot mode unknown: over IPMI, Ringside requests EFI unless you choose legacy")
 	}
 	if !p.Boot.Persistent {
 		note("start the host right after this: many BMCs forget a one-time boot device after 60 s")

@@ -10,7 +10,7 @@ import (
 // identify controls the front-panel identify light. Not all BMCs report its state.
 var identify = act{
 	verb: "identify", title: "Identify light", does: "turn the identify light of", blind: true,
-	help:  "Turn on the identify light, to find hosts in the rack. With off, turn it off.",
+	help:  "Turn on the identify light, to find hosts in the rack. Use off to turn it off.",
 	args:  []actions.Arg{{Name: "off", Flag: true, Default: "false", Check: checkBool, Help: "turn it off"}},
 	parse: func(a actions.Args, p *params) error { p.Dark = a["off"] == "true"; return nil },
 	text: func(p params) string {
@@ -21,7 +21,7 @@ var identify = act{
 	},
 	same: func(s seen, p params) string {
 		if s.Light && !p.Dark {
-			return "is already lit"
+			return "already has its light on"
 		}
 		return ""
 	},
@@ -35,7 +35,7 @@ var identify = act{
 	do:     func(ctx context.Context, j *job) error { return j.light(ctx, !j.params.Dark) },
 	undo:   func(ctx context.Context, j *job) error { return j.light(ctx, false) },
 	keep:   func(p params) bool { return p.Dark },
-	final:  "Ringside cannot know who turned the light on",
+	final:  "Ringside cannot tell who turned the light on",
 }
 
 // shines reports whether the light is in the wanted state. If the BMC does not report it,

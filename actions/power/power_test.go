@@ -84,10 +84,10 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 		note, sent string
 	}{
 		{"cycle", nil, nil, "", "cycle"},
-		{"cycle", []bmc.Way{{bmc.Reset}}, nil, "its BMC supports no power cycle: using a reset", "reset"},
-		{"cycle", offOn, nil, "its BMC supports no power cycle: using power off, then power on", "off, on"},
+		{"cycle", []bmc.Way{{bmc.Reset}}, nil, "its BMC does not support power cycle: using a reset", "reset"},
+		{"cycle", offOn, nil, "its BMC does not support power cycle: using power off, then power on", "off, on"},
 		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // it did not list its methods
-		{"reset", offOn, nil, "its BMC supports no reset: using power off, then power on", "off, on"},
+		{"reset", offOn, nil, "its BMC does not support reset: using power off, then power on", "off, on"},
 		{"restart", nil, nil, "", "restart"},
 		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "supports no graceful restart: using a shutdown, then power on", "soft, on"},
 	} {

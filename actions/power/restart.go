@@ -47,7 +47,7 @@ func otherWay(s seen, _ params) []actions.Finding {
 	if by == "" {
 		return nil
 	}
-	return []actions.Finding{{Guard: "way", Level: actions.Note, Text: fmt.Sprintf("its BMC supports no %s: using %s", nouns[s.Asked], by)}}
+	return []actions.Finding{{Guard: "way", Level: actions.Note, Text: fmt.Sprintf("its BMC does not support %s: using %s", nouns[s.Asked], by)}}
 }
 
 // restart reads the BMC's record of the last boot, then restarts the host with the first

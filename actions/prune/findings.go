@@ -48,7 +48,7 @@ func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 	}
 	why := map[stock.Use]string{stock.Running: "in use", stock.Stopped: "for stopped containers"}
 	if why[stock.Kept], why[stock.Unused] = "as bases or on hold", "outside this prune"; kind == fleet.KindVolume {
-		why[stock.Kept], why[stock.Unused] = "for sandboxes, holds or external storage", "named or newer"
+		why[stock.Kept], why[stock.Unused] = "for sandboxes, holds or external storage", "named or too recent"
 	}
 	var parts []string
 	for _, u := range slices.Backward(stock.Uses) {
@@ -99,7 +99,7 @@ func lost(r stock.Removal) []actions.Finding {
 	}
 	text := "cannot be pulled again, because no registry is known to have "
 	if only[0].Volume != nil {
-		text = "the data is lost for good: " + stock.Remove(only).Amount() + " in "
+		text = "the data is lost permanently: " + stock.Remove(only).Amount() + " in "
 	}
 	return []actions.Finding{{Guard: "data", Level: actions.Warn, Text: text + fleet.Few(names, 3)}}
 }

@@ -26,15 +26,15 @@ type Engines interface {
 	Engine(name string) (*docker.Engine, bool)
 }
 
-var olderThan = actions.Arg{Name: "older-than", Help: "only what was created longer ago, such as 30d or 12h",
+var olderThan = actions.Arg{Name: "older-than", Help: "only items older than this, such as 30d or 12h",
 	Check: func(text string) error { _, err := age(text); return err }}
 
 // Images returns the actions on images.
 func Images(engines Engines) []actions.Action {
 	return []actions.Action{
 		action(engines, fleet.KindImage, "remove", "Remove images that no container uses."),
-		action(engines, fleet.KindImage, "prune", "Remove every image that nothing needs.",
-			actions.Arg{Name: "dangling", Flag: true, Default: "false", Help: "only images without a tag"}, olderThan),
+		action(engines, fleet.KindImage, "prune", "Remove all unneeded images.",
+			actions.Arg{Name: "dangling", Flag: true, Default: "false", Help: "only untagged images"}, olderThan),
 	}
 }
 
@@ -42,8 +42,8 @@ func Images(engines Engines) []actions.Action {
 func Volumes(engines Engines) []actions.Action {
 	return []actions.Action{
 		action(engines, fleet.KindVolume, "remove", "Remove volumes that no container uses, with their data."),
-		action(engines, fleet.KindVolume, "prune", "Remove every anonymous volume that nothing needs.",
-			actions.Arg{Name: "named", Flag: true, Default: "false", Help: "also volumes with a name"}, olderThan),
+		action(engines, fleet.KindVolume, "prune", "Remove all unneeded anonymous volumes.",
+			actions.Arg{Name: "named", Flag: true, Default: "false", Help: "also remove named volumes"}, olderThan),
 	}
 }
 
@@ -155,7 +155,7 @@ func read(ctx context.Context, engines Engines, targets []fleet.Target, held sto
 		case err != nil:
 			seen[t.Scope] = true
 			findings = append(findings, actions.Finding{Guard: "stale", Level: actions.Block, Subject: t.Scope,
-				Text: fmt.Sprintf("cannot be read: %s; leave it out, or override to continue with the others", fleet.Short(err))})
+				Text: fmt.Sprintf("cannot be read: %s; skip it, or override to continue with the others", fleet.Short(err))})
 		case found[t.Key()] == nil:
 			findings = append(findings, actions.Finding{Guard: "stale", Level: actions.Note, Subject: t.String(), Text: "is already gone"})
 		default:

@@ -96,7 +96,7 @@ func (it item) imageStep(e *docker.Engine) actions.Step {
 				return actions.LeftOut(errors.New("kept: it was tagged " + tags[i] + " after the plan was made"))
 			}
 			for _, d := range it.Digests {
-				pr.Log("to get it back, pull %s", d)
+				pr.Log("to restore it, pull %s", d)
 			}
 			return unlessNeeded(e.DropImage(ctx, it.Image))
 		}}
@@ -114,7 +114,7 @@ func (it item) volumeStep(e *docker.Engine) actions.Step {
 			case len(now) == 0:
 				return actions.NothingDone(err)
 			case !now[0].Created.Equal(it.Created):
-				return actions.LeftOut(errors.New("kept: it was changed or created again after the plan was made"))
+				return actions.LeftOut(errors.New("kept: it was changed or recreated after the plan was made"))
 			}
 			if users := slices.Concat(now[0].Users, now[0].Listed); len(users) > 0 { // the engine only protects a volume that is mounted by name
 				return actions.LeftOut(errors.New("kept: " + users[0].Name + " needs it now"))

@@ -79,7 +79,7 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 				if undo {
 					level = actions.Note // keep rollbacks easy to confirm
 				}
-				found[i] = []actions.Finding{{Level: level, Text: "loses everything it wrote outside volumes; cannot read how much"}}
+				found[i] = []actions.Finding{{Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
 			default:
 				found[i] = append(layer(left), volumes(left, r.Volumes, sizes[r.Container.Scope])...)
 			}

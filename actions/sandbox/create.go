@@ -47,7 +47,7 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 		{Name: "start " + t.String(), Do: start, Done: started(c.Handle, startedOnce)},
 	}
 	for i := range steps {
-		if steps[i].Final = "the sandbox existed before"; !o.Exists {
+		if steps[i].Final = "the sandbox already existed"; !o.Exists {
 			steps[i].Undo = func(ctx context.Context, p actions.Progress) error { return c.withdraw(ctx, p.Log) }
 			steps[i].Undone = holds(c.Handle, true, deleted)
 		}
@@ -86,7 +86,7 @@ func (c creation) reserve(ctx context.Context) error {
 	_, _, err := c.Read(ctx)
 	if errors.Is(err, sandbox.ErrGone) {
 		if !c.Set.Now().Before(c.lease.Ends) {
-			return actions.NothingDone(errors.New("its lease would already have ended; create a new sandbox"))
+			return actions.NothingDone(errors.New("its lease would already have expired; create a new sandbox"))
 		}
 		var r sandbox.Recipe
 		if r, err = c.template(ctx); err == nil {
@@ -101,7 +101,7 @@ func (c creation) reserve(ctx context.Context) error {
 	all := c.Set.Survey(limited, slices.DeleteFunc(c.Set.Used(), func(p sandbox.Place) bool { return slices.Contains(c.Silent, p.Target().Name) })).Sandboxes
 	why := ""
 	if twin := namesake(all, &sandbox.Sandbox{Lease: c.lease}); twin != nil && !twin.Deleting {
-		why = fmt.Sprintf("somebody else is creating %s at the same time", twin.Target())
+		why = fmt.Sprintf("someone else is creating %s at the same time", twin.Target())
 	}
 	// Of those that were only reserved, the earlier ones count, so that not everybody withdraws.
 	ahead := slices.DeleteFunc(all, func(s *sandbox.Sandbox) bool {

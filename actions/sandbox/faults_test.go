@@ -80,7 +80,7 @@ func TestExtendedAtTheLastMoment(t *testing.T) {
 	release()
 	contains(t, story(wait()), "skipped delete a/eval-wang", "its lease has changed")
 	contains(t, story(b.start(early)()), "skipped delete a/eval-wang")
-	contains(t, story(b.start(drop)()), "failed delete a/eval-wang", "its end has changed")
+	contains(t, story(b.start(drop)()), "failed delete a/eval-wang", "its end time has changed")
 	if s := b.only(); len(s.Parts) != 5 || s.Deleting {
 		t.Errorf("%+v", s)
 	}
@@ -160,7 +160,7 @@ func TestKilledAtEveryRequest(t *testing.T) {
 func TestRunnerKilledInMidJob(t *testing.T) {
 	t.Parallel()
 	b := newWorld(t).bastion()
-	contains(t, b.do(plans.UpID, "job", "48213", "keep", "2h"), "it is deleted in 2 h")
+	contains(t, b.do(plans.UpID, "job", "48213", "keep", "2h"), "it will be deleted in 2 h")
 	b.add(2*time.Hour - time.Second)
 	b.idle()
 	b.add(time.Second)
@@ -179,7 +179,7 @@ func TestJobStartedTwice(t *testing.T) {
 	contains(t, story(one.start(one.planned(plans.UpID, "job", "7"))()), "no space left on device")
 	end()
 	one.is(sandbox.Incomplete)
-	contains(t, story(other.start(rival)()), "somebody else is creating a/eval-7")
+	contains(t, story(other.start(rival)()), "someone else is creating a/eval-7")
 	contains(t, other.do(plans.UpID, "job", "7", "engine", "b"), "it already exists")
 	contains(t, one.do(plans.UpID, "job", "7"), "it already exists")
 	if s := one.only(); s.Place.Name != "a" || !s.Running() || len(s.Parts) != 5 {
@@ -287,7 +287,7 @@ func TestClockJumps(t *testing.T) {
 	b := newWorld(t).bastion()
 	b.do(plans.UpID)
 	b.wrong.Store(int64(365 * day))
-	contains(t, b.idle(), "the clocks of a and of this machine differ by 365 days")
+	contains(t, b.idle(), "the clocks of a and this machine differ by 365 days")
 	if _, err := b.plan(plans.UpID, "owner", "tanaka"); err == nil {
 		t.Error("a lease was planned by a wrong clock")
 	}
@@ -380,7 +380,7 @@ func TestEngineOutOfAddresses(t *testing.T) {
 func TestMisspeltVariable(t *testing.T) {
 	t.Parallel()
 	b := newWorld(t).bastion()
-	if got := said(b.planned(plans.UpID, "set", "VERSIO=2 VERSION=2").Findings); strings.Count(got, "does not mention") != 1 || !strings.Contains(got, "variable VERSIO;") {
+	if got := said(b.planned(plans.UpID, "set", "VERSIO=2 VERSION=2").Findings); strings.Count(got, "does not use the variable") != 1 || !strings.Contains(got, "variable VERSIO;") {
 		t.Error(got)
 	}
 }

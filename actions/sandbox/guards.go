@@ -58,9 +58,9 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) (out []action
 		case name == "":
 			continue
 		case err == nil:
-			f.Text = fmt.Sprintf("holds the lease of %s's sandbox %s, which is never reaped without it", owner, name)
+			f.Text = fmt.Sprintf("holds the lease of %s's sandbox %s, which cannot be reaped without it", owner, name)
 		case p.Kind == "container.rename":
-			f.Text += ", and is no longer deleted with it under another name"
+			f.Text += ", and will not be deleted with it once renamed"
 		case owner == env.Actor.User:
 			f.Level = actions.Note
 		}

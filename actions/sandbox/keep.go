@@ -22,7 +22,7 @@ func checkLifetime(text string) error {
 // tooLong blocks a plan that lets a sandbox end later than its owner may.
 func (b *planner) tooLong(s *sandbox.Sandbox, ends time.Time) {
 	if most, now := sandbox.LimitsOf(b.set.Fleet, s.Owner).Longest, b.set.Now(); most > 0 && ends.Sub(now) > most {
-		b.say(actions.Block, s, "%s may keep a sandbox for %s from now, and this one would end in %s", s.Owner, fleet.Span(most), left(ends, now))
+		b.say(actions.Block, s, "%s may keep a sandbox for at most %s from now, but this one would end in %s", s.Owner, fleet.Span(most), left(ends, now))
 	}
 }
 
@@ -37,7 +37,7 @@ func (b *planner) crowded(s *sandbox.Sandbox) bool {
 
 var extend = verb{
 	Action: actions.Action{ID: ExtendID, Verb: "extend", Title: "Extend sandboxes", Help: "Keep sandboxes for longer.",
-		Args: []actions.Arg{{Name: "by", Default: "1d", Help: "how much longer, such as 8h or 3d; from now if it has ended", Check: checkLifetime,
+		Args: []actions.Arg{{Name: "by", Default: "1d", Help: "how much longer, such as 8h or 3d; counted from now if it has ended", Check: checkLifetime,
 			Suggest: func(*actions.Env, []fleet.Target) string { return "1d" }}}},
 	harmless: true,
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
@@ -50,7 +50,7 @@ var extend = verb{
 		}
 		b.tooLong(s, it.To)
 		if why := b.Facts[s.Place.Name].Skewed(); why != "" {
-			b.say(actions.Warn, s, "the new end may be wrong: %s", why)
+			b.say(actions.Warn, s, "the new end time may be wrong: %s", why)
 		}
 		if !s.Running() {
 			b.say(actions.Note, s, "it stays stopped until you wake it")
@@ -83,16 +83,16 @@ var extend = verb{
 }
 
 var done = verb{
-	Action: actions.Action{ID: DoneID, Verb: "done", Title: "Mark sandboxes as done", Help: "Say that sandboxes are no longer needed, so that the next reap deletes them."},
+	Action: actions.Action{ID: DoneID, Verb: "done", Title: "Mark sandboxes as done", Help: "Mark sandboxes as no longer needed, so that the next reap deletes them."},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		switch {
 		case s.Lost != "":
 			return b.say(actions.Warn, s, "it has no lease; drop it instead")
 		case s.Done || s.Deleting:
-			return b.say(actions.Note, s, "it is already marked")
+			return b.say(actions.Note, s, "it is already marked as done")
 		}
 		b.others(s)
-		b.say(actions.Note, s, "the next reap deletes it with all its data; until then, extend keeps it")
+		b.say(actions.Note, s, "the next reap deletes it with all its data; to keep it, extend it before then")
 		return true
 	},
 	step: func(h sandbox.Handle, it item) actions.Step {
@@ -112,7 +112,7 @@ var done = verb{
 // unchanged refuses to end a sandbox whose lease is not the one that the plan showed.
 func (it item) unchanged(s *sandbox.Sandbox) error {
 	if !s.Deleting && !s.Ends.Equal(it.Ends) {
-		return actions.NothingDone(errors.New("its end has changed since the plan was made; check it and try again"))
+		return actions.NothingDone(errors.New("its end time has changed since the plan was made; check it and try again"))
 	}
 	return nil
 }
@@ -120,7 +120,7 @@ func (it item) unchanged(s *sandbox.Sandbox) error {
 func asleep(s *sandbox.Sandbox) bool { return !s.Running() && s.Awake.IsZero() }
 
 var sleep = verb{
-	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing until they wake."},
+	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing while asleep."},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if asleep(s) {
 			return b.say(actions.Note, s, "it is already stopped")
@@ -150,7 +150,7 @@ var wake = verb{
 			s.Awake = b.set.Now() // it counts for the next one in this plan
 		}
 		if missing := s.Missing(); missing != nil {
-			b.say(actions.Warn, s, "somebody has removed its %s", strings.Join(missing, ", "))
+			b.say(actions.Warn, s, "someone has removed its %s", strings.Join(missing, ", "))
 		}
 		return true
 	},

@@ -16,7 +16,7 @@ var drop = verb{
 	Action: actions.Action{ID: DropID, Verb: "drop", Title: "Delete sandboxes", Help: "Delete sandboxes now, with all their data."},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if s.Shared && deleted(s) {
-			return b.say(actions.Warn, s, "only parts that others use are left: %s", strings.Join(s.InUse(), "; "))
+			return b.say(actions.Warn, s, "the remaining parts are in use by others: %s", strings.Join(s.InUse(), "; "))
 		}
 		if s.Lost != "" {
 			b.say(actions.Warn, s, "%s may still need it: %s", s.Owner, s.Lost)
@@ -36,7 +36,7 @@ func deleted(s *sandbox.Sandbox) bool {
 }
 
 func deleting(h sandbox.Handle, it item, may sandbox.Change) actions.Step {
-	return actions.Step{Name: "delete " + it.Target.String(), Final: "its data is gone", Done: holds(h, true, deleted),
+	return actions.Step{Name: "delete " + it.Target.String(), Final: "its data is lost", Done: holds(h, true, deleted),
 		Do: func(ctx context.Context, p actions.Progress) error { return h.Delete(ctx, may, p.Log) }}
 }
 
@@ -68,7 +68,7 @@ func (b *planner) inventory() {
 }
 
 var reap = verb{
-	Action: actions.Action{ID: ReapID, Verb: "reap", Title: "Reap sandboxes", Help: "Warn owners, stop the sandboxes that have ended, and delete those whose grace is over."},
+	Action: actions.Action{ID: ReapID, Verb: "reap", Title: "Reap sandboxes", Help: "Warn owners, stop the sandboxes that have ended, and delete those whose grace period is over."},
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
 		it.Chore = s.Due(b.set.Now())
 		switch {
@@ -143,14 +143,14 @@ func (c chore) notify(ctx context.Context, s *sandbox.Sandbox, event, format str
 var chores = map[sandbox.Chore]func(chore) actions.Step{
 	sandbox.Delete: func(c chore) actions.Step { return deleting(c.Handle, c.item, c.due) },
 	sandbox.Warn: func(c chore) actions.Step {
-		return actions.Step{Name: "warn the owner of " + c.item.Target.String(), Final: "the message is sent", Do: c.warn,
+		return actions.Step{Name: "warn the owner of " + c.item.Target.String(), Final: "a sent message cannot be recalled", Do: c.warn,
 			Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return !s.Warned.IsZero() })}
 	},
 	sandbox.Stop: func(c chore) actions.Step {
 		return actions.Step{Name: "stop " + c.item.Target.String() + ", which has ended", Final: "extend and wake it instead", Do: c.stop,
 			Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return !s.Stopped.IsZero() && s.Due(c.Set.Now()) != sandbox.Stop })}
 	},
-	sandbox.Spare: func(c chore) actions.Step { return c.sharing(false, "for a day, now that nobody uses it") },
+	sandbox.Spare: func(c chore) actions.Step { return c.sharing(false, "for a day, now that it is unused") },
 	sandbox.Share: func(c chore) actions.Step { return c.sharing(true, "while others use it") },
 }
 

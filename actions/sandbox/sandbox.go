@@ -103,7 +103,7 @@ func (b *planner) say(level actions.Level, s *sandbox.Sandbox, format string, ar
 // sandbox is also that of the account which runs the job.
 func (b *planner) others(s *sandbox.Sandbox) {
 	if now := b.set.Now(); s.Owner != b.env.Actor.User && (s.Job == "" || s.By != b.env.Actor.User) && s.Usable(now) == nil {
-		b.say(actions.Warn, s, "belongs to %s, who has it for another %s", s.Owner, left(s.Ends, now))
+		b.say(actions.Warn, s, "belongs to %s, whose lease runs for another %s", s.Owner, left(s.Ends, now))
 	}
 }
 

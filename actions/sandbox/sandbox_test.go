@@ -92,7 +92,7 @@ func TestSleepWakeDoneExtend(t *testing.T) {
 		t.Error(b.only().Ends)
 	}
 	b.env.Actor.User = "tanaka"
-	contains(t, b.do(plans.DoneID), "warn: belongs to wang, who has it for another 4 days 17 h")
+	contains(t, b.do(plans.DoneID), "warn: belongs to wang, whose lease runs for another 4 days 17 h")
 	if _, err := b.plan(plans.WakeID); !errors.Is(err, actions.ErrNoWay) {
 		t.Errorf("wake after done: %v", err)
 	}
@@ -116,7 +116,7 @@ func TestLimitsAndRoom(t *testing.T) {
 		t.Errorf("they are on %s and %s", list[0].Place, list[1].Place)
 	}
 	blocked("wang may keep a sandbox for 5 days", plans.ExtendID, "by", "3d")
-	blocked("wang may use 629.1 MB of memory and would use 943.7 MB", plans.UpID)
+	blocked("wang is limited to 629.1 MB of memory but would use 943.7 MB", plans.UpID)
 	b.do(plans.SleepID)
 	b.do(plans.UpID)
 	blocked("wang may use 629.1 MB", plans.WakeID)

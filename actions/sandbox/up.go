@@ -30,14 +30,14 @@ func checkText(text string) error {
 func upAction(set func() *sandbox.Set) actions.Action {
 	return actions.Action{ID: UpID, Verb: "up", Title: "Create a sandbox", Help: "Create a sandbox from a template.", Takes: fleet.KindTemplate,
 		Args: []actions.Arg{
-			{Name: "owner", Help: "whose it is; default: you, or ci with a job", Check: checkText,
+			{Name: "owner", Help: "who owns it; default: you, or ci if job is set", Check: checkText,
 				Suggest: func(env *actions.Env, _ []fleet.Target) string { return env.Actor.User }},
-			{Name: "keep", Help: "how long, such as 8h or 3d; default: the template's", Check: checkLifetime},
+			{Name: "keep", Help: "how long to keep it, such as 8h or 3d; default: the template's", Check: checkLifetime},
 			{Name: "purpose", Help: "what it is for", Check: checkText},
 			{Name: "set", Help: "variables for the template, as NAME=VALUE", Check: func(s string) error { return cmp.Or(checkText(s), sandbox.CheckSet(s)) }},
-			{Name: "name", Help: "its name; default: from the template, the owner or job, and the variables", Check: sandbox.CheckName},
+			{Name: "name", Help: "its name; default: derived from the template, the owner or job, and the variables", Check: sandbox.CheckName},
 			{Name: "engine", Help: "where to create it; default: the engine with the most free memory"},
-			{Name: "job", Help: "the CI job it serves; it is then deleted as soon as it ends", Check: checkText},
+			{Name: "job", Help: "the CI job it is for; if set, the sandbox is deleted as soon as it ends", Check: checkText},
 			{Name: "wait", Flag: true, Help: "wait until every service is healthy"},
 		},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
@@ -123,7 +123,7 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		b.say(actions.Note, s, "%s", terms(&s.Lease))
 	}
 	for _, name := range b.set.Unused(t, &s.Lease) {
-		b.say(actions.Note, s, "template %s does not mention the variable %s; check its spelling", t.Name, name)
+		b.say(actions.Note, s, "template %s does not use the variable %s; check its spelling", t.Name, name)
 	}
 	for _, p := range b.set.Used() {
 		if name := p.Target().Name; b.Facts[name] == nil {
@@ -140,9 +140,9 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 }
 
 func terms(l *sandbox.Lease) string {
-	text := fmt.Sprintf("it is stopped in %s and deleted %s later", fleet.Span(l.Ends.Sub(l.Created)), fleet.Span(l.Grace))
+	text := fmt.Sprintf("it will be stopped in %s and deleted %s later", fleet.Span(l.Ends.Sub(l.Created)), fleet.Span(l.Grace))
 	if l.Grace == 0 {
-		text = "it is deleted in " + fleet.Span(l.Ends.Sub(l.Created))
+		text = "it will be deleted in " + fleet.Span(l.Ends.Sub(l.Created))
 	}
 	if l.Price > 0 {
 		text += fmt.Sprintf("; price per hour: %g", l.Price)
@@ -168,7 +168,7 @@ func namesake(all []*sandbox.Sandbox, s *sandbox.Sandbox) (found *sandbox.Sandbo
 func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
 	err := earlier.Usable(b.set.Now())
 	if err == nil && (earlier.Owner != asked.Owner || earlier.Template != asked.Template || earlier.Job != asked.Job || earlier.Set != asked.Set) {
-		err = fmt.Errorf("it is %s's, from template %s; choose another --name", earlier.Owner, strings.TrimSpace(earlier.Template+" "+earlier.Set))
+		err = fmt.Errorf("it belongs to %s and uses template %s; choose another --name", earlier.Owner, strings.TrimSpace(earlier.Template+" "+earlier.Set))
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %s already exists: %w", actions.ErrNoWay, earlier.Target(), err)
@@ -205,7 +205,7 @@ func (b *planner) choose(t fleet.Template) (fleet.Target, error) {
 	case b.args["engine"] != "" && !slices.Contains(allowed, b.args["engine"]):
 		return fleet.Target{}, &actions.ArgumentError{Err: fmt.Errorf("template %s runs only on %s", t.Name, strings.Join(allowed, ", "))}
 	case able == nil:
-		return fleet.Target{}, fmt.Errorf("there is nowhere to create the sandbox: %w", errors.Join(problems...))
+		return fleet.Target{}, fmt.Errorf("no engine or cloud is available for the sandbox: %w", errors.Join(problems...))
 	}
 	p, err := sandbox.Roomiest(b.ctx, able)
 	if err != nil {

@@ -137,7 +137,7 @@ func (t *Tell) Proxies(st Present) {
 // container uses host networking and may listen on any address.
 func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 	for _, p := range st.Colour(c).Strays {
-		t.Add("proxy", actions.Block, p.Engine+"/"+p.Container.Name, "may get users, although colours: does not put %s on %s; remove it, and its server in the proxies", c, p.Engine)
+		t.Add("proxy", actions.Block, p.Engine+"/"+p.Container.Name, "may receive traffic, although colours: does not assign %s to %s; remove it, and remove its server from the proxies", c, p.Engine)
 	}
 	for _, p := range st.Proxies {
 		if p.View == nil {

@@ -131,7 +131,7 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 	blind = map[string]string{}
 	try := func(name string, f func() (Way, error)) {
 		wg.Add(1)
-		safe.Go("find a way to ask "+name, func() {
+		safe.Go("find a test route to "+name, func() {
 			defer wg.Done()
 			way, err := f()
 			mu.Lock()
@@ -179,7 +179,7 @@ func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way,
 	defer x.close()
 	a, err := x.ask(ctx)
 	if err == nil && a.Status != st.Gate.Status && a.Status < 500 { // an unhealthy server would return 5xx
-		err = fmt.Errorf("GET %s returns %d directly from live %s: users must take a different route", st.Gate.Path, a.Status, st.Live)
+		err = fmt.Errorf("GET %s returns %d when sent directly to live %s: users probably reach it by a different route", st.Gate.Path, a.Status, st.Live)
 	}
 	return way, err
 }
@@ -215,7 +215,7 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 		return fmt.Errorf("its responses come from %s, but %s is live", a.By, st.Live)
 	}
 	if a, err = x.Preview(ctx, st.Live.Other(), st.Gate.Path); err == nil && a.By == st.Live {
-		return fmt.Errorf("test requests from here reach live %s: its rule for %s must allow this machine", st.Live, x.Spec().Preview)
+		return fmt.Errorf("test requests from here reach live %s: the proxy's rule for %s must allow this machine", st.Live, x.Spec().Preview)
 	}
 	return nil
 }

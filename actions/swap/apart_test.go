@@ -54,7 +54,7 @@ func TestRollbackFromDeadEngine(t *testing.T) {
 func TestStrayColour(t *testing.T) {
 	t.Parallel()
 	_, r := apart(t, true)
-	const stray = "tokyo-2/web-blue-1 may get users"
+	const stray = "tokyo-2/web-blue-1 may receive traffic"
 	if p := r.build(t, "service.deploy", actions.Args{"image": "3"}); !p.Blocked() || !strings.Contains(said(p.Findings), stray) {
 		t.Errorf("deploy:\n%s", said(p.Findings))
 	}

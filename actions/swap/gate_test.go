@@ -87,7 +87,7 @@ func TestStreamsThatCannotBeSeen(t *testing.T) {
 	if want := "cannot count open streams on blue, so waited the full 700 ms: HAProxy reset its counters at its last start or reload"; !strings.Contains(steps(rec), want) {
 		t.Errorf("no %q in\n%s", want, steps(rec))
 	}
-	if want := "warn sessions: web/haproxy any streams still open on blue will be cut; cannot count them: "; !strings.Contains(said(r.build(t, "service.retire", nil).Findings), want) {
+	if want := "warn sessions: web/haproxy any streams still open on blue will be closed; cannot count them: "; !strings.Contains(said(r.build(t, "service.retire", nil).Findings), want) {
 		t.Errorf("no %q in\n%s", want, said(r.build(t, "service.retire", nil).Findings))
 	}
 	if res := load.Stop(); res.Cut > 0 {

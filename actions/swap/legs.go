@@ -78,7 +78,7 @@ func (m *moving) legSteps() (before, after []actions.Step) {
 	for _, t := range l.targets {
 		l.was = append(l.was, m.p.Legs[t.Name])
 	}
-	gate := l.step(fmt.Sprintf("check that %s has all legs of %s", m.p.To, m.p.From), l.before)
+	gate := l.step(fmt.Sprintf("check that %s supports all the legs of %s", m.p.To, m.p.From), l.before)
 	watch := l.step("check what users get on each leg", l.after)
 	watch.Together = together
 	return []actions.Step{gate}, []actions.Step{watch}
@@ -108,7 +108,7 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 	t := l.targets[i]
 	answering := service.Without{World: l.World, Silent: l.p.Silent}.Proxies(l.s.Name)
 	if slices.ContainsFunc(service.Views(ctx, answering), func(v *traffic.View) bool { return v != nil && v.Live == l.p.To }) {
-		pr.Log("%s: users have already moved, so the legs from planning time are used", t.Name)
+		pr.Log("%s: users have already moved, so the legs measured during planning are used", t.Name)
 		return nil
 	}
 	was, err := endpoint.Probe(ctx, t)
@@ -206,7 +206,7 @@ func (l *legs) preview(t endpoint.Target, was *endpoint.Report) round {
 				return o, nil
 			}
 		}
-		return o, errors.New("previews do not reach it, so its legs are compared after the switch")
+		return o, errors.New("test requests do not reach it, so its legs are compared after the switch")
 	}
 }
 
@@ -222,7 +222,7 @@ func (l *legs) colours(t endpoint.Target, engine string) round {
 			return outcome{}, err
 		}
 		if main := sides[0].Addresses[0].Main(); !main.Answered() {
-			return outcome{}, fmt.Errorf("%s does not answer at its own port: %s", l.p.From, main.Why)
+			return outcome{}, fmt.Errorf("%s does not answer on its own port: %s", l.p.From, main.Why)
 		}
 		return outcome{endpoint.Compare(sides[0], sides[1], t.NoReplay), sides[1]}, nil
 	}

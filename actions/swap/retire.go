@@ -43,7 +43,7 @@ func retire(w service.World) actions.Action {
 			if st.Live == "" || !known(&st.Blue) || !known(&st.Green) || !st.Colour(st.Live.Other()).Empty() || leftovers(st.Colour(st.Live)) {
 				return ""
 			}
-			return fmt.Sprintf("%s is live, and the other colour of %s is empty", st.Live, st.Name)
+			return fmt.Sprintf("%s is live, and the idle colour of %s is empty", st.Live, st.Name)
 		},
 		Build: func(ctx context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
 			s, err := service.Find(env, targets[0])
@@ -103,7 +103,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w service.World, s fleet
 		}
 	}
 	if len(p.Containers) == 0 {
-		return nil, fmt.Errorf("retire: %w: %s is live, and the other colour of %s is empty", actions.ErrNothingToDo, st.Live, s.Name)
+		return nil, fmt.Errorf("retire: %w: %s is live, and the idle colour of %s is empty", actions.ErrNothingToDo, st.Live, s.Name)
 	}
 	var err error
 	if p.Holds, err = holdsOn(ctx, env, old); err != nil {

@@ -81,7 +81,7 @@ func (a *way) why(env *actions.Env, targets []fleet.Target) string {
 		return ""
 	}
 	if other := st.Colour(st.Live.Other()); other.Empty() && known(other) {
-		return fmt.Sprintf("%s is empty, nothing to %s to: deploy first", st.Live.Other(), a.verb)
+		return fmt.Sprintf("%s is empty, so there is nothing to %s to: deploy first", st.Live.Other(), a.verb)
 	}
 	return ""
 }
@@ -213,7 +213,7 @@ func judge(t *service.Tell, st service.Present, back bool) {
 		t.Add("digest", actions.Warn, st.Name, "the release in %s is unknown, because its engines do not answer: %s may be newer or older", from.Colour, to.Colour)
 	}
 	if !same {
-		t.Add("digest", actions.Block, st.Name, "the engines run different releases in %s: deploy again", to.Colour)
+		t.Add("digest", actions.Block, st.Name, "%s runs different releases on different engines: deploy again", to.Colour)
 	}
 	if ok, why := to.Up(); !ok {
 		level, serves := actions.Block, ""

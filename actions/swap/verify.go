@@ -149,7 +149,7 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 		return nil
 	}
 	if share := gone.percent(); share > v.allowed() {
-		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, the limit is %d more",
+		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %d percentage points higher",
 			share, gone.Errors, gone.Requests, proxy, v.base, v.s.Gate.Errors)
 	}
 	return nil

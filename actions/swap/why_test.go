@@ -18,15 +18,15 @@ func TestWhy(t *testing.T) {
 	container := func(c string, id string) *docker.Container {
 		return &docker.Container{ID: id, State: docker.Running, Labels: map[string]string{fleet.LabelService: "web", fleet.LabelColour: c}}
 	}
-	const nothing, settled = "blue is live, and the other colour of web is empty", "all saved configs match the live colour"
+	const nothing, settled = "blue is live, and the idle colour of web is empty", "all saved configs match the live colour"
 	for name, c := range map[string]struct {
 		containers             []*docker.Container // nil if the engine has not been read
 		live, kept             fleet.Colour        // empty if the proxy has not been read
 		swap, retire, settling string
 	}{
-		"blue alone": {[]*docker.Container{container("blue", "1")}, "blue", "blue", "green is empty, nothing to swap to: deploy first", nothing, settled},
+		"blue alone": {[]*docker.Container{container("blue", "1")}, "blue", "blue", "green is empty, so there is nothing to swap to: deploy first", nothing, settled},
 		"both":       {[]*docker.Container{container("blue", "1"), container("green", "2")}, "blue", "blue", "", "", settled},
-		"leftovers":  {[]*docker.Container{container("blue", "1"), container("blue", "2")}, "blue", "blue", "green is empty, nothing to swap to: deploy first", "", settled},
+		"leftovers":  {[]*docker.Container{container("blue", "1"), container("blue", "2")}, "blue", "blue", "green is empty, so there is nothing to swap to: deploy first", "", settled},
 		"half":       {[]*docker.Container{container("blue", "1"), container("green", "2")}, "blue", "green", "", "", ""},
 		"no engine":  {nil, "blue", "blue", "", "", settled},
 		"no proxy":   {[]*docker.Container{container("blue", "1")}, "", "", "", "", ""},

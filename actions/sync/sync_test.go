@@ -236,7 +236,7 @@ func TestRooms(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai", Projects: true}, nil)
 	one := r.push("team/web", "1")
 	p := r.plan("sync.run", nil, r.sync())
-	wants(t, "steps", steps(p), "create project team at shanghai; copy team/web:1 to shanghai")
+	wants(t, "steps", steps(p), "create project team in shanghai; copy team/web:1 to shanghai")
 	rec := r.run(p)
 	wants(t, "status", rec.Status, actions.Succeeded)
 	r.is(r.b, "team/web:1", one.Digest)
@@ -249,7 +249,7 @@ func TestRooms(t *testing.T) {
 	r = newRig(t, lab.Options{Name: "shanghai", NoCreate: true}, nil)
 	r.push("team/web", "1")
 	r.push("team/api", "1")
-	const why = "shanghai/team/web cannot be pushed to; skipped: not found: The repository with name 'team/web' does not exist in the registry with id '1' (create it first)"
+	const why = "shanghai/team/web does not accept pushes; skipped: not found: The repository with name 'team/web' does not exist in the registry with id '1' (create it first)"
 	if _, err := r.reg.Build(t.Context(), r.env, "sync.run", []fleet.Target{r.sync()}, actions.Args{"repository": "team/web"}); err == nil || !strings.Contains(err.Error(), why) {
 		t.Errorf("nothing can be copied: %v", err)
 	}

@@ -119,8 +119,8 @@ func (c *Controller) find(ctx context.Context, i *ipmi, r *redfish) (driver, err
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	overIPMI, overRedfish := make(chan error, 1), make(chan error, 1)
-	safe.Go("ask for IPMI "+c.host.Name, func() { overIPMI <- i.present(ctx) })
-	safe.Go("ask for Redfish "+c.host.Name, func() { overRedfish <- r.present(ctx) })
+	safe.Go("probe IPMI on "+c.host.Name, func() { overIPMI <- i.present(ctx) })
+	safe.Go("probe Redfish on "+c.host.Name, func() { overRedfish <- r.present(ctx) })
 	ipmiErr := <-overIPMI
 	if ipmiErr == nil {
 		return i, nil

@@ -23,9 +23,9 @@ type Serial struct {
 
 // activations explains the completion codes of Activate Payload (IPMI v2.0 table 24-2).
 var activations = map[types.CompletionCode]reason{
-	0x80: {trouble: Taken, why: "somebody else has the console"},
+	0x80: {trouble: Taken, why: "someone else is using the console"},
 	0x81: {trouble: Unsupported, why: "serial over LAN is disabled", hint: "enable it on the BMC"},
-	0x82: {trouble: Taken, why: "somebody else has the console"},
+	0x82: {trouble: Taken, why: "someone else is using the console"},
 	0x83: {trouble: Unsupported, why: "the BMC cannot encrypt serial over LAN"},
 }
 

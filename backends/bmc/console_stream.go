@@ -27,7 +27,7 @@ const (
 )
 
 var (
-	errTakenAway = &reason{trouble: Other, why: "somebody else took the console, or closed it"}
+	errTakenAway = &reason{trouble: Other, why: "someone else took over the console or closed it"}
 	errCutOff    = &reason{trouble: Silent, why: "the BMC stopped answering"}
 )
 
@@ -170,7 +170,7 @@ func keysOf(ctx context.Context, in io.Reader) <-chan []byte {
 		return nil
 	}
 	keys := make(chan []byte)
-	safe.Go("keys for a serial console", func() {
+	safe.Go("serial console input", func() {
 		defer close(keys)
 		for {
 			p := make([]byte, maxKeys)

@@ -43,7 +43,7 @@ func (c *Controller) drives(ctx context.Context, op string, do func(context.Cont
 		if r, ok := d.(*redfish); ok {
 			return do(ctx, r)
 		}
-		return &reason{trouble: Unsupported, why: "IPMI knows nothing about drives", hint: "set driver: redfish if the BMC has it"}
+		return &reason{trouble: Unsupported, why: "IPMI does not report drives", hint: "set driver: redfish if the BMC supports it"}
 	})
 }
 

@@ -13,7 +13,7 @@ import (
 // refusal explains a failed login and reports whether a different cipher suite might work.
 func (d *ipmi) refusal(told rmcp.Told, suite int, err error) (other bool, _ error) {
 	if mixedUp(told) {
-		return false, &reason{trouble: Rejected, why: "the BMC confused two login attempts", hint: "packets arrive late or twice: check the network", err: err}
+		return false, &reason{trouble: Rejected, why: "the BMC mixed up two login attempts", hint: "packets are delayed or duplicated: check the network", err: err}
 	}
 	if told.Status != types.RmcpStatusCodeNoErrors {
 		if row, ok := refusals[told.Status]; ok {
@@ -27,7 +27,7 @@ func (d *ipmi) refusal(told rmcp.Told, suite int, err error) (other bool, _ erro
 	var answer *types.ResponseError
 	switch {
 	case told.Weakened:
-		return true, &reason{trouble: Unsupported, why: fmt.Sprintf("the BMC answered cipher suite %d with a different one", suite), hint: "set bmc.cipher_suite to one that it supports", err: err}
+		return true, &reason{trouble: Unsupported, why: fmt.Sprintf("the BMC was asked for cipher suite %d but chose a different one", suite), hint: "set bmc.cipher_suite to one that it supports", err: err}
 	case told.Stage == rmcp.Nothing:
 		return false, d.silence(err)
 	case told.Stage == rmcp.Capable && !told.V20:
@@ -67,7 +67,7 @@ func mixedUp(told rmcp.Told) bool {
 	return false
 }
 
-var errPrivilege = &reason{trouble: WrongPassword, why: "the account is not allowed this privilege level", hint: "set bmc.privilege: operator, or raise the account's level"}
+var errPrivilege = &reason{trouble: WrongPassword, why: "the account may not use this privilege level", hint: "set bmc.privilege: operator, or raise the account's level"}
 
 // refusals explains the RMCP+ status codes (table 13-15). other marks those that a different
 // cipher suite might avoid.

@@ -71,7 +71,7 @@ func (d *redfish) policy(ctx context.Context) (Policy, error) {
 	return NotTold, errNoPolicy
 }
 
-var errNoPolicy = &reason{trouble: Unsupported, why: "this BMC has no power restore policy", hint: "some vendors make it a BIOS setting"}
+var errNoPolicy = &reason{trouble: Unsupported, why: "this BMC has no power restore policy", hint: "some vendors provide it as a BIOS setting"}
 
 func policyOf(s *computerSystem) Policy {
 	for p, names := range redfishPolicies {

@@ -58,7 +58,7 @@ func (d *redfish) sensors(ctx context.Context) (out []Sensor, err error) {
 	case err == nil && len(out) == 0:
 		return nil, &reason{trouble: Unsupported, why: "this BMC lists sensors but returns none of them"}
 	case err != nil && len(out) > 0 && errors.Is(ctx.Err(), context.DeadlineExceeded):
-		err = &reason{trouble: Other, why: fmt.Sprintf("the BMC is slow: timed out after %s", fleet.Count(len(out), "sensor")), err: err}
+		err = &reason{trouble: Other, why: fmt.Sprintf("the BMC is slow: timed out after reading %s", fleet.Count(len(out), "sensor")), err: err}
 	}
 	return out, err
 }

@@ -35,7 +35,7 @@ func newSecrets() *secrets { return &secrets{held: map[string]*secret{}} }
 // callers.
 func (s *secrets) get(ctx context.Context, c fleet.Credential) (string, error) {
 	if c.Name == "" {
-		return "", &reason{trouble: NoSecret, why: "no credential configured for this BMC", hint: "add credential: to its bmc:"}
+		return "", &reason{trouble: NoSecret, why: "no credential configured for this BMC", hint: "add credential: under the host's bmc:"}
 	}
 	s.mu.Lock()
 	e := s.held[c.Name]

@@ -48,7 +48,7 @@ func TestLog(t *testing.T) {
 		io.WriteString(out, part)
 	}
 	out.flush()
-	want := []string{"a, b", "c", "is ********", "99%", "(a line of 16 KB was left out)", "********", "last"}
+	want := []string{"a, b", "c", "is ********", "99%", "(a line of 16 KB was omitted)", "********", "last"}
 	if got := l.news(); !slices.Equal(got, want) || l.news() != nil || l.why() != "it broke badly" {
 		t.Errorf("%q; %q", got, l.why())
 	}
@@ -80,7 +80,7 @@ func TestResult(t *testing.T) {
 		`{"builder_type": "docker", "artifact_id": "a"}, {"builder_type": "docker", "artifact_id": "b"}`:                             "more than one",
 		`{"builder_type": "amazon-ebs", "artifact_id": "ami-1\u001b[2J"}`:                                                            "{amazon-ebs ami-1 ",
 		`{"files": [{"name": "disk"}]}, {"files": [{"name": "./disk"}]}`:                                                             "disk 5 2cf24dba5fb0",
-		`{"files": [{"name": "../notes.json"}]}`:                                                                                     "outside the directory",
+		`{"files": [{"name": "../notes.json"}]}`:                                                                                     "outside the build directory",
 		`{"files": [{"name": "gone"}]}`:                                                                                              "no such file",
 		`{"files": [{"name": "."}]}`:                                                                                                 "the manifest lists .",
 		`{"packer_run_uuid": "0"}`:                                                                                                   "lists nothing",

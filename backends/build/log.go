@@ -44,7 +44,7 @@ func (s *splitter) Write(p []byte) (int, error) {
 // flush ends the current line.
 func (s *splitter) flush() {
 	if s.length > longestLine {
-		s.line = fmt.Appendf(s.line[:0], "(a line of %d KB was left out)", s.length>>10)
+		s.line = fmt.Appendf(s.line[:0], "(a line of %d KB was omitted)", s.length>>10)
 	}
 	if len(s.line) > 0 {
 		s.each(s.line)
@@ -122,7 +122,7 @@ func (l *log) why() string {
 			return brief(shown)
 		}
 	}
-	return "it printed nothing"
+	return "no output"
 }
 
 func brief(lines []string) string {

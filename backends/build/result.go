@@ -97,7 +97,7 @@ func (a *Attempt) collect(ctx context.Context, name string) (Machine, error) {
 	path, final := name, name
 	switch {
 	case name != fleet.Clean(name):
-		return Machine{}, errors.New("its name has control characters or a secret")
+		return Machine{}, errors.New("its name contains control characters or a secret")
 	case filepath.IsLocal(name):
 		path, final = a.scratch.path(keepDir, name), filepath.Join(a.book.files(a.spec.Name, a.run), name)
 		if _, err := os.Lstat(path); err == nil {
@@ -107,7 +107,7 @@ func (a *Attempt) collect(ctx context.Context, name string) (Machine, error) {
 			return Machine{}, errors.New("there is no such file")
 		}
 	case !filepath.IsAbs(name):
-		return Machine{}, errors.New("it is outside the directory of the build")
+		return Machine{}, errors.New("it is outside the build directory")
 	}
 	m, err := Measure(ctx, path)
 	m.File = final

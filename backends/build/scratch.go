@@ -103,7 +103,7 @@ func (s *scratch) sweep() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 		defer cancel()
 		if err := s.sweepContainers(ctx); err != nil {
-			return fmt.Errorf("its containers may still be on the engine, until the next build removes them: %w", err)
+			return fmt.Errorf("its containers may still be on the engine until the next build removes them: %w", err)
 		}
 		s.sweepImages(ctx)
 	}

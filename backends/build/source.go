@@ -39,10 +39,10 @@ func (b *Book) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error)
 		return s, err
 	}
 	if rel, err := filepath.Rel(dir, file); spec.Packer != "" && (err != nil || !filepath.IsLocal(rel)) {
-		return s, fmt.Errorf("%s is not inside %s, the directory of the build", file, dir)
+		return s, fmt.Errorf("%s is not inside %s, the build directory", file, dir)
 	}
 	if spec.Packer != "" && !strings.Contains(string(text), "manifest") {
-		return s, fmt.Errorf("%s has no manifest post-processor, from which Ringside reads the result; add one", spec.Packer)
+		return s, fmt.Errorf("%s has no manifest post-processor; add one so that Ringside can read the result", spec.Packer)
 	}
 	for _, name := range spec.Secrets {
 		if _, err := (fleet.Secret{Env: name}).Read(ctx); err != nil {
@@ -176,7 +176,7 @@ func copyTree(ctx context.Context, from, to, skip string) error {
 			return nil
 		}
 		if left -= info.Size(); left < 0 {
-			return fmt.Errorf("%s holds more than %d GB; give the template a directory of its own, and name large files by absolute path", from, mostCopied>>30)
+			return fmt.Errorf("%s contains more than %d GB; give the template a directory of its own, and refer to large files by absolute path", from, mostCopied>>30)
 		}
 		return copyFile(path, target, info)
 	})

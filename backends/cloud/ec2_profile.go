@@ -80,9 +80,9 @@ func (k *awsKeys) run(ctx context.Context, what string, argv ...string) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case errors.Is(err, exec.ErrNotFound):
-		return &reason{BadLogin, "this profile needs " + argv[0] + ", which is not installed", "install it, or give the profile keys"}
+		return &reason{BadLogin, "this profile needs " + argv[0] + ", which is not installed", "install it, or add keys to the profile"}
 	case err != nil:
-		return &reason{BadLogin, "the login has ended, or " + what + " failed", "log in to AWS again, or run it by hand to see why"}
+		return &reason{BadLogin, "the login has expired, or " + what + " failed", "log in to AWS again, or run the command by hand to see why"}
 	case json.Unmarshal([]byte(out.String()), k) != nil:
 		return &reason{BadLogin, what + " did not print keys", "run it by hand to see why"}
 	}

@@ -63,7 +63,7 @@ func (e *ec2) send(ctx context.Context, action string, form url.Values, answer a
 }
 
 var ec2Troubles = map[string]reason{
-	"RequestLimitExceeded":       {trouble: Throttled, hint: "raise every: for this cloud"},
+	"RequestLimitExceeded":       {trouble: Throttled, hint: "increase the every: interval for this cloud"},
 	"AuthFailure":                {trouble: BadLogin, hint: "check the profile's keys and this machine's clock"},
 	"SignatureDoesNotMatch":      {trouble: BadLogin, hint: "check the profile's secret key"},
 	"RequestExpired":             {trouble: BadLogin, hint: "log in to AWS again"},

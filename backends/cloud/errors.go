@@ -63,11 +63,11 @@ func explain(err error) *reason {
 	case errors.Is(err, context.Canceled):
 		return &reason{Silent, "cancelled", ""}
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():
-		return &reason{Silent, "no answer in time", "check the cloud's status and the network"}
+		return &reason{Silent, "timed out", "check the cloud's status and the network"}
 	case errors.As(err, &request):
 		return &reason{Unreachable, request.Err.Error(), "check the address and the network"}
 	case network != nil:
-		return &reason{Unreachable, err.Error(), "check that the service is running and that you may use it"}
+		return &reason{Unreachable, err.Error(), "check that the service is running and that you have access to it"}
 	}
 	return &reason{Garbled, err.Error(), ""}
 }

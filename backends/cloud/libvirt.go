@@ -104,7 +104,7 @@ func (l *libvirt) connect(ctx context.Context) (c *rpc, err error) {
 	}
 	var conn net.Conn
 	if strings.Contains(l.spec.Libvirt, "socket=") { // the default socket may be another hypervisor's
-		return nil, &reason{Rejected, "a socket in the URI is not supported", "move it to the cloud's key socket"}
+		return nil, &reason{Rejected, "a socket in the URI is not supported", "move it to the cloud's socket: key"}
 	}
 	if socket := cmp.Or(l.spec.Socket, "/var/run/libvirt/libvirt-sock"); l.spec.Host != "" {
 		conn, err = l.dial(ctx, l.spec.Host, socket)
@@ -352,5 +352,5 @@ func (l *libvirt) do(ctx context.Context, v Verb, id string) error {
 }
 
 func (l *libvirt) history(context.Context, string) ([]Event, error) {
-	return nil, &reason{Unsupported, "libvirt keeps no list of actions", ""}
+	return nil, &reason{Unsupported, "libvirt keeps no action history", ""}
 }

@@ -71,7 +71,7 @@ func (l links) more() bool {
 	return slices.ContainsFunc(l, func(l struct{ Rel string }) bool { return l.Rel == "next" })
 }
 
-var errEndless = &reason{Garbled, "the list does not end", ""}
+var errEndless = &reason{Garbled, "the list is too long", ""}
 
 // list builds each page's address itself, so that the token goes only to the catalogue's host.
 func (n *nova) list(ctx context.Context, name string) (out []Instance, err error) {

@@ -64,7 +64,7 @@ func (s *session) client(to service) (*gophercloud.ServiceClient, error) {
 	return sc, nil
 }
 
-var errPassword = &reason{BadLogin, "Keystone refused the login", "check clouds.yaml; Ringside tries again when it changes"}
+var errPassword = &reason{BadLogin, "Keystone refused the login", "check clouds.yaml; Ringside retries when the file changes"}
 
 // login returns the current session, or a new one if there is none or it has ended.
 func (n *nova) login(ctx context.Context, ended *session) (*session, error) {

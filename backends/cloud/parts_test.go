@@ -48,7 +48,7 @@ region = evil.example/
 	env := map[string]string{"HOME": home, "AWS_ACCESS_KEY_ID": "E", "AWS_SECRET_ACCESS_KEY": "from-the-environment"}
 	for profile, want := range map[string]string{
 		"default": "E eu-west-1", "keys": "K cn-north-1", "program": "P us-east-1",
-		"broken": "the login has ended, or its credential_process failed", "far": "profile far has no valid region", "other": "there is no profile other",
+		"broken": "the login has expired, or its credential_process failed", "far": "profile far has no valid region", "other": "there is no profile other",
 	} {
 		k, err := readProfile(t.Context(), fleet.Cloud{AWS: profile}, func(name string) string { return env[name] })
 		got := fmt.Sprint(err)

@@ -40,7 +40,7 @@ func (e *Engine) Stop(ctx context.Context, id string, timeout *time.Duration) er
 	return e.act(id, "stop", func(cl *client.Client) error {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
-		safe.Go("sign of life of "+e.Name(), func() { e.expectLife(ctx, cl, "stop container "+id, cancel) })
+		safe.Go("liveness check for "+e.Name(), func() { e.expectLife(ctx, cl, "stop container "+id, cancel) })
 		_, err := cl.ContainerStop(ctx, id, client.ContainerStopOptions{Timeout: seconds(timeout)})
 		return cause(ctx, err)
 	})
@@ -139,14 +139,14 @@ func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings
 			}
 			if liftCPU {
 				r.NanoCPUs = int64(host.Info.NCPU) * 1e9
-				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a CPU limit: set it to the host's total of %d cores", host.Info.NCPU))
+				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a CPU limit, so it was set to the host's total of %d cores", host.Info.NCPU))
 			}
 			if liftMemory {
 				// The engine ignores a swap limit of -1 here, but a large one has the same
 				// effect.
 				r.Memory = host.Info.MemTotal
 				r.MemorySwap = swapLimit(container.Resources{MemorySwap: min(now.MemorySwap, 0)}, r.Memory)
-				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a memory limit: set it to the host's total of %d MiB", host.Info.MemTotal>>20))
+				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a memory limit, so it was set to the host's total of %d MiB", host.Info.MemTotal>>20))
 			}
 		}
 		if r.Memory == 0 && r.NanoCPUs == 0 {

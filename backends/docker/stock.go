@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-var inUse error = errdefs.ErrConflict.WithMessage("a container uses it")
+var inUse error = errdefs.ErrConflict.WithMessage("it is in use by a container")
 
 // stock is an engine's state for reading its images and volumes.
 type stock struct {

@@ -254,7 +254,7 @@ var sshSays = []struct {
 	text, why, hint string
 	lasting         bool
 }{
-	{"REMOTE HOST IDENTIFICATION HAS CHANGED", "the host key of HOST has changed", "possible attack; if the host was reinstalled: ssh-keygen -R HOST", true},
+	{"REMOTE HOST IDENTIFICATION HAS CHANGED", "the host key of HOST has changed", "possible man-in-the-middle attack; if the host was reinstalled: ssh-keygen -R HOST", true},
 	{"Host key verification failed", "unknown host key for HOST", "connect once by hand and compare the fingerprint: ssh HOST", true},
 	{"Permission denied", "HOST refused the login: permission denied", "check your key and agent; try: ssh HOST", true},
 	{"Too many authentication failures", "HOST refused the login: too many keys were tried", "choose one key with IdentityFile and IdentitiesOnly in ~/.ssh/config", true},

@@ -67,7 +67,7 @@ func Compare(a, b *Report, noReplay bool) (out []Difference) {
 			add(&pair.is.Legs[h3], Difference{Kind: "alt-svc-gone", Level: Warning, Text: "no longer announced by Alt-Svc"})
 		}
 		if pair.is.otherSite && pair.was.Legs[h3].State == Works {
-			add(&pair.is.Legs[h3], Difference{Kind: "other-site", Level: Critical, Lost: true, Text: "serves another site than TCP"})
+			add(&pair.is.Legs[h3], Difference{Kind: "other-site", Level: Critical, Lost: true, Text: "serves a different site than TCP"})
 		}
 	}
 	for _, family := range []string{"IPv6", "IPv4"} {
@@ -169,7 +169,7 @@ func compareCertificates(a, b *Report, was, is *Certificate) (out []Difference) 
 		out = append(out, Difference{Kind: "expiring", Level: Critical, Text: "the new certificate expires in " + is.Left(b.At)})
 	}
 	if missing := slices.DeleteFunc(slices.Clone(was.Names), is.covers); len(missing) > 0 && a.Host == b.Host {
-		out = append(out, Difference{Kind: "names", Level: Critical, Text: "the new certificate lacks " + fleet.Few(missing, 3)})
+		out = append(out, Difference{Kind: "names", Level: Critical, Text: "the new certificate does not cover " + fleet.Few(missing, 3)})
 	}
 	if was.Issuer != is.Issuer {
 		out = append(out, Difference{Kind: "issuer", Level: Warning, Text: "the issuer is " + is.Issuer + " instead of " + was.Issuer})

@@ -194,8 +194,8 @@ func (r *Report) aboutDNS() (out []Finding) {
 			}
 		}
 		if stale != nil {
-			out = append(out, Finding{Kind: "stale-hint", Level: Warning, Text: "the HTTPS record hints at an address that is not in DNS", Users: "some clients try that address first, and may wait for a time-out",
-				Promised: "the HTTPS record hints at " + fleet.Few(stale, 3), Answered: "the A and AAAA records list " + fleet.Few(own, 4), Fix: "publish those addresses as ipv4hint and ipv6hint, or remove the hints"})
+			out = append(out, Finding{Kind: "stale-hint", Level: Warning, Text: "the HTTPS record has a hint for an address that is not in DNS", Users: "some clients try that address first, and may wait for a timeout",
+				Promised: "the HTTPS record has hints for " + fleet.Few(stale, 3), Answered: "the A and AAAA records list " + fleet.Few(own, 4), Fix: "publish those addresses as ipv4hint and ipv6hint, or remove the hints"})
 		}
 	}
 	return append(out, r.unannounced()...)
@@ -207,7 +207,7 @@ func (r *Report) unannounced() []Finding {
 	switch {
 	case !r.anywhere(h3) || r.Record.offers(HTTP3) || !slices.ContainsFunc(r.Addresses, (*Address).serves):
 	case r.Record.here():
-		f := Finding{Kind: "h3-unannounced", Level: Warning, Text: "HTTP/3 works, but the HTTPS record leaves it out", Users: "first visits do not use HTTP/3",
+		f := Finding{Kind: "h3-unannounced", Level: Warning, Text: "HTTP/3 works, but the HTTPS record omits it", Users: "first visits do not use HTTP/3",
 			Promised: "the HTTPS record has " + r.Record.String(), Fix: "publish alpn=" + strings.Join(append([]string{"h3"}, r.Record.ALPN...), ",")}
 		return []Finding{f}
 	case !header:

@@ -49,7 +49,7 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	body, err := bound.All(io.LimitReader(res.Body, mostBody), mostBody) // a longer body is no error
 	if err != nil && ctx.Err() == nil {
 		l.Status = 0
-		return fmt.Errorf("the response breaks off after %s: %w", fleet.Count(len(body), "byte"), err)
+		return fmt.Errorf("the response was cut off after %s: %w", fleet.Count(len(body), "byte"), err)
 	}
 	if l.page = pageOf(res.StatusCode, res.Header.Get("Location"), body); ctx.Err() != nil {
 		l.page.cut = true

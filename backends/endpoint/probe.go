@@ -226,7 +226,7 @@ func (w route) doubt(a *Address) string {
 	case w.none != "":
 		return ""
 	case a.Translated != "":
-		return "no answer through " + a.Translated + ", which may be at fault itself"
+		return "no answer through " + a.Translated + ", which may itself be at fault"
 	case w.private && a.Legs[h1].Failure != Refused:
 		return "this machine has only a private IPv6 address"
 	}

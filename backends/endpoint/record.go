@@ -65,7 +65,7 @@ func (p *prober) record(ctx context.Context) *Record {
 	if p.port != 443 {
 		name = fmt.Sprintf("_%d._https.%s", p.port, host)
 	}
-	err := errors.New("this machine names no DNS server; set nameserver")
+	err := errors.New("this machine has no DNS server configured; set nameserver")
 	for _, server := range p.nameservers() {
 		var answer *dns.Message
 		if answer, err = ask(ctx, "udp", server, name); err == nil && answer.Truncated {

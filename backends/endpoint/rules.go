@@ -15,8 +15,8 @@ func dead(r *Report, a *Address) Finding {
 	if !l.failed() || !a.Legs[h2].failed() || l.badCertificate() {
 		return Finding{}
 	}
-	f := Finding{Kind: "dead-address", Level: Critical, Text: "no answer{on}", Users: "visitors who get this address see an error, or wait for a time-out",
-		Answered: l.Why, Fix: "repair the server or its firewall"}
+	f := Finding{Kind: "dead-address", Level: Critical, Text: "no answer{on}", Users: "visitors who get this address see an error, or wait for a timeout",
+		Answered: l.Why, Fix: "fix the server or its firewall"}
 	others := func(sameFamily bool) bool {
 		return slices.ContainsFunc(r.Addresses, func(b *Address) bool { return b.serves() && (!sameFamily || b.Family() == a.Family()) })
 	}
@@ -28,12 +28,12 @@ func dead(r *Report, a *Address) Finding {
 			f.Fix = "check the server's log"
 		}
 	case !others(false):
-		f.Kind, f.Users = "down", "visitors see an error, or wait for a time-out"
+		f.Kind, f.Users = "down", "visitors see an error, or wait for a timeout"
 	case record == "AAAA" && !others(true):
-		f.Kind, f.Users = "no-ipv6", "visitors on IPv6 wait, and those without IPv4 get nothing"
+		f.Kind, f.Users = "no-ipv6", "visitors on IPv6 wait, and those without IPv4 cannot connect"
 		f.Fix, f.Recipes = "listen on IPv6, or remove the AAAA record", r.recipes(forIPv6)
 	case !r.pinned:
-		f.Fix = "repair it, or remove its " + record + " record"
+		f.Fix = "fix it, or remove its " + record + " record"
 	}
 	if !r.pinned && others(false) {
 		f.Promised = "DNS has an " + record + " record for it"
@@ -50,12 +50,12 @@ func badCertificate(r *Report, a *Address) Finding {
 	f := Finding{Level: Critical, Users: "visitors get a certificate warning", Answered: l.Why}
 	switch c := l.Certificate; l.Failure {
 	case WrongName:
-		f.Kind, f.Text, f.Answered, f.Fix = "wrong-name", "certificate for another name{on}", c.isFor(), "install a certificate for "+r.Host
+		f.Kind, f.Text, f.Answered, f.Fix = "wrong-name", "certificate for the wrong name{on}", c.isFor(), "install a certificate for "+r.Host
 	case Expired:
 		f.Kind, f.Text, f.Fix = "expired", "certificate has expired{on}", "renew it"
 		f.Answered = "it expired " + roughly(r.At.Sub(c.NotAfter)) + " ago"
 	default:
-		f.Kind, f.Text, f.Fix = "untrusted", "certificate is not trusted{on}", "serve the whole chain; for a private CA, set ca or pass --ca"
+		f.Kind, f.Text, f.Fix = "untrusted", "certificate is not trusted{on}", "serve the full chain; for a private CA, set ca or pass --ca"
 		f.Answered += "; the issuer is " + c.Issuer
 	}
 	return f
@@ -80,7 +80,7 @@ func expiring(r *Report, a *Address) Finding {
 		return Finding{}
 	}
 	return Finding{Kind: "expiring", Level: c.urgency(r.At), Text: "certificate expires in " + c.Left(r.At) + "{on}", Users: "after that, every visitor gets a certificate warning",
-		Answered: "valid until " + c.NotAfter.UTC().Format(time.DateTime) + " UTC", Fix: "renew it, and find out why that is overdue"}
+		Answered: "valid until " + c.NotAfter.UTC().Format(time.DateTime) + " UTC", Fix: "renew it, and find out why renewal is overdue"}
 }
 
 func serverError(_ *Report, a *Address) Finding {
@@ -153,11 +153,11 @@ func noHTTP3(r *Report, a *Address) Finding {
 	case l.State == NotOffered:
 		return Finding{Kind: "h3-missing", Text: "HTTP/3 is not offered{on}", Fix: "open " + l.place() + ", turn on HTTP/3 and announce it", Recipes: r.recipes(forHTTP3)}
 	}
-	f := Finding{Kind: "h3-fails", Level: Warning, Text: "HTTP/3 fails{on}", Users: "browsers try HTTP/3 first and lose time before they fall back",
+	f := Finding{Kind: "h3-fails", Level: Warning, Text: "HTTP/3 fails{on}", Users: "browsers try HTTP/3 first and lose time before falling back",
 		Promised: r.promisesHTTP3(a), Answered: l.Why}
 	switch {
 	case l.badCertificate():
-		f.Kind, f.Fix = "h3-certificate", l.place()+" has another certificate than TCP: send both to the same server"
+		f.Kind, f.Fix = "h3-certificate", l.place()+" has a different certificate than TCP: send both to the same server"
 		if l.Failure == WrongName {
 			f.Answered = l.Certificate.isFor()
 		}
@@ -202,7 +202,7 @@ func altSvcPort(r *Report, a *Address) Finding {
 	if l == nil || l == &a.Legs[h3] {
 		return Finding{}
 	}
-	f := Finding{Kind: "alt-svc-port", Level: Warning, Text: fmt.Sprintf("Alt-Svc sends browsers to dead port %d{on}", l.Port), Users: "browsers try HTTP/3 there and lose time before they fall back",
+	f := Finding{Kind: "alt-svc-port", Level: Warning, Text: fmt.Sprintf("Alt-Svc sends browsers to dead port %d{on}", l.Port), Users: "browsers try HTTP/3 there and lose time before falling back",
 		Promised: fmt.Sprint("the Alt-Svc header announces HTTP/3 on port ", l.Port), Answered: l.Why, Fix: "open " + l.place() + ", or remove the header"}
 	if a.Legs[h3].Answered() {
 		f.Fix = fmt.Sprintf(`HTTP/3 works on port %d, so send Alt-Svc: h3=":%[1]d"`, r.Port)
@@ -225,7 +225,7 @@ func staleECH(_ *Report, a *Address) Finding {
 		return Finding{}
 	}
 	f := Finding{Kind: "stale-ech", Level: Warning, Text: "the ECH key in DNS is rejected{on}", Users: "clients that hide the name (ECH) must connect twice, and some give up",
-		Promised: "the HTTPS record has an ECH key", Answered: "the server does not accept it, and offers no other", Fix: "turn on ECH at the server, or remove ech from the HTTPS record"}
+		Promised: "the HTTPS record has an ECH key", Answered: "the server does not accept it, and offers no other key", Fix: "turn on ECH on the server, or remove ech from the HTTPS record"}
 	if len(a.ECHKeys) > 0 {
 		f.Answered, f.Fix = "the server has a different key", "publish ech="+base64.StdEncoding.EncodeToString(a.ECHKeys)
 	}

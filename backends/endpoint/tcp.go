@@ -129,7 +129,7 @@ func (l *Leg) fail(err error) {
 			l.Why = l.place() + " is open, but the TLS handshake gets no answer"
 		}
 	case strings.Contains(l.Why, errNoALPN.Error()):
-		l.Failure, l.Why = NoALPN, "the TLS handshake (ALPN) declines "+string(l.Protocol)
+		l.Failure, l.Why = NoALPN, "the TLS handshake (ALPN) rejects "+string(l.Protocol)
 	case err == io.EOF:
 		l.Failure, l.Why = Broken, "the server closes the connection without an answer"
 	default:

@@ -28,15 +28,15 @@ type Build struct {
 	Packer      string        `key:"packer" doc:"Packer template, relative to this file. It needs the manifest post-processor."`
 	Dockerfile  string        `key:"dockerfile" doc:"Dockerfile, relative to this file."`
 	Directory   string        `key:"directory" doc:"The files that the build uses (default: the directory of the template or Dockerfile). Packer runs in a copy of it."`
-	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes; packer-manifest.json when absent."`
-	Variables   []string      `key:"variables" doc:"NAME=VALUE, passed with -var or --build-arg. Keep secrets out."`
+	Manifest    string        `key:"manifest" doc:"The file that the manifest post-processor writes. Default: packer-manifest.json."`
+	Variables   []string      `key:"variables" doc:"NAME=VALUE, passed with -var or --build-arg. Do not include secrets."`
 	Secrets     []string      `key:"secrets" doc:"Environment variables that the build needs. Their values are masked in its log."`
 	Args        []string      `key:"args" doc:"Extra arguments for packer build or docker build."`
 	Engine      string        `key:"engine" doc:"The engine on which a container image is built."`
 	Repository  string        `key:"repository" doc:"Where the container image is pushed, such as registry.example/team/web."`
 	Tag         string        `key:"tag" doc:"Its tag (default: the date and time in UTC)."`
 	Base        string        `key:"base" doc:"The image that it is built on, or scratch (default: read from the template or Dockerfile)."`
-	Timeout     time.Duration `key:"timeout" doc:"How long the build may take; 1h when absent."`
+	Timeout     time.Duration `key:"timeout" doc:"How long the build may take. Default: 1h."`
 }
 
 // Builds is the section of the configuration file that declares builds.
@@ -74,17 +74,17 @@ func (b Build) check(d *decoder, v *value) {
 	case b.Dockerfile != "" && b.Repository == "":
 		d.add(v.at, "", `a Dockerfile needs a "repository" and an "engine"`)
 	case (b.Engine == "") != (b.Repository == ""):
-		d.add(v.at, "", `"engine" and "repository" go together: the image is built on one and pushed to the other`)
+		d.add(v.at, "", `"engine" and "repository" must be set together: the image is built on one and pushed to the other`)
 	case b.Engine != "" && !engine:
 		d.add(v.get("engine").at, `declare it under "engines:"`, "there is no engine %q", b.Engine)
 	case b.Repository != "" && !bareRepository.MatchString(b.Repository):
-		d.add(v.get("repository").at, "such as registry.example/team/web", "a repository is in lower case and has no tag or digest")
+		d.add(v.get("repository").at, "such as registry.example/team/web", "a repository must be lowercase and have no tag or digest")
 	case b.Manifest != "" && !filepath.IsLocal(b.Manifest):
-		d.add(v.get("manifest").at, "", "%q is not inside the directory of the build", b.Manifest)
+		d.add(v.get("manifest").at, "", "%q is not inside the build directory", b.Manifest)
 	}
 	for _, text := range b.Variables {
 		if !assignment.MatchString(text) {
-			d.add(v.get("variables").at, "such as release=12", "a variable is written as NAME=VALUE")
+			d.add(v.get("variables").at, "such as release=12", "a variable must be written as NAME=VALUE")
 		}
 	}
 	for _, name := range b.Secrets {

@@ -25,10 +25,10 @@ type Change struct {
 	Script      string        `key:"script" doc:"Executable that makes the change."`
 	DryRun      string        `key:"dry_run" doc:"Argument that makes the script only print what it would do."`
 	Program     string        `key:"program" doc:"Name or path of puppet or ansible-playbook on the hosts."`
-	Args        []string      `key:"args" doc:"Extra arguments. They are recorded with each run, so keep secrets out."`
+	Args        []string      `key:"args" doc:"Extra arguments. They are recorded with each run, so do not include secrets."`
 	Sudo        bool          `key:"sudo" doc:"Run as root with sudo -n."`
 	Units       []string      `key:"units" doc:"The units that it configures (default: all units of each host)."`
-	Timeout     time.Duration `key:"timeout" doc:"How long one host may take; 30m when absent."`
+	Timeout     time.Duration `key:"timeout" doc:"How long one host may take. Default: 30m."`
 }
 
 // Changes is the section of the configuration file that declares changes.
@@ -67,9 +67,9 @@ func (c Change) check(d *decoder, v *value) {
 	case len(tools) != 1:
 		d.add(v.at, "", `a change needs exactly one of "puppet", "ansible" and "script"`)
 	case !filepath.IsLocal(c.Entry()):
-		d.add(v.at, "", "%q is not inside the directory of the change", c.Entry())
+		d.add(v.at, "", "%q is not inside the change's directory", c.Entry())
 	case (c.Script == "") != (c.DryRun == ""):
-		d.add(v.at, `such as "dry_run: -n"`, `"script" and "dry_run" go together: Ringside previews every change`)
+		d.add(v.at, `such as "dry_run: -n"`, `"script" and "dry_run" must be set together: Ringside previews every change`)
 	case c.Environment == "":
 		d.add(v.at, "", `a change needs an "environment" to compare with the markers of its hosts`)
 	}

@@ -26,13 +26,13 @@ type Cloud struct {
 	OpenStack   string        `key:"openstack" doc:"OpenStack: the name of a cloud in clouds.yaml."`
 	AWS         string        `key:"aws" doc:"EC2: the name of a profile in ~/.aws."`
 	Libvirt     string        `key:"libvirt" doc:"KVM: the hypervisor's URI on its own host, usually qemu:///system."`
-	Region      string        `key:"region" doc:"OpenStack and EC2: the region, if not that of the cloud or profile."`
-	File        string        `key:"file" doc:"OpenStack and EC2: the clouds.yaml or AWS credentials file, if not the usual one."`
+	Region      string        `key:"region" doc:"OpenStack and EC2: the region, if different from the cloud's or profile's."`
+	File        string        `key:"file" doc:"OpenStack and EC2: the clouds.yaml or AWS credentials file, if not the default."`
 	Endpoint    string        `key:"endpoint" doc:"EC2: the URL of the API, if not Amazon's."`
-	Host        string        `key:"host" doc:"KVM: the host to reach over SSH; this machine when absent."`
-	Socket      string        `key:"socket" doc:"KVM: libvirt's socket; /var/run/libvirt/libvirt-sock when absent."`
-	OwnerTag    string        `key:"owner_tag" doc:"The tag that names an instance's owner; owner when absent."`
-	Every       time.Duration `key:"every" doc:"How often the instances are listed; 1m when absent."`
+	Host        string        `key:"host" doc:"KVM: the host to reach over SSH. Default: this machine."`
+	Socket      string        `key:"socket" doc:"KVM: libvirt's socket. Default: /var/run/libvirt/libvirt-sock."`
+	OwnerTag    string        `key:"owner_tag" doc:"The tag that names an instance's owner. Default: owner."`
+	Every       time.Duration `key:"every" doc:"How often the instances are listed. Default: 1m."`
 }
 
 // Clouds is the section of the configuration file that declares clouds.
@@ -75,12 +75,12 @@ func (c Cloud) check(d *decoder, v *value) {
 // Price is what one hour of a running instance costs.
 type Price struct {
 	Size    string `key:"size" need:"yes" doc:"A flavor, an instance type, a KVM size such as 2c-4g, or metal for a host. * matches any text."`
-	Cloud   string `key:"cloud" doc:"The cloud that has this price; every cloud when absent."`
-	PerHour string `key:"per_hour" need:"yes" doc:"An amount and any unit: 0.034 USD, 2 credits."`
+	Cloud   string `key:"cloud" doc:"The cloud that this price applies to. Default: all clouds."`
+	PerHour string `key:"per_hour" need:"yes" doc:"An amount and a unit of your choice, such as 0.034 USD or 2 credits."`
 }
 
 // Prices is the section of the configuration file that declares prices.
-var Prices = NewSection[Price]("prices", "What a running instance costs. The first entry that matches applies.", `prices:
+var Prices = NewSection[Price]("prices", "Prices of running instances. The first matching entry applies.", `prices:
   - {size: t3.medium, per_hour: 0.0544 USD}
   - {size: "m1.*", per_hour: 2 credits}`)
 

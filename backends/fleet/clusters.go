@@ -289,7 +289,7 @@ var cluster = &shape{kind: kindObject, doc: "One OpenStack Swift cluster.", fiel
 	{name: "proxy", shape: &shape{kind: kindTexts, min: 1,
 		doc: "URL of the proxy, or a list of all proxies. API requests go to the first."}},
 	{name: "auth", shape: &shape{kind: kindObject, one: []string{"tempauth", "cloud"},
-		doc: "How to log in, for account totals and the health object.",
+		doc: "How to log in, for account totals and the test object.",
 		fields: []field{
 			{name: "tempauth", shape: &shape{kind: kindText, max: 64, doc: "Name of a credential, for tempauth (v1)."}},
 			{name: "cloud", shape: &shape{kind: kindText, max: 64, doc: "Name of a cloud in clouds.yaml, for Keystone."}},

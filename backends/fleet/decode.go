@@ -19,7 +19,7 @@ func Parse(file string, src []byte) (*Fleet, error) {
 	}
 	if len(ps.list) == 0 && len(d.fleet.Hosts) == 0 && d.fleet.HostsFrom == nil && len(d.fleet.Engines) == 0 && len(d.fleet.Clusters) == 0 && len(d.fleet.Registries) == 0 && len(d.fleet.sections) == 0 {
 		ps.add(Position{}, `remove it and run "ringside init" for a starter file`,
-			"has no hosts, engines, clusters or registries, so there is nothing to watch")
+			"has no hosts, engines, clusters or registries, so there is nothing to monitor")
 	}
 	if err := ps.err(); err != nil {
 		return nil, err

@@ -18,12 +18,12 @@ type Endpoint struct {
 	Environment string        `key:"environment"`
 	URL         string        `key:"url" need:"yes" doc:"The https URL that users request."`
 	Addresses   []string      `key:"addresses" doc:"IP addresses to probe, each with an optional port. Default: those in DNS."`
-	Nameserver  string        `key:"nameserver" doc:"IP address of the DNS server to ask, with an optional port. Default: the system's."`
+	Nameserver  string        `key:"nameserver" doc:"IP address of the DNS server to query, with an optional port. Default: the system's."`
 	CA          string        `key:"ca" doc:"CA file. Default: the system's CAs."`
 	Every       time.Duration `key:"every" doc:"How often it is probed. Default: 5m."`
 	Service     string        `key:"service" doc:"Service behind it. Each swap of that service compares all legs."`
-	Passthrough bool          `key:"passthrough" doc:"The proxy passes TLS through, so a swap first compares the colours at their own ports."`
-	NoReplay    bool          `key:"no_replay" doc:"Requests must not be replayed, so a swap refuses a release that turns on 0-RTT."`
+	Passthrough bool          `key:"passthrough" doc:"Set if the proxy passes TLS through. A swap then first compares the colours on their own ports."`
+	NoReplay    bool          `key:"no_replay" doc:"Set if requests must not be replayed. A swap then refuses a release that turns on 0-RTT."`
 	WarnOnly    bool          `key:"warn_only" doc:"Differences between the colours never stop a swap."`
 }
 
@@ -48,7 +48,7 @@ func (e Endpoint) check(d *decoder, v *value) {
 		d.add(v.get("service").at, `declare it under "services:"`, "there is no service %q", e.Service)
 	}
 	if e.Service == "" && (e.Passthrough || e.NoReplay || e.WarnOnly) {
-		d.add(v.at, "", `"passthrough", "no_replay" and "warn_only" are about swaps, so they need "service"`)
+		d.add(v.at, "", `"passthrough", "no_replay" and "warn_only" apply to swaps, so they need "service"`)
 	}
 }
 

@@ -14,22 +14,22 @@ type Profile struct {
 	Name     string   `key:"name" doc:"Name of the profile."`
 	Machines string   `key:"machines" need:"yes" doc:"File with a line for each host: its name, its MAC addresses and, optionally, its UUID."`
 	Logs     []string `key:"logs" doc:"Log files of the DHCP and web servers: dnsmasq, Kea, nginx, Apache or Caddy."`
-	Kernel   string   `key:"kernel" doc:"End of the kernel's path in those logs; vmlinuz when absent."`
-	Answers  string   `key:"answers" doc:"End of the answer file's path or, with a final slash, its directory; /ks/ when absent."`
-	Report   string   `key:"report" doc:"Path that the installer requests when it is done, if it does."`
+	Kernel   string   `key:"kernel" doc:"End of the kernel's path in those logs. Default: vmlinuz."`
+	Answers  string   `key:"answers" doc:"End of the answer file's path or, with a trailing slash, its directory. Default: /ks/."`
+	Report   string   `key:"report" doc:"Path, if any, that the installer requests when it is done."`
 	Legacy   bool     `key:"legacy" doc:"Boot in legacy BIOS mode, not EFI."`
 
-	Change     string `key:"change" doc:"The change to apply once the marker is right."`
-	Tests      string `key:"tests" doc:"Command for sh on each host that prints subunit, TAP, JUnit or go test -json."`
+	Change     string `key:"change" doc:"The change to apply once the marker is correct."`
+	Tests      string `key:"tests" doc:"Shell command to run on each host. It must print subunit, TAP, JUnit or go test -json."`
 	LocalTests string `key:"local_tests" doc:"Like tests, but it runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
 	Probes     string `key:"probes" doc:"Swift cluster that must pass swift probe --daemons and swift settled after the other tests."`
 
-	DHCPWithin    time.Duration `key:"dhcp_within" doc:"Time from power on to an address; 10m when absent."`
-	KernelWithin  time.Duration `key:"kernel_within" doc:"Time from the address to the kernel; 2m when absent."`
-	AnswersWithin time.Duration `key:"answers_within" doc:"Time from the kernel to the answer file; 5m when absent."`
-	InstallWithin time.Duration `key:"install_within" doc:"Time from the answer file to the report, or else to a login; 45m when absent."`
-	SSHWithin     time.Duration `key:"ssh_within" doc:"Time from then to a login and a marker; 10m when absent."`
-	TestsWithin   time.Duration `key:"tests_within" doc:"Time for the tests of one host; 30m when absent."`
+	DHCPWithin    time.Duration `key:"dhcp_within" doc:"Time allowed from power-on to getting an address. Default: 10m."`
+	KernelWithin  time.Duration `key:"kernel_within" doc:"Time allowed from getting an address to fetching the kernel. Default: 2m."`
+	AnswersWithin time.Duration `key:"answers_within" doc:"Time allowed from fetching the kernel to fetching the answer file. Default: 5m."`
+	InstallWithin time.Duration `key:"install_within" doc:"Time allowed from fetching the answer file to the report or, without one, to a login. Default: 45m."`
+	SSHWithin     time.Duration `key:"ssh_within" doc:"Time allowed from the end of the install to logging in and reading the marker. Default: 10m."`
+	TestsWithin   time.Duration `key:"tests_within" doc:"Time allowed for the tests on one host. Default: 30m."`
 
 	Serve      string `key:"serve" doc:"IPv4 address and port of this machine, for ringside install serve."`
 	Files      string `key:"files" doc:"For serve: directory with the kernel, the initrd, and iPXE as undionly.kpxe and ipxe.efi."`
@@ -47,7 +47,7 @@ func (p Profile) check(d *decoder, v *value) {
 	at, err := netip.ParseAddrPort(p.Serve)
 	switch {
 	case p.Serve == "" && p.Logs == nil:
-		d.add(v.at, "", `a profile needs "logs" to follow the install, or "serve"`)
+		d.add(v.at, "", `a profile needs "logs" to track the install, or "serve"`)
 	case p.Build != "" && (p.Serve == "" || !slices.ContainsFunc(Builds.Of(d.fleet), func(b Build) bool { return b.Name == p.Build })):
 		d.add(v.get("build").at, "", `"build" needs "serve", and a build of that name under "builds:"`)
 	case p.Serve == "":

@@ -18,7 +18,7 @@ const hostsFromDoc = "More hosts, from a program that prints an Ansible inventor
 var hostsFromShape = &shape{kind: kindObject, doc: hostsFromDoc, fields: []field{
 	{name: "command", required: true, shape: &shape{kind: kindTexts, min: 1, lines: true,
 		doc: "The program: a list of arguments, or a string for sh -c. It runs in the directory of this file."}},
-	{name: "every", shape: span("How long its list is used before it is asked again. Default: 10m.")},
+	{name: "every", shape: span("How long to use its output before running it again. Default: 10m.")},
 	{name: "ssh", shape: &shape{kind: kindObject, doc: "SSH settings for all its hosts.", empty: true,
 		fields: slices.DeleteFunc(slices.Clone(ssh.fields), func(f field) bool { return f.name == "address" })}},
 }}

@@ -194,7 +194,7 @@ var registryShape = &shape{kind: kindObject, doc: "One container registry.", fie
 	{name: "bandwidth", shape: &shape{kind: kindText, max: 20, syntax: rateSyntax,
 		doc: "Maximum transfer rate in each direction, shared by all syncs, such as 20MB/s."}},
 	{name: "streams", shape: &shape{kind: kindNumber, min: 1, max: 16,
-		doc: "Parallel blob transfers. Default: 1. More is faster on a lossy network, but more must be resent after a crash."}},
+		doc: "Parallel blob transfers. Default: 1. Higher values are faster on a lossy network, but more data must be resent after a crash."}},
 	{name: "chunk", shape: &shape{kind: kindText, max: 20, syntax: sizeSyntax,
 		doc: "Upload larger blobs in chunks of this size, so that an interrupted upload can resume. Only for registries that support this (distribution 3). Costs one round trip per chunk."}},
 }}

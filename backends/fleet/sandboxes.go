@@ -17,35 +17,35 @@ const (
 type Template struct {
 	Name    string   `key:"name" doc:"Name of the template."`
 	Compose string   `key:"compose" doc:"Compose file with the sandbox's services."`
-	Engines []string `key:"engines" doc:"Engines that may run it; all that are not in production when absent."`
+	Engines []string `key:"engines" doc:"Engines that may run it. Default: all non-production engines."`
 
-	Cloud    string `key:"cloud" doc:"Instead of compose: the cloud in which the sandbox is one instance."`
+	Cloud    string `key:"cloud" doc:"Instead of compose: the cloud that runs the sandbox as a single instance."`
 	Image    string `key:"image" doc:"For cloud: the instance's image, or build:NAME for the newest one of a build."`
 	Size     string `key:"size" doc:"For cloud: its flavor or instance type."`
 	Network  string `key:"network" doc:"For cloud: its network or subnet."`
 	UserData string `key:"user_data" doc:"For cloud: file with its user data."`
 	Memory   string `key:"memory" doc:"For cloud: the memory that counts towards the owner's limit, such as 4GB."`
 
-	Keep  string `key:"keep" doc:"How long a sandbox is kept without --keep, such as 8h or 3d; 1d when absent."`
-	Warn  string `key:"warn" doc:"How long before its end the owner is warned; 1d when absent."`
-	Grace string `key:"grace" doc:"How long it stays stopped before it is deleted; 1d when absent."`
-	Price int    `key:"price" doc:"Units that an hour costs while it is awake."`
+	Keep  string `key:"keep" doc:"How long a sandbox is kept if --keep is not given, such as 8h or 3d. Default: 1d."`
+	Warn  string `key:"warn" doc:"How far in advance to warn the owner that a sandbox will end. Default: 1d."`
+	Grace string `key:"grace" doc:"How long it stays stopped before it is deleted. Default: 1d."`
+	Price int    `key:"price" doc:"Cost per hour, in units, while it is awake."`
 }
 
 // Owner holds the limits of somebody who has sandboxes, and how to reach them.
 type Owner struct {
-	Name      string `key:"name" doc:"Name of the owner. The entry named default applies to everybody, unless their own entry sets a key."`
+	Name      string `key:"name" doc:"Name of the owner. The entry named default applies to everyone; an owner's own entry overrides it key by key."`
 	Sandboxes int    `key:"sandboxes" doc:"How many sandboxes they may have."`
-	Memory    string `key:"memory" doc:"How much memory their sandboxes may have while awake, such as 8GB."`
-	Longest   string `key:"longest" doc:"How far ahead a sandbox may end, such as 14d."`
-	Notify    string `key:"notify" doc:"Command for sh that sends $RINGSIDE_MESSAGE to $RINGSIDE_OWNER."`
+	Memory    string `key:"memory" doc:"How much memory their sandboxes may use while awake, such as 8GB."`
+	Longest   string `key:"longest" doc:"Maximum time from now until a sandbox ends, such as 14d."`
+	Notify    string `key:"notify" doc:"Shell command that sends $RINGSIDE_MESSAGE to $RINGSIDE_OWNER."`
 }
 
 // The sections of the configuration file that declare sandboxes.
 var (
-	Templates = NewSection[Template]("sandboxes", "Templates for sandboxes: environments with an owner and an end.", `sandboxes:
+	Templates = NewSection[Template]("sandboxes", "Templates for sandboxes: environments with an owner and an end time.", `sandboxes:
   - {name: eval, compose: eval.yaml, keep: 3d, price: 2}`)
-	Owners = NewSection[Owner]("owners", "Limits for the owners of sandboxes, and how to notify them.", `owners:
+	Owners = NewSection[Owner]("owners", "Limits for sandbox owners, and how to notify them.", `owners:
   - {name: default, sandboxes: 4, memory: 8GB, longest: 14d}`)
 )
 
@@ -68,13 +68,13 @@ func (t Template) check(d *decoder, v *value) {
 	case (t.Compose == "") == (t.Cloud == ""):
 		d.add(v.at, "", `a template needs either "compose" or "cloud"`)
 	case t.Cloud != "" && (t.Image == "" || t.Size == "" || t.Engines != nil):
-		d.add(v.at, "", `"cloud" needs "image" and "size", and takes no "engines"`)
+		d.add(v.at, "", `"cloud" needs "image" and "size", and cannot be used with "engines"`)
 	case t.Compose != "" && t.Image+t.Size+t.Network+t.UserData+t.Memory != "":
 		d.add(v.at, "set them in the Compose file", `"image", "size", "network", "user_data" and "memory" are only for "cloud"`)
 	}
 	for _, name := range t.Engines {
 		if _, ok := d.fleet.Engine(name); !ok && !d.gaps {
-			d.add(v.get("engines").at, `name it under "engines:"`, "there is no engine %q", name)
+			d.add(v.get("engines").at, `declare it under "engines:"`, "there is no engine %q", name)
 		}
 	}
 	checkAmounts(d, v, "keep", "warn", "grace")

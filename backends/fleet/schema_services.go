@@ -67,7 +67,7 @@ var gate = &shape{kind: kindObject, empty: true, doc: "Checks that a colour must
 	{name: "within", shape: span("Time limit for the gate, from the start of the container. Default: 60s.")},
 	{name: "latency", shape: span("Maximum response time.")},
 	{name: "errors", shape: &shape{kind: kindNumber, min: 0, max: 100,
-		doc: "Allowed error rate in percent, on top of the old colour's. Default: 1."}},
+		doc: "Allowed error rate above the old colour's, in percentage points. Default: 1."}},
 	{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true,
 		doc: "Command that must exit with status 0: a list of arguments, or a string for sh -c. It gets RINGSIDE_SERVICE, RINGSIDE_COLOUR, RINGSIDE_DIGEST and RINGSIDE_ADDRESSES."}},
 }}
@@ -90,7 +90,7 @@ var traffic = &shape{kind: kindMany, min: 1, doc: "The proxy in front of the ser
 var haproxy = &shape{kind: kindObject, doc: "HAProxy, switched by changing one map entry.", fields: []field{
 	{name: "socket", required: true, shape: &shape{kind: kindText, max: 1024, doc: "Admin-level runtime socket: a path, or host:port."}},
 	{name: "map", required: true, shape: word("The map, exactly as named in HAProxy's configuration.")},
-	{name: "file", shape: fileAt("Path of the map file on this machine. Default: map, if it is an absolute path. Without it, a reload undoes a switch.")},
+	{name: "file", shape: fileAt("Path of the map file on this machine. Default: the value of map, if that is an absolute path. Without the file, a reload undoes a switch.")},
 	{name: "key", required: true, shape: word("Key of the service in the map.")},
 	{name: "blue", required: true, shape: word("Backend for blue.")},
 	{name: "green", required: true, shape: word("Backend for green.")},

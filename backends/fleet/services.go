@@ -116,7 +116,7 @@ func (d *decoder) colours(v *value, s *Service) {
 	}
 	for _, e := range s.Engines {
 		if !slices.Contains(s.Colours[Blue], e) && !slices.Contains(s.Colours[Green], e) {
-			d.add(v.at, `give it a colour, or remove it from "engines:"`, "no colour runs on engine %q", e)
+			d.add(v.at, `assign it to a colour, or remove it from "engines:"`, "no colour runs on engine %q", e)
 		}
 	}
 }
@@ -221,7 +221,7 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 	if p.SSH != "" {
 		path = d.remotePath
 		if i, ok := d.hosts[p.SSH]; !ok && !d.gaps || ok && d.fleet.Hosts[i].SSH == nil {
-			d.add(v.get("ssh").at, `name it under "hosts:", with "ssh:"`, "there is no host %q with an SSH address", p.SSH)
+			d.add(v.get("ssh").at, `declare it under "hosts:", with "ssh:"`, "there is no host %q with an SSH address", p.SSH)
 		}
 	}
 	var key string // identifies the switch, which no two services may share

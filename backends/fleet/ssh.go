@@ -49,10 +49,10 @@ func sshText(s SSH) raw {
 		kv{"config", s.Config}, kv{"identity", s.Identity}, kv{"known_hosts", s.KnownHosts}, kv{"watch", s.Watch}))
 }
 
-const readOnlyDoc = "Commands that may run on hosts without confirmation. A final * allows any arguments."
+const readOnlyDoc = "Commands that may run on hosts without confirmation. A trailing * allows any arguments."
 
 var readOnlyCommand = &shape{kind: kindText, doc: "A command that changes nothing.",
-	syntax: written(`^[A-Za-z0-9_./][A-Za-z0-9 _./:=,@+%-]*( \*)?$`, "a command without shell metacharacters, which may end in *")}
+	syntax: written(`^[A-Za-z0-9_./][A-Za-z0-9 _./:=,@+%-]*( \*)?$`, "a command without shell metacharacters, optionally ending in *")}
 
 func (w *writer) readOnlyCommands(f *Fleet) {
 	w.section("read_only_commands", len(f.ReadOnlyCommands) > 0, readOnlyDoc, `read_only_commands:

@@ -50,7 +50,7 @@ func (f *Fleet) UnitsByHost() map[string][]Unit {
 	return out
 }
 
-const unitsDoc = "Daemons that should be running, and should be newer than their configuration files."
+const unitsDoc = "Daemons that should be running with their current configuration files."
 
 var remotePath = written(`^/`, "an absolute path on the host")
 
@@ -60,7 +60,7 @@ var unitShape = &shape{kind: kindObject, doc: "One daemon.", one: []string{"pid_
 	{name: "pid_file", shape: &shape{kind: kindText, syntax: remotePath, doc: "File that holds its process ID."}},
 	{name: "systemd", shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9][A-Za-z0-9:_.@-]*$`, "the name of a systemd unit"), max: 255, doc: "Its systemd unit."}},
 	{name: "files", shape: &shape{kind: kindTexts, min: 1, syntax: remotePath, doc: "Files that it reads when it starts; * and ? are expanded on the host."}},
-	{name: "workers", shape: yes("A reload replaces its child processes, as with nginx: compare the files with the newest child.")},
+	{name: "workers", shape: yes("Set if a reload replaces its child processes, as with nginx. The files are then compared with the newest child.")},
 }}
 
 func (d *decoder) units(list *value) {

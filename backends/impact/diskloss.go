@@ -31,10 +31,10 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 		}
 	}
 	add("block", lost, "has no other good copy", "have no other good copy", "; bring the other disks back first")
-	add("warn", doubtful, "may have no other good copy", "may have no other good copy", "; some disks hold much less than others")
+	add("warn", doubtful, "may have no other good copy", "may have no other good copy", "; some disks hold much less data than others")
 	add("warn", weak, "falls below primary quorum", "fall below primary quorum", "")
 	for _, other := range leaving {
-		out = append(out, Loss{"partitions", "note", other.Label(), "is being replaced too, and counts as gone"})
+		out = append(out, Loss{"partitions", "note", other.Label(), "is being replaced too, and counts as lost"})
 	}
 	for _, b := range o.Rings.Broken {
 		if unknownRing(o, b) {

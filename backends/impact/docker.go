@@ -68,7 +68,7 @@ func engine(out []Problem, e fleet.Engine, entry watch.Entry, facts *docker.Fact
 			p.Text = "invalid responses"
 		}
 		if facts != nil {
-			p.Text += fmt.Sprintf("; its %d containers are stale", len(facts.Containers))
+			p.Text += fmt.Sprintf("; data for its %d containers is stale", len(facts.Containers))
 		}
 		out = append(out, p)
 	case ok && age > StaleAfter:
@@ -127,7 +127,7 @@ var rules = []rule{
 			return c.State == docker.Running && c.Health == docker.Unhealthy
 		},
 		func(*docker.Container) string { return "unhealthy" },
-		"its health check is failing", "open it for the check's output; read its log, or restart it", unknown},
+		"its health check is failing", "open it to see the check's output; read its log, or restart it", unknown},
 	{"oom", Critical,
 		func(c *docker.Container, now time.Time) bool {
 			return c.OOM && c.State != docker.Running && recent(c.Finished, now)
@@ -145,7 +145,7 @@ var rules = []rule{
 		func(c *docker.Container) string {
 			return fmt.Sprintf("restarted %d times", c.Restarts)
 		},
-		"up again, but only recently", "check its log to see why it exited", started},
+		"it restarted only recently", "check its log to see why it exited", started},
 	{"oom", Warning,
 		func(c *docker.Container, now time.Time) bool {
 			return c.OOM && c.State == docker.Running && recent(c.Started, now)

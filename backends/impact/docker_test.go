@@ -80,7 +80,7 @@ func TestEngines(t *testing.T) {
 	}{
 		"fine":        {two, nil, noon, "", time.Time{}},
 		"never":       {nil, []fleet.Reading{{At: ago(time.Minute), Err: errors.New("refused")}}, noon, "critical no answer (refused)", ago(time.Minute)},
-		"lost":        {two, []fleet.Reading{{At: noon.Add(time.Second), Err: errors.New("EOF")}}, noon.Add(time.Minute), "critical no answer; its 2 containers are stale (EOF)", noon.Add(time.Second)},
+		"lost":        {two, []fleet.Reading{{At: noon.Add(time.Second), Err: errors.New("EOF")}}, noon.Add(time.Minute), "critical no answer; data for its 2 containers is stale (EOF)", noon.Add(time.Second)},
 		"silent":      {two, nil, noon.Add(time.Minute), "warning no updates from the engine", noon},
 		"plain":       {&docker.Facts{Insecure: "tcp without TLS"}, nil, noon, "warning connection is not verified (tcp without TLS)", time.Time{}},
 		"just a beat": {two, nil, noon.Add(StaleAfter), "", time.Time{}},

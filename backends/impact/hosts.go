@@ -122,7 +122,7 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 			if g == nil {
 				g = &HostGroup{Finding: f, ID: "ssh/" + k.site + "/" + k.rack + "/" + f.Text, Rack: k.rack}
 				if g.Rack != "" {
-					g.Do = fmt.Sprintf("%d hosts of rack %s lost the same leg: check its switch", inRack[k], g.Rack)
+					g.Do = fmt.Sprintf("%d hosts in rack %s lost the same leg: check its switch", inRack[k], g.Rack)
 				}
 				groups[k], out = g, append(out, g)
 			}

@@ -198,7 +198,7 @@ func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem
 		}{
 			{"error", "has failed", "have failed", "see the fault on the Instances page", func(in cloud.Instance) bool { return in.State == cloud.Failed }},
 			{"unowned", "has no owner", "have no owner", "set one: ringside instances assign NAME --owner WHO", func(in cloud.Instance) bool { return in.Owner == "" }},
-			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or move the date", func(in cloud.Instance) bool { return Overdue(in, now) && sandbox.OfInstance(in) == nil }},
+			{"overdue", "runs past its end date", "run past their end date", "ask the owner, then stop it or extend the date", func(in cloud.Instance) bool { return Overdue(in, now) && sandbox.OfInstance(in) == nil }},
 		} {
 			if names := namesOf(list, kind.wanted); names != nil {
 				add(kind.id, many(len(names), "instance "+kind.one, "instances "+kind.several), some(names), kind.do, time.Time{})

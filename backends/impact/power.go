@@ -113,7 +113,7 @@ var hostRules = [][]hostRule{
 			why: whyChanged, do: "check its event log, then power it on", since: changed},
 		{name: "lost", severity: Critical, off: true, holds: lost,
 			text: func(l *host) string { return "powered off unexpectedly after " + l.last().By + " turned it on" },
-			many: func(*host) string { return "hosts went off after being turned on" },
+			many: func(*host) string { return "hosts powered off after being turned on" },
 			why:  func(l *host) string { return "run " + l.last().Run + " left it powered on" }, do: "check its event log, then power it on", since: changed},
 		{name: "overdue", severity: Warning, holds: overdue,
 			text: func(l *host) string {
@@ -267,7 +267,7 @@ func faults(l *host) string {
 	return strings.Join(l.facts.Faults, ", ")
 }
 
-func whyHealth(l *host) string { return "the BMC reports health " + string(l.facts.Health) }
+func whyHealth(l *host) string { return "the BMC reports its health as " + string(l.facts.Health) }
 
 func changed(l *host) time.Time { return l.facts.Changed }
 func never(*host) (t time.Time) { return t }

@@ -125,14 +125,14 @@ func lostPartitions(l *cluster) {
 	}
 	why := "down: " + some(offNow(l.o))
 	if lost.total > 0 {
-		l.add("unreadable", Critical, time.Time{}, "partitions are unreadable: "+lost.String(), "all their primaries are down; "+why, "bring back one of their nodes or disks; 4 shows which are down")
+		l.add("unreadable", Critical, time.Time{}, "partitions are unreadable: "+lost.String(), "all their primaries are down; "+why, "bring back one of their nodes or disks; press 4 to see which are down")
 	}
 	if empty := lacking(l.o); doubtful.total > 0 && len(empty) > 0 && l.o.NodeCount().Unknown == 0 {
 		l.add("perhaps-unreadable", Critical, time.Time{}, "partitions may be unreadable: up to "+doubtful.String(), "their last copies are on disks that are still backfilling: "+some(diskNames(empty))+"; "+why,
 			"bring back a node or disk that has them")
 	}
 	if weak.total > 0 {
-		l.add("quorum", Critical, time.Time{}, "below primary quorum: "+weak.String()+"; "+weak.writes(), why, "take nothing else down; 4 shows what is down")
+		l.add("quorum", Critical, time.Time{}, "below primary quorum: "+weak.String()+"; "+weak.writes(), why, "take nothing else down; press 4 to see what is down")
 	}
 }
 
@@ -204,7 +204,7 @@ func silentNodes(l *cluster) {
 	}
 	l.each(list, "silent", Warning, func(n *swift.NodeView) time.Time { return n.Since },
 		func(*swift.NodeView) string { return "storage node does not answer" }, "do not answer",
-		func(n *swift.NodeView) string { return n.Why }, "check its power; what-if shows what else is safe to take down")
+		func(n *swift.NodeView) string { return n.Why }, "check its power; use what-if to see what else is safe to take down")
 }
 
 // deadServers reports unreachable servers on nodes that are otherwise up.
@@ -349,7 +349,7 @@ func driftingConf(l *cluster) {
 			func(n *swift.NodeView) string {
 				return "stop its auditors: swift.conf differs and objects are being quarantined"
 			},
-			"have a different swift.conf and are quarantining: stop the auditors",
+			"have a different swift.conf and are quarantining objects: stop the auditors",
 			func(n *swift.NodeView) string {
 				return fmt.Sprintf("%d quarantined in the last %s; a changed hash suffix makes every object look corrupt", n.Facts.Quarantined.Value.New(), about(l.o.Now.Sub(n.Facts.Quarantined.Value.Since)))
 			}, "stop swift-object-auditor there now, then compare swift_hash_path_suffix with a healthy node")
@@ -485,7 +485,7 @@ func waitingUpdates(l *cluster) {
 		}, "have a container update backlog that is not draining",
 		func(n *swift.NodeView) string {
 			a := n.Facts.Async.Value
-			return fmt.Sprintf("was %d %s earlier; counted %s ago by swift-recon-cron", a.Before, about(a.Counted.Sub(a.Earlier)), about(l.o.Now.Sub(a.Counted)))
+			return fmt.Sprintf("%d were pending %s earlier; counted %s ago by swift-recon-cron", a.Before, about(a.Counted.Sub(a.Earlier)), about(l.o.Now.Sub(a.Counted)))
 		}, "check the container servers and the object updater")
 }
 

@@ -88,7 +88,7 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 		}
 	}
 	add("block", "becomes unreadable", "become unreadable", lost, "")
-	add("warn", "may become unreadable", "may become unreadable", doubtful, ": some disks hold much less than others, and no replication pass has been seen on them")
+	add("warn", "may become unreadable", "may become unreadable", doubtful, ": some disks hold much less data than others, and no replication pass has been seen on them")
 	add("warn", "falls below primary quorum", "fall below primary quorum", weak, "; "+weak.writes())
 	add("note", "loses a replica", "lose a replica", degraded, "")
 	if len(out) == 0 {

@@ -31,14 +31,14 @@ func (p *Profile) asks(e Event) Stage {
 func (e Event) worked() bool { return e.Kind == Leased || e.Kind == Fetched && e.Status/100 == 2 }
 
 func (e Event) String() string {
-	who := "asked for an address"
+	who := "requested an address"
 	switch {
 	case e.Kind == Fetched && e.worked():
 		return e.Path + " sent to " + e.IP
 	case e.Kind == Fetched:
 		return fmt.Sprintf("error %d for %s", e.Status, e.Path)
 	case e.Kind == Leased && e.IP == "":
-		return "got its boot options by proxy DHCP"
+		return "got its boot options via proxy DHCP"
 	case e.Kind == Leased:
 		who = "got " + e.IP + " by DHCP"
 	}
@@ -75,14 +75,14 @@ func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool
 }
 
 // missing says what should have happened at each stage.
-var missing = [Done]string{DHCP: "no address for its firmware", Kernel: "no kernel was sent", Answers: "no answer file was sent", Installed: "the installer did not finish"}
+var missing = [Done]string{DHCP: "its firmware got no address", Kernel: "no kernel was sent", Answers: "no answer file was sent", Installed: "the installer did not finish"}
 
 // OldSystem is the cause for a host that booted from its disk. It has something to lose.
-const OldSystem = "it booted a system from its disk, not from the network: check its boot order and boot mode"
+const OldSystem = "it booted from its disk, not from the network: check its boot order and boot mode"
 
 // signs are lines on a console that explain themselves.
 var signs = []struct{ line, cause string }{
-	{"Unable to mount root fs", "its kernel panicked without a root file system: is the initrd missing or cut off?"},
+	{"Unable to mount root fs", "its kernel panicked without a root file system: the initrd may be missing or truncated"},
 	{"Kernel panic", "its kernel panicked"},
 }
 
@@ -112,7 +112,7 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 		return what, cause
 	}
 	if e, ok := last(func(e Event) bool { return e.Kind == Fetched && p.asks(e) == r.Stage }); ok && r.Stage < Installed {
-		return what, fmt.Sprintf("the server answers %d for its %s", e.Status, r.Stage)
+		return what, fmt.Sprintf("the server returned %d for its %s", e.Status, r.Stage)
 	}
 	_, system := last(func(e Event) bool { return e.System })
 	ask, asked := last(func(e Event) bool { return e.Kind == Asked && !e.System })
@@ -120,24 +120,24 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 	latest, _ := last(func(e Event) bool { return e.Kind != Fetched || p.asks(e) == Kernel })
 	switch own, theirs := networks(r.Address, peers); {
 	case r.Stage == DHCP && asked:
-		return what, "the DHCP server hears it, but gives it no address" + strings.TrimSuffix(": "+ask.Refusal, ": ")
+		return what, "the DHCP server received its request, but offered no address" + strings.TrimSuffix(": "+ask.Refusal, ": ")
 	case r.Stage <= Kernel && system:
 		return what, OldSystem
 	case r.Stage == DHCP:
 		return what, "no DHCP request arrived: check its cable and the VLAN of its switch port"
 	case r.Stage == Installed:
-		return what, "the installer hangs or waits for an answer: see its console"
+		return what, "the installer is hung or waiting for input: check its console"
 	case own != theirs:
-		return what, fmt.Sprintf("its address is in %s, but its rack is in %s: wrong VLAN on its switch port?", own, theirs)
+		return what, fmt.Sprintf("its address is in %s, but its rack is in %s: check the VLAN of its switch port", own, theirs)
 	case loaded && !file.worked():
-		return what, fmt.Sprintf("the server answers %d for a file that it needs to boot", file.Status)
+		return what, fmt.Sprintf("the server returned %d for a file that it needs to boot", file.Status)
 	case r.Stage == Kernel && !loaded:
-		return what, "it has an address, but loaded no boot file: does DHCP name one for it?"
+		return what, "it has an address, but loaded no boot file: check that DHCP specifies one for it"
 	case r.Stage == Answers && latest.Kind == Fetched:
-		return what, "nothing arrived after its kernel and boot files, not even a DHCP request: does it hang, or has it no network?"
+		return what, "nothing arrived after its kernel and boot files, not even a DHCP request: it may be hung or have no network"
 	}
 	// A web server logs a request only once it has ended.
-	return what, "no request for its " + r.Stage.String() + " was logged: no HTTP from its network, or a very slow download?"
+	return what, "no request for its " + r.Stage.String() + " was logged: HTTP may be blocked on its network, or a download may be very slow"
 }
 
 // networks returns the /24 of an address and that of its peers, if at least two of them got

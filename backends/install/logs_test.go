@@ -27,7 +27,7 @@ func TestRealLogs(t *testing.T) {
 			}
 		}
 		events, _ = evidence.Of("h2", time.Time{})
-		if _, cause := p.Explain(&Record{Stage: DHCP}, events, nil); cause != "the DHCP server hears it, but gives it no address: no address available" {
+		if _, cause := p.Explain(&Record{Stage: DHCP}, events, nil); cause != "the DHCP server received its request, but offered no address: no address available" {
 			t.Errorf("%s: %s", logs, cause)
 		}
 	}

@@ -101,7 +101,7 @@ func (p *Profile) ReadMachines() (Machines, error) {
 			case id == "":
 				return nil, fmt.Errorf("%s:%d: %q is neither a MAC address nor a UUID", p.Machines, i+1, word)
 			case out[id] != "" && out[id] != words[0]:
-				return nil, fmt.Errorf("%s:%d: %s belongs to %s already", p.Machines, i+1, id, out[id])
+				return nil, fmt.Errorf("%s:%d: %s already belongs to %s", p.Machines, i+1, id, out[id])
 			default:
 				out[id] = words[0]
 			}

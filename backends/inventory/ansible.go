@@ -59,7 +59,7 @@ func (v vars) get(names ...string) string {
 func parse(text []byte, ssh fleet.SSH) (hosts []fleet.Host, skipped []string, err error) {
 	var groups map[string]group
 	if err := json.Unmarshal(text, &groups); err != nil {
-		return nil, nil, errors.New("its output is not the JSON of ansible-inventory --list")
+		return nil, nil, errors.New("its output is not JSON in the format of ansible-inventory --list")
 	}
 	own, parents := groups["_meta"].Hostvars, map[string][]string{}
 	memberOf := map[string][]string{}

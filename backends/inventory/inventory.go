@@ -75,7 +75,7 @@ func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink 
 		kept.Warning = "the inventory program failed: " + err.Error()
 		return kept
 	case !acceptShrink && shrank(len(kept.Hosts), len(l.Hosts)):
-		kept.Warning = fmt.Sprintf("the inventory shrank from %d to %s; if that is right, run ringside hosts inventory --accept", len(kept.Hosts), fleet.Count(len(l.Hosts), "host"))
+		kept.Warning = fmt.Sprintf("the inventory shrank from %d to %s; if that is correct, run ringside hosts inventory --accept", len(kept.Hosts), fleet.Count(len(l.Hosts), "host"))
 		return kept
 	case len(l.Hosts) == 0 && !acceptShrink: // Ansible exits with 0 when it cannot read its sources
 		kept.Warning = "the inventory program lists no hosts"

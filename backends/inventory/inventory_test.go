@@ -70,7 +70,7 @@ func TestLastGoodListStays(t *testing.T) {
 		{list("h[1-36]"), 0, false, 36, ""},
 		{list("h[1-20]"), 0, false, 36, "shrank from 36 to 20 hosts"},
 		{"{}", 0, false, 36, "shrank"},
-		{"Traceback", 0, false, 36, "not the JSON"},
+		{"Traceback", 0, false, 36, "not JSON"},
 		{list("h[1-20]"), 0, true, 20, ""},
 	} {
 		os.WriteFile(filepath.Join(dir, "list"), []byte(c.output), 0o600)

@@ -237,7 +237,7 @@ func (r *run) verify(ctx context.Context) error {
 	}
 	if target != r.result.Digest {
 		return r.to.fail("copy "+name(r.TargetRepository, r.TargetTag), &call{}, &reason{Mismatch,
-			"the tag is now " + Short(target) + " instead of " + Short(r.result.Digest), "another tool may be writing to it: skopeo sync rewrites indexes"})
+			"the tag now points to " + Short(target) + " instead of " + Short(r.result.Digest), "another tool may be writing to it: skopeo sync rewrites indexes"})
 	}
 	r.result.SourceMoved = r.result.SourceMoved || IsMissing(sourceErr) || sourceErr == nil && source != r.result.Digest
 	if sourceErr != nil && !IsMissing(sourceErr) {

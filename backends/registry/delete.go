@@ -30,7 +30,7 @@ func (r *Registry) DeleteTag(ctx context.Context, repository, tag, expect string
 	}
 	out := Deleted{Digest: digest}
 	if expect != "" && expect != digest {
-		return out, r.fail(op, &call{}, &reason{Mismatch, "it is now " + Short(digest) + " instead of " + Short(expect), "check it before you delete it"})
+		return out, r.fail(op, &call{}, &reason{Mismatch, "it now points to " + Short(digest) + " instead of " + Short(expect), "check it before deleting it"})
 	}
 	err = r.deleteReference(ctx, op, repository, tag)
 	switch fleet.TroubleOf(err) {

@@ -16,7 +16,7 @@ func TestDelete(t *testing.T) {
 			one := r.push("team/web", "1", kib)
 			r.a.Push("team/web", "live", one)
 			two := r.push("team/web", "2", kib)
-			if _, err := r.from.DeleteTag(r.ctx, "team/web", "1", two.Digest); fleet.TroubleOf(err) != Mismatch || !strings.Contains(err.Error(), "check it before you delete it") {
+			if _, err := r.from.DeleteTag(r.ctx, "team/web", "1", two.Digest); fleet.TroubleOf(err) != Mismatch || !strings.Contains(err.Error(), "check it before deleting it") {
 				t.Errorf("another digest: %v", err)
 			}
 			got, err := r.from.DeleteTag(r.ctx, "team/web", "1", one.Digest)
@@ -26,7 +26,7 @@ func TestDelete(t *testing.T) {
 					t.Errorf("%v; tags %s", err, left)
 				}
 				if d, _ := r.a.Digest("team/web", "1"); d != one.Digest {
-					t.Errorf("the tag is now %s", d)
+					t.Errorf("the tag now points to %s", d)
 				}
 				return
 			}

@@ -97,7 +97,7 @@ func (r *Registry) fail(op string, c *call, err error) error {
 	case bound.Of(err) != nil:
 		rs = &reason{Rejected, bound.Of(err).Error(), "check that the address points to a registry"}
 	case isDigestMismatch(err):
-		rs = &reason{Mismatch, "the content does not match its digest", "the copy was discarded; a proxy may be changing content"}
+		rs = &reason{Mismatch, "the content does not match its digest", "the copy was discarded; a proxy may be modifying the content"}
 	case seen.status >= 400:
 		rs = statusReason(seen)
 		out.Err = &refusal{err, seen.codes, lacksProject(seen)}

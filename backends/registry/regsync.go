@@ -233,7 +233,7 @@ func (im *importer) tags(where string, e regsyncEntry) []string {
 		}
 	}
 	if len(e.TagSets) > 0 && not != nil {
-		im.note("%s: tags that one tagSet excludes are excluded from all", where)
+		im.note("%s: a tag excluded by one tagSet is excluded from all of them", where)
 	}
 	return append(out, not...)
 }

@@ -93,7 +93,7 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 		if err == io.EOF {
 			return nil
 		} else if err != nil {
-			return fmt.Errorf("the file is cut off or damaged: %w", err)
+			return fmt.Errorf("the file is truncated or damaged: %w", err)
 		}
 		switch e := token.(type) {
 		case xml.StartElement:

@@ -114,7 +114,7 @@ func readSubunit(t *tally, in *bufio.Reader) error {
 		case err != nil:
 			return err
 		case !intact(packet):
-			return fmt.Errorf("the packet at byte %d has a wrong checksum", at)
+			return fmt.Errorf("the packet at byte %d has an incorrect checksum", at)
 		case !t.packet(bigEndian(packet[1:3]), &fields{rest: packet[header : size-crc32.Size]}):
 			return fmt.Errorf("the packet at byte %d is damaged", at)
 		}

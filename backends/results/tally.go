@@ -88,7 +88,7 @@ func (t *tally) finish() *Report {
 		t.problem("expected at least %s, found %d", fleet.Count(t.options.AtLeast, "test"), all)
 	}
 	if t.Green() && t.Count(Passed)+t.Count(Expected) == 0 && !t.options.Empty {
-		t.problem("no test ran")
+		t.problem("no tests ran")
 	}
 	return &t.Report
 }

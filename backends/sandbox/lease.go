@@ -124,7 +124,7 @@ func ParseLease(labels map[string]string) (l Lease, err error) {
 		}
 	}
 	if err == nil && (!validName.MatchString(l.Name) || !validID.MatchString(l.ID) || l.Ends.IsZero() || labels[Label+".grace"] == "" || l.Grace < 0) {
-		err = errors.New("its name, ID, end or grace is missing")
+		err = errors.New("its name, ID, end time or grace period is missing")
 	}
 	return l, err
 }

@@ -53,13 +53,13 @@ func (lim Limits) Crowded(l *Lease, others []*Sandbox) (out []string) {
 		}
 	}
 	if lim.Sandboxes > 0 && len(names) >= lim.Sandboxes && !l.Built {
-		out = append(out, fmt.Sprintf("%s may have %s and already has %s; drop one first", l.Owner, fleet.Count(lim.Sandboxes, "sandbox"), fleet.Fold(names)))
+		out = append(out, fmt.Sprintf("%s is limited to %s and already has %s; drop one first", l.Owner, fleet.Count(lim.Sandboxes, "sandbox"), fleet.Fold(names)))
 	}
 	switch {
 	case lim.Memory > 0 && l.Memory == 0:
 		out = append(out, fmt.Sprintf("%s may use %s of memory, but template %s has no limit; set mem_limit on every service, or memory for an instance", l.Owner, Size(lim.Memory), l.Template))
 	case lim.Memory > 0 && memory > lim.Memory:
-		out = append(out, fmt.Sprintf("%s may use %s of memory and would use %s; put a sandbox to sleep first", l.Owner, Size(lim.Memory), Size(memory)))
+		out = append(out, fmt.Sprintf("%s is limited to %s of memory but would use %s; put a sandbox to sleep first", l.Owner, Size(lim.Memory), Size(memory)))
 	}
 	return out
 }

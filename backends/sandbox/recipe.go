@@ -157,7 +157,7 @@ func CheckSet(set string) error {
 			return errors.New("expected NAME=VALUE, without spaces")
 		}
 		if strings.Contains(redact.Value(name, value, true), hush.Masked) {
-			return fmt.Errorf("%s looks like a secret, and everybody can read a lease; put it in the environment instead", name)
+			return fmt.Errorf("%s looks like a secret, and anyone can read a lease; put it in the environment instead", name)
 		}
 	}
 	return nil
@@ -180,5 +180,5 @@ func Nowhere(t fleet.Template) error {
 	if t.Cloud != "" {
 		return fmt.Errorf("template %s names the cloud %s, which is not under clouds: in ringside.yaml", t.Name, t.Cloud)
 	}
-	return fmt.Errorf("template %s has nowhere to run; engines in production are used only if it names them under engines", t.Name)
+	return fmt.Errorf("template %s has no engine to run on; production engines are used only if listed under its engines:", t.Name)
 }

@@ -50,7 +50,7 @@ type Log func(format string, args ...any)
 
 // Errors of changes to a lease.
 var (
-	ErrChanged  = errors.New("somebody else changed its lease at the same time")
+	ErrChanged  = errors.New("someone else changed its lease at the same time")
 	ErrGone     = errors.New("the sandbox no longer exists")
 	ErrDeleting = errors.New("the sandbox is being deleted")
 )
@@ -89,7 +89,7 @@ func (s *Set) Place(name string) (Place, error) {
 			return p, nil
 		}
 	}
-	return nil, fmt.Errorf("%q is neither an engine nor the cloud of a template", name)
+	return nil, fmt.Errorf("%q is neither an engine nor a cloud used by a template", name)
 }
 
 // Used returns the places that some template may use.
@@ -117,7 +117,7 @@ func (f *Facts) Skewed() string {
 	if f.Skew.Abs() <= MaxSkew {
 		return ""
 	}
-	return fmt.Sprintf("the clocks of %s and of this machine differ by %s", f.Place.Name, fleet.Span(f.Skew.Abs()))
+	return fmt.Sprintf("the clocks of %s and this machine differ by %s", f.Place.Name, fleet.Span(f.Skew.Abs()))
 }
 
 // ReadLimit is how long a place has to answer. Tests lengthen it.

@@ -37,16 +37,16 @@ func (r *reason) Unwrap() error { return r.err }
 
 var (
 	errUnknownKey = &reason{UnknownKey, "host key is unknown", "log in once by hand and check the fingerprint: ssh HOST", nil}
-	errRefused    = &reason{Refused, "connection refused", "the host is up: is sshd running?", nil}
+	errRefused    = &reason{Refused, "connection refused", "the host is up: check that sshd is running", nil}
 	errNoName     = &reason{Unreachable, "host name does not resolve", "check the address HOST", nil}
-	errNoRoute    = &reason{Unreachable, "no route to the host", "is the host up, and the network?", nil}
+	errNoRoute    = &reason{Unreachable, "no route to the host", "check the host and the network", nil}
 )
 
 // changedKey says how to forget a host's old key. name is the host as known_hosts has it.
 func changedKey(name, file string) *reason {
 	r := &reason{ChangedKey, "host key has changed", "someone may be intercepting the connection; if the host was reinstalled, ", nil}
 	if name == "" {
-		r.hint += "ssh HOST says how to remove the old key"
+		r.hint += "ssh HOST shows how to remove the old key"
 	} else {
 		r.hint += "run: " + Quote("ssh-keygen", "-R", name, "-f", file)
 	}
@@ -55,15 +55,15 @@ func changedKey(name, file string) *reason {
 
 func noAnswer(accepted bool) *reason {
 	if accepted {
-		return &reason{Mute, "sshd is mute: it accepts connections but does not answer", "the host may be hung or overloaded: check its console", context.DeadlineExceeded}
+		return &reason{Mute, "sshd accepts connections but does not answer", "the host may be hung or overloaded: check its console", context.DeadlineExceeded}
 	}
-	return &reason{Unreachable, "no answer on the SSH port", "is the host up, and the network?", context.DeadlineExceeded}
+	return &reason{Unreachable, "no answer on the SSH port", "check the host and the network", context.DeadlineExceeded}
 }
 
 func lost(err error) *reason { return &reason{Lost, "connection lost", "", err} }
 
 func denied(offered int, locked bool) *reason {
-	r := &reason{Denied, "login refused", "is your key in the agent, and authorized there? try: ssh HOST", nil}
+	r := &reason{Denied, "login refused", "check that your key is in the agent and authorized there; try: ssh HOST", nil}
 	switch {
 	case locked:
 		r.hint = "a key needs its passphrase: load it with ssh-add"

@@ -143,7 +143,7 @@ func (h *Host) DiskSerial(ctx context.Context, mount string) (string, error) {
 		}
 	}
 	if len(serials) != 1 || serials[0] == "" {
-		return "", h.fail("serial", errors.New("lsblk does not show one disk with a serial number behind "+mount))
+		return "", h.fail("serial", errors.New("lsblk does not show exactly one disk with a serial number for "+mount))
 	}
 	return serials[0], nil
 }

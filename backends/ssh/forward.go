@@ -16,9 +16,9 @@ func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, err
 	var refused *gossh.OpenChannelError
 	switch {
 	case errors.Is(err, errProgram):
-		err = &reason{Misconfigured, "sockets cannot be reached on a host that needs the system's ssh, as for ProxyJump", "run Ringside on a machine that reaches HOST directly", err}
+		err = &reason{Misconfigured, "cannot reach sockets on a host that needs the system's ssh (for example, for ProxyJump)", "run Ringside on a machine that can reach HOST directly", err}
 	case errors.As(err, &refused) && refused.Reason == gossh.UnknownChannelType:
-		err = &reason{Misconfigured, "its SSH server cannot forward to " + address, "dropbear forwards only TCP: let the proxy listen on 127.0.0.1 too, and use that address", err}
+		err = &reason{Misconfigured, "its SSH server cannot forward to " + address, "dropbear forwards only TCP: make the proxy listen on 127.0.0.1 too, and use that address", err}
 	case errors.As(err, &refused):
 		err = &reason{Failed, "cannot connect to " + address + " there: " + refused.Message, "check that it is listening, that your user can access it, and that sshd allows forwarding", err}
 	}

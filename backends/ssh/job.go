@@ -123,7 +123,7 @@ func (j Job) State(ctx context.Context) (s JobState, err error) {
 			s.Phase = Vanished
 		}
 	default:
-		return s, j.Host.fail("state", errors.New("the host's answer makes no sense"))
+		return s, j.Host.fail("state", errors.New("invalid response from the host"))
 	}
 	return s, nil
 }

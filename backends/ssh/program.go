@@ -75,7 +75,7 @@ func (h *Host) runProgram(ctx context.Context, s Script, out *capture, stderr *b
 	case running.Err() != nil:
 		return r, running.Err()
 	case cmd.ProcessState == nil:
-		return r, &reason{Misconfigured, "cannot start ssh: " + err.Error(), "is an OpenSSH client installed?", err}
+		return r, &reason{Misconfigured, "cannot start ssh: " + err.Error(), "check that an OpenSSH client is installed", err}
 	}
 	switch r.Code = cmd.ProcessState.ExitCode(); {
 	case r.Code == 255 && !login.seen.Load():

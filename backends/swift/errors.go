@@ -82,7 +82,7 @@ func explain(err error) *reason {
 	case errors.Is(err, context.Canceled):
 		return &reason{Other, "cancelled", ""}
 	case timedOut(err):
-		return &reason{Silent, "no answer in time", "check the host and the network; a failing disk can also slow a server down"}
+		return &reason{Silent, "timed out", "check the host and the network; a failing disk can also slow a server down"}
 	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(err.Error(), "refused"): // Windows uses a different errno
 		return &reason{Refused, "connection refused", "the host is up, but nothing is listening: check the service and its log"}
 	case errors.As(err, &dns):
@@ -120,7 +120,7 @@ func status(code int) error {
 	case code == 404:
 		return &reason{Rejected, "404: recon not found", "check that the recon filter is in the server's pipeline"}
 	case code == 500:
-		return &reason{Rejected, "500 from the server", "one disk with I/O errors can fail a whole check: see the server's log"}
+		return &reason{Rejected, "500 from the server", "one disk with I/O errors can make the whole check fail: see the server's log"}
 	}
 	return &reason{Rejected, fmt.Sprintf("%d from the server", code), ""}
 }

@@ -422,7 +422,7 @@ func fileTrouble(path string, err error) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return &reason{BadFile, path + " does not exist", `check the cluster's "rings" setting`}
 	case errors.Is(err, fs.ErrPermission):
-		return &reason{BadFile, "permission denied on " + path, "ring files are usually world-readable, but swift.conf only by group swift"}
+		return &reason{BadFile, "permission denied on " + path, "ring files are usually world-readable, but swift.conf is readable only by group swift"}
 	}
 	return &reason{BadFile, fleet.Clean(err.Error()), ""}
 }

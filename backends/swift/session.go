@@ -87,7 +87,7 @@ func (s *session) tempauth(ctx context.Context) (*gophercloud.ServiceClient, err
 func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, error) {
 	auth, endpoint, tls, err := cloudsyaml.Read(s.cluster.spec.Auth.Cloud, "", os.Getenv)
 	if err != nil {
-		return nil, &reason{NoSecret, err.Error(), "see https://docs.openstack.org/python-openstackclient for its format and places"}
+		return nil, &reason{NoSecret, err.Error(), "see https://docs.openstack.org/python-openstackclient for its format and locations"}
 	}
 	s.client = newClient(tls, listing)
 	s.unverified = ""

@@ -79,7 +79,7 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 			return out, nil
 		}
 		if err != nil {
-			return nil, &reason{Garbled, "the ring files arrived incomplete: " + fleet.Clean(err.Error()), ""}
+			return nil, &reason{Garbled, "the transfer of the ring files is incomplete: " + fleet.Clean(err.Error()), ""}
 		}
 		name := path.Base(h.Name)
 		if "/"+strings.TrimPrefix(h.Name, "/") == r.confPath() {
@@ -90,7 +90,7 @@ func (r *remote) read(ctx context.Context, names []string) (map[string]content, 
 		}
 		b, err := bound.All(t, maxRingFile)
 		if err != nil {
-			return nil, &reason{Garbled, "the ring files arrived incomplete: " + fleet.Clean(err.Error()), ""}
+			return nil, &reason{Garbled, "the transfer of the ring files is incomplete: " + fleet.Clean(err.Error()), ""}
 		}
 		out[name] = content{data: b, changed: h.ModTime}
 	}

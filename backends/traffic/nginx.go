@@ -153,7 +153,7 @@ func upstreamBlock(text, name string) (begin, end int, err error) {
 		begin = at + len(head) + 1
 		body, _, ok := strings.Cut(plain[begin:], "}")
 		if !ok {
-			return 0, 0, fmt.Errorf("the block of upstream %s is not closed", name)
+			return 0, 0, fmt.Errorf("the upstream block %s is not closed", name)
 		}
 		return begin, begin + len(body), nil
 	}
@@ -185,7 +185,7 @@ func (n *nginx) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	back := func(err error) error {
 		if e := n.on.replace(n.Include, before); e != nil {
-			return &reason{why: fmt.Sprintf("%v; also failed to restore the include file: %v", err, e), err: err, hint: "restore it by hand, or a later reload will switch"}
+			return &reason{why: fmt.Sprintf("%v; also failed to restore the include file: %v", err, e), err: err, hint: "restore it by hand, or a later reload will switch colours"}
 		}
 		if was.Live == was.Kept {
 			n.backdate(context.WithoutCancel(ctx))

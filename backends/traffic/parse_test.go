@@ -62,7 +62,7 @@ func TestUpstreamServers(t *testing.T) {
 		"in a comment":  {"# upstream demo { server x:1; }\nupstream demo { server a:1; }", "a:1", ""},
 		"brace comment": {"upstream demo { # }\n server a:1; }", "a:1", ""},
 		"absent":        {"upstream other { server a:1; }", "", "it has no upstream block named demo"},
-		"open":          {"upstream demo { server a:1;", "", "the block of upstream demo is not closed"},
+		"open":          {"upstream demo { server a:1;", "", "the upstream block demo is not closed"},
 		"no server":     {"upstream demo { keepalive 16; }", "", "upstream demo has no servers"},
 	} {
 		got, err := upstreamServers(c.text, "demo")

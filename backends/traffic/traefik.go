@@ -43,7 +43,7 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 		Unseen: "Traefik does not report open connections"}
 	if t.API == "" {
 		v.Live, v.LiveName = v.Kept, v.KeptName
-		v.Notes = append(v.Notes, "no Traefik API configured: assuming that Traefik follows its file")
+		v.Notes = append(v.Notes, "no Traefik API configured: assuming that Traefik has loaded its file")
 		return v, nil
 	}
 	have, servers, err := t.inForce(ctx)
@@ -186,7 +186,7 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	if was.Live == to.Other() {
 		if e := t.on.replace(t.File, before); e != nil {
-			return &reason{why: fmt.Sprintf("%v; also failed to restore the file: %v", err, e), err: err, hint: "restore it by hand, or Traefik will switch later"}
+			return &reason{why: fmt.Sprintf("%v; also failed to restore the file: %v", err, e), err: err, hint: "restore it by hand, or Traefik will switch colours later"}
 		}
 	}
 	return err

@@ -82,7 +82,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return screen.Send(screen.RunAct{Run: it.Run, What: "resume"})
 	case keymap.Open:
 		if it.Run == "" {
-			return toast(it.Build + " has no run yet")
+			return toast(it.Build + " has no runs yet")
 		}
 		return screen.Send(screen.Go{Screen: "runs", Subject: it.Run, Open: "detail"})
 	case keymap.Copy:
@@ -99,9 +99,9 @@ func (s *Screen) deploy(it *Item) tea.Cmd {
 	case r.Digest == "":
 		return toast(it.Build + " has not pushed a container image")
 	case len(services) == 0:
-		return toast("no service runs the image of " + it.Build)
+		return toast("no service runs the image built by " + it.Build)
 	case len(services) > 1:
-		return toast(fleet.Count(len(services), "service") + " run this image: copy it, and deploy it on the Services page")
+		return toast(fleet.Count(len(services), "service") + " run this image: copy its digest and deploy it from the Services page")
 	default:
 		return screen.Send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{services[0].Target()}, Args: actions.Args{"image": r.Pinned()}})
 	}
@@ -117,7 +117,7 @@ func copyResult(it *Item) tea.Cmd {
 	if text := strings.TrimSpace(strings.Join(lines, "\n")); text != "" {
 		return screen.Send(screen.Copy{What: "the result of " + it.Build, Text: text})
 	}
-	return toast(it.Build + " has made nothing yet")
+	return toast(it.Build + " has no result yet")
 }
 
 func (s *Screen) Show(subject string) tea.Cmd {

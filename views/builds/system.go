@@ -164,7 +164,7 @@ func (it *Item) Usual() time.Duration {
 func problems(s *screen.Snapshot) (out []impact.Problem) {
 	if e, _ := s.State.Entry(build.Source); e.Err != nil {
 		return []impact.Problem{{ID: "builds/unread", System: "builds", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindBuild, Name: "builds"},
-			Text: "cannot read their records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"}}
+			Text: "cannot read the build records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"}}
 	}
 	for _, it := range Items(s) {
 		if it.State == build.Failed {

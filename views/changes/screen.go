@@ -110,7 +110,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.apply(r, hosts)
 	case id == keymap.RestartOwed:
 		holds := apply.Situation(s.snap.Fleet, r.book, s.snap.Holds, nil, s.snap.Now).Holds
-		return s.units(r, hosts, apply.RestartID, "no restart is owed, or the units are on hold", func(host string, r change.Record) []string { return holds.Free(host, r.Owed) })
+		return s.units(r, hosts, apply.RestartID, "no restart is pending, or the units are on hold", func(host string, r change.Record) []string { return holds.Free(host, r.Owed) })
 	case id == keymap.StopStarted:
 		return s.units(r, hosts, apply.StopID, "nothing to stop: no unit was started despite a hold", func(_ string, r change.Record) []string { return r.Started })
 	case id == keymap.Copy:

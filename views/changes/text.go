@@ -38,7 +38,7 @@ func diff(t *kit.Theme, effects []change.Effect) (lines []string) {
 		case change.File, change.Other:
 			lines = append(lines, "~ "+e.Name)
 		case change.Command:
-			lines = append(lines, t.Warn.Paint("? run "+e.Name)+t.Dim.Paint(" (a command: its effect is unknown)"))
+			lines = append(lines, t.Warn.Paint("? run "+e.Name)+t.Dim.Paint(" (a command: effect unknown)"))
 		default:
 			lines = append(lines, t.Warn.Paint("! "+string(e.Kind)+" "+e.Name))
 		}

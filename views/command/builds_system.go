@@ -45,7 +45,7 @@ func (a *app) buildsSystem() system {
 			return sectionOf(a, buildRows(builds.Items(snap)), buildColumns, nil)
 		},
 		commands: func() []*cobra.Command {
-			c := group("builds", "Builds: what each one made, and the machine images")
+			c := group("builds", "Builds: their results and machine images")
 			c.AddCommand(a.buildsList(), a.buildsShow(), a.buildsImages())
 			acts := a.serviceActs(plans.RunID, plans.RebuildID)
 			acts[0].Example = "  ringside build web\n  ringside build web --tag 1.9.7 --swap"
@@ -142,7 +142,7 @@ func (a *app) buildsCommand(c *cobra.Command, show func([]*builds.Item) error) *
 }
 
 func (a *app) buildsList() *cobra.Command {
-	return a.buildsCommand(&cobra.Command{Use: "list [BUILD...]", Aliases: []string{"ls"}, Short: "List the builds and what each one last made"},
+	return a.buildsCommand(&cobra.Command{Use: "list [BUILD...]", Aliases: []string{"ls"}, Short: "List the builds and their latest results"},
 		func(items []*builds.Item) error { return emit(a, buildRows(items), buildColumns) })
 }
 

@@ -92,7 +92,7 @@ func TestBuild(t *testing.T) {
 	b.says(t, ExitUsage, "build nope", `there is no build "nope"`)
 	b.says(t, ExitUsage, "build storage-node --swap", "nothing to deploy to")
 	b.says(t, 0, "build web --tag 2 -y", "to deploy it: ringside demo deploy web team/web:2@sha256:")
-	b.says(t, 0, "runs show --logs "+b.lastRun(t), "Log of the build", "make -C /src/web install")
+	b.says(t, 0, "runs show --logs "+b.lastRun(t), "Build log", "make -C /src/web install")
 	b.says(t, 0, "builds show web", "base      debian:12.9 sha256:")
 	b.says(t, ExitPlanned, "build web --tag 2 --dry-run", "last time", "replaces team/web:2")
 	if r := b.typed(t, "no\n", "build", "web", "--tag", "2", "--swap", "--read-timeout", "1m"); !strings.Contains(strings.ToLower(strings.ReplaceAll(r.err, `"`, "")), "type web") {
@@ -160,7 +160,7 @@ func TestRollbackWhileBuilding(t *testing.T) {
 	if r := wait(); r.code != ExitFailed || !strings.Contains(r.err, "failed: stopped: it gave way to a rollback") || strings.Contains(r.err, "ledger") || strings.Contains(r.err, "stay locked") {
 		t.Errorf("%+v", r)
 	}
-	b.says(t, 0, "runs show "+run, "it gave way to a rollback")
+	b.says(t, 0, "runs show "+run, "it was preempted by a rollback")
 	if r := b.line(t, "runs resume -y --reason test --read-timeout 1m "+run); r.code == 0 {
 		t.Errorf("a resume replaced the live colour: %+v", r)
 	}
@@ -306,7 +306,7 @@ func TestBuildFloods(t *testing.T) {
 	w.script(`yes "1,,ui,say,$(printf %090d 0)" | head -n 1000000; head -c 100000000 /dev/zero; echo; echo the end; exit 1`)
 	cmd, out := w.child("build x -y", "")
 	cmd.Run()
-	if peak := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss; !strings.Contains(out.String(), "(a line of 97656 KB was left out)") || out.Len() > 1<<20 {
+	if peak := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss; !strings.Contains(out.String(), "(a line of 97656 KB was omitted)") || out.Len() > 1<<20 {
 		t.Errorf("%d bytes: %.500s", out.Len(), out)
 	} else {
 		t.Logf("peak memory: %d MB; CPU: %v", peak>>10, cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())

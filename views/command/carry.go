@@ -227,7 +227,7 @@ func (a *app) halt(r *actions.Runner, id string, cause error) {
 			a.complain("%v", err)
 		}
 	})
-	a.complain("interrupted: run %s starts no new steps and stops at a safe point", id)
+	a.complain("interrupted: run %s will start no new steps and will stop at a safe point", id)
 }
 
 // verdict converts a run's outcome to an exit code and a hint about what to do next.

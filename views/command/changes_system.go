@@ -79,7 +79,7 @@ func (a *app) changeRows(snap *screen.Snapshot) (out []changeRow) {
 }
 
 func (a *app) changesList() *cobra.Command {
-	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List changes and how far they are", Args: cobra.NoArgs,
+	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List changes and their progress", Args: cobra.NoArgs,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
 			f, err := a.load()
 			if err != nil {
@@ -200,14 +200,14 @@ func (a *app) apply() *cobra.Command {
 	action, _ := a.registry.Get(apply.ApplyID)
 	c := &cobra.Command{Use: "apply CHANGE [HOST...]", Short: "Preview a change on its hosts, then apply it in waves",
 		Example: "  ringside apply base --dry-run\n  ringside apply base rack:r12 --wave 4",
-		Long: `Preview a change with Puppet, Ansible or a script on all its hosts, show what would happen,
-and ask before applying it: one host first, then in waves. A host whose marker does not
-name the change's environment gets nothing. Afterwards, Ringside checks that held units are
-still stopped and that the others have read their new files.
+		Long: `Preview a change with Puppet, Ansible or a script on all its hosts, show what would
+happen, and ask before applying it: one host first, then in waves. A host whose marker
+does not match the change's environment is skipped. Afterwards, Ringside checks that held
+units are still stopped and that the others have read their new files.
 
-The preview is a run of its own; it sends the files to a staging directory on the hosts.
---dry-run stops after it. Without that flag, previews less than 15 minutes old are reused.
-The exit code is 3 if a host was left behind, failed, or still needs a restart.`}
+The preview is a separate run; it sends the files to a staging directory on the hosts.
+--dry-run stops after it. Without that flag, previews less than 15 minutes old are
+reused. The exit code is 3 if a host was left behind, failed, or still needs a restart.`}
 	values := map[string]*string{}
 	for _, arg := range action.Args[1:] { // the hosts are positional
 		values[arg.Name] = c.Flags().String(arg.Name, arg.Default, arg.Help)

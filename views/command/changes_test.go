@@ -107,7 +107,7 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 	b.want(0, "hold add "+held+"/swiftd --reason swap")
 
 	b.write("files/"+entry, proper)
-	says, after := "left out: it would ", "workers = 4 stopped"
+	says, after := "skipped: it would ", "workers = 4 stopped"
 	if puppet {
 		says, after = "1 change; swiftd stays stopped: on hold (swap)", "workers = 8 stopped"
 	}
@@ -123,7 +123,7 @@ func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string
 		"the change started swiftd despite a hold", "ringside units stop '"+held+"/swiftd'")
 	run := b.lastRun()
 	b.want(0, "changes show c", normal+"  restart owed")
-	b.want(0, "status", "started a unit that is on hold on "+held)
+	b.want(0, "status", "started a held unit on "+held)
 	b.want(ExitBlocked, "units restart "+held+"/swiftd -y --reason test")
 	b.want(0, "units stop "+held+"/swiftd -y --reason test")
 	b.want(0, "units restart "+normal+"/swiftd -y --reason test")

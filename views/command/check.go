@@ -140,7 +140,7 @@ func counts(f *fleet.Fleet) string {
 // some returns an error if the fleet is empty.
 func (a *app) some(f *fleet.Fleet) error {
 	if len(a.systems().Sources())+len(f.Registries) == 0 {
-		return errors.New("nothing to watch: no hosts with a BMC configured, no Docker context, no DOCKER_HOST, no local socket and no ring file in " + swift.Usual)
+		return errors.New("nothing to monitor: no hosts with a BMC configured, no Docker context, no DOCKER_HOST, no local socket and no ring file in " + swift.Usual)
 	}
 	return nil
 }

@@ -415,7 +415,7 @@ func TestSignals(t *testing.T) {
 	for _, c := range []struct {
 		signal              os.Signal
 		heard, status, says string
-	}{{os.Interrupt, "cancelling run", "cancelled", "rollback"}, {syscall.SIGTERM, "starts no new steps", "interrupted", "resume"}} {
+	}{{os.Interrupt, "cancelling run", "cancelled", "rollback"}, {syscall.SIGTERM, "will start no new steps", "interrupted", "resume"}} {
 		t.Run(c.status, func(t *testing.T) {
 			t.Parallel()
 			b := newBench(t)

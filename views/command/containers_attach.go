@@ -13,7 +13,7 @@ func (a *app) attach() *cobra.Command {
 	c := &cobra.Command{Use: "attach CONTAINER", Short: "Attach the terminal to a container's main process", Args: cobra.ExactArgs(1), GroupID: "act",
 		Long: `Show the output of a container's main process. If the container has a terminal and an
 open stdin, what you type goes to it; in production, that needs --yes. ctrl+] and ctrl+c
-leave, and the container keeps running.`}
+detach, and the container keeps running.`}
 	p := &picking{}
 	p.flags(a, c, false)
 	c.ValidArgsFunction = a.completeContainers(false)

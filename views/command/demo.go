@@ -18,8 +18,8 @@ func (a *app) demoCommand() *cobra.Command {
 Open the console on it, or run a command against it, such as
 ringside demo containers list.
 
-The console greets you with five scenes to try, one key each. --tour plays them
-all, over and over, until you press a key. The mouse is on; --mouse=false turns
+The console offers five scenes to try, one key each. --tour plays them
+all, in a loop, until you press a key. The mouse is on; --mouse=false turns
 it off.
 
 Its runs are stored in a temporary directory that is removed on exit.`,

@@ -20,19 +20,20 @@ import (
 func (a *app) endpointsCheck() *cobra.Command {
 	var ca, nameserver string
 	var compare, details bool
-	c := &cobra.Command{Use: "check [NAME|URL...]", Short: "Probe every address and protocol, and say what to fix", ValidArgsFunction: a.completeEndpoints,
-		Long: `Probe each address of an endpoint with HTTP/1.1, HTTP/2 and HTTP/3, and compare what
-answers with what DNS and the Alt-Svc header promise. It needs no configuration. Without
-arguments, it checks all configured endpoints. Append @IP or @IP:PORT to probe one address.
+	c := &cobra.Command{Use: "check [NAME|URL...]", Short: "Probe every address and protocol, and show what to fix", ValidArgsFunction: a.completeEndpoints,
+		Long: `Probe each address of an endpoint with HTTP/1.1, HTTP/2 and HTTP/3, and compare the
+results with what DNS and the Alt-Svc header announce. No configuration is needed.
+Without arguments, check all configured endpoints. Append @IP or @IP:PORT to probe one
+address.
 
-The exit code is 0 OK, 1 WARNING, 2 CRITICAL, or 3 UNKNOWN if nothing could be measured or
-the URL or configuration is invalid. A protocol that is not offered is no fault unless
-something promises it. --read-timeout sets the time limit of each leg (default 3s).`,
+The exit code is 0 OK, 1 WARNING, 2 CRITICAL, or 3 UNKNOWN if nothing could be measured
+or the URL or configuration is invalid. A protocol that is not offered is not an error
+unless it is announced. --read-timeout sets the time limit of each leg (default 3s).`,
 		Example: "  ringside endpoints check www.example.com\n  ringside endpoints check --compare www.example.com@203.0.113.10 www.example.com@203.0.113.20"}
-	c.Flags().BoolVar(&compare, "compare", false, "show what users lose by moving from the first endpoint to the second")
-	c.Flags().BoolVar(&details, "details", false, "show all that was measured on each leg")
+	c.Flags().BoolVar(&compare, "compare", false, "show what users would lose by moving from the first endpoint to the second")
+	c.Flags().BoolVar(&details, "details", false, "show all measurements for each leg")
 	c.Flags().StringVar(&ca, "ca", "", "trust the CAs in this `file` instead of the system's")
-	c.Flags().StringVar(&nameserver, "nameserver", "", "ask the DNS server at this `address` instead of the system's")
+	c.Flags().StringVar(&nameserver, "nameserver", "", "query the DNS server at this `address` instead of the system's")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		targets, err := a.endpointTargets(args)
 		if compare && len(args) != 2 {

@@ -92,7 +92,7 @@ func (a *app) endpointColumns() []column[endpointRow] {
 }
 
 func (a *app) endpointsList() *cobra.Command {
-	return &cobra.Command{Use: "list [NAME|URL...]", Aliases: []string{"ls"}, Short: "List each address of endpoints, with a sign for each protocol", ValidArgsFunction: a.completeEndpoints,
+	return &cobra.Command{Use: "list [NAME|URL...]", Aliases: []string{"ls"}, Short: "List endpoint addresses, with a status symbol for each protocol", ValidArgsFunction: a.completeEndpoints,
 		RunE: a.run(func(ctx context.Context, args []string) error {
 			targets, err := a.endpointTargets(args)
 			if err != nil {

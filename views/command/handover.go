@@ -38,17 +38,17 @@ var handoverSections = []struct{ name, title, empty string }{
 	{"unfinished", "Running or unfinished", ""},
 	{"changes", "Changes", "No runs."},
 	{"ending", "Ending soon", "Nothing."},
-	{"holds", "Staying on hold", ""},
+	{"holds", "Still on hold", ""},
 }
 
 func (a *app) handover() *cobra.Command {
-	c := &cobra.Command{Use: "handover", Short: "Write the shift's notes as Markdown", Args: cobra.NoArgs,
+	c := &cobra.Command{Use: "handover", Short: "Write shift handover notes as Markdown", Args: cobra.NoArgs,
 		Long: `Read the fleet and the ledger once, and write notes for the next shift: what is still
 wrong and since when, who changed what, and which holds, acknowledgements and old
 colours end soon.`,
 		Example: "  ringside handover\n  ringside handover --since 24h --output json"}
 	back := c.Flags().Duration("since", 12*time.Hour, "how far back to list runs")
-	ahead := c.Flags().Duration("ahead", 12*time.Hour, "how far ahead counts as ending soon")
+	ahead := c.Flags().Duration("ahead", 12*time.Hour, "how far ahead to look for items ending soon")
 	c.RunE = a.run(func(ctx context.Context, _ []string) error {
 		if *back <= 0 || *ahead <= 0 {
 			return usage("--since and --ahead must be positive, such as 12h")

@@ -59,7 +59,7 @@ func TestHandoverMarkdown(t *testing.T) {
 - **22:00** acknowledgement, sw089: BMC silent (mika)
 - **24 Nov 02:00** hold, sw019: disk swap (ken)
 
-## Staying on hold
+## Still on hold
 
 - **25 Nov 18:00** hold, sw018: burn-in (ken)
 - **until released** hold, sw017: mainboard (ken)

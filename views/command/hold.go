@@ -85,7 +85,7 @@ func (a *app) holdAdd() *cobra.Command {
 is released or expires. A hold on an engine, host, rack or site covers everything
 on it. Name hosts as you would for ringside power: sw001, sw[001-040], tag:swift.
 If an engine and a host share a name, use engine:NAME or host:NAME.
-A daemon from "units:" is HOST/UNIT, as in sw001/swiftd.
+Name a daemon from "units:" as HOST/UNIT, such as sw001/swiftd.
 Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node:22.
 
 --reason is required.`,

@@ -51,7 +51,7 @@ func listInUse(l *inventory.List) string {
 	if l.At.IsZero() {
 		return "there is no earlier list"
 	}
-	return "using the list of " + l.At.Local().Format(time.DateTime)
+	return "using the list from " + l.At.Local().Format(time.DateTime)
 }
 
 // watchInventory makes a system refresh the inventory and report its problems.
@@ -75,12 +75,12 @@ func (a *app) watchInventory(s *screen.System) {
 			add("warning", l.Warning, listInUse(l))
 		}
 		if len(l.Skipped) > 0 {
-			add("skipped", fleet.Count(len(l.Skipped), "host")+" left out: unusable name or address", strings.Join(l.Skipped, ", "))
+			add("skipped", fleet.Count(len(l.Skipped), "host")+" skipped: unusable name or address", strings.Join(l.Skipped, ", "))
 		}
 		var newer *newList
 		if changes := l.Changes(inUse); changes != "" && !l.At.IsZero() {
 			newer = &newList{l, changes}
-			add("changed", "the hosts have changed: r loads them", changes+"; finish your runs first")
+			add("changed", "the hosts have changed: press r to load them", changes+"; finish your runs first")
 		}
 		a.newer.Store(newer)
 		return out, nil
@@ -121,7 +121,7 @@ func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) 
 			return t.Kind == fleet.KindHost && t.Name == old.Name || t.Kind == fleet.KindUnit && t.Scope == old.Name
 		})
 		if used && !slices.ContainsFunc(newer.Hosts, func(h fleet.Host) bool { return h.Name == old.Name && reflect.DeepEqual(h, old) }) {
-			out = append(out, actions.Finding{Guard: "inventory", Level: actions.Block, Subject: old.Name, Text: "changed or removed in the inventory: press r to load it, then try again"})
+			out = append(out, actions.Finding{Guard: "inventory", Level: actions.Block, Subject: old.Name, Text: "changed or removed in the inventory: press r to reload, then try again"})
 		}
 	}
 	return actions.Fold(out)
@@ -172,8 +172,8 @@ var listedColumns = []column[listedHost]{
 }
 
 func (a *app) hostsInventory() *cobra.Command {
-	c := &cobra.Command{Use: "inventory", Short: "Refresh and list the hosts of hosts_from", Args: cobra.NoArgs,
-		Long: `Run the program of hosts_from now, and list its hosts. If it fails, or if its list has shrunk
+	c := &cobra.Command{Use: "inventory", Short: "Refresh and list the hosts provided by hosts_from", Args: cobra.NoArgs,
+		Long: `Run the hosts_from program now and list its hosts. If it fails, or if its list has shrunk
 suddenly, Ringside keeps the previous list and the exit code is 3.`}
 	accept := c.Flags().Bool("accept", false, "accept a list that has shrunk")
 	c.RunE = a.run(func(ctx context.Context, _ []string) error {
@@ -191,7 +191,7 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 			a.complain("%s", changes)
 		}
 		if len(l.Skipped) > 0 {
-			a.complain("left out for an unusable name or address: %s", strings.Join(l.Skipped, ", "))
+			a.complain("skipped because of an unusable name or address: %s", strings.Join(l.Skipped, ", "))
 		}
 		var rows []listedHost
 		for _, h := range l.Hosts {

@@ -71,14 +71,14 @@ func (a *app) hostAction(c *cobra.Command, id string, split func(args []string, 
 
 func (a *app) hostsStamp() *cobra.Command {
 	return a.hostAction(&cobra.Command{Use: "stamp HOST...", Long: `Write each host's environment, role and name into ` + fleet.MarkerFile + `. A host whose
-marker says something else blocks the plan; --override WHY replaces that marker.`}, host.StampID, nil, nil)
+marker differs blocks the plan; --override WHY replaces that marker.`}, host.StampID, nil, nil)
 }
 
 func (a *app) hostsCopy() *cobra.Command {
 	c := &cobra.Command{Use: "copy HOST... FILE PATH", Example: "  ringside hosts copy tag:swift swiftd.conf /etc/",
-		Long: `Copy a local file to an absolute path on hosts. Hosts that already have it are skipped. The
-file appears whole or not at all, an existing one keeps its owner and mode, and
-"ringside runs rollback" brings the old one back.`}
+		Long: `Copy a local file to an absolute path on hosts. Hosts that already have it are skipped.
+The file is written atomically, an existing file keeps its owner and mode, and "ringside
+runs rollback" restores the old one.`}
 	return a.hostAction(c, host.CopyID, func(args []string, values actions.Args) []string {
 		if n := len(args) - 2; n >= 0 && values["from"]+values["to"] == "" {
 			values["from"], values["to"], args = args[n], args[n+1], args[:n]
@@ -90,11 +90,11 @@ file appears whole or not at all, an existing one keeps its owner and mode, and
 func (a *app) hostsRun() *cobra.Command {
 	c := &cobra.Command{Use: "run HOST... -- COMMAND",
 		Example: "  ringside hosts run 'h[001-100]' -- uname -r\n  ringside hosts run --rack r12 --parallel 2 --max-failures 1 -- systemctl restart swiftd",
-		Long: `Run a shell command on hosts and print the output, with equal outputs folded into one.
+		Long: `Run a shell command on hosts and print the output, with identical outputs merged.
 
-Commands that only read, such as uname, df and cat, run at once. Any other is a plan that
-asks first. It runs detached on the hosts, so it survives a lost connection, and
-"ringside runs resume" finds it again without running it twice.
+Commands that only read, such as uname, df and cat, run immediately. Any other command
+becomes a plan that you must confirm. It runs detached on the hosts, so it survives a
+lost connection, and "ringside runs resume" reconnects to it without running it twice.
 
 Passwords that Ringside recognises in the command are neither shown nor recorded.
 
@@ -155,7 +155,7 @@ func (a *app) runReadOnly(ctx context.Context, picked []fleet.Host, values actio
 		}
 	}
 	if len(names) > 0 && len(names) < len(list) {
-		a.complain("to retry where it failed:\n  %s hosts run '%s' -- %s", a.sameFleet(), fleet.Fold(names), shown)
+		a.complain("to retry the failed hosts:\n  %s hosts run '%s' -- %s", a.sameFleet(), fleet.Fold(names), shown)
 	}
 	return err
 }

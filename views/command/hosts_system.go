@@ -160,7 +160,7 @@ func (a *app) printFacts(rows []hostFacts, table func() error) error {
 }
 
 func (a *app) hostsList() *cobra.Command {
-	c := &cobra.Command{Use: "list [HOST...]", Aliases: []string{"ls"}, Short: "Show kernel, daemons, links and disks of hosts",
+	c := &cobra.Command{Use: "list [HOST...]", Aliases: []string{"ls"}, Short: "Show each host's kernel, daemons, links and disks",
 		Long: `Log in to hosts (default: all with an SSH address) and print a line for each. Nothing is
 changed or installed there. The exit code is 3 if a host does not answer.`}
 	choice := &hostChoice{ssh: true}
@@ -235,11 +235,11 @@ func (a *app) theme() *kit.Theme {
 }
 
 func (a *app) hostsCheck() *cobra.Command {
-	c := &cobra.Command{Use: "check [HOST...]", Short: "Monitoring check: the problems of hosts, plugin exit codes",
+	c := &cobra.Command{Use: "check [HOST...]", Short: "Monitoring check: host problems, plugin exit codes",
 		Long: `Read hosts once (default: all with an SSH address) and print a line in monitoring plugin
-format, then a line for each problem with the hosts that have it. Hosts on hold are left
-out. The exit code is 0 OK, 1 WARNING, 2 CRITICAL, or 3 UNKNOWN if no host answers. Usage
-and configuration errors also exit with 3.`}
+format, then a line for each problem with the hosts that have it. Hosts on hold are
+skipped. The exit code is 0 OK, 1 WARNING, 2 CRITICAL, or 3 UNKNOWN if no host answers.
+Usage and configuration errors also exit with 3.`}
 	choice := &hostChoice{ssh: true}
 	choice.flags(a, c)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {

@@ -240,10 +240,10 @@ func TestHostsRunWithAPassword(t *testing.T) {
 	const secret, masked = "hunter2", `PASSWORD=******** sh -c 'echo "got $PASSWORD"; echo "$PASSWORD" | wc -c >>count'`
 	command := strings.Replace(masked, "********", secret, 1)
 	b.want(ExitPlanned, "hosts run h1 --dry-run -- "+command, "is not recorded")
-	b.want(ExitFailed, "hosts run --all -y -- "+command, "got ********", "put the password in place of", "--command 'PASSWORD=******** sh")
+	b.want(ExitFailed, "hosts run --all -y -- "+command, "got ********", "enter the password in place of", "--command 'PASSWORD=******** sh")
 	b.SetDown("h2", false)
 	b.want(ExitFailed, "runs resume -y "+b.lastRun(), "✓ 1 host  h1", "h2  not started: the command's password was not recorded")
-	b.want(ExitUsage, "hosts run h2 -y -- "+masked, "put the password back")
+	b.want(ExitUsage, "hosts run h2 -y -- "+masked, "replace it with the password")
 	if h1, h2 := b.Read("h1", "count"), b.Read("h2", "count"); h1 != "8" || h2 != "" {
 		t.Errorf("the hosts counted %q and %q", h1, h2)
 	}

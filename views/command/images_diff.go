@@ -21,9 +21,9 @@ func (a *app) diff() *cobra.Command {
 		Long: `Compare the live containers of a service in two environments: image, digest and base,
 configuration, variables, limits, and the kernels and markers of their hosts. SERVICE is
 a blue-green service, a Compose service or a container name. Secrets are compared, but
-not shown. The exit code is 3 if something did not answer.`,
+not shown. The exit code is 3 if a source did not answer.`,
 		Example: "  ringside diff web production verification", ValidArgsFunction: cobra.NoFileCompletions}
-	all := c.Flags().Bool("all", false, "also list what is the same")
+	all := c.Flags().Bool("all", false, "also list identical values")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		if _, err := a.load(); err != nil {
 			return err
@@ -44,7 +44,7 @@ not shown. The exit code is 3 if something did not answer.`,
 			}
 			partial = cmp.Or(partial, unread)
 			if sides[i] == nil && partial != nil {
-				return exit(ExitFailed, "no engine that answered has a container of %s in %s", args[0], environment)
+				return exit(ExitFailed, "no reachable engine has a container for %s in %s", args[0], environment)
 			} else if sides[i] == nil {
 				return usage("%s has no container in %s; see ringside containers list", args[0], environment)
 			}

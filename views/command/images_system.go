@@ -139,7 +139,7 @@ func (a *app) stockList(kind string) *cobra.Command {
 	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, GroupID: "look", Short: "List " + kind + "s, their sizes and what needs them", Args: cobra.NoArgs}
 	choice := &stockChoice{kind: kind}
 	choice.flags(a, c)
-	unused := c.Flags().Bool("unused", false, "only what nothing needs")
+	unused := c.Flags().Bool("unused", false, "only unneeded items")
 	c.RunE = a.run(func(ctx context.Context, _ []string) error {
 		sources, err := a.stockSources(kind, choice.engines, true)
 		if err != nil {
@@ -268,7 +268,7 @@ func (c *stockChoice) candidates(items []*stock.Item) (out []fleet.Target, err e
 		args[arg.Name] = c.cmd.Flag(arg.Name).Value.String()
 	}
 	if !slices.ContainsFunc(items, prune.Rule(args, time.Now()).Takes) {
-		return nil, fmt.Errorf("prune: %w: it keeps %s", actions.ErrNothingToDo, fleet.Count(len(items), c.kind))
+		return nil, fmt.Errorf("prune: %w: it would keep %s", actions.ErrNothingToDo, fleet.Count(len(items), c.kind))
 	}
 	for _, it := range items {
 		out = append(out, it.Target)

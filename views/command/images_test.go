@@ -75,7 +75,7 @@ func TestPruneKeepsWhatIsNeeded(t *testing.T) {
 	wantResult(t, b.run(t, "images", "prune", "--engine", "dev", "--yes"), ExitDone, "it keeps 6 images")
 
 	wantResult(t, b.run(t, "volumes", "remove", "eval-db", "--yes"), ExitFailed, "still needed by sandbox eval")
-	wantResult(t, b.run(t, "volumes", "prune", "--all", "--dry-run"), ExitPlanned, "frees 7.0 MB", "lost for good")
+	wantResult(t, b.run(t, "volumes", "prune", "--all", "--dry-run"), ExitPlanned, "frees 7.0 MB", "lost permanently")
 	wantResult(t, b.run(t, "volumes", "prune", "--all", "--named", "--yes", "--reason", "tidy"), ExitDone)
 	if got, want := b.stored(t, "volumes"), []string{leased, strings.Repeat("c", 64), "eval-db", "uploads"}; !slices.Equal(got, want) {
 		t.Errorf("volumes: got %v, want %v", got, want)
@@ -130,7 +130,7 @@ func TestTraceAfterTheTagHasMoved(t *testing.T) {
 	e.AddImage(lab.ImageSpec{Ref: "debian:12", Dangling: true})
 	e.AddImage(lab.ImageSpec{Ref: "debian:13"})
 	b.change = func(f *fleet.Fleet) { fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-1", Image: "debian:13"}) }
-	wantResult(t, b.run(t, "trace", "debian:13"), ExitDone, "no container has", "also trace debian@sha256:")
+	wantResult(t, b.run(t, "trace", "debian:13"), ExitDone, "no container uses", "also trace debian@sha256:")
 	wantResult(t, b.run(t, "status"), ExitDone, "the tag may have moved")
 }
 
@@ -165,5 +165,5 @@ func TestTraceOfAFile(t *testing.T) {
 	for _, ref := range []string{machine["file"].(string), "sha256:" + machine["sha256"].(string), template} {
 		wantResult(t, b.run(t, "trace", ref), ExitDone, "storage-node", "run "+machine["run"].(string), "storage-node.qcow2")
 	}
-	wantResult(t, b.run(t, "trace", "images_test.go"), ExitFailed, "no recorded build made")
+	wantResult(t, b.run(t, "trace", "images_test.go"), ExitFailed, "no recorded build produced")
 }

@@ -18,12 +18,12 @@ import (
 )
 
 func (a *app) trace() *cobra.Command {
-	c := &cobra.Command{Use: "trace IMAGE|DIGEST|CONTAINER|FILE", Short: "Find who runs an image, and what it is built on", Args: cobra.MaximumNArgs(1),
+	c := &cobra.Command{Use: "trace IMAGE|DIGEST|CONTAINER|FILE", Short: "Find where an image runs and what it is built on", Args: cobra.MaximumNArgs(1),
 		Long: `Follow an image from its build through the registries to the engines, containers,
 services and hosts. Images that are built on it are found by their layers, so they need
-no labels. For a container, its image is traced. The name of a flawed base works too.
+no labels. For a container, its image is traced. You can also name a flawed base.
 FILE is a machine image, which is found by its checksum, or the template of a build.
-The exit code is 3 if something did not answer.`,
+The exit code is 3 if a source did not answer.`,
 		Example: "  ringside trace debian:12.5\n  ringside trace tokyo-1/shop-api-1\n  ringside trace --all --output json"}
 	all := c.Flags().Bool("all", false, "list every container with its base")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
@@ -112,9 +112,9 @@ func (a *app) traceOne(ctx context.Context, ref string) error {
 		case err != nil:
 			return err
 		case c == nil && partial != nil:
-			return exit(ExitFailed, "nothing that answered has an image or a container %q", ref)
+			return exit(ExitFailed, "no image or container %q was found, but some sources did not answer", ref)
 		case c == nil:
-			return usage("found no image and no container %q; to trace a base, pull it on one engine, or give its full name in a configured registry", ref)
+			return usage("no image or container %q was found; to trace a base, pull it on one engine, or give its full name in a configured registry", ref)
 		}
 		t = w.Trace(c.ImageID)
 	}
@@ -155,7 +155,7 @@ func traceFile(ctx context.Context, w *trace.World, path string) (*trace.Trace, 
 	if t := w.Trace(m.SHA256); t.Found() {
 		return t, nil
 	}
-	return nil, exit(ExitFailed, "no recorded build made %s: its SHA-256 is %s; see ringside builds images", path, m.SHA256)
+	return nil, exit(ExitFailed, "no recorded build produced %s: its SHA-256 is %s; see ringside builds images", path, m.SHA256)
 }
 
 var traceColumns = []column[trace.Row]{
@@ -176,5 +176,5 @@ func (a *app) checkBase(ctx context.Context, b fleet.Base) (string, error) {
 	if t := trace.Of(a.fleet, watch.Once(ctx, sources...), nil, nil).Trace(b.Image); len(t.Roots) > 0 {
 		return "the layers of " + b.Image + " are known", nil
 	}
-	return "", errors.New("no engine and no registry has reported " + b.Image + "; pull it on one engine")
+	return "", errors.New("no engine or registry has reported " + b.Image + "; pull it on one engine")
 }

@@ -13,9 +13,9 @@ import (
 
 func (a *app) installServe() *cobra.Command {
 	return &cobra.Command{Use: "serve PROFILE", Short: "Boot the hosts of a running install: proxy DHCP, TFTP and HTTP", Args: cobra.ExactArgs(1), GroupID: "act",
-		Long: `Be the boot service for a profile that has serve:, beside any DHCP server. It waits for
-ringside install run, answers only the machines of that run, and stops when it ends.
-It starts dnsmasq, which needs root.`,
+		Long: `Run the boot service for a profile that has serve:, alongside any DHCP server. It waits
+for ringside install run, answers only the machines in that run, and stops when the run
+ends. It starts dnsmasq, which needs root.`,
 		ValidArgsFunction: a.completeProfiles,
 		RunE: a.run(func(ctx context.Context, args []string) error {
 			f, err := a.load()

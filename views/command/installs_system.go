@@ -39,7 +39,7 @@ func (a *app) installsSystem() system {
 		System:   s,
 		choosers: choosers{fleet.KindInstall: func(actions.Action) chooser { return &installChoice{} }},
 		commands: func() []*cobra.Command {
-			c := group("install", "Installs: from power on to tested, and why a host is stuck")
+			c := group("install", "Installs: progress from power-on to tests, and stuck hosts")
 			c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 			c.AddCommand(grouped("look", a.installList(), a.installShow())...)
 			for _, act := range a.acts(fleet.KindInstall) {
@@ -61,14 +61,14 @@ func (a *app) installsSystem() system {
 func (a *app) takeProfile(c *cobra.Command) {
 	run, hosts := c.RunE, c.ValidArgsFunction
 	c.Use, c.Example = "run PROFILE HOST...", "  ringside install run storage tag:new --dry-run\n  ringside install run storage sw017 --release sw017"
-	c.Long = `Boot hosts from the network once, follow them in the logs of the DHCP and web servers, check
-their marker, apply the profile's change and count its tests. Only hosts that are tagged
-"new" and powered off, or named in --release, are erased. Hosts with disks in a ring,
-containers or a live service are refused, even with --override.`
+	c.Long = `Boot hosts from the network once, track them in the logs of the DHCP and web servers,
+check their markers, apply the profile's change and run its tests. Only hosts that are
+tagged "new" and powered off, or named in --release, are erased. Hosts with disks in a
+ring, containers or a live service are refused, even with --override.`
 	c.Flag("profile").Hidden = true
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 || c.Flags().Set("profile", args[0]) != nil {
-			return usage("which profile? Name one of those under installs: in ringside.yaml")
+			return usage("which profile? Name one listed under installs: in ringside.yaml")
 		}
 		return run(c, args[1:])
 	}
@@ -162,12 +162,12 @@ func (a *app) installCommand(c *cobra.Command, show func([]installs.Host) error)
 }
 
 func (a *app) installList() *cobra.Command {
-	return a.installCommand(&cobra.Command{Use: "list [HOST...]", Aliases: []string{"ls"}, Short: "List how far hosts are; exit 3 if one is stuck"},
+	return a.installCommand(&cobra.Command{Use: "list [HOST...]", Aliases: []string{"ls"}, Short: "Show each host's progress; exit 3 if one is stuck"},
 		func(hosts []installs.Host) error { return emit(a, installRows(hosts), installColumns) })
 }
 
 func (a *app) installShow() *cobra.Command {
-	return a.installCommand(&cobra.Command{Use: "show HOST...", Short: "Show the evidence and the recorded console of hosts", Args: cobra.MinimumNArgs(1)},
+	return a.installCommand(&cobra.Command{Use: "show HOST...", Short: "Show each host's evidence and recorded console output", Args: cobra.MinimumNArgs(1)},
 		func(hosts []installs.Host) error {
 			if a.flags.output != "table" {
 				return emit(a, hosts, nil)

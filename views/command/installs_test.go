@@ -47,7 +47,7 @@ func TestInstall(t *testing.T) {
 		{"list", ExitDone, []string{"sw[121,125]", "tested"}},
 		{"show sw121", ExitDone, []string{"4 planned, 4 passed (exit code 0)", "1 planned, 1 passed (exit code 1)"}},
 		{"show sw125 -o json", ExitDone, []string{`"state":"tested"`, "needs IPMI"}},
-		{"run storage sw121 --dry-run --read-timeout 1m", ExitBlocked, []string{"a system has been seen on it"}},
+		{"run storage sw121 --dry-run --read-timeout 1m", ExitBlocked, []string{"an operating system has been seen on it"}},
 		{"run probed sw122 --yes --reason x --read-timeout 1m", ExitFailed, []string{"planned, 2 passed, ", "failed: 3 the auditors run: sw", "failed: 4 the ring "}}, // two of the demo's nodes are down
 	} {
 		r := b.line(t, "install "+c.line)

@@ -125,7 +125,7 @@ func pickMachines(all []*instances.Machine, args []string) (out []*instances.Mac
 		found := slices.DeleteFunc(slices.Clone(all), func(m *instances.Machine) bool { return name != m.Name && name != m.Target.String() && name != m.ID })
 		switch {
 		case len(found) == 0:
-			return nil, usage("no instance %q matches; see ringside instances list", name)
+			return nil, usage("no instance matches %q; see ringside instances list", name)
 		case len(found) > 1:
 			return nil, usage("%q is ambiguous: %s is %s, and %s is %s; use CLOUD/NAME or the ID", name, found[0].Target, found[0].ID, found[1].Target, found[1].ID)
 		case !slices.Contains(out, found[0]):
@@ -160,7 +160,7 @@ func (a *app) findInstances(ctx context.Context, args []string) ([]*instances.Ma
 	if partial && len(sources) == 1 {
 		return nil, said(ExitFailed)
 	} else if partial {
-		return nil, exit(ExitFailed, "not every cloud answered; use CLOUD/NAME or cloud:CLOUD to leave the others out")
+		return nil, exit(ExitFailed, "not every cloud answered; use CLOUD/NAME or cloud:CLOUD to exclude the others")
 	}
 	list, err := pickMachines(instances.Machines(a.clouds, &screen.Snapshot{Fleet: a.fleet, State: state}, false), args)
 	if err == nil && len(list) == 0 {
@@ -223,8 +223,8 @@ func (a *app) printMachines(list []*instances.Machine) error {
 func (a *app) instanceList() *cobra.Command {
 	c := &cobra.Command{Use: "list [INSTANCE...]", Aliases: []string{"ls"}, Short: "List instances with their owner, end date and cost",
 		Example: "  ringside instances list owner:none\n  ringside instances list --metal site:tokyo --output json"}
-	metal := c.Flags().Bool("metal", false, "include the physical hosts, and read what runs on each machine")
-	known := c.Flags().Bool("known", false, "show the last known lists without asking the clouds")
+	metal := c.Flags().Bool("metal", false, "include physical hosts, and read what runs on each machine")
+	known := c.Flags().Bool("known", false, "show the last known lists without querying the clouds")
 	instanceChoice{}.flags(a, c)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		sources, err := a.cloudsFor(args)

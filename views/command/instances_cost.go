@@ -52,14 +52,14 @@ var costKeys = map[string]func(costItem) string{
 }
 
 func (a *app) costCommand() *cobra.Command {
-	c := &cobra.Command{Use: "cost", Short: "Show what instances cost in a month, by owner or project", Args: cobra.NoArgs,
+	c := &cobra.Command{Use: "cost", Short: "Show monthly instance costs by owner or project", Args: cobra.NoArgs,
 		Long: `Multiply the hours that each instance ran by the price of its size. OpenStack's hours
-come from its own records. EC2 reports only an instance's latest run, and libvirt none, so
-their hours are marked as observed: they may miss time when no Ringside was watching.
+come from its own records. EC2 reports only an instance's latest run, and libvirt none,
+so their hours are marked as observed: they may miss time when Ringside was not running.
 Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 		Example: "  ringside cost --by owner --month 2026-11\n  ringside cost --by instance --csv"}
 	by := c.Flags().String("by", "owner", "owner, project, cloud or instance")
-	month := c.Flags().String("month", "", "the month, as in 2026-11 (default: this month so far)")
+	month := c.Flags().String("month", "", "the month, such as 2026-11 (default: this month so far)")
 	asCSV := c.Flags().Bool("csv", false, "print CSV")
 	_ = c.RegisterFlagCompletionFunc("by", cobra.FixedCompletions([]string{"owner", "project", "cloud", "instance"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("month", cobra.NoFileCompletions)
@@ -85,7 +85,7 @@ Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 			}
 		}
 		if observed != nil {
-			a.complain("no complete records for %s: observed hours may miss time when no Ringside was watching", few(observed))
+			a.complain("no complete records for %s: observed hours may miss time when Ringside was not running", few(observed))
 		}
 		return failed
 	})

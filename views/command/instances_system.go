@@ -58,7 +58,7 @@ func (a *app) instancesSystem() system {
 			c.AddCommand(grouped("look", a.instanceList(),
 				a.oneInstance("show", "Show an instance's facts, volumes, addresses and tags", a.showInstance),
 				a.oneInstance("log", "Print the end of an instance's console log", a.instanceLog),
-				a.oneInstance("history", "List the cloud's own actions on an instance beside Ringside's runs", a.instanceHistory))...)
+				a.oneInstance("history", "List the cloud's own actions on an instance alongside Ringside's runs", a.instanceHistory))...)
 			c.AddCommand(a.acts(fleet.KindInstance)...)
 			return []*cobra.Command{c, a.costCommand()}
 		},

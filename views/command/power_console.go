@@ -19,16 +19,16 @@ type consoleLine struct {
 }
 
 func (a *app) serialConsole() *cobra.Command {
-	c := &cobra.Command{Use: "console HOST", Short: "Open a host's serial console; ctrl+] leaves it", Args: cobra.ExactArgs(1),
-		Long: `Connect the terminal to a host's serial console, by IPMI serial over LAN. Press ctrl+] to
-leave. If somebody else has the console, the exit code is 4.`}
+	c := &cobra.Command{Use: "console HOST", Short: "Open a host's serial console; ctrl+] closes it", Args: cobra.ExactArgs(1),
+		Long: `Connect the terminal to a host's serial console, using IPMI serial over LAN. Press ctrl+]
+to close it. If someone else is using the console, the exit code is 4.`}
 	choice := &hostChoice{}
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return choice.complete(a, args, begun)
 	}
-	look := c.Flags().Bool("look", false, "send nothing: print what the host writes for a moment, then leave")
+	look := c.Flags().Bool("look", false, "send nothing: print the host's output briefly, then exit")
 	length := c.Flags().Duration("for", 2*time.Second, "how long --look listens")
-	take := c.Flags().Bool("take", false, "disconnect whoever has the console")
+	take := c.Flags().Bool("take", false, "disconnect whoever is using the console")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		hosts, err := choice.choose(a, args)
 		switch {

@@ -33,15 +33,15 @@ type testRow struct {
 func (a *app) testCommand() *cobra.Command {
 	c := &cobra.Command{Use: "read FILE...", Short: "Count test results: subunit, TAP, JUnit or go test -json", Args: cobra.MinimumNArgs(1),
 		Example: "  tempest run --subunit | ringside test read - --junit tempest.xml\n  ringside test read results.json --expect listed.txt",
-		Long: `Count the tests in files, or in standard input for "-", and name those that failed or never
-ran. A file is green only if it is complete, a test ran, and every planned test ended as
-it should. The exit code is 3 if a file is red.`}
+		Long: `Count the tests in files, or in standard input for "-", and name those that failed or
+never ran. A file passes only if it is complete, at least one test ran, and every planned
+test had the expected result. The exit code is 3 if a file fails.`}
 	var o results.Options
 	f := c.Flags()
 	format := f.String("format", "", "one of "+strings.Join(results.Formats, ", ")+" (default: guess)")
-	expect := f.String("expect", "", "`FILE` that names the tests that must run, as from go test -list or tempest run --list-tests")
+	expect := f.String("expect", "", "`FILE` listing the tests that must run, such as the output of go test -list or tempest run --list-tests")
 	junit := f.String("junit", "", "also write the results to a new `FILE`, as JUnit XML")
-	f.IntVar(&o.AtLeast, "at-least", 0, "the number of tests that each file must have")
+	f.IntVar(&o.AtLeast, "at-least", 0, "the minimum number of tests that each file must have")
 	f.BoolVar(&o.Empty, "allow-empty", false, "accept a file in which no test ran")
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(results.Formats, cobra.ShellCompDirectiveNoFileComp))
 	c.RunE = a.run(func(ctx context.Context, files []string) (err error) {
@@ -70,7 +70,7 @@ it should. The exit code is 3 if a file is red.`}
 		}
 		return err
 	})
-	test := group("test", "Test results: counted, not believed")
+	test := group("test", "Test results: read and verify")
 	test.AddCommand(c)
 	return test
 }
@@ -87,7 +87,7 @@ func expectedTests(file string) (names []string, err error) {
 		}
 	}
 	if err == nil && names == nil {
-		return nil, usage("%s names no test", file)
+		return nil, usage("%s lists no tests", file)
 	}
 	return names, err
 }

@@ -35,7 +35,7 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	a.globalFlags(root)
 	root.Flags().BoolVar(&a.flags.mouse, "mouse", a.demo != nil, "use the mouse in the console: click selects, double click opens, the wheel scrolls")
 	if a.demo != nil {
-		root.Flags().BoolVar(&a.flags.tour, "tour", false, "play the tour unattended; any key takes over")
+		root.Flags().BoolVar(&a.flags.tour, "tour", false, "play the tour unattended; press any key to take over")
 	}
 	root.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Monitor and manage:"}, &cobra.Group{ID: "set", Title: "Set up:"})
 	root.AddCommand(grouped("look", a.status(), a.openCommand(), a.handover())...)

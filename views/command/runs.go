@@ -132,7 +132,7 @@ func (a *app) runsAgain(use, short string, undo bool) *cobra.Command {
 				return usage("%w", err)
 			}
 			if rec.Alive && !rec.Status.Final() {
-				return exit(ExitBlocked, "run %s is still being run by %s on %s (pid %d); nothing was started", rec.ID, rec.Actor.User, rec.Actor.Host, rec.Actor.PID)
+				return exit(ExitBlocked, "run %s is still in progress, started by %s on %s (pid %d); nothing was started", rec.ID, rec.Actor.User, rec.Actor.Host, rec.Actor.PID)
 			}
 			if err := rec.Again(undo); errors.Is(err, actions.ErrNothingToDo) {
 				a.complain("%v", err)

@@ -33,7 +33,7 @@ func (a *app) sandboxesSystem() system {
 		System:   s,
 		choosers: choosers{fleet.KindSandbox: choose, fleet.KindTemplate: choose}, // up has its own command
 		commands: func() []*cobra.Command {
-			c := group("sandbox", "Sandboxes: environments with an owner and an end", "sandboxes")
+			c := group("sandbox", "Sandboxes: environments with an owner and an end time", "sandboxes")
 			c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
 			c.AddCommand(grouped("look", a.sandboxList(), a.sandboxShow(), a.sandboxBill())...)
 			c.AddCommand(a.sandboxUp(), a.sandboxReap())
@@ -118,7 +118,7 @@ func findSandboxes(survey sandbox.Survey, names []string) (out []*sandbox.Sandbo
 		found := slices.DeleteFunc(slices.Clone(survey.Sandboxes), func(s *sandbox.Sandbox) bool { return s.Name != name && s.Target().String() != name })
 		switch {
 		case len(found) == 0 && survey.Silent != nil:
-			return nil, exit(ExitFailed, "no sandbox named %q was found, but not everything answered", name)
+			return nil, exit(ExitFailed, "no sandbox named %q was found, but some engines or clouds did not answer", name)
 		case len(found) == 0:
 			return nil, usage("there is no sandbox named %q; see ringside sandbox list", name)
 		case slices.ContainsFunc(found, func(s *sandbox.Sandbox) bool { return s.Place != found[0].Place }):
@@ -140,8 +140,8 @@ func (a *app) measured(ctx context.Context, list []*sandbox.Sandbox) (out []*san
 }
 
 func (a *app) sandboxList() *cobra.Command {
-	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List sandboxes with their owner, end, last use, memory and disk", Args: cobra.NoArgs}
-	owner := c.Flags().String("owner", "", "only the sandboxes of `NAME`")
+	c := &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List sandboxes with their owner, end time, last use, memory and disk", Args: cobra.NoArgs}
+	owner := c.Flags().String("owner", "", "only sandboxes owned by `NAME`")
 	c.RunE = a.run(func(ctx context.Context, _ []string) error {
 		survey, partial, err := a.surveySandboxes(ctx)
 		if err != nil {
@@ -154,7 +154,7 @@ func (a *app) sandboxList() *cobra.Command {
 }
 
 func (a *app) sandboxShow() *cobra.Command {
-	c := &cobra.Command{Use: "show SANDBOX", Short: "Show a sandbox: its end, its addresses and everything it holds", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeSandboxes}
+	c := &cobra.Command{Use: "show SANDBOX", Short: "Show a sandbox: its end time, addresses and resources", Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeSandboxes}
 	a.allowEnv(c)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		survey, _, err := a.surveySandboxes(ctx)
@@ -191,9 +191,9 @@ func (a *app) printSandboxes(rows []*sandboxes.Row) error {
 }
 
 func (a *app) sandboxBill() *cobra.Command {
-	c := &cobra.Command{Use: "bill", Short: "Sum up a month's hours and units by owner", Args: cobra.NoArgs,
-		Long: `Sum up the hours for which sandboxes were awake in a month of UTC, and what they cost.
-The bill has every sandbox that exists, and those that this account deleted on this machine.`}
+	c := &cobra.Command{Use: "bill", Short: "Total a month's hours and units by owner", Args: cobra.NoArgs,
+		Long: `Total the hours that sandboxes were awake in a month (UTC), and what they cost. The bill
+includes every sandbox that exists, and those that this account deleted on this machine.`}
 	month := c.Flags().String("month", "", "the `MONTH`, such as 2026-11 (default: this one)")
 	each := c.Flags().Bool("each", false, "list each sandbox instead of each owner")
 	c.RunE = a.run(func(ctx context.Context, _ []string) error {
@@ -258,7 +258,7 @@ type sandboxChoice struct {
 
 func (c *sandboxChoice) flags(a *app, cmd *cobra.Command) {
 	cmd.ValidArgsFunction = a.completeSandboxes
-	cmd.Flags().StringVar(&c.job, "job", "", "the sandboxes of the CI job with this `ID`; implies --yes")
+	cmd.Flags().StringVar(&c.job, "job", "", "select the sandboxes of the CI job with this `ID`; implies --yes")
 }
 
 func (c *sandboxChoice) check(args []string) error {
@@ -278,7 +278,7 @@ func (c *sandboxChoice) targets(ctx context.Context, a *app, args []string) ([]f
 		a.forJob(c.job)
 		if found = slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return s.Job != c.job }); len(found) == 0 {
 			if partial != nil {
-				return nil, nil, exit(ExitFailed, "no sandbox of job %q was found, but not everything answered", c.job)
+				return nil, nil, exit(ExitFailed, "no sandbox of job %q was found, but some engines or clouds did not answer", c.job)
 			}
 			if !c.tidies {
 				return nil, nil, usage("job %q has no sandbox; see ringside sandbox list", c.job)
@@ -298,12 +298,14 @@ func sandboxTargets(list []*sandbox.Sandbox) (out []fleet.Target) {
 }
 
 func (a *app) sandboxReap() *cobra.Command {
-	return &cobra.Command{Use: "reap", GroupID: "act", Args: cobra.NoArgs, Short: "Warn, stop and delete sandboxes as their leases say; a dry run without --yes",
+	return &cobra.Command{Use: "reap", GroupID: "act", Args: cobra.NoArgs, Short: "Warn, stop and delete sandboxes according to their leases; a dry run unless --yes is given",
 		Long: `Warn the owners of sandboxes that end soon, stop those that have ended, and delete those
-whose grace is over or whose owner is done. Each lease is read again right before its step.
+whose grace period is over or that are marked as done. Each lease is read again right
+before its step.
 
-Without --yes, this only shows the plan. Run it every few minutes from cron or a timer, on
-as many machines as you like. It exits with 3 if something did not answer or a step failed.`,
+Without --yes, this only shows the plan. Run it every few minutes from cron or a timer,
+on as many machines as you like. It exits with 3 if an engine or cloud did not answer or
+a step failed.`,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
 			survey, partial, err := a.surveySandboxes(ctx)
 			if err != nil {
@@ -315,7 +317,7 @@ as many machines as you like. It exits with 3 if something did not answer or a s
 					partial = said(ExitFailed)
 				}
 			}
-			a.flags.dryRun, a.flags.reason = a.flags.dryRun || !a.flags.yes, cmp.Or(a.flags.reason, "their leases say so")
+			a.flags.dryRun, a.flags.reason = a.flags.dryRun || !a.flags.yes, cmp.Or(a.flags.reason, "required by their leases")
 			plan, err := (*actions.Plan)(nil), actions.ErrNothingToDo
 			env := a.env(a.fleet, func() *watch.State { return &watch.State{} }, "command")
 			if len(survey.Sandboxes) > 0 {
@@ -333,7 +335,7 @@ as many machines as you like. It exits with 3 if something did not answer or a s
 			a.tellNotes(plan)
 			err = a.carryOut(ctx, env, job{plan: plan})
 			if a.flags.dryRun {
-				a.complain("nothing was changed; to do this, add --yes")
+				a.complain("nothing was changed; to run this plan, add --yes")
 				return cmp.Or(partial, err)
 			}
 			return cmp.Or(err, partial)

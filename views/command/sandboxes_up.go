@@ -25,11 +25,12 @@ import (
 
 func (a *app) sandboxUp() *cobra.Command {
 	x, _ := a.registry.Get(plans.UpID)
-	c := &cobra.Command{Use: "up TEMPLATE", GroupID: "act", Args: cobra.ExactArgs(1), Short: "Create a sandbox from a template and print where to reach it",
+	c := &cobra.Command{Use: "up TEMPLATE", GroupID: "act", Args: cobra.ExactArgs(1), Short: "Create a sandbox from a template and print its addresses",
 		Long: `Create a sandbox from one of the templates under sandboxes: in ringside.yaml.
 
-The same command twice is one sandbox: the second completes or wakes it, and prints its
-addresses. --job implies --yes, and --output env prints the addresses as variables.`,
+Running the same command twice creates only one sandbox: the second run completes or
+wakes it, and prints its addresses. --job implies --yes, and --output env prints the
+addresses as variables.`,
 		Example: "  ringside sandbox up eval --owner tanaka --keep 3d --set VERSION=4.0\n  ringside sandbox up ci --job \"$CI_JOB_ID\" --keep 2h --wait --output env",
 		ValidArgsFunction: func(*cobra.Command, []string, string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
 			a.quiet()
@@ -64,7 +65,7 @@ addresses. --job implies --yes, and --output env prints the addresses as variabl
 			return err
 		}
 		if c.Flag("job").Changed && values["job"] == "" {
-			return usage("--job is empty; is its variable set?")
+			return usage("--job is empty; check that its variable is set")
 		}
 		if values["job"] != "" {
 			a.forJob(values["job"])

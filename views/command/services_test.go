@@ -64,7 +64,7 @@ func TestReleases(t *testing.T) {
 		{"swap web --yes --reason release", ExitDone, "watch green for 200 ms"},
 		{"rollback web --yes --reason broken", ExitDone, "switch haproxy to blue"},
 		{"retire web --yes --reason done", ExitDone, "remove prod/web-green-"},
-		{"retire web --yes --reason done", ExitDone, "the other colour of web is empty"},
+		{"retire web --yes --reason done", ExitDone, "the idle colour of web is empty"},
 		{"services settle web --yes --reason x", ExitDone, "all saved configs of web match the live colour"},
 		{"deploy web 2 --swap --yes --reason release", ExitDone, "keep blue for 30 min, so you can roll back"},
 		{"services history web", ExitDone, ""},

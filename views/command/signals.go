@@ -53,7 +53,7 @@ func (a *app) watchSignals(ctx context.Context) context.Context {
 				case !first.IsZero() && (time.Since(first) < echo || s == syscall.SIGHUP):
 					continue
 				case !first.IsZero():
-					within(wordTime, func() { a.complain("quit without waiting; \"ringside runs list\" shows unfinished runs") })
+					within(wordTime, func() { a.complain("quitting without waiting; \"ringside runs list\" shows unfinished runs") })
 					os.Exit(ExitCancelled)
 				case s == os.Interrupt:
 					cancel(errCancelled)

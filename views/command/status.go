@@ -56,7 +56,7 @@ func columnsOf[Row, T any](columns []column[T], inner func(Row) T) (out []column
 func (a *app) status() *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Summarise the fleet and list its problems", Args: cobra.NoArgs,
 		Long: `Read the whole fleet once and print a table for each system, then the same problems
-that the console shows. The exit code is 3 if something did not answer. Other problems
+that the console shows. The exit code is 3 if a source did not answer. Other problems
 do not change it.`,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
 			a.inventoryWait = waitIfOld
@@ -100,7 +100,7 @@ func (a *app) printSections(sections []section) error {
 		rows = append(rows, s.rows...)
 	}
 	if len(rows) == 0 { // empty output would suggest that there are no problems
-		a.complain("nothing was read: Ringside watches registries through their syncs, and there are none; test them with ringside check")
+		a.complain("nothing was read: registries are monitored through syncs, and none are configured; test the registries with ringside check")
 	}
 	if a.flags.output == "table" {
 		return nil

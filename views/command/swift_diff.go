@@ -81,7 +81,7 @@ device holds.`,
 	f.StringVar(&d.conf, "conf", "", "swift.conf `FILE` with the storage policies (default: the one next to NEW or OLD)")
 	f.StringVar(&d.by, "by", "ring", "one line per `WHAT`: ring, host or device")
 	f.StringVar(&d.used, "used", "", "average `BYTES` per device in this ring (800GB), to estimate how much data moves")
-	f.StringVar(&d.failOn, "fail-on", "", "exit with 4 if any partition meets `CONDITION`: several (replicas move at once) or below-quorum (too few stay for writes)")
+	f.StringVar(&d.failOn, "fail-on", "", "exit with 4 if any partition meets `CONDITION`: several (several replicas move at once) or below-quorum (too few remain for writes)")
 	_ = c.RegisterFlagCompletionFunc("by", cobra.FixedCompletions(diffBy, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("fail-on", cobra.FixedCompletions(diffFailOn, cobra.ShellCompDirectiveNoFileComp))
 	_ = c.RegisterFlagCompletionFunc("used", cobra.NoFileCompletions)

@@ -162,7 +162,7 @@ func (l *locating) one(d *ring.Dir, arg string) ([]wanted, error) {
 		return nil, usage("%w", err)
 	}
 	if d.Conf == nil {
-		return nil, usage("%s has no swift.conf, whose secrets are needed to hash a path; add --conf FILE", d.Path)
+		return nil, usage("%s has no swift.conf, which is needed to hash a path; add --conf FILE", d.Path)
 	}
 	sum, err := d.Conf.Hash.Sum(account, container, object)
 	if err != nil {

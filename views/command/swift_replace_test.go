@@ -66,8 +66,8 @@ func TestReplaceDiskChecks(t *testing.T) {
 		}
 	}
 	plan("objects/sw001/d1", ExitPlanned, "it is in Bay 1, serial number LAB-SW001-D1")
-	plan("sw002/d1", ExitPlanned, "nothing will be lit; find it by its serial number LAB-SW002-D1: IPMI")
-	plan("sw003/d1", ExitPlanned, "nothing will be lit, because its serial number is unknown")
+	plan("sw002/d1", ExitPlanned, "no slot will be lit; find the disk by its serial number LAB-SW002-D1: IPMI")
+	plan("sw003/d1", ExitPlanned, "no slot will be lit, because its serial number is unknown")
 	plan("sw001/d9", ExitUsage, "no device sw001/d9")
 	os.Remove(farm.Path("sw002", "proc")) // a link to the real one
 	farm.Write("sw002", "proc/mounts", "/dev/sdb1 /srv/node/d7 xfs rw 0 0\n")

@@ -32,7 +32,7 @@ func (a *app) swiftSafe() *cobra.Command {
 	c := &cobra.Command{
 		Use: "safe", Short: "Show which hosts are safe to take down, alone or together", Args: cobra.NoArgs,
 		Long: `Show which hosts are safe to take down, on top of those already down. A host is safe if
-losing it takes no additional partition below its primary quorum. The last line gives
+losing it puts no additional partition below its primary quorum. The last line gives
 the largest set found that can go down together. That set is verified against every
 partition of every ring; the line also says whether a larger one might exist.`,
 		Example: "  ringside swift safe --down 10.0.0.17",

@@ -37,7 +37,7 @@ func (a *app) swiftWhatIf() *cobra.Command {
   degraded      at least one of the partition's primaries is down
   below quorum  too few primaries are up for a write: writes rely on handoffs,
                 and may be refused with erasure coding
-  unreadable    no replica is up, or too few distinct fragments are`,
+  unreadable    no replica is up, or too few distinct fragments are up`,
 		Example: `  ringside swift what-if --down 10.0.0.17,10.0.0.18:sdb
   ringside swift what-if --down zone=2 --unknown 10.0.0.40 --fail-on below-quorum`,
 	}

@@ -114,7 +114,7 @@ side. Print one line per sync, then the tags that differ. --output json or yaml 
 the syncs, or the tags with --tags. The exit code is 3 if a registry or one of its
 tags cannot be read; being behind does not affect it.`,
 		ValidArgsFunction: a.completeSyncs}
-	tags := c.Flags().Bool("tags", false, "list all tags, including equal ones")
+	tags := c.Flags().Bool("tags", false, "list all tags, including matching ones")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
 		picked, err := a.pickSyncs(args)
 		if err != nil {

@@ -87,6 +87,6 @@ func (c *card) View(w, h int) string {
 		line(i, s.Key, s.Title, s.Promise)
 	}
 	lines = append(lines, "")
-	line(len(tour.Scenes), cardKey, "Watch them all, in a minute", "any key takes over")
+	line(len(tour.Scenes), cardKey, "Watch all (one minute)", "any key takes over")
 	return t.Dialog("Try this", "everything here is safe to break", append(lines, ""), w, h, "enter", "play", "esc", "explore on your own")
 }

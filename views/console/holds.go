@@ -133,7 +133,7 @@ func (m *model) problemsOf(targets []fleet.Target) (out []impact.Problem) {
 
 func (m *model) whyNoAck(targets []fleet.Target) string {
 	if len(m.problemsOf(targets)) == 0 {
-		return "no problem of its own"
+		return "has no problems"
 	}
 	return ""
 }
@@ -164,7 +164,7 @@ func (m *model) acknowledge(problems []impact.Problem) tea.Cmd {
 	what := fleet.Count(len(problems), "problem")
 	form := kit.NewForm("Acknowledge "+what, strings.Join(lines, "\n"), []kit.Field{
 		{Name: "note", Title: "note", Help: "optional: a ticket, or what you are doing about it"},
-		{Name: "for", Title: "for", Value: "8h", Help: "it counts again after this, or if a warning turns critical", Check: checkSpan},
+		{Name: "for", Title: "for", Value: "8h", Help: "reported again after this time, or if a warning turns critical", Check: checkSpan},
 	})
 	return m.open(form, func(result any) tea.Cmd {
 		values, _ := result.(map[string]string)

@@ -20,7 +20,7 @@ func (m *model) runAct(a screen.RunAct) tea.Cmd {
 	runner := m.o.Runner
 	switch a.What {
 	case "cancel":
-		ask := kit.NewAsk("Cancel this run?", "Running steps are stopped and no new steps start.\nFinished steps stay; you can roll them back later.", "cancel the run", "keep running")
+		ask := kit.NewAsk("Cancel this run?", "Running steps are stopped and no new steps start.\nFinished steps are kept; you can roll them back.", "cancel the run", "keep running")
 		return m.open(ask, func(any) tea.Cmd {
 			return func() tea.Msg { runner.Cancel(a.Run); return nil }
 		})
@@ -201,7 +201,7 @@ const unfinishedShown = 6
 // View draws the list around the cursor.
 func (d *unfinishedDialog) View(w, h int) string {
 	t, now := d.theme, d.now()
-	lines := []string{"A console stopped during these runs. Finished steps stay.", "Nothing continues until you resume it.", ""}
+	lines := []string{"A console stopped during these runs. Finished steps are kept.", "Nothing continues until you resume it.", ""}
 	top := max(0, d.at-unfinishedShown+1)
 	for i := top; i < min(len(d.runs), top+unfinishedShown); i++ {
 		r := d.runs[i]

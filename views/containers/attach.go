@@ -25,13 +25,13 @@ func (s *Screen) attach(items []*item) tea.Cmd {
 	it := items[0]
 	switch {
 	case s.ReadOnly:
-		return toast(true, "Ringside is read-only, so it does not attach")
+		return toast(true, "cannot attach: Ringside is read-only")
 	case it.c.State != docker.Running:
 		return toast(true, fmt.Sprintf("%s is %s: attach needs a running container", it.c.Name, it.c.State))
 	case it.c.Environment != "production" || it.c.Known && !it.c.TTY:
 		return s.runAttach(it)
 	}
-	ask := kit.NewAsk("Attach in production", fmt.Sprintf("%s on %s is production. What you type goes to its main process: no plan, no checks, no record.",
+	ask := kit.NewAsk("Attach in production", fmt.Sprintf("%s on %s is in production. What you type goes to its main process: no plan, no checks, no record.",
 		it.c.Name, it.src.spec.Name), "attach", "cancel")
 	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
 		if result == true {

@@ -228,7 +228,7 @@ func (l *logs) showPast(m older) {
 	lines = lines[:min(len(lines), logLines-1)]
 	l.end = lines[len(lines)-1].At
 	l.pane.Append(append(lines, kit.LogLine{At: lines[len(lines)-1].At, Note: true,
-		Text: fmt.Sprintf("%d lines loaded up to here; f jumps to live", len(lines))}))
+		Text: fmt.Sprintf("end of the %d loaded lines; f jumps to live", len(lines))}))
 }
 
 func byTime(a, b kit.LogLine) int { return a.At.Compare(b.At) }

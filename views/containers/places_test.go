@@ -17,7 +17,7 @@ import (
 
 func TestListKeys(t *testing.T) {
 	r := newRobot(t, newWorld(), nil, 140, 21)
-	r.See("9 containers", "4 up", "1 unhealthy", "1 stale", "shanghai-1 stale 12s: no answer in time", "sorted by name")
+	r.See("9 containers", "4 up", "1 unhealthy", "1 stale", "shanghai-1 stale 12s: timed out", "sorted by name")
 	r.Press("/").Text("web").See("3/9 shown").Press("enter", "*").See("3 marked").Press("esc").See("9 containers", "3 marked")
 	r.Press("/").Text("state:exited").See("2/9 shown", "3 marked") // marks survive the filter
 	if got := len(r.screen.Selection()); got != 3 {
@@ -126,11 +126,11 @@ func TestDetail(t *testing.T) {
 	}
 	r.Press("right", "tab", "tab", "tab", "tab", "tab").See("[Processes]", "root", "--token=********")
 
-	f.set(func(f *fake) { f.err = &fleet.Error{Where: "engine tokyo-1", Op: "inspect", Why: "no answer in time"} })
+	f.set(func(f *fake) { f.err = &fleet.Error{Where: "engine tokyo-1", Op: "inspect", Why: "timed out"} })
 	r.world.now = noon.Add(time.Minute)
 	r.Tick()
 	r.Run(r.screen.Update(beat{r.screen.top().(*detail)}))
-	r.See("read 1m ago, retrying: no answer in time")
+	r.See("read 1m ago, retrying: timed out")
 	f.set(func(f *fake) { f.err = nil })
 	r.Run(r.screen.Update(beat{r.screen.top().(*detail)}))
 	r.See("read 1m ago") // the fake's detail is timestamped noon

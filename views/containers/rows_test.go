@@ -29,7 +29,7 @@ func TestRowsSayWhatIsKnown(t *testing.T) {
 		"api":     `"health":"unhealthy","exit_code":null,"created":"2026-11-21T12:00:00Z","started":"2026-11-23T09:00:00Z","finished":null,"uptime_seconds":10812,"restarts":3`,
 		"migrate": `"state":"exited","health":"","exit_code":1,"created":"2026-11-21T12:00:00Z","started":"2026-11-23T09:00:00Z","finished":"2026-11-23T11:56:00Z","uptime_seconds":null`,
 		"nobody-inspected-this-one-with-a-very-long-name": `"started":null,"finished":null,"uptime_seconds":null,"restarts":null,"policy":null,"cpu_percent":null,"memory_bytes":null,"memory_limit_bytes":null,"ports":""`,
-		"web-green": `"cpu_percent":null,"memory_bytes":null,"memory_limit_bytes":null,"ports":"","age_seconds":12,"stale":true,"error":"engine shanghai-1: list containers: no answer in time (is the network cut?)"`,
+		"web-green": `"cpu_percent":null,"memory_bytes":null,"memory_limit_bytes":null,"ports":"","age_seconds":12,"stale":true,"error":"engine shanghai-1: list containers: timed out (is the network cut?)"`,
 	}
 	for name, part := range want {
 		if got := rows[name].JSON(); !json.Valid([]byte(got)) || !strings.Contains(got, part) {

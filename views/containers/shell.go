@@ -39,7 +39,7 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 	it := items[0]
 	switch {
 	case s.ReadOnly:
-		return toast(true, "ringside is read-only: no shell")
+		return toast(true, "cannot open a shell: Ringside is read-only")
 	case len(items) > 1:
 		return toast(true, fmt.Sprintf("a shell needs one container, but %d are marked", len(items)))
 	case it.src.entry.Err != nil:
@@ -49,7 +49,7 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 	case it.c.Environment != "production":
 		return s.runShell(it)
 	}
-	ask := kit.NewAsk("Shell in production", fmt.Sprintf("%s on %s is production. What you type runs immediately: no plan, no checks, no record.",
+	ask := kit.NewAsk("Shell in production", fmt.Sprintf("%s on %s is in production. What you type runs immediately: no plan, no checks, no record.",
 		it.c.Name, it.src.spec.Name), "open shell", "cancel")
 	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
 		if result == true {

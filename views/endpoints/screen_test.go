@@ -48,7 +48,7 @@ func world() ([]endpoint.Target, screen.Snapshot) {
 	six := address("[2001:db8::10]:443", endpoint.Fails)
 	put("search", endpoint.Report{Addresses: []*endpoint.Address{address("203.0.113.20:443", endpoint.NotOffered)}, Findings: []endpoint.Finding{{Text: "HTTP/3 is not offered"}}})
 	put("web", endpoint.Report{Addresses: []*endpoint.Address{six, address("203.0.113.10:443", endpoint.Works)}, Findings: []endpoint.Finding{{
-		Kind: "h3-fails", Level: endpoint.Warning, At: []netip.AddrPort{six.At}, Text: "HTTP/3 fails on IPv6", Users: "browsers try HTTP/3 first and lose time before they fall back",
+		Kind: "h3-fails", Level: endpoint.Warning, At: []netip.AddrPort{six.At}, Text: "HTTP/3 fails on IPv6", Users: "browsers try HTTP/3 first and lose time before falling back",
 		Promised: "DNS and the Alt-Svc header both announce HTTP/3 on port 443", Answered: "UDP port 443 is closed", Fix: "listen for HTTP/3 on IPv6 too",
 		Recipes: []endpoint.Recipe{{Server: "HAProxy", Lines: []string{"bind quic6@:443 ssl crt CERT alpn h3"}}}}}})
 	put("docs", endpoint.Report{Addresses: []*endpoint.Address{address("203.0.113.30:443", endpoint.Works)}})

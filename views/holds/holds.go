@@ -69,7 +69,7 @@ var kind = lists.Kind[*Screen, *item]{
 		}},
 	},
 	Orders: []lists.Order[*item]{
-		{ID: "ends", Letter: "e", Title: "next to end", Number: func(it *item) float64 {
+		{ID: "ends", Letter: "e", Title: "ending soon", Number: func(it *item) float64 {
 			if it.until.IsZero() {
 				return math.MaxFloat64
 			}
@@ -116,7 +116,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 		if i := slices.IndexFunc(snap.Problems, func(p impact.Problem) bool { return p.ID == a.Problem }); i >= 0 {
 			state = "still open: " + snap.Problems[i].Text
 			if snap.Problems[i].Acked == "" {
-				state = "now critical, so it counts again: " + snap.Problems[i].Text
+				state = "now critical, so reported again: " + snap.Problems[i].Text
 			}
 		}
 		all = append(all, &item{Release: screen.Release{Target: a.Subject, Problem: a.Problem}, kind: "ack", by: a.By, why: cmp.Or(a.Note, a.Text),

@@ -58,7 +58,7 @@ func (s *Screen) askCommand() tea.Cmd {
 	if len(targets) == 1 {
 		where = targets[0].Name
 	}
-	s.prompt.Open(s.theme, kit.PromptOptions{Title: "run on " + where + ":", Hint: "read-only commands run at once, others ask first",
+	s.prompt.Open(s.theme, kit.PromptOptions{Title: "run on " + where + ":", Hint: "read-only commands run immediately; others ask first",
 		Enter: func(line string) (tea.Cmd, error) {
 			if line = strings.TrimSpace(line); line == "" {
 				return nil, errors.New("type a command")
@@ -113,7 +113,7 @@ func (s *Screen) retry() tea.Cmd {
 		}
 	}
 	if len(again) == 0 {
-		return toast("there is no host to retry")
+		return toast("no hosts to retry")
 	}
 	return s.run(c.text, again)
 }

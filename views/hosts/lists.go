@@ -65,7 +65,7 @@ var storyKind = lists.Kind[*Screen, *story]{
 			}
 			return kit.Cell{Text: it.Names()}
 		}},
-		{Column: kit.Column{Key: "says", Title: "WHAT THEY SAY", Min: 24, Want: 40, Flex: true}, Cell: func(s *Screen, it *story) kit.Cell {
+		{Column: kit.Column{Key: "says", Title: "FINDING", Min: 24, Want: 40, Flex: true}, Cell: func(s *Screen, it *story) kit.Cell {
 			_, style := sign(s.theme, it.Finding)
 			return kit.Cell{Text: it.Text, Style: style}
 		}},

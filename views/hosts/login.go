@@ -28,7 +28,7 @@ func (s *Screen) login() tea.Cmd {
 	}
 	switch {
 	case s.readOnly:
-		return toast("Ringside is read-only, so it opens no shell")
+		return toast("cannot open a shell: Ringside is read-only")
 	case name == "":
 		return toast("no host is selected")
 	}

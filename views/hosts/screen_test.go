@@ -61,9 +61,9 @@ func TestDemo(t *testing.T) {
 		for _, p := range snapshot().Problems {
 			got = append(got, p.Subject.String()+": "+p.Text)
 		}
-		if want := `sw[021-024]: swiftd runs an old configuration: restart due
+		if want := `sw[021-024]: swiftd is using an old configuration: restart due
 sw033: marker says verification, should be production
-sw[101-114]: 14 hosts of rack t06 lost the same leg: check its switch`; strings.Join(got, "\n") != want {
+sw[101-114]: 14 hosts in rack t06 lost the same leg: check its switch`; strings.Join(got, "\n") != want {
 			t.Error(strings.Join(got, "\n"))
 		}
 	})
@@ -105,7 +105,7 @@ sw[101-114]: 14 hosts of rack t06 lost the same leg: check its switch`; strings.
 		if !ok || act.Action != host.RunID || act.Args["command"] != "reboot" || len(act.Targets) != 4 {
 			t.Fatalf("%+v", act)
 		}
-		r.See("WHAT THEY SAY")
+		r.See("FINDING")
 		runs = []actions.RunRecord{{Kind: host.RunID, Params: []byte(`{"command":"reboot"}`), Created: now.Add(time.Second),
 			Steps: []actions.StepRecord{{Target: impact.HostTarget(f.Hosts[4]), Status: actions.Succeeded, Output: []string{"going down"}}}}}
 		r.Await("its run", "$ reboot", "going down")

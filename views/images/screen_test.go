@@ -68,7 +68,7 @@ func TestPages(t *testing.T) {
 	if act := r.Last().(screen.Act); act.Action != "image.remove" || len(act.Targets) != 1 {
 		t.Errorf("X: %+v", act)
 	}
-	r.Press("i").See("Trace of", "no container has this image", "debian:12.5", "Layers").Press("esc")
+	r.Press("i").See("Trace of", "no container uses this image", "debian:12.5", "Layers").Press("esc")
 	r.Press("/").Text("engine:tokyo-test").Press("enter").See("P frees 820.0 MB in 1 image.").Press("P")
 	for _, target := range r.Last().(screen.Act).Targets {
 		if target.Scope != "tokyo-test" {

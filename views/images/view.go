@@ -75,12 +75,12 @@ func (s *Screen) about(it *stock.Item) [2][2]string {
 	if v := it.Volume; v != nil {
 		return [2][2]string{{"project", cmp.Or(v.Labels["com.docker.compose.project"], "none")}, {"driver", v.Driver}}
 	}
-	copies := "no registry is known to have it"
+	copies := "no known registry"
 	if d := it.Image.Digests; len(d) > 0 {
 		repository, digest, _ := strings.Cut(d[0], "@")
 		copies = fmt.Sprintf("%s@%.19s", repository, digest)
 	}
-	return [2][2]string{{"built on", cmp.Or(docker.ShortImage(s.world.Base(it.Image)), "no image that Ringside knows")}, {"origin", copies}}
+	return [2][2]string{{"built on", cmp.Or(docker.ShortImage(s.world.Base(it.Image)), "no known image")}, {"origin", copies}}
 }
 
 var headings = map[string]string{"base": "Built on", fleet.KindBuild: "Builds", "machine": "Machine images", fleet.KindRegistry: "In registries", fleet.KindImage: "On engines", fleet.KindContainer: "Containers"}

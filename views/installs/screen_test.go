@@ -33,9 +33,9 @@ func world(n int) (*install.Book, screen.Snapshot) {
 			Console: []string{"vmlinuz... ok", "[    2.13] 24 disks found", "wget: can't connect to remote host (10.30.0.5): No route to host"}}
 		switch i%20 + 1 {
 		case 7, 8:
-			r.Stage, r.Missing, r.Cause = install.Answers, "no answer file was sent within 2 min", "its address is in 10.31.9.0/24, but its rack is in 10.30.9.0/24: wrong VLAN on its switch port?"
+			r.Stage, r.Missing, r.Cause = install.Answers, "no answer file was sent within 2 min", "its address is in 10.31.9.0/24, but its rack is in 10.30.9.0/24: check the VLAN of its switch port"
 		case 9:
-			r.Stage, r.Missing, r.Cause, r.Tests = install.Tests, "the tests are red", "2 planned, 1 passed, 1 not run", []string{"2 planned, 1 passed, 1 not run (exit code 0)", "not run: 2"}
+			r.Stage, r.Missing, r.Cause, r.Tests = install.Tests, "the tests failed", "2 planned, 1 passed, 1 not run", []string{"2 planned, 1 passed, 1 not run (exit code 0)", "not run: 2"}
 		case 10, 11, 12:
 			r.Stage = install.Installed
 		case 13:

@@ -148,7 +148,7 @@ func started(s *screen.Snapshot) bool {
 func problems(s *screen.Snapshot) (out []impact.Problem) {
 	if e, _ := s.State.Entry(install.Source); e.Err != nil {
 		out = append(out, impact.Problem{ID: "installs/unread", System: "installs", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindInstall, Name: "installs"},
-			Text: "cannot read their records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"})
+			Text: "cannot read the install records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"})
 	}
 	if !started(s) {
 		return out

@@ -97,7 +97,7 @@ func (s *Screen) empty() string {
 	case s.facts == nil:
 		return "Not read yet."
 	}
-	return "No installs yet. Hosts with the tag new appear here."
+	return "No installs yet. Hosts tagged \"new\" appear here."
 }
 
 // detail returns the evidence for a row and, in the lines that are left, the end of its console.
@@ -130,7 +130,7 @@ func (s *Screen) detail(g *Group, w, h int) []string {
 			console = append(console, s.theme.Unknown.Paint(line))
 		}
 	} else if console == nil {
-		console = []string{s.theme.Dim.Paint("it has printed nothing")}
+		console = []string{s.theme.Dim.Paint("no console output")}
 	}
 	for _, line := range console[max(0, len(console)-room):] {
 		lines = append(lines, " "+line)
@@ -140,8 +140,8 @@ func (s *Screen) detail(g *Group, w, h int) []string {
 
 var advice = map[install.State]string{
 	install.New:     "Not installed yet. Installing erases the disks, and asks first.",
-	install.Waiting: "Waiting for a place in the wave.",
-	install.Paused:  "Its run has stopped, so nothing follows it. Resume the run, or retry.",
+	install.Waiting: "Waiting for a slot in the wave.",
+	install.Paused:  "Its run has stopped, so it is not being tracked. Resume the run, or retry.",
 }
 
 func (s *Screen) label(name string) string { return s.theme.Dim.Paint(fmt.Sprintf(" %-11s", name)) }

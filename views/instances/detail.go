@@ -85,7 +85,7 @@ func (s *Screen) fill() {
 	var events []cloud.Event
 	switch a := d.answer; {
 	case a == nil:
-		sheet.Dim("Asking the cloud.")
+		sheet.Dim("Querying the cloud.")
 	case a.err != nil:
 		sheet.Dim(fleet.Reason(a.err))
 	case d.log:

@@ -223,7 +223,7 @@ func (s *Screen) ago(t time.Time) string {
 func (s *Screen) warnings() (out []string) {
 	for _, c := range s.clouds.All() {
 		if e, _ := s.snap.State.Entry(c.Source()); e.Err != nil && e.At.IsZero() {
-			out = append(out, c.Spec.Name+" was never read: "+fleet.Reason(e.Err))
+			out = append(out, c.Spec.Name+" has never been read: "+fleet.Reason(e.Err))
 		} else if e.Err != nil {
 			out = append(out, c.Spec.Name+" was last read "+s.ago(e.At)+": "+fleet.Reason(e.Err))
 		}

@@ -36,7 +36,7 @@ func (s *Screen) trace() tea.Cmd {
 			}
 		}
 	}
-	return screen.Send(screen.Toast{Bad: true, Text: "a trace needs one tag, and engines to look on"})
+	return screen.Send(screen.Toast{Bad: true, Text: "a trace needs one tag and at least one engine"})
 }
 
 // picked returns the tags an action would apply to, or nil on a page without tags.
@@ -120,7 +120,7 @@ func (s *Screen) syncNow() tea.Cmd {
 		choices = append(choices, s.syncChoices(p, list)...)
 	}
 	if len(choices) == 0 {
-		return toast("no sync copies it: the source does not have it")
+		return toast("nothing to sync: the tag is not in the source")
 	}
 	for i := range choices {
 		choices[i].key = fmt.Sprint(i + 1)

@@ -56,7 +56,7 @@ var pastKind lists.Kind[*Screen, *past]
 
 func init() { // set here to avoid an initialization cycle
 	pastKind = lists.Kind[*Screen, *past]{
-		Empty: "no syncs, copies or deletes yet", Columns: pastColumns, Orders: pastOrders, Counts: countPasts, Foot: pastFoot,
+		Empty: "no syncs, copies or deletions yet", Columns: pastColumns, Orders: pastOrders, Counts: countPasts, Foot: pastFoot,
 		Old: func(*Screen, *past) bool { return false },
 		Language: kit.Language[*past]{
 			Text: func(p *past) string {

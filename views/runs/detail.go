@@ -109,7 +109,7 @@ func step(t *kit.Theme, s Step, rec actions.StepRecord) []string {
 	if s.Log != "" {
 		title := "  Log before removal"
 		if rec.Target.Kind == fleet.KindBuild {
-			title = "  Log of the build"
+			title = "  Build log"
 		}
 		out = append(out, "", t.Strong.Paint(title))
 		for l := range strings.SplitSeq(s.Log, "\n") {

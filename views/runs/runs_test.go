@@ -47,7 +47,7 @@ func history() []actions.RunRecord {
 		{ID: "r4", Kind: "container.restart", Title: "restart 2 containers on 2 engines", Actor: aoi, Status: actions.Running, Created: ago(2 * time.Hour), Targets: []fleet.Target{web, shop}, Steps: steps(1, stop, stop),
 			Findings: []actions.Finding{{Guard: "environment", Level: actions.Warn, Subject: "tokyo-1/web", Text: "production"}}},
 		{ID: "r3", Kind: "container.stop", Title: "stop tokyo-2/ショップ🛒", Actor: ben, Status: actions.Failed, Error: "1 of 1 steps failed", Created: ago(50 * time.Hour), Ended: ago(50*time.Hour - 12*time.Second), Targets: []fleet.Target{shop},
-			Steps: []actions.StepRecord{{Name: "stop tokyo-2/ショップ🛒", Target: shop, Status: actions.Failed, Error: "engine tokyo-2: stop: no answer in time", Started: ago(50 * time.Hour), Ended: ago(50*time.Hour - 12*time.Second)}}},
+			Steps: []actions.StepRecord{{Name: "stop tokyo-2/ショップ🛒", Target: shop, Status: actions.Failed, Error: "engine tokyo-2: stop: timed out", Started: ago(50 * time.Hour), Ended: ago(50*time.Hour - 12*time.Second)}}},
 		{ID: "r2", Kind: "container.remove", Title: "remove tokyo-1/old", Actor: aoi, Status: actions.Cancelled, Created: ago(70 * time.Hour), Ended: ago(70 * time.Hour), Steps: steps(0, stop), Override: "the hold is stale"},
 		{ID: "r1", Kind: "container.stop", Title: "stop tokyo-1/web", Actor: aoi, Status: actions.RolledBack, Created: ago(90 * time.Hour), Ended: ago(89 * time.Hour), Steps: steps(1, stop)},
 	}

@@ -81,14 +81,14 @@ const late = time.Hour
 
 // trouble returns what is wrong with a sandbox and what to do, or "".
 func (r *Row) trouble() (text, do string) {
-	const reap = "run ringside sandbox reap --yes, and have cron or a timer run it"
+	const reap = "run ringside sandbox reap --yes, and schedule it with cron or a timer"
 	switch state := r.State(r.Now); {
 	case state == sandbox.NoLease:
 		return "has no lease, so it is never reaped", "ask " + r.Owner + ", then extend it or drop it"
 	case r.Shared && r.InUse() != nil:
-		return "deleted, except for what others use", "once they no longer use it, a reap deletes the rest"
+		return "deleted, except for parts in use", "a reap deletes the rest once it is no longer in use"
 	case state == sandbox.Deleting:
-		return "its deletion is not finished", "drop it, or wait for the next reap"
+		return "is only partly deleted", "drop it, or wait for the next reap"
 	case r.Created.After(r.Now.Add(sandbox.MaxSkew)):
 		return "its lease begins in the future", "a clock was wrong; drop it once " + r.Owner + " is done"
 	case state == sandbox.Overdue && r.Now.Sub(r.Ends) > late:
@@ -96,7 +96,7 @@ func (r *Row) trouble() (text, do string) {
 	case state == sandbox.Ended && r.Now.Sub(r.Deletion(r.Now)) > late:
 		return "should have been deleted by now", reap
 	case state == sandbox.Ended && r.Use.Disk != nil:
-		return "has ended and holds " + sandbox.Size(*r.Use.Disk), "extend it to keep its data, or drop it"
+		return "has ended and uses " + sandbox.Size(*r.Use.Disk), "extend it to keep its data, or drop it"
 	case state == sandbox.Ended:
 		return "has ended and will be deleted", "extend it to keep its data, or drop it"
 	case state == sandbox.Ending:
@@ -116,7 +116,7 @@ func problems(s *screen.Snapshot) (out []impact.Problem) {
 	for e, f := range watch.Latest[*sandbox.Facts](s.State) {
 		if why := f.Skewed(); why != "" {
 			out = append(out, impact.Problem{ID: "sandboxes/clock/" + f.Place.Name, System: "sandboxes", Severity: impact.Warning, Subject: f.Place, Scope: e.Source,
-				Text: "no sandboxes are created or reaped here", Why: why, Do: "set the clock that is wrong"})
+				Text: "no sandboxes are created or reaped here", Why: why, Do: "correct the wrong clock"})
 		}
 	}
 	return out

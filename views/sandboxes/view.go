@@ -87,7 +87,7 @@ func (s *Screen) empty() string {
 	}
 	for e := range s.snap.State.All() {
 		if strings.HasPrefix(e.Source, sandbox.Source) && e.Facts != nil {
-			return "No sandboxes. n makes one."
+			return "No sandboxes. Press n to create one."
 		}
 	}
 	return "Not read yet."

@@ -95,7 +95,7 @@ func (r *Row) Facts() (out [][2]string) {
 	case r.Lost != "":
 		say("ends", "unknown: "+r.Lost)
 	case r.Shared:
-		say("deleted", "a day after others stop using what is left")
+		say("deleted", "a day after the rest is no longer in use")
 	case !deletion.After(r.Now):
 		say("deleted", "by the next reap, with everything below")
 	case r.Ends.After(r.Now) && !r.Deleting:

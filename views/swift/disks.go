@@ -190,8 +190,8 @@ var diskOrders = []lists.Order[*disk]{
 		}
 		return in.Seconds()
 	}},
-	{ID: "share", Letter: "s", Title: "used space against weight, worst first", Number: func(d *disk) float64 { return -math.Abs(d.share()) }},
-	{ID: "balance", Letter: "b", Title: "balance (replicas against weight), worst first", Number: func(d *disk) float64 { return -math.Abs(d.balance) }},
+	{ID: "share", Letter: "s", Title: "used space vs. weight, worst first", Number: func(d *disk) float64 { return -math.Abs(d.share()) }},
+	{ID: "balance", Letter: "b", Title: "balance (replicas vs. weight), worst first", Number: func(d *disk) float64 { return -math.Abs(d.balance) }},
 	{ID: "weight", Letter: "w", Title: "weight, highest first", Number: func(d *disk) float64 { return -d.Weight }},
 	{ID: "parts", Letter: "p", Title: "replicas, most first", Number: func(d *disk) float64 { return -float64(d.Parts) }},
 	{ID: "zone", Letter: "z", Title: "region and zone", Number: func(d *disk) float64 { return float64(d.Node.Region)*1e6 + float64(d.Node.Zone) }},

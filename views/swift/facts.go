@@ -305,13 +305,13 @@ func never(r swift.ReplicationView) string {
 	if r.Never == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", never ran or cache broken on %s", fleet.Count(r.Never, "node"))
+	return fmt.Sprintf(", never run or broken cache on %s", fleet.Count(r.Never, "node"))
 }
 
 func (p *page) asyncFact(o *swift.Overview) {
 	a := o.Async
 	if a.Known == 0 {
-		p.Fact(unsure, "async", "unknown: is swift-recon-cron installed?")
+		p.Fact(unsure, "async", "unknown: check swift-recon-cron")
 		return
 	}
 	look, text := good, fmt.Sprintf("%d pending", a.Pending)

@@ -207,7 +207,7 @@ func verdictOf(v *swift.PolicyView, part int) (string, sign) {
 	text := fmt.Sprintf("%s of %d %s", span(most.On, least.On), least.Primaries, what)
 	switch {
 	case least.Unreadable():
-		return text + ": unreadable until one returns", bad
+		return text + ": unreadable until one is back up", bad
 	case least.BelowQuorum() && q.Erasure():
 		return text + ": below primary quorum, writes may be refused", warn
 	case least.BelowQuorum():

@@ -110,10 +110,10 @@ func meanings(o *swift.Overview) (out []string) {
 		out = append(out, "below primary quorum (erasure code): writes may be refused")
 	}
 	if lost {
-		out = append(out, "unreadable: too few copies are up until the disks return")
+		out = append(out, "unreadable: too few copies are up until the disks are back")
 	}
 	if unsure {
-		out = append(out, "ranges: unknown disks counted as up, and as down")
+		out = append(out, "ranges: unknown disks counted as up, then as down")
 	}
 	return out
 }

@@ -73,7 +73,7 @@ func (s *Screen) nextSafe() tea.Cmd {
 			return nil
 		}
 	}
-	return toast(true, "none of these is safe to take down now; sort by f to see the safest first")
+	return toast(true, "none of these is safe to take down now; sort by impact (f) to see the safest first")
 }
 
 // safest is the message that delivers the result of safeSet.
@@ -114,7 +114,7 @@ func (s *Screen) takeSafest(m safest) tea.Cmd {
 	s.nodes.SetMarks(m.safe.Hosts)
 	text := fleet.Count(len(m.safe.Hosts), "node") + " can go down together (the largest set)"
 	if !m.safe.Largest() {
-		text = fmt.Sprintf("%s can go down together (largest set found; the limit is %d)", fleet.Count(len(m.safe.Hosts), "node"), m.safe.AtMost)
+		text = fmt.Sprintf("%s can go down together (largest set found; upper bound %d)", fleet.Count(len(m.safe.Hosts), "node"), m.safe.AtMost)
 	}
 	return tea.Batch(toast(false, text), s.rethink())
 }

@@ -307,7 +307,7 @@ func TestBeforeAnythingIsRead(t *testing.T) {
 	r.See("reading the ring files for other").page(nodesPage).See("the rings are not loaded").Miss("● 0 up of 0 ·")
 	w.fleet.Clusters[0].Name = "broken"
 	w.put(swift.RingsSource("broken"), nil, &fleet.Error{Where: "cluster broken: rings", Trouble: swift.BadFile, Why: "object.ring.gz: unexpected end", Hint: "copy it again"})
-	newRobot(t, w, 80, 21).See("unexpected end", "the nodes are unknown until ring files are read")
+	newRobot(t, w, 80, 21).See("unexpected end", "the nodes are unknown until the ring files are read")
 	none := newRobot(t, &world{fleet: &fleet.Fleet{}, store: w.store, now: noon}, 80, 21)
 	none.See("no Swift cluster found")
 	for range pages { // no key may panic without data

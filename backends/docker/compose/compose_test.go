@@ -149,7 +149,7 @@ func TestRefuses(t *testing.T) {
 		"udp":             {"ports: ['53/udp']", "53/udp cannot go through an HTTP proxy"},
 		"relative":        {"volumes: ['./data:/data']", "is a relative path"},
 		"fixed address":   {"networks: {default: {ipv4_address: 10.0.0.9}}", "cannot use networks.default.ipv4_address in service web: the two colours need different addresses and names on a network"},
-		"of a service":    {"network_mode: 'container:db'", "a colour must be able to run without another container"},
+		"of a service":    {"network_mode: 'container:db'", "a colour must be able to run without depending on another container"},
 		"replicas":        {"deploy: {replicas: 3}", "a colour has one container per engine, but the file asks for 3"},
 		"scale":           {"scale: 2", "the file asks for 2"},
 		"swarm":           {"deploy: {mode: global}", "cannot use deploy.mode in service web: it is only for Swarm"},

@@ -112,7 +112,7 @@ func (c *conversion) isolation() {
 	h.DNSSearch, h.DNSOptions = s.DNSSearch, s.DNSOpts
 	for key, mode := range map[string]string{"ipc": s.Ipc, "pid": s.Pid, "network_mode": s.NetworkMode} {
 		if strings.HasPrefix(mode, "service:") || strings.HasPrefix(mode, "container:") {
-			c.bad(key, "a colour must be able to run without another container")
+			c.bad(key, "a colour must be able to run without depending on another container")
 		}
 	}
 }

@@ -79,9 +79,9 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 
 // forSandboxes rewords the reasons that are written for the two colours of a service.
 var forSandboxes = strings.NewReplacer(
-	"a colour must be able to run without another container", "sharing another container's namespace is not supported",
+	"a colour must be able to run without depending on another container", "sharing another container's namespace is not supported",
 	"a colour has one container per engine", "a sandbox has one container for each service",
-	"a deploy pulls the image by digest", "a sandbox pulls the images that its engine lacks",
+	"a deploy pulls the image by digest", "a sandbox pulls images that are missing from its engine",
 	"the two colours need", "two sandboxes need", "a deploy", "a sandbox", "before the deploy", "as a service")
 
 // separate rejects what copies of a project would have in common without saying so, and lets
@@ -101,7 +101,7 @@ func (c *conversion) separate() {
 			continue
 		}
 		if _, made := c.out.Own[def.Name]; !made {
-			c.bad("networks", "the network %s sets its own addresses, which two sandboxes cannot both have", key)
+			c.bad("networks", "the network %s has fixed addresses, which two sandboxes cannot share", key)
 		}
 		ep.Aliases = append(slices.Clone(ep.Aliases), c.Service)
 	}
@@ -122,7 +122,7 @@ func (c *conversion) publish(p types.ServicePortConfig, port network.Port) {
 	case p.HostIP != "" && err != nil:
 		c.bad("ports", "%q is not an IP address", p.HostIP)
 	case p.Published != "" && p.Published != "0":
-		c.bad("ports", "two sandboxes cannot both publish %s: list only the container port (%d), and the engine picks a free one", p.Published, p.Target)
+		c.bad("ports", "two sandboxes cannot both publish %s: list only the container port (%d), and the engine picks a free host port", p.Published, p.Target)
 	default:
 		if c.out.Host.PortBindings == nil {
 			c.out.Host.PortBindings = network.PortMap{}

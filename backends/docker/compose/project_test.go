@@ -18,7 +18,7 @@ func TestReadProject(t *testing.T) {
 		`{services: {app: {image: a}, db: {image: b, build: .}}}`:                                                      "cannot use build in service db: a sandbox needs a pushed image",
 		`{services: {app: {image: a, volumes: ["data:/d"]}}, volumes: {data: {name: live}}}`:                           "every sandbox would use the volume data",
 		`{services: {app: {image: a}}, networks: {default: {name: live}}}`:                                             "every sandbox would use the network default",
-		`{services: {app: {image: a}}, networks: {default: {ipam: {config: [{subnet: 10.0.0.0/24}]}}}}`:                "sets its own addresses",
+		`{services: {app: {image: a}}, networks: {default: {ipam: {config: [{subnet: 10.0.0.0/24}]}}}}`:                "has fixed addresses",
 		`{services: {app: {image: "a:${RINGSIDE_UNSET}"}}}`:                                                            "needs a variable: the variable RINGSIDE_UNSET is not set",
 		`{services: {app: {image: "a:${RINGSIDE_UNSET:?which version}"}}}`:                                             "needs a variable",
 		`{services: {app: {image: a, depends_on: [db]}, db: {image: b, depends_on: [app]}}}`:                           "cycle",

@@ -69,7 +69,7 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.
 		switch {
 		case len(t.Containers) > 0:
 			p.Text, p.Do = t.Summary(), "rebuild these images on a fixed base, and replace their containers"
-			p.Why = strings.TrimSuffix(docker.ShortImage(b.Image)+": "+cmp.Or(b.Why, "it is declared as flawed")+"; "+t.Gap(), "; ")
+			p.Why = strings.TrimSuffix(docker.ShortImage(b.Image)+": "+cmp.Or(b.Why, "it is declared flawed")+"; "+t.Gap(), "; ")
 			if len(w.Unread) > 0 {
 				p.Text += "; " + fleet.Count(len(w.Unread), "engine") + " not read"
 			}
@@ -81,10 +81,10 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.
 				p.Do += ", or open the trace"
 			}
 		case t.moved() != "":
-			p.Text, p.Why, p.Do = t.moved(), b.Image+" may now name a newer image", "name the flawed image by its digest in flawed_bases"
+			p.Text, p.Why, p.Do = t.moved(), b.Image+" may now point to a newer image", "specify the flawed image by digest in flawed_bases"
 		case len(t.Roots) == 0 && len(w.Unread) == 0:
 			p.ID, p.Text = "images/untraced/"+b.Name, "cannot be traced, because its layers are unknown"
-			p.Why, p.Do = "no engine and no registry has reported "+b.Image, "pull it on one engine, or remove the entry from flawed_bases"
+			p.Why, p.Do = "no engine or registry has reported "+b.Image, "pull it on one engine, or remove the entry from flawed_bases"
 		default:
 			continue
 		}

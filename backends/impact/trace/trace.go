@@ -249,7 +249,7 @@ func (t *Trace) Summary() string {
 		what = "this base"
 	}
 	if len(t.Containers) == 0 {
-		return "no container has " + what
+		return "no container uses " + what
 	}
 	services, hosts, live := map[string]bool{}, map[string]bool{}, 0
 	for _, c := range t.Containers {

@@ -31,7 +31,7 @@ func newDnsmasq(p *install.Profile) (*dnsmasq, error) {
 	program, err := exec.LookPath("dnsmasq")
 	if err != nil {
 		if program, err = exec.LookPath("/usr/sbin/dnsmasq"); err != nil {
-			return nil, errors.New("the boot service needs dnsmasq; install it, as the package dnsmasq-base on Debian")
+			return nil, errors.New("the boot service needs dnsmasq; install it (on Debian, the package is dnsmasq-base)")
 		}
 	}
 	at, _ := netip.ParseAddrPort(p.Serve) // it was checked when the file was read
@@ -100,5 +100,5 @@ func (d *dnsmasq) stop() {
 // lastWords returns what dnsmasq said at its start, which is when it fails.
 func (d *dnsmasq) lastWords() string {
 	lines := strings.Split(strings.TrimSpace(fleet.CleanLines(d.said.String())), "\n")
-	return strings.Join(lines[max(0, len(lines)-2):], "; ") + " (it needs root, and ports 67, 69 and 4011 to itself)"
+	return strings.Join(lines[max(0, len(lines)-2):], "; ") + " (it needs root, and exclusive use of ports 67, 69 and 4011)"
 }

@@ -145,7 +145,7 @@ func (s *Server) answerFile(ctx context.Context, q request) (io.ReadCloser, erro
 	secret := false
 	answers, err := s.render(s.Profile.AnswerFile, q, func(c fleet.Credential) (string, error) {
 		if secret = true; !s.isMachine(q) {
-			return "", refusal("its secrets are only for that machine")
+			return "", refusal("its secrets are served only to that machine")
 		}
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
@@ -180,7 +180,7 @@ func (s *Server) once(q request) error {
 	if was, err := fleet.ReadOwn(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	} else if string(was) == boot {
-		return refusal("its secrets were given out already")
+		return refusal("its secrets have already been served")
 	}
 	return fleet.WriteOwn(path, []byte(boot))
 }

@@ -67,7 +67,7 @@ func scan(ctx context.Context, dir, entry string, w io.Writer) (Bundle, error) {
 			// A link that leads elsewhere would bring in files that the revision does not cover.
 			h.Typeflag = tar.TypeSymlink
 			if h.Linkname, err = fs.ReadLink(files, name); filepath.IsAbs(h.Linkname) || !filepath.IsLocal(filepath.Join(filepath.Dir(name), h.Linkname)) {
-				return fmt.Errorf("%s is a link that leads out of the directory", name)
+				return fmt.Errorf("%s is a link that points outside the directory", name)
 			}
 		default:
 			content, err = bound.File(filepath.Join(dir, name), maxBundle)

@@ -51,7 +51,7 @@ func TestRead(t *testing.T) {
 {"task":"b","module":"shell","unchecked":true}
 {"task":"c","module":"shell"}
 {"task":"d","module":"service","changed":true,"name":"swift","state":"restarted"}` + end, "", "[{file /etc/a [-a +b]} {command b []} {restart swift []}]"},
-		{ansible, 0, end[1:], "", `no task ran: plays must be for "all", or for the host's name, role or tag`},
+		{ansible, 0, end[1:], "", `no task ran: plays must target "all" or the host's name, role or tag`},
 		{ansible, 0, `{"task":"a"}`, "", "the report from Ansible is incomplete"},
 		{ansible, 2, `{"task":"a","failed":true,"message":"no"}` + end, "", "a: no"},
 		{script, 0, "echo x >/etc/swiftd.conf\n\n/etc/init.d/swiftd start\nsystemctl restart swift.service\nstart other\n", "",
@@ -143,11 +143,11 @@ func TestJudge(t *testing.T) {
 		{puppet, survey.Stopped, false, []Effect{start}, nil, "ready: 1 change; starts swiftd, which is stopped and not on hold"},
 		{puppet, survey.Stopped, true, []Effect{file, start}, nil, "ready: 1 change; swiftd stays stopped: on hold"},
 		{puppet, survey.Stopped, true, []Effect{start}, nil, "on hold: nothing else to change; swiftd stays stopped: on hold"},
-		{ansible, survey.Stopped, true, []Effect{file, start}, nil, "on hold: left out: it would start swiftd, which is on hold"},
+		{ansible, survey.Stopped, true, []Effect{file, start}, nil, "on hold: skipped: it would start swiftd, which is on hold"},
 		{puppet, survey.Running, false, []Effect{{Kind: Command}}, nil, "ready: 1 change; runs 1 command that cannot be previewed"},
 		{puppet, survey.Running, false, []Effect{restart}, func(r *Record) { r.Preview.At = now.Add(-Fresh) }, "not previewed: the preview is out of date"},
 		{puppet, survey.Running, false, []Effect{restart}, func(r *Record) { r.Preview.Key = "other" }, "not previewed: the preview is out of date"},
-		{puppet, survey.Running, false, nil, func(r *Record) { r.Preview.At, r.Preview.Refused = now.Add(-Fresh), "no marker" }, "not previewed: the preview is out of date; it said: no marker"},
+		{puppet, survey.Running, false, nil, func(r *Record) { r.Preview.At, r.Preview.Refused = now.Add(-Fresh), "no marker" }, "not previewed: the preview is out of date; its result was: no marker"},
 		{puppet, survey.Running, true, []Effect{restart}, func(r *Record) { r.Preview.Held = nil }, "not previewed: the preview is out of date"},
 		{puppet, survey.Running, false, []Effect{restart}, func(r *Record) { r.Failed = "no" }, "ready: 1 change; the last run did not succeed here"},
 		{puppet, survey.Running, false, nil, func(r *Record) { *r = Record{Run: "7", Open: true} }, "failed: run 7 did not finish here; resume it"},
@@ -191,8 +191,8 @@ func TestConfiguration(t *testing.T) {
 	for entry, want := range map[string]string{
 		"hosts: h1":                           "exactly one of",
 		"hosts: h1, puppet: a, ansible: b":    "exactly one of",
-		"hosts: h1, puppet: ../a":             "not inside the directory",
-		"hosts: h1, script: a":                `"script" and "dry_run" go together`,
+		"hosts: h1, puppet: ../a":             "not inside the build directory",
+		"hosts: h1, script: a":                `"script" and "dry_run" must be set together`,
 		"hosts: 'tag:none', puppet: a":        "matches no host",
 		"hosts: h1, puppet: a, units: [none]": `no unit "none"`,
 	} {

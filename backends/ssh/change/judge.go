@@ -134,7 +134,7 @@ func (b *Book) judge(f *Facts, host string, s Situation) Group {
 	case r.Applied == f.Revision:
 		g.State, g.Says = Current, "up to date"
 	case p != nil && p.Refused+p.Error != "":
-		g.State, g.Says = Due, "the preview is out of date; it said: "+p.Refused+p.Error
+		g.State, g.Says = Due, "the preview is out of date; its result was: "+p.Refused+p.Error
 	case p != nil:
 		g.State, g.Says = Due, "the preview is out of date"
 	default:
@@ -176,7 +176,7 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 		}
 		switch hold, stopped := holds[host+"/"+u.Name], p.Units[u.Name] == survey.Stopped; {
 		case hold != "" && has(Start, Restart, Stop) && b.Change.Puppet == "": // only Puppet can be made to skip it
-			g.State, g.Says = Held, "left out: it would "+string(p.Effects[slices.IndexFunc(p.Effects, func(e Effect) bool { return e.On(u, Start, Restart, Stop) })].Kind)+" "+u.Name+", which is "+hold
+			g.State, g.Says = Held, "skipped: it would "+string(p.Effects[slices.IndexFunc(p.Effects, func(e Effect) bool { return e.On(u, Start, Restart, Stop) })].Kind)+" "+u.Name+", which is "+hold
 			g.Warnings, g.Effects = []string{}, p.Effects
 			return g
 		case hold != "":

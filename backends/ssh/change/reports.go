@@ -162,7 +162,7 @@ func parseAnsible(report []byte, _ []fleet.Unit) (out []Effect, err error) {
 		}
 		switch {
 		case r.End && tasks == 0:
-			return nil, errors.New(`no task ran: plays must be for "all", or for the host's name, role or tag`)
+			return nil, errors.New(`no task ran: plays must target "all" or the host's name, role or tag`)
 		case r.End && failed != nil:
 			return out, failed
 		case r.End:

@@ -95,7 +95,7 @@ func (u Unit) findings() []Finding {
 	case Unknown:
 		return []Finding{{Kind: KindUnit, Level: Warning, Text: "cannot check " + u.Name + ": " + u.Why}}
 	case Stale:
-		return []Finding{{Kind: KindStale, Level: Warning, Text: u.Name + " runs an old configuration: restart due", Since: u.Changed,
+		return []Finding{{Kind: KindStale, Level: Warning, Text: u.Name + " is using an old configuration: restart due", Since: u.Changed,
 			Detail: u.File + " changed " + fleet.Span(u.Changed.Sub(u.Loaded)) + " after it started"}}
 	}
 	return nil
@@ -106,11 +106,11 @@ func (u Unit) findings() []Finding {
 func (u Unit) deletions() (out []Finding) {
 	for _, file := range u.Missing {
 		out = append(out, Finding{Kind: KindDeleted, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing, or hidden from this login",
-			Do: "restore it before the next restart, or take it out of the unit's files"})
+			Do: "restore it before the next restart, or remove it from the unit's files"})
 	}
 	if u.emptied != "" {
 		out = append(out, Finding{Kind: KindDeleted, Level: Note, Text: u.Name + " may have lost a file in " + u.emptied,
-			Detail: "the directory changed after the start, and none of its files did", Do: "if a file was deleted, a restart is due"})
+			Detail: "the directory changed after the unit started, but none of its files did", Do: "if a file was deleted, a restart is due"})
 	}
 	return out
 }
@@ -131,7 +131,7 @@ func (b Bond) findings() []Finding {
 		f.Level, f.Text = Critical, b.Name+" has no link"
 	case down != nil:
 		f.Kind = KindLostLeg
-		f.Text = fmt.Sprintf("%s lost %s, traffic runs on %s", b.Name, strings.Join(down, " and "), strings.Join(up, " and "))
+		f.Text = fmt.Sprintf("%s lost %s; traffic now uses %s", b.Name, strings.Join(down, " and "), strings.Join(up, " and "))
 	case len(up) == 1:
 		f.Text, f.Do = b.Name+" has only one leg, "+up[0], "add the missing interface to the bond"
 	default:

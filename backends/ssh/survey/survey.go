@@ -110,7 +110,7 @@ func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) 
 	f, ok := parse(string(r.Out), units)
 	if !ok {
 		return nil, &fleet.Error{Where: "host " + h.Spec().Name, Op: s.Name, Trouble: ssh.Failed,
-			Why: "logged in, but the host did not run the script", Hint: "does the account have a shell, and no forced command?"}
+			Why: "logged in, but the host did not run the script", Hint: "check that the account has a shell and no forced command"}
 	}
 	f.Via, f.Findings = h.Via(), judge(h.Spec(), f, r.Delay)
 	return f, nil

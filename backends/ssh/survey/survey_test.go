@@ -63,8 +63,8 @@ func TestScript(t *testing.T) {
 		}
 		return f.Units[1].State != Running
 	})
-	want := []string{"gone is stopped", "marker says verification, should be development", "old runs an old configuration: restart due", "old lacks /nowhere",
-		"bond0 lost eth1, traffic runs on eth0", "reboot due: runs " + f.Kernel + ", has 999.10.0-1-amd64"}
+	want := []string{"gone is stopped", "marker says verification, should be development", "old is using an old configuration: restart due", "old lacks /nowhere",
+		"bond0 lost eth1; traffic now uses eth0", "reboot due: runs " + f.Kernel + ", has 999.10.0-1-amd64"}
 	if got := texts(f, KindDisk); !slices.Equal(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
@@ -236,8 +236,8 @@ func TestRealFaults(t *testing.T) {
 			const restart = "/etc/init.d/swiftd restart"
 			faults := [][3]string{ // fault, finding, repair
 				{"/etc/init.d/swiftd stop", "swiftd is stopped", "/etc/init.d/swiftd start"},
-				{"sleep 1.2; echo more >>/etc/swiftd.conf", "swiftd runs an old configuration", "echo more >>/etc/swiftd.conf; " + restart},
-				{"sleep 1.2; touch -d 2014-01-01 /etc/swiftd.conf", "swiftd runs an old configuration", restart},
+				{"sleep 1.2; echo more >>/etc/swiftd.conf", "swiftd is using an old configuration", "echo more >>/etc/swiftd.conf; " + restart},
+				{"sleep 1.2; touch -d 2014-01-01 /etc/swiftd.conf", "swiftd is using an old configuration", restart},
 				{"cd /etc/ringside; sed -i s/production/verification/ marker", "marker says verification", "cd /etc/ringside; sed -i s/verification/production/ marker"},
 				{"mv /etc/ringside/marker /tmp", "no marker", "mv /tmp/marker /etc/ringside"},
 				{"touch /boot/vmlinuz-99.0.0-1-amd64", "reboot due", "rm /boot/vmlinuz-99*"},

@@ -78,7 +78,7 @@ type HostDiff struct {
 func Compare(old, new *Ring, q Quorum) (*Diff, error) {
 	shift := new.PartPower() - old.PartPower()
 	if shift < 0 {
-		return nil, fmt.Errorf("the new ring has fewer partitions than the old one (2^%d and 2^%d): check the order of the arguments", new.PartPower(), old.PartPower())
+		return nil, fmt.Errorf("the new ring has fewer partitions than the old one (2^%d vs. 2^%d): check the order of the arguments", new.PartPower(), old.PartPower())
 	}
 	d := &Diff{
 		OldVersion: old.Version(), NewVersion: new.Version(), Partitions: new.Partitions(), Slots: new.Slots(),

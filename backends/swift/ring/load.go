@@ -116,7 +116,7 @@ func parse(data []byte) (spec Spec, format int, err error) {
 	case 2:
 		spec, err = parseV2(data)
 	default:
-		err = s.fail(int64(len(magic)), "ring format %d is not supported; 1 and 2 are", format)
+		err = s.fail(int64(len(magic)), "ring format %d is not supported; expected 1 or 2", format)
 	}
 	return spec, format, err
 }

@@ -21,8 +21,8 @@ var Scenes = []Scene{
 	{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
 	{"d", "Ship a bad release", "it rolls back automatically", badRelease, web},
 	{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
-	{"y", "Copy a release to Shanghai", "only the missing layers travel", copyRelease, shanghai},
-	{"X", "Shut down the wrong host", "the plan says who it would hurt", shutdown, web},
+	{"y", "Copy a release to Shanghai", "only the missing layers are sent", copyRelease, shanghai},
+	{"X", "Shut down the wrong host", "the plan shows what would break", shutdown, web},
 }
 
 // The cast. The lab's demo fleet has all of these.
@@ -60,14 +60,14 @@ func badRelease(p *player) {
 	p.say("D", "deploys and swaps. "+badVersion+" passes its health check, but it has a bug.")
 	p.send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{p.service()}, Args: actions.Args{"image": badVersion, "swap": "true"}})
 	run := p.confirm(1200 * ms)
-	p.say("", "Watch the row of failures once users arrive. Nobody touches a key.")
+	p.say("", "Watch the row of failures once users arrive. No keys are pressed.")
 	p.follow(run, actions.Failed)
-	p.say("", "Ringside saw the errors and moved users back, within seconds.")
+	p.say("", "Ringside saw the errors and moved users back within seconds.")
 	p.rest(3000 * ms)
 }
 
 func powerLoss(p *player) {
-	p.say("", "Somebody trips over the power cable of "+unplugged+". Watch Attention.")
+	p.say("", "Someone trips over the power cable of "+unplugged+". Watch Attention.")
 	if p.err == nil {
 		p.Faults.CutPower(unplugged)
 	}
@@ -84,7 +84,7 @@ func powerLoss(p *player) {
 	p.Console.Point(cause)
 	p.say("", "One line names the cause. Its effects are listed underneath.")
 	p.rest(2500 * ms)
-	p.say("U", "powers it on, right from here. It is done when the BMC says so.")
+	p.say("U", "powers it on from here. Ringside waits for the BMC to confirm.")
 	p.press("U")
 	p.follow(p.confirm(500*ms), actions.Succeeded)
 	p.say("", unplugged+" is booting. Swift's alarm clears once its node answers again.")
@@ -93,11 +93,11 @@ func powerLoss(p *player) {
 
 func copyRelease(p *player) {
 	p.send(screen.Go{Screen: "registries", Subject: p.sync().Key()})
-	p.say("y", "copies what Shanghai lacks, over a slow link.")
+	p.say("y", "copies the missing tags over a slow link.")
 	p.send(screen.Act{Action: "sync.run", Targets: []fleet.Target{p.sync()}, Args: actions.Args{"only": repository + ":" + newVersion}})
 	run := p.confirm(500 * ms)
 	p.send(tea.KeyPressMsg{Code: tea.KeyEscape})
-	p.say("esc", "sends a run to the background. Layers Shanghai has are not sent.")
+	p.say("esc", "sends a run to the background. Only missing layers are sent.")
 	p.follow(run, actions.Succeeded)
 	p.say("", "Shanghai has "+repository+":"+newVersion+" now, with the same digest.")
 	p.rest(1000 * ms)
@@ -109,14 +109,14 @@ func shutdown(p *player) {
 		hosts = append(hosts, p.host(name))
 	}
 	p.send(screen.Go{Screen: "power", Subject: hosts[len(hosts)-1].Key()})
-	p.say("X", "shuts down three hosts. The plan first says what that would break.")
+	p.say("X", "shuts down three hosts. The plan first shows what would break.")
 	p.send(screen.Act{Action: "power.off", Targets: hosts, Args: actions.Args{}})
 	if plan := p.plan(); p.err == nil && !plan.Blocked() {
 		p.err = errors.New("the shutdown was not blocked")
 	}
 	p.until("the safe hosts", func(s Sight) bool { return s.Safe })
 	p.rest(3500 * ms)
-	p.say("enter", "keeps the hosts that are safe. We stop here: nothing was run.")
+	p.say("enter", "keeps only the safe hosts. We stop here: nothing was run.")
 	p.enter()
 	p.until("the smaller plan", func(s Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
 	p.rest(2000 * ms)

@@ -32,11 +32,11 @@ func (s *Attachment) Run() error {
 	return s.lend("attach", "\x1d\x03", func(in io.Reader, out io.Writer) error {
 		keys := &watched{Reader: in}
 		err := s.Engine.AttachTo(s.Context, s.ID, docker.Attachment{In: keys, Out: out, Size: s.size, Opened: func(input bool) {
-			takes := "It takes no input."
+			takes := "It does not accept input."
 			if input {
 				takes = "What you type goes to its main process."
 			}
-			fmt.Fprintf(s.out, "\r\nAttached to %s. %s\r\nPress ctrl+] or ctrl+c to leave; it keeps running.\r\n", s.Name, takes)
+			fmt.Fprintf(s.out, "\r\nAttached to %s. %s\r\nPress ctrl+] or ctrl+c to detach; it keeps running.\r\n", s.Name, takes)
 		}})
 		if s.Cut = err == nil && !keys.ended.Load(); s.Cut {
 			fmt.Fprintf(s.out, "\r\n%s.", s.Ended())

@@ -28,7 +28,7 @@ type Session struct {
 func (s *Session) Run() error {
 	return s.lend("the serial console", "\x1d", func(in io.Reader, out io.Writer) error {
 		return s.BMC.Console(s.Context, bmc.Serial{In: in, Out: out, Take: s.Take, Opened: func() {
-			fmt.Fprintf(s.out, "\r\nSerial console of %s. Press ctrl+] to leave.\r\n", s.BMC.Host().Name)
+			fmt.Fprintf(s.out, "\r\nSerial console of %s. Press ctrl+] to close it.\r\n", s.BMC.Host().Name)
 		}})
 	})
 }
