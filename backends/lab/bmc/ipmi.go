@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,9 @@ type line struct {
 	bmc  *BMC
 	conn *net.UDPConn
 	done chan struct{} // closed with the port
+
+	unread     []byte // a datagram for the next read; used only by the serving goroutine
+	unreadFrom *net.UDPAddr
 
 	mu   sync.Mutex
 	life *life
@@ -54,16 +58,23 @@ func (l *line) serve() {
 		case err != nil:
 			continue
 		}
+		l.putBack(buf[:n], from)
 		l.mu.Lock() // do not miss a concurrent password change
-		v := newLife(l, append([]byte(nil), buf[:n]...), from)
+		v := newLife(l)
 		l.life = v
 		l.mu.Unlock()
 		v.serve()
 	}
 }
 
+func (l *line) putBack(p []byte, from *net.UDPAddr) { l.unread, l.unreadFrom = slices.Clone(p), from }
+
 // read returns the next datagram that reaches the BMC.
 func (l *line) read(buf []byte) (int, *net.UDPAddr, error) {
+	if from := l.unreadFrom; from != nil {
+		l.unreadFrom = nil
+		return copy(buf, l.unread), from, nil
+	}
 	for {
 		n, from, err := l.conn.ReadFromUDP(buf)
 		if err != nil {
@@ -116,16 +127,13 @@ type life struct {
 	server *server.Server
 	ended  atomic.Bool
 
-	first     []byte // the datagram that started it
-	firstFrom *net.UDPAddr
-
 	sessions sessions
 	others   []uint32 // sessions held by the SessionsFull fault; used only by ReadFrom
 }
 
-func newLife(l *line, first []byte, from *net.UDPAddr) *life {
+func newLife(l *line) *life {
 	b := l.bmc
-	v := &life{line: l, first: first, firstFrom: from, sessions: sessions{count: &b.count}}
+	v := &life{line: l, sessions: sessions{count: &b.count}}
 	v.bmc = ipmibmc.New(deviceInfo, b.guid, &hardware{b, v}, ipmibmc.WithClock(sleepy{clock.Real}), ipmibmc.WithV15Disabled(), ipmibmc.WithKG([]byte(b.spec.Key)))
 	v.bmc.Sessions = ipmibmc.NewSessionStoreWithOptions(v.bmc.Clock(), ipmibmc.WithMaxSessions(b.spec.Sessions))
 	v.bmc.Sessions.SetOnRemove(v.removed)
@@ -175,18 +183,14 @@ func (v *life) removed(id uint32) {
 
 // ReadFrom returns the next datagram to the server.
 func (v *life) ReadFrom(buf []byte) (int, net.Addr, error) {
-	if v.first != nil {
-		n := copy(buf, v.first)
-		v.first = nil
-		v.in(buf[:n], v.firstFrom)
-		return n, v.firstFrom, nil
-	}
 	for !v.ended.Load() {
 		n, from, err := v.line.read(buf)
 		if errors.Is(err, net.ErrClosed) {
 			break
 		}
-		if err == nil {
+		if err == nil && v.ended.Load() { // it must not be answered from a session that is lost
+			v.line.putBack(buf[:n], from)
+		} else if err == nil {
 			v.in(buf[:n], from)
 			return n, from, nil
 		}
