@@ -26,8 +26,8 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server received its request, but offered no address: ignored"}, {"disk", "DHCP: it booted from its disk"},
 		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server returned 404 for its kernel"},
 		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server returned 404"},
-		{"frozen", "answer file: nothing arrived after its kernel"}, {"route", "answer file: no request for its answer file was logged: no HTTP"},
-		{"hang", "install: the installer hangs"}, {"loop", "install: it started to reinstall itself"},
+		{"frozen", "answer file: nothing arrived after its kernel"}, {"route", "answer file: no request for its answer file was logged: HTTP may be blocked"},
+		{"hang", "install: the installer is hung"}, {"loop", "install: it started to reinstall itself"},
 		{"ssh", "SSH: SSH fails: connection refused"}, {"unmarked", "SSH: it has no marker"}, {"environment", "SSH: marker says production, should be verification"}, {"sticky", "SSH: its BMC is still set to boot from the network"},
 		{"tests", "tests: 2 planned, 1 passed, 1 not run"},
 	}

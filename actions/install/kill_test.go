@@ -164,7 +164,7 @@ func TestResumeKeepsTheWaveAndSaysWhatIsLeft(t *testing.T) {
 		for host := range r.machines {
 			want := map[bool]string{true: "erased", false: "without booting again"}[r.record(host).Began.IsZero()]
 			if r.record(host).Stage == install.Done {
-				want = "left out"
+				want = "skipped"
 			}
 			said := slices.DeleteFunc(slices.Clone(plan.Findings), func(f actions.Finding) bool {
 				names, _ := fleet.Expand(f.Subject)

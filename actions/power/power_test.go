@@ -89,7 +89,7 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // it did not list its methods
 		{"reset", offOn, nil, "its BMC does not support reset: using power off, then power on", "off, on"},
 		{"restart", nil, nil, "", "restart"},
-		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "supports no graceful restart: using a shutdown, then power on", "soft, on"},
+		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "does not support graceful restart: using a shutdown, then power on", "soft, on"},
 	} {
 		t.Run(fmt.Sprint(tt.act, tt.ways), func(t *testing.T) {
 			t.Parallel()

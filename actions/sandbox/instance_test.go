@@ -61,7 +61,7 @@ func TestInstanceFromStartToEnd(t *testing.T) {
 			one, other := w.bastion(there), w.bastion(there)
 			one.do(plans.UpID, "set", "VERSION=13", "wait", "true")
 			contains(t, other.do(plans.UpID, "set", "VERSION=13"), "it already exists")
-			contains(t, said(other.planned(plans.UpID, "set", "VERSION=12").Findings), "block: wang may use 6.0 GB")
+			contains(t, said(other.planned(plans.UpID, "set", "VERSION=12").Findings), "block: wang is limited to 6.0 GB")
 			other.do(plans.ExtendID)
 			in := one.instances()[0]
 			if in.Name != "eval-wang-13" || in.Owner != "wang" || !in.Until.Equal(w.now().Add(4*day)) {

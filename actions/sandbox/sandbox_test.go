@@ -109,18 +109,18 @@ func TestLimitsAndRoom(t *testing.T) {
 		t.Helper()
 		contains(t, said(b.planned(id, args...).Findings), "block: "+want)
 	}
-	blocked("wang may keep a sandbox for 5 days", plans.UpID, "keep", "6d")
+	blocked("wang may keep a sandbox for at most 5 days", plans.UpID, "keep", "6d")
 	b.do(plans.UpID, "name", "one")
 	b.do(plans.UpID, "name", "two")
 	if list := b.list(); list[0].Place.Name != "a" || list[1].Place.Name != "b" {
 		t.Errorf("they are on %s and %s", list[0].Place, list[1].Place)
 	}
-	blocked("wang may keep a sandbox for 5 days", plans.ExtendID, "by", "3d")
+	blocked("wang may keep a sandbox for at most 5 days", plans.ExtendID, "by", "3d")
 	blocked("wang is limited to 629.1 MB of memory but would use 943.7 MB", plans.UpID)
 	b.do(plans.SleepID)
 	b.do(plans.UpID)
-	blocked("wang may use 629.1 MB", plans.WakeID)
-	blocked("wang may have 3 sandboxes", plans.UpID, "name", "four")
+	blocked("wang is limited to 629.1 MB", plans.WakeID)
+	blocked("wang is limited to 3 sandboxes", plans.UpID, "name", "four")
 	b.do(plans.UpID, "owner", "tanaka")
 }
 
@@ -131,7 +131,7 @@ func TestLimitHoldsForPlansMadeAtOnce(t *testing.T) {
 	one, other := w.bastion(), w.bastion()
 	late := other.planned(plans.UpID, "name", "two")
 	one.do(plans.UpID)
-	contains(t, story(other.start(late)()), "failed reserve", "wang may have 1 sandbox")
+	contains(t, story(other.start(late)()), "failed reserve", "wang is limited to 1 sandbox")
 	one.only()
 }
 

@@ -239,7 +239,7 @@ func TestFindings(t *testing.T) {
 		"swap to half": {act: "service.swap", before: func(t *testing.T, l *lab.Lab, r *rig) {
 			r.done(t, "service.deploy", actions.Args{"image": "2"})
 			l.Engine("tokyo-2").Remove(r.look(t).Green.Places[1].Container.Name)
-		}, want: "block digest: web the engines run different releases in green"},
+		}, want: "block digest: web green runs different releases on different engines"},
 		"no way back from a migration": {act: "service.rollback", before: func(t *testing.T, _ *lab.Lab, r *rig) {
 			p := r.build(t, "service.deploy", actions.Args{"image": "2", "swap": "true", "contract-migration": "true"})
 			if !strings.Contains(said(p.Findings), "warn migration: web rollback will not be safe: the new release includes a contract migration") {

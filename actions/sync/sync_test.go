@@ -256,7 +256,7 @@ func TestRooms(t *testing.T) {
 	r.b.Push("team/api", "0", one)
 	p = r.plan("sync.run", nil, r.sync())
 	wants(t, "steps", steps(p), "copy team/api:1 to shanghai")
-	wants(t, "findings", findings(p), "warn "+strings.Replace(why, " cannot", ": cannot", 1))
+	wants(t, "findings", findings(p), "warn "+strings.Replace(why, " does not", ": does not", 1))
 }
 
 // An unreadable repository is one finding, however many tags it has.

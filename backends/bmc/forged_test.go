@@ -94,7 +94,7 @@ func TestWeakenedSuite(t *testing.T) {
 		return [][]byte{p}
 	})
 	_, err := c.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Unsupported || !strings.Contains(e.Why, "with a different one") {
+	if e := trouble(t, err); e.Trouble != Unsupported || !strings.Contains(e.Why, "chose a different one") {
 		t.Errorf("%+v", e)
 	}
 }

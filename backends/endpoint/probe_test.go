@@ -193,7 +193,7 @@ func TestEachFaultIsNamedOnce(t *testing.T) {
 		{"no HTTP/3, none promised", rig{four: site{noUDP: true, altPort: -1}, six: site{noUDP: true, altPort: -1}, alpn: []string{"h2"}}, "note: HTTP/3 is not offered", "turn on HTTP/3"},
 		{"no listener on IPv6", rig{six: site{down: true}}, "critical: no answer on IPv6", "remove the AAAA record"},
 		{"dead IPv4", rig{four: site{down: true}}, "critical: no answer on IPv4", "remove its A record"},
-		{"down", both(site{down: true}), "critical: no answer", "repair"},
+		{"down", both(site{down: true}), "critical: no answer", "fix the server"},
 		{"UDP closed", both(site{noUDP: true}), "warning: HTTP/3 fails", "stop announcing"},
 		{"UDP dropped", rig{four: site{silentUDP: true}}, "warning: HTTP/3 fails on IPv4", "firewall"},
 		{"stale ECH key", rig{oldECH: true}, "warning: the ECH key in DNS is rejected", "publish ech=KEYS"},

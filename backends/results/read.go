@@ -24,7 +24,7 @@ type Options struct {
 	Format  Format     // "" guesses it from the first lines
 	Expect  []string   // names of tests that must be in it, as from "go test -list"
 	AtLeast int        // the number of tests that must be in it
-	Empty   bool       // it is fine if no test ran
+	Empty   bool       // it is fine if no tests ran
 	Ended   func(Test) // called as each result arrives; may be nil
 }
 

@@ -71,7 +71,7 @@ var cases = []struct {
 	{"subunit cut", good[:len(good)-3], Options{}, "red 2 planned, 1 passed, 1 lost|b lost|the stream ends inside the packet at byte 272"},
 	{"subunit flipped bit", good[:len(good)-6] + "X" + good[len(good)-5:], Options{}, "red 2 planned, 1 passed, 1 lost|b lost|the packet at byte 272 has an incorrect checksum"},
 	{"subunit huge", good + "\xb3\x20\x00\xff\xff\xff\xff\x00", Options{}, "red 2 planned, 2 passed|the packet at byte 300 is damaged"},
-	{"subunit empty", "", Options{Format: "subunit"}, "red 0 reported|no test ran"},
+	{"subunit empty", "", Options{Format: "subunit"}, "red 0 reported|no tests ran"},
 	{"subunit listed", ran("a[id-1]", 3), Options{Expect: []string{"a[id-1]", "b"}}, "red 2 planned, 1 passed, 1 not run|b not run expected, but not in the results"},
 
 	{"tap", "TAP version 13\n1..3\nok 1 - C# works\nok 2 # SKIP why\nnot ok 3 later # TODO soon\n", Options{}, "green 3 planned, 1 passed, 1 skipped, 1 failed as expected"},
@@ -83,7 +83,7 @@ var cases = []struct {
 	{"tap yaml", "1..1\n    ok 1 - sub\nnot ok 1 - \x1b[31mdisk\n  ---\n  ok 7\n  got: 23\n  ...\n", Options{}, "red 1 planned, 1 failed|1 disk failed got: 23"},
 	{"tap todo passes", "1..1\nok 1 # todo x\n", Options{}, "red 1 planned, 1 passed unexpectedly|1 passed unexpectedly x"},
 	{"tap bail", "1..2\nok 1\nBail out! no db\nok 2\n", Options{}, "red 2 planned, 1 passed, 1 not run|2 not run bailed out: no db|bailed out: no db"},
-	{"tap all skipped", "1..0 # SKIP why\n", Options{}, "red 0 planned|no test ran"},
+	{"tap all skipped", "1..0 # SKIP why\n", Options{}, "red 0 planned|no tests ran"},
 	{"tap all skipped, allowed", "1..0 # SKIP why\n", Options{Empty: true}, "green 0 planned"},
 	{"tap huge plan", "1..99999999999\n", Options{}, "red 0 planned|a plan of 99999999999 tests is too large"},
 
@@ -95,7 +95,7 @@ var cases = []struct {
 	{"junit disabled", "<testsuite failures='0'><testcase name='a' status='notrun'/></testsuite>", Options{}, "red 1 reported, 1 skipped|no test ran"},
 	{"junit cut", "<testsuite><testcase name='a'/>", Options{}, "red 1 reported, 1 passed|the file is truncated or damaged: XML syntax error on line 1: unexpected EOF"},
 	{"junit count", "<testsuite><testcase name='a'/></testsuite>", Options{AtLeast: 2}, "red 1 reported, 1 passed|expected at least 2 tests, found 1"},
-	{"junit empty", "<testsuite tests='0'/>", Options{}, "red 0 reported|no test ran"},
+	{"junit empty", "<testsuite tests='0'/>", Options{}, "red 0 reported|no tests ran"},
 	{"junit deep", strings.Repeat("<a>", 200), Options{}, "red 0 reported|the elements are nested too deeply"},
 
 	{"go", "go: downloading x\n" + goJSON("start", "run A", "run A/x", "pass A/x", "pass A", "pass"), Options{Expect: []string{"A"}}, "green 1 planned, 1 passed"},
@@ -105,8 +105,8 @@ var cases = []struct {
 	{"go timeout", goJSON("run A", "output A panic: test timed out", "output A goroutine 1", "fail"), Options{Expect: []string{"A", "B"}}, "red 2 planned, 1 not run, 1 lost|x/p A lost panic: test timed out|B not run expected, but not in the results"},
 	{"go TestMain fails", goJSON("run A", "pass A", "output - leak", "fail"), Options{}, "red 1 reported, 1 passed; 1 setup failed|x/p failed leak"},
 	{"go cut", goJSON("run A", "pass A"), Options{}, "red 1 reported, 1 passed|the stream ends before the result of x/p"},
-	{"go nothing selected", goJSON("start", "output - ok [no tests to run]", "pass"), Options{}, "red 0 reported|no test ran"},
-	{"go no test files", goJSON("start", "skip"), Options{}, "red 0 reported|no test ran"},
+	{"go nothing selected", goJSON("start", "output - ok [no tests to run]", "pass"), Options{}, "red 0 reported|no tests ran"},
+	{"go no test files", goJSON("start", "skip"), Options{}, "red 0 reported|no tests ran"},
 
 	{"a log", "okay then\nok  \tx/p\t0.1s\n", Options{Empty: true}, "red 0 reported|not a test result; it begins with: okay then"},
 	{"nothing", "", Options{Empty: true}, "red 0 reported|no test results: the output is empty"},

@@ -72,7 +72,7 @@ func TestPruneKeepsWhatIsNeeded(t *testing.T) {
 	if got, want := b.stored(t, "images"), []string{"debian:12", "node:20", "team/db:1.10", "team/shop:2", "team/ui:1", "team/web:1.10"}; !slices.Equal(got, want) {
 		t.Errorf("images: got %v, want %v", got, want)
 	}
-	wantResult(t, b.run(t, "images", "prune", "--engine", "dev", "--yes"), ExitDone, "it keeps 6 images")
+	wantResult(t, b.run(t, "images", "prune", "--engine", "dev", "--yes"), ExitDone, "it would keep 6 images")
 
 	wantResult(t, b.run(t, "volumes", "remove", "eval-db", "--yes"), ExitFailed, "still needed by sandbox eval")
 	wantResult(t, b.run(t, "volumes", "prune", "--all", "--dry-run"), ExitPlanned, "frees 7.0 MB", "lost permanently")

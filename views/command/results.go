@@ -42,7 +42,7 @@ test had the expected result. The exit code is 3 if a file fails.`}
 	expect := f.String("expect", "", "`FILE` listing the tests that must run, such as the output of go test -list or tempest run --list-tests")
 	junit := f.String("junit", "", "also write the results to a new `FILE`, as JUnit XML")
 	f.IntVar(&o.AtLeast, "at-least", 0, "the minimum number of tests that each file must have")
-	f.BoolVar(&o.Empty, "allow-empty", false, "accept a file in which no test ran")
+	f.BoolVar(&o.Empty, "allow-empty", false, "accept a file in which no tests ran")
 	_ = c.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(results.Formats, cobra.ShellCompDirectiveNoFileComp))
 	c.RunE = a.run(func(ctx context.Context, files []string) (err error) {
 		if o.Format = results.Format(*format); *format != "" && !slices.Contains(results.Formats, *format) {

@@ -60,7 +60,7 @@ func TestSyncNow(t *testing.T) {
 	for _, name := range []string{"team/web:1.8.0", "team/web:0.9"} {
 		r = newRobot(t, w, 140, 37).page(tagsPage)
 		r.screen.tags.Show(name)
-		r.Press("y").refused("no sync copies it")
+		r.Press("y").refused("nothing to sync")
 	}
 }
 

@@ -93,7 +93,7 @@ func TestTrouble(t *testing.T) {
 		got += p.Subject.Name + ": " + p.Text + "\n"
 	}
 	if want := `search-4-0: sandbox has no lease, so it is never reaped
-eval-wang: sandbox deleted, except for what others use
+eval-wang: sandbox deleted, except for parts in use
 eval-tanaka: sandbox has ended, but no reap has stopped it
 shanghai-dev: no sandboxes are created or reaped here
 `; got != want {

@@ -191,7 +191,7 @@ func TestConfiguration(t *testing.T) {
 	for entry, want := range map[string]string{
 		"hosts: h1":                           "exactly one of",
 		"hosts: h1, puppet: a, ansible: b":    "exactly one of",
-		"hosts: h1, puppet: ../a":             "not inside the build directory",
+		"hosts: h1, puppet: ../a":             "not inside the change's directory",
 		"hosts: h1, script: a":                `"script" and "dry_run" must be set together`,
 		"hosts: 'tag:none', puppet: a":        "matches no host",
 		"hosts: h1, puppet: a, units: [none]": `no unit "none"`,
