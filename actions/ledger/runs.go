@@ -176,7 +176,7 @@ func lock(ctx context.Context, tx *sql.Tx, run actions.RunRecord, past func(run 
 				case !past(held.Run), run.Override == "" && !slices.ContainsFunc(holder, actions.RunRecord.Building):
 					return &actions.HeldError{Target: target, Lock: held.Lock}
 				case run.Override == "":
-					what = "it was preempted by a rollback"
+					what = "it gave way to a rollback"
 				default:
 					what = "it was overridden"
 				}

@@ -92,7 +92,7 @@ var cases = []struct {
 	{"junit setup", "<testsuite><testcase classname='' name='setUpClass (t.B)'><error message='boom'/></testcase></testsuite>", Options{}, "red 0 reported; 1 setup failed|setUpClass (t.B) failed boom"},
 	{"junit fewer", "<testsuites tests='3'><testsuite tests='3'><testcase name='a'/></testsuite></testsuites>", Options{}, "red 1 reported, 1 passed|a suite claims 3 tests, but lists 1"},
 	{"junit hides a failure", "<testsuites errors='10'><testsuite failures='0' errors='10'><testcase name='a'/></testsuite></testsuites>", Options{}, "red 1 reported, 1 passed|a suite claims failures, but lists none"},
-	{"junit disabled", "<testsuite failures='0'><testcase name='a' status='notrun'/></testsuite>", Options{}, "red 1 reported, 1 skipped|no test ran"},
+	{"junit disabled", "<testsuite failures='0'><testcase name='a' status='notrun'/></testsuite>", Options{}, "red 1 reported, 1 skipped|no tests ran"},
 	{"junit cut", "<testsuite><testcase name='a'/>", Options{}, "red 1 reported, 1 passed|the file is truncated or damaged: XML syntax error on line 1: unexpected EOF"},
 	{"junit count", "<testsuite><testcase name='a'/></testsuite>", Options{AtLeast: 2}, "red 1 reported, 1 passed|expected at least 2 tests, found 1"},
 	{"junit empty", "<testsuite tests='0'/>", Options{}, "red 0 reported|no tests ran"},

@@ -58,7 +58,7 @@ func (a *app) actCommand(x actions.Action) *cobra.Command {
 		if word != "" && values[word] == "" && len(args) == 2 {
 			args, values[word] = args[:1], args[1]
 		}
-		if err := checkArgs(x, args, values); err != nil {
+		if err := checkArgs(c, x, args, values); err != nil {
 			return err
 		}
 		if err := choice.check(args); err != nil {
@@ -93,16 +93,16 @@ func lastWord(x actions.Action) string {
 }
 
 // checkArgs validates the command line before anything is read.
-func checkArgs(x actions.Action, args []string, values actions.Args) error {
+func checkArgs(c *cobra.Command, x actions.Action, args []string, values actions.Args) error {
 	if len(args) > 1 && !x.Many {
 		return usage("%s takes one %s, got %d", x.Verb, x.Takes, len(args))
 	}
 	for _, arg := range x.Args {
-		v, given := values[arg.Name]
+		v := values[arg.Name]
 		if arg.Required && v == "" {
 			return usage("%s needs --%s: %s", x.Verb, arg.Name, arg.Help)
 		}
-		if given && arg.Check != nil { // even if empty: a script's variable may be unset
+		if arg.Check != nil && (v != "" || c.Flags().Changed(arg.Name)) { // a script's variable may be unset
 			if err := arg.Check(v); err != nil {
 				return usage("--%s %q: %w", arg.Name, v, err)
 			}

@@ -160,7 +160,7 @@ func TestRollbackWhileBuilding(t *testing.T) {
 	if r := wait(); r.code != ExitFailed || !strings.Contains(r.err, "failed: stopped: it gave way to a rollback") || strings.Contains(r.err, "ledger") || strings.Contains(r.err, "stay locked") {
 		t.Errorf("%+v", r)
 	}
-	b.says(t, 0, "runs show "+run, "it was preempted by a rollback")
+	b.says(t, 0, "runs show "+run, "it gave way to a rollback")
 	if r := b.line(t, "runs resume -y --reason test --read-timeout 1m "+run); r.code == 0 {
 		t.Errorf("a resume replaced the live colour: %+v", r)
 	}

@@ -217,7 +217,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		for name, value := range values {
 			args[name] = *value
 		}
-		if err := checkArgs(action, nil, args); err != nil {
+		if err := checkArgs(c, action, nil, args); err != nil {
 			return err
 		}
 		if a.flags.readOnly {

@@ -48,7 +48,7 @@ func (a *app) hostAction(c *cobra.Command, id string, split func(args []string, 
 		if slices.ContainsFunc(x.Args, func(arg actions.Arg) bool { return arg.Required && values[arg.Name] == "" }) {
 			return usage("usage: ringside hosts %s", c.Use)
 		}
-		if err := cmp.Or(checkArgs(x, args, values), choice.check(args)); err != nil {
+		if err := cmp.Or(checkArgs(c, x, args, values), choice.check(args)); err != nil {
 			return err
 		}
 		picked, err := choice.pick(a, args)

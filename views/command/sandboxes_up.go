@@ -61,7 +61,7 @@ addresses as variables.`,
 		if err := sandbox.CheckSet(values["set"]); err != nil { // checkArgs would print the secret
 			return usage("--set: %w", err)
 		}
-		if err := checkArgs(x, args, values); err != nil {
+		if err := checkArgs(c, x, args, values); err != nil {
 			return err
 		}
 		if c.Flag("job").Changed && values["job"] == "" {

@@ -51,7 +51,7 @@ func (a *app) watchSyncs(ctx context.Context, c *cobra.Command, args []string, e
 			values[arg.Name] = f.Value.String()
 		}
 	}
-	if err := checkArgs(x, args, values); err != nil {
+	if err := checkArgs(c, x, args, values); err != nil {
 		return err
 	}
 	if !a.flags.yes {
