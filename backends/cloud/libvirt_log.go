@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
 )
 
 // console is a serial port of a domain.
@@ -72,5 +73,5 @@ func tail(file string, most int64) ([]byte, error) {
 		return nil, err
 	}
 	defer f.Close()
-	return io.ReadAll(io.NewSectionReader(f, max(0, info.Size()-most), most))
+	return bound.All(io.NewSectionReader(f, max(0, info.Size()-most), most), most)
 }

@@ -43,7 +43,7 @@ func TestSandboxesOfTheDemo(t *testing.T) {
 		{"sandbox reap --yes", ExitDone, ""},
 		{"containers stop eval-tanaka-db-1 --dry-run --read-timeout 1m", ExitPlanned, "belongs to tanaka's sandbox eval-tanaka"},
 		{"sandbox up eval --set DB_PASSWORD=hunter2222", ExitUsage, "looks like a secret"},
-		{"sandbox up eval --keep 15d -y", ExitBlocked, "for 14 days"},
+		{"sandbox up eval --keep 15d -y", ExitBlocked, "for at most 14 days"},
 		{"sandbox up ci --job=", ExitUsage, "check that its variable is set"},
 		{"sandbox up nothing", ExitUsage, "the fleet has eval, ci"},
 		{"sandbox up ci --owner mika", ExitUsage, "needs confirmation"},
