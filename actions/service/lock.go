@@ -22,6 +22,9 @@ const lockImage = "ringside-lock:1"
 // its marker behind; after this long, others may take it over.
 const lockFor = 2 * time.Hour
 
+// claimLimit is generous, because no user is waiting for a build.
+const claimLimit = 30 * time.Second
+
 // Marker labels, in addition to fleet.LabelLock and fleet.LabelRun.
 const (
 	lockTitle    = "ringside.lock.title"
@@ -57,7 +60,7 @@ func (l Lock) engines() []string { return slices.Sorted(slices.Values(l.Service.
 // Lock implements actions.Mutex.
 func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 	got := 0
-	markers := l.read(ctx)
+	markers := l.read(ctx, AnswerLimit)
 	var silent []error
 	for _, m := range markers {
 		err := m.err
@@ -90,8 +93,8 @@ type marker struct {
 
 // read queries all engines concurrently, so that a hung engine costs only one timeout.
 // Results are in the order of l.engines.
-func (l Lock) read(ctx context.Context) []marker {
-	ctx, cancel := context.WithTimeout(ctx, AnswerLimit)
+func (l Lock) read(ctx context.Context, limit time.Duration) []marker {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	var out []marker
 	for _, name := range l.engines() {
@@ -166,12 +169,12 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 }
 
 // Claim replaces the markers of a run that has finished building with ones that no longer give
-// way. It fails if a rollback has taken one of them.
+// way. It fails if a rollback has, or may have, taken one of them.
 func (l Lock) Claim(ctx context.Context, run string) error {
 	gone := fmt.Errorf("it gave way to a rollback of %s, or its lock was removed; check the service, then deploy the image", l.Service.Name)
-	for _, m := range l.read(ctx) {
+	for _, m := range l.read(ctx, claimLimit) {
 		if m.err != nil {
-			continue // as in Lock
+			return fmt.Errorf("cannot tell whether this run still holds the lock of %s: %w", l.Service.Name, m.err)
 		}
 		if m.is == nil || m.is.Labels[fleet.LabelRun] != run {
 			return gone
@@ -208,7 +211,7 @@ func heldBy(s fleet.Service, c *docker.Container) actions.Lock {
 // Unlock implements actions.Mutex.
 func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 	var errs []error
-	for _, m := range l.read(ctx) {
+	for _, m := range l.read(ctx, AnswerLimit) {
 		err := m.err
 		if m.is != nil && m.is.Labels[fleet.LabelRun] == run.ID {
 			limited, cancel := context.WithTimeout(ctx, 2*AnswerLimit)
@@ -227,7 +230,7 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 // override, the rest.
 func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Service) (takeover []string) {
 	seen := map[string]bool{}
-	for _, m := range (Lock{World: w, Service: s}).read(ctx) {
+	for _, m := range (Lock{World: w, Service: s}).read(ctx, AnswerLimit) {
 		if m.is == nil {
 			continue // no marker, or an engine error that is reported elsewhere
 		}

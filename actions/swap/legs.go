@@ -112,15 +112,15 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 		return nil
 	}
 	was, err := endpoint.Probe(ctx, t)
-	for _, t.Limit = range roundLimits[1:] { // a leg that is missing here could be lost unnoticed
-		if err != nil || !was.Stalled {
-			break
-		}
-		was, err = endpoint.Probe(ctx, t)
-	}
 	if err != nil {
 		pr.Log("%s: not measured: %s", t.Name, fleet.Reason(err))
 		return nil
+	}
+	for n := 1; was.Stalled && n < len(roundLimits); n++ { // a leg that is missing here could be lost unnoticed
+		t.Limit = roundLimits[n]
+		if next, err := endpoint.Probe(ctx, t); err == nil {
+			was = next
+		}
 	}
 	l.was[i] = was
 	pr.Log("%s on %s: %s", t.Name, l.p.From, endpoint.Tally{}.Add(was))

@@ -149,8 +149,8 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 		return nil
 	}
 	if share := gone.percent(); share > v.allowed() {
-		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %d percentage points higher",
-			share, gone.Errors, gone.Requests, proxy, v.base, v.s.Gate.Errors)
+		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s higher",
+			share, gone.Errors, gone.Requests, proxy, v.base, fleet.Count(v.s.Gate.Errors, "percentage point"))
 	}
 	return nil
 }

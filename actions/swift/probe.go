@@ -90,7 +90,7 @@ func Actions(c Clusters) []actions.Action {
 }
 
 func checkWait(text string) error {
-	if d, err := time.ParseDuration(text); text != "" && (err != nil || d <= 0) {
+	if d, err := time.ParseDuration(text); err != nil || d <= 0 {
 		return errors.New("it must be a duration, such as 15m")
 	}
 	return nil

@@ -260,7 +260,7 @@ func (p *syncParams) prepare(ctx context.Context, s *registry.Sync, facts *regis
 // createStep creates a project in the target Harbor. A rollback leaves it in place.
 func createStep(r *registry.Registry, sync fleet.Target, project string) actions.Step {
 	return actions.Step{
-		Target: sync, Stage: -1, Timeout: createLimit, Name: fmt.Sprintf("create project %s in %s", project, r.Spec().Name),
+		Target: sync, Stage: -1, Timeout: createLimit, Name: fmt.Sprintf("create project %s at %s", project, r.Spec().Name),
 		Done: func(ctx context.Context) (bool, error) { return r.HasProject(ctx, project) },
 		Do:   func(ctx context.Context, _ actions.Progress) error { return r.CreateProject(ctx, project) },
 		Undo: stays, Undone: gone,

@@ -236,7 +236,7 @@ func TestRooms(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai", Projects: true}, nil)
 	one := r.push("team/web", "1")
 	p := r.plan("sync.run", nil, r.sync())
-	wants(t, "steps", steps(p), "create project team in shanghai; copy team/web:1 to shanghai")
+	wants(t, "steps", steps(p), "create project team at shanghai; copy team/web:1 to shanghai")
 	rec := r.run(p)
 	wants(t, "status", rec.Status, actions.Succeeded)
 	r.is(r.b, "team/web:1", one.Digest)

@@ -61,7 +61,7 @@ func (c *Client) fail(op string, err error) error {
 		return nil
 	}
 	r := explain(err)
-	return &fleet.Error{Where: "cloud " + c.Spec.Name, Op: op, Trouble: r.trouble, Why: clean(redact.Text(r.why)), Hint: r.hint, Err: err}
+	return &fleet.Error{Where: "cloud " + c.Spec.Name, Op: op, Trouble: r.trouble, Why: clean(redact.Text(r.why)), Hint: clean(r.hint), Err: err}
 }
 
 // List returns the instances that exist, sorted by name.

@@ -239,7 +239,7 @@ func TestConsoleLogOfKVM(t *testing.T) {
 	must(t, os.WriteFile(file, []byte(strings.Repeat("early\r\n", mostLog)+"\x1b[2Jlogin: "), 0o600))
 	r := start(t, lab.Options{Kind: KVM, Machines: []lab.Machine{{Name: "a", Log: file}, {Name: "b"}, {Name: "c", Log: file + "2"}, {Name: "d", Log: dir}}})
 	all := list(t, r.Client)
-	for i, want := range []string{"login: ", "virsh edit", "sudo tail " + file + "2", "not a regular file"} {
+	for i, want := range []string{"login: ", "virsh edit", file + "2 as root", "not a regular file"} {
 		text, err := r.ConsoleLog(t.Context(), all[i].ID)
 		if got := fmt.Sprint(text, err); !strings.Contains(got, want) || strings.Contains(got, "\x1b") {
 			t.Errorf("%s: %s", all[i].Name, got[max(0, len(got)-200):])

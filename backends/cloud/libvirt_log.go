@@ -55,7 +55,7 @@ func (l *libvirt) consoleLog(ctx context.Context, id string) (string, error) {
 		text, err = tail(file, mostLog)
 	}
 	if err != nil {
-		return "", &reason{Rejected, fleet.Reason(err), "try it as root on the hypervisor: sudo tail " + about.logFile()}
+		return "", &reason{Rejected, fleet.Reason(err), "read " + about.logFile() + " as root on the hypervisor"}
 	}
 	return string(text), nil
 }

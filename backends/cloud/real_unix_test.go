@@ -57,7 +57,7 @@ func TestRealLibvirt(t *testing.T) {
 	}
 	id, err := c.Create(ctx, Request{Name: "new", Image: "default-pool/base.qcow2", Size: "1c-1g"})
 	must(t, err)
-	if _, err := c.ConsoleLog(ctx, id); !strings.Contains(fmt.Sprint(err), "sudo tail /var/log/libvirt/qemu/new-console.log") { // the test driver writes none
+	if _, err := c.ConsoleLog(ctx, id); !strings.Contains(fmt.Sprint(err), "read /var/log/libvirt/qemu/new-console.log as root") { // the test driver writes none
 		t.Errorf("a new domain must log its console: %v", err)
 	}
 }

@@ -33,7 +33,7 @@ type VolumeUsage struct {
 	Users        []*Container // the containers that mount it by name or by path, in any state
 	Listed       []*Container // Ringside's marker containers that name it in a label, or share its sandbox
 
-	path string // of its data on the host
+	path string // its directory on the host
 }
 
 // Volumes reads the engine's volumes. The engine walks all of their files to measure them.
@@ -72,7 +72,7 @@ func (e *Engine) VolumeUsers(ctx context.Context, name string) (out []*VolumeUsa
 	for _, v := range list.Items {
 		if name == "" || v.Name == name {
 			byName[v.Name] = &VolumeUsage{Name: fleet.Clean(v.Name), Driver: fleet.Clean(v.Driver), Anonymous: hexName.MatchString(v.Name),
-				External: v.Driver != "local" || v.Options["device"] != "", Labels: cleanMap(v.Labels), Created: stamp(v.CreatedAt), Size: -1, path: v.Mountpoint}
+				External: v.Driver != "local" || v.Options["device"] != "", Labels: cleanMap(v.Labels), Created: stamp(v.CreatedAt), Size: -1, path: strings.TrimSuffix(v.Mountpoint, "/_data")}
 			out = append(out, byName[v.Name])
 		}
 	}

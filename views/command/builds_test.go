@@ -185,6 +185,14 @@ func TestRollbackWhileSomebodyElseIsBuilding(t *testing.T) {
 	}
 }
 
+func TestBuildDoesNotDeployWithoutCheckingItsLock(t *testing.T) {
+	b := twoServices(t)
+	_, wait := b.building(t, b.env)
+	b.lab.Engine("e").Refuse("GET /containers/ringside-lock-web/json", 500, "too busy", 1)
+	wantResult(t, wait(), ExitFailed, "cannot tell whether this run still holds the lock")
+	b.live(t, "web blue 1, api blue 1")
+}
+
 func TestBuildThatDeploysNoLongerGivesWay(t *testing.T) {
 	b := twoServices(t)
 	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")

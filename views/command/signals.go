@@ -87,11 +87,14 @@ func (a *app) insist() {
 }
 
 // finishBuilds waits for the runs that are in the middle of a build, if the terminal has hung
-// up. A build cannot continue without Ringside, and its own timeout bounds the wait.
+// up. A build cannot continue without Ringside, and its own timeout bounds the wait. So
+// does any further signal that asks Ringside to quit.
 func (a *app) finishBuilds(r *actions.Runner) {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
 	for _, rec := range r.Live() {
 		if a.hungUp.Load() && rec.Building() {
-			_, _ = r.Wait(context.Background(), rec.ID)
+			_, _ = r.Wait(ctx, rec.ID)
 		}
 	}
 }

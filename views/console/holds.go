@@ -133,7 +133,7 @@ func (m *model) problemsOf(targets []fleet.Target) (out []impact.Problem) {
 
 func (m *model) whyNoAck(targets []fleet.Target) string {
 	if len(m.problemsOf(targets)) == 0 {
-		return "has no problems"
+		return "it has no problems of its own"
 	}
 	return ""
 }
