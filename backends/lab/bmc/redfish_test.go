@@ -11,7 +11,6 @@ import (
 	"net/http"
 	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -254,8 +253,9 @@ func TestRedfishFaults(t *testing.T) {
 	well()
 
 	b.Set(Refused, true)
-	fails(func(err error) bool {
-		return errors.Is(err, syscall.ECONNREFUSED) || strings.Contains(err.Error(), "refused")
+	until(t, "connections are refused", func() bool { // a child process may hold the port until its exec is complete
+		_, _, err := v.ask("GET", "/redfish/v1/Systems/1", nil)
+		return err != nil && strings.Contains(err.Error(), "refused")
 	})
 	b.Set(Refused, false)
 	well()
