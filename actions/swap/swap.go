@@ -81,7 +81,7 @@ func (a *way) why(env *actions.Env, targets []fleet.Target) string {
 		return ""
 	}
 	if other := st.Colour(st.Live.Other()); other.Empty() && known(other) {
-		return fmt.Sprintf("%s is empty, so there is nothing to %s to: deploy first", st.Live.Other(), a.verb)
+		return fmt.Sprintf("%s is empty; nothing to %s to: deploy first", st.Live.Other(), a.verb)
 	}
 	return ""
 }

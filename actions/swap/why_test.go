@@ -24,9 +24,9 @@ func TestWhy(t *testing.T) {
 		live, kept             fleet.Colour        // empty if the proxy has not been read
 		swap, retire, settling string
 	}{
-		"blue alone": {[]*docker.Container{container("blue", "1")}, "blue", "blue", "green is empty, so there is nothing to swap to: deploy first", nothing, settled},
+		"blue alone": {[]*docker.Container{container("blue", "1")}, "blue", "blue", "green is empty; nothing to swap to: deploy first", nothing, settled},
 		"both":       {[]*docker.Container{container("blue", "1"), container("green", "2")}, "blue", "blue", "", "", settled},
-		"leftovers":  {[]*docker.Container{container("blue", "1"), container("blue", "2")}, "blue", "blue", "green is empty, so there is nothing to swap to: deploy first", "", settled},
+		"leftovers":  {[]*docker.Container{container("blue", "1"), container("blue", "2")}, "blue", "blue", "green is empty; nothing to swap to: deploy first", "", settled},
 		"half":       {[]*docker.Container{container("blue", "1"), container("green", "2")}, "blue", "green", "", "", ""},
 		"no engine":  {nil, "blue", "blue", "", "", settled},
 		"no proxy":   {[]*docker.Container{container("blue", "1")}, "", "", "", "", ""},

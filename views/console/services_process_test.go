@@ -44,7 +44,7 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.Press("6")
 	s.See("● blue 1", "○ green empty", "healthy")
 	s.Press("s")
-	s.See("green is empty, so there is nothing to swap to")
+	s.See("green is empty; nothing to swap to")
 
 	s.Press("d") // tags are known from what runs; another one is typed
 	s.See("deploy web: image", "more options")
