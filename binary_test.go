@@ -48,7 +48,7 @@ func TestBinary(t *testing.T) {
 			})
 		}
 	})
-	// A signal ends what follows a log, and the demo tidies up.
+	// A signal stops a command that is following a log, and the demo cleans up.
 	c := run("demo", "containers", "logs", "-f", "-n", "1", "tokyo-1/shop-api-1")
 	out, err := c.StdoutPipe()
 	if err == nil {

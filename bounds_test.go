@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// unbounded are calls that read or write without a limit, and what to use instead. The
-// files after that may use them, each for a reason of its own.
+// unbounded maps calls that read or write without a limit to their replacements. The files
+// listed with a call are exempt, each for its own reason.
 var unbounded = map[string]struct {
 	instead string
 	may     []string
@@ -31,27 +31,27 @@ var unbounded = map[string]struct {
 	"fleet.WriteNew": {"app.writeNew, which heeds --read-only", []string{"views/command/app.go"}},
 	"fleet.WriteOwn": {"app.writeNew, which heeds --read-only", []string{
 		"backends/inventory/inventory.go",                  // the last good list
-		"backends/cloud/book.go",                           // the last list of instances, and their hours
-		"backends/build/book.go",                           // what each build made
+		"backends/cloud/book.go",                           // the last list of instances, and the hours they ran
+		"backends/build/book.go",                           // the results of each build
 		"backends/build/scratch.go",                        // what to clean up after a build
-		"backends/install/book.go",                         // how far each install is
-		"backends/install/serve/http.go",                   // which boot has had its secrets
-		"backends/ssh/change/book.go",                      // what each host last said about a change
+		"backends/install/book.go",                         // the progress of each install
+		"backends/install/serve/http.go",                   // which boots have received their secrets
+		"backends/ssh/change/book.go",                      // each host's last report on a change
 		"backends/ssh/config.go",                           // the cache of ssh -G
-		"backends/swift/memory.go",                         // notes of our own, as the ledger
-		"views/command/crash.go", "views/console/crash.go", // reports of a crash
+		"backends/swift/memory.go",                         // internal state, like the ledger
+		"views/command/crash.go", "views/console/crash.go", // crash reports
 	}},
 	"os.WriteFile": {"app.writeNew, which heeds --read-only", nil},
 	"os.Create":    {"app.writeNew, which heeds --read-only", nil},
 	"os.OpenFile": {"app.writeNew, which heeds --read-only", []string{
-		"backends/fleet/open.go",   // the file of --log
-		"views/containers/past.go", // a log that is saved from the screen
+		"backends/fleet/open.go",   // the --log file
+		"views/containers/past.go", // a log saved from the console
 		"backends/fleet/writenew.go",
 	}},
 }
 
-// TestBounds holds the program to package bound, which alone reads to an end that others
-// decide, and to one place that writes files for commands.
+// TestBounds checks that only package bound reads input of untrusted length, and that
+// commands write files in only one place.
 func TestBounds(t *testing.T) {
 	t.Parallel()
 	seen := 0
@@ -100,9 +100,10 @@ func f() { io.ReadAll(nil); exec.Command("a").Output() }`, 0)
 	}
 }
 
-// usesOf lists the names of other packages that a file uses, the methods without arguments
-// that it calls, and "http.Transport{}" when it makes more of them than it gives to package
-// bound. A decoder of bytes in memory, or of a limited reader, is left out.
+// usesOf lists the identifiers that a file uses from other packages, and the methods that
+// it calls without arguments. It adds "http.Transport{}" if the file creates more
+// transports than it passes to package bound. Decoders that read from memory or from a
+// limited reader are omitted.
 func usesOf(file *ast.File) (uses []string) {
 	name := func(n ast.Node) string {
 		if s, ok := n.(*ast.SelectorExpr); ok {

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// TestGoroutinesStartThroughSafe holds the program to one place that starts
-// goroutines: a panic in any other would leave the terminal broken.
+// TestGoroutinesStartThroughSafe checks that goroutines are started in only one place. A
+// panic in a goroutine started elsewhere would leave the terminal broken.
 func TestGoroutinesStartThroughSafe(t *testing.T) {
 	t.Parallel()
 	started := map[string]int{}

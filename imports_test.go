@@ -10,11 +10,11 @@ import (
 	"testing"
 )
 
-// layer says what the packages below a path may import of ours. The first layer
-// whose path holds a package counts.
+// layer specifies which of our packages may be imported by the packages under a path. A
+// package belongs to the first layer whose path contains it.
 type layer struct {
 	path string   // "views/kit": this package and those below it
-	may  []string // paths, each with what is below it; "." is the layer itself
+	may  []string // paths, including subpackages; "." is the layer itself
 }
 
 var layers = []layer{
@@ -23,7 +23,7 @@ var layers = []layer{
 	{"views/console", []string{".", "actions", "backends", "keymap", "views/kit", "views/screen"}},
 	{"views/command", []string{".", "actions", "backends", "keymap", "views"}},
 	{"views/screen", []string{".", "actions", "backends", "keymap", "views/kit"}},
-	{"views", []string{".", "actions", "backends", "keymap", "views/kit", "views/screen"}}, // screens; never each other
+	{"views", []string{".", "actions", "backends", "keymap", "views/kit", "views/screen"}}, // screens, which never import each other
 	{"actions", []string{".", "backends"}},
 	{"backends/fleet", []string{"."}},
 	{"backends/watch", []string{".", "backends"}},
@@ -35,7 +35,7 @@ var layers = []layer{
 	{"", []string{"backends/lab", "views/command", "views/console"}}, // main.go
 }
 
-// breach says why a package must not import another one, "" when it may.
+// breach returns the reason one package must not import another, or "" if it may.
 func breach(from, to string) string {
 	const module = "ringside"
 	f, inside := ours(from, module)
@@ -54,7 +54,7 @@ func breach(from, to string) string {
 			continue
 		}
 		self := l.path
-		if l.path == "views" || l.path == "backends" { // each package below is a layer of its own
+		if l.path == "views" || l.path == "backends" { // each subpackage is a separate layer
 			self = strings.Join(strings.SplitN(f+"///", "/", 3)[:2], "/")
 		}
 		for _, m := range l.may {
@@ -67,7 +67,7 @@ func breach(from, to string) string {
 	return "no layer holds it"
 }
 
-// ours is the path within the module.
+// ours returns path relative to the module.
 func ours(path, module string) (string, bool) {
 	if path == module {
 		return "", true
@@ -121,8 +121,8 @@ func TestBreach(t *testing.T) {
 	}
 }
 
-// TestImports holds every package of the program to the layers; tests may import
-// what they need.
+// TestImports checks that every package follows the layering rules. Tests may import
+// anything.
 func TestImports(t *testing.T) {
 	t.Parallel()
 	out, err := exec.Command("go", "list", "-json=ImportPath,Imports", "./...").Output()
@@ -160,7 +160,7 @@ func TestImports(t *testing.T) {
 	}
 }
 
-// testOnly reports whether a package exists for tests: kittest, ptytest.
+// testOnly reports whether a package exists only for tests, such as kittest or ptytest.
 func testOnly(path string) bool {
 	return strings.HasPrefix(path, "ringside/") && strings.HasSuffix(path, "test")
 }

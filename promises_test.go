@@ -17,7 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "write docs/safety.md anew")
 
-// areas are the parts of docs/safety.md, in their order.
+// areas lists the sections of docs/safety.md in order.
 var areas = []struct{ name, title string }{
 	{"strangers", "Strangers stay out"},
 	{"secrets", "Secrets stay in"},
@@ -59,7 +59,8 @@ var sentence = regexp.MustCompile(`^[A-Z].*\.$`)
 
 var promise = regexp.MustCompile(`(?m)^Promise \(([a-z ]+)\): (.+)$`)
 
-// promises collects the promises of all tests by area, each as a line of the page.
+// promises collects the promises from all tests by area, each formatted as a line of the
+// page.
 func promises(t *testing.T) map[string][]string {
 	held := map[string][]string{}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {

@@ -18,7 +18,7 @@ import (
 	"ringside/keymap"
 )
 
-// banned maps phrases that read like a translation to what to write instead. They are
+// banned maps phrases that read like a translation to their replacements. The phrases are
 // matched as whole words, ignoring case, in the strings and comments of non-test files.
 var banned = map[string]string{
 	"an act":           "an action",
@@ -52,8 +52,8 @@ var banned = map[string]string{
 	"what goes on":     "what is running",
 }
 
-// machineMade matches text that a formatting verb produced and nobody would say. Each
-// pattern starts with a literal, which keeps the search fast.
+// machineMade matches unnatural text produced by a formatting verb. Each pattern starts
+// with a literal, which keeps the search fast.
 var machineMade = map[*regexp.Regexp]string{
 	regexp.MustCompile(`m0s\b`): "use fleet.Span",
 	regexp.MustCompile(` 1 (answer|blob|byte|check|cluster|container|day|device|disk|engine|error|failure|host|line|node|object|partition|problem|replica|request|response|ring|run|second|service|session|step|sync|tag|target|warning)s\b`): "use fleet.Count",
@@ -136,7 +136,7 @@ func TestSourcesUsePlainEnglish(t *testing.T) {
 		}
 		ast.Inspect(file, func(n ast.Node) bool {
 			if lit, ok := n.(*ast.BasicLit); ok && lit.Kind == token.STRING && strings.Contains(lit.Value, " ") {
-				text, _ := strconv.Unquote(lit.Value) // it parsed, so it unquotes
+				text, _ := strconv.Unquote(lit.Value) // cannot fail, since the literal parsed
 				check(lit.Pos(), text)
 			}
 			return true
@@ -176,8 +176,8 @@ func TestWordChecksMatch(t *testing.T) {
 	}
 }
 
-// The copy and sort menus have letters of their own. None may take a key that moves the
-// menu's cursor.
+// The copy and sort menus have their own shortcut letters. None may use a key that moves
+// the menu's cursor.
 func TestMenuLettersLeaveTheCursorKeys(t *testing.T) {
 	t.Parallel()
 	letter := regexp.MustCompile(`\b(Key|Letter): "[jkgG]"`)

@@ -14,8 +14,8 @@ import (
 type Ack struct {
 	Problem  string       `json:"problem"` // impact.Problem.ID
 	Subject  fleet.Target `json:"subject"`
-	Text     string       `json:"text"`     // the problem, as it read at the time
-	Critical bool         `json:"critical"` // its severity at the time
+	Text     string       `json:"text"`     // the problem's text when acknowledged
+	Critical bool         `json:"critical"` // its severity when acknowledged
 	By       string       `json:"by"`
 	Note     string       `json:"note"`
 	Since    time.Time    `json:"since"`

@@ -22,7 +22,7 @@ type Action struct {
 	Takes  string // target kind, such as fleet.KindContainer
 	Many   bool   // accepts multiple targets
 	Urgent bool   // its plans run even if the ledger is broken
-	Looks  bool   // it changes nothing that is live, so the console starts it without a dialog
+	Looks  bool   // affects nothing live, so the console starts it without a dialog
 	Args   []Arg
 
 	// Why returns the reason the action does not currently apply to the targets, or "" if it
@@ -61,8 +61,8 @@ type Arg struct {
 	Choices func(env *Env, targets []fleet.Target) []Choice
 	// More, if non-nil, queries servers for additional values while Choices are shown.
 	More func(ctx context.Context, env *Env, targets []fleet.Target) []Choice
-	// Failed, if non-nil, returns the values that went wrong when they were last tried, each
-	// with a note. The console never preselects them. runs are sorted newest first.
+	// Failed, if non-nil, returns the values that failed when they were last tried, each with
+	// a note. The console never preselects them. runs is sorted newest first.
 	Failed func(runs []RunRecord, targets []fleet.Target) map[string]string
 }
 
@@ -86,8 +86,8 @@ type Guard struct {
 	Name  string
 	Check func(ctx context.Context, env *Env, plan *Plan) []Finding
 
-	// Advises marks a slow guard that never blocks. It runs when a plan is built, but not
-	// again when the plan starts.
+	// Advises marks a slow guard that never blocks a plan. It runs when a plan is built, but
+	// not again when the plan starts.
 	Advises bool
 }
 
@@ -130,7 +130,7 @@ func (r *Registry) All(takes string) []Action {
 }
 
 // Build returns a checked plan: the action's steps, the guards' findings and the
-// confirmation required for its risk. It has no side effects.
+// confirmation required for its risk level. It has no side effects.
 func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fleet.Target, args Args) (*Plan, error) {
 	a, ok := r.actions[id]
 	if !ok {

@@ -15,7 +15,8 @@ const ManyTargets = 10
 // environment is treated like a verification environment.
 func confirmation(p *Plan) Confirm {
 	word := strconv.Itoa(len(p.Targets))
-	// A build is only the means, so the user types what it is deployed to.
+	// A build is only an intermediate step, so the user types the name of the deploy target
+	// instead.
 	if changed := slices.DeleteFunc(slices.Clone(p.Targets), func(t fleet.Target) bool { return t.Kind == fleet.KindBuild }); len(changed) == 1 {
 		word = fleet.Spoken(changed[0].Name)
 	} else if len(p.Targets) == 1 {

@@ -36,15 +36,15 @@ type run struct {
 	acts     int      // steps whose Do or Undo this execution called
 	stuck    []string // steps that cannot be undone and remain in effect
 	broken   error    // the ledger error that ended the run
-	refused  error    // the mutex error that kept the run from starting
-	lost     error    // why an urgent run is not, or no longer, being recorded
+	refused  error    // the mutex error that prevented the run from starting
+	lost     error    // why an urgent run is not being recorded, or no longer is
 	absent   bool     // the run was never written to the ledger
 	standing []string // steps whose automatic rollback failed
 }
 
-// newRun creates a run from its ledger record. Steps that an earlier execution did not
-// start, or rolled back, become pending again. Steps that it ran keep their records until
-// this execution reaches them.
+// newRun creates a run from its ledger record. Steps that an earlier execution rolled back
+// or never started become pending again. Steps that it ran keep their records until this
+// execution reaches them.
 func newRun(r *Runner, p *Plan, rec RunRecord, undo bool) *run {
 	ctx, cancel := context.WithCancel(context.Background())
 	rec.Steps, rec.Back = slices.Clone(rec.Steps), undo
@@ -177,8 +177,8 @@ func (x *run) stage(lanes [][]int) {
 	}
 	close(next)
 	wg.Wait()
-	// A stage requires the whole previous stage to succeed, regardless of StopAt. A wave
-	// does not.
+	// A stage starts only if the whole previous stage succeeded, regardless of StopAt. Waves
+	// are exempt.
 	if x.failed() && !x.plan.Waves {
 		x.halt(Failed)
 	}
@@ -340,7 +340,7 @@ func (x *run) verdict(todo int) ending {
 const ledgerTimeout = 10 * time.Second
 
 // record writes steps to the ledger. The first failed write ends the run, because no step
-// may run unrecorded. It keeps working after the run is cancelled.
+// may run unrecorded. record still works after the run is cancelled.
 func (x *run) record(steps ...StepRecord) error {
 	if len(steps) == 0 || x.unrecorded() != nil {
 		return nil

@@ -1,7 +1,7 @@
 package actions
 
-// Halted reports whether a run has stopped starting steps, so that a test can hold a running
-// step until then.
+// Halted reports whether a run has stopped starting new steps, so that a test can block a
+// running step until then.
 func (r *Runner) Halted(id string) bool {
 	x, ok := r.find(id)
 	return ok && x.stopped()

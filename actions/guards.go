@@ -59,7 +59,7 @@ func holds(ctx context.Context, env *Env, p *Plan) []Finding {
 }
 
 // Held returns findings for the holds on targets. It is for plans that affect more than
-// their declared targets. Failing to read the holds also blocks.
+// their declared targets. A failure to read the holds also blocks the plan.
 func Held(ctx context.Context, env *Env, targets []fleet.Target) (out []Finding) {
 	if env.Ledger == nil {
 		return nil // nothing starts without a ledger
@@ -169,7 +169,7 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 		Resolve(ctx, env, p.Targets...)
 	}
 	for _, l := range held {
-		// We can neither stop another account's run nor verify what it claims to be.
+		// We can neither stop another account's run nor verify its details.
 		guard, level, hint := "lock", Warn, "wait, or skip this target"
 		service := func(t fleet.Target) bool { return t.Kind == fleet.KindService && l.Concerns(env, t) }
 		if (p.Urgent || p.Undo) && slices.ContainsFunc(p.Targets, service) && l.Yields(ctx, env) {

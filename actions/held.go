@@ -48,8 +48,8 @@ func (h Hold) Concerns(env *Env, t fleet.Target) bool {
 	return h.Account == "" && h.covers(env.Fleet, t) && !h.elsewhere(env) || h.Keys.Meet(KeysOf(env, t)) || h.Keys.Meet(CarriersOf(env, t))
 }
 
-// elsewhere reports whether this configuration uses the held target's name for something
-// else. Targets are identified by address, not name, except for sites and racks.
+// elsewhere reports whether this configuration uses the name of the hold's target for
+// something else. Targets are identified by address, not name, except for sites and racks.
 func (h Hold) elsewhere(env *Env) bool {
 	place := h.Target.Kind == fleet.KindSite || h.Target.Kind == fleet.KindRack
 	return h.Keys != nil && !place && Identified(env, h.Target) && !h.Keys.Meet(KeysOf(env, h.Target))

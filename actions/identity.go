@@ -160,7 +160,7 @@ func hostWays(env *Env, t fleet.Target) (out []way) {
 		gateway := slices.ContainsFunc(env.Fleet.Hosts, func(o fleet.Host) bool {
 			return o.SSH != nil && o.SSH.Address == s.Address && o.SSH.Port == s.Port && o.SSH.User != s.User
 		})
-		if gateway { // it serves several hosts and picks one by the user name
+		if gateway { // a gateway serves several hosts and selects one by user name
 			w.rest += " " + s.User
 		}
 		out = append(out, w)
@@ -301,7 +301,7 @@ func serviceWays(env *Env, t fleet.Target) (out []way) {
 	return out
 }
 
-// at returns the way for an address, which may be a path, host:port or URL.
+// at converts an address, which may be a path, host:port or URL, to a way.
 func at(kind, address string, more ...string) way {
 	rest := strings.Join(more, "\x00")
 	if u, err := url.Parse(address); err == nil && u.Host != "" {

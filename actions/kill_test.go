@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 
 const killSteps = 4
 
-// child sets up the dying process. It uses one lane, so that "step k" is a single point in
-// time, and keeps the files and the ledger in dir.
+// child sets up the process that will be killed. It uses one lane, so that "step k" is a
+// single point in time, and keeps the files and the ledger in dir.
 func child(t testing.TB, dir string) (*world, *rig) {
 	w := &world{Dir: filepath.Join(dir, "world"), Steps: killSteps, Lanes: 1, Fail: -1}
 	return w, newRig(t, filepath.Join(dir, "ledger.db"), w, actions.Options{})

@@ -30,15 +30,15 @@ type Ledger interface {
 	Run(ctx context.Context, id string) (RunRecord, error)
 	// Runs returns runs, newest first, without saved logs.
 	Runs(ctx context.Context, q RunQuery) ([]RunRecord, error)
-	// Locks returns the locks held by live processes. With an *AloneError, it still returns
-	// this account's locks.
+	// Locks returns the locks held by live processes. If the error is an *AloneError, this
+	// account's locks are still returned.
 	Locks(ctx context.Context) ([]Lock, error)
 
 	Hold(ctx context.Context, h Hold) error
 	Release(ctx context.Context, target string) error
 	Holds(ctx context.Context) ([]Hold, error)
 
-	// Acknowledgements are per account: other accounts of the machine do not see them.
+	// Acknowledgements are per account: other accounts on the machine do not see them.
 	Acknowledge(ctx context.Context, a Ack) error
 	Unacknowledge(ctx context.Context, problem string) error
 	Acks(ctx context.Context) ([]Ack, error)

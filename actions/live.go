@@ -88,10 +88,10 @@ func (r *Runner) going() []*run {
 
 // Interrupt prevents new steps from starting and waits until each running step finishes,
 // times out, or is only waiting for its effect to appear. The runs are recorded as
-// interrupted and can be resumed. Read-only steps are abandoned two thirds of the way to
-// ctx's deadline, which leaves time to roll back a release that is no longer being watched.
-// The error lists the runs that were still in a step when ctx was done; the ledger shows
-// those steps as running.
+// interrupted and can be resumed. Read-only steps are abandoned after two thirds of the
+// time until ctx's deadline, which leaves time to roll back a release that is no longer
+// being watched. The error lists the runs that were still in a step when ctx was done; the
+// ledger shows those steps as running.
 func (r *Runner) Interrupt(ctx context.Context) error {
 	r.gate.Lock()
 	r.stopping = true

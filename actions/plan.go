@@ -1,6 +1,6 @@
-// Package actions runs changes. Every change is a Plan that is built from data, checked by
-// guards, confirmed, and run step by step. Each step is recorded before and after it runs.
-// The package does no rendering.
+// Package actions carries out changes. Every change is a Plan that is built from data,
+// checked by guards, confirmed, and run step by step. Each step is recorded before and
+// after it runs. The package does no rendering.
 package actions
 
 import (
@@ -85,21 +85,21 @@ type Step struct {
 	// Looks marks a read-only step. It has nothing to undo and is repeated on resume.
 	Looks bool
 	// Detached marks a step whose work continues without Ringside, such as a job on a host.
-	// Do starts the work or finds it again, and its result is final. When Ringside is asked to
-	// exit, Do's context ends with a cause other than context.Canceled, and the step is left
-	// for a resume.
+	// Do starts the work or reattaches to it, and its result is final. When Ringside is asked
+	// to exit, Do's context ends with a cause other than context.Canceled, and the step is
+	// left to be resumed.
 	Detached bool
 	// Together names an all-or-nothing group of steps. If one of them fails, or the run is
-	// stopped partway through, those that ran are undone immediately. Other steps in the
-	// same stages must stay out of the group. Empty means no group.
+	// stopped partway through, those that ran are undone immediately. Other steps in the same
+	// stages must not be part of the group. Empty means no group.
 	Together string
 	// Done reports whether the step's effect is already in place. It may return an Observed
-	// describing the current state or, along with true, an Unconfirmed. Any other error
-	// means that the state could not be read.
+	// error that describes the current state, or true with an Unconfirmed error. Any other
+	// error means that the state could not be read.
 	Done func(context.Context) (bool, error)
 	Do   func(context.Context, Progress) error
-	// Undo reverses the effect. If nil, the step cannot be undone, and the plan warns about
-	// that before it starts, giving Final as the reason.
+	// Undo reverses the effect. If it is nil, the step cannot be undone, and the plan shows a
+	// warning before it starts, with Final as the reason.
 	Undo  func(context.Context, Progress) error
 	Final string
 	// Undone reports whether the effect has been reversed, for steps where that takes time
@@ -201,7 +201,7 @@ func (l *Level) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Finding is a guard's remark about a plan.
+// Finding is something that a guard reports about a plan.
 type Finding struct {
 	Guard   string `json:"guard"` // "environment", "hold", "lock", "stale"
 	Level   Level  `json:"level"`

@@ -5,13 +5,13 @@ import (
 	"sync"
 )
 
-// scribe writes the steps of one run. Steps that arrive during a write share the next one, so a
-// lane waits for two writes at most, however many lanes there are.
+// scribe writes the steps of one run. Steps that arrive during a write are batched into the
+// next one, so a lane waits for at most two writes, however many lanes there are.
 type scribe struct {
 	writing sync.Mutex // held during a write
 
 	mu   sync.Mutex
-	next *batch // not being written yet
+	next *batch // the batch waiting to be written
 }
 
 type batch struct {
@@ -20,7 +20,8 @@ type batch struct {
 	err     error // likewise
 }
 
-// write returns once the steps are on disk. Its timeout starts with the write itself.
+// write returns once the steps are on disk. Its timeout starts when the write itself
+// begins.
 func (s *scribe) write(ledger Ledger, run string, steps []StepRecord) error {
 	s.mu.Lock()
 	if s.next == nil {

@@ -52,7 +52,7 @@ func Named(account, person string) string {
 	if r := []rune(person); len(r) > 40 {
 		person = string(r[:40])
 	}
-	// For the account mika, "mika@laptop" adds nothing.
+	// For the account mika, "mika@laptop" adds no information.
 	if name, _, _ := strings.Cut(person, "@"); name == account || person == "" {
 		return account
 	}
@@ -67,7 +67,7 @@ type RunRecord struct {
 	Title    string          `json:"title"`
 	Params   json.RawMessage `json:"params"`
 	Actor    Actor           `json:"actor"`
-	Earlier  []Actor         `json:"earlier,omitempty"`  // owners before it was resumed or rolled back
+	Earlier  []Actor         `json:"earlier,omitempty"`  // previous owners, before a resume or rollback
 	Reason   string          `json:"reason,omitempty"`   // entered with a typed confirmation
 	Override string          `json:"override,omitempty"` // why a Block was overridden
 	Status   Status          `json:"status"`
@@ -120,7 +120,7 @@ func (r *RunRecord) Changed() (out []fleet.Target) {
 	return out
 }
 
-// Building reports whether the run has only built images so far, and has not touched the
+// Building reports whether the run has so far only built images, and has not touched the
 // services that it locks.
 func (r RunRecord) Building() bool {
 	return len(r.Steps) > 0 && r.Steps[0].Target.Kind == fleet.KindBuild && !slices.ContainsFunc(r.Steps, StepRecord.EndsBuilding)

@@ -26,7 +26,7 @@ var (
 
 	// ErrNoWay means that there is nothing to switch or roll back to: no release in the idle
 	// colour, or no step to undo. Unlike ErrNothingToDo, it means that the request was not
-	// met.
+	// fulfilled.
 	ErrNoWay = errors.New("nothing was changed")
 )
 
@@ -58,14 +58,14 @@ func (a Approval) Past(run string) bool {
 // Past reports whether r overrides the given run's lock.
 func (r RunRecord) Past(run string) bool { return past(r.Override, r.Findings, run) }
 
-// yieldGuard marks the finding about a lock that gives way to a rollback.
+// yieldGuard marks the finding about a lock that yields to a rollback.
 const yieldGuard = "building"
 
 // GivesWay ends the text of that finding.
 const GivesWay = "it is still building, so the rollback goes first and that run will not deploy"
 
-// past reports whether the user saw run's lock in the plan, and either overrode it or was told
-// that it gives way.
+// past reports whether the user saw run's lock in the plan, and either overrode it or was
+// told that it yields to the rollback.
 func past(override string, seen []Finding, run string) bool {
 	return slices.ContainsFunc(seen, func(f Finding) bool {
 		overridden := override != "" && strings.HasSuffix(f.Guard, "lock") && f.Level == Block
@@ -125,8 +125,8 @@ func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error)
 	if err := r.allowed(p, a); err != nil {
 		return "", err
 	}
-	// The plan may have been waiting in its dialog. The user has not seen any block that
-	// appeared since then, so no override covers it.
+	// The plan may have been waiting for confirmation. The user has not seen any block that
+	// appeared in the meantime, so the override does not cover it.
 	for _, f := range r.reg.findings(ctx, r.env, p, true) {
 		if f.Level == Block && !slices.Contains(p.Findings, f) {
 			return "", fmt.Errorf("%w; new since the plan was made: %s: %s", ErrBlocked, f.Subject, f.Text)
@@ -158,8 +158,9 @@ func (r *Runner) Resume(ctx context.Context, id string, a Approval) (string, err
 	return r.launch(ctx, p, rec.ID, false, func() (RunRecord, error) { return r.env.Ledger.Adopt(ctx, rec.ID, r.env.Actor, a, false) })
 }
 
-// Rollback adopts an inactive run and undoes, in reverse order, the steps that it ran and
-// that are still in effect. Steps that the run found already done are left alone.
+// Rollback adopts an inactive run and undoes, in reverse order, the steps that the run
+// executed and that are still in effect. Steps that the run found already done are left
+// alone.
 func (r *Runner) Rollback(ctx context.Context, id string, a Approval) (string, error) {
 	p, rec, err := r.rebuild(ctx, id, true)
 	if err != nil {
@@ -246,8 +247,8 @@ func (r *Runner) launch(ctx context.Context, p *Plan, id string, undo bool, reco
 	return id, nil
 }
 
-// settle retries recording outcomes that failed to save, for example because the disk was
-// full. Those runs keep their locks until it succeeds.
+// settle retries recording outcomes that could not be saved, for example because the disk
+// was full. Those runs keep their locks until a retry succeeds.
 func (r *Runner) settle() {
 	r.mu.Lock()
 	open := r.unended

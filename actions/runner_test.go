@@ -76,7 +76,7 @@ func TestOrder(t *testing.T) {
 				most.Store(n)
 			}
 			mu.Unlock()
-			if i < 2 { // the first two lanes meet here, or the test times out
+			if i < 2 { // the first two lanes must overlap here, or the test times out
 				select {
 				case both <- struct{}{}:
 				case <-both:
@@ -154,7 +154,7 @@ func TestStopAtFailure(t *testing.T) {
 	})
 }
 
-// The observed state decides, not the response to the request.
+// The observed state determines the outcome, not the response to the request.
 func TestTheWorldDecides(t *testing.T) {
 	t.Parallel()
 	var there atomic.Bool
@@ -300,7 +300,7 @@ func TestInterruptWhileWaiting(t *testing.T) {
 // Whichever write fails, no step runs without first being recorded, the run fails with the
 // reason, and the locks are released once the ledger recovers.
 func TestLedgerFailsAtEveryWrite(t *testing.T) {
-	const writes = 1 + 2*3 + 1 // begin, three steps before and after, end
+	const writes = 1 + 2*3 + 1 // begin, before and after each of three steps, end
 	for n := range writes {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			w, r := newWorld(t, 3, 1)

@@ -25,7 +25,7 @@ func TestLaterRunsAreTold(t *testing.T) {
 	if got := warned(true); len(got) > 0 {
 		t.Errorf("before anything else ran: %q", got)
 	}
-	os.Remove(w.file(0)) // someone removed it, and recreates it with a reason
+	os.Remove(w.file(0)) // someone removed it and now recreates it, giving a reason
 	id, err := r.Start(t.Context(), w.plan(), actions.Approval{Confirmed: true, Reason: "disk swap"})
 	r.ended(t, id, err)
 	for _, undo := range []bool{true, false} {

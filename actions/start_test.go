@@ -60,7 +60,8 @@ func TestStartRefuses(t *testing.T) {
 	}
 }
 
-// With two runners, as in two consoles, one acts and the other learns who has the lock.
+// With two runners, as in two consoles, one runs the plan and the other reports who holds
+// the lock.
 func TestTwoRunners(t *testing.T) {
 	w, one := newWorld(t, 2, 1)
 	two := newRig(t, filepath.Join(t.TempDir(), "unused.db"), w, actions.Options{})

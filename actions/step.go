@@ -168,8 +168,8 @@ func (x *run) saw(i int, seen error) {
 	x.change(i, func(r *StepRecord) { r.Saw = fleet.Clean(string(o)) })
 }
 
-// already completes a step that has nothing to do. If an earlier execution ran the step, the
-// effect is credited to the step, so that a rollback undoes it.
+// already completes a step that has nothing to do. If an earlier execution ran the step,
+// the effect is attributed to the step, so that a rollback undoes it.
 func (x *run) already(i int, ran bool) bool {
 	status, line := Skipped, "already done"
 	switch {
@@ -183,9 +183,9 @@ func (x *run) already(i int, ran bool) bool {
 }
 
 // settled polls until the effect appears or, in a rollback, disappears: an accepted request
-// is not necessarily done. If the request itself failed, a single check decides, since a
-// lost response does not mean that nothing happened. If the effect cannot be verified, the
-// error is an Unconfirmed. base is ctx without the step's timeout.
+// has not necessarily taken effect. If the request itself failed, a single check determines
+// the outcome, since a lost response does not mean that nothing happened. If the effect
+// cannot be verified, the error is an Unconfirmed. base is ctx without the step's timeout.
 func (x *run) settled(ctx, base context.Context, s Step, p *progress, acted error, back bool) error {
 	var there bool
 	var seen error

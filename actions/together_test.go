@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// An incomplete group is rolled back immediately. Other steps stay, and the run can be
-// resumed or rolled back like any other.
+// An incomplete group is rolled back immediately. Other steps stay in effect, and the run
+// can be resumed or rolled back like any other.
 func TestTogether(t *testing.T) {
 	w, r := newWorld(t, 5, 1)
 	w.From, w.To, w.Fail = 1, 4, 3
@@ -36,7 +36,8 @@ func TestTogether(t *testing.T) {
 	}
 }
 
-// The same applies to a cancellation or shutdown within a group. A complete group stays.
+// The same applies to a cancellation or shutdown within a group. A completed group stays in
+// effect.
 func TestTogetherStopped(t *testing.T) {
 	for name, c := range map[string]struct {
 		stop   func(*rig, string)
@@ -111,7 +112,7 @@ func halted(t testing.TB, r *rig, id string) {
 	}
 }
 
-// Steps that cannot be rolled back are named.
+// Steps that cannot be rolled back are listed by name.
 func TestTogetherStuck(t *testing.T) {
 	w, r := newWorld(t, 4, 1)
 	w.From, w.To, w.Fail, w.stuck = 0, 4, 3, 2

@@ -12,7 +12,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// waves returns a plan of n steps, each on its own target, in waves of size.
+// waves returns a plan of n steps, each on its own target, in waves of the given size.
 func (w *world) waves(n, size int, pause time.Duration) *actions.Plan {
 	w.Steps, w.Lanes = n, n
 	p := w.plan()
@@ -99,7 +99,7 @@ func TestPauseEndsEarly(t *testing.T) {
 			if name == "cancel" {
 				return
 			}
-			// When resumed by another process, it does not pause after a completed wave.
+			// When another process resumes the run, it does not pause after a completed wave.
 			reg := actions.NewRegistry()
 			reg.Add(actions.Action{ID: "test.files", Rebuild: func(context.Context, *actions.Env, json.RawMessage) (*actions.Plan, error) {
 				return w.waves(4, 2, time.Hour), nil

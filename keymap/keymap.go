@@ -47,7 +47,7 @@ func (c Conflict) Error() string {
 }
 
 // New applies the user's overrides (binding ID to keys) to table and validates the result.
-// An empty list unbinds the key. New returns all errors, not just the first.
+// An empty list removes a binding's keys. New returns all errors, not just the first.
 func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 	var faults []error
 	bindings := make([]Binding, len(table))

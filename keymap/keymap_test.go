@@ -12,7 +12,7 @@ func TestTheTableHasNoConflicts(t *testing.T) {
 	}
 }
 
-// A global key must not be shadowed by accident: what is meant to differ is named.
+// A global key must not be shadowed by accident: intentional exceptions are listed.
 func TestNoScopeHidesAGlobalKey(t *testing.T) {
 	global := map[string]ID{}
 	for _, b := range Table {

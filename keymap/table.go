@@ -34,7 +34,7 @@ const (
 	Services   Scope = "services"
 	Service    Scope = "service detail"
 	Endpoints  Scope = "endpoints"
-	Things     Scope = "things" // the list of a plain system
+	Things     Scope = "things" // a plain system's list view
 	Thing      Scope = "thing detail"
 	Runs       Scope = "runs"
 	Run        Scope = "run detail"

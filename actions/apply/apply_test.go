@@ -19,7 +19,7 @@ func TestHangingPreviewBlocksNobody(t *testing.T) {
 	farm, dir := sshtest.Start(t, "h1", "h2"), t.TempDir()
 	farm.Write("h1", "etc/ringside/marker", "environment=development")
 	farm.Write("h2", "etc/ringside/marker", "environment=development")
-	// h1 answers once h2 is known to hang.
+	// h1 responds only after h2 has started to hang.
 	script := fmt.Sprintf("#!/bin/sh\ncase $HOME in\n*/h2) echo $$ >%s; exec sleep 9999 ;;\nesac\nuntil [ -s %[1]s ]; do sleep 0.01; done; echo something\n", farm.Path("h2", "pid"))
 	if err := os.WriteFile(filepath.Join(dir, "run"), []byte(script), 0o700); err != nil {
 		t.Fatal(err)
@@ -69,7 +69,7 @@ func TestSplit(t *testing.T) {
 	}
 }
 
-// A run that was killed never checked its host, so the next preview must.
+// A run that was killed never checked its host, so the next preview must do so.
 func TestStartedByUnfinishedRun(t *testing.T) {
 	t.Parallel()
 	farm := sshtest.Start(t, "h1")

@@ -21,7 +21,7 @@ type lookParams struct {
 }
 
 // previewAction records a preview as a run. The run has one step for all hosts and takes no
-// locks, so a host that hangs in it never keeps a change from the others.
+// locks, so a host that hangs during the preview never blocks a change to the other hosts.
 func previewAction(set func() *Set) actions.Action {
 	return actions.Action{
 		ID: PreviewID, Verb: "preview", Title: "Preview a change", Help: "Show what a change would do on its hosts.", Takes: fleet.KindChange, Looks: true,
@@ -75,7 +75,7 @@ func (s *Set) lookPlan(env *actions.Env, p lookParams) (*actions.Plan, error) {
 	}
 	plan := &actions.Plan{Kind: PreviewID, Title: fmt.Sprintf("preview %s %s on %s", p.Change, change.Short(p.Revision), on), Steps: []actions.Step{{
 		Target: b.Target(), Name: "preview " + p.Change, Looks: true, Detached: true, Final: "a preview does not change the live system",
-		Timeout: limit(b.Change) + 5*time.Minute, // each host runs into its own limit first
+		Timeout: limit(b.Change) + 5*time.Minute, // each host reaches its own timeout first
 		Done:    func(context.Context) (bool, error) { return false, nil },
 		Do: func(ctx context.Context, progress actions.Progress) error {
 			return s.look(ctx, env, b, p, progress)
@@ -85,8 +85,9 @@ func (s *Set) lookPlan(env *actions.Env, p lookParams) (*actions.Plan, error) {
 	return plan, err
 }
 
-// look previews the hosts and logs the result, one line for each group. Hosts that have no
-// preview are part of that result: it fails only if none has one, or if a held unit was started.
+// look previews the change on the hosts and logs the result, one line per group. The result
+// includes hosts whose preview failed. look fails only if the preview failed on every host,
+// or if a unit on hold was started.
 func (s *Set) look(ctx context.Context, env *actions.Env, b *change.Book, p lookParams, progress actions.Progress) error {
 	at, err := Present(ctx, env, b)
 	if err != nil {

@@ -79,7 +79,7 @@ func recorded(ctx context.Context, env *actions.Env, id string, created time.Tim
 
 var hostsArg = actions.Arg{Name: "hosts", Help: "only these hosts, as a range (default: all of the change's hosts)"}
 
-// choose returns a change and those of its hosts that hostsArg names.
+// choose returns a change and the subset of its hosts named by hostsArg.
 func (s *Set) choose(name string, args actions.Args) (*change.Book, []fleet.Host, error) {
 	b, err := s.Book(name)
 	if err != nil {
@@ -99,7 +99,7 @@ func among(hosts []fleet.Host, names []string) []fleet.Host {
 	return slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool { return !slices.Contains(names, h.Name) })
 }
 
-// current reads everything that Judge needs.
+// current reads the state that Judge needs.
 func current(ctx context.Context, env *actions.Env, b *change.Book) (*change.Facts, change.Situation, error) {
 	f, err := b.Facts(ctx)
 	if err != nil {
@@ -246,8 +246,8 @@ const (
 	loggedOwed    = "restart owed: "
 )
 
-// next offers to stop any held units that the run started. If there are none, it offers the
-// pending restarts.
+// next offers to stop any units that the run started despite a hold. If there are none, it
+// offers the pending restarts.
 func next(rec actions.RunRecord) (actions.Next, bool) {
 	for _, x := range []struct{ logged, action, why string }{
 		{loggedStarted, StopID, "the change started %s despite a hold"},

@@ -54,7 +54,7 @@ const callLimit = time.Minute // timeout for one short script
 // limit is how long a change may run on one host.
 func limit(c fleet.Change) time.Duration { return cmp.Or(c.Timeout, 30*time.Minute) }
 
-// Situation describes holds and runs for the hosts of a change.
+// Situation describes the holds and runs that affect the hosts of a change.
 func Situation(f *fleet.Fleet, b *change.Book, holds []actions.Hold, runs []actions.RunRecord, now time.Time) change.Situation {
 	s := change.Situation{Holds: describe(f, b.Hosts, b.Units, holds, now), Alive: map[string]bool{}, Now: now}
 	for _, r := range runs {
@@ -101,22 +101,23 @@ func describe(f *fleet.Fleet, hosts []fleet.Host, units map[string][]fleet.Unit,
 	return out
 }
 
-// UnitTarget returns a unit of a host as a target.
+// UnitTarget returns the target for a unit on a host.
 func UnitTarget(h fleet.Host, unit string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindUnit, Scope: h.Name, Name: unit, Site: h.Site, Environment: h.Environment}
 }
 
 var errStraggler = errors.New("the preview took much longer than on the other hosts and was stopped")
 
-// grace is how long a preview waits for the rest once half of its hosts have reported: three
-// times the elapsed time, but not so long that the first report, which is age old, expires.
+// grace returns how long a preview waits for the remaining hosts once half of them have
+// reported. This is three times the elapsed time, capped so that the first report does not
+// expire. age is the age of that report.
 func (s *Set) grace(elapsed, age time.Duration) time.Duration {
 	return max(s.patience, min(3*elapsed, change.Fresh/2-age))
 }
 
-// previewAll runs a change in its dry-run mode on all the given hosts at once and records each
-// answer as it arrives. It skips hosts that are on hold or busy. One hung host barely delays
-// the others: see grace.
+// previewAll runs a change in dry-run mode on all the given hosts concurrently and records
+// each result as it arrives. It skips hosts that are on hold or busy. One hung host barely
+// delays the others: see grace.
 func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, hosts []fleet.Host, at change.Situation, progress actions.Progress) error {
 	f, bundle, err := b.Pack(ctx)
 	if err != nil {
@@ -137,7 +138,7 @@ func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, h
 		wg           sync.WaitGroup
 		good, others int
 		failed       error
-		first        time.Time // of the good answers
+		first        time.Time // when the first successful result arrived
 		timer        *time.Timer
 	)
 	for _, h := range hosts {
@@ -187,7 +188,8 @@ func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, h
 	return cmp.Or(ctx.Err(), failed)
 }
 
-// preview fills in p for one host. Nothing is sent before its marker has been checked.
+// preview fills in p for one host. Nothing is sent until the host's marker has been
+// checked.
 func (s *Set) preview(ctx context.Context, b *change.Book, run change.Run, bundle change.Bundle, was change.Record, p *change.Preview) error {
 	spec := run.Host.Spec()
 	facts, err := s.facts(ctx, spec.Name)
@@ -238,8 +240,9 @@ func note(r *change.Record, b *change.Book, host, revision string, p *change.Pre
 	}
 }
 
-// started returns the held units that run although they were stopped before the preview, since
-// a dry run may not be dry, or before a run whose end nobody saw.
+// started returns the units on hold that are now running but were stopped earlier: either
+// before the preview (a dry run may have side effects) or before a run whose outcome was
+// never checked.
 func (s *Set) started(ctx context.Context, host string, was change.Record, p *change.Preview) (out []string) {
 	stopped := slices.DeleteFunc(slices.Clone(p.Held), func(unit string) bool {
 		pid, known := was.Before[unit]

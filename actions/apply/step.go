@@ -74,10 +74,10 @@ func (x *hostStep) apply(ctx context.Context, progress actions.Progress) error {
 	return x.check(ctx, progress, failed)
 }
 
-// prepare checks the holds and the marker once more, since both may have changed since the
-// plan was made, and opens the host's record.
+// prepare rechecks the holds and the marker, since both may have changed after the plan was
+// made, and opens the host's record.
 func (x *hostStep) prepare(ctx context.Context) error {
-	if x.was.Unit != "" || len(x.was.Output) > 0 { // it was seen running
+	if x.was.Unit != "" || len(x.was.Output) > 0 { // the job was seen running earlier
 		return errors.New("it ran before, but the host no longer has a record of the job; apply the change again")
 	}
 	holds, err := x.holds(ctx)
@@ -122,11 +122,12 @@ func (x *hostStep) foresees(u fleet.Unit, kinds ...change.Kind) bool {
 type outcome struct {
 	started, stale []string
 	held           []string // the stale units that are on hold
-	disturbed      string   // a running held unit that was restarted or stopped
+	disturbed      string   // a unit that was restarted or stopped despite a hold
 	broken         error
 }
 
-// compare reads the units. A daemon may need a moment to come up, so a broken one is read again.
+// compare reads the state of the units. A daemon may need a moment to start, so a unit that
+// appears broken is read again.
 func (x *hostStep) compare(ctx context.Context, before map[string]int) (o outcome, err error) {
 	holds, err := x.holds(ctx)
 	if err != nil {
@@ -249,8 +250,8 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	return nil
 }
 
-// checkRestored inspects the host after a rollback and resets its record. If the run was killed
-// here, nobody has checked its held units yet.
+// checkRestored inspects the host after a rollback and resets its record. If the run was
+// killed while working on this host, the units on hold have not been checked yet.
 func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress) error {
 	r, err := x.book.Record(x.name())
 	if err != nil {

@@ -53,7 +53,7 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 			}
 			var losses []actions.Finding
 			all := func(string) bool { return true }
-			if p.Waves, losses = pace(env, hosts, args, all); v == stop { // they all end up stopped
+			if p.Waves, losses = pace(env, hosts, args, all); v == stop { // a stop leaves all waves down at once
 				losses = outages(env, [][]string{slices.Concat(p.Waves...)}, all)
 			}
 			plan, err := v.plan(ctx, set(), env, p, nil)
@@ -124,7 +124,7 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 	return plan, err
 }
 
-// heldSince fails if the host or one of the units is under a hold that is not among the known.
+// heldSince fails if the host or one of the units has a hold that is not listed in known.
 func heldSince(ctx context.Context, env *actions.Env, h fleet.Host, units []fleet.Unit, known []actions.Hold) error {
 	holds, err := env.Ledger.Holds(ctx)
 	holds = slices.DeleteFunc(slices.Clone(holds), func(hold actions.Hold) bool {
@@ -139,7 +139,7 @@ func heldSince(ctx context.Context, env *actions.Env, h fleet.Host, units []flee
 	return err
 }
 
-// do starts the command unless allowed objects, and waits for its effect.
+// do starts the command, unless allowed returns an error, and waits for it to take effect.
 func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress, allowed func() error) error {
 	spec := job.Host.Spec()
 	facts, err := s.facts(ctx, spec.Name)

@@ -28,7 +28,8 @@ func budget(args actions.Args) int {
 	return n
 }
 
-// pace chooses the waves, and says what Swift would lose while they restart their daemons.
+// pace chooses the waves and reports what Swift would lose while their hosts restart their
+// daemons.
 func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func(host string) bool) (waves [][]string, losses []actions.Finding) {
 	sizes := []int{10, 5, 2, 1}
 	if n, err := strconv.Atoi(args["wave"]); err == nil {
@@ -43,10 +44,10 @@ func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func
 	return waves, losses
 }
 
-// split returns a canary, then waves that each stay within one rack.
+// split returns a canary followed by waves, each within a single rack.
 func split(hosts []fleet.Host, size int) (waves [][]string) {
 	waves = [][]string{{hosts[0].Name}}
-	open := map[[2]string]int{} // the wave that each rack is filling
+	open := map[[2]string]int{} // the wave being filled for each rack
 	for _, h := range hosts[1:] {
 		rack := [2]string{h.Site, h.Rack}
 		if i := open[rack]; i == 0 || len(waves[i]) == size {

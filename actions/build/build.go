@@ -1,5 +1,5 @@
-// Package build implements the actions that build images and, if wanted, deploy them in the same
-// run. All images are built and pushed before the first service is touched.
+// Package build implements the actions that build images and, optionally, deploy them in
+// the same run. All images are built and pushed before the first service is touched.
 package build
 
 import (
@@ -26,13 +26,14 @@ const (
 	RebuildID = "build.rebuild" // takes services
 )
 
-// Set is what builds need. Book is a function because actions are declared before a fleet is loaded.
+// Set holds the dependencies of builds. Book is a function because actions are declared
+// before a fleet is loaded.
 type Set struct {
 	deploy.Ahead
 	Book func() *build.Book
 }
 
-// Actions returns the actions.
+// Actions returns the build actions.
 func (x Set) Actions() []actions.Action {
 	tag := actions.Arg{Name: "tag", Help: "tag of the container image (default: the build's, or the date and time)", Check: func(text string) error {
 		if !registry.IsTag(text) {
@@ -71,8 +72,8 @@ func runsImage(s fleet.Service, b fleet.Build) bool {
 	return s.Image == b.Repository
 }
 
-// Of returns a service and the build that makes its image: the only one for its repository, or else
-// the only one for its environment.
+// Of returns a service and the build that produces its image. If several builds use the
+// service's repository, exactly one of them must match its environment.
 func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
 	s, err := service.Find(&actions.Env{Fleet: f}, fleet.Target{Name: name})
 	if err != nil {
@@ -91,14 +92,15 @@ func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
 	return s, found[0], nil
 }
 
-// Services returns the services that a build is deployed to: those of its environment that run its image.
+// Services returns the services that a build is deployed to: those in its environment that
+// run its image.
 func Services(f *fleet.Fleet, b fleet.Build) []fleet.Service {
 	return slices.DeleteFunc(slices.Clone(f.Services), func(s fleet.Service) bool {
 		return !runsImage(s, b) || b.Environment != "" && s.Environment != b.Environment
 	})
 }
 
-// order is a build, and one service that gets its image, if any.
+// order is a build and, optionally, one service to deploy its image to.
 type order struct {
 	build   fleet.Build
 	service *fleet.Service
@@ -182,7 +184,7 @@ func (x Set) prepare(ctx context.Context, env *actions.Env, kind string, orders 
 	return plan, nil
 }
 
-// judge adds the findings about one build.
+// judge adds the findings for one build.
 func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind string, b fleet.Build, tag string) error {
 	sources, err := x.Book().Check(ctx, b)
 	if err != nil {

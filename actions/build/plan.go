@@ -73,7 +73,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 		first := plan.Steps[len(plan.Steps)-1].Stage + 1
 		for _, s := range part.Steps {
 			if s.Stage += first; s.Together != "" {
-				s.Together += " of " + d.Service // a failure leaves the earlier services alone
+				s.Together += " of " + d.Service // so that a failure does not roll back earlier services
 			}
 			if len(p.Deploys) > 1 {
 				s.Name += service.Tagged(d.Service)
@@ -116,7 +116,7 @@ func (p params) title() string {
 	return title + ", then deploy to " + strings.Join(services, ", then ")
 }
 
-// Guards applies the guards of deploys to each deploy that follows a build.
+// Guards applies the deploy guards to each deploy that follows a build.
 func (x Set) Guards() (out []actions.Guard) {
 	for _, g := range slices.Concat(deploy.Guards(x.World), swap.Guards(x.World)) {
 		out = append(out, actions.Guard{Name: g.Name, Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) (found []actions.Finding) {
@@ -136,7 +136,7 @@ func (x Set) Guards() (out []actions.Guard) {
 	return out
 }
 
-// mutexes locks several services, or none of them.
+// mutexes locks several services together: either all of them or none.
 type mutexes []service.Lock
 
 // claim returns the step that follows the builds. Until then, the locks give way to a rollback.
@@ -174,7 +174,8 @@ func (all mutexes) Unlock(ctx context.Context, run actions.RunRecord) (err error
 	return err
 }
 
-// Step returns the step of a run that runs a build's program, or nil if there is none.
+// Step returns the step in run that executes the named build's program, or nil if there is
+// none.
 func Step(run *actions.RunRecord, name string) *actions.StepRecord {
 	for i := range run.Steps {
 		if s := &run.Steps[i]; s.Target.Kind == fleet.KindBuild && s.Target.Name == name {

@@ -28,7 +28,7 @@ type job struct {
 	book     *build.Book
 	env      *actions.Env
 	spec     fleet.Build
-	engine   *docker.Engine // nil if it makes no container image
+	engine   *docker.Engine // nil if the build produces no container image
 	run, tag string
 }
 
@@ -53,7 +53,8 @@ func (j *job) limit() time.Duration { return cmp.Or(j.spec.Timeout, buildLimit) 
 func (j *job) steps() []actions.Step {
 	steps := []actions.Step{{
 		Name: fmt.Sprintf("build %s with %s", j.spec.Name, build.Program(j.spec)), Timeout: j.limit(), Done: j.built, Do: j.build,
-		// A container image stays, like a pulled one: nothing depends on it.
+		// A rollback leaves a built container image in place, just as it leaves a pulled one:
+		// nothing depends on it.
 		Undo: func(ctx context.Context, pr actions.Progress) error {
 			j.sweep(ctx, pr, j.run)
 			r, err := j.record()
@@ -90,7 +91,7 @@ func (j *job) built(ctx context.Context) (bool, error) {
 	return j.tagged(ctx)
 }
 
-// tagged reports whether the tag on the engine names the image of this run.
+// tagged reports whether the tag on the engine points to this run's image.
 func (j *job) tagged(ctx context.Context) (bool, error) {
 	img, err := j.engine.ImageOf(ctx, j.ref())
 	if docker.IsNotFound(err) {
@@ -106,7 +107,7 @@ func (j *job) sweep(ctx context.Context, pr actions.Progress, run string) {
 	}
 }
 
-// build runs the build, cleans up and records how it ended.
+// build runs the build, cleans up and records the outcome.
 func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	if j.sweep(ctx, pr, ""); ctx.Err() != nil {
 		return actions.NothingDone(ctx.Err())
@@ -119,7 +120,8 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	a, err := j.book.Begin(j.spec, j.run, j.engine.Environ)
 	if err == nil {
 		if err = j.make(ctx, pr, a, &r); err == nil {
-			// Before cleaning up, so that a kill does not cost a finished build.
+			// Record this before cleaning up, so that a finished build is not lost if the process
+			// is killed.
 			r.State, r.Ended = build.Built, j.env.Now()
 			err = j.book.Put(r)
 		}
@@ -150,7 +152,7 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	return actions.NothingDone(errors.Join(err, j.book.Put(r)))
 }
 
-// make runs the program and takes over what it made.
+// make runs the program and collects its result.
 func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r *build.Record) error {
 	sources, err := j.book.Check(ctx, j.spec)
 	if err != nil {
@@ -197,8 +199,9 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	return nil
 }
 
-// pullBase gets the newest version of the base, so that a rebuild picks up its fixes. An image that
-// was made on the engine and never pushed is used as it is, with its ID as the digest.
+// pullBase pulls the latest version of the base image, so that a rebuild picks up its
+// fixes. An image that was built on the engine and never pushed is used as is, with its ID
+// as the digest.
 func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (id, digest string, err error) {
 	if img, err := j.engine.ImageOf(ctx, base); err == nil && len(img.Digests) == 0 {
 		return img.ID, img.ID, nil
@@ -211,7 +214,7 @@ func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (i
 	return img.ID, digest, err
 }
 
-// stamp checks the base of the new image, and gives it its labels and its name.
+// stamp checks the base of the new image, then labels and names the image.
 func (j *job) stamp(ctx context.Context, a *build.Attempt, image, baseID string, labels map[string]string) error {
 	if image == "" {
 		return errors.New(`it produced no container image: the template needs a docker builder with "commit": true`)
@@ -221,7 +224,8 @@ func (j *job) stamp(ctx context.Context, a *build.Attempt, image, baseID string,
 			return cmp.Or(err, fmt.Errorf("the image does not have the layers of %s: correct base: in ringside.yaml", labels[fleet.LabelBaseName]))
 		}
 	}
-	// Half a stamp would leave an image without a record, so a cancellation waits for it.
+	// Stopping partway would leave an image without a record, so cancellation waits for this
+	// to finish.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Minute)
 	defer cancel()
 	if j.spec.Packer == "" {

@@ -144,7 +144,8 @@ var (
 
 func never(*docker.Container) string { return "" }
 
-// inState returns a function that yields text for a container in one of the states.
+// inState returns a function that returns text if a container is in one of the given
+// states.
 func inState(text string, states ...docker.State) func(*docker.Container) string {
 	return func(c *docker.Container) string {
 		for _, s := range states {
@@ -161,7 +162,7 @@ func not(why map[docker.State]string) func(*docker.Container, params) string {
 	return func(c *docker.Container, _ params) string { return why[c.State] }
 }
 
-// lives reports whether a container has processes.
+// lives reports whether a container has any processes.
 func lives(c *docker.Container) bool {
 	return c != nil && (c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting)
 }

@@ -32,8 +32,8 @@ func Actions(engines Engines) []actions.Action {
 	return append(out, recreate(engines), pullOfContainers(engines), pullOnEngines(engines))
 }
 
-// act defines one container action. In functions that take both, seen is the target's entry
-// in params.
+// act defines one container action. In functions that take both a seen and a params, seen
+// is the target's entry in params.
 type act struct {
 	verb, title, help string
 	one               bool // takes a single target

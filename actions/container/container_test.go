@@ -82,7 +82,7 @@ func TestActs(t *testing.T) {
 				rec = r.ended(t, id, err)
 				back := r.get(t, target)
 				same := shape(back) == shape(was) && back.Name == was.Name
-				// An engine cannot return a container to "created", or reliably remove a
+				// An engine cannot return a container to the "created" state, or reliably remove a
 				// limit.
 				same = same || was.State == docker.Created && back.State == docker.Exited
 				same = same || tt.act == "limits" && back.State == was.State && back.NanoCPUs != now.NanoCPUs == (tt.args["cpus"] != "") && back.MemLimit != now.MemLimit
@@ -126,7 +126,8 @@ func TestBuildOverEngines(t *testing.T) {
 		t.Errorf("findings: %s", said(p.Findings))
 	}
 
-	// An unreadable engine blocks the plan; an override acts only on the others.
+	// An unreadable engine blocks the plan; with an override, the plan runs only on the other
+	// engines.
 	l.Engine("tokyo-2").Stop()
 	defer l.Engine("tokyo-2").Start()
 	p = r.build(t, "container.stop", nil, a, b)
@@ -173,7 +174,7 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
-// The menu's reason comes from cached state alone.
+// The reason shown in the menu comes from cached state alone.
 func TestWhy(t *testing.T) {
 	_, r := newLab(t)
 	up, down := r.make(t, 0, docker.Running, nil, nil), r.make(t, 1, docker.Exited, nil, nil)
@@ -218,7 +219,8 @@ func TestPull(t *testing.T) {
 	}
 }
 
-// When two consoles stop the same container, one acts and the other learns who has it.
+// When two consoles stop the same container, one does so and the other is told who holds
+// the lock.
 func TestTwoConsolesStopOne(t *testing.T) {
 	anyEngine(t, func(t *testing.T, r *rig) {
 		web := r.make(t, 0, docker.Running, nil, nil)
@@ -246,7 +248,7 @@ func TestTwoConsolesStopOne(t *testing.T) {
 		switch {
 		case first.err != nil:
 			t.Fatalf("nobody acts: %v, %v", first.err, second.err)
-		case second.err == nil: // one had already finished, so the other found it done
+		case second.err == nil: // the first had already finished, so the second had nothing to do
 			a, _ := first.r.Wait(t.Context(), first.id)
 			b, _ := second.r.Wait(t.Context(), second.id)
 			if (a.Steps[0].Status == actions.Skipped) == (b.Steps[0].Status == actions.Skipped) {
@@ -351,8 +353,8 @@ func FuzzParseMemory(f *testing.F) {
 	})
 }
 
-// Stopping a live container warns, and blocks in production if nothing can take over. A
-// restart only warns.
+// Stopping a live container triggers a warning, or a block in production if nothing can
+// take over. A restart only triggers a warning.
 func TestGuardOfServices(t *testing.T) {
 	_, r := newLab(t)
 	target := r.make(t, 1, docker.Running, map[string]string{fleet.LabelService: "web", fleet.LabelColour: "blue"}, nil)

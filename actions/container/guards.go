@@ -39,7 +39,7 @@ func colours(_ context.Context, env *actions.Env, p *actions.Plan) (out []action
 	return out
 }
 
-// takesAway describes each kind of plan's effect on a container that others depend on.
+// takesAway describes how each kind of plan affects a container that others depend on.
 var takesAway = map[string]string{
 	"container.stop":     "goes down",
 	"container.kill":     "goes down",
@@ -83,7 +83,8 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) (out []act
 }
 
 // around returns the running services in c's project that depend on c's service, and the
-// number of other running containers of that service. It ignores planned containers.
+// number of other running containers of that service. It ignores containers that are part
+// of the plan.
 func around(facts *docker.Facts, c *docker.Container, planned map[string]bool) (users []string, others int) {
 	for _, o := range facts.Containers {
 		switch {

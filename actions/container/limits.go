@@ -71,9 +71,9 @@ func (c call) update(ctx context.Context, change docker.LimitChange) error {
 	return err
 }
 
-// limitIs reports whether a limit has the wanted value. An engine cannot remove a limit, so
-// the host's full capacity counts as unlimited. If the capacity is unknown, any value above
-// the previous one does.
+// limitIs reports whether a limit has the desired value. An engine cannot remove a limit,
+// so the host's full capacity counts as unlimited. If the capacity is unknown, any value
+// above the previous one counts as unlimited.
 func limitIs(now int64, want *int64, was, all int64) bool {
 	switch {
 	case want == nil || now == *want:

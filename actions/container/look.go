@@ -92,7 +92,7 @@ func nothing(verb string, findings []actions.Finding) error {
 // reading is the current state of one target.
 type reading struct {
 	c        *docker.Container
-	replaced *docker.Container // the container that now has its name
+	replaced *docker.Container // the container that now has the target's name
 	err      error
 }
 

@@ -122,8 +122,8 @@ func checkBool(text string) error {
 	return nil
 }
 
-// deadly lists the signals meant to terminate a container, whose effect can be observed. For
-// other signals, only delivery is known.
+// deadly lists the signals meant to terminate a container, whose effect can be observed.
+// For other signals, only delivery can be confirmed.
 var deadly = map[string]bool{"KILL": true, "TERM": true, "INT": true, "QUIT": true, "ABRT": true}
 
 // signals maps numbers to the signal(7) names that make sense for a container.

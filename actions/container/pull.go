@@ -63,7 +63,8 @@ func pullOfContainers(engines Engines) actions.Action {
 	}
 }
 
-// pullOnEngines pulls one image on engines, ahead of creating containers from it.
+// pullOnEngines pulls one image on the given engines, before containers are created from
+// it.
 func pullOnEngines(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "image.pull", Verb: "pull", Title: "Pull an image", Takes: fleet.KindEngine, Many: true,
@@ -117,7 +118,7 @@ func (p *images) plan(kind string, engines Engines) (*actions.Plan, error) {
 }
 
 // pullStep pulls one image. Only the registry knows whether the image is current, so the
-// step never starts out done; a repeat pull costs one request.
+// step is never considered already done; a repeat pull costs one request.
 func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 	digest, pulled := "", false
 	return actions.Step{

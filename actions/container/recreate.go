@@ -16,8 +16,9 @@ import (
 	"ringside/backends/impact/stock"
 )
 
-// recreation holds the parameters of a recreate. The container's configuration may contain
-// secrets, so it is not among them: it is read from the old container, which is never removed.
+// recreation holds the parameters of a recreate. They omit the container's configuration,
+// which may contain secrets. The configuration is read from the old container, which is
+// never removed.
 type recreation struct {
 	Old      fleet.Target  `json:"old"`
 	Running  bool          `json:"running"`
@@ -30,10 +31,10 @@ type recreation struct {
 	Token    string        `json:"token"` // the value of labelRecreated on the new container
 }
 
-// labelRecreated identifies the container that a recreate makes, whatever its name is.
+// labelRecreated identifies the container created by a recreate, regardless of its name.
 const labelRecreated = "ringside.recreated"
 
-// recreate replaces an ordinary container with one from a newer image.
+// recreate replaces an ordinary container with one created from a newer image.
 func recreate(engines Engines) actions.Action {
 	return actions.Action{
 		ID: "container.recreate", Verb: "recreate", Title: "Recreate a container", Takes: fleet.KindContainer,
@@ -63,7 +64,7 @@ func recreate(engines Engines) actions.Action {
 	}
 }
 
-// managed returns why a container cannot be recreated, or "".
+// managed returns the reason a container cannot be recreated, or "".
 func managed(c *docker.Container) string {
 	switch {
 	case c.Labels[fleet.LabelService] != "":

@@ -14,15 +14,16 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// aside is the name of the old container afterwards, and staged that of the new one before.
+// aside returns the old container's name after the recreate, and staged returns the new
+// container's temporary name.
 func (r recreation) aside() string  { return fmt.Sprintf("%s-old-%.6s", r.Old.Name, r.Old.ID) }
 func (r recreation) staged() string { return fmt.Sprintf("%s-new-%.6s", r.Old.Name, r.Old.ID) }
 
 // healthLimit is how long a new container may take to become healthy.
 const healthLimit = 5 * time.Minute
 
-// plan prepares all that it can while the old container still runs. Every step after the pull
-// is in one group, so a failure brings the old container back at once.
+// plan prepares as much as possible while the old container is still running. All steps
+// after the pull are in one group, so a failure immediately restores the old container.
 func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	raw, err := json.Marshal(r)
 	if err != nil {
@@ -46,7 +47,7 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	}
 	add(true, x.create())
 	add(r.Running, x.stop())
-	// With these policies, the engine could start the old container again when it restarts.
+	// With these policies, restarting the engine could start the old container again.
 	add(r.Policy != "no" && r.Policy != "unless-stopped", x.change("turn off the restart policy of the old container", x.old, "no", r.Policy,
 		func(c *docker.Container) string { return c.Policy }, e.SetPolicy))
 	name := func(c *docker.Container) string { return c.Name }
@@ -62,8 +63,8 @@ type recreating struct {
 	e *docker.Engine
 }
 
-// old returns the old container. Without it there is no way back, and that must be known
-// before the new one is touched.
+// old returns the old container. A rollback is impossible without it, so its absence must
+// be detected before the new one is touched.
 func (x recreating) old(ctx context.Context) (*docker.Container, error) {
 	c, err := x.e.Get(ctx, x.Old.ID)
 	if docker.IsNotFound(err) {
@@ -83,7 +84,8 @@ func (x recreating) fresh(ctx context.Context) (*docker.Container, error) {
 
 type finder func(context.Context) (*docker.Container, error)
 
-// is returns a check of the container that find returns. That may be nil.
+// is returns a check that applies test to the container that find returns, which may be
+// nil.
 func is(find finder, test func(*docker.Container) bool) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		c, err := find(ctx)
@@ -112,7 +114,7 @@ func (x recreating) with(find finder, do func(context.Context, actions.Progress,
 	}
 }
 
-// hasImage reports whether the reference names the image that the plan showed.
+// hasImage reports whether the reference points to the image shown in the plan.
 func (x recreating) hasImage(ctx context.Context) (bool, error) {
 	id, digests, err := x.e.Image(ctx, x.Ref)
 	if docker.IsNotFound(err) {

@@ -31,7 +31,8 @@ func (r *rig) logging(t *testing.T, text string, env ...string) fleet.Target {
 	return target
 }
 
-// logged waits until a container's log has text. A started program has not printed yet.
+// logged waits until a container's log contains text. A program that has just started may
+// not have printed anything yet.
 func (r *rig) logged(t *testing.T, target fleet.Target, text string) {
 	t.Helper()
 	e, _ := r.set.Engine(target.Scope)

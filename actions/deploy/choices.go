@@ -21,7 +21,7 @@ import (
 
 // offered describes one tag of a service's image.
 type offered struct {
-	in     []string // registries that have it
+	in     []string // registries that have the tag
 	lack   []string // registries known to lack it
 	on     []string // engines that run it
 	colour []string // its role in this service: "live", "in blue"
@@ -139,8 +139,8 @@ func later(environment, tag string) int {
 	return 0
 }
 
-// inRegistry calls tell for each tag of a repository that syncs have seen, with whether the
-// named registry has it. Tags that could not be read are skipped.
+// inRegistry calls tell for each tag of a repository that syncs have seen, along with
+// whether the named registry has it. Tags that could not be read are skipped.
 func inRegistry(state *watch.State, name, repository string, tell func(tag string, has bool)) {
 	if name == "" {
 		return
@@ -159,7 +159,7 @@ func inRegistry(state *watch.State, name, repository string, tell func(tag strin
 	}
 }
 
-// note describes where a tag is and which of the service's registries lack it.
+// note describes where a tag is available and which of the service's registries lack it.
 func (o *offered) note() string {
 	parts, lack := slices.Clone(o.colour), slices.DeleteFunc(o.lack, func(r string) bool { return slices.Contains(o.in, r) })
 	switch {

@@ -13,8 +13,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// Tags are offered newest first, with notes on where they are, which of the service's
-// registries lack them, and what runs them.
+// Tags are offered newest first, with notes on which registries have them, which of the
+// service's registries lack them, and where they run.
 func TestChoices(t *testing.T) {
 	now := time.Now()
 	f := &fleet.Fleet{

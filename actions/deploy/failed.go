@@ -13,7 +13,7 @@ import (
 func failed(runs []actions.RunRecord, targets []fleet.Target) map[string]string {
 	out := map[string]string{}
 	for _, r := range slices.Backward(runs) {
-		var p struct{ Release, Was, Will impact.Release } // of a deploy, and of a swap
+		var p struct{ Release, Was, Will impact.Release } // fields from a deploy or a swap
 		ours := slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == targets[0].Key() })
 		if !ours || json.Unmarshal(r.Params, &p) != nil {
 			continue
@@ -34,6 +34,6 @@ func failed(runs []actions.RunRecord, targets []fleet.Target) map[string]string 
 			delete(out, tried)
 		}
 	}
-	delete(out, "") // runs that tried no release
+	delete(out, "") // drop runs that have no release
 	return out
 }

@@ -31,7 +31,7 @@ type look struct {
 	st      impact.Service
 	want    wanted
 	colour  fleet.Colour
-	engines []string // where the colour runs
+	engines []string // the engines that the colour runs on
 	p       params
 	found   []found           // indexed like engines
 	labels  map[string]string // the image's labels, if no engine has the image
@@ -144,7 +144,7 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 		return found{err: fmt.Errorf("engine %s is not in the fleet any more", name)}
 	}
 	f.engine = e
-	if f.err = l.st.EngineErr(name); f.err != nil { // what the deploy would replace and keep there is unknown
+	if f.err = l.st.EngineErr(name); f.err != nil { // cannot tell what the deploy would replace or keep there
 		return f
 	}
 	repository := l.repository(name)
@@ -189,8 +189,8 @@ func (l *look) repository(engine string) string {
 	return l.s.Repository(e)
 }
 
-// Describe returns the container spec for a colour on one engine. The run adds its image and
-// labels later.
+// Describe returns the container spec for a colour on one engine. The run adds the image
+// and labels later.
 func Describe(ctx context.Context, s fleet.Service, engine string, c fleet.Colour) (docker.Spec, error) {
 	at := s.Ports.On(engine)
 	in, err := compose.Read(ctx, compose.Source{File: s.Compose.File, Service: s.Compose.Service, Vars: map[string]string{

@@ -28,7 +28,7 @@ func (l *look) askSyncs(ctx context.Context) {
 		bring *syncs.Bring
 		err   error
 	}
-	answers := map[string]*answer{} // by repository, which a site's engines share
+	answers := map[string]*answer{} // keyed by repository, which a site's engines share
 	var wg sync.WaitGroup
 	for i, f := range l.found {
 		repository := l.repository(l.engines[i])
@@ -153,7 +153,7 @@ func (l *look) judgeImage(sync bool) error {
 	return nil
 }
 
-// judgeRegistry checks that an engine's registry will serve it the release.
+// judgeRegistry checks that an engine's registry will serve the release.
 func (l *look) judgeRegistry(engine string, f found, from string, sync bool) {
 	digest, ref := l.p.Release.Digest, l.want.ref(l.repository(engine))
 	var level actions.Level
@@ -214,8 +214,8 @@ func host(repository string) string {
 	return "docker.io"
 }
 
-// misplaced returns why an image labelled stamp may not run in environment, or "" if it may.
-// Production accepts no label other than production.
+// misplaced returns the reason an image labelled stamp may not run in environment, or "" if
+// it may. In production, the only accepted label is production.
 func misplaced(stamp, environment string) string {
 	if environment == "production" && stamp != "production" {
 		return fmt.Sprintf("the image is labelled for %s, but this is production", stamp)

@@ -29,7 +29,7 @@ type on struct {
 
 func (o on) name() string { return service.Container(o.s.Name, o.p.Colour, o.p.Run) }
 
-// target returns the new container, whose steps form one lane.
+// target returns the target for the new container, whose steps form one lane.
 func (o on) target() fleet.Target {
 	return service.ContainerTarget(o.s, o.place.Engine, "", o.name())
 }
@@ -130,7 +130,7 @@ func (o on) create() actions.Step {
 			}
 			spec, err := o.spec(ctx)
 			if err != nil {
-				return true, nil // it was created from the spec at that time
+				return true, nil // it was created from the spec in effect at the time
 			}
 			for _, n := range spec.NetworkNames() {
 				if !slices.Contains(c.Networks, n) {
@@ -265,7 +265,8 @@ func (o on) start() actions.Step {
 	}
 }
 
-// unused fails if users are on the colour, or might be through an unreachable proxy.
+// unused fails if users are on the colour, or might be reaching it through an unreachable
+// proxy.
 func (o on) unused(ctx context.Context) error {
 	if err := service.Stranded(ctx, o.env, o.s, o.p.Colour); err != nil {
 		return err

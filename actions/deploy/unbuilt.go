@@ -24,7 +24,8 @@ type Ahead struct {
 	Registries syncs.Registries
 }
 
-// Prepare checks the deploy like any other. Of the plan, use only Params, Findings and Sides.
+// Prepare checks the deploy like any other. Only the Params, Findings and Sides of the
+// returned plan may be used.
 func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, image Unbuilt, swap bool) (*actions.Plan, error) {
 	args := actions.Args{}
 	if swap {
@@ -33,7 +34,8 @@ func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, i
 	return (&deployment{a.World, a.Registries}).prepare(ctx, env, s, wanted{tag: image.Tag, unbuilt: &image}, image.Run, args)
 }
 
-// Plan returns the plan for parameters from Prepare. Its steps call digest whenever they run.
+// Plan returns the plan for the parameters produced by Prepare. Its steps call digest
+// whenever they run.
 func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string, error)) (*actions.Plan, error) {
 	var p params
 	if err := json.Unmarshal(raw, &p); err != nil {
@@ -73,7 +75,7 @@ func (a Ahead) Plan(env *actions.Env, raw json.RawMessage, digest func() (string
 	return plan, nil
 }
 
-// pin returns a copy of the parameters with the release's digest.
+// pin returns a copy of the parameters with the release's digest filled in.
 func (p params) pin(digest string) params {
 	p.Release.Digest, p.Sync = digest, slices.Clone(p.Sync)
 	for i := range p.Sync {
@@ -86,7 +88,7 @@ func (p params) pin(digest string) params {
 	return p
 }
 
-// late makes the functions of a step call those of the step that find returns.
+// late makes a step's functions delegate to the step that find returns.
 func late(s *actions.Step, find func() (actions.Step, error)) {
 	type (
 		check = func(context.Context) (bool, error)

@@ -9,11 +9,11 @@ import (
 	"ringside/backends/swift"
 )
 
-// holdReason is followed by the disk's name.
+// holdReason is the prefix of the hold's reason; the disk's name follows.
 const holdReason = "replacing disk "
 
-// loss returns what pulling a disk would cost. It finds other replacements by their holds,
-// because a healthy disk that waits to be pulled still looks like a good copy.
+// loss returns the impact of pulling a disk. It detects other replacements by their holds,
+// because a healthy disk that is waiting to be pulled still looks like a good copy.
 func loss(ctx context.Context, env *actions.Env, o *swift.Overview, d *swift.DeviceView) []impact.Loss {
 	holds, _ := env.Ledger.Holds(ctx) // without a ledger, the hold step fails
 	leaving := slices.DeleteFunc(slices.Clone(o.Devices), func(x *swift.DeviceView) bool {
@@ -31,8 +31,9 @@ func blocking(losses []impact.Loss) string {
 	return ""
 }
 
-// awaitDisk waits for the new disk. Days may pass before somebody comes, so it keeps checking
-// the other copies, and the light is on only while the old disk may be pulled.
+// awaitDisk waits for the new disk. Days may pass before someone arrives, so awaitDisk
+// keeps checking the other copies, and keeps the light on only while the old disk is safe
+// to pull.
 func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, progress actions.Progress) error {
 		lit, warned, first := lamp != nil && lamp.lit(ctx), false, true
@@ -55,7 +56,7 @@ func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Co
 			first = false
 			if warned = why != ""; lamp != nil && lit == warned {
 				lit = !warned
-				_ = lamp.set(lit)(ctx, progress) // it logs its failures
+				_ = lamp.set(lit)(ctx, progress) // set logs its own failures
 			}
 			return false
 		})

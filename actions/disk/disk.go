@@ -20,7 +20,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// World finds the systems that a replacement involves.
+// World looks up the systems involved in a replacement.
 type World struct {
 	Cluster func(name string) (*swift.Cluster, bool)
 	SSH     func(host string) (*ssh.Host, bool)
@@ -40,10 +40,10 @@ type params struct {
 	Serial string        `json:"serial"` // the old disk's serial number, "" if unknown
 	Drive  *bmc.Drive    `json:"drive"`  // nil if there is no light to turn on
 	Every  time.Duration `json:"every"`
-	Forced bool          `json:"forced"` // it lacked other copies from the start, and the user overrode that
+	Forced bool          `json:"forced"` // other copies were already missing, and the user overrode the block
 }
 
-// Replace returns the action.
+// Replace returns the disk replacement action.
 func Replace(w World) actions.Action {
 	return actions.Action{ID: id, Verb: "replace", Title: "Replace a disk", Takes: fleet.KindDevice,
 		Help: "Light a disk's slot, put its host on hold, and wait until the new disk has filled.",

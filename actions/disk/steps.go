@@ -101,13 +101,14 @@ func (h hold) release(ctx context.Context, _ actions.Progress) error {
 	return h.env.Ledger.Release(ctx, h.target.Key())
 }
 
-// lamp is the light of the disk's slot.
+// lamp is the light on the disk's slot.
 type lamp struct {
 	c *bmc.Controller
 	p params
 }
 
-// lit is false if the BMC is silent, which must not keep the hold in place.
+// lit returns false if the BMC does not respond, so that an unresponsive BMC cannot keep
+// the hold in place.
 func (l *lamp) lit(ctx context.Context) bool {
 	lit, err := l.c.DriveLit(ctx, *l.p.Drive)
 	return lit && err == nil
@@ -117,7 +118,7 @@ func (l *lamp) tell(progress actions.Progress) {
 	progress.Log("%s is lit: pull the disk with the serial number %s", l.p.Drive.Slot, l.p.Serial)
 }
 
-// set switches the light. A failure is reported and does not stop the replacement.
+// set turns the light on or off. A failure is reported but does not stop the replacement.
 func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
 	c, p := l.c, l.p
 	return func(ctx context.Context, progress actions.Progress) error {

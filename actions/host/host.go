@@ -1,5 +1,5 @@
 // Package host changes hosts over SSH: it runs commands, copies files and writes markers.
-// Before anything is sent to a host, its marker has to agree with the configuration.
+// Nothing is sent to a host unless its marker matches the configuration.
 package host
 
 import (
@@ -37,7 +37,7 @@ type params struct {
 	ID       string                  `json:"id"` // identifies the run and its jobs on the hosts
 	Created  time.Time               `json:"created"`
 	Hosts    []string                `json:"hosts"`
-	Markers  map[string]fleet.Marker `json:"markers"` // as the plan showed them; hosts that did not answer are absent
+	Markers  map[string]fleet.Marker `json:"markers"` // as shown in the plan; omits hosts that did not respond
 	Parallel int                     `json:"parallel,omitempty"`
 	StopAt   int                     `json:"stop_at,omitempty"`
 
@@ -45,19 +45,19 @@ type params struct {
 	Timeout time.Duration `json:"timeout,omitempty"`
 	File    *file         `json:"file,omitempty"`
 
-	typed   string   // the command as it runs; "" in a plan that was rebuilt
-	secrets []string // what Command leaves out
+	typed   string   // the unmasked command; "" in a rebuilt plan
+	secrets []string // the secrets masked in Command
 }
 
 // kind holds the parts that differ between the actions.
 type kind struct {
 	actions.Action
-	// patience is how long planning waits for more markers after a host has answered. Slower
+	// patience is how long planning waits for more markers after a host has responded. Slower
 	// hosts are checked when their step runs.
 	patience time.Duration
 	parse    func(actions.Args, *params) error
-	// leaveOut says why a host is excluded from the plan, given the error from reading its
-	// marker.
+	// leaveOut returns the reason a host is excluded from the plan, given the error from
+	// reading its marker.
 	leaveOut func(*ssh.Host, error) string
 	title    func(p *params, hosts string) string
 	step     func(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step

@@ -32,7 +32,7 @@ type Outcome struct {
 	Error  string `json:"error"`
 }
 
-// Retry reports whether the command failed in a way that cannot have left it running.
+// Retry reports whether the command failed and is certainly no longer running.
 func (o Outcome) Retry() bool { return o.State == Failed || o.State == NotRun }
 
 func exited(host string, code int, output string) Outcome {

@@ -12,9 +12,9 @@ import (
 	"ringside/backends/ssh"
 )
 
-// readOnly lists the commands that run without a plan. A trailing * allows any arguments, so
-// use it only for programs that are harmless with any arguments. date and hostname are not:
-// consider "date -s" and "hostname NAME".
+// readOnly lists the commands that run without a plan. A trailing * allows any arguments,
+// so use it only for programs that are harmless with any arguments. That rules out date and
+// hostname: consider "date -s" and "hostname NAME".
 var readOnly = []string{
 	"cat *", "df *", "dpkg-query *", "du *", "echo *", "false", "findmnt *", "free *", "getent *", "grep *", "head *", "id *",
 	"ls *", "lsblk *", "lscpu *", "lsmod", "md5sum *", "nproc *", "pgrep *", "ps *", "readlink *", "sha256sum *", "stat *",
@@ -27,7 +27,7 @@ var readOnly = []string{
 // plainWords matches text without shell metacharacters.
 var plainWords = regexp.MustCompile(`^[A-Za-z0-9 _./:=,@+%-]+$`)
 
-// ReadOnly reports whether a command is on the built-in list, or on the fleet's.
+// ReadOnly reports whether a command is on the built-in list or the fleet's list.
 func ReadOnly(f *fleet.Fleet, command string) bool {
 	words := strings.Fields(command)
 	return plainWords.MatchString(command) && slices.ContainsFunc(slices.Concat(readOnly, f.ReadOnlyCommands), func(rule string) bool {

@@ -50,8 +50,8 @@ func duration(text string) error {
 	return nil
 }
 
-// visible shows a command on one line. Whoever confirms it has to see line breaks and control
-// characters too.
+// visible formats a command on one line. It makes line breaks and control characters
+// visible, because the user must see them before confirming.
 func visible(command string) string {
 	if fleet.Clean(command) != command {
 		return fleet.Clean(strconv.Quote(command))
@@ -151,7 +151,7 @@ func abandon(ctx context.Context, job ssh.Job) error {
 	return errors.New("cancelled: the command was sent SIGTERM")
 }
 
-// retryFailed offers the command again for the hosts where that is safe.
+// retryFailed offers to rerun the command on the hosts where that is safe.
 func retryFailed(rec actions.RunRecord) (actions.Next, bool) {
 	var p params
 	if rec.Back || json.Unmarshal(rec.Params, &p) != nil {

@@ -10,18 +10,18 @@ import (
 	"ringside/backends/fleet/redact"
 )
 
-// A password in a command goes to the hosts and nowhere else. The ledger gets the masked
-// command, which is enough to find its jobs again but must never start one.
+// A password in a command is sent only to the hosts. The ledger stores the masked command,
+// which is enough to find existing jobs but must never be used to start one.
 
-// leftOver matches a mask, but not a longer row of stars.
+// leftOver matches a mask, but not a longer run of asterisks.
 var leftOver = regexp.MustCompile(`(^|[^*])` + regexp.QuoteMeta(hush.Masked) + `($|[^*])`)
 
-// masked reports whether the recorded command lacks a secret.
+// masked reports whether a secret was masked in the recorded command.
 func (p *params) masked() bool {
 	return p.typed != "" && p.typed != p.Command || p.typed == "" && strings.Contains(p.Command, hush.Masked)
 }
 
-// script returns what a host has to run, or "" if that is no longer known.
+// script returns the script to run on a host, or "" if it is no longer known.
 func (p *params) script() string {
 	switch {
 	case !p.masked():
@@ -29,17 +29,17 @@ func (p *params) script() string {
 	case p.typed == "":
 		return ""
 	}
-	return `rm -f "$0"; ` + p.typed // the host keeps a job's script otherwise
+	return `rm -f "$0"; ` + p.typed // otherwise the script would stay on the host
 }
 
-// hide masks the command's secrets in its output. After a resume they are unknown, and can
-// only be recognised by their shape.
+// hide masks the command's secrets in its output. After a resume the secrets are unknown,
+// and can be recognised only by pattern.
 func (p *params) hide(output string) string {
 	if !p.masked() {
 		return output
 	}
 	for _, secret := range p.secrets {
-		if len(secret) >= 4 { // a shorter one would match everywhere
+		if len(secret) >= 4 { // a shorter secret would match too often
 			output = strings.ReplaceAll(output, secret, hush.Masked)
 		}
 	}

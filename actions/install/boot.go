@@ -15,7 +15,7 @@ import (
 	"ringside/backends/install"
 )
 
-// boot takes the host from power on to a login with the right marker.
+// boot takes the host from power-on to a login that returns the expected marker.
 func (j *job) boot(ctx context.Context) error {
 	r := &j.record
 	logs, err := j.logs()
@@ -43,17 +43,17 @@ func (j *job) boot(ctx context.Context) error {
 	return j.follow(ctx, logs)
 }
 
-// powerOn boots the host from the network, once. A host that a killed run has powered on is
-// left running.
+// powerOn boots the host from the network, once. If a killed run already powered the host
+// on, it is left running.
 func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	r := &j.record
 	failed := func(err error) error {
-		if t := fleet.TroubleOf(err); t == bmc.Silent || t == bmc.Refused { // without its address, so that a rack folds
+		if t := fleet.TroubleOf(err); t == bmc.Silent || t == bmc.Refused { // omit the address, so that a rack's errors are grouped
 			return stuck{"not powered on", "its BMC does not answer"}
 		}
 		return stuck{"not powered on", fleet.Short(err)}
 	}
-	events, _ := logs.Of(j.Name, r.Began) // follow reports logs that cannot be read
+	events, _ := logs.Of(j.Name, r.Began) // unreadable logs are reported by follow
 	f, err := j.bmc.Status(ctx)
 	switch {
 	case err != nil:
@@ -89,7 +89,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	return nil
 }
 
-// power sends a command once, and waits until the BMC shows its effect.
+// power sends a command once, and waits until the BMC reports the new state.
 func (j *job) power(ctx context.Context, verb bmc.Verb, want bmc.Power) error {
 	ctx, cancel := context.WithTimeout(ctx, j.profile.Limits[install.Power])
 	defer cancel()
@@ -117,14 +117,14 @@ func (j *job) pxeOff(ctx context.Context) error {
 	return err
 }
 
-// follow watches the evidence until the host shows its marker, or a stage takes too long.
+// follow watches the evidence until the host's marker can be read or a stage times out.
 func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	r := &j.record
-	early := sync.OnceFunc(func() { _ = j.pxeOff(ctx) }) // repeated, and checked, at the end
+	early := sync.OnceFunc(func() { _ = j.pxeOff(ctx) }) // repeated at the end, with error checking
 	login := &login{shell: j.shell}
-	watching := j.env.Now() // after a resume, the evidence may be older than any limit
+	watching := j.env.Now() // after a resume, the evidence may be older than any timeout
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
-		now := j.env.Now() // before the logs are read, so that nothing in time is missed
+		now := j.env.Now() // taken before reading the logs, so no on-time event is missed
 		events, unread := logs.Of(j.Name, r.Began)
 		if j.console.note(r); j.profile.Advance(r, events, j.judged) {
 			return j.stopLoop(ctx)
@@ -164,7 +164,7 @@ func (j *job) stopLoop(ctx context.Context) error {
 	return s
 }
 
-// accept checks the marker that the answer file wrote. It never writes one.
+// accept checks the marker written by the answer file. It never writes a marker itself.
 func (j *job) accept(ctx context.Context, marker fleet.Marker) error {
 	r := &j.record
 	r.Reach(install.SSH, j.env.Now())
@@ -189,7 +189,7 @@ func (j *job) explain(ctx context.Context, events []install.Event, unread error,
 		s.missing, s.cause = j.profile.Explain(r, events, j.peers())
 		r.Used = r.Used || s.cause == install.OldSystem
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // a silent BMC must not hold up the verdict
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // an unresponsive BMC must not delay the verdict
 	defer cancel()
 	switch f, err := j.bmc.Status(ctx); {
 	case r.Stage == install.SSH:
@@ -207,21 +207,22 @@ func (j *job) explain(ctx context.Context, events []install.Event, unread error,
 	return s
 }
 
-// peers returns the addresses of the hosts in the same rack that got their answer file.
+// peers returns the addresses of the hosts in the same rack that have fetched their answer
+// file.
 func (j *job) peers() (out []string) {
 	for _, h := range j.env.Fleet.Hosts {
 		if h.Site != j.host.Site || h.Rack != j.host.Rack {
 			continue
 		}
-		if r, _ := j.set.Book.Record(h.Name); r.Profile == j.Profile && r.Stage > install.Answers && r.Address != "" { // one that cannot be read is no peer
+		if r, _ := j.set.Book.Record(h.Name); r.Profile == j.Profile && r.Stage > install.Answers && r.Address != "" { // a host with an unreadable record is not a peer
 			out = append(out, r.Address)
 		}
 	}
 	return out
 }
 
-// login reads the marker in the background, since a host that is booting may keep a connection
-// waiting for longer than its stage may take.
+// login reads the marker in the background, since connecting to a booting host may block
+// for longer than the stage's timeout.
 type login struct {
 	shell Shell
 	busy  atomic.Bool
@@ -235,7 +236,8 @@ type attempt struct {
 	err    error
 }
 
-// marker returns the marker once it has been read, and otherwise tries again if it is time to.
+// marker returns the marker if it has been read. Otherwise it starts another attempt if one
+// is due.
 func (l *login) marker(ctx context.Context) fleet.Marker {
 	if a := l.last.Load(); a != nil && a.err == nil && a.marker != "" {
 		return a.marker
@@ -255,7 +257,8 @@ func (l *login) marker(ctx context.Context) fleet.Marker {
 	return ""
 }
 
-// trouble says why there is no marker, in the same words for hosts with the same trouble.
+// trouble explains why there is no marker, using the same text for all hosts with the same
+// problem.
 func (l *login) trouble() string {
 	switch a := l.last.Load(); {
 	case a == nil:

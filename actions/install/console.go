@@ -13,8 +13,8 @@ import (
 	"ringside/backends/install"
 )
 
-// console records a host's serial console while it boots. A BMC keeps no history, and a host
-// that hangs prints nothing more, so looking afterwards would be too late.
+// console records a host's serial console while it boots. A BMC keeps no history, and a
+// hung host prints nothing more, so connecting afterwards would be too late.
 type console struct {
 	bmc.Transcript
 	trouble atomic.Value // a string: why it is not being recorded
@@ -23,8 +23,8 @@ type console struct {
 	ended   chan struct{} // closed once the BMC has freed it, which may take seconds
 }
 
-// listen returns once the console is open, or could not be opened. It never takes the console
-// from anybody, and keeps trying until it is free.
+// listen returns once the console is open or has failed to open. It never takes the console
+// away from another user, but keeps trying until it is free.
 func (j *job) listen(ctx context.Context) *console {
 	ctx, cancel := context.WithCancel(ctx)
 	tried, ended := make(chan struct{}), make(chan struct{})

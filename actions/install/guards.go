@@ -18,10 +18,10 @@ import (
 	"ringside/backends/install"
 )
 
-// NewTag marks hosts that have never held anything.
+// NewTag marks hosts that have never held any data.
 const NewTag = "new"
 
-// ours is how long an unfinished install shows that a host holds nothing else.
+// ours is how long an unfinished install counts as proof that a host holds no other data.
 const ours = 24 * time.Hour
 
 // Guards returns the check that only empty hosts are erased. It runs again when a plan starts
@@ -59,7 +59,7 @@ func block(subject, text string) actions.Finding {
 	return actions.Finding{Guard: "empty", Level: actions.Block, Subject: subject, Text: text}
 }
 
-// doubt says why a host may hold data, or returns "".
+// doubt returns the reason a host may hold data, or "".
 func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 	tried := !r.Began.IsZero() && now.Sub(r.Began) < ours
 	switch {
@@ -75,7 +75,7 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 	return ""
 }
 
-// inUse returns what Ringside knows to be on the hosts, and what it could not read.
+// inUse returns what is known to be on the hosts, and what could not be read.
 func inUse(env *actions.Env, hosts []string) (known, unknown []actions.Finding) {
 	if hosts == nil {
 		return nil, nil
@@ -112,7 +112,7 @@ func inUse(env *actions.Env, hosts []string) (known, unknown []actions.Finding) 
 	return actions.Fold(known), unknown
 }
 
-// inUseError is a block that no override lifts.
+// inUseError is a block that cannot be overridden.
 type inUseError []actions.Finding
 
 func (e inUseError) Error() string {
@@ -125,8 +125,8 @@ func (e inUseError) Error() string {
 
 func (inUseError) Unwrap() error { return actions.ErrBlocked }
 
-// inspect refuses hosts that are in use or could not be followed, and reads the power of those
-// to be erased.
+// inspect rejects hosts that are in use or whose install could not be tracked, and reads
+// the power state of the hosts to be erased.
 func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actions.Finding, error) {
 	var erased []string
 	byProfile := map[string][]string{}
@@ -139,7 +139,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 		return nil, inUseError(known)
 	}
 	for name, hosts := range byProfile {
-		profile, _ := s.Book.Profile(name) // the plan has it
+		profile, _ := s.Book.Profile(name) // already looked up by the plan
 		if err := Check(env.Fleet, profile, hosts); err != nil {
 			return nil, err
 		}
@@ -164,7 +164,8 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 	return actions.Fold(slices.DeleteFunc(findings, func(f actions.Finding) bool { return f.Text == "" })), ctx.Err()
 }
 
-// Check returns an error unless a profile can follow and finish the install of the hosts.
+// Check returns an error unless the profile can track and complete the install on the
+// hosts.
 func Check(f *fleet.Fleet, p *install.Profile, hosts []string) error {
 	machines, err := p.ReadMachines()
 	if err != nil {

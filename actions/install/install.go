@@ -1,5 +1,5 @@
-// Package install takes hosts from power on to tested. It erases only hosts that are known to be
-// empty, and never lets one install itself twice.
+// Package install takes hosts from power-on through installation and testing. It erases
+// only hosts that are known to be empty, and never lets a host run the installer twice.
 package install
 
 import (
@@ -28,7 +28,7 @@ const (
 	AsideID = "install.aside"
 )
 
-// Follows reports whether a run of this kind follows hosts through their install.
+// Follows reports whether a run of this kind tracks hosts through their install.
 func Follows(kind string) bool { return kind == RunID || kind == RetryID || kind == SkipID }
 
 // BMC is the part of a bmc.Controller that an install needs.
@@ -45,10 +45,10 @@ type Shell interface {
 	Run(context.Context, ssh.Script) (ssh.Result, error)
 }
 
-// Set holds what installs work with.
+// Set holds the dependencies of installs.
 type Set struct {
 	Book *install.Book
-	// Reach returns the ways to a host that has both a BMC and an SSH address.
+	// Reach returns the clients for a host that has both a BMC and an SSH address.
 	Reach func(host string) (BMC, Shell)
 	// Apply previews a change on one host and applies it.
 	Apply func(ctx context.Context, env *actions.Env, change string, h fleet.Host, progress actions.Progress) error
@@ -56,7 +56,7 @@ type Set struct {
 	Probes func(ctx context.Context, cluster string) []Probe
 }
 
-// Target returns the install of a host as a target.
+// Target returns the target for a host's install.
 func Target(h fleet.Host) fleet.Target {
 	return fleet.Target{Kind: fleet.KindInstall, Name: h.Name, Site: h.Site, Environment: h.Environment}
 }
@@ -70,16 +70,16 @@ type params struct {
 	StopAt int     `json:"stop_at"`
 }
 
-// entry is what a plan does with one host.
+// entry describes what a plan does with one host.
 type entry struct {
 	Name     string `json:"name"`
 	Profile  string `json:"profile"`
-	After    string `json:"after,omitempty"`    // the run that had the host before
-	Boot     bool   `json:"boot,omitempty"`     // erase it, rather than continue where it is
-	Released bool   `json:"released,omitempty"` // the operator named it as safe to erase
+	After    string `json:"after,omitempty"`    // the previous run on this host
+	Boot     bool   `json:"boot,omitempty"`     // erase it instead of continuing from its current stage
+	Released bool   `json:"released,omitempty"` // the operator declared it safe to erase
 	On       bool   `json:"on,omitempty"`       // it was on when the plan was made
 	Skips    string `json:"skips,omitempty"`    // the stage to skip
-	Lent     bool   `json:"lent,omitempty"`     // the run that left it behind still has its lock
+	Lent     bool   `json:"lent,omitempty"`     // the run that left it unfinished still holds its lock
 }
 
 func positive(text string) error {
@@ -95,7 +95,7 @@ var erasing = []actions.Arg{
 	{Name: "max-failures", Default: "10", Help: "stop powering on hosts once this many are stuck", Check: positive},
 }
 
-// Actions returns the actions on installs. set returns those of the loaded fleet.
+// Actions returns the install actions. set returns the loaded fleet's Set.
 func Actions(set func() *Set) []actions.Action {
 	profile := actions.Arg{Name: "profile", Help: "the profile to install", Required: true,
 		Suggest: func(env *actions.Env, _ []fleet.Target) string {
@@ -133,7 +133,7 @@ func Actions(set func() *Set) []actions.Action {
 	return all
 }
 
-// Alive returns the IDs of the runs that are following installs now.
+// Alive returns the IDs of the runs that are currently tracking installs.
 func Alive(runs []actions.RunRecord) map[string]bool {
 	out := map[string]bool{}
 	for _, r := range runs {
@@ -144,7 +144,7 @@ func Alive(runs []actions.RunRecord) map[string]bool {
 	return out
 }
 
-// Locking returns the account's runs that hold a lock now.
+// Locking returns this account's runs that currently hold a lock.
 func Locking(ctx context.Context, ledger actions.Ledger) (runs []actions.RunRecord, err error) {
 	locks, err := ledger.Locks(ctx)
 	if err != nil && !errors.As(err, new(*actions.AloneError)) {
@@ -169,7 +169,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 		return nil, err
 	}
 	alive := Alive(runs)
-	released, _ := fleet.Expand(args["release"]) // it was checked
+	released, _ := fleet.Expand(args["release"]) // already validated
 	p := &params{ID: actions.NewID(env.Now()), Kind: kind}
 	p.Wave, _ = strconv.Atoi(args["wave"])
 	p.StopAt, _ = strconv.Atoi(args["max-failures"])
@@ -193,7 +193,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 		})
 		p.Hosts = append(p.Hosts, e)
 	}
-	if _, err := s.plan(env, p); err != nil { // before any BMC is asked
+	if _, err := s.plan(env, p); err != nil { // before querying any BMC
 		return nil, err
 	}
 	findings, err := s.inspect(ctx, env, p)
@@ -207,7 +207,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 	return plan, err
 }
 
-// refusal says why an action does not apply to a host, or returns "".
+// refusal returns the reason an action does not apply to a host, or "".
 func refusal(kind string, r *install.Record, state install.State) string {
 	switch {
 	case state == install.Running || state == install.Waiting:
@@ -223,7 +223,7 @@ func refusal(kind string, r *install.Record, state install.State) string {
 	return ""
 }
 
-// stepLimit only backs up the limits of the stages.
+// stepLimit is only a backstop for the per-stage timeouts.
 const stepLimit = 7 * 24 * time.Hour
 
 func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) {
@@ -248,7 +248,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 				Text: "skips the stage \"" + e.Skips + "\", which has not passed; to give up on the host instead, set it aside"})
 		}
 		names = append(names, e.Name)
-		switch r, _ := s.Book.Record(e.Name); { // the step reports a record that cannot be read
+		switch r, _ := s.Book.Record(e.Name); { // an unreadable record is reported by the step
 		case p.Kind == AsideID:
 		case r.Run != e.After && (r.Stage == install.Done || r.Aside):
 			finished = append(finished, e.Name)

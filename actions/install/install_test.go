@@ -186,7 +186,7 @@ func TestUnknownIsNotEmpty(t *testing.T) {
 		}
 		plan, err := r.build(RunID, "h5", actions.Args{})
 		r.must(err)
-		r.with("h5", func(m *machine) { m.on = true }) // while the plan waits for its confirmation
+		r.with("h5", func(m *machine) { m.on = true }) // while the plan awaits confirmation
 		run, err := r.runner.Start(t.Context(), plan, confirmed)
 		if r.must(err); r.wait(run) != actions.Failed || r.machines["h5"].boots > 0 || !r.machines["h5"].on {
 			t.Errorf("a host that was switched on meanwhile: %+v", r.record("h5"))

@@ -16,12 +16,12 @@ import (
 	"ringside/backends/install"
 )
 
-// run is what the hosts of one plan share.
+// run holds the state shared by all hosts in a plan.
 type run struct {
 	set     *Set
 	env     *actions.Env
 	params  *params
-	turns   chan struct{} // held from power on to the answer file
+	turns   chan struct{} // held from power-on until the answer file is fetched
 	failed  atomic.Int64
 	probing probing
 
@@ -29,8 +29,8 @@ type run struct {
 	evidence map[string]*install.Evidence // by profile
 }
 
-// job takes one host through its stages. Its record says where it is, so a resumed job
-// continues there.
+// job takes one host through its stages. The host's record stores the current stage, so a
+// resumed job continues from there.
 type job struct {
 	*run
 	entry
@@ -78,7 +78,7 @@ func (j *job) logs() (*install.Evidence, error) {
 	return j.evidence[j.Profile], nil
 }
 
-// takeTurn gives a host that is booting already its place in the wave, if one is free.
+// takeTurn claims a slot in the wave, if one is free, for a host that is already booting.
 func (j *job) takeTurn() {
 	select {
 	case j.turns <- struct{}{}:
@@ -98,7 +98,7 @@ func (j *job) untouched(context.Context) (bool, error) {
 	return r.Run == j.After || r.Run == j.params.ID && r.Began.IsZero(), err
 }
 
-// stuck is the error of a stage that has failed.
+// stuck is the error for a failed stage.
 type stuck struct{ missing, cause string }
 
 func (s stuck) Error() string { return s.missing + ": " + s.cause }
@@ -119,11 +119,11 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		return j.save()
 	}
 	cancelled := errors.Is(context.Cause(ctx), context.Canceled)
-	if ctx.Err() != nil && !cancelled { // Ringside exits, and the host continues without it
+	if ctx.Err() != nil && !cancelled { // Ringside is exiting; the host continues without it
 		return errors.Join(err, j.save())
 	}
 	if !r.Began.IsZero() && r.Stage <= install.SSH {
-		defer func() { // after the verdict is saved, which must not wait for a slow BMC
+		defer func() { // runs after the verdict is saved, so a slow BMC cannot delay that
 			if err := j.pxeOff(context.WithoutCancel(ctx)); err != nil {
 				progress.Log("it may boot from the network again: %s", fleet.Reason(err))
 			}
@@ -146,7 +146,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	return err
 }
 
-// adopt makes the host's record that of this run.
+// adopt assigns the host's record to this run.
 func (j *job) adopt() (err error) {
 	if j.saved, err = j.set.Book.Record(j.Name); err != nil {
 		return err
@@ -229,5 +229,5 @@ func (j *job) change(ctx context.Context) error {
 	return nil
 }
 
-// callLimit bounds one call that has no limit of its own.
+// callLimit is the timeout for a call that has none of its own.
 const callLimit = time.Minute

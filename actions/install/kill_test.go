@@ -16,8 +16,8 @@ import (
 	"ringside/backends/ssh"
 )
 
-// mortal is the way to a machine for a process that is killed at one point. From then on, its
-// calls do not arrive and what it writes to the record is lost.
+// mortal wraps a machine to simulate a process that is killed at a given point. From then
+// on, the process's calls do not reach the machine and its writes to the record are lost.
 type mortal struct {
 	*machine
 	point string
@@ -31,7 +31,7 @@ type mortal struct {
 
 func (p *mortal) die() { p.once.Do(func() { p.left = p.record(p.name); close(p.dead) }) }
 
-// through makes a call unless the process is dead. A dead process never sees the answer.
+// through makes a call unless the process is dead. A dead process never sees the response.
 func through[T any](ctx context.Context, p *mortal, name string, call func() (T, error)) (answer T, err error) {
 	p.counts.Lock()
 	p.calls[name]++
@@ -75,7 +75,7 @@ func (p *mortal) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
 	return through(ctx, p, "tests", func() (ssh.Result, error) { return p.machine.Run(ctx, s) })
 }
 
-// restart stops the runner, and returns a function that resumes a run with a new one.
+// restart stops the runner, and returns a function that resumes a run with a new runner.
 func (r *rig) restart() (resume func(run string)) {
 	r.must(r.runner.Interrupt(r.Context()))
 	return func(run string) {
@@ -85,8 +85,9 @@ func (r *rig) restart() (resume func(run string)) {
 	}
 }
 
-// The hosts are on and released, so that they are powered off first. The first status is the
-// plan's. The points in time fall into the stages that make no calls.
+// The hosts are powered on and released, so they are powered off first. The first status
+// call is made by the plan. The timed kill points fall within the stages that make no
+// calls.
 func TestKilledAtEveryPoint(t *testing.T) {
 	points := []string{"4s", "12s", "20s", "28s", "36s"}
 	for _, call := range []string{"status 2", "switch 1", "status 3", "boot device 1", "switch 2", "status 4", "boot device 2", "marker 1", "boot device 3", "change 1", "tests 1"} {
@@ -157,7 +158,7 @@ func TestResumeKeepsTheWaveAndSaysWhatIsLeft(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "", "", "")
 		run := r.start(RunID, "h[1-4]", actions.Args{"wave": "1"})
-		time.Sleep(62 * time.Second) // one is tested, one is installed, one boots and one waits
+		time.Sleep(62 * time.Second) // one host is tested, one installed, one booting and one waiting
 		resume := r.restart()
 		plan, err := r.registry.Rebuild(t.Context(), r.env, r.ended(run), false)
 		r.must(err)

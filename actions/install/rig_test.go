@@ -31,12 +31,12 @@ type rig struct {
 	runner   *actions.Runner
 	log      string
 
-	mu            sync.Mutex // guards the machines too
+	mu            sync.Mutex // also guards the machines
 	machines      map[string]*machine
-	booting, most int // between power on and the answer file
+	booting, most int // hosts between power-on and fetching the answer file
 }
 
-// machine boots in 40 s, unless its fault stops it.
+// machine boots in 40 s, unless its fault prevents that.
 type machine struct {
 	*rig
 	name, fault string
@@ -128,7 +128,7 @@ func (r *rig) record(host string) *install.Record {
 	return &rec
 }
 
-// with looks at a machine, or changes it.
+// with calls f to inspect or modify a machine.
 func (r *rig) with(host string, f func(*machine)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -177,7 +177,7 @@ func (m *machine) boot(ctx context.Context, fault string) {
 	if fault == "vlan" {
 		ip = fmt.Sprint("10.9.0.", m.n)
 	}
-	dhcp := func(text string) string { return fmt.Sprint("@S dnsmasq-dhcp[1]: ", m.n, " ", text) } // a transaction ID of its own
+	dhcp := func(text string) string { return fmt.Sprint("@S dnsmasq-dhcp[1]: ", m.n, " ", text) } // each host has its own transaction ID
 	get := func(path string, status int) string {
 		return fmt.Sprintf(`%s - - [@H] "GET %s HTTP/1.1" %d 1`, ip, path, status)
 	}
@@ -243,7 +243,7 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 	return fleet.Marker("environment=verification host=" + m.name), nil
 }
 
-// Run prints two results, five seconds apart, and always exits with 0.
+// Run prints two results, five seconds apart, and always exits with code 0.
 func (m *machine) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
 	io.WriteString(s.Stream, "1..2\nok 1\n")
 	retry.Rest(ctx, 5*time.Second, nil)

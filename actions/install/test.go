@@ -20,15 +20,15 @@ import (
 )
 
 const (
-	maxResults = 8 << 20 // bytes from one host
-	maxListed  = 20      // tests named in a record
+	maxResults = 8 << 20 // bytes per host
+	maxListed  = 20      // tests listed in a record
 )
 
 // A suite runs tests and writes their results to out. The note is shown beside the count.
 type suite func(ctx context.Context, what string, out io.Writer) (note string, err error)
 
-// test runs the tests on the host, those on this machine, and then the Swift probes. The count
-// decides; the exit code is only shown.
+// test runs the tests on the host, then the tests on this machine, and then the Swift
+// probes. The test counts determine the result; the exit code is only displayed.
 func (j *job) test(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, j.profile.Limits[install.Tests])
 	defer cancel()
@@ -71,7 +71,7 @@ func (j *job) count(ctx context.Context, run suite, what string) (report *result
 		defer out.Close()
 		note, failed = run(ctx, what, out)
 	})
-	report = &results.Report{Problems: []string{"its results could not be read"}} // stays only after a panic
+	report = &results.Report{Problems: []string{"its results could not be read"}} // overwritten unless there is a panic
 	read := make(chan struct{})
 	safe.Go("results of "+j.Name, func() {
 		defer close(read)
@@ -94,7 +94,7 @@ func (j *job) count(ctx context.Context, run suite, what string) (report *result
 		if n := ended.Load(); n > shown {
 			shown = n
 			j.record.Saw(j.env.Now(), "%s so far, %d failed", fleet.Count(int(n), "test"), bad.Load())
-			_ = j.save() // the verdict is saved again, and checked
+			_ = j.save() // saved again with the verdict, with error checking
 			j.progress.Amount(n, 0, "tests")
 		}
 	}
@@ -119,7 +119,7 @@ func (j *job) testThere(ctx context.Context, command string, out io.Writer) (str
 }
 
 func (j *job) testHere(ctx context.Context, command string, out io.Writer) (string, error) {
-	select { // this machine bears no more than a wave
+	select { // run at most one wave at a time on this machine
 	case j.turns <- struct{}{}:
 		defer func() { <-j.turns }()
 	case <-ctx.Done():
@@ -137,10 +137,11 @@ func (j *job) testHere(ctx context.Context, command string, out io.Writer) (stri
 // Probe is the outcome of one of Ringside's own checks.
 type Probe struct {
 	Name   string
-	Failed string // why; "" if it passed
+	Failed string // the reason; "" if it passed
 }
 
-// probing lets the hosts of a run share the probes of a cluster, which read all its nodes.
+// probing lets the hosts of a run share a cluster's probes, since each round reads every
+// node.
 type probing struct {
 	mu      sync.Mutex
 	started atomic.Int64 // rounds
@@ -148,7 +149,8 @@ type probing struct {
 	last    []Probe
 }
 
-// probe reports the Swift probes as TAP. It uses a round that started after it was called.
+// probe reports the Swift probes as TAP. It uses a round of probes that started after the
+// call.
 func (j *job) probe(ctx context.Context, cluster string, out io.Writer) (string, error) {
 	p := &j.probing
 	before := p.started.Load()
@@ -157,7 +159,7 @@ func (j *job) probe(ctx context.Context, cluster string, out io.Writer) (string,
 	if p.started.Load() == before || p.cluster != cluster {
 		p.started.Add(1)
 		if p.last, p.cluster = j.set.Probes(ctx, cluster), cluster; ctx.Err() != nil {
-			p.cluster = "" // the others have more time
+			p.cluster = "" // other hosts have more time, so do not reuse this round
 		}
 	}
 	fmt.Fprintf(out, "1..%d\n", len(p.last))

@@ -10,7 +10,8 @@ import (
 	"ringside/backends/impact"
 )
 
-// Guards returns the checks for plans that take instances down. They are those of hosts.
+// Guards returns the checks for plans that take instances down. They are the same as for
+// hosts.
 func Guards() []actions.Guard {
 	return []actions.Guard{{Name: "runs there", Check: runsThere}, {Name: "hold", Check: carried}}
 }
@@ -35,7 +36,7 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 		out = append(out, f)
 	}
-	if p.Kind == DeleteID { // an idle engine loses nothing by a stop, but all its data by this
+	if p.Kind == DeleteID { // an idle engine loses nothing when stopped, but all its data when deleted
 		f, hosts := impact.AsHosts(env.Fleet, env.State(), p.Targets)
 		for _, e := range f.Engines {
 			if slices.Contains(hosts, e.Host) {
@@ -46,8 +47,8 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []acti
 	return out
 }
 
-// carried blocks a plan for an instance that is a host or a sandbox on hold, or runs an
-// engine or a container on hold.
+// carried blocks a plan if an instance is a host or sandbox that is on hold, or runs an
+// engine or container that is on hold.
 func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	if !takesAway(env, p) || env.Ledger == nil {
 		return nil

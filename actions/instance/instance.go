@@ -1,5 +1,6 @@
-// Package instance has the plans for virtual machines: start, stop, reboot, delete and tag.
-// A step is done when the cloud shows the new state, not when it accepts the request.
+// Package instance implements the virtual machine actions: start, stop, reboot, delete and
+// tag. A step is done when the cloud reports the new state, not when it accepts the
+// request.
 package instance
 
 import (
@@ -26,19 +27,19 @@ const (
 	DeleteID = prefix + "delete"
 )
 
-// params is all that a plan is rebuilt from.
+// params holds everything needed to rebuild a plan.
 type params struct {
 	Targets []fleet.Target `json:"targets"`
 	Asked   time.Time      `json:"asked,omitzero"`
 	Timeout time.Duration  `json:"timeout,omitempty"`
 
-	// When tags are set, one entry for each target: the new tags and their old values.
+	// When setting tags, there is one entry per target: the new tags and their old values.
 	Set []map[string]string `json:"set,omitempty"`
 	Was []map[string]string `json:"was,omitempty"`
 }
 
-// planner builds plans. The clouds are looked up late, because actions are declared before
-// a fleet is loaded.
+// planner builds plans. The clouds are looked up lazily, because actions are declared
+// before a fleet is loaded.
 type planner struct{ clouds func() *cloud.Set }
 
 // Actions returns the actions on instances.
@@ -170,10 +171,10 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 	return plan, err
 }
 
-// deleting says whose an instance is, what is deleted with it, and what stays.
+// deleting describes who owns an instance, what is deleted with it, and what is kept.
 func deleting(in cloud.Instance, kind string) string {
 	parts := map[bool][]string{}
-	if kind != cloud.KVM { // the disks that come with a size are not volumes
+	if kind != cloud.KVM { // disks included with an instance size are not volumes
 		parts[false] = []string{"any local disk"}
 	}
 	for _, p := range in.Parts {
@@ -195,7 +196,7 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 	if len(p.Targets) == 1 {
 		plan.Title = verb + " " + p.Targets[0].String()
 	}
-	if plan.Kind == StartID { // one that fails must not keep the others off
+	if plan.Kind == StartID { // one failure must not prevent the others from starting
 		plan.StopAt = len(p.Targets)
 	}
 	for i, t := range p.Targets {

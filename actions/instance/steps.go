@@ -14,7 +14,7 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// pace is the longest pause between two checks of an instance.
+// pace is the maximum interval between two checks of an instance.
 const pace = 3 * time.Second
 
 // machine is one instance and its cloud.
@@ -23,7 +23,8 @@ type machine struct {
 	id    string
 }
 
-// is reports whether the instance has settled in a state. If not, the error says where it is.
+// is reports whether the instance has settled in the given state. If not, the error
+// describes its current state.
 func (m machine) is(ctx context.Context, want cloud.State) (bool, error) {
 	in, err := m.cloud.Get(ctx, m.id)
 	if err != nil || settled(in, want) {
@@ -44,14 +45,14 @@ func (m machine) ask(ctx context.Context, v cloud.Verb) error {
 
 var opposite = map[cloud.Verb]cloud.Verb{cloud.Start: cloud.Stop, cloud.Stop: cloud.Start}
 
-// stateStep starts, stops or deletes. It does its own waiting, so that it can fail as soon
-// as the cloud reports an error.
+// stateStep starts, stops or deletes an instance. It does its own waiting, so that it can
+// fail as soon as the cloud reports an error.
 func (m machine) stateStep(v cloud.Verb) actions.Step {
 	s := actions.Step{Detached: true, Final: "a deleted instance cannot be restored",
 		Done: func(ctx context.Context) (bool, error) { return m.is(ctx, v.Goal()) },
 		Do: func(ctx context.Context, p actions.Progress) error {
 			err := m.ask(ctx, v)
-			if err != nil && !cloud.Refused(err) { // only the response may have been lost
+			if err != nil && !cloud.Refused(err) { // the request may have succeeded even if the response was lost
 				if in, e := m.cloud.Get(ctx, m.id); e == nil && (in.State == v.Goal() || in.Requested == v.Goal()) {
 					err = nil
 				}
@@ -91,7 +92,8 @@ func (m machine) await(ctx context.Context, v cloud.Verb, p actions.Progress) er
 	}
 }
 
-// rebootStep reboots. Only OpenStack shows a reboot, so elsewhere the step ends as sent.
+// rebootStep reboots an instance. Only OpenStack reports a reboot, so on other clouds the
+// step ends as Sent.
 func (m machine) rebootStep(asked time.Time) actions.Step {
 	var sent atomic.Bool
 	s := actions.Step{Once: true, Final: "a reboot cannot be undone",

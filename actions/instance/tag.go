@@ -16,8 +16,8 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// tagActions returns three ways to set tags. Each needs one argument, so that the console
-// asks for it.
+// tagActions returns three actions that set tags. Each has one required argument, so that
+// the console prompts for it.
 func (r planner) tagActions() (out []actions.Action) {
 	for _, x := range []struct {
 		verb, help string
@@ -64,7 +64,8 @@ func parseTags(text string) (map[string]string, error) {
 	return tags, nil
 }
 
-// ownerKey returns the tag that decides an instance's owner, in the spelling that it has.
+// ownerKey returns the key of the tag that determines an instance's owner, as it is spelled
+// on the instance.
 func ownerKey(c *cloud.Client, in cloud.Instance) string {
 	for _, want := range []string{cloud.TagOwner, c.OwnerTag()} {
 		for _, k := range slices.Backward(slices.Sorted(maps.Keys(in.Tags))) {
@@ -87,7 +88,7 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, verb string, t
 	}
 	p, gone := params{}, 0
 	for i, t := range targets {
-		c, _ := r.client(t) // read has found it
+		c, _ := r.client(t) // already looked up by read
 		set, was := maps.Clone(common), map[string]string{}
 		for key, value := range map[string]string{ownerKey(c, now[i]): args["owner"], cloud.TagUntil: args["until"]} {
 			if value != "" {

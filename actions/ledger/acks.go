@@ -26,7 +26,7 @@ func (l *Ledger) Unacknowledge(ctx context.Context, problem string) error {
 	return l.wrap("remove acknowledgement", err)
 }
 
-// Acks returns the acknowledgements that have not expired, the next to expire first.
+// Acks returns the unexpired acknowledgements, soonest to expire first.
 func (l *Ledger) Acks(ctx context.Context) (out []actions.Ack, err error) {
 	err = each(ctx, l.read, func(scan func(...any) error) error {
 		var a actions.Ack

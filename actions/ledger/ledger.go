@@ -28,8 +28,8 @@ type Ledger struct {
 }
 
 // Path returns the ledger's location: $XDG_STATE_HOME/ringside/ledger.db, or the same path
-// under this account's ~/.local/state. It returns "" if there is no home directory. Another
-// user's values preserved by sudo -E are ignored.
+// under this account's ~/.local/state. It returns "" if there is no home directory. Values
+// that sudo -E preserved from another user are ignored.
 func Path(getenv func(string) string) string {
 	state := getenv("XDG_STATE_HOME")
 	kept := getenv("SUDO_UID") != "" && fleet.OwnHome(state) != state
@@ -69,9 +69,9 @@ func openFile(ctx context.Context, path string) (*Ledger, error) {
 	l.read = openDB(dsn(path, "_pragma=query_only(1)"))
 	l.read.SetMaxOpenConns(2)
 
-	// Switching to WAL needs an exclusive lock and ignores the busy timeout, so consoles
-	// that start simultaneously must retry. The migration itself may take longer than
-	// that, with a large ledger or on a slow disk.
+	// Switching to WAL needs an exclusive lock and ignores the busy timeout, so consoles that
+	// start simultaneously must retry. The migration itself may take longer than the busy
+	// timeout if the ledger is large or the disk is slow.
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	retries, stop := context.WithTimeout(ctx, busy)

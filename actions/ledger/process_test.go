@@ -80,8 +80,8 @@ func (c *console) line(t *testing.T) string {
 	return strings.TrimSpace(s)
 }
 
-// Consoles that start together on a new ledger compete for one target. Exactly one wins, and
-// the others learn which.
+// Consoles that start together on a new ledger compete for one target. Exactly one wins,
+// and the others report the winner.
 func TestConsolesFightForATarget(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "ledger.db")
 	consoles := make([]*console, 6)

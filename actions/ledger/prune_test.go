@@ -55,7 +55,8 @@ func TestPrune(t *testing.T) {
 	if err := l.prune(ctx, now); err != nil {
 		t.Fatal(err)
 	}
-	// "young" and the oldest "many" exceed the count limit; "half way" is kept on top of it.
+	// "young" and the oldest "many" exceed the count limit; "half way" is kept in addition to
+	// the limit.
 	if got := titles(); got != fmt.Sprintf("now many many many %d", keepRuns+1) {
 		t.Errorf("kept %s, want %d", got, keepRuns)
 	}

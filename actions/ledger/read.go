@@ -50,7 +50,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	var where []string
 	var args []any
 	add := func(cond string, a ...any) { where = append(where, cond); args = append(args, a...) }
-	add("max(created, ended) >= ?", stamp(q.Since)) // an old run may have been resumed since
+	add("max(created, ended) >= ?", stamp(q.Since)) // an old run may have been resumed since then
 	if q.Kind != "" {
 		add("kind = ?", q.Kind)
 	}

@@ -50,8 +50,8 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 	return l.held(fmt.Sprintf("record the run %q", run.Title), err)
 }
 
-// Adopt makes actor the owner of a run that no live process is executing, and takes its
-// locks.
+// Adopt makes actor the owner of a run that no live process is executing, and takes the
+// run's locks.
 func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a actions.Approval, back bool) (run actions.RunRecord, err error) {
 	err = l.change(ctx, func(tx *sql.Tx) error {
 		found, err := load(ctx, tx, "WHERE id = ?", id)
@@ -137,8 +137,8 @@ func (l *Ledger) End(ctx context.Context, run string, status actions.Status, mes
 	return l.wrap("record the end of run "+run, err)
 }
 
-// own updates a run's heartbeat. It fails if the run was never ours or another process has
-// adopted it.
+// own updates a run's heartbeat. It fails if this process never owned the run or another
+// process has adopted it.
 func (l *Ledger) own(ctx context.Context, tx *sql.Tx, run string) error {
 	session, _ := l.owned.Load(run)
 	res, err := tx.ExecContext(ctx, "UPDATE runs SET touched = ? WHERE id = ? AND session = ?", time.Now().UnixNano(), run, session)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestOldLedgers opens and uses a ledger of every earlier schema version.
+// TestOldLedgers opens and uses a ledger from every earlier schema version.
 func TestOldLedgers(t *testing.T) {
 	for version := 1; version < len(migrations); version++ {
 		t.Run(fmt.Sprint(version), func(t *testing.T) {

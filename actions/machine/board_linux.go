@@ -24,13 +24,13 @@ import (
 )
 
 // board is where accounts publish posts: "ringside-UID" directories inside a world-writable
-// one such as /var/tmp. A directory represents the account that owns it, and only that
-// account's files in it count, so no account can impersonate another. If someone else has
-// taken the name, "ringside-UID-…" is used instead.
+// one such as /var/tmp. Each directory represents the account that owns it, and only files
+// owned by that account are read, so no account can impersonate another. If someone else
+// has taken the name, "ringside-UID-…" is used instead.
 //
-// A run's process locks its file for as long as it lives (fcntl(2), open file description
-// locks). Taking such a lock requires write access, and the kernel releases it however the
-// process exits.
+// A run's process locks its file for as long as the process lives (fcntl(2), open file
+// description locks). Taking such a lock requires write access, and the kernel releases it
+// no matter how the process exits.
 type board struct {
 	base string
 	turn chan struct{} // serializes I/O, so that a hung disk does not pile up goroutines
@@ -46,7 +46,7 @@ const (
 // limit is the timeout for one read of the board, or one post. Tests lengthen it.
 var limit = 2 * time.Second
 
-// do runs f with a timeout, which file I/O lacks.
+// do runs f with a timeout, since file I/O has none of its own.
 func (b *board) do(ctx context.Context, f func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -181,7 +181,7 @@ func (b *board) remove(ctx context.Context, name string) error {
 	})
 }
 
-// flock changes the lock on a byte range, which may extend past the end of the file. Both
+// flock changes the lock on a byte range, which may extend past the end of the file. Two
 // bytes are locked while a run is waiting to start, and only the first while it runs. The
 // transition is therefore an unlock, which no one can block.
 func flock(f *os.File, kind int16, from, length int64) error {
@@ -272,8 +272,8 @@ func (b *board) read(ctx context.Context, past bool) (out []post, err error) {
 }
 
 // claims reports whether name is a directory owned by the account that it names. It must be
-// cheap, since an attacker could create 100,000 entries; once an account has four, the rest
-// are skipped without a system call.
+// cheap, since an attacker could create 100,000 entries; once an account has four
+// directories, the rest are skipped without a system call.
 func claims(base *os.File, name string, dirs map[account]int) bool {
 	rest, ok := strings.CutPrefix(name, prefix)
 	digits, _, _ := strings.Cut(rest, "-")
@@ -352,7 +352,7 @@ func readFile(dir *os.File, name string, by account, size map[account]int64) (p 
 }
 
 // take posts a run unless another run has locked one of its targets. Each contender posts
-// first and then checks, so at least one sees the other. The later one yields.
+// first and then checks, so at least one of them sees the other. The later one backs off.
 func (b *board) take(ctx context.Context, p post, past func(post) bool) (free func(), err error) {
 	var f *os.File
 	var path string
@@ -384,7 +384,7 @@ func (b *board) take(ctx context.Context, p post, past func(post) bool) (free fu
 				free()
 				return nil, &takenError{o}
 			}
-			undecided = true // the other run will yield when it sees ours, or is about to start
+			undecided = true // the other run will either back off when it sees ours, or start soon
 		}
 		if !undecided {
 			return free, flock(f, unix.F_UNLCK, 1, 1)

@@ -178,7 +178,7 @@ func (l *Ledger) Runs(ctx context.Context, q actions.RunQuery) ([]actions.RunRec
 	if err != nil || q.Unfinished || q.Target != "" || q.Kind != "" {
 		return out, err
 	}
-	all, _ := l.board.all(ctx) // Locks reports read errors
+	all, _ := l.board.all(ctx) // read errors are reported by Locks
 	if !q.Since.IsZero() {
 		past, _ := l.board.past(ctx)
 		all = append(all, past...)
@@ -255,7 +255,7 @@ func (l *Ledger) Holds(ctx context.Context) ([]actions.Hold, error) {
 		}
 	}
 	if env := l.env(); err == nil && env.Fleet != nil {
-		l.posted.Do(func() { // repost holds that predate the board or were cleaned up as old files
+		l.posted.Do(func() { // repost holds that predate the board or were removed by a cleanup of old files
 			for _, h := range out[:own] {
 				if h.Keys == nil && actions.Identified(env, h.Target) { // a bare name would mean nothing to other accounts
 					l.failed(l.post(ctx, h))

@@ -73,8 +73,8 @@ func building(env *actions.Env, service fleet.Target) actions.RunRecord {
 	return run
 }
 
-// TestMain lets the test binary act as another account's console. It follows its arguments
-// and then stays alive until killed.
+// TestMain lets the test binary act as another account's console. It performs the task
+// given in its arguments and then stays alive until killed.
 func TestMain(m *testing.M) {
 	limit = 30 * time.Second // less than the 45 s after which the kernel breaks a lease
 	if os.Getenv("RINGSIDE_TEST_HOME") == "" {
@@ -120,7 +120,7 @@ func asRoot(t *testing.T) {
 	}
 }
 
-// as starts a console under another account and waits until it has done its task.
+// as starts a console under another account and waits until it has finished its task.
 func as(t *testing.T, uid uint32, place string, args ...string) *exec.Cmd {
 	t.Helper()
 	bin := filepath.Join(place, "console")
@@ -405,7 +405,8 @@ func TestPlanted(t *testing.T) {
 		}
 		return nil
 	})
-	// Anyone can read-lock another account's file, and a lease blocks whoever opens a file.
+	// Anyone can read-lock another account's file, and a lease blocks anyone who opens the
+	// file.
 	posted := must(os.Open(must(filepath.Glob(filepath.Join(place, fmt.Sprint(prefix, aoi), "run-*")))[0]))
 	defer posted.Close()
 	if flock(posted, unix.F_RDLCK, 0, 1) == nil || flock(posted, unix.F_RDLCK, 1, 1) != nil {
@@ -441,7 +442,7 @@ func TestPlanted(t *testing.T) {
 	}
 }
 
-// Of many simultaneous contenders, one wins and the others learn which.
+// When many runs compete at the same time, one wins and the others report the winner.
 func TestAtOnce(t *testing.T) {
 	place := place(t)
 	consoles := make([]func() (string, error), 4)

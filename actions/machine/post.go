@@ -1,6 +1,6 @@
 // Package machine shares locks and holds between all accounts on a machine, with no setup.
-// Each account posts its runs and holds in a directory that everyone can read but only it
-// can write.
+// Each account posts its runs and holds in a directory that everyone can read but only that
+// account can write to.
 package machine
 
 import (
@@ -16,8 +16,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// post is a run or hold as published to other accounts. It contains only what they need to
-// avoid a conflict and to know whom to ask.
+// post is a run or hold as published to other accounts. It contains only enough for them to
+// avoid a conflict and to know whom to contact.
 type post struct {
 	Run     string       `json:"run,omitempty"`    // run ID; empty for a hold
 	Text    string       `json:"text"`             // run title, or reason for the hold
@@ -33,7 +33,7 @@ type post struct {
 
 	Building bool `json:"building,omitempty"` // the run gives way to a rollback
 
-	account account // the file's owner, regardless of its content
+	account account // the file's owner, whatever the content claims
 	state   state
 }
 
@@ -107,7 +107,7 @@ func (p post) over(now time.Time) bool {
 	return p.Run != "" && p.state == gone || !p.Until.IsZero() && !p.Until.After(now)
 }
 
-// lock converts another account's or process's run to a Lock.
+// lock converts a run from another account or process to a Lock.
 func (p post) lock() actions.Lock {
 	l := actions.Lock{Run: p.Run, Title: p.Text, Since: p.Since, Keys: p.Keys, Building: p.Building,
 		Actor: actions.Actor{User: p.account.with(p.Person), Host: hostname(), PID: p.PID, Console: p.Console}}

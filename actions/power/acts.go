@@ -72,7 +72,7 @@ func both(x, y func(seen, params) []actions.Finding) func(seen, params) []action
 // limit returns how long to wait for the new state.
 func limit(p params) time.Duration { return p.Timeout }
 
-// inState returns a function that yields text for a host in one of the states.
+// inState returns a function that returns text if a host is in one of the given states.
 func inState(text string, states ...bmc.Power) func(bmc.Power) string {
 	return func(p bmc.Power) string {
 		for _, s := range states {

@@ -12,7 +12,8 @@ import (
 	"ringside/backends/impact"
 )
 
-// wants gives the request that each kind of run makes of a host, and that of its rollback.
+// wants maps each kind of run to the request that it sends to a host, and to the request
+// that its rollback sends.
 var wants = map[string]struct {
 	verb bmc.Verb
 	want bmc.Power
@@ -28,8 +29,9 @@ var wants = map[string]struct {
 	"install.retry": {bmc.TurnOn, bmc.On, ""},
 }
 
-// Asks returns the power changes that runs requested, finished or not, in run order. A step
-// whose process died has no known end, so it counts as having failed when it started.
+// Asks returns the power changes that runs requested, whether or not they finished, in run
+// order. A step whose process died has no known end time, so it is treated as having failed
+// at its start time.
 func Asks(runs []actions.RunRecord) []impact.Asked {
 	var out []impact.Asked
 	for i := range runs {

@@ -70,7 +70,7 @@ var boot = act{
 	undo: func(ctx context.Context, j *job) error { return j.setBoot(ctx, j.seen.Boot) },
 }
 
-// bootNotes names what may keep a host from booting as asked.
+// bootNotes lists what may prevent a host from booting as requested.
 func bootNotes(s seen, p params) (out []actions.Finding) {
 	note := func(text string) { out = append(out, actions.Finding{Guard: "boot", Level: actions.Note, Text: text}) }
 	if p.Boot.Device == bmc.NoDevice {

@@ -31,8 +31,8 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []acti
 	return out
 }
 
-// carried blocks a plan that takes down a host running something that is on hold. The hold
-// is not on the host itself, but the action would violate it.
+// carried blocks a plan that takes down a host if something running on that host is on
+// hold. The hold is not on the host itself, but the action would violate it.
 func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	if !takesAway(p) || env.Ledger == nil || env.Fleet == nil {
 		return nil

@@ -38,8 +38,8 @@ var identify = act{
 	final:  "Ringside cannot tell who turned the light on",
 }
 
-// shines reports whether the light is in the wanted state. If the BMC does not report it,
-// shines assumes that the last request worked and returns an Unconfirmed.
+// shines reports whether the light is in the desired state. If the BMC does not report it,
+// shines assumes that the last request worked and returns an Unconfirmed error.
 func (j *job) shines(ctx context.Context, want bool) (bool, error) {
 	f, err := j.Status(ctx)
 	switch {

@@ -22,7 +22,7 @@ type job struct {
 	sent time.Time        // when the request was accepted; zero until then
 	was  bmc.Start        // the host's last boot before the request
 	last bmc.Power        // result of the last check
-	dark bool             // since the request, the host was seen off or its BMC was unreachable
+	dark bool             // the host was seen off, or its BMC was unreachable, after the request
 	lit  bool             // requested state of the light
 }
 
@@ -111,8 +111,8 @@ func is(want bmc.Power) func(context.Context, *job) (bool, error) {
 	}
 }
 
-// turn returns a function that waits for any opposite transition to finish and then sends v,
-// unless the host has reached or is already heading to the wanted state.
+// turn returns a function that waits for any opposite transition to finish and then sends
+// v, unless the host has reached or is already moving to the desired state.
 func turn(v bmc.Verb, to, way, back bmc.Power) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error {
 		p, err := j.until(ctx, back)
@@ -127,7 +127,7 @@ func turn(v bmc.Verb, to, way, back bmc.Power) func(context.Context, *job) error
 	}
 }
 
-// Requests that respect transitions in progress.
+// These requests first wait for any transition in progress to finish.
 var (
 	turnOn  = turn(bmc.TurnOn, bmc.On, bmc.TurningOn, bmc.TurningOff)
 	softOff = turn(bmc.SoftOff, bmc.Off, bmc.TurningOff, bmc.TurningOn)
@@ -138,12 +138,13 @@ func send(v bmc.Verb) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error { return j.send(ctx, v) }
 }
 
-// settle is how long to wait for a host to show as off, when its BMC has no other way to
+// settle is how long to wait for a host to appear as off, if its BMC has no other way to
 // indicate a restart.
 var settle = 10 * time.Second
 
-// restarted reports whether the request was sent, the host is on, and it has since been seen
-// to boot or lose power. If the BMC can show neither, the result is Unconfirmed.
+// restarted reports whether the request was sent, the host is on, and it has since been
+// seen to boot or lose power. If the BMC can report neither event, the result is
+// Unconfirmed.
 func restarted(ctx context.Context, j *job) (bool, error) {
 	p, err := j.power(ctx)
 	switch {

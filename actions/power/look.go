@@ -139,7 +139,7 @@ var errNoBMC = errors.New("no BMC configured")
 type troubles struct {
 	order []string
 	by    map[string][]fleet.Target
-	why   map[string]string // the message they share, or else the kind of error
+	why   map[string]string // their common message, or else the kind of error
 }
 
 func (x *troubles) add(t fleet.Target, err error) {
@@ -164,7 +164,7 @@ func (x *troubles) add(t fleet.Target, err error) {
 }
 
 // findings returns warnings rather than blocks: an unreadable host does not hold up the
-// others, though it counts as a failure in the end.
+// others, though it ultimately counts as a failure.
 func (x *troubles) findings() (out []actions.Finding) {
 	for _, kind := range x.order {
 		out = append(out, actions.Finding{Guard: "stale", Level: actions.Warn, Subject: fleet.Fold(names(x.by[kind])), Text: "skipped: " + x.why[kind]})
@@ -207,7 +207,7 @@ func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	return first
 }
 
-// surgeOf is the number of hosts that may start at once without a finding.
+// surgeOf is the number of hosts that may start at once without triggering a finding.
 const surgeOf = 20
 
 // inrush adds a note when many hosts start at once. Their power supplies draw several times

@@ -64,13 +64,13 @@ type act struct {
 	cannot func(bmc.Power) string                       // why the target is skipped; may be nil
 	notes  func(seen, params) []actions.Finding         // extra findings; may be nil
 	read   func(context.Context, *job) error            // reads more of the target's state into seen; may be nil
-	done   func(context.Context, *job) (bool, error)    // checks for the effect
+	done   func(context.Context, *job) (bool, error)    // checks whether the action took effect
 	do     func(context.Context, *job) error            // one request
 	undo   func(context.Context, *job) error            // if nil, final says why
 	undone func(context.Context, *job) (bool, error)    // if nil, done is negated
 	keep   func(params) bool                            // whether these arguments rule out an undo; may be nil
 	final  string                                       // why it cannot be undone
-	once   bool                                         // restarts hosts, so is never repeated
+	once   bool                                         // restarts hosts, so it is never repeated
 	limit  func(params) time.Duration                   // step timeout; nil for the default
 	next   func(actions.RunRecord) (actions.Next, bool) // may be nil
 }

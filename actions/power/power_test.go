@@ -18,8 +18,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// Every action is sent once and is done only when observed. A rollback restores the previous
-// state.
+// Every action is sent once and counts as done only when its effect is observed. A rollback
+// restores the previous state.
 func TestActs(t *testing.T) {
 	shape := func(b *board) string {
 		s := b.read()
@@ -73,8 +73,8 @@ func TestActs(t *testing.T) {
 	}
 }
 
-// A BMC that lacks the requested method uses a fallback, which the plan names. One with no
-// fallback is skipped and does not hold up the others.
+// For a BMC that lacks the requested method, the plan uses and names a fallback. A BMC with
+// no fallback is skipped and does not hold up the others.
 func TestRestartsByWhatIsOffered(t *testing.T) {
 	offOn := []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
 	for _, tt := range []struct {
@@ -86,7 +86,7 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 		{"cycle", nil, nil, "", "cycle"},
 		{"cycle", []bmc.Way{{bmc.Reset}}, nil, "its BMC does not support power cycle: using a reset", "reset"},
 		{"cycle", offOn, nil, "its BMC does not support power cycle: using power off, then power on", "off, on"},
-		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // it did not list its methods
+		{"cycle", []bmc.Way{{bmc.Cycle}, {bmc.Reset}, offOn[0]}, []string{"cycle", "reset"}, "", "off, on"}, // the BMC did not list its methods
 		{"reset", offOn, nil, "its BMC does not support reset: using power off, then power on", "off, on"},
 		{"restart", nil, nil, "", "restart"},
 		{"restart", []bmc.Way{{bmc.SoftOff, bmc.TurnOn}}, nil, "does not support graceful restart: using a shutdown, then power on", "soft, on"},
@@ -107,7 +107,7 @@ func TestRestartsByWhatIsOffered(t *testing.T) {
 }
 
 // BMC maintenance: logs are saved before clearing, a policy can be rolled back, and a BMC
-// that goes away and returns has restarted.
+// that stops responding and comes back counts as restarted.
 func TestCare(t *testing.T) {
 	events := []bmc.Event{{ID: "2", Text: "fan 3 stopped"}, {ID: "1", Text: "log cleared"}}
 	for _, tt := range []struct {
@@ -168,7 +168,7 @@ func TestCancelledBetweenOffAndOn(t *testing.T) {
 	}
 }
 
-// Some BMCs report less: only the boot device, or nothing about their light.
+// Some BMCs report less: only the boot device, or no identify light state.
 func TestBoardsThatTellLess(t *testing.T) {
 	r := newRig(t, t.TempDir(), 1, bmc.On)
 	b := r.bmcs["sw001"]
@@ -209,7 +209,7 @@ func TestWaves(t *testing.T) {
 			t.Errorf("%s was sent %q", a.Target.Name, r.sent(a.Target.Name))
 		}
 	}
-	// Hosts with broken power stop the remaining waves.
+	// Hosts with broken power control stop the remaining waves.
 	for i := 5; i < 10; i++ {
 		r.bmcs[fmt.Sprintf("sw%03d", i)].refuse = &fleet.Error{Trouble: bmc.Rejected, Why: "power fault"}
 	}
@@ -257,7 +257,7 @@ func TestSoftOffThatNeverEnds(t *testing.T) {
 	})
 }
 
-// Rolling back a power-on shuts down gracefully, and makes the same offer.
+// Rolling back a power-on shuts the host down gracefully, and makes the same offer.
 func TestRollbackThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -273,7 +273,8 @@ func TestRollbackThatNeverEnds(t *testing.T) {
 	})
 }
 
-// Wait for a host in transition, since BMCs drop requests during one.
+// A plan waits for a host's power transition to finish, since BMCs drop requests during
+// one.
 func TestOnTheirWay(t *testing.T) {
 	for _, tt := range []struct {
 		act        string
@@ -323,7 +324,7 @@ func TestBuild(t *testing.T) {
 	if len(p.Steps) != 7 {
 		t.Errorf("%d steps", len(p.Steps))
 	}
-	id, err := r.Start(t.Context(), p, confirmed) // they do not hold up the others
+	id, err := r.Start(t.Context(), p, confirmed) // skipped hosts do not hold up the others
 	if rec := r.ended(t, id, err); rec.Status != actions.Succeeded || r.sent("sw021") != "" {
 		t.Errorf("%s %s", rec.Status, rec.Error)
 	}
@@ -368,7 +369,7 @@ func TestInrush(t *testing.T) {
 	}
 }
 
-// The menu's reason comes from cached state alone.
+// The reason shown in the menu comes from cached state alone.
 func TestWhy(t *testing.T) {
 	r := newRig(t, t.TempDir(), 3, bmc.On)
 	store := watch.NewStore()
@@ -391,8 +392,8 @@ func TestWhy(t *testing.T) {
 	}
 }
 
-// A plan or rollback that takes a host down lists its workloads, and a hold on one blocks
-// it.
+// A plan or rollback that takes a host down lists its workloads, and a hold on any of them
+// blocks it.
 func TestWhatRunsThere(t *testing.T) {
 	r := newRig(t, t.TempDir(), 3, bmc.On)
 	r.fleet.Engines = []fleet.Engine{{Name: "e1", Host: "sw001"}, {Name: "e2", Host: "sw002"}, {Name: "e3"}}
@@ -426,7 +427,8 @@ func TestWhatRunsThere(t *testing.T) {
 	}
 }
 
-// When two consoles switch the same host, one acts and the other learns who has it.
+// When two consoles switch the same host, one does so and the other is told who holds the
+// lock.
 func TestTwoConsoles(t *testing.T) {
 	r := newRig(t, t.TempDir(), 1, bmc.On)
 	other := *r.env
@@ -452,7 +454,7 @@ func TestTwoConsoles(t *testing.T) {
 	}
 }
 
-// If a response is lost, the observed state decides and nothing is resent.
+// If a response is lost, the observed state determines the outcome and nothing is resent.
 func TestLostAnswer(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

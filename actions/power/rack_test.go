@@ -28,7 +28,7 @@ import (
 type rack struct {
 	dir  string
 	bmcs map[string]*board
-	at   func(point, host string) // called at "look", "before", "after" a verb
+	at   func(point, host string) // called on a "look", and "before" and "after" each verb
 }
 
 // board is a fake BMC. Commands take effect over several polls.
@@ -43,9 +43,9 @@ type board struct {
 	refuse  error // commands are refused
 	unknown bool  // does not report the power state
 	plain   bool  // stores the boot device but not the flags
-	unlit   bool  // it does not report the light's state
+	unlit   bool  // does not report the light's state
 	mute    bool  // does not report restarts
-	deaf    bool  // it accepts everything and does nothing
+	deaf    bool  // accepts every command but does nothing
 
 	ways []bmc.Way // restart methods; nil for the requested one
 	lack []string  // verbs that it refuses
@@ -54,7 +54,7 @@ type board struct {
 // state is a board's persistent state.
 type state struct {
 	Power  bmc.Power
-	Next   []bmc.Power // advances by one on every poll
+	Next   []bmc.Power // upcoming states, one per poll
 	Boot   bmc.Boot
 	Light  bool
 	Starts int

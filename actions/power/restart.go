@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// nouns names the kinds of restart in findings: "supports no power cycle".
+// nouns maps each kind of restart to its name in findings: "supports no power cycle".
 var nouns = map[bmc.Verb]string{bmc.Cycle: "power cycle", bmc.Reset: "reset", bmc.Restart: "graceful restart"}
 
 // by describes how a host will be restarted if that differs from the request, and returns ""

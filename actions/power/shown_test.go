@@ -29,7 +29,7 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 			{act: "reset", mute: true, status: actions.Sent, want: "does not report restarts"},
 			{act: "reset", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 			{act: "cycle", status: actions.Succeeded},
-			{act: "cycle", mute: true, status: actions.Succeeded}, // observed while off
+			{act: "cycle", mute: true, status: actions.Succeeded}, // the host is seen while it is off
 			{act: "cycle", deaf: true, status: actions.Failed, want: "now: on, but not restarted", next: "sw001 is on but did not restart: retry?"},
 			{act: "cycle", deaf: true, mute: true, status: actions.Sent, want: "does not report restarts"},
 			{act: "identify", status: actions.Succeeded},
@@ -56,8 +56,8 @@ func TestDoneIsWhatIsShown(t *testing.T) {
 	})
 }
 
-// A reset whose process was killed after sending it counts as done if the host has restarted
-// since. It is never resent.
+// If the process is killed after sending a reset, the reset counts as done provided that
+// the host has since restarted. It is never resent.
 func TestKilledResetIsFoundDone(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

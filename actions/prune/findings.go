@@ -11,7 +11,8 @@ import (
 	"ringside/backends/impact/stock"
 )
 
-// named returns the removal of items that the user chose, and says why it skips some.
+// named returns a Removal for the items that the user chose, and a finding for each one
+// that it skips.
 func named(items []*stock.Item) (r stock.Removal, findings []actions.Finding) {
 	tell := func(it *stock.Item, level actions.Level, text string) {
 		findings = append(findings, actions.Finding{Guard: "needed", Level: level, Subject: it.Target.String(), Text: text})
@@ -40,7 +41,7 @@ func named(items []*stock.Item) (r stock.Removal, findings []actions.Finding) {
 	return r, findings
 }
 
-// kept sums up what a prune leaves, and why.
+// kept summarizes what a prune keeps, and why.
 func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 	n := map[stock.Use]int{stock.Unused: -len(r.Items)}
 	for _, it := range items {
@@ -62,8 +63,8 @@ func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 	return []actions.Finding{{Guard: "needed", Level: actions.Note, Text: "keeps " + fleet.Count(len(items)-len(r.Items), kind) + ": " + strings.Join(parts, ", ")}}
 }
 
-// aliases names the tags that go with an image. Someone who chose one tag may expect the
-// others to stay, as with docker rmi, so they get a warning.
+// aliases lists the tags that are removed along with an image. A user who chose one tag may
+// expect the others to stay, as with docker rmi, so they get a warning.
 func aliases(r stock.Removal, held stock.Held, chosen bool) (out []actions.Finding) {
 	for _, it := range r.Items {
 		if it.Image == nil {
@@ -85,7 +86,7 @@ func aliases(r stock.Removal, held stock.Held, chosen bool) (out []actions.Findi
 	return out
 }
 
-// lost warns about what exists nowhere else.
+// lost warns about items that exist nowhere else.
 func lost(r stock.Removal) []actions.Finding {
 	var only []*stock.Item
 	var names []string
@@ -104,8 +105,8 @@ func lost(r stock.Removal) []actions.Finding {
 	return []actions.Finding{{Guard: "data", Level: actions.Warn, Text: text + fleet.Few(names, 3)}}
 }
 
-// deploying warns about a deploy on the same engine. It pulls its image before it creates the
-// container, so for a moment the image looks unused.
+// deploying warns about a deploy on the same engine. A deploy pulls its image before it
+// creates the container, so for a moment the image looks unused.
 func deploying(r stock.Removal) (out []actions.Finding) {
 	seen := map[*docker.Images]bool{nil: true}
 	for _, it := range r.Items {

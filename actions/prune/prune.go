@@ -1,6 +1,7 @@
-// Package prune implements the plans that remove images and volumes. A plan names each item
-// when it is built, and each step checks again that nothing needs its item. Nothing is forced,
-// and the engine's own prune is never used, so the plan that was confirmed is what is removed.
+// Package prune implements the plans that remove images and volumes. A plan lists every
+// item when it is built, and each step rechecks that its item is unused. Nothing is forced,
+// and the engine's own prune is never used, so only the items in the confirmed plan are
+// removed.
 package prune
 
 import (
@@ -73,7 +74,7 @@ func action(engines Engines, kind, verb, help string, args ...actions.Arg) actio
 				}
 				held = Held(holds, env.Now())
 			}
-			if verb == "prune" { // a removal is blocked by a hold instead
+			if verb == "prune" { // for a remove, a hold blocks the plan instead
 				spared = held
 			}
 			items, findings := read(ctx, engines, targets, spared)
@@ -104,7 +105,7 @@ func action(engines Engines, kind, verb, help string, args ...actions.Arg) actio
 		}}
 }
 
-// Rule returns the rule that the arguments of a prune describe.
+// Rule returns the rule described by a prune's arguments.
 func Rule(args actions.Args, now time.Time) stock.Rule {
 	rule := stock.Rule{Dangling: args["dangling"] == "true", Named: args["named"] == "true"}
 	if d, err := age(args[olderThan.Name]); err == nil {

@@ -24,7 +24,7 @@ type params struct {
 type item struct {
 	fleet.Target
 	Short   string    `json:"short"`
-	Frees   int64     `json:"frees"` // bytes, once the items before it are removed
+	Frees   int64     `json:"frees"` // bytes freed, once the preceding items are removed
 	Image   string    `json:"image,omitempty"`
 	Tags    []string  `json:"tags,omitempty"`
 	Digests []string  `json:"digests,omitempty"`
@@ -52,11 +52,12 @@ func paramsOf(verb string, r stock.Removal) (p params) {
 	return p
 }
 
-// removeLimit is the timeout for one removal. An engine deletes the files before it answers.
+// removeLimit is the timeout for one removal. An engine deletes the files before it
+// responds.
 const removeLimit = 10 * time.Minute
 
 // plan builds the plan from its parameters alone. The steps run one at a time, because an
-// image must go before the one that it was built on.
+// image must be removed before the image that it was built on.
 func (p params) plan(kind string, engines Engines) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
 	if err != nil {
@@ -123,7 +124,7 @@ func (it item) volumeStep(e *docker.Engine) actions.Step {
 		}}
 }
 
-// unlessNeeded turns the engine's refusal to remove what is in use into a skipped step.
+// unlessNeeded turns the engine's refusal to remove an item in use into a skipped step.
 func unlessNeeded(err error) error {
 	if docker.IsConflict(err) {
 		return actions.LeftOut(errors.New("kept, because it is needed now: " + fleet.Reason(err)))

@@ -23,8 +23,8 @@ type Engines interface {
 	Engine(name string) (*docker.Engine, bool)
 }
 
-// ReadLimit is the total timeout for a plan. It is short because users may be waiting; tests
-// that share a busy engine lengthen it.
+// ReadLimit is the total timeout for checking a plan. It is short because users may be
+// waiting; tests that share a busy engine increase it.
 var ReadLimit = 4 * time.Second
 
 const (
@@ -32,7 +32,8 @@ const (
 	harmless = 1_000_000 // losing fewer bytes than this is only a note
 )
 
-// Guard reports the data lost with the containers that a plan, or its rollback, removes.
+// Guard reports the data that would be lost when a plan, or its rollback, removes
+// containers.
 func Guard(engines Engines) actions.Guard {
 	return actions.Guard{Name: "data", Advises: true, Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) []actions.Finding {
 		var removed []*actions.Removal

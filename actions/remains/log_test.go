@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestOneWayToRemove finds calls that remove a container without using Remove. Service locks
+// TestOneWayToRemove checks that containers are removed only through Remove. Service locks
 // are exempt, since their containers never run.
 func TestOneWayToRemove(t *testing.T) {
 	calls := map[string]int{}

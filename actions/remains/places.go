@@ -12,8 +12,8 @@ import (
 // disposable matches files that programs can recreate.
 var disposable = regexp.MustCompile(`^/(tmp|run|dev|proc|sys|var/(tmp|run|lock|log|cache))(/|$)|/(\.cache|__pycache__|logs?)/|\.(pid|log|pyc|sock|lock)$`)
 
-// places returns the paths where a container has written data, those with the most files
-// first. more reports whether it also wrote disposable files.
+// places returns the paths where a container has written data, sorted by file count,
+// largest first. more reports whether it also wrote disposable files.
 func places(left docker.Left) (where []string, more bool) {
 	added, parent := map[string]bool{}, map[string]bool{}
 	for _, c := range left.Changes {

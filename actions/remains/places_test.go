@@ -17,7 +17,7 @@ func TestPlaces(t *testing.T) {
 		{[]docker.Change{in("/var"), in("/var/lib"), added("/var/lib/app"), added("/var/lib/app/a"), added("/var/lib/app/b"), added("/data"), added("/data/x")}, "[/var/lib/app /data] false"},
 		{[]docker.Change{in("/data"), added("/data/a.db"), added("/data/a.db-wal"), in("/etc"), in("/etc/app.conf")}, "[/data /etc/app.conf] false"},
 		{[]docker.Change{added("/srv"), added("/srv/mounted"), in("/var"), in("/var/cache"), in("/var/cache/nginx"), added("/var/cache/nginx/x")}, "[] true"},
-		{[]docker.Change{added("/"), added("/x"), added("."), added("y")}, "[. /] false"}, // no engine reports this, but it must terminate
+		{[]docker.Change{added("/"), added("/x"), added("."), added("y")}, "[. /] false"}, // no engine reports this, but the search must still terminate
 	} {
 		where, more := places(docker.Left{Changes: tt.changes, Mounts: []string{"/srv/mounted"}})
 		if got := fmt.Sprint(where, " ", more); got != tt.want {

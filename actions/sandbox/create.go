@@ -16,8 +16,8 @@ import (
 // createLimit allows for pulling large images.
 const createLimit = 30 * time.Minute
 
-// creation runs an order. The lease comes first, so that whatever follows is reaped even if
-// nobody ever resumes the run.
+// creation carries out an order. The lease is written first, so that anything created
+// afterwards is reaped even if the run is never resumed.
 type creation struct {
 	sandbox.Handle
 	order
@@ -68,7 +68,8 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	return p, nil
 }
 
-// template returns what to create. A run does not record it, since it may hold secrets.
+// template returns the template to create the sandbox from. A run does not record it, since
+// it may hold secrets.
 func (c creation) template(ctx context.Context) (sandbox.Recipe, error) {
 	if c.recipe != nil {
 		return *c.recipe, nil
@@ -80,8 +81,8 @@ func (c creation) withdraw(ctx context.Context, log sandbox.Log) error {
 	return c.Delete(ctx, func(*sandbox.Sandbox, *sandbox.Facts) error { return nil }, log)
 }
 
-// reserve stores the lease and then reads every place again. Of two callers that reserve the
-// same name at once, at least one sees the other, and withdraws.
+// reserve stores the lease and then reads every place again. If two callers reserve the
+// same name concurrently, at least one sees the other and withdraws.
 func (c creation) reserve(ctx context.Context) error {
 	_, _, err := c.Read(ctx)
 	if errors.Is(err, sandbox.ErrGone) {
@@ -103,7 +104,8 @@ func (c creation) reserve(ctx context.Context) error {
 	if twin := namesake(all, &sandbox.Sandbox{Lease: c.lease}); twin != nil && !twin.Deleting {
 		why = fmt.Sprintf("someone else is creating %s at the same time", twin.Target())
 	}
-	// Of those that were only reserved, the earlier ones count, so that not everybody withdraws.
+	// Among sandboxes that are only reserved, count just the earlier ones; otherwise every
+	// caller would withdraw.
 	ahead := slices.DeleteFunc(all, func(s *sandbox.Sandbox) bool {
 		return !s.Built && (s.Created.After(c.lease.Created) || s.Created.Equal(c.lease.Created) && s.ID > c.ID)
 	})
@@ -113,7 +115,7 @@ func (c creation) reserve(ctx context.Context) error {
 	if why == "" {
 		return nil
 	}
-	// Once it is built, somebody else has joined it and uses it.
+	// If it is already built, someone else has joined it and is using it.
 	errBuilt := errors.New("built")
 	err = c.Delete(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {
 		if s.Built {
@@ -150,13 +152,13 @@ func (c creation) build(ctx context.Context, p actions.Progress) error {
 		}
 		return nil
 	})
-	if dropped { // whoever deleted it has not seen the parts that came later
+	if dropped { // whoever deleted it did not see the parts created later
 		err = errors.Join(err, c.withdraw(ctx, p.Log))
 	}
 	return errors.Join(failed, err)
 }
 
-// await waits until every part is ready, and fails as soon as one cannot become so.
+// await waits until every part is ready, and fails as soon as one cannot become ready.
 func (c creation) await(ctx context.Context) error {
 	s, _, err := c.Read(ctx)
 	if err != nil {

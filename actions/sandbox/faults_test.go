@@ -23,7 +23,8 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// through puts a proxy between a bastion and engine a. It passes on the requests that pass allows.
+// through puts a proxy between a bastion and engine a. It forwards only the requests for
+// which pass returns true.
 func (w *world) through(pass func(*http.Request) bool) func(*fleet.Fleet) {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: "engine"})
 	proxy.Transport = transport(w.Engine("a").Address())
@@ -40,7 +41,8 @@ func (w *world) through(pass func(*http.Request) bool) func(*fleet.Fleet) {
 	}
 }
 
-// stalled returns a bastion whose first request that ends in suffix waits for release.
+// stalled returns a bastion whose first request ending in suffix blocks until release is
+// called.
 func (w *world) stalled(suffix string) (b *bastion, arrived <-chan struct{}, release func()) {
 	here, goOn := make(chan struct{}), make(chan struct{})
 	var seen atomic.Bool
@@ -76,7 +78,7 @@ func TestExtendedAtTheLastMoment(t *testing.T) {
 	wait := reaper.start(reaper.planned(plans.ReapID))
 	<-arrived
 	b.do(plans.ExtendID)
-	b.do(plans.WakeID) // a second change frees the name that the reaper wants
+	b.do(plans.WakeID) // a second change frees the name that the reaper needs
 	release()
 	contains(t, story(wait()), "skipped delete a/eval-wang", "its lease has changed")
 	contains(t, story(b.start(early)()), "skipped delete a/eval-wang")
@@ -114,8 +116,9 @@ func TestExtendedWhileItIsStopped(t *testing.T) {
 	}
 }
 
-// A process that dies sends no more requests. This tries that after every request that changes
-// something, from the first of up to the last of the reap that deletes.
+// A process that dies sends no more requests. This test simulates a crash after each
+// request that changes something, from the first request of up to the last request of the
+// reap that deletes the sandbox.
 func TestKilledAtEveryRequest(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
@@ -132,7 +135,7 @@ func TestKilledAtEveryRequest(t *testing.T) {
 		if left.Load() >= 0 {
 			return true
 		}
-		for _, run := range doomed.runner.Live() { // or it would wait for the engine to come back
+		for _, run := range doomed.runner.Live() { // otherwise it would wait for the engine to come back
 			doomed.runner.Cancel(run.ID)
 		}
 		return false
@@ -219,7 +222,7 @@ func TestRemovalFailsHalfway(t *testing.T) {
 func TestSharedWithAStranger(t *testing.T) {
 	t.Parallel()
 	b := ended(t)
-	p := b.planned(plans.ReapID) // the stranger comes after the plan
+	p := b.planned(plans.ReapID) // the foreign container appears after planning
 	const backup = `{"Image": "team/app:1", "HostConfig": {"NetworkMode": "eval-wang_default",
 		"Mounts": [{"Type": "volume", "Source": "eval-wang_data", "Target": "/in"}]}}`
 	b.call("POST /containers/create?name=backup", backup)
@@ -232,11 +235,11 @@ func TestSharedWithAStranger(t *testing.T) {
 	b.call("DELETE /containers/backup", "")
 	b.do(plans.ReapID)
 	b.add(day / 2)
-	b.call("POST /containers/create?name=backup", backup) // the day starts over
+	b.call("POST /containers/create?name=backup", backup) // the one-day wait restarts
 	b.do(plans.ReapID)
 	b.call("DELETE /containers/backup", "")
 	b.do(plans.ReapID)
-	b.add(day - time.Second) // the stranger may only be recreated
+	b.add(day - time.Second) // the foreign container may be in the middle of being recreated
 	b.idle()
 	b.is(sandbox.Leftovers)
 	b.add(time.Second)
@@ -274,7 +277,7 @@ func TestEngineAwayAtTheEnd(t *testing.T) {
 	contains(t, said(b.planned(plans.UpID, "owner", "tanaka").Findings), "a does not answer")
 	b.Engine("a").Start()
 	b.do(plans.ReapID)
-	b.idle() // its owner still gets the whole grace
+	b.idle() // its owner still gets the full grace period
 	b.is(sandbox.Ended)
 	b.add(day)
 	b.do(plans.ReapID)
@@ -293,7 +296,7 @@ func TestClockJumps(t *testing.T) {
 	}
 	b.wrong.Store(0)
 
-	b.add(365 * day) // both at once, as when they are one machine
+	b.add(365 * day) // both clocks jump, as when they are on one machine
 	p := b.planned(plans.ReapID)
 	b.wrong.Store(int64(time.Hour))
 	contains(t, story(b.start(p)()), "failed stop", "differ by 1 h")
@@ -302,7 +305,7 @@ func TestClockJumps(t *testing.T) {
 	b.idle()
 	b.add(-365 * day)
 	b.idle()
-	b.add(3 * day) // the stop that is dated next year must not keep it until then
+	b.add(3 * day) // a stop dated next year must not delay deletion until then
 	b.do(plans.ReapID)
 	b.idle()
 	b.add(day)

@@ -13,12 +13,13 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// Guards returns the checks that concern sandboxes.
+// Guards returns the checks for sandboxes.
 func Guards() []actions.Guard {
 	return []actions.Guard{{Name: "sandbox", Check: own}, {Name: "sandbox", Check: members, Advises: true}}
 }
 
-// own checks the plans of this package: a hold on an engine or a container covers its sandbox.
+// own checks this package's plans: a hold on an engine or a container also covers its
+// sandbox.
 func own(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	var record params
 	if !strings.HasPrefix(p.Kind, "sandbox.") || p.Kind == ExtendID || json.Unmarshal(p.Params, &record) != nil {
@@ -34,10 +35,10 @@ func own(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.
 	return append(out, actions.Held(ctx, env, targets)...)
 }
 
-// disturbing lists the actions on containers that affect their users.
+// disturbing lists the container actions that affect a container's users.
 var disturbing = []string{"container.stop", "container.kill", "container.restart", "container.pause", "container.remove", "container.rename", "container.recreate"}
 
-// members says whose sandbox a plan on containers disturbs.
+// members reports whose sandboxes a container plan affects.
 func members(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	if !slices.Contains(disturbing, p.Kind) || env.State == nil {
 		return nil

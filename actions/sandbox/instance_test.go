@@ -22,9 +22,10 @@ var instances = map[string]fleet.Template{
 	cloud.KVM:       {Image: "default/debian-${VERSION}.qcow2", Size: "2c-4g"},
 }
 
-// inCloud starts a cloud, and returns the change that makes the template an instance in it.
+// inCloud starts a cloud, and returns a function that changes the template to an instance
+// in that cloud.
 func (w *world) inCloud(o labcloud.Options) func(*fleet.Fleet) {
-	dir, err := os.MkdirTemp("", "cloud") // short enough for a socket
+	dir, err := os.MkdirTemp("", "cloud") // short enough for a socket path
 	w.must(err)
 	w.t.Cleanup(func() { os.RemoveAll(dir) })
 	o.Name, o.Dir, o.Environment = "c", dir, "development"
@@ -43,7 +44,7 @@ func (w *world) inCloud(o labcloud.Options) func(*fleet.Fleet) {
 func (b *bastion) instances() []cloud.Instance {
 	list, err := b.clouds.All()[0].List(b.t.Context())
 	b.must(err)
-	for i := range list { // a list from KVM may have earlier tags
+	for i := range list { // a list from KVM may have stale tags
 		list[i], err = b.clouds.All()[0].Get(b.t.Context(), list[i].ID)
 		b.must(err)
 	}
@@ -87,7 +88,8 @@ func TestInstanceFromStartToEnd(t *testing.T) {
 	}
 }
 
-// One side has read the lease and is about to write it when the other does all of its work.
+// One side has read the lease and is about to write it when the other side runs to
+// completion.
 func TestInstanceExtendedAtTheLastMoment(t *testing.T) {
 	t.Parallel()
 	for _, slow := range []string{plans.ReapID, plans.ExtendID} {

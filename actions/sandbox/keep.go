@@ -19,14 +19,14 @@ func checkLifetime(text string) error {
 	return err
 }
 
-// tooLong blocks a plan that lets a sandbox end later than its owner may.
+// tooLong blocks a plan that would let a sandbox last longer than its owner is allowed.
 func (b *planner) tooLong(s *sandbox.Sandbox, ends time.Time) {
 	if most, now := sandbox.LimitsOf(b.set.Fleet, s.Owner).Longest, b.set.Now(); most > 0 && ends.Sub(now) > most {
 		b.say(actions.Block, s, "%s may keep a sandbox for at most %s from now, but this one would end in %s", s.Owner, fleet.Span(most), left(ends, now))
 	}
 }
 
-// crowded blocks a plan that gives an owner too many sandboxes or too much memory.
+// crowded blocks a plan that would give an owner too many sandboxes or too much memory.
 func (b *planner) crowded(s *sandbox.Sandbox) bool {
 	reasons := sandbox.LimitsOf(b.set.Fleet, s.Owner).Crowded(&s.Lease, b.Sandboxes)
 	for _, why := range reasons {
@@ -61,7 +61,7 @@ var extend = verb{
 		step := actions.Step{Name: "keep " + it.Target.String() + " until " + stamp(it.To), Final: "it had no lease",
 			Done: holds(h, false, func(s *sandbox.Sandbox) bool { return !s.Deleting && !s.Ends.Before(it.To) }),
 			Do: changing(h, func(s *sandbox.Sandbox) {
-				if s.Lost != "" { // its terms are unknown, so it gets the usual ones
+				if s.Lost != "" { // its lease terms are unknown, so use the defaults
 					l := sandbox.NewLease(fleet.Template{}, h.Set.Now())
 					l.ID, l.Name, l.Owner, l.Ends, l.Built, l.Listed = s.ID, s.Name, s.Owner, it.To, true, s.List()
 					if s.Lease = l; !s.Running() {
@@ -73,7 +73,7 @@ var extend = verb{
 		if !it.Ends.IsZero() {
 			step.Undone = holds(h, true, func(s *sandbox.Sandbox) bool { return !s.Ends.Equal(it.To) })
 			step.Undo = changing(h, func(s *sandbox.Sandbox) {
-				if s.Ends.Equal(it.To) { // a later extension stands
+				if s.Ends.Equal(it.To) { // a later extension is kept
 					s.Ends = it.Ends
 				}
 			})
@@ -109,7 +109,7 @@ var done = verb{
 	},
 }
 
-// unchanged refuses to end a sandbox whose lease is not the one that the plan showed.
+// unchanged refuses to end a sandbox whose lease differs from the one shown in the plan.
 func (it item) unchanged(s *sandbox.Sandbox) error {
 	if !s.Deleting && !s.Ends.Equal(it.Ends) {
 		return actions.NothingDone(errors.New("its end time has changed since the plan was made; check it and try again"))
@@ -147,7 +147,7 @@ var wake = verb{
 		}
 		if s.Awake.IsZero() {
 			b.crowded(s)
-			s.Awake = b.set.Now() // it counts for the next one in this plan
+			s.Awake = b.set.Now() // count it when checking the next one in this plan
 		}
 		if missing := s.Missing(); missing != nil {
 			b.say(actions.Warn, s, "someone has removed its %s", strings.Join(missing, ", "))
@@ -171,8 +171,8 @@ func once(f func(context.Context) error) (do func(context.Context, actions.Progr
 	}, func() bool { return succeeded }
 }
 
-// started checks that a sandbox is awake. A container that is not running may be a job that has
-// finished, which is only known once the step has started it.
+// started checks that a sandbox is awake. A stopped container may be a job that has
+// finished, but that can be assumed only after the step has started it.
 func started(h sandbox.Handle, acted func() bool) func(context.Context) (bool, error) {
 	return holds(h, false, func(s *sandbox.Sandbox) bool {
 		for _, p := range s.Parts {

@@ -40,7 +40,7 @@ func deleting(h sandbox.Handle, it item, may sandbox.Change) actions.Step {
 		Do: func(ctx context.Context, p actions.Progress) error { return h.Delete(ctx, may, p.Log) }}
 }
 
-// measureLimit is how long a plan waits for the sizes of what it deletes.
+// measureLimit is how long a plan waits for the sizes of the items it deletes.
 const measureLimit = 3 * time.Second
 
 // inventory lists everything that the plan deletes, and what it leaves alone.
@@ -115,7 +115,7 @@ type chore struct {
 
 var errNotDue = errors.New("left alone: its lease has changed since the plan was made")
 
-// due refuses the chore unless it is still due, by two clocks.
+// due returns an error unless the chore is still due and the two clocks agree.
 func (c chore) due(s *sandbox.Sandbox, f *sandbox.Facts) error {
 	if why := f.Skewed(); why != "" {
 		return actions.NothingDone(errors.New("left alone: " + why))
@@ -154,8 +154,8 @@ var chores = map[sandbox.Chore]func(chore) actions.Step{
 	sandbox.Share: func(c chore) actions.Step { return c.sharing(true, "while others use it") },
 }
 
-// sharing returns a step that records whether others use what is left of a sandbox. The spare
-// day starts over each time they stop.
+// sharing returns a step that records whether others are using the remaining parts of a
+// sandbox. The one-day wait restarts each time they stop using them.
 func (c chore) sharing(shared bool, howLong string) actions.Step {
 	return actions.Step{Name: "keep the rest of " + c.item.Target.String() + " " + howLong, Final: "it only changes the lease",
 		Done: holds(c.Handle, true, func(s *sandbox.Sandbox) bool { return s.Shared == shared }),
@@ -169,7 +169,7 @@ func (c chore) sharing(shared bool, howLong string) actions.Step {
 		}}
 }
 
-// warn sends the warning before it records it: two are better than none.
+// warn sends the warning before recording it: a duplicate warning is better than none.
 func (c chore) warn(ctx context.Context, _ actions.Progress) error {
 	s, err := c.read(ctx)
 	if err == nil {
@@ -185,7 +185,8 @@ func (c chore) warn(ctx context.Context, _ actions.Progress) error {
 	return err
 }
 
-// stop stops a sandbox and tells its owner. The grace begins only when both have succeeded.
+// stop stops a sandbox and notifies its owner. The grace period begins only when both have
+// succeeded.
 func (c chore) stop(ctx context.Context, _ actions.Progress) error {
 	was, err := c.read(ctx)
 	if err != nil {
@@ -209,7 +210,7 @@ func (c chore) stop(ctx context.Context, _ actions.Progress) error {
 	if !errors.Is(err, errNotDue) {
 		return err
 	}
-	if was.Running() { // somebody extended it while it was stopping
+	if was.Running() { // someone extended it while it was stopping
 		if err := c.Wake(ctx); err != nil {
 			return err
 		}

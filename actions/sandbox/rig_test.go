@@ -49,7 +49,7 @@ volumes:
 `
 )
 
-// clock stands still until a test moves it.
+// clock does not move until a test advances it.
 type clock struct{ ahead atomic.Int64 }
 
 func (c *clock) now() time.Time {
@@ -58,7 +58,7 @@ func (c *clock) now() time.Time {
 
 func (c *clock) add(d time.Duration) { c.ahead.Add(int64(d)) }
 
-// world is two engines, a and b, of which a has more memory.
+// world has two engines, a and b. Engine a has more memory.
 type world struct {
 	*lab.Lab
 	clock
@@ -130,7 +130,7 @@ func (b *bastion) list() []*sandbox.Sandbox {
 	return b.set.Survey(b.t.Context(), b.set.Places).Sandboxes
 }
 
-// only returns the one sandbox that there is.
+// only returns the only sandbox.
 func (b *bastion) only() *sandbox.Sandbox {
 	b.t.Helper()
 	list := b.list()
@@ -147,7 +147,8 @@ func (b *bastion) is(want sandbox.State) {
 	}
 }
 
-// plan builds a plan for the template, or for all sandboxes. args are names and values.
+// plan builds a plan for the template, or for all sandboxes. args holds alternating names
+// and values.
 func (b *bastion) plan(id string, args ...string) (*actions.Plan, error) {
 	values, targets := actions.Args{}, []fleet.Target{plans.TemplateTarget("eval")}
 	for pair := range slices.Chunk(args, 2) {
@@ -172,7 +173,7 @@ func (b *bastion) planned(id string, args ...string) *actions.Plan {
 	return p
 }
 
-// start starts a plan and returns a function that waits for its end.
+// start starts a plan and returns a function that waits for it to finish.
 func (b *bastion) start(p *actions.Plan) func() actions.RunRecord {
 	b.t.Helper()
 	id, err := b.runner.Start(b.t.Context(), p, actions.Approval{Confirmed: true})
@@ -194,7 +195,7 @@ func (b *bastion) do(id string, args ...string) string {
 	return said(p.Findings)
 }
 
-// idle checks that a reap has nothing to do, and returns what it says.
+// idle checks that a reap has nothing to do, and returns its message.
 func (b *bastion) idle() string {
 	b.t.Helper()
 	p, err := b.plan(plans.ReapID)
@@ -234,7 +235,7 @@ func transport(address string) *http.Transport {
 	}}
 }
 
-// call uses the API of an engine as a stranger would.
+// call uses an engine's API directly, as another program would.
 func call(t *testing.T, address, request, body string) string {
 	t.Helper()
 	method, path, _ := strings.Cut(request, " ")

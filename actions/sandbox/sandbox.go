@@ -1,5 +1,5 @@
-// Package sandbox has the plans for sandboxes. A plan only proposes: each of its steps reads the
-// lease again and decides on what it finds then.
+// Package sandbox implements the sandbox plans. A plan is only a proposal: each of its
+// steps rereads the lease and acts on its current state.
 package sandbox
 
 import (
@@ -29,17 +29,18 @@ const (
 // verb is an action on existing sandboxes.
 type verb struct {
 	actions.Action
-	// plan completes the item for one sandbox and adds findings. It returns false to leave
-	// the sandbox out.
+	// plan completes the item for one sandbox and adds findings. It returns false to skip the
+	// sandbox.
 	plan func(*planner, *sandbox.Sandbox, *item) bool
 	step func(sandbox.Handle, item) actions.Step
-	// wide verbs read every place that has sandboxes, to count the owner's.
+	// wide verbs read every place that has sandboxes, to count the owner's sandboxes.
 	wide bool
-	// harmless verbs take nothing away from anybody.
+	// harmless verbs are not destructive.
 	harmless bool
 }
 
-// Actions returns the actions. They are declared before a fleet is loaded, so set is a function.
+// Actions returns the sandbox actions. They are declared before a fleet is loaded, so set
+// is a function.
 func Actions(set func() *sandbox.Set) []actions.Action {
 	out := []actions.Action{upAction(set)}
 	for _, v := range []verb{extend, done, sleep, wake, drop, reap} {
@@ -60,7 +61,7 @@ func Actions(set func() *sandbox.Set) []actions.Action {
 	return out
 }
 
-// params is what a run records.
+// params holds a plan's parameters as stored in the ledger.
 type params struct {
 	Items []item `json:"items"`
 }
@@ -70,12 +71,12 @@ type item struct {
 	Target  fleet.Target   `json:"target"`
 	ID      string         `json:"id"`
 	Touches []fleet.Target `json:"touches,omitempty"` // its place and containers, which may be on hold
-	Ends    time.Time      `json:"ends"`              // as the plan saw it
-	To      time.Time      `json:"to,omitzero"`       // extend: the new end
+	Ends    time.Time      `json:"ends"`              // at planning time
+	To      time.Time      `json:"to,omitzero"`       // for extend: the new end time
 	Chore   sandbox.Chore  `json:"chore,omitempty"`   // reap
 }
 
-// planner holds what a plan is built from, and its findings.
+// planner holds a plan's inputs and findings.
 type planner struct {
 	ctx  context.Context
 	env  *actions.Env
@@ -84,7 +85,7 @@ type planner struct {
 
 	sandbox.Survey
 	findings []actions.Finding
-	doomed   []*sandbox.Sandbox // those that the plan deletes
+	doomed   []*sandbox.Sandbox // sandboxes that the plan deletes
 }
 
 func (b *planner) survey(places []sandbox.Place) {
@@ -93,21 +94,21 @@ func (b *planner) survey(places []sandbox.Place) {
 	b.Survey = b.set.Survey(ctx, places)
 }
 
-// say adds a finding. It returns false, for callers that leave the sandbox out.
+// say adds a finding. It returns false, for callers that skip the sandbox.
 func (b *planner) say(level actions.Level, s *sandbox.Sandbox, format string, args ...any) bool {
 	b.findings = append(b.findings, actions.Finding{Guard: "sandbox", Level: level, Subject: s.Target().String(), Text: fmt.Sprintf(format, args...)})
 	return false
 }
 
-// others warns if the sandbox is somebody else's and they may still need it. A job's
-// sandbox is also that of the account which runs the job.
+// others warns if the sandbox belongs to someone else who may still need it. A job's
+// sandbox also belongs to the account that runs the job.
 func (b *planner) others(s *sandbox.Sandbox) {
 	if now := b.set.Now(); s.Owner != b.env.Actor.User && (s.Job == "" || s.By != b.env.Actor.User) && s.Usable(now) == nil {
 		b.say(actions.Warn, s, "belongs to %s, whose lease runs for another %s", s.Owner, left(s.Ends, now))
 	}
 }
 
-// left returns the time until t, as people say it.
+// left returns the time until t in human-readable form.
 func left(t, now time.Time) string {
 	if d := t.Sub(now); d >= time.Minute {
 		return fleet.Span(d.Round(time.Minute))
@@ -155,7 +156,7 @@ func (v verb) build(b *planner, targets []fleet.Target) (*actions.Plan, error) {
 	return plan, err
 }
 
-// nothing explains an empty plan. A warning means that the request could not be met.
+// nothing explains an empty plan. A warning means that the request could not be fulfilled.
 func nothing(findings []actions.Finding) error {
 	err, why := actions.ErrNothingToDo, ""
 	for _, f := range actions.Fold(findings) {
@@ -167,7 +168,7 @@ func nothing(findings []actions.Finding) error {
 	return fmt.Errorf("%w%s", err, why)
 }
 
-// touches returns what a hold on which protects the sandbox.
+// touches returns the targets whose holds also protect the sandbox.
 func touches(s *sandbox.Sandbox) []fleet.Target {
 	out := []fleet.Target{s.Place}
 	for _, p := range s.Parts {
@@ -188,7 +189,7 @@ const stepLimit = 10 * time.Minute
 
 func (v verb) assemble(set *sandbox.Set, p params) (*actions.Plan, error) {
 	raw, err := json.Marshal(p)
-	// One sandbox that fails must not keep the others from their turn.
+	// A failure in one sandbox must not prevent the others from being processed.
 	plan := &actions.Plan{Kind: v.ID, Params: raw, Parallel: 4, StopAt: len(p.Items) + 1, Harmless: v.harmless}
 	for _, it := range p.Items {
 		place, err := set.Place(it.Target.Scope)
@@ -206,7 +207,7 @@ func (v verb) assemble(set *sandbox.Set, p params) (*actions.Plan, error) {
 	return plan, err
 }
 
-// refreshing makes the console show the effect of a step without waiting for its next poll.
+// refreshing makes the console show the effect of a step without waiting for the next poll.
 func refreshing(set *sandbox.Set, step actions.Step) actions.Step {
 	for _, f := range []*func(context.Context, actions.Progress) error{&step.Do, &step.Undo} {
 		if do := *f; do != nil {
@@ -219,8 +220,8 @@ func refreshing(set *sandbox.Set, step actions.Step) actions.Step {
 	return step
 }
 
-// holds returns a step's check: whether the sandbox meets a condition, and gone if it no
-// longer exists.
+// holds returns a step check that reports whether the sandbox meets a condition. If the
+// sandbox no longer exists, the check returns the value of gone.
 func holds(h sandbox.Handle, gone bool, condition func(*sandbox.Sandbox) bool) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		ctx, cancel := context.WithTimeout(ctx, sandbox.ReadLimit)
@@ -233,7 +234,8 @@ func holds(h sandbox.Handle, gone bool, condition func(*sandbox.Sandbox) bool) f
 	}
 }
 
-// changing returns a step's action that changes the lease of a sandbox that is not being deleted.
+// changing returns a step action that changes a sandbox's lease, unless the sandbox is
+// being deleted.
 func changing(h sandbox.Handle, change func(*sandbox.Sandbox)) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, _ actions.Progress) error {
 		_, err := h.Update(ctx, func(s *sandbox.Sandbox, _ *sandbox.Facts) error {

@@ -15,7 +15,7 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// objects lists what an engine has, without the help of the code under test.
+// objects lists the objects on an engine without using the code under test.
 func objects(t *testing.T, address string) (out []string) {
 	t.Helper()
 	type object struct {

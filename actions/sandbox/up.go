@@ -14,12 +14,12 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// TemplateTarget returns the target that up takes.
+// TemplateTarget returns the target for the up action.
 func TemplateTarget(name string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindTemplate, Name: name}
 }
 
-// checkText rejects what a label or a cloud's tag could not hold.
+// checkText rejects text that cannot be stored in a label or a cloud tag.
 func checkText(text string) error {
 	if text != fleet.Clean(text) || len(text) > 200 {
 		return errors.New("use one line of plain text, up to 200 bytes")
@@ -52,20 +52,20 @@ func upAction(set func() *sandbox.Set) actions.Action {
 		}}
 }
 
-// order is what a run of up records. Its one item is the sandbox.
+// order holds the recorded parameters of an up run. Its only item is the sandbox.
 type order struct {
 	params
 	Lease  map[string]string `json:"lease"`
 	Exists bool              `json:"exists,omitempty"`  // an earlier up reserved it
 	Over   bool              `json:"over,omitempty"`    // the plan showed that it exceeds a limit
-	Wait   bool              `json:"wait,omitempty"`    // until it is healthy
-	Silent []string          `json:"silent,omitempty"`  // places that did not answer, and are not asked again
-	Makes  string            `json:"creates,omitempty"` // for the name of the step
+	Wait   bool              `json:"wait,omitempty"`    // wait until it is healthy
+	Silent []string          `json:"silent,omitempty"`  // places that did not respond and are not queried again
+	Makes  string            `json:"creates,omitempty"` // used in the step's name
 
-	recipe *sandbox.Recipe // as the plan showed it; nil in a resumed run
+	recipe *sandbox.Recipe // as shown in the plan; nil in a resumed run
 }
 
-// Ordered returns the sandbox that a plan of up creates.
+// Ordered returns the sandbox that an up plan creates.
 func Ordered(set *sandbox.Set, p *actions.Plan) (sandbox.Handle, error) {
 	var o order
 	if err := json.Unmarshal(p.Params, &o); err != nil {
@@ -75,7 +75,7 @@ func Ordered(set *sandbox.Set, p *actions.Plan) (sandbox.Handle, error) {
 	return sandbox.Handle{Set: set, Place: place, ID: o.Items[0].ID}, err
 }
 
-// lease returns the lease that the arguments ask for.
+// lease returns the lease specified by the arguments.
 func (b *planner) lease(t fleet.Template) sandbox.Lease {
 	l := sandbox.NewLease(t, b.set.Now())
 	l.Owner, l.Purpose, l.Job = cmp.Or(b.args["owner"], b.env.Actor.User), b.args["purpose"], b.args["job"]
@@ -83,7 +83,7 @@ func (b *planner) lease(t fleet.Template) sandbox.Lease {
 	if keep, err := fleet.ParseLifetime(b.args["keep"]); err == nil {
 		l.Ends = l.Created.Add(keep)
 	}
-	if l.Job != "" { // nobody is there to be warned, or to want its data
+	if l.Job != "" { // a job has no one to warn, and no one needs its data
 		l.Owner, l.Warn, l.Grace = cmp.Or(b.args["owner"], "ci"), 0, 0
 	}
 	vars, words := strings.Fields(b.args["set"]), []string{t.Name, cmp.Or(l.Job, l.Owner)}
@@ -150,8 +150,8 @@ func terms(l *sandbox.Lease) string {
 	return text
 }
 
-// namesake returns another sandbox with the name of s. If there are several, it returns the one
-// that has come furthest, so that everybody picks the same.
+// namesake returns another sandbox with the same name as s. If there are several, it
+// returns the one that is furthest along, so that all callers pick the same one.
 func namesake(all []*sandbox.Sandbox, s *sandbox.Sandbox) (found *sandbox.Sandbox) {
 	rank := func(o *sandbox.Sandbox) string {
 		return fmt.Sprintf("%t %t %t %s", o.Deleting, !o.Built, len(o.Parts) == 0, o.ID)
@@ -164,7 +164,7 @@ func namesake(all []*sandbox.Sandbox, s *sandbox.Sandbox) (found *sandbox.Sandbo
 	return found
 }
 
-// join checks that the sandbox which already has the name is the one that is asked for.
+// join checks that the existing sandbox with this name matches the requested one.
 func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
 	err := earlier.Usable(b.set.Now())
 	if err == nil && (earlier.Owner != asked.Owner || earlier.Template != asked.Template || earlier.Job != asked.Job || earlier.Set != asked.Set) {

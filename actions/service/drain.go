@@ -17,9 +17,10 @@ import (
 // drainPace is the interval for polling open sessions.
 const drainPace = 250 * time.Millisecond
 
-// Drain waits up to limit for a colour's open requests and streams to finish on all proxies.
-// Any that remain are logged rather than treated as a failure; they are cut when the colour
-// is removed. If sessions cannot be counted, Drain waits the full limit.
+// Drain waits up to limit for a colour's open requests and streams to finish on all
+// proxies. Any that remain are logged rather than treated as a failure; they are cut off
+// when the colour is removed. If sessions cannot be counted, Drain waits for the full
+// limit.
 func Drain(ctx context.Context, pr actions.Progress, proxies []*traffic.Proxy, c fleet.Colour, limit time.Duration) error {
 	over := time.After(limit)
 	most := int64(0)
@@ -62,7 +63,7 @@ func sessions(ctx context.Context, proxies []*traffic.Proxy, c fleet.Colour) (su
 	return sum, ""
 }
 
-// Cut warns about the requests and streams that removing a colour will cut.
+// Cut warns about the requests and streams that removing a colour will cut off.
 func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
 	runs := func(p impact.Place) bool { return p.Container != nil && p.Container.State == docker.Running }
 	if c.Sessions == 0 || !slices.ContainsFunc(c.Places, runs) {

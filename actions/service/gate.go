@@ -24,11 +24,11 @@ import (
 const (
 	gatePace    = 200 * time.Millisecond
 	previewPace = 50 * time.Millisecond
-	endedPace   = 500 * time.Millisecond // checks whether a container has exited
+	endedPace   = 500 * time.Millisecond // for checking whether a container has exited
 )
 
-// Gate is the test that a colour must pass before it gets users. It must be up in every
-// proxy and give Times good responses in a row over each of Ways.
+// Gate is the test that a colour must pass before it receives traffic. The colour must be
+// up in every proxy and return Times good responses in a row over each of Ways.
 type Gate struct {
 	World   World
 	Service fleet.Service
@@ -36,7 +36,7 @@ type Gate struct {
 	Digest  string
 	Times   int
 	Ways    []Way // if empty, responses are not checked, and the plan warns about it
-	Partial bool  // an engine is unreachable, and the user accepted running on the others
+	Partial bool  // an engine is unreachable, and the user agreed to use only the others
 }
 
 // Step returns the gate as a read-only step.
@@ -78,9 +78,9 @@ type endedError struct{ text string }
 
 func (e *endedError) Error() string { return e.text }
 
-// ended returns an error if the colour has stopped running on any engine, including the last
-// log lines of its newest container. restarts holds each container's restart count from
-// earlier polls, so that a crash loop also counts as an exit.
+// ended returns an error if the colour has stopped running on any engine. The error
+// includes the last log lines of its newest container. restarts holds each container's
+// restart count from earlier polls, so that a crash loop also counts as an exit.
 func (g Gate) ended(ctx context.Context, restarts map[string]int) error {
 	for _, name := range g.Service.EnginesOf(g.Colour) {
 		e, ok := g.World.Engine(name)
@@ -299,7 +299,7 @@ func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) er
 }
 
 // Healthy waits until a container is running and healthy. Restarts from before the call are
-// ignored. If the container exits, Healthy fails immediately; if it is unhealthy, it gets
+// ignored. If the container exits, Healthy fails immediately; if it is unhealthy, it has
 // until the timeout to recover. Errors include the health check output and the last log
 // lines.
 func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Duration) error {
@@ -336,7 +336,7 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 			why, more = "it is unhealthy", true
 		case c.Health == docker.Starting:
 			why, more = "its health check has not passed yet", true
-		default: // without a health check, settle for staying up a while
+		default: // without a health check, staying up for a while is enough
 			steady := steadyFor
 			if c.Restarts > 0 {
 				steady = min(steadyAgain, within/2)
@@ -355,8 +355,8 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 	}
 }
 
-// Minimum uptime for a container without a health check. One that has restarted before needs
-// ten seconds, after which Docker itself considers a crash loop over.
+// Minimum uptime for a container without a health check. One that has restarted before
+// needs ten seconds, after which Docker itself considers a crash loop to have ended.
 const (
 	steadyFor   = time.Second
 	steadyAgain = 10 * time.Second

@@ -36,10 +36,10 @@ const (
 	lockBuilding = "ringside.lock.building" // set while the marker gives way to a rollback
 )
 
-// Lock is an actions.Mutex implemented as a marker container, never started, on each of a
-// service's reachable engines. The marker has a fixed name, so only one creator can succeed.
-// The lock is advisory: `docker container prune` removes it, so every step still checks the
-// current state.
+// Lock is an actions.Mutex implemented as a marker container on each of a service's
+// reachable engines. The marker is never started and has a fixed name, so only one creator
+// can succeed. The lock is advisory: `docker container prune` removes it, so every step
+// still checks the current state.
 type Lock struct {
 	World   World
 	Service fleet.Service
@@ -73,7 +73,7 @@ func (l Lock) Lock(ctx context.Context, run actions.RunRecord) error {
 			_ = l.Unlock(ctx, run) // release the markers acquired so far
 			return err
 		case err != nil:
-			silent = append(silent, err) // a down engine must not prevent a rollback
+			silent = append(silent, err) // an engine that is down must not prevent a rollback
 		default:
 			got++
 		}
@@ -226,8 +226,8 @@ func (l Lock) Unlock(ctx context.Context, run actions.RunRecord) error {
 }
 
 // Locks adds a finding for each other run that has locked the service. It returns the
-// markers that the plan may take over: those of dead runs, expired ones and, given an
-// override, the rest.
+// markers that the plan may take over: those of dead runs, those that have expired and,
+// with an override, all others.
 func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Service) (takeover []string) {
 	seen := map[string]bool{}
 	for _, m := range (Lock{World: w, Service: s}).read(ctx, AnswerLimit) {

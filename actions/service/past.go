@@ -22,8 +22,8 @@ func Runs(ctx context.Context, env *actions.Env, s fleet.Service) []actions.RunR
 	return runs
 }
 
-// Part returns the part of a run that concerns one service. A run that deploys several services
-// ends the name of each step with Tagged.
+// Part returns the part of a run that concerns one service. In a run that deploys several
+// services, each step's name ends with the suffix from Tagged.
 func Part(r *actions.RunRecord, service string) *actions.RunRecord {
 	if !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return strings.HasSuffix(s.Name, Tagged(service)) }) || !Builds(r) {
 		return r
@@ -39,7 +39,7 @@ func Part(r *actions.RunRecord, service string) *actions.RunRecord {
 	return &part
 }
 
-// Tagged returns the end of a step's name that says which service the step belongs to.
+// Tagged returns the step name suffix that identifies the step's service.
 func Tagged(service string) string { return " (" + service + ")" }
 
 // Builds reports whether a run builds images, which it may then deploy.

@@ -22,7 +22,7 @@ const AnswerLimit = 3 * time.Second
 // Present is the state of a service according to its reachable proxies. Unreachable proxies
 // are listed in Silent, so that later steps do not wait for them.
 type Present struct {
-	impact.Service              // Live comes from reachable proxies that missed no switch
+	impact.Service              // Live is based on reachable proxies that have not missed a switch
 	Meant          fleet.Colour // the colour that all users should be on
 	Silent         []string     // unreachable proxies
 	Deaf           []string     // unreachable engines
@@ -34,7 +34,8 @@ func Now(ctx context.Context, env *actions.Env, w World, s fleet.Service) Presen
 	return NowWithin(ctx, env, w, s, readLimit)
 }
 
-// NowWithin is like Now, for plans that would rather wait for an engine than go without it.
+// NowWithin is like Now, for plans that should wait for an engine rather than proceed
+// without it.
 func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, engineLimit time.Duration) Present {
 	missed := missedBy(ctx, env, s.Name)
 	p := Present{Service: look(ctx, w, s, engineLimit)}
@@ -58,10 +59,10 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 	case len(sure) > 0:
 		p.Live, p.Why = impact.Live(sure)
 		p.Meant = p.Live
-	case len(late) > 0: // these proxies decide what users get, whatever was intended
+	case len(late) > 0: // these proxies determine what users get, whatever was intended
 		p.Live, p.Why = impact.Live(late)
 		p.Meant = missed[late[0].Name]
-	default: // no proxy is reachable, which Look reports
+	default: // no proxy is reachable; Look reports that
 		for _, want := range missed {
 			p.Meant = want
 		}

@@ -1,4 +1,4 @@
-// Package service provides what all service plans share: reading both colours, the
+// Package service provides the code shared by all service plans: reading both colours, the
 // cross-machine lock, the gate, and checks of engines and proxies.
 package service
 
@@ -27,7 +27,7 @@ type World interface {
 }
 
 // readLimit is the timeout for the first read of an engine or proxy, which may go over SSH.
-// One that takes longer would not complete an action either.
+// An engine or proxy that takes longer would not complete an action either.
 const readLimit = 5 * time.Second
 
 // Find returns the service that a target names.
@@ -132,9 +132,9 @@ func (t *Tell) Proxies(st Present) {
 	}
 }
 
-// Addresses checks that the proxies route a colour to where its containers are published;
-// otherwise another program could pass the gate. On the engines listed in open, the
-// container uses host networking and may listen on any address.
+// Addresses checks that the proxies route a colour to the addresses where its containers
+// are published; otherwise another program could pass the gate. On the engines listed in
+// open, the container uses host networking and may listen on any address.
 func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 	for _, p := range st.Colour(c).Strays {
 		t.Add("proxy", actions.Block, p.Engine+"/"+p.Container.Name, "may receive traffic, although colours: does not assign %s to %s; remove it, and remove its server from the proxies", c, p.Engine)

@@ -20,8 +20,8 @@ import (
 	"ringside/backends/traffic"
 )
 
-// Way is a route for test requests that can only be answered by the idle colour: either its
-// own address on an engine, or a proxy whose responses identify the colour.
+// Way is a route for test requests that only the idle colour can answer: either its own
+// address on an engine, or a proxy whose responses identify the colour.
 type Way struct {
 	Engine string `json:"engine,omitempty"`
 	Proxy  string `json:"proxy,omitempty"`
@@ -198,7 +198,7 @@ func reachable(w World, st impact.Service, engine string) error {
 }
 
 // wayThrough checks that a proxy's responses identify the colour: a normal request must
-// reach the live colour, and a preview of the idle colour must not.
+// reach the live colour, and a test request for the idle colour must not.
 func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error {
 	if !x.Asks() {
 		return errors.New("it has no url, so no test requests can go through it")

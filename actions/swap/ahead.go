@@ -47,7 +47,8 @@ func liveOrder(st service.Present) (newest string) {
 }
 
 // swapped reports whether the last run that moved users was a swap between the given
-// releases, whatever its outcome. If so, from is their previous release, even if newer.
+// releases, whatever its outcome. If so, from is the users' previous release, even if it is
+// newer.
 func swapped(ctx context.Context, env *actions.Env, st service.Present, from, to impact.Release) bool {
 	for _, r := range service.Runs(ctx, env, st.Service.Service) { // a broken ledger counts as empty; the user can still override
 		if r.Kind != "service.swap" && r.Kind != "service.rollback" {

@@ -33,7 +33,7 @@ func apart(t *testing.T, stray bool) (*lab.Lab, *rig) {
 	return l, r
 }
 
-// With one colour on each engine, users can leave an engine that has died.
+// With one colour on each engine, users can be moved off an engine that has died.
 func TestRollbackFromDeadEngine(t *testing.T) {
 	t.Parallel()
 	l, r := apart(t, false)

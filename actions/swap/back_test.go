@@ -123,14 +123,14 @@ func TestRollbackToTheSick(t *testing.T) {
 	l, r := newLab(t, shape{releases: map[string]lab.Release{"team/web:1": {Errors: 60}}})
 	r.load(t)
 	r.done(t, "service.deploy", argsOf("service.deploy"))
-	r.fleet.Services[0].Verify = hopeless // enough requests must arrive for an error rate
+	r.fleet.Services[0].Verify = hopeless // enough requests must arrive to compute an error rate
 	rec := r.act(t, "service.rollback", nil)
 	if rec.Status != actions.Failed || on(l) != "blue" || !strings.Contains(rec.Steps[len(rec.Steps)-1].Error, "it is unhealthy too") {
 		t.Errorf("%s, users are on %s\n%s", rec.Status, on(l), steps(rec))
 	}
 }
 
-// A run switches a proxy that comes back before the run ends.
+// If a proxy comes back before the run ends, the run switches it.
 func TestProxyReturnsInTime(t *testing.T) {
 	t.Parallel()
 	var away atomic.Bool
@@ -162,8 +162,8 @@ func unreadable(p *lab.Proxy) {
 	os.Mkdir(p.MapFile(), 0o700)
 }
 
-// A swap to a colour with a dead engine is blocked with the real reason. With an override,
-// it does not wait for the dead engine.
+// A swap to a colour with a dead engine is blocked, and the finding gives the actual cause.
+// With an override, the swap does not wait for the dead engine.
 func TestSwapWithDeadHost(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{proxies: 2})

@@ -23,14 +23,15 @@ type outcome struct {
 	is          *endpoint.Report // the new side
 }
 
-// roundLimits grow, so that a slow server or machine answers in a later round.
+// roundLimits holds increasing time limits, so that a slow server or machine can respond in
+// a later round.
 var roundLimits = []time.Duration{3 * time.Second, 6 * time.Second, 12 * time.Second, 12 * time.Second, 12 * time.Second}
 
-// confirm returns an error only if a difference that stops the swap shows on the same leg in
-// three rounds in a row. A round in which this machine stalled does not count. All other
-// differences are logged, and so is a comparison that could not be made.
+// confirm returns an error only if a difference that blocks the swap appears on the same
+// leg in three consecutive rounds. A round in which this machine stalled does not count.
+// All other differences are logged, as is any comparison that could not be made.
 func confirm(ctx context.Context, pr actions.Progress, what string, stops func(endpoint.Difference) bool, try round) error {
-	seen := map[string]int{} // rounds in a row, by kind and leg
+	seen := map[string]int{} // consecutive rounds, by kind and leg
 	for i, limit := range roundLimits {
 		if i > 0 {
 			retry.Rest(ctx, verifyPace, nil)

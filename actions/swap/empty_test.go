@@ -9,8 +9,8 @@ import (
 	"ringside/actions/service"
 )
 
-// If the live colour has no containers, the plan calls it empty and requests through the
-// proxy report the missing container.
+// If the live colour has no containers, the plan reports it as empty, and requests through
+// the proxy report the missing container.
 func TestLiveColourIsEmpty(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{})
@@ -33,7 +33,7 @@ func TestStopOnAHungEngine(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{})
 	e, _ := r.world.Engine("tokyo-1")
-	r.look(t) // the connection is open
+	r.look(t) // opens the connection
 	l.Engine("tokyo-1").Hang(true)
 	defer l.Engine("tokyo-1").Hang(false)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

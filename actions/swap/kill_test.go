@@ -201,15 +201,16 @@ func TestUndoKilledAtEveryStep(t *testing.T) {
 	killEveryUndo(t, labScene)
 }
 
-// fate is when a run is killed, before or after a step acts, and whether it is then resumed
-// or rolled back.
+// fate describes when a run is killed (before or after a step acts) and whether it is then
+// resumed or rolled back.
 type fate struct{ point, way string }
 
 var fates = []fate{{"before", "resume"}, {"after", "rollback"}, {"before", "rollback"}, {"after", "resume"}}
 
-// fatesOf returns the fates to test for the nth step. By default that is one of the four,
-// differing from its neighbours and from the same step on the other engine. Under .ci/run,
-// the lab tries all four; with RINGSIDE_TEST_ALL=1, so do real engines.
+// fatesOf returns the fates to test for the nth step. By default it returns one of the
+// four, chosen to differ from the fates of the neighbouring steps and of the same step on
+// the other engine. Under .ci/run, lab tests try all four; with RINGSIDE_TEST_ALL=1, so do
+// tests on real engines.
 func fatesOf(scene scene, n int) []fate {
 	patient := scene.quick && os.Getenv("RINGSIDE_REQUIRE_ENGINES") != ""
 	if patient && !testing.Short() || os.Getenv("RINGSIDE_TEST_ALL") == "1" {
@@ -243,7 +244,7 @@ func TestFates(t *testing.T) {
 	}
 }
 
-// killEveryStep skips steps whose name starts with but.
+// killEveryStep skips steps whose names start with the prefix given in but.
 func killEveryStep(t *testing.T, scene scene, but string) {
 	for _, c := range []struct {
 		do     string

@@ -18,7 +18,7 @@ const (
 )
 
 // newSites returns a lab with an engine and a registry at each of two sites, linked by the
-// sync tyo-sha. Shanghai lacks 1.9.2.
+// sync tyo-sha. 1.9.2 is missing from Shanghai.
 func newSites(t *testing.T, s shape) *lab.Lab {
 	t.Helper()
 	o := s.options()
@@ -45,8 +45,8 @@ func has(l *lab.Lab, site, tag string) string {
 	return d
 }
 
-// If a site's registry lacks the image, the plan names the sync that copies it, and runs it
-// first on request.
+// If the image is missing from a site's registry, the plan names the sync that copies it
+// and, if requested, runs that sync first.
 func TestRegistryLag(t *testing.T) {
 	t.Parallel()
 	l := newSites(t, shape{})
@@ -168,8 +168,8 @@ func TestStampInRegistry(t *testing.T) {
 	}
 }
 
-// A deploy killed before or after the sync's copy resumes without resending data. Rolled
-// back, it leaves only the image.
+// A deploy killed before or after the sync's copy resumes without resending data. If it is
+// rolled back, only the image remains.
 func TestRegistryLagKilled(t *testing.T) {
 	t.Setenv("RINGSIDE_TEST_IMAGE", "1.9.2")
 	there := strings.NewReplacer("tokyo-2", "shanghai-1", "1 running", "1.9.1 running", "2 running", "1.9.2 running").Replace

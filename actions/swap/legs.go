@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	surveyLimit = time.Second     // for each leg at planning time, when someone is waiting
-	legsLimit   = 3 * time.Minute // for a whole comparison; what is left then is not measured
+	surveyLimit = time.Second     // per leg during planning, while the user is waiting
+	legsLimit   = 3 * time.Minute // for a whole comparison; any remaining legs are not measured
 )
 
 // endpointsOf returns the endpoints of a service.
@@ -30,7 +30,7 @@ func endpointsOf(env *actions.Env, name string) []endpoint.Target {
 	return slices.DeleteFunc(endpoint.Of(env.Fleet), func(t endpoint.Target) bool { return t.Service != name })
 }
 
-// each calls f concurrently with 0 to n-1, and waits.
+// each calls f concurrently for 0 to n-1, and waits for all calls to return.
 func each(n int, f func(i int)) {
 	var wg sync.WaitGroup
 	for i := range n {
@@ -40,9 +40,10 @@ func each(n int, f func(i int)) {
 	wg.Wait()
 }
 
-// Survey records the legs that users have now, which adds their comparison to the plan. They
-// are probed again just before the switch; this record serves a run that is resumed after
-// the switch. A rollback never calls it, so no probe can delay or block one.
+// Survey records the legs currently available to users, which adds a leg comparison to the
+// plan. The legs are probed again just before the switch; this record is for a run that is
+// resumed after the switch. A rollback never calls Survey, so no probe can delay or block a
+// rollback.
 func (p *Params) Survey(ctx context.Context, env *actions.Env, tell *service.Tell) {
 	ctx, cancel := context.WithTimeout(ctx, 5*surveyLimit)
 	defer cancel()
@@ -103,7 +104,8 @@ func (l *legs) step(name string, check func(context.Context, actions.Progress, i
 	})
 }
 
-// before measures what users have, and compares the colours while none of them is affected.
+// before measures the legs that users currently get, and compares the colours before any
+// user is affected.
 func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 	t := l.targets[i]
 	answering := service.Without{World: l.World, Silent: l.p.Silent}.Proxies(l.s.Name)
@@ -116,7 +118,7 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 		pr.Log("%s: not measured: %s", t.Name, fleet.Reason(err))
 		return nil
 	}
-	for n := 1; was.Stalled && n < len(roundLimits); n++ { // a leg that is missing here could be lost unnoticed
+	for n := 1; was.Stalled && n < len(roundLimits); n++ { // if a leg is missed here, its later loss would go unnoticed
 		t.Limit = roundLimits[n]
 		if next, err := endpoint.Probe(ctx, t); err == nil {
 			was = next
@@ -141,7 +143,7 @@ func (l *legs) before(ctx context.Context, pr actions.Progress, i int) error {
 	return err
 }
 
-// after compares what users get now with what they had.
+// after compares what users get now with what they got before the switch.
 func (l *legs) after(ctx context.Context, pr actions.Progress, i int) error {
 	t, was := l.targets[i], l.was[i]
 	if was == nil {
@@ -152,8 +154,8 @@ func (l *legs) after(ctx context.Context, pr actions.Progress, i int) error {
 	return confirm(ctx, pr, fmt.Sprintf("%s on %s", t.Name, l.p.To), func(d endpoint.Difference) bool { return d.Lost }, against(t, was))
 }
 
-// again returns a target for the addresses of was. It skips the legs that were silent then:
-// they cannot be lost, and would take the whole time limit.
+// again returns a target for the addresses in was. It skips the legs that did not respond
+// in that report, since they cannot be lost and would use up the whole time limit.
 func again(t endpoint.Target, was *endpoint.Report) endpoint.Target {
 	t = t.Pinned(was)
 	t.Skip = func(at netip.AddrPort, p endpoint.Protocol) bool {
@@ -182,7 +184,8 @@ func against(t endpoint.Target, was *endpoint.Report) round {
 	}
 }
 
-// preview returns a round that asks the proxy for the new colour by its preview header.
+// preview returns a round that requests the new colour from the proxy, using the preview
+// header.
 func (l *legs) preview(t endpoint.Target, was *endpoint.Report) round {
 	t = again(t, was)
 	t.Header = http.Header{}
@@ -211,7 +214,7 @@ func (l *legs) preview(t endpoint.Target, was *endpoint.Report) round {
 }
 
 // colours returns a round that probes both colours at their own ports on one engine. If the
-// old colour does not run there, its first engine stands in.
+// old colour does not run there, its first engine is used instead.
 func (l *legs) colours(t endpoint.Target, engine string) round {
 	return func(ctx context.Context, limit time.Duration) (outcome, error) {
 		t.Limit = limit
@@ -243,7 +246,7 @@ func (l *legs) colour(ctx context.Context, t endpoint.Target, engine string, c f
 	}
 	defer door.Close()
 	t.Addresses, t.Dial = []string{at.String()}, door.Dial
-	// Connecting first opens the tunnel, if there is one. Without one, UDP works too.
+	// Connect first, to open the tunnel if there is one. Without a tunnel, UDP works too.
 	opening, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	if conn, err := door.Dial(opening); err == nil {

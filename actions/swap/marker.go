@@ -8,8 +8,8 @@ import (
 	"ringside/actions/service"
 )
 
-// markerGuard blocks a swap through a proxy whose host says that it is another one. It never
-// looks at the way back.
+// markerGuard blocks a swap through a proxy if the marker on the proxy's host does not
+// match the configuration. It never checks rollbacks.
 func markerGuard(w service.World) actions.Guard {
 	return actions.Guard{Name: "marker", Check: func(ctx context.Context, _ *actions.Env, plan *actions.Plan) []actions.Finding {
 		p, ok := moveOf(plan)

@@ -27,7 +27,7 @@ type moving struct {
 	mu   sync.Mutex
 	away map[string]bool
 
-	engines sync.Once // reads seen, before the first switch is undone
+	engines sync.Once // fills in seen before the first switch is undone
 	seen    impact.Service
 }
 
@@ -160,9 +160,9 @@ func Follow(env *actions.Env, w service.World, s fleet.Service, names []string, 
 // upLimit is how long a rollback waits for the previous colour to be up.
 const upLimit = 10 * time.Second
 
-// upStep is the gate for a rollback: any proxy must report a server of the colour as up.
-// That is enough for a release that was live before, and unreachable proxies cannot block
-// it.
+// upStep is the gate for a rollback: at least one proxy must report a server of the colour
+// as up. That is enough for a release that was live before, and unreachable proxies cannot
+// block it.
 func (m *moving) upStep() actions.Step {
 	return service.Check(actions.Step{Target: m.s.Target(), Name: fmt.Sprintf("check that %s is up", m.p.To), Timeout: upLimit + 5*time.Second}, func(ctx context.Context, pr actions.Progress) error {
 		ctx, cancel := context.WithTimeout(ctx, upLimit)

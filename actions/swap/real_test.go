@@ -46,7 +46,7 @@ var serial atomic.Int64
 // real describes a service on the real engines.
 type real struct {
 	kinds       []string // proxies; default haproxy twice
-	host        string   // of .ci/hosts, where the proxies run; default this machine
+	host        string   // the .ci/hosts host that runs the proxies; default this machine
 	environment string
 	verify      time.Duration
 	gate        fleet.Gate
@@ -55,7 +55,7 @@ type real struct {
 	health      string // health check interval, the main source of load; default 1s
 }
 
-// start starts the proxies, and the first release on both engines as live blue.
+// start starts the proxies and runs the first release on both engines, with blue live.
 func (o real) start(t testing.TB) *fleet.Fleet {
 	t.Helper()
 	image := liveEnv(t, "RINGSIDE_TEST_SERVICE")
@@ -274,7 +274,8 @@ func TestRealColoursApart(t *testing.T) {
 	}
 }
 
-// Whole plans under load, with proxies whose sockets, files and processes only SSH reaches.
+// Whole plans run under load, with proxies whose sockets, files and processes are reachable
+// only over SSH.
 func TestRealSwapsOverSSH(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("takes minutes; set RINGSIDE_TEST_ALL=1")
@@ -311,8 +312,8 @@ func TestRealGoesWrong(t *testing.T) {
 		"dies at once":            {image: "dies", want: "exited with code 7; last log lines: cannot connect to db:5432: no such host"},
 		"sick after the switch":   {image: "sick", real: real{verify: patience}, want: "green failed after the switch: ", errors: true},
 		"errors after the switch": {image: "errors", real: real{verify: patience}, want: "% errors (", errors: true},
-		// Each engine fails every third request, so five in a row from two engines include a
-		// failure.
+		// Each engine fails every third request, so any five consecutive requests to two
+		// engines include a failure.
 		"preview with errors": {image: "errors", real: real{gate: fleet.Gate{Path: "/", Times: 5, Within: 20 * time.Second}}, want: "failed the gate: "},
 		"errors behind nginx": {image: "errors", real: real{kinds: []string{"nginx"}, gate: fleet.Gate{Path: "/", Times: 5, Within: 20 * time.Second}}, want: "failed the gate: "},
 		"stamped":             {image: "verification", real: real{environment: "production"}, want: "the image is labelled for verification, but this is production: make a new plan to override this"},
@@ -354,8 +355,8 @@ var realScene = scene{set: func(t *testing.T, before ...string) (string, *rig) {
 	return stage(t, real{verify: 150 * time.Millisecond}.start(t), before...)
 }}
 
-// atOnce limits the number of concurrent real services. With more, two cores starve the
-// containers until the proxy marks them down.
+// atOnce limits the number of concurrent real services. With more, the containers on a
+// two-core machine are starved of CPU until the proxy marks them as down.
 var atOnce = make(chan struct{}, 4)
 
 // A run is killed before or after every step, with real engines and real HAProxy, and then

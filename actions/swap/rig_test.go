@@ -32,8 +32,8 @@ import (
 
 const patience = time.Minute
 
-// hopeless is the time limit of a gate that must fail. The checks that lead up to the failure
-// share it, so it cannot be short.
+// hopeless is the time limit for a gate that is expected to fail. It also covers the checks
+// that precede the failure, so it cannot be short.
 const hopeless = 10 * time.Second
 
 // world is what service plans act on: a lab fleet, or real engines and proxies.
@@ -300,7 +300,8 @@ func (r *rig) load(t testing.TB) func() traffictest.Result { return r.loadOf(t, 
 // cores, and then the proxies miss their deadlines.
 var loaded = make(chan struct{}, 4)
 
-// takeTurn waits for room in limit. The turn lasts until done is called or the test ends.
+// takeTurn waits for a free slot in limit. The slot is held until done is called or the
+// test ends.
 func takeTurn(t testing.TB, limit chan struct{}) (done func()) {
 	limit <- struct{}{}
 	done = sync.OnceFunc(func() { <-limit })

@@ -79,7 +79,7 @@ func Steps(env *actions.Env, w service.World, s fleet.Service, p Params, stage i
 	return steps, nil
 }
 
-// free lets a bookkeeping step fail during a rollback, since users have already moved.
+// free allows a bookkeeping step to fail during a rollback, since users have already moved.
 func (p Params) free(st actions.Step) actions.Step {
 	do := st.Do
 	st.Do = func(ctx context.Context, pr actions.Progress) error {

@@ -66,7 +66,8 @@ type Params struct {
 	// Before holds each proxy's counters for the old colour at planning time. Later requests
 	// come from users; earlier ones may be test requests or belong to other releases.
 	Before map[string]counted `json:"before,omitempty"`
-	// Legs holds what users got at planning time, by endpoint. See Survey.
+	// Legs holds the responses that users were getting at planning time, by endpoint. See
+	// Survey.
 	Legs map[string]*endpoint.Report `json:"legs,omitempty"`
 }
 
@@ -74,7 +75,7 @@ func (a *way) action() actions.Action {
 	return actions.Action{ID: a.id, Urgent: !a.hold, Verb: a.verb, Title: a.title, Help: a.help, Takes: fleet.KindService, Why: a.why, Build: a.build, Rebuild: a.rebuild}
 }
 
-// why uses only cached state.
+// why returns the reason the action does not apply, using only cached state.
 func (a *way) why(env *actions.Env, targets []fleet.Target) string {
 	st := watched(env, targets)
 	if st.Live == "" {
@@ -234,7 +235,7 @@ func judge(t *service.Tell, st service.Present, back bool) {
 // the servers that a proxy reports as up, since containers keep running while their engine
 // is unreachable.
 func serving(st service.Present, c *impact.ColourState) (out []string) {
-	if out = c.Serving(); len(out) > 0 || stopped(c) { // a proxy's checks lag behind
+	if out = c.Serving(); len(out) > 0 || stopped(c) { // a proxy's health checks lag behind
 		return out
 	}
 	for _, p := range st.Proxies {
@@ -250,8 +251,9 @@ func serving(st service.Present, c *impact.ColourState) (out []string) {
 	return out
 }
 
-// Migrations adds findings for contract migrations, which make it unsafe to leave either the
-// new release or the live one. contract is set if the new release includes one.
+// Migrations adds findings for contract migrations. It is unsafe to switch away from a
+// release that includes one, whether that is the new release or the live one. contract is
+// set if the new release includes one.
 func Migrations(t *service.Tell, st impact.Service, contract bool) {
 	if contract {
 		t.Add("migration", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration")
@@ -261,7 +263,8 @@ func Migrations(t *service.Tell, st impact.Service, contract bool) {
 	}
 }
 
-// Around returns a service's engines, to check for holds on them or their locations.
+// Around returns a service's engines, so that callers can check for holds on them or on
+// their locations.
 func Around(env *actions.Env, s fleet.Service) (out []fleet.Target) {
 	for _, name := range s.Engines {
 		if e, ok := env.Fleet.Engine(name); ok {

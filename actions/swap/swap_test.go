@@ -60,7 +60,7 @@ func TestWholeLife(t *testing.T) {
 	if !strings.Contains(said(p.Findings), "web-blue-1 kept for rollback of web") || p.Confirm.Kind != actions.TypeOut {
 		t.Errorf("retire says\n%s\nand asks for %+v", said(p.Findings), p.Confirm)
 	}
-	// The stream still on blue ends with it; all requests go to green.
+	// The stream still open on blue ends when blue is removed; all requests go to green.
 	res := stop()
 	if res.Failed+res.Cut+res.IdleClosed > 0 || len(res.By) != 2 {
 		t.Errorf("%v, first %s", res, res.First)

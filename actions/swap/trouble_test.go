@@ -16,7 +16,7 @@ import (
 	"ringside/backends/traffic"
 )
 
-// hooked returns a lab whose steps call at.
+// hooked returns a lab whose steps call the given hook.
 func hooked(t *testing.T, s shape, at func(l *lab.Lab, r *rig, point string, step int)) (*lab.Lab, *rig) {
 	t.Helper()
 	l, err := lab.Start(s.options())
@@ -298,8 +298,8 @@ func roomFor(t *testing.T, r *rig, engine string) int64 {
 	return max(img.Size, 256<<20)
 }
 
-// An environment label seen during planning can be overridden with a reason. One first seen
-// after the pull stops the run.
+// A block caused by an environment label found during planning can be overridden with a
+// reason. A label first seen after the pull stops the run.
 func TestStamp(t *testing.T) {
 	t.Parallel()
 	stamped := shape{environment: "production", releases: map[string]lab.Release{"team/web:2": {Labels: map[string]string{fleet.LabelEnvironment: "verification"}}}}
@@ -318,12 +318,13 @@ func TestStamp(t *testing.T) {
 	}
 }
 
-// Two operators swap at once. On one machine the ledger admits only one, and across machines
-// the markers do. If the markers were pruned, the proxy's own state is compared.
+// Two operators swap at the same time. On one machine the ledger admits only one of them,
+// and across machines the markers do. If the markers were pruned, the proxy's own state is
+// checked.
 func TestTwoOperators(t *testing.T) {
 	t.Parallel()
 	var swapping atomic.Bool
-	tried := make(chan struct{}) // the swap waits until the others have tried theirs
+	tried := make(chan struct{}) // the swap waits until the others have attempted their own
 	l, one := hooked(t, shape{}, func(*lab.Lab, *rig, string, int) {
 		if swapping.Load() {
 			select {
@@ -363,14 +364,14 @@ func TestTwoOperators(t *testing.T) {
 	if rec := one.ended(t, id, nil); rec.Status != actions.Succeeded {
 		t.Fatal(steps(rec))
 	}
-	// Their earlier plan is out of date: users are already on green.
+	// The other operator's earlier plan is out of date: users are already on green.
 	theirs2, err := elsewhere.Start(t.Context(), withID(theirs), confirmed)
 	rec := elsewhere.ended(t, theirs2, err)
 	if rec.Status != actions.Succeeded {
 		t.Errorf("%s %s\n%s", rec.Status, rec.Error, steps(rec))
 	}
 	one.expect(t, swapped)
-	// The proxy refuses a switch from a state other than the one they saw.
+	// The proxy refuses a switch if its state differs from what the operator saw.
 	var moved *traffic.MovedError
 	if err := one.world.Proxies("web")[0].Switch(context.Background(), "", fleet.Blue); !errors.As(err, &moved) {
 		t.Errorf("not refused: %v", err)
@@ -383,8 +384,9 @@ func withID(p *actions.Plan) *actions.Plan {
 	return p
 }
 
-// A run that died leaves its lock behind. On the same machine it is known to be dead and is
-// taken over; elsewhere that needs an override.
+// A run that died leaves its lock behind. On the same machine, the run is known to be dead
+// and its lock is taken over. On another machine, taking over the lock requires an
+// override.
 func TestDeadLock(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{})
@@ -399,7 +401,7 @@ func TestDeadLock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// As another machine sees it.
+	// The view from another machine.
 	r.env.Actor.Host = "ops-2"
 	q := r.build(t, "service.deploy", actions.Args{"image": "3"})
 	if !q.Blocked() || !strings.Contains(said(q.Findings), "ask them, or override to take over the lock") {
@@ -422,7 +424,7 @@ func hookedOn(t *testing.T, l *lab.Lab, at func(string, int)) (*lab.Lab, *rig) {
 	return l, r
 }
 
-// The clock jumping by hours in either direction mid-run has no effect.
+// A run is not affected if the clock jumps forward or back by hours.
 func TestClockJumps(t *testing.T) {
 	t.Parallel()
 	_, r := newLab(t, shape{})

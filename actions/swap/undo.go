@@ -27,11 +27,11 @@ func Guards(w service.World) []actions.Guard {
 		}
 		s, err := service.Find(env, fleet.Target{Name: p.Service})
 		if err != nil {
-			return nil // the plan could not have been rebuilt
+			return nil // unreachable: rebuilding the plan would have failed
 		}
 		st := service.Now(ctx, env, w, s)
 		if !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && x.View.Live == p.To }) {
-			return nil // nobody would be moved
+			return nil // no users would be moved
 		}
 		st.Live = p.To
 		var t service.Tell
@@ -44,7 +44,8 @@ func Guards(w service.World) []actions.Guard {
 	}}, markerGuard(w)}
 }
 
-// moveOf returns how a plan moves users: as a swap, a rollback or the end of a deploy.
+// moveOf returns the parameters with which a plan moves users, whether as a swap, a
+// rollback or the last part of a deploy.
 func moveOf(plan *actions.Plan) (p Params, ok bool) {
 	var into any = &p
 	switch plan.Kind {
@@ -58,16 +59,17 @@ func moveOf(plan *actions.Plan) (p Params, ok bool) {
 	return p, err == nil && p.To != ""
 }
 
-// stopped reports whether every engine answered and none runs a container of the colour.
+// stopped reports whether every engine responded and none is running a container of the
+// colour.
 func stopped(c *impact.ColourState) bool {
 	return known(c) && !slices.ContainsFunc(c.Places, func(p impact.Place) bool {
 		return p.Container != nil && p.Container.State == docker.Running
 	})
 }
 
-// worseOff returns an error if undoing a switch would move the users of a proxy from a
-// colour that still answers to one that is known to be dead. Anything that cannot be read
-// counts as alive, so a silent engine or proxy never blocks a rollback.
+// worseOff returns an error if undoing a switch would move a proxy's users from a colour
+// that still responds to one that is known to be dead. Anything that cannot be read counts
+// as alive, so an unreachable engine or proxy never blocks a rollback.
 func (m *moving) worseOff(ctx context.Context, x *traffic.Proxy) error {
 	if m.p.Was == (impact.Release{}) {
 		return nil // first release: there is no earlier one to check

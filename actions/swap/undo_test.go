@@ -29,7 +29,7 @@ func TestRunRollbackNeedsTheOldColour(t *testing.T) {
 		swapAlone bool
 		then      func(*testing.T, *rig)
 		says      string
-		dead      bool // not even an override moves users
+		dead      bool // users are not moved even with an override
 	}{
 		"deploy, blue is dead":     {false, stopBlue, "blue is not ready", true},
 		"deploy, blue is retired":  {false, retire, "blue is not ready", true},
@@ -69,7 +69,7 @@ func TestRunRollbackNeedsTheOldColour(t *testing.T) {
 }
 
 // The watch fails, and the old colour has died in the meantime. A release that still
-// answers on one engine is better than nothing, so users stay on it.
+// responds on one engine is better than nothing, so users stay on it.
 func TestFailedWatchWithDeadOldColour(t *testing.T) {
 	t.Parallel()
 	l, r := hooked(t, shape{proxies: 2}, func(_ *lab.Lab, r *rig, point string, i int) {

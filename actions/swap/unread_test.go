@@ -7,8 +7,9 @@ import (
 	"ringside/actions"
 )
 
-// A deploy that could not list an engine's containers would neither replace the idle colour
-// there nor keep the live one for a rollback, however well the engine answers afterwards.
+// A deploy is blocked if it cannot list an engine's containers, even if the engine answers
+// afterwards. Otherwise it would neither replace the idle colour on that engine nor keep
+// the live one for rollback.
 func TestDeployNeedsEveryEnginesContainers(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{})

@@ -17,7 +17,7 @@ import (
 // Polling interval and thresholds for watching a swap.
 const (
 	verifyPace  = 500 * time.Millisecond
-	patience    = 3  // consecutive failed checks or probes that count as a failure
+	patience    = 3  // consecutive failed checks or probes needed to fail the watch
 	enough      = 20 // minimum requests for computing an error rate
 	enoughAtEnd = 5  // the same, once the watch period is over
 )
@@ -45,12 +45,12 @@ type verifying struct {
 	proxies []*traffic.Proxy // the proxies that were switched
 
 	first    map[string]counted // the new colour's counters when it went live, by proxy
-	restarts map[string]int     // by container ID: a crash between two checks shows only here
+	restarts map[string]int     // by container ID; the only sign of a crash between two checks
 	base     float64            // the old colour's error rate, in percent
 	blind    int                // consecutive failed checks
 	bad      int                // consecutive failed probes
 	down     int                // consecutive checks that found some servers down
-	ill      error              // problem found at the end; does not move users
+	ill      error              // problem found at the end; users are not moved back
 }
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
@@ -103,7 +103,7 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 		}
 	}
 	if v.p.Back {
-		return nil // as long as users are served, do not return them to the release they left
+		return nil // as long as users are being served, do not send them back to the release they left
 	}
 	return v.health(ctx)
 }

@@ -184,8 +184,8 @@ func (p params) remove(c Cluster) actions.Step {
 	}
 }
 
-// RoundTrip does what a probe does, as part of another plan. If that is killed, the object
-// expires.
+// RoundTrip performs a probe as part of another plan. If that run is killed, the object
+// expires on its own.
 func RoundTrip(ctx context.Context, c Cluster) error {
 	if _, err := look(ctx, c, ""); err != nil {
 		return err
@@ -205,7 +205,7 @@ func RoundTrip(ctx context.Context, c Cluster) error {
 func nothing(context.Context, actions.Progress) error { return nil }
 func always(context.Context) (bool, error)            { return true, nil }
 
-// there returns a check that the object exists, or that it does not.
+// there returns a check that the object exists or, if want is false, that it does not.
 func (p params) there(c Cluster, want bool) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		is, err := c.HasTest(ctx, p.TestObject)

@@ -21,7 +21,7 @@ func Guards(r Registries) []actions.Guard {
 	}
 }
 
-// takesAway returns the tags that a plan deletes, and those that it points at a different
+// takesAway returns the tags that a plan deletes, and those that it moves to a different
 // image.
 func takesAway(p *actions.Plan) (gone, moved []fleet.Target) {
 	for _, s := range p.Steps {

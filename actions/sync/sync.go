@@ -31,10 +31,10 @@ func Actions(r Registries) []actions.Action {
 // Limits for a plan and its steps.
 const (
 	lookLimit   = 10 * time.Minute // for a full comparison of one sync
-	copyLimit   = 24 * time.Hour   // one image over a slow link; a stalled transfer fails much sooner
+	copyLimit   = 24 * time.Hour   // for one image over a slow link; a stalled transfer fails much sooner
 	deleteLimit = 2 * time.Minute
 	createLimit = time.Minute
-	tagsAtOnce  = 4 // lets other copies prepare while one is sending
+	tagsAtOnce  = 4 // lets other copies get ready while one is uploading
 )
 
 // SplitTag splits the name of a tag target, such as "team/web:1.9.2" or "team/web@sha256:…".

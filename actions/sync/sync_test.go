@@ -201,7 +201,7 @@ func TestRun(t *testing.T) {
 }
 
 // Signatures added after a copy, and signatures of signatures, are found automatically,
-// whichever registry supports listing referrers.
+// regardless of which registry supports listing referrers.
 func TestLateSignatures(t *testing.T) {
 	for _, target := range []lab.Options{{}, {NoReferrers: true}} {
 		target.Name = "shanghai"
@@ -259,7 +259,7 @@ func TestRooms(t *testing.T) {
 	wants(t, "findings", findings(p), "warn "+strings.Replace(why, " does not", ": does not", 1))
 }
 
-// An unreadable repository is one finding, however many tags it has.
+// An unreadable repository produces one finding, however many tags it has.
 func TestUnreadable(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, nil)
 	for i := range 5 {
@@ -308,7 +308,7 @@ func TestRefusedTags(t *testing.T) {
 	wants(t, "whole", r.b.Broken(), "[]")
 }
 
-// A run copies what its plan showed.
+// A run copies the images that its plan showed.
 func TestRunCopiesWhatWasSeen(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, nil)
 	one := r.push("team/web", "1")
@@ -322,7 +322,7 @@ func TestRunCopiesWhatWasSeen(t *testing.T) {
 	}
 }
 
-// A cancelled sync leaves only complete images, and resuming sends what is missing.
+// A cancelled sync leaves only complete images, and resuming it copies the rest.
 func TestCancelAndResume(t *testing.T) {
 	r := newRig(t, lab.Options{Name: "shanghai"}, func(s *fleet.Sync) { s.Bandwidth = 2 << 20 })
 	for i := range 4 {

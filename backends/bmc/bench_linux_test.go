@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 	os.Exit(labtest.Run(m))
 }
 
-// wanted describes what the other process serves.
+// wanted describes what the helper process should serve.
 type wanted struct {
 	BMCs   int
 	Silent int           // percent
@@ -49,7 +49,7 @@ type served struct {
 	Password string
 }
 
-// serve runs the other process until its stdin closes.
+// serve runs the helper process until its stdin closes.
 func serve(want string) {
 	var w wanted
 	check(json.Unmarshal([]byte(want), &w))
@@ -76,7 +76,7 @@ func check(err error) {
 	}
 }
 
-// bench starts the other process.
+// bench starts the helper process.
 func bench(b testing.TB, w wanted) (f *fleet.Fleet, password string) {
 	b.Helper()
 	want, err := json.Marshal(w)
@@ -97,8 +97,8 @@ func bench(b testing.TB, w wanted) (f *fleet.Fleet, password string) {
 	return &fleet.Fleet{Hosts: s.Hosts, Credentials: map[string]fleet.Credential{lab.Credential: cred}}, s.Password
 }
 
-// cpu runs a benchmark loop and reports the CPU time per iteration, of this process or its
-// children.
+// cpu runs a benchmark loop and reports the CPU time that this process or its children use
+// per iteration.
 func cpu(b *testing.B, who int, round func()) {
 	b.Helper()
 	var before, after syscall.Rusage
@@ -127,7 +127,7 @@ func sweep(b *testing.B, s *Set, parallel int) {
 	}
 }
 
-// ipmipower reads the power of all hosts.
+// ipmipower reads the power state of all hosts.
 func ipmipower(b *testing.B, f *fleet.Fleet, user, password, suite string) {
 	b.Helper()
 	var hosts []string
@@ -141,7 +141,7 @@ func ipmipower(b *testing.B, f *fleet.Fleet, user, password, suite string) {
 	}
 	cpu(b, syscall.RUSAGE_CHILDREN, func() {
 		out, err := exec.Command("ipmipower", argv...).CombinedOutput()
-		if n := strings.Count(string(out), ": o"); err != nil || n != len(hosts) { // it occasionally fails this way
+		if n := strings.Count(string(out), ": o"); err != nil || n != len(hosts) { // ipmipower occasionally misses some hosts
 			b.Logf("ipmipower read %d of %d: %v: %.100s", n, len(hosts), err, out)
 		}
 	})
@@ -184,8 +184,8 @@ func BenchmarkLiveSweep(b *testing.B) {
 	sweeps(b, sims(b), "admin", "secret", "3")
 }
 
-// BenchmarkSilent sweeps 500 BMCs, 30% of them silent, and reports when the last of the
-// others responded.
+// BenchmarkSilent sweeps 500 BMCs, 30% of them silent, and reports how long it takes for
+// all the others to respond.
 func BenchmarkSilent(b *testing.B) {
 	for _, silent := range []int{0, 30} {
 		b.Run(fmt.Sprintf("%d", silent), func(b *testing.B) {
@@ -212,7 +212,7 @@ func BenchmarkSilent(b *testing.B) {
 			}
 			round()
 			first := others
-			s.Sweep(context.Background(), nil, Parallel, func(string, *Facts, error) {}) // by then the silent ones are known
+			s.Sweep(context.Background(), nil, Parallel, func(string, *Facts, error) {}) // after this, the silent BMCs are known
 			var sum time.Duration
 			for b.Loop() {
 				others = 0

@@ -15,8 +15,9 @@ const (
 	plainPort   = 80
 )
 
-// ports returns the port for each protocol. A custom port applies to both, since one is UDP
-// and the other TCP, but one protocol's standard port is never tried for the other.
+// ports returns the port for each protocol. A custom port applies to both, since one uses
+// UDP and the other TCP. However, one protocol's standard port is never tried for the
+// other.
 func (c *Controller) ports() (ipmi, redfish int) {
 	b := c.host.BMC
 	ipmi, redfish = ipmiPort, redfishPort
@@ -90,7 +91,7 @@ func (c *Controller) drivers() (*ipmi, *redfish) {
 	return c.ipmi, c.redfish
 }
 
-// auto reports whether the driver is to be detected.
+// auto reports whether the driver is detected automatically.
 func (c *Controller) auto() bool {
 	d := c.host.BMC.Driver
 	return d != "ipmi" && d != "redfish"
@@ -135,7 +136,8 @@ func (c *Controller) find(ctx context.Context, i *ipmi, r *redfish) (driver, err
 	return nil, neither(ipmiErr, redfishErr)
 }
 
-// neither combines the errors of both probes, using the trouble of the one that got further.
+// neither combines the errors of both probes, using the Trouble of the probe that got
+// further.
 func neither(ipmiErr, redfishErr error) error {
 	out := &reason{trouble: troubleOf(ipmiErr), why: "neither IPMI nor Redfish: " + ipmiErr.Error() + "; " + redfishErr.Error(),
 		hint: "check the address, and that IPMI over LAN or Redfish is enabled"}

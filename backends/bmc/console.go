@@ -10,14 +10,14 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// Taken means that another session has the serial console. A BMC has only one.
+// Taken means that another session is using the serial console. A BMC has only one.
 const Taken Trouble = "console in use"
 
 // Serial describes one use of a host's serial console.
 type Serial struct {
-	Out    io.Writer // gets what the host prints from now on, raw
-	In     io.Reader // the keyboard, whose end closes the console; nil only listens
-	Take   bool      // disconnect whoever has the console
+	Out    io.Writer // receives the host's raw output from now on
+	In     io.Reader // keyboard input; EOF closes the console; nil means read-only
+	Take   bool      // disconnect whoever is using the console
 	Opened func()    // called once the console is open; may be nil
 }
 
@@ -29,8 +29,8 @@ var activations = map[types.CompletionCode]reason{
 	0x83: {trouble: Unsupported, why: "the BMC cannot encrypt serial over LAN"},
 }
 
-// Console connects to the host's serial console by IPMI serial over LAN, until ctx or the input
-// ends. It uses a session of its own, so power commands do not wait for it.
+// Console connects to the host's serial console using IPMI serial over LAN, until ctx is
+// done or the input ends. It uses its own session, so power commands do not wait for it.
 func (c *Controller) Console(ctx context.Context, s Serial) error {
 	const op = "open the serial console"
 	if c.host.BMC.Driver == "redfish" {
@@ -40,8 +40,8 @@ func (c *Controller) Console(ctx context.Context, s Serial) error {
 	defer cancel()
 	defer context.AfterFunc(c.closing, cancel)()
 	d := newIPMI(c)
-	// Closing the session frees the console. Deactivating it could disconnect a colleague who has
-	// taken it in the meantime.
+	// Closing the session frees the console. Deactivating the console could disconnect a
+	// colleague who has taken it over in the meantime.
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), actLimit)
 		defer cancel()
@@ -50,7 +50,7 @@ func (c *Controller) Console(ctx context.Context, s Serial) error {
 
 	limited, stop := context.WithTimeout(ctx, actLimit)
 	defer stop()
-	// Only the login may be interrupted: a console that we activate must be freed.
+	// Only the login may be interrupted: once activated, the console must be freed.
 	err := d.read(limited, func(context.Context, *client.Client) error { return nil })
 	if err == nil {
 		err = d.activate(context.WithoutCancel(ctx), s.Take)
@@ -66,7 +66,7 @@ func (c *Controller) Console(ctx context.Context, s Serial) error {
 	}
 	transfer := stream{out: s.Out, send: func(r types.Request) {
 		if packet, err := cl.BuildRmcpRequest(ctx, r); err == nil {
-			_, _ = conn.Write(packet.Pack()) // as if it was lost on the way
+			_, _ = conn.Write(packet.Pack()) // treat a write error as packet loss
 		}
 	}}
 	if err := transfer.run(ctx, messages, keysOf(ctx, s.In), d.wait); err != nil {
@@ -81,7 +81,7 @@ func (d *ipmi) activate(ctx context.Context, take bool) error {
 	defer cancel()
 	err := d.change(ctx, func(ctx context.Context, cl *client.Client) error {
 		if take {
-			// This fails if the console is free, which is as good.
+			// This fails if the console is already free, which is fine.
 			_, _ = cl.DeactivatePayload(ctx, &transport.DeactivatePayloadRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: 1})
 		}
 		_, err := cl.ActivatePayload(ctx, &transport.ActivatePayloadRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: 1, EnableEncryption: true, EnableAuthentication: true})

@@ -16,9 +16,9 @@ import (
 
 // A stream counts time in ticks. One tick is the timeout for a datagram.
 const (
-	askEvery  = 5  // ticks between two questions about who has the console
-	maxSilent = 20 // ticks without any message
-	maxKeys   = 32 // bytes in one packet
+	askEvery  = 5  // ticks between checks of who owns the console
+	maxSilent = 20 // maximum ticks without any message
+	maxKeys   = 32 // maximum bytes per packet
 )
 
 const (
@@ -31,26 +31,26 @@ var (
 	errCutOff    = &reason{trouble: Silent, why: "the BMC stopped answering"}
 )
 
-// stream is the data transfer of serial over LAN (IPMI v2.0 section 15.9). The BMC sends one
-// packet at a time, and discards what the host prints once its small buffer is full. So each
-// packet must be acknowledged at once, which the library's polling stream does not do.
+// stream transfers serial over LAN data (IPMI v2.0 section 15.9). The BMC sends one packet
+// at a time, and discards the host's output once its small buffer is full. Each packet must
+// therefore be acknowledged immediately, which the library's polling stream does not do.
 type stream struct {
 	send func(types.Request)
 	out  io.Writer
 
-	got, gotLength uint8 // the last packet of output; 0 before the first
+	got, gotLength uint8 // the last output packet; 0 before the first
 
-	keys    []byte // typed, but not accepted yet
-	sent    uint8  // sequence number of the last packet of keys
-	waiting bool   // that packet is not acknowledged yet
+	keys    []byte // typed, but not yet accepted
+	sent    uint8  // sequence number of the last input packet
+	waiting bool   // that packet has not been acknowledged yet
 
-	owner []byte // the session that had the console when we first asked
+	owner []byte // the session that owned the console at the first check
 }
 
-// after returns the next sequence number. 0 marks a packet that only acknowledges.
+// after returns the next sequence number. 0 marks an acknowledgement-only packet.
 func after(n uint8) uint8 { return n%15 + 1 }
 
-// run transfers data until ctx or the keyboard ends, or the console is lost.
+// run transfers data until ctx is done, the input ends, or the console is lost.
 func (s *stream) run(ctx context.Context, messages <-chan rmcp.Message, keyboard <-chan []byte, tick time.Duration) error {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
@@ -87,12 +87,14 @@ func (s *stream) run(ctx context.Context, messages <-chan rmcp.Message, keyboard
 	}
 }
 
-// ask asks who has the console. Some BMCs do not tell a session that it has lost it.
+// ask queries which session owns the console. Some BMCs do not notify a session that has
+// lost it.
 func (s *stream) ask() {
 	s.send(&transport.GetPayloadInstanceInfoRequest{PayloadType: types.PayloadTypeSOL, PayloadInstance: 1})
 }
 
-// sendKeys sends the keys. A repeated packet keeps its number, so that they are typed only once.
+// sendKeys sends the pending keystrokes. A retransmitted packet keeps its sequence number,
+// so that the keys are typed only once.
 func (s *stream) sendKeys() {
 	if len(s.keys) == 0 {
 		return
@@ -119,20 +121,20 @@ func (s *stream) receive(m rmcp.Message) error {
 	}
 	if s.waiting && p.AckedSequenceNumber == s.sent {
 		accepted := min(int(p.AcceptedCharacterCount), len(s.keys))
-		if accepted == 0 && !p.NACK { // some BMCs do not count
+		if accepted == 0 && !p.NACK { // some BMCs do not report a count
 			accepted = len(s.keys)
 		}
-		if s.keys, s.waiting = s.keys[accepted:], false; accepted > 0 { // a busy BMC gets a tick's rest
+		if s.keys, s.waiting = s.keys[accepted:], false; accepted > 0 { // if the BMC is busy, wait a tick
 			s.sendKeys()
 		}
 	}
 	return nil
 }
 
-// print passes on one packet of output. If a repeated packet has grown, only the old part is
-// acknowledged, and the BMC sends the rest under a new number.
+// print forwards one packet of output. If a retransmitted packet has grown, only the old
+// part is acknowledged, and the BMC sends the rest under a new sequence number.
 func (s *stream) print(number uint8, text []byte) (err error) {
-	if number == 0 || after(number) == s.got { // nothing, or a late copy
+	if number == 0 || after(number) == s.got { // no data, or a late duplicate
 		return nil
 	}
 	fresh, gap := number != s.got, s.got != 0 && number != after(s.got)
@@ -150,7 +152,8 @@ func (s *stream) print(number uint8, text []byte) (err error) {
 	return errors.Join(err, failed)
 }
 
-// checkOwner reads the answer to ask. Any other response only shows that the BMC is alive.
+// checkOwner parses the response to ask. Any other response only shows that the BMC is
+// alive.
 func (s *stream) checkOwner(response []byte) error {
 	const command, code, session = 5, 6, 7 // offsets
 	if len(response) < session+4 || response[command] != types.CommandGetPayloadInstanceInfo.ID || response[code] != 0 {
@@ -164,7 +167,8 @@ func (s *stream) checkOwner(response []byte) error {
 	return nil
 }
 
-// keysOf reads a keyboard, and closes the channel at its end. Without one, it returns nil.
+// keysOf sends keyboard input to a channel, and closes the channel at EOF. If in is nil, it
+// returns nil.
 func keysOf(ctx context.Context, in io.Reader) <-chan []byte {
 	if in == nil {
 		return nil

@@ -27,7 +27,7 @@ func TestStream(t *testing.T) {
 	const nack = 0x40
 	for _, c := range []struct {
 		name          string
-		script        []any // a message, typed keys, or time that passes
+		script        []any // a message, typed keys, or elapsed time
 		printed, sent string
 		end           error
 	}{

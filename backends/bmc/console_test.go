@@ -15,7 +15,7 @@ import (
 func TestConsole(t *testing.T) {
 	t.Parallel()
 	c, _ := one(t, 1, lab.Spec{})
-	c.host.BMC.Timeout = time.Minute // no retransmissions on a stalled machine
+	c.host.BMC.Timeout = time.Minute // avoid retransmissions if the machine stalls
 	var seen Transcript
 	keys, typed := io.Pipe()
 	defer typed.Close()
@@ -42,7 +42,7 @@ func TestConsole(t *testing.T) {
 func TestConsoleOnlyListens(t *testing.T) {
 	t.Parallel()
 	c, l := one(t, 1, lab.Spec{})
-	c.host.BMC.Timeout = time.Minute // no retransmissions on a stalled machine
+	c.host.BMC.Timeout = time.Minute // avoid retransmissions if the machine stalls
 	l.Unbox(func(int) []lab.Moment { return []lab.Moment{{Console: "no route to host"}} })
 	var seen Transcript
 	opened := make(chan struct{})

@@ -11,7 +11,7 @@ import (
 // Limits of a Transcript.
 const (
 	keptLines = 60
-	keptBytes = 1 << 10 // of one line
+	keptBytes = 1 << 10 // per line
 )
 
 // Transcript keeps the last lines of a serial console. It is safe for concurrent use.
@@ -29,7 +29,7 @@ func (t *Transcript) Write(p []byte) (int, error) {
 		case b == '\n' || b == '\r':
 			t.lines, t.open = t.ended(t.lines), t.open[:0]
 			t.lines = t.lines[max(0, len(t.lines)-keptLines):]
-		case b == '\b': // a progress counter
+		case b == '\b': // used by progress counters
 			t.open = t.open[:max(0, len(t.open)-1)]
 		case len(t.open) < keptBytes:
 			t.open = append(t.open, b)
@@ -38,7 +38,7 @@ func (t *Transcript) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// ended appends the open line unless it is blank.
+// ended appends the current line unless it is blank.
 func (t *Transcript) ended(lines []string) []string {
 	if line := strings.TrimRight(fleet.Clean(string(t.open)), " "); line != "" {
 		return append(lines, line)
@@ -46,7 +46,7 @@ func (t *Transcript) ended(lines []string) []string {
 	return lines
 }
 
-// Lines returns the lines, safe to print.
+// Lines returns the lines, which are safe to print.
 func (t *Transcript) Lines() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

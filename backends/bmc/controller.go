@@ -13,7 +13,7 @@ import (
 )
 
 // Timeouts for one call, unless the caller sets a shorter one. They allow for a slow BMC; a
-// silent one fails sooner.
+// call to an unresponsive one fails sooner.
 const (
 	statusLimit = 45 * time.Second
 	actLimit    = time.Minute
@@ -34,7 +34,7 @@ type Controller struct {
 
 	lanes chan struct{} // semaphore shared by the set, limiting concurrent reads
 
-	closing context.Context // done when the controller is closed
+	closing context.Context // cancelled when the controller is closed
 	shut    context.CancelFunc
 	linger  time.Duration // how long Close waits for the BMC
 
@@ -160,7 +160,8 @@ func (c *Controller) Sensors(ctx context.Context) ([]Sensor, error) {
 	return out, err
 }
 
-// Events returns up to most entries from the system event log, newest first.
+// Events returns the newest entries from the system event log, newest first. most is the
+// maximum number to return.
 func (c *Controller) Events(ctx context.Context, most int) ([]Event, error) {
 	if most <= 0 {
 		return nil, nil

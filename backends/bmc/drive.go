@@ -8,13 +8,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Drive is a disk as its BMC sees it.
+// Drive is a disk as reported by its BMC.
 type Drive struct {
 	Path string `json:"path"` // path of its Redfish resource
 	Slot string `json:"slot"` // the label on the chassis, or else the BMC's name for it
 }
 
-// driveLimit allows for a request per drive.
+// driveLimit allows time for one request per drive.
 const driveLimit = 2 * time.Minute
 
 type driveResource struct {
@@ -47,8 +47,9 @@ func (c *Controller) drives(ctx context.Context, op string, do func(context.Cont
 	})
 }
 
-// FindDrive finds the drive with the given serial number, which must be unique and have a
-// light. It never guesses, because lighting the wrong slot gets a healthy disk pulled.
+// FindDrive finds the drive with the given serial number. Exactly one drive must match, and
+// it must have a light. FindDrive never guesses, because lighting the wrong slot would
+// cause a healthy disk to be pulled.
 func (c *Controller) FindDrive(ctx context.Context, serial string) (found Drive, err error) {
 	err = c.drives(ctx, "find drive", func(ctx context.Context, d *redfish) error {
 		s, err := d.system(ctx)
@@ -103,8 +104,8 @@ func (c *Controller) DriveLit(ctx context.Context, drive Drive) (lit bool, err e
 	return lit, err
 }
 
-// LightDrive switches a drive's light. It turns it on only if the slot still holds the drive
-// with that serial number.
+// LightDrive turns a drive's light on or off. It turns the light on only if the slot still
+// holds the drive with that serial number.
 func (c *Controller) LightDrive(ctx context.Context, drive Drive, serial string, on bool) error {
 	return c.drives(ctx, "set drive light", func(ctx context.Context, d *redfish) error {
 		var r driveResource

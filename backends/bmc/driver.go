@@ -10,14 +10,15 @@ type driver interface {
 	status(ctx context.Context) (*Facts, error)
 	// power sends the verb once. Success means accepted, not completed.
 	power(ctx context.Context, v Verb) error
-	// offers reports which verbs are supported. If told is false, that is only a guess.
+	// offers reports which verbs are supported. If told is false, the result is only a guess.
 	offers(ctx context.Context) (offer func(Verb) bool, told bool, err error)
 	start(ctx context.Context) (Start, error)
 	boot(ctx context.Context) (Boot, error)
 	// setBoot sets the override. Call boot to see what the BMC stored.
 	setBoot(ctx context.Context, b Boot) error
 	sensors(ctx context.Context) ([]Sensor, error)
-	// events returns up to most log entries, newest first. most must be positive.
+	// events returns the newest log entries, newest first. most is the maximum number to
+	// return, and must be positive.
 	events(ctx context.Context, most int) ([]Event, error)
 	identify(ctx context.Context, on bool) error
 	info(ctx context.Context) (Info, error)

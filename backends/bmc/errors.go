@@ -18,7 +18,7 @@ type Trouble = fleet.Trouble
 const (
 	Silent        Trouble = "silent"         // no response at all
 	Refused       Trouble = "refused"        // the port is closed
-	WrongPassword Trouble = "wrong password" // user name, password or role
+	WrongPassword Trouble = "wrong password" // wrong user name, password or role
 	SessionsFull  Trouble = "sessions full"  // all the BMC's sessions are in use
 	BadTLS        Trouble = "TLS"            // untrusted certificate, or no TLS on that port
 	Booting       Trouble = "BMC starting"   // the BMC reports that it is not ready
@@ -28,7 +28,7 @@ const (
 	Other         Trouble = "trouble"
 )
 
-// reason is a failure with a user-facing explanation, but no operation yet.
+// reason is a failure with a user-facing explanation, not yet tied to an operation.
 type reason struct {
 	trouble   Trouble
 	why, hint string
@@ -111,7 +111,7 @@ type door struct {
 	was   *reason
 }
 
-// shutFor is how long logins stay blocked. BMCs do not say how long to wait.
+// shutFor is how long logins stay blocked. BMCs do not report how long to wait.
 var shutFor = map[Trouble]time.Duration{WrongPassword: time.Minute, SessionsFull: 20 * time.Second}
 
 // enter returns an error if logins are currently blocked.

@@ -39,8 +39,9 @@ type Facts struct {
 	Insecure string   // why the connection is not verified, or ""
 	Watts    float64  // recent power draw; 0 if unknown
 
-	// Changed is when this process last saw the power change, and Was is the previous state.
-	// Both are zero until then, so a host that was already off has no Changed.
+	// Changed is when this process last saw the power state change, and Was is the previous
+	// state. Both are zero until the first change, so Changed is zero for a host that was
+	// already off.
 	Was     Power
 	Changed time.Time
 }
@@ -54,7 +55,7 @@ const (
 	TurnOn   Verb = "on"
 	SoftOff  Verb = "soft"    // ask the OS to shut down (ACPI); may never finish
 	ForceOff Verb = "off"     // cut the power
-	Cycle    Verb = "cycle"   // power off, pause, on; refused when off
+	Cycle    Verb = "cycle"   // power off, pause, power on; refused when off
 	Reset    Verb = "reset"   // hard reset without cutting power; refused when off
 	Restart  Verb = "restart" // ask the OS to restart; refused when off
 )

@@ -18,8 +18,8 @@ import (
 
 type object = map[string]any
 
-// fake is a Redfish service built from resources by path, for behaviour that the lab's
-// models lack.
+// fake is a Redfish service built from a map of paths to resources, to test behaviour that
+// the lab's models lack.
 type fake struct {
 	*httptest.Server
 	host fleet.Host

@@ -22,7 +22,7 @@ func answers(status int, id string) http.HandlerFunc {
 	}
 }
 
-// moved redirects to the result of path.
+// moved redirects to the location that path returns.
 func moved(status int, path func(string) string) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		to := path(r.URL.Path)
@@ -83,7 +83,7 @@ func TestHabits(t *testing.T) {
 		name string
 		is   func(*fake)
 		do   func(*Controller) (any, error)
-		want any // or the expected error text
+		want any // the expected result or error text
 		sent string
 	}{
 		{"sessions are refused, passwords taken", func(f *fake) { f.basic, f.on[sessions] = true, answers(401, "ResourceAtUriUnauthorized") }, power, true, ""},
@@ -226,7 +226,7 @@ func TestIPMIAccounts(t *testing.T) {
 				c.second = account(t, "", h.key)
 				c.second.Name = "second"
 			}
-			if h.spec.Key != "" && h.says != "" { // the BMC ignores what is signed with another key
+			if h.spec.Key != "" && h.says != "" { // the BMC ignores messages signed with a different key
 				waits(c, doubtful)
 			}
 			f, err := c.Status(t.Context())

@@ -13,7 +13,8 @@ import (
 
 const patience = 60 * time.Second
 
-// opened closes a controller at the end of the test, however long its BMC takes to confirm.
+// opened closes a controller at the end of the test, waiting as long as its BMC takes to
+// confirm the logout.
 func opened(t testing.TB, c *Controller) *Controller {
 	c.linger = patience
 	t.Cleanup(func() {
@@ -63,12 +64,12 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// brief is the timeout for a request that must go unanswered. All others get patience, so
-// that a busy machine causes neither failures nor retransmissions.
+// brief is the timeout for a request that is expected to go unanswered. All other requests
+// use patience, so that a busy machine causes neither failures nor retransmissions.
 const brief = 200 * time.Millisecond
 
-// doubtful is the timeout for a login whose first steps must be answered, in one of three
-// attempts, and whose last must not.
+// doubtful is the timeout for a login whose first steps must be answered within three
+// attempts, and whose last step is expected to go unanswered.
 const doubtful = 3 * time.Second
 
 // waits sets an idle controller's timeout for requests, except those of an open IPMI session.
@@ -90,5 +91,5 @@ func sessionWaits(c *Controller, d time.Duration) {
 }
 
 // patient gives a controller a timeout longer than the test, so that any call that returns
-// was cancelled.
+// must have been cancelled.
 func patient(c *Controller) { waits(c, time.Hour) }

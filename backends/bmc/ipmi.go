@@ -19,8 +19,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Each datagram gets three attempts of one second. A longer timeout would not reach more
-// BMCs, only delay callers.
+// Each datagram gets three attempts of one second each. A longer timeout would not reach
+// more BMCs; it would only delay callers.
 const (
 	ipmiWait    = time.Second
 	ipmiTries   = 3
@@ -47,7 +47,7 @@ type ipmi struct {
 	known     sync.Mutex
 	suite     int // the suite that worked; 0 until then
 	sdrs      *sdrCache
-	flagsLost bool // this BMC stores only the device from the boot flags
+	flagsLost bool // this BMC stores the boot device but not the other flags
 }
 
 // ipmiSession is one session. Each needs its own library client, because a client leaks
@@ -77,8 +77,8 @@ func (d *ipmi) read(ctx context.Context, f func(context.Context, *client.Client)
 	return d.do(ctx, true, f)
 }
 
-// change runs one command that must not be sent twice. Use the session just beforehand,
-// because a BMC does not answer on a session it has dropped.
+// change runs one command that must not be sent twice. Callers should verify the session
+// just beforehand, because a BMC does not respond on a session that it has dropped.
 func (d *ipmi) change(ctx context.Context, f func(context.Context, *client.Client) error) error {
 	return d.do(ctx, false, f)
 }
@@ -208,8 +208,8 @@ func (d *ipmi) login(ctx context.Context) error {
 	return err
 }
 
-// loginWith tries one cipher suite. If again is set, it retries once when the BMC confuses
-// the handshake. On failure, other reports whether a different suite might work.
+// loginWith tries one cipher suite. If again is set, it retries once when the handshake
+// gets out of step. On failure, other reports whether a different suite might work.
 func (d *ipmi) loginWith(ctx context.Context, suite int, who rmcp.Account, again bool) (other bool, err error) {
 	conn, err := rmcp.Dial(ctx, d.address, who)
 	if err != nil {
@@ -218,7 +218,7 @@ func (d *ipmi) loginWith(ctx context.Context, suite int, who rmcp.Account, again
 		}
 		return false, d.silence(err)
 	}
-	cl, err := client.NewClient("bmc", 1, who.User, who.Password) // conn has the address
+	cl, err := client.NewClient("bmc", 1, who.User, who.Password) // the address is unused; conn supplies it
 	if err != nil {
 		_ = conn.Close()
 		return false, err
@@ -258,7 +258,7 @@ func (d *ipmi) connect(ctx context.Context, s *ipmiSession) (err error) {
 	}()
 	err = s.client.Connect(ctx)
 	if s.conn.Told().Stage == rmcp.Established && answered(err, 0) {
-		return nil // the BMC accepted the privilege level without repeating it
+		return nil // the BMC accepted the privilege level without echoing it
 	}
 	return err
 }
@@ -270,7 +270,7 @@ func (s *ipmiSession) end(ctx context.Context, politely bool) error {
 	}
 	defer s.conn.Follow(ctx)()
 	err := s.client.Close(ctx)
-	if both, ok := err.(interface{ Unwrap() []error }); ok { // closing the session, and the socket
+	if both, ok := err.(interface{ Unwrap() []error }); ok { // errors from closing the session and the socket
 		return errors.Join(slices.DeleteFunc(slices.Clone(both.Unwrap()), func(err error) bool { return errors.Is(err, rmcp.ErrKept) })...)
 	}
 	return err

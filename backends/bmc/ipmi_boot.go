@@ -60,10 +60,10 @@ func deviceOf(s types.BootDeviceSelector) Device {
 // setBoot sets the boot flags. It first disables the timeout that would clear them if no
 // power command follows within a minute (parameter 3).
 func (d *ipmi) setBoot(ctx context.Context, b Boot) error {
-	// IPMI has no way to say "keep the mode". Use that of an override that is set already,
-	// or else EFI, which most hosts use.
+	// IPMI has no way to say "keep the mode". Use the mode of an existing override, or else
+	// EFI, which most hosts use.
 	efi := b.EFI || !b.EFIKnown
-	// The read also replaces an expired session, in which each command below would time out.
+	// The read also replaces an expired session; otherwise each command below would time out.
 	if now, err := d.flags(ctx); err == nil && now.BootFlagsValid && !b.EFIKnown {
 		efi = bool(now.BIOSBootType)
 	}

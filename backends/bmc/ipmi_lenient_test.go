@@ -48,7 +48,7 @@ func TestDamagedLogEntry(t *testing.T) {
 	}
 }
 
-// Without a mode of its own, a boot override keeps the mode that the BMC has stored.
+// If a boot override specifies no mode, it keeps the mode that the BMC has stored.
 func TestBootKeepsStoredMode(t *testing.T) {
 	t.Parallel()
 	c, _ := one(t, fast, lab.Spec{Protocol: lab.IPMI})

@@ -68,8 +68,8 @@ var ipmiVerbs = map[Verb]chassis.ChassisControl{
 	Reset:    chassis.ChassisControlHardReset,
 }
 
-// offers can only guess: cycle and soft off are optional (section 28.3) and cannot be
-// queried. IPMI has no graceful restart.
+// offers can only guess: cycle and soft off are optional (section 28.3), and support for
+// them cannot be queried. IPMI has no graceful restart.
 func (d *ipmi) offers(context.Context) (offer func(Verb) bool, told bool, err error) {
 	return func(v Verb) bool { _, known := ipmiVerbs[v]; return known }, false, nil
 }

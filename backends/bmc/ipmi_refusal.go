@@ -37,9 +37,9 @@ func (d *ipmi) refusal(told rmcp.Told, suite int, err error) (other bool, _ erro
 			return false, errPrivilege
 		}
 		return false, completion(answer, true)
-	case told.Stage == rmcp.Capable && unheard(err): // it ignores this suite
+	case told.Stage == rmcp.Capable && unheard(err): // the BMC ignores this suite
 		return true, d.silence(err)
-	case told.Stage == rmcp.Challenged: // its proof does not match our password
+	case told.Stage == rmcp.Challenged: // the BMC's proof does not match our password
 		return false, &reason{trouble: WrongPassword, why: "wrong BMC password", hint: "check the credential", err: err}
 	case told.TwoKey && told.Stage >= rmcp.Proved && told.Stage < rmcp.Established:
 		if d.second.Name != "" {
@@ -55,9 +55,9 @@ func (d *ipmi) refusal(told rmcp.Told, suite int, err error) (other bool, _ erro
 }
 
 // mixedUp reports whether the BMC rejected our proof even though its own proof matched our
-// name and password. This happens when a late response makes us retransmit: the BMC issues a
-// second challenge while we answer the first, or already has the session. It does not mean
-// that the password is wrong.
+// name and password. This happens when a late response causes a retransmission: the BMC
+// either issues a second challenge while we answer the first, or has already opened the
+// session. It does not mean that the password is wrong.
 func mixedUp(told rmcp.Told) bool {
 	switch told.Status {
 	case types.RmcpStatusCodeInvalidSessionID, types.RmcpStatusCodeInactiveSessionID, types.RmcpStatusCodeUnauthorizedName,

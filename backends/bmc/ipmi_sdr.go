@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// maxRecords stops the walk through a repository that never ends.
+// maxRecords stops the walk if a repository never ends.
 const maxRecords = 2000
 
 // lastRecord is the ID that marks the end of the records (section 33.12).

@@ -23,13 +23,13 @@ const (
 )
 
 // events reads the tail of the log. Entries link only forwards and a long log takes minutes
-// to walk, so it starts at the last ID minus most, if that entry exists. Most BMCs number
-// entries without gaps.
+// to walk, so it starts at the last ID minus the requested count, if that entry exists.
+// Most BMCs number entries without gaps.
 func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 	cache, err := d.records(ctx)
 	switch {
 	case err != nil && (troubleOf(err) == Unsupported || troubleOf(err) == Rejected):
-		cache = &sdrCache{} // do without sensor names
+		cache = &sdrCache{} // continue without sensor names
 	case err != nil:
 		return nil, err
 	}

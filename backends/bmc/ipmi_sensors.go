@@ -100,7 +100,8 @@ var thresholdStates = map[types.SensorThresholdStatus]string{
 	types.SensorThresholdStatus_LNR: "critical", types.SensorThresholdStatus_UNR: "critical",
 }
 
-// sensorKinds maps sensor types (table 42-3) to kinds, for when the unit is no help.
+// sensorKinds maps sensor types (table 42-3) to kinds, for when the unit does not determine
+// the kind.
 var sensorKinds = map[types.SensorType]string{
 	types.SensorTypeTemperature: "temperature", types.SensorTypeFan: "fan", types.SensorTypeVoltage: "voltage",
 	types.SensorTypeCurrent: "current", types.SensorTypePowerSupply: "power", types.SensorTypePowerUnit: "power",

@@ -8,7 +8,7 @@ import (
 	lab "ringside/backends/lab/bmc"
 )
 
-// bmcs is a lab and our controllers for its hosts.
+// bmcs holds a lab and the controllers for its hosts.
 type bmcs struct {
 	*lab.BMCs
 	*Set

@@ -25,7 +25,7 @@ func TestNothingLeaks(t *testing.T) {
 		s.Sweep(soon(t), nil, 20, func(_ string, _ *Facts, err error) { must(t, err) })
 		s.Close()
 	}
-	round() // the lab keeps what it creates on the first datagram
+	round() // warm-up: the lab allocates long-lived resources on the first datagram
 	descriptors := func() int {
 		d, err := os.ReadDir("/proc/self/fd")
 		must(t, err)

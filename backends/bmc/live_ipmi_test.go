@@ -22,7 +22,7 @@ func TestLivePower(t *testing.T) {
 	must(t, c.Switch(soon(t), TurnOn))
 	for _, row := range []struct {
 		verb        Verb
-		first, then Power // the simulator stays in first for a second or more
+		first, then Power // the simulator stays in the first state for at least a second
 	}{
 		{ForceOff, Off, Off},
 		{TurnOn, On, On},
@@ -59,7 +59,7 @@ func (s simulator) tool(args ...string) Power {
 	return Power(state)
 }
 
-// The simulator stores only the device from the boot flags, and Boot reports that.
+// The simulator stores the boot device but not the other flags, and Boot reports that.
 func TestLiveBoot(t *testing.T) {
 	c := sim(t, 2).controller(nil)
 	for _, d := range []Device{PXE, Disk, CDROM, BIOS, NoDevice} {

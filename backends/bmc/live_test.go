@@ -73,7 +73,8 @@ func (s simulator) pid() int {
 	return n
 }
 
-// freeze makes it silent until the returned function is called or the test ends.
+// freeze makes the simulator unresponsive until the returned function is called or the test
+// ends.
 func (s simulator) freeze() (thaw func()) {
 	s.t.Helper()
 	pid := s.pid()
@@ -83,7 +84,7 @@ func (s simulator) freeze() (thaw func()) {
 	return thaw
 }
 
-// kill stops it; start restarts it.
+// kill stops the simulator; start restarts it.
 func (s simulator) kill() {
 	s.t.Helper()
 	pid := s.pid()
@@ -106,7 +107,7 @@ func (s simulator) host(change func(*fleet.BMC)) fleet.Host {
 	return fleet.Host{Name: fmt.Sprintf("sim%03d", s.number), BMC: b}
 }
 
-// controller returns a controller for it, closed at the end of the test.
+// controller returns a controller for the simulator, closed at the end of the test.
 func (s simulator) controller(change func(*fleet.BMC)) *Controller {
 	return opened(s.t, New(s.host(change), account(s.t, "admin", "secret")))
 }

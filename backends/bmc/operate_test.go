@@ -28,7 +28,7 @@ func TestPower(t *testing.T) {
 	})
 }
 
-// BMCs differ in how they handle these verbs on a host that is off, so we reject them.
+// BMCs differ in how they handle these verbs on a host that is off, so we reject the verbs.
 func TestResetOfAHostThatIsOff(t *testing.T) {
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
 		must(t, c.Switch(soon(t), ForceOff))
@@ -213,7 +213,7 @@ func TestCare(t *testing.T) {
 			t.Errorf("%+v", f)
 		}
 		must(t, c.RestartBMC(soon(t)))
-		waits(c, ipmiWait) // it drops what arrives while it restarts
+		waits(c, ipmiWait) // the BMC drops requests while it restarts
 		sessionWaits(c, brief)
 		until(t, "it is away", func() bool { _, err := c.Status(soon(t)); return err != nil || b.Counters().Opened > 1 })
 		until(t, "it is back", func() bool { _, err := c.Status(soon(t)); return err == nil })

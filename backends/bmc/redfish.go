@@ -19,7 +19,7 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Request timeouts. Some BMCs take seconds to respond; a dead host fails at the dial.
+// Request timeouts. Some BMCs take seconds to respond; a dead host fails while dialling.
 const (
 	redfishDial   = 3 * time.Second
 	redfishAnswer = 10 * time.Second
@@ -64,7 +64,7 @@ func newRedfish(c *Controller) *redfish {
 		IdleConnTimeout:       redfishIdle,
 		MaxConnsPerHost:       1,
 		DisableCompression:    true,
-		// HTTP/1.1 only: it is what every BMC has been tested with.
+		// Use only HTTP/1.1, which every BMC has been tested with.
 		TLSNextProto: map[string]func(string, *tls.Conn) http.RoundTripper{},
 	}
 	d.wire = t
@@ -141,8 +141,8 @@ func pinned(fingerprints []string) func(tls.ConnectionState) error {
 // fingerprint returns a certificate's SHA-256 in hex, without colons.
 func fingerprint(c *x509.Certificate) string { return fmt.Sprintf("%x", sha256.Sum256(c.Raw)) }
 
-// present fetches the service root without credentials. The password is sent only if that
-// proves to be a Redfish service.
+// present fetches the service root without credentials. The password is sent only if the
+// server proves to be a Redfish service.
 func (d *redfish) present(ctx context.Context) error {
 	if err := d.turn.take(ctx); err != nil {
 		return err

@@ -110,8 +110,8 @@ type meter struct {
 	} `json:"PowerWatts"`
 }
 
-// watts returns the draw, or 0 if it is not reported; a real host never draws nothing. The
-// first PowerControl covers the whole chassis.
+// watts returns the power draw, or 0 if it is not reported; a real host never draws 0 W.
+// The first PowerControl covers the whole chassis.
 func (m meter) watts() float64 {
 	if len(m.PowerControl) > 0 {
 		return m.PowerControl[0].Watts

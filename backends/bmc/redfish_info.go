@@ -44,8 +44,8 @@ func (d *redfish) info(ctx context.Context) (Info, error) {
 	return out, ctx.Err()
 }
 
-// members returns the paths in links or, if there are none, those of the collection all. A
-// missing collection is not an error.
+// members returns the paths in links or, if there are none, the members of the collection
+// named by all. A missing collection is not an error.
 func (d *redfish) members(ctx context.Context, links []link, all link) ([]string, error) {
 	var out []string
 	for _, l := range links {

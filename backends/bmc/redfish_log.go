@@ -37,7 +37,7 @@ type logEntry struct {
 func (e logEntry) event() Event {
 	var at time.Time
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05-0700", "2006-01-02T15:04:05", time.DateTime} {
-		if t, err := time.Parse(layout, e.Created); err == nil && t.Year() >= 2000 { // earlier means the clock was never set
+		if t, err := time.Parse(layout, e.Created); err == nil && t.Year() >= 2000 { // an earlier date means the clock was never set
 			at = t
 			break
 		}

@@ -21,7 +21,7 @@ func (d *redfish) system(ctx context.Context) (*computerSystem, error) {
 	var s computerSystem
 	a, err := d.get(ctx, path, &s)
 	if err != nil {
-		if troubleOf(err) == Unsupported { // it has moved
+		if troubleOf(err) == Unsupported { // the system's path has changed
 			d.known.Lock()
 			d.self = ""
 			d.known.Unlock()
@@ -168,7 +168,7 @@ func (d *redfish) status(ctx context.Context) (*Facts, error) {
 // example, also takes down the BMC.
 var resetTypes = map[Verb][]string{
 	TurnOn:   {"On", "ForceOn"},
-	SoftOff:  {"GracefulShutdown", "PushPowerButton"}, // HPE iLO 4 and old Dell have only the button
+	SoftOff:  {"GracefulShutdown", "PushPowerButton"}, // HPE iLO 4 and old Dell BMCs have only the button
 	ForceOff: {"ForceOff"},
 	Cycle:    {"PowerCycle", "ForcePowerCycle"}, // the second is Huawei's
 	Reset:    {"ForceRestart"},
@@ -176,8 +176,8 @@ var resetTypes = map[Verb][]string{
 }
 
 // resetType picks one of the allowed types; nil means that the BMC does not list them. It
-// uses the power button only if the host is known to be on, since it would otherwise turn it
-// on.
+// uses the power button only if the host is known to be on, since otherwise the button
+// would turn the host on.
 func resetType(v Verb, allowed []string, now Power) (string, error) {
 	if allowed == nil {
 		return resetTypes[v][0], nil

@@ -111,9 +111,9 @@ func (d *redfish) ask(ctx context.Context, r request, out any) (answer, error) {
 	}
 }
 
-// enter logs in, after verifying that the server is a Redfish service. If it refuses a
-// session for any reason, requests use basic authentication instead: some services support
-// nothing else, and others have run out of sessions.
+// enter logs in, after verifying that the server is a Redfish service. If the service
+// refuses a session for any reason, requests use basic authentication instead: some
+// services support nothing else, and others have run out of sessions.
 func (d *redfish) enter(ctx context.Context) error {
 	if err := d.door.enter(time.Now()); err != nil {
 		return err
@@ -265,7 +265,7 @@ func (d *redfish) exchange(ctx context.Context, r request, to string, body []byt
 	}
 	defer resp.Body.Close()
 	text, err := bound.Body(resp)
-	if err == nil && resp.Header.Get("Content-Encoding") == "gzip" { // some BMCs compress unasked
+	if err == nil && resp.Header.Get("Content-Encoding") == "gzip" { // some BMCs compress without being asked to
 		var plain *gzip.Reader
 		if plain, err = gzip.NewReader(bytes.NewReader(text)); err == nil {
 			text, err = bound.All(plain, maxBody)
@@ -281,7 +281,8 @@ func (d *redfish) exchange(ctx context.Context, r request, to string, body []byt
 	return a, text, nil
 }
 
-// decode parses JSON, skipping fields of the wrong type. Almost every vendor has one.
+// decode parses JSON, skipping fields of the wrong type. Almost every vendor has such a
+// field.
 func decode(text []byte, out any) error {
 	err := json.Unmarshal(text, out)
 	var kind *json.UnmarshalTypeError
@@ -292,8 +293,8 @@ func decode(text []byte, out any) error {
 }
 
 // change patches a resource, using etag to guard against concurrent changes. BMCs differ in
-// which ETags they accept, so after a rejection it refetches the ETag, tries other forms of
-// it, and finally omits it.
+// which ETags they accept, so after a rejection change refetches the ETag, then tries other
+// forms of it, and finally omits it.
 func (d *redfish) change(ctx context.Context, path, etag string, body any) error {
 	_, err := d.ask(ctx, request{method: http.MethodPatch, path: path, body: body, etag: etag}, nil)
 	if !precondition(err) {

@@ -88,7 +88,7 @@ func TestLostDatagrams(t *testing.T) {
 
 	lost := 0
 	r.set(func([]byte) bool { lost++; return lost > 1 }, nil) // the first request
-	sessionWaits(c, ipmiTries*ipmiWait)                       // as long as each attempt waits for a command
+	sessionWaits(c, ipmiTries*ipmiWait)                       // the same timeout as for each attempt of a command
 	status(t, c)
 	r.set(nil, func(p []byte) [][]byte { // the response to the command, not to the read before it
 		if b.Counters().Commands["Chassis Control"] > 0 {
@@ -119,8 +119,9 @@ func TestLostDatagrams(t *testing.T) {
 	}
 }
 
-// A challenge late enough to be retransmitted is not reported as a wrong password, although
-// we answer the first and the BMC expects the second.
+// A challenge that arrives late enough to cause a retransmission is not reported as a wrong
+// password, even though we answer the first challenge and the BMC expects an answer to the
+// second.
 func TestLateChallenge(t *testing.T) {
 	t.Parallel()
 	const challenge = 0x13 // RAKP Message 2
@@ -137,7 +138,7 @@ func TestLateChallenge(t *testing.T) {
 		}
 		return [][]byte{held, p}
 	})
-	waits(c, 5*time.Second) // once for the challenge, but also for every other answer
+	waits(c, 5*time.Second) // expires once, for the challenge, but applies to every response
 	status(t, c)
 	r.set(nil, nil)
 	if n := b.Counters(); late != 2 || n.Opened != 1 {

@@ -34,8 +34,8 @@ func NewSet(f *fleet.Fleet) *Set {
 	return s
 }
 
-// Inherit takes over the power history of an earlier set, so that a host that lost power is
-// still reported as such. Call it before the first use.
+// Inherit copies the power history of an earlier set, so that a host that lost power is
+// still reported as such. Call it before first use.
 func (s *Set) Inherit(earlier *Set) {
 	for _, old := range earlier.controllers {
 		if c, ok := s.byHost[old.host.Name]; ok {
@@ -72,10 +72,10 @@ func enter(ctx context.Context, lanes chan struct{}) (leave func(), err error) {
 	return func() { late.Stop(); free() }, nil
 }
 
-// Sweep reads the power state of hosts (nil means all with a BMC), parallel at a time. It
-// calls each once per host, serially, as responses arrive. Dead BMCs do not hold up the
-// others. It returns when all are read or ctx is done; either way, each is called for every
-// host.
+// Sweep reads the power state of hosts (nil means all that have a BMC), with up to parallel
+// reads at a time. It calls the "each" callback once per host, serially, as responses
+// arrive. Dead BMCs do not hold up the others. Sweep returns when all hosts have been read
+// or ctx is done; either way, the callback is called for every host.
 func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func(host string, f *Facts, err error)) {
 	var (
 		mu    sync.Mutex
@@ -130,8 +130,8 @@ func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controll
 }
 
 // Close closes all sessions concurrently and forgets the secrets. It takes as long as the
-// slowest BMC, at most 2 seconds, and may be called more than once. A session that fails to
-// close is not an error: the work is done, and it will expire.
+// slowest BMC, at most 2 seconds, and may be called more than once. Failing to close a
+// session is not an error: the work is done, and the session will expire.
 func (s *Set) Close() {
 	var wg sync.WaitGroup
 	s.secrets.forget()

@@ -46,7 +46,7 @@ func TestTroubles(t *testing.T) {
 						status(t, c)
 					}
 					b.Set(row.fault, true)
-					if want != Booting { // which keeps the session, and answers
+					if want != Booting { // a booting BMC keeps the session and responds
 						sessionWaits(c, brief)
 					}
 					if want == Silent {
@@ -82,7 +82,7 @@ func TestRecovery(t *testing.T) {
 			status(t, c)
 		}
 		b.Restart(0)
-		waits(c, ipmiWait) // it drops what arrives while it restarts
+		waits(c, ipmiWait) // the BMC drops requests while it restarts
 		sessionWaits(c, brief)
 		until(t, "it is back", func() bool { _, err := c.Status(soon(t)); return err == nil })
 	})
@@ -111,7 +111,8 @@ func TestNoLoginStorm(t *testing.T) {
 	}
 }
 
-// With all four slots in use, a fifth console reports that, and logs in once a slot is free.
+// With all four slots in use, a fifth console reports that they are full, and logs in once
+// a slot is free.
 func TestSlots(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
@@ -202,8 +203,8 @@ func write(t testing.TB, text string) string {
 	return path
 }
 
-// Requesting too high a privilege level is reported, and the account's own level can switch
-// power.
+// Requesting too high a privilege level is reported as an error, and the account's own
+// level is enough to switch power.
 func TestPrivilege(t *testing.T) {
 	c, b := one(t, fast, lab.Spec{Operator: true})
 	if c.host.BMC.Privilege != "operator" {
@@ -219,8 +220,8 @@ func TestPrivilege(t *testing.T) {
 	}
 }
 
-// The better suite is tried first and the working one is remembered. A configured suite is
-// the only one tried.
+// The stronger suite is tried first, and the one that works is remembered. If a suite is
+// configured, no other is tried.
 func TestCipherSuites(t *testing.T) {
 	for name, row := range map[string]struct {
 		bmc    []int

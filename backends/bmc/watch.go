@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Poll intervals. A BMC answers faster than it can sustain: some crash when polled every few
-// seconds for days.
+// Poll intervals. A BMC can respond at a higher rate than it can sustain: some crash when
+// polled every few seconds for days.
 const (
 	restMin     = 10 * time.Second // between polls of a healthy BMC
 	restMax     = 15 * time.Second
@@ -109,7 +109,7 @@ func (c *Controller) changing() bool {
 
 // pace computes the delay between polls.
 type pace struct {
-	after Trouble // trouble of the last poll; "" if it succeeded
+	after Trouble // Trouble from the last poll; "" if it succeeded
 	back  retry.Backoff
 }
 

@@ -6,7 +6,8 @@ import "context"
 // one waits until the host is off.
 type Way []Verb
 
-// ways lists the ways to restart a host, best first. Most vendors have no power cycle.
+// ways lists the ways to restart a host, best first. Most vendors do not support a power
+// cycle.
 var ways = map[Verb][]Way{
 	Cycle:   {{Cycle}, {Reset}, {ForceOff, TurnOn}},
 	Reset:   {{Reset}, {Cycle}, {ForceOff, TurnOn}},

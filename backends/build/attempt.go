@@ -16,8 +16,9 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Attempt is one execution of a build. Everything that it writes goes to a scratch directory.
-// Close removes that directory, and all that the build started and did not hand over.
+// Attempt is one execution of a build. Everything that it writes goes to a scratch
+// directory. Close removes that directory, along with anything the build started that is
+// not part of its result.
 type Attempt struct {
 	book    *Book
 	spec    fleet.Build
@@ -25,13 +26,13 @@ type Attempt struct {
 	scratch scratch
 	inUse   *os.File // see hold
 	log     log
-	release func() // lets the supervisor clean up, and waits for it
+	release func() // tells the supervisor to clean up, and waits for it
 }
 
 const scratchPrefix = "scratch-"
 
 // Begin prepares an attempt. engine returns the environment variables that point the docker
-// program at the build's engine; it may put files into dir.
+// CLI at the build's engine; it may write files to dir.
 func (b *Book) Begin(spec fleet.Build, run string, engine func(dir string) ([]string, error)) (*Attempt, error) {
 	a := &Attempt{book: b, spec: spec, run: run, release: func() {}, log: log{packer: spec.Packer != "", secrets: learnSecrets(spec)}, scratch: scratch{Began: time.Now()}}
 	s := &a.scratch
@@ -59,8 +60,8 @@ func (b *Book) Begin(spec fleet.Build, run string, engine func(dir string) ([]st
 // Name is unique to the attempt. Close removes the containers whose names contain it.
 func (a *Attempt) Name() string { return a.scratch.name() }
 
-// Run runs the build and waits for it. labels go on an image that is built from a Dockerfile.
-// report receives the output a few times a second, cleaned and masked.
+// Run runs the build and waits for it. labels are applied to an image built from a
+// Dockerfile. report receives the output a few times a second, cleaned and masked.
 func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func(lines []string)) error {
 	command, dir, err := a.prepare(ctx, labels)
 	if err != nil {
@@ -98,7 +99,7 @@ func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func
 	return cmp.Or(ctx.Err(), err)
 }
 
-// prepare returns the command of the build and the directory in which it runs.
+// prepare returns the build's command and working directory.
 func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (command []string, dir string, _ error) {
 	file, dir := a.spec.Paths(a.book.fleet)
 	if a.spec.Packer == "" {
@@ -120,7 +121,7 @@ func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (comman
 		err = copyTree(ctx, dir, a.scratch.path(copyDir), a.book.dir)
 	}
 	if err == nil {
-		err = os.RemoveAll(a.manifestFile()) // left by a build by hand
+		err = os.RemoveAll(a.manifestFile()) // left over from a manual build
 	}
 	return slices.Concat(command, a.spec.Args, []string{"./" + filepath.ToSlash(template)}), a.scratch.path(copyDir), err
 }
@@ -128,7 +129,7 @@ func (a *Attempt) prepare(ctx context.Context, labels map[string]string) (comman
 // Log returns the end of the build's output, cleaned and masked.
 func (a *Attempt) Log() []string { return a.log.all() }
 
-// Close cleans up. An error says what may be left.
+// Close cleans up. Its error describes what may be left behind.
 func (a *Attempt) Close() error {
 	defer a.inUse.Close()
 	a.release()

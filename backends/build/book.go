@@ -24,10 +24,10 @@ import (
 // Source is the name under which a Book reports.
 const Source = "builds"
 
-// State is how a build ended.
+// State is the outcome of a build.
 type State string
 
-// States. Killed is never stored: it is a running build whose process is gone.
+// Build states. Killed is never stored: it describes a running build whose process is gone.
 const (
 	Running    State = "running"
 	Built      State = "built"
@@ -37,7 +37,7 @@ const (
 	RolledBack State = "rolled back"
 )
 
-// Record is what one run built.
+// Record describes what one run built.
 type Record struct {
 	Build       string    `json:"build"`
 	Run         string    `json:"run"`
@@ -66,7 +66,7 @@ func (r Record) Pinned() string {
 
 // Machine is a machine image: a file, or the ID of an image in a cloud.
 type Machine struct {
-	Builder string `json:"builder"` // its type in Packer: qemu
+	Builder string `json:"builder"` // its Packer builder type, such as qemu
 	ID      string `json:"id"`
 	File    string `json:"file"`
 	Size    int64  `json:"size"`
@@ -76,7 +76,7 @@ type Machine struct {
 // Facts holds the records of each build, newest first. They are never modified.
 type Facts struct{ Records map[string][]Record }
 
-// Simulation stands in for the programs in the demo.
+// Simulation replaces the build programs in the demo.
 type Simulation interface {
 	Run(ctx context.Context, command []string, dir string, out io.Writer) error
 	Past() []byte // earlier builds, as a JSON list of records
@@ -138,7 +138,7 @@ func (b *Book) Records(name string) (out []Record, _ error) {
 	return out, err
 }
 
-// entries lists the names in a build's directory that have a prefix and a suffix.
+// entries lists the names in a build's directory that have the given prefix and suffix.
 func (b *Book) entries(name, prefix, suffix string) (out []string, _ error) {
 	if b.dir == "" {
 		return nil, errors.New("there is no directory for Ringside's state; set HOME or XDG_STATE_HOME")
@@ -155,7 +155,8 @@ func (b *Book) entries(name, prefix, suffix string) (out []string, _ error) {
 	return out, err
 }
 
-// files returns the directory for the machine images of a run. Its record is beside it.
+// files returns the directory for a run's machine images. The run's record is stored next
+// to it.
 func (b *Book) files(name, run string) string { return filepath.Join(b.dir, name, run) }
 
 // Record returns what a run built. Its State is empty if the build has not started.
@@ -171,7 +172,7 @@ func (b *Book) Record(name, run string) (Record, error) {
 	return r, err
 }
 
-// kept is the number of records that a build keeps, besides those with machine images.
+// kept is the number of records kept per build, not counting those with machine images.
 const kept = 20
 
 // Put stores a record, and drops the oldest ones.
@@ -206,7 +207,7 @@ func (b *Book) Withdraw(r Record) error {
 	return b.Put(r)
 }
 
-// Newest returns the newest record that was built, if there is one.
+// Newest returns the newest record of a successful build, if there is one.
 func Newest(records []Record) (Record, bool) {
 	if i := slices.IndexFunc(records, func(r Record) bool { return r.State == Built }); i >= 0 {
 		return records[i], true

@@ -16,12 +16,12 @@ import (
 
 // Limits on a build's output.
 const (
-	longestLine = 16 << 10 // bytes; a longer line is left out, because cutting it could split a secret
-	shownLine   = 500      // bytes that are kept of a line after masking
+	longestLine = 16 << 10 // bytes; a longer line is omitted, because truncating it could split a secret
+	shownLine   = 500      // bytes kept per line after masking
 	keptLines   = 2000
 )
 
-// splitter passes whole lines to each, which must not keep them.
+// splitter passes whole lines to its "each" callback, which must not retain them.
 type splitter struct {
 	each   func(line []byte)
 	line   []byte
@@ -52,11 +52,11 @@ func (s *splitter) flush() {
 	s.line, s.length = s.line[:0], 0
 }
 
-// log holds the last lines of a build's output. They are cleaned only when somebody reads them, so
-// a flood costs little.
+// log holds the last lines of a build's output. They are cleaned only when read, so a flood
+// of output costs little.
 type log struct {
 	packer  bool     // the lines are in Packer's machine-readable format
-	secrets []string // masked wherever they appear; hush lets a plain word or a number through
+	secrets []string // masked wherever they appear; hush would skip a plain word or number
 
 	mu          sync.Mutex
 	ring        [keptLines][]byte
@@ -81,7 +81,8 @@ func (l *log) raw(n int) (lines []string, before int) {
 	return lines, before
 }
 
-// news returns the lines that arrived since the last call, or the last of them in a flood.
+// news returns the lines that arrived since the last call, or only the latest ones if there
+// are too many.
 func (l *log) news() []string {
 	lines, before := l.raw(50)
 	skip := max(0, l.read-before)
@@ -131,7 +132,7 @@ func brief(lines []string) string {
 
 var unescape = strings.NewReplacer("%!(PACKER_COMMA)", ",", `\n`, "\n", `\r`, "\r")
 
-// decode splits Packer's "time,target,type,data". Other lines have no kind.
+// decode parses Packer's "time,target,type,data" format. For other lines, kind is empty.
 func (l *log) decode(line string) (kind, data string) {
 	fields := strings.SplitN(line, ",", 4)
 	if !l.packer || len(fields) < 4 || strings.Trim(fields[0], "0123456789") != "" {
@@ -146,16 +147,16 @@ func (l *log) decode(line string) (kind, data string) {
 
 func (l *log) mask(text string) string {
 	for _, secret := range l.secrets {
-		text = strings.ReplaceAll(hush.Mask(text), secret, hush.Masked) // hush first, for a secret that contains this one
+		text = strings.ReplaceAll(hush.Mask(text), secret, hush.Masked) // run hush first, in case another secret contains this one
 	}
 	return text
 }
 
-// safeLines returns the lines of text that are not blank, without control sequences or secrets.
+// safeLines returns the non-blank lines of text, without control sequences or secrets.
 func safeLines(text string) (out []string) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimRight(line, "\r\n")
-		line = fleet.Clean(line[strings.LastIndexByte(line, '\r')+1:]) // a progress bar ends with its last state
+		line = fleet.Clean(line[strings.LastIndexByte(line, '\r')+1:]) // keep only the final state of a progress bar
 		if line = redact.Text(line[:min(len(line), 2*shownLine)]); len(line) > shownLine {
 			line = strings.ToValidUTF8(line[:shownLine], "") + "..."
 		}
@@ -166,8 +167,9 @@ func safeLines(text string) (out []string) {
 	return out
 }
 
-// learnSecrets registers the secrets that a build could print: the declared ones, and the variables
-// whose names suggest one. It returns the declared ones of 4 characters or more.
+// learnSecrets registers the secrets that a build could print: the declared ones, and
+// variables whose names suggest a secret. It returns the declared secrets that have at
+// least 4 characters.
 func learnSecrets(spec fleet.Build) (declared []string) {
 	for _, v := range slices.Concat(os.Environ(), spec.Variables) {
 		name, value, _ := strings.Cut(v, "=")

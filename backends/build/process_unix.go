@@ -18,7 +18,8 @@ func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true
 
 func signalGroup(p *os.Process, signal syscall.Signal) error { return syscall.Kill(-p.Pid, signal) }
 
-// executable returns the running binary, on Linux even after an upgrade has replaced its file.
+// executable returns the running binary. On Linux, this works even after an upgrade has
+// replaced its file.
 func executable() (string, error) {
 	if runtime.GOOS == "linux" {
 		return "/proc/self/exe", nil
@@ -26,10 +27,10 @@ func executable() (string, error) {
 	return os.Executable()
 }
 
-// killMarked kills the processes that have a variable in their environment, so it also finds those
-// that left their group. It needs Linux's /proc.
+// killMarked kills the processes that have the given variable in their environment,
+// including those that have left their process group. It needs Linux's /proc.
 func killMarked(variable string) {
-	for round, found := 0, true; found && round < 100; round++ { // one may have forked meanwhile
+	for round, found := 0, true; found && round < 100; round++ { // a process may have forked in the meantime
 		found = false
 		processes, _ := os.ReadDir("/proc")
 		for _, p := range processes {

@@ -24,7 +24,7 @@ func signalGroup(p *os.Process, signal syscall.Signal) error {
 
 func executable() (string, error) { return os.Executable() }
 
-// killMarked does nothing: Windows does not show the environment of other processes.
+// killMarked does nothing: Windows does not expose the environment of other processes.
 func killMarked(string) {}
 
 // hold and held do nothing: Windows cannot lock a directory.

@@ -19,8 +19,8 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Result is what a build made. It comes from Packer's manifest or Docker's iidfile, never from the
-// output, which any script of the build can write to.
+// Result is what a build produced. It comes from Packer's manifest or Docker's iidfile,
+// never from the output, which any script in the build can write to.
 type Result struct {
 	Image    string // ID or name of the container image on the engine; "" if there is none
 	Machines []Machine
@@ -53,7 +53,7 @@ func (a *Attempt) manifestName() string { return cmp.Or(a.spec.Manifest, "packer
 
 func (a *Attempt) manifestFile() string { return a.scratch.path(copyDir, a.manifestName()) }
 
-// Result reads what a successful Run made, and computes the checksums of its files.
+// Result reads what a successful Run produced, and computes the checksums of its files.
 func (a *Attempt) Result(ctx context.Context) (r Result, _ error) {
 	if a.spec.Packer == "" {
 		id, err := bound.File(a.scratch.path(imageFile), 1<<10)
@@ -131,7 +131,7 @@ func Measure(ctx context.Context, path string) (Machine, error) {
 	return Machine{Size: size, SHA256: hex.EncodeToString(sum.Sum(nil))}, err
 }
 
-// Keep moves the files of the Result to their final place.
+// Keep moves the Result's files to their final location.
 func (a *Attempt) Keep() error {
 	to := a.book.files(a.spec.Name, a.run)
 	if err := os.RemoveAll(to); err != nil {
@@ -143,8 +143,8 @@ func (a *Attempt) Keep() error {
 	return nil
 }
 
-// MachineImage returns the largest file that the newest good run of a build made. It fails if the
-// file has changed since.
+// MachineImage returns the largest file produced by a build's newest successful run. It
+// fails if the file has changed since then.
 func (b *Book) MachineImage(ctx context.Context, name string) (r Record, m Machine, err error) {
 	records, err := b.Records(name)
 	r, _ = Newest(records)

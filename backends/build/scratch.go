@@ -20,9 +20,9 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// What a scratch directory holds.
+// Contents of a scratch directory.
 const (
-	notesFile = "notes.json" // the scratch itself
+	notesFile = "notes.json" // the saved scratch struct
 	imageFile = "image"      // docker build's iidfile
 	copyDir   = "copy"       // where Packer runs
 	keepDir   = "keep"       // the machine images
@@ -30,13 +30,14 @@ const (
 
 const tempPrefix = "ringside-build-"
 
-// scratch is the directory of an attempt, and what any process needs to know to clean up after it.
+// scratch holds an attempt's directory and everything that any process needs to clean up
+// after the attempt.
 type scratch struct {
 	Began  time.Time
 	Temp   string   // the build's TMPDIR
-	Docker []string // environment variables that select the engine; nil without one
+	Docker []string // environment variables that select the engine; nil if there is none
 	Images []string // IDs that the build printed, oldest first
-	Step   string   // ID of the container that docker build started last
+	Step   string   // ID of the last container that docker build started
 
 	dir string
 }
@@ -46,7 +47,8 @@ func isScratch(dir string) bool {
 	return err == nil && strings.HasPrefix(filepath.Base(dir), scratchPrefix)
 }
 
-// loadScratch reads a scratch directory. One without notes has nothing outside itself.
+// loadScratch reads a scratch directory. If it has no notes, there is nothing to clean up
+// outside it.
 func loadScratch(dir string) *scratch {
 	s := &scratch{dir: dir}
 	if text, err := bound.File(s.path(notesFile), bound.Small); err == nil {
@@ -74,7 +76,8 @@ func (s *scratch) mark() string { return "RINGSIDE_SCRATCH=" + s.dir }
 
 var printedImage = regexp.MustCompile(`(?:^ ---> |Image ID: sha256:|writing image sha256:)([0-9a-f]{12,64})\b`)
 
-// noteImage remembers the images that a build says it made. The output is only a hint: see sweepImages.
+// noteImage records the image IDs that a build prints. The output is only a hint: see
+// sweepImages.
 func (s *scratch) noteImage(line []byte) {
 	if s.Docker == nil || len(s.Images) >= 1000 || !bytes.HasPrefix(line, []byte(" ---> ")) && !bytes.Contains(line, []byte("sha256:")) {
 		return
@@ -88,8 +91,8 @@ func (s *scratch) noteImage(line []byte) {
 	}
 }
 
-// sweep removes the build's processes, containers, untagged images and files. If the engine cannot
-// be reached, the notes stay for the next try.
+// sweep removes the build's processes, containers, untagged images and files. If the engine
+// cannot be reached, the notes are kept for the next attempt.
 func (s *scratch) sweep() error {
 	if s.dir == "" {
 		return nil
@@ -125,7 +128,7 @@ func (s *scratch) sweepContainers(ctx context.Context) (err error) {
 		if failed != nil || len(ours) == 0 && (s.Step == "" || !strings.Contains("\n"+list, "\n"+s.Step)) {
 			return failed
 		}
-		if len(ours) > 0 { // this fails while somebody else is removing them
+		if len(ours) > 0 { // this fails if someone else is removing them
 			_, err = output(ctx, s.Docker, "docker", append([]string{"rm", "--force", "--volumes"}, ours...)...)
 		}
 		if !pause.Wait(ctx) {
@@ -134,8 +137,8 @@ func (s *scratch) sweepContainers(ctx context.Context) (err error) {
 	}
 }
 
-// sweepImages removes the images that the build printed, if they are newer than the build and have
-// no name. The engine refuses those on which another image is built.
+// sweepImages removes the images whose IDs the build printed, if they are newer than the
+// build and have no name. The engine refuses to remove any that another image is built on.
 func (s *scratch) sweepImages(ctx context.Context) {
 	if len(s.Images) == 0 {
 		return

@@ -17,10 +17,10 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Sources is what is known about a build before it starts.
+// Sources holds what is known about a build before it starts.
 type Sources struct {
-	Revision string // Git commit, with "-dirty" if files have changed since; "" outside Git
-	Base     string // the image that it is built on; "" if unknown, "scratch" for none
+	Revision string // Git commit, with "-dirty" if there are uncommitted changes; "" outside Git
+	Base     string // the base image; "" if unknown, "scratch" for none
 }
 
 // Program returns the name of the program that runs a build.
@@ -34,7 +34,7 @@ func Program(spec fleet.Build) string {
 // Check reads the sources of a build and checks that it can start.
 func (b *Book) Check(ctx context.Context, spec fleet.Build) (s Sources, _ error) {
 	file, dir := spec.Paths(b.fleet)
-	text, err := fleet.ReadOwn(file) // it runs commands as the user
+	text, err := fleet.ReadOwn(file) // the file runs commands as the user
 	if err != nil {
 		return s, err
 	}
@@ -96,7 +96,8 @@ func output(ctx context.Context, env []string, program string, args ...string) (
 
 var packerImage = regexp.MustCompile(`(?m)(?:"image"\s*:|^\s*image\s*=)\s*"([^"]*)"`)
 
-// packerBase returns the image of a template's docker builder, if it names exactly one literally.
+// packerBase returns the image used by a template's docker builder, if the template names
+// exactly one as a literal.
 func packerBase(template string) (base string) {
 	for _, m := range packerImage.FindAllStringSubmatch(template, -1) {
 		if strings.ContainsAny(m[1], "{$") || base != "" && base != m[1] {
@@ -144,7 +145,8 @@ func dockerfileBase(dockerfile string, variables []string) (base string) {
 // mostCopied limits the size of a Packer build's directory.
 const mostCopied = 2 << 30
 
-// copyTree copies a build's directory, without Git's data, Packer's cache and the directory skip.
+// copyTree copies a build's directory, excluding Git's data, Packer's cache and the
+// directory named by skip.
 func copyTree(ctx context.Context, from, to, skip string) error {
 	from, err := filepath.EvalSymlinks(from)
 	if err != nil {

@@ -16,20 +16,22 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// The supervisor is Ringside's own binary, started in a session of its own, so a build has no
-// terminal to ask on. It copies the build's output to stdout, and then writes one line to stderr:
-// empty for success, or else the error. When its stdin closes, it stops the build and cleans up.
-// That happens when Ringside is finished, when the run is cancelled and when Ringside is killed,
-// so all three take the same path.
+// The supervisor is Ringside's own binary, started in its own session so that a build has
+// no terminal to prompt on. It copies the build's output to stdout, and then writes one
+// line to stderr: empty for success, or else the error. When its stdin closes, it stops the
+// build and cleans up. That happens when Ringside is finished, when the run is cancelled
+// and when Ringside is killed, so all three take the same code path.
 
 const supervisorArg = "supervise-build"
 
-// grace is how long an interrupted build has to remove what it made, such as an instance in a cloud.
+// grace is how long an interrupted build has to remove what it created, such as a cloud
+// instance.
 const grace = 2 * time.Minute
 
 var errSupervisor = errors.New("the process that supervises the build was killed")
 
-// supervised runs a command under a supervisor, which stays until a.release is called.
+// supervised runs a command under a supervisor, which keeps running until a.release is
+// called.
 func (a *Attempt) supervised(ctx context.Context, command []string, dir string, env []string, out io.Writer) error {
 	self, err := executable()
 	if err != nil {
@@ -48,10 +50,10 @@ func (a *Attempt) supervised(ctx context.Context, command []string, dir string, 
 	}
 	a.release = func() {
 		leash.Close()
-		_ = cmd.Wait() // Close checks what it left
+		_ = cmd.Wait() // Close checks for leftovers
 	}
 	defer context.AfterFunc(ctx, func() { leash.Close() })()
-	_, _ = io.Copy(out, lines) // without a verdict, it is an error anyway
+	_, _ = io.Copy(out, lines) // a missing verdict is reported as an error below
 	line, err := bufio.NewReader(io.LimitReader(verdict, 4<<10)).ReadString('\n')
 	switch line = strings.TrimSpace(line); {
 	case err != nil:
@@ -63,7 +65,7 @@ func (a *Attempt) supervised(ctx context.Context, command []string, dir string, 
 }
 
 // Supervise acts as the supervisor of a build and exits, if the process was started as one.
-// Otherwise it returns at once. A program that runs builds must call it first.
+// Otherwise it returns immediately. A program that runs builds must call it first.
 func Supervise() {
 	if len(os.Args) < 5 || os.Args[1] != supervisorArg || !isScratch(os.Args[2]) {
 		return
@@ -83,7 +85,7 @@ func Supervise() {
 	os.Stdout.Close()
 	fmt.Fprintln(os.Stderr, verdict)
 	<-ctx.Done()
-	_ = s.sweep() // Ringside tries again, and reports the error
+	_ = s.sweep() // Ringside retries and reports the error
 	inUse.Close()
 	stop()
 	os.Exit(0)
@@ -117,7 +119,8 @@ func (s *scratch) run(ctx context.Context, dir string, command []string) error {
 	return err
 }
 
-// heedless ignores write errors, so that a build can still clean up when nobody reads its output.
+// heedless ignores write errors, so that a build can still clean up when nothing is reading
+// its output.
 type heedless struct{ to io.Writer }
 
 func (h heedless) Write(p []byte) (int, error) {

@@ -27,11 +27,11 @@ type Span struct {
 	To   time.Time `json:"to"`
 }
 
-// book is what Ringside has seen of a cloud: the last list, who owned the instances that are
-// gone, and when each one ran. Several processes may share its file. Each reads it before
-// it writes, and the next list repairs what a lost update missed.
+// book records what Ringside has seen in a cloud: the latest instance list, the owners of
+// deleted instances, and when each instance ran. Several processes may share its file. Each
+// reads it before writing, and the next list repairs any lost update.
 type book struct {
-	path string // "" keeps it in memory
+	path string // if "", the book is kept in memory only
 	mu   sync.Mutex
 	kept pages
 }
@@ -57,7 +57,7 @@ func newBook(dir string, c fleet.Cloud) *book {
 	return &book{path: filepath.Join(dir, "clouds", fmt.Sprintf("%s-%x.json", c.Name, sum[:4]))}
 }
 
-// load takes the file's content if it is newer. The caller holds mu.
+// load loads the file if it is newer than the copy in memory. The caller must hold mu.
 func (b *book) load() {
 	if b.kept.Instances == nil {
 		b.kept.Instances = map[string]*page{}
@@ -90,7 +90,7 @@ func (b *book) note(list []Instance, at time.Time) {
 			ran.To = at
 		}
 		if ran.From.IsZero() && in.State == Running {
-			if ran.From = at; p.State == Running && p.Boot == in.boot { // it has not been started again
+			if ran.From = at; p.State == Running && p.Boot == in.boot { // it has not been restarted
 				ran.From = p.Seen
 			}
 		}
@@ -122,7 +122,7 @@ func (b *book) note(list []Instance, at time.Time) {
 	}
 }
 
-// all returns every page, sorted by name, and the time of the last list.
+// all returns every page, sorted by name, and the time of the latest list.
 func (b *book) all() (out []page, at time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -134,7 +134,7 @@ func (b *book) all() (out []page, at time.Time) {
 	return out, b.kept.At
 }
 
-// last returns the last list and its time, which is zero if there is none.
+// last returns the latest list and its time, which is zero if there is none.
 func (b *book) last() (list []Instance, at time.Time) {
 	all, at := b.all()
 	for _, p := range all {
@@ -145,7 +145,7 @@ func (b *book) last() (list []Instance, at time.Time) {
 	return list, at
 }
 
-// union sorts spans and joins those that overlap.
+// union sorts spans and merges those that overlap.
 func union(spans []Span) (out []Span) {
 	sorts.Func(spans, func(a, b Span) int { return a.From.Compare(b.From) })
 	for _, s := range spans {

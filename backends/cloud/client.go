@@ -23,21 +23,23 @@ const (
 	callLimit     = 45 * time.Second
 	mostInstances = 50_000
 	mostLog       = 64 << 10
-	// requestedFor is how long an instance is shown as on its way to a state that this
-	// process requested. A guest may ignore a request to shut down.
+	// requestedFor is how long an instance is shown as transitioning to a state that this
+	// process requested. The limit is needed because a guest may ignore a request to shut
+	// down.
 	requestedFor = 10 * time.Minute
 	// lag is how long EC2 may still show the fault of an earlier attempt after a request.
 	lag = 15 * time.Second
 )
 
-// Client is one cloud. It is safe for concurrent use, and its errors are *fleet.Error.
+// Client is a client for one cloud. It is safe for concurrent use, and its errors are of
+// type *fleet.Error.
 type Client struct {
 	Spec fleet.Cloud
 	Kind string // "openstack", "ec2" or "kvm"
 
 	driver  driver
 	book    *book
-	refresh func() // asks the source for a new list
+	refresh func() // tells the source to fetch a new list
 
 	mu        sync.Mutex
 	requested map[string]request // by instance ID
@@ -49,7 +51,7 @@ type request struct {
 	shown bool // the cloud has shown the instance on its way
 }
 
-// call runs f with a deadline and explains its error.
+// call runs f with a deadline and adds an explanation to any error.
 func (c *Client) call(ctx context.Context, op string, f func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)
 	defer cancel()
@@ -119,8 +121,8 @@ func (c *Client) GetAll(ctx context.Context, ids []string) ([]Instance, error) {
 }
 
 // Create creates and starts an instance, unless an earlier call with the same name and
-// token did, and returns its ID. It fails if another instance has that name. EC2 may take a
-// few seconds to show a new instance, so Get can report it as Deleted at first.
+// token already did so, and returns its ID. It fails if another instance has that name. EC2
+// may take a few seconds to show a new instance, so Get can report it as Deleted at first.
 func (c *Client) Create(ctx context.Context, r Request) (id string, err error) {
 	defer c.refresh()
 	r.Tags = maps.Collect(maps.All(r.Tags))
@@ -150,14 +152,14 @@ func (c *Client) Create(ctx context.Context, r Request) (id string, err error) {
 	return clean(id), err
 }
 
-// Tag sets tags and leaves the others alone. An empty value removes the tag.
+// Tag sets the given tags and leaves the others unchanged. An empty value removes the tag.
 func (c *Client) Tag(ctx context.Context, id string, tags map[string]string) error {
 	defer c.refresh()
 	return c.call(ctx, "set tags", func(ctx context.Context) error { return c.driver.tag(ctx, id, tags) })
 }
 
-// Do asks for an instance to be started, stopped, rebooted or deleted. It succeeds if the
-// instance is in that state already, or on its way there.
+// Do requests that an instance be started, stopped, rebooted or deleted. It succeeds if the
+// instance is already in that state or transitioning to it.
 func (c *Client) Do(ctx context.Context, v Verb, id string) error {
 	defer c.refresh()
 	err := c.call(ctx, string(v), func(ctx context.Context) error {
@@ -180,8 +182,8 @@ func (c *Client) Do(ctx context.Context, v Verb, id string) error {
 	return err
 }
 
-// Allowed asks whether Do would be permitted, and changes nothing. Only EC2 can be asked;
-// for the others it returns nil.
+// Allowed checks whether Do would be permitted, without changing anything. Only EC2
+// supports this; for other clouds it returns nil.
 func (c *Client) Allowed(ctx context.Context, v Verb, ids ...string) error {
 	e, ok := c.driver.(*ec2)
 	if !ok {
@@ -190,7 +192,7 @@ func (c *Client) Allowed(ctx context.Context, v Verb, ids ...string) error {
 	return c.call(ctx, string(v), func(ctx context.Context) error { return e.dryRun(ctx, v, ids) })
 }
 
-// ConsoleLog returns the end of what the instance wrote to its serial console.
+// ConsoleLog returns the tail of the instance's serial console output.
 func (c *Client) ConsoleLog(ctx context.Context, id string) (text string, err error) {
 	err = c.call(ctx, "read the console log", func(ctx context.Context) error {
 		text, err = c.driver.consoleLog(ctx, id)
@@ -212,7 +214,7 @@ func (c *Client) History(ctx context.Context, id string) (events []Event, err er
 	return events, err
 }
 
-// Target returns an instance as the object of an action.
+// Target returns the action target for an instance.
 func (c *Client) Target(in Instance) fleet.Target {
 	return fleet.Target{Kind: fleet.KindInstance, Scope: c.Spec.Name, ID: in.ID, Name: in.Name, Site: c.Spec.Site, Environment: c.Spec.Environment}
 }
@@ -284,7 +286,7 @@ func newHTTP(t *tls.Config) *http.Client {
 	}
 }
 
-// patiently repeats a request, with growing pauses, while the cloud throttles it.
+// patiently retries a request with backoff while the cloud throttles it.
 func patiently(ctx context.Context, send func() error) error {
 	back := retry.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	for tries := 1; ; tries++ {
@@ -294,7 +296,7 @@ func patiently(ctx context.Context, send func() error) error {
 	}
 }
 
-// atOnce is how many requests one cloud gets at a time.
+// atOnce is the maximum number of concurrent requests to one cloud.
 const atOnce = 8
 
 // each calls f for 0 to n-1, a few at a time. It stops at the first error.

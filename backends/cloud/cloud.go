@@ -1,8 +1,8 @@
-// Package cloud reads and controls the virtual machines of OpenStack, EC2 and KVM through
-// one type, Client.
+// Package cloud reads and controls virtual machines in OpenStack, EC2 and KVM through one
+// type, Client.
 //
-// A call that changes something returns when the cloud has accepted it. The change is done
-// only when Get shows it.
+// A call that changes something returns when the cloud has accepted it. The change is
+// complete only when Get reports it.
 package cloud
 
 import (
@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// State is what an instance is doing, in the same words for every kind of cloud.
+// State is an instance's state, named the same way for every kind of cloud.
 type State string
 
 // States.
@@ -23,10 +23,10 @@ const (
 	Deleted State = "deleted"
 	Unknown State = "unknown"
 
-	Rebooted State = "rebooted" // only ever requested
+	Rebooted State = "rebooted" // used only as a requested state
 )
 
-// Verb is a change of an instance's state.
+// Verb is an operation that changes an instance's state.
 type Verb string
 
 // Verbs.
@@ -55,7 +55,7 @@ type Instance struct {
 	ID        string            `json:"id"`
 	Name      string            `json:"name"`
 	State     State             `json:"state"`
-	Requested State             `json:"requested,omitempty"` // the state it is on its way to; "" if none
+	Requested State             `json:"requested,omitempty"` // the state it is transitioning to; "" if none
 	Fault     string            `json:"fault,omitempty"`     // why it failed, or why the cloud turned it off
 	Size      string            `json:"size"`
 	Zone      string            `json:"zone,omitempty"`
@@ -64,14 +64,14 @@ type Instance struct {
 	Tags      map[string]string `json:"tags,omitempty"`
 	Owner     string            `json:"owner,omitempty"`
 	Until     time.Time         `json:"until,omitzero"`
-	Created   time.Time         `json:"created,omitzero"` // libvirt knows it only for what Ringside created
+	Created   time.Time         `json:"created,omitzero"` // with libvirt, known only for instances that Ringside created
 	Parts     []Part            `json:"parts,omitempty"`
 
-	ran  Span   // its latest period of running, if the cloud's list has it; To is zero while it runs
-	boot string // changes with every start, if the cloud has such a value
+	ran  Span   // its latest running period, if the cloud lists it; To is zero while it runs
+	boot string // changes on every start, if the cloud provides such a value
 }
 
-// Status describes the state seen and the state requested: "running, requested: stopped".
+// Status describes the observed and requested states: "running, requested: stopped".
 func (in Instance) Status() string {
 	text := string(in.State)
 	if in.Requested != "" {
@@ -99,8 +99,8 @@ type Request struct {
 	UserData string // for cloud-init
 	Tags     map[string]string
 
-	// Token identifies the request, such as by the ID of a run. An instance with the same
-	// name and token counts as the result, so Create is safe to repeat.
+	// Token identifies the request; a run ID is a typical value. An existing instance with
+	// the same name and token counts as the result, so Create is safe to repeat.
 	Token string
 }
 
@@ -114,7 +114,7 @@ type Event struct {
 
 // driver is one kind of cloud. Client adds deadlines, cleans the text and explains errors.
 type driver interface {
-	// list returns all instances. If name is set, it may leave out those with other names.
+	// list returns all instances. If name is set, it may omit those with other names.
 	list(ctx context.Context, name string) ([]Instance, error)
 	get(ctx context.Context, id string) (Instance, error)
 	create(ctx context.Context, r Request) (id string, err error)

@@ -27,7 +27,7 @@ type rig struct {
 
 func start(t *testing.T, o lab.Options) *rig {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "cloud") // short enough for a socket
+	dir, err := os.MkdirTemp("", "cloud") // short enough for a socket path
 	must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	r := &rig{dir: dir}
@@ -105,7 +105,8 @@ func await(t *testing.T, c *Client, id string, want State) Instance {
 	}
 }
 
-// life takes one instance from creation to deletion. The real clouds get the same test.
+// life takes one instance from creation to deletion. The same test runs against the real
+// clouds.
 func life(t *testing.T, c *Client, r Request) {
 	ctx := t.Context()
 	r.Name, r.Token, r.Tags = fmt.Sprint("eval.", time.Now().UnixNano()), "run1", map[string]string{"Owner": "田中 <&>", TagUntil: "2030-01-31", "gone": "soon"}

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Price returns what one hour of a size costs in the named cloud.
+// Price returns the hourly price of an instance size in the named cloud.
 func Price(f *fleet.Fleet, cloud, size string) (amount float64, unit string, ok bool) {
 	for _, p := range fleet.Prices.Of(f) {
 		if match, _ := path.Match(p.Size, size); match && (p.Cloud == "" || p.Cloud == cloud) {
@@ -25,8 +25,8 @@ func Price(f *fleet.Fleet, cloud, size string) (amount float64, unit string, ok 
 type Use struct {
 	Instance
 	Ran []Span
-	// Recorded means that Ran is from the cloud's own records. Otherwise it is what Ringside
-	// has seen, plus the latest run in EC2, and may be incomplete.
+	// Recorded means that Ran comes from the cloud's own records. Otherwise Ran is what
+	// Ringside has observed, plus the latest running period in EC2, and may be incomplete.
 	Recorded bool
 }
 
@@ -38,7 +38,8 @@ func (u Use) Hours() (sum float64) {
 	return sum
 }
 
-// Usage returns the instances that ran during a period, including those deleted since.
+// Usage returns the instances that ran during a period, including those that have since
+// been deleted.
 func (c *Client) Usage(ctx context.Context, period Span) (out []Use, err error) {
 	if _, err := c.List(ctx); err != nil {
 		return nil, err
@@ -56,7 +57,7 @@ func (c *Client) Usage(ctx context.Context, period Span) (out []Use, err error) 
 	}
 	if n, ok := c.driver.(*nova); ok {
 		recorded, err := n.usage(ctx, c, period)
-		if err != nil && !is(err, Denied) { // a cloud may keep its records from members
+		if err != nil && !is(err, Denied) { // a cloud may deny ordinary members access to its records
 			return nil, err
 		} else if err == nil {
 			out = recorded
@@ -91,8 +92,8 @@ func clip(spans []Span, period Span) (out []Span) {
 	return out
 }
 
-// usage combines two of nova's records. Its usage report has each instance's lifetime, but
-// counts the time it was off; its actions say when that was.
+// usage combines two of nova's records. The usage report gives each instance's lifetime,
+// but includes the time it was off; the action log shows when it was off.
 func (n *nova) usage(ctx context.Context, c *Client, period Span) (out []Use, err error) {
 	const layout = "2006-01-02T15:04:05"
 	query := url.Values{"start": {period.From.UTC().Format(layout)}, "end": {period.To.Add(time.Second).UTC().Format(layout)}, "detailed": {"1"}}
@@ -142,7 +143,7 @@ func (n *nova) usage(ctx context.Context, c *Client, period Span) (out []Use, er
 	return out, nil
 }
 
-// turnsOn says which of nova's actions turn an instance on, and which turn it off.
+// turnsOn records which of nova's actions turn an instance on, and which turn it off.
 var turnsOn = map[string]bool{"start": true, "unshelve": true, "resume": true, "unpause": true, "restore": true, "reboot": true,
 	"stop": false, "shelve": false, "suspend": false, "pause": false}
 
@@ -159,7 +160,8 @@ func whileOn(life Span, events []Event) []Span {
 			spans[len(spans)-1].To, on = e.At, false
 		}
 	}
-	// An unshelve or a rebuild moves the start in the usage report, so the creation counts.
+	// An unshelve or a rebuild resets the start time in the usage report, so use the creation
+	// time instead.
 	if n := len(events) - 1; n >= 0 && events[n].Action == "create" && life.From.Sub(events[n].At) > time.Hour {
 		life.From, spans[0].From = events[n].At, events[n].At
 	}

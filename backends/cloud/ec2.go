@@ -20,7 +20,7 @@ type ec2Instance struct {
 	State    string    `xml:"instanceState>name"`
 	Type     string    `xml:"instanceType"`
 	Zone     string    `xml:"placement>availabilityZone"`
-	Launched time.Time `xml:"launchTime"` // its latest start
+	Launched time.Time `xml:"launchTime"` // time of its latest start
 	Reason   string    `xml:"reason"`     // "User initiated (2026-11-03 10:00:00 GMT)"
 	Cause    string    `xml:"stateReason>message"`
 	Tags     []struct {
@@ -41,7 +41,7 @@ type ec2Instance struct {
 	} `xml:"networkInterfaceSet>item"`
 }
 
-// ec2States maps EC2's states to the state seen and the state requested.
+// ec2States maps EC2's states to the observed and requested states.
 var ec2States = map[string][2]State{"pending": {Pending, Running}, "running": {Running}, "stopping": {Running, Stopped},
 	"stopped": {Stopped}, "shutting-down": {Running, Deleted}, "terminated": {Deleted}}
 
@@ -68,7 +68,7 @@ func (x ec2Instance) instance(project string) Instance {
 		in.Parts = append(in.Parts, Part{"volume", v.ID, !v.Deleted})
 	}
 	for _, n := range x.Interfaces {
-		if !n.Attached.IsZero() && n.Attached.Before(in.Created) { // the first interface is as old as the instance
+		if !n.Attached.IsZero() && n.Attached.Before(in.Created) { // the first interface was created with the instance
 			in.Created = n.Attached
 		}
 		for _, a := range append([]string{n.Private}, n.IPv6...) {
@@ -144,8 +144,8 @@ func (e *ec2) dryRun(ctx context.Context, v Verb, ids []string) error {
 	return e.send(ctx, ec2Actions[v], form, nil)
 }
 
-// addTags adds the tags that have a value to a request, or else the names of those that
-// have none. It reports whether there were any.
+// addTags adds either the non-empty tags or the names of the empty tags to a request. It
+// reports whether it added any.
 func addTags(form url.Values, prefix string, tags map[string]string, withValue bool) bool {
 	n := 0
 	for _, k := range slices.Sorted(maps.Keys(tags)) {
@@ -162,7 +162,7 @@ func addTags(form url.Values, prefix string, tags map[string]string, withValue b
 
 func (e *ec2) tag(ctx context.Context, id string, tags map[string]string) error {
 	for _, action := range []string{"DeleteTags", "CreateTags"} {
-		// DeleteTags without any tag would remove them all.
+		// Calling DeleteTags with no tags would remove them all.
 		if form := (url.Values{"ResourceId.1": {id}}); addTags(form, "", tags, action == "CreateTags") {
 			if err := e.send(ctx, action, form, nil); err != nil {
 				return err

@@ -19,7 +19,7 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// awsKeys has the fields that a credential_process prints.
+// awsKeys holds the fields that a credential_process prints.
 type awsKeys struct {
 	AccessKeyID, SecretAccessKey, SessionToken string
 	Expiration                                 time.Time
@@ -29,7 +29,8 @@ type awsKeys struct {
 var regionName = regexp.MustCompile(`^[a-z0-9-]+$`)
 
 // readProfile reads a profile from AWS's shared files. Keys and credential_process are
-// handled here. For single sign-on and roles it asks the AWS CLI, which owns those logins.
+// handled here. For single sign-on and roles it calls the AWS CLI, which manages those
+// logins.
 func readProfile(ctx context.Context, c fleet.Cloud, getenv func(string) string) (*awsKeys, error) {
 	dir := filepath.Join(cmp.Or(getenv("HOME"), getenv("USERPROFILE")), ".aws")
 	files := []string{cmp.Or(getenv("AWS_CONFIG_FILE"), filepath.Join(dir, "config")), cmp.Or(getenv("AWS_SHARED_CREDENTIALS_FILE"), filepath.Join(dir, "credentials"))}
@@ -71,7 +72,7 @@ func readProfile(ctx context.Context, c fleet.Cloud, getenv func(string) string)
 	return k, nil
 }
 
-// run takes the keys from a program. Errors never quote its output.
+// run gets the keys by running a program. Errors never quote its output.
 func (k *awsKeys) run(ctx context.Context, what string, argv ...string) error {
 	out := bound.NewOutput(64 << 10)
 	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)

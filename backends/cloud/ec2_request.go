@@ -28,8 +28,8 @@ type ec2 struct {
 
 func (e *ec2) close() { e.http.CloseIdleConnections() }
 
-// login returns the current keys. It reads the profile again if they are the rejected ones
-// or are about to expire.
+// login returns the current keys. It rereads the profile if they were rejected or are about
+// to expire.
 func (e *ec2) login(ctx context.Context, rejected *awsKeys) (k *awsKeys, err error) {
 	if err := e.gate.enter(ctx); err != nil {
 		return nil, err
@@ -41,8 +41,8 @@ func (e *ec2) login(ctx context.Context, rejected *awsKeys) (k *awsKeys, err err
 	return e.keys, err
 }
 
-// send makes one request. If the keys have expired, it reads the profile again and repeats
-// the request with the new ones.
+// send makes one request. If the keys have expired, it rereads the profile and retries with
+// the new ones.
 func (e *ec2) send(ctx context.Context, action string, form url.Values, answer any) error {
 	form.Set("Action", action)
 	form.Set("Version", "2016-11-15")
@@ -105,7 +105,7 @@ func (e *ec2) post(ctx context.Context, k *awsKeys, body string, answer any) err
 		Code    string `xml:"Errors>Error>Code"`
 		Message string `xml:"Errors>Error>Message"`
 	}
-	_ = xml.Unmarshal(text, &fault) // without it, the status is the reason
+	_ = xml.Unmarshal(text, &fault) // if this fails, the HTTP status is the reason
 	if fault.Code == "DryRunOperation" {
 		return nil
 	}

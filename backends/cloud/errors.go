@@ -34,7 +34,7 @@ func Refused(err error) bool {
 	return false
 }
 
-// reason is an explained failure that has no location yet.
+// reason is a failure with an explanation, but no location yet.
 type reason struct {
 	trouble   fleet.Trouble
 	why, hint string

@@ -16,8 +16,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// describedFor is how long a list reuses a domain's description. It takes two calls for
-// each domain, whereas the states of all domains take two calls in total.
+// describedFor is how long a list reuses a domain's description. Fetching descriptions
+// takes two calls per domain, whereas fetching the states of all domains takes two calls in
+// total.
 const describedFor = 10 * time.Minute
 
 // libvirt is the driver for one hypervisor.
@@ -35,7 +36,7 @@ type libvirt struct {
 // domain is libvirt's handle for a virtual machine.
 type domain struct {
 	name, uuid string
-	number     int // new for every start; -1 while it is off
+	number     int // changes on every start; -1 while the domain is off
 }
 
 func (x *xdr) domain() domain { return domain{x.string(), string(x.take(16)), x.int()} }
@@ -48,12 +49,12 @@ func (d domain) id() string {
 // namespace identifies Ringside's element in a domain's metadata.
 const namespace = "urn:ringside:instance"
 
-// metadata is what Ringside keeps in a domain, since libvirt has no tags.
+// metadata is the data that Ringside stores in a domain, since libvirt has no tags.
 type metadata struct {
 	XMLName xml.Name `xml:"instance"`
 	Created string   `xml:"created,attr,omitempty"`
 	Tags    []tag    `xml:"tag"`
-	Volumes []volume `xml:"volume"` // those that Ringside created
+	Volumes []volume `xml:"volume"` // volumes that Ringside created
 }
 
 type tag struct {
@@ -103,7 +104,7 @@ func (l *libvirt) connect(ctx context.Context) (c *rpc, err error) {
 		}
 	}
 	var conn net.Conn
-	if strings.Contains(l.spec.Libvirt, "socket=") { // the default socket may be another hypervisor's
+	if strings.Contains(l.spec.Libvirt, "socket=") { // the default socket may belong to another hypervisor
 		return nil, &reason{Rejected, "a socket in the URI is not supported", "move it to the cloud's socket: key"}
 	}
 	if socket := cmp.Or(l.spec.Socket, "/var/run/libvirt/libvirt-sock"); l.spec.Host != "" {
@@ -116,7 +117,7 @@ func (l *libvirt) connect(ctx context.Context) (c *rpc, err error) {
 	}
 	c = newRPC(conn)
 	x, err := c.call(ctx, procAuthList)
-	if err == nil && x.int() > 0 && x.int() == 2 { // polkit, which admits the group libvirt
+	if err == nil && x.int() > 0 && x.int() == 2 { // polkit, which admits members of the libvirt group
 		_, err = c.call(ctx, procAuthPolkit)
 	}
 	if err == nil {
@@ -189,11 +190,11 @@ func (l *libvirt) list(ctx context.Context, name string) ([]Instance, error) {
 	return slices.DeleteFunc(out, func(in Instance) bool { return in.ID == "" }), err
 }
 
-// libvirtStates maps virDomainState to the state seen and the state requested.
+// libvirtStates maps virDomainState to the observed and requested states.
 var libvirtStates = map[int][2]State{1: {Running}, 2: {Running}, 3: {Paused}, 4: {Running, Stopped}, 5: {Stopped}, 6: {Failed}, 7: {Paused}}
 
-// read returns a domain as an instance. Unless fresh is set, it may use an earlier
-// description and takes the domain to be either running or off.
+// read returns a domain as an instance. Unless fresh is set, it may use a cached
+// description and assumes that the domain is either running or off.
 func (l *libvirt) read(ctx context.Context, c *rpc, d domain, fresh bool) (Instance, error) {
 	l.mu.Lock()
 	about, ok := l.described[d]
@@ -246,7 +247,7 @@ func describe(ctx context.Context, c *rpc, d domain) (about description, err err
 		if d.number < 0 || about.addresses != nil {
 			break
 		}
-		if x, err := c.call(ctx, procAddresses, d.arg(), source, 0); err == nil { // otherwise they are unknown
+		if x, err := c.call(ctx, procAddresses, d.arg(), source, 0); err == nil { // on error, the addresses stay unknown
 			x.list(func() {
 				if x.string(); x.int() != 0 { // the interface's name and MAC address
 					x.string()
@@ -317,7 +318,7 @@ func (l *libvirt) tag(ctx context.Context, id string, tags map[string]string) er
 	if err != nil {
 		return err
 	}
-	text, _ := xml.Marshal(about.Metadata.Own.with(tags)) // it has only strings
+	text, _ := xml.Marshal(about.Metadata.Own.with(tags)) // cannot fail: it contains only strings
 	const element, live, config = 2, 1, 2
 	flags := config
 	if d.number >= 0 {
@@ -340,13 +341,13 @@ func (l *libvirt) do(ctx context.Context, v Verb, id string) error {
 		_, err = c.call(ctx, procReboot, d.arg(), 0)
 	case v == Stop:
 		_, err = c.call(ctx, procShutdown, d.arg())
-	case d.number >= 0: // paused, or running already
+	case d.number >= 0: // paused, or already running
 		_, err = c.call(ctx, procResume, d.arg())
 	default:
 		_, err = c.call(ctx, procCreate, d.arg())
 	}
 	if in, e := l.get(ctx, id); err != nil && e == nil && in.State == v.Goal() {
-		return nil // libvirt's drivers have different codes for "already done"
+		return nil // libvirt's drivers use different codes for "already done"
 	}
 	return err
 }

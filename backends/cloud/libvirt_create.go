@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// kvmSize names a domain's size, since libvirt has no flavors: "2c-4g", "1c-512m".
+// kvmSize returns a name for a domain's size, since libvirt has no flavors: "2c-4g",
+// "1c-512m".
 func kvmSize(cpus int, mib int64) string {
 	if mib%1024 == 0 {
 		return fmt.Sprintf("%dc-%dg", cpus, mib/1024)
@@ -59,12 +60,12 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 	}
 	own, disks, esc := metadata{Created: time.Now().UTC().Format(time.RFC3339)}.with(r.Tags), "", html.EscapeString
 	defer func() {
-		if id == "" && !is(err, Silent) && !is(err, Unreachable) { // no domain uses them
+		if id == "" && !is(err, Silent) && !is(err, Unreachable) { // no domain uses these volumes
 			_ = removeVolumes(ctx, c, own.Volumes)
 		}
 	}()
 	add := func(format, device string, capacity uint64, backing string, content []byte) error {
-		// The name is new for each attempt, so that no existing volume is ever reused.
+		// Each attempt uses a new name, so that no existing volume is ever reused.
 		name := fmt.Sprintf("%s-%s-%s.%s", r.Name, strconv.FormatInt(time.Now().UnixMilli(), 36), device, format)
 		made, err := c.call(ctx, procVolCreateXML, pool, fmt.Sprintf(volumeXML, esc(name), capacity, format, backing), 0)
 		if err != nil {
@@ -90,7 +91,7 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 	if err != nil {
 		return "", err
 	}
-	text, _ := xml.Marshal(own) // it has only strings
+	text, _ := xml.Marshal(own) // cannot fail: it contains only strings
 	// libvirt requires a prefix on the element.
 	element := strings.NewReplacer("<instance", `<ringside:instance xmlns:ringside="`+namespace+`"`, "</instance", "</ringside:instance").Replace(string(text))
 	kind, log := "kvm", ""
@@ -135,8 +136,9 @@ func removeVolumes(ctx context.Context, c *rpc, volumes []volume) error {
 	return nil
 }
 
-// remove turns a domain off and deletes it, with the volumes that Ringside created for it.
-// The definition goes last, so that a second attempt still finds the volumes.
+// remove turns a domain off and deletes it, along with the volumes that Ringside created
+// for it. The definition is deleted last, so that a second attempt can still find the
+// volumes.
 func remove(ctx context.Context, c *rpc, d domain) error {
 	about, err := describe(ctx, c, d)
 	if err == nil && d.number >= 0 {
@@ -159,7 +161,7 @@ func remove(ctx context.Context, c *rpc, d domain) error {
 	}
 	const savedStateAndSnapshots, nvram = 1 | 2, 4
 	if _, err = c.call(ctx, procUndefineFlags, d.arg(), savedStateAndSnapshots|nvram); err != nil && !is(err, NotFound) {
-		_, err = c.call(ctx, procUndefineFlags, d.arg(), savedStateAndSnapshots) // not every driver knows NVRAM
+		_, err = c.call(ctx, procUndefineFlags, d.arg(), savedStateAndSnapshots) // not every driver supports NVRAM
 	}
 	return err
 }
@@ -176,7 +178,7 @@ func seedImage(metaData, userData string) []byte {
 		return r
 	}
 	second := first + len(metaData)/sector + 1
-	sectors := second + len(userData)/sector + 16 // readers look ahead
+	sectors := second + len(userData)/sector + 16 // padding, because readers may read ahead
 	image := make([]byte, sectors*sector)
 	put := func(at, offset int, parts ...[]byte) { copy(image[at*sector+offset:], slices.Concat(parts...)) }
 	put(descriptor, 0, []byte("\x01CD001\x01\x00"), fmt.Appendf(nil, "%32s%-32s", "", "CIDATA"))

@@ -57,7 +57,7 @@ const (
 type rpc struct {
 	conn net.Conn
 	done chan struct{} // closed when the connection has ended
-	err  error         // why; set before done is closed
+	err  error         // the reason; set before done is closed
 
 	mu      sync.Mutex
 	serial  uint32
@@ -109,7 +109,7 @@ func (c *rpc) call(ctx context.Context, proc uint32, args ...any) (*xdr, error) 
 	return c.upload(ctx, nil, proc, args...)
 }
 
-// upload is like call, but then sends data as a stream, unless it is nil.
+// upload is like call, but then streams data if it is non-nil.
 func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any) (*xdr, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -125,7 +125,8 @@ func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any)
 		delete(c.waiting, serial)
 		c.mu.Unlock()
 	}()
-	// A connection over SSH has no deadlines, and one that has timed out is best replaced.
+	// A connection over SSH does not support deadlines, so close it on a timeout. It should
+	// be replaced in that case anyway.
 	hangUp := func() {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			c.conn.Close()
@@ -136,7 +137,7 @@ func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any)
 		return append(encode(headerSize+len(body), remoteProgram, 1, int(proc), kind, int(serial), status), body...)
 	}
 	exchange := func(out []byte) (*xdr, error) {
-		if _, err := c.conn.Write(out); err != nil { // one Write, so that messages do not mix
+		if _, err := c.conn.Write(out); err != nil { // one Write, so that messages do not interleave
 			c.conn.Close()
 		}
 		select {
@@ -159,7 +160,7 @@ func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any)
 	return exchange(append(message(typeStream, statusContinue, data), message(typeStream, 0, nil)...))
 }
 
-// noVolume is the trouble of a storage volume that does not exist.
+// noVolume is the Trouble for a storage volume that does not exist.
 const noVolume fleet.Trouble = "no volume"
 
 var libvirtTroubles = map[int]fleet.Trouble{3: Unsupported, 29: Denied, 42: NotFound, 45: BadLogin, 50: noVolume, 55: Conflict, 88: Denied}
@@ -197,7 +198,7 @@ func encode(values ...any) (b []byte) {
 	return b
 }
 
-// xdr reads a reply. Past its end, it returns zeros and sets err.
+// xdr reads a reply. Reading past the end returns zeros and sets err.
 type xdr struct {
 	rest []byte
 	err  error

@@ -64,7 +64,7 @@ func (s server) instance(project string) Instance {
 	return in
 }
 
-// links is how nova says that a list has another page.
+// links is the field that nova uses to indicate that a list has another page.
 type links []struct{ Rel string }
 
 func (l links) more() bool {
@@ -73,7 +73,8 @@ func (l links) more() bool {
 
 var errEndless = &reason{Garbled, "the list is too long", ""}
 
-// list builds each page's address itself, so that the token goes only to the catalogue's host.
+// list builds each page's URL itself, so that the token is sent only to the host in the
+// catalogue.
 func (n *nova) list(ctx context.Context, name string) (out []Instance, err error) {
 	query := url.Values{}
 	if name != "" {
@@ -195,7 +196,7 @@ func (n *nova) create(ctx context.Context, r Request) (id string, err error) {
 	return answer.Server.ID, err
 }
 
-// novaTime parses the times in nova's records, which are in UTC but do not say so. It
+// novaTime parses the times in nova's records, which are in UTC but have no time zone. It
 // returns zero for a missing time.
 func novaTime(text string) time.Time {
 	t, _ := time.Parse("2006-01-02T15:04:05", strings.TrimSuffix(text, "Z"))
@@ -218,7 +219,7 @@ func (n *nova) history(ctx context.Context, id string) (out []Event, err error) 
 			return nil, err
 		}
 		for _, a := range page.Actions {
-			if a.User == s.user.ID { // only administrators may look up the names of others
+			if a.User == s.user.ID { // only administrators may look up other users' names
 				a.User = s.user.Name
 			}
 			out, query = append(out, Event{novaTime(a.At), a.Action, a.User, a.Message}), "?marker="+url.QueryEscape(a.Request)

@@ -19,10 +19,11 @@ import (
 	"ringside/backends/fleet/cloudsyaml"
 )
 
-// microversion is that of Queens (2018). It has everything that Ringside uses.
+// microversion is the API microversion of OpenStack Queens (2018). It has everything that
+// Ringside uses.
 const microversion = "2.60"
 
-// refusedFor is how long a refused password is not tried again. Keystone may lock an
+// refusedFor is how long to wait before retrying a refused password. Keystone may lock an
 // account after a few failures.
 const refusedFor = 10 * time.Minute
 
@@ -44,7 +45,7 @@ type session struct {
 	user     tokens.User
 }
 
-// service is an API in the catalogue, and the version that its endpoint may leave out.
+// service is an API in the catalogue, and the version that its endpoint URL may omit.
 type service struct{ kind, version string }
 
 var compute, images, networks = service{"compute", ""}, service{"image", "v2/"}, service{"network", "v2.0/"}
@@ -66,7 +67,7 @@ func (s *session) client(to service) (*gophercloud.ServiceClient, error) {
 
 var errPassword = &reason{BadLogin, "Keystone refused the login", "check clouds.yaml; Ringside retries when the file changes"}
 
-// login returns the current session, or a new one if there is none or it has ended.
+// login returns the current session, or a new one if there is none or it has expired.
 func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
 	if err := n.gate.enter(ctx); err != nil {
 		return nil, err
@@ -94,7 +95,7 @@ func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
 	s.provider.UserAgent.Prepend("ringside")
 	if err = novaError(openstack.Authenticate(ctx, s.provider, auth)); is(err, BadLogin) {
 		n.refused, n.refusedAt, err = login, time.Now(), errPassword
-	} else if is(err, NotFound) { // not about an instance
+	} else if is(err, NotFound) { // this does not mean that the instance is missing
 		err = &reason{BadLogin, "Keystone was not found", "check auth_url in clouds.yaml"}
 	}
 	if err != nil {
@@ -102,7 +103,7 @@ func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
 		return nil, err
 	}
 	if token, ok := s.provider.GetAuthResult().(interface{ ExtractInto(any) error }); ok {
-		_ = token.ExtractInto(&struct { // without them, names are missing and nothing else
+		_ = token.ExtractInto(&struct { // on failure, only the names are lost
 			Project *tokens.Project
 			User    *tokens.User
 		}{&s.project, &s.user})
@@ -111,7 +112,7 @@ func (n *nova) login(ctx context.Context, ended *session) (*session, error) {
 	return s, nil
 }
 
-// send makes one request. If the token has expired, it logs in again and repeats it.
+// send makes one request. If the token has expired, it logs in again and retries.
 func (n *nova) send(ctx context.Context, to service, method, path string, body object, answer any) (s *session, err error) {
 	for range 2 {
 		if s, err = n.login(ctx, s); err != nil {

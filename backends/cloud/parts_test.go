@@ -87,7 +87,7 @@ func TestObservedHours(t *testing.T) {
 		state State
 		boot  string
 	}{{1, Running, "a"}, {3, Running, "a"}, {5, Running, "b"}, {6, Running, "b"}, {7, Stopped, ""}, {9, Running, "c"}, {10, Running, "c"}} {
-		// Each list is from another process.
+		// Each list comes from a different process.
 		newBook(dir, fleet.Cloud{}).note([]Instance{{ID: "1", Owner: "li", State: seen.state, boot: seen.boot}}, at(seen.hour))
 	}
 	b := newBook(dir, fleet.Cloud{})

@@ -41,7 +41,7 @@ func TestRealLibvirt(t *testing.T) {
 	must(t, err)
 	_, err = conn.call(ctx, procVolCreateXML, pool.rest, fmt.Sprintf(volumeXML, "base.qcow2", 1<<20, "qcow2", ""), 0)
 	must(t, err)
-	life(t, c, Request{Image: "default-pool/base.qcow2", Size: "2c-512m"}) // the test driver takes no uploads
+	life(t, c, Request{Image: "default-pool/base.qcow2", Size: "2c-512m"}) // the test driver does not support uploads
 	left, err := conn.call(ctx, procListVolumes, pool.rest, 10)
 	if must(t, err); left.int() != 1 || left.string() != "base.qcow2" {
 		t.Error("deleting must remove the instance's volume and keep the image")
@@ -68,7 +68,7 @@ func everything(t *testing.T) {
 	}
 }
 
-// The user data goes through libvirt's real storage driver, and other programs read it.
+// The user data goes through libvirt's real storage driver, and other programs can read it.
 func TestRealSeedImage(t *testing.T) {
 	everything(t)
 	dir, socket := cloudtest.Libvirtd(t)
@@ -94,7 +94,7 @@ func TestRealSeedImage(t *testing.T) {
 	}
 }
 
-// botocore is Amazon's own client. It checks the double's signatures and its XML.
+// botocore is Amazon's own client. It checks the test double's signatures and XML.
 func TestRealBotocoreAcceptsTheDouble(t *testing.T) {
 	everything(t)
 	r := start(t, lab.Options{Kind: EC2, Page: 2, Machines: append(machines(2), lab.Machine{Name: "x", Public: "203.0.113.9", Off: time.Hour})})
@@ -117,7 +117,7 @@ print("hello" in c.get_console_output(InstanceId=new["InstanceId"])["Output"])`,
 	}
 }
 
-// TestRealNova needs the cloud of .ci/nova.
+// TestRealNova needs the cloud started by .ci/nova.
 func TestRealNova(t *testing.T) {
 	file := os.Getenv("RINGSIDE_TEST_NOVA")
 	if file == "" {

@@ -19,7 +19,7 @@ const (
 
 // Options holds what a Set needs from the program.
 type Options struct {
-	Dir    string              // where the last lists and the observed hours are kept; "" keeps them in memory
+	Dir    string              // stores the latest lists and observed hours; "" keeps them in memory
 	Getenv func(string) string // locates clouds.yaml and the AWS profiles
 	// Dial connects to a Unix socket on one of the fleet's hosts.
 	Dial func(ctx context.Context, host, socket string) (net.Conn, error)
@@ -70,7 +70,7 @@ func (s *Set) Client(name string) (*Client, bool) {
 	return nil, false
 }
 
-// Sources returns a source for each cloud, so that a slow one delays no other.
+// Sources returns a source for each cloud, so that a slow cloud does not delay the others.
 func (s *Set) Sources() []*Source { return s.sources }
 
 // Close closes all connections.
@@ -84,13 +84,13 @@ func (s *Set) Close() error {
 // Source returns the name of the cloud's source.
 func (c *Client) Source() string { return fleet.KindCloud + "/" + c.Spec.Name }
 
-// Every returns the time between two lists.
+// Every returns the interval between instance listings.
 func (c *Client) Every() time.Duration { return cmp.Or(c.Spec.Every, time.Minute) }
 
 // Facts is a cloud's list of instances.
 type Facts struct {
 	Instances  []Instance
-	Remembered bool // from an earlier session; the cloud has not answered in this one
+	Remembered bool // saved by an earlier session; the cloud has not responded in this one
 }
 
 // Source is the watch.Source of a cloud. It first reports the list that an earlier session
@@ -107,7 +107,7 @@ func (s *Source) Recall(report func(fleet.Reading)) {
 	}
 }
 
-// Read reports the saved list only if the cloud does not answer.
+// Read reports the saved list only if the cloud does not respond.
 func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
 	s.Source.Read(ctx, func(r fleet.Reading) {
 		if r.Err != nil {
@@ -117,8 +117,8 @@ func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
 	})
 }
 
-// Watch leaves a pause after each list, so that a plan for 100 instances does not cause 100
-// lists.
+// Watch pauses after each listing, so that a plan for 100 instances does not cause 100
+// listings.
 func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 	s.Recall(report)
 	s.Source.Watch(ctx, func(r fleet.Reading) {

@@ -25,7 +25,7 @@ func (e *Engine) act(id, verb string, do func(*client.Client) error) error {
 	return e.fail(verb+" container "+id, do(cl))
 }
 
-// Start starts a container. It is not an error if it is already running.
+// Start starts a container. Starting a running container is not an error.
 func (e *Engine) Start(ctx context.Context, id string) error {
 	return e.act(id, "start", func(cl *client.Client) error {
 		_, err := cl.ContainerStart(ctx, id, client.ContainerStartOptions{})
@@ -88,8 +88,8 @@ func (e *Engine) Unpause(ctx context.Context, id string) error {
 }
 
 // Remove removes a container. force kills it first, and volumes also removes its anonymous
-// volumes. It is not an error if removal is already in progress, such as after a crash, so
-// the container may linger briefly.
+// volumes. A removal that is already in progress, for example after a crash, is not an
+// error, so the container may still exist briefly after Remove returns.
 func (e *Engine) Remove(ctx context.Context, id string, force, volumes bool) error {
 	return e.act(id, "remove", func(cl *client.Client) error {
 		_, err := cl.ContainerRemove(ctx, id, client.ContainerRemoveOptions{Force: force, RemoveVolumes: volumes})
@@ -159,8 +159,8 @@ func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings
 	return warnings, err
 }
 
-// swapLimit returns the swap limit for a new memory limit. It covers memory plus swap, so it
-// can never be less than memory; -1 means unlimited.
+// swapLimit returns the swap limit for a new memory limit. The swap limit covers memory
+// plus swap, so it can never be less than memory; -1 means unlimited.
 func swapLimit(now container.Resources, memory int64) int64 {
 	switch {
 	case now.MemorySwap < 0:

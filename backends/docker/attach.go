@@ -14,8 +14,8 @@ import (
 
 // Attachment describes a connection to a container's main process.
 type Attachment struct {
-	In     io.Reader // its end detaches
-	Out    io.Writer // gets the raw output, so it must filter control sequences
+	In     io.Reader // EOF detaches
+	Out    io.Writer // receives raw output, so it must filter control sequences
 	Size   func() (width, height uint16)
 	Opened func(input bool) // called once connected; input reports whether In reaches the process
 }
@@ -49,7 +49,7 @@ func (e *Engine) AttachTo(ctx context.Context, id string, a Attachment) error {
 	defer context.AfterFunc(ctx, at.Close)()
 	if input && a.Size != nil {
 		w, h := a.Size()
-		_, _ = cl.ContainerResize(ctx, c.ID, client.ContainerResizeOptions{Width: uint(w), Height: uint(h)}) // the old size still works
+		_, _ = cl.ContainerResize(ctx, c.ID, client.ContainerResizeOptions{Width: uint(w), Height: uint(h)}) // on failure, the old size still works
 	}
 	a.Opened(input)
 

@@ -36,7 +36,7 @@ func dockerDir(getenv func(string) string) string {
 
 func dockerConfig(getenv func(string) string) (*configfile.ConfigFile, error) {
 	dir := dockerDir(getenv)
-	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // it can name programs to run
+	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // the file can specify programs to run
 		return nil, err
 	}
 	return config.Load(dir)
@@ -65,7 +65,7 @@ func contextEndpoint(getenv func(string) string, name string) (string, *tls.Conf
 		return localSockets(getenv)[0], nil, nil
 	}
 	dir := filepath.Join(dockerDir(getenv), "contexts")
-	id := digest.FromString(name).Encoded() // the Docker CLI's directory naming
+	id := digest.FromString(name).Encoded() // as the Docker CLI names its directories
 	files, _ := filepath.Glob(filepath.Join(dir, "tls", id, "docker", "*"))
 	for _, f := range append(files, filepath.Join(dir, "meta", id, "meta.json")) {
 		if err := fleet.CheckOwn(f); err != nil {

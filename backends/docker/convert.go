@@ -108,8 +108,8 @@ var statusHealth = []struct {
 	h    Health
 }{{"(healthy)", Healthy}, {"(unhealthy)", Unhealthy}, {"(health: starting)", Starting}}
 
-// healthFromStatus parses "Up 3 hours (healthy)". Before Docker 29, the list reports health
-// nowhere else.
+// healthFromStatus parses "Up 3 hours (healthy)". Before Docker 29, this is the only place
+// where the list reports health.
 func healthFromStatus(status string) Health {
 	for _, row := range statusHealth {
 		if strings.Contains(status, row.text) {

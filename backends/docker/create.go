@@ -131,8 +131,8 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	return fleet.Clean(r.ID), cleanAll(r.Warnings), nil
 }
 
-// firstNetwork returns the network to create the container with. Engines before API 1.44
-// accept only one; Attach adds the rest.
+// firstNetwork returns the network to use when creating the container. Engines before API
+// 1.44 accept only one; Attach adds the rest.
 func (s Spec) firstNetwork() string {
 	if mode := string(s.Host.NetworkMode); s.Networks[mode] != nil {
 		return mode
@@ -143,7 +143,7 @@ func (s Spec) firstNetwork() string {
 	return ""
 }
 
-// Attach connects a container to any of its networks that it is not yet on.
+// Attach connects a container to any of its networks that it has not yet joined.
 func (e *Engine) Attach(ctx context.Context, c *Container, s Spec) error {
 	cl, err := e.open()
 	if err != nil {
@@ -195,7 +195,7 @@ func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, 
 			k.put(c)
 			c.State, c.Health = k.state, k.health
 		}
-		return !ok // removed since the list
+		return !ok // removed since it was listed
 	})
 	sortContainers(out)
 	return out, nil
@@ -265,7 +265,7 @@ func IsDenied(err error) bool {
 	return err != nil && (says("access to the resource is denied")(err) || says("unauthorized")(err))
 }
 
-// LacksNetworks returns the named networks that the engine does not have.
+// LacksNetworks returns those of the named networks that are missing from the engine.
 func (e *Engine) LacksNetworks(ctx context.Context, names ...string) (missing []string, err error) {
 	if len(names) == 0 {
 		return nil, nil

@@ -22,13 +22,13 @@ type Engine struct {
 	spec      fleet.Engine
 	beatLimit time.Duration // timeout for a heartbeat
 	refresh   chan struct{} // signals Watch to refresh now
-	lookList  chan struct{} // signals the list watcher that looked has changed
+	lookList  chan struct{} // signals the list watcher that the looked field changed
 	lookStats chan struct{} // the same for the stats poller
 	looked    atomic.Pointer[[]string]
 	latest    atomic.Pointer[Facts] // from the running Watch; nil while unreachable
 	stock     stock
 
-	excess atomic.Pointer[excess]                  // the last limit it exceeded
+	excess atomic.Pointer[excess]                  // the last limit that the engine exceeded
 	cut    atomic.Pointer[context.CancelCauseFunc] // cancels the running session
 
 	mu     sync.Mutex
@@ -149,7 +149,8 @@ func (e *Engine) reopen() (*client.Client, error) {
 	return e.open()
 }
 
-// insecure returns why the connection is not verified, or "" if it is verified or local.
+// insecure returns the reason the connection is not verified, or "" if it is verified or
+// local.
 func (e *Engine) insecure() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -164,7 +165,7 @@ var errClosed = errors.New("the connection was closed by Ringside")
 // errGone reports a container that was removed while being read.
 var errGone = errdefs.ErrNotFound.WithMessage("it has just been removed")
 
-// idleConnections is enough for the parallel stats and inspects of one engine.
+// idleConnections is enough for the concurrent stats and inspect requests to one engine.
 const idleConnections = 12
 
 // engineHost is a placeholder; the link dials the real address.

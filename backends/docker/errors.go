@@ -53,8 +53,8 @@ func (e *Engine) fail(op string, err error) error {
 	return out
 }
 
-// said sanitises an engine's error text. Engines quote the command line and environment of a
-// container that fails to start, so it is masked the same way.
+// said sanitises an engine's error text. Engines quote the command line and environment of
+// a container that fails to start, so the text is masked like a command.
 func said(text string) string { return redact.Command(fleet.Clean(text)) }
 
 // tunnelTrouble explains a connection that closed immediately because the remote host could
@@ -103,7 +103,7 @@ func timedOut(err error) bool {
 }
 
 // broken reports whether the connection closed during a call. The HTTP client has no error
-// type for one that closes before the request is written.
+// type for a connection that closes before the request is written.
 func broken(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, net.ErrClosed) ||
 		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || says("EOF")(err) || says("server closed idle connection")(err)

@@ -75,7 +75,7 @@ type Container struct {
 	Networks []string
 	Mounts   int
 
-	// The following fields come from an inspect. Known is false until then.
+	// The following fields come from inspecting the container. Known is false until then.
 	Known    bool
 	Started  time.Time // zero if it never ran
 	Finished time.Time // zero if it never exited

@@ -14,25 +14,25 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Holdings lists an engine's containers, and those of its networks and volumes that have a
-// certain label, each with the containers that depend on it.
+// Holdings lists an engine's containers, along with the networks and volumes that have a
+// given label. Each is listed with the containers that depend on it.
 type Holdings struct {
-	Clock      time.Time // the engine's own; zero if it does not report one
-	Memory     int64     // of its host, in bytes
+	Clock      time.Time // the engine's clock; zero if not reported
+	Memory     int64     // the host's memory, in bytes
 	Containers []*Container
 	Networks   []Resource
 	Volumes    []Resource
 	Users      map[string][]*Container // by the ID of a container, network or volume
 }
 
-// Resource is a network or a volume. A volume's ID is "volume/" and its name.
+// Resource is a network or a volume. A volume's ID is "volume/" followed by its name.
 type Resource struct {
 	ID, Name string
 	Labels   map[string]string
 }
 
-// Holdings reads the engine without inspecting anything, in four requests. It lists the
-// containers last, so that who uses what is the most recent fact.
+// Holdings reads the engine in four requests, without inspecting anything. It lists the
+// containers last, so that the usage data is as recent as possible.
 func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -79,7 +79,7 @@ func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) 
 		h.Volumes = append(h.Volumes, r)
 		users(r.ID, func(s *container.Summary, _ *Container) bool {
 			return slices.ContainsFunc(s.Mounts, func(m container.MountPoint) bool {
-				// The engine does not protect a volume whose directory is mounted by its path.
+				// The engine does not protect a volume whose directory is mounted by path.
 				return m.Type == mount.TypeVolume && m.Name == v.Name || v.Mountpoint != "" && strings.HasPrefix(m.Source+"/", v.Mountpoint+"/")
 			})
 		})
@@ -96,7 +96,7 @@ func (e *Engine) Holdings(ctx context.Context, label string) (*Holdings, error) 
 	return h, nil
 }
 
-// refersTo reports whether ref is an object's name, its ID or the usual short form of that.
+// refersTo reports whether ref is an object's name, ID or short ID.
 func refersTo(ref, id, name string) bool {
 	return ref == name || len(ref) >= 12 && strings.HasPrefix(id, ref)
 }
@@ -114,8 +114,8 @@ func (e *Engine) RemoveNetwork(ctx context.Context, id string) error {
 	return e.fail("remove network "+id, err)
 }
 
-// MakeVolume creates the volume of a mount and returns its labels. If a volume of that name
-// exists, the engine keeps it as it is, so only the labels show whose it is.
+// MakeVolume creates the volume for a mount and returns its labels. If a volume with that
+// name exists, the engine leaves it unchanged, so only the labels show who owns it.
 func (e *Engine) MakeVolume(ctx context.Context, m mount.Mount) (labels map[string]string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -129,7 +129,7 @@ func (e *Engine) MakeVolume(ctx context.Context, m mount.Mount) (labels map[stri
 	return cleanMap(r.Volume.Labels), e.fail("create volume "+fleet.Clean(m.Source), err)
 }
 
-// ImageVolumes returns the paths at which an image asks for anonymous volumes.
+// ImageVolumes returns the paths at which an image declares anonymous volumes.
 func (e *Engine) ImageVolumes(ctx context.Context, ref string) ([]string, error) {
 	cl, err := e.open()
 	if err != nil {

@@ -35,7 +35,7 @@ func (p *pour) answer(path string) http.HandlerFunc {
 	}
 }
 
-// kernel allows for data in the socket buffers.
+// kernel is an allowance for data in the socket buffers.
 const kernel = 8 << 20
 
 // Promise (bounds): A Docker engine that sends endless responses is always shown as unhealthy, and uses little memory.

@@ -20,19 +20,19 @@ import (
 // "images/NAME".
 type Images struct {
 	Engine fleet.Engine
-	List   []*Image // sorted by name; without the intermediate images of builds
-	Sized  bool     // the sizes of the layers are known
+	List   []*Image // sorted by name; excludes intermediate build images
+	Sized  bool     // layer sizes are known
 }
 
 // Image is an image on an engine.
 type Image struct {
 	ID      string   // "sha256:…"
-	Parent  string   // ID of the listed image that it was built on, if the engine built it
+	Parent  string   // ID of the listed image it was built on, if built by this engine
 	Tags    []string // "repository:tag"
 	Digests []string // "repository@sha256:…"
 	Labels  map[string]string
 	Created time.Time
-	Size    int64        // bytes, including the layers that it shares
+	Size    int64        // bytes, including shared layers
 	Layers  []Layer      // lowest first
 	Rough   bool         // the engine's history does not account for Size
 	Users   []*Container // the containers created from it, in any state
@@ -46,8 +46,8 @@ func (i *Image) Name() string {
 	return fmt.Sprintf("%.12s", strings.TrimPrefix(i.ID, "sha256:"))
 }
 
-// Is reports whether ref names the image: by tag, repository digest, digest, ID or at least
-// 12 digits of the ID. The registry may be left out of a tag.
+// Is reports whether ref identifies the image: by tag, repository digest, digest, ID or at
+// least 12 digits of the ID. A tag may omit the registry.
 func (i *Image) Is(ref string) bool {
 	if _, digest, ok := strings.Cut(ref, "@"); ok {
 		ref = digest
@@ -76,7 +76,7 @@ const (
 )
 
 // Images reads the engine's images, their layers and the containers that use them. If sized
-// is set, it also reads the size of each layer. Only new images cost a request of their own.
+// is set, it also reads the size of each layer. Only new images need an extra request.
 func (e *Engine) Images(ctx context.Context, sized bool) (*Images, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -105,8 +105,8 @@ func (e *Engine) Images(ctx context.Context, sized bool) (*Images, error) {
 	return out, nil
 }
 
-// listed converts the engine's list. It leaves out the intermediate images of builds, which
-// the engine removes with the last image that is built on them.
+// listed converts the engine's list. It omits intermediate build images, which the engine
+// removes along with the last image built on them.
 func listed(items []image.Summary, containers []*Container) (out []*Image) {
 	users, parents, hidden := map[string][]*Container{}, map[string]bool{}, map[string]string{}
 	for _, c := range containers {
@@ -136,14 +136,15 @@ func listed(items []image.Summary, containers []*Container) (out []*Image) {
 	return out
 }
 
-// imageNames sanitises and sorts tags or digests, without the placeholder of old engines.
+// imageNames sanitises and sorts tags or digests, dropping the placeholder that old engines
+// return.
 func imageNames(list []string) []string {
 	out := slices.DeleteFunc(cleanAll(list), func(s string) bool { return strings.HasPrefix(s, "<none>") })
 	slices.Sort(out)
 	return out
 }
 
-// layering is what is remembered about an image ID. An ID's layers never change.
+// layering is the cached layer data for an image ID. An ID's layers never change.
 type layering struct {
 	layers       []Layer
 	sized, rough bool
@@ -187,7 +188,7 @@ func (e *Engine) withLayers(ctx context.Context, cl *client.Client, images []*Im
 	}
 	close(jobs)
 	wg.Wait()
-	e.stock.layers.Store(&now) // also after a timeout, so that the next attempt gets further
+	e.stock.layers.Store(&now) // store even after a timeout, so that the next attempt gets further
 	return slices.DeleteFunc(images, func(img *Image) bool { _, ok := now[img.ID]; return !ok }), failed
 }
 
@@ -209,7 +210,7 @@ func readLayers(ctx context.Context, cl *client.Client, img *Image, sized bool) 
 	return l, err
 }
 
-// Names returns the tags of an image, by its ID.
+// Names returns the tags of the image with the given ID.
 func (e *Engine) Names(ctx context.Context, id string) (tags []string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -222,8 +223,9 @@ func (e *Engine) Names(ctx context.Context, id string) (tags []string, err error
 	return imageNames(in.RepoTags), e.fail("find image "+id, err)
 }
 
-// DropImage removes an image by its ID, with all of its tags. It never uses force, and it
-// removes no tag if a container uses the image. That error satisfies IsConflict.
+// DropImage removes an image by ID, along with all of its tags. It never forces the
+// removal. If a container uses the image, no tag is removed and the error satisfies
+// IsConflict.
 func (e *Engine) DropImage(ctx context.Context, id string) error {
 	cl, err := e.open()
 	if err != nil {
@@ -241,7 +243,8 @@ func (e *Engine) DropImage(ctx context.Context, id string) error {
 	if err = remove(id); !IsConflict(err) || !says("referenced in")(err) {
 		return e.fail(op, err)
 	}
-	// It has several names. The engine would remove all but the last, even if it is in use.
+	// The image has several names. The engine would remove all but the last, even if the
+	// image is in use.
 	users, listErr := cl.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("ancestor", id)})
 	if listErr != nil || len(users.Items) > 0 {
 		return e.fail(op, cmp.Or(listErr, inUse))
@@ -254,7 +257,7 @@ func (e *Engine) DropImage(ctx context.Context, id string) error {
 		if _, err := imageName(name); err != nil {
 			return e.fail(op, err)
 		}
-		if err := remove(name); err != nil && !IsNotFound(err) { // a digest goes with the last tag of its repository
+		if err := remove(name); err != nil && !IsNotFound(err) { // a digest is removed along with its repository's last tag
 			return e.fail(op, err)
 		}
 	}

@@ -31,7 +31,7 @@ func Stack(diffs []string) []Layer {
 	return out
 }
 
-// StartsWith reports whether base holds the lowest layers of the image.
+// StartsWith reports whether the image's lowest layers are those in base.
 func (i *Image) StartsWith(base []Layer) bool {
 	n := len(base)
 	return n > 0 && n <= len(i.Layers) && i.Layers[n-1].Chain == base[n-1].Chain
@@ -43,10 +43,11 @@ const emptyLayer = "sha256:5f70bf18a086007016e948b04aed3b82103a36bea41755b6cddfa
 // setting matches the build instructions that never add a layer.
 var setting = regexp.MustCompile(`^(.*#\(nop\))?\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOSE|HEALTHCHECK|LABEL|MAINTAINER|ONBUILD|SHELL|STOPSIGNAL|USER|VOLUME)\b`)
 
-// weigh fills in the sizes of layers from an image's history, which is newest first. The
-// history does not say which entries are layers. Those with a size are; for the remaining
-// layers, it takes the earliest entries that can add one. Bytes that the history does not
-// explain go to the top layer, and rough reports whether they exceed 2 % of the total.
+// weigh fills in layer sizes from an image's history, which is sorted newest first. The
+// history does not say which entries are layers. Entries with a size are layers; the
+// remaining layers are matched to the earliest entries that can add one. Bytes that the
+// history does not account for go to the top layer, and rough reports whether they exceed
+// 2% of the total.
 func weigh(layers []Layer, history []image.HistoryResponseItem, total int64) (rough bool) {
 	spare := len(layers)
 	for _, h := range history {
@@ -74,8 +75,8 @@ func weigh(layers []Layer, history []image.HistoryResponseItem, total int64) (ro
 	return left > total/50
 }
 
-// Frees returns the bytes that the engine frees if the images are removed in this order, for
-// each of them. A layer counts once, when its last user is removed.
+// Frees returns the bytes that removing each image would free, if they are removed in the
+// given order. A layer counts once, when the last image that uses it is removed.
 func (f *Images) Frees(removed []*Image) []int64 {
 	users := map[Chain]int{}
 	for _, img := range f.List {

@@ -28,8 +28,8 @@ type Change struct {
 // hexName matches the generated name of an anonymous volume.
 var hexName = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// Left returns what a container has written, by ID or name. This makes the engine walk all
-// of its files.
+// Left returns the data written by the container with the given ID or name. This makes the
+// engine walk all of the container's files.
 func (e *Engine) Left(ctx context.Context, id string) (Left, error) {
 	cl, err := e.open()
 	if err != nil {

@@ -13,8 +13,9 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// The engine prefixes each log record with a timestamp. A record is a line, or 16 KiB of a
-// longer line, in which case the next record continues it and its timestamp falls mid-line.
+// The engine prefixes each log record with a timestamp. A record is a whole line, or 16 KiB
+// of a longer one. In the latter case the next record continues the line, so its timestamp
+// falls mid-line.
 const (
 	recordLen = 16 << 10
 	longWord  = 4 << 10 // truncation may split words longer than this

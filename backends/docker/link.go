@@ -15,7 +15,8 @@ import (
 )
 
 // Timeouts for one connection attempt, including the handshake. The HTTP client may keep
-// dialling after its request is cancelled. ssh gets longer, for jump hosts and agents.
+// dialling after its request is cancelled. ssh gets more time, to allow for jump hosts and
+// agents.
 const (
 	dialLimit  = 4 * time.Second
 	loginLimit = 8 * time.Second

@@ -197,7 +197,7 @@ func TestLiveFollow(t *testing.T) {
 	if ctx.Err() == nil {
 		t.Error("following ended by itself")
 	}
-	// It ends with the container.
+	// The log ends when the container stops.
 	time.AfterFunc(200*time.Millisecond, func() { _ = e.Stop(soon(t), id, nil) })
 	last := ""
 	must(t, e.Logs(soon(t), id, LogOptions{Follow: true, Stdout: true}, func(l LogLine) { last = l.Text }))

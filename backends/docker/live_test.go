@@ -43,8 +43,8 @@ func live(t testing.TB, name string) *Engine {
 	return opened(t, fleet.Engine{Name: "eng-" + strings.ToLower(name), Site: "lab", Environment: "development", Address: liveEnv(t, "RINGSIDE_TEST_ENGINE_"+name)})
 }
 
-// opened returns an engine that a busy machine does not make look dead. Tests of silence
-// restore beatLimit.
+// opened returns an engine that does not appear dead just because the machine is busy.
+// Tests of unresponsive engines restore beatLimit.
 func opened(t testing.TB, spec fleet.Engine) *Engine {
 	e := New(spec)
 	e.beatLimit = patience
@@ -147,8 +147,8 @@ func (s *sink) get(source string) fleet.Reading {
 	return s.last[source]
 }
 
-// failure returns the first error of a source after that many readings, even if it has
-// recovered since.
+// failure returns a source's first error after the given number of readings, even if the
+// source has since recovered.
 func (s *sink) failure(source string, after int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -68,7 +68,7 @@ func TestLiveList(t *testing.T) {
 }
 
 func TestLiveEvents(t *testing.T) {
-	e := live(t, "D") // on a shared engine, the facts never stay the same
+	e := live(t, "D") // on a shared engine, the facts change constantly
 	s, _ := watchIt(t, e)
 	until(t, "first list", func() bool { return s.facts(e) != nil })
 	id := create(t, e, func(c *container.Config, _ *container.HostConfig) {
@@ -103,7 +103,7 @@ func TestLiveEvents(t *testing.T) {
 	still := s.get(e.Name())
 	until(t, "facts that stay while their age moves on", func() bool {
 		now := s.get(e.Name())
-		if now.Facts != still.Facts { // late events of the removal
+		if now.Facts != still.Facts { // late events from the removal
 			still = now
 		}
 		return now.At.After(still.At)
@@ -128,7 +128,7 @@ func TestLiveStats(t *testing.T) {
 	}
 	var st *Stats
 	until(t, "two samples, and the CPU of a container held to 30 %", func() bool {
-		st = stats() // a busy machine may give it less for a while
+		st = stats() // on a busy machine, it may get less CPU for a while
 		return st != nil && len(st.CPUHistory) >= 2 && st.CPU >= 1 && st.CPU <= 60
 	})
 	if st.Memory <= 0 || st.Memory > 200<<20 || st.PIDs == 0 || math.IsNaN(st.NetRx) {

@@ -94,9 +94,9 @@ func unix(t time.Time) string {
 	return fmt.Sprintf("%d.%09d", t.Unix(), t.Nanosecond())
 }
 
-// LastLog returns the tail of a container's log for archiving, limited to lines lines and
-// about size bytes, with the container's secrets masked. On error, it also returns the lines
-// read so far.
+// LastLog returns the tail of a container's log for archiving, limited to the given number
+// of lines and about size bytes, with the container's secrets masked. On error, it also
+// returns the lines read so far.
 func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]LogLine, error) {
 	d, err := e.Inspect(ctx, id)
 	if err != nil {

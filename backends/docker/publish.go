@@ -16,8 +16,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Environ returns the environment variables that point the docker program at this engine. It links
-// the engine's TLS files into dir, because docker expects fixed names.
+// Environ returns the environment variables that point the docker CLI at this engine. It
+// links the engine's TLS files into dir, because docker expects fixed names.
 func (e *Engine) Environ(dir string) ([]string, error) {
 	env := []string{"DOCKER_HOST=" + e.spec.Address + e.spec.Socket, "DOCKER_CONTEXT=" + e.spec.Context, "DOCKER_TLS=", "DOCKER_TLS_VERIFY=", "DOCKER_CERT_PATH="}
 	t := e.spec.TLS
@@ -57,8 +57,8 @@ func (e *Engine) BuiltOn(ctx context.Context, image, base string) (bool, error) 
 	return len(layers[0]) >= len(layers[1]) && slices.Equal(layers[0][:len(layers[1])], layers[1]), nil
 }
 
-// Stamp makes an image named ref that is image with more labels. It commits a container that is
-// never started; scratch is that container's name.
+// Stamp creates a copy of image with extra labels and names it ref. It does so by
+// committing a container that is never started; scratch is that container's name.
 func (e *Engine) Stamp(ctx context.Context, image, ref, scratch string, labels map[string]string) error {
 	cl, err := e.open()
 	if err != nil {
@@ -88,8 +88,8 @@ func (e *Engine) TagAs(ctx context.Context, image, ref string) error {
 
 var pushedDigest = regexp.MustCompile(`: digest: (sha256:[0-9a-f]{64}) `)
 
-// Push has the engine push an image using the Docker CLI's stored credentials, and returns the
-// digest that the engine reports.
+// Push tells the engine to push an image using the Docker CLI's stored credentials, and
+// returns the digest that the engine reports.
 func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -105,7 +105,7 @@ func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgres
 		return "", e.fail(op, err)
 	}
 	if auth == "" {
-		auth = "e30=" // "{}": older engines insist on the header
+		auth = "e30=" // "{}": older engines require the header
 	}
 	stream, err := cl.ImagePush(ctx, ref, client.ImagePushOptions{RegistryAuth: auth})
 	if err != nil {

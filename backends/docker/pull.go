@@ -14,8 +14,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Pull has the engine pull an image using the Docker CLI's stored credentials, and returns
-// the repository digest.
+// Pull tells the engine to pull an image using the Docker CLI's stored credentials, and
+// returns the repository digest.
 func (e *Engine) Pull(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {
 	cl, err := e.open()
 	if err != nil {

@@ -103,8 +103,8 @@ func (w *watcher) list(ctx context.Context, began time.Time) error {
 	return nil
 }
 
-// apply lists and inspects the containers that had events, so that each change appears all
-// at once.
+// apply lists and inspects the containers that had events, so that each change appears
+// atomically.
 func (w *watcher) apply(ctx context.Context) error {
 	ids, images := w.take()
 	if len(ids) >= manyChanged {

@@ -22,10 +22,10 @@ import (
 const (
 	statsLanes = 8
 	statsEvery = 2 * time.Second
-	statsSoon  = 400 * time.Millisecond // delay before a container's first poll, to skip those scrolled past
-	statsFirst = 700 * time.Millisecond // delay before its second poll, which rates need
+	statsSoon  = 400 * time.Millisecond // delay before the first poll, to skip containers that scroll past
+	statsFirst = 700 * time.Millisecond // delay before its second poll, which is needed for rates
 	statsLimit = 5 * time.Second        // timeout for polling all visible containers
-	keepUnseen = 2 * time.Minute        // how long a history is kept once off screen
+	keepUnseen = 2 * time.Minute        // how long history is kept after a container goes off screen
 )
 
 // watchStats polls the containers on screen while the engine is reachable.
@@ -86,7 +86,7 @@ func (e *Engine) pollStats(ctx context.Context, h histories, report func(fleet.R
 	return statsEvery
 }
 
-// runningLooked returns the on-screen containers that have stats.
+// runningLooked returns the on-screen containers that are running or paused.
 func (e *Engine) runningLooked() []string {
 	f, looked := e.latest.Load(), e.lookedAt()
 	if f == nil || len(looked) == 0 {

@@ -16,29 +16,29 @@ var inUse error = errdefs.ErrConflict.WithMessage("it is in use by a container")
 // stock is an engine's state for reading its images and volumes.
 type stock struct {
 	layers  atomic.Pointer[map[string]layering] // by image ID
-	changes atomic.Uint64                       // counts the engine's events
+	changes atomic.Uint64                       // number of engine events seen
 }
 
 func (s *stock) changed() { s.changes.Add(1) }
 
 // Stock is a watch.Source for an engine's images or volumes. Reading them is expensive for
-// the engine, so it does so only while they are on screen, unless Always is set. Even then,
-// it reads sizes only for the screen.
+// the engine, so Stock reads them only while they are on screen, unless Always is set. Even
+// then, it reads sizes only while they are on screen.
 type Stock struct {
 	Always bool
 
 	engine *Engine
 	name   string
 	read   func(ctx context.Context, shown bool) (any, error)
-	gap    time.Duration // the shortest time between two reads that events cause
+	gap    time.Duration // minimum interval between reads triggered by events
 	shown  atomic.Bool
 	again  chan struct{}
 }
 
 // Timing of a Stock.
 const (
-	StockEvery = time.Minute      // between two reads without an event
-	StockLimit = 2 * time.Minute  // for one read: the engine walks every file of every volume
+	StockEvery = time.Minute      // interval between reads when there are no events
+	StockLimit = 2 * time.Minute  // timeout for one read; the engine walks every file of every volume
 	stockIdle  = 15 * time.Second // replaces gap while nothing is on screen
 )
 
@@ -99,10 +99,10 @@ func (s *Stock) Read(ctx context.Context, report func(fleet.Reading)) {
 	report(r)
 }
 
-// Watch leaves reconnecting to the engine's own Watch, and reads only while that is connected.
-// A slow engine spends at most a fifth of its time answering.
+// Watch leaves reconnecting to the engine's own Watch, and reads only while the engine is
+// connected. A slow engine spends at most a fifth of its time on these reads.
 func (s *Stock) Watch(ctx context.Context, report func(fleet.Reading)) {
-	report(fleet.Reading{Source: s.name}) // nobody needs to wait for it
+	report(fleet.Reading{Source: s.name}) // so that nothing waits for the first read
 	var due, soonest time.Time
 	var seen uint64
 	for ctx.Err() == nil {

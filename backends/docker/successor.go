@@ -15,9 +15,10 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// Successor returns the spec of a container like the given one, but from another image. It has
-// the same settings, ports, networks and volumes, including the anonymous ones. Settings that
-// the container only inherited from its image are left to the new image.
+// Successor returns the spec for a container like the given one, but created from a
+// different image. It has the same settings, ports, networks and volumes, including
+// anonymous volumes. Settings that the container inherited from its old image come from the
+// new image instead.
 func (e *Engine) Successor(ctx context.Context, id, image string) (Spec, error) {
 	in, c, err := e.inspect(ctx, id)
 	if err != nil {
@@ -46,9 +47,9 @@ func (e *Engine) Successor(ctx context.Context, id, image string) (Spec, error) 
 	s.Config.Image = image
 	mode := s.Host.NetworkMode
 	if strings.HasPrefix(old.ID, s.Config.Hostname) && len(s.Config.Hostname) == 12 || mode.IsContainer() || mode == network.NetworkHost {
-		s.Config.Hostname = "" // the engine chose it
+		s.Config.Hostname = "" // it was chosen by the engine
 	}
-	for port := range s.Host.PortBindings { // only exposed ports are published
+	for port := range s.Host.PortBindings { // a port must be exposed to be published
 		if s.Config.ExposedPorts == nil {
 			s.Config.ExposedPorts = network.PortSet{}
 		}
@@ -65,18 +66,19 @@ func (e *Engine) Successor(ctx context.Context, id, image string) (Spec, error) 
 		}
 	}
 	if mode == "default" && s.Networks[network.NetworkBridge] != nil {
-		s.Host.NetworkMode = network.NetworkBridge // so that Create starts with that one
+		s.Host.NetworkMode = network.NetworkBridge // so that Create attaches this network first
 	}
 	return s, nil
 }
 
-// disinherit removes from a container's configuration what its image supplied.
+// disinherit removes the settings that a container's configuration inherited from its
+// image.
 func disinherit(c *container.Config, img *dockerspec.DockerOCIImageConfig) {
 	c.Env = slices.DeleteFunc(c.Env, func(v string) bool { return slices.Contains(img.Env, v) })
 	maps.DeleteFunc(c.Labels, func(k, v string) bool { was, ok := img.Labels[k]; return ok && was == v })
 	maps.DeleteFunc(c.Volumes, func(path string, _ struct{}) bool { _, ok := img.Volumes[path]; return ok })
 	maps.DeleteFunc(c.ExposedPorts, func(p network.Port, _ struct{}) bool { _, ok := img.ExposedPorts[p.String()]; return ok })
-	// With an entrypoint of its own, a container does not inherit the image's command.
+	// A container with its own entrypoint does not inherit the image's command.
 	if slices.Equal(c.Entrypoint, img.Entrypoint) {
 		if c.Entrypoint = nil; slices.Equal(c.Cmd, img.Cmd) {
 			c.Cmd = nil
@@ -112,7 +114,8 @@ func keepVolumes(s *Spec, mounts []container.MountPoint) {
 	}
 }
 
-// SetPolicy changes a container's restart policy. It takes the form of Container.Policy.
+// SetPolicy changes a container's restart policy. policy has the same format as
+// Container.Policy.
 func (e *Engine) SetPolicy(ctx context.Context, id, policy string) error {
 	name, count, _ := strings.Cut(policy, ":")
 	retries, _ := strconv.Atoi(count)

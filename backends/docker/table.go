@@ -21,8 +21,8 @@ func newTable() *table {
 	return &table{byID: map[string]*Container{}, knowns: map[string]known{}, check: map[string]bool{}, disagree: map[string]int{}}
 }
 
-// maxDisagree limits how often a container is relisted immediately. After that it waits for
-// the next full list.
+// maxDisagree limits how many times a container is relisted immediately. After that, it
+// waits for the next full list.
 const maxDisagree = 30
 
 // replace applies a full list.
@@ -39,7 +39,8 @@ func (t *table) replace(all []*Container) {
 	}
 }
 
-// update applies a list filtered to ids. Any that are missing from it have been removed.
+// update applies a list filtered to ids. Any container missing from the list has been
+// removed.
 func (t *table) update(ids []string, now []*Container) {
 	for _, id := range ids {
 		if !slices.ContainsFunc(now, func(c *Container) bool { return c.ID == id }) {
@@ -51,7 +52,7 @@ func (t *table) update(ids []string, now []*Container) {
 	}
 }
 
-// put adds c with its inspect data, unless that data is from a different state.
+// put adds c with its inspect data, unless that data was read in a different state.
 func (t *table) put(c *Container) {
 	k, ok := t.knowns[c.ID]
 	if ok && k.state == c.State {
@@ -81,8 +82,9 @@ func (t *table) remove(id string) {
 }
 
 // learn applies the inspect results for ids. A container without a result is gone, or will
-// be read with the next list. It returns the IDs to list again because the list is behind:
-// Docker 20.10 shows a container as running after its "die" event, until cleanup finishes.
+// be read with the next list. It returns the IDs to list again because the list is out of
+// date: Docker 20.10 shows a container as running after its "die" event, until cleanup
+// finishes.
 func (t *table) learn(ids []string, knowns map[string]known) (stale []string) {
 	for _, id := range ids {
 		delete(t.check, id)

@@ -129,8 +129,8 @@ func (t *tunnel) trouble() *reason {
 	}
 }
 
-// saysWithin is how close in time ssh's message must be to a broken connection. An older
-// message was about a different connection.
+// saysWithin is the maximum time between ssh's message and the broken connection that it
+// explains. An older message was about a different connection.
 var saysWithin = 500 * time.Millisecond
 
 func (t *tunnel) start() (*sshRun, error) {
@@ -194,13 +194,13 @@ func startSSH(args []string) (*sshRun, error) {
 	n := len(args) - 1
 	full := append([]string{
 		"-N", "-T",
-		"-o", "BatchMode=yes", // never prompt behind the console
+		"-o", "BatchMode=yes", // never prompt while the console is on screen
 		"-o", "ExitOnForwardFailure=yes",
 		"-o", "StreamLocalBindUnlink=yes",
 		"-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=2",
 		"-o", "ConnectTimeout=8",
-		// A shared master would keep the forward, and with it root access to that host, open
-		// after Ringside exits.
+		// A shared master connection would stay open after Ringside exits, along with the
+		// forward and its root access to that host.
 		"-o", "ControlMaster=no", "-o", "ControlPath=none",
 		"-L", r.socket + ":" + args[n],
 	}, args[:n]...)
@@ -249,7 +249,7 @@ func socketDir() (string, error) {
 	return "", errors.New("neither XDG_RUNTIME_DIR nor the temporary directory can be used")
 }
 
-// sshSays explains ssh's fatal error messages.
+// sshSays maps ssh's fatal error messages to explanations.
 var sshSays = []struct {
 	text, why, hint string
 	lasting         bool
@@ -314,7 +314,7 @@ func (t *tail) next() <-chan struct{} {
 	return t.more
 }
 
-// lately reports whether the last write contained text and was within limit.
+// lately reports whether the last write contained text and happened within limit.
 func (t *tail) lately(text string, limit time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

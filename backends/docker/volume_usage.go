@@ -12,7 +12,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// LabelSandbox holds the name of a sandbox on everything that belongs to it.
+// LabelSandbox is set on everything that belongs to a sandbox, and holds the sandbox's
+// name.
 const LabelSandbox = "ringside.sandbox"
 
 // Volumes is an immutable snapshot of one engine's volumes, reported by the source
@@ -112,8 +113,8 @@ func (e *Engine) VolumeUsers(ctx context.Context, name string) (out []*VolumeUsa
 	return out, nil
 }
 
-// volumeAt returns the volume that holds a path on the host, or nil. The engine does not
-// protect a volume that is mounted by its path.
+// volumeAt returns the volume that contains a path on the host, or nil. The engine does not
+// protect a volume that is mounted by path.
 func volumeAt(volumes []*VolumeUsage, path string) *VolumeUsage {
 	for _, v := range volumes {
 		if rest, ok := strings.CutPrefix(path, v.path); ok && v.path != "" && (rest == "" || rest[0] == '/') {

@@ -23,7 +23,7 @@ const (
 	gatherFor      = 120 * time.Millisecond // window for batching a burst of events
 	listEvery      = 60 * time.Second       // full relist, in case events are missed
 	connectLimit   = 12 * time.Second       // for the engine info and the event stream
-	answerLimit    = 5 * time.Second        // for the first response; a slower ssh login continues for the next attempt
+	answerLimit    = 5 * time.Second        // for the first response; a slower ssh login carries over to the next attempt
 	readLimit      = 30 * time.Second       // for one list: 10,000 containers over a slow link
 	manyChanged    = 64                     // with this many changes, a full list is cheaper
 )
@@ -136,15 +136,15 @@ type watcher struct {
 	images  bool            // images have changed
 }
 
-// inspected is the result of one batch of inspects. asked holds the containers as they were
-// before.
+// inspected is the result of one batch of inspect calls. asked holds the containers as they
+// were before the calls.
 type inspected struct {
 	asked  map[string]*Container
 	knowns map[string]known
 }
 
-// watched filters for the events that affect the list. It has the engine drop exec events,
-// of which each health check produces three.
+// watched filters for the events that affect the list. It makes the engine omit exec
+// events, since each health check produces three of them.
 var watched = make(client.Filters).
 	Add("type", "container", "image", "network").
 	Add("event", "create", "start", "restart", "stop", "kill", "die", "oom", "pause", "unpause", "rename", "update", "destroy", "health_status",

@@ -9,14 +9,14 @@ import (
 	"ringside/backends/fleet/sorts"
 )
 
-// Difference is one way in which a second report differs from a first.
+// Difference is one difference between two reports.
 type Difference struct {
 	Kind  string   `json:"kind"`
-	Level Level    `json:"level"` // Critical refuses a swap
+	Level Level    `json:"level"` // Critical blocks a swap
 	Text  string   `json:"text"`
 	Legs  []string `json:"legs"` // such as "HTTP/2 on IPv6"
-	// Lost marks what users lose at once: a leg, its TLS version or its status. Only these
-	// differences roll back a swap that has already switched.
+	// Lost is set if users lose something immediately: a leg, its TLS version or its status.
+	// Only these differences roll back a swap that has already switched.
 	Lost bool `json:"lost"`
 }
 
@@ -55,7 +55,7 @@ func Compare(a, b *Report, noReplay bool) (out []Difference) {
 			for _, d := range compareCertificates(a, b, was.Certificate, is.Certificate) {
 				add(is, d)
 			}
-			if !pair.is.At.Addr().IsLoopback() { // times on loopback are those of the processor
+			if !pair.is.At.Addr().IsLoopback() { // on loopback, timings only measure the CPU
 				before, after = append(before, was.FirstByte), append(after, is.FirstByte)
 			}
 		}
@@ -89,8 +89,8 @@ type pair struct {
 	was, is *Address
 }
 
-// pairs matches each address of b with the same address in a or, failing that, with the best
-// one of its family. Two single addresses always match.
+// pairs matches each address of b with the same address in a or, failing that, with the
+// best one of the same family. If each side has only one address, they always match.
 func pairs(a, b *Report) (out []pair) {
 	for _, is := range b.Addresses {
 		var was *Address
@@ -135,7 +135,7 @@ func compareLegs(was, is *Leg, noReplay bool) (out []Difference) {
 	if was.Status != is.Status {
 		level := Critical
 		switch {
-		case was.Status >= 400 && is.Status < 400: // the release repairs it
+		case was.Status >= 400 && is.Status < 400: // the new release fixes it
 			level = Note
 		case was.Status >= 500:
 			level = Warning

@@ -32,7 +32,7 @@ func (l *Level) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Finding is one thing that is wrong with an endpoint, or missing from it.
+// Finding is one problem with an endpoint, or one feature that it lacks.
 type Finding struct {
 	Kind     string           `json:"kind"` // stable, such as "h3-fails"
 	Level    Level            `json:"level"`
@@ -45,8 +45,8 @@ type Finding struct {
 	At       []netip.AddrPort `json:"addresses,omitempty"` // empty if it is about the whole endpoint
 }
 
-// rule checks one address. It returns the zero Finding if it has nothing to say. The text may
-// contain "{on}", which stands for the addresses that share the finding.
+// rule checks one address. It returns the zero Finding if there is nothing to report. The
+// text may contain "{on}", a placeholder for the addresses that share the finding.
 type rule func(*Report, *Address) Finding
 
 var rules = []rule{dead, badCertificate, expiring, serverError, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, clientError, unmeasured}
@@ -102,7 +102,7 @@ func (r *Report) stateOf(a *Address, l *Leg) State {
 	return Fails
 }
 
-// anywhere reports whether the leg with index i answers at any address.
+// anywhere reports whether the leg with index i responds at any address.
 func (r *Report) anywhere(i int) bool {
 	return slices.ContainsFunc(r.Addresses, func(a *Address) bool { return a.Legs[i].Answered() })
 }
@@ -115,7 +115,7 @@ func (r *Report) announces(a *Address) bool {
 	return slices.Contains(a.AltSvc, r.Port) || slices.Contains(a.AltSvc, a.At.Port())
 }
 
-// promisesHTTP3 says who promises HTTP/3 at an address, or returns "".
+// promisesHTTP3 returns the source that advertises HTTP/3 at an address, or "".
 func (r *Report) promisesHTTP3(a *Address) string {
 	who := ""
 	switch dns, header := r.inDNS(HTTP3), r.announces(a); {
@@ -131,7 +131,7 @@ func (r *Report) promisesHTTP3(a *Address) string {
 	return fmt.Sprintf("%s HTTP/3 on port %d", who, r.Port)
 }
 
-// promisesHTTP2 says why users may expect HTTP/2, or returns "".
+// promisesHTTP2 returns the reason users may expect HTTP/2, or "".
 func (r *Report) promisesHTTP2() string {
 	switch {
 	case r.inDNS(HTTP2):
@@ -142,7 +142,8 @@ func (r *Report) promisesHTTP2() string {
 	return ""
 }
 
-// on names some of the endpoint's addresses: " on IPv6", " on 203.0.113.10", or "" for all.
+// on describes a subset of the endpoint's addresses: " on IPv6", " on 203.0.113.10", or ""
+// for all.
 func (r *Report) on(list []netip.AddrPort) string {
 	var names []string
 	in, out := map[string]bool{}, map[string]bool{}
@@ -201,7 +202,7 @@ func (r *Report) aboutDNS() (out []Finding) {
 	return append(out, r.unannounced()...)
 }
 
-// unannounced reports HTTP/3 that works, but that clients are not told about.
+// unannounced reports HTTP/3 that works but is not advertised to clients.
 func (r *Report) unannounced() []Finding {
 	header := slices.ContainsFunc(r.Addresses, func(a *Address) bool { return len(a.AltSvc) > 0 })
 	switch {

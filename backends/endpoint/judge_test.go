@@ -51,7 +51,7 @@ func TestCompare(t *testing.T) {
 		name     string
 		was, is  func(*Report)
 		noReplay bool
-		want     string // "!" marks what rolls back after the switch
+		want     string // "!" marks differences that trigger a rollback after the switch
 	}{
 		{"same", same, same, false, ""},
 		{"lost", same, one(h2, silence), false, "critical lost!"},

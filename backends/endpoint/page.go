@@ -19,7 +19,7 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// How much of a response body is read, and for how long: it may be a stream.
+// Size and time limits for reading a response body, which may be a stream.
 const (
 	mostBody = 32 << 10
 	bodyWait = 300 * time.Millisecond
@@ -46,7 +46,7 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	l.Colour, l.server = fleet.Clean(cmp.Or(res.Header.Get(fleet.ColourHeader), res.Header.Get(p.Tells))), strings.ToLower(res.Header.Get("Server"))
 	l.altSvc = altPorts(strings.Join(res.Header.Values("Alt-Svc"), ","), p.url.Hostname())
 	defer time.AfterFunc(max(bodyWait, p.Limit/10), cancel).Stop()
-	body, err := bound.All(io.LimitReader(res.Body, mostBody), mostBody) // a longer body is no error
+	body, err := bound.All(io.LimitReader(res.Body, mostBody), mostBody) // a longer body is not an error
 	if err != nil && ctx.Err() == nil {
 		l.Status = 0
 		return fmt.Errorf("the response was cut off after %s: %w", fleet.Count(len(body), "byte"), err)
@@ -66,7 +66,8 @@ type page struct {
 
 var (
 	title = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?is)<title[^>]*>(.*?)</title>`) })
-	// numbers matches what changes between requests to one site: times, counters, versions.
+	// numbers matches text that changes between requests to the same site: times, counters,
+	// versions.
 	numbers = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`[0-9][0-9.:]*`) })
 )
 
@@ -103,7 +104,7 @@ func altPorts(header, host string) (ports []uint16) {
 	return ports
 }
 
-// place names the leg's port: "UDP port 443".
+// place describes the leg's port: "UDP port 443".
 func (l *Leg) place() string {
 	if l.Protocol == HTTP3 {
 		return fmt.Sprint("UDP port ", l.Port)

@@ -14,7 +14,7 @@ import (
 )
 
 // Probe measures all legs of an endpoint concurrently. It returns an error only if it could
-// not try: a broken leg is a result.
+// not run the probe; a broken leg is a normal result.
 func Probe(ctx context.Context, t Target) (*Report, error) {
 	fail := func(err error) (*Report, error) {
 		return nil, &fleet.Error{Where: "endpoint " + t.Name, Op: "probe", Why: fleet.Reason(err), Err: err}
@@ -62,8 +62,8 @@ func (g *group) start(f func()) {
 	safe.Go("probe an endpoint", func() { defer g.Done(); f() })
 }
 
-// watchStalls measures how long this process is kept from running, by an overloaded machine
-// for example. The function that it returns ends the measurement.
+// watchStalls measures how long this process is prevented from running, for example by an
+// overloaded machine. The returned function ends the measurement.
 func watchStalls() func() time.Duration {
 	const beat = 100 * time.Millisecond
 	stop, total := make(chan struct{}), make(chan time.Duration)
@@ -83,7 +83,7 @@ func watchStalls() func() time.Duration {
 	return func() time.Duration { close(stop); return <-total }
 }
 
-// excuse discards all time-outs, because this machine may have caused them.
+// excuse discards all timeouts, because this machine may have caused them.
 func (r *Report) excuse() {
 	for _, a := range r.Addresses {
 		for _, legs := range [][]Leg{a.Legs[:], a.Others} {
@@ -101,7 +101,8 @@ func (l *Leg) unmeasured(why string) {
 	*l = Leg{Protocol: l.Protocol, Port: l.Port, State: Unmeasured, Why: why}
 }
 
-// address measures the legs of one address, and those on other ports that it announces.
+// address measures the legs of one address, including those that it announces on other
+// ports.
 func (p *prober) address(ctx context.Context, a *Address, record func() *Record) {
 	var way route
 	if p.Dial == nil {
@@ -163,7 +164,7 @@ func (p *prober) address(ctx context.Context, a *Address, record func() *Record)
 			a.Legs[i].unmeasured(doubt)
 		}
 	}
-	// A page may differ by chance, such as when it names the server behind a load balancer.
+	// A page may differ by chance, for example if it names the server behind a load balancer.
 	if tcp, ok := a.pagesDiffer(); ok {
 		a.otherSite = true
 		for _, want := range []*Leg{tcp, &a.Legs[h3], tcp, &a.Legs[h3]} {
@@ -175,8 +176,8 @@ func (p *prober) address(ctx context.Context, a *Address, record func() *Record)
 	}
 }
 
-// pagesDiffer reports whether all responses over TCP were one page, and those over HTTP/3
-// another. It returns one of the TCP legs.
+// pagesDiffer reports whether all responses over TCP were the same page, and those over
+// HTTP/3 were a different one. It returns one of the TCP legs.
 func (a *Address) pagesDiffer() (tcp *Leg, ok bool) {
 	for i := range h3 {
 		if l := &a.Legs[i]; l.Answered() {
@@ -192,7 +193,7 @@ func (a *Address) pagesDiffer() (tcp *Leg, ok bool) {
 
 // route is how this machine reaches an address.
 type route struct {
-	none        string // why it cannot
+	none        string // why there is no route
 	translation string
 	private     bool // from a private IPv6 address to a public one, which needs NAT
 }
@@ -220,7 +221,8 @@ func routeBetween(from, to netip.Addr) route {
 	return route{private: to.Is6() && from.IsPrivate() && !to.IsPrivate()}
 }
 
-// doubt explains why a dead address may be the fault of this machine's network, or returns "".
+// doubt explains why this machine's network may be the reason an address is unreachable, or
+// returns "".
 func (w route) doubt(a *Address) string {
 	switch {
 	case w.none != "":

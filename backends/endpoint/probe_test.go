@@ -29,12 +29,12 @@ import (
 // site describes how app.test is served at one address. The zero value is healthy.
 type site struct {
 	down, noUDP, silentUDP, noHTTP2, tls12 bool
-	name, nameOnUDP                        string // in the certificate; default app.test
+	name, nameOnUDP                        string // name in the certificate; default app.test
 	left                                   time.Duration
 	altPort                                int // offset from the real port; -1 for no header
 	page, pageOnUDP                        func() string
 	status                                 int
-	length                                 string // Content-Length, whatever is sent
+	length                                 string // Content-Length, regardless of what is sent
 }
 
 // rig is app.test on IPv4 and IPv6, with its DNS.
@@ -81,7 +81,7 @@ func stage(t testing.TB) (port int, ca *web.Authority, file string) {
 
 var four, six = netip.MustParseAddr("127.0.0.1"), netip.IPv6Loopback()
 
-// start returns the target, and the ECH keys that its servers have.
+// start returns the target and its servers' ECH keys.
 func (g rig) start(t testing.TB) (Target, []byte) {
 	port, ca, file := stage(t)
 	var servers web.Servers
@@ -144,8 +144,8 @@ func (g rig) start(t testing.TB) (Target, []byte) {
 
 func both(s site) rig { return rig{four: s, six: s} }
 
-// settled probes until wrong returns "", with longer and longer limits, since a busy machine
-// turns any leg into a time-out.
+// settled probes until wrong returns "", with increasing time limits, since any leg can
+// time out on a busy machine.
 func settled(t *testing.T, target Target, wrong func(*Report) string) *Report {
 	t.Helper()
 	target.Limit = 500 * time.Millisecond
@@ -298,7 +298,7 @@ func TestNamesInAReport(t *testing.T) {
 	})
 }
 
-// Advice that left out IPv6 would announce HTTP/3 where nothing listens.
+// A recipe that omitted IPv6 would announce HTTP/3 where nothing is listening.
 func TestRecipesCoverEachFamily(t *testing.T) {
 	t.Parallel()
 	r := report(same)

@@ -25,7 +25,7 @@ func (p *prober) overQUIC(ctx context.Context, at netip.AddrPort, l *Leg) {
 		ctx, cancel := context.WithTimeout(ctx, p.Limit/6+3*c.ConnectionStats().SmoothedRTT)
 		defer cancel()
 		select {
-		case <-sessions.arrived: // it may come after the response
+		case <-sessions.arrived: // the ticket may arrive after the response
 		case <-ctx.Done():
 		}
 		l.Migrates = p.migrates(context.WithoutCancel(ctx), c, at)
@@ -44,8 +44,8 @@ func (p *prober) overQUIC(ctx context.Context, at netip.AddrPort, l *Leg) {
 	}
 }
 
-// askQUIC sends one request on a new connection. If it succeeds, it calls then before it
-// closes the connection.
+// askQUIC sends one request on a new connection. On success, it runs the "then" callback
+// before closing the connection.
 func (p *prober) askQUIC(ctx context.Context, at netip.AddrPort, conf *tls.Config, method string, l *Leg, then func(context.Context, *quic.Conn)) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, p.Limit)
 	defer cancel()
@@ -92,7 +92,7 @@ func (p *prober) migrates(ctx context.Context, c *quic.Conn, at netip.AddrPort) 
 	defer s.Close()
 	t := &quic.Transport{Conn: s}
 	defer t.Close()
-	defer c.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "") // before its second path is closed
+	defer c.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "") // must run before the second path is closed
 	path, err := c.AddPath(t)
 	return answer(err == nil && path.Probe(ctx) == nil)
 }
@@ -112,8 +112,8 @@ func (t *tickets) Put(key string, s *tls.ClientSessionState) {
 }
 
 // socket is a connected UDP socket, presented as a net.PacketConn. Only a connected socket
-// learns that a port is closed. With any other, a closed port takes the whole time limit and
-// looks like a firewall that drops packets.
+// is notified that a port is closed. With an unconnected one, a closed port uses up the
+// whole time limit and looks like a firewall that drops packets.
 type socket struct {
 	net.Conn
 	failure atomic.Pointer[error] // the first error that the network reported

@@ -18,7 +18,8 @@ import (
 	"ringside/backends/lab/web"
 )
 
-// Healthy real servers raise no alarm, and openssl sees the same TLS version, issuer and expiry.
+// Healthy real servers cause no false alarms, and openssl sees the same TLS version, issuer
+// and expiry.
 func TestRealServers(t *testing.T) {
 	if os.Getenv("RINGSIDE_REQUIRE_PROXIES") == "" && os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("needs Caddy, nginx, HAProxy and openssl: set RINGSIDE_REQUIRE_PROXIES=1")

@@ -6,21 +6,22 @@ import (
 	"strings"
 )
 
-// Recipe is the configuration that gives one kind of server what it lacks.
+// Recipe is the configuration that adds a missing feature to one kind of server.
 type Recipe struct {
 	Server string   `json:"server"`
 	Lines  []string `json:"lines"`
 }
 
-// servers lists the kinds of server that have recipes, in the order of a cookbook.
+// servers lists the kinds of server that have recipes, in cookbook order.
 var servers = [...]string{"HAProxy", "nginx", "Caddy"}
 
-// cookbook holds one recipe for each of servers. PORT stands for the endpoint's port. A line
-// that starts with "6 " is only for endpoints that have an IPv6 address.
+// cookbook holds one recipe for each entry in servers. PORT is a placeholder for the
+// endpoint's port. A line that starts with "6 " is only for endpoints that have an IPv6
+// address.
 type cookbook [len(servers)]string
 
-// Caddy offers all of this unless a line of its configuration restricts it. Binding both
-// 0.0.0.0 and [::] is no remedy: Caddy 2.6 then fails to start.
+// Caddy offers all of this unless its configuration restricts it. Binding both 0.0.0.0 and
+// [::] does not help: Caddy 2.6 then fails to start.
 const (
 	caddyProtocols = "# 2.6 or later: remove \"protocols\" from the global servers block"
 	caddyBind      = "# remove \"bind\" and \"default_bind\", or add your IPv6 address"
@@ -38,9 +39,9 @@ var (
 	forIPv6        = cookbook{"bind [::]:PORT v6only ssl crt CERT alpn h2,http/1.1", "listen [::]:PORT ssl;  # before 1.25.1: ssl http2", caddyBind}
 )
 
-// recipes returns the recipe for the endpoint's server, or all of them if it is unknown. The
-// Server header of HAProxy's backends passes through it, so "nginx" there is only a hint, and
-// HAProxy's recipe is kept.
+// recipes returns the recipe for the endpoint's server, or all recipes if the server is
+// unknown. HAProxy passes on the Server header of its backends, so "nginx" in that header
+// is only a hint, and HAProxy's recipe is kept.
 func (r *Report) recipes(book cookbook) (out []Recipe) {
 	header, six := "", false
 	for a, l := range r.Legs() {

@@ -20,7 +20,7 @@ import (
 
 // Record is the HTTPS record that clients prefer (RFC 9460).
 type Record struct {
-	Target string       `json:"target,omitempty"` // another host that it sends clients to
+	Target string       `json:"target,omitempty"` // another host that it directs clients to
 	Port   uint16       `json:"port"`
 	ALPN   []string     `json:"alpn"`
 	Hints  []netip.Addr `json:"hints"`
@@ -28,7 +28,7 @@ type Record struct {
 	Error  string       `json:"error,omitempty"` // why the record is unknown
 }
 
-// here reports whether the record makes promises about the endpoint's own addresses.
+// here reports whether the record applies to the endpoint's own addresses.
 func (r *Record) here() bool { return r != nil && r.Error == "" && r.Target == "" }
 
 func (r *Record) offers(p Protocol) bool { return r.here() && slices.Contains(r.ALPN, alpn[p]) }
@@ -85,7 +85,7 @@ func (p *prober) nameservers() (out []netip.AddrPort) {
 	if at, err := fleet.ParseAddress(p.Nameserver, 53); err == nil {
 		return []netip.AddrPort{at}
 	}
-	conf, _ := bound.File("/etc/resolv.conf", 1<<20) // Windows has none
+	conf, _ := bound.File("/etc/resolv.conf", 1<<20) // Windows has no such file
 	for line := range strings.Lines(string(conf)) {
 		if f := strings.Fields(line); len(f) > 1 && f[0] == "nameserver" {
 			if at, err := fleet.ParseAddress(f[1], 53); err == nil {
@@ -98,7 +98,7 @@ func (p *prober) nameservers() (out []netip.AddrPort) {
 
 // ask queries one server for the HTTPS records of name.
 func ask(ctx context.Context, network string, server netip.AddrPort, name string) (*dns.Message, error) {
-	const size = 1232 // the largest answer that fits any path unfragmented
+	const size = 1232 // the largest response that fits any path without fragmentation
 	n, err := dns.NewName(name)
 	if err != nil {
 		return nil, err

@@ -1,7 +1,7 @@
-// Package endpoint probes an https URL the way its users reach it. One name is many ways in:
-// each address with each of HTTP/1.1, HTTP/2 and HTTP/3 is a leg, and any leg can break
-// alone. The package compares what answers with what DNS and the Alt-Svc header promise, and
-// one set of legs with another.
+// Package endpoint probes an https URL the way its users reach it. One name can be reached
+// in many ways: each combination of an address and a protocol (HTTP/1.1, HTTP/2 or HTTP/3)
+// is a leg, and any leg can break independently. The package compares the legs that respond
+// with those that DNS and the Alt-Svc header advertise, and one set of legs with another.
 package endpoint
 
 import (
@@ -48,8 +48,8 @@ type State string
 // The states of a leg.
 const (
 	Works      State = "works"
-	Fails      State = "fails"       // it is promised, or users need it
-	NotOffered State = "not offered" // it does not answer, and nothing promises it
+	Fails      State = "fails"       // no response, although it is advertised or users need it
+	NotOffered State = "not offered" // no response, and it is not advertised
 	Unmeasured State = "not measurable"
 )
 
@@ -104,7 +104,7 @@ type Report struct {
 	Port      uint16     `json:"port"`
 	At        time.Time  `json:"read"`
 	Took      Millis     `json:"took_ms"`
-	Record    *Record    `json:"https_record"` // nil if there is none, or it is unknown
+	Record    *Record    `json:"https_record"` // nil if there is none or it is unknown
 	Addresses []*Address `json:"addresses"`
 	Findings  []Finding  `json:"findings"` // worst first
 	Stalled   bool       `json:"stalled"`  // this machine was too busy to measure some legs
@@ -118,9 +118,9 @@ type Address struct {
 	At         netip.AddrPort `json:"address"`
 	Translated string         `json:"translated,omitempty"` // such as "NAT64"; empty if it is reached directly
 	Legs       [3]Leg         `json:"legs"`
-	Others     []Leg          `json:"other_ports,omitempty"` // legs on other ports, which Alt-Svc or DNS name
-	AltSvc     []uint16       `json:"alt_svc_ports"`         // where the header announces HTTP/3
-	ECH        Answer         `json:"ech,omitempty"`         // whether it accepts the key in DNS
+	Others     []Leg          `json:"other_ports,omitempty"` // legs on other ports listed in Alt-Svc or DNS
+	AltSvc     []uint16       `json:"alt_svc_ports"`         // ports on which the header announces HTTP/3
+	ECH        Answer         `json:"ech,omitempty"`         // whether it accepts the key published in DNS
 	ECHKeys    []byte         `json:"ech_keys,omitempty"`    // the keys that it offers instead
 
 	otherSite bool // HTTP/3 consistently returns a different page
@@ -145,7 +145,7 @@ type Leg struct {
 	EarlyData   Answer       `json:"zero_rtt,omitempty"` // Go cannot send early data over TCP
 	Migrates    Answer       `json:"migrates,omitempty"`
 	RoundTrips  int          `json:"round_trips,omitempty"` // from the first packet to the first byte
-	Connect     Millis       `json:"connect_ms,omitempty"`  // like the next two, counted from the first packet
+	Connect     Millis       `json:"connect_ms,omitempty"`  // this and the next two are measured from the first packet
 	Handshake   Millis       `json:"handshake_ms,omitempty"`
 	FirstByte   Millis       `json:"first_byte_ms,omitempty"`
 	Colour      string       `json:"colour,omitempty"` // from fleet.ColourHeader or Target.Tells
@@ -179,7 +179,7 @@ func certificateOf(c *x509.Certificate) *Certificate {
 	return out
 }
 
-// Left says how long the certificate remains valid: "61 days", "12 hours" or "expired".
+// Left returns how long the certificate remains valid: "61 days", "12 hours" or "expired".
 func (c *Certificate) Left(now time.Time) string {
 	if now.After(c.NotAfter) {
 		return "expired"
@@ -199,8 +199,8 @@ func roughly(d time.Duration) string {
 
 const day = 24 * time.Hour
 
-// urgency rates the time that is left. The limits shrink with the certificate's lifetime,
-// since one that is issued for 12 hours is healthy with 5 hours left.
+// urgency rates the remaining validity. The thresholds scale with the certificate's
+// lifetime, since a certificate issued for 12 hours is healthy with 5 hours left.
 func (c *Certificate) urgency(now time.Time) Level {
 	switch left, life := c.NotAfter.Sub(now), c.NotAfter.Sub(c.NotBefore); {
 	case left < min(2*day, life/12):
@@ -211,7 +211,7 @@ func (c *Certificate) urgency(now time.Time) Level {
 	return Note
 }
 
-// secured records the facts of a completed handshake.
+// secured records the details of a completed handshake.
 func (l *Leg) secured(st tls.ConnectionState) {
 	l.TLS, l.Cipher = strings.TrimPrefix(tls.VersionName(st.Version), "TLS "), tls.CipherSuiteName(st.CipherSuite)
 	if st.CurveID != 0 {
@@ -245,8 +245,8 @@ func (a *Address) Family() string {
 	return "IPv6"
 }
 
-// String returns the family and the IP address: "IPv6 2001:db8::10". A translated address
-// names the translation instead of its family.
+// String returns the family and the IP address: "IPv6 2001:db8::10". For a translated
+// address, it shows the translation instead of the family.
 func (a *Address) String() string {
 	if a.Translated != "" {
 		return a.Translated + " " + a.ip()
@@ -254,7 +254,8 @@ func (a *Address) String() string {
 	return a.Family() + " " + a.ip()
 }
 
-// ip returns the IP address, with the port if that is needed to tell it from another.
+// ip returns the IP address, with the port if that is needed to distinguish it from another
+// address.
 func (a *Address) ip() string {
 	if a.twin {
 		return a.At.String()
@@ -268,7 +269,7 @@ func (a *Address) Main() *Leg {
 	return &a.Legs[max(0, slices.IndexFunc(a.Legs[:], func(l Leg) bool { return l.Certificate != nil }))]
 }
 
-// serves reports whether the address answers over TCP.
+// serves reports whether the address responds over TCP.
 func (a *Address) serves() bool { return a.Legs[h1].Answered() || a.Legs[h2].Answered() }
 
 // Legs yields every leg on the endpoint's own port.
@@ -295,7 +296,8 @@ func (t Tally) Add(r *Report) Tally {
 	return t
 }
 
-// String returns "5 of 6 legs work". Legs that are not offered are left out.
+// String returns a summary such as "5 of 6 legs work". Legs that are not offered are not
+// counted.
 func (t Tally) String() string {
 	all := t[Works] + t[Fails]
 	text := fmt.Sprintf("%d of %d legs work", t[Works], all)

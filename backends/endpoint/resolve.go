@@ -51,8 +51,8 @@ func (p *prober) resolve(ctx context.Context, r *Report) error {
 	if err := errors.Join(err4, err6); err != nil && len(six)+len(four) == 0 {
 		return &fleet.Error{Why: "cannot look up " + host + ": " + dnsReason(err), Hint: "check this machine's DNS server", Err: err}
 	}
-	// DNS64 makes up AAAA records from A records. It reveals its prefix by doing the same for
-	// a name that has only A records (RFC 7050).
+	// DNS64 synthesises AAAA records from A records. Its prefix can be discovered by looking
+	// up a name that has only A records (RFC 7050).
 	var invented []netip.Addr
 	if slices.ContainsFunc(six, func(ip netip.Addr) bool { return slices.Contains(four, netip.AddrFrom4([4]byte(ip.AsSlice()[12:]))) }) {
 		invented, _ = p.lookUp(ctx, "ip6", "ipv4only.arpa.")
@@ -83,7 +83,8 @@ func dnsReason(err error) string {
 	return fleet.Clean(err.Error())
 }
 
-// lookUp returns the sorted addresses of one family. A name without any is not an error.
+// lookUp returns the sorted addresses of one family. A name with no addresses is not an
+// error.
 func (p *prober) lookUp(ctx context.Context, network, host string) ([]netip.Addr, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.Limit)
 	defer cancel()
@@ -107,7 +108,7 @@ func (p *prober) lookUp(ctx context.Context, network, host string) ([]netip.Addr
 	return slices.Compact(ips), err
 }
 
-// translators lists the address ranges that stand for other addresses.
+// translators lists the address ranges that are translated to other addresses.
 var translators = map[netip.Prefix]string{
 	netip.MustParsePrefix("64:ff9b::/96"):   "NAT64",
 	netip.MustParsePrefix("64:ff9b:1::/48"): "NAT64",
@@ -115,8 +116,8 @@ var translators = map[netip.Prefix]string{
 	netip.MustParsePrefix("2001::/32"):      "Teredo",
 }
 
-// translation names what stands between this machine and ip, or returns "". invented holds
-// addresses that this network's DNS64 has made up.
+// translation returns the kind of address translation between this machine and ip, or "".
+// invented holds addresses synthesised by this network's DNS64.
 func translation(ip netip.Addr, invented []netip.Addr) string {
 	for prefix, name := range translators {
 		if prefix.Contains(ip) {

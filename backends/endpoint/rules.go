@@ -9,7 +9,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// dead reports an address at which nothing answers over TCP.
+// dead reports an address that does not respond over TCP.
 func dead(r *Report, a *Address) Finding {
 	l := &a.Legs[h1]
 	if !l.failed() || !a.Legs[h2].failed() || l.badCertificate() {
@@ -68,7 +68,8 @@ func (c *Certificate) isFor() string {
 	return "the certificate is for " + fleet.Few(c.Names, 3)
 }
 
-// expiring reports the valid certificate that runs out first. UDP may have its own.
+// expiring reports the valid certificate that expires first. UDP may use a different
+// certificate.
 func expiring(r *Report, a *Address) Finding {
 	var c *Certificate
 	for _, l := range a.Legs {
@@ -96,7 +97,7 @@ func serverError(_ *Report, a *Address) Finding {
 	return Finding{}
 }
 
-// clientError notes a status that shows a working leg, but perhaps a mistyped URL.
+// clientError reports a status that shows the leg works but suggests a mistyped URL.
 func clientError(_ *Report, a *Address) Finding {
 	for _, l := range a.Legs {
 		if l.Status/100 == 4 {
@@ -184,7 +185,7 @@ func otherSite(_ *Report, a *Address) Finding {
 		Answered: fmt.Sprintf("TCP returns %s, HTTP/3 returns %s", tcp.page.says, a.Legs[h3].page.says), Fix: "send " + a.Legs[h3].place() + " to the same server and site as TCP"}
 }
 
-// deadAltSvc returns the leg that the Alt-Svc header announces and that fails, or nil.
+// deadAltSvc returns the failing leg that the Alt-Svc header announces, or nil.
 func (r *Report) deadAltSvc(a *Address) *Leg {
 	for i, l := range a.Others {
 		if l.failed() && l.Protocol == HTTP3 && slices.Contains(a.AltSvc, l.Port) {

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	atOnce    = 16               // endpoints that are probed concurrently
-	readLimit = time.Minute      // for one probe, once it has its turn
+	atOnce    = 16               // maximum endpoints probed concurrently
+	readLimit = time.Minute      // timeout for one probe, once it has started
 	soon      = 30 * time.Second // the interval while an endpoint is broken or unknown
 	head      = 300 * time.Millisecond
 )
@@ -41,7 +41,7 @@ func (s *Source) read(ctx context.Context) fleet.Reading {
 	select {
 	case s.turns <- struct{}{}:
 		defer func() { <-s.turns }()
-	case <-ctx.Done(): // Probe reports it
+	case <-ctx.Done(): // Probe reports the cancellation
 	}
 	ctx, cancel := fleet.Within(ctx, readLimit+4*s.target.Limit)
 	defer cancel()
@@ -54,7 +54,7 @@ func (s *Source) read(ctx context.Context) fleet.Reading {
 }
 
 func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
-	// Handshakes are expensive, so the console's first frame gets a head start.
+	// Handshakes are expensive, so let the console draw its first frame before probing.
 	for wait := head; retry.Rest(ctx, wait, s.again); {
 		reading := s.read(ctx)
 		if ctx.Err() != nil {
@@ -65,7 +65,7 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 		if r, _ := reading.Facts.(*Report); r == nil || r.Stalled || r.Level() == Critical {
 			wait = min(wait, soon)
 		}
-		wait -= rand.N(wait / 10) // spread the endpoints over time
+		wait -= rand.N(wait / 10) // spread the probes over time
 	}
 }
 

@@ -21,13 +21,13 @@ import (
 	"ringside/backends/fleet/redact"
 )
 
-// Target is an endpoint and the way to probe it.
+// Target is an endpoint and the settings for probing it.
 type Target struct {
 	fleet.Endpoint
 	Server string // "haproxy", "nginx" or "caddy", if known
 
-	// Via is a host name and port to resolve instead of the URL's: a proxy that is addressed
-	// by its own name.
+	// Via is a host name and port to resolve instead of those in the URL, for a proxy that is
+	// addressed by its own name.
 	Via    string
 	Header http.Header   // extra request headers
 	Tells  string        // a response header that names the colour, if fleet.ColourHeader is missing
@@ -41,8 +41,8 @@ type Target struct {
 // usualLimit keeps a whole probe under 4 s when packets are dropped.
 const usualLimit = 3 * time.Second
 
-// Of returns a fleet's endpoints: those in its configuration, then the https URL of each
-// proxy of a service that has none of its own.
+// Of returns a fleet's endpoints: first those in its configuration, then the https URL of
+// each proxy whose service has no endpoint of its own.
 func Of(f *fleet.Fleet) (out []Target) {
 	if f == nil {
 		return nil
@@ -99,8 +99,8 @@ func kindOf(x fleet.Traffic) string {
 	return ""
 }
 
-// Parse returns the target that a user typed: the name of one of known, a URL or a host
-// name. A suffix such as @203.0.113.10:8443 selects one address.
+// Parse returns the target that a user typed: the name of a target in known, a URL or a
+// host name. A suffix such as @203.0.113.10:8443 selects one address.
 func Parse(text string, known []Target) (Target, error) {
 	what, address := text, ""
 	if i := strings.LastIndexByte(text, '@'); i > 0 {
@@ -127,7 +127,8 @@ func Parse(text string, known []Target) (Target, error) {
 	return t, nil
 }
 
-// Pinned returns a target that probes exactly the addresses of r, whatever DNS says by then.
+// Pinned returns a target that probes exactly the addresses in r, regardless of later DNS
+// changes.
 func (t Target) Pinned(r *Report) Target {
 	t.Addresses = nil
 	for _, a := range r.Addresses {
@@ -164,12 +165,12 @@ func (t Target) prober() (p *prober, err error) {
 	if p.url, p.port, err = fleet.ParseHTTPS(t.URL); err != nil {
 		return nil, err
 	}
-	// DNS and certificates know bücher.example only as xn--bcher-kva.example.
+	// DNS and certificates use only the ASCII form: bücher.example is xn--bcher-kva.example.
 	if host, err := idna.Lookup.ToASCII(p.url.Hostname()); err == nil {
 		p.url.Host = host + strings.TrimPrefix(p.url.Host, p.url.Hostname())
 	}
 	if t.CA == "" {
-		_, _ = x509.SystemCertPool() // load it now, so that the first handshake's time is right
+		_, _ = x509.SystemCertPool() // load it now, so that it does not skew the first handshake's timing
 		return p, nil
 	}
 	pem, err := fleet.ReadOwn(t.CA)

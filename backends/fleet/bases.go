@@ -6,7 +6,7 @@ const (
 	KindBase   = "base"   // a flawed base image, by its name in the configuration
 )
 
-// Base is a base image that no container should be built on any more.
+// Base is a base image that containers should no longer be built on.
 type Base struct {
 	Name  string `key:"name" doc:"Name of the flaw, such as its CVE."`
 	Image string `key:"image" need:"yes" doc:"The flawed image. Specify it by digest if its tag will move to a fixed image."`

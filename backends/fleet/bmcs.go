@@ -63,8 +63,8 @@ func (d *decoder) bmcs(b *BMC, v *value, hosts []numbered) []*BMC {
 	return out
 }
 
-// sameBMC rejects two hosts with the same BMC, because powering off one would hit the other.
-// Hosts may share a BMC if each specifies its system.
+// sameBMC rejects two hosts with the same BMC, because powering off one would also affect
+// the other. Hosts may share a BMC if each specifies its system.
 func (d *decoder) sameBMC(address *value, first int) {
 	for i, h := range d.fleet.Hosts[first:] {
 		k := strings.ToLower(h.BMC.Address) + " " + strconv.Itoa(h.BMC.Port)

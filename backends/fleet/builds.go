@@ -11,8 +11,8 @@ import (
 // KindBuild is the kind of a declared build.
 const KindBuild = "build"
 
-// Labels that Ringside stamps on the images it builds, along with LabelEnvironment. A value that
-// is unknown is set to "", so that the image does not inherit the one of its base.
+// Labels that Ringside stamps on the images it builds, along with LabelEnvironment. An
+// unknown value is set to "", so that the image does not inherit the value from its base.
 const (
 	LabelBuild      = "ringside.build"     // name of the build
 	LabelBuildRun   = "ringside.build.run" // ID of the run that built it
@@ -21,7 +21,7 @@ const (
 	LabelBaseDigest = "org.opencontainers.image.base.digest"
 )
 
-// Build says how to build an image. Exactly one of Packer and Dockerfile is set.
+// Build describes how to build an image. Exactly one of Packer and Dockerfile is set.
 type Build struct {
 	Name        string        `key:"name" doc:"Name of the build."`
 	Environment string        `key:"environment"`

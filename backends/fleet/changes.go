@@ -13,8 +13,8 @@ const (
 	KindUnit   = "unit" // a daemon; Scope is its host
 )
 
-// Change is a directory of configuration, the hosts it is for, and how to run it there.
-// Exactly one of Puppet, Ansible and Script is set.
+// Change is a directory of configuration files, the hosts it applies to, and how to run it
+// on them. Exactly one of Puppet, Ansible and Script is set.
 type Change struct {
 	Name        string        `key:"name" doc:"Name of the change."`
 	Hosts       []string      `key:"hosts" need:"yes" doc:"Where it is applied: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."`

@@ -23,7 +23,7 @@ type value struct {
 	num   int
 	yes   bool
 	keys  []key    // object, dict
-	items []*value // the values of keys; list, texts
+	items []*value // the keys' values, or the entries of a list or texts
 }
 
 type key struct {
@@ -279,7 +279,7 @@ func (c *checker) unknown(k key, s *shape) {
 	}
 }
 
-// plainKey matches ordinary keys. A password usually has more than letters.
+// plainKey matches ordinary keys. A password usually contains more than just letters.
 var plainKey = regexp.MustCompile(`^[A-Za-z][A-Za-z_-]*$`)
 
 // checkOne checks that exactly one of s.one is set.

@@ -154,7 +154,7 @@ func controlString(s string) int {
 		case s[i] == 0xc2 && i+1 < len(s) && s[i+1] == 0x9c:
 			return i + 2
 		case s[i] == 0xc2 && i+1 < len(s) && s[i+1] >= 0x80 && s[i+1] < 0xa0:
-			return i // as for ESC; also avoids quadratic rescans of repeated introducers
+			return i // handled like ESC; also avoids quadratic rescans of repeated introducers
 		case s[i] == '\n':
 			return i
 		}

@@ -74,7 +74,7 @@ func TestCleanHostileLine(t *testing.T) {
 	}
 }
 
-// Clean input does not allocate.
+// Cleaning text that is already clean does not allocate.
 func TestCleanDoesNotAllocate(t *testing.T) {
 	s := strings.Repeat("plain text ", 100)
 	if n := testing.AllocsPerRun(10, func() { Clean(s) }); n != 0 {

@@ -72,7 +72,7 @@ func (c Cloud) check(d *decoder, v *value) {
 	}
 }
 
-// Price is what one hour of a running instance costs.
+// Price is the hourly cost of a running instance.
 type Price struct {
 	Size    string `key:"size" need:"yes" doc:"A flavor, an instance type, a KVM size such as 2c-4g, or metal for a host. * matches any text."`
 	Cloud   string `key:"cloud" doc:"The cloud that this price applies to. Default: all clouds."`
@@ -84,7 +84,7 @@ var Prices = NewSection[Price]("prices", "Prices of running instances. The first
   - {size: t3.medium, per_hour: 0.0544 USD}
   - {size: "m1.*", per_hour: 2 credits}`)
 
-// Amount returns the price of one hour and its unit, which may be "".
+// Amount returns the hourly price and its unit, which may be "".
 func (p Price) Amount() (amount float64, unit string, ok bool) {
 	number, unit, _ := strings.Cut(strings.TrimSpace(p.PerHour), " ")
 	amount, err := strconv.ParseFloat(number, 64)

@@ -18,7 +18,7 @@ type Cluster struct {
 	Site        string
 	Environment string
 	Rings       RingFiles
-	SwiftConf   string     // path of swift.conf on the rings' machine; "" means next to the rings
+	SwiftConf   string     // path of swift.conf on the machine with the rings; "" means next to the rings
 	Proxies     []string   // "http://host:port" URLs; API requests go to the first
 	Auth        *SwiftAuth // nil if only recon is used
 	TLS         *TLS       // for the proxies; only CA and SkipVerify apply
@@ -34,7 +34,7 @@ type RingFiles struct {
 	Path string // absolute directory path
 }
 
-// SwiftAuth is how to log in to a cluster. Exactly one field is set.
+// SwiftAuth specifies how to log in to a cluster. Exactly one field is set.
 type SwiftAuth struct {
 	TempAuth string // name of a credential whose username is "account:user"
 	Cloud    string // name of a cloud in clouds.yaml (Keystone)
@@ -142,8 +142,8 @@ func (d *decoder) ipLists(list *value, hosts []numbered) (out [][]string) {
 	return out
 }
 
-// sameIP rejects an address that is in two hosts' ip lists, because a ring device would
-// belong to both.
+// sameIP rejects an address that is in two hosts' ip lists, because a ring device at that
+// address would belong to both hosts.
 func (d *decoder) sameIP(list *value, first int) {
 	for i, h := range d.fleet.Hosts[first:] {
 		for _, ip := range h.IPs {

@@ -11,7 +11,7 @@ import (
 // KindEndpoint is the target kind of endpoints.
 const KindEndpoint = "endpoint"
 
-// Endpoint is an https URL at which users arrive.
+// Endpoint is an https URL that users connect to.
 type Endpoint struct {
 	Name        string        `key:"name" doc:"Name of the endpoint."`
 	Site        string        `key:"site"`

@@ -2,8 +2,8 @@ package fleet
 
 import "errors"
 
-// Trouble is a short name for a kind of failure that needs its own response: "silent",
-// "wrong password". Each backend defines its own.
+// Trouble is a short name for a kind of failure that needs distinct handling, such as
+// "silent" or "wrong password". Each backend defines its own.
 type Trouble string
 
 // Error describes what failed, where, why, and what to do next. All backends report failures

@@ -24,9 +24,9 @@ type Fleet struct {
 	Credentials map[string]Credential
 	Keys        map[string][]string // user key overrides, by binding ID
 	Theme       string              // "", "auto", "dark", "light"
-	Notices     []string            // warnings that are not errors
+	Notices     []string            // non-fatal warnings
 
-	// ReadOnlyCommands may run on hosts without a plan, besides the built-in ones.
+	// ReadOnlyCommands may run on hosts without a plan, in addition to the built-in ones.
 	ReadOnlyCommands []string
 
 	sections map[string]any // sections added by systems: name to []T
@@ -45,7 +45,7 @@ type Host struct {
 	Site        string
 	Environment string
 	Rack        string
-	Role        string // what its marker should say; "" accepts any role
+	Role        string // the role expected in its marker; "" accepts any role
 	Tags        []string
 	BMC         *BMC
 	SSH         *SSH
@@ -79,8 +79,8 @@ type SSH struct {
 	User    string
 
 	Config     string // ssh_config file; "" for the user's own, NoSSHConfig for none
-	Identity   string // private key file, "" for what ssh_config says
-	KnownHosts string // known_hosts file, "" for what ssh_config says
+	Identity   string // private key file; "" defers to ssh_config
+	KnownHosts string // known_hosts file; "" defers to ssh_config
 	Watch      bool   // poll the host in the background and report its problems
 }
 
@@ -130,8 +130,8 @@ func (f *Fleet) Host(name string) (Host, bool) {
 	return Host{}, false
 }
 
-// Target kinds. A site or rack (scoped to its site) stands for everything in it. Holds and
-// problems can refer to one, but actions cannot.
+// Target kinds. A site or rack (scoped to its site) covers everything in it. Holds and
+// problems can refer to a site or rack, but actions cannot.
 const (
 	KindContainer = "container"
 	KindEngine    = "engine"

@@ -65,12 +65,12 @@ func Between(first, last string) (pattern string, ok bool) {
 // folded is a pattern split into text and numbers. Each number is either a single value or
 // the contents of a bracket.
 type folded struct {
-	texts   []string // one more element than numbers
+	texts   []string // has one more element than the numbers field
 	numbers []string
 }
 
-// cut splits a name at its numbers. Digits that Expand would not accept as a number stay
-// text.
+// cut splits a name at its numbers. Digits that Expand would not accept as a number are
+// treated as text.
 func cut(name string) folded {
 	r := folded{texts: []string{""}}
 	for name != "" {

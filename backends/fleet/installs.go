@@ -6,10 +6,12 @@ import (
 	"time"
 )
 
-// KindInstall is the kind of a host's install. Its name is the host's.
+// KindInstall is the target kind of a host's install. The target has the same name as the
+// host.
 const KindInstall = "install"
 
-// Profile says how hosts are installed from the network, and where the evidence is.
+// Profile describes how hosts are installed from the network, and where to find evidence of
+// their progress.
 type Profile struct {
 	Name     string   `key:"name" doc:"Name of the profile."`
 	Machines string   `key:"machines" need:"yes" doc:"File with a line for each host: its name, its MAC addresses and, optionally, its UUID."`

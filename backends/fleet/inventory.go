@@ -10,7 +10,7 @@ import (
 type HostsFrom struct {
 	Command []string
 	Every   time.Duration
-	SSH     SSH // defaults for its hosts, which their variables can override; no address
+	SSH     SSH // defaults for its hosts, except the address; host variables can override them
 }
 
 const hostsFromDoc = "More hosts, from a program that prints an Ansible inventory as JSON."

@@ -9,8 +9,8 @@ import (
 // MarkerFile is where a host keeps its marker.
 const MarkerFile = "/etc/ringside/marker"
 
-// Marker is what a host says about itself: "environment=production role=storage host=h007".
-// The empty Marker means that the host has none.
+// Marker is a host's own record of its identity: "environment=production role=storage
+// host=h007". The empty Marker means that the host has none.
 type Marker string
 
 // Get returns the value of key, or "" if it is missing.

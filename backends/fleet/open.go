@@ -11,8 +11,8 @@ import (
 
 // OpenOwn opens a file that controls what Ringside does: the configuration or a file it
 // refers to. Such a file can run commands as the user, so it is rejected if another user
-// owns it or can write to it. So is another user's symlink, which would let them choose
-// which file is read.
+// owns it or can write to it. Another user's symlink is also rejected, since it would let
+// them choose which file is read.
 func OpenOwn(path string) (*os.File, error) {
 	link, err := os.Lstat(path)
 	if err != nil {
@@ -67,7 +67,7 @@ func CheckOwn(path string) error {
 }
 
 // AppendOwn opens a file for appending, creating it if needed. It rejects another user's
-// file, and another user's symlink, which could point at any of our files.
+// file. It also rejects another user's symlink, which could point to any of our files.
 func AppendOwn(path string) (*os.File, error) {
 	refused := func(why string) error {
 		return fmt.Errorf("%s was not written: %s (%w)", Clean(path), why, fs.ErrPermission)
@@ -97,7 +97,7 @@ func AppendOwn(path string) (*os.File, error) {
 }
 
 // OwnDir creates a private directory. It rejects another user's directory or symlink,
-// through which writes could land in any of our files and reads could return anything.
+// because that user could redirect writes to any of our files and control what we read.
 func OwnDir(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

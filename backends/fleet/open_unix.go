@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	noFollow = syscall.O_NOFOLLOW // fail to open a symlink
-	noWait   = syscall.O_NONBLOCK // fail to open a pipe with no reader
+	noFollow = syscall.O_NOFOLLOW // opening a symlink fails
+	noWait   = syscall.O_NONBLOCK // opening a pipe with no reader fails
 )
 
 // foreign returns an explanation if the file is owned by neither the current user nor root.
@@ -61,9 +61,9 @@ func private(uid, gid uint32) bool {
 }
 
 // OwnHome returns the home directory that Ringside should write to. If root is running with
-// another user's $HOME, as under sudo -E, that is root's own home: root-owned files would
-// lock the user out, and the user could redirect root with a symlink. A missing directory is
-// judged by its nearest existing parent.
+// another user's $HOME, as under sudo -E, it returns root's own home: root-owned files
+// would lock the user out, and the user could redirect root's writes with a symlink. If the
+// directory is missing, its nearest existing parent is checked instead.
 func OwnHome(home string) string {
 	info, err := os.Stat(home)
 	for at := home; errors.Is(err, fs.ErrNotExist) && at != filepath.Dir(at); {

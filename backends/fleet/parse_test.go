@@ -69,7 +69,8 @@ func equal(t *testing.T, what string, got, want any) {
 	}
 }
 
-// with returns a file with one valid engine, followed by the given lines from line 2.
+// with returns a file with one valid engine, followed by the given lines, starting at line
+// 2.
 func with(more string) string { return "engines: [{name: ok, context: default}]\n" + more }
 
 func eng(e string) string { return "engines:\n  - {name: a, " + e + "}" }
@@ -318,7 +319,7 @@ func TestSecretsStayHidden(t *testing.T) {
 	}
 }
 
-// Whichever value a password is pasted into, the error does not quote it.
+// An error never quotes a password, no matter which value it is pasted into.
 func TestSecretInAnyPlace(t *testing.T) {
 	t.Parallel()
 	full, err := os.ReadFile("testdata/full.yaml")

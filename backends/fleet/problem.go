@@ -10,8 +10,8 @@ import (
 	"ringside/backends/fleet/sorts"
 )
 
-// The first maxProblems problems in a file are reported, out of at most maxCollected. The
-// rest are only counted.
+// Up to maxCollected problems in a file are collected, and the first maxProblems of them
+// are reported. The rest are only counted.
 const (
 	maxProblems  = 20
 	maxCollected = 1000

@@ -12,7 +12,7 @@ import (
 const MaxHosts = 100_000
 
 // numbered is a name and its number, taken from the last range or else from the last run of
-// digits. digits is "" if there is none.
+// digits. digits is "" if the name has no number.
 type numbered struct{ name, digits string }
 
 // expand returns the names in a pattern, in order: "sw[001-003,7]" is sw001 sw002 sw003 sw7,
@@ -96,7 +96,8 @@ func expandOne(pattern string, room int) ([]numbered, error) {
 	return out, nil
 }
 
-// expandNumbers expands the inside of a bracket, "001-003,7", to at most room numbers.
+// expandNumbers expands the contents of a bracket, such as "001-003,7". room is the maximum
+// number of results.
 func expandNumbers(inside string, room int) ([]string, error) {
 	var out []string
 	for part := range strings.SplitSeq(inside, ",") {

@@ -10,7 +10,7 @@ import (
 
 func reg(r string) string { return "registries:\n  a: {" + r + "}\n" }
 
-// syn returns a file with a sync between two valid registries, on line 3.
+// syn returns a file with two valid registries and, on line 3, a sync between them.
 func syn(s string) string {
 	return "registries: {a: {address: a}, b: {address: b}}\nsyncs:\n  - {name: s, from: a, to: b, " + s + "}"
 }

@@ -7,13 +7,13 @@ import (
 	"time"
 )
 
-// Kinds of targets for sandboxes. A sandbox's Scope is the engine or cloud that holds it.
+// Target kinds for sandboxes. A sandbox's Scope is the engine or cloud that hosts it.
 const (
 	KindSandbox  = "sandbox"
 	KindTemplate = "template"
 )
 
-// Template says what a sandbox is made of, and how it ends.
+// Template defines a sandbox's components and how it expires.
 type Template struct {
 	Name    string   `key:"name" doc:"Name of the template."`
 	Compose string   `key:"compose" doc:"Compose file with the sandbox's services."`
@@ -32,7 +32,7 @@ type Template struct {
 	Price int    `key:"price" doc:"Cost per hour, in units, while it is awake."`
 }
 
-// Owner holds the limits of somebody who has sandboxes, and how to reach them.
+// Owner holds a sandbox owner's limits and contact details.
 type Owner struct {
 	Name      string `key:"name" doc:"Name of the owner. The entry named default applies to everyone; an owner's own entry overrides it key by key."`
 	Sandboxes int    `key:"sandboxes" doc:"How many sandboxes they may have."`
@@ -51,13 +51,13 @@ var (
 
 var lifetime = regexp.MustCompile(`^(?:([0-9]{1,4})d)?((?:[0-9]{1,5}[hms]){0,3})$`)
 
-// ParseLifetime parses a duration that may have days: "3d", "1d12h", "90m" or "0s".
+// ParseLifetime parses a duration that may include days: "3d", "1d12h", "90m" or "0s".
 func ParseLifetime(text string) (time.Duration, error) {
 	m := lifetime.FindStringSubmatch(text)
 	if m == nil || text == "" {
 		return 0, errors.New("expected a duration such as 90m, 8h or 3d")
 	}
-	days, _ := strconv.Atoi(m[1])       // 0 if there are none
+	days, _ := strconv.Atoi(m[1])       // 0 if no days are given
 	rest, _ := time.ParseDuration(m[2]) // likewise
 	return time.Duration(days)*24*time.Hour + rest, nil
 }

@@ -29,9 +29,9 @@ func (c Credential) Secret(ctx context.Context) (string, error) {
 	return hush.Login(c.Username, s), nil
 }
 
-// Read fetches the secret, strips a trailing newline and registers it for masking. A command
-// gets 10 seconds and no stdin. Errors never quote the secret or a command's output, nor a
-// name that could be a secret pasted by mistake.
+// Read fetches the secret, strips a trailing newline and registers the secret for masking.
+// A command has a 10-second timeout and no stdin. Errors never quote the secret, a
+// command's output, or a name that could be a secret pasted by mistake.
 func (s Secret) Read(ctx context.Context) (string, error) {
 	var text string
 	var err error
@@ -59,8 +59,8 @@ func (s Secret) Read(ctx context.Context) (string, error) {
 	return hush.Add(text), nil
 }
 
-// variable returns name for an error message, but only if it is uppercase. Anything else
-// could be the secret itself.
+// variable returns name for use in an error message, but only if it is uppercase. Anything
+// else could be the secret itself.
 func variable(name string) string {
 	if name == strings.ToUpper(name) {
 		return " " + name

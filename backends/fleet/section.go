@@ -57,8 +57,8 @@ type section struct {
 
 var sections []*section
 
-// Sections calls each with the name and entry count of every registered section in use, in
-// file order.
+// Sections calls the given function for every registered section in use, in file order,
+// passing its name and entry count.
 func (f *Fleet) Sections(each func(name string, entries int)) {
 	for _, s := range sections {
 		if list, ok := f.sections[s.name]; ok {
@@ -67,7 +67,7 @@ func (f *Fleet) Sections(each func(name string, entries int)) {
 	}
 }
 
-// keyed calls each for every entry field that has a key tag.
+// keyed calls the given function for every entry field that has a key tag.
 func (s *section) keyed(each func(i int, key string, f reflect.StructField)) {
 	for i := range s.entry.NumField() {
 		if f := s.entry.Field(i); f.Tag.Get("key") != "" {

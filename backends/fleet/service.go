@@ -44,7 +44,7 @@ type Service struct {
 	Compose     Compose
 	Ports       Ports
 	Gate        Gate
-	Verify      time.Duration // how long a swap is watched, with automatic rollback
+	Verify      time.Duration // how long a swap is monitored for automatic rollback
 	Drain       time.Duration // how long the old colour gets to finish its requests
 	Hold        time.Duration // how long the old colour is kept running for a rollback
 	Traffic     []Traffic     // the proxies, in switch order
@@ -112,10 +112,10 @@ type Gate struct {
 // Traffic is one proxy in front of a service. Exactly one of the kinds is set.
 type Traffic struct {
 	Name    string // unique within the service: "haproxy"
-	SSH     string // name of the host that it runs on, "" for this machine
+	SSH     string // name of the host it runs on; "" for this machine
 	URL     string // optional URL of the service through the proxy, for test requests
 	Host    string // Host header for test requests; "" means the URL's host
-	Preview string // header that selects a colour, whichever one is live
+	Preview string // header that selects a colour, even the idle one
 	CA      string // CA file for an https URL
 	HAProxy *HAProxy
 	Caddy   *Caddy

@@ -21,7 +21,7 @@ const (
 	defaultTimes  = 3
 	defaultErrors = 1 // percent
 
-	// PreviewHeader routes a request to a given colour, whichever one is live.
+	// PreviewHeader routes a request to a given colour, regardless of which one is live.
 	PreviewHeader = "X-Ops-Preview"
 	// ColourHeader is the response header in which a proxy identifies the colour that
 	// answered, by name, backend or server address.
@@ -35,8 +35,8 @@ const maxSpan = 30 * 24 * time.Hour
 // taken records the names, ports and switches of the services decoded so far.
 type taken struct {
 	names    map[string]Position
-	ports    map[string]string // "engine ip:port" to the service using it
-	switches map[string]string // proxy switch to the service using it
+	ports    map[string]string // maps "engine ip:port" to the service using it
+	switches map[string]string // maps a proxy switch to the service using it
 }
 
 // service decodes one entry of the services list.
@@ -198,7 +198,7 @@ func command(v *value) []string {
 	return v.texts()
 }
 
-// span decodes a duration, or returns otherwise if it is not set.
+// span decodes a duration, or returns the given default if it is not set.
 func (d *decoder) span(v *value, name string, otherwise time.Duration) time.Duration {
 	w := v.get(name)
 	if w == nil {

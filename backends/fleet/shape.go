@@ -33,7 +33,7 @@ type shape struct {
 	fields []field  // object
 	one    []string // object: exactly one of these keys is set
 	short  string   // object: the key that a bare string is shorthand for
-	inline string   // object: the error for a bare string, which is never shown
+	inline string   // object: error message for a bare string; the string is never shown
 	names  *syntax  // dict: syntax of the keys
 	of     *shape   // dict, list, many
 	enum   []string // text
@@ -82,7 +82,7 @@ func (s *shape) longest() int {
 // syntax is the required format of a string. The pattern must mean the same in RE2 and ECMA
 // 262, because it is also used in the JSON Schema.
 type syntax struct {
-	re   func() *regexp.Regexp // compiles on first use, to keep the start fast
+	re   func() *regexp.Regexp // compiles on first use, to keep startup fast
 	says string                // completes "must be …"
 }
 

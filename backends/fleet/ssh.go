@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// NoSSHConfig as SSH.Config means that no ssh_config applies, as with ssh -F none.
+// NoSSHConfig is the SSH.Config value that disables ssh_config, like ssh -F none.
 const NoSSHConfig = "none"
 
 // Options returns all ssh flags except the address.

@@ -251,7 +251,7 @@ func quote(s string) string {
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(s); err != nil {
-		panic(fmt.Sprintf("fleet: quote: %v", err)) // a string always encodes
+		panic(fmt.Sprintf("fleet: quote: %v", err)) // encoding a string never fails
 	}
 	return strings.TrimSuffix(b.String(), "\n")
 }

@@ -72,7 +72,7 @@ func (w *writer) sync(s Sync) {
 	}
 }
 
-// unless returns a key that is omitted if n is the default.
+// unless returns a key-value pair that is omitted if n is the default.
 func unless(usual int, key string, n int) kv {
 	if n == usual {
 		n = 0

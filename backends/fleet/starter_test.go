@@ -176,7 +176,7 @@ func TestStarterRoundTrip(t *testing.T) {
 	}
 }
 
-// People uncomment the examples, so they must be valid too.
+// Users uncomment the examples, so the examples must be valid too.
 func TestStarterExamples(t *testing.T) {
 	var b strings.Builder
 	for line := range strings.Lines(string(Starter(&Fleet{}))) {

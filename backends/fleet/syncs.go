@@ -12,7 +12,7 @@ import (
 // Sync mirrors images from one registry to another.
 type Sync struct {
 	Name         string
-	Environment  string   // the target registry's
+	Environment  string   // environment of the target registry
 	From, To     string   // registry names
 	Repositories []string // patterns; see package match
 	Tags         []string // patterns; nil for all

@@ -84,7 +84,7 @@ func (d *decoder) units(list *value) {
 	}
 }
 
-// unitHosts rejects a selection that would silently watch nothing.
+// unitHosts rejects a host selection that would leave nothing to watch.
 func (d *decoder) unitHosts(v *value) {
 	selects, err := selector(v.text)
 	switch {

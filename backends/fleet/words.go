@@ -59,7 +59,8 @@ func Count[N ~int | ~int64 | ~uint64](n N, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// Few joins up to most names and counts the rest: "a, b and 3 more".
+// Few joins the first few names and counts the rest: "a, b and 3 more". most limits how
+// many are listed.
 func Few(names []string, most int) string {
 	if len(names) <= most {
 		return strings.Join(names, ", ")

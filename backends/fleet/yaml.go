@@ -48,7 +48,7 @@ func syntaxError(ps *problems, err error) {
 		GetMessage() string
 	}
 	if !errors.As(err, &e) || e.GetToken() == nil {
-		ps.add(Position{}, "", "invalid YAML") // err would quote the file
+		ps.add(Position{}, "", "invalid YAML") // err's text would quote the file
 		return
 	}
 	at, msg := place(e.GetToken()), e.GetMessage()

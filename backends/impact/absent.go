@@ -10,15 +10,16 @@ import (
 	"ringside/backends/watch"
 )
 
-// Absent folds what does not answer on a host under one problem of that host, if the host is
-// off or its BMC is silent too. Being off is no problem by itself. problems must already
-// have been through Explain and Fallout, which handle unexpected power losses.
+// Absent groups a host's unreachable engines and storage nodes under a single host problem,
+// if the host is off or its BMC is also silent. Being off is not a problem in itself.
+// problems must already have been processed by Explain and Fallout, which handle unexpected
+// power losses.
 //
-// The host's problem has its own ID, so an acknowledged "BMC silent" does not hide a storage
-// node that dies later.
+// The host's problem has its own ID, so an acknowledged "BMC silent" does not hide a
+// storage node that dies later.
 func Absent(f *fleet.Fleet, s *watch.State, problems []Problem, now time.Time) []Problem {
 	var causes []Problem
-	moved := map[string]string{} // the new cause of each folded problem
+	moved := map[string]string{} // the new cause of each grouped problem
 	for _, p := range problems {
 		if p.Cause != "" || !unanswered(p) {
 			continue
@@ -42,7 +43,7 @@ func Absent(f *fleet.Fleet, s *watch.State, problems []Problem, now time.Time) [
 	}
 	for i := range problems {
 		p := &problems[i]
-		for _, id := range []string{p.ID, p.Cause} { // effects follow their cause
+		for _, id := range []string{p.ID, p.Cause} { // dependent problems move with their cause
 			if to, ok := moved[id]; ok {
 				p.Cause = to
 			}
@@ -53,13 +54,13 @@ func Absent(f *fleet.Fleet, s *watch.State, problems []Problem, now time.Time) [
 	return problems
 }
 
-// unanswered reports whether p says that an engine or a storage node does not answer.
+// unanswered reports whether p is about an unreachable engine or storage node.
 func unanswered(p Problem) bool {
 	return strings.HasPrefix(p.ID, "docker/unreachable/") || p.Subject.Kind == fleet.KindNode && strings.Contains(p.ID, "/silent/")
 }
 
-// absence returns the problem that explains why things on a host do not answer. with is the
-// ID of another problem that belongs under it, or "".
+// absence returns the problem that explains why a host's engines or storage nodes are
+// unreachable. with is the ID of another problem that belongs under it, or "".
 func absence(f *fleet.Fleet, s *watch.State, name string, problems []Problem, now time.Time) (p Problem, with string, ok bool) {
 	h, _ := f.Host(name)
 	entry, _ := s.Entry("bmc/" + name)
@@ -74,7 +75,7 @@ func absence(f *fleet.Fleet, s *watch.State, name string, problems []Problem, no
 	case facts != nil && facts.Power == bmc.Off:
 		p.ID, p.Text, p.Since = "bmc/off/"+name, "powered off", facts.Changed
 		p.Why, p.Do = "its BMC reports that it is off", "power it on, or put it on hold"
-		return p, "", now.Sub(facts.Changed) >= askedGrace // until then, it may turn out to be a power loss
+		return p, "", now.Sub(facts.Changed) >= askedGrace // before that, it could still turn out to be a power loss
 	}
 	return p, "", false
 }

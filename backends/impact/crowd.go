@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// foldFrom is the number of hosts in a rack or site that must share a problem for it to be
-// reported as one.
+// foldFrom is the minimum number of hosts in a rack or site that must share a problem for
+// it to be reported as a single problem.
 const foldFrom = 4
 
 // grouping is the level at which a rule's matches are merged.

@@ -90,8 +90,8 @@ func engine(out []Problem, e fleet.Engine, entry watch.Entry, facts *docker.Fact
 // Thresholds for reporting a container's restarts and exits.
 const (
 	loopRestarts = 3                // this many restarts count as a crash loop
-	loopUp       = time.Minute      // an uptime below this is still part of the loop
-	loopWindow   = 10 * time.Minute // an uptime below this still gets a warning
+	loopUp       = time.Minute      // a shorter uptime still counts as part of the loop
+	loopWindow   = 10 * time.Minute // a shorter uptime still triggers a warning
 	endedWindow  = 24 * time.Hour   // how long an unexpected exit is reported
 )
 

@@ -13,9 +13,9 @@ import (
 func (p Problem) Dark() []string { return p.dark }
 
 // Fallout attributes lost Swift partitions and services to the power loss that caused them.
-// problems must already have been through Sort and Explain.
+// problems must already have been processed by Sort and Explain.
 func Fallout(f *fleet.Fleet, problems []Problem, clusters []*swift.Overview, services []Service) []Problem {
-	var dark []string // the newest outage first
+	var dark []string // newest outage first
 	causes := map[string]string{}
 	for _, p := range problems {
 		for _, h := range p.dark {
@@ -39,8 +39,8 @@ func Fallout(f *fleet.Fleet, problems []Problem, clusters []*swift.Overview, ser
 	return problems
 }
 
-// blamePartitions folds lost partitions under the cause, but only if powering the dark
-// hosts on would bring all of them back. Anything else still needs its own line.
+// blamePartitions groups lost partitions under their cause, but only if powering the hosts
+// back on would restore all of them. Otherwise they are still listed separately.
 func blamePartitions(problems []Problem, o *swift.Overview, dark []string, cause string) {
 	prefix := "swift/" + o.Cluster.Name + "/"
 	for i := range problems {
@@ -54,8 +54,8 @@ func blamePartitions(problems []Problem, o *swift.Overview, dark []string, cause
 	}
 }
 
-// darkNodes adds a problem for each storage node on a powered-off host. Otherwise, when many
-// nodes are down, they share one cluster-wide problem that cannot be listed under a single
+// darkNodes adds a problem for each storage node on a powered-off host. Without this, many
+// down nodes would share one cluster-wide problem, which cannot be listed under a single
 // host.
 func darkNodes(problems []Problem, o *swift.Overview, dark []string, causes map[string]string) []Problem {
 	for _, h := range dark {
@@ -69,7 +69,7 @@ func darkNodes(problems []Problem, o *swift.Overview, dark []string, causes map[
 	return problems
 }
 
-// stranded reports what a service has lost to the powered-off hosts.
+// stranded reports how the powered-off hosts affect a service.
 func stranded(f *fleet.Fleet, svc *Service, causes map[string]string) (p Problem, ok bool) {
 	lost, engines := 0, svc.EnginesOf(svc.Live)
 	for _, name := range engines {

@@ -7,7 +7,7 @@ import (
 	"ringside/backends/swift"
 )
 
-// Lost partitions are folded under an outage only if ending the outage would bring them back.
+// Lost partitions are grouped under an outage only if ending the outage would restore them.
 func TestFalloutBlamesPartitions(t *testing.T) {
 	t.Parallel()
 	r := newRinged(t)

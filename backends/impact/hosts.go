@@ -15,7 +15,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// KindHosts is the subject of a problem found over SSH. Its name is a host or a range.
+// KindHosts is the subject kind of problems found over SSH. The subject's name is a host or
+// a range.
 const KindHosts = "hosts"
 
 // HostReport is what is known about one host's operating system.
@@ -23,7 +24,7 @@ type HostReport struct {
 	fleet.Host
 	Entry    watch.Entry
 	Facts    *survey.Facts    // last known facts; nil if it never answered
-	Findings []survey.Finding // worst first; while it is unreachable, just that failure
+	Findings []survey.Finding // worst first; if the host is unreachable, only that failure
 }
 
 // Level returns the level of the worst finding.
@@ -54,7 +55,7 @@ func HostReports(hosts []*survey.Host, state *watch.State, now time.Time) []*Hos
 		}
 		out[i] = r
 	}
-	for _, r := range out { // a missing marker matters once most hosts have one
+	for _, r := range out { // a missing marker matters only if most hosts have one
 		if i := slices.IndexFunc(r.Findings, func(f survey.Finding) bool { return f.Kind == survey.KindNoMarker }); i >= 0 && 2*marked > read {
 			r.Findings = slices.Clone(r.Findings)
 			r.Findings[i].Level = survey.Warning
@@ -71,7 +72,7 @@ func noAnswer(r *HostReport, state *watch.State, now time.Time) survey.Finding {
 	e, _ := state.Entry("bmc/" + r.Name)
 	switch power, _ := e.Facts.(*bmc.Facts); {
 	case power == nil || e.Err != nil:
-	case power.Power == bmc.Off: // the power system reports that
+	case power.Power == bmc.Off: // already reported as a power problem
 		return survey.Finding{Kind: survey.KindSSH, Level: survey.Note, Text: "power is off", Since: power.Changed}
 	case now.Sub(power.Changed) < bootTime:
 		return survey.Finding{Kind: survey.KindSSH, Level: survey.Note, Text: "just powered on, no answer yet", Since: power.Changed}

@@ -32,8 +32,8 @@ type Problem struct {
 	Do       string    // the suggested fix
 	Since    time.Time // zero if unknown
 	Cause    string    // ID of the problem that caused this one, or ""
-	Acked    string    // "acknowledged by mika: disk ordered"; "" if nobody has
-	Scope    string    // what had to be read to find it, if that is not its subject; see Onset
+	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
+	Scope    string    // the source it was found in, if not its subject; see Onset
 
 	dark []string // hosts that this problem leaves without power
 }

@@ -24,7 +24,7 @@ func Instances(s *watch.State, name string) ([]cloud.Instance, watch.Entry) {
 	return nil, e
 }
 
-// Places finds the hosts and engines that an instance is, by its addresses and its name.
+// Places maps an instance's addresses and name to the corresponding hosts and engines.
 type Places map[string][]fleet.Target
 
 // PlacesOf indexes a fleet. A host with a BMC is physical, so it is never an instance.
@@ -57,8 +57,9 @@ func PlacesOf(f *fleet.Fleet) Places {
 	return p
 }
 
-// Of returns the hosts that an instance is, and the engines on it that name no host. Private
-// addresses repeat, so nothing in another site matches.
+// Of returns the hosts that correspond to an instance, and any engines on it that have no
+// configured host. Private addresses are not unique across sites, so targets in other sites
+// never match.
 func (p Places) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 	name, _, _ := strings.Cut(strings.ToLower(in.Name), ".")
 	for _, key := range append([]string{name}, in.Addresses...) {
@@ -71,9 +72,9 @@ func (p Places) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 	return out
 }
 
-// AsHosts returns a fleet in which the virtual machines that go down with the targets are
-// hosts, and the names of those hosts. With it, everything that judges the loss of a host
-// also judges instances. A target is an instance, or a host that is a hypervisor.
+// AsHosts returns a fleet in which the virtual machines that go down with the targets
+// appear as hosts. It also returns the names of those hosts. This lets all checks for host
+// loss apply to instances too. A target is an instance or a hypervisor host.
 func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fleet, []string) {
 	var hosts []string
 	var places Places
@@ -96,8 +97,8 @@ func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fle
 	return f, hosts
 }
 
-// adopt returns the hosts that an instance is, adding one to f if there is none, and gives
-// them its addresses and its engines.
+// adopt returns the hosts that correspond to an instance, adding one to f if there is none,
+// and assigns the instance's addresses and engines to them.
 func adopt(f *fleet.Fleet, name string, in *cloud.Instance, places []fleet.Target) (hosts []string) {
 	for i := range f.Hosts {
 		if h := &f.Hosts[i]; slices.Contains(places, HostTarget(*h)) {
@@ -174,13 +175,13 @@ func namesOf(list []cloud.Instance, wanted func(cloud.Instance) bool) (names []s
 	return names
 }
 
-// Overdue reports whether an instance still runs after its end date.
+// Overdue reports whether an instance is still running after its end date.
 func Overdue(in cloud.Instance, now time.Time) bool {
 	return in.State == cloud.Running && !in.Until.IsZero() && in.Until.Before(now)
 }
 
-// CloudProblems returns at most four problems for each cloud, however many instances share
-// them.
+// CloudProblems returns at most four problems for each cloud, regardless of how many
+// instances are affected.
 func CloudProblems(f *fleet.Fleet, s *watch.State, now time.Time) (out []Problem) {
 	for _, c := range fleet.Clouds.Of(f) {
 		list, e := Instances(s, c.Name)

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// Onset records when problems were first seen, for those whose facts carry no start time. A
-// problem already present on the first poll keeps an unknown start: it could be an hour or a
-// month old.
+// Onset records when problems were first seen, if their facts carry no start time. The
+// start of a problem that is already present on the first poll remains unknown: it could be
+// an hour or a month old.
 type Onset struct {
 	seen  map[string]time.Time
 	known map[string]bool // sources that had facts at the previous call

@@ -89,7 +89,7 @@ const (
 	askedGrace   = 5 * time.Second  // time for another console's ledger entry to show up here
 	askedSkew    = time.Minute      // clock skew between consoles
 	askedSlack   = 5 * time.Minute  // time for a requested change to show up
-	failedSlack  = 30 * time.Minute // the same, if the request timed out
+	failedSlack  = 30 * time.Minute // likewise, if the request timed out
 	askedWindow  = 24 * time.Hour   // how long a request explains the current state
 	changeWindow = time.Hour        // how long an unexpected power-on is reported
 	overdueAfter = 10 * time.Minute
@@ -153,7 +153,7 @@ func (l *host) went(to bmc.Power) bool {
 	return l.fresh() && !l.facts.Changed.IsZero() && end(l.facts.Power) == to && l.now.Sub(l.facts.Changed) >= askedGrace
 }
 
-// end returns the state that p settles in.
+// end returns the final state that p leads to.
 func end(p bmc.Power) bmc.Power {
 	switch p {
 	case bmc.TurningOn:

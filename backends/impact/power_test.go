@@ -13,7 +13,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// hosts creates a rack of n hosts and gives the readings to the first.
+// rackOf creates a rack of n hosts and gives each of them the readings.
 func rackOf(n int, readings ...fleet.Reading) (*fleet.Fleet, *watch.State) {
 	f, s := &fleet.Fleet{}, watch.NewStore()
 	for i := range n {
@@ -85,7 +85,7 @@ func TestPower(t *testing.T) {
 				t.Errorf("%s: incomplete: %+v", name, p)
 			}
 		}
-		// On hold, critical problems become warnings and warnings are dropped.
+		// For a host on hold, critical problems become warnings and warnings are dropped.
 		want := ""
 		if rest, ok := strings.CutPrefix(tt.want, "critical"); ok {
 			want = "warning" + rest + " (on hold: aoi: disk swap)"
@@ -177,7 +177,7 @@ warning r13n03: BMC silent`
 			t.Errorf("%+v", p)
 		}
 	}
-	// More than two racks are merged by site.
+	// Problems in more than two racks are merged by site.
 	add("r16", 5, 5, mute)
 	if got := told(Power(f, store.State(), nil, nil, noon)); !strings.Contains(got, "warning tokyo: 56 BMCs silent at tokyo") || strings.Contains(got, "rack r12") {
 		t.Error(got)

@@ -17,9 +17,9 @@ const (
 	Uncertain Answer = "unknown"
 )
 
-// Push says whether a ring is safe to push again. Swift moves one replica of a partition at
-// a time, so pushing again before the last ring has arrived and replicated everywhere
-// removes the copies that replication needs as its source.
+// Push describes whether a ring is safe to push again. Swift moves one replica of a
+// partition at a time, so pushing again before the last ring has reached every node and
+// been fully replicated removes the copies that replication needs as its source.
 type Push struct {
 	Policy  *swift.PolicyView
 	Pushed  time.Time // when our ring file was written; zero if unknown

@@ -54,7 +54,7 @@ func serviceLoss(svc *Service, away map[string]bool) Loss {
 	return l
 }
 
-// idle handles hosts that run nothing of the live colour.
+// idle handles hosts that run no containers of the live colour.
 func (l *Loss) idle(svc *Service, away map[string]bool) {
 	other := svc.Colour(svc.Live.Other())
 	gone := other.serving(func(p Place) bool { return away[p.Engine] })

@@ -23,8 +23,8 @@ const (
 	FullWithin = 3 * 24 * time.Hour // projected time until a disk is full
 	FullLimit  = 0.95               // fraction of a disk's size
 	DriftLimit = 5 * time.Second    // clock drift on a node; Swift orders writes by timestamp
-	asyncLimit = 100                // async pendings on one node that are not draining
-	asyncLeast = 10                 // async pendings on a node that had almost none
+	asyncLimit = 100                // threshold for async pendings that are not draining
+	asyncLeast = 10                 // likewise, on a node that had almost none
 )
 
 // Swift returns a cluster's problems, worst first. Hosts in quiet are on hold and are not
@@ -45,7 +45,7 @@ type cluster struct {
 	out   []Problem
 }
 
-// clusterLooks each check for one kind of problem.
+// clusterLooks lists the checks, one for each kind of problem.
 var clusterLooks = []func(*cluster){
 	unreadRings, lostPartitions, silentNodes, deadServers, badDisks, emptyDisks, fullDisks, driftingConf, staleRings, oldPasses, wrongClocks,
 	waitingUpdates, failingDaemons, deafProxies, openLinks,
@@ -63,8 +63,8 @@ func (l *cluster) on(n *swift.NodeView, id string, s Severity, since time.Time, 
 	l.out[len(l.out)-1].Subject = l.o.Target(n)
 }
 
-// each records a problem shared by several nodes: once per node for a few, otherwise once
-// for the cluster.
+// each records a problem shared by several nodes: once per node if there are only a few,
+// and otherwise once for the cluster.
 func (l *cluster) each(list []*swift.NodeView, id string, s Severity, since func(*swift.NodeView) time.Time,
 	one func(*swift.NodeView) string, many string, why func(*swift.NodeView) string, do string) {
 	const few = 2
@@ -407,7 +407,7 @@ func staleRings(l *cluster) {
 	}
 }
 
-// most describes the majority's ring file.
+// most describes the ring file that most nodes have.
 func most(g *swift.Group) string {
 	if g.Version == 0 {
 		return "; most have MD5 " + g.MD5

@@ -143,7 +143,7 @@ func TestSwiftProblems(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRinged(t)
-			if name == "the proxy hangs" { // needs a timeout, so watch until the nodes have answered within it
+			if name == "the proxy hangs" { // this fault needs a timeout, so poll until the nodes answer in time
 				r.fleet.Clusters[0].Recon.Timeout = 2 * time.Second
 				r.Cluster = swift.New(r.fleet, r.fleet.Clusters[0])
 			}
@@ -252,7 +252,7 @@ func TestPartitionsOn(t *testing.T) {
 	if got := ask("sw002", "sw003"); !strings.Contains(got["block"], "3 disks are still backfilling and count as down: sw001/d1, sw001/d2, sw001/d3") {
 		t.Errorf("two hosts and three empty disks: %v", got)
 	}
-	// Two hosts are already down. The plan is not blamed for those, but a third host holds
+	// Two hosts are already down. That is not attributed to the plan, but a third host holds
 	// the last replica of some partitions.
 	r.lab.Stop("sw001")
 	r.lab.Stop("sw002")

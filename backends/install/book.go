@@ -21,14 +21,14 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Source is the name under which a Book reports.
+// Source is the source name of a Book.
 const Source = "installs"
 
-// Facts holds the records, by host. Neither they nor the map are ever modified.
+// Facts holds the records, by host. The records and the map are never modified.
 type Facts struct{ Records map[string]*Record }
 
-// Book keeps one record for each host, as a file, so that every console of the account sees
-// the same installs.
+// Book stores one record file per host, so that all of the account's consoles see the same
+// installs.
 type Book struct {
 	Profiles []*Profile
 
@@ -42,12 +42,12 @@ type Book struct {
 }
 
 type cached struct {
-	settled time.Time // the file's time, once that is old enough to show the next change
+	settled time.Time // the file's mtime, once it is old enough to detect changes reliably
 	text    []byte
 	record  *Record
 }
 
-// NewBook prepares the installs of a fleet without reading anything.
+// NewBook returns a Book for a fleet's installs. It does no I/O.
 func NewBook(f *fleet.Fleet, stateDir string) *Book {
 	b := &Book{changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}}
 	if stateDir != "" {
@@ -73,7 +73,8 @@ func (b *Book) Name() string { return Source }
 
 func (b *Book) Read(ctx context.Context, report func(fleet.Reading)) { b.once.Read(ctx, report) }
 
-// Watch reports only what is new, and reads every second only while something is moving.
+// Watch reports only changes. It polls every second after a recent change, and less often
+// otherwise.
 func (b *Book) Watch(ctx context.Context, report func(fleet.Reading)) {
 	var was any
 	var moved time.Time
@@ -97,7 +98,7 @@ func (b *Book) Watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// Facts reads all records. It returns the same pointer for as long as nothing changes.
+// Facts reads all records. It returns the same pointer as long as nothing changes.
 func (b *Book) Facts() (*Facts, error) {
 	files, err := os.ReadDir(b.dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -149,7 +150,7 @@ func (b *Book) load(host string) (*Record, error) {
 	return c.record, nil
 }
 
-// Record returns the record of a host, which has no Run if it was never installed.
+// Record returns a host's record. Its Run is empty if the host was never installed.
 func (b *Book) Record(host string) (Record, error) {
 	if b.dir == "" {
 		return Record{}, errors.New("there is no directory for Ringside's state; set HOME or XDG_STATE_HOME")

@@ -15,13 +15,13 @@ import (
 
 // Limits on reading logs.
 const (
-	maxBacklog = 32 << 20 // bytes of one file, in one read
+	maxBacklog = 32 << 20 // bytes per file per read
 	maxLine    = 64 << 10
-	maxEvents  = 64 // of one host
+	maxEvents  = 64 // per host
 	maxStrays  = 1 << 10
 )
 
-// Evidence follows the logs of a profile and sorts their events by host. It is safe for
+// Evidence follows a profile's logs and groups their events by host. It is safe for
 // concurrent use.
 type Evidence struct {
 	profile  *Profile
@@ -34,8 +34,8 @@ type Evidence struct {
 	strays []Event // requests from addresses whose lease may be logged a moment later
 }
 
-// NewEvidence prepares to read the logs. The hosts' configured addresses identify them until
-// DHCP says otherwise.
+// NewEvidence prepares to read the logs. Hosts are identified by their configured addresses
+// until DHCP assigns different ones.
 func NewEvidence(p *Profile, m Machines, hosts []fleet.Host) *Evidence {
 	e := &Evidence{profile: p, machines: m, at: map[string]string{}, events: map[string][]Event{}}
 	for _, path := range p.Logs {
@@ -49,7 +49,7 @@ func NewEvidence(p *Profile, m Machines, hosts []fleet.Host) *Evidence {
 	return e
 }
 
-// Addresses returns the addresses that the configuration gives a host.
+// Addresses returns a host's configured addresses.
 func Addresses(h fleet.Host) []string {
 	if h.SSH == nil {
 		return h.IPs
@@ -57,21 +57,21 @@ func Addresses(h fleet.Host) []string {
 	return append([]string{h.SSH.Address}, h.IPs...)
 }
 
-// Forget drops what a host has done so far, before it is powered on.
+// Forget discards a host's events so far. Call it before powering the host on.
 func (e *Evidence) Forget(host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	_ = e.read(time.Now()) // Of reports logs that cannot be read
+	_ = e.read(time.Now()) // unreadable logs are reported by Of
 	delete(e.events, host)
 }
 
-// Of returns what a host has done since a time, oldest first. The error names the logs that
-// could not be read.
+// Of returns a host's events since the given time, oldest first. The error names the logs
+// that could not be read.
 func (e *Evidence) Of(host string, since time.Time) ([]Event, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	err := e.read(time.Now())
-	since = since.Truncate(time.Second) // as in the logs
+	since = since.Truncate(time.Second) // match the logs' precision
 	return slices.DeleteFunc(slices.Clone(e.events[host]), func(v Event) bool { return v.At.Before(since) }), err
 }
 
@@ -89,7 +89,7 @@ func (e *Evidence) read(now time.Time) (err error) {
 		}))
 	}
 	fresh, e.strays = append(e.strays, fresh...), nil
-	// Within a second, the lease comes first, whichever log was read first.
+	// Within the same second, the lease comes first, regardless of which log was read first.
 	slices.SortStableFunc(fresh, func(a, b Event) int {
 		if c := a.At.Truncate(time.Second).Compare(b.At.Truncate(time.Second)); c != 0 {
 			return c
@@ -110,8 +110,8 @@ func (e *Evidence) read(now time.Time) (err error) {
 	return err
 }
 
-// add keeps an event. An installer fetches thousands of packages, so the oldest events that
-// prove nothing make room first.
+// add stores an event. An installer fetches thousands of packages, so the oldest events
+// that do not indicate a stage are evicted first.
 func (e *Evidence) add(host string, v Event) {
 	list := e.events[host]
 	if len(list) == maxEvents {
@@ -121,7 +121,7 @@ func (e *Evidence) add(host string, v Event) {
 	e.events[host] = append(list, v)
 }
 
-// tail reads what is added to a log, across rotations.
+// tail reads the lines appended to a log, across rotations.
 type tail struct {
 	path   string
 	file   os.FileInfo // nil before the first read
@@ -129,8 +129,8 @@ type tail struct {
 	parser parser
 }
 
-// read calls each for the new events. Lines that arrive while Ringside watches get our time, so
-// a server with another clock or time zone does no harm.
+// read calls each for every new event. Lines that arrive while Ringside is watching are
+// stamped with our own clock, so the server's clock and time zone do not matter.
 func (t *tail) read(now time.Time, each func(Event)) error {
 	info, err := os.Stat(t.path)
 	switch {

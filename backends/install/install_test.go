@@ -89,7 +89,7 @@ func TestEvidence(t *testing.T) {
 	want("the log was rotated", "install: /ks/a sent to 10.0.0.8")
 }
 
-// BenchmarkReplay reads 100,000 lines of DHCP log about 240 hosts.
+// BenchmarkReplay reads a 100,000-line DHCP log covering 240 hosts.
 func BenchmarkReplay(b *testing.B) {
 	p, log := logFile(b)
 	machines := Machines{}

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// asks returns the stage that an event is part of, or Power if it is part of none.
+// asks returns the stage that an event belongs to, or Power if there is none.
 func (p *Profile) asks(e Event) Stage {
 	matches := func(pattern string) bool {
 		return pattern != "" && (strings.HasSuffix(e.Path, pattern) || strings.HasSuffix(pattern, "/") && strings.Contains(e.Path, pattern))
@@ -66,7 +66,7 @@ func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool
 			return true
 		case stage == Answers:
 			if answered = true; r.Stage <= Answers {
-				r.Used = false // the installer erases it
+				r.Used = false // the installer erases the existing system
 			}
 		}
 		r.Reach(stage+1, e.At)
@@ -74,13 +74,14 @@ func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool
 	return false
 }
 
-// missing says what should have happened at each stage.
+// missing describes the expected event that is missing at each stage.
 var missing = [Done]string{DHCP: "its firmware got no address", Kernel: "no kernel was sent", Answers: "no answer file was sent", Installed: "the installer did not finish"}
 
-// OldSystem is the cause for a host that booted from its disk. It has something to lose.
+// OldSystem is the cause reported for a host that booted from its disk. Such a host has
+// data that could be lost.
 const OldSystem = "it booted from its disk, not from the network: check its boot order and boot mode"
 
-// signs are lines on a console that explain themselves.
+// signs maps known console messages to their causes.
 var signs = []struct{ line, cause string }{
 	{"Unable to mount root fs", "its kernel panicked without a root file system: the initrd may be missing or truncated"},
 	{"Kernel panic", "its kernel panicked"},
@@ -96,8 +97,8 @@ func Panicked(console []string) string {
 	return ""
 }
 
-// Explain says what is missing at the record's stage, and the likely cause. peers are the
-// addresses of hosts in the same rack that got further.
+// Explain describes what is missing at the record's stage, and the likely cause. peers are
+// the addresses of hosts in the same rack that reached a later stage.
 func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, cause string) {
 	what = missing[r.Stage]
 	last := func(is func(Event) bool) (Event, bool) {
@@ -140,8 +141,8 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 	return what, "no request for its " + r.Stage.String() + " was logged: HTTP may be blocked on its network, or a download may be very slow"
 }
 
-// networks returns the /24 of an address and that of its peers, if at least two of them got
-// further and all are in one network. Otherwise it returns the same network twice.
+// networks returns the /24 of an address and that of its peers, if there are at least two
+// peers and all are in one network. Otherwise it returns the address's network twice.
 func networks(address string, peers []string) (own, theirs netip.Prefix) {
 	network := func(text string) netip.Prefix {
 		a, _ := netip.ParseAddr(text) // an invalid address gives the zero prefix

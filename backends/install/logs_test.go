@@ -8,9 +8,10 @@ import (
 	"ringside/backends/fleet"
 )
 
-// The logs in testdata were written by Debian 12's Kea 2.2, Caddy 2.6, nginx 1.22 and Apache 2.4.
-// One machine got the only address, then its kernel, a 404 and its answer file. kea-short.log has
-// the pattern of Debian's own configuration.
+// The logs in testdata were written by Debian 12's Kea 2.2, Caddy 2.6, nginx 1.22 and
+// Apache 2.4. One machine leased the only address, then fetched its kernel, got a 404 and
+// fetched its answer file. kea-short.log uses the log pattern from Debian's own
+// configuration.
 func TestRealLogs(t *testing.T) {
 	t.Parallel()
 	for _, logs := range [][2]string{{"caddy", "kea"}, {"kea", "nginx"}, {"kea-short", "apache"}} {

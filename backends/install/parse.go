@@ -11,14 +11,14 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Kind is what a machine did.
+// Kind is the type of an event.
 type Kind int
 
 // Kinds of event.
 const (
-	Asked   Kind = iota + 1 // for an address
-	Leased                  // it got one, or an answer from proxy DHCP
-	Fetched                 // a file, by HTTP or TFTP
+	Asked   Kind = iota + 1 // requested an address
+	Leased                  // got an address, or an answer from proxy DHCP
+	Fetched                 // fetched a file over HTTP or TFTP
 )
 
 // Event is one line of a log.
@@ -26,16 +26,16 @@ type Event struct {
 	At      time.Time
 	Kind    Kind
 	MAC, IP string
-	System  bool   // an operating system asked, not the firmware; false if the log does not say
+	System  bool   // requested by an OS, not the firmware; false if unknown
 	Refusal string // why it got no address
 	Path    string
-	Status  int // as in HTTP
+	Status  int // HTTP status code
 }
 
 // parser recognises the lines of all supported servers, so one file may hold several logs.
 type parser struct {
 	now         time.Time // syslog has no year
-	xid, vendor string    // dnsmasq names the client just before the request
+	xid, vendor string    // dnsmasq logs the client just before the request
 }
 
 func (p *parser) parse(line string) Event {
@@ -56,7 +56,8 @@ func (p *parser) parse(line string) Event {
 	return combined(line)
 }
 
-// stamp reads the time at the start of a line, as local time unless the line says otherwise.
+// stamp parses the timestamp at the start of a line, as local time unless it includes a
+// time zone.
 func (p *parser) stamp(line string) time.Time {
 	if t, err := time.ParseInLocation(time.Stamp, line[:min(len(line), len(time.Stamp))], time.Local); err == nil {
 		if t = t.AddDate(p.now.Year(), 0, 0); t.Sub(p.now) > 24*time.Hour {
@@ -68,7 +69,7 @@ func (p *parser) stamp(line string) time.Time {
 		return t
 	}
 	first, _, _ := strings.Cut(line, " ")
-	t, _ := time.Parse(time.RFC3339, first) // zero if it is something else
+	t, _ := time.Parse(time.RFC3339, first) // zero if it does not parse
 	return t
 }
 
@@ -124,7 +125,7 @@ func (p *parser) kea(before, after string) Event {
 	return e
 }
 
-// combined reads the access logs of nginx and Apache, with or without a virtual host in front.
+// combined parses nginx and Apache access logs, with or without a leading virtual host.
 func combined(line string) (e Event) {
 	who, rest, _ := strings.Cut(line, " [")
 	when, rest, _ := strings.Cut(rest, `] "`)
@@ -135,7 +136,7 @@ func combined(line string) (e Event) {
 		return e
 	}
 	e = fetched(client[len(client)-3], asked[1], status)
-	e.At, _ = time.Parse("02/Jan/2006:15:04:05 -0700", when) // zero if it is something else
+	e.At, _ = time.Parse("02/Jan/2006:15:04:05 -0700", when) // zero if it does not parse
 	return e
 }
 
@@ -155,12 +156,13 @@ func caddy(line string) (e Event) {
 	if seconds, ok := l.TS.(float64); ok {
 		e.At = time.UnixMilli(int64(seconds * 1000))
 	} else if text, ok := l.TS.(string); ok {
-		e.At, _ = time.Parse(time.RFC3339, text) // zero if it is something else
+		e.At, _ = time.Parse(time.RFC3339, text) // zero if it does not parse
 	}
 	return e
 }
 
-// fetched drops the query, which may hold a secret, after looking there for the machine's ID.
+// fetched extracts the machine's ID from the query, then drops the query because it may
+// hold a secret.
 func fetched(ip, uri string, status int) Event {
 	path, _, _ := strings.Cut(uri, "?")
 	e := Event{Kind: Fetched, IP: address(ip), Path: short(path), Status: status}
@@ -174,7 +176,7 @@ func fetched(ip, uri string, status int) Event {
 	return e
 }
 
-// short returns the end of text, safe to print and to keep.
+// short returns the end of text, made safe to print and store.
 func short(text string) string {
 	text = fleet.Clean(text)
 	return strings.Clone(strings.ToValidUTF8(text[max(0, len(text)-200):], ""))

@@ -1,5 +1,5 @@
-// Package install follows hosts that are installed from the network. It reads the evidence in
-// the logs of DHCP and web servers, says how far each host is, and explains why one is stuck.
+// Package install tracks hosts that are being installed over the network. It reads the logs
+// of DHCP and web servers, reports each host's progress, and explains why a host is stuck.
 package install
 
 import (
@@ -17,11 +17,11 @@ import (
 // Profile is a configured profile with its defaults filled in and its paths resolved.
 type Profile struct {
 	fleet.Profile
-	Limits [Done]time.Duration // for each stage; the change has its own
+	Limits [Done]time.Duration // per stage; the Change stage uses the change's own limit
 	Served string              // where "install serve" keeps its logs
 }
 
-// Paths that "install serve" answers.
+// Paths served by "install serve".
 const (
 	ServedAnswers = "/ks/"
 	ServedReport  = "/report"
@@ -39,7 +39,7 @@ func newProfile(f *fleet.Fleet, spec fleet.Profile, dir string) *Profile {
 	}
 	for _, path := range paths {
 		if *path != "" && !filepath.IsAbs(*path) {
-			*path, _ = filepath.Abs(filepath.Join(filepath.Dir(f.File), *path)) // if this fails, so does reading it
+			*path, _ = filepath.Abs(filepath.Join(filepath.Dir(f.File), *path)) // if this fails, reading the file fails too
 		}
 	}
 	if p.Serve != "" {
@@ -49,7 +49,7 @@ func newProfile(f *fleet.Fleet, spec fleet.Profile, dir string) *Profile {
 	return p
 }
 
-// ServedLog returns the file to which "install serve" and its dnsmasq log.
+// ServedLog returns the log file of "install serve" and its dnsmasq.
 func (p *Profile) ServedLog() string { return filepath.Join(p.Served, "log") }
 
 // Has reports whether the profile has anything to do at a stage.
@@ -57,13 +57,13 @@ func (p *Profile) Has(s Stage) bool {
 	return (s != Change || p.Change != "") && (s != Tests || p.Tests+p.LocalTests+p.Probes != "")
 }
 
-// Machines maps MAC addresses and UUIDs, as ID returns them, to hosts.
+// Machines maps MAC addresses and UUIDs, in the form returned by ID, to hosts.
 type Machines map[string]string
 
-// ID returns the usual spelling of a MAC address or UUID, or "" if text is neither.
+// ID returns the canonical form of a MAC address or UUID, or "" if text is neither.
 func ID(text string) string {
 	text = strings.ToLower(text)
-	if len(text) == 20 { // pxelinux puts the hardware type in front
+	if len(text) == 20 { // pxelinux prefixes the hardware type
 		text = strings.TrimPrefix(text, "01-")
 	}
 	if mac, err := net.ParseMAC(text); err == nil && len(mac) == 6 {

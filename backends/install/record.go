@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Stage is one link in the chain from power on to tested.
+// Stage is one phase of an install, from power-on to testing.
 type Stage int
 
 // Stages, in order.
@@ -39,31 +39,31 @@ func (s *Stage) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Record is how far the latest install of a host has come. Its text is safe to print.
+// Record holds the progress of a host's latest install. Its text is safe to print.
 type Record struct {
 	Host    string    `json:"host"`
 	Profile string    `json:"profile"`
 	Run     string    `json:"run"`
-	Began   time.Time `json:"began,omitzero"` // when it was powered on; zero while it waits for its turn
-	Stage   Stage     `json:"stage"`          // the first one that it has not passed
+	Began   time.Time `json:"began,omitzero"` // when it was powered on; zero while it is queued
+	Stage   Stage     `json:"stage"`          // the first stage that is not yet complete
 	Since   time.Time `json:"since,omitzero"` // when it reached that stage
 	Seen    string    `json:"last_seen"`
 	SeenAt  time.Time `json:"last_seen_at,omitzero"`
 	Address string    `json:"address"` // from DHCP
 	Missing string    `json:"missing"` // what should have happened; set only if it is stuck
-	Cause   string    `json:"cause"`   // the same text for hosts with the same evidence
-	Tests   []string  `json:"tests"`   // the count, then the tests that are not green
-	Console []string  `json:"console"` // its last lines
+	Cause   string    `json:"cause"`   // identical for hosts with the same evidence
+	Tests   []string  `json:"tests"`   // a summary, then the tests that did not pass
+	Console []string  `json:"console"` // last lines of console output
 	Deaf    string    `json:"console_error"`
 	Skipped []Stage   `json:"skipped"`
 	Aside   bool      `json:"aside"`
-	Used    bool      `json:"has_system"` // a system was seen on it, and has not been erased since
+	Used    bool      `json:"has_system"` // an OS was seen on the host and has not been erased since
 }
 
-// Stuck reports whether the install has stopped at its stage.
+// Stuck reports whether the install is stuck at its current stage.
 func (r *Record) Stuck() bool { return r.Missing != "" }
 
-// Reach moves the record on to a stage, unless it is there already.
+// Reach advances the record to a stage, unless it is already there.
 func (r *Record) Reach(s Stage, at time.Time) {
 	if s <= r.Stage {
 		return
@@ -73,12 +73,12 @@ func (r *Record) Reach(s Stage, at time.Time) {
 	}
 }
 
-// Saw notes the latest evidence.
+// Saw records the latest evidence.
 func (r *Record) Saw(at time.Time, format string, args ...any) {
 	r.Seen, r.SeenAt = fmt.Sprintf(format, args...), at
 }
 
-// State sums up a record.
+// State summarises a record.
 type State string
 
 // States, the most urgent first.
@@ -93,10 +93,10 @@ const (
 	Tested  State = "tested"
 )
 
-// States lists them in order.
+// States lists all states in order.
 var States = []State{Stuck, Paused, Running, Waiting, New, Aside, Ready, Tested}
 
-// State returns the record's state. alive says whether its run is running.
+// State returns the record's state. alive indicates whether its run is still in progress.
 func (r *Record) State(alive bool) State {
 	switch {
 	case r.Run == "":

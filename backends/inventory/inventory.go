@@ -26,8 +26,8 @@ const Limit = 2 * time.Minute
 // Inventory runs the hosts_from program of one configuration file.
 type Inventory struct {
 	from  fleet.HostsFrom
-	dir   string // where the program runs
-	cache string // file, "" for none
+	dir   string // the program's working directory
+	cache string // cache file; "" for none
 }
 
 // List is a snapshot of the inventory.
@@ -38,7 +38,7 @@ type List struct {
 	Warning string    `json:"-"` // why the list could not be refreshed or saved
 }
 
-// New returns the inventory of a fleet, nil if it has none. Its list is kept in stateDir.
+// New returns a fleet's inventory, or nil if it has none. The list is cached in stateDir.
 func New(f *fleet.Fleet, stateDir string) *Inventory {
 	if f.HostsFrom == nil {
 		return nil

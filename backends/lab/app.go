@@ -24,7 +24,7 @@ type Release struct {
 	Errors    int               // percentage of requests that return 500
 	SickAfter int               // becomes unhealthy after this many user requests; 0 means never
 	Slow      time.Duration     // delay before every response
-	NoHTTP2   bool              // declines HTTP/2, if its proxy passes TLS through
+	NoHTTP2   bool              // no HTTP/2, if its proxy passes TLS through
 	AltSvc    string            // an Alt-Svc header that it sends
 	Labels    map[string]string // image labels
 }
@@ -90,7 +90,7 @@ func (e *Engine) unbind(c *instance) {
 	c.app = nil
 	a.cancel()
 	a.server.Close()
-	a.port.Close() // the server knows it only once Serve runs
+	a.port.Close() // the server tracks the listener only after Serve starts
 	ports.Settle()
 	a.mu.Lock()
 	defer a.mu.Unlock()

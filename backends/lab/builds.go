@@ -20,11 +20,12 @@ import (
 // templateBase is the image that the demo's templates build on.
 const templateBase = "debian:12.9"
 
-// Packer stands in for the packer program. It understands the docker and qemu builders of a JSON
-// template and shell provisioners, whose commands it only prints. "exit N" fails.
+// Packer simulates the packer program. It supports the docker and qemu builders of a JSON
+// template, and shell provisioners, whose commands it prints but does not run. The command
+// "exit N" fails the build.
 type Packer struct {
 	Engine *Engine
-	Pause  func(ctx context.Context, line string) error // called after each line; nil for the demo's pace
+	Pause  func(ctx context.Context, line string) error // called after each line; nil for the demo's default delay
 	past   []byte
 }
 
@@ -106,7 +107,8 @@ func (p *Packer) Run(ctx context.Context, command []string, dir string, out io.W
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "packer-manifest.json"), text, 0o600))
 }
 
-// derive adds an image without a name: base, and a layer if size is not 0. The caller holds e.mu.
+// derive adds an unnamed image that consists of base plus, if size is not 0, one new layer.
+// The caller holds e.mu.
 func (e *Engine) derive(base *image, size int64) *image {
 	e.serial++
 	img := &image{id: digestOf("commit", e.id, strconv.Itoa(e.serial)), size: base.size + size, made: e.now(), layers: slices.Clone(base.stack())}
@@ -117,7 +119,7 @@ func (e *Engine) derive(base *image, size int64) *image {
 	return img
 }
 
-// commit makes an image of a container that has changed no files.
+// commit creates an image from a container with no file changes.
 func (e *Engine) commit(a *answer, r *http.Request) {
 	q := r.URL.Query()
 	e.mu.Lock()

@@ -13,7 +13,7 @@ import (
 type vms struct {
 	n                          int
 	name, size, owner, project string
-	age, off, left             time.Duration // left is the time to the end date; 0 for none
+	age, off, left             time.Duration // left is the time until the end date; 0 for none
 }
 
 var demoClouds = []struct {

@@ -8,8 +8,8 @@ import (
 
 // demoCluster returns the demo's Swift cluster, which runs on the first 120 hosts. It has
 // six zones, one per fragment of the widest policy, so nodes in the same zone share no
-// partitions. sw017 and sw089 are down and in the same zone, so the rest of that zone is
-// safe to take down and no other node is.
+// partitions. sw017 and sw089 are down and in the same zone, so only the other nodes in
+// that zone are safe to take down.
 func demoCluster() *swift.Options {
 	return &swift.Options{Name: "objects", Site: "tokyo", Environment: "production", Zones: 6}
 }

@@ -25,12 +25,12 @@ import (
 	"github.com/moby/moby/client"
 )
 
-// TestLikeTheRealOne runs the same operations against the lab and a real engine and compares
-// the responses: event names and attributes, error statuses and messages, log frames, and
-// JSON keys and types. The lab may omit keys but must not invent any.
+// TestLikeTheRealOne runs the same operations against the lab and a real engine and
+// compares the responses: event names and attributes, error statuses and messages, log
+// frames, and JSON keys and types. The lab may omit keys but must not invent any.
 //
-// It needs an engine to itself: lists and disk usage show every container, and an engine
-// remembers only its last 256 events.
+// The test needs a dedicated engine: lists and disk usage show every container, and an
+// engine remembers only its last 256 events.
 func TestLikeTheRealOne(t *testing.T) {
 	address := os.Getenv("RINGSIDE_TEST_ENGINE_E")
 	path, ok := strings.CutPrefix(address, "unix://")
@@ -326,7 +326,7 @@ func (s *side) events(since time.Time, out map[string]any) {
 		names = append(names, action)
 		out["event "+action] = v
 	}
-	// A real engine reports these two from different goroutines.
+	// A real engine emits "stop" and "die" from different goroutines, so their order varies.
 	out["events"] = exactly(strings.ReplaceAll(strings.Join(names, " "), "stop die", "die stop"))
 }
 

@@ -48,12 +48,12 @@ type instance struct {
 	ended    time.Time
 	exitCode int
 	oom      bool
-	restarts int // restarts by the restart policy
+	restarts int // restarts triggered by the restart policy
 	backoff  int // consecutive restart delays
 	manual   bool
 	again    bool // a restart is in progress
 	pid      int
-	life     int // incremented on each start and exit, to void older scheduled tasks
+	life     int // incremented on each start and exit, to invalidate older scheduled tasks
 
 	files     map[string]int64 // from the spec, plus any written since
 	policy    string
@@ -62,8 +62,8 @@ type instance struct {
 	swap      int64
 	pausedAt  time.Time
 	frozen    time.Duration // time spent paused in this run
-	charged   time.Duration // CPU time not explained by the current load
-	runs      []span        // the last maxRuns periods it ran, for its log
+	charged   time.Duration // CPU time not accounted for by the current load
+	runs      []span        // the last maxRuns running periods, for its log
 	written   []line        // explicitly written log lines
 	writtenNo int           // total lines ever written
 	flooded   bool
@@ -73,7 +73,7 @@ type instance struct {
 	changed   chan struct{} // closed on the next change; nil if there are no waiters
 }
 
-type span struct{ from, to time.Time } // to is zero while it is ongoing
+type span struct{ from, to time.Time } // to is zero while the span is open
 
 const maxRuns = 16
 

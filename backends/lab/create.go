@@ -12,8 +12,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// create creates a container without starting it. It reads enough of the request for record
-// containers (a name and labels) and simple programs.
+// create creates a container without starting it. It reads enough of the request to support
+// record containers (a name and labels) and simple programs.
 func (e *Engine) create(a *answer, r *http.Request) {
 	var req container.CreateRequest
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil || req.Config == nil {
@@ -44,7 +44,7 @@ func (e *Engine) create(a *answer, r *http.Request) {
 		}
 	}
 	for i, p := range spec.Ports {
-		if p.Public == 0 { // the engine chooses; nothing listens there
+		if p.Public == 0 { // the engine picks the port; nothing listens on it
 			spec.Ports[i].Public = uint16(32768 + (e.serial*8+i)%28000)
 		}
 	}

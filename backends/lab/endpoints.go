@@ -17,7 +17,7 @@ import (
 	"ringside/backends/lab/web"
 )
 
-// fronts holds the https side of the lab's services.
+// fronts holds the HTTPS servers of the lab's services.
 type fronts struct {
 	web.Servers
 	once sync.Once
@@ -29,8 +29,8 @@ func (f *fronts) authority() *web.Authority {
 	return f.ca
 }
 
-// AddEndpoints gives each service an https endpoint on IPv4 and IPv6, with its name in DNS.
-// A proxy that terminates TLS announces HTTP/3 everywhere, but listens for it only on IPv4.
+// AddEndpoints gives each service an HTTPS endpoint on IPv4 and IPv6, and a DNS name. A
+// proxy that terminates TLS advertises HTTP/3 on both, but serves it only on IPv4.
 func (l *Lab) AddEndpoints(f *fleet.Fleet) error {
 	ca := filepath.Join(l.opts.Dir, "endpoints.pem")
 	if err := os.WriteFile(ca, l.fronts.authority().PEM, 0o600); err != nil {

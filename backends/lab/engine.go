@@ -31,7 +31,7 @@ type Engine struct {
 	follows sync.Mutex // serializes reactions to host power changes
 	power   sync.Mutex // serializes Stop and Start
 	serving *serving   // nil while stopped; guarded by power
-	died    bool       // it has been stopped before; guarded by power
+	died    bool       // has been stopped at least once; guarded by power
 
 	wrong trouble // active faults
 
@@ -108,8 +108,8 @@ func (e *Engine) Address() string { return e.network + "://" + e.address }
 func (e *Engine) Name() string { return e.opts.Name }
 
 // Start restarts a stopped engine and does nothing to a running one. Without LiveRestore,
-// containers restart according to their policy. It panics if the socket cannot be reopened,
-// since a test cannot recover from that.
+// containers restart according to their policy. Start panics if the socket cannot be
+// reopened, since a test cannot recover from that.
 func (e *Engine) Start() {
 	if err := e.serve(); err != nil {
 		panic("lab: " + err.Error())

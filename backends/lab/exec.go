@@ -22,7 +22,7 @@ type execution struct {
 	id        string
 	container *instance
 	request   container.ExecCreateRequest
-	life      int // the container's life when it started
+	life      int // the container's life counter when it started
 	begun     bool
 	running   bool
 	exitCode  int
@@ -148,7 +148,7 @@ func (e *Engine) session(ctx context.Context, x *execution, input io.Reader, out
 	watching.Wait()
 }
 
-// untilDeath waits until the container's given life ends or ctx is done.
+// untilDeath waits until the container's life counter changes or ctx is done.
 func (e *Engine) untilDeath(ctx context.Context, c *instance, life int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -24,7 +24,7 @@ func (r *rig) runExec(input string, argv ...string) (string, int) {
 	}
 	defer a.Close()
 	_ = a.Conn.SetDeadline(time.Now().Add(60 * time.Second))
-	_, _ = io.WriteString(a.Conn, input) // a command that does not read may have exited already
+	_, _ = io.WriteString(a.Conn, input) // a command that reads no input may have exited already
 	_ = a.CloseWrite()
 	var out bytes.Buffer
 	if _, err := stdcopy.StdCopy(&out, &out, a.Reader); err != nil {

@@ -115,8 +115,8 @@ func (l *Lab) presenterFaults() []Fault {
 	return append(append(out, l.bmcFaults()...), l.swiftFaults()...)
 }
 
-// service returns the first running container of a Compose service. For "api" it must also
-// be healthy, so that a fault can make it unhealthy.
+// service returns the first running container of a Compose service. For "api" the container
+// must also be healthy, so that a fault can make it unhealthy.
 func (l *Lab) service(service string) (*Engine, *instance) {
 	for _, e := range l.engines {
 		e.mu.Lock()
@@ -140,8 +140,8 @@ func (e *Engine) must(ref string) *instance {
 	return c
 }
 
-// Add creates a container and returns its ID. Unlike the engine's initial containers, it
-// emits events.
+// Add creates a container and returns its ID. Adding it emits events, unlike the engine's
+// initial containers.
 func (e *Engine) Add(spec ContainerSpec) string {
 	e.lab.mu.Lock()
 	e.lab.stock(spec.image())

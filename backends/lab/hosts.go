@@ -34,7 +34,7 @@ var demoStories = map[int]func(*bmc.Spec){
 	12:  func(s *bmc.Spec) { s.Events = 380 },
 	17:  func(s *bmc.Spec) { s.Off = true },
 	42:  func(s *bmc.Spec) { s.CutAfter = 4 * time.Minute },
-	54:  func(s *bmc.Spec) { s.BootsIn = time.Second }, // the tour pulls its plug
+	54:  func(s *bmc.Spec) { s.BootsIn = time.Second }, // the tour cuts its power
 	66:  func(s *bmc.Spec) { s.Faults = []bmc.Fault{bmc.NeverSoftOff} },
 	89:  func(s *bmc.Spec) { s.Faults = []bmc.Fault{bmc.Silent} },
 	101: func(s *bmc.Spec) { s.Suites = []int{3} },
@@ -88,7 +88,7 @@ func (l *Lab) follow(host string) {
 			defer l.wg.Done()
 			e.follows.Lock()
 			defer e.follows.Unlock()
-			if l.bmcs.Host(host).Running() { // it may have changed again
+			if l.bmcs.Host(host).Running() { // the power state may have changed again
 				e.Start()
 			} else {
 				e.Stop()

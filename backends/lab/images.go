@@ -26,7 +26,7 @@ type image struct {
 	repo   string // repository the digest belongs to
 	size   int64
 	made   time.Time
-	labels map[string]string // of an image that was built in the lab
+	labels map[string]string // for an image built in the lab
 	layers []imageLayer      // nil for the default; see stack
 }
 

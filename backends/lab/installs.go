@@ -13,12 +13,13 @@ import (
 	"ringside/backends/lab/sshd"
 )
 
-// The demo's new servers. One hangs the first time: its switch port is in the wrong VLAN.
+// The demo's new servers. One hangs on its first boot because its switch port is in the
+// wrong VLAN.
 const firstNew, lastNew, hangs = 121, 132, 127
 
 const burnIn = "1..4\nok 1 - 24 disks answer\nok 2 - memory matches the order\nok 3 - both links are up\nok 4 - swiftd listens\n"
 
-// AddInstalls turns twelve of the demo's hosts into new servers that are off, and adds the
+// AddInstalls turns twelve of the demo's hosts into new, powered-off servers, and adds the
 // profile and the change that install them.
 func (l *Lab) AddInstalls(f *fleet.Fleet) error {
 	dir := filepath.Join(l.opts.Dir, "install")
@@ -42,7 +43,7 @@ func (l *Lab) AddInstalls(f *fleet.Fleet) error {
 		os.WriteFile(filepath.Join(dir, "base", "site.pp"), []byte("# new hosts\n"+sshd.Manifest), 0o600))
 }
 
-// netboot is one boot of a new server, as its console, dnsmasq and nginx see it.
+// netboot simulates one boot of a new server, as seen by its console, dnsmasq and nginx.
 func (l *Lab) netboot(log string, h fleet.Host, n int, mac string, hang bool) []bmc.Moment {
 	network := "10.30.7"
 	if hang {
@@ -51,7 +52,7 @@ func (l *Lab) netboot(log string, h fleet.Host, n int, mac string, hang bool) []
 	ip, own := fmt.Sprint(network, ".", n), time.Duration(n*7%12)*250*time.Millisecond
 	logs := func(layout, format string, args ...any) func(time.Time) {
 		return func(at time.Time) {
-			if f, err := os.OpenFile(log, os.O_APPEND|os.O_WRONLY, 0); err == nil { // it is gone once the lab is closed
+			if f, err := os.OpenFile(log, os.O_APPEND|os.O_WRONLY, 0); err == nil { // the log is removed when the lab closes
 				fmt.Fprintf(f, format+"\n", append([]any{at.Format(layout)}, args...)...)
 				f.Close()
 			}

@@ -25,7 +25,7 @@ const (
 // explicitly written. Time is divided into equal slots with one entry each. An entry depends
 // only on its slot number and the seed, so any part of the log can be read without the rest.
 type journal struct {
-	spans   []span // periods it was logging, oldest first; all closed
+	spans   []span // periods of logging, oldest first; all closed
 	author  author // nil if no lines are generated
 	width   int64  // slot width in nanoseconds
 	seed    uint64
@@ -90,7 +90,7 @@ func (j *journal) slots(s span, from, to time.Time) (first, last int64) {
 	return from.UnixNano() / j.width, to.UnixNano() / j.width
 }
 
-// entry returns slot k's lines, if they fall within s and between from and to.
+// entry returns slot k's lines, if they fall within both s and [from, to].
 func (j *journal) entry(k int64, s span, from, to time.Time) []line {
 	at := j.slotTime(k)
 	if at.Before(s.from) || at.After(s.to) || at.Before(from) || at.After(to) {

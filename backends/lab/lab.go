@@ -1,11 +1,12 @@
 // Package lab simulates a fleet in memory: Docker Engines that serve the real Engine API on
 // their own sockets, servers with IPMI and Redfish BMCs (package bmc), a Swift cluster on
 // those servers (package swift), and image registries (package registry). Ringside talks to
-// it with the same clients and wire protocols as to real systems. Faults can be injected,
-// such as an engine that hangs, dies, refuses requests or drops connections.
+// the lab with the same clients and wire protocols that it uses for real systems. Faults
+// can be injected, such as an engine that hangs, dies, refuses requests or drops
+// connections.
 //
-// An idle lab costs nothing. Logs and statistics are computed from the clock on read, and
-// each engine has one loop that sleeps until its next scheduled task.
+// An idle lab costs nothing. Logs and statistics are computed from the clock when they are
+// read, and each engine has one loop that sleeps until its next scheduled task.
 package lab
 
 import (
@@ -45,13 +46,13 @@ type Lab struct {
 	ownDir   string // removed on Close
 	engines  []*Engine
 	services []*labService
-	ports    ports.Set      // of the services
+	ports    ports.Set      // the services' ports
 	apps     sync.WaitGroup // running apps
 	fronts   fronts
 	bmcs     *bmc.BMCs
 	cluster  *swift.Cluster // nil if there is none
 
-	sshd    *sshd.Server // nil outside of the demo
+	sshd    *sshd.Server // nil outside the demo
 	systems map[string]*sshd.Host
 	clouds  []*cloud.Cloud
 

@@ -19,12 +19,12 @@ type imageLayer struct {
 type ImageSpec struct {
 	Ref      string
 	Base     string // added to the engine if it is missing; "" for none
-	Size     int64  // bytes that it adds to its base; 0 keeps the default
+	Size     int64  // bytes added on top of the base; 0 for the default
 	Age      time.Duration
-	Dangling bool // a newer image has taken its tag
+	Dangling bool // its tag has moved to a newer image
 }
 
-// AddImage adds an image to the engine. If the engine has it already, it changes its layers.
+// AddImage adds an image to the engine or, if it already exists, changes its layers.
 func (e *Engine) AddImage(spec ImageSpec) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

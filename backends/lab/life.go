@@ -10,7 +10,7 @@ import (
 
 // run starts the container's process.
 func (e *Engine) run(c *instance) {
-	if err := e.bind(c); err != nil { // dockerd leaves such a container's state unchanged
+	if err := e.bind(c); err != nil { // on failure, dockerd leaves the container's state unchanged
 		e.write(c, stderr, err.Error()+"\n")
 		return
 	}

@@ -122,7 +122,7 @@ func parseFilters(s string) (filters, error) {
 	return f, nil
 }
 
-// has reports whether term is unfiltered or accepts value.
+// has reports whether term has no filter, or has one that accepts value.
 func (f filters) has(term, value string) bool {
 	return len(f[term]) == 0 || f[term][value]
 }

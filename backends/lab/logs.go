@@ -66,8 +66,8 @@ func (w logWanted) wants(l line) bool {
 	return l.stream == stdout && w.stdout || l.stream == stderr && w.stderr
 }
 
-// follow streams the lines after from, and after the first seen written lines, until the
-// container exits or the client disconnects.
+// follow streams log lines until the container exits or the client disconnects. It starts
+// after time from; seen is the number of written lines to skip.
 func (e *Engine) follow(r *http.Request, c *instance, out logWriter, from time.Time, seen int) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
@@ -116,7 +116,8 @@ const (
 )
 
 // maxFrame is the size at which dockerd's json-file driver splits long lines. Each piece is
-// a frame with its own timestamp, if requested. Only the last ends in a newline.
+// a separate frame, with its own timestamp if timestamps were requested. Only the last
+// piece ends in a newline.
 const maxFrame = 16 << 10
 
 func (w logWriter) line(l line) error {

@@ -22,7 +22,7 @@ var authors = map[string]author{
 	"colour":   colourLog,
 }
 
-// pick chooses one of words. n distinguishes several picks from the same whim.
+// pick chooses one of words. n distinguishes between picks that use the same whim.
 func pick(whim uint64, n uint64, words ...string) string {
 	return words[mix(whim, n)%uint64(len(words))]
 }

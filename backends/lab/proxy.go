@@ -89,7 +89,7 @@ func newProxy(l *Lab, name string, backends map[string][]string, colours map[str
 	if err := os.WriteFile(p.mapFile, []byte(text.String()), 0o644); err != nil {
 		return nil, err
 	}
-	port, err := l.ports.Free() // reserved, so that a stopped proxy gets it back
+	port, err := l.ports.Free() // reserved, so that the proxy can reuse it after a restart
 	if err != nil {
 		return nil, err
 	}

@@ -51,14 +51,14 @@ var history = []pushed{
 	{"team/web", "1.8.0"}, {"team/web", "1.9.0"}, {"team/api", "3.1.7"}, {"team/billing", "5.0.1"}, {"team/jobs", "2.0.3"},
 }
 
-// behind lists the images that Shanghai lacks: the newest release, and one used only by
-// Tokyo's tests.
+// behind lists the images that are missing in Shanghai: the newest release, and one used
+// only by Tokyo's tests.
 var behind = []pushed{{"team/web", "1.9.2"}, {"team/worker", "0.9.0"}}
 
 // stale is a tag that was re-pushed in Tokyo but still has the old image in Shanghai.
 var stale = pushed{"team/jobs", "2.0.3"}
 
-// onlyThere is a tag that Shanghai has but Tokyo no longer does.
+// onlyThere is a tag that still exists in Shanghai but no longer in Tokyo.
 var onlyThere = pushed{"team/web", "1.7.4"}
 
 // Layer sizes in bytes: shared by all images, shared within a repository, and unique to an
@@ -67,7 +67,7 @@ const (
 	baseLayer = 18 << 20
 	repoLayer = 7 << 20
 	ownLayer  = 2 << 20
-	newLayer  = 12 << 20 // for images Shanghai lacks, so that a sync lasts long enough to watch
+	newLayer  = 12 << 20 // for images missing in Shanghai, so that a sync lasts long enough to watch
 )
 
 // teamImage describes one of the team's images. round distinguishes rebuilds.
@@ -180,8 +180,8 @@ func (l *Lab) startRegistries(demo bool) error {
 	return nil
 }
 
-// A release candidate is built every few minutes, and an outside job copies it to Shanghai a
-// little later.
+// A release candidate is built every few minutes, and an external job copies it to Shanghai
+// a little later.
 const (
 	buildEvery   = 3 * time.Minute
 	buildArrives = 100 * time.Second

@@ -33,23 +33,23 @@ const ciTemplate = `services:
     ports: ["5432"]
 `
 
-// demoSandboxes turns the projects of these names on shanghai-dev into sandboxes.
+// demoSandboxes lists the projects on shanghai-dev that become sandboxes.
 var demoSandboxes = []struct {
 	name, id, owner, purpose string
-	age, left                time.Duration // left is negative once it has ended
+	age, left                time.Duration // left is negative once the sandbox has expired
 	volumes                  map[string]int64
 }{
 	{"eval-tanaka", "7a4c19e0b352", "tanaka", "新しい画面の評価", 5 * time.Hour, time.Hour, map[string]int64{"db": 3_100_000_000}},
 	{"eval-wang", "c81f5d06a9e7", "wang", "api 3.3.0 for the tax report", 3 * day, -19 * time.Hour, map[string]int64{"db": 8_100_000_000, "files": 900_000_000}},
 }
 
-// sandboxLabels returns the labels of a part of a demo sandbox.
+// sandboxLabels returns the labels for one part of a demo sandbox.
 func sandboxLabels(name, id, owner, part string) map[string]string {
 	return map[string]string{"ringside.sandbox": name, "ringside.sandbox.id": id, "ringside.sandbox.owner": owner, "ringside.sandbox.part": part}
 }
 
-// AddSandboxes gives the demo two templates, a sandbox that ends in an hour, and one that
-// ended yesterday.
+// AddSandboxes gives the demo two templates, a sandbox that expires in an hour, and one
+// that expired yesterday.
 func (l *Lab) AddSandboxes(f *fleet.Fleet) error {
 	dir := l.opts.Dir
 	fleet.Templates.Set(f, fleet.Template{Name: "eval", Compose: filepath.Join(dir, "eval.yaml"), Keep: "3d", Price: 2},

@@ -152,7 +152,7 @@ func (s *labService) steady() {
 			case <-tick.C:
 			}
 			if s.Wavy {
-				x := float64(n) / s.Rate // about the seconds since the start
+				x := float64(n) / s.Rate // approximate seconds since the start
 				tick.Reset(time.Duration(float64(time.Second) / (s.Rate * (1 + 0.15*math.Sin(x/2) + 0.1*math.Sin(x*1.3)))))
 			}
 			req, err := http.NewRequestWithContext(ctx, http.MethodGet, s.proxies[n%len(s.proxies)].URL()+"/", nil)

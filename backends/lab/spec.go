@@ -49,7 +49,7 @@ type ContainerSpec struct {
 	Policy   string // restart policy: no (default), always, unless-stopped, on-failure, on-failure:3
 	CPUs     float64
 	Memory   int64         // limit in bytes, 0 for none
-	Takes    time.Duration // time from SIGTERM to exit; killed if longer than the grace period
+	Takes    time.Duration // time from SIGTERM to exit; killed if it exceeds the grace period
 	OnTerm   int           // exit code after SIGTERM, default 0
 	Health   *HealthSpec
 	Load     Load
@@ -86,7 +86,7 @@ type HealthSpec struct {
 
 // Load is a container's resource usage. Zero fields get modest defaults.
 type Load struct {
-	CPU    float64 // cores on average
+	CPU    float64 // average cores in use
 	Memory int64   // bytes
 	Leak   int64   // bytes leaked per hour of uptime; OOM-killed at the limit
 	Net    float64 // bytes per second

@@ -10,8 +10,8 @@ import (
 	"ringside/backends/lab/sshd"
 )
 
-// demoUnit is the demo's daemon. Its hosts are polled in the background; the others are read
-// when the Hosts page is opened.
+// demoUnit is the demo's daemon. Its hosts are polled in the background; other hosts are
+// read only when the Hosts page is opened.
 var demoUnit = fleet.Unit{Name: "swiftd", Hosts: []string{"rack:t02", "rack:t06"}, PIDFile: "/run/swiftd.pid", Files: []string{"/etc/swiftd.conf"}}
 
 // sshStories gives some hosts, selected by number, a fault or quirk.

@@ -13,8 +13,8 @@ const (
 	fixedBase  = "debian:12.9"
 )
 
-// demoBases says what the team's images are built on, by tag or by repository. The others are
-// built on fixedBase.
+// demoBases maps the team's images to their bases, by tag or by repository. Images not
+// listed are built on fixedBase.
 var demoBases = map[string]string{"team/web:1.9.1": flawedBase, "team/web:1.9.0": flawedBase, "team/web:1.8.0": flawedBase, "team/jobs": flawedBase, "team/billing": "eclipse-temurin:21"}
 
 // demoLeftovers are images that no container uses.

@@ -77,7 +77,8 @@ func TestWrittenLogs(t *testing.T) {
 	}
 }
 
-// TestComputedLogs checks that any part of a log matches the whole, whenever it is read.
+// TestComputedLogs checks that any part of a log is consistent with the full log, no matter
+// when it is read.
 func TestComputedLogs(t *testing.T) {
 	t.Parallel()
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)

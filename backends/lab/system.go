@@ -104,7 +104,7 @@ func tree(v any) (t map[string]any) {
 		err = json.Unmarshal(b, &t)
 	}
 	if err != nil {
-		panic("lab: " + err.Error()) // the module's types always marshal
+		panic("lab: " + err.Error()) // marshalling the module's types never fails
 	}
 	return t
 }

@@ -31,9 +31,9 @@ type hold struct {
 	arrived, released chan struct{}
 }
 
-// Hold keeps the calls that match pattern, as in Refuse, waiting until release is called.
-// arrived is closed when the first of them is waiting. It lets a test act in the middle of
-// a step, however slow the machine is.
+// Hold blocks the calls that match pattern (see Refuse) until release is called. arrived is
+// closed when the first such call is blocked. This lets a test intervene in the middle of a
+// step, however slow the machine is.
 func (e *Engine) Hold(pattern string) (arrived <-chan struct{}, release func()) {
 	h := &hold{pattern: pattern, arrived: make(chan struct{}), released: make(chan struct{})}
 	h.arrive = sync.OnceFunc(func() { close(h.arrived) })
@@ -65,9 +65,9 @@ func (e *Engine) Slow(d time.Duration) {
 	e.wrong.slow = d
 }
 
-// Refuse fails the calls whose method and unversioned path match pattern, in which * matches
-// anything ("POST /containers/*/stop", "GET *"). It applies the given number of times, or
-// indefinitely if times is negative, until end is called.
+// Refuse fails the calls whose method and unversioned path match pattern, in which *
+// matches anything ("POST /containers/*/stop", "GET *"). It fails the given number of
+// calls, or all of them if times is negative, until end is called.
 func (e *Engine) Refuse(pattern string, status int, message string, times int) (end func()) {
 	t := &e.wrong
 	r := &refusal{pattern, status, message, times}
@@ -98,7 +98,8 @@ func (t *trouble) count(pattern string) {
 	t.calls[pattern]++
 }
 
-// pass delays a request by any active faults. It returns an error if ctx is done first.
+// pass delays a request as required by any active faults. It returns an error if ctx is
+// done first.
 func (t *trouble) pass(ctx context.Context, call string) error {
 	t.mu.Lock()
 	slow, holds := t.slow, t.holds

@@ -14,8 +14,9 @@ type usage struct {
 	periods, throt uint64        // CPU limit periods: total and throttled
 }
 
-// waves make the load look alive. No period is a multiple of another, so the sum does not
-// visibly repeat. The amplitudes add up to less than 1, so counters never decrease.
+// waves make the load vary realistically. No period is a multiple of another, so the sum
+// does not visibly repeat. The amplitudes add up to less than 1, so counters never
+// decrease.
 var waves = []struct{ period, amplitude float64 }{
 	{613, 0.35}, {97, 0.2}, {31, 0.15}, {11.3, 0.1}, {4.7, 0.08}, {2.3, 0.06},
 }
@@ -77,7 +78,7 @@ func (c *instance) load() Load {
 		l.CPU = 0.002 + 0.03*unit(mix(c.seed, 100))
 	}
 	if limit := float64(c.nanoCPUs) / 1e9; limit > 0 {
-		l.CPU = min(l.CPU, limit/2) // the waves at most double it
+		l.CPU = min(l.CPU, limit/2) // the waves can at most double the load
 	}
 	if l.Memory == 0 {
 		l.Memory = 24<<20 + int64(unit(mix(c.seed, 101))*float64(80<<20))

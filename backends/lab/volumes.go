@@ -18,7 +18,7 @@ import (
 type VolumeSpec struct {
 	Name   string
 	Labels map[string]string
-	Size   int64 // bytes, besides the files of the containers that mount it
+	Size   int64 // bytes, excluding files written by the containers that mount it
 	Age    time.Duration
 }
 
@@ -46,7 +46,7 @@ func (e *Engine) volume(spec VolumeSpec) *storedVolume {
 	return e.volumes[spec.Name]
 }
 
-// volumeMounts returns the container's mounts of volumes.
+// volumeMounts returns the container's volume mounts.
 func (c *instance) volumeMounts() []MountSpec {
 	return slices.DeleteFunc(slices.Clone(c.spec.Mounts), func(m MountSpec) bool { return cmp.Or(m.Type, "volume") != "volume" })
 }
@@ -61,8 +61,8 @@ func (c *instance) writtenTo(name string) (n int64) {
 	return n
 }
 
-// leaveVolumes hands the files of a removed container over to its volumes. If anonymous is
-// set, it removes the anonymous volumes that no other container mounts.
+// leaveVolumes transfers a removed container's files to its volumes. If anonymous is set,
+// it removes the anonymous volumes that no other container mounts.
 func (e *Engine) leaveVolumes(c *instance, anonymous bool) {
 	for _, m := range c.volumeMounts() {
 		if v := e.volumes[m.Name]; v != nil {
@@ -89,7 +89,7 @@ func (v *storedVolume) wire() *volume.Volume {
 		Labels: maps.Clone(v.Labels), CreatedAt: v.made.UTC().Format(time.RFC3339)}
 }
 
-// volumeList returns the volumes that match the filters, by name.
+// volumeList returns the volumes that match the filters, sorted by name.
 func (e *Engine) volumeList(wanted filters, usage bool) []*volume.Volume {
 	e.mu.Lock()
 	defer e.mu.Unlock()

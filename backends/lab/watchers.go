@@ -10,8 +10,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// wait responds when the container is not running (the default), next exits, or is removed.
-// As in dockerd, the headers are sent immediately.
+// wait responds when the container is not running (the default), when it next exits, or
+// when it is removed. As in dockerd, the headers are sent immediately.
 func (e *Engine) wait(a *answer, r *http.Request, c *instance) {
 	out := a.stream("application/json")
 	e.mu.Lock()

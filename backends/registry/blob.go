@@ -18,12 +18,12 @@ import (
 
 // Timing of a blob transfer.
 const (
-	stallLimit  = 60 * time.Second // without any data
+	stallLimit  = 60 * time.Second // maximum time without data
 	reportEvery = 100 * time.Millisecond
 )
 
-// blob makes sure the target has a blob, by mounting it from a sister repository or
-// uploading it if needed. If several images share the blob, only the first copies it.
+// blob ensures that the target has a blob, if necessary by uploading it or mounting it from
+// a sister repository. If several images share the blob, only the first copies it.
 func (r *run) blob(ctx context.Context, d descriptor.Descriptor) error {
 	c := r.copier
 	key := r.TargetRepository + " " + string(d.Digest)
@@ -37,7 +37,7 @@ func (r *run) blob(ctx context.Context, d descriptor.Descriptor) error {
 		}
 		c.mu.Unlock()
 		select {
-		case <-other: // either it is there now, or it is our turn to try
+		case <-other: // either the target has it now, or we try next
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -98,7 +98,7 @@ func (b *delivery) bring(ctx context.Context) error {
 			best, i = b.upload.from, 1
 		}
 		expired := fleet.TroubleOf(err) == NoLogin && i == 1                                           // the token expired while the blob was queued
-		again := passing(err) || expired || lostUpload(err) || b.upload.from > 0 && b.upload.at == nil // or a resume failed: restart
+		again := passing(err) || expired || lostUpload(err) || b.upload.from > 0 && b.upload.at == nil // also restart if a resume failed
 		if ctx.Err() != nil || !again || i >= maxAttempts {
 			return err
 		}
@@ -111,7 +111,7 @@ func (b *delivery) bring(ctx context.Context) error {
 		if !back.Wait(ctx) {
 			return err
 		}
-		// The registry may have received all of it before the connection broke.
+		// The registry may have received the whole blob before the connection was lost.
 		if there, err := b.head(ctx); there || err != nil && !passing(err) {
 			return err
 		}
@@ -119,17 +119,17 @@ func (b *delivery) bring(ctx context.Context) error {
 }
 
 const (
-	// shortQueue is the most bytes that may be queued ahead of a blob for its upload to be
-	// opened early, since tokens and upload URLs expire.
+	// shortQueue is the maximum queue length, in bytes, at which a blob's upload is still
+	// opened early. The limit exists because tokens and upload URLs expire.
 	shortQueue = 64 << 20
-	// surely is the size above which a blob is only sent after confirming that the target
-	// lacks it.
+	// surely is the size above which a blob is sent only after confirming that it is missing
+	// from the target.
 	surely = 256 << 10
 )
 
 // look reports whether the target already has the blob. It skips the check if the upload
-// will do it anyway, by starting with a mount from a sister or from the blob's own
-// repository.
+// will start with a mount from a sister or from the blob's own repository, since that
+// performs the same check.
 func (b *delivery) look(ctx context.Context) (there bool, err error) {
 	mounts, short := b.to.mounts.get(), b.copier.line.ahead() <= shortQueue
 	sister := b.sister(ctx)
@@ -202,7 +202,7 @@ func (b *delivery) attempt(outer context.Context) (sent int64, err error) {
 	if body.unsure() && b.copier.early.Add(1) <= earlyLooks {
 		body.lookEarly()
 	}
-	if up.mount == "" { // it will be uploaded
+	if up.mount == "" { // the blob will be uploaded
 		b.state(Waiting)
 		if body.turn, err = b.copier.line.enter(ctx, b.desc.Size); err != nil {
 			return 0, err
@@ -250,7 +250,8 @@ func (b *delivery) mounted(from string) {
 	b.state(Mounted)
 }
 
-// probe tests, once per registry, whether mounts work, using a blob known to exist.
+// probe tests whether mounts work, using a blob that is known to exist. It runs once per
+// registry.
 func (b *delivery) probe(ctx context.Context) {
 	if b.to.mounts.probe() && b.mount(ctx, b.TargetRepository) == nil {
 		b.to.mounts.learn(mountsWork)
@@ -261,8 +262,8 @@ func (b *delivery) probe(ctx context.Context) {
 var errThere = errors.New("the blob already exists")
 
 // content streams a blob from the source to the target. It opens the source on the first
-// Read, which never comes if a mount succeeds. It deliberately lacks Seek, so that failed
-// uploads are retried here and not in the library.
+// Read, which is never called if a mount succeeds. It deliberately does not implement Seek,
+// so that failed uploads are retried here and not in the library.
 type content struct {
 	*delivery
 	ctx    context.Context
@@ -319,9 +320,9 @@ func (c *content) open() error {
 	return nil
 }
 
-// unsure reports whether a refused mount would leave it unclear that the blob is absent.
-// Only a mount from its own repository settles that, and only where mounts work. Small blobs
-// are cheaper to upload than to check for.
+// unsure reports whether a refused mount would leave it unclear whether the blob is absent.
+// A refusal proves absence only for a mount from the blob's own repository, and only on
+// registries where mounts work. For small blobs, uploading is cheaper than checking.
 func (c *content) unsure() bool {
 	return c.mount != "" && c.desc.Size >= surely && (c.mount != c.TargetRepository || c.to.mounts.get() != mountsWork)
 }
@@ -331,9 +332,9 @@ type existence struct {
 	err   error
 }
 
-// earlyLooks is how many of the first blobs are checked for while their upload is opening,
-// so as not to stall the line. By the time later blobs start, it is usually known whether
-// mounts work.
+// earlyLooks is how many of the first blobs are checked for existence while their upload is
+// being opened, to avoid stalling the queue. By the time later blobs start, it is usually
+// known whether mounts work.
 const earlyLooks = 2
 
 func (c *content) lookEarly() {

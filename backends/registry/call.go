@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// A call is one operation on a registry. It travels in the context through the library to
-// the transport, which records in it what happened.
+// A call is one operation on a registry. It is passed in the context through the library to
+// the transport, which records the outcome in it.
 type call struct {
 	mount    string        // repository an upload may mount its blob from
 	patience time.Duration // total time to wait if the registry asks us to
@@ -78,7 +78,8 @@ func (c *call) gaveUp() bool {
 // errGaveUp is returned to the library after giveUp. The last attempt holds the real cause.
 var errGaveUp = errors.New("gave up")
 
-// mayWait reports whether a wait of d fits in the remaining patience, and deducts it if so.
+// mayWait reports whether a wait of d fits in the remaining wait budget, and deducts it if
+// so.
 func (c *call) mayWait(d time.Duration) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -89,8 +90,8 @@ func (c *call) mayWait(d time.Duration) bool {
 	return true
 }
 
-// pageCost is charged per list page on top of its size, so that an endless chain of pages
-// hits the limit. 10,000 tags at 50 per page take 200 pages.
+// pageCost is added to the size of each list page, so that an endless chain of pages hits
+// the limit. 10,000 tags at 50 per page take 200 pages.
 const pageCost = 16 << 10
 
 // mayKeep adds n to the size of a list and reports whether it is still within the limit.

@@ -33,8 +33,8 @@ type Copier struct {
 	line      *line
 	sisters   *sisters
 	activity  *activity
-	slots     chan struct{} // limits the blobs being checked or queued at once
-	early     atomic.Int32  // blobs checked for while their upload was opening
+	slots     chan struct{} // limits how many blobs are checked or queued at a time
+	early     atomic.Int32  // blobs checked while their upload was being opened
 
 	mu      sync.Mutex
 	sending map[string]chan struct{} // blobs being uploaded, by target repository and digest
@@ -60,7 +60,7 @@ func NewCopier(from, to *Registry, o Options) *Copier {
 func (c *Copier) Fresh(repository string) { c.fresh[repository] = true }
 
 // Copier returns a Copier with the sync's configuration. Its transfers appear in the sync's
-// Activity. Images that are equal on both sides in f serve as sisters.
+// Activity. Images that f shows as identical on both sides serve as sisters.
 func (s *Sync) Copier(f *Facts) *Copier {
 	c := NewCopier(s.from, s.to, Options{Platforms: s.spec.Platforms, Referrers: s.spec.Referrers, Bandwidth: s.spec.Bandwidth, Sisters: equalOnes(f)})
 	c.activity = s.activity
@@ -70,7 +70,7 @@ func (s *Sync) Copier(f *Facts) *Copier {
 // newestTags is how many tags per repository are searched for shared blobs.
 const newestTags = 5
 
-// equalOnes returns the newest images in each repository that both sides have.
+// equalOnes returns, for each repository, the newest images that exist on both sides.
 func equalOnes(f *Facts) (out []Sister) {
 	if f == nil {
 		return nil
@@ -308,7 +308,7 @@ func (c *Copier) brought(repository, digest string) bool {
 	return c.there[repository+" "+digest]
 }
 
-// claim marks a manifest or digest tag as copied and reports whether it was not already.
+// claim marks a manifest or digest tag as copied and reports whether it was newly marked.
 func (c *Copier) claim(repository, reference string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -63,7 +63,8 @@ func TestSisters(t *testing.T) {
 	wants(t, "mounted without having copied", res.Mounted, 2)
 }
 
-// A registry without mounts gets every blob it lacks, but none that it already has.
+// A registry that does not support mounts receives every missing blob, but none that it
+// already has.
 func TestWithoutMounts(t *testing.T) {
 	r := newRig(t, lab.Options{}, lab.Options{NoMount: true})
 	r.push("team/web", "1", 300*kib)

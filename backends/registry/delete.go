@@ -62,9 +62,9 @@ func (r *Registry) deleteReference(ctx context.Context, op, repository, referenc
 	})
 }
 
-// replaceAndDelete points the tag at a placeholder image and deletes that. This would
-// destroy the tag if deletes were disabled, so it checks that first, and restores the tag on
-// failure.
+// replaceAndDelete points the tag at a placeholder image and deletes that image. This would
+// destroy the tag if deletes were disabled, so it first checks that they work. It restores
+// the tag on failure.
 func (r *Registry) replaceAndDelete(ctx context.Context, op, repository, tag string) error {
 	err := r.deleteReference(ctx, op, repository, madeUpDigest())
 	if !IsMissing(err) {

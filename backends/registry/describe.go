@@ -87,7 +87,7 @@ func (r *Registry) Describe(ctx context.Context, repository, reference string) (
 	return out, nil
 }
 
-// maxConfig is the size of the largest image configuration that is read.
+// maxConfig is the maximum size of an image configuration.
 const maxConfig = 4 << 20
 
 // platformOf returns the platform in a single image's configuration, or nil if there is

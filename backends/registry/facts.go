@@ -28,10 +28,10 @@ type Facts struct {
 
 	Repositories []*Repository // sorted by name
 	Counts       Counts
-	LastMatch    time.Time // when the target last had everything; zero if never seen
-	Swept        time.Time // time of the last full sweep; zero during the first
+	LastMatch    time.Time // when the target last had every tag; zero if never observed
+	Swept        time.Time // time of the last full sweep; zero during the first one
 	Next         time.Time // time of the next full sweep
-	Requests     int       // made by the last full sweep, to both sides
+	Requests     int       // requests to both sides in the last full sweep
 
 	picks func(repository, tag string) bool // reports whether a tag belongs to the sync
 }
@@ -87,7 +87,7 @@ type Tag struct {
 	State          State
 	Source, Target string    // digests; "" if absent or unknown
 	Since          time.Time // when State was first seen
-	Older          bool      // State dates from the first sweep, so it may predate Since
+	Older          bool      // State was seen in the first sweep, so it may predate Since
 	Why            string    // the error message, if State is Unknown
 }
 

@@ -8,8 +8,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Layers returns the digest of a tag or digest and, for each of its platforms, the digests of
-// the unpacked layers. Those are what an engine lists as RootFS.Layers.
+// Layers resolves a tag or digest. It returns the digest and, for each platform, the
+// digests of the unpacked layers, which an engine lists as RootFS.Layers.
 func (r *Registry) Layers(ctx context.Context, repository, reference string) (digest string, platforms [][]string, err error) {
 	m, err := r.manifestOf(ctx, repository, reference, reading(nil))
 	if err != nil {

@@ -23,7 +23,7 @@ type line struct {
 const (
 	lookahead = 4 << 20   // the next transfer may open when this much is left
 	together  = 256 << 10 // total size of small blobs that are sent together
-	firstPart = 16 << 10  // sent before a transfer's turn to get its request started; fills the write buffer
+	firstPart = 16 << 10  // sent early to start a transfer's request; fills the write buffer
 )
 
 // A turn is one transfer's place in the line.
@@ -135,8 +135,9 @@ func (t *turn) may(n int64) (may int64, changed chan struct{}) {
 	return min(n, firstPart-t.sent), l.changed
 }
 
-// passed records n bytes as sent. The last byte frees the line without waiting for the
-// response, since the target then has the blob whatever happens to us.
+// passed records n bytes as sent. After the last byte, the transfer leaves the queue
+// without waiting for the response, since the target then has the blob even if this process
+// dies.
 func (t *turn) passed(n int) {
 	l := t.line
 	l.mu.Lock()

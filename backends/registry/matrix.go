@@ -43,7 +43,7 @@ type Cell struct {
 // Run is a container that runs a synced tag.
 type Run struct {
 	Running
-	Registry   string // where its image came from
+	Registry   string // the registry its image came from
 	Repository string // name at the sync's source
 	State      RunState
 }

@@ -2,9 +2,9 @@ package registry
 
 import "sync"
 
-// mounting tracks whether mounts work on a registry. Where they do, mounting a blob from its
-// own repository is a shortcut: one request either confirms that it exists or opens an
-// upload.
+// mounting tracks whether mounts work on a registry. If they do, mounting a blob from its
+// own repository is a shortcut: one request either confirms that the blob exists or opens
+// an upload.
 type mounting struct {
 	mu    sync.Mutex
 	state mountState
@@ -37,6 +37,6 @@ func (m *mounting) probe() bool {
 	if m.state != mountsUnknown {
 		return false
 	}
-	m.state = mountsFail // assume failure meanwhile, so that no other caller probes
+	m.state = mountsFail // assume failure for now, so that no other caller probes
 	return true
 }

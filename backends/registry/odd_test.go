@@ -68,8 +68,8 @@ func oddities(families int) *shelf {
 		image := func(tag string, layers ...m) m {
 			return s.put(tag, ociManifest, m{"config": s.blob(ociConfig, `{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[]},"n":"`+n+tag+`"}`), "layers": layers})
 		}
-		// artifact adds a referrer of subject, listed as on registries without the referrers
-		// API.
+		// artifact adds a referrer of subject, listed the way registries without the referrers
+		// API list them.
 		artifact := func(kind, content string, subject m) m {
 			d := s.put("", ociManifest, m{"mediaType": ociManifest, "artifactType": kind, "config": s.blob(ociEmpty, "{}"), "layers": []m{s.blob(kind, content+n)}, "subject": subject})
 			d["artifactType"] = kind
@@ -92,7 +92,7 @@ func oddities(families int) *shelf {
 		inner := s.put("", ociIndex, m{"mediaType": ociIndex, "manifests": []m{plain, attested}})
 		index := s.put("index"+n, ociIndex, m{"mediaType": ociIndex, "manifests": []m{inner, attested, plain}, "annotations": m{"a": "é <&>"}}) // nested index
 		s.put("none"+n, ociIndex, m{"manifests": []m{}})
-		// Signatures, both as digest tags and as referrers, including of an SBOM.
+		// Signatures, both as digest tags and as referrers, including one on an SBOM.
 		image(tagOf(plain, ".sig"), s.blob("application/vnd.dev.cosign.simplesigning.v1+json", "signed"+n))
 		contents := artifact("application/spdx+json", "contents", index)
 		signature := artifact("application/vnd.dev.cosign.artifact.sig.v1+json", "signature", contents)

@@ -12,7 +12,7 @@ type pace struct {
 	burst float64 // units allowed at once after an idle period
 
 	mu   sync.Mutex
-	free time.Time // when all the units granted so far are paid off
+	free time.Time // when the units granted so far will be used up at this rate
 }
 
 // newPace returns a limiter for rate, or nil if there is no limit.
@@ -58,7 +58,7 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// A gate holds back all requests while a registry has asked us to wait.
+// A gate blocks all requests after a registry has asked us to wait.
 type gate struct {
 	mu    sync.Mutex
 	until time.Time

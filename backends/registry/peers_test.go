@@ -80,7 +80,8 @@ func program(argv func(source, target string) []string, printsTime bool) func(*t
 
 // TestRealPeers compares our copier with other tools on the same images, at 80 ms per
 // request and 20 MB/s to the target. Set RINGSIDE_TEST_PEERS to the number of rounds. It
-// checks request and byte counts, and times with some slack for a busy machine.
+// checks request counts, byte counts and durations, allowing the durations some slack for a
+// busy machine.
 func TestRealPeers(t *testing.T) {
 	rounds, _ := strconv.Atoi(os.Getenv("RINGSIDE_TEST_PEERS"))
 	if rounds == 0 {

@@ -99,8 +99,8 @@ func (p *pusher) below(ctx context.Context, n *node) error {
 	return sideBySide(ctx, jobs)
 }
 
-// maxAttempts is how many times a manifest or blob is tried on transient errors. Waiting at
-// the registry's request does not count.
+// maxAttempts is how many times a manifest or blob is tried on transient errors. Waits
+// requested by the registry do not count.
 const maxAttempts = 6
 
 // put writes a manifest under a tag or digest. Its dependencies must already be present. If
@@ -247,8 +247,9 @@ func (p *pusher) note(n *node) {
 	p.count(func(s *Result) { s.Digest = cmp.Or(s.Digest, n.digest) })
 }
 
-// list copies the referrers in a list, then the list itself, unchanged. If the target's list
-// has extra entries, such as signatures made there, it is appended to instead.
+// list copies the referrers in a list, then the list itself, unchanged. If the target's
+// list has extra entries, such as signatures made there, the new entries are appended to it
+// instead.
 func (p *pusher) list(ctx context.Context, n *node, tag string, there bool) error {
 	if there {
 		theirs, err := p.to.listed(ctx, p.TargetRepository, tag, p.patient(&p.target))

@@ -15,7 +15,7 @@ import (
 )
 
 // brokenTag polls a tag and checks that, whenever it exists, so does everything it
-// references. Calling stop returns what it found.
+// references. Calling stop returns the result.
 func brokenTag(t *testing.T, address, repository, tag string) (stop func() (looks int, broken string)) {
 	ctx, cancel := context.WithCancel(context.Background())
 	type seen struct {
@@ -121,7 +121,7 @@ func TestRealCuts(t *testing.T) {
 			if err := img.whole(t, realB, repository); err != nil {
 				t.Fatal(err)
 			}
-			for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) { // until it has seen the complete image
+			for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) { // until the poller has seen the complete image
 				if looks, broken := stop(); broken != "" || looks > 0 || time.Now().After(deadline) {
 					if broken != "" || looks == 0 {
 						t.Errorf("%d looks; the tag was there without %s", looks, broken)
@@ -151,8 +151,8 @@ const (
 	socketBuffers    = 4 << 20 // for the proxy's connections to the reader, both ends combined
 )
 
-// killed runs a copy in a separate process and sends it SIGKILL after at bytes have been
-// uploaded.
+// killed runs a copy in a separate process and sends it SIGKILL after the given number of
+// bytes have been uploaded.
 func killed(t *testing.T, b *proxy, at int64, from, to, repository string) {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], "-test.run", "^TestRealHelper$")
@@ -171,7 +171,7 @@ func killed(t *testing.T, b *proxy, at int64, from, to, repository string) {
 			if _, up, _ := b.counts(); err != nil || up < at {
 				t.Fatalf("the copy ended by itself: %v", err)
 			}
-			return // it was faster than this loop
+			return // the copy finished before this loop could kill it
 		default:
 		}
 		if time.Now().After(deadline) {

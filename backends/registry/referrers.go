@@ -84,9 +84,9 @@ func (c *call) isUnlisted() bool {
 	return c.unlisted
 }
 
-// members maps the referrers that the lists among tags name to the digest of their list. A
+// members maps each referrer in the referrers lists among tags to the digest of its list. A
 // referrer such as an SBOM has no tag, so this is the only way to find its own signature.
-// The lists are read only if the source has digest tags that are not accounted for yet.
+// The lists are read only if the source has digest tags that are not yet accounted for.
 func (w *sweep) members(ctx context.Context, r *Repository, tags []Tag, source listing, accounted func(tag, subject string) bool) map[string]string {
 	open := func(tag string) bool {
 		subject, _, ok := digestTag(tag)
@@ -95,7 +95,7 @@ func (w *sweep) members(ctx context.Context, r *Repository, tags []Tag, source l
 	if w.spec.Tags == nil || !slices.ContainsFunc(source.names, open) {
 		return nil
 	}
-	// A list that the target lacks is copied with everything below it.
+	// A list that is missing from the target is copied with everything it references.
 	lists := slices.DeleteFunc(slices.Clone(tags), func(t Tag) bool { return !isList(t.Name) || t.State != Equal && t.State != Moved })
 	named := make([][]string, len(lists))
 	each(len(lists), max(1, w.Sync.from.spec.Concurrency), func(i int) {

@@ -45,10 +45,10 @@ type Registry struct {
 	line   *transport
 	mounts mounting
 
-	whole    atomic.Bool // it rejected an index with missing platforms
-	lists    atomic.Bool // it supports the referrers API
-	unlisted atomic.Bool // it does not support the referrers API
-	asking   sync.Mutex  // serializes requests until one of those is known
+	whole    atomic.Bool // the registry rejected an index with missing platforms
+	lists    atomic.Bool // the registry supports the referrers API
+	unlisted atomic.Bool // the registry does not support the referrers API
+	asking   sync.Mutex  // serializes requests until lists or unlisted is set
 }
 
 // New returns a Registry for spec. It does not open any connections.
@@ -87,8 +87,8 @@ func hostname(spec fleet.Registry) string {
 	return spec.Address
 }
 
-// open returns the client, creating it if needed. It reads the credentials each time it
-// does, because cloud credentials expire within hours.
+// open returns the client, creating it if needed. It rereads the credentials for each new
+// client, because cloud credentials expire within hours.
 func (r *Registry) open(ctx context.Context) (*regclient.RegClient, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -149,7 +149,8 @@ func (r *Registry) do(ctx context.Context, op string, c *call, f func(context.Co
 	return err
 }
 
-// readPatience is the total time a read waits if the registry asks it to.
+// readPatience is the maximum total time that a read waits when the registry asks it to
+// back off.
 const readPatience = 30 * time.Second
 
 func reading(stats *Stats) *call { return &call{patience: readPatience, stats: stats} }
@@ -169,7 +170,8 @@ func IsDigest(reference string) bool {
 }
 
 // IsTag reports whether name is a valid tag. Here and in IsDigest the length is checked
-// apart, because a counted repeat takes a millisecond to compile at every start.
+// separately, because a counted repetition in the regular expression would take a
+// millisecond to compile at every startup.
 func IsTag(name string) bool { return len(name) <= 128 && tagName.MatchString(name) }
 
 const maxNames = 1_000_000 // per listing

@@ -15,9 +15,10 @@ type Sister struct {
 	Digests            []string
 }
 
-// sisters tracks which target repository has each blob. It learns from copied manifests and,
-// once a large blob needs uploading, from the manifests of the sisters' images. Those are
-// read from the source, which has identical copies, to spare the link to the target.
+// sisters tracks which target repository has each blob. It learns this from copied
+// manifests and, once a large blob needs uploading, from the manifests of the sisters'
+// images. To save bandwidth to the target, it reads those manifests from the source, which
+// has identical copies.
 type sisters struct {
 	from *Registry
 

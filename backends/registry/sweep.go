@@ -60,9 +60,9 @@ func (s *side) judge(err error) error {
 	return s.gaveUp
 }
 
-// look compares the sync's repositories, filtered by only if it is not nil. It calls found
-// with each result, possibly concurrently. An error means that a whole registry is
-// unreadable.
+// look compares the sync's repositories. If only is not nil, it selects which ones. look
+// calls found with each result, possibly concurrently. An error means that a whole registry
+// is unreadable.
 func (s *Sync) look(ctx context.Context, only func(repository string) bool, found func(*Repository)) (requests int, err error) {
 	w := s.sweep()
 	names, err := w.names(ctx)
@@ -194,7 +194,7 @@ type listing struct {
 
 func (l listing) may(tag string) bool { return l.has == nil || l.has[tag] }
 
-// lists lists the tags on both sides, unless the sync names its tags explicitly.
+// lists fetches the tag lists of both sides, unless the sync names its tags explicitly.
 func (w *sweep) lists(ctx context.Context, r *Repository) (source, target listing, err error) {
 	if exact, ok := w.tags.Exact(); ok {
 		return listing{names: exact}, listing{names: exact}, nil
@@ -285,8 +285,8 @@ func (w *sweep) listsAll(ctx context.Context, repository, tag string) bool {
 	return err == nil && !slices.ContainsFunc(ours, func(d string) bool { return !slices.Contains(theirs, d) })
 }
 
-// referrers uses the source's referrers API, if it has one, on the images that are equal on
-// both sides. late holds the referrers that the target lacks.
+// referrers queries the source's referrers API, if it has one, for the images that are
+// equal on both sides. late holds the referrers that are missing from the target.
 func (w *sweep) referrers(ctx context.Context, r *Repository, images []Tag, asked map[string]bool) (late, there []Tag, err error) {
 	var subjects []string
 	for _, t := range images {

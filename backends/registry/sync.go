@@ -53,8 +53,8 @@ func (s *Sync) Name() string { return "registry/" + s.spec.Name }
 // Refresh requests an immediate full sweep.
 func (s *Sync) Refresh() { poke(s.refresh) }
 
-// Touched requests an immediate recheck of a repository after a change to it. It takes the
-// source name.
+// Touched requests an immediate recheck of a repository that has changed. It takes the
+// repository's name at the source.
 func (s *Sync) Touched(repository string) {
 	s.mu.Lock()
 	s.touched[repository] = true

@@ -74,7 +74,7 @@ func newTransport(spec fleet.Registry) (*transport, error) {
 			DisableCompression:    true,
 			WriteBufferSize:       firstPart,
 			ReadBufferSize:        64 << 10,
-		}, bound.Rule{Kind: bound.Free}.Always), // once and receive apply the size limits
+		}, bound.Rule{Kind: bound.Free}.Always), // size limits are applied by the once and receive methods
 	}, nil
 }
 
@@ -173,9 +173,9 @@ func (t *transport) dress(req *http.Request, c *call) *http.Request {
 	return req
 }
 
-// dial connects to a registry. A nearby one gets a small read buffer, because bytes buffered
-// here are wasted if the program is killed. A distant one needs the default buffer to keep
-// the link full.
+// dial connects to a registry. A nearby registry gets a small read buffer, because bytes
+// buffered here are wasted if the program is killed. A distant one needs the default buffer
+// to saturate the link.
 func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	began := time.Now()
 	conn, err := (&net.Dialer{Timeout: dialLimit, KeepAlive: 15 * time.Second}).DialContext(ctx, network, address)
@@ -281,7 +281,7 @@ func (t *transport) judge(resp *http.Response, c *call, back *retry.Backoff) (wa
 	a.wait = retryAfter(resp.Header.Get("Retry-After"))
 	c.saw(a)
 	if slices.Contains(a.codes, partUnknown) {
-		return 0, false // docker-registry returns 500 for this, but it is permanent
+		return 0, false // docker-registry returns 500, but the error is permanent
 	}
 	switch a.status {
 	case http.StatusTooManyRequests:

@@ -54,8 +54,8 @@ func blobsOf(m manifest.Manifest) []descriptor.Descriptor {
 // emptyBlob is the digest of empty content.
 const emptyBlob = "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
-// known fills in gaps in blob descriptors. It drops blobs with URLs that the source lacks,
-// and looks up the sizes that the oldest manifests omit.
+// known fills in gaps in blob descriptors. It drops blobs that have URLs and are missing
+// from the source, and looks up the sizes that the oldest manifest formats omit.
 func (w *walk) known(ctx context.Context, blobs []descriptor.Descriptor) (out []descriptor.Descriptor, err error) {
 	for _, b := range blobs {
 		if len(b.URLs) > 0 || b.Size == 0 && b.Digest != emptyBlob {
@@ -109,7 +109,7 @@ func (w *walk) asSeen(ctx context.Context) error {
 	return nil
 }
 
-// tagged reads a source tag that the target lacks.
+// tagged reads a source tag that is missing from the target.
 func (w *walk) tagged(ctx context.Context, tag string) (*node, error) {
 	m, err := w.from.manifestOf(ctx, w.Repository, tag, w.patient(&w.source))
 	if err != nil {
@@ -242,7 +242,7 @@ var (
 // refuses returns the error for a registry that rejects such a manifest.
 func (r *run) refuses(what string, p *particular, err error) error {
 	if p == partial {
-		r.to.whole.Store(true) // fail later copies early
+		r.to.whole.Store(true) // make later copies fail fast
 	}
 	return &fleet.Error{Where: "registry " + r.to.spec.Name, Op: "write " + what, Trouble: Rejected, Why: p.why, Hint: p.hint, Err: err}
 }

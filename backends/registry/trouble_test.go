@@ -25,8 +25,8 @@ import (
 	lab "ringside/backends/lab/registry"
 )
 
-// A copy resumes wherever a connection breaks: downloads always, and uploads unless the
-// registry forgets them. In that case less than one blob is wasted.
+// A copy resumes from the point where the connection broke. Downloads always resume, and so
+// do uploads unless the registry discards them, in which case less than one blob is wasted.
 func TestCuts(t *testing.T) {
 	t.Parallel()
 	const size = 600 * kib

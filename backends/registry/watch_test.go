@@ -67,7 +67,7 @@ func TestCompare(t *testing.T) {
 	}
 	r.push("other/x", "1", kib)
 	for _, reg := range []*lab.Registry{r.a, r.b} {
-		reg.Push("team/web", "sha256-"+strings.Repeat("0", 64)+".sig", one) // belongs to no image here
+		reg.Push("team/web", "sha256-"+strings.Repeat("0", 64)+".sig", one) // does not belong to any image here
 	}
 	r.a.Push("team/web", "sha256-"+one.Digest[7:]+".sig", one)
 
@@ -209,7 +209,7 @@ func TestWatch(t *testing.T) {
 	}
 }
 
-// A watched sync reports what its copies send, and then falls silent.
+// A watched sync reports what its copies send, and then stops reporting.
 func TestActivity(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, lab.Options{}, lab.Options{})

@@ -9,8 +9,8 @@ import (
 
 var goEnds = map[string]Status{"pass": Passed, "fail": Failed, "skip": Skipped}
 
-// readGo reads "go test -json". A package is a setup: it counts only if it never ends, or fails
-// without a test to blame.
+// readGo reads "go test -json" output. A package is treated as a setup: it counts only if
+// it never finishes, or fails with no failing test.
 func readGo(t *tally, in *bufio.Reader) error {
 	err := t.lines(in, func(line []byte) bool {
 		var e struct {
@@ -51,14 +51,14 @@ func readGo(t *tally, in *bufio.Reader) error {
 			if key[end] != ' ' && (key[end] != '/' || !strings.Contains(key[:end], " ")) {
 				continue
 			}
-			// Count the leaves. A parent that failed on its own account stays.
+			// Count only leaf tests, but keep a parent that failed although its subtests did not.
 			if p, ok := t.index[key[:end]]; ok && (x.Status.Bad() || !t.Tests[p].Status.Bad()) {
 				t.Tests[p].parent = true
 			}
 		}
 	}
 	for i := range t.Tests {
-		if x := &t.Tests[i]; x.Setup && x.Status == NotRun { // only a warning from its build
+		if x := &t.Tests[i]; x.Setup && x.Status == NotRun { // just a build warning
 			x.Status = Skipped
 		} else if x.Setup && x.Status == Lost && !x.parent {
 			t.problem("the stream ends before the result of %s", x.ID)

@@ -18,8 +18,8 @@ const (
 	maxDepth = 100
 )
 
-// lenient repairs what test runners write and XML forbids: control characters, and bytes that
-// are not UTF-8, which it reads as Latin-1. It also limits the size of a token.
+// lenient repairs test runner output that XML forbids: control characters, and invalid
+// UTF-8 bytes, which it reads as Latin-1. It also limits the size of a token.
 type lenient struct {
 	in   *bufio.Reader
 	left int
@@ -37,7 +37,7 @@ func (l *lenient) ReadByte() (byte, error) {
 		case err != nil:
 			return 0, err
 		case r == utf8.RuneError && size == 1:
-			_ = l.in.UnreadRune() // it was just read
+			_ = l.in.UnreadRune() // cannot fail right after a read
 			b, _ := l.in.ReadByte()
 			r = rune(b)
 		case r == 0x1b:
@@ -52,7 +52,8 @@ func (l *lenient) ReadByte() (byte, error) {
 	return b, nil
 }
 
-// escape stands in for ESC while the text is XML, so that colours can be removed as a whole.
+// escape replaces ESC during XML parsing, so that whole colour sequences can be removed
+// afterwards.
 const escape = '\u241b'
 
 func unescape(text string) string { return strings.ReplaceAll(text, string(escape), "\x1b") }
@@ -78,7 +79,7 @@ var junitEnds = map[string]Status{"failure": Failed, "error": Failed, "skipped":
 func readJUnit(t *tally, in *bufio.Reader) error {
 	type element struct {
 		name         string
-		says, before int  // the tests that a suite claims to have, and those that precede it
+		says, before int  // number of tests the suite declares, and number seen before it
 		failed       bool // it claims a failure
 	}
 	var open []element
@@ -134,7 +135,7 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 				x = nil
 			} else if found := cases - was.before; found < was.says && !missing {
 				t.problem("a suite claims %d tests, but lists %d", was.says, found)
-				missing = true // the suites around it would say the same
+				missing = true // enclosing suites would report the same problem
 			} else if was.failed && !failures {
 				t.problem("a suite claims failures, but lists none")
 				failures = true

@@ -11,27 +11,28 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Format is a format of test results.
+// Format is a test result format.
 type Format string
 
-// Formats lists the formats that Read knows.
+// Formats lists the formats that Read supports.
 var Formats = []string{"subunit", "tap", "junit", "go"}
 
 var readers = map[Format]func(*tally, *bufio.Reader) error{"subunit": readSubunit, "tap": readTAP, "junit": readJUnit, "go": readGo}
 
-// Options says what to expect of a stream.
+// Options describes what a stream is expected to contain.
 type Options struct {
-	Format  Format     // "" guesses it from the first lines
-	Expect  []string   // names of tests that must be in it, as from "go test -list"
-	AtLeast int        // the number of tests that must be in it
+	Format  Format     // "" means detect it from the first lines
+	Expect  []string   // names of required tests, as from "go test -list"
+	AtLeast int        // minimum number of tests
 	Empty   bool       // it is fine if no tests ran
 	Ended   func(Test) // called as each result arrives; may be nil
 }
 
-// Limits. A stream that exceeds one is red, or loses detail, but is never believed blindly.
+// Limits on a stream. Exceeding one either makes the report red or drops detail; the stream
+// is never trusted blindly.
 const (
 	maxTests  = 1 << 20
-	maxNames  = 128 << 20 // bytes, of all tests together
+	maxNames  = 128 << 20 // total bytes across all tests
 	maxName   = 1 << 10
 	maxWhy    = 4 << 10
 	maxWhys   = 16 << 20
@@ -39,12 +40,13 @@ const (
 	lookAhead = 64 << 10
 )
 
-// Read reads results until the stream ends. Whatever goes wrong is a problem in the report.
+// Read reads results until the stream ends. Any error is recorded as a problem in the
+// report.
 func Read(r io.Reader, o Options) *Report {
 	t := &tally{Report: Report{Format: o.Format}, options: o, index: map[string]int{}}
 	in := bufio.NewReaderSize(r, lookAhead)
 	if mark, _ := in.Peek(3); string(mark) == "\xef\xbb\xbf" {
-		_, _ = in.Discard(3) // it was just peeked
+		_, _ = in.Discard(3) // cannot fail after Peek
 	}
 	var err error
 	if t.Format == "" {
@@ -64,7 +66,8 @@ func Read(r io.Reader, o Options) *Report {
 	return t.finish()
 }
 
-// guess recognises the format as soon as enough has arrived. Text may precede the results.
+// guess detects the format as soon as enough input has arrived. Other text may precede the
+// results.
 func guess(in *bufio.Reader) (Format, error) {
 	for n := 1; ; n = in.Buffered() + 1 {
 		_, err := in.Peek(n)
@@ -98,7 +101,8 @@ func guess(in *bufio.Reader) (Format, error) {
 	}
 }
 
-// lines calls each for every line, cut off at maxLine, until it returns false.
+// lines calls the function each for every line, truncated to maxLine, until it returns
+// false.
 func (t *tally) lines(in *bufio.Reader, each func(line []byte) bool) error {
 	var line []byte
 	for !t.full {

@@ -1,6 +1,6 @@
-// Package results reads test results: subunit v2, TAP, JUnit XML and "go test -json". It counts
-// the tests instead of believing an exit code: a report is green only if everything that was
-// planned has run.
+// Package results reads test results: subunit v2, TAP, JUnit XML and "go test -json". It
+// counts the tests instead of trusting an exit code: a report is green only if every
+// planned test has run.
 package results
 
 import (
@@ -23,7 +23,7 @@ const (
 	Expected   Status = "failed as expected"
 	Unexpected Status = "passed unexpectedly"
 	NotRun     Status = "not run" // planned, but never started
-	Lost       Status = "lost"    // started, but never ended
+	Lost       Status = "lost"    // started, but never finished
 )
 
 var statuses = []Status{Passed, Failed, Skipped, Expected, Unexpected, NotRun, Lost}
@@ -37,11 +37,11 @@ type Test struct {
 	Status  Status  `json:"status"`
 	Seconds float64 `json:"seconds"`
 	Why     string  `json:"why"`   // the end of its output; empty if it passed
-	Setup   bool    `json:"setup"` // not a test, but what prepares tests: a setUpClass or a build
+	Setup   bool    `json:"setup"` // a setup step, not a test: a setUpClass or a build
 
 	began    time.Time
 	parent   bool // its subtests are counted instead
-	panicked bool // what follows in its output is a stack
+	panicked bool // the rest of its output is a stack trace
 }
 
 // Name returns the ID without the attributes that Tempest appends in brackets.
@@ -52,8 +52,8 @@ func (t Test) Name() string {
 	return t.ID
 }
 
-// Reason returns the most telling line of Why: the exception of a Python traceback, with the
-// details that Tempest adds, or else the last line.
+// Reason returns the most informative line of Why: the exception in a Python traceback,
+// with the details that Tempest adds, or else the last line.
 func (t Test) Reason() string {
 	if i := strings.LastIndex(t.Why, "\n  File \""); i >= 0 {
 		lines := append(strings.Split(t.Why[i+1:], "\n"), "")
@@ -67,15 +67,15 @@ func (t Test) Reason() string {
 	return strings.TrimSpace(t.Why[strings.LastIndexByte(t.Why, '\n')+1:])
 }
 
-// Report is what one stream of results contained.
+// Report holds the results from one stream.
 type Report struct {
 	Format   Format
-	Planned  bool // the tests were announced, so missing ones are known
+	Planned  bool // the tests were listed up front, so missing ones are known
 	Tests    []Test
-	Problems []string // what is wrong with the stream itself
+	Problems []string // problems with the stream itself
 }
 
-// Count returns the number of tests with a status, not counting setups.
+// Count returns the number of tests with status s, excluding setups.
 func (r *Report) Count(s Status) (n int) {
 	for _, t := range r.Tests {
 		if t.Status == s && !t.Setup {
@@ -95,10 +95,11 @@ func (r *Report) Bad() (out []Test) {
 	return out
 }
 
-// Green reports whether the stream was complete and every test in it ended as it should.
+// Green reports whether the stream was complete and every test in it had an acceptable
+// outcome.
 func (r *Report) Green() bool { return len(r.Problems) == 0 && len(r.Bad()) == 0 }
 
-// Sum shows the arithmetic: "21 planned, 18 passed, 1 failed, 2 not run".
+// Sum returns the totals: "21 planned, 18 passed, 1 failed, 2 not run".
 func (r *Report) Sum() string {
 	all, bad, text := 0, 0, ""
 	for _, s := range statuses {

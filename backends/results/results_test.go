@@ -39,7 +39,7 @@ func ran(id string, status uint16) string {
 	return packet(inProgress, id, "", "") + packet(0, id, "pythonlogging:''", "noise\n") + packet(status, id, "", "")
 }
 
-// goJSON turns "action test output" into events of the package p.
+// goJSON converts "action test output" strings to events for package p.
 func goJSON(events ...string) (out string) {
 	for _, e := range events {
 		f := append(strings.SplitN(e, " ", 3), "", "")
@@ -55,7 +55,7 @@ var (
 	good    = planned("a", "b") + ran("a", 3) + ran("b", 3)
 )
 
-// want is the verdict, the sum, then each bad test and each problem.
+// want is the verdict, the totals, then each bad test and each problem.
 var cases = []struct {
 	name, in string
 	o        Options
@@ -131,8 +131,8 @@ func TestRead(t *testing.T) {
 	}
 }
 
-// Debian 12's Tempest 33 wrote this stream against a real Keystone, and exited with 0. The cloud had
-// no compute service, so one class failed to set up; another skipped itself.
+// Debian 12's Tempest 33 wrote this stream against a real Keystone, and exited with code 0.
+// The cloud had no compute service, so one class failed its setup and another was skipped.
 func TestRealTempest(t *testing.T) {
 	t.Parallel()
 	stream, err := os.ReadFile("testdata/tempest.subunit")
@@ -173,7 +173,8 @@ func TestOutputIsBounded(t *testing.T) {
 	}
 }
 
-// fuzz checks that nothing raw gets through, and that the verdict survives JUnit.
+// fuzz checks that no raw control characters get through, and that the verdict survives a
+// round trip through JUnit.
 func fuzz(f *testing.F, format Format) {
 	for _, c := range cases {
 		if strings.HasPrefix(c.name, string(format)) {

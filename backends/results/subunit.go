@@ -52,7 +52,8 @@ func bigEndian(p []byte) (n int64) {
 	return n
 }
 
-// number reads one to four bytes; the top two bits of the first say how many.
+// number reads a number of one to four bytes. The top two bits of the first byte give the
+// length.
 func (f *fields) number() int {
 	first := bigEndian(f.take(1))
 	more := int(first >> 6)
@@ -61,8 +62,8 @@ func (f *fields) number() int {
 
 func (f *fields) text() string { return string(f.take(f.number())) }
 
-// packetSize returns the sizes of the header and of the whole packet that p begins with, or
-// zeros if it begins with something else.
+// packetSize returns the header size and total size of the packet at the start of p, or
+// zeros if p does not start with a packet.
 func packetSize(p []byte) (header, size int) {
 	if len(p) < 4 || p[0] != signature || p[1]>>4 != 2 {
 		return 0, 0
@@ -83,7 +84,7 @@ func intact(packet []byte) bool {
 func readSubunit(t *tally, in *bufio.Reader) error {
 	defer t.blameSetups()
 	var packet []byte
-	follow := 0 // bytes that still belong to a character of text; one of them may be 0xb3
+	follow := 0 // remaining bytes of a UTF-8 character; one of them may be 0xb3
 	for at := 0; !t.full; {
 		head, err := in.Peek(1)
 		if err == io.EOF {
@@ -95,11 +96,11 @@ func readSubunit(t *tally, in *bufio.Reader) error {
 			if follow = max(0, follow-1); b&0xc0 != 0x80 {
 				follow = [16]int{0xc: 1, 0xd: 1, 0xe: 2, 0xf: 3}[b>>4]
 			}
-			_, _ = in.Discard(1) // it was just peeked
+			_, _ = in.Discard(1) // cannot fail after Peek
 			at++
 			continue
 		}
-		head, err = in.Peek(8) // the shortest packet
+		head, err = in.Peek(8) // the minimum packet size
 		header, size := packetSize(head)
 		if err == nil && size == 0 {
 			return fmt.Errorf("the packet at byte %d is damaged", at)
@@ -149,7 +150,7 @@ func (t *tally) packet(flags int64, f *fields) bool {
 	}
 	x := t.test(id)
 	_, x.Setup = setUp(id)
-	if file == "traceback" || file == "reason" || strings.HasPrefix(file, "traceback-") { // not the logs, which would bury them
+	if file == "traceback" || file == "reason" || strings.HasPrefix(file, "traceback-") { // skip the logs, which would bury the reason
 		t.note(x, content)
 	}
 	switch status := flags & 7; status {
@@ -169,8 +170,8 @@ func (t *tally) packet(flags int64, f *fields) bool {
 	return true
 }
 
-// blameSetups explains the tests that never ran because their class was not set up. If the
-// class was skipped, so are they.
+// blameSetups records a reason for the tests that never ran because their class was not set
+// up. If the class was skipped, its tests count as skipped too.
 func (t *tally) blameSetups() {
 	setups := map[string]Test{}
 	for _, x := range t.Tests {

@@ -8,7 +8,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// tally collects a report within the limits.
+// tally builds a report, enforcing the limits.
 type tally struct {
 	Report
 	options     Options
@@ -23,8 +23,8 @@ func (t *tally) problem(format string, args ...any) {
 	}
 }
 
-// test returns the test with a key, and adds it as not run if it is new. The pointer is valid
-// until the next call.
+// test returns the test with the given key, adding it as not run if it is new. The pointer
+// is valid until the next call.
 func (t *tally) test(key string) *Test {
 	if i, ok := t.index[key]; ok {
 		return &t.Tests[i]
@@ -50,7 +50,7 @@ func (t *tally) note(x *Test, text string) {
 	}
 	why := x.Why + text
 	if len(why) > maxWhy {
-		why = fleet.CleanLines(why) // mask secrets before the cut can split one
+		why = fleet.CleanLines(why) // mask secrets before truncation can split one
 		why = strings.Clone(why[max(0, len(why)-maxWhy):])
 	}
 	t.whys, x.Why = t.whys+len(why)-len(x.Why), why
@@ -74,7 +74,7 @@ func printable(x Test) Test {
 	return x
 }
 
-// finish compares the tests with what was expected of them.
+// finish compares the tests with the expected ones.
 func (t *tally) finish() *Report {
 	t.expect()
 	t.Tests = slices.DeleteFunc(t.Tests, func(x Test) bool { return x.parent || x.Setup && !x.Status.Bad() })
@@ -93,8 +93,8 @@ func (t *tally) finish() *Report {
 	return &t.Report
 }
 
-// expect adds the expected tests that are missing. Go lists its tests without their package,
-// so a name that is listed twice must occur twice.
+// expect adds the expected tests that are missing. Go lists tests without their package, so
+// a name that is listed twice must occur twice.
 func (t *tally) expect() {
 	if len(t.options.Expect) == 0 {
 		return

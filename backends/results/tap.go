@@ -39,7 +39,7 @@ func readTAP(t *tally, in *bufio.Reader) error {
 			if plan >= 0 {
 				t.problem("there is more than one plan")
 			}
-			plan, _ = strconv.Atoi(m[1]) // too large a number gives the largest one
+			plan, _ = strconv.Atoi(m[1]) // on overflow, Atoi returns the maximum
 			return true
 		}
 		m := tap().result.FindStringSubmatch(line)
@@ -90,7 +90,7 @@ func readTAP(t *tally, in *bufio.Reader) error {
 	return nil
 }
 
-// tapResult names a test after the rest of its line, and returns its status.
+// tapResult takes a test's name from the rest of its line, and returns its status.
 func (t *tally) tapResult(x *Test, ok bool, text string) Status {
 	statuses := [2]Status{Passed, Failed}
 	if m := tap().directive.FindStringSubmatch(text); m != nil {

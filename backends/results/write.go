@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// JUnit returns reports as JUnit XML, one suite for each name. JUnit has no word for a test
-// that never ran or a stream that was cut off, so these become errors: CI must not be green
+// JUnit returns reports as JUnit XML, one suite for each name. JUnit cannot represent a
+// test that never ran or a truncated stream, so these become errors: CI must not be green
 // when the report is red.
 func JUnit(names []string, reports []*Report) []byte {
 	out := []byte(xml.Header + "<testsuites>\n")

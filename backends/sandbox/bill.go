@@ -16,13 +16,13 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// MonthLayout is how months are written. They are months of UTC.
+// MonthLayout is the time layout for months, which are in UTC.
 const MonthLayout = "2006-01"
 
 // Hours is how long a sandbox was awake, by month.
 type Hours map[string]float64
 
-// Hours returns how long the sandbox has been awake until now.
+// Hours returns how long the sandbox has been awake, up to now.
 func (l *Lease) Hours(now time.Time) Hours {
 	out := Hours{}
 	maps.Copy(out, l.Used)
@@ -53,10 +53,10 @@ func (l *Lease) charge(month string, hours float64) Charge {
 	return Charge{month, l.Owner, l.Name, l.ID, l.Template, hours, l.Price, hours * l.Price}
 }
 
-// Bill returns a month's charges, sorted by owner: those of the sandboxes that exist, and past,
-// those of deleted ones.
+// Bill returns a month's charges, sorted by owner. It covers the existing sandboxes and the
+// charges in past, which are those of deleted sandboxes.
 func Bill(month string, existing []*Sandbox, past []Charge, now time.Time) []Charge {
-	byID := map[string]Charge{} // a removal that was repeated recorded its charge twice
+	byID := map[string]Charge{} // a repeated removal records its charge twice
 	for _, c := range past {
 		if c.Month == month {
 			byID[c.ID] = c
@@ -72,16 +72,16 @@ func Bill(month string, existing []*Sandbox, past []Charge, now time.Time) []Cha
 	})
 }
 
-// Account is what one owner has, and what it costs.
+// Account holds one owner's usage and costs.
 type Account struct {
 	Owner     string  `json:"owner"`
 	Sandboxes int     `json:"sandboxes"`
-	Most      int     `json:"sandboxes_limit"` // 0 if there is none
+	Most      int     `json:"sandboxes_limit"` // 0 if there is no limit
 	Hours     float64 `json:"hours"`
 	Units     float64 `json:"units"`
 }
 
-// Accounts sums up sandboxes and a bill by owner.
+// Accounts totals the sandboxes and a bill by owner.
 func Accounts(f *fleet.Fleet, existing []*Sandbox, bill []Charge) (out []Account) {
 	by := map[string]Account{}
 	for _, s := range existing {
@@ -122,7 +122,7 @@ func (s *Set) settle(l *Lease) error {
 		if err != nil {
 			return err
 		}
-		_, err = f.Write(append([]byte("\n"), line...)) // an earlier line may have been cut short
+		_, err = f.Write(append([]byte("\n"), line...)) // an earlier line may have been truncated
 		if err = errors.Join(err, f.Close()); err != nil {
 			return err
 		}

@@ -17,8 +17,9 @@ import (
 	"ringside/backends/docker/compose"
 )
 
-// Build creates everything with the sandbox's labels, so that it can be found again whenever
-// this process dies. It never adopts something that merely has the right name.
+// Build creates every part with the sandbox's labels, so that the parts can be found again
+// if this process dies at any point. It never adopts an object just because its name
+// matches.
 func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error {
 	for order, m := range r.members {
 		name := s.Name + "-" + m.Service + "-1"
@@ -37,7 +38,7 @@ func (e engine) Build(ctx context.Context, r Recipe, s *Sandbox, log Log) error 
 			return err
 		}
 		c, err := e.Get(ctx, name)
-		for pause := patience(); docker.IsNotFound(err) && pause.Wait(ctx); { // somebody else is still creating it
+		for pause := patience(); docker.IsNotFound(err) && pause.Wait(ctx); { // another process is still creating it
 			c, err = e.Get(ctx, name)
 		}
 		if err != nil {
@@ -57,7 +58,8 @@ func taken(kind, name string) error {
 	return fmt.Errorf("%s %s exists and does not belong to this sandbox; drop the sandbox and choose another name", kind, name)
 }
 
-// stamp returns the labels of a part: the template's own, and those that make it the sandbox's.
+// stamp returns a part's labels: those from the template, and those that tie it to the
+// sandbox.
 func (l *Lease) stamp(name string, own map[string]string) map[string]string {
 	out := map[string]string{}
 	maps.Copy(out, own)
@@ -85,9 +87,9 @@ func (e engine) prepare(ctx context.Context, m compose.Member, s *Sandbox, log L
 	for i := range spec.Host.Mounts {
 		v := &spec.Host.Mounts[i]
 		if v.Type != mount.TypeVolume || v.Source != "" && !slices.Contains(m.Volumes, v.Source) {
-			continue // it is not the sandbox's
+			continue // it does not belong to the sandbox
 		}
-		// An anonymous volume could not be found once its container is gone, so it gets a name.
+		// Name anonymous volumes, or they could not be found once their container is gone.
 		v.Source = cmp.Or(v.Source, fmt.Sprintf("%s_%s_%.4x", s.Name, m.Service, sha256.Sum256([]byte(v.Target))))
 		options := *cmp.Or(v.VolumeOptions, &mount.VolumeOptions{})
 		options.Labels, v.VolumeOptions = s.stamp(v.Source, options.Labels), &options
@@ -129,8 +131,8 @@ func (e engine) makeNetworks(ctx context.Context, spec docker.Spec, s *Sandbox) 
 	return nil
 }
 
-// withImageVolumes returns a container's mounts, and one more for each path at which the engine
-// would otherwise create an anonymous volume because the image asks for one.
+// withImageVolumes returns a container's mounts, plus one for each volume path that the
+// image declares and for which the engine would otherwise create an anonymous volume.
 func withImageVolumes(spec docker.Spec, wanted []string) []mount.Mount {
 	mounts, covered := slices.Clone(spec.Host.Mounts), map[string]bool{}
 	for _, m := range mounts {

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Handle refers to one sandbox. Each of its methods reads the sandbox again.
+// Handle refers to one sandbox. Each of its methods rereads the sandbox.
 type Handle struct {
 	Set   *Set
 	Place Place
@@ -30,13 +30,13 @@ func (h Handle) Read(ctx context.Context) (*Sandbox, *Facts, error) {
 	return nil, f, ErrGone
 }
 
-// Change changes the lease of the sandbox that it is given, or refuses to.
+// Change modifies the given sandbox's lease, or returns an error to refuse.
 type Change func(*Sandbox, *Facts) error
 
 func patience() *retry.Backoff { return &retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second} }
 
-// Update reads the lease, changes it and stores it. If somebody else stores one in between,
-// it starts over, so change always decides on the lease that it replaces.
+// Update reads the lease, changes it and stores it. If another process stores a lease in
+// the meantime, Update starts over, so change always sees the lease that it replaces.
 func (h Handle) Update(ctx context.Context, change Change) (*Sandbox, error) {
 	for pause := patience(); ; {
 		was, f, err := h.Read(ctx)
@@ -53,9 +53,10 @@ func (h Handle) Update(ctx context.Context, change Change) (*Sandbox, error) {
 	}
 }
 
-// Delete deletes the sandbox if may agrees. may sees the very lease that is then marked as
-// being deleted, so an extension either comes first and is seen, or comes later and is refused.
-// Parts that others use are left, and so is the lease that accounts for them.
+// Delete deletes the sandbox if the may callback allows it. The callback sees the same
+// lease that is then marked for deletion, so an extension either comes first and is seen,
+// or comes later and is refused. Parts that others use are kept, along with the lease that
+// tracks them.
 func (h Handle) Delete(ctx context.Context, may Change, log Log) error {
 	now := h.Set.Now()
 	s, err := h.Update(ctx, func(s *Sandbox, f *Facts) error {
@@ -71,7 +72,7 @@ func (h Handle) Delete(ctx context.Context, may Change, log Log) error {
 	})
 	if err == nil {
 		if err := h.Set.settle(&s.Lease); err != nil {
-			log("its hours are missing from the bill: %v", err) // a full disk must not prevent deleting
+			log("its hours are missing from the bill: %v", err) // a full disk must not prevent deletion
 		}
 	}
 	for pause, asked := patience(), map[string]bool{}; err == nil; {
@@ -114,7 +115,7 @@ func nextToGo(parts []Part) (out []Part) {
 	return out
 }
 
-// finish ends a deletion that has nothing more to remove.
+// finish completes a deletion that has nothing left to remove.
 func (h Handle) finish(ctx context.Context, s *Sandbox, log Log) error {
 	if len(s.Parts) > 0 {
 		for _, text := range s.InUse() {
@@ -126,7 +127,7 @@ func (h Handle) finish(ctx context.Context, s *Sandbox, log Log) error {
 	return h.Place.Forget(ctx, s)
 }
 
-// Sleep stops the sandbox, and its hours with it.
+// Sleep stops the sandbox and stops counting its hours.
 func (h Handle) Sleep(ctx context.Context) error {
 	s, _, err := h.Read(ctx)
 	if err == nil {
@@ -138,7 +139,7 @@ func (h Handle) Sleep(ctx context.Context) error {
 	return err
 }
 
-// Wake starts the sandbox, unless it has ended.
+// Wake starts the sandbox, unless it has expired.
 func (h Handle) Wake(ctx context.Context) error {
 	s, err := h.Update(ctx, func(s *Sandbox, _ *Facts) error {
 		now := h.Set.Now()
@@ -156,7 +157,7 @@ func (h Handle) Wake(ctx context.Context) error {
 	return h.Place.Start(ctx, s)
 }
 
-// Usable returns why the sandbox may not run, or nil.
+// Usable returns the reason the sandbox is not allowed to run, or nil.
 func (s *Sandbox) Usable(now time.Time) error {
 	switch {
 	case s.Deleting:

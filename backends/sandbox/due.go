@@ -7,22 +7,23 @@ type Chore string
 
 // The chores. A sandbox has at most one at a time.
 const (
-	Warn   Chore = "warn"   // its end is near
-	Stop   Chore = "stop"   // it has ended
-	Delete Chore = "delete" // its grace is over, or its owner is done
-	Spare  Chore = "spare"  // others have stopped using what is left of it
-	Share  Chore = "share"  // others are using what is left of it again
+	Warn   Chore = "warn"   // it expires soon
+	Stop   Chore = "stop"   // it has expired
+	Delete Chore = "delete" // its grace period is over, or its owner is done with it
+	Spare  Chore = "spare"  // others have stopped using its remaining parts
+	Share  Chore = "share"  // others are using its remaining parts again
 )
 
-// SpareFor is how long a shared part must be unused before a reap deletes it. Its user may only
-// be restarting.
+// SpareFor is how long a shared part must be unused before a reap deletes it. The container
+// that uses it may just be restarting.
 const SpareFor = 24 * time.Hour
 
-// MaxSkew is how far two clocks may differ before neither is trusted.
+// MaxSkew is the maximum allowed difference between two clocks. If they differ by more,
+// neither is trusted.
 const MaxSkew = 5 * time.Minute
 
-// Due returns the chore that is due, or "". The grace counts from when the sandbox was really
-// stopped, so neither a long outage nor a jump of the clock can skip it.
+// Due returns the chore that is due, or "". The grace period starts when the sandbox was
+// actually stopped, so neither a long outage nor a clock jump can skip it.
 func (s *Sandbox) Due(now time.Time) Chore {
 	switch {
 	case s.Lost != "":
@@ -48,7 +49,8 @@ func (s *Sandbox) Due(now time.Time) Chore {
 	return ""
 }
 
-// ending reports whether the end is near. A short lease gets its warning halfway through.
+// ending reports whether the lease expires soon. A short lease gets its warning halfway
+// through.
 func (l *Lease) ending(now time.Time) bool {
 	return now.Before(l.Ends) && l.Ends.Sub(now) <= min(l.Warn, l.Ends.Sub(l.Created)/2)
 }
@@ -64,21 +66,21 @@ func (l *Lease) Deletion(now time.Time) time.Time {
 	return later(l.Ends, l.Stopped).Add(l.Grace)
 }
 
-// State is a sandbox's situation in a word or two.
+// State describes a sandbox's condition in a word or two.
 type State string
 
-// The states, each taking precedence over those below it.
+// The states, in order of precedence.
 const (
 	NoLease    State = "no lease"
-	Leftovers  State = "leftovers" // deleted, except for what others use or used
+	Leftovers  State = "leftovers" // deleted, except for parts that are or were shared
 	Deleting   State = "deleting"
 	Done       State = "done"
-	Overdue    State = "overdue" // ended, and no reap has stopped it yet
+	Overdue    State = "overdue" // expired, but not yet stopped by a reap
 	Ended      State = "ended"
-	Incomplete State = "incomplete" // still being created, or that failed
+	Incomplete State = "incomplete" // still being created, or creation failed
 	Ending     State = "ending"
 	Asleep     State = "asleep"
-	Down       State = "down" // nothing runs, although nobody put it to sleep
+	Down       State = "down" // nothing is running, although it was not put to sleep
 	Running    State = "running"
 )
 

@@ -19,10 +19,11 @@ import (
 // engine is a Docker engine as a Place.
 type engine struct{ *docker.Engine }
 
-// Labels that only engines have.
+// Labels used only on engines.
 const (
-	// labelPart repeats the object's own name. A container inherits the labels of its image,
-	// so one that somebody starts from a commit of ours has all the others.
+	// labelPart repeats the object's own name. A container inherits its image's labels, so
+	// all the other labels also match on a container whose image was committed from one of
+	// ours.
 	labelPart  = Label + ".part"
 	labelOrder = Label + ".order"
 	labelNeeds = "com.docker.compose.depends_on"
@@ -114,7 +115,7 @@ func strangers(h *docker.Holdings, part, sandbox string) (names []string) {
 	return slices.Compact(names)
 }
 
-// addresses returns a container's published ports, each once.
+// addresses returns a container's published ports, without duplicates.
 func (e engine) addresses(c *docker.Container) (out []Address) {
 	host := "127.0.0.1"
 	if u, err := url.Parse(docker.Address(e.Spec())); err == nil && (u.Scheme == "tcp" || u.Scheme == "ssh") {
@@ -134,8 +135,8 @@ func (e engine) addresses(c *docker.Container) (out []Address) {
 	return out
 }
 
-// Start starts the containers in order, each once what it depends on is ready. It does not
-// repeat a job, such as a migration, under a running service that waited for it.
+// Start starts the containers in order, each as soon as its dependencies are ready. It does
+// not rerun a job, such as a migration, while a service that waited for it is running.
 func (e engine) Start(ctx context.Context, s *Sandbox) error {
 	for _, p := range s.Parts {
 		served := func(o Part) bool {
@@ -179,7 +180,8 @@ func (e engine) Awaited(ctx context.Context, s *Sandbox) (string, error) {
 	return "", nil
 }
 
-// awaited says what a container is still doing. One that has exited with 0 was a job, and is ready.
+// awaited describes why a container is not ready yet. A container that exited with code 0
+// is treated as a finished job, and counts as ready.
 func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error) {
 	c, err := e.Get(ctx, p.ID)
 	switch {
@@ -214,7 +216,7 @@ func (e engine) Stop(ctx context.Context, s *Sandbox) error {
 func (e engine) Remove(ctx context.Context, p Part) (err error) {
 	switch p.Kind {
 	case Container:
-		err = e.Engine.Remove(ctx, p.ID, true, false) // its volumes are parts of their own
+		err = e.Engine.Remove(ctx, p.ID, true, false) // its volumes are separate parts
 	case Volume:
 		err = e.RemoveVolume(ctx, p.Name)
 	case Network:

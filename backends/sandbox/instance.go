@@ -15,8 +15,8 @@ import (
 // inCloud is a cloud as a Place. Each sandbox is one instance, whose tags are the lease.
 type inCloud struct{ *cloud.Client }
 
-// labelDoomed holds the end that a deletion was decided on. A cloud cannot refuse a write
-// because of what was written before it, so an extension makes the decision void instead.
+// labelDoomed holds the end time that a deletion decision was based on. Clouds have no
+// conditional writes, so an extension invalidates the decision instead.
 const labelDoomed = Label + ".doomed"
 
 func (c inCloud) Target() fleet.Target {
@@ -25,15 +25,15 @@ func (c inCloud) Target() fleet.Target {
 
 func (c inCloud) Takes(t fleet.Template) bool { return t.Cloud == c.Spec.Name }
 
-// Room and Measure have nothing to report: a template names one cloud, and no cloud says what
-// an instance uses.
+// Room and Measure have nothing to report: a template names a single cloud, and clouds do
+// not report an instance's usage.
 func (inCloud) Room(context.Context) (int64, error)                { return 0, nil }
 func (inCloud) Measure(context.Context, []*Sandbox) map[string]Use { return nil }
 
 func (c inCloud) Read(ctx context.Context) (out []*Sandbox, _ time.Time, err error) {
 	list, err := c.List(ctx)
 	for _, in := range list {
-		if c.Kind == cloud.KVM && c.sandbox(in) != nil { // its list may have tags from an earlier one
+		if c.Kind == cloud.KVM && c.sandbox(in) != nil { // KVM listings may contain stale tags
 			if in, err = c.Get(ctx, in.ID); err != nil {
 				return nil, time.Time{}, err
 			}
@@ -70,15 +70,15 @@ func OfInstance(in cloud.Instance) *Sandbox {
 		s.Lease, s.Lost = Lease{ID: in.Tags[labelID], Name: in.Tags[Label], Owner: in.Owner}, "its lease cannot be read: "+err.Error()
 		return s
 	}
-	s.Ends = later(s.Ends, in.Until) // somebody may have extended it as an instance
+	s.Ends = later(s.Ends, in.Until) // somebody may have extended the instance directly
 	s.Deleting = s.Deleting && in.Tags[labelDoomed] == format(&s.Ends) || in.Requested == cloud.Deleted
 	if !s.Built && in.State == cloud.Failed {
-		s.Grace = 0 // it never ran, and it may accept no more tags
+		s.Grace = 0 // it never ran, and might not accept more tags
 	}
 	return s
 }
 
-// tagsOf returns a lease as tags, with those that the Instances page reads.
+// tagsOf returns a lease as tags, including those that the Instances page reads.
 func tagsOf(l Lease, part string) map[string]string {
 	tags := l.Labels()
 	tags[labelPart], tags[cloud.TagOwner], tags[cloud.TagUntil] = part, l.Owner, format(&l.Ends)
@@ -93,13 +93,13 @@ func (c inCloud) Reserve(ctx context.Context, r Recipe, l Lease) error {
 	return err
 }
 
-// Build waits for the instance that Reserve asked for.
+// Build waits for the instance that Reserve requested.
 func (c inCloud) Build(ctx context.Context, _ Recipe, s *Sandbox, _ Log) error {
 	return c.bring(ctx, s, cloud.Start)
 }
 
-// Write sets the tags that differ, and then reads them again. Of an extension and a deletion
-// that cross, at least one sees the other, and gives way.
+// Write sets the tags that differ, and then reads them back. If an extension and a deletion
+// race, at least one sees the other and backs off.
 func (c inCloud) Write(ctx context.Context, was *Sandbox, l Lease) error {
 	id := was.Parts[0].ID
 	changed := tagsOf(l, id)
@@ -121,9 +121,10 @@ func (c inCloud) Write(ctx context.Context, was *Sandbox, l Lease) error {
 	case l.Deleting && now.Ends.After(l.Ends):
 		return ErrChanged
 	case l.Deleting && fleet.TroubleOf(refused) == cloud.Conflict && (in.State == cloud.Failed || in.State == cloud.Pending):
-		return nil // OpenStack takes no tags in these states, so nobody can extend it either
+		return nil // OpenStack rejects tags in these states, so nobody can extend it either
 	case !l.Deleting && refused == nil && in.Tags[labelDoomed] == format(&was.Ends):
-		// The deletion may already have been sent, so this must not look like a rescue.
+		// The delete request may already have been sent, so the extension must not appear to
+		// succeed.
 		return cmp.Or(c.Tag(ctx, id, map[string]string{Label + ".ends": format(&was.Ends), cloud.TagUntil: format(&was.Ends)}), ErrChanged)
 	}
 	return refused
@@ -138,7 +139,7 @@ func (c inCloud) Stop(ctx context.Context, s *Sandbox) error {
 	return c.bring(ctx, s, cloud.Stop)
 }
 
-// bring starts or stops the instance, and waits until it shows that.
+// bring starts or stops the instance, and waits until it reports the new state.
 func (c inCloud) bring(ctx context.Context, s *Sandbox, v cloud.Verb) error {
 	for pause, asked := patience(), false; ; {
 		in, err := c.Get(ctx, s.Parts[0].ID)
@@ -158,10 +159,11 @@ func (c inCloud) bring(ctx context.Context, s *Sandbox, v cloud.Verb) error {
 	}
 }
 
-// Awaited has nothing to add: Start has waited, and a cloud cannot see inside an instance.
+// Awaited has nothing to report: Start has already waited, and a cloud cannot see inside an
+// instance.
 func (inCloud) Awaited(context.Context, *Sandbox) (string, error) { return "", nil }
 
 func (c inCloud) Remove(ctx context.Context, p Part) error { return c.Do(ctx, cloud.Delete, p.ID) }
 
-// Forget has nothing to do: the lease went with the instance.
+// Forget has nothing to do: the lease is deleted with the instance.
 func (inCloud) Forget(context.Context, *Sandbox) error { return nil }

@@ -1,7 +1,7 @@
-// Package sandbox keeps sandboxes: environments that are made from a template for somebody, and
-// that end. All that is known about one is in its lease, which is stored with the sandbox, so
-// every console sees the same. Leases, limits and the bill do not depend on where that is; a
-// Place does.
+// Package sandbox manages sandboxes: temporary environments created for an owner from a
+// template. All of a sandbox's state is in its lease, which is stored with the sandbox, so
+// every console sees the same state. Leases, limits and billing are independent of where a
+// sandbox runs; a Place handles the differences.
 package sandbox
 
 import (
@@ -17,8 +17,8 @@ import (
 	"ringside/backends/docker"
 )
 
-// Label holds the name of the sandbox on everything that belongs to one. All other labels
-// begin with it.
+// Label is set on everything that belongs to a sandbox, and holds the sandbox's name. It is
+// also the prefix of all other labels.
 const Label = docker.LabelSandbox
 
 const (
@@ -27,40 +27,40 @@ const (
 	labelJob   = Label + ".job"
 )
 
-// Lease says whose a sandbox is and when it ends.
+// Lease records who owns a sandbox and when it expires.
 type Lease struct {
-	ID       string // random, so a new sandbox is never taken for an earlier one of its name
+	ID       string // random, to distinguish sandboxes that reuse a name
 	Name     string
 	Owner    string
 	By       string // who created it
 	Purpose  string
 	Template string
-	Job      string // the CI job that it serves
+	Job      string // the CI job it was created for
 	Set      string // variables for the template: "VERSION=4.0 DB=small"
 
 	Created, Ends time.Time
 	Warn          time.Duration // how long before Ends the owner is warned
 	Grace         time.Duration // how long it stays stopped before it is deleted
 	Memory        int64         // the sum of its memory limits; 0 if it is unlimited
-	Price         float64       // units for an hour while it is awake
+	Price         float64       // units per hour awake
 
 	Built  bool      // everything was created
-	Listed []string  // what it had then: "volume:eval-wang_db"
-	Awake  time.Time // since when; zero while it is stopped
+	Listed []string  // its parts when it was built: "volume:eval-wang_db"
+	Awake  time.Time // when it was last started; zero while it is stopped
 	Used   Hours     // before Awake
 
 	Warned  time.Time
-	Stopped time.Time // when it was stopped because it had ended
+	Stopped time.Time // when it was stopped because it had expired
 	Done    bool      // its owner no longer needs it
 
 	// Deleting is set before the first part is removed, and never cleared. From then on, the
 	// sandbox cannot be extended.
 	Deleting bool
-	Shared   bool      // parts were left because others use them
-	Spared   time.Time // until when those parts stay now that nobody uses them
+	Shared   bool      // parts were kept because others use them
+	Spared   time.Time // deadline for those parts once nobody uses them
 }
 
-// fields returns the lease's fields by the end of their labels.
+// fields returns the lease's fields, keyed by label suffix.
 func (l *Lease) fields() map[string]any {
 	return map[string]any{"": &l.Name, ".id": &l.ID, ".owner": &l.Owner, ".by": &l.By, ".purpose": &l.Purpose, ".template": &l.Template, ".job": &l.Job, ".set": &l.Set,
 		".created": &l.Created, ".ends": &l.Ends, ".warn": &l.Warn, ".grace": &l.Grace, ".memory": &l.Memory, ".price": &l.Price,
@@ -68,7 +68,7 @@ func (l *Lease) fields() map[string]any {
 		".done": &l.Done, ".deleting": &l.Deleting, ".shared": &l.Shared, ".spared": &l.Spared}
 }
 
-// Labels returns the lease as labels or tags. Fields that are not set have none.
+// Labels returns the lease as labels or tags. Unset fields are omitted.
 func (l Lease) Labels() map[string]string {
 	out := map[string]string{}
 	for key, field := range l.fields() {
@@ -104,7 +104,7 @@ func format(field any) string {
 		for _, month := range slices.Sorted(maps.Keys(*v)) {
 			months = append(months, fmt.Sprintf("%s=%.4f", month, (*v)[month]))
 		}
-		return strings.Join(months[max(0, len(months)-12):], " ") // a cloud's tags are short
+		return strings.Join(months[max(0, len(months)-12):], " ") // cloud tags have a short length limit
 	}
 	return ""
 }
@@ -114,8 +114,8 @@ var (
 	validID   = regexp.MustCompile(`^[0-9a-f]{12}$`)
 )
 
-// ParseLease is the reverse of Labels. A lease that it cannot read in full is an error, because
-// a guess could delete the sandbox too early.
+// ParseLease is the inverse of Labels. A lease that cannot be fully parsed is an error,
+// because guessing could delete the sandbox too early.
 func ParseLease(labels map[string]string) (l Lease, err error) {
 	fields := l.fields()
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
@@ -169,7 +169,7 @@ func (l *Lease) Vars() map[string]string {
 	return vars
 }
 
-// Extend moves the end to a later time and cancels everything that the earlier end began.
+// Extend postpones the end time and resets everything that the previous end time triggered.
 func (l *Lease) Extend(to time.Time) {
 	l.Ends, l.Warned, l.Stopped, l.Done = later(l.Ends, to), time.Time{}, time.Time{}, false
 }

@@ -9,10 +9,11 @@ import (
 	"ringside/backends/fleet/sorts"
 )
 
-// On an engine, a lease is the labels of a marker: a container that is never started. Labels
-// cannot change, so each change creates a marker with the next serial number and then removes
-// the older ones. The highest number counts. The number is part of the name, and an engine
-// gives a name to only one of two callers, so no change can overwrite another.
+// On an engine, a lease is stored in the labels of a marker: a container that is never
+// started. Labels are immutable, so each change creates a marker with the next serial
+// number and then removes the older ones. The highest number wins. The number is part of
+// the name, and an engine lets only one caller claim a name, so no change can overwrite
+// another.
 type marker struct {
 	*docker.Container
 	serial int
@@ -82,11 +83,12 @@ func (e engine) Write(ctx context.Context, was *Sandbox, l Lease) error {
 	} else if err != nil {
 		return err
 	}
-	_ = e.Forget(ctx, was) // older markers do not count, and the next change tries again
+	_ = e.Forget(ctx, was) // older markers are ignored, and the next change retries
 	return nil
 }
 
-// Forget removes the markers that were read, oldest first, so an older one never counts again.
+// Forget removes the markers that were read, oldest first, so that an older one never
+// becomes current again.
 func (e engine) Forget(ctx context.Context, s *Sandbox) error {
 	for _, m := range s.markers {
 		if err := e.Remove(ctx, Part{Kind: Container, ID: m.ID}); err != nil {

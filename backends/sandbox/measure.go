@@ -7,7 +7,7 @@ import (
 	"ringside/backends/docker"
 )
 
-// memory returns the memory in use, by the ID of each running container that was asked for.
+// memory returns the memory usage of the requested running containers, by ID.
 func (e engine) memory(ctx context.Context, ids []string) (map[string]int64, error) {
 	f, err := e.Sample(ctx, ids, 0)
 	if err != nil {
@@ -25,7 +25,7 @@ func (e engine) Room(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	promised := map[string]int64{} // to the sandboxes that are awake and have a limit
+	promised := map[string]int64{} // memory reserved for awake sandboxes that have a limit
 	for _, c := range h.Containers {
 		if l, err := ParseLease(c.Labels); err == nil && !l.Awake.IsZero() {
 			promised[l.ID] = l.Memory
@@ -57,7 +57,7 @@ func (e engine) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
 		}
 	}
 	memory, unsampled := e.memory(ctx, running)
-	volumes, _ := e.VolumeSizes(ctx) // without them, the disk is unknown
+	volumes, _ := e.VolumeSizes(ctx) // on error, disk usage is unknown
 	out := map[string]Use{}
 	for _, s := range list {
 		u, whole := Use{Memory: new(int64), Disk: new(int64), Sizes: map[string]int64{}}, true
@@ -94,7 +94,7 @@ func (e engine) lastActive(ctx context.Context, id string) (last time.Time) {
 	if c, err := e.Get(ctx, id); err == nil {
 		last = c.Started
 	}
-	// Not every log driver can be read.
+	// Some log drivers do not support reading.
 	_ = e.Logs(ctx, id, docker.LogOptions{Tail: 1, Stdout: true, Stderr: true}, func(l docker.LogLine) { last = later(last, l.At) })
 	return last
 }

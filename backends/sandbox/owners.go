@@ -13,15 +13,15 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Limits are an owner's limits. Zero means that there is none.
+// Limits are an owner's limits. Zero means no limit.
 type Limits struct {
 	Sandboxes int
 	Memory    int64
 	Longest   time.Duration
-	Command   string // for sh: notifies the owner
+	Command   string // shell command that notifies the owner
 }
 
-// LimitsOf returns an owner's limits: their own, and the default ones for the rest.
+// LimitsOf returns an owner's limits, using the defaults for any that are not set.
 func LimitsOf(f *fleet.Fleet, owner string) Limits {
 	var own, usual fleet.Owner
 	for _, o := range fleet.Owners.Of(f) {
@@ -33,14 +33,14 @@ func LimitsOf(f *fleet.Fleet, owner string) Limits {
 		}
 	}
 	l := Limits{Sandboxes: cmp.Or(own.Sandboxes, usual.Sandboxes), Command: cmp.Or(own.Notify, usual.Notify)}
-	// Both were validated with the file, and are zero if they are empty.
+	// Both were validated when the file was read, and are zero if empty.
 	l.Memory, _ = fleet.ParseBytes(cmp.Or(own.Memory, usual.Memory), false)
 	l.Longest, _ = fleet.ParseLifetime(cmp.Or(own.Longest, usual.Longest))
 	return l
 }
 
-// Crowded returns the limits on number and memory that an owner exceeds if the sandbox of l is
-// awake besides the others.
+// Crowded returns the count and memory limits that an owner would exceed if l's sandbox
+// were awake along with the others.
 func (lim Limits) Crowded(l *Lease, others []*Sandbox) (out []string) {
 	names, memory := []string{}, l.Memory
 	for _, s := range others {
@@ -67,8 +67,8 @@ func (lim Limits) Crowded(l *Lease, others []*Sandbox) (out []string) {
 // notifyLimit is how long the notify command may take.
 const notifyLimit = 30 * time.Second
 
-// Notify runs the owner's notify command, if there is one. Everything reaches the command as
-// variables, so no name can change what it does.
+// Notify runs the owner's notify command, if there is one. All values are passed as
+// environment variables, so no name can alter the command.
 func (lim Limits) Notify(ctx context.Context, s *Sandbox, event, message string) error {
 	if lim.Command == "" {
 		return nil

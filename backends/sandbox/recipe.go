@@ -19,7 +19,7 @@ import (
 	"ringside/backends/fleet/redact"
 )
 
-// Template returns the template with a name.
+// Template returns the template with the given name.
 func (s *Set) Template(name string) (fleet.Template, error) {
 	var names []string
 	for _, t := range fleet.Templates.Of(s.Fleet) {
@@ -34,10 +34,10 @@ func (s *Set) Template(name string) (fleet.Template, error) {
 	return fleet.Template{}, fmt.Errorf("unknown template %q; the fleet has %s", fleet.Clean(name), strings.Join(names, ", "))
 }
 
-// Recipe is a template, read for one sandbox.
+// Recipe is a template as resolved for one sandbox.
 type Recipe struct {
 	fleet.Template
-	Limit int64    // the memory it may use; 0 if that is unlimited
+	Limit int64    // memory limit; 0 if unlimited
 	Makes []string // what it creates: "db (postgres:16)"
 
 	members  []compose.Member
@@ -65,7 +65,7 @@ func (s *Set) Recipe(ctx context.Context, l *Lease) (r Recipe, err error) {
 	return r, nil
 }
 
-// Unused returns the variables of a lease that its template never mentions.
+// Unused returns the lease's variables that its template does not use.
 func (s *Set) Unused(t fleet.Template, l *Lease) (names []string) {
 	text, _ := fleet.ReadOwn(s.path(cmp.Or(t.Compose, t.UserData))) // Recipe reports a missing file
 	words := notInVariable.Split(t.Image+" "+string(text), -1)
@@ -79,8 +79,8 @@ func (s *Set) Unused(t fleet.Template, l *Lease) (names []string) {
 
 var notInVariable = regexp.MustCompile(`\W+`)
 
-// instance completes the recipe of an instance. Only the variables of the lease are replaced,
-// so a script in the user data keeps its own.
+// instance completes an instance's recipe. Only the lease's variables are substituted, so a
+// script in the user data keeps its own variables.
 func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
 	var pairs []string
 	for name, value := range l.Vars() {
@@ -108,7 +108,7 @@ func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
 			return r, fmt.Errorf("template %s has no image: %w", r.Name, err)
 		}
 	}
-	r.Limit, _ = fleet.ParseBytes(r.Memory, false) // 0 if there is none
+	r.Limit, _ = fleet.ParseBytes(r.Memory, false) // 0 if there is no limit
 	r.Makes = []string{"an instance (" + r.Image + ", " + r.Size + ")"}
 	return r, nil
 }
@@ -116,7 +116,7 @@ func (s *Set) instance(r Recipe, l *Lease) (Recipe, error) {
 // NewLease returns a lease with a new ID and a template's terms.
 func NewLease(t fleet.Template, now time.Time) Lease {
 	span := func(text string) time.Duration {
-		d, _ := fleet.ParseLifetime(cmp.Or(text, "1d")) // validated with the file
+		d, _ := fleet.ParseLifetime(cmp.Or(text, "1d")) // validated when the file was read
 		return d
 	}
 	id := make([]byte, 6)
@@ -127,8 +127,8 @@ func NewLease(t fleet.Template, now time.Time) Lease {
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
-// NameFrom makes a sandbox's name from words. If that loses more than the dots of a version,
-// it adds a hash, so that different jobs get different names.
+// NameFrom builds a sandbox name from words. If that changes anything other than the dots
+// in a version, it appends a hash, so that different jobs get different names.
 func NameFrom(words ...string) string {
 	whole := strings.Join(words, "-")
 	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(whole), "-"), "-")
@@ -149,7 +149,7 @@ func CheckName(name string) error {
 
 var assignment = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*=`)
 
-// CheckSet rejects variables that are malformed, or that are secrets: the lease is public.
+// CheckSet rejects variables that are malformed or hold secrets, since the lease is public.
 func CheckSet(set string) error {
 	for word := range strings.FieldsSeq(set) {
 		name, value, _ := strings.Cut(word, "=")
@@ -175,7 +175,7 @@ func (s *Set) Check(ctx context.Context, t fleet.Template) (string, error) {
 	return strings.Join(r.Makes, ", "), err
 }
 
-// Nowhere is the error for a template that no place takes.
+// Nowhere returns the error for a template that no place accepts.
 func Nowhere(t fleet.Template) error {
 	if t.Cloud != "" {
 		return fmt.Errorf("template %s names the cloud %s, which is not under clouds: in ringside.yaml", t.Name, t.Cloud)

@@ -12,21 +12,21 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Sandbox is a lease and everything that belongs to it, as a place reported them.
+// Sandbox is a lease and everything that belongs to it, as reported by its engine or cloud.
 type Sandbox struct {
 	Lease
 	Place fleet.Target // the engine or cloud
-	Parts []Part       // containers in the order in which they start, then volumes and networks
+	Parts []Part       // containers in start order, then volumes and networks
 
-	// Lost says why there is no lease, as after "docker container prune". Only the name, ID,
-	// owner and job are known then, and the sandbox is never reaped.
+	// Lost explains why there is no lease, for example after "docker container prune". In
+	// that case only the name, ID, owner and job are known, and the sandbox is never reaped.
 	Lost string
 
 	markers []marker          // on an engine: the containers that hold its lease, oldest first
-	tags    map[string]string // in a cloud: those of its instance
+	tags    map[string]string // in a cloud: the tags of its instance
 }
 
-// Kinds of parts, in the order in which they are removed.
+// Kinds of parts, in removal order.
 const (
 	Container = "container"
 	Instance  = "instance"
@@ -43,7 +43,7 @@ type Part struct {
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`
 	Running   bool      `json:"running"`
-	Users     []string  `json:"used_by"` // containers of others that depend on it
+	Users     []string  `json:"used_by"` // containers outside the sandbox that depend on it
 	Addresses []Address `json:"addresses"`
 
 	service string
@@ -51,10 +51,10 @@ type Part struct {
 	needs   []string // "db:service_healthy:false"
 }
 
-// Address is where a service of a sandbox can be reached.
+// Address is where one of a sandbox's services can be reached.
 type Address struct {
 	Service  string `json:"service"`
-	Inside   int    `json:"container_port"` // 0 for an instance, as is Port
+	Inside   int    `json:"container_port"` // 0 for an instance; Port is then 0 too
 	Protocol string `json:"protocol"`
 	Host     string `json:"host"`
 	Port     int    `json:"port"`
@@ -66,12 +66,12 @@ func (s *Sandbox) Target() fleet.Target {
 	return fleet.Target{Kind: fleet.KindSandbox, Scope: s.Place.Name, ID: s.Name, Name: s.Name, Site: s.Place.Site, Environment: s.Place.Environment}
 }
 
-// Running reports whether any part runs.
+// Running reports whether any part is running.
 func (s *Sandbox) Running() bool {
 	return slices.ContainsFunc(s.Parts, func(p Part) bool { return p.Running })
 }
 
-// Addresses returns where it can be reached now.
+// Addresses returns the sandbox's current addresses.
 func (s *Sandbox) Addresses() (out []Address) {
 	for _, p := range s.Parts {
 		out = append(out, p.Addresses...)
@@ -89,7 +89,7 @@ func (s *Sandbox) InUse() (out []string) {
 	return out
 }
 
-// Missing returns the parts that the lease lists and that somebody else has removed.
+// Missing returns the parts that are listed in the lease but were removed by someone else.
 func (s *Sandbox) Missing() (out []string) {
 	have := s.List()
 	for _, name := range s.Listed {
@@ -100,7 +100,7 @@ func (s *Sandbox) Missing() (out []string) {
 	return out
 }
 
-// List returns the parts as the lease lists them.
+// List returns the parts in the format used in the lease.
 func (s *Sandbox) List() (out []string) {
 	for _, p := range s.Parts {
 		out = append(out, p.Kind+":"+p.Name)
@@ -108,7 +108,7 @@ func (s *Sandbox) List() (out []string) {
 	return out
 }
 
-// Names returns the names of the parts of a kind, each with its size if use knows it.
+// Names returns the names of the parts of one kind, each with its size if use includes it.
 func (s *Sandbox) Names(kind string, use Use) (out []string) {
 	for _, p := range s.Parts {
 		if size, known := use.Sizes[p.ID]; p.Kind == kind && known && kind == Volume {
@@ -120,10 +120,11 @@ func (s *Sandbox) Names(kind string, use Use) (out []string) {
 	return out
 }
 
-// Use is what a sandbox was measured to use. What could not be measured is nil or zero.
+// Use is a sandbox's measured resource usage. Values that could not be measured are nil or
+// zero.
 type Use struct {
 	Memory, Disk *int64           // bytes
-	Sizes        map[string]int64 // by the ID of a part
+	Sizes        map[string]int64 // by part ID
 	Last         time.Time        // when it last started or logged anything
 }
 
@@ -135,7 +136,7 @@ func Size(n int64) string {
 	return units.CustomSize("%.1f %s", float64(n), 1000, []string{"B", "kB", "MB", "GB", "TB", "PB"})
 }
 
-// Sort puts the sandboxes that end first at the top.
+// Sort sorts the sandboxes by expiry, soonest first.
 func Sort(list []*Sandbox) {
 	slices.SortFunc(list, func(a, b *Sandbox) int {
 		return cmp.Or(a.Ends.Compare(b.Ends), strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID))

@@ -16,28 +16,30 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Place is somewhere that sandboxes live: an engine or a cloud. It reports only what carries
-// a sandbox's labels, and it changes only what it has reported.
+// Place is where sandboxes run: an engine or a cloud. It reports only objects that carry a
+// sandbox's labels, and it changes only objects that it has reported.
 type Place interface {
 	Target() fleet.Target
 	// Takes reports whether a template's sandboxes may be created here.
 	Takes(fleet.Template) bool
-	// Read returns the sandboxes, and the time by the place's own clock if it has one.
+	// Read returns the sandboxes and, if the place has its own clock, the time on that clock.
 	Read(context.Context) ([]*Sandbox, time.Time, error)
-	// Measure returns what sandboxes use, by their IDs.
+	// Measure returns the sandboxes' resource usage, by ID.
 	Measure(context.Context, []*Sandbox) map[string]Use
-	// Room returns the memory that is neither used nor promised to a sandbox.
+	// Room returns the amount of memory that is neither in use nor reserved for a sandbox.
 	Room(context.Context) (int64, error)
 
-	// Reserve stores a new lease. Build creates whatever its sandbox still lacks.
+	// Reserve stores a new lease. Build creates any parts of its sandbox that are still
+	// missing.
 	Reserve(context.Context, Recipe, Lease) error
 	Build(context.Context, Recipe, *Sandbox, Log) error
-	// Write replaces the lease that was read. It returns ErrChanged if somebody else was first.
+	// Write replaces the lease that was read. It returns ErrChanged if someone else changed
+	// the lease first.
 	Write(ctx context.Context, was *Sandbox, l Lease) error
 
 	Start(context.Context, *Sandbox) error
 	Stop(context.Context, *Sandbox) error
-	// Awaited names a part that is not ready yet. It is an error if one has failed.
+	// Awaited names a part that is not ready yet. It returns an error if a part has failed.
 	Awaited(context.Context, *Sandbox) (string, error)
 
 	Remove(context.Context, Part) error
@@ -48,7 +50,7 @@ type Place interface {
 // Log reports progress.
 type Log func(format string, args ...any)
 
-// Errors of changes to a lease.
+// Errors from changing a lease.
 var (
 	ErrChanged  = errors.New("someone else changed its lease at the same time")
 	ErrGone     = errors.New("the sandbox no longer exists")
@@ -63,7 +65,7 @@ type Set struct {
 	// BuiltImage returns the newest image that a build made for a cloud, for "image: build:NAME".
 	BuiltImage func(build string, c fleet.Cloud) (id string, _ error)
 
-	dir     string // for the bill
+	dir     string // directory for billing records
 	sources []*poll.Source
 }
 
@@ -82,7 +84,7 @@ func NewSet(f *fleet.Fleet, engines *docker.Set, clouds *cloud.Set, dir string) 
 	return s
 }
 
-// Place returns the place with a name.
+// Place returns the place with the given name.
 func (s *Set) Place(name string) (Place, error) {
 	for _, p := range s.Places {
 		if p.Target().Name == name {
@@ -92,12 +94,12 @@ func (s *Set) Place(name string) (Place, error) {
 	return nil, fmt.Errorf("%q is neither an engine nor a cloud used by a template", name)
 }
 
-// Used returns the places that some template may use.
+// Used returns the places that at least one template can use.
 func (s *Set) Used() []Place {
 	return slices.DeleteFunc(slices.Clone(s.Places), func(p Place) bool { return !slices.ContainsFunc(fleet.Templates.Of(s.Fleet), p.Takes) })
 }
 
-// path resolves a path of the configuration file.
+// path resolves a path given in the configuration file.
 func (s *Set) path(p string) string {
 	if filepath.IsAbs(p) {
 		return p
@@ -120,7 +122,7 @@ func (f *Facts) Skewed() string {
 	return fmt.Sprintf("the clocks of %s and this machine differ by %s", f.Place.Name, fleet.Span(f.Skew.Abs()))
 }
 
-// ReadLimit is how long a place has to answer. Tests lengthen it.
+// ReadLimit is the timeout for reading a place. Tests increase it.
 var ReadLimit = 15 * time.Second
 
 // Read reads one place.
@@ -131,7 +133,7 @@ func (s *Set) Read(ctx context.Context, p Place) (*Facts, error) {
 		return nil, err
 	}
 	f := &Facts{Place: p.Target(), Sandboxes: list}
-	if !clock.IsZero() { // it was read at some point during the call
+	if !clock.IsZero() { // the clock was read at some point during the call
 		f.Skew = max(0, clock.Sub(s.Now())) + min(0, clock.Sub(before))
 	}
 	Sort(f.Sandboxes)
@@ -141,8 +143,8 @@ func (s *Set) Read(ctx context.Context, p Place) (*Facts, error) {
 // Survey is one reading of several places.
 type Survey struct {
 	Sandboxes []*Sandbox
-	Facts     map[string]*Facts // of the places that answered, by name
-	Silent    []error           // of the others
+	Facts     map[string]*Facts // from the places that answered, by name
+	Silent    []error           // errors from the other places
 }
 
 // Survey reads places concurrently.
@@ -161,7 +163,7 @@ func (s *Set) Survey(ctx context.Context, places []Place) Survey {
 	return out
 }
 
-// Measure measures sandboxes, in all their places concurrently.
+// Measure measures the sandboxes, querying all their places concurrently.
 func (s *Set) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
 	var mu sync.Mutex
 	out := map[string]Use{}
@@ -180,7 +182,7 @@ func (s *Set) Measure(ctx context.Context, list []*Sandbox) map[string]Use {
 	return out
 }
 
-// Roomiest returns the place with the most room, of those that answer.
+// Roomiest returns the place with the most room, among those that answer.
 func Roomiest(ctx context.Context, places []Place) (Place, error) {
 	if len(places) == 1 {
 		return places[0], nil

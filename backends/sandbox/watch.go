@@ -8,21 +8,21 @@ import (
 	"ringside/backends/fleet/poll"
 )
 
-// Names of sources. The first two are followed by the name of a place.
+// Source names. The first two are prefixes for a place's name.
 const (
 	Source     = "sandboxes/"     // reports *Facts
 	UseSource  = "sandbox-usage/" // reports map[string]Use
-	BillSource = "sandbox-bill"   // reports []Charge: this month's, of deleted sandboxes
+	BillSource = "sandbox-bill"   // reports []Charge: this month's charges for deleted sandboxes
 )
 
-// Measuring makes an engine walk through every volume, so it is done rarely.
+// Measuring makes an engine scan every volume, so it is done infrequently.
 const (
 	readEvery    = 30 * time.Second
 	measureEvery = 5 * time.Minute
 	measureLimit = 2 * time.Minute
 )
 
-// watch creates the sources. A fleet without templates has none, and so pays nothing.
+// watch creates the sources. A fleet without templates has none, so there is no overhead.
 func (s *Set) watch() {
 	if len(fleet.Templates.Of(s.Fleet)) == 0 {
 		return
@@ -50,7 +50,7 @@ func (s *Set) watch() {
 // Sources returns the sources that watch the sandboxes.
 func (s *Set) Sources() []*poll.Source { return s.sources }
 
-// Refresh asks the sources of a place to read it now.
+// Refresh refreshes a place's sources immediately.
 func (s *Set) Refresh(place string) {
 	for _, src := range s.sources {
 		if name := src.Name(); name == Source+place || name == UseSource+place || name == BillSource {

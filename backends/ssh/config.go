@@ -22,7 +22,7 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// settings are what ssh_config says about one host.
+// settings holds the ssh_config settings for one host.
 type settings struct {
 	Host, Port, User string
 	KeyAlias         string
@@ -32,8 +32,8 @@ type settings struct {
 	Agent            string
 	Timeout          time.Duration
 
-	HaveProgram    bool // ssh is installed and was asked
-	NeedsProgram   bool // needs the system's ssh, for example for a jump host
+	HaveProgram    bool // ssh is installed and was queried
+	NeedsProgram   bool // the host needs the system's ssh, e.g. for a jump host
 	OtherLogins    bool // ssh has authentication methods that this client lacks
 	AcceptsNewKeys bool
 
@@ -59,7 +59,7 @@ const cacheLimit = time.Hour
 // resolver runs "ssh -G". That takes one process per host and about as long as the login
 // itself, so the results are cached on disk.
 type resolver struct {
-	dir   string // "": no cache on disk
+	dir   string // "" disables the disk cache
 	turns pacer
 
 	mu      sync.Mutex

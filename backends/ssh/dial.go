@@ -11,8 +11,8 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 )
 
-// dial connects and logs in, within one deadline. It returns errProgram if the system's
-// ssh may succeed where this client cannot.
+// dial connects and logs in, under a single deadline. It returns errProgram if the system's
+// ssh might succeed where this client cannot.
 func (h *Host) dial(l *login) (*gossh.Client, error) {
 	p := h.pool
 	s, err := p.config.settings(p.ctx, *h.spec.SSH)
@@ -25,7 +25,7 @@ func (h *Host) dial(l *login) (*gossh.Client, error) {
 	known, err := p.known.get(s.KnownHosts, readKnownHosts)
 	if err != nil {
 		if s.HaveProgram {
-			return nil, errProgram // it skips the lines that it cannot read
+			return nil, errProgram // the system's ssh skips lines that it cannot parse
 		}
 		return nil, &reason{Misconfigured, "cannot read known_hosts: " + err.Error(), "", err}
 	}

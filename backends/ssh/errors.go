@@ -24,8 +24,9 @@ const (
 	Failed        fleet.Trouble = "failed"
 )
 
-// reason describes a failure. why never names the host, so that hosts with the same failure
-// can be reported together. In hint, HOST stands for the host's address.
+// reason describes a failure. The why field never names the host, so that hosts with the
+// same failure can be reported together. In hint, HOST is a placeholder for the host's
+// address.
 type reason struct {
 	trouble   fleet.Trouble
 	why, hint string
@@ -42,7 +43,8 @@ var (
 	errNoRoute    = &reason{Unreachable, "no route to the host", "check the host and the network", nil}
 )
 
-// changedKey says how to forget a host's old key. name is the host as known_hosts has it.
+// changedKey explains how to remove a host's old key. name is the host's name in
+// known_hosts.
 func changedKey(name, file string) *reason {
 	r := &reason{ChangedKey, "host key has changed", "someone may be intercepting the connection; if the host was reinstalled, ", nil}
 	if name == "" {

@@ -14,7 +14,7 @@ import (
 )
 
 // Answer runs a script that prints "ringside:" before its answer, and returns the answer.
-// Login scripts often print something of their own.
+// The prefix is needed because login scripts often print their own output.
 func (h *Host) Answer(ctx context.Context, s Script) ([]byte, error) {
 	out, err := h.Output(ctx, s)
 	if err != nil {
@@ -30,7 +30,7 @@ func (h *Host) Answer(ctx context.Context, s Script) ([]byte, error) {
 // noSuchFile is the exit code that a script uses to report fs.ErrNotExist.
 const noSuchFile = 44
 
-// ReadFile returns the content of a regular file of at most about limit bytes.
+// ReadFile returns the content of a regular file. The size limit is approximate.
 func (h *Host) ReadFile(ctx context.Context, path string, limit int) ([]byte, error) {
 	return h.Answer(ctx, Script{Name: "get", Args: []string{path}, Limit: limit + 4<<10,
 		Text: `[ -f "$1" ] || { echo "$1: no such file" >&2; exit 44; }; printf ringside:; cat <"$1"`})
@@ -45,7 +45,7 @@ func (h *Host) Tail(ctx context.Context, path string, most int) ([]byte, error) 
 const sha256Of = `sum() { s=$({ sha256sum || shasum -a 256 || sha256; } 2>/dev/null <"$1") && echo "${s%% *}" || { echo "cannot checksum $1" >&2; exit 1; }; }
 `
 
-// Sum returns the SHA-256 of a file in hex, "" if there is no such file.
+// Sum returns the SHA-256 of a file in hex, or "" if the file does not exist.
 func (h *Host) Sum(ctx context.Context, path string) (string, error) {
 	out, err := h.Answer(ctx, Script{Name: "sum", Args: []string{path}, Text: sha256Of + `printf ringside:; [ ! -f "$1" ] || sum "$1"`})
 	return strings.TrimSpace(string(out)), err
@@ -57,10 +57,10 @@ type File struct {
 	Content io.Reader
 	Sum     string      // SHA-256 of Content, in hex
 	Mode    fs.FileMode // for a new file; an existing one keeps its mode and owner
-	Backup  string      // ID under which the old file is kept for Restore; "" keeps nothing
+	Backup  string      // ID under which the old file is kept for Restore; "" for no backup
 }
 
-// stage sets f to the real file behind $1, and part to a hidden name beside it.
+// stage sets f to the real file that $1 resolves to, and part to a hidden name next to it.
 const stage = `f=$1; [ ! -h "$f" ] || f=$(readlink -f "$f") || exit
 [ -d "${f%/*}/" ] || { echo "there is no directory ${f%/*}" >&2; exit 1; }
 [ ! -d "$f" ] || { echo "$f is a directory: write $f/ to copy into it" >&2; exit 1; }
@@ -120,8 +120,8 @@ func (h *Host) SetMarker(ctx context.Context, m fleet.Marker) error {
 	return err
 }
 
-// diskSerial falls back on fstab, because a failed disk is often no longer mounted. After
-// a reboot, a name like /dev/sdb in there may belong to a healthy disk.
+// diskSerial falls back to fstab, because a failed disk is often no longer mounted. After a
+// reboot, an fstab entry such as /dev/sdb may refer to a healthy disk.
 const diskSerial = `PATH=$PATH:/usr/sbin:/sbin
 dev=$(awk -v at="$1" '$1 !~ /^#/ && $2 == at { print $1; exit }' /proc/mounts "${RINGSIDE_ROOT-}/etc/fstab" 2>/dev/null)
 case $dev in *=*) dev=$(findfs "$(echo "$dev" | tr -d '"')") || exit ;; esac
@@ -130,7 +130,7 @@ other=$(awk -v at="$1" -v dev="$dev" '$2 == at { here = 1 } $1 == dev { other = 
 [ -z "$other" ] || { echo "/etc/fstab names $dev, but that is mounted at $other" >&2; exit 1; }
 printf ringside:; lsblk -nrso TYPE,SERIAL "$dev"`
 
-// DiskSerial returns the serial number of the one disk behind a mount point.
+// DiskSerial returns the serial number of the single disk that backs a mount point.
 func (h *Host) DiskSerial(ctx context.Context, mount string) (string, error) {
 	out, err := h.Answer(ctx, Script{Name: "serial", Text: diskSerial, Args: []string{mount}})
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	gossh "golang.org/x/crypto/ssh"
 )
 
-// Dial connects from the host to one of its sockets: network is "tcp" or "unix". The
-// connection has no deadlines; close it to stop waiting.
+// Dial opens a connection from the host to one of its sockets. network is "tcp" or "unix".
+// The connection does not support deadlines; close it to stop waiting.
 func (h *Host) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c, release, err := open(ctx, h, func(c *gossh.Client) (net.Conn, error) { return c.Dial(network, address) })
 	var refused *gossh.OpenChannelError

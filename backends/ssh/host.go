@@ -13,16 +13,16 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Host is one host and its persistent connection. Its methods return only *fleet.Error
-// errors.
+// Host is one host and its persistent connection. Any error that its methods return is a
+// *fleet.Error.
 type Host struct {
 	pool     *Pool
 	spec     fleet.Host
 	sessions chan struct{}
 
 	mu      sync.Mutex
-	conn    *conn  // nil: not connected
-	login   *login // in progress, nil for none
+	conn    *conn  // nil if not connected
+	login   *login // login in progress; nil if none
 	failed  bool   // the latest login failed
 	program bool   // this host is reached through the system's ssh
 }
@@ -47,7 +47,7 @@ type login struct {
 // errProgram means that the host has to be reached through the system's ssh.
 var errProgram = errors.New("needs the ssh program")
 
-// Spec returns the host as the fleet describes it.
+// Spec returns the host's fleet configuration.
 func (h *Host) Spec() fleet.Host { return h.spec }
 
 // Via returns how the host is reached: "built-in client" or "system ssh".
@@ -60,9 +60,9 @@ func (h *Host) Via() string {
 	return "built-in client"
 }
 
-// Verify logs in again unless the current connection is newer than maxAge. An old connection
-// keeps working after sshd dies, the host key changes or the login is revoked, so it would
-// hide those problems. It stays in use if the new login fails.
+// Verify logs in again unless the current connection is newer than maxAge. An old
+// connection keeps working after sshd dies, the host key changes or the login is revoked,
+// so it would hide those problems. If the new login fails, the old connection stays in use.
 func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	h.mu.Lock()
 	fresh := h.program || h.conn != nil && !h.failed && time.Since(h.conn.opened) < maxAge
@@ -76,8 +76,8 @@ func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {
 	return nil
 }
 
-// Connect logs in unless there is a connection. Unlike Verify, it is content with an old one
-// even if new logins fail.
+// Connect logs in unless there is already a connection. Unlike Verify, it accepts an old
+// connection even if new logins fail.
 func (h *Host) Connect(ctx context.Context) error {
 	c, err := h.acquire(ctx)
 	if err == nil {
@@ -123,7 +123,7 @@ func (h *Host) release(c *conn, suspect bool) {
 	c.idle.Reset(idleLimit)
 }
 
-// retire closes a connection as soon as nobody uses it. The caller holds h.mu.
+// retire closes a connection as soon as it is no longer in use. The caller holds h.mu.
 func (h *Host) retire(c *conn) {
 	if h.conn == c {
 		h.conn = nil
@@ -154,7 +154,7 @@ func (h *Host) connect(ctx context.Context) error {
 	}
 }
 
-// finish carries out a login and keeps its connection.
+// finish performs a login and keeps the resulting connection.
 func (h *Host) finish(l *login) {
 	client, err := h.dial(l)
 	h.mu.Lock()
@@ -184,8 +184,8 @@ func (h *Host) finish(l *login) {
 }
 
 // open opens a channel on the current connection and returns a function that releases it.
-// The connection may have died unnoticed. Nothing has been sent at this point, so it is safe
-// to retry once on a new one.
+// The connection may have died unnoticed. Nothing has been sent at this point, so it is
+// safe to retry once on a new connection.
 func open[T interface{ Close() error }](ctx context.Context, h *Host, channel func(*gossh.Client) (T, error)) (ch T, release func(suspect bool), err error) {
 	type opened struct {
 		ch  T

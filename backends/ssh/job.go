@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Job is a command that runs detached on a host. It survives a lost connection or Ringside
-// being killed, and can be found again by its ID. Each job has a directory on the host;
-// mkdir succeeds only once, so a job cannot start twice.
+// Job is a command that runs detached on a host. It keeps running if the connection is lost
+// or Ringside is killed, and can be found again by its ID. Each job has a directory on the
+// host; mkdir succeeds only once, so a job cannot start twice.
 type Job struct {
 	Host *Host
 	ID   string // letters and digits only
@@ -30,12 +30,12 @@ const (
 	Vanished Phase = "vanished" // killed, or the host restarted
 )
 
-// JobState is what the host knows about a job.
+// JobState is a job's state as reported by the host.
 type JobState struct {
 	Phase  Phase
 	Code   int    // Exited only
 	Bytes  int64  // output size so far; Running only
-	Output []byte // its last 64 KB, stdout and stderr together; not while Running
+	Output []byte // last 64 KB of combined stdout and stderr; empty while Running
 }
 
 // findJob sets d to the directory of job $1, or to "". It falls back to /dev/shm, because
@@ -105,7 +105,7 @@ func (j Job) Stop(ctx context.Context) error {
 	return err
 }
 
-// State asks the host about the job.
+// State queries the host for the job's state.
 func (j Job) State(ctx context.Context) (s JobState, err error) {
 	out, err := j.Host.Answer(ctx, Script{Name: "state", Text: jobState, Args: []string{j.name()}})
 	if err != nil {

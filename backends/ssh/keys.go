@@ -33,7 +33,7 @@ func stamp(files []string) string {
 	return b.String()
 }
 
-// fileCache parses a set of files once for all hosts, and again when one has changed.
+// fileCache parses a set of files once for all hosts, and again whenever one changes.
 type fileCache[T any] struct {
 	mu      sync.Mutex
 	entries map[string]parsed[T]
@@ -85,7 +85,7 @@ func readKnownHosts(files []string) (k *knownHosts, err error) {
 	return k, err
 }
 
-// check accepts a key that is on record for an address. Like ssh, it falls back on the
+// check accepts a key that is on record for an address. Like ssh, it falls back to the
 // entry without a port.
 func (k *knownHosts) check(address string, at net.Addr, key gossh.PublicKey) error {
 	err := k.lookUp(address, at, key)
@@ -105,8 +105,8 @@ func (k *knownHosts) check(address string, at net.Addr, key gossh.PublicKey) err
 	return errUnknownKey
 }
 
-// algorithms lists the host key types to ask for, those on record first. Otherwise the
-// server may present a key of another type, which would look like a changed key.
+// algorithms lists the host key types to request, starting with those on record. Otherwise
+// the server may present a key of a different type, which would look like a changed key.
 func (k *knownHosts) algorithms(address string) (out []string) {
 	all := gossh.SupportedAlgorithms().HostKeys
 	isCert := func(name string) bool { return strings.Contains(name, "-cert-") }
@@ -159,11 +159,11 @@ func readIdentity(files []string) (id identity, err error) {
 type keyring struct {
 	signers  []gossh.Signer
 	locked   bool // a key file needs a passphrase and is not in the agent
-	unusable bool // there is a key that only ssh itself can use: FIDO, a certificate
+	unusable bool // a key needs the system's ssh (FIDO or a certificate)
 }
 
 // signers collects the configured keys, then the agent's remaining keys. The connection to
-// the agent closes when ctx ends.
+// the agent closes when ctx is done.
 func (p *Pool) signers(ctx context.Context, s *settings) (k keyring) {
 	var held []gossh.Signer
 	if socket := s.agent(); socket != "" {

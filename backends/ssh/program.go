@@ -14,18 +14,19 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// batch stops ssh from prompting behind the console, and disables ssh_config options meant
-// for interactive logins.
+// batch stops ssh from prompting while the console owns the terminal, and disables
+// ssh_config options meant for interactive logins.
 var batch = []string{"-T", "-a", "-x", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=3",
 	"-o", "ClearAllForwardings=yes", "-o", "PermitLocalCommand=no", "-o", "RemoteCommand=none", "-o", "LogLevel=INFO"}
 
-// Login returns the command that opens the user's own interactive ssh on the host.
+// Login returns the command that opens an interactive session on the host with the user's
+// own ssh.
 func (h *Host) Login() *exec.Cmd {
 	return exec.Command(program(), append(h.spec.SSH.Options(), "--", h.spec.SSH.Address)...)
 }
 
-// loggedIn is printed on stderr before the script starts. ssh exits with 255 both when it
-// fails and when the script does; this line tells the two apart.
+// loggedIn is printed on stderr before the script starts. Exit code 255 can come from
+// either ssh or the script; this line distinguishes the two.
 const loggedIn = "ringside: logged in\n"
 
 // loginWatcher forwards stderr without the loggedIn line, and records whether it saw that
@@ -86,7 +87,7 @@ func (h *Host) runProgram(ctx context.Context, s Script, out *capture, stderr *b
 	return r, nil
 }
 
-// hungUp is what ssh prints when a connection breaks after the login.
+// hungUp lists the messages that ssh prints when a connection breaks after login.
 var hungUp = []string{"closed by remote host", "not responding", "client_loop:", "Connection reset"}
 
 // programSays maps ssh's login error messages to reasons.
@@ -105,7 +106,7 @@ var programSays = []struct {
 	{"timed out", noAnswer(false)},
 }
 
-// offending matches the file and the name of a changed key. The name may be a jump host's.
+// offending matches the file and host name of a changed key. The host may be a jump host.
 var offending = regexp.MustCompile(`(?s)Offending \S+ key in ([^\n]+):\d+\s.*[Hh]ost key for (\S+) has changed`)
 
 func programFailure(stderr string) error {

@@ -8,7 +8,7 @@ import (
 
 var plainWord = regexp.MustCompile(`^[\w./=:,@+-]+$`)
 
-// Quote makes words safe for a shell.
+// Quote quotes words for a shell.
 func Quote(words ...string) string {
 	out := slices.Clone(words)
 	for i, w := range words {

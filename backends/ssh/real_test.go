@@ -37,7 +37,7 @@ func TestRealJumpHost(t *testing.T) {
 	}
 }
 
-// Each of these faults leaves a kept connection working.
+// An existing connection keeps working through each of these faults.
 func TestRealFaults(t *testing.T) {
 	t.Parallel()
 	rig := sshtest.Real(t)
@@ -72,9 +72,9 @@ func TestRealFaults(t *testing.T) {
 	}
 }
 
-// BenchmarkTrue runs true on the hosts of ".ci/hosts up DIR 100", logins included, and
-// compares that with pssh using the same key exchange and cipher. "first" is a start without
-// the cache of ssh -G.
+// BenchmarkTrue runs true on the hosts from ".ci/hosts up DIR 100", including logins, and
+// compares the time with pssh using the same key exchange and cipher. "first" starts
+// without the ssh -G cache.
 func BenchmarkTrue(b *testing.B) {
 	rig := sshtest.Real(b)
 	var specs []fleet.Host

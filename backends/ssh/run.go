@@ -23,7 +23,7 @@ type Script struct {
 	Text  string
 	Args  []string  // $1, $2 and so on; they need no quoting
 	Input io.Reader // nil for none
-	Limit int       // bytes of output after which Ringside stops reading; 0 for DefaultLimit
+	Limit int       // maximum bytes of output to read; 0 means DefaultLimit
 
 	Stream io.Writer // if set, gets the output as it arrives, and Result.Out stays empty
 }
@@ -59,9 +59,9 @@ func (s Script) stdin() io.Reader {
 	return io.MultiReader(strings.NewReader(text), s.Input)
 }
 
-// Run runs a script and waits for it. An exit code other than 0 is not an error. When ctx
-// ends, Run returns at once, but the script may keep running: use a Job for anything that
-// has to be stopped or found again.
+// Run runs a script and waits for it. A nonzero exit code is not an error. When ctx is
+// done, Run returns immediately, but the script may keep running: use a Job for anything
+// that has to be stopped or found again.
 func (h *Host) Run(ctx context.Context, s Script) (Result, error) {
 	select {
 	case h.sessions <- struct{}{}:
@@ -91,7 +91,7 @@ func (h *Host) Output(ctx context.Context, s Script) ([]byte, error) {
 	return r.Out, h.Check(s, r)
 }
 
-// Check returns an error unless the script exited with 0.
+// Check returns an error unless the script exited with code 0.
 func (h *Host) Check(s Script, r Result) error {
 	switch {
 	case r.Cut:
@@ -147,7 +147,7 @@ func (h *Host) runBuiltIn(ctx context.Context, s Script, out *capture, stderr io
 	return r, err
 }
 
-// capture keeps output up to a limit, and closes full when more arrives.
+// capture keeps output up to a limit, and closes the full channel if the limit is exceeded.
 type capture struct {
 	limit  int
 	stream io.Writer // gets the output instead of b; may be nil
@@ -168,7 +168,7 @@ func (c *capture) Write(p []byte) (int, error) {
 	}
 	n := min(len(p), c.limit-c.size)
 	if c.size += n; c.stream != nil && n > 0 {
-		_, _ = c.stream.Write(p[:n]) // the script runs on without its reader
+		_, _ = c.stream.Write(p[:n]) // the script keeps running even if the write fails
 	} else {
 		c.b = append(c.b, p[:n]...)
 	}

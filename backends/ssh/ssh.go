@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	maxKept     = 1024            // idle connections; any more are closed after use
-	idleLimit   = 5 * time.Minute // an unused connection is closed after this
+	maxKept     = 1024            // maximum idle connections; extra ones are closed after use
+	idleLimit   = 5 * time.Minute // how long to keep an unused connection open
 	maxSessions = 8               // per host; sshd allows 10 by default
 	loginLimit  = 10 * time.Second
 	// pipeLimit is how long to keep reading after ssh exits. A limit is needed because a
@@ -33,7 +33,7 @@ type Pool struct {
 	all    []*Host
 	byName map[string]*Host
 
-	ctx    context.Context // ends with Close
+	ctx    context.Context // cancelled by Close
 	cancel context.CancelFunc
 	open   atomic.Int32 // connections
 
@@ -83,8 +83,8 @@ func (p *Pool) Close() error {
 	return nil
 }
 
-// pacer limits how many things start at once. A slot frees itself after a second, so
-// hosts that never answer cannot hold up the others for long.
+// pacer limits how many operations start at a time. A slot is released automatically after
+// a second, so hosts that never answer cannot delay the others for long.
 type pacer chan struct{}
 
 func (p pacer) wait(ctx context.Context) (done func(), err error) {

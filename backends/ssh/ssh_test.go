@@ -42,7 +42,7 @@ func needProgram(t *testing.T) {
 	}
 }
 
-// viaProgram makes the system's ssh serve a host.
+// viaProgram configures a host to be reached through the system's ssh.
 func viaProgram(t *testing.T, spec fleet.Host) fleet.Host {
 	needProgram(t)
 	to := *spec.SSH
@@ -124,7 +124,7 @@ func TestFailuresAreToldApart(t *testing.T) {
 				to.KnownHosts = tempFile(t, knownhosts.Line([]string{fmt.Sprint(to.Address, ":", to.Port)}, public)+"\n")
 			},
 			Denied:        func(to *fleet.SSH) { to.Identity = file },
-			Refused:       func(to *fleet.SSH) { to.Address = "127.0.0.2" }, // the port is taken only on 127.0.0.1
+			Refused:       func(to *fleet.SSH) { to.Address = "127.0.0.2" }, // the port is in use only on 127.0.0.1
 			Misconfigured: func(to *fleet.SSH) { to.Address = "-oProxyCommand=false" },
 		} {
 			spec, to := farm.Hosts[0], *farm.Hosts[0].SSH
@@ -142,7 +142,7 @@ func TestFailuresAreToldApart(t *testing.T) {
 	})
 }
 
-// expired is a context whose deadline has just passed.
+// expired returns a context whose deadline has just passed.
 func expired(t *testing.T) context.Context {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now())
 	t.Cleanup(cancel)
@@ -151,7 +151,7 @@ func expired(t *testing.T) context.Context {
 
 func TestMuteHostsHoldNobodyUp(t *testing.T) {
 	t.Parallel()
-	mute, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts, and nobody answers
+	mute, err := net.Listen("tcp", "127.0.0.1:0") // the kernel accepts connections, but nothing responds
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestConnectionIsKeptAndReplaced(t *testing.T) {
 	farm.SetDown("h1", false)
 	second := current()
 
-	// A failed login is reported every time, and the connection that works stays.
+	// A failed login is reported every time, and the working connection is kept.
 	os.WriteFile(farm.Hosts[0].SSH.KnownHosts, nil, 0o600)
 	for _, maxAge := range []time.Duration{0, time.Hour} {
 		if err := h.Verify(t.Context(), maxAge); fleet.TroubleOf(err) != UnknownKey || current() != second {

@@ -8,8 +8,8 @@ import (
 	"ringside/backends/fleet/sorts"
 )
 
-// Agreement records who has which version of a file that must be identical everywhere: a
-// ring or swift.conf. Members are node addresses or "proxy ADDRESS".
+// Agreement records which members have which version of a file that must be identical
+// everywhere: a ring or swift.conf. Members are node addresses or "proxy ADDRESS".
 type Agreement struct {
 	Name       string // "object-1", "swift.conf"
 	Ours       string // MD5 of our copy; "" if we have none
@@ -24,8 +24,8 @@ type Group struct {
 	MD5     string
 	Version int // ring version; 0 if unknown
 	Members []string
-	// Behind is the number of versions it lags the majority by, if both are known, or
-	// negative if it is ahead. Each builder change is one version.
+	// Behind is the number of versions by which the group lags the majority, if both versions
+	// are known. It is negative if the group is ahead. Each builder change is one version.
 	Behind int
 }
 
@@ -79,8 +79,8 @@ func (o *Overview) agreements() {
 	o.markNodes()
 }
 
-// sum is a member's report on one file: whether it answered, whether it has the file, and
-// the MD5.
+// sum is a member's report on one file: whether the member answered, whether it has the
+// file, and the MD5.
 type sum struct {
 	md5       string
 	told, has bool

@@ -42,7 +42,7 @@ type API struct {
 type PolicyInfo struct {
 	Name    string
 	Default bool
-	Totals  Totals // the account's usage of it; zero without a login
+	Totals  Totals // the account's usage of this policy; zero without a login
 }
 
 // Totals is an account's usage, overall or for one policy. Swift updates it asynchronously.
@@ -145,7 +145,8 @@ func (a *api) ask(ctx context.Context) (*API, error) {
 	return out, nil
 }
 
-// info reads the proxy's /info. With a login it is optional, since some sites disable it.
+// info reads the proxy's /info. If there is a login, /info is optional, since some sites
+// disable it.
 func (a *api) info(ctx context.Context, out *API) error {
 	cl, err := a.session.http()
 	if err != nil {
@@ -228,7 +229,8 @@ func (c *Cluster) Ping(ctx context.Context) (*API, error) {
 	return c.api.ask(ctx)
 }
 
-// insecure returns the reason traffic to at could be read or tampered with, or "".
+// insecure returns the reason that traffic to the given address could be read or tampered
+// with, or "".
 func (s *session) insecure(at string) string {
 	if at == "" {
 		return ""

@@ -96,7 +96,7 @@ type Recovery struct {
 	Draining []*DeviceView
 	Parts    int64         // partitions still to move, estimated
 	Bytes    int64         // raw bytes still to move
-	Rate     float64       // bytes per second by which Bytes shrinks; negative if it grows
+	Rate     float64       // rate at which Bytes shrinks, per second; negative if it grows
 	Over     time.Duration // period over which Rate was measured; zero if not known yet
 }
 
@@ -116,7 +116,7 @@ func (r Recovery) Left() (d time.Duration, ok bool) {
 func (o *Overview) recovery() {
 	r := &o.Recovery
 	rated := false
-	var usedOfAll float64 // with replicas, gives the raw bytes per partition replica
+	var usedOfAll float64 // divided by replicas: raw bytes per partition replica
 	var replicas float64
 	for _, d := range o.Devices {
 		if _, ok := d.Fullness(); ok && d.State == DeviceOK && d.Weight > 0 && !d.below(fillingBelow) {

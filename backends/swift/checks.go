@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A check is one recon request to a node, and how to store its result. Cheap checks run
-// often; those that touch the data disks or read every ring file run less often.
+// A check describes one recon request to a node and how to store its result. Cheap checks
+// run often; those that touch the data disks or read every ring file run less often.
 type check struct {
 	path  string
 	every time.Duration
@@ -106,8 +106,8 @@ var checks = func() []check {
 	}
 }()
 
-// pace returns every with up to a seventh of jitter either way, so that hundreds of nodes
-// are not polled in lockstep.
+// pace returns the interval with a jitter of up to one seventh either way, so that hundreds
+// of nodes are not polled in lockstep.
 func pace(every time.Duration) time.Duration {
 	return every - every/7 + rand.N(2*every/7)
 }

@@ -15,10 +15,10 @@ import (
 
 const (
 	defaultLimit = 2 * time.Second // timeout for one request to a node
-	// maxProbes limits concurrent liveness probes per cluster, and maxSweeps concurrent
-	// sweeps of live nodes. The limits keep a busy machine from delaying responses, which
-	// would make nodes look silent. A request that takes longer than givesWay gives up its
-	// slot.
+	// maxProbes limits concurrent liveness probes per cluster, and maxSweeps limits
+	// concurrent sweeps of live nodes. The limits keep a busy machine from delaying
+	// responses, which would make nodes look silent. A request that takes longer than
+	// givesWay gives up its slot.
 	maxProbes = 256
 	maxSweeps = 32
 	givesWay  = 250 * time.Millisecond
@@ -220,10 +220,10 @@ func (c *Cluster) Read(ctx context.Context, report func(fleet.Reading)) {
 }
 
 // Sweep reads everything once, concurrently, and reports it as Watch does. It returns when
-// every node, proxy and the API has answered or failed. If some hang, that takes slightly
-// longer than the node timeout, which also limits the API. It returns an error only if the
-// rings cannot be read, since they list the nodes. It shares nothing with Watch except the
-// saved history used to detect changes.
+// all nodes, all proxies and the API have answered or failed. If some hang, that takes
+// slightly longer than the node timeout, which also applies to the API. It returns an error
+// only if the rings cannot be read, since they list the nodes. It shares nothing with Watch
+// except the saved history used to detect changes.
 func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
 	path := c.memory.path
 	c = New(c.fleet, c.spec)

@@ -30,8 +30,9 @@ type world struct {
 	changed chan struct{}
 }
 
-// patience is the timeout for a node, so that a busy machine makes none look silent. A test
-// that needs a timeout sets its own, and then waits until everything else has answered too.
+// patience is the node timeout, long enough that no node looks silent on a busy machine. A
+// test that needs a timeout sets its own, and then waits until everything else has answered
+// too.
 const patience = time.Minute
 
 // small returns a cluster for tests to break: eight nodes in four zones.
@@ -358,8 +359,8 @@ func TestRecovers(t *testing.T) {
 	w.until("the return", allUp)
 }
 
-// All requests to a node reuse one connection. On a busy machine, a request may start before
-// net/http has the connection back and open another.
+// All requests to a node reuse one connection. On a busy machine, a request may start
+// before net/http has returned the connection to its pool, and so open a second one.
 func TestOneConnection(t *testing.T) {
 	w := newWorld(t, small())
 	w.watch()
@@ -409,7 +410,7 @@ func TestHungNodesHoldUpNobody(t *testing.T) {
 // it when it recovers.
 func TestOtherPort(t *testing.T) {
 	t.Parallel()
-	var hung, dead atomic.Bool // the object server; it keeps its port, which others could take
+	var hung, dead atomic.Bool // the object server's faults; it keeps its port so that nothing else takes it
 	serve := func(ails bool) *httptest.Server {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if ails && dead.Load() {
@@ -452,7 +453,7 @@ func TestOtherPort(t *testing.T) {
 	} {
 		step.do()
 		if c.spec.Recon.Timeout = patience; hung.Load() {
-			c.spec.Recon.Timeout = 6 * time.Second // the other server has three quarters of it
+			c.spec.Recon.Timeout = 6 * time.Second // the other server gets three quarters of the timeout
 		}
 		clear(n.due)
 		clear(n.servers)
@@ -472,7 +473,7 @@ func TestSweepWithHungProxy(t *testing.T) {
 	w.lab.HangProxy(true)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_ = w.Sweep(ctx, func(r fleet.Reading) { // the nodes answer without waiting for it
+	_ = w.Sweep(ctx, func(r fleet.Reading) { // the nodes answer without waiting for the proxy
 		if w.put(r); w.overview().NodeCount().Up == 8 {
 			cancel()
 		}
@@ -562,7 +563,7 @@ func TestStory(t *testing.T) {
 	t.Parallel()
 	o := lab.Options{Speed: 1}
 	w := newWorld(t, o)
-	w.lab.Stop("sw089") // it hangs, and a timeout short enough to wait for would hit others too
+	w.lab.Stop("sw089") // it hangs, and a short timeout would affect other nodes too
 	v := w.sweep()
 	stale := v.file(t, "object").Groups[1]
 	if v.NodeCount() != (Count{Total: 120, Up: 119, Down: 1}) || v.mustNode(t, "sw089").State != Down || len(stale.Members) != 2 || stale.Behind != 2 {
@@ -613,7 +614,7 @@ func TestNoRings(t *testing.T) {
 	}
 }
 
-// Looking at a node polls its memory.
+// Viewing a node polls its memory usage.
 func TestLook(t *testing.T) {
 	w := newWorld(t, small())
 	w.watch()

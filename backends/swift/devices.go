@@ -43,8 +43,8 @@ type DeviceView struct {
 	Weight   float64 // highest weight in any ring
 	Parts    int     // replicas across all rings
 	Draining bool    // weight 0 in every ring
-	// Expected is how many bytes it should hold given its weight, judging by the other
-	// disks, or 0 if that is unknown.
+	// Expected is how many bytes the disk should hold given its weight, estimated from the
+	// other disks, or 0 if unknown.
 	Expected int64
 	// Data is Up if the disk has the data the rings assign to it, Down if it is still
 	// waiting for that data, and Unknown otherwise.
@@ -76,7 +76,7 @@ func (d *DeviceView) Fullness() (part float64, ok bool) {
 }
 
 // Full estimates the time until the disk is full at its current rate. A refilling disk has
-// no estimate, since it will stop at its share.
+// no estimate, since it will stop filling once it has its share.
 func (d *DeviceView) Full() (in time.Duration, ok bool) {
 	if d.Usage == nil || !d.Usage.Mounted || d.Filling() {
 		return 0, false

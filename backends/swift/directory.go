@@ -22,7 +22,7 @@ type directory struct {
 	path string
 	conf string // path of swift.conf; "" means next to the rings
 
-	sums map[string]backup // cache for files in backups/, by path
+	sums map[string]backup // cached checksums of the files in backups/, by path
 }
 
 type backup struct {

@@ -19,7 +19,7 @@ type Trouble = fleet.Trouble
 
 // Failure categories.
 const (
-	Silent      Trouble = "silent"      // timed out, while connecting or after
+	Silent      Trouble = "silent"      // timed out during or after connecting
 	Refused     Trouble = "refused"     // the host is up but nothing is listening
 	Unreachable Trouble = "unreachable" // no route, or no such host
 	BadTLS      Trouble = "TLS"

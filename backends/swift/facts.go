@@ -115,7 +115,7 @@ type Clock struct {
 	Round time.Duration // round-trip time; Skew is accurate to half of this
 }
 
-// Directories lists the directory where the data disks are mounted.
+// Directories lists the entries of the directory where the data disks are mounted.
 type Directories struct {
 	Root     string // "/srv/node"
 	Names    []string
@@ -168,7 +168,8 @@ func (p Pace) Full(avail int64) (in time.Duration, ok bool) {
 	return time.Duration(s * float64(time.Second)), true
 }
 
-// Quarantined counts the items in quarantine. The counts drop only when someone clears it.
+// Quarantined counts the items in quarantine. The counts drop only when someone clears the
+// quarantine.
 type Quarantined struct {
 	Accounts, Containers, Objects int64
 	Policies                      map[int]int64 // objects, by policy index
@@ -193,7 +194,7 @@ func (q Quarantine) New() int64 { return q.Total() - q.Before.Total() }
 // only as recent as Counted.
 type Async struct {
 	Pending int64
-	Counted time.Time // in our clock's time; zero if not reported
+	Counted time.Time // by our clock; zero if not reported
 	Before  int64     // the count 12 to 24 hours ago, or the first one seen
 	Earlier time.Time // when Before was counted; zero if there is none
 }
@@ -201,35 +202,35 @@ type Async struct {
 // Replication describes the last completed replication pass.
 type Replication struct {
 	Took      time.Duration
-	Last      time.Time // when it ended, in our clock's time
+	Last      time.Time // when it ended, by our clock
 	Attempted int64
 	Success   int64
 	Failure   int64
-	Synced    int64                       // partitions or databases that needed data sent
+	Synced    int64                       // partitions or databases for which data had to be sent
 	Failing   map[string]map[string]int64 // failures by remote address and device
 }
 
 // Reconstruction describes the last completed pass over erasure-coded policies.
 type Reconstruction struct {
 	Took time.Duration
-	Last time.Time // in our clock's time
+	Last time.Time // by our clock
 }
 
 // Updater describes an updater's last sweep. Failures, Oldest and Last require Swift 2.35 or
 // later.
 type Updater struct {
 	Took     time.Duration
-	Last     time.Time // in our clock's time; zero if not reported
+	Last     time.Time // by our clock; zero if not reported
 	Failures int64
 	Oldest   time.Duration // age of the oldest failed update
 	Told     bool          // whether the three fields above were reported
 }
 
 // Auditor holds an auditor's statistics. They cover the time since its last log line, not
-// the whole pass. For corruption found, see Quarantined.
+// the whole pass. For the corruption it found, see Quarantined.
 type Auditor struct {
 	Took        time.Duration // duration of the last pass; zero if not reported
-	Started     time.Time     // in our clock's time; zero if not reported
+	Started     time.Time     // by our clock; zero if not reported
 	Latest      time.Time     // like Started, but the newest if there is an auditor for each disk
 	Errors      int64
 	Quarantined int64
@@ -239,7 +240,7 @@ type Auditor struct {
 // Sharding describes the container sharder's last cycle.
 type Sharding struct {
 	Took       time.Duration
-	Last       time.Time // in our clock's time
+	Last       time.Time // by our clock
 	Failure    int64
 	Candidates int64 // containers large enough to be sharded
 }

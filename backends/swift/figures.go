@@ -52,7 +52,7 @@ type memoEntry struct {
 	used   bool
 }
 
-// whatIf is a cached r.WhatIf.
+// whatIf is a cached version of r.WhatIf.
 func (m *Memo) whatIf(r ring.Named, off ring.Off, most bool) ring.Counts {
 	if m == nil {
 		return r.WhatIf(off, r.Quorum())
@@ -197,8 +197,8 @@ func (o *Overview) WhatIf(s Selection) (out []WhatIf, unknown []string) {
 	return out, unknown
 }
 
-// WithHosts counts the partitions of all rings that would still be below quorum or
-// unreadable if these hosts were back with all their disks.
+// WithHosts counts the partitions in all rings that would still be below quorum or
+// unreadable if these hosts were back up with all their disks.
 func (o *Overview) WithHosts(hosts []string) (sum ring.Counts) {
 	back, _ := o.choose(Selection{Nodes: hosts})
 	for _, p := range o.Policies {

@@ -19,7 +19,7 @@ import (
 // TestObject is an object that is written, read back and deleted to check that a cluster
 // works. Its content is derived from its name, so it can still be verified after a crash.
 type TestObject struct {
-	Policy    string `json:"policy,omitempty"` // "" for the default one
+	Policy    string `json:"policy,omitempty"` // "" for the default policy
 	Container string `json:"container"`        // created if needed, and never deleted
 	Name      string `json:"object"`
 }
@@ -28,8 +28,9 @@ const (
 	testBytes  = 4096
 	testExpiry = 3600 // seconds
 
-	// containerLag is how long a write may get 404 for a container that was just created.
-	// The proxy may have asked a replica that lacks it, and caches that answer (6 s by default).
+	// containerLag is how long a write may get 404 for a container that was just created. The
+	// proxy may query a replica that does not have the container yet, and caches that answer
+	// (6 s by default).
 	containerLag = 15 * time.Second
 )
 
@@ -126,8 +127,8 @@ func (c *Cluster) ask(ctx context.Context, op string, call func(context.Context,
 	return c.api.session.do(ctx, op, call)
 }
 
-// download reads the newest copy of o. It is also used where HEAD would do, because Swift
-// 2.30 sends a stray chunk after a 404 response to HEAD, which breaks the connection.
+// download reads the newest copy of o. It is used even where HEAD would suffice, because
+// Swift 2.30 sends a stray chunk after a 404 response to HEAD, which breaks the connection.
 func download(ctx context.Context, sc *gophercloud.ServiceClient, o TestObject) ([]byte, error) {
 	res := objects.Download(ctx, sc, o.Container, o.Name, objects.DownloadOpts{Newest: true})
 	if res.Err != nil {
@@ -136,7 +137,7 @@ func download(ctx context.Context, sc *gophercloud.ServiceClient, o TestObject) 
 	defer res.Body.Close()
 	b, err := bound.All(res.Body, testBytes)
 	if bound.Of(err) != nil {
-		return nil, nil // it exists but is not what was written
+		return nil, nil // it exists, but its content is wrong
 	}
 	return b, err
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/gophercloud/gophercloud/v2"
 )
 
-// lateContainer is a proxy that answers 404 to the first writes of an object.
+// lateContainer is a proxy that returns 404 for the first few writes of an object.
 type lateContainer struct{ misses, writes int }
 
 func (l *lateContainer) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -24,7 +24,7 @@ func (l *lateContainer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Header: http.Header{}, Body: http.NoBody, Request: r}, nil
 }
 
-// Swift can answer 404 to a write into a container that was just created.
+// Swift can return 404 for a write to a container that was just created.
 func TestWriteWaitsForItsContainer(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())

@@ -10,8 +10,8 @@ import (
 )
 
 // Filling reports whether the disk holds much less than others of its weight, as a new or
-// replaced disk does. Disks are never equally full, so it must be short by both 20% of its
-// expected data and 1% of its size.
+// replaced disk does. Disks are never equally full, so the shortfall must exceed both 20%
+// of its expected data and 1% of its size.
 func (d *DeviceView) Filling() bool {
 	_, known := d.Fullness()
 	return known && d.State == DeviceOK && d.below(fillingBelow) && float64(d.Expected-d.Usage.Used) > fillingLeast*float64(d.Usage.Size)
@@ -28,8 +28,9 @@ func (d *DeviceView) below(part float64) bool {
 
 // hold infers whether each disk has the data the rings assign to it, which recon does not
 // report. A disk has its data once every other node has completed a replication pass that
-// started after the disk appeared. Until then, a disk that we saw replaced, or that holds
-// much less than the others, lacks it. If all disks are nearly empty, the answer is unknown.
+// started after the disk appeared. Until then, a disk is missing data if we saw it replaced
+// or if it holds much less than the others. If all disks are nearly empty, the answer is
+// unknown.
 func (o *Overview) hold() {
 	accused := map[string]bool{}
 	for _, n := range o.Nodes {
@@ -122,7 +123,7 @@ func (o *Overview) oldestPass(r ring.Named) (out oldest) {
 }
 
 // Unhealed reports whether n has quarantined copies that may not have been replaced yet,
-// because not every other node has replicated since.
+// because some other nodes have not replicated since then.
 func (o *Overview) Unhealed(n *NodeView) bool {
 	return n.Facts != nil && n.Facts.Quarantined.Value.New() > 0 && slices.ContainsFunc(o.Rings.Rings, func(r ring.Named) bool {
 		return n.InRing(r.Name) && !o.oldestPass(r).except(n).After(n.Facts.Quarantined.Value.Rose)

@@ -27,7 +27,7 @@ func newClient(t *tls.Config, answers bound.Rule) *http.Client {
 			TLSClientConfig:     t,
 			TLSHandshakeTimeout: 5 * time.Second,
 			MaxIdleConnsPerHost: 1,
-			IdleConnTimeout:     50 * time.Second, // Swift's is 60 s
+			IdleConnTimeout:     50 * time.Second, // Swift's idle timeout is 60 s
 			DisableCompression:  true,
 		}, answers.Always),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

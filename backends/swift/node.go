@@ -37,7 +37,7 @@ type port struct {
 }
 
 // turns returns the ports in probing order: the one that answered last, then one for each
-// other kind of server, then the rest.
+// of the other kinds of server, then the rest.
 func (p *place) turns(last int) []port {
 	rank, seen := map[int]int{}, map[string]bool{}
 	if !slices.ContainsFunc(p.ports, func(o port) bool { return o.number == last }) {
@@ -183,7 +183,7 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 }
 
 // If a server has not answered within 1/doubt of the timeout, the node's other servers are
-// probed too, up to mostAsked at once.
+// probed too, up to mostAsked at a time.
 const (
 	doubt     = 4
 	mostAsked = 3
@@ -195,12 +195,12 @@ type sign struct {
 	answer answer
 	clock  Clock
 	err    error
-	silent bool // no response at all; even a wrong one shows that something is up
+	silent bool // no response at all; even an invalid one shows that something is up
 }
 
-// alive finds a port that answers and reads the node's clock from it. It tries the last good
-// port first, and others in parallel if that one fails or is slow. A hung server therefore
-// does not mark its node as down, and a hung node costs only one timeout.
+// alive finds a port that answers and reads the node's clock from it. It tries the last
+// good port first, and others in parallel if that one fails or is slow. As a result, a node
+// is not marked as down because of one hung server, and a hung node costs only one timeout.
 func (n *node) alive(ctx context.Context, p *place) error {
 	ctx, cancel := context.WithTimeout(ctx, n.cluster.limit())
 	defer cancel()

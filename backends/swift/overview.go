@@ -68,8 +68,8 @@ type Overview struct {
 	// MountCheckOff is set if no node has a mounted disk. The disks are then plain
 	// directories (mount_check = false) and "unmounted" is meaningless.
 	MountCheckOff bool
-	// NobodyAnswers is set if every node is unreachable. That points to our own network, so
-	// the nodes count as unknown, not down.
+	// NobodyAnswers is set if every node is unreachable. That suggests a problem with our own
+	// network, so the nodes count as unknown, not down.
 	NobodyAnswers bool
 
 	Clock       ClockView

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// The largest group is the majority. Ties go to our copy, then to the newest.
+// The largest group is the majority. In a tie our copy wins, and otherwise the newest does.
 func TestAgreement(t *testing.T) {
 	versions := map[string]int{"old": 9, "new": 11}
 	for _, c := range []struct {
@@ -76,7 +76,7 @@ func TestJudge(t *testing.T) {
 		{Entry{Facts: &Node{}, At: t0, Err: fail(Silent)}, true, Down},
 		{Entry{Err: fail(Refused)}, true, Down},
 		{Entry{Err: errors.New("reset")}, true, Down},
-		{Entry{Err: fail(Unreachable)}, true, Unknown}, // our own network
+		{Entry{Err: fail(Unreachable)}, true, Unknown}, // a problem with our own network
 		{Entry{Err: fail(Rejected)}, true, Unknown},    // something responded
 		{Entry{Err: fail(Garbled)}, true, Unknown},
 	} {
@@ -86,7 +86,7 @@ func TestJudge(t *testing.T) {
 	}
 }
 
-// With three or more nodes that agree, it is our clock that counts as wrong.
+// If three or more nodes agree on the time, our own clock is considered wrong.
 func TestClocks(t *testing.T) {
 	node := func(name string, skew time.Duration) *NodeView {
 		return &NodeView{Name: name, State: Up, Facts: &Node{Clock: Seen[Clock]{At: t0, Value: Clock{Skew: skew, Round: 4 * time.Millisecond}}}}
@@ -103,8 +103,8 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-// A node that fails with most of the cluster is itself the suspect. The data was recorded
-// from a node with an unmounted disk.
+// A node that fails to replicate to most of the cluster is itself the suspect. The data was
+// recorded from a node with an unmounted disk.
 func TestAccuser(t *testing.T) {
 	failing := func(file string) PerKind[Replication] {
 		r, ok, err := parseReplication(sample(t, file, "replication/object"), Object, 0)

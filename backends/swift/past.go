@@ -16,7 +16,7 @@ type past struct {
 	Disks      map[string]*disk
 }
 
-// halfDay is the rotation period of marks, so the baseline is 12 to 24 hours old.
+// halfDay is how often marks are rotated, so the baseline is 12 to 24 hours old.
 const halfDay = 12 * time.Hour
 
 // A mark is a timestamped value.
@@ -78,7 +78,7 @@ type disk struct {
 	Size, Used int64
 	Since      time.Time // when this disk was first seen
 	Anew       bool      // it was replaced or emptied at Since
-	Began      int64     // Used at Since
+	Began      int64     // the value of Used at Since
 	Held       marks[int64]
 }
 

@@ -120,7 +120,7 @@ func (p *proxy) version(ctx context.Context) {
 	p.facts.Version.Err = p.fail("GET info", err)
 }
 
-// recon reads the useful parts of the proxy's recon, if it has recon.
+// recon reads the useful parts of the proxy's recon data, if recon is enabled.
 func (p *proxy) recon(ctx context.Context) {
 	a, err := get(ctx, p.client, p.url+"/recon/time", p.cluster.limit())
 	if err == nil {

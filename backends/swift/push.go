@@ -13,7 +13,7 @@ const (
 	pushLasts = 5 * time.Minute // after the last change
 )
 
-// pushing reports whether a ring file has changed lately, here or on any server.
+// pushing reports whether a ring file has changed recently, locally or on any server.
 func (c *Cluster) pushing() bool {
 	at := c.pushed.Load()
 	return at != nil && time.Since(*at) < pushLasts

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// When one node turns up with another ring file, all others are asked again.
+// When one node reports a different ring file, all the others are polled again.
 func TestRingPushAsksEverybody(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, small())

@@ -27,8 +27,8 @@ func realDead(t *testing.T, r *rig, w *world) {
 	if s := o.mustNode(t, "n4").Facts.Servers[0]; s.Kinds[0] != Object || container.Off.Len() != 0 || container.Figures.AtLeast.Degraded != 0 {
 		t.Errorf("%+v, container off %d", s, container.Off.Len())
 	}
-	// swift-recon calls all four healthy and drops the dead one from its totals. We are
-	// right: the port refuses connections.
+	// swift-recon reports all four as healthy and drops the dead one from its totals. Our
+	// result is the correct one: the port refuses connections.
 	if text := r.recon("object", "--validate-servers"); !strings.Contains(text, "4/4 hosts ok, 0 error[s]") {
 		t.Errorf("swift-recon has learned:\n%s", text)
 	}
@@ -72,12 +72,12 @@ func realHostDead(t *testing.T, r *rig, w *world) {
 	r.rig("start", "n2", "object", "container", "account", "rsync")
 }
 
-// Hung servers accept connections but never respond. Everything else continues, and a single
-// sweep distinguishes a hung server from a hung node, as the console does.
+// Hung servers accept connections but never respond. Everything else keeps working, and a
+// single sweep distinguishes a hung server from a hung node, just as the console does.
 func realHung(t *testing.T, r *rig, w *world) {
 	r.rig("pause", "n3", "object")
 	once := r.world(t)
-	once.spec.Recon.Timeout = 8 * time.Second // the other servers have three quarters of it
+	once.spec.Recon.Timeout = 8 * time.Second // the other servers get three quarters of the timeout
 	if n := once.sweep().mustNode(t, "n3"); n.State != Up || len(n.Dead()) != 1 || n.Dead()[0].Kinds[0] != Object {
 		t.Errorf("%s %s %+v", n.State, n.Why, n.Dead())
 	}
@@ -106,7 +106,7 @@ func realUnmounted(t *testing.T, r *rig, w *world) {
 	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil { // through handoffs
 		t.Error(err)
 	}
-	// Its own replicator fails with every node, which makes it the suspect.
+	// Its own replicator fails for every other node, which makes it the suspect.
 	r.rig("once", "n1", "object-replicator")
 	w.until("the accuser", func(o *Overview) bool { return o.mustNode(t, "n1").Accuser && len(o.Victims) == 0 })
 	r.rig("mount", "n1", "d2")
@@ -132,7 +132,7 @@ func realNoDirectory(t *testing.T, r *rig, w *world) {
 	r.rig("mount", "n2", "d1")
 }
 
-// A stray directory is not a fault, although swift-recon calls it an unmounted disk.
+// A stray directory is not a fault, although swift-recon reports it as an unmounted disk.
 func realStray(t *testing.T, r *rig, w *world) {
 	at := r.root("n3", "/srv/node/lost+found")
 	if err := os.Mkdir(at, 0o755); err != nil {
@@ -169,8 +169,8 @@ func realFull(t *testing.T, r *rig, w *world) {
 	w.until("room again", func(o *Overview) bool { return o.mustDevice(t, "n4/d1").Usage.Avail > 0 })
 }
 
-// A replaced disk holds less than its weight suggests, and the estimated shortfall is about
-// its share.
+// A replaced disk holds less than its weight suggests, and the estimated shortfall is
+// roughly its share of the data.
 func realReplaced(t *testing.T, r *rig, w *world) {
 	for _, n := range rigNodes {
 		for _, d := range []string{"d1", "d2"} {
@@ -200,7 +200,7 @@ func realReplaced(t *testing.T, r *rig, w *world) {
 	w.until("nothing to recover", func(o *Overview) bool { return len(o.Recovery.Filling) == 0 })
 }
 
-// A ring push misses a node, and then another misses the proxy.
+// One ring push misses a node, and then a second push misses the proxy.
 func realStaleRing(t *testing.T, r *rig, w *world) {
 	r.rig("rebalance", "object", "--except", "n3")
 	o := w.until("the stale ring", func(o *Overview) bool {
@@ -220,9 +220,9 @@ func realStaleRing(t *testing.T, r *rig, w *world) {
 	r.rig("push", "object", "n3")
 	w.until("one ring", func(o *Overview) bool { return len(o.file(t, "object").Groups) == 1 })
 
-	// Now the proxy, where swift-recon runs, has the old ring, so swift-recon calls every
-	// node wrong. We see that only the proxy differs. A second client that never saw the old
-	// file finds its version in the builder's backups.
+	// Now the proxy, where swift-recon runs, has the old ring, so swift-recon reports a
+	// mismatch on every node. Ringside sees that only the proxy differs. A second client that
+	// never saw the old file finds its version in the builder's backups.
 	r.rig("rebalance", "object", "--except", "proxy")
 	text := r.recon("object", "--md5")
 	if !strings.Contains(text, "0/4 hosts matched, 4 error[s]") {
@@ -237,7 +237,7 @@ func realStaleRing(t *testing.T, r *rig, w *world) {
 }
 
 // A weight change without a rebalance is visible only in the builder. A second rebalance is
-// refused for as long as we predict.
+// refused for the period that we predict.
 func realBuilder(t *testing.T, r *rig, w *world) {
 	o := w.until("a builder that agrees with its ring", func(o *Overview) bool {
 		p, _ := o.Policy("container")
@@ -284,7 +284,7 @@ func realNoRing(t *testing.T, r *rig, w *world) {
 	w.until("the ring", func(o *Overview) bool { return o.file(t, "object-2").Agree() })
 }
 
-// A comment in swift.conf makes it differ, with no other effect.
+// Adding a comment to swift.conf makes the file differ, but has no other effect.
 func realConf(t *testing.T, r *rig, w *world) {
 	back := r.edit(filepath.Join(r.dir, "etc", "n4", "swift.conf"), func(s string) string { return s + "# by hand\n" })
 	o := w.until("the difference", func(o *Overview) bool { return o.mustNode(t, "n4").ConfDiffers })
@@ -395,7 +395,8 @@ func realCorrupt(t *testing.T, r *rig, w *world) {
 		t.Errorf("%+v %+v", o.Quarantine, q)
 	}
 	// swift-recon agrees on the totals. Per policy, it counts only the nodes that have a
-	// quarantine for it ("avg: 1.0, reported: 1" out of four), whereas we count all.
+	// quarantine for that policy ("avg: 1.0, reported: 1" out of four), whereas we count all
+	// nodes.
 	if text := r.recon("object", "--quarantined"); !strings.Contains(text, "[quarantined_objects] low: 0, high: 1, avg: 0.2, total: 1,") ||
 		!strings.Contains(text, "[quarantined_objects_0] low: 1, high: 1, avg: 1.0, total: 1, Failed: 0.0%, no_result: 0, reported: 1") ||
 		!strings.Contains(text, "[quarantined_containers] low: 0, high: 1, avg: 0.2, total: 1,") {

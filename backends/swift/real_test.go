@@ -269,7 +269,7 @@ func realObject(t *testing.T, r *rig, w *world) {
 		t.Errorf("%v", list)
 	}
 	a, err := w.Ping(t.Context())
-	// The rig's password equals the account name, so that gets masked.
+	// The rig's password equals the account name, so the name is masked too.
 	if err != nil || a.Version != "2.30.1" || a.Account != "AUTH_"+hush.Masked || len(a.Policies) != 3 || !a.Policies[0].Default {
 		t.Errorf("%+v, %v", a, err)
 	}
@@ -282,14 +282,14 @@ func realWarm(t *testing.T, r *rig, w *world) {
 	took := time.Since(began)
 	o := w.until("every daemon's figures", func(o *Overview) bool {
 		for _, v := range o.Replication {
-			if v.Known != 4 || v.OldestAt.Before(began) || v.OldestAt.After(time.Now()) { // a slow answer shifts the times
+			if v.Known != 4 || v.OldestAt.Before(began) || v.OldestAt.After(time.Now()) { // a slow response skews the times
 				return false
 			}
 		}
 		return o.Async.Known == 4
 	})
 	for _, v := range o.Replication {
-		// Confusing minutes and seconds would be off by a factor of 60.
+		// Confusing minutes with seconds would make the result wrong by a factor of 60.
 		if v.Failures != 0 || v.Longest <= 0 || v.Longest > took {
 			t.Errorf("%s: %+v (the passes took %v)", v.Kind, v, took)
 		}
@@ -297,7 +297,7 @@ func realWarm(t *testing.T, r *rig, w *world) {
 	if len(o.Victims) > 0 || o.Async.Pending != 0 {
 		t.Errorf("%+v %+v", o.Victims, o.Async)
 	}
-	// Account totals follow the container updater.
+	// Account totals are updated by the container updater.
 	w.until("the account's totals", func(o *Overview) bool { return o.API.Totals.Value.Objects >= 48 })
 }
 

@@ -26,8 +26,8 @@ type ReplicationView struct {
 	Attempted int64
 }
 
-// Victim is a device that other nodes fail to replicate to. Nodes that fail with most of the
-// cluster are ignored, since their own disks are the likely cause.
+// Victim is a device that other nodes fail to replicate to. Nodes that fail to replicate to
+// most of the cluster are ignored, since their own disks are the likely cause.
 type Victim struct {
 	Node      *NodeView // nil if the node is not in the rings
 	Address   string
@@ -95,8 +95,8 @@ func (o *Overview) passes(k Kind, erasure bool, of func(*Node) (pass, bool, bool
 	return v
 }
 
-// victims attributes replication failures. A device that many nodes fail to reach is broken;
-// a node that fails to reach most of the cluster has a broken disk itself.
+// victims attributes replication failures to their cause. A device that many nodes fail to
+// reach is broken; a node that fails to reach most of the cluster has a broken disk itself.
 func (o *Overview) victims() {
 	type key struct{ address, device string }
 	found := map[key]*Victim{}

@@ -110,7 +110,7 @@ type ringWatch struct {
 	mu    sync.Mutex
 	shown *Rings                     // copy of now for other goroutines
 	heard map[string]map[string]bool // unrecognized MD5s reported by nodes, by ring
-	fresh bool                       // heard has grown
+	fresh bool                       // whether heard has new entries
 }
 
 const confName = "swift.conf"
@@ -219,7 +219,7 @@ func (w *ringWatch) update(ctx context.Context) error {
 		return err
 	}
 	now := w.build(stamps, contents)
-	if len(now.Rings) == 0 { // damaged files are tolerated unless they all are
+	if len(now.Rings) == 0 { // damaged files are tolerated unless all are damaged
 		b := now.Broken[len(now.Broken)-1]
 		return &reason{BadFile, "all ring files are damaged: " + b.Name + ": " + b.Why, "copy them from a node"}
 	}
@@ -356,8 +356,8 @@ func (w *ringWatch) buildConf(r, old *Rings, stamps map[string]string, contents 
 	}
 }
 
-// hear records a node's ring MD5s. An unrecognized one belongs either to a newly pushed ring
-// or to a builder backup, so it triggers one search of both.
+// hear records a node's ring MD5s. An unrecognized MD5 belongs either to a newly pushed
+// ring or to a builder backup, so it triggers a single search of the rings and the backups.
 func (w *ringWatch) hear(sums map[string]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 type Dead struct {
 	Kinds []Kind
 	Ports []int
-	Of    int // total number of ports where the rings expect this kind
+	Of    int // total number of ports for this kind, according to the rings
 	Why   string
 }
 

@@ -46,8 +46,8 @@ func (s *session) do(ctx context.Context, op string, call func(context.Context, 
 	return s.cluster.fail("api", op, code(err))
 }
 
-// loggedIn returns the current login. It logs in again if there is none or it is the refused
-// one.
+// loggedIn returns the current login. It logs in again if there is none, or if the current
+// login was refused.
 func (s *session) loggedIn(ctx context.Context, refused *gophercloud.ServiceClient) (sc *gophercloud.ServiceClient, fresh bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -144,7 +144,8 @@ func (s *session) close() {
 	}
 }
 
-// listing limits an API response. A list of 10,000 containers takes 2 MB.
+// listing limits the size and duration of an API response. A list of 10,000 containers
+// takes 2 MB.
 var listing = bound.Rule{Most: 32 << 20, Within: apiLimit}
 
 // firstPage returns one page of a list.

@@ -53,7 +53,7 @@ func (o *Overview) clocks() {
 	}
 	slices.Sort(skews)
 	var median time.Duration
-	if len(skews) > 2 { // two nodes have no majority, so our clock decides
+	if len(skews) > 2 { // two nodes have no majority, so our clock is the reference
 		median = skews[len(skews)/2]
 	}
 	o.Clock.Ours = -median
@@ -98,7 +98,7 @@ func (o *Overview) quarantine() {
 // AsyncView summarizes the pending container updates, as counted by the cron jobs.
 type AsyncView struct {
 	Known   int       // nodes that reported
-	Unknown int       // object nodes that did not: silent, or without swift-recon-cron
+	Unknown int       // object nodes that are silent or lack swift-recon-cron
 	Pending int64     // summed over the nodes that reported
 	Oldest  time.Time // time of the oldest count
 	Most    *NodeView // the node with the most pending; nil if none are pending

@@ -28,7 +28,7 @@ type fakeCaddy struct {
 	trailer bool
 	deaf    bool // accepts changes but ignores them
 	meddle  func()
-	reset   map[string]int // requests still to reset before reading them, by method
+	reset   map[string]int // number of requests to reset unread, by method
 	lost    bool           // drop the response to the next change
 }
 
@@ -101,7 +101,7 @@ func TestCaddy(t *testing.T) {
 	for name, c := range map[string]struct {
 		f    *fakeCaddy
 		id   string
-		note bool // the note about cut streams
+		note bool // expect the note about dropped streams
 	}{
 		"handler, header":   {&fakeCaddy{object: handler()}, "web", true},
 		"handler, trailer":  {&fakeCaddy{object: handler(), trailer: true}, "web", true},
@@ -151,8 +151,8 @@ func TestCaddyRefuses(t *testing.T) {
 	}
 }
 
-// Caddy replaces its admin listener on every change and drops waiting connections. Broken
-// reads are retried; a broken change is checked before it is retried.
+// Caddy replaces its admin listener on every change and drops waiting connections.
+// Interrupted reads are retried; an interrupted change is checked before it is retried.
 func TestCaddyDropsConnections(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -258,7 +258,8 @@ func TestTraefik(t *testing.T) {
 			if v, err := p.Look(t.Context()); err != nil || v.Live != fleet.Green || !v.Agrees() {
 				t.Errorf("settled: %+v, %v", v, err)
 			}
-			// If Traefik ignores the file, it is restored so that there is no late switch.
+			// If Traefik ignores the file, the file is restored so that the switch cannot happen
+			// later.
 			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 			defer cancel()
 			if err := p.Switch(ctx, fleet.Green, fleet.Blue); err == nil {

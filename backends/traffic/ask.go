@@ -32,8 +32,8 @@ type Answer struct {
 // Asks reports whether test requests can be sent through this proxy.
 func (p *Proxy) Asks() bool { return p.spec.URL != "" }
 
-// Preview sends a test request to c through the proxy, whichever colour is live. Only
-// Answer.By shows whether the proxy honoured the preview header.
+// Preview sends a test request to c through the proxy, regardless of which colour is live.
+// Only Answer.By shows whether the proxy honoured the preview header.
 func (p *Proxy) Preview(ctx context.Context, c fleet.Colour, path string) (Answer, error) {
 	a, err := p.ask(ctx, path, p.spec.Preview, string(c))
 	return a, p.fail(fmt.Sprintf("test request to %s", c), err)
@@ -82,7 +82,7 @@ func (p *Proxy) ask(ctx context.Context, path, header, value string) (Answer, er
 var speeches = []string{"http", "https", "h2c"}
 
 // At returns a function that sends requests directly to the server behind dial, bypassing
-// any proxy, using the first protocol that works. Certificates are not verified, since
+// any proxy and using the first protocol that works. Certificates are not verified, since
 // proxies rarely verify them either and nothing secret is sent.
 func At(dial func(context.Context) (net.Conn, error), host string) func(ctx context.Context, path string) (Answer, error) {
 	known := ""
@@ -127,8 +127,8 @@ type question struct {
 	h2c       bool
 }
 
-// cacheSigns maps headers that indicate a cache hit to a substring of the value; "" matches
-// any value.
+// cacheSigns maps each header that indicates a cache hit to a substring of its value; ""
+// matches any value.
 var cacheSigns = map[string]string{"Age": "", "Cache-Status": "hit", "X-Cache": "hit", "X-Cache-Status": "hit", "Cf-Cache-Status": "hit"}
 
 // ask sends one request on a fresh connection, since a reused one could still go to the

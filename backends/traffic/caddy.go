@@ -37,7 +37,7 @@ func newCaddy(spec fleet.Caddy, on machine) *caddy {
 	c := &caddy{Caddy: spec, base: strings.TrimSuffix(spec.Admin, "/")}
 	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true, DialContext: on.dial}
 	if strings.HasPrefix(spec.Admin, "/") {
-		c.base = "http://127.0.0.1" // a Host that Caddy accepts on a socket
+		c.base = "http://127.0.0.1" // a Host header that Caddy accepts on a socket
 		t.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return on.dial(ctx, "unix", spec.Admin)
 		}
@@ -210,7 +210,7 @@ func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 		}
 		one := maps.Clone(n.body)
 		one["dial"] = want[0]
-		body = one // keep the @id, or we could not find it again
+		body = one // keep the @id so that the object can be found again
 	} else {
 		path += "/upstreams"
 		var list []map[string]any
@@ -262,7 +262,7 @@ func broken(err error) bool {
 	return errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
-// do sends a request, decodes the JSON response into into and returns the ETag.
+// do sends a request, decodes the JSON response into the given value and returns the ETag.
 func (c *caddy) do(ctx context.Context, method, path string, body []byte, match string, into any) (etag string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, apiLimit)
 	defer cancel()

@@ -13,7 +13,7 @@ import (
 )
 
 // haproxy switches by changing one map entry, first in the file and then in the running
-// process, so that a concurrent reload can only complete the switch.
+// process, so that a concurrent reload can only complete the switch, not undo it.
 type haproxy struct {
 	fleet.HAProxy
 	on machine
@@ -187,7 +187,8 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	err := h.set(ctx, backend)
 	if err != nil && was.KeptName != "" {
-		// The switch failed, so restore the file or a later reload would switch.
+		// The switch failed, so restore the file; otherwise a later reload would apply the
+		// switch.
 		if now, look := h.look(context.WithoutCancel(ctx)); look == nil && now.Live == was.Live {
 			if back := h.keep(context.WithoutCancel(ctx), was.LiveName); back != nil {
 				return &reason{why: fmt.Sprintf("%v; also failed to restore the map file: %v", err, back), err: err,
@@ -198,8 +199,8 @@ func (h *haproxy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	return err
 }
 
-// force queries the backend first, so that a hung process does not find a stale switch in
-// its queue when it wakes up.
+// force queries the backend first, so that a hung process does not apply a stale, queued
+// switch when it resumes.
 func (h *haproxy) force(ctx context.Context, to fleet.Colour) error {
 	side := nothing(h.Backend(to))
 	if err := h.stat(ctx, &side); err != nil {

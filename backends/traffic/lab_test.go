@@ -102,7 +102,7 @@ func TestLabWatch(t *testing.T) {
 	until(t, "it is back", func() bool { p.Refresh(); e, _ := store.State().Entry("traffic/web/haproxy"); return e.Err == nil })
 }
 
-// However a switch fails, the old colour stays live and the file matches it.
+// No matter how a switch fails, the old colour stays live and the file matches it.
 func TestLabTrouble(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

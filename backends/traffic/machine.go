@@ -112,7 +112,7 @@ func (here) processes(context.Context) (stats []string, err error) {
 	all, err := os.ReadDir("/proc")
 	for _, d := range all {
 		if _, err := strconv.Atoi(d.Name()); err == nil {
-			text, _ := bound.File("/proc/"+d.Name()+"/stat", 64<<10) // it may have ended
+			text, _ := bound.File("/proc/"+d.Name()+"/stat", 64<<10) // the process may have exited
 			stats = append(stats, string(text))
 		}
 	}
@@ -132,7 +132,7 @@ func (here) descriptors(_ context.Context, pid int) (links []string, err error) 
 	dir := fmt.Sprintf("/proc/%d/fd/", pid)
 	fds, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil // it has ended
+		return nil, nil // the process has exited
 	}
 	for _, fd := range fds {
 		link, _ := os.Readlink(dir + fd.Name())

@@ -71,8 +71,8 @@ func (n *nginx) open(ctx context.Context, v *View, m master) {
 }
 
 // inForce determines which colour the running workers route to. It fails if nginx does not
-// answer, although its files can be read: a stopped proxy must not leave the colour of the
-// others in doubt, or it would block a rollback.
+// answer, even if its files are readable. Otherwise a stopped proxy could contradict the
+// colour that the other proxies report, and block a rollback.
 func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 	var told string
 	var err error
@@ -290,14 +290,15 @@ func (n *nginx) settle(ctx context.Context, was *View) error {
 	return err
 }
 
-// backdate makes an include file that was rewritten to what is in force older than the
-// workers. Otherwise inForce would take it for a switch that still awaits its reload.
+// backdate makes the include file older than the workers, after the file has been rewritten
+// to match the active config. Otherwise inForce would mistake it for a switch that is still
+// waiting for a reload.
 func (n *nginx) backdate(ctx context.Context) {
 	if n.Tells != "" {
 		return
 	}
 	if m := readMaster(ctx, n.on, n.PID); m.err == nil {
-		_ = n.on.setModified(ctx, n.Include, m.newest.Add(-time.Second)) // the file is right either way
+		_ = n.on.setModified(ctx, n.Include, m.newest.Add(-time.Second)) // the file's contents are correct either way
 	}
 }
 

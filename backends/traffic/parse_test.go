@@ -109,7 +109,7 @@ func TestAgrees(t *testing.T) {
 		{View{Live: fleet.Blue, LiveName: "b"}, true}, // no saved config
 		{View{Live: fleet.Blue, LiveName: "b", Keeps: true, Kept: fleet.Blue, KeptName: "b"}, true},
 		{View{Live: fleet.Blue, LiveName: "b", Keeps: true, Kept: fleet.Green, KeptName: "g"}, false},
-		{View{LiveName: "x", Keeps: true, KeptName: "x"}, true}, // the same non-colour in both
+		{View{LiveName: "x", Keeps: true, KeptName: "x"}, true}, // both name the same unknown colour
 		{View{LiveName: "x", Keeps: true, KeptName: "y"}, false},
 		{View{Keeps: true, Kept: fleet.Green, KeptName: "g"}, true}, // the live colour is unknown
 	} {

@@ -19,7 +19,7 @@ import (
 // ticks is USER_HZ, the unit of times in /proc (proc(5)). It is 100 on all our architectures.
 const ticks = 100
 
-// process is what /proc/PID/stat says.
+// process holds the fields of /proc/PID/stat.
 type process struct {
 	pid, parent int
 	name        string
@@ -42,7 +42,8 @@ func parseStat(text string) (p process, ok bool) {
 	return p, err == nil
 }
 
-// procFile reads a file of a process. It is empty if the process has ended.
+// procFile reads one of a process's files in /proc. The result is empty if the process has
+// exited.
 func procFile(ctx context.Context, on machine, pid int, name string) (string, error) {
 	text, err := on.read(ctx, fmt.Sprintf("/proc/%d/%s", pid, name), 64<<20)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH) {
@@ -119,7 +120,7 @@ func readMaster(ctx context.Context, on machine, pidFile string) (m master) {
 }
 
 // hangUp tells nginx's master to reload. It checks the process first, because the PID may
-// have been reused and a HUP would kill the new owner.
+// have been reused and a HUP would kill the unrelated process.
 func hangUp(ctx context.Context, on machine, pidFile string) error {
 	pid, err := pidOf(ctx, on, pidFile)
 	if err != nil {
@@ -181,8 +182,9 @@ func earlierThan(ctx context.Context, on machine, pid int, uptime time.Duration,
 	return out, nil
 }
 
-// listens reports whether a process has a Unix socket at a path. HAProxy binds it under a
-// longer name and renames it, which the kernel does not notice.
+// listens reports whether a process has a Unix socket at the given path. HAProxy binds the
+// socket under a longer name and then renames it, but the kernel still reports the original
+// name.
 func listens(ctx context.Context, on machine, pid int, path string) bool {
 	mine, _ := sockets(ctx, on, pid)
 	text, _ := procFile(ctx, on, pid, "net/unix")

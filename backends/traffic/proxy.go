@@ -52,8 +52,8 @@ type Proxy struct {
 	mu sync.Mutex // serialises switches
 }
 
-// New returns a Proxy. It does not connect until first use.
-// If it runs on another host, that has to be among hosts.
+// New returns a Proxy. It does not connect until first use. If the proxy runs on another
+// host, hosts must include that host.
 func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	on := machineOf(t, hosts)
 	p := &Proxy{service: s.Name, spec: t, gate: s.Gate, refresh: make(chan struct{}, 1)}
@@ -133,8 +133,8 @@ func (p *Proxy) Leave(to fleet.Colour) error {
 	return p.fail("leave", l.leave(context.Background(), to))
 }
 
-// Force switches only the running proxy, for when the saved config cannot be read or
-// written, as on a full disk. Users come first; the saved config is fixed later.
+// Force switches only the running proxy. Use it when the saved config cannot be read or
+// written, such as on a full disk. Users come first; the saved config is fixed later.
 func (p *Proxy) Force(ctx context.Context, to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

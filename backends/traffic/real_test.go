@@ -73,7 +73,8 @@ func (r *rig) must(t testing.TB, err error) {
 	}
 }
 
-// reload reloads HAProxy and waits until a new process answers, which has read the files.
+// reload reloads HAProxy and waits until a new process answers, showing that it has read
+// the files.
 func (r *rig) reload(t testing.TB) {
 	t.Helper()
 	worker := func() string {
@@ -174,8 +175,8 @@ func TestRealSwapsUnderLoad(t *testing.T) {
 	}
 }
 
-// A switch survives someone else's reload, and a reload that would switch is detected
-// beforehand.
+// A switch survives someone else's reload, and a reload that would change the live colour
+// is detected beforehand.
 func TestRealReload(t *testing.T) {
 	r := newRig(t, "haproxy")
 	r.must(t, r.Switch(soon(t), fleet.Blue, fleet.Green))

@@ -19,12 +19,12 @@ import (
 // remoteLimit is the timeout for one short call to a host.
 const remoteLimit = 10 * time.Second
 
-// loginLimit is how long a reading waits for the login, so that a silent host delays a
-// rollback no longer than a silent local proxy does.
+// loginLimit is how long a read waits for the login, so that an unresponsive host delays a
+// rollback no longer than an unresponsive local proxy does.
 const loginLimit = 5 * time.Second
 
-// Allow scales a time limit for reading the proxy. Over SSH a reading takes about twenty
-// round trips, which adds up to seconds between continents.
+// Allow scales a time limit for reading the proxy. Over SSH, a read takes about twenty
+// round trips, which can add up to several seconds between continents.
 func (p *Proxy) Allow(limit time.Duration) time.Duration {
 	if p.host != nil {
 		return 4 * limit
@@ -32,7 +32,7 @@ func (p *Proxy) Allow(limit time.Duration) time.Duration {
 	return limit
 }
 
-// logIn makes sure that there is a connection to the proxy's host, if it has one.
+// logIn ensures that there is a connection to the proxy's host, if the proxy is remote.
 func (p *Proxy) logIn(ctx context.Context) error {
 	if p.host == nil {
 		return nil
@@ -42,8 +42,8 @@ func (p *Proxy) logIn(ctx context.Context) error {
 	return p.host.Connect(ctx)
 }
 
-// MarkerConflict says how the marker of the proxy's host contradicts the configuration. It
-// returns "" if it does not, or if it cannot be read.
+// MarkerConflict describes how the marker on the proxy's host contradicts the
+// configuration. It returns "" if there is no conflict or the marker cannot be read.
 func (p *Proxy) MarkerConflict(ctx context.Context) string {
 	if p.host == nil {
 		return ""
@@ -68,7 +68,7 @@ func machineOf(t fleet.Traffic, hosts []*ssh.Host) machine {
 // remote is a host reached over SSH.
 type remote struct{ host *ssh.Host }
 
-// short makes a call that is safe to repeat, and repeats it once if the connection breaks.
+// short makes an idempotent call, and retries it once if the connection breaks.
 func short(ctx context.Context, call func(context.Context) ([]byte, error)) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
 	defer cancel()
@@ -102,7 +102,7 @@ func (r remote) lines(ctx context.Context, script string, args ...string) ([]str
 	return strings.Split(strings.TrimSpace(string(out)), "\n"), err
 }
 
-// statTime is how stat prints a time.
+// statTime is the time format that stat prints.
 const statTime = "2006-01-02 15:04:05.999999999 -0700"
 
 func (r remote) modified(ctx context.Context, path string) (time.Time, error) {
@@ -118,8 +118,8 @@ func (r remote) setModified(ctx context.Context, path string, at time.Time) erro
 	return err
 }
 
-// clock takes the host's time from the /proc entry of a new process: busybox's date has no
-// fractions of a second.
+// clock reads the host's time from the /proc entry of a new process, because busybox's date
+// does not print fractional seconds.
 func (r remote) clock(ctx context.Context) (now time.Time, uptime time.Duration, err error) {
 	lines, err := r.lines(ctx, `[ -e /proc/uptime ] || exit 0; read -r up </proc/uptime; echo "$up"; stat -L -c %z /proc/self/stat`)
 	if err != nil {

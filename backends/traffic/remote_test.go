@@ -11,7 +11,7 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// The proxies run on a host whose files and processes this one cannot see.
+// The proxies run on a host whose files and processes are not visible from this machine.
 func TestRealOverSSH(t *testing.T) {
 	const host = "h003"
 	for _, kind := range kinds {
@@ -23,7 +23,7 @@ func TestRealOverSSH(t *testing.T) {
 			r.real = traffictest.StartProxiesIn(t, hosts.Command(host), r.blue.Address, r.green.Address, kind)
 			spec := r.real.Traffic(kind)
 			if spec.SSH = host; spec.Nginx != nil {
-				spec.Nginx.Tells = "" // so that it has to judge by the age of the workers
+				spec.Nginx.Tells = "" // force it to rely on the age of the workers
 			}
 			r.Proxy = traffic.New(fleet.Service{Name: "demo", Gate: fleet.Gate{Path: "/healthz"}}, spec, pool.All()...)
 			until(t, "blue live and both colours ready", func() bool {

@@ -39,7 +39,7 @@ func (h *haproxy) command(ctx context.Context, text string) (string, error) {
 		return "", said(ctx, err)
 	}
 	b, err := bound.All(conn, maxAnswer)
-	if err != nil || ctx.Err() != nil { // a forwarded connection that was closed reads as a short answer
+	if err != nil || ctx.Err() != nil { // a closed forwarded connection looks like a short response
 		return "", said(ctx, err)
 	}
 	return strings.TrimRight(string(b), "\n"), nil

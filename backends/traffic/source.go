@@ -9,7 +9,7 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Facts is reported, as *Facts, by the source "traffic/SERVICE/PROXY".
+// Facts holds what the source "traffic/SERVICE/PROXY" reports. Readings contain a *Facts.
 type Facts struct {
 	Service, Proxy, Kind string
 	*View
@@ -50,8 +50,7 @@ type Rate struct {
 	Errors   float64 // per second
 }
 
-// Poll intervals for a service that is on screen and one that is not, and the timeout of one
-// poll.
+// Poll intervals for on-screen and off-screen services, and the timeout for one poll.
 const (
 	watchEvery = time.Second
 	idleEvery  = 5 * time.Second

@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Rates come from two polls and are kept for the length of a sparkline. Reported samples are
-// never modified.
+// Rates are computed from two polls, and enough are kept to fill a sparkline. Reported
+// samples are never modified.
 func TestPast(t *testing.T) {
 	t.Parallel()
 	var r rates

@@ -51,7 +51,7 @@ func (v *View) Side(c fleet.Colour) Side {
 type Side struct {
 	Name     string   // the proxy's name for it
 	Servers  []Server // in the proxy's order; empty if not reported
-	Sessions int      // open requests and streams, including old processes; -1 if unknown
+	Sessions int      // open requests and streams, including those in old processes; -1 if unknown
 	Requests int64    // responses since the proxy started; -1 if unknown
 	Errors   int64    // 5xx responses among those; -1 if unknown
 }

@@ -17,14 +17,14 @@ import (
 )
 
 // Entry is the latest state of one source: its last good facts and, if later polls failed,
-// why and since when.
+// the error and when the failures began.
 type Entry struct {
 	Source string
 	Facts  any           // last good facts; nil if there are none
 	At     time.Time     // when Facts were read; zero if there are none
 	Took   time.Duration // how long that poll took
 	Err    error         // error of the latest poll; nil if it succeeded
-	Since  time.Time     // start of the current run of failures; zero if Err is nil
+	Since  time.Time     // when the current series of failures began; zero if Err is nil
 }
 
 // Age returns the age of the facts at now. ok is false if there are none.
@@ -51,8 +51,8 @@ func (s *State) Entry(source string) (e Entry, ok bool) {
 	return e, ok
 }
 
-// Heard reports whether a source, or any part of it, has reported yet, even if only an
-// error.
+// Heard reports whether a source, or any part of it, has delivered a reading yet, even a
+// failed one.
 func (s *State) Heard(source string) bool {
 	if _, ok := s.Entry(source); ok || s == nil {
 		return ok

@@ -61,7 +61,8 @@ type Set struct {
 	sources map[string]Source
 }
 
-// Run starts the sources, each in its own goroutine, until ctx is done or Close.
+// Run starts each source in its own goroutine. They run until ctx is done or Close is
+// called.
 func Run(ctx context.Context, store *Store, sources ...Source) *Set {
 	ctx, cancel := context.WithCancel(ctx)
 	s := &Set{store: store, ctx: ctx, cancel: cancel, sources: map[string]Source{}}

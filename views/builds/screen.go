@@ -92,7 +92,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// deploy offers the newest image by its digest.
+// deploy offers to deploy the newest image, pinned by digest.
 func (s *Screen) deploy(it *Item) tea.Cmd {
 	r, _ := build.Newest(it.Records)
 	switch services := plans.Services(s.snap.Fleet, it.Spec); {
@@ -107,7 +107,8 @@ func (s *Screen) deploy(it *Item) tea.Cmd {
 	}
 }
 
-// copyResult copies the newest image by its digest, and the checksums in the format of sha256sum.
+// copyResult copies the newest image's reference by digest, and the checksums in sha256sum
+// format.
 func copyResult(it *Item) tea.Cmd {
 	r, _ := build.Newest(it.Records)
 	lines := []string{r.Pinned()}
@@ -134,7 +135,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 
 func (s *Screen) Resize(w, h int) {
 	s.w, s.h = w, h
-	s.list.Resize(w, s.rows()+1) // it is drawn without its status line
+	s.list.Resize(w, s.rows()+1) // the list is drawn without its status line
 }
 
 func (s *Screen) Restyle(l screen.Look) {

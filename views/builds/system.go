@@ -1,4 +1,5 @@
-// Package builds is the Builds page: each declared build, what it last made, and its log.
+// Package builds implements the Builds page, which shows each declared build, its latest
+// output and its log.
 package builds
 
 import (
@@ -55,7 +56,7 @@ type Item struct {
 	build.Record // the latest
 	Spec         fleet.Build
 	Records      []build.Record     // newest first
-	Going        *actions.RunRecord // its run, while that is running or unfinished
+	Going        *actions.RunRecord // its run, if active or unfinished
 	Log          []string           // the end of the latest log
 }
 
@@ -86,7 +87,7 @@ func Items(s *screen.Snapshot) (out []*Item) {
 	return out
 }
 
-// settle completes a record with what the ledger knows about its run.
+// settle fills in a record with the ledger's information about its run.
 func (it *Item) settle(r *build.Record, runs []actions.RunRecord) {
 	i := slices.IndexFunc(runs, func(run actions.RunRecord) bool { return run.ID == r.Run && plans.Step(&run, r.Build) != nil })
 	if i >= 0 && !runs[i].Status.Final() && r.Run == it.Records[0].Run {
@@ -104,7 +105,7 @@ func (it *Item) settle(r *build.Record, runs []actions.RunRecord) {
 var signs = map[build.State]glance.Sign{build.Running: glance.Busy, build.Built: glance.Good, build.Failed: glance.Bad, build.Killed: glance.Warn,
 	build.Cancelled: glance.Off, build.RolledBack: glance.Off, never: glance.Off, unknown: glance.Unknown}
 
-// unpushed reports whether the image was built, and nothing is about to push it.
+// unpushed reports whether the image was built but not pushed, and no push is pending.
 func (it *Item) unpushed() bool {
 	return it.State == build.Built && it.Image != "" && it.Digest == "" && (it.Going == nil || !it.Going.Alive)
 }
@@ -116,7 +117,8 @@ func (it *Item) sign() glance.Sign {
 	return signs[it.State]
 }
 
-// Says describes the latest build in a line: its last output, its error, or what it made.
+// Says describes the latest build in one line: its last output, its error, or what it
+// produced.
 func (it *Item) Says() string {
 	switch {
 	case it.State == build.Running && len(it.Log) > 0:
@@ -127,7 +129,7 @@ func (it *Item) Says() string {
 	return Made(it.Record)
 }
 
-// Made describes what a build made, or why it made nothing.
+// Made describes what a build produced, or why it produced nothing.
 func Made(r build.Record) string {
 	var parts []string
 	if r.Image != "" {
@@ -154,13 +156,14 @@ func (it *Item) Took(now time.Time) time.Duration {
 	return max(0, it.Ended.Sub(it.Began))
 }
 
-// Usual returns how long the last good build before the latest one took, or 0 if there is none.
+// Usual returns the duration of the last successful build before the latest one, or 0 if
+// there is none.
 func (it *Item) Usual() time.Duration {
 	r, _ := build.Newest(it.Records[min(1, len(it.Records)):])
 	return r.Ended.Sub(r.Began)
 }
 
-// problems reports failed builds. A killed one is reported as an unfinished run.
+// problems reports failed builds. A killed build is reported as an unfinished run.
 func problems(s *screen.Snapshot) (out []impact.Problem) {
 	if e, _ := s.State.Entry(build.Source); e.Err != nil {
 		return []impact.Problem{{ID: "builds/unread", System: "builds", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindBuild, Name: "builds"},
@@ -175,7 +178,7 @@ func problems(s *screen.Snapshot) (out []impact.Problem) {
 	return out
 }
 
-// counts sums up builds: "1 running", "2 built".
+// counts summarises builds: "1 running", "2 built".
 func counts(items []*Item) (parts []string) {
 	for _, state := range []build.State{build.Failed, build.Killed, build.Running, build.Built} {
 		if n := len(slices.DeleteFunc(slices.Clone(items), func(it *Item) bool { return it.State != state })); n > 0 {

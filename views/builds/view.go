@@ -73,7 +73,7 @@ func (s *Screen) View() string {
 	return strings.Join(kit.Lines(strings.Join(p.Lines, "\n"), s.w, s.h), "\n")
 }
 
-// Facts describes the latest build as pairs of a name and a text.
+// Facts describes the latest build as name-value pairs.
 func (it *Item) Facts(now time.Time) (out [][2]string) {
 	add := func(name, text string) {
 		if text != "" {

@@ -34,5 +34,5 @@ func homeLine(set *apply.Set, s *screen.Snapshot) (r glance.Row, c glance.Census
 	if !slices.ContainsFunc(all, func(r row) bool { return r.Hosts == 0 || r.States[change.Current] < r.Hosts }) {
 		r.Line = "changes  all up to date"
 	}
-	return r, c, true // no census: changes are read from local files
+	return r, c, true // not in the census: changes are read from local files
 }

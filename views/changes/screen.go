@@ -28,8 +28,8 @@ const (
 	onDiff // the diff fills the page
 )
 
-// Screen is the Changes page: the changes, the groups of hosts of the selected change, and
-// the diff of the selected group.
+// Screen is the Changes page: the changes, the selected change's host groups, and the
+// selected group's diff.
 type Screen struct {
 	set      *apply.Set
 	readOnly bool
@@ -37,7 +37,7 @@ type Screen struct {
 	theme  *kit.Theme
 	marker bool
 	snap   screen.Snapshot
-	basis  []any // what the rows were computed from
+	basis  []any // the inputs used to compute the rows
 	w, h   int
 
 	focus   focus
@@ -133,7 +133,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 
 func toast(bad bool, text string) tea.Cmd { return screen.Send(screen.Toast{Bad: bad, Text: text}) }
 
-// request asks for an action on the change, limited to some of its hosts.
+// request asks the console to plan an action on the change, limited to some of its hosts.
 func request(action string, r *row, hosts []fleet.Host) tea.Cmd {
 	args := actions.Args{}
 	if len(hosts) < len(r.book.Hosts) {
@@ -146,7 +146,7 @@ func request(action string, r *row, hosts []fleet.Host) tea.Cmd {
 	return screen.Send(screen.Act{Action: action, Targets: []fleet.Target{r.book.Target()}, Args: args})
 }
 
-// preview starts a run in the background. The answers arrive as readings of the change.
+// preview starts a run in the background. The results arrive as readings of the change.
 func (s *Screen) preview(r *row, hosts []fleet.Host) tea.Cmd {
 	if s.readOnly {
 		return toast(true, "a preview sends files to hosts, and this console is read-only")
@@ -154,7 +154,7 @@ func (s *Screen) preview(r *row, hosts []fleet.Host) tea.Cmd {
 	return request(apply.PreviewID, r, hosts)
 }
 
-// apply asks for the plan, unless some hosts have no valid preview yet.
+// apply requests the plan, unless some hosts have no valid preview yet.
 func (s *Screen) apply(r *row, hosts []fleet.Host) tea.Cmd {
 	due := slices.DeleteFunc(slices.Clone(hosts), func(h fleet.Host) bool {
 		return !slices.ContainsFunc(r.Groups, func(g change.Group) bool { return g.State == change.Due && slices.Contains(g.Hosts, h.Name) })

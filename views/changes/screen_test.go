@@ -91,7 +91,7 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-// carryOut runs what the page asked for.
+// carryOut runs the action that the page requested.
 func carryOut(t *testing.T, set *apply.Set, env *actions.Env, holds []actions.Hold, act screen.Act) {
 	must := func(err error) {
 		t.Helper()
@@ -117,7 +117,7 @@ func carryOut(t *testing.T, set *apply.Set, env *actions.Env, holds []actions.Ho
 	must(err)
 }
 
-// BenchmarkKey moves through 240 hosts that each have a diff of their own.
+// BenchmarkKey moves through 240 hosts, each with a different diff.
 func BenchmarkKey(b *testing.B) {
 	f, now, store := &fleet.Fleet{}, time.Now(), watch.NewStore()
 	c := fleet.Change{Name: "c", Hosts: []string{"h[0-239]"}}

@@ -1,5 +1,5 @@
-// Package changes is the Changes page. It shows what each change would do on its hosts;
-// hosts with the same result share a row.
+// Package changes implements the Changes page. It shows what each change would do on its
+// hosts; hosts with the same result share a row.
 package changes
 
 import (
@@ -53,8 +53,8 @@ func facts(b *change.Book, s *screen.Snapshot) *change.Facts {
 	return nil
 }
 
-// problems reports the hosts that a run damaged or missed. Owed restarts and wrong markers are
-// left to the Hosts page, which watches them live.
+// problems reports the hosts that a run damaged or missed. Pending restarts and wrong
+// markers are reported by the Hosts page, which monitors them continuously.
 func problems(set *apply.Set, s *screen.Snapshot) (out []impact.Problem) {
 	for _, b := range set.Books {
 		add := func(severity impact.Severity, id, text, do string) {
@@ -103,10 +103,10 @@ type Summary struct {
 	Hosts       int                  `json:"hosts"`
 	Revision    string               `json:"revision"`
 	VCS         string               `json:"vcs"`
-	Verified    bool                 `json:"verified"` // this revision was applied in verification
+	Verified    bool                 `json:"verified"` // this revision was applied in the verification environment
 	States      map[change.State]int `json:"-"`
 	Previewed   time.Time            `json:"previewed,omitzero"` // time of the oldest valid preview
-	Applied     time.Time            `json:"applied,omitzero"`   // when a host last got this revision
+	Applied     time.Time            `json:"applied,omitzero"`   // when this revision was last applied to a host
 	Error       string               `json:"error"`
 
 	Groups []change.Group `json:"-"`

@@ -31,7 +31,7 @@ func sign(t *kit.Theme, state change.State, warns bool) (string, kit.Style) {
 	return t.Glyph.Off, t.Dim
 }
 
-// diff returns the lines that show effects.
+// diff renders effects as lines.
 func diff(t *kit.Theme, effects []change.Effect) (lines []string) {
 	for _, e := range effects {
 		switch e.Kind {

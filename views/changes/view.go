@@ -84,10 +84,10 @@ func (s *Screen) layOut() {
 	}
 	var lines []string
 	if g, ok := s.groups.Current(); ok {
-		if s.focus == onDiff && kit.Width(g.names) > s.w-20 { // the title may cut them off
+		if s.focus == onDiff && kit.Width(g.names) > s.w-20 { // the title may truncate the names
 			lines = append(lines, g.names)
 		}
-		if s.focus == onDiff || len(g.Effects) == 0 || kit.Width(g.Says) > s.w-18 { // the row may cut it off
+		if s.focus == onDiff || len(g.Effects) == 0 || kit.Width(g.Says) > s.w-18 { // the row may truncate the text
 			lines = append(lines, g.Says)
 		}
 		for _, w := range g.Warnings {
@@ -153,7 +153,7 @@ func (s *Screen) note(r *row) string {
 	return strings.Join(parts, " "+s.theme.Glyph.Bullet+" ")
 }
 
-// rule is a line across the page with a title on the left and a note on the right.
+// rule draws a line across the page with a title on the left and a note on the right.
 func (s *Screen) rule(title, note string) string {
 	t := s.theme
 	if note != "" {

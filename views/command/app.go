@@ -67,17 +67,17 @@ type app struct {
 	clusters      *swift.Set
 	registries    *registry.Set
 	ledger        *pending
-	shared        actions.Ledger // ledger plus the locks and holds of other accounts on this machine
+	shared        actions.Ledger // the ledger, plus other local accounts' locks and holds
 	world         *actions.Env   // the command's environment; never nil
 	closers       []func() error
 	registry      *actions.Registry
 	choosers      choosers
 	inventory     *inventory.Inventory           // nil without hosts_from
-	listed        *inventory.List                // its hosts that are in the fleet
-	newer         atomic.Pointer[newList]        // a later list that differs, nil for none
+	listed        *inventory.List                // the inventory's hosts that are in the fleet
+	newer         atomic.Pointer[newList]        // a newer, different list, or nil
 	configured    *fleet.Fleet                   // the fleet without the inventory's hosts
-	inventoryWait inventoryWait                  // set it before the fleet is loaded
-	runner        atomic.Pointer[actions.Runner] // the latest runner; a signal waits for its runs
+	inventoryWait inventoryWait                  // must be set before the fleet is loaded
+	runner        atomic.Pointer[actions.Runner] // the latest runner; its runs are awaited on a signal
 	hungUp        atomic.Bool                    // the first signal was SIGHUP
 }
 

@@ -128,7 +128,7 @@ func (a *app) approve(ctx context.Context, j job) (actions.Approval, error) {
 	if a.flags.yes {
 		a.tell(p, actions.Warn)
 		for _, f := range p.Findings {
-			if a.flags.override == "" && f.Guard == "lock" && f.Subject != "" && f.Level == actions.Warn { // the ledger would refuse the run, and nobody is there to wait
+			if a.flags.override == "" && f.Guard == "lock" && f.Subject != "" && f.Level == actions.Warn { // the ledger would refuse the run, and no user is present to wait
 				return ok, exit(ExitBlocked, "%s: locked by another run; nothing was started", j.title())
 			}
 		}

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// workshop is a configuration with one build, "x", and Ringside processes that run on it.
+// workshop is a configuration with one build, "x", and the Ringside processes that use it.
 type workshop struct {
 	t   *testing.T
 	dir string
@@ -53,7 +53,7 @@ func (w *workshop) write(name, text string) {
 	w.t.Helper()
 	path := filepath.Join(w.dir, name)
 	os.MkdirAll(filepath.Dir(path), 0o700)
-	syscall.ForkLock.RLock() // or a process forked meanwhile keeps a script open for writing
+	syscall.ForkLock.RLock() // a concurrent fork could keep the script open for writing
 	defer syscall.ForkLock.RUnlock()
 	if err := os.WriteFile(path, []byte(text), 0o700); err != nil {
 		w.t.Fatal(err)
@@ -105,7 +105,8 @@ func (w *workshop) until(what string, ok func() bool) {
 
 func (w *workshop) latest() map[string]any { return decode(w.t, w.want(0, "builds list -o json"))[0] }
 
-// stop sends a signal to Ringside once the build is under way, and checks what is left and said.
+// stop sends a signal to Ringside once the build has started, and checks the output and
+// that nothing is left behind.
 func (w *workshop) stop(signal syscall.Signal, underWay func() bool) {
 	w.t.Helper()
 	cmd, out := w.child("build x -y", "")
@@ -176,8 +177,8 @@ func (w *workshop) sh(script string, args ...string) string {
 
 func (w *workshop) docker(args ...string) string { return w.sh(`docker "$@"`, args...) }
 
-// withEngine pushes a base image with a shell to the registry of .ci/engines. Ringside reaches
-// the engine over TLS, the test through its socket.
+// withEngine pushes a base image with a shell to the registry of .ci/engines. Ringside
+// connects to the engine over TLS, while the test uses its socket.
 func (w *workshop) withEngine() *workshop {
 	if w.engine = os.Getenv("RINGSIDE_TEST_ENGINE_B"); w.engine == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
 		w.t.Skip("no real engine (see .ci/engines)")

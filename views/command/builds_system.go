@@ -114,7 +114,7 @@ func buildRows(items []*builds.Item) (out []buildRow) {
 	return out
 }
 
-// buildsCommand completes a command that prints the named builds, or all.
+// buildsCommand sets up a command that prints the named builds, or all builds.
 func (a *app) buildsCommand(c *cobra.Command, show func([]*builds.Item) error) *cobra.Command {
 	c.ValidArgsFunction = a.completeBuilds
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
@@ -132,7 +132,7 @@ func (a *app) buildsCommand(c *cobra.Command, show func([]*builds.Item) error) *
 			if it.Run == "" {
 				continue
 			}
-			if run, err := a.open().Run(ctx, it.Run); err == nil { // without it, a running build is unknown
+			if run, err := a.open().Run(ctx, it.Run); err == nil { // the run is needed to determine a running build's state
 				snap.Runs = append(snap.Runs, run)
 			}
 		}
@@ -194,8 +194,8 @@ func (a *app) buildsImages() *cobra.Command {
 	})
 }
 
-// building prints the last line of each running build, if it is new, with the time so far. said
-// holds the line printed last for each step.
+// building prints the last output line of each running build, if it is new, with the
+// elapsed time. said holds the last line printed for each step.
 func (a *app) building(rec actions.RunRecord, said map[int]string) {
 	for _, s := range rec.Steps {
 		if n := len(s.Output); s.Target.Kind == fleet.KindBuild && s.Status == actions.Running && n > 0 && s.Output[n-1] != said[s.Index] {
@@ -205,7 +205,7 @@ func (a *app) building(rec actions.RunRecord, said map[int]string) {
 	}
 }
 
-// offerBuilt prints how to deploy the images that a run has pushed and not deployed.
+// offerBuilt prints how to deploy the images that a run has pushed but not deployed.
 func (a *app) offerBuilt(rec actions.RunRecord) {
 	if rec.Kind != plans.RunID || rec.Status != actions.Succeeded || slices.ContainsFunc(rec.Targets, func(t fleet.Target) bool { return t.Kind == fleet.KindService }) {
 		return

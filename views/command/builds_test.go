@@ -21,9 +21,9 @@ import (
 	"ringside/backends/lab"
 )
 
-// twoServices returns a lab in which "web" and "api" have release 1 live on blue. Its
-// tests do not run in parallel: beside Packer and Puppet, the lab's proxy can miss the few
-// seconds that a switch gives it.
+// twoServices returns a lab in which "web" and "api" have release 1 live on blue. Its tests
+// do not run in parallel: while Packer and Puppet are running, the lab's proxy can exceed
+// the few seconds allowed for a switch.
 func twoServices(t *testing.T) *bench {
 	t.Helper()
 	o := lab.Options{Seed: 1, Engines: []lab.EngineOptions{{Name: "e", Environment: "verification", PullTakes: time.Millisecond}}}
@@ -68,7 +68,8 @@ func (b *bench) says(t *testing.T, code int, line string, parts ...string) strin
 	return r.out
 }
 
-// live checks the colour and version of each service, and that a built one runs by its digest.
+// live checks the colour and version of each service, and that a built image is referenced
+// by digest.
 func (b *bench) live(t *testing.T, want string) {
 	t.Helper()
 	var got []string
@@ -251,7 +252,8 @@ type labFleet struct {
 	Builds   []fleet.Build
 }
 
-// TestBuildAndSwapKilled kills Ringside at points of one run that builds, deploys and swaps.
+// TestBuildAndSwapKilled kills Ringside at various points in a run that builds, deploys and
+// swaps.
 func TestBuildAndSwapKilled(t *testing.T) {
 	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
 		a := newApp(Options{Args: strings.Fields(args)})
@@ -438,7 +440,7 @@ func TestBuildReachesAnotherSite(t *testing.T) {
 	}
 	t.Cleanup(func() { l.Close() })
 	b := builderOn(t, l)
-	if os.Getenv("RINGSIDE_TEST_ALL") != "" { // it copies 54 MB
+	if os.Getenv("RINGSIDE_TEST_ALL") != "" { // slow: copies 54 MB
 		b.says(t, 0, "build web --tag 2 --deploy -y --reason test", "copy team/worker:2 to shanghai")
 		pushed, _ := l.Registry("tokyo").Digest("team/worker", "2")
 		b.says(t, 0, "services list -o json", `"other_digest":"`+pushed+`"`)

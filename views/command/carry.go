@@ -93,8 +93,9 @@ func (a *app) carryOut(ctx context.Context, env *actions.Env, j job) error {
 	return cmp.Or(out, a.leftBehind(ctx, rec))
 }
 
-// leftBehind returns an error if a run went on without some of its proxies. A script must not
-// take that for success, since their users may still be on the other colour.
+// leftBehind returns an error if a run continued without some of its proxies. A script must
+// not mistake that for success, since users of those proxies may still be on the other
+// colour.
 func (a *app) leftBehind(ctx context.Context, rec actions.RunRecord) error {
 	skipped := map[string]bool{}
 	for _, s := range rec.Steps {
@@ -135,8 +136,8 @@ func (a *app) suggest(rec actions.RunRecord) {
 	a.complain("%s\n  %s %s %s '%s'%s", n.Why, a.sameFleet(), group, verb, fleet.Fold(names), flags)
 }
 
-// sameFleet is the start of a command line that acts on the same fleet as this one. Another
-// fleet may have hosts of the same names.
+// sameFleet returns the command-line prefix that selects the current fleet. A different
+// fleet may have hosts with the same names.
 func (a *app) sameFleet() string {
 	switch {
 	case a.demo != nil:
@@ -219,7 +220,7 @@ func (a *app) halt(r *actions.Runner, id string, cause error) {
 	}
 	now, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = r.Interrupt(now) // does not wait, but makes the message below true
+	_ = r.Interrupt(now) // returns immediately; ensures the message below is accurate
 	safe.Go("interrupt the run", func() {
 		ctx, cancel := context.WithTimeout(context.Background(), safePoint)
 		defer cancel()
@@ -359,7 +360,7 @@ func skipped(targets []fleet.Target) []resultRow {
 }
 
 // planned reports whether a plan has steps for a target. A pull targets images, each of
-// which stands for the containers that use it.
+// which represents the containers that use it.
 func planned(p *actions.Plan, t fleet.Target) bool {
 	for _, x := range p.Targets {
 		if x.Key() == t.Key() || x.Kind != t.Kind {

@@ -31,7 +31,8 @@ func (m mortal) Step(ctx context.Context, run string, steps ...actions.StepRecor
 	return m.Ledger.Step(ctx, run, steps...)
 }
 
-// child returns a Ringside process that dies at a point of mortal's, if it gets there.
+// child returns a Ringside process that dies at the given point (see mortal), if it reaches
+// it.
 func (b *changeBench) child(args, point string) *exec.Cmd {
 	cmd := exec.CommandContext(b.t.Context(), os.Args[0], "-test.run=^TestApplyKilledAtEveryPoint$")
 	cmd.Env = []string{"RINGSIDE_TEST_CHILD=" + args, "RINGSIDE_TEST_POINT=" + point}
@@ -52,7 +53,7 @@ func (b *changeBench) killAt(point, args string) {
 // killDuring kills Ringside while countedRun runs on a host.
 func (b *changeBench) killDuring(host, args string) {
 	b.t.Helper()
-	if os.Getenv("RINGSIDE_TEST_ALL") == "" { // a starved child may give up on the host before it gets there
+	if os.Getenv("RINGSIDE_TEST_ALL") == "" { // a CPU-starved child may time out on the host before that point
 		b.t.Skip("set RINGSIDE_TEST_ALL=1")
 	}
 	b.Write(host, "wait", "")
@@ -69,12 +70,14 @@ func (b *changeBench) killDuring(host, args string) {
 	cmd.Wait()
 }
 
-// countedRun is a change that counts its runs, and does not end while the host has a file "wait".
+// countedRun is a change that counts its runs, and blocks while the host has a file named
+// "wait".
 var countedRun = shellChange(8, "kick", "etc/init.d/swiftd restart; echo x >>count; while [ -e wait ]; do sleep 0.02; done")
 
 const applyAll = "apply c --wave 1 -y --reason test"
 
-// appliedOnce checks the state that every way through a run of countedRun must end in.
+// appliedOnce checks that a run of countedRun ended in the expected state, whatever path it
+// took.
 func (b *changeBench) appliedOnce() {
 	b.t.Helper()
 	b.want(0, "changes show c", fmt.Sprintf("h[1-%d]  up to date", len(b.Hosts)))
@@ -91,7 +94,7 @@ func (b *changeBench) appliedOnce() {
 }
 
 // TestApplyKilledAtEveryPoint kills Ringside before and after each step's start and end are
-// recorded, and while the step runs on its host. Each point gets hosts of its own.
+// recorded, and while the step runs on its host. Each point uses separate hosts.
 func TestApplyKilledAtEveryPoint(t *testing.T) {
 	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
 		a := newApp(Options{Args: strings.Fields(args)})

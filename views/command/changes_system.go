@@ -106,7 +106,7 @@ type chosenChange struct {
 	at    change.Situation
 }
 
-// changeCommand completes a command that takes CHANGE [HOST...].
+// changeCommand sets up a command that takes CHANGE [HOST...].
 func (a *app) changeCommand(c *cobra.Command, do func(context.Context, chosenChange) error) *cobra.Command {
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -260,8 +260,8 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 	})
 }
 
-// preview runs the preview, if a host needs one, and brings x up to date. What went wrong on
-// the hosts is left to their picture.
+// preview runs the preview, if any host needs one, and updates x. Errors on individual
+// hosts are not returned; they are shown with the hosts' results.
 func (a *app) preview(ctx context.Context, x *chosenChange, hosts string) error {
 	env := a.world
 	plan, err := a.registry.Build(ctx, env, apply.PreviewID, []fleet.Target{x.Target()}, actions.Args{"hosts": hosts, "reuse": strconv.FormatBool(!a.flags.dryRun)})

@@ -14,11 +14,11 @@ import (
 	"ringside/backends/ssh/sshtest"
 )
 
-// changeBench is hosts with a daemon, and a change "c" for all of them.
+// changeBench is a set of hosts that run a daemon, and a change "c" for all of them.
 type changeBench struct {
 	*sshBench
 	dir string
-	in  func(host, script string) string // runs in the host's root directory, which $RINGSIDE_ROOT names
+	in  func(host, script string) string // runs in the host's root directory, $RINGSIDE_ROOT
 }
 
 const initScript = `#!/bin/sh
@@ -31,7 +31,7 @@ restart) "$0" stop; "$0" start ;;
 esac
 `
 
-// newChangeBench prepares hosts. root is how a unit's files are reached on them.
+// newChangeBench prepares hosts. root is the path prefix for a unit's files on those hosts.
 func newChangeBench(t *testing.T, hosts []fleet.Host, root, tool string, in func(host, script string) string) *changeBench {
 	dir := t.TempDir()
 	b := &changeBench{&sshBench{t: t, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir,
@@ -72,8 +72,8 @@ func scriptBench(t *testing.T, n int, more string) *changeBench {
 	return toolBench(t, n, "script: run, dry_run: -n"+more)
 }
 
-// toolBench has hosts h1 to hN in this process. They share a file system, so the unit's
-// paths lead through the working directory.
+// toolBench returns a bench with in-process hosts h1 to hN. They share a file system, so
+// the unit's paths are resolved through the working directory.
 func toolBench(t *testing.T, n int, tool string) *changeBench {
 	t.Parallel()
 	names, _ := fleet.Expand(fmt.Sprintf("h[1-%d]", n))
@@ -91,15 +91,17 @@ func toolBench(t *testing.T, n int, tool string) *changeBench {
 	return b
 }
 
-// shellChange is a script that prints plan in its dry run, and otherwise sets the number of
-// workers and runs then. The pause keeps the file clearly newer than a running daemon.
+// shellChange returns a script that prints plan in a dry run. Otherwise the script sets the
+// number of workers and runs the command given as then. The pause ensures that the file is
+// clearly newer than a running daemon.
 func shellChange(workers int, plan, then string) string {
 	return fmt.Sprintf("#!/bin/sh\ncd\nif [ \"$1\" = -n ]; then grep -q %d etc/swiftd.conf || printf 'write /proc/self/cwd/etc/swiftd.conf\\n%s\\n'; exit; fi\n"+
 		"sleep 0.06; echo 'workers = %[1]d' >etc/swiftd.conf\n%[3]s\n", workers, plan, then)
 }
 
-// troubles goes through the three accidents that changes exist to prevent. proper sets 8 workers
-// and restarts the daemon; sloppy sets 16, restarts nothing, and starts the daemon by a command.
+// troubles tests the three mistakes that changes are designed to prevent. proper sets 8
+// workers and restarts the daemon; sloppy sets 16, restarts nothing, and starts the daemon
+// with a plain command.
 func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string, puppet bool) {
 	const yes = " -y --reason test --override test"
 	b.in(wrong, "echo environment=verification >etc/ringside/marker")
@@ -154,7 +156,7 @@ func realBench(t *testing.T, program, tool string, names ...string) *changeBench
 	var hosts []fleet.Host
 	for _, name := range names {
 		rig.Reset(name)
-		rig.In(name, "mkdir -p var/lib/puppet var/cache/puppet var/log/puppet etc/puppet") // as its package would
+		rig.In(name, "mkdir -p var/lib/puppet var/cache/puppet var/log/puppet etc/puppet") // as Puppet's package would
 		hosts = append(hosts, rig.Host(name))
 	}
 	return newChangeBench(t, hosts, "", tool, rig.In)
@@ -179,12 +181,12 @@ func TestApplyRealAnsible(t *testing.T) {
 		play+`  - {copy: {dest: /etc/swiftd.conf, content: "workers = 8\n"}, notify: restart}`,
 		play+`  - copy: {dest: /etc/swiftd.conf, content: "workers = 16\n"}`+"\n  - shell: /etc/init.d/swiftd start\n", false)
 
-	// A dry run skips both tasks, but only the second one would not run.
+	// A dry run skips both tasks, but a real run would skip only the second.
 	b.write("files/site.yml", play+"  - {name: kick, shell: /etc/init.d/swiftd start}\n  - {shell: 'false', when: false}\n")
 	b.want(ExitPlanned, "apply c h010 --dry-run", "runs 1 command that cannot be previewed", "kick")
 }
 
-// slowChange skips a test that takes too long for every run of go test.
+// slowChange skips a test that is too slow to include in every go test run.
 func slowChange(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL")+os.Getenv("RINGSIDE_REQUIRE_HOSTS") == "" {
 		t.Skip("set RINGSIDE_TEST_ALL=1")
@@ -207,7 +209,8 @@ func TestApplyStops(t *testing.T) {
 	b.is("h5", "workers = 4 running") // the budget spans waves
 	b.want(ExitFailed, "status", "failed or did not finish on h[1,3-4]", "has not reached h6")
 
-	// The next run finds nothing to change where the first one failed, but the restart is missing.
+	// The next run finds nothing to change on the hosts where the first one failed, but they
+	// still need a restart.
 	b.SetDown("h6", false)
 	b.want(ExitFailed, "apply c -y --reason test", "h[1,3-4]  restart owed")
 	b.is("h6", "workers = 8 running")
@@ -251,7 +254,8 @@ func TestPreviewIsARun(t *testing.T) {
 	}
 }
 
-// A broken host is named, and costs the others nothing: not even their failure budget.
+// A broken host is reported. It does not affect the other hosts or count against their
+// failure budget.
 func TestApplyNamesBrokenHosts(t *testing.T) {
 	b := toolBench(t, 5, "puppet: site.pp, program: openvox")
 	b.write("files/site.pp", "")

@@ -48,7 +48,7 @@ type Demo struct {
 // Options configures Main.
 type Options struct {
 	Args    []string // excluding the program name
-	Version string   // "" means use the build info
+	Version string   // if "", taken from the build info
 	Commit  string   // likewise
 	Date    string   // likewise; the commit date, RFC 3339
 
@@ -112,7 +112,8 @@ func miscounted(c *cobra.Command, err error) error {
 	return usage("wrong number of arguments\nUsage: %s", c.UseLine())
 }
 
-// said returns an exit code without a message, for when everything is already printed.
+// said returns an exit code without a message, for use when everything has already been
+// printed.
 func said(code int) error {
 	if code == ExitDone {
 		return nil

@@ -21,7 +21,7 @@ import (
 type bench struct {
 	lab    *lab.Lab
 	env    map[string]string
-	change func(*fleet.Fleet) // of what the lab says; nil for nothing
+	change func(*fleet.Fleet) // modifies the lab's fleet; may be nil
 
 	builder build.Simulation // stands in for Packer; change may set it
 }
@@ -57,13 +57,13 @@ func newBench(t *testing.T) *bench {
 	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
 }
 
-// result is what a command line did.
+// result is the outcome of a command line.
 type result struct {
 	code     int
 	out, err string
 }
 
-// app prepares a command line on the lab; the ledger is the bench's.
+// app prepares a command line that uses the lab and the bench's ledger.
 func (b *bench) app(out, errOut *bytes.Buffer, in string, args ...string) *app {
 	a := newApp(Options{Args: args, In: strings.NewReader(in), Out: out, Err: errOut, Version: "test",
 		Getenv: func(name string) string { return b.env[name] }, Signals: make(chan os.Signal)})
@@ -81,8 +81,7 @@ func (b *bench) run(t *testing.T, args ...string) result {
 	return b.typed(t, "", args...)
 }
 
-// typed runs a command line with a human at the terminal who types in, or with
-// no terminal when in is empty.
+// typed runs a command line with in as terminal input, or with no terminal if in is empty.
 func (b *bench) typed(t *testing.T, in string, args ...string) result {
 	t.Helper()
 	var out, errOut bytes.Buffer
@@ -99,7 +98,7 @@ func execute(t *testing.T, a *app) int {
 	return a.report(err)
 }
 
-// state is what an engine has of a container, read by another command line.
+// state returns a container's state on its engine, read by a separate command.
 func (b *bench) state(t *testing.T, name string) string {
 	t.Helper()
 	r := b.run(t, "containers", "list", name, "-o", "json")
@@ -110,7 +109,7 @@ func (b *bench) state(t *testing.T, name string) string {
 	return rows[0]["state"].(string)
 }
 
-// of are the rows of one kind.
+// of returns the rows of one kind.
 func of(kind string, rows []map[string]any) (out []map[string]any) {
 	for _, r := range rows {
 		if r["kind"] == kind {
@@ -135,7 +134,7 @@ func TestExitCodes(t *testing.T) {
 	for _, c := range []struct {
 		args string
 		code int
-		says string // on the error output
+		says string // on stderr
 	}{
 		{"containers list", ExitDone, ""},
 		{"status", ExitDone, ""},
@@ -186,7 +185,8 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
-// The log of a removed container is in the run: for people when they ask, in JSON always.
+// A removed container's log is saved in the run. Text output includes it on request; JSON
+// always does.
 func TestSavedLogs(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -236,7 +236,7 @@ func TestStop(t *testing.T) {
 	if r = b.run(t, "runs", "rollback", id, "--yes", "--reason", "back"); r.code != ExitDone || b.state(t, "db") != "running" {
 		t.Errorf("rollback: %+v", r)
 	}
-	// What is stopped already is skipped, and told.
+	// A container that is already stopped is skipped, and the output says so.
 	b.run(t, "containers", "stop", "db", "--yes")
 	r = b.run(t, "containers", "stop", "db", "dev/web", "--yes", "-o", "json")
 	rows = decode(t, r.out)
@@ -299,7 +299,8 @@ func TestHold(t *testing.T) {
 	}
 }
 
-// One engine has many addresses: a hold counts whichever a configuration names.
+// An engine can have several addresses. A hold applies regardless of which one the
+// configuration uses.
 func TestHoldByAnotherAddress(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -331,7 +332,7 @@ func TestHoldByAnotherAddress(t *testing.T) {
 	}
 }
 
-// TestGuardsSee gives a guard what it looks at: who depends on a container.
+// TestGuardsSee checks that a guard gets the data it needs: what depends on a container.
 func TestGuardsSee(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -346,7 +347,8 @@ func TestSilentEngine(t *testing.T) {
 	b := newBench(t)
 	b.lab.Engine("test").Hang(true)
 	b.run(t, "hold", "list") // creates the ledger
-	// The other engines must answer within the same timeout, so it is long and all wait at once.
+	// The other engines must answer within the same timeout, so it is long and all the
+	// commands run concurrently.
 	var list, status, check, act, show result
 	var all sync.WaitGroup
 	for r, args := range map[*result]string{&list: "containers list -o json", &status: "status -o json", &check: "check",
@@ -363,7 +365,7 @@ func TestSilentEngine(t *testing.T) {
 	if check.code != ExitFailed || !strings.Contains(check.out, "✗ failed  engine  test") {
 		t.Errorf("check: %+v", check)
 	}
-	// A name without its engine may be meant for the silent one.
+	// A name without an engine may refer to a container on the silent engine.
 	if act.code != ExitFailed || !strings.Contains(act.err, "nothing was started") {
 		t.Errorf("act: %+v", act)
 	}
@@ -390,8 +392,8 @@ func TestPartialFailure(t *testing.T) {
 	}
 }
 
-// TestHeld lets two command lines stop the same container: one acts, the other is
-// told who holds it.
+// TestHeld stops the same container from two command lines: one succeeds, and the other
+// reports who holds the lock.
 func TestHeld(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -408,8 +410,8 @@ func TestHeld(t *testing.T) {
 	}
 }
 
-// TestSignals breaks a run off in the middle of its steps, of which eight run at
-// once, and goes on with it.
+// TestSignals interrupts a run while eight of its steps are running concurrently, and then
+// resumes it.
 func TestSignals(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -24,7 +24,7 @@ func TestConfigThatNeverComes(t *testing.T) {
 	if code := execute(t, a); code != ExitCancelled {
 		t.Errorf("exit %d: %s", code, errOut.String())
 	}
-	w, err := os.OpenFile(fifo, os.O_WRONLY, 0) // and let the reader go
+	w, err := os.OpenFile(fifo, os.O_WRONLY, 0) // unblock the reader
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,8 @@ import (
 // closeLimit is how long to wait for the sources to stop before abandoning them.
 const closeLimit = 2 * time.Second
 
-// console runs the console, and again whenever it asks for the inventory's new hosts.
+// console runs the console, and restarts it whenever it asks to load the inventory's new
+// hosts.
 func (a *app) console(ctx context.Context) error {
 	if a.flags.noColor {
 		os.Setenv("NO_COLOR", "1")
@@ -31,8 +32,7 @@ func (a *app) console(ctx context.Context) error {
 	if a.flags.tour && a.flags.readOnly {
 		return usage("--tour changes the demo fleet, so it cannot be used with --read-only")
 	}
-	// The first symbol that is measured builds a table of 2 MB. Build it while the
-	// configuration loads.
+	// Measuring the first symbol builds a 2 MB table. Build it while the configuration loads.
 	safe.Go("width table", func() { kit.Width(kit.Unicode.Cursor) })
 	a.inventoryWait = waitIfMissing
 	lasting := len(a.closers) // such as the log, which outlives a fleet
@@ -62,7 +62,8 @@ func (a *app) console(ctx context.Context) error {
 }
 
 // showConsole wires everything together and runs one console. Nothing here waits for an
-// engine, a BMC or the ledger. A signal waits for the runner that is stored in latest.
+// engine, a BMC or the ledger. On a signal, the process waits for the runner stored in
+// latest.
 func (a *app) showConsole(ctx context.Context, latest *atomic.Pointer[actions.Runner], reloaded *console.Reload) error {
 	f := a.fleet
 	keys, faults := keymap.New(keymap.Table, f.Keys)

@@ -40,7 +40,7 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// private fails when others can read a file; Windows has no such modes.
+// private fails if other users can read a file. Windows has no such file modes.
 func private(t *testing.T, file string) {
 	t.Helper()
 	info, err := os.Stat(file)
@@ -52,7 +52,8 @@ func private(t *testing.T, file string) {
 	}
 }
 
-// TestLedgerBroken: looking works without a ledger, acting says what to do.
+// TestLedgerBroken checks that read-only commands work without a ledger, and that actions
+// explain what to do.
 func TestLedgerBroken(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

@@ -17,7 +17,7 @@ import (
 
 var update = flag.Bool("update", false, "write the made docs anew")
 
-// TestKeysDoc keeps docs/keys.md as the key table says.
+// TestKeysDoc checks that docs/keys.md matches the key table.
 func TestKeysDoc(t *testing.T) {
 	const file = "../../docs/keys.md"
 	if *update {
@@ -46,7 +46,7 @@ func keysMarkdown() string {
 	return b.String()
 }
 
-// TestCommandsDoc finds commands and exit codes that the docs do not tell.
+// TestCommandsDoc finds undocumented commands and exit codes.
 func TestCommandsDoc(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/command-line.md")
 	if err != nil {
@@ -79,14 +79,15 @@ func TestCommandsDoc(t *testing.T) {
 	}
 }
 
-// TestHelp looks at every command: no flag twice, help without a terminal.
+// TestHelp checks that no command has duplicate flags, and that help works without a
+// terminal.
 func TestHelp(t *testing.T) {
 	var visit func(*cobra.Command)
 	visit = func(c *cobra.Command) {
 		if c.Short == "" {
 			t.Errorf("%s says nothing about itself", c.CommandPath())
 		}
-		_ = c.UsageString() // panics where two flags have one name
+		_ = c.UsageString() // panics if two flags have the same name
 		for _, sub := range c.Commands() {
 			visit(sub)
 		}
@@ -112,11 +113,11 @@ func TestCompletions(t *testing.T) {
 			t.Errorf("%q: %+v", args, r)
 		}
 	}
-	// Two engines have a web: only ENGINE/NAME says which.
+	// Two engines have a container named web, so only ENGINE/NAME is unambiguous.
 	if r := b.run(t, cobra.ShellCompRequestCmd, "containers", "stop", ""); strings.Contains("\n"+r.out, "\nweb\t") {
 		t.Errorf("an ambiguous name is offered: %s", r.out)
 	}
-	// A dead engine costs a completion its own names only, and little time.
+	// With a dead engine, completion omits only that engine's names and is barely delayed.
 	b.lab.Engine("prod").Hang(true)
 	if r := b.run(t, cobra.ShellCompRequestCmd, "containers", "stop", ""); !strings.Contains(r.out, "db\t") || strings.Contains(r.out, "api\t") {
 		t.Errorf("with a dead engine: %+v", r)
@@ -127,7 +128,7 @@ func TestCompletions(t *testing.T) {
 			t.Errorf("completion %s: %+v", shell, r.code)
 		}
 		if _, err := exec.LookPath(check[0]); err != nil {
-			continue // the script is made all the same; only its syntax is not judged here
+			continue // the script is still generated; only the syntax check is skipped
 		}
 		file := filepath.Join(t.TempDir(), shell)
 		if err := os.WriteFile(file, []byte(r.out), 0o600); err != nil {
@@ -164,7 +165,8 @@ func TestConfigurationDoc(t *testing.T) {
 	}
 }
 
-// A release reports its commit, and dates its manual page by it, so that it is reproducible.
+// A release reports its commit and uses the commit date in its manual page, so that the
+// build is reproducible.
 func TestReleaseStamp(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{

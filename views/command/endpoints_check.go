@@ -103,7 +103,7 @@ func (v endpointVerdict) perfdata() string {
 	return text
 }
 
-// pluginUrgency orders plugin codes: a critical endpoint must not hide behind an unknown one.
+// pluginUrgency orders plugin codes so that an unknown endpoint cannot mask a critical one.
 var pluginUrgency = []int{pluginOK, pluginWarning, pluginUnknown, pluginCritical}
 
 func (a *app) printVerdicts(all []endpoints.Endpoint, details bool) error {
@@ -162,7 +162,7 @@ func (a *app) printComparison(from, to endpoints.Endpoint) error {
 			return exit(pluginUnknown, "cannot compare: %s: %s", v.Name, v.Text)
 		}
 	}
-	// Without a leg that works, "no difference" would pass for good news.
+	// If no leg works, "no difference" could be mistaken for good news.
 	works := func(v endpointVerdict) bool { return endpoint.Tally{}.Add(v.Report)[endpoint.Works] > 0 }
 	if len(from.Report.Addresses) == 0 || !works(c.From) && !works(c.To) {
 		return exit(pluginUnknown, "cannot compare: %s: %s", c.From.Name, c.From.Text)
@@ -187,7 +187,7 @@ func (a *app) printComparison(from, to endpoints.Endpoint) error {
 }
 
 func (a *app) endpointSheet() *endpoints.Sheet {
-	theme, width := &kit.Theme{Glyph: a.glyphs()}, 1000 // a pipe gets whole lines
+	theme, width := &kit.Theme{Glyph: a.glyphs()}, 1000 // don't truncate lines in a pipe
 	if a.colours() {
 		theme.Dim, theme.Strong, theme.Warn, theme.Unknown, theme.Bad, theme.Off = dim, bold, warn, warn, bad, dim
 	}

@@ -106,7 +106,7 @@ func (a *app) endpointsList() *cobra.Command {
 		})}
 }
 
-// endpointTargets returns the endpoints that args name, or all that are configured.
+// endpointTargets returns the endpoints named in args, or all configured endpoints.
 func (a *app) endpointTargets(args []string) (out []endpoint.Target, err error) {
 	f, err := a.load()
 	if err != nil {
@@ -135,7 +135,7 @@ func (a *app) probe(ctx context.Context, targets []endpoint.Target) []endpoints.
 		targets[i].Limit = a.flags.readTimeout
 	}
 	var wg sync.WaitGroup
-	for i, source := range endpoint.Sources(targets) { // each on its own, since two may have the same name
+	for i, source := range endpoint.Sources(targets) { // separately, since two may have the same name
 		wg.Add(1)
 		safe.Go("probe "+targets[i].Name, func() {
 			defer wg.Done()

@@ -50,17 +50,17 @@ func words(line string) (out []string) {
 	return out
 }
 
-// runElsewhere lists the pages whose commands have a test of their own, on real systems.
+// runElsewhere lists the pages whose commands are tested separately, on real systems.
 var runElsewhere = []string{
 	"install.md",      // .ci/downloads
 	"first-deploy.md", // first_unix_test.go
 }
 
-// imaginary is the system that docs/adding-a-system.md makes up.
+// imaginary is the fictional system in docs/adding-a-system.md.
 const imaginary = "queues"
 
-// toolCommand matches the commands in the docs that are not Ringside's: tests, CI, and
-// what CI runs. Only scripts/pictures is run by hand.
+// toolCommand matches the commands in the docs that are not Ringside's: tests, CI scripts,
+// and the commands that CI runs. Only scripts/pictures is run by hand.
 var toolCommand = regexp.MustCompile(`^((\w+=1 )?go test .*|go build \.|\.ci/run|scripts/(release|pictures))$`)
 
 // examples returns the arguments of the Ringside commands in a page's shell blocks.
@@ -81,7 +81,7 @@ func examples(t *testing.T, path, text string) (out [][]string) {
 	return out
 }
 
-// lookUp finds the command that args name, looking through "demo".
+// lookUp finds the command named by args, skipping over "demo".
 func lookUp(root *cobra.Command, args []string) (*cobra.Command, []string, error) {
 	c, rest, err := root.Find(args)
 	if err == nil && c.Name() == "demo" {
@@ -113,7 +113,7 @@ func TestDocsParse(t *testing.T) {
 		}
 		for _, args := range examples(t, path, text) {
 			seen++
-			c, rest, err := lookUp(newRoot(), args) // parsing keeps state, so not the shared root
+			c, rest, err := lookUp(newRoot(), args) // parsing is stateful, so don't use the shared root
 			if err == nil {
 				err = c.ParseFlags(rest)
 			}
@@ -184,7 +184,7 @@ func TestDocsRun(t *testing.T) {
 		dir := t.TempDir()
 		b := &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir, "TERM": "dumb"}}
 		if filepath.Base(path) == "changes.md" {
-			b.change = func(f *fleet.Fleet) { _, _ = l.AddChanges(f) } // without them, the examples fail
+			b.change = func(f *fleet.Fleet) { _, _ = l.AddChanges(f) } // the examples need these changes
 		}
 		if filepath.Base(path) == "instances.md" {
 			b.change = func(f *fleet.Fleet) { _ = l.AddClouds(f) }
@@ -207,7 +207,7 @@ func TestDocsRun(t *testing.T) {
 		for _, args := range examples(t, path, text) {
 			line := strings.Join(args, " ")
 			c, _, err := lookUp(newRoot(), args)
-			if err != nil || c.Name() == "demo" { // the console on the demo needs a terminal; see views/console
+			if err != nil || c.Name() == "demo" { // the demo console needs a terminal; see views/console
 				continue
 			}
 			if len(args) > 0 && args[0] == "demo" {

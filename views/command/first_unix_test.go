@@ -48,7 +48,7 @@ func TestRealFirstDeploy(t *testing.T) {
 	}
 	t.Chdir(dir)
 
-	// Both engines are on this machine, where they can't share a port.
+	// Both engines are on this machine, so they can't use the same port.
 	at := func() string { return strings.TrimPrefix(traffictest.FreeAddress(t), "127.0.0.1:") }
 	web, a1, a2, b1, b2 := at(), at(), at(), at(), at()
 	here := strings.NewReplacer("/etc/haproxy", dir, "/run/haproxy", dir, "bind :80", "bind 127.0.0.1:"+web, "http://127.0.0.1:80", "http://127.0.0.1:"+web,
@@ -60,7 +60,7 @@ func TestRealFirstDeploy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if out, err := exec.Command("haproxy", "-D", "-f", "haproxy.cfg", "-p", "pid").CombinedOutput(); err != nil { // it ends when the daemon is ready
+	if out, err := exec.Command("haproxy", "-D", "-f", "haproxy.cfg", "-p", "pid").CombinedOutput(); err != nil { // exits when the daemon is ready
 		t.Fatalf("%v: %s", err, out)
 	}
 	t.Cleanup(func() {
@@ -111,7 +111,7 @@ func TestRealFirstDeploy(t *testing.T) {
 	}
 }
 
-// get does what a line with curl does, and returns the release that answered.
+// get performs the request in a curl command line, and returns the release that answered.
 func get(t *testing.T, line string) string {
 	t.Helper()
 	m := regexp.MustCompile(`^curl -H 'Host: (\S+)' (\S+)$`).FindStringSubmatch(line)

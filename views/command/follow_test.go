@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// stream is an output that is read while it is written.
+// stream is an output that can be read while it is being written.
 type stream struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -28,7 +28,7 @@ func (s *stream) wait(t *testing.T, text string) {
 	}
 }
 
-// Of several logs that are followed, the end of one is told while the others go on.
+// When several logs are followed, the end of one is reported and the others continue.
 func TestFollowEnds(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -41,7 +41,7 @@ func TestFollowEnds(t *testing.T) {
 	until := func(what string, ok func() bool) {
 		t.Helper()
 		for end := time.Now().Add(60 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
-			for _, name := range []string{"dev", "test"} { // the lab's own time stands still
+			for _, name := range []string{"dev", "test"} { // the lab's clock does not advance
 				b.lab.Engine(name).Log("web", "stdout", "tick")
 			}
 			if time.Now().After(end) {
@@ -61,7 +61,7 @@ func TestFollowEnds(t *testing.T) {
 	}
 }
 
-// An engine that was begun with is completed on.
+// If the user has typed an engine prefix, completion keeps it.
 func TestCompleteOnEngine(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

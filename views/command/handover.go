@@ -18,7 +18,7 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// handoverRow is one line of the shift's notes.
+// handoverRow is one line of the handover notes.
 type handoverRow struct {
 	Section string     `json:"section"` // see handoverSections
 	Kind    string     `json:"kind"`    // problem, run, hold, old colour, acknowledgement
@@ -32,7 +32,7 @@ type handoverRow struct {
 }
 
 // handoverSections lists the sections of the notes, in order. An empty section is omitted
-// unless it has a placeholder text.
+// unless it has placeholder text.
 var handoverSections = []struct{ name, title, empty string }{
 	{"problems", "Open problems", "No problems."},
 	{"unfinished", "Running or unfinished", ""},
@@ -79,7 +79,7 @@ colours end soon.`,
 }
 
 // readShift adds the runs since a given time to snap, plus older unfinished ones. Unlike a
-// snapshot, it fails if the ledger is unreadable, because "no holds" would be a lie.
+// snapshot, it fails if the ledger is unreadable, because "no holds" would be misleading.
 func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.Time) (err error) {
 	ctx, cancel := a.limited(ctx, readLimit)
 	defer cancel()
@@ -101,7 +101,7 @@ func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.T
 	return err
 }
 
-// problemNotes lists the problems. A time later than start only shows when this command
+// problemNotes lists the problems. A time later than start is just when this command
 // noticed the problem, so it is treated as unknown.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	for _, p := range impact.Causes(snap.Problems) {
@@ -188,7 +188,7 @@ func timeOrNil(t time.Time) *time.Time {
 	return &t
 }
 
-// handoverMarkdown writes rows as lists, which survive a paste into a chat better than tables.
+// handoverMarkdown writes rows as lists, which paste into a chat better than tables do.
 func handoverMarkdown(rows []handoverRow, now time.Time) string {
 	var b strings.Builder
 	for _, s := range handoverSections {
@@ -236,7 +236,7 @@ func (r handoverRow) markdown(now time.Time) string {
 	return line
 }
 
-// acked returns the ledger's acknowledgements. A command that only reads works without them.
+// acked returns the ledger's acknowledgements. Read-only commands work without them.
 func (a *app) acked(ctx context.Context) []actions.Ack {
 	ctx, cancel := a.limited(ctx, readLimit)
 	defer cancel()

@@ -109,7 +109,7 @@ Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node
 			}
 		}
 		state := &watch.State{}
-		if len(engines) > 0 { // key by engine ID, which is the same for everyone, or by address if unreachable
+		if len(engines) > 0 { // key holds by engine ID, which all users share, or by address if the engine is down
 			w, err := a.look(ctx, engines)
 			if err != nil {
 				return err

@@ -42,7 +42,7 @@ func (c *hostChoice) flags(a *app, cmd *cobra.Command) {
 // common maps each selector prefix, such as "site" in site:tokyo, to a host's values.
 var common = fleet.Traits
 
-// needs names what a host must have to be chosen, and its key in the configuration.
+// needs returns what a host must have to be selected, and the configuration key for it.
 func (c *hostChoice) needs() (what, key string) {
 	if c.ssh {
 		return "SSH address", "ssh"
@@ -78,8 +78,8 @@ func (c *hostChoice) targets(ctx context.Context, a *app, args []string) ([]flee
 	return out, state, err
 }
 
-// pick returns the selected hosts in fleet order, without duplicates. A host that is named
-// explicitly must have what the choice needs.
+// pick returns the selected hosts in fleet order, without duplicates. An explicitly named
+// host must meet the requirement given by needs.
 func (c *hostChoice) pick(a *app, args []string) ([]fleet.Host, error) {
 	a.inventoryWait = waitIfOld
 	f, err := a.load()
@@ -224,8 +224,8 @@ func fleetOf(known map[string]bool) string {
 	return "; see ringside power status"
 }
 
-// around reads the state that guards need to judge the impact on targets: their engines, the
-// services on those engines and, for hosts, the Swift clusters. A source that does not
+// around reads the state that guards need to assess the impact on targets: their engines,
+// the services on those engines and, for hosts, the Swift clusters. A source that does not
 // answer is reported but is not fatal; guards treat it as unknown.
 func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State, error) {
 	f, err := a.load()

@@ -18,17 +18,17 @@ import (
 	"ringside/views/screen"
 )
 
-// inventoryWait says when a command waits for the hosts_from program. Most commands never
-// do: a rollback must not depend on it.
+// inventoryWait specifies when a command waits for the hosts_from program. Most commands
+// never wait, because a rollback must not depend on that program.
 type inventoryWait int
 
 const (
 	waitNever     inventoryWait = iota
-	waitIfMissing               // there is no list yet
+	waitIfMissing               // wait if there is no list yet
 	waitIfOld
 )
 
-// withInventory adds the hosts_from hosts to a newly loaded fleet.
+// withInventory adds the hosts listed by hosts_from to a newly loaded fleet.
 func (a *app) withInventory(f *fleet.Fleet) *fleet.Fleet {
 	if a.inventory = inventory.New(f, a.stateDir()); a.inventory == nil {
 		return f
@@ -109,8 +109,8 @@ type newList struct {
 	changes string
 }
 
-// outdatedHosts blocks a plan for hosts that the inventory has since changed or dropped. Their
-// old address may belong to another machine now.
+// outdatedHosts blocks a plan if the inventory has since changed or dropped its hosts.
+// Their old addresses may now belong to other machines.
 func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	newer := a.newer.Load()
 	if newer == nil || p.Undo {
@@ -127,7 +127,7 @@ func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) 
 	return actions.Fold(out)
 }
 
-// newHosts says how the inventory differs from the fleet, "" if it does not.
+// newHosts describes how the inventory differs from the fleet. It returns "" if they match.
 func (a *app) newHosts() string {
 	if l := a.newer.Load(); l != nil {
 		return l.changes
@@ -135,8 +135,8 @@ func (a *app) newHosts() string {
 	return ""
 }
 
-// withNewHosts returns a successor whose fleet has the latest list. The configuration is not
-// read again: a file that somebody is editing must not end the console.
+// withNewHosts returns a new app whose fleet has the latest host list. The configuration is
+// not reloaded, so that a half-edited file cannot make the console exit.
 func (a *app) withNewHosts() (*app, error) {
 	next := newApp(a.Options)
 	next.Options, next.flags, next.log, next.signalled = a.Options, a.flags, a.log, a.signalled

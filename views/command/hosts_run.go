@@ -160,7 +160,8 @@ func (a *app) runReadOnly(ctx context.Context, picked []fleet.Host, values actio
 	return err
 }
 
-// printOutcomes prints what a command did. It fails unless the command succeeded everywhere.
+// printOutcomes prints a command's results. It fails unless the command succeeded on every
+// host.
 func (a *app) printOutcomes(outcomes []host.Outcome) error {
 	if a.flags.output == "table" {
 		a.printf("%s\n", strings.Join(hosts.Outputs(a.theme(), outcomes), "\n"))
@@ -231,7 +232,7 @@ func (a *app) fetch(ctx context.Context, h *ssh.Host, turns chan struct{}, from,
 		return err
 	}
 	if !a.flags.readOnly {
-		_ = os.MkdirAll(filepath.Dir(to), 0o700) // the file may be a secret; writeNew reports a failure
+		_ = os.MkdirAll(filepath.Dir(to), 0o700) // the file may be secret; writeNew reports any failure
 	}
 	return a.writeNew(to, content)
 }

@@ -49,7 +49,7 @@ func (a *app) hostsSystem() system {
 	}
 }
 
-// sshRow sums up hosts that were read over SSH.
+// sshRow summarises the hosts that were read over SSH.
 type sshRow struct {
 	Kind     string `json:"kind"` // ssh
 	Hosts    int    `json:"hosts"`

@@ -71,7 +71,7 @@ func TestHostsFacts(t *testing.T) {
 	b.want(0, "hosts show role:proxy", "✗ swiftd is stopped", "built-in client")
 	b.want(pluginCritical, "hosts check", "HOSTS CRITICAL - 3 of 4 answer", "critical: h[1-2]: swiftd is stopped", "warning: h4: connection lost")
 	b.want(pluginUnknown, "hosts check h4", "HOSTS UNKNOWN")
-	b.want(0, "check --read-timeout 1m", "h[1-2]") // h4 is not watched
+	b.want(0, "check --read-timeout 1m", "h[1-2]") // h4 is not monitored
 	if out := b.want(0, "status", "swiftd is stopped"); strings.Contains(out, "h4") {
 		t.Errorf("status reports a host that is not watched:\n%s", out)
 	}
@@ -104,7 +104,7 @@ func TestHostsRunReadOnly(t *testing.T) {
 func TestHostsRunReadOnlyEndsOnTheHost(t *testing.T) {
 	b := newSSHBench(t, 2)
 	b.Write("h1", "bin/timeout", "#!/bin/sh\necho limit $1\n")
-	b.Write("h2", "bin/timeout", "#!/bin/sh\nexit 127\n") // old busybox wants -t
+	b.Write("h2", "bin/timeout", "#!/bin/sh\nexit 127\n") // old busybox requires -t
 	os.Chmod(b.Path("h1", "bin/timeout"), 0o755)
 	os.Chmod(b.Path("h2", "bin/timeout"), 0o755)
 	b.want(0, "hosts run --all --timeout 2m -- echo plain", "limit 125", "plain")
@@ -147,7 +147,7 @@ func TestHostsMarkers(t *testing.T) {
 		t.Errorf("after the rollback: %q and %q", h1, h2)
 	}
 
-	// The marker of a host that did not answer when the plan was made is checked later.
+	// If a host did not answer when the plan was built, its marker is checked later.
 	b.SetDown("h2", true)
 	b.want(ExitFailed, "hosts run h2 -y -- echo x >ran")
 	b.SetDown("h2", false)

@@ -73,7 +73,7 @@ func (e ownEngine) create(name, image string) {
 	}
 }
 
-// onDisk returns the bytes in the engine's layers, according to du.
+// onDisk returns the size of the engine's layers in bytes, according to du.
 func (e ownEngine) onDisk() float64 {
 	out, err := exec.Command("du", "-sB1", e.dir+"/data/overlay2").Output()
 	if err != nil {
@@ -83,9 +83,9 @@ func (e ownEngine) onDisk() float64 {
 	return n
 }
 
-// load gives the engine images app:FROM to app:TO, without labels. Image n is built on base
-// n%10, then has a layer with only a directory, a layer of dependencies that it shares with a
-// few others, and its own. If bases is set, the engine also gets the bases.
+// load adds unlabelled images app:FROM to app:TO to the engine. Image n is built on base
+// n%10 and adds three layers: one with only a directory, one with dependencies shared with
+// a few other images, and one of its own. If bases is set, load also adds the base images.
 func (e ownEngine) load(from, to int, scale int, bases bool) {
 	var archive bytes.Buffer
 	w, known := tar.NewWriter(&archive), map[string]string{}

@@ -89,7 +89,8 @@ func (a *app) stockSources(kind string, engines []string, sized bool) (out []wat
 	return out, nil
 }
 
-// readSources reads sources and prints their errors. partial is the command's result if one failed.
+// readSources reads sources and prints their errors. partial is the error for the command
+// to return if any source failed.
 func (a *app) readSources(ctx context.Context, sources []watch.Source) (state *watch.State, partial error) {
 	ctx, cancel := a.limited(ctx, docker.StockLimit)
 	defer cancel()
@@ -125,7 +126,7 @@ type stockRow struct {
 	Containers []string   `json:"containers"`
 	Nameless   bool       `json:"nameless"`    // a dangling image or an anonymous volume
 	Size       *int64     `json:"size_bytes"`  // including shared layers
-	Frees      int64      `json:"frees_bytes"` // if only this one is removed
+	Frees      int64      `json:"frees_bytes"` // bytes freed by removing only this item
 	Created    *time.Time `json:"created"`
 	ID         string     `json:"id,omitempty"`
 	Tags       []string   `json:"tags,omitempty"`
@@ -200,7 +201,7 @@ func stockColumns(kind string) []column[stockRow] {
 	return out
 }
 
-// stockChoice selects images or volumes: by name, or for a prune, all those of some engines.
+// stockChoice selects images or volumes by name or, for a prune, by engine.
 type stockChoice struct {
 	kind       string
 	prune, all bool
@@ -260,8 +261,8 @@ func (c *stockChoice) targets(ctx context.Context, a *app, args []string) (out [
 	return out, state, nil
 }
 
-// candidates returns all items, so that the plan can say which it keeps. A prune from cron does
-// not fail if it would keep them all.
+// candidates returns all items, so that the plan can report which ones it keeps. A prune
+// run from cron does not fail if there is nothing to remove.
 func (c *stockChoice) candidates(items []*stock.Item) (out []fleet.Target, err error) {
 	args := actions.Args{}
 	for _, arg := range c.args {

@@ -16,7 +16,7 @@ var (
 	leased    = strings.Repeat("b", 64)
 )
 
-// stocked returns a bench whose engine dev has something of every use.
+// stocked returns a bench whose dev engine has images and volumes in every usage state.
 func stocked(t *testing.T) *bench {
 	b := newBench(t)
 	e := b.lab.Engine("dev")

@@ -48,8 +48,8 @@ The exit code is 3 if a source did not answer.`,
 	return c
 }
 
-// traceSources returns the sources for the images of all engines, for ref and the flawed bases
-// in their registries, and those of the named systems.
+// traceSources returns the sources for the images on all engines, for ref and the flawed
+// bases in their registries, and for the named systems.
 func (a *app) traceSources(ref string, systems ...string) ([]watch.Source, error) {
 	sources, err := a.stockSources(fleet.KindImage, nil, false)
 	for _, b := range append(slices.Clone(fleet.FlawedBases.Of(a.fleet)), fleet.Base{Image: ref}) {
@@ -128,7 +128,7 @@ func (a *app) traceOne(ctx context.Context, ref string) error {
 	return errors.Join(emit(a, t.Rows(), traceColumns), partial)
 }
 
-// traceFile traces the newest image that a template has made, or a machine image.
+// traceFile traces the newest image built from a template, or a machine image.
 func traceFile(ctx context.Context, w *trace.World, path string) (*trace.Trace, error) {
 	path, _ = filepath.Abs(path)
 	for _, b := range fleet.Builds.Of(w.Fleet) {

@@ -100,7 +100,7 @@ func (c *installChoice) targets(ctx context.Context, a *app, args []string) ([]f
 	return targets, state, err
 }
 
-// installRow is hosts in the same situation.
+// installRow is a group of hosts in the same state.
 type installRow struct {
 	Kind    string        `json:"kind"` // install
 	Hosts   string        `json:"hosts"`
@@ -128,7 +128,8 @@ func installRows(hosts []installs.Host) (out []installRow) {
 	return out
 }
 
-// installCommand completes a command that prints the installs of the named hosts, or of all.
+// installCommand sets up a command that prints the installs of the named hosts, or of all
+// hosts.
 func (a *app) installCommand(c *cobra.Command, show func([]installs.Host) error) *cobra.Command {
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return new(hostChoice).complete(a, args, begun)

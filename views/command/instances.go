@@ -30,7 +30,7 @@ func (instanceChoice) flags(a *app, c *cobra.Command) {
 	c.Long = strings.TrimSpace(cmp.Or(c.Long, c.Short+".") + "\n\n" + instanceNames)
 	c.ValidArgsFunction = func(*cobra.Command, []string, string) (out []cobra.Completion, _ cobra.ShellCompDirective) {
 		a.quiet()
-		if f, err := a.load(); err == nil { // from the saved lists, since a cloud may be slow
+		if f, err := a.load(); err == nil { // use the saved lists, since a cloud may be slow
 			for _, m := range instances.Machines(a.clouds, &screen.Snapshot{Fleet: f, State: a.recalled().State()}, false) {
 				out = append(out, cobra.CompletionWithDesc(m.Target.String(), m.Owner))
 			}
@@ -58,7 +58,7 @@ func (instanceChoice) targets(ctx context.Context, a *app, args []string) (out [
 	return out, state, err
 }
 
-// recalled returns a store with the last list of every cloud. It sends no request.
+// recalled returns a store with each cloud's last saved list. It sends no requests.
 func (a *app) recalled() *watch.Store {
 	store := watch.NewStore()
 	for _, s := range a.clouds.Sources() {
@@ -97,7 +97,7 @@ func (a *app) cloudsFor(args []string) (out []watch.Source, err error) {
 	return out, nil
 }
 
-// filterOf returns the test that an argument such as owner:mika stands for, or nil.
+// filterOf returns the predicate for an argument such as owner:mika, or nil.
 func filterOf(arg string) func(*instances.Machine) bool {
 	for _, f := range instances.Fields {
 		if value, ok := strings.CutPrefix(arg, f.Name+":"); ok {
@@ -107,8 +107,8 @@ func filterOf(arg string) func(*instances.Machine) bool {
 	return nil
 }
 
-// pickMachines returns the machines that match all filters and, if there are names, one of
-// those. A name must stand for exactly one machine.
+// pickMachines returns the machines that match all filters and, if names are given, one of
+// the names. Each name must identify exactly one machine.
 func pickMachines(all []*instances.Machine, args []string) (out []*instances.Machine, err error) {
 	var names []string
 	for _, arg := range args {
@@ -149,8 +149,8 @@ func (a *app) readOnce(ctx context.Context, sources []watch.Source) (state *watc
 	return state, partial
 }
 
-// findInstances resolves arguments to at least one instance. Every cloud that they can refer
-// to must answer; otherwise a name could be ambiguous or a filter incomplete.
+// findInstances resolves arguments to at least one instance. Every cloud that they could
+// refer to must answer; otherwise a name could be ambiguous or a filter incomplete.
 func (a *app) findInstances(ctx context.Context, args []string) ([]*instances.Machine, error) {
 	sources, err := a.cloudsFor(args)
 	if err != nil {
@@ -176,11 +176,11 @@ type instanceRow struct {
 	Site        string `json:"site"`
 	Environment string `json:"environment"`
 	cloud.Instance
-	PerDay *float64  `json:"cost_per_day"` // null without a price
+	PerDay *float64  `json:"cost_per_day"` // null if there is no price
 	Unit   string    `json:"unit"`
 	Runs   []string  `json:"runs"`
 	Read   time.Time `json:"read,omitzero"`
-	Stale  bool      `json:"stale"` // the cloud did not answer, so this is what was last known
+	Stale  bool      `json:"stale"` // the cloud did not answer, so this is the last known state
 
 	m *instances.Machine
 }
@@ -253,7 +253,7 @@ func (a *app) instanceList() *cobra.Command {
 	return c
 }
 
-// oneInstance completes a command that reads one instance.
+// oneInstance sets up a command that reads one instance.
 func (a *app) oneInstance(use, short string, run func(context.Context, *cloud.Client, *instances.Machine) error) *cobra.Command {
 	c := &cobra.Command{Use: use + " INSTANCE", Short: short, Args: cobra.ExactArgs(1), RunE: a.run(func(ctx context.Context, args []string) error {
 		list, err := a.findInstances(ctx, args)

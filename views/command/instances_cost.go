@@ -92,7 +92,7 @@ Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 	return c
 }
 
-// readUsage asks all clouds at once, and returns their usage by name.
+// readUsage queries all clouds concurrently and returns their usage by name.
 func (a *app) readUsage(ctx context.Context, period cloud.Span) (uses map[string][]cloud.Use, failed error) {
 	ctx, cancel := a.limited(ctx, 10*time.Minute)
 	defer cancel()
@@ -153,7 +153,7 @@ func costRows(f *fleet.Fleet, uses map[string][]cloud.Use, month, by string) (ro
 	return rows
 }
 
-// tidy removes the noise of floating-point addition.
+// tidy removes floating-point rounding errors.
 func tidy(n float64) float64 { return math.Round(n*1e6) / 1e6 }
 
 func (a *app) printCost(rows []*costRow, by string, asCSV bool) error {

@@ -68,8 +68,8 @@ func (a *app) instancesSystem() system {
 	}
 }
 
-// withGuests stores what is known of the instances that go down with the targets, and
-// returns a fleet and targets in which those instances are hosts.
+// withGuests stores the known state of the instances that go down with the targets. It
+// returns a fleet and targets in which those instances appear as hosts.
 func (a *app) withGuests(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, store *watch.Store) (*fleet.Fleet, []fleet.Target) {
 	for i, c := range a.clouds.All() {
 		source := a.clouds.Sources()[i]
@@ -95,7 +95,7 @@ type cloudRow struct {
 	Kind      string `json:"kind"` // cloud
 	Name      string `json:"name"`
 	Type      string `json:"type"`
-	Instances *int   `json:"instances"` // null if the cloud did not answer, as are the next two
+	Instances *int   `json:"instances"` // null if the cloud did not answer; likewise the next two
 	Running   *int   `json:"running"`
 	Unowned   *int   `json:"unowned"`
 	PerDay    string `json:"cost_per_day"`

@@ -16,7 +16,7 @@ import (
 
 // cloudBench adds clouds to a bench.
 func cloudBench(t *testing.T, b *bench, options ...cloud.Options) (clouds []*cloud.Cloud) {
-	dir, err := os.MkdirTemp("", "clouds") // short enough for a socket
+	dir, err := os.MkdirTemp("", "clouds") // short enough for a socket path
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestInstanceThatNeverStopsFailsAndResumes(t *testing.T) {
 	b, clouds := threeClouds(t)
 	clouds[0].Set(cloud.Faults{Hold: true})
 	b.prints(t, "instances stop os/a --timeout 1ms --yes -o json", ExitFailed)
-	// This one is cancelled once the cloud has accepted the request.
+	// This run is cancelled once the cloud has accepted the request.
 	var out, errOut bytes.Buffer
 	a := b.app(&out, &errOut, "", "instances", "stop", "os/a", "--yes", "-o", "json", "--read-timeout", "1m")
 	done := make(chan int)
@@ -240,7 +240,7 @@ func TestCostKeepsNamesakesApart(t *testing.T) {
 func TestCost(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	// Each ran for the first ten hours of November 2025.
+	// Each instance ran for the first ten hours of November 2025.
 	first := time.Date(2025, 11, 1, 0, 0, 0, 0, time.UTC)
 	ran := func(name, size, owner string) cloud.Machine {
 		return cloud.Machine{Name: name, Size: size, Tags: map[string]string{"owner": owner}, Age: time.Since(first) + 48*time.Hour, Off: time.Since(first.Add(10 * time.Hour))}

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// What libraries print with the standard logger, as net/http does on a stray chunk
-// of Swift's, must not reach the terminal. TestMain's process is left as it was.
+// Output that libraries write to the standard logger, as net/http does when Swift sends a
+// stray chunk, must not reach the terminal. TestMain's process is left unchanged.
 func TestStandardLoggerIsSilent(t *testing.T) {
 	var out bytes.Buffer
 	old := log.Writer()

@@ -209,8 +209,8 @@ func merge(tails []*tail, show func(*tail, docker.LogLine) error) error {
 	return ended(tails)
 }
 
-// together is how long to buffer lines from several followed logs, so that lines written at
-// about the same time are printed in order.
+// together is how long to buffer lines when following several logs, so that lines written
+// at about the same time are printed in order.
 const together = 50 * time.Millisecond
 
 // live follows logs until ctx is done or all of them have ended. The end of each log is

@@ -28,7 +28,7 @@ func TestShapes(t *testing.T) {
 	}
 }
 
-// documented finds keys of rows that docs/command-line.md does not tell.
+// documented reports row keys that are missing from docs/command-line.md.
 func documented(t *testing.T, title string, rows []map[string]any) {
 	t.Helper()
 	doc, err := os.ReadFile("../../docs/command-line.md")
@@ -140,7 +140,7 @@ func TestInit(t *testing.T) {
 	}
 }
 
-// What discovery cannot use is told, without its password.
+// Anything that discovery cannot use is reported, without its password.
 func TestCheckTellsNotices(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

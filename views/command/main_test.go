@@ -24,8 +24,8 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	os.Setenv("DOCKER_CONFIG", home)               // not that of whoever runs the tests
-	if os.Getenv("RINGSIDE_REQUIRE_HOSTS") != "" { // real tools keep both cores busy; more at once would only miss deadlines
+	os.Setenv("DOCKER_CONFIG", home)               // don't use the config of the user running the tests
+	if os.Getenv("RINGSIDE_REQUIRE_HOSTS") != "" { // real tools keep both cores busy; more parallelism would only cause timeouts
 		_ = flag.Set("test.parallel", "6")
 	}
 	code := labtest.Run(m)

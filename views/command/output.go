@@ -20,7 +20,7 @@ type column[T any] struct {
 	title string
 	right bool
 	flex  bool // truncated in the middle if the terminal is too narrow
-	drop  int  // hidden if that is not enough, highest first; 0 means never
+	drop  int  // order of hiding if still too narrow, highest first; 0 means never
 	cell  func(T) cell
 }
 

@@ -12,7 +12,7 @@ func TestFit(t *testing.T) {
 		{{text: "東京"}, {text: "redis"}, {}, {}},
 	}
 	for room, want := range map[int][]int{
-		0:   {7, 40, 21, 3}, // no terminal: nothing is cut
+		0:   {7, 40, 21, 3}, // no terminal: nothing is truncated
 		200: {7, 40, 21, 3},
 		70:  {7, 38, 16, 3},
 		60:  {7, 28, 16, 3},

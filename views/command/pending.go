@@ -40,7 +40,7 @@ func (p *pending) get(ctx context.Context) (actions.Ledger, error) {
 		return nil, ctx.Err()
 	case <-time.After(time.Until(p.since.Add(openLimit))):
 		select {
-		case <-p.ready: // it opened in time; the deadline has merely passed since
+		case <-p.ready: // it opened in time, though the deadline has since passed
 		default:
 			return nil, fmt.Errorf("%w: it did not open within %v; check for a hung disk", actions.ErrBrokenLedger, fleet.Span(openLimit))
 		}

@@ -20,8 +20,8 @@ import (
 	"ringside/views/screen"
 )
 
-// A plain system shows up everywhere, with nothing but its entry: the plugins of
-// docs/adding-a-system.md.
+// A plain system needs only one entry to appear everywhere. The example is the plugins
+// system from docs/adding-a-system.md.
 func TestAPlainSystemIsSeenEverywhere(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("the plugins of this test are shell commands")
@@ -79,7 +79,7 @@ plugins:
 		t.Errorf("completion: %+v", r)
 	}
 
-	// The console has the same picture.
+	// The console shows the same state.
 	a := b.app(&bytes.Buffer{}, &bytes.Buffer{}, "")
 	a.demo = nil
 	defer a.close()
@@ -115,8 +115,8 @@ plugins:
 	}
 }
 
-// The example that a section has for the starter file can be read, and gives its system
-// something to look at.
+// Each section's example for the starter file parses, and gives its system something to
+// monitor.
 func TestTheExamplesOfSections(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
@@ -143,7 +143,7 @@ func TestTheExamplesOfSections(t *testing.T) {
 	}
 }
 
-// The worked example is told as it is, and touches one file that was there before.
+// The worked example matches the code, and changes only one existing file.
 func TestTheWorkedExample(t *testing.T) {
 	const root = "../.."
 	read := func(file string) string {

@@ -81,8 +81,8 @@ func (a *app) powerRows(ctx context.Context, picked []fleet.Host) (rows []view.R
 	return rows, failed, ctx.Err()
 }
 
-// ledgerLimit is the timeout for what a read-only command takes from the ledger. It includes
-// opening it.
+// ledgerLimit is the timeout for a read-only command's ledger queries, including opening
+// the ledger.
 const ledgerLimit = 5 * time.Second
 
 // lately returns the most recent runs. They are optional for a read-only command, so errors
@@ -119,7 +119,7 @@ func (a *app) late(ctx context.Context) []actions.Late {
 	return list
 }
 
-// onHold maps each host that is on hold to the reason.
+// onHold maps each host that is on hold to the reason for the hold.
 func (a *app) onHold(ctx context.Context, f *fleet.Fleet) map[string]string {
 	return actions.Quiet(f, a.held(ctx), time.Now())
 }

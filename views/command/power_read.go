@@ -27,7 +27,8 @@ func (a *app) sweep(ctx context.Context, picked []fleet.Host) *watch.State {
 	for i, h := range picked {
 		names[i] = h.Name
 	}
-	// The timeout is sized for one BMC, but the last ones also spend part of it queued.
+	// The timeout is sized for one BMC, but the last BMCs spend part of it waiting in the
+	// queue.
 	ctx, cancel := a.limited(ctx, bmcLimit)
 	defer cancel()
 	store := watch.NewStore()

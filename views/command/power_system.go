@@ -31,15 +31,16 @@ func (a *app) powerSystem() system {
 	}
 }
 
-// siteRow summarises the power of a site's hosts. The power counts add up to Hosts.
+// siteRow summarises the power states of a site's hosts. The counts by state add up to
+// Hosts.
 type siteRow struct {
 	Kind       string `json:"kind"` // power
 	Site       string `json:"site"`
 	Hosts      int    `json:"hosts"` // hosts with a BMC
 	On         int    `json:"on"`
 	Off        int    `json:"off"`
-	Turning    int    `json:"turning"`    // on or off
-	Unknown    int    `json:"unknown"`    // the BMC answers but does not report the power
+	Turning    int    `json:"turning"`    // turning on or off
+	Unknown    int    `json:"unknown"`    // the BMC answers but does not report the power state
 	Silent     int    `json:"silent"`     // no answer
 	Unreadable int    `json:"unreadable"` // wrong password, no free sessions, TLS errors and so on
 	Faulty     int    `json:"faulty"`     // hosts in any power state whose BMC reports a fault

@@ -18,8 +18,8 @@ import (
 	"ringside/backends/lab/bmc"
 )
 
-// newRack is a bench of 40 hosts, of which the last four are at another site, and
-// an engine on the first.
+// newRack returns a bench with 40 hosts. The last four are at a different site, and the
+// first runs an engine.
 func newRack(t *testing.T) *bench {
 	t.Helper()
 	specs := bmc.Many(40)
@@ -43,7 +43,8 @@ func newRack(t *testing.T) *bench {
 	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) { patientBMCs(f, "") }}
 }
 
-// patientBMCs gives all BMCs but the silent one the time that they need on a busy machine.
+// patientBMCs gives every BMC except the silent one a timeout long enough for a busy
+// machine.
 func patientBMCs(f *fleet.Fleet, silent string) {
 	for _, h := range f.Hosts {
 		if h.BMC != nil && h.Name != silent {
@@ -58,7 +59,7 @@ func (b *bench) line(t *testing.T, args string) result {
 	return b.run(t, strings.Fields(args)...)
 }
 
-// powers are the hosts that are on, read by the lab itself.
+// powers returns the number of hosts that are on, read directly from the lab.
 func (b *bench) powers(t *testing.T, n int) (on int) {
 	t.Helper()
 	for i := range n {
@@ -186,7 +187,7 @@ func TestChooseHosts(t *testing.T) {
 	}
 }
 
-// What does not shut down is told with the command that cuts its power.
+// A host that does not shut down is reported, along with the command to force it off.
 func TestPowerOff(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
@@ -221,11 +222,12 @@ func TestPowerOff(t *testing.T) {
 	}
 }
 
-// Of two command lines on one host, one acts, and the other is told who does.
+// When two commands target the same host, one runs and the other reports who holds the
+// lock.
 func TestPowerIsHeld(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
-	b.lab.BMC("sw003").Set(bmc.Stuck, true) // so that the first goes on until it is cancelled
+	b.lab.BMC("sw003").Set(bmc.Stuck, true) // so that the first command runs until it is cancelled
 	var out stream
 	signals := make(chan os.Signal)
 	a := b.app(nil, nil, "", strings.Fields("power off sw003 --yes --reason x --timeout 10m")...)
@@ -264,7 +266,7 @@ func TestPowerOther(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
 	b.line(t, "hold list") // creates the ledger
-	var all sync.WaitGroup // they wait more than they work
+	var all sync.WaitGroup // the commands spend most of their time waiting
 	for args, says := range map[string]string{
 		"power cycle sw001":                 "requested: power off and on again",
 		"power reset sw037":                 "requested: reset",
@@ -295,7 +297,7 @@ func TestPowerOther(t *testing.T) {
 	}
 }
 
-// What runs on a host, and who asked to leave it alone, is told before it goes.
+// Before a host goes down, the plan reports what runs on it and who put it on hold.
 func TestHostGuards(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)
@@ -348,7 +350,7 @@ func TestHostGuards(t *testing.T) {
 	}
 }
 
-// A run that is interrupted between waves is resumed where it was.
+// A run that is interrupted between waves resumes where it stopped.
 func TestPowerInterrupted(t *testing.T) {
 	t.Parallel()
 	b := newRack(t)

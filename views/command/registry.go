@@ -273,7 +273,7 @@ func (tagChoice) targets(ctx context.Context, a *app, args []string) ([]fleet.Ta
 	return out, state, err
 }
 
-// completeRegistries completes registry names, ready for a path to follow.
+// completeRegistries completes registry names so that a path can be typed next.
 func (a *app) completeRegistries(_ *cobra.Command, _ []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 	a.quiet()
 	f, err := a.load()

@@ -92,7 +92,7 @@ func expectedTests(file string) (names []string, err error) {
 	return names, err
 }
 
-// readResults reads a file or a pipe, which may stay silent for as long as its tests take.
+// readResults reads a file or a pipe. A pipe may produce no output until its tests finish.
 func (a *app) readResults(ctx context.Context, file string, o results.Options) (*results.Report, error) {
 	in := a.In
 	if file != "-" {

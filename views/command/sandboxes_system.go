@@ -253,7 +253,7 @@ func (a *app) completeSandboxes(c *cobra.Command, _ []string, _ string) (out []c
 // sandboxChoice selects sandboxes by name, or those of a CI job.
 type sandboxChoice struct {
 	job    string
-	tidies bool // a job cleans up even if it failed before it had a sandbox
+	tidies bool // a job cleans up even if it failed before creating a sandbox
 }
 
 func (c *sandboxChoice) flags(a *app, cmd *cobra.Command) {
@@ -324,7 +324,7 @@ a step failed.`,
 				plan, err = a.sandboxPlan(ctx, env, plans.ReapID, sandboxTargets(survey.Sandboxes), nil)
 			}
 			if errors.Is(err, actions.ErrNothingToDo) || errors.Is(err, actions.ErrNoWay) {
-				if err != actions.ErrNothingToDo || a.flags.dryRun { // cron mails whatever is printed
+				if err != actions.ErrNothingToDo || a.flags.dryRun { // cron emails any output
 					a.complain("%v", err)
 				}
 				return cmp.Or(a.results(nil), partial)
@@ -342,7 +342,7 @@ a step failed.`,
 		})}
 }
 
-// sandboxPlan builds a plan for a command that does more than run it.
+// sandboxPlan builds a plan for a command that does more than just run the plan.
 func (a *app) sandboxPlan(ctx context.Context, env *actions.Env, id string, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
 	if a.flags.readOnly {
 		return nil, actions.ErrReadOnly
@@ -353,7 +353,7 @@ func (a *app) sandboxPlan(ctx context.Context, env *actions.Env, id string, targ
 	return a.registry.Build(ctx, env, id, targets, args)
 }
 
-// tellNotes prints the notes that --yes leaves out. They say what is deleted and what is not.
+// tellNotes prints the notes that --yes omits. They list what is deleted and what is kept.
 func (a *app) tellNotes(p *actions.Plan) {
 	for _, f := range p.Findings {
 		if a.flags.yes && !a.flags.dryRun && !p.Blocked() && f.Level == actions.Note && f.Guard == "sandbox" {

@@ -10,7 +10,8 @@ import (
 	"ringside/backends/lab/bmc"
 )
 
-// The demo's sandboxes are written by hand, so this also holds them to the real labels.
+// The demo's sandboxes are written by hand, so this also checks them against the real
+// labels.
 func TestSandboxesOfTheDemo(t *testing.T) {
 	t.Parallel()
 	var dev lab.EngineOptions

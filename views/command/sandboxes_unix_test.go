@@ -24,7 +24,7 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// workplace is a directory with files, in which a shell finds this program as ringside.
+// workplace is a working directory in which a shell can run this program as ringside.
 type workplace struct {
 	t   *testing.T
 	dir string
@@ -38,7 +38,8 @@ func newWorkplace(t *testing.T, files map[string]string) workplace {
 	w := workplace{t, t.TempDir()}
 	files["ringside"] = "#!/bin/sh\nRINGSIDE_TEST_MAIN=1 exec " + singleQuoted(self) + ` "$@"`
 	for name, text := range files {
-		// A shell writes them: a program that this process has open for writing cannot be run.
+		// Write the files from a shell, because a program cannot be run while this process has
+		// it open for writing.
 		cmd := exec.Command("sh", "-c", `cat >"$0" && chmod 700 "$0"`, filepath.Join(w.dir, name))
 		if cmd.Stdin = strings.NewReader(text); cmd.Run() != nil {
 			t.Fatal("cannot write", name)
@@ -47,7 +48,7 @@ func newWorkplace(t *testing.T, files map[string]string) workplace {
 	return w
 }
 
-// shell returns a script that runs on a machine with its own ledger and locks.
+// shell returns a command that runs script on a machine with its own ledger and locks.
 func (w workplace) shell(machine, script string, env ...string) *exec.Cmd {
 	cmd := exec.CommandContext(w.t.Context(), "sh", "-ec", script)
 	state := filepath.Join(w.dir, machine)
@@ -74,7 +75,8 @@ func (w workplace) set() *sandbox.Set {
 	return sandbox.NewSet(f, engines, &cloud.Set{}, "")
 }
 
-// sandboxPage returns the page about sandboxes, and a workplace with its files and two engines.
+// sandboxPage returns docs/sandboxes.md, and a workplace with that page's files and two
+// engines.
 func sandboxPage(t *testing.T) (page string, w workplace) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
 		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
@@ -97,7 +99,7 @@ func sandboxPage(t *testing.T) (page string, w workplace) {
 func TestSandboxesInCI(t *testing.T) {
 	page, w := sandboxPage(t)
 	for system, c := range map[string]struct {
-		line, between string // what a shell line looks like, and what the system does between two
+		line, between string // the pattern for a shell line, and what the CI system runs between lines
 		env           []string
 	}{
 		"GitLab":  {`(?m)^    - (.*)$`, "", []string{"CI_JOB_ID=48213"}},
@@ -120,7 +122,8 @@ func TestSandboxesInCI(t *testing.T) {
 	}
 }
 
-// The outcome depends on how the processes happen to interleave, so this is not for every run.
+// The outcome depends on how the processes happen to interleave, so this test does not run
+// by default.
 func TestJobStartedManyTimesAtOnce(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("set RINGSIDE_TEST_ALL=1")
@@ -139,8 +142,9 @@ func TestJobStartedManyTimesAtOnce(t *testing.T) {
 	}
 }
 
-// Fifty sandboxes go up and are reaped on two real engines, by two machines whose processes are
-// killed at random moments. Strangers with similar names and labels stand by.
+// Fifty sandboxes are created and reaped on two real engines, by two machines whose
+// processes are killed at random moments. Unrelated resources with similar names and labels
+// are also present.
 func TestRealFiftySandboxes(t *testing.T) {
 	engines := []string{os.Getenv("RINGSIDE_TEST_ENGINE_A"), os.Getenv("RINGSIDE_TEST_ENGINE_B")}
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" || engines[0] == "" {
@@ -169,7 +173,7 @@ volumes: {data: {}, fifty-external: {external: true}}`})
 	before := onBoth(census)
 
 	var kills atomic.Int64
-	// killed runs a command for at most a random part of limit.
+	// killed runs a command and kills it after a random fraction of limit.
 	killed := func(machine int, args string, limit time.Duration) {
 		cmd := w.shell(fmt.Sprint("bastion", machine%2), "exec ringside sandbox "+args)
 		if err := cmd.Start(); err != nil {
@@ -197,7 +201,7 @@ volumes: {data: {}, fifty-external: {external: true}}`})
 		})
 	}
 	wg.Wait()
-	for i := 50; i < 56; i++ { // nobody comes back for these
+	for i := 50; i < 56; i++ { // these are abandoned
 		killed(i, up(i), takes)
 	}
 	set := w.set()

@@ -75,12 +75,12 @@ addresses as variables.`,
 	return c
 }
 
-// forJob confirms plans on behalf of a CI job, which has nobody to ask.
+// forJob confirms plans on behalf of a CI job, which cannot prompt anyone.
 func (a *app) forJob(id string) {
 	a.flags.yes, a.flags.reason = true, cmp.Or(a.flags.reason, "job "+id)
 }
 
-// upTries is how often up starts over after it gave way to a concurrent one.
+// upTries is the number of times up starts over after yielding to a concurrent up.
 const upTries = 6
 
 func (a *app) upSandbox(ctx context.Context, template string, args actions.Args) error {
@@ -92,7 +92,7 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 	pause, waited := retry.Backoff{Min: 100 * time.Millisecond, Max: 3 * time.Second}, false
 	for try := 1; ; pause.Wait(ctx) {
 		plan, err := a.sandboxPlan(ctx, env, plans.UpID, []fleet.Target{plans.TemplateTarget(template)}, args)
-		if errors.Is(err, sandbox.ErrDeleting) && try < upTries { // perhaps one that is giving way
+		if errors.Is(err, sandbox.ErrDeleting) && try < upTries { // possibly by a concurrent up that is yielding
 			try++
 			continue
 		} else if err != nil {
@@ -115,7 +115,7 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 		failed := withCode(a.carryOut(ctx, env, job{plan: plan}))
 		a.Out = out
 		s, err := a.ordered(ctx, plan)
-		// A run that withdrew, or found the sandbox locked, left nothing behind.
+		// A run that backed out, or found the sandbox locked, left nothing behind.
 		gaveWay := codeOf(failed) == ExitFailed && (errors.Is(err, sandbox.ErrGone) || err == nil && s.Deleting) || codeOf(failed) == ExitBlocked && !plan.Blocked()
 		if try++; failed != nil && gaveWay && !refused.Load() && try <= upTries {
 			continue
@@ -127,9 +127,9 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 	}
 }
 
-// watchRefusal reports whether a cloud failed the plan's first step. Asking again would not
-// help, and could create a second instance. A name that is taken is worth one more try, since
-// it may be that of the same sandbox, which the next plan joins.
+// watchRefusal reports whether a cloud rejected the plan's first step. Retrying would not
+// help, and could create a second instance. A name conflict is worth one more try, since
+// the name may belong to the same sandbox, which the next plan would join.
 func watchRefusal(plan *actions.Plan, first bool) *atomic.Bool {
 	refused, do := new(atomic.Bool), plan.Steps[0].Do
 	plan.Steps[0].Do = func(ctx context.Context, p actions.Progress) error {
@@ -141,7 +141,7 @@ func watchRefusal(plan *actions.Plan, first bool) *atomic.Bool {
 	return refused
 }
 
-// ordered reads the sandbox of a plan of up.
+// ordered reads the sandbox requested by an "up" plan.
 func (a *app) ordered(ctx context.Context, plan *actions.Plan) (*sandbox.Sandbox, error) {
 	h, err := plans.Ordered(a.sandboxes, plan)
 	if err != nil {
@@ -153,7 +153,7 @@ func (a *app) ordered(ctx context.Context, plan *actions.Plan) (*sandbox.Sandbox
 	return s, err
 }
 
-// allowEnv lets a command take --output env as well.
+// allowEnv makes a command also accept --output env.
 func (a *app) allowEnv(c *cobra.Command) {
 	c.PersistentPreRunE = func(*cobra.Command, []string) error {
 		if a.flags.output == "env" {
@@ -168,7 +168,7 @@ var (
 	notInValue    = regexp.MustCompile(`[^A-Za-z0-9.:_-]`)
 )
 
-// variables returns a sandbox's addresses as lines of NAME=VALUE. They never need quoting, so
+// variables returns a sandbox's addresses as NAME=VALUE lines. They never need quoting, so
 // a shell, a dotenv file and $GITHUB_ENV all read them the same way.
 func variables(s *sandbox.Sandbox) string {
 	var b strings.Builder

@@ -176,7 +176,7 @@ func (a *app) readServices(ctx context.Context, names []string, rates bool) ([]i
 		runs = append(runs, service.Runs(ctx, a.world, s)...)
 	}
 	if err = cmp.Or(err, also); err != nil {
-		a.complain("%v", err) // only the rollback window and missed switches are then unknown
+		a.complain("%v", err) // without the ledger, only the rollback window and missed switches are unknown
 	}
 	if rates {
 		var wg sync.WaitGroup

@@ -53,8 +53,8 @@ func (a *app) serviceChecks() (out []screen.Check) {
 	return out
 }
 
-// checkService tests what a deploy would need: the service's Compose file, its proxies, and
-// that the proxies route each colour to its published address.
+// checkService checks what a deploy would need: the service's Compose file, its proxies,
+// and a route from each proxy to each colour's published address.
 func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error) {
 	var errs []error
 	var open []string

@@ -9,7 +9,7 @@ import (
 	"ringside/backends/lab"
 )
 
-// newServices is a bench with one service on a production engine.
+// newServices returns a bench with one service on a production engine.
 func newServices(t *testing.T) *bench { return newServicesBehind(t, 1) }
 
 func newServicesBehind(t *testing.T, proxies int) *bench {
@@ -27,7 +27,7 @@ func newServicesBehind(t *testing.T, proxies int) *bench {
 	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
 }
 
-// A pipeline deploys, swaps, rolls back and retires by exit codes alone.
+// A pipeline can deploy, swap, roll back and retire using only exit codes.
 func TestReleases(t *testing.T) {
 	t.Parallel()
 	b := newServices(t)
@@ -42,7 +42,7 @@ func TestReleases(t *testing.T) {
 	for _, c := range []struct {
 		args string
 		code int
-		want string // in the error output
+		want string // on stderr
 	}{
 		{"services list", ExitDone, ""},
 		{"services show nope", ExitUsage, `unknown service "nope"; the fleet has web`},
@@ -69,7 +69,7 @@ func TestReleases(t *testing.T) {
 		{"deploy web 2 --swap --yes --reason release", ExitDone, "keep blue for 30 min, so you can roll back"},
 		{"services history web", ExitDone, ""},
 	} {
-		if b.change = nil; strings.Contains(c.args, " ill ") { // only this gate runs out of time
+		if b.change = nil; strings.Contains(c.args, " ill ") { // only this gate times out
 			b.change = func(f *fleet.Fleet) { f.Services[0].Gate.Within = 10 * time.Second }
 		}
 		r := b.run(t, strings.Fields(c.args)...)
@@ -125,7 +125,7 @@ func TestIncompleteRollbackIsNoSuccess(t *testing.T) {
 	}
 }
 
-// --wait waits for whoever works on the service.
+// --wait waits for any other run on the service.
 func TestWaits(t *testing.T) {
 	t.Parallel()
 	b := newServices(t)
@@ -151,7 +151,7 @@ func TestWaits(t *testing.T) {
 	}
 }
 
-// A fleet without services says how to get one.
+// If the fleet has no services, the output explains how to add one.
 func TestNoServices(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)

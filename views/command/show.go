@@ -13,8 +13,8 @@ import (
 	"ringside/views/containers"
 )
 
-// detailRow is the full description of one container. Lists hold strings. Each number is in
-// the unit its name gives, and 0 means no limit.
+// detailRow is the full description of one container. Lists hold strings. A number's name
+// gives its unit, and 0 means no limit.
 type detailRow struct {
 	containers.Row
 	Command      string   `json:"command"`
@@ -23,7 +23,7 @@ type detailRow struct {
 	WorkDir      string   `json:"work_dir"`
 	User         string   `json:"user"`
 	Hostname     string   `json:"hostname"`
-	Env          []string `json:"env"`      // NAME=VALUE; secrets masked without --reveal
+	Env          []string `json:"env"`      // NAME=VALUE; secrets masked unless --reveal is set
 	Mounts       []string `json:"mounts"`   // "bind /srv/web:/data (ro)"
 	Networks     []string `json:"networks"` // "shop_default 172.18.0.4"
 	Labels       []string `json:"labels"`   // NAME=VALUE

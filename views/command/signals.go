@@ -23,7 +23,7 @@ var (
 const echo = 300 * time.Millisecond
 
 // Shutdown timeouts after a signal. The console restores the terminal within tidyTime. If
-// the terminal still works, a command gets patience to finish cleaning up.
+// the terminal still works, patience is how long a command may take to finish cleaning up.
 const (
 	tidyTime = 1500 * time.Millisecond
 	wordTime = 300 * time.Millisecond
@@ -66,7 +66,7 @@ func (a *app) watchSignals(ctx context.Context) context.Context {
 			}
 		}
 	})
-	// Keep the handler until last, so that a signal cannot kill the process during cleanup.
+	// Remove the handler last, so that a signal cannot kill the process during cleanup.
 	a.closers = append([]func() error{func() error { stop(); close(done); cancel(nil); return nil }}, a.closers...)
 	return ctx
 }

@@ -25,18 +25,18 @@ type problemRow struct {
 	Do       string     `json:"do"`
 	Since    *time.Time `json:"since"`
 	Cause    string     `json:"cause"`        // subject of the problem that causes this one; "" if none
-	Acked    string     `json:"acknowledged"` // by whom and why; "" if nobody has
+	Acked    string     `json:"acknowledged"` // by whom and why; "" if not acknowledged
 }
 
 // section is one system's part of the output of status.
 type section struct {
 	rows    []any        // for JSON and YAML
 	print   func() error // prints the rows as a table
-	partial bool         // something did not answer
+	partial bool         // at least one source did not answer
 }
 
-// sectionOf returns the section that shows rows. If silent is not nil, it reports
-// whether a row stands for something that did not answer.
+// sectionOf returns the section that shows rows. If silent is not nil, it reports whether a
+// row represents an unresponsive source.
 func sectionOf[T any](a *app, rows []T, columns []column[T], silent func(T) bool) section {
 	s := section{print: func() error { return emit(a, rows, columns) }, partial: silent != nil && slices.ContainsFunc(rows, silent)}
 	for _, r := range rows {
@@ -108,8 +108,8 @@ func (a *app) printSections(sections []section) error {
 	return emit[any](a, rows, nil)
 }
 
-// problemSection lists every problem as data. Its table shows only the causes, like
-// Attention.
+// problemSection includes every problem in structured output. Its table shows only root
+// causes, like the Attention pane.
 func (a *app) problemSection(problems []impact.Problem) section {
 	s := section{print: func() error { return emit(a, impact.Causes(problems), a.problemColumns()) }}
 	subjects := map[string]string{}

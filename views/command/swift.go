@@ -23,7 +23,7 @@ func (a *app) swift() *cobra.Command {
 	return c
 }
 
-// ringFiles holds the flags that give the location of the rings and what is down.
+// ringFiles holds the flags that specify where the rings are and which devices are down.
 type ringFiles struct {
 	dir, conf     string
 	down, unknown []string
@@ -48,8 +48,8 @@ func (r *ringFiles) unknownFlag(c *cobra.Command, meaning string) {
 }
 
 // load reads the rings and prints notices to stderr. A damaged ring does not hide the
-// others: load reports it and returns damaged, which makes the command exit with 3 after it
-// has finished.
+// others: load reports it and sets damaged, so that the command finishes and then exits
+// with code 3.
 func (r *ringFiles) load(a *app) (d *ring.Dir, damaged, err error) {
 	d, err = ring.LoadDir(r.dir, r.conf)
 	if err != nil && (d == nil || len(d.Rings) == 0) {
@@ -65,8 +65,8 @@ func (r *ringFiles) load(a *app) (d *ring.Dir, damaged, err error) {
 	return d, damaged, nil
 }
 
-// layers returns the rings twice: with the --down devices down, and with the --unknown
-// devices down as well.
+// layers returns two views of the rings: one with the --down devices down, and one with the
+// --unknown devices also down.
 func (r *ringFiles) layers(d *ring.Dir) (least, most []ring.Layer, err error) {
 	down, err := targets(d, "--down", r.down)
 	if err != nil {

@@ -72,7 +72,7 @@ cannot be read, or nothing answers). Usage and configuration errors also exit wi
 func checked(o *swift.Overview, problems []impact.Problem) (checkedRow, int) {
 	n, d := o.NodeCount(), o.DeviceCount()
 	r := checkedRow{Cluster: o.Cluster.Name, Text: fmt.Sprintf("%d of %d nodes, %d of %d devices up", n.Up, n.Total, d.Up, d.Total), Perfdata: perfdata(o)}
-	if s := o.ServerCount(); s.Up < s.Total && n.Up == n.Total { // or the line would say that everything is up
+	if s := o.ServerCount(); s.Up < s.Total && n.Up == n.Total { // otherwise the line would say that everything is up
 		r.Text = fmt.Sprintf("%d of %d servers, %s", s.Up, s.Total, r.Text)
 	}
 	code := pluginOK

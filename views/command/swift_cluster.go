@@ -83,8 +83,8 @@ func (a *app) overviews(ctx context.Context, args []string) ([]*swift.Overview, 
 	return out, ctx.Err()
 }
 
-// ofCluster builds a command that reads clusters and prints rows for each. It exits with 3
-// if a node, one of its servers or a proxy does not answer.
+// ofCluster builds a command that reads clusters and prints rows for each. It exits with
+// code 3 if a node, one of its servers or a proxy does not answer.
 func ofCluster[T any](a *app, use, short, long string, rows func(*swift.Overview) []T, columns func(*app) []column[T]) *cobra.Command {
 	c := &cobra.Command{Use: use + " [CLUSTER]", Short: short, Long: long, Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeClusters}
 	c.RunE = a.run(func(ctx context.Context, args []string) error {

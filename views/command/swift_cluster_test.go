@@ -16,7 +16,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// newStore is a bench of eight hosts that are the storage nodes of a cluster.
+// newStore returns a bench whose eight hosts are the storage nodes of a cluster.
 func newStore(t *testing.T) *bench {
 	t.Helper()
 	o := &swift.Options{Name: "objects", Site: "tokyo", Environment: "production", Disks: 3, PartPower: 8, Calm: true}
@@ -35,10 +35,10 @@ func newStore(t *testing.T) *bench {
 	}}
 }
 
-// patient gives the nodes of a cluster the time that they need on a busy machine.
+// patient gives a cluster's nodes a timeout long enough for a busy machine.
 func patient(f *fleet.Fleet) { f.Clusters[0].Recon.Timeout = 8 * time.Second }
 
-// objects are the rows of a command as JSON.
+// objects runs a command and returns its JSON rows.
 func (b *bench) objects(t *testing.T, args string, code int) (out []map[string]any) {
 	t.Helper()
 	r := b.line(t, args+" --output json")
@@ -55,7 +55,7 @@ func TestSwiftClusterCommands(t *testing.T) {
 		!strings.Contains(r.out, " quarantined=0;;;0 quarantined_new=0;0;;0 async_pending=0;;;0 used=6") || !strings.Contains(r.out, " first_full=U;259200:;;0 account_replication_age=") {
 		t.Errorf("well: %+v", r)
 	}
-	// The next call knows what was before.
+	// The next call compares against the previous values.
 	b.lab.Swift().Quarantine("sw005", "0", 3)
 	if r := b.line(t, "swift check"); r.code != 1 || !strings.Contains(r.out, "SWIFT WARNING - objects: sw005: 3 more in quarantine; ") || !strings.Contains(r.out, " quarantined_new=3;") {
 		t.Errorf("quarantine: %+v", r)
@@ -109,7 +109,7 @@ func TestSwiftClusterCommands(t *testing.T) {
 	}
 }
 
-// The key of the screen and the command line run the same plan.
+// The key in the console and the command line run the same plan.
 func TestSwiftProbe(t *testing.T) {
 	t.Parallel()
 	b := newStore(t)
@@ -152,8 +152,8 @@ func TestSwiftProbeOfDaemons(t *testing.T) {
 	probe("5m", ExitFailed, "sw002: no answer, so the auditors are unknown")
 }
 
-// A power plan says what it takes from the cluster, with what is already off, and
-// is not done where data would go.
+// A power plan reports its impact on the cluster, on top of what is already down, and is
+// blocked if data would become unreadable.
 func TestPowerPlanSeesPartitions(t *testing.T) {
 	t.Parallel()
 	b := newStore(t)
@@ -174,7 +174,8 @@ func TestPowerPlanSeesPartitions(t *testing.T) {
 	}
 }
 
-// In the demo some nodes may go off besides those that are, and others may not.
+// In the demo, some nodes are safe to take down on top of those already down, and others
+// are not.
 func TestDemoHasSafeNodes(t *testing.T) {
 	t.Parallel()
 	l, err := lab.Start(lab.Options{Speed: 1, Seed: 1})
@@ -198,7 +199,7 @@ func TestDemoHasSafeNodes(t *testing.T) {
 			devices += w.Devices
 		}
 		switch {
-		case devices == 0: // it is already off
+		case devices == 0: // it is already down
 		case falls == 0:
 			safe++
 		default:

@@ -17,7 +17,7 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// diffRow summarises what a new ring moves.
+// diffRow summarises the data movement that a new ring causes.
 type diffRow struct {
 	ringName
 	OldVersion    int      `json:"old_version"`
@@ -26,7 +26,7 @@ type diffRow struct {
 	Replicas      int      `json:"replicas"` // total over all partitions
 	Moved         int      `json:"moved"`    // replicas assigned to a new device
 	MovedPercent  float64  `json:"moved_percent"`
-	Several       int      `json:"partitions_moving_several"` // partitions that move several replicas at once
+	Several       int      `json:"partitions_moving_several"` // partitions with several replicas moving at once
 	MostOfOne     int      `json:"most_of_one_partition"`
 	BelowQuorum   int      `json:"partitions_below_quorum"` // until the data has moved
 	Added         int      `json:"devices_added"`
@@ -46,7 +46,7 @@ type placeRow struct {
 	Host      string   `json:"host"`
 	Device    string   `json:"device"`    // "" for a host
 	DeviceID  *int     `json:"device_id"` // null for a host
-	Change    string   `json:"change"`    // added, removed, reweighted or readdressed; "" if unchanged or a host
+	Change    string   `json:"change"`    // added, removed, reweighted or readdressed; "" if unchanged or for a host
 	OldWeight *float64 `json:"old_weight"`
 	NewWeight *float64 `json:"new_weight"`
 	OldParts  int      `json:"old_replicas"`

@@ -17,8 +17,8 @@ import (
 	"ringside/backends/ssh/sshtest"
 )
 
-// newDiskBench is a cluster of six nodes with a disk each. sw001 has Redfish, and its host
-// finds the disk with awk and a stand-in for lsblk.
+// newDiskBench returns a cluster of six nodes with one disk each. sw001 has Redfish, and
+// its host finds the disk with awk and a stand-in for lsblk.
 func newDiskBench(t *testing.T) (*bench, *sshtest.Farm) {
 	t.Parallel()
 	hosts := labbmc.Many(6)
@@ -96,7 +96,7 @@ func TestReplaceDisk(t *testing.T) {
 		on, err := c.DriveLit(t.Context(), drive)
 		return err == nil && on == lit && strings.Contains(b.line(t, "hold list").out, "replacing disk") == held
 	}
-	// start leaves a cancelled run that was waiting for the disk.
+	// start begins a run and cancels it while it is waiting for the disk.
 	var a *app
 	start := func(meanwhile func()) (run string) {
 		ctx, cancel := context.WithCancel(t.Context())
@@ -110,7 +110,7 @@ func TestReplaceDisk(t *testing.T) {
 		return b.objects(t, "runs list", 0)[0]["id"].(string)
 	}
 	b.line(t, "hold list")   // creates the ledger
-	oldDiskWorks := func() { // its contents are no progress
+	oldDiskWorks := func() { // its data does not count as progress
 		var wait actions.StepRecord
 		sshtest.Until(t, "a look at the disk", func() bool {
 			wait = a.runner.Load().Live()[0].Steps[2]

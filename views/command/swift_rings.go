@@ -14,8 +14,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// ringRow is one ring. Times and sizes are in the unit their name gives. Fields that come
-// from the builder are null if there is no builder file.
+// ringRow is one ring. Field names give the units of times and sizes. Fields that come from
+// the builder are null if there is no builder file.
 type ringRow struct {
 	ringName
 	Partitions     int      `json:"partitions"`
@@ -86,7 +86,7 @@ func (a *app) ringRow(n ring.Named) (ringRow, error) {
 	b, err := ring.LoadBuilder(filepath.Join(filepath.Dir(f.Name), n.Name+".builder"))
 	if err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
-			err = nil // builder files live on one machine, rings on all of them
+			err = nil // builder files exist on only one machine, unlike rings
 		}
 		return r, err
 	}

@@ -28,8 +28,8 @@ ec_num_data_fragments = 4
 ec_num_parity_fragments = 2
 `
 
-// rings writes a cluster of 12 servers in 4 zones: account and container rings, a
-// replicated and an erasure coded policy.
+// rings writes a cluster of 12 servers in 4 zones: account and container rings, one
+// replicated policy and one erasure-coded policy.
 func rings(t *testing.T) (dir string, object *lab.Ring) {
 	t.Helper()
 	dir = t.TempDir()
@@ -66,7 +66,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// swiftRun runs a command that needs no fleet, with none to be found.
+// swiftRun runs a command that needs no fleet, in an environment that has none.
 func swiftRun(t *testing.T, args ...string) result {
 	t.Helper()
 	var out, errOut bytes.Buffer
@@ -103,7 +103,7 @@ func TestSwiftExitCodes(t *testing.T) {
 	for _, c := range []struct {
 		args string
 		code int
-		says string // on the error output
+		says string // on stderr
 	}{
 		{"rings --rings " + dir, ExitDone, ""},
 		{"rings --rings " + dir + "/none", ExitUsage, "use --rings DIR"},
@@ -146,7 +146,8 @@ func TestSwiftExitCodes(t *testing.T) {
 	}
 }
 
-// TestSwiftRings reads a ring with its builder, and then another ring beside it.
+// TestSwiftRings reads a ring with its builder, and then a different ring with the same
+// builder.
 func TestSwiftRings(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -237,7 +238,7 @@ func TestSwiftSafe(t *testing.T) {
 	if byPort := decode(t, swiftRun(t, "safe", "--rings", dir, "--by-port", "-o", "json").out); len(byPort) != 12 || byPort[0]["host"] != "10.0.0.1:6200" {
 		t.Errorf("%v", byPort)
 	}
-	// What is said to be safe is safe when it is asked again.
+	// A set reported as safe is still safe when checked again.
 	var set []string
 	for _, row := range rows {
 		if row["in_set"] == true {
@@ -264,7 +265,7 @@ func TestSwiftLocate(t *testing.T) {
 	if want := fmt.Sprintf("/srv/node/%v/objects-1/%v/", rows[6]["device"], rows[6]["partition"]); !strings.HasPrefix(disk, want) || !strings.HasSuffix(disk, rows[6]["hash"].(string)) {
 		t.Errorf("%s does not begin with %s", disk, want)
 	}
-	// A path from a log leads to the same nodes.
+	// A path from a log resolves to the same nodes.
 	back := decode(t, swiftRun(t, "locate", "--rings", dir, disk+"/1700000000.00000#2#d.data", "-o", "json").out)
 	for i := range back {
 		if back[i]["device_id"] != rows[6+i]["device_id"] {
@@ -304,7 +305,7 @@ func TestSwiftDiff(t *testing.T) {
 	}
 }
 
-// TestSwiftDoc finds keys of the output that the docs do not tell.
+// TestSwiftDoc checks that every output key is documented.
 func TestSwiftDoc(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/command-line.md")
 	if err != nil {

@@ -328,7 +328,8 @@ func (c *syncChoice) targets(ctx context.Context, a *app, args []string) ([]flee
 	return syncTargets(a.fleet, picked), state, err
 }
 
-// whatRuns reads every engine if the run may delete tags, to find the images in use.
+// whatRuns finds the images in use by reading every engine. It does so only if the run may
+// delete tags.
 func (a *app) whatRuns(ctx context.Context, deletes bool) (*watch.State, error) {
 	if !deletes {
 		return &watch.State{}, nil

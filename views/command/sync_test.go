@@ -13,7 +13,7 @@ import (
 	lab "ringside/backends/lab/registry"
 )
 
-// twoRegistries are two of the lab, tokyo ahead of shanghai.
+// twoRegistries is a pair of lab registries, with tokyo ahead of shanghai.
 type twoRegistries struct {
 	*bench
 	lib  *lab.Library
@@ -45,7 +45,7 @@ func (r *twoRegistries) build(tag string) lab.Built {
 	return r.lib.Build(lab.Image{Name: tag, Platforms: []string{"linux/amd64"}, Layers: func(string) []lab.Layer { return []lab.Layer{{Name: tag, Size: 1000}} }})
 }
 
-// A fleet of registries alone has a status, with the problems that the console shows.
+// A fleet with only registries has a status, which lists the same problems as the console.
 func TestStatusOfRegistriesAlone(t *testing.T) {
 	r := newRegistries(t)
 	add := r.change
@@ -95,7 +95,7 @@ func TestSyncCommands(t *testing.T) {
 	for _, c := range []struct {
 		args string
 		code int
-		says string // on either output
+		says string // on stdout or stderr
 	}{
 		{"sync run", ExitUsage, "which syncs? Name them, or use --all"},
 		{"sync run nope", ExitUsage, `unknown sync "nope"; the fleet has tyo-sha`},
@@ -145,7 +145,7 @@ func TestSyncCommands(t *testing.T) {
 	}
 }
 
-// With --watch it copies what comes, survives a failure, and a signal ends it well.
+// With --watch, a sync copies new tags, survives a failure, and exits cleanly on a signal.
 func TestSyncWatch(t *testing.T) {
 	t.Parallel()
 	r := newRegistries(t)
@@ -157,7 +157,7 @@ func TestSyncWatch(t *testing.T) {
 	a.Signals = signals
 	done := make(chan int, 1)
 	go func() { done <- execute(t, a) }()
-	// The tag is there before the run that brought it has ended.
+	// The tag appears before the run that copied it has finished.
 	has := func(tag string, runs int) {
 		t.Helper()
 		for end := time.Now().Add(60 * time.Second); ; time.Sleep(5 * time.Millisecond) {

@@ -128,8 +128,8 @@ func soonest(duties []*duty) *duty {
 	return first
 }
 
-// waitUntil waits until at and reports whether ctx is still live. It checks the wall clock
-// every minute, because timers stop while the machine is suspended.
+// waitUntil waits until the given time and reports whether ctx is still active. It checks
+// the wall clock every minute, because timers stop while the machine is suspended.
 func waitUntil(ctx context.Context, at time.Time) bool {
 	for {
 		left := time.Until(at)

@@ -11,8 +11,8 @@ import (
 	"ringside/views/screen"
 )
 
-// entries returns every system for the loaded fleet, in display order. A new system is
-// one line here: see docs/adding-a-system.md.
+// entries returns every system for the loaded fleet, in display order. Adding a system
+// takes one line here; see docs/adding-a-system.md.
 func (a *app) entries() []system {
 	return []system{
 		a.powerSystem(),

@@ -64,11 +64,11 @@ func (a *app) thingColumns(name string) []column[thingRow] {
 	}
 }
 
-// plain derives the whole entry of a system from its Things: a command named after it,
-// its table in status, a check for each source, and choosers.
+// plain derives a system's whole entry from its Things: a command named after it, its table
+// in status, a check for each source, and choosers.
 func (a *app) plain(y screen.System) system {
 	if y.Things == nil || len(y.Kinds) == 0 {
-		return system{System: y} // checkEntries names what is missing
+		return system{System: y} // checkEntries reports what is missing
 	}
 	for _, src := range y.Sources {
 		y.Checks = append(y.Checks, screen.Check{Kind: y.Kinds[0], Name: src.Name()[strings.Index(src.Name(), "/")+1:], Do: func(ctx context.Context) (string, error) {
@@ -92,7 +92,8 @@ func (a *app) plain(y screen.System) system {
 	return s
 }
 
-// plainCommand returns the command of a plain system: list, and one for each action.
+// plainCommand returns a plain system's command, with a list subcommand and one subcommand
+// per action.
 func (a *app) plainCommand(y screen.System) *cobra.Command {
 	c := group(y.Name, y.About)
 	c.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Manage:"})
@@ -133,7 +134,7 @@ func (a *app) plainSystem(name string) (out screen.System) {
 	return out
 }
 
-// readThings reads a plain system once and returns the named things, or all of them.
+// readThings reads a plain system once and returns the named items, or all of them.
 func (a *app) readThings(ctx context.Context, system string, names []string) ([]screen.Thing, *watch.State, error) {
 	f, err := a.load()
 	if err != nil {
@@ -194,7 +195,7 @@ func (a *app) completeThings(system, kind string) cobra.CompletionFunc {
 	}
 }
 
-// thingChoice selects things of one kind in a plain system by name.
+// thingChoice selects a plain system's items of one kind by name.
 type thingChoice struct{ system, kind string }
 
 func (c thingChoice) flags(a *app, cmd *cobra.Command) {

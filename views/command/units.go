@@ -14,7 +14,7 @@ import (
 )
 
 // findUnits resolves a comma-separated list of HOSTS/UNIT. It returns nothing if the
-// argument can mean something else, such as a container.
+// argument could refer to something else, such as a container.
 func findUnits(f *fleet.Fleet, arg string) (out []fleet.Target, err error) {
 	scope, _, _ := strings.Cut(arg, "/")
 	_, isEngine := f.Engine(scope)

@@ -9,7 +9,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// versionRow describes the build. Commit and Date are empty if it did not record them.
+// versionRow describes the build. Commit and Date are empty if the build did not record
+// them.
 type versionRow struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit"`
@@ -18,7 +19,8 @@ type versionRow struct {
 	Platform string `json:"platform"`
 }
 
-// build returns what the release script set, or else what the go command recorded.
+// build returns the build information set by the release script, falling back to what the
+// go command recorded.
 func (a *app) build() versionRow {
 	vcs := map[string]string{}
 	if info, ok := debug.ReadBuildInfo(); ok {

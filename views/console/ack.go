@@ -3,10 +3,10 @@ package console
 import "time"
 
 // ack detects when a frame has reached the terminal, so that a slow link gets new data no
-// faster than it can display them. A few frames after new data, it queries the device
-// attributes. The reply grants credit for the next update, after a pause as long as the
-// round trip, which keeps the link free for keys. It is a pure state machine: events in,
-// steps out.
+// faster than it can carry it. A few frames after new data, ack queries the terminal's
+// device attributes. The reply grants credit for the next update, after a pause of one
+// round trip that keeps the link free for keystrokes. It is a pure state machine: events
+// in, steps out.
 type ack struct {
 	phase ackPhase
 	gen   int
@@ -28,7 +28,7 @@ type ackEvent uint8
 const (
 	ackTick     ackEvent = iota // the screen received new data
 	ackDue                      // the data should be drawn by now
-	ackStill                    // the data were drawn and nothing changed
+	ackStill                    // the data was drawn and nothing changed
 	ackAnswered                 // the terminal replied
 	ackLate                     // no reply within ackLimit
 	ackRested                   // the pause is over
@@ -49,8 +49,8 @@ type ackStep struct {
 }
 
 const (
-	// The renderer flushes a query before the frame of the same turn, so the query must wait
-	// a few frames to arrive after the data.
+	// The renderer flushes a query before the frame from the same update, so the query must
+	// wait a few frames to arrive after the data.
 	ackAfter = 100 * time.Millisecond
 	ackLimit = 5 * time.Second
 )

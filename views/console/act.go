@@ -17,8 +17,8 @@ import (
 	"ringside/views/screen"
 )
 
-// toggles maps an action to its opposite, which its key triggers when the action does not
-// apply.
+// toggles maps an action to its opposite. When the action does not apply, its key triggers
+// the opposite instead.
 var toggles = map[string]string{"container.pause": "container.unpause"}
 
 // act plans an action, first prompting for any arguments it needs.
@@ -45,7 +45,7 @@ func (m *model) act(a screen.Act) tea.Cmd {
 	return m.plan(action, a.Targets, a.Args)
 }
 
-// startUnasked runs an action that changes nothing live, without a dialog.
+// startUnasked runs an action that does not affect anything live, without showing a dialog.
 func (m *model) startUnasked(action actions.Action, a screen.Act) tea.Cmd {
 	registry, env, runner := m.o.Registry, m.o.Env, m.o.Runner
 	return func() tea.Msg {

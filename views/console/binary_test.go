@@ -28,16 +28,16 @@ import (
 	"ringside/views/screen"
 )
 
-// sourcesEnv makes the test binary a console that watches so many sources, each
-// of which reports new facts once a second.
+// sourcesEnv makes the test binary act as a console that watches the given number of
+// sources, each reporting new facts once a second.
 const sourcesEnv = "RINGSIDE_TEST_SOURCES"
 
-// crashEnv makes the test binary ringside itself, whose demo is the fleet of that
-// configuration, with a command that crashes.
+// crashEnv makes the test binary act as ringside, with the given configuration as its demo
+// fleet and a command that crashes.
 const crashEnv = "RINGSIDE_TEST_CRASH"
 
-// emptyEnv makes the test binary a Bubble Tea program that does nothing: what the
-// framework costs by itself.
+// emptyEnv makes the test binary act as an empty Bubble Tea program, to measure the
+// framework's own overhead.
 const emptyEnv = "RINGSIDE_TEST_EMPTY"
 
 type empty struct{}
@@ -86,8 +86,8 @@ var build = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, "ringside")
-	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "ringside") // as the tests are, so that nothing is compiled twice
-	if testing.Short() {                                                            // only the race detector needed cgo; without it the build is cached
+	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "ringside") // build it like the tests, so that nothing is compiled twice
+	if testing.Short() {                                                            // only the race detector needs cgo; without cgo the build is cached
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -117,7 +117,7 @@ func showSources(n int) error {
 		Runner: actions.NewRunner(env, reg, actions.Options{}), Rooms: []*screen.Room{screen.NewRoom("containers", startAt{list}), screen.NewRoom("home", home.New(nil))}, StateDir: os.TempDir()})
 }
 
-// startAt lets the containers come first.
+// startAt makes the containers screen open first.
 type startAt struct{ screen.Screen }
 
 // ticking reports once a second that one of its containers changed.

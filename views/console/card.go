@@ -9,14 +9,14 @@ import (
 	"ringside/views/kit"
 )
 
-// cardKey opens the card in the demo, wherever the key is otherwise unbound. On the card, it
-// plays every scene.
+// cardKey opens the card in the demo, wherever the key is otherwise unbound. On the card
+// itself, it plays every scene.
 const cardKey = "t"
 
-// card is "Try this", the demo's greeting. Its result is the scenes to play, or a key that
-// is meant for the screen behind it.
+// card is the demo's "Try this" welcome dialog. Its result is the scenes to play, or a key
+// intended for the screen behind it.
 type card struct {
-	at    int // the line after the scenes is the whole tour
+	at    int // the line after the scenes selects the whole tour
 	theme *kit.Theme
 }
 

@@ -47,7 +47,7 @@ type Command struct {
 type Options struct {
 	Fleet    *fleet.Fleet
 	Store    *watch.Store
-	Set      *watch.Set // if nil, sources do not learn what is visible
+	Set      *watch.Set // if nil, sources are not notified of what is visible
 	Env      *actions.Env
 	Registry *actions.Registry
 	Runner   Runner
@@ -59,8 +59,8 @@ type Options struct {
 	Tour     bool         // play the demo's tour unattended
 	Mouse    bool
 
-	NewHosts func() string // says how the inventory differs from Fleet, "" if it does not; may be nil
-	Reloaded *Reload       // set if this console continues an earlier one
+	NewHosts func() string // describes how the inventory differs from Fleet, or returns ""; may be nil
+	Reloaded *Reload       // set if this console replaces an earlier one after a reload
 
 	ASCII    bool
 	ReadOnly bool
@@ -101,8 +101,9 @@ func (e *CrashError) Error() string {
 }
 
 // Run shows the console until the user quits (nil), ctx is done or a signal arrives
-// (ErrInterrupted), it needs a new fleet (*Reload), or it crashes (*CrashError). When it
-// returns, the terminal has been restored and this process has no runs in progress.
+// (ErrInterrupted), the fleet must be reloaded (*Reload), or the console crashes
+// (*CrashError). When Run returns, the terminal has been restored and this process has no
+// runs in progress.
 func Run(ctx context.Context, o Options) error {
 	if o.Getenv == nil {
 		o.Getenv = os.Getenv
@@ -129,7 +130,7 @@ func Run(ctx context.Context, o Options) error {
 	if !o.ReadOnly && o.Env.Ledger != nil && len(o.Fleet.Services) > 0 {
 		safe.Go("late proxies", func() { swap.Tend(ctx, o.Env, o.Registry, o.Runner.Start) })
 	}
-	signals := make(chan os.Signal, 2) // caught before the program changes the terminal
+	signals := make(chan os.Signal, 2) // catch signals before the program changes the terminal
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)
 	defer signal.Stop(signals)
 	done := make(chan error, 1)

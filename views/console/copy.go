@@ -10,10 +10,10 @@ import (
 	"ringside/views/screen"
 )
 
-// copy puts text on the clipboard using OSC 52, which reaches the user's terminal across any
-// number of hops. Inside tmux, which drops OSC 52 by default, it also goes through tmux. The
-// toast names the method, because there is no way to know whether the terminal accepted OSC
-// 52.
+// copy puts text on the clipboard using OSC 52, which reaches the user's terminal across
+// any number of hops. Because tmux drops OSC 52 by default, the text is also sent through
+// tmux when running inside it. The toast names the method, because there is no way to know
+// whether the terminal accepted OSC 52.
 func (m *model) copy(c screen.Copy) tea.Cmd {
 	c.Text = hush.Mask(c.Text)
 	if m.o.Getenv("TMUX") == "" {

@@ -22,14 +22,14 @@ import (
 	"time"
 )
 
-// parrot is a BMC, a registry and a Swift proxy that repeat in every answer what
-// they were sent, each time written in another way.
+// parrot is a BMC, a registry and a Swift proxy that echo the request in every response,
+// each time in a different encoding.
 type parrot struct {
 	t      *testing.T
-	admits bool   // it takes any login, and repeats the secrets later
-	token  string // that it gives then
+	admits bool   // accept any login, and echo the secrets later
+	token  string // the token issued on login
 	said   atomic.Int64
-	brief  atomic.Bool // skip the last writing, which pushes the secret off the screen
+	brief  atomic.Bool // skip the last encoding, which pushes the secret off the screen
 }
 
 func (p *parrot) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -114,10 +114,10 @@ var writings = []func(string) string{
 	func(s string) string { return hex.EncodeToString([]byte(s)) },
 	func(s string) string { return strings.ReplaceAll(url.QueryEscape(url.QueryEscape(s)), "%25", "%2525") },
 	func(s string) string { return "\x1b[1m" + s[:len(s)/2] + "\x1b[0m\u200b" + s[len(s)/2:] },
-	func(s string) string { return strings.Repeat("-", 180) + s }, // where a long message is cut
+	func(s string) string { return strings.Repeat("-", 180) + s }, // puts the secret where a long message is truncated
 }
 
-// forms are the ways in which a secret must not be found.
+// forms returns the encodings of a secret that must never appear.
 func forms(secret string) []string {
 	quoted, _ := json.Marshal(secret)
 	out := []string{secret, url.QueryEscape(secret), strings.Trim(string(quoted), `"`), hex.EncodeToString([]byte(secret)),

@@ -27,7 +27,7 @@ import (
 
 var noon = time.Date(2026, 11, 23, 12, 4, 0, 0, time.UTC)
 
-// fakeScreen shows its name and remembers what it was asked.
+// fakeScreen shows its name and records the calls made to it.
 type fakeScreen struct {
 	name      string
 	selection []fleet.Target
@@ -38,7 +38,7 @@ type fakeScreen struct {
 	refreshed int
 	got       []tea.Msg
 	panics    atomic.Bool
-	changing  bool // every picture differs from the one before
+	changing  bool // every frame differs from the previous one
 	w, h      int
 }
 
@@ -80,7 +80,7 @@ func (s *fakeScreen) View() string {
 	return strings.Join(kit.Lines(text, s.w, s.h), "\n")
 }
 
-// fakeRunner has the runs it is given.
+// fakeRunner reports the runs it is given.
 type fakeRunner struct {
 	mu          sync.Mutex
 	runs        []actions.RunRecord
@@ -88,7 +88,7 @@ type fakeRunner struct {
 	cancelled   []string
 	err         error
 	interrupted bool
-	block       chan struct{} // Interrupt waits for it
+	block       chan struct{} // Interrupt blocks on this
 }
 
 func (r *fakeRunner) Start(_ context.Context, _ *actions.Plan, a actions.Approval) (string, error) {
@@ -118,7 +118,7 @@ func (r *fakeRunner) Interrupt(ctx context.Context) error {
 	return nil
 }
 
-// fakeLedger answers with its runs; the rest of the interface is not used here.
+// fakeLedger returns its runs; the rest of the interface is not used here.
 type fakeLedger struct {
 	actions.Ledger
 	unfinished []actions.RunRecord
@@ -205,7 +205,7 @@ func newRig(t testing.TB, change ...func(*Options)) *rig {
 		c(&o)
 	}
 	r.model = newModel(o, &trail{})
-	r.reading.time = 0 // questions are read at once, unless a test is about that
+	r.reading.time = 0 // no reading delay, unless a test sets one
 	r.resize(80, 24)
 	return r
 }
@@ -218,8 +218,8 @@ func fill(store *watch.Store, n int) {
 	store.Put(fleet.Reading{Source: "docker/tokyo-1", At: noon, Facts: facts})
 }
 
-// send gives a message to the console and carries out what it answers with, but
-// no timers: those are sent by hand where a test is about them.
+// send delivers messages to the console and runs the commands it returns, except timers.
+// Tests that need timers send them manually.
 func (r *rig) send(msgs ...tea.Msg) {
 	for _, msg := range msgs {
 		r.run(r.Update(msg))
@@ -246,8 +246,8 @@ func (r *rig) run(cmd tea.Cmd) {
 	}
 }
 
-// timer reports whether a command only waits: one of tea.Tick, or the blinking of a
-// cursor. How long an answer takes does not tell: on a busy machine all are slow.
+// timer reports whether a command only waits, like tea.Tick or a cursor blink. Timing the
+// command would not work, because every command is slow on a busy machine.
 func timer(cmd tea.Cmd) bool {
 	name := nameOf(cmd)
 	return strings.Contains(name, "Tick.func") || strings.Contains(name, "/cursor.")
@@ -261,7 +261,7 @@ func (r *rig) press(keys ...string) {
 	}
 }
 
-// tick brings a picture with the runner's runs.
+// tick delivers a snapshot with the runner's runs.
 func (r *rig) tick() { r.send(tickMsg{r.pump.picture()}) }
 
 func (r *rig) topPlan() *planDialog {

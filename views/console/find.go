@@ -34,8 +34,8 @@ func (m *model) runEntries() (out []entry) {
 	return out
 }
 
-// problemEntries lets the palette find problems by their text. "certificate" finds
-// every TLS problem, and gives an answer even if there is none.
+// problemEntries lets the palette find problems by their text. Searching for "certificate"
+// finds every TLS problem, and returns a result even if there are none.
 func (m *model) problemEntries() (out []entry) {
 	const word = "certificate"
 	tls := false
@@ -132,8 +132,8 @@ func (m *model) direct(entries []entry, query string) (out []entry) {
 }
 
 // seek implements "ringside open". The palette starts with the subject typed in, and
-// searches again as the sources report. As soon as exactly one thing matches, the console
-// opens it. Any key hands the palette over to the user.
+// searches again as the sources report. As soon as exactly one item matches, the console
+// opens it. Any keypress gives the user control of the palette.
 func (m *model) seek() tea.Cmd {
 	at := slices.IndexFunc(m.dialogs, func(d dialog) bool { p, ok := d.Overlay.(*palette); return ok && p.seeking })
 	if at < 0 {

@@ -85,7 +85,7 @@ func TestOpenWaitsUntilTheSubjectIsUnambiguous(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		subject, key        string
-		afterOne, afterBoth string // the key of what is open
+		afterOne, afterBoth string // the key of the open item
 	}{
 		{subject: "aaaaaa", afterOne: "container/aaaaaaaa", afterBoth: "container/aaaaaaaa"},
 		{subject: "db", afterBoth: "container/aaaaaaaa"},
@@ -211,7 +211,7 @@ func TestHoldable(t *testing.T) {
 		{Kind: fleet.KindDevice, Scope: "objects", Name: "sw002/d1"}: "host//sw002",
 		{Kind: impact.KindHosts, Name: "sw[001-002]"}:                "host//sw001 host//sw002",
 		{Kind: fleet.KindSite, Name: "sw[001-002]"}:                  "",
-		{Kind: fleet.KindService, Name: "web"}:                       "", // it would block a rollback
+		{Kind: fleet.KindService, Name: "web"}:                       "", // a hold would block a rollback
 	} {
 		var got []string
 		for _, h := range r.holdable(target) {

@@ -9,12 +9,12 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// frameGap is the least time between two frames that differ.
+// frameGap is the minimum time between two different frames.
 const frameGap = time.Second / 60
 
 // frames tells Bubble Tea's renderer when to draw: right after a new view, and never while
-// the screen is still. On its own the renderer draws on a fixed clock, so a key waits for
-// the next tick and a still screen wakes the process 60 times a second.
+// the screen is idle. By default the renderer draws on a fixed clock, so a keypress waits
+// for the next tick and an idle screen wakes the process 60 times a second.
 type frames struct {
 	wanted  chan struct{}
 	changed atomic.Bool // the content changed since the last frame
@@ -22,8 +22,8 @@ type frames struct {
 
 func newFrames() *frames { return &frames{wanted: make(chan struct{}, 1)} }
 
-// want asks for a frame. Every view needs one, even an unchanged view: queries to the
-// terminal leave with the frames.
+// want requests a frame. Every view needs one, even if it is unchanged, because terminal
+// queries are sent with the frames.
 func (f *frames) want(changed bool) {
 	if changed {
 		f.changed.Store(true)
@@ -34,7 +34,7 @@ func (f *frames) want(changed bool) {
 	}
 }
 
-// run sends a tick for every frame that is wanted, until ctx is done.
+// run sends a tick for every requested frame, until ctx is done.
 func (f *frames) run(ctx context.Context, send func(tea.Msg), tick chan<- time.Time) {
 	for {
 		select {
@@ -69,7 +69,7 @@ func takeClock(p *tea.Program) chan<- time.Time {
 		return nil
 	}
 	tick := make(chan time.Time)
-	clock := time.NewTicker(time.Hour) // nobody receives its own ticks, so it never fires
+	clock := time.NewTicker(time.Hour) // its original channel is never read, so it never fires
 	clock.C = tick
 	*(**time.Ticker)(field.Addr().UnsafePointer()) = clock
 	return tick

@@ -14,7 +14,7 @@ import (
 // wordModel shows the last string it was sent.
 type wordModel struct {
 	word   string
-	frames *frames // nil asks for no frames
+	frames *frames // if nil, no frames are requested
 }
 
 func (m wordModel) Init() tea.Cmd { return nil }
@@ -45,7 +45,7 @@ func (t *tape) Write(b []byte) (int, error) {
 	return t.text.Write(b)
 }
 
-// has reports whether word was written by the time that every goroutine is at rest.
+// has reports whether word has been written once all goroutines are blocked.
 func (t *tape) has(word string) bool {
 	synctest.Wait()
 	t.mu.Lock()
@@ -53,7 +53,7 @@ func (t *tape) has(word string) bool {
 	return strings.Contains(t.text.String(), word)
 }
 
-// clockless runs m in the current synctest bubble, with the renderer's clock taken.
+// clockless runs m in the current synctest bubble, with the renderer's clock replaced.
 func clockless(t *testing.T, m wordModel) (*tea.Program, *tape, chan<- time.Time) {
 	out := &tape{}
 	p := tea.NewProgram(m, tea.WithInput(nil), tea.WithOutput(out), tea.WithWindowSize(80, 24), tea.WithoutSignalHandler(), tea.WithEnvironment([]string{"TERM=xterm"}))
@@ -66,7 +66,7 @@ func clockless(t *testing.T, m wordModel) (*tea.Program, *tape, chan<- time.Time
 	t.Cleanup(func() {
 		p.Quit()
 		wg.Wait()
-		time.Sleep(time.Second) // outlast the gap after the last frame
+		time.Sleep(time.Second) // wait out the gap after the last frame
 	})
 	return p, out, tick
 }

@@ -62,7 +62,7 @@ func (h *history) late() []actions.Late {
 }
 
 // watch polls the ledger until ctx is done and calls changed after each change. If a read
-// fails, the cached data stay as they are.
+// fails, the cached data is left unchanged.
 func (h *history) watch(ctx context.Context, changed func()) {
 	for h.ledger != nil {
 		h.read(ctx, changed)

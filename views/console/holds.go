@@ -22,8 +22,8 @@ import (
 type note struct {
 	key   keymap.ID
 	verb  string
-	words []string                            // other words for it in the palette
-	hint  string                              // what to add to the word
+	words []string                            // its synonyms in the palette
+	hint  string                              // what to type after the word
 	why   func(*model, []fleet.Target) string // why it does not apply; "" if it does
 	ask   func(*model, []fleet.Target) tea.Cmd
 }
@@ -34,7 +34,7 @@ var (
 	notes    = []note{holdNote, ackNote}
 )
 
-// start opens the form for a note on targets, or says why it cannot.
+// start opens the form for a note on targets, or shows why the note does not apply.
 func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
 	why := "nothing selected"
 	if m.o.ReadOnly {
@@ -48,8 +48,8 @@ func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
 	return n.ask(m, targets)
 }
 
-// holdable returns the targets to hold for t: t itself, or the hosts behind a
-// storage node, a disk or a range. The kinds are the same as for "ringside hold add".
+// holdable returns the targets to hold for t: t itself, or the hosts behind a storage node,
+// a disk or a range. It accepts the same kinds as "ringside hold add".
 func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
 	if t.Kind == fleet.KindSite && t.Site == "" { // hosts without a site, folded into one problem
 		return nil
@@ -121,7 +121,7 @@ func (m *model) askHold(selected []fleet.Target) tea.Cmd {
 }
 
 // problemsOf returns the problems of targets. It omits those caused by another problem,
-// which are shown and acknowledged with their cause.
+// since they are shown and acknowledged along with their cause.
 func (m *model) problemsOf(targets []fleet.Target) (out []impact.Problem) {
 	for _, p := range m.snap.Problems {
 		if p.Cause == "" && slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Key() == p.Subject.Key() }) {

@@ -16,8 +16,9 @@ import (
 	"ringside/views/console/ptytest"
 )
 
-// benchInstallKeys moves the cursor over 240 hosts while the same console installs them: it
-// records their serial consoles, and reads 100,000 lines that are added to the DHCP log meanwhile.
+// benchInstallKeys moves the cursor over 240 hosts while the same console installs them.
+// Meanwhile, the console records their serial consoles and reads 100,000 new lines from the
+// DHCP log.
 func benchInstallKeys(b *testing.B) {
 	const hosts, keys, lines = 240, 125, 100_000
 	dir, specs := b.TempDir(), bmc.Many(hosts)

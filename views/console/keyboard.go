@@ -45,7 +45,7 @@ func (p *pastes) mark(in []byte) []byte {
 	in = slices.Concat(p.half, in)
 	p.half = nil
 	pasted := p.marked || p.now().Before(p.more)
-	var text, rest []byte // rest holds escape-sequence keys and terminal replies
+	var text, rest []byte // rest holds keys sent as escape sequences, and terminal replies
 	for left := in; len(left) > 0; {
 		seq, _, n, state := ansi.DecodeSequence(left, ansi.NormalState, nil)
 		if state != ansi.NormalState && !again && len(left) <= halfMost && (p.marked || len(left) > 2) { // a lone esc is a key

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestPastesAreMarked reads pieces, one after another, as a terminal sends them.
+// TestPastesAreMarked reads input in successive chunks, as a terminal sends it.
 func TestPastesAreMarked(t *testing.T) {
 	marked := func(s string) string { return pasteStart + s + pasteEnd }
 	long := strings.Repeat("yes\r", 300)

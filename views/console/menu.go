@@ -35,7 +35,7 @@ func (m *model) menuItems(targets []fleet.Target) (items []kit.Item) {
 	for _, a := range m.o.Registry.All(targets[0].Kind) {
 		items = append(items, kit.Item{ID: a.ID, Key: m.menuKey(a.ID), Title: cmp.Or(spoken[a.ID], a.Verb), Why: m.why(a, targets)})
 	}
-	for i, it := range items { // as in act, the key goes to the opposite if only that applies
+	for i, it := range items { // as in act, the key triggers the opposite action if only that one applies
 		if j := slices.IndexFunc(items, func(x kit.Item) bool { return x.ID == toggles[it.ID] && x.Why == "" }); j >= 0 && it.Why != "" {
 			items[i].Key, items[j].Key = "", it.Key
 		}
@@ -51,8 +51,8 @@ func (m *model) menuItems(targets []fleet.Target) (items []kit.Item) {
 // startedBy maps actions to the bindings that start them, where the two IDs differ.
 var startedBy = map[string]keymap.ID{"sync.run": keymap.ActSync, "tag.copy": keymap.ActCopyTag, "tag.delete": keymap.ActDeleteTag}
 
-// menuKey returns an action's direct key, so that the menu teaches it. It returns "" if the
-// action has none, or if the key does something else on this screen.
+// menuKey returns an action's direct key, so that users can learn it from the menu. It
+// returns "" if the action has none, or if the key does something else on this screen.
 func (m *model) menuKey(action string) string {
 	id := cmp.Or(startedBy[action], keymap.ID(action))
 	key := m.o.Keys.Key(id)

@@ -17,8 +17,8 @@ type placed struct {
 
 func (p *placed) Scopes() []keymap.Scope { return p.scopes }
 
-// One menu with an action for every binding, and some without one, stands for all menus. It
-// is opened on every screen.
+// One menu stands in for all menus: it has an action for every binding, and some actions
+// with no binding. It is opened on every screen.
 func TestMenuKeysNeverContradictDirectKeys(t *testing.T) {
 	t.Parallel()
 	here := &placed{fakeScreen: &fakeScreen{name: "home"}}

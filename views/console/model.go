@@ -50,20 +50,20 @@ type model struct {
 	ack       ack
 	slow      bool
 	painted   string // the last frame
-	repainted bool   // the frame changed since the last tick; only then is a slow link queried
+	repainted bool   // frame changed since the last tick; a slow link is queried only if set
 
 	leaving bool // waiting for the terminal's last reply before quitting
 	lending lending
 	clicked click
 
-	touched   time.Time              // the last key or click
-	reloading atomic.Pointer[Reload] // why the program ends; Run reads it
+	touched   time.Time              // time of the last key or click
+	reloading atomic.Pointer[Reload] // why the program is exiting; read by Run
 
 	life      context.Context // cancelled when the console exits
 	post      func(tea.Msg)   // sends a message from another goroutine
 	touring   *touring        // nil unless the tour is playing
 	stopTour  context.CancelFunc
-	nextScene int // where the card's cursor starts
+	nextScene int // initial cursor position on the tour card
 }
 
 func newModel(o Options, t *trail) *model {
@@ -116,7 +116,7 @@ func (m *model) room() *screen.Room { return m.rooms[m.at] }
 // restyle applies the theme that suits the terminal to all rooms and dialogs.
 func (m *model) restyle() {
 	t := kit.NewTheme(m.dark, m.o.ASCII)
-	if !m.colours { // without colour, most styles reduce to bold; these need more
+	if !m.colours { // without colour most styles become bold; these must stand out
 		t.Selected, t.TabActive, t.Chrome = "7", "1;4", "7"
 	}
 	m.look = screen.Look{Theme: t, Marker: m.slow, Keys: m.o.Keys}

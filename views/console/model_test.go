@@ -83,7 +83,8 @@ func TestNoColourLeavesSigns(t *testing.T) {
 	}
 }
 
-// TestThemeFollowsTheTerminal unless the configuration asks for one.
+// TestThemeFollowsTheTerminal checks that the theme matches the terminal unless the
+// configuration sets one.
 func TestThemeFollowsTheTerminal(t *testing.T) {
 	yes := true
 	for _, c := range []struct {
@@ -163,7 +164,7 @@ func TestActs(t *testing.T) {
 	r.press("esc")
 	r.send(screen.Act{Action: "container.rename", Targets: r.home.selection})
 	r.sees("cannot rename: works on one target at a time")
-	r.press("ctrl+d") // a habit from elsewhere
+	r.press("ctrl+d") // a key from another tool
 	r.sees("does nothing here. Press X to stop the container.")
 }
 
@@ -267,8 +268,8 @@ func TestPaletteGoesAndActs(t *testing.T) {
 	}
 }
 
-// Hosts: their screen is on a key and on the palette, what happens to their power
-// is in the picture, and what is on hold is quieter.
+// The Hosts screen opens from a key and from the palette, power changes appear in the
+// snapshot, and problems are downgraded for hosts that are on hold.
 func TestHosts(t *testing.T) {
 	system := power.System(bmc.NewSet(&fleet.Fleet{}))
 	power := &fakeScreen{name: "power"}
@@ -334,7 +335,8 @@ func BenchmarkKey10000(b *testing.B) {
 	})
 }
 
-// Every tab can be seen on a terminal of 80 columns, and its key on the smallest.
+// Every tab is visible on an 80-column terminal, and its key is visible even at the
+// smallest size.
 func TestTabsFit(t *testing.T) {
 	r := newRig(t, func(o *Options) {
 		o.Rooms = nil
@@ -344,7 +346,7 @@ func TestTabsFit(t *testing.T) {
 	})
 	r.press("3")
 	r.resize(80, 24)
-	for i, p := range screen.Places { // nothing moves when somebody goes elsewhere
+	for i, p := range screen.Places { // the tabs do not move when the user switches rooms
 		r.press(fmt.Sprint(i + 1))
 		line, here := kittest.Plain(r.tabs()), fmt.Sprintf("[%d %s]", i+1, p.Title)
 		if strings.NewReplacer("[", " ", "]", " ").Replace(line) != fmt.Sprintf("%-80s", " 1 Home  2 Machines  3 Containers  4 Swift  5 Registries  6 Services  7 Runs") || !strings.Contains(line, here) {

@@ -13,7 +13,7 @@ import (
 // colour matches a style sequence that sets a colour.
 var colour = regexp.MustCompile(`\x1b\[([0-9]+;)*([34][0-8]|9[0-7]|10[0-7])[;m]`)
 
-// TestReducedModes looks at every byte that is sent.
+// TestReducedModes checks every byte sent to the terminal.
 func TestReducedModes(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -63,7 +63,8 @@ func TestReducedModes(t *testing.T) {
 	}
 }
 
-// TestCopyGoesThroughTheTerminal finds the name in the clipboard, by OSC 52.
+// TestCopyGoesThroughTheTerminal checks that the name is copied to the clipboard with OSC
+// 52.
 func TestCopyGoesThroughTheTerminal(t *testing.T) {
 	t.Parallel()
 	_, file := served(t, two())

@@ -79,7 +79,8 @@ func (m *model) mouse(msg tea.MouseMsg) tea.Cmd {
 	return list.walk(e.Y)
 }
 
-// walk moves the cursor to a screen line. If no row is there, the cursor goes back.
+// walk moves the cursor to a screen line. If that line has no row, the cursor returns to
+// where it was.
 func (a arrows) walk(y int) tea.Cmd {
 	var cmds []tea.Cmd
 	from := a.cursor()
@@ -111,7 +112,7 @@ func (m *model) arrowsAt(x, y int) arrows {
 		return arrows{
 			cursor: func() int {
 				lines, _, y := m.place(d)
-				if c := d.Cursor(); c != nil { // the prompt of a filter may look like the cursor
+				if c := d.Cursor(); c != nil { // a filter prompt may look like the cursor
 					lines[c.Y] = ""
 				}
 				return cursorLine(lines, glyph, 2, y)

@@ -21,7 +21,7 @@ type entry struct {
 	lower       string // lower-case search text
 	run         func(*model) tea.Cmd
 
-	// Set for things that a subject can name; see screen.Found.
+	// Set for items that a subject can refer to; see screen.Found.
 	target    fleet.Target
 	addresses []subject
 	secondary bool

@@ -74,13 +74,13 @@ func TestAck(t *testing.T) {
 	if step = a.on(step.then.event, step.then.gen, now); !step.credit {
 		t.Fatalf("rested: %+v", step)
 	}
-	// Data that changed nothing on the screen need no answer.
+	// Data that does not change the screen needs no acknowledgement.
 	due = a.on(ackTick, 0, now).then
 	if s := a.on(ackStill, due.gen, now); !s.credit || s.ask || a.pending() {
 		t.Fatalf("a still screen: %+v", s)
 	}
-	// A terminal that never answers counts as one that did after the limit; its
-	// answer, when it comes during the next question, is not taken for that one's.
+	// A terminal that does not reply is treated as having replied after the timeout. If its
+	// reply arrives during the next query, it is not mistaken for the reply to that query.
 	due = a.on(ackTick, 0, now).then
 	late = a.on(due.event, due.gen, now).then
 	if s := a.on(late.event, late.gen, now); !s.credit {
@@ -96,7 +96,7 @@ func TestAck(t *testing.T) {
 	}
 }
 
-// pumped runs a pump in fake time and returns how many pictures it sent.
+// pumped runs a pump in fake time and returns the number of snapshots it sent.
 func pumped(t *testing.T, d time.Duration, credit bool, change func(*rig)) (n int) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(o *Options) { o.Env.Now = time.Now })
@@ -118,7 +118,7 @@ func pumped(t *testing.T, d time.Duration, credit bool, change func(*rig)) (n in
 		time.Sleep(d)
 		n = int(sent.Load())
 		cancel()
-		time.Sleep(time.Hour) // lets change see the end
+		time.Sleep(time.Hour) // let the change function finish
 		synctest.Wait()
 	})
 	return n
@@ -135,7 +135,7 @@ func TestPump(t *testing.T) {
 		d      time.Duration
 		credit bool
 		change func(*rig)
-		want   [2]int // at least, at most
+		want   [2]int // minimum, maximum
 	}{
 		"nothing happens: one, then one a minute": {10 * time.Minute, true, nil, [2]int{10, 12}},
 		"500 a second are four":                   {10*time.Second + time.Millisecond, true, reading(2*time.Millisecond, nil), [2]int{39, 42}},
@@ -175,7 +175,7 @@ func TestConfirmForm(t *testing.T) {
 	for name, c := range map[string]struct {
 		plan actions.Plan
 		keys string // "⏎" is enter, "→" is tab
-		want string // "" stays open, else reason|override
+		want string // "" if it stays open, else reason|override
 		hint string
 	}{
 		"enter":               {actions.Plan{Confirm: actions.Confirm{Kind: actions.Enter}}, "⏎", "|", ""},
@@ -254,7 +254,7 @@ func TestToasts(t *testing.T) {
 func TestSplice(t *testing.T) {
 	for _, c := range []struct{ line, text, want string }{
 		{"0123456789", "AB", "012AB56789"},
-		{"01東京6789", "AB", "01 AB 6789"}, // both halves of a cut character are spaces
+		{"01東京6789", "AB", "01 AB 6789"}, // both halves of a split character become spaces
 		{"\x1b[1m0123456789\x1b[m", "AB", "012AB56789"},
 		{"0123", "ABCDEFG", "012ABCDEFG"},
 	} {

@@ -15,16 +15,16 @@ import (
 
 var pictures = flag.String("pictures", "", "record the README's pictures into this `directory`; see scripts/pictures")
 
-// camera records a demo. Its pauses only let the screen settle; each picture also waits
-// for the text that its caption in the README promises.
+// camera records a demo. Its pauses only let the screen settle; each picture also waits for
+// the text that its README caption describes.
 type camera struct {
 	*ptytest.Session
 	t      *testing.T
 	frames []ptytest.Frame
 }
 
-// expect waits for texts, in any case. If one is missing the test fails, but the recording
-// continues, so that one run shows everything that needs fixing.
+// expect waits for texts, ignoring case. If one is missing the test fails, but the
+// recording continues, so that one run shows everything that needs fixing.
 func (c *camera) expect(texts ...string) {
 	c.t.Helper()
 	end := time.Now().Add(30 * time.Second)

@@ -30,7 +30,7 @@ type operation struct {
 	// stage is the view that shows the run in place of the dialog. If zero, the dialog stays
 	// open.
 	stage screen.Go
-	// safe finds the targets of a blocked plan that can go ahead, and narrow plans the same
+	// safe finds the targets of a blocked plan that can proceed, and narrow plans the same
 	// action for them. Both are nil if there is only one target.
 	safe   func(context.Context, *actions.Plan) []fleet.Target
 	narrow func([]fleet.Target) tea.Cmd
@@ -56,10 +56,10 @@ type planDialog struct {
 	theme    *kit.Theme
 
 	phase  phase
-	opened time.Time // when building or starting began
+	opened time.Time // when the building or starting phase began
 	plan   *actions.Plan
 	was    []actions.StepRecord // the steps' previous state; nil for a new plan
-	safe   []fleet.Target       // the targets of a blocked plan that can go ahead
+	safe   []fleet.Target       // the targets of a blocked plan that can proceed
 	err    error
 	form   confirmForm
 
@@ -67,7 +67,7 @@ type planDialog struct {
 	record actions.RunRecord
 	next   *actions.Next // the suggested follow-up, or nil
 
-	question *kit.Question // whether to run the plan or, once it is running, to cancel it
+	question *kit.Question // asks whether to run the plan or, once it is running, to cancel it
 
 	all       bool // show long lists in full
 	top, most int  // current and maximum scroll position
@@ -167,7 +167,7 @@ func (d *planDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	case safeMsg:
 		if msg.plan == d.plan {
 			if d.safe = msg.safe; d.offers() {
-				d.form.hint = "" // left by an enter that came before the offer
+				d.form.hint = "" // set if enter was pressed before the offer appeared
 			}
 		}
 	case startedMsg:

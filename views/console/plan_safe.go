@@ -10,7 +10,8 @@ import (
 	"ringside/views/kit"
 )
 
-// findSafe looks for the safe targets of a blocked plan. The verdict does not wait for it.
+// findSafe looks for the safe targets of a blocked plan. The verdict is shown without
+// waiting for the result.
 func (d *planDialog) findSafe() tea.Cmd {
 	if d.phase != review || d.op.safe == nil || !d.plan.Blocked() {
 		return nil
@@ -23,8 +24,8 @@ func (d *planDialog) findSafe() tea.Cmd {
 	}
 }
 
-// offers reports whether enter would replan with only the safe targets. It does so until the
-// user starts typing an override. The new plan needs its own confirmation.
+// offers reports whether enter would replan with only the safe targets. This is the case
+// until the user starts typing an override reason. The new plan needs its own confirmation.
 func (d *planDialog) offers() bool {
 	return d.safe != nil && !slices.ContainsFunc(d.form.fields, func(f confirmField) bool { return f.input.Value() != "" })
 }

@@ -24,7 +24,7 @@ func TestActionThatOnlyLooksNeedsNoDialog(t *testing.T) {
 	}
 }
 
-// A prune of nine images may remove only two, and the title must not claim more.
+// A prune of nine images might remove only two, and the title must not claim more.
 func TestTitleCountsWhatIsPlanned(t *testing.T) {
 	r := newRig(t)
 	r.home.selection = append(r.home.selection, container("db", ""), container("cache", ""))
@@ -95,7 +95,7 @@ func TestPlanDialog(t *testing.T) {
 	}
 }
 
-// A run that rests between two waves says until when.
+// A run that pauses between two waves shows when it will continue.
 func TestPlanDialogTellsOfWaves(t *testing.T) {
 	r := newRig(t)
 	r.press("X")
@@ -177,8 +177,8 @@ func TestUnfinishedRunsAreOffered(t *testing.T) {
 	}
 }
 
-// What the end of a run suggests is offered, in the dialog that shows the run or in
-// one of its own, and never done by itself.
+// A finished run's suggested follow-up is offered, either in the run's dialog or in a
+// separate one, and is never run automatically.
 func TestTheEndOfARunSuggests(t *testing.T) {
 	web := container("web", "development")
 	r := newRig(t, func(o *Options) {
@@ -214,7 +214,7 @@ func TestTheEndOfARunSuggests(t *testing.T) {
 	if v := r.View().Content; !strings.Contains(v, "web is still up: start it?") {
 		t.Fatalf("nothing is suggested for a run in the background:\n%s", v)
 	}
-	r.press("y") // meant for elsewhere
+	r.press("y") // a key meant for something else
 	if len(r.dialogs) != 1 {
 		t.Fatal("a key that came just then answered the question")
 	}

@@ -18,7 +18,7 @@ import (
 const (
 	planWidth = 92 // maximum columns
 	foldAfter = 12 // steps shown before the rest are collapsed
-	foldLeast = 3  // the same, when space is short
+	foldLeast = 3  // likewise, when space is short
 	lastLines = 3  // lines shown of a step's output
 )
 
@@ -157,7 +157,7 @@ func (d *planDialog) verdict() string {
 	case len(d.plan.Findings) > 0: // only notes, which could be mistaken for warnings
 		says = t.Good.Paint(t.Glyph.Done + " no warnings")
 	}
-	if d.plan.Confirm.Why == fleet.Count(warnings, "warning") { // says has that already
+	if d.plan.Confirm.Why == fleet.Count(warnings, "warning") { // says already includes the count
 		return says
 	}
 	return strings.TrimSpace(d.plan.Confirm.Why + "  " + says)

@@ -19,13 +19,13 @@ import (
 	"ringside/backends/lab/bmc"
 )
 
-// racked starts a lab of servers and the configuration that names them.
+// racked starts a lab of servers and creates a configuration that lists them.
 func racked(t *testing.T, specs []bmc.Spec, change ...func(*fleet.Fleet)) (*lab.Lab, string) {
 	t.Helper()
 	return rackedAt(t, 20, specs, change...)
 }
 
-// rackedAt does so with servers that are so many times as fast as real ones.
+// rackedAt is like racked, but the servers run speed times as fast as real ones.
 func rackedAt(t *testing.T, speed float64, specs []bmc.Spec, change ...func(*fleet.Fleet)) (*lab.Lab, string) {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Hosts: specs, Engines: []lab.EngineOptions{}, Seed: 1, Speed: speed})
@@ -43,7 +43,7 @@ func rackedAt(t *testing.T, speed float64, specs []bmc.Spec, change ...func(*fle
 	return l, write(t, t.TempDir(), string(fleet.Starter(f)))
 }
 
-// ringside prepares a command line of the binary.
+// ringside prepares a command that runs the binary.
 func ringside(t *testing.T, file string, home []string, args ...string) *exec.Cmd {
 	t.Helper()
 	c := exec.CommandContext(t.Context(), binary(t), append([]string{"--config", file}, args...)...)
@@ -61,19 +61,19 @@ func until(t *testing.T, what string, ok func() bool) {
 	}
 }
 
-// switched counts how often a BMC was asked to change the power.
+// switched returns the number of power commands that a BMC has received.
 func switched(l *lab.Lab, host string) int { return l.BMC(host).Counters().Commands["Chassis Control"] }
 
-// A run whose process is killed while hosts are switched is gone on with: nothing
-// is switched twice that could not be told apart, and nothing is forgotten.
+// A run can be resumed if its process is killed while changing the power state of hosts. A
+// command whose effect cannot be verified is never repeated, and no host is missed.
 func TestPowerRunIsKilled(t *testing.T) {
 	t.Parallel()
 	const n = 6
 	for _, act := range []string{"off", "cycle"} {
-		for _, at := range []int{1, 4, n} { // when so many hosts were asked
+		for _, at := range []int{1, 4, n} { // kill after this many hosts have received the command
 			t.Run(fmt.Sprint(act, " ", at), func(t *testing.T) {
 				t.Parallel()
-				l, file := rackedAt(t, 5, bmc.Many(n)) // the last ones are still at it when the process is killed
+				l, file := rackedAt(t, 5, bmc.Many(n)) // the last hosts are still switching when the process is killed
 				last := l.BMC(fmt.Sprintf("sw%03d", n))
 				last.Set(bmc.Stuck, true) // so that the run cannot end before it is killed
 				home := state(t)
@@ -104,7 +104,8 @@ func TestPowerRunIsKilled(t *testing.T) {
 				for i := range n {
 					host := fmt.Sprintf("sw%03d", i+1)
 					times, power := switched(l, host), l.BMC(host).Power()
-					// A shutdown that had not begun to show when the process died is asked for once more.
+					// If a shutdown had not yet visibly taken effect when the process died, it is
+					// requested again.
 					if act == "off" && (power != "Off" || times > 2) || act == "cycle" && times > 1 {
 						t.Errorf("%s is %s and was asked %d times\n%s", host, power, times, out)
 					}
@@ -114,7 +115,7 @@ func TestPowerRunIsKilled(t *testing.T) {
 	}
 }
 
-// Sessions are given back at the end, also when a signal is the end.
+// Sessions are closed on exit, even when a signal causes the exit.
 func TestBMCSessionsAreClosed(t *testing.T) {
 	t.Parallel()
 	specs := bmc.Many(4)
@@ -156,10 +157,10 @@ func TestBMCSessionsAreClosed(t *testing.T) {
 	}
 	s := open(t, file, home)
 	s.See("Attention")
-	for _, b := range specs { // a session that is only being opened is no session yet
+	for _, b := range specs { // wait until each session is fully open
 		until(t, "the console reads "+b.Name, func() bool { return reads(b.Name) > before[b.Name] })
 	}
-	s.See("unfinished run", "esc later") // what a signal interrupted is offered, and its keys count by now
+	s.See("unfinished run", "esc later") // the interrupted run is offered, and the dialog now accepts keys
 	s.Press("esc")
 	s.Unsee("unfinished run")
 	s.Press("q")
@@ -167,9 +168,9 @@ func TestBMCSessionsAreClosed(t *testing.T) {
 	closed("after the console")
 }
 
-// TestBMCSecretsGoNowhere looks for the password of BMCs in what was printed, in
-// every file that was written and in the arguments of every process meanwhile,
-// however Ringside comes by it and whatever goes wrong.
+// TestBMCSecretsGoNowhere looks for BMC passwords in the output, in every file written and
+// in the arguments of every process started, however Ringside obtains the password and
+// whatever goes wrong.
 func TestBMCSecretsGoNowhere(t *testing.T) {
 	t.Parallel()
 	specs := bmc.Many(5)

@@ -14,11 +14,11 @@ import (
 	"ringside/actions"
 )
 
-// output is a terminal that only remembers, and that can get stuck.
+// output is a terminal that only records what is written, and can be made to block.
 type output struct {
 	mu    sync.Mutex
 	buf   bytes.Buffer
-	stuck chan struct{} // writes wait for it while it is not nil
+	stuck chan struct{} // if not nil, writes block on it
 }
 
 func (o *output) Write(p []byte) (int, error) {
@@ -98,7 +98,7 @@ func (p *program) end() error {
 func TestProgramStartsAndQuits(t *testing.T) {
 	p := start(t)
 	p.in.Write([]byte("3"))
-	p.see("containers") // only what differs is painted
+	p.see("containers") // only the changes are redrawn
 	p.in.Write([]byte("q"))
 	if err := p.end(); err != nil {
 		t.Fatal(err)
@@ -117,8 +117,8 @@ func TestContextEndsTheProgram(t *testing.T) {
 	}
 }
 
-// A terminal that takes nothing any more, as after ctrl-s or SIGHUP, must not
-// keep the console from leaving.
+// A terminal that no longer accepts output, as after ctrl-s or SIGHUP, must not prevent the
+// console from exiting.
 func TestStuckOutputDoesNotHoldTheEnd(t *testing.T) {
 	p := start(t)
 	stuck := make(chan struct{})
@@ -166,7 +166,7 @@ func TestPanicsGiveAReport(t *testing.T) {
 					t.Errorf("the report does not say %q:\n%s", want, report)
 				}
 			}
-			p.until("the screen is given back", func() bool { // Run does not wait long for that
+			p.until("the screen is given back", func() bool { // Run may return before it is restored
 				out := p.out.String()
 				return strings.LastIndex(out, "\x1b[?1049l") > strings.LastIndex(out, "\x1b[?1049h")
 			})
@@ -181,8 +181,8 @@ func TestNoTerminalIsRefused(t *testing.T) {
 	}
 }
 
-// The slow way: each picture is followed by a question to the terminal, and the
-// next one waits for the answer. A picture like the one before is not asked about.
+// On a slow link, each update is followed by a terminal query, and the next update waits
+// for the reply. An unchanged frame triggers no query.
 func TestSlowLinkIsAsked(t *testing.T) {
 	slow := true
 	p := start(t, func(o *Options) {

@@ -25,8 +25,8 @@ const (
 type tickMsg struct{ snap screen.Snapshot }
 
 // pump is the only goroutine that sends new data to the screen. It sends at most once per
-// pace, only if something changed or aged, and only when the root model has granted credit.
-// Only the pump waits for the program, so sources never do.
+// interval, only if the data or a displayed age changed, and only when the root model has
+// granted credit. Only the pump waits for the program, so sources never do.
 type pump struct {
 	store   *watch.Store
 	live    func() []actions.RunRecord

@@ -13,7 +13,7 @@ import (
 // already in flight when it appeared or with a word meant for somewhere else.
 type reading struct {
 	question *kit.Question // the top dialog's question
-	until    time.Time     // keys are dropped until then, and each one extends it
+	until    time.Time     // keys are dropped until this time; each key extends it
 	time     time.Duration // initial delay for a new question
 	gap      time.Duration // a pause longer than this means typing has stopped
 }

@@ -11,7 +11,7 @@ import (
 	"ringside/views/screen"
 )
 
-// Keys are given with the time in ms after the question came.
+// timed is a key and its time, in milliseconds after the question appeared.
 type timed struct {
 	ms  int
 	key string
@@ -48,7 +48,8 @@ func TestAQuestionIsReadBeforeItIsAnswered(t *testing.T) {
 	}
 }
 
-// A shell opens when nobody types: "reboot" on a list of containers is no command in it.
+// A shell opens only after typing stops, so typing "reboot" on the container list does not
+// run a command in it.
 func TestAShellWaitsForAPause(t *testing.T) {
 	r := newRig(t)
 	r.reading.time = readTime
@@ -68,7 +69,8 @@ func TestAShellWaitsForAPause(t *testing.T) {
 	}
 }
 
-// What would be dropped is not asked for: an answer that can be seen counts.
+// The dialog does not prompt for input that it would drop: any answer that it offers is
+// accepted.
 func TestAnAnswerIsOfferedWhenItCounts(t *testing.T) {
 	r := newRig(t)
 	r.reading.time = readTime
@@ -83,7 +85,7 @@ func TestAnAnswerIsOfferedWhenItCounts(t *testing.T) {
 	r.sees("press enter to run", "enter run")
 }
 
-// To cancel a run is a question like any other: "proxy" does not do it.
+// Cancelling a run is a question like any other: typing "proxy" does not confirm it.
 func TestCancellingTakesAPause(t *testing.T) {
 	r := newRig(t)
 	r.press("X", "enter")

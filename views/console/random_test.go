@@ -25,7 +25,7 @@ import (
 	"ringside/views/swift"
 )
 
-// Clipboards that would do much if their letters were keys.
+// Clipboard contents that would trigger many actions if their letters were treated as keys.
 var clipboards = []string{
 	"y\nyes\r\nenter\r", "X\ry\r", "/swap\r\r\r", "\x1b[201~y\r", "\x1b]52;c;ZXZpbA==\x07", "\x9b31m\u202egnol\u0000\ufffd",
 	strings.Repeat("請求書\u200d🚀\t", 40_000), strings.Repeat("a* ~b !c d:e (", 40_000), "(((((", "sw[001-999999999]", `\`,
@@ -35,8 +35,8 @@ type noBMC struct{}
 
 func (noBMC) Controller(string) (*bmc.Controller, bool) { return nil, false }
 
-// TestRandomKeys types on the real screens without a pause, as a cat does, and a shell
-// script that went to the wrong window: nothing falls over, and nothing is started.
+// TestRandomKeys types on the real screens without pausing, like a cat on the keyboard or a
+// shell script pasted into the wrong window. Nothing crashes, and nothing is started.
 func TestRandomKeys(t *testing.T) {
 	const keys = 3000
 	r := newRig(t, func(o *Options) {

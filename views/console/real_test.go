@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// real is a setting of the rig that runs real engines (.ci/engines). Without it
-// the test is skipped; where engines are required it fails.
+// real returns a setting of the rig that runs real engines (.ci/engines). If the setting is
+// missing, it skips the test, or fails it if engines are required.
 func real(t *testing.T, name string) string {
 	t.Helper()
 	v := os.Getenv(name)
@@ -47,7 +47,7 @@ func TestARealEngineIsKilledAndReturns(t *testing.T) {
 	s.See("Attention")
 	s.Press("3")
 	s.See("sorted by")
-	s.Press("/") // other tests fill the list of engine A
+	s.Press("/") // other tests add containers to engine A
 	s.Press("-pair", "enter")
 	s.See("victim-pair", "other-pair")
 

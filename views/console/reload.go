@@ -8,8 +8,8 @@ import (
 	"ringside/views/screen"
 )
 
-// Reload is the error with which Run asks to be called again with the inventory's new hosts.
-// Sources, screens and plans can therefore treat their fleet as immutable.
+// Reload is the error that Run returns when it must be called again with the inventory's
+// new hosts. This lets sources, screens and plans treat their fleet as immutable.
 type Reload struct {
 	Screen  string // where the user was
 	Changes string
@@ -17,11 +17,11 @@ type Reload struct {
 
 func (r *Reload) Error() string { return "the hosts have changed: " + r.Changes }
 
-// unattended is how long after the last key Home loads new hosts by itself.
+// unattended is how long after the last keypress Home loads new hosts automatically.
 const unattended = time.Minute
 
-// reload ends the program if there are new hosts and that interrupts nothing: no run, no
-// dialog, no open log or output. Otherwise it returns nil.
+// reload ends the program if there are new hosts and no run, dialog, open log or output
+// would be interrupted. Otherwise it returns nil.
 func (m *model) reload() tea.Cmd {
 	if m.o.NewHosts == nil || m.leaving || m.lending.run != nil || len(m.dialogs) > 0 || m.room().Typing() || m.room().Strip().Over || m.o.Runner.Busy() {
 		return nil
@@ -34,7 +34,7 @@ func (m *model) reload() tea.Cmd {
 	return m.leave()
 }
 
-// reloadUnattended keeps a console on a wall up to date.
+// reloadUnattended keeps a console on a wall display up to date.
 func (m *model) reloadUnattended() tea.Cmd {
 	if m.at != 0 || m.o.Env.Now().Sub(m.touched) < unattended {
 		return nil
@@ -42,7 +42,7 @@ func (m *model) reloadUnattended() tea.Cmd {
 	return m.reload()
 }
 
-// reloaded returns to where the user was, and says what happened.
+// reloaded returns to the screen that the user was on, and reports what happened.
 func (m *model) reloaded(r *Reload) tea.Cmd {
 	return tea.Batch(m.goTo(screen.Go{Screen: r.Screen}), m.toast(screen.Toast{Text: "loaded the inventory; " + r.Changes}))
 }

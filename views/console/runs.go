@@ -14,8 +14,8 @@ import (
 	"ringside/views/screen"
 )
 
-// runAct handles a request for a run. Cancelling asks first; resuming and rolling back show
-// the plan for confirmation again.
+// runAct handles an action on a run. Cancelling asks first; resuming and rolling back show
+// the plan again for confirmation.
 func (m *model) runAct(a screen.RunAct) tea.Cmd {
 	runner := m.o.Runner
 	switch a.What {
@@ -117,7 +117,8 @@ func (m *model) shown(run string) bool {
 	return false
 }
 
-// staged reports whether the open page shows the run, so a toast would only cover it.
+// staged reports whether the open page shows the run, in which case a toast would only
+// cover it.
 func (m *model) staged(r actions.RunRecord) bool {
 	stage, selected := m.o.Systems.Stage(r.Targets), m.selection()
 	return stage.Screen == m.room().Screen.Name() && m.room().Strip().Over && len(selected) == 1 && selected[0].Key() == stage.Subject

@@ -17,9 +17,9 @@ import (
 	"ringside/views/console/ptytest"
 )
 
-// TestSecretsGoNowhere plants secrets wherever Ringside meets some, uses the
-// console and the command line, and looks for them in what was printed, in every
-// file that was written and in the arguments of every process meanwhile.
+// TestSecretsGoNowhere plants secrets everywhere that Ringside handles them, and uses the
+// console and the command line. It then looks for the secrets in the output, in every file
+// written and in the arguments of every process started.
 func TestSecretsGoNowhere(t *testing.T) {
 	t.Parallel()
 	const mark = "planted5ecret"
@@ -89,11 +89,11 @@ credentials:
 	s.Press("tab", "tab")
 	s.See("API_TOKEN")
 	s.Press("v")
-	s.See(mark + "-container") // it was there to be found
+	s.See(mark + "-container") // confirm that the secret was present
 	s.Press("ctrl+c")
 	s.Exit(60 * time.Second)
 
-	// So it is when the console crashes with all of that in its memory.
+	// The same applies when the console crashes with the secrets in memory.
 	s = ptytest.Open(t, ptytest.Options{Env: append(home, crashEnv+"="+file)}, os.Args[0], "demo", "--log", filepath.Join(dir, "crash.log"))
 	s.See("Attention", "demo")
 	s.Press("3")
@@ -137,11 +137,11 @@ credentials:
 	}
 }
 
-// watchArguments looks at the arguments of all processes that are started until the
-// function that it returns is called. Each is looked at some times: it begins as a copy
-// of who started it.
+// watchArguments checks the arguments of every process started until the returned function
+// is called. Each process is checked several times, because it starts as a copy of its
+// parent.
 func watchArguments(t *testing.T, secret string) (stop func()) {
-	binary(t) // looking is costly, so not during the build
+	binary(t) // polling is expensive, so build first
 	end := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() {

@@ -13,8 +13,8 @@ import (
 	"ringside/views/console/ptytest"
 )
 
-// releasing starts a lab with a service under steady traffic, and the configuration
-// that names it. A release has the given time to get well.
+// releasing starts a lab with a service under steady traffic, and creates a configuration
+// for it. A release has the given time to become healthy.
 func releasing(t *testing.T, within time.Duration) (*lab.Lab, string) {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Seed: 1, Releases: map[string]lab.Release{"team/web:2": {}, "team/web:ill": {Ill: true}},
@@ -30,8 +30,8 @@ func releasing(t *testing.T, within time.Duration) (*lab.Lab, string) {
 	return l, write(t, t.TempDir(), string(fleet.Starter(l.Fleet())))
 }
 
-// A release is deployed, swapped to, rolled back and retired from the screens of
-// services alone; its users are served all the while.
+// A release is deployed, swapped in, rolled back and retired using only the services
+// screens. Users are served throughout.
 func TestAReleaseFromTheScreen(t *testing.T) {
 	t.Parallel()
 	l, file := releasing(t, time.Minute)
@@ -46,7 +46,7 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	s.Press("s")
 	s.See("green is empty; nothing to swap to")
 
-	s.Press("d") // tags are known from what runs; another one is typed
+	s.Press("d") // the known tags come from running containers; type a new one
 	s.See("deploy web: image", "more options")
 	s.Press("2")
 	s.See("as typed")
@@ -70,14 +70,15 @@ func TestAReleaseFromTheScreen(t *testing.T) {
 	confirm(s, "empty: d deploys a release here")
 	s.Press("tab")
 	s.See("○ green empty", "retire")
-	if n := failures(t, l); n > 1 { // one was ours: the plan of the deploy asked for green while that was empty
+	if n := failures(t, l); n > 1 { // one is expected: the deploy plan probed green before it had containers
 		t.Errorf("%d answers of the proxy were errors", n)
 	}
 	s.Press("ctrl+c")
 	s.Exit(60 * time.Second)
 }
 
-// A release that does not get well leaves the users where they are, and says why.
+// If a release never becomes healthy, users stay on the current colour and the console
+// shows why.
 func TestAnIllReleaseFromHome(t *testing.T) {
 	t.Parallel()
 	l, file := releasing(t, 5*time.Second)
@@ -99,8 +100,9 @@ func TestAnIllReleaseFromHome(t *testing.T) {
 	s.Exit(60 * time.Second)
 }
 
-// focus presses tab until a pane of home has the focus. Where it starts depends on whether
-// there are problems, so each key is followed by the palette, which shows that it was handled.
+// focus presses tab until the given pane on Home has focus. The initial focus depends on
+// whether there are problems, so after each key it opens the palette to confirm that the
+// key was handled.
 func focus(s *ptytest.Session, pane string) {
 	for range 10 {
 		s.Press("tab", ":")
@@ -118,7 +120,7 @@ func focus(s *ptytest.Session, pane string) {
 	s.See("▸ " + pane)
 }
 
-// failures counts the answers of the proxy that were errors, over both colours.
+// failures counts the proxy's error responses across both colours.
 func failures(t *testing.T, l *lab.Lab) int64 {
 	t.Helper()
 	svc := l.Fleet().Services[0]

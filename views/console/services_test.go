@@ -15,8 +15,8 @@ import (
 	"ringside/views/screen"
 )
 
-// A plan with two sides shows both digests whole, beside each other, and does not say
-// them again below.
+// A plan with two sides shows both digests in full, side by side, and does not repeat them
+// below.
 func TestPlanDialogHasSides(t *testing.T) {
 	defer func(l *time.Location) { time.Local = l }(time.Local)
 	time.Local = time.UTC
@@ -52,7 +52,7 @@ func TestPlanDialogHasSides(t *testing.T) {
 	}
 }
 
-// deploying adds an action that needs an image, of which some are known.
+// deploying adds an action that needs an image and offers some known ones.
 func deploying(planned *actions.Args) func(*Options) {
 	return func(o *Options) {
 		o.Registry.Add(actions.Action{ID: "service.deploy", Verb: "deploy", Takes: fleet.KindService,
@@ -74,8 +74,8 @@ func deploying(planned *actions.Args) func(*Options) {
 	}
 }
 
-// Known values are offered first; another one can be typed, with the arguments that
-// are given already.
+// Known values are offered first, but a different one can be typed. Arguments that were
+// already given are kept.
 func TestChoicesAreOffered(t *testing.T) {
 	var planned actions.Args
 	r := newRig(t, deploying(&planned))
@@ -91,7 +91,7 @@ func TestChoicesAreOffered(t *testing.T) {
 	}
 	r.press("esc")
 	r.send(screen.Act{Action: "service.deploy", Targets: r.home.selection})
-	r.press("1", ".", "9", "enter") // a new tag, though two that are known begin so
+	r.press("1", ".", "9", "enter") // a new tag, although it is a prefix of two known ones
 	if planned["image"] != "1.9" {
 		t.Errorf("planned with %v", planned)
 	}

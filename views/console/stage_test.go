@@ -17,7 +17,7 @@ import (
 	"ringside/views/screen"
 )
 
-// guardedRig makes a console whose plans are blocked if they touch db, or both a and b.
+// guardedRig returns a console whose plans are blocked if they affect db, or both a and b.
 func guardedRig(t *testing.T, names ...string) *rig {
 	r := newRig(t, func(o *Options) {
 		stop, _ := o.Registry.Get("container.stop")
@@ -58,7 +58,7 @@ func TestEnterKeepsTheSafeTargets(t *testing.T) {
 	guardedRig(t, "db", "db").misses("Safe instead")
 }
 
-// However many notes a blocked plan has, it fits at 80x24 with its steps.
+// A blocked plan and its steps fit in 80x24, no matter how many notes it has.
 func TestNotesMakeRoomForTheSteps(t *testing.T) {
 	t.Parallel()
 	r := guardedRig(t, "a", "db", "c")
@@ -106,7 +106,8 @@ func TestTheCardLetsOtherKeysThrough(t *testing.T) {
 	r.misses("Try this")
 }
 
-// The key that takes over confirms nothing, and neither does what the tour sends afterwards.
+// The key that takes over from the tour confirms nothing, and neither does anything the
+// tour sends afterwards.
 func TestAnyKeyTakesOver(t *testing.T) {
 	t.Parallel()
 	r, stopped := newRig(t), false

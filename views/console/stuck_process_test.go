@@ -13,8 +13,8 @@ import (
 	"ringside/views/console/ptytest"
 )
 
-// jam stops reading the terminal and waits until a write of the program hangs in it;
-// more makes it write.
+// jam stops reading the terminal and waits until the program blocks on a write. It calls
+// more to make the program produce output.
 func jam(t *testing.T, s *ptytest.Session, more func()) {
 	t.Helper()
 	s.Stall(true)
@@ -27,7 +27,7 @@ func jam(t *testing.T, s *ptytest.Session, more func()) {
 	}
 }
 
-// hangs reports whether a thread of the program waits within a write.
+// hangs reports whether one of the program's threads is blocked in a write.
 func hangs(s *ptytest.Session) bool {
 	dir := fmt.Sprintf("/proc/%d/task/", s.Cmd.Process.Pid)
 	tasks, _ := os.ReadDir(dir)
@@ -40,7 +40,7 @@ func hangs(s *ptytest.Session) bool {
 	return false
 }
 
-// ended reports whether the program is gone, without reading the terminal.
+// ended reports whether the program has exited, without reading the terminal.
 func ended(s *ptytest.Session) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.Cmd.Process.Pid))
 	_, state, _ := strings.Cut(string(stat), ") ")
@@ -79,7 +79,7 @@ func TestAStuckTerminalHoldsNobody(t *testing.T) {
 	}
 }
 
-// A run is brought to a safe point all the same, and can be resumed.
+// Even with a stuck terminal, a run stops at a safe point and can be resumed.
 func TestAStuckTerminalLosesNoRun(t *testing.T) {
 	t.Parallel()
 	l, file := served(t, two())
@@ -109,7 +109,7 @@ func TestAStuckTerminalLosesNoRun(t *testing.T) {
 	}
 }
 
-// ends sends a signal and waits for the end of the program, whose terminal nobody reads.
+// ends sends a signal and waits for the program to exit, without reading its terminal.
 func ends(t *testing.T, s *ptytest.Session, signal syscall.Signal) {
 	t.Helper()
 	at := time.Now()

@@ -43,7 +43,7 @@ func parseSubject(text string) subject {
 	return s
 }
 
-// A fit says how an entry matches a subject. Lower is better.
+// A fit describes how an entry matches a subject. Lower is better.
 type fit int
 
 const (
@@ -78,7 +78,7 @@ func (s subject) fit(e *entry) fit {
 	return noFit
 }
 
-// resolve returns the indexes of the entries that match text best, and how they match.
+// resolve returns the indexes of the entries that best match text, and the kind of match.
 func resolve(entries []entry, text string) (found []int, best fit) {
 	s := parseSubject(text)
 	best = noFit

@@ -12,8 +12,8 @@ import (
 	"ringside/backends/lab/swift"
 )
 
-// The key of the Swift screen leads to a plan, its run writes an object and takes it
-// away, and what it came to is on the screen.
+// The key on the Swift screen opens a plan, the run writes and deletes an object, and the
+// result appears on screen.
 func TestATestObjectFromTheScreen(t *testing.T) {
 	t.Parallel()
 	o := &swift.Options{Name: "objects", Environment: "development", Disks: 2, PartPower: 6, Calm: true}

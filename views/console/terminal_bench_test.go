@@ -50,7 +50,8 @@ func BenchmarkTerminal(b *testing.B) {
 	b.Run("output stalled for 10 s", benchStalled)
 }
 
-// benchFirstFrame: engines accept and never answer; hosts are only configured.
+// benchFirstFrame uses engines that accept connections but never answer, and hosts that
+// exist only in the configuration.
 func benchFirstFrame(b *testing.B) {
 	dir := b.TempDir()
 	config := &strings.Builder{}
@@ -83,10 +84,10 @@ func benchKeys(b *testing.B, size [2]int, env ...string) {
 	pressKeys(b, show(b, crowd(), ptytest.Options{Width: size[0], Height: size[1], Env: env}))
 }
 
-// benchPowerKeys moves the cursor over hosts; the map moves along.
+// benchPowerKeys moves the cursor over hosts; the map follows the cursor.
 func benchPowerKeys(b *testing.B, n int, env ...string) { pressKeys(b, showHosts(b, n, env...)) }
 
-// showHosts opens the power screen on hosts of the lab, and waits until all are read.
+// showHosts opens the power screen on the lab's hosts, and waits until all have been read.
 func showHosts(b *testing.B, n int, env ...string) *ptytest.Session {
 	dir := b.TempDir()
 	l, err := lab.Start(lab.Options{Engines: []lab.EngineOptions{}, Hosts: bmc.Many(n), Seed: 1, Dir: dir})
@@ -108,14 +109,14 @@ func showHosts(b *testing.B, n int, env ...string) *ptytest.Session {
 	return s
 }
 
-// benchStillPower: 240 BMCs are read every few seconds, and nothing happens.
+// benchStillPower polls 240 BMCs every few seconds while nothing changes.
 func benchStillPower(b *testing.B) {
 	s := showHosts(b, 240)
-	time.Sleep(15 * time.Second) // every BMC had its turn
+	time.Sleep(15 * time.Second) // by then every BMC has been polled
 	still(b, s)
 }
 
-// still measures what a screen costs on which nothing happens.
+// still measures the cost of an idle screen.
 func still(b *testing.B, s *ptytest.Session) {
 	for b.Loop() {
 		bytes, cpu, at := s.Bytes(), s.CPU(), time.Now()
@@ -136,7 +137,7 @@ func pressKeys(b *testing.B, s *ptytest.Session) {
 			if i%4 == 3 {
 				key = "up"
 			}
-			time.Sleep(time.Duration(60+i*7%50) * time.Millisecond) // away from the frame clock's phase
+			time.Sleep(time.Duration(60+i*7%50) * time.Millisecond) // stay out of phase with the frame clock
 			at := time.Now()
 			s.Press(key)
 			w := settle(s, at)
@@ -154,7 +155,7 @@ func pressKeys(b *testing.B, s *ptytest.Session) {
 	b.ReportMetric(quantile(first, .5), "p50-ms")
 	b.ReportMetric(quantile(first, .99), "p99-ms")
 	b.ReportMetric(quantile(bytes, .5), "B/key")
-	b.ReportMetric(ms(s.CPU()-cpu)/float64(len(first)), "cpu-ms/key") // with the frame clock's own share
+	b.ReportMetric(ms(s.CPU()-cpu)/float64(len(first)), "cpu-ms/key") // includes the frame clock's overhead
 }
 
 func benchStill(b *testing.B, engines []lab.EngineOptions, place string) {
@@ -186,11 +187,12 @@ func benchSources(b *testing.B) {
 	b.ReportMetric(quantile(first, .99), "p99-ms")
 }
 
-// benchSlowLink: over SSH, 200x60, everything on the screen changes all the time.
+// benchSlowLink runs a 200x60 console over SSH while everything on the screen changes
+// constantly.
 func benchSlowLink(b *testing.B) {
 	s := ptytest.Open(b, ptytest.Options{Width: 200, Height: 60, Rate: 1000, Env: append(state(b), sourcesEnv+"=500", "SSH_TTY=/dev/pts/0")}, os.Args[0])
 	s.Until("rows", 60*time.Second, func(screen string) bool { return strings.Contains(screen, "c0000") })
-	time.Sleep(10 * time.Second) // the first frame is through and the link is at its usual load
+	time.Sleep(10 * time.Second) // the first frame has arrived and the link is at its usual load
 	var visible []float64
 	for b.Loop() {
 		for i := range 60 {
@@ -198,7 +200,7 @@ func benchSlowLink(b *testing.B) {
 			at := time.Now()
 			s.Press([]string{"down", "down", "up"}[i%3])
 			t := s.Until("cursor on another line", 60*time.Second, func(screen string) bool {
-				now := cursorLine(screen) // none while a frame is on its way
+				now := cursorLine(screen) // empty while a frame is in transit
 				return now != "" && now != before
 			})
 			visible = append(visible, ms(t.Sub(at)))
@@ -210,7 +212,8 @@ func benchSlowLink(b *testing.B) {
 	b.ReportMetric(quantile(visible, .9), "p90-ms")
 }
 
-// benchStalled: nobody reads the terminal; the engines must be read as before.
+// benchStalled checks that the engines are still polled as usual while nothing reads the
+// terminal.
 func benchStalled(b *testing.B) {
 	l, file := served(b, nil)
 	s := ptytest.Open(b, ptytest.Options{Env: state(b)}, binary(b), "--config", file)
@@ -237,8 +240,8 @@ func benchStalled(b *testing.B) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// crowd is 10,000 containers on five engines, up for days: minutes would change what is
-// shown.
+// crowd returns 10,000 containers on five engines. They have been up for days, because an
+// uptime in minutes would keep changing the screen.
 func crowd() []lab.EngineOptions {
 	const engines, each = 5, 2000
 	parts := []string{"web", "api", "worker", "db", "cache", "queue"}
@@ -254,8 +257,7 @@ func crowd() []lab.EngineOptions {
 	return out
 }
 
-// show opens the containers screen on a lab in which nothing happens, and waits
-// until it has come to rest.
+// show opens the containers screen on an idle lab, and waits until the screen settles.
 func show(b *testing.B, engines []lab.EngineOptions, o ptytest.Options) *ptytest.Session {
 	_, file := served(b, engines)
 	o.Env = append(o.Env, state(b)...)
@@ -267,8 +269,8 @@ func show(b *testing.B, engines []lab.EngineOptions, o ptytest.Options) *ptytest
 	return s
 }
 
-// calm waits until all containers were looked into, which takes minutes by
-// intention: for three seconds nothing was written and hardly anything was done.
+// calm waits until all containers have been inspected, which takes minutes by design. It
+// returns after three seconds with no output and almost no CPU use.
 func calm(b *testing.B, s *ptytest.Session) {
 	const window = 3 * time.Second
 	for end := time.Now().Add(5 * time.Minute); ; {
@@ -297,8 +299,8 @@ func served(b testing.TB, engines []lab.EngineOptions) (*lab.Lab, string) {
 	return l, write(b, b.TempDir(), config.String())
 }
 
-// settle waits for the repaint that a key causes: its writes, once 30 ms passed
-// without another one.
+// settle waits for the repaint after a key press, and returns its writes once there has
+// been no output for 30 ms.
 func settle(s *ptytest.Session, at time.Time) []ptytest.Write {
 	for end := at.Add(600 * time.Millisecond); time.Now().Before(end); time.Sleep(500 * time.Microsecond) {
 		if w := s.Since(at); len(w) > 0 && time.Since(w[len(w)-1].At) > 30*time.Millisecond {
@@ -308,7 +310,7 @@ func settle(s *ptytest.Session, at time.Time) []ptytest.Write {
 	return s.Since(at)
 }
 
-// cursorLine names the line that the cursor is on, "" for none.
+// cursorLine identifies the line that the cursor is on, or returns "" if there is none.
 func cursorLine(screen string) string {
 	for l := range strings.SplitSeq(screen, "\n") {
 		if strings.Contains(l, "▌") {

@@ -2,7 +2,8 @@
 
 package console_test
 
-// What a human would see: the real binary in a terminal, on engines of the lab.
+// These tests check what a user would see: the real binary in a terminal, using the lab's
+// engines.
 
 import (
 	"fmt"
@@ -19,16 +20,16 @@ import (
 	"ringside/views/console/ptytest"
 )
 
-// open serves the engines of a lab to a console. Several consoles opened with
-// the same home share their ledger.
+// open starts a console on a lab's engines. Consoles opened with the same home share a
+// ledger.
 func open(t *testing.T, file string, home []string, args ...string) *ptytest.Session {
 	t.Helper()
 	return ptytest.Open(t, ptytest.Options{Env: home}, append([]string{binary(t), "--config", file}, args...)...)
 }
 
-// confirm runs the plan that is shown, until something is on the screen. The key is
-// shown once it counts. One key only: a second one would close the dialog of a run that
-// has ended meanwhile.
+// confirm runs the displayed plan and waits for the given texts. The confirmation key
+// appears only when the dialog is ready to accept it. confirm presses it only once, because
+// a second press would close the dialog if the run had already finished.
 func confirm(s *ptytest.Session, until ...string) {
 	s.See("press enter to run")
 	s.Press("enter")
@@ -59,8 +60,8 @@ func TestADeadEngineIsSeenAndComesBack(t *testing.T) {
 	s.Unsee("critical")
 }
 
-// staleAlone waits until the row of one container is stale and that of another is not. On a
-// busy machine, a healthy engine may also miss a heartbeat.
+// staleAlone waits until one container's row is stale and another's is not. On a busy
+// machine, a healthy engine may also miss a heartbeat.
 func staleAlone(s *ptytest.Session, dead, alive string) time.Time {
 	return s.Until("stale row of "+dead+" beside a live one of "+alive, time.Minute, func(screen string) bool {
 		other := line(screen, alive)
@@ -87,7 +88,7 @@ func TestNothingRawReachesTheTerminal(t *testing.T) {
 	}
 	s.See("last line")
 	tidy(t, s)
-	s.Press("esc") // alone, or the terminal would take it for alt+enter
+	s.Press("esc") // separately, or the terminal would read it as alt+enter
 	s.Unsee("last line")
 	s.Press("enter")
 	s.See("Overview")
@@ -97,7 +98,7 @@ func TestNothingRawReachesTheTerminal(t *testing.T) {
 	}
 	s.See("[Inspect]")
 	tidy(t, s)
-	s.Press("q") // closes what was opened
+	s.Press("q") // closes the open view
 	s.Unsee("[Inspect]")
 	s.Press("q")
 	s.Exit(60 * time.Second)
@@ -108,8 +109,8 @@ func TestNothingRawReachesTheTerminal(t *testing.T) {
 	}
 }
 
-// tidy checks that the frame is whole: the header in its first line, hints in its
-// last, and no line wider than the screen.
+// tidy checks that the frame is intact: the header on the first line, hints on the last,
+// and no line wider than the screen.
 func tidy(t *testing.T, s *ptytest.Session) {
 	t.Helper()
 	s.Until("whole frame", 60*time.Second, func(screen string) bool {
@@ -167,10 +168,10 @@ func TestLosingTheSessionLosesNothing(t *testing.T) {
 	release()
 
 	s = open(t, file, home)
-	s.See("stop 4 containers", "esc later") // the keys are shown once they count
+	s.See("stop 4 containers", "esc later") // the keys appear when the dialog is ready for them
 	s.Press("u")
 	s.See("resume run", "press enter to run")
-	confirm(s, "enter close") // a step is done before the run is
+	confirm(s, "enter close") // a step finishes before the run does
 	s.Press("esc")
 	s.Unsee("enter close")
 	s.Press("3")

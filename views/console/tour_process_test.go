@@ -12,7 +12,7 @@ import (
 	"ringside/views/console/ptytest"
 )
 
-// watchTour plays one round of the tour, waiting for each of its moments in turn.
+// watchTour plays one round of the tour, waiting for each key moment in turn.
 func watchTour(tb testing.TB) (s *ptytest.Session, took time.Duration) {
 	s = ptytest.Open(tb, ptytest.Options{Env: state(tb)}, binary(tb), "demo", "--tour")
 	moments := [][]string{
@@ -29,8 +29,8 @@ func watchTour(tb testing.TB) (s *ptytest.Session, took time.Duration) {
 	return s, took
 }
 
-// moment waits for a picture. It is up for only a few seconds, so the limit is long enough
-// for a very busy machine to catch it in a later round.
+// moment waits for texts to appear. They are visible for only a few seconds, so the timeout
+// is long enough to catch them in a later round if the machine is very busy.
 func moment(s *ptytest.Session, texts ...string) time.Time {
 	return s.Until(strings.Join(texts, ", "), 5*time.Minute, func(screen string) bool {
 		return !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(screen, text) })
@@ -43,7 +43,7 @@ func TestTheTourShowsItsMoments(t *testing.T) {
 	}
 	t.Parallel()
 	s, _ := watchTour(t)
-	moment(s, "tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // it has put things back, and starts again
+	moment(s, "tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // the tour has reset the fleet and starts again
 	moment(s, "tour 1/5", "Users are on GREEN 1.9.2.")
 	s.Press("z")
 	s.See("Over to you")

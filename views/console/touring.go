@@ -19,19 +19,19 @@ import (
 type touring struct {
 	m    *model
 	stop context.CancelFunc
-	loop bool // it starts over after the last scene
+	loop bool // restart after the last scene
 
 	caption tour.Caption  // accessed only by Update
 	seen    chan struct{} // a key has dismissed the last frame
 }
 
-// cue is something that a tour asks Update to do.
+// cue is a request from the tour to Update.
 type cue struct {
 	of *touring
 	do func(*model) tea.Cmd
 }
 
-// play starts a tour of the scenes. Without scenes it plays all of them, over and over.
+// play starts a tour of the scenes. If none are given, it plays all of them in a loop.
 func (m *model) play(scenes []tour.Scene) {
 	m.stopTour() // the previous tour may still be resetting the fleet
 	ctx, cancel := context.WithCancel(m.life)
@@ -53,8 +53,8 @@ func (m *model) play(scenes []tour.Scene) {
 	})
 }
 
-// takeOver handles a person's key or click during a tour. The key itself does nothing: it
-// could land in a plan that the tour has half confirmed.
+// takeOver handles a user's key or click during a tour. The key itself is dropped, because
+// it could go to a plan that the tour has partly confirmed.
 func (m *model) takeOver() tea.Cmd {
 	t := m.touring
 	if t.caption.Over {
@@ -86,7 +86,7 @@ func (t *touring) Send(msg tea.Msg) {
 
 func (t *touring) Clear() { t.cue((*model).clear) }
 
-// clear closes the dialogs, and goes home without a filter.
+// clear closes the dialogs, goes to Home and clears its filter.
 func (m *model) clear() tea.Cmd {
 	m.dialogs = nil
 	cmd := m.show(0)

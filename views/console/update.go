@@ -221,8 +221,8 @@ func (m *model) habit(key string, scopes []keymap.Scope) tea.Cmd {
 	return m.toast(screen.Toast{Text: key + " does nothing here. " + m.o.Keys.Key(keymap.Help) + " lists the keys."})
 }
 
-// paste sends text to the focused field. Without one, the text is dropped so that it is
-// never run as keys.
+// paste sends text to the focused field. If no field has focus, the text is dropped so that
+// it is never interpreted as key presses.
 func (m *model) paste(msg tea.PasteMsg) tea.Cmd {
 	top, text := m.top(), strings.TrimSpace(msg.Content) != ""
 	switch {

@@ -82,7 +82,7 @@ func (m *model) header() string {
 	}
 	critical, warnings := m.critical, m.warnings
 	bad, odd := fmt.Sprint(critical, " critical"), fleet.Count(warnings, "warning")
-	if m.w < 80 { // room for glyphs and numbers only
+	if m.w < 80 { // only glyphs and numbers fit
 		bad, odd = fmt.Sprint(critical), fmt.Sprint(warnings)
 	}
 	if critical > 0 {
@@ -140,8 +140,8 @@ func risk(environment string) int {
 	return slices.Index(order, "")
 }
 
-// take sets the current snapshot and precomputes the header's counts, so that keypresses do
-// not pay for them.
+// take sets the current snapshot and precomputes the header's counts, to keep key presses
+// fast.
 func (m *model) take(snap screen.Snapshot) {
 	m.snap, m.acked = snap, 0
 	m.critical, m.warnings, m.running, m.heard = 0, 0, 0, 0
@@ -258,7 +258,7 @@ func (m *model) layers(base []string, cursor *tea.Cursor) (string, *tea.Cursor) 
 		m.dim(base, d.Overlay)
 		for i, l := range box {
 			if y+i < len(base) {
-				if x <= 1 { // one column of the page is only noise beside the frame
+				if x <= 1 { // a one-column sliver of the page beside the dialog is just noise
 					base[y+i] = ""
 				}
 				base[y+i] = splice(base[y+i], l, x, m.w)
@@ -294,7 +294,7 @@ func (m *model) place(d kit.Overlay) (box []string, x, y int) {
 func (m *model) dim(frame []string, d kit.Overlay) {
 	_, plan := d.(*planDialog)
 	_, greeting := d.(*card)
-	greeting = greeting && m.w < 2*cardWidth // a large home has room to show its colours
+	greeting = greeting && m.w < 2*cardWidth // on a wide screen, Home keeps its colours
 	if m.slow || !m.colours || !plan && !greeting {
 		return
 	}

@@ -28,7 +28,7 @@ func crowd(b *testing.B) (*robot, []*docker.Container) {
 	return newRobot(b, w, nil, 80, 21), last
 }
 
-// A cursor key and the frame after it. Budget: 0.3 ms.
+// One cursor key press and the resulting frame. Budget: 0.3 ms.
 func BenchmarkKeyAndView(b *testing.B) {
 	r, _ := crowd(b)
 	for b.Loop() {
@@ -54,7 +54,7 @@ func BenchmarkFilterKey(b *testing.B) {
 	}
 }
 
-// A tick with no changes, and one with new facts from one of ten engines.
+// One tick with no changes, and one in which one of the ten engines has new facts.
 func BenchmarkRefresh(b *testing.B) {
 	r, last := crowd(b)
 	for _, group := range []string{"none", "project"} {

@@ -37,7 +37,7 @@ type follower struct {
 	bytes   int
 	skipped int
 	last    time.Time // time of the newest line, to resume from
-	said    string    // the last note, if no line has followed it; avoids repeats
+	said    string    // last note, if no line has followed it; used to avoid repeats
 }
 
 // follow starts following a container's log.

@@ -40,7 +40,8 @@ var atHome = screen.Glance{
 	},
 }
 
-// engineCensus counts the watched engines and containers, and the age of their data.
+// engineCensus counts the watched engines and containers, and reports the age of their
+// data.
 func engineCensus(s screen.Snapshot, n census) glance.Census {
 	c := glance.Census{Source: "engine", All: len(s.Fleet.Engines)}
 	if c.All > 0 {
@@ -74,7 +75,7 @@ func (s strip) text(t *kit.Theme, w int) string {
 // census counts the containers of one engine, or of all.
 type census struct {
 	up, all, unhealthy int
-	unknown            int // the part of all whose engine is unreachable
+	unknown            int // how many of all are on unreachable engines
 	strip              strip
 }
 

@@ -90,7 +90,7 @@ func (l *logs) seek(ahead bool) tea.Cmd {
 	}
 }
 
-// found records a match if it is closer than those in other containers.
+// found records a match if it is closer than the matches in other containers.
 func (h *hunt) found(at, lead time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -99,7 +99,8 @@ func (h *hunt) found(at, lead time.Time) {
 	}
 }
 
-// beaten reports whether a match has been found that is closer than any beyond edge.
+// beaten reports whether a match has already been found that is closer than any possible
+// match beyond edge.
 func (h *hunt) beaten(edge time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

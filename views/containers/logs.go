@@ -280,7 +280,7 @@ func (l *logs) clear() {
 	l.again()
 }
 
-// back undoes the first of these that applies: a running search, the filter, the query.
+// back cancels a running search, or else clears the filter, or else clears the query.
 func (l *logs) back() bool {
 	switch {
 	case l.hunt != nil:

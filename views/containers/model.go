@@ -17,7 +17,7 @@ import (
 type item struct {
 	c    *docker.Container
 	src  *source
-	name string // lower case, like text
+	name string // lower case, like the text field
 	text string // the text that plain filter words are matched against
 	rank uint8  // result of attention
 }

@@ -24,8 +24,8 @@ import (
 // Limits on loading older lines.
 const (
 	pastLimit = 10 * time.Second // timeout for one request
-	pastChunk = 500              // minimum lines that "earlier" loads, if available
-	pastMost  = 10_000           // maximum lines per container and request
+	pastChunk = 500              // minimum number of lines that "earlier" loads, if available
+	pastMost  = 10_000           // maximum number of lines per container per request
 )
 
 // older is the response to a request for older lines.
@@ -43,8 +43,8 @@ type past struct {
 	more  bool // the section was cut off at pastMost
 }
 
-// A log is read backwards in growing windows: the first spans pastSpan, and each next one is
-// pastGrow times longer, up to pastEver.
+// A log is read backwards in growing windows. The first spans pastSpan, and each later one
+// is pastGrow times as long as the last, up to pastEver.
 const (
 	pastSpan = 10 * time.Minute
 	pastGrow = 6
@@ -82,7 +82,7 @@ func (l *logs) from(at time.Time) tea.Cmd {
 	})
 }
 
-// edge returns the time before which none of a stream's lines are loaded.
+// edge returns the start of a stream's loaded range. No earlier lines are loaded.
 func (l *logs) edge(st *stream) time.Time {
 	at := st.oldest
 	if at.IsZero() {
@@ -206,7 +206,7 @@ func (l *logs) addPast(m older) {
 }
 
 // showPast stops following and replaces the loaded lines with an older section. The section
-// ends at the last time for which every container's lines were read.
+// ends at the latest time up to which all the containers' logs were read.
 func (l *logs) showPast(m older) {
 	l.close()
 	l.apart = true
@@ -277,8 +277,8 @@ func pastLine(x docker.LogLine) kit.LogLine {
 	return kit.LogLine{At: x.At, Err: x.Stream == docker.Stderr, Text: x.Text}
 }
 
-// parseSince parses a duration ago (10m, 2h30m, 3d), a time within the last 24 hours
-// (14:05), or a date.
+// parseSince parses a relative time (10m, 2h30m, 3d), a time of day within the last 24
+// hours (14:05), or a date.
 func parseSince(text string, now time.Time) (time.Time, error) {
 	text = strings.TrimSpace(text)
 	if days, ok := strings.CutSuffix(text, "d"); ok {

@@ -133,7 +133,7 @@ func TestDetail(t *testing.T) {
 	r.See("read 1m ago, retrying: timed out")
 	f.set(func(f *fake) { f.err = nil })
 	r.Run(r.screen.Update(beat{r.screen.top().(*detail)}))
-	r.See("read 1m ago") // the fake's detail is timestamped noon
+	r.See("read 1m ago") // the fake's detail has a timestamp of noon
 	if strings.Contains(r.Frame(), "retrying") {
 		t.Error("the error outlived the answer")
 	}
@@ -254,7 +254,7 @@ func TestLogFloodIsBounded(t *testing.T) {
 }
 
 func TestOlderLines(t *testing.T) {
-	f := &fake{log: testLog(3000)} // one a second: 50 minutes
+	f := &fake{log: testLog(3000)} // one line per second: 50 minutes
 	r := newRobot(t, newWorld(), f, 80, 30)
 	r.screen.Show("container/" + idOf("web-blue"))
 	r.Press("l")
@@ -279,7 +279,7 @@ func TestOlderLines(t *testing.T) {
 		t.Errorf("10m is at %v, following %v", top.At, pane.Following())
 	}
 
-	f.set(func(f *fake) { f.log = testLog(40_000) }) // more than one request loads
+	f.set(func(f *fake) { f.log = testLog(40_000) }) // more lines than one request can load
 	r.Press("@").Text("11h").Press("enter").See("showing older lines; f jumps to live")
 	if top, _ := pane.Top(); pane.Len() != pastMost+1 || top.At.Sub(r.world.now.Add(-11*time.Hour)).Abs() > time.Second {
 		t.Errorf("%d lines, from %v", pane.Len(), top.At)

@@ -18,7 +18,7 @@ import (
 )
 
 // Row is a flat record of one container, with stable field names. Unknown values are null,
-// never zero. An empty string means absent, as for a health check or Compose project.
+// never zero. An empty string means none, such as no health check or no Compose project.
 type Row struct {
 	Engine      string `json:"engine"`
 	Site        string `json:"site"`
@@ -87,8 +87,8 @@ func readSource(state *watch.State, e fleet.Engine) source {
 	return s
 }
 
-// stale reports whether the engine is unreachable, and the age of its facts. If it has none,
-// the duration is how long it has been unreachable.
+// stale reports whether the engine is unreachable, and returns the age of its facts. If
+// there are no facts, the duration is how long the engine has been unreachable.
 func (s *source) stale(now time.Time) (time.Duration, bool) {
 	if s.entry.Err == nil {
 		return 0, false

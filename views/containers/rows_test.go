@@ -23,7 +23,7 @@ func TestRowsSayWhatIsKnown(t *testing.T) {
 	if names[len(names)-1] != "web-green" || len(names) != 9 {
 		t.Errorf("rows are %q, want engines in the order of the fleet", names)
 	}
-	want := map[string]string{ // parts of each row's JSON
+	want := map[string]string{ // substrings of each row's JSON
 		"web-blue": `"restarts":0,"policy":"always","cpu_percent":3.4,"memory_bytes":513802240,"memory_limit_bytes":536870912,` +
 			`"ports":"127.0.0.1:9000->9000/tcp, 8080->80/tcp, 443/tcp","age_seconds":12,"stale":false,"error":""`,
 		"api":     `"health":"unhealthy","exit_code":null,"created":"2026-11-21T12:00:00Z","started":"2026-11-23T09:00:00Z","finished":null,"uptime_seconds":10812,"restarts":3`,
@@ -56,7 +56,7 @@ func TestFilter(t *testing.T) {
 	l := listOf(w)
 	for query, want := range map[string]string{
 		"":                           "api cron migrate nobody-inspected-this-one-with-a-very-long-name web-blue web-green worker 注文-サービス 🚀-launcher",
-		"web":                        "migrate web-blue web-green", // migrate runs the image of web
+		"web":                        "migrate web-blue web-green", // migrate uses web's image
 		"web tokyo":                  "migrate web-blue",
 		"WEB !green":                 "migrate web-blue",
 		"~wbl":                       "web-blue",
@@ -166,7 +166,7 @@ func TestModelGrowsAsItIsBuilt(t *testing.T) {
 		switch rnd.IntN(6) {
 		case 0, 1, 2:
 			w.put(engines[rnd.IntN(len(engines))].Name, random()...)
-		case 3: // an engine leaves the fleet, or all return
+		case 3: // an engine leaves the fleet, or all come back
 			f := *w.fleet
 			f.Engines = newWorld().fleet.Engines[rnd.IntN(3):]
 			w.fleet = &f

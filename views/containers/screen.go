@@ -140,7 +140,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return s.top().do(id)
 }
 
-// Back undoes the innermost state: first within the top view, then the view itself. It
+// Back goes back one level: first within the top view, then by closing that view. It
 // returns false when only the list is left.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""

@@ -53,8 +53,8 @@ func find(s *screen.Snapshot) (out []screen.Found) {
 	return out
 }
 
-// addresses returns the addresses under which an alert may name an engine. If its host
-// has neither a BMC nor SSH, and so no page, the engine also stands in for the host.
+// addresses returns the addresses by which an alert may refer to an engine. If its host has
+// neither a BMC nor SSH, and therefore no page, the engine also represents the host.
 func addresses(f *fleet.Fleet, e fleet.Engine) []string {
 	out := []string{e.Address}
 	if h, ok := f.Host(e.Host); ok && h.BMC == nil && h.SSH == nil {

@@ -27,7 +27,7 @@ var (
 	tabTitles []string
 )
 
-func init() { // set in init to avoid an initialization cycle
+func init() { // tabs is set here to avoid an initialization cycle
 	tabs = []tab{
 		{"Overview", true, false, (*detail).overview},
 		{"Env", false, false, (*detail).environment},

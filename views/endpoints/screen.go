@@ -22,7 +22,7 @@ import (
 type Screen struct {
 	targets []endpoint.Target
 	typed   []*atomic.Pointer[Endpoint] // added in this session; a command stores each result
-	ctx     context.Context             // ends their probes
+	ctx     context.Context             // cancels their probes
 	stop    context.CancelFunc
 
 	theme  *kit.Theme
@@ -37,7 +37,7 @@ type Screen struct {
 
 var _ screen.Screen = (*Screen)(nil)
 
-// row is one address of an endpoint, or an endpoint that has none.
+// row is one address of an endpoint, or an endpoint with no addresses.
 type row struct {
 	Endpoint
 	address *endpoint.Address // may be nil
@@ -51,7 +51,8 @@ func (r *row) Key() string {
 	return r.Subject().Key() + " " + r.address.At.String()
 }
 
-// findings returns those of the row's address and of its whole endpoint, worst first.
+// findings returns the findings for the row's address and for its whole endpoint, worst
+// first.
 func (r *row) findings() []endpoint.Finding {
 	if r.Report == nil {
 		return nil
@@ -141,7 +142,7 @@ func (s *Screen) add(line string) (tea.Cmd, error) {
 	return s.probe(e), nil
 }
 
-// probed says that a typed address has a new result.
+// probed signals that an address the user typed has a new result.
 type probed struct{}
 
 func (s *Screen) probe(slot *atomic.Pointer[Endpoint]) tea.Cmd {
@@ -170,7 +171,7 @@ func (s *Screen) Back() bool {
 	return s.list.Back()
 }
 
-// Show selects the first row of an endpoint that has its worst finding.
+// Show selects the endpoint's row with the worst finding. In a tie, it selects the first.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.open = false
 	var best *row

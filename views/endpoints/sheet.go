@@ -33,14 +33,14 @@ func (s *Sheet) say(label, text string) {
 	}
 }
 
-// Gap adds an empty line, unless the sheet is empty or ends with one.
+// Gap adds an empty line, unless the sheet is empty or already ends with an empty line.
 func (s *Sheet) Gap() {
 	if len(s.Lines) > 0 && s.Lines[len(s.Lines)-1] != "" {
 		s.Lines = append(s.Lines, "")
 	}
 }
 
-// Headline adds one line with the sign of a level.
+// Headline adds one line, marked with the sign for level.
 func (s *Sheet) Headline(level endpoint.Level, text string) {
 	glyph, style := signs[level].Look(s.Theme)
 	if level == endpoint.Note {
@@ -49,7 +49,8 @@ func (s *Sheet) Headline(level endpoint.Level, text string) {
 	s.Hang(" "+style.Paint(glyph)+" ", text, style)
 }
 
-// Finding adds a finding: who notices, what was promised, what answered and what to do.
+// Finding adds a finding: who is affected, what was promised, the actual response and how
+// to fix it.
 func (s *Sheet) Finding(f endpoint.Finding) {
 	s.Headline(f.Level, f.Text)
 	s.say("users", f.Users)
@@ -92,7 +93,7 @@ func cells(texts ...string) (out []kit.Cell) {
 	return out
 }
 
-// Grid adds a line for each address, with the sign and the time of each leg.
+// Grid adds a line for each address, with each leg's sign and duration.
 func (s *Sheet) Grid(r *endpoint.Report) {
 	rows := [][]kit.Cell{cells("ADDRESS", "HTTP/1.1", "HTTP/2", "HTTP/3", "TLS", "CERTIFICATE")}
 	for _, a := range r.Addresses {
@@ -117,7 +118,7 @@ func (s *Sheet) Grid(r *endpoint.Report) {
 	}
 }
 
-// left says how long an address's certificate remains valid, or returns "".
+// left describes how long an address's certificate remains valid, or returns "".
 func left(a *endpoint.Address, now time.Time) string {
 	if c := a.Main().Certificate; c != nil {
 		return c.Left(now)
@@ -125,7 +126,7 @@ func left(a *endpoint.Address, now time.Time) string {
 	return ""
 }
 
-// Legs adds what was measured on each leg of an address that answered.
+// Legs adds the measurements for each leg of an address that answered.
 func (s *Sheet) Legs(a *endpoint.Address) {
 	rows := [][]kit.Cell{cells("LEG", "FIRST BYTE", "TRIPS", "KEY EXCHANGE", "RESUMES", "0-RTT", "MIGRATES")}
 	for _, l := range a.Legs {
@@ -138,7 +139,7 @@ func (s *Sheet) Legs(a *endpoint.Address) {
 	}
 }
 
-// Address adds everything that is known about an address.
+// Address adds all known details of an address.
 func (s *Sheet) Address(a *endpoint.Address) {
 	s.Head(fmt.Sprintf("%s, port %d", a, a.At.Port()))
 	s.Legs(a)

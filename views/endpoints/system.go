@@ -1,5 +1,5 @@
-// Package endpoints is the Endpoints page: a grid with one sign for each address and protocol,
-// and below it what is wrong and how to fix it.
+// Package endpoints implements the Endpoints page: a grid with one sign for each address
+// and protocol, followed by the problems and how to fix them.
 package endpoints
 
 import (
@@ -56,10 +56,10 @@ func System(f *fleet.Fleet) screen.System {
 	return y
 }
 
-// Endpoint is an endpoint and what is known about it.
+// Endpoint is an endpoint and its known state.
 type Endpoint struct {
 	endpoint.Target
-	Report *endpoint.Report // the last one; nil if there is none yet
+	Report *endpoint.Report // the latest report; nil if there is none yet
 	Err    error            // why the last probe failed
 }
 
@@ -118,8 +118,8 @@ func tally(all []Endpoint) endpoint.Tally {
 	return sum
 }
 
-// homeLine takes a line of the Services pane only while users are turned away. Warnings are in
-// Attention.
+// homeLine returns a row for the Services pane only while users' requests are failing.
+// Warnings appear in Attention.
 func homeLine(all []Endpoint) (r glance.Row, c glance.Census, ok bool) {
 	i := slices.IndexFunc(all, func(e Endpoint) bool { return e.Err == nil && e.Report != nil && e.Report.Level() == endpoint.Critical })
 	if i < 0 {

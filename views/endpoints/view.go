@@ -97,7 +97,7 @@ func kind() *lists.Kind[*Screen, *row] {
 		}}}}
 }
 
-// note returns the count and the rhythm, for the end of the tab strip.
+// note returns the count and the probe interval, shown at the end of the tab strip.
 func (s *Screen) note() string {
 	read, unknown := 0, 0
 	for _, e := range s.all {
@@ -120,8 +120,8 @@ func (s *Screen) note() string {
 	return s.theme.Dim.Paint(text)
 }
 
-// table returns the height of the table, including its heading. It always has the whole width,
-// because IPv6 addresses are long.
+// table returns the height of the table, including its heading. The table always uses the
+// full width, because IPv6 addresses are long.
 func (s *Screen) table() int { return 1 + max(1, min(len(s.list.All()), max(s.h*2/5, s.h-18))) }
 
 func (s *Screen) View() string {
@@ -144,7 +144,7 @@ func (s *Screen) View() string {
 	return strings.Join(kit.Lines(strings.Join(append(lines, s.summary(w, s.h-len(lines))...), "\n"), w, s.h), "\n")
 }
 
-// age counts in minutes, so that a still page is not redrawn every second.
+// age formats an age in minutes, so that an idle page is not redrawn every second.
 func (s *Screen) age(r *row) string {
 	switch {
 	case r.Report == nil:
@@ -155,7 +155,8 @@ func (s *Screen) age(r *row) string {
 	return "probed " + screen.Since(r.Report.At, s.snap.Now) + " ago"
 }
 
-// begin returns a sheet that says why the row is unknown, if it is.
+// begin returns a new sheet. If the row's state is unknown, the sheet starts with the
+// reason.
 func (s *Screen) begin(r *row, w int) *Sheet {
 	p := NewSheet(s.theme, w, s.snap.Now)
 	if r.Err != nil {
@@ -174,7 +175,7 @@ func (s *Screen) summary(w, h int) []string {
 	}
 	p, title := s.begin(r, w), r.Name
 	for _, f := range r.findings() {
-		if f.Level == endpoint.Note { // how to get it is in the details
+		if f.Level == endpoint.Note { // the fix is shown in the details
 			p.Headline(f.Level, f.Text)
 		} else {
 			p.Finding(f)
@@ -195,7 +196,7 @@ func (s *Screen) summary(w, h int) []string {
 	return append([]string{lists.Rule(s.theme, title, s.age(r), w)}, p.Lines...)
 }
 
-// details returns everything about the row's endpoint.
+// details returns the full details of the row's endpoint.
 func (s *Screen) details(r *row, w int) []string {
 	p := s.begin(r, w)
 	if r.Report != nil {

@@ -1,4 +1,4 @@
-// Package holds is the Holds page of the Runs room. It lists holds and acknowledged
+// Package holds implements the Holds page of the Runs room. It lists holds and acknowledged
 // problems, with who set them, why, and when they expire.
 package holds
 
@@ -43,7 +43,7 @@ func (it *item) Key() string {
 	return strings.Join([]string{it.kind, it.account, it.Target.Key(), it.Problem}, "\x00")
 }
 
-// New returns the page. Enter leads to a target's page in one of the systems.
+// New returns the page. Enter opens the target's page in its own system.
 func New(systems screen.Systems) *Screen {
 	s := &Screen{systems: systems}
 	s.list = lists.New(s, &kind)
@@ -142,7 +142,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// release asks before it ends the items.
+// release releases the items after confirmation.
 func (s *Screen) release(items []*item) tea.Cmd {
 	if len(items) == 0 {
 		return nil
@@ -166,7 +166,8 @@ func (s *Screen) release(items []*item) tea.Cmd {
 	return screen.Send(screen.Overlay{Dialog: ask, Answer: func(any) tea.Msg { return all }})
 }
 
-// Selection lets the hold key change or extend a hold from here.
+// Selection returns the selected targets, so that the hold key can change or extend a hold
+// from this page.
 func (s *Screen) Selection() (out []fleet.Target) {
 	for _, it := range s.list.Items() {
 		if !slices.Contains(out, it.Target) {

@@ -62,7 +62,7 @@ func attention(s screen.Snapshot) (out []glance.Row) {
 	return out
 }
 
-// remedies maps problem ID prefixes to the key that helps.
+// remedies maps problem ID prefixes to the suggested key.
 var remedies = []struct {
 	problem string
 	glance.Remedy

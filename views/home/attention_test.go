@@ -16,7 +16,7 @@ import (
 	"ringside/views/screen"
 )
 
-// outage is a fleet in which sw054 has lost power, and its engine with it.
+// outage returns a fleet in which sw054 has lost power, taking its engine down.
 func outage() screen.Snapshot {
 	f := &fleet.Fleet{Hosts: []fleet.Host{{Name: "sw054", BMC: &fleet.BMC{Address: "192.0.2.1"}}}, Engines: []fleet.Engine{{Name: "tokyo-1", Host: "sw054"}}}
 	store := watch.NewStore()
@@ -54,7 +54,8 @@ func TestEffectsAreFoldedUnderTheirCause(t *testing.T) {
 	}
 }
 
-// On a large screen graphs take the spare lines, and stand still like the rest.
+// On a large screen, graphs fill the spare lines and, like the panes, do not change while
+// idle.
 func TestGraphsFillALargeScreen(t *testing.T) {
 	t.Parallel()
 	snap := outage()

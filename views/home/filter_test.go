@@ -12,8 +12,8 @@ import (
 	"ringside/views/screen"
 )
 
-// The filter works on the lines of all panes; what it lets through is all that keys are
-// about, and esc brings the rest back.
+// The filter applies to the rows of all panes. Keys affect only the matching rows, and esc
+// restores the rest.
 func TestFilter(t *testing.T) {
 	s := home(picture(true), 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	all := s.View()

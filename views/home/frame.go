@@ -62,7 +62,8 @@ func (c cell) rule(t *kit.Theme) string {
 	return kit.Fit(left+line.Paint(strings.Repeat(t.Glyph.H, max(0, c.w-1-kit.Width(left+right))))+right, c.w-1, false, "")
 }
 
-// joints connects the borders between the cells above to a rule, unless text is in the way.
+// joints joins the vertical borders of the cells above to a horizontal rule, unless text is
+// in the way.
 func joints(t *kit.Theme, rule string, above []cell) string {
 	x := 0
 	for _, c := range above[:max(0, len(above)-1)] {

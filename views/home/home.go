@@ -27,7 +27,7 @@ type Screen struct {
 	focus   int
 	chosen  bool // the user has pressed a key, so stop moving the focus
 	snap    screen.Snapshot
-	looking map[string][]string // subjects that the panes want read in more detail
+	looking map[string][]string // subjects to read in more detail for the panes
 	systems screen.Systems
 	w, h    int
 
@@ -69,7 +69,8 @@ func (s *Screen) Update(tea.Msg) tea.Cmd       { return nil }
 func (s *Screen) Looking() map[string][]string { return s.looking }
 func (s *Screen) Close()                       {}
 
-// Show puts the cursor on a problem, by its ID. With "" it only focuses Attention.
+// Show puts the cursor on the problem with the given ID. If the ID is empty, it only
+// focuses Attention.
 func (s *Screen) Show(problem string) tea.Cmd {
 	if s.panes[0] == s.all[0] && len(s.all[0].Rows) > 0 {
 		s.setFocus(0)
@@ -78,7 +79,7 @@ func (s *Screen) Show(problem string) tea.Cmd {
 	return nil
 }
 
-// Point focuses the pane at x, y for the mouse, and returns the column of its cursor.
+// Point focuses the pane at mouse position x, y and returns the column of its cursor.
 func (s *Screen) Point(x, y int) (column int) {
 	if s.filtered() {
 		y--

@@ -32,8 +32,8 @@ import (
 
 var noon = time.Date(2026, 11, 23, 12, 4, 0, 0, time.UTC)
 
-// picture is a fleet of five engines. Troubled ones have an unhealthy and a
-// restarting container, and one engine does not answer.
+// picture returns a fleet of five engines. If trouble is set, there is an unhealthy
+// container, a restarting one, and an engine that does not answer.
 func picture(trouble bool) screen.Snapshot {
 	f := &fleet.Fleet{Environment: "production", Sites: []fleet.Site{{Name: "tokyo"}, {Name: "shanghai"}}}
 	store := watch.NewStore()
@@ -70,8 +70,8 @@ func picture(trouble bool) screen.Snapshot {
 	return s
 }
 
-// powered adds 120 hosts in two sites: one off, one silent, one that refuses us, one
-// with a fault and one on its way off.
+// powered adds 120 hosts at two sites: one off, one silent, one that refuses our login, one
+// with a fault and one turning off.
 func powered(s screen.Snapshot) screen.Snapshot {
 	store := watch.NewStore()
 	f := *s.Fleet
@@ -128,11 +128,11 @@ func swifted(s screen.Snapshot, trouble bool) screen.Snapshot {
 	return s
 }
 
-// systems are the real ones, of an empty fleet: pictures are made here.
+// systems are the real systems for an empty fleet; the tests build their own snapshots.
 var systems = screen.Systems{power.System(bmc.NewSet(&fleet.Fleet{})), containers.System(docker.NewSet(nil), false), swiftview.System(swift.NewSet(&fleet.Fleet{})),
 	registries.System(&registry.Set{}), services.System(traffic.NewSet(nil))}
 
-// of is the pane of a system.
+// of returns a system's pane.
 func of(name string) screen.Glance {
 	return systems[slices.IndexFunc(systems, func(s screen.System) bool { return s.Name == name })].Home
 }
@@ -192,18 +192,18 @@ func TestEverySizeHolds(t *testing.T) {
 	}
 }
 
-// The panes that are there, and how they stand.
+// Checks which panes are shown and how they are arranged.
 func TestLayout(t *testing.T) {
 	hostsOnly := powered(picture(false))
 	hostsOnly.Fleet = &fleet.Fleet{Hosts: hostsOnly.Fleet.Hosts}
 	for _, c := range []struct {
 		snap screen.Snapshot
 		w, h int
-		want string // a slash between those that stand side by side
+		want string // a slash separates side-by-side panes
 	}{
 		{picture(false), 80, 21, "Attention Containers Activity"},
 		{powered(picture(true)), 80, 21, "Attention Machines/Containers Activity"},
-		{powered(picture(true)), 80, 15, "Attention Machines/Containers"}, // the map needs the room
+		{powered(picture(true)), 80, 15, "Attention Machines/Containers"}, // the map needs the space
 		{powered(picture(true)), 140, 37, "Attention Machines/Containers Activity"},
 		{powered(picture(true)), 77, 40, "Attention Machines Containers Activity"},
 		{powered(picture(true)), 60, 12, "Attention Machines Containers"},
@@ -217,7 +217,7 @@ func TestLayout(t *testing.T) {
 		{synced(swifted(powered(picture(true)), true), true), 140, 37, "Attention Machines/Containers Swift/Registries Activity"},
 		{synced(swifted(powered(picture(true)), true), true), 190, 50, "Attention Machines/Containers/Swift Registries/Activity"},
 		{hostsOnly, 80, 21, "Attention Machines Activity"},
-		{screen.Snapshot{Fleet: &fleet.Fleet{}}, 80, 21, "Attention Activity"}, // it says how to begin
+		{screen.Snapshot{Fleet: &fleet.Fleet{}}, 80, 21, "Attention Activity"}, // it explains how to get started
 	} {
 		s := home(c.snap, c.w, c.h, screen.Look{Theme: kit.NewTheme(true, false)})
 		var got []string
@@ -230,7 +230,7 @@ func TestLayout(t *testing.T) {
 			got = append(got, strings.Join(names, "/"))
 			sum += sh.height
 		}
-		if text := strings.Join(got, " "); text != c.want || sum != c.h-1 && sum > c.h-1-graphLeast { // the rest is the bottom border, and graphs
+		if text := strings.Join(got, " "); text != c.want || sum != c.h-1 && sum > c.h-1-graphLeast { // the rest is the bottom border and graphs
 			t.Errorf("%dx%d: %s in %d lines, want %s", c.w, c.h, text, sum, c.want)
 		}
 	}
@@ -259,7 +259,7 @@ func TestThreeAbreast(t *testing.T) {
 	}
 }
 
-// Without a line under the cursor a pane leads to its screen; with one to the host.
+// With no row selected, a pane opens its screen; otherwise it opens the selected host.
 func TestPowerPaneLeadsSomewhere(t *testing.T) {
 	s := home(powered(picture(true)), 80, 12, screen.Look{Theme: kit.NewTheme(true, false)})
 	s.Do(keymap.NextPane)
@@ -279,7 +279,7 @@ func TestPowerPaneLeadsSomewhere(t *testing.T) {
 	}
 }
 
-// What a plain system has can be acted on from here as soon as there is an action for it.
+// A plain system's actions can be run on its items from Home.
 func TestActsOnThings(t *testing.T) {
 	queues := screen.System{Name: "queues", Room: "machines", Things: func(*screen.Snapshot) []screen.Thing { return nil }, Actions: []actions.Action{{Takes: "queue"}}}
 	for kind, want := range map[string]bool{"queue": true, "plugin": false} {
@@ -376,7 +376,7 @@ func TestKeysLeadSomewhere(t *testing.T) {
 	}
 }
 
-// The cursor stays on its problem when a worse one comes in above it.
+// The cursor stays on its problem when a worse one appears above it.
 func TestCursorStays(t *testing.T) {
 	snap := picture(true)
 	s := home(snap, 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
@@ -422,8 +422,8 @@ func BenchmarkRefreshAndView(b *testing.B) {
 	})
 }
 
-// The worst of a cluster comes first, what may be is said as a range, and every line
-// leads to the cluster.
+// A cluster's worst state comes first, uncertain counts are shown as ranges, and every row
+// links to the cluster.
 func TestSwiftRows(t *testing.T) {
 	c := of("swift").Read(swifted(screen.Snapshot{Now: noon}, true))
 	var got []string

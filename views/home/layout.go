@@ -19,7 +19,7 @@ const (
 )
 
 // shelve groups panes into shelves w columns wide. A full-width pane gets its own shelf,
-// half-width panes share one as far as they fit, and a filler takes the gap next to the last
+// half-width panes share a shelf if they fit, and a filler takes the gap next to the last
 // of them.
 func shelve(panes []*pane, w int) []shelf {
 	most := 1

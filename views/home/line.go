@@ -10,9 +10,9 @@ import (
 	"ringside/views/screen/things"
 )
 
-// line summarises a plain system for its room's pane: either all is OK, or it names the
-// things that are not. The row links to the worst one. ok is false if the system has no
-// things.
+// line summarises a plain system for its room's pane: it either reports that all is OK or
+// names the unhealthy items. The row links to the worst one. ok is false if the system has
+// no items.
 func line(y *screen.System, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
 	if y.Line != nil {
 		return y.Line(s)

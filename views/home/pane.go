@@ -65,8 +65,8 @@ func (p *pane) At(i int) kit.Row {
 	return kit.Row{Cells: p.cells, Line: r.Line, Dim: r.Dim}
 }
 
-// allRemedies is the minimum width at which every row shows its key, not just the selected
-// one.
+// allRemedies is the minimum width for showing the suggested key on every row, not just the
+// selected one.
 const allRemedies = 110
 
 // unfold adds a line below each row that has effects.
@@ -105,7 +105,7 @@ func (p *pane) effects(all []string) string {
 	return p.theme.Dim.Paint(g.BL+" ") + text
 }
 
-// move runs a cursor move. The cursor never rests on a line of effects.
+// move performs a cursor movement. The cursor never stops on a line of effects.
 func (p *pane) move(do func(*kit.Table)) {
 	from := p.table.Cursor()
 	do(p.table)
@@ -119,8 +119,8 @@ func (p *pane) move(do func(*kit.Table)) {
 	}
 }
 
-// set replaces the pane's content. The cursor follows its row, unless that is a problem that
-// was just acknowledged: then it stays behind, on the next one to deal with.
+// set replaces the pane's content. The cursor follows its row, unless that row is a problem
+// that was just acknowledged. In that case the cursor stays in place, on the next problem.
 func (p *pane) set(c glance.Content) {
 	at, open := p.table.Cursor(), ""
 	if r := p.selected(); r != nil && !r.Dim {
@@ -257,7 +257,7 @@ func (p *pane) note() string {
 	return kit.Longest(notes, p.w-kit.Width(p.Name)-9)
 }
 
-// below counts the problems that need scrolling to be seen.
+// below counts the problems that are below the visible area.
 func (p *pane) below() (n int) {
 	_, to := p.table.Visible()
 	for i := to; i < len(p.shown); i++ {

@@ -17,8 +17,8 @@ import (
 	"ringside/views/screen"
 )
 
-// synced adds two registries with a sync. With trouble the target is behind, and a run
-// brings a part of it.
+// synced adds two registries with a sync. If trouble is set, the target is behind and a run
+// copies some of the missing tags.
 func synced(s screen.Snapshot, trouble bool) screen.Snapshot {
 	f := fleet.Fleet{}
 	if s.Fleet != nil {
@@ -49,7 +49,7 @@ func synced(s screen.Snapshot, trouble bool) screen.Snapshot {
 	return s
 }
 
-// moving adds a run of the sync that is half way.
+// moving adds a sync run that is halfway done.
 func moving(s screen.Snapshot) screen.Snapshot {
 	store := watch.NewStore()
 	for e := range s.State.All() {
@@ -120,7 +120,7 @@ func TestRegistryRows(t *testing.T) {
 	}
 }
 
-// Syncs, tags and registries lead to their screen; y syncs what the cursor is on.
+// Syncs, tags and registries link to their screen; y syncs the selected item.
 func TestRegistryLines(t *testing.T) {
 	s := home(synced(screen.Snapshot{Fleet: &fleet.Fleet{}, Now: noon, State: watch.NewStore().State()}, true), 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	for s.focused().Name != "Registries" {

@@ -18,8 +18,8 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// served adds services: one that can be swapped, one whose old colour is held, and in
-// trouble one that is not well and one whose proxies disagree.
+// served adds services: one that can be swapped and one whose old colour is kept for
+// rollback. If trouble is set, it adds an unhealthy one and one whose proxies disagree.
 func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 	f := *s.Fleet
 	s.Fleet = &f
@@ -58,7 +58,7 @@ func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 	return s
 }
 
-// swapping is a swap of web that goes on.
+// swapping adds a running swap of web.
 func swapping(s screen.Snapshot) screen.Snapshot {
 	s.Runs = append([]actions.RunRecord{{ID: "r9", Kind: "service.swap", Title: "swap web", Status: actions.Running, Alive: true, Created: noon.Add(-9 * time.Second),
 		Targets: []fleet.Target{s.Fleet.Services[0].Target()}, Steps: []actions.StepRecord{{Name: "switch haproxy to green", Status: actions.Succeeded},
@@ -123,7 +123,7 @@ func TestServiceRows(t *testing.T) {
 	}
 }
 
-// What is watched is said in words that a human would use.
+// The count of monitored services is worded naturally.
 func TestServicesAreCounted(t *testing.T) {
 	s := served(screen.Snapshot{Fleet: &fleet.Fleet{}, Now: noon}, false)
 	s.Services[1].Proxies[0].At = time.Time{}
@@ -136,7 +136,7 @@ func TestServicesAreCounted(t *testing.T) {
 	}
 }
 
-// d, s and b work on the service under the cursor: it is what home has selected.
+// d, s and b apply to the service under the cursor, which is Home's selection.
 func TestServicesAreSelected(t *testing.T) {
 	s := home(served(picture(false), false), 80, 21, screen.Look{Theme: kit.NewTheme(true, false)})
 	if fmt.Sprint(s.Looking()) != "map[traffic/api/haproxy:[api] traffic/web/haproxy:[web]]" {
@@ -160,7 +160,8 @@ func TestServicesAreSelected(t *testing.T) {
 	}
 }
 
-// The strip of services stands below the halves, whose gap is filled all the same.
+// The services pane is below the half-width panes, and the gap next to them is still
+// filled.
 func TestServicesStandBelow(t *testing.T) {
 	all := swifted(powered(served(picture(true), true)), true)
 	for _, c := range []struct {

@@ -24,7 +24,7 @@ import (
 // becomes a plan, and its output is shown once its run appears.
 type command struct {
 	text    string
-	masked  string // text without its secrets, as it is shown and recorded
+	masked  string // the text with secrets masked, as shown and recorded
 	targets []fleet.Target
 	planned time.Time // zero for a read-only command
 	cancel  func()
@@ -100,7 +100,7 @@ func (s *Screen) run(text string, targets []fleet.Target) tea.Cmd {
 	}
 }
 
-// retry runs the command again where it failed or did not start.
+// retry reruns the command on the hosts where it failed or did not start.
 func (s *Screen) retry() tea.Cmd {
 	c := s.command
 	var again []fleet.Target

@@ -14,10 +14,10 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// Brief is a host's facts in a few words each; all are "" until it has answered.
+// Brief holds short summaries of a host's facts; all are "" until the host has answered.
 type Brief struct{ Links, Kernel, Up, Units, Disk string }
 
-// BriefOf shortens facts, which may be nil.
+// BriefOf summarises f, which may be nil.
 func BriefOf(f *survey.Facts) (b Brief) {
 	if f == nil {
 		return b

@@ -13,7 +13,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// story is a row of the summary: a finding and its hosts, or the hosts without any.
+// story is a row of the summary: a finding and its hosts, or the hosts with no findings.
 type story struct{ *impact.HostGroup }
 
 func (s *story) Key() string { return s.ID }
@@ -77,7 +77,7 @@ var storyKind = lists.Kind[*Screen, *story]{
 	Counts: func(*Screen, []*story) string { return "" },
 }
 
-// item is a row of the list of hosts.
+// item is a row in the host list.
 type item struct{ *impact.HostReport }
 
 func (it *item) Key() string { return it.Name }

@@ -44,7 +44,7 @@ func Outputs(t *kit.Theme, outcomes []host.Outcome) (lines []string) {
 	return lines
 }
 
-// difference lists the lines that only a has, then those that only b has.
+// difference lists the lines that appear only in a, then those that appear only in b.
 func difference(a, b []string) (out []string) {
 	only := func(prefix string, in, notIn []string) {
 		count := map[string]int{}

@@ -16,8 +16,8 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is the Hosts page. Its layers, from the bottom: the summary, the hosts of one of its
-// rows, one host, the output of a command. Back removes the top one.
+// Screen is the Hosts page. Its layers, from the bottom, are the summary, the hosts in one
+// of its rows, a single host, and a command's output. Back removes the top layer.
 type Screen struct {
 	hosts    []*survey.Host
 	readOnly bool
@@ -31,17 +31,17 @@ type Screen struct {
 	summary  *lists.List[*Screen, *story]
 	unfolded unfolded
 	list     *lists.List[*Screen, *item]
-	open     string // name of the host that is shown, "" for none
+	open     string // name of the open host; "" if none
 	sheet    *kit.TextPane
 	prompt   kit.Prompt
 	command  *command // nil if no command has been run
 	output   *kit.TextPane
 }
 
-// unfolded says which hosts the list shows. They are fixed when it opens, so that a host
-// does not vanish from under the cursor when it recovers.
+// unfolded specifies which hosts the list shows. The set is fixed when the list opens, so
+// that a host does not vanish from under the cursor when it recovers.
 type unfolded struct {
-	names map[string]bool // nil: the summary is shown
+	names map[string]bool // nil while the summary is shown
 	says  string
 }
 
@@ -96,7 +96,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 	return []keymap.Scope{keymap.Hosts, keymap.List, keymap.Movement}
 }
 
-// selected returns the hosts that a key acts on.
+// selected returns the hosts that a key applies to.
 func (s *Screen) selected() (out []*impact.HostReport) {
 	chosen := map[string]bool{s.open: true}
 	switch {
@@ -170,7 +170,7 @@ func (s *Screen) doInList(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// unfold lists some hosts, or shows the host if there is only one.
+// unfold lists the given hosts, or opens the host if there is only one.
 func (s *Screen) unfold(hosts []*impact.HostReport, says string) {
 	if len(hosts) == 1 && says != "" {
 		s.showHost(hosts[0].Name)
@@ -220,7 +220,7 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Show goes to the row of a problem, or to the hosts that the subject names.
+// Show jumps to a problem's row, or to the hosts named by the subject.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.dropCommand()
 	s.open, s.unfolded = "", unfolded{}
@@ -247,7 +247,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	return nil
 }
 
-// fill brings the layers above the summary up to date.
+// fill updates the layers above the summary.
 func (s *Screen) fill() {
 	var items []*item
 	for _, r := range s.reports {
@@ -264,7 +264,7 @@ func (s *Screen) fill() {
 
 func (s *Screen) Resize(w, h int) {
 	s.w, s.h = w, h
-	s.summary.Resize(w, s.summaryHeight()+1) // it is drawn without its status line
+	s.summary.Resize(w, s.summaryHeight()+1) // the list is drawn without its status line
 	s.list.Resize(w, h)
 	s.sheet.Resize(max(0, w-1), h)
 	s.output.Resize(max(0, w-1), max(0, h-1))

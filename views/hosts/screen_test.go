@@ -25,7 +25,7 @@ type robot struct {
 	screen *Screen
 }
 
-// TestDemo reads the hosts of the demo once, over SSH, and looks at the page in many ways.
+// TestDemo reads the demo's hosts once over SSH, and checks several views of the page.
 func TestDemo(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	l, err := lab.Start(lab.Options{Seed: 1, Now: func() time.Time { return now }})
@@ -40,7 +40,7 @@ func TestDemo(t *testing.T) {
 	source := survey.NewSource(f, pool)
 	survey.ReadAll(t.Context(), source.Hosts, func(r fleet.Reading) {
 		if facts, ok := r.Facts.(*survey.Facts); ok && len(facts.Findings) > 0 && facts.Findings[len(facts.Findings)-1].Kind == survey.KindSlow {
-			facts.Findings = facts.Findings[:len(facts.Findings)-1] // this machine is
+			facts.Findings = facts.Findings[:len(facts.Findings)-1] // caused by the slow test machine
 		}
 		r.At = now
 		store.Put(r)

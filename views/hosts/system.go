@@ -1,5 +1,5 @@
-// Package hosts is the Hosts page. It shows what the hosts' operating systems report, and
-// runs commands on them. Hosts with the same finding share a row.
+// Package hosts implements the Hosts page. It shows what the hosts' operating systems
+// report, and runs commands on them. Hosts with the same finding share a row.
 package hosts
 
 import (

@@ -32,7 +32,7 @@ func (s *Screen) View() string {
 	return strings.Join(lines, "\n")
 }
 
-// rule is a line across the page with a title.
+// rule draws a titled line across the page.
 func (s *Screen) rule(title string) string {
 	t := s.theme
 	title = kit.Cut(title, max(0, s.w-6), t.Glyph.Ellipsis)
@@ -57,7 +57,7 @@ func (s *Screen) preview(h int) []string {
 			}
 		}
 	}
-	if kit.Width(it.Text) > s.w-32 { // the row cuts it off
+	if kit.Width(it.Text) > s.w-32 { // the row truncates the text
 		add("finding", it.Text)
 	}
 	if it.Detail != "" {

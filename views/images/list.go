@@ -97,7 +97,8 @@ func (s *Screen) counts(all []*stock.Item) string {
 	return strings.Join([]string{fleet.Count(len(all), s.kind), stock.Size(stock.Stored(all)), s.pruned.Amount() + " to free"}, " "+s.look.Theme.Glyph.Bullet+" ")
 }
 
-// groupCounts sums up a group. For unused items, the sum is what removing them frees.
+// groupCounts summarises a group. For unused items, the total is the space that removing
+// them would free.
 func (s *Screen) groupCounts(items []*stock.Item) []string {
 	n, sum := fleet.Count(len(items), s.kind), stock.Size(stock.Stored(items))
 	if !slices.ContainsFunc(items, func(it *stock.Item) bool { return it.Use != stock.Unused }) {
@@ -114,7 +115,7 @@ func (s *Screen) warnings() []string {
 	return []string{"cannot read " + fleet.Fold(names) + ": " + fleet.Reason(s.failed[names[0]])}
 }
 
-// freshness says how much has been read, and how long ago.
+// freshness describes how much has been read, and how long ago.
 func (s *Screen) freshness() string {
 	t := s.look.Theme
 	if len(s.failed) > 0 {

@@ -25,24 +25,24 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is the page Images or the page Volumes.
+// Screen is the Images page or the Volumes page.
 type Screen struct {
 	kind string // fleet.KindImage or fleet.KindVolume
 	look screen.Look
 	snap screen.Snapshot
 	w, h int
 
-	facts  []any // with held, what the list was loaded from: one for each engine, nil if unread
+	facts  []any // one per engine, nil if unread; the list is built from these and held
 	held   stock.Held
 	failed map[string]error // by engine
 	world  *trace.World
 	list   *lists.List[*Screen, *stock.Item]
-	pruned stock.Removal // what a prune of the shown items removes
+	pruned stock.Removal // what pruning the shown items would remove
 	moved  bool          // the user has chosen a row; until then, the cursor stays on the first item
 	wanted string        // the item to select once it is read
 
 	traced  string         // the image whose trace is open; "" shows the list
-	base    fleet.Base     // set if that is a flawed base
+	base    fleet.Base     // set if the traced image is a flawed base
 	rebuild []fleet.Target // the services in the trace that can be rebuilt
 	text    *kit.TextPane
 
@@ -122,7 +122,7 @@ func (s *Screen) Selection() []fleet.Target {
 	return targets(s.list.Items())
 }
 
-// prunable returns the shown items on the engines that answer.
+// prunable returns the shown items that are on reachable engines.
 func (s *Screen) prunable() []*stock.Item {
 	return slices.DeleteFunc(slices.Clone(s.list.Shown()), func(it *stock.Item) bool { return s.failed[it.Target.Scope] != nil })
 }

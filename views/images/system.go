@@ -1,5 +1,5 @@
-// Package images provides the pages Images and Volumes, and the trace of an image. Both pages
-// are the same list over all engines, with what can be removed at the top.
+// Package images implements the Images and Volumes pages, and the image trace. Both pages
+// use the same list, which covers all engines and shows removable items first.
 package images
 
 import (
@@ -16,7 +16,7 @@ import (
 func system(kind string) screen.System {
 	return screen.System{Name: kind + "s", Room: "containers", Kinds: []string{kind},
 		Screen:   func(func()) screen.Screen { return New(kind) },
-		Problems: func(*screen.Snapshot) []impact.Problem { return nil }, // a full disk is a problem of its host
+		Problems: func(*screen.Snapshot) []impact.Problem { return nil }, // a full disk is reported as a host problem
 		Read:     func(*screen.Snapshot, func(string)) {},
 		Line:     func(*screen.Snapshot) (r glance.Row, c glance.Census, ok bool) { return r, c, false },
 	}

@@ -14,7 +14,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// detailHeight returns the lines below the list, including the rule.
+// detailHeight returns the number of lines below the list, including the rule.
 func (s *Screen) detailHeight() int {
 	if s.h < 14 {
 		return 0
@@ -41,7 +41,7 @@ func (s *Screen) key(id keymap.ID, usual string) string {
 	return s.look.Keys.Key(id)
 }
 
-// detail describes the selected item, and says what the keys would free.
+// detail describes the selected item, and how much space each key would free.
 func (s *Screen) detail() []string {
 	t := s.look.Theme
 	p := lists.Page{Theme: t, Width: s.w}
@@ -85,7 +85,7 @@ func (s *Screen) about(it *stock.Item) [2][2]string {
 
 var headings = map[string]string{"base": "Built on", fleet.KindBuild: "Builds", "machine": "Machine images", fleet.KindRegistry: "In registries", fleet.KindImage: "On engines", fleet.KindContainer: "Containers"}
 
-// fillTrace redraws the open trace: the verdict, the containers, then where the image is from.
+// fillTrace redraws the open trace: the verdict, the containers, then the image's origin.
 func (s *Screen) fillTrace() {
 	if s.traced == "" {
 		return

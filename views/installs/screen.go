@@ -31,7 +31,7 @@ type Screen struct {
 	snap  screen.Snapshot
 	w, h  int
 
-	facts *install.Facts // with alive, what hosts was computed from
+	facts *install.Facts // hosts is built from this and alive
 	alive map[string]bool
 	hosts []Host
 	only  []string // the hosts of the opened row; nil shows all, folded
@@ -87,14 +87,14 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		if id == keymap.Install && len(s.book.Profiles) == 1 && g.State == install.New {
 			act.Args["profile"] = s.book.Profiles[0].Name
 		} else if id == keymap.Install {
-			act.Args = nil // the console asks
+			act.Args = nil // the console prompts for them
 		}
 		return screen.Send(act)
 	case id == keymap.SerialConsole && len(g.Hosts) == 1:
 		return s.console(g.Spec.Name, false)
 	case id == keymap.Copy:
 		return screen.Send(screen.Copy{What: "the evidence", Text: ansi.Strip(strings.Join(slices.Concat([]string{g.Names + ": " + g.Says()}, s.evidence(g, 100), g.Console), "\n"))})
-	case id == keymap.Open || id == keymap.SerialConsole: // a console is for one host
+	case id == keymap.Open || id == keymap.SerialConsole: // a serial console needs a single host
 		if len(g.Hosts) > 1 {
 			s.open(g)
 		}
@@ -166,7 +166,7 @@ func (s *Screen) Back() bool {
 	return opened
 }
 
-// Show selects the row of a problem, whose subject is a row's folded names.
+// Show selects a problem's row. The subject is the row's host names, folded into a range.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.only = nil
 	s.fill()
@@ -193,8 +193,8 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	return nil
 }
 
-// fill loads the rows. Rows of hosts that are moving come and go, so from there the cursor goes
-// to the most urgent row. On any other row it stays with the first host.
+// fill loads the rows. Rows for installs in progress come and go, so a cursor on one of
+// them moves to the most urgent row. Otherwise the cursor follows its row's first host.
 func (s *Screen) fill() {
 	was, ok := s.list.Current()
 	hosts := slices.DeleteFunc(slices.Clone(s.hosts), func(h Host) bool { return s.only != nil && !slices.Contains(s.only, h.Spec.Name) })
@@ -216,7 +216,7 @@ func (s *Screen) fill() {
 func (s *Screen) Resize(w, h int) {
 	s.w, s.h = w, h
 	w, h = s.table()
-	s.list.Resize(w, h+1) // it is drawn without its status line
+	s.list.Resize(w, h+1) // the list is drawn without its status line
 }
 
 func (s *Screen) Restyle(l screen.Look) {

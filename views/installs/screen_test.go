@@ -21,8 +21,8 @@ type robot struct{ screentest.Robot[*robot] }
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// world has n hosts in racks of 20. In each rack, the 7th and 8th are stuck for one cause and
-// the 9th for another, and the next three are installing.
+// world returns n hosts in racks of 20. In each rack, the 7th and 8th are stuck for one
+// reason and the 9th for another, and the next three are installing.
 func world(n int) (*install.Book, screen.Snapshot) {
 	f, facts, store := &fleet.Fleet{}, &install.Facts{Records: map[string]*install.Record{}}, watch.NewStore()
 	fleet.Profiles.Set(f, fleet.Profile{Name: "storage", Change: "base", Tests: "check"})

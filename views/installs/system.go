@@ -1,5 +1,6 @@
-// Package installs is the Installs page: hosts by stage, from power on to tested. Hosts at the
-// same stage share a row, and so do those that are stuck for the same cause in the same rack.
+// Package installs implements the Installs page, which shows hosts by stage, from power on
+// to tested. Hosts at the same stage share a row, as do hosts in the same rack that are
+// stuck for the same reason.
 package installs
 
 import (
@@ -50,7 +51,7 @@ type Host struct {
 	Spec  fleet.Host    `json:"-"`
 }
 
-// Hosts returns the hosts that are new or have been installed, in fleet order.
+// Hosts returns the hosts that are new or have an install record, in fleet order.
 func Hosts(s *screen.Snapshot) (out []Host) {
 	f := facts(s)
 	if f == nil {
@@ -67,7 +68,7 @@ func Hosts(s *screen.Snapshot) (out []Host) {
 	return out
 }
 
-// Group is hosts in the same situation. The first one stands for all.
+// Group is a set of hosts in the same state. The first host represents the group.
 type Group struct {
 	Host
 	Hosts []Host
@@ -79,7 +80,7 @@ type Group struct {
 // Key depends on the hosts, so a mark never carries over to other hosts.
 func (g *Group) Key() string { return g.Names }
 
-// Fold groups hosts, the most urgent first.
+// Fold groups hosts, most urgent first.
 func Fold(hosts []Host) []*Group {
 	return fold(hosts, func(h Host) string {
 		key := fmt.Sprint(h.State, h.Profile, h.Stage, h.Skipped)
@@ -113,7 +114,7 @@ func fold(hosts []Host, key func(Host) string) (out []*Group) {
 	return out
 }
 
-// Says describes the group's situation: "stuck at DHCP".
+// Says describes the group's state: "stuck at DHCP".
 func (g *Group) Says() string {
 	switch g.State {
 	case install.Stuck, install.Paused, install.Running, install.Aside:
@@ -122,7 +123,7 @@ func (g *Group) Says() string {
 	return string(g.State)
 }
 
-// counts sums up hosts: "8 of 12 tested", "1 stuck".
+// counts summarises hosts: "8 of 12 tested", "1 stuck".
 func counts(hosts []Host) (parts []string) {
 	n := map[install.State]int{}
 	for _, h := range hosts {
@@ -139,7 +140,8 @@ func counts(hosts []Host) (parts []string) {
 	return parts
 }
 
-// started reports whether any install has a record. Until then, Home has nothing to say.
+// started reports whether any install has a record. Until then, Home shows nothing about
+// installs.
 func started(s *screen.Snapshot) bool {
 	f := facts(s)
 	return f != nil && len(f.Records) > 0

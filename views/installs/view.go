@@ -58,7 +58,7 @@ func (s *Screen) mark(g *Group, stage install.Stage) (string, kit.Style) {
 	return signs[g.State].Look(t)
 }
 
-// beside is the width from which the evidence stands beside the table.
+// beside is the minimum width for showing the evidence next to the table.
 const beside = 132
 
 // table returns the size of the table, including its heading.
@@ -100,14 +100,15 @@ func (s *Screen) empty() string {
 	return "No installs yet. Hosts tagged \"new\" appear here."
 }
 
-// detail returns the evidence for a row and, in the lines that are left, the end of its console.
+// detail returns the evidence for a row and, in the remaining lines, the end of its console
+// output.
 func (s *Screen) detail(g *Group, w, h int) []string {
 	where := ""
 	if g.Stuck() && g.Spec.Rack != "" {
 		where = "rack " + g.Spec.Rack
 	}
 	who, list := g.Names, lists.Page{Theme: s.theme, Width: w}
-	if len(g.Hosts) > 1 && kit.Width(who) > hostsWidth { // the table may have cut it
+	if len(g.Hosts) > 1 && kit.Width(who) > hostsWidth { // the table may have truncated it
 		who = fleet.Count(len(g.Hosts), "host")
 		list.Hang(s.label("hosts"), g.Names, s.theme.Text)
 	}

@@ -28,7 +28,7 @@ type detail struct {
 	answer *answer // nil until the cloud has answered
 }
 
-// answer is the console log or the actions of an instance.
+// answer holds an instance's console log or action history.
 type answer struct {
 	to     *detail
 	text   string
@@ -131,14 +131,14 @@ func Describe(sheet *kit.Sheet, m *Machine, now time.Time) {
 	sheet.Add("tags", join(tags...))
 }
 
-// Entry is an action on an instance, according to its cloud or to Ringside's ledger.
+// Entry is an action on an instance, as recorded by its cloud or in Ringside's ledger.
 type Entry struct {
 	cloud.Event
 	Source string `json:"source"` // "cloud" or "ringside"
 	Run    string `json:"run,omitempty"`
 }
 
-// Text says what was done, by whom, and how it ended.
+// Text describes the action, who ran it, and its result.
 func (e Entry) Text() string {
 	text := e.Action
 	for _, part := range [][2]string{{" by ", e.By}, {", run ", e.Run}, {": ", e.Error}} {

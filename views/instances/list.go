@@ -39,7 +39,7 @@ var underWay = map[cloud.State]string{cloud.Running: "starting", cloud.Stopped: 
 // Says returns the state in one word.
 func (m *Machine) Says() string { return cmp.Or(underWay[m.Requested], string(m.State)) }
 
-// Ends returns the time to the end date: "in 3d", "2d ago".
+// Ends formats the end date relative to now: "in 3d", "2d ago".
 func (m *Machine) Ends(now time.Time) string {
 	switch {
 	case m.Until.IsZero():
@@ -53,7 +53,7 @@ func (m *Machine) Ends(now time.Time) string {
 // Address returns the first address, or "".
 func (m *Machine) Address() string { return cmp.Or(m.Addresses...) }
 
-// Fields are what machines can be filtered and selected by.
+// Fields lists the fields by which machines can be filtered and selected.
 var Fields = []struct {
 	Name string
 	Of   func(*Machine) string
@@ -118,7 +118,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 		},
 		Orders: []lists.Order[*Machine]{
 			{ID: "attention", Letter: "t", Title: "problems first", Down: true, Number: func(m *Machine) float64 {
-				switch { // no other change of state moves a row
+				switch { // other state changes do not reorder rows
 				case m.Kind == Metal:
 					return 0
 				case m.State == cloud.Failed:
@@ -186,7 +186,7 @@ func (s *Screen) widen(all []*Machine) {
 	}
 }
 
-// counts sums machines up, in a long and a short form.
+// counts summarises machines, in a long and a short form.
 func (s *Screen) counts(all []*Machine) []string {
 	var hosts, unowned int
 	for _, m := range all {
@@ -211,7 +211,7 @@ func (s *Screen) counts(all []*Machine) []string {
 	return []string{strings.Join(parts, dot), strings.Join(parts[:min(2, len(parts))], dot)}
 }
 
-// ago counts in minutes, so that a still page is not redrawn every second.
+// ago formats an age in minutes, so that an idle page is not redrawn every second.
 func (s *Screen) ago(t time.Time) string {
 	if s.snap.Now.Sub(t) < time.Minute {
 		return "<1m ago"
@@ -219,7 +219,7 @@ func (s *Screen) ago(t time.Time) string {
 	return screen.Since(t, s.snap.Now) + " ago"
 }
 
-// warnings names the clouds that do not answer, with the age of their rows.
+// warnings lists the clouds that do not answer, with the age of their data.
 func (s *Screen) warnings() (out []string) {
 	for _, c := range s.clouds.All() {
 		if e, _ := s.snap.State.Entry(c.Source()); e.Err != nil && e.At.IsZero() {

@@ -77,7 +77,7 @@ func (s *Screen) Strip() screen.Strip {
 	return screen.Strip{Pages: []string{"Instances"}, Over: s.open != nil, Note: note}
 }
 
-// Selection leaves hosts out if there are instances too, since no action takes both.
+// Selection omits hosts if instances are also selected, since no action applies to both.
 func (s *Screen) Selection() []fleet.Target {
 	if s.open != nil {
 		return []fleet.Target{s.open.Target}
@@ -140,7 +140,7 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Show selects an instance, or filters the list by the cloud that a problem is about.
+// Show selects an instance or, for a problem, filters the list by the affected cloud.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.Close()
 	if name, ok := strings.CutPrefix(subject, fleet.KindCloud+"//"); ok && name != "" {

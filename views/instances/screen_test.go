@@ -19,8 +19,8 @@ type robot struct{ screentest.Robot[*robot] }
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// world has three clouds, of which one has stopped answering, and a host. The first cloud
-// has extra more instances. No client can log in.
+// world returns three clouds, one of which has stopped answering, and a host. extra is the
+// number of additional instances in the first cloud. No client can log in.
 func world(extra int) (*cloud.Set, screen.Snapshot) {
 	f := &fleet.Fleet{
 		Hosts:   []fleet.Host{{Name: "sw001", Site: "tokyo", Tags: []string{"owner=storage"}, BMC: &fleet.BMC{}}},

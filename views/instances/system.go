@@ -1,5 +1,5 @@
-// Package instances is the Instances page: the virtual machines of all clouds and the
-// physical hosts in one list, each with its owner, end date and cost.
+// Package instances implements the Instances page. It lists the virtual machines of all
+// clouds together with the physical hosts, each with its owner, end date and cost.
 package instances
 
 import (
@@ -53,7 +53,7 @@ func System(clouds *cloud.Set) screen.System {
 	return y
 }
 
-// Metal is the kind, the cloud and the size of a physical host.
+// Metal is used as the kind, cloud and size of a physical host.
 const Metal = "metal"
 
 // Machine is an instance or a physical host.
@@ -62,7 +62,7 @@ type Machine struct {
 	Target      fleet.Target
 	Kind, Cloud string
 	Entry       watch.Entry
-	Runs        []string // what Ringside knows to run there
+	Runs        []string // the workloads known to run on it
 	PerDay      float64  // what it costs in its current state
 	Unit        string
 	Priced      bool
@@ -71,7 +71,7 @@ type Machine struct {
 // Key implements lists.Thing.
 func (m *Machine) Key() string { return m.Target.Key() }
 
-// Stale reports whether the machine's facts are only the last known ones.
+// Stale reports whether the machine's facts may be out of date.
 func (m *Machine) Stale() bool { return stale(m.Entry) }
 
 func stale(e watch.Entry) bool {
@@ -79,10 +79,10 @@ func stale(e watch.Entry) bool {
 	return e.Err != nil || f != nil && f.Remembered
 }
 
-// Unowned reports whether the machine is an instance that nobody has claimed.
+// Unowned reports whether the machine is an instance with no owner.
 func (m *Machine) Unowned() bool { return m.Owner == "" && m.Kind != Metal }
 
-// Cost returns the cost of a day, or "" if the machine has no price.
+// Cost returns the daily cost, or "" if the machine has no price.
 func (m *Machine) Cost() string {
 	if !m.Priced {
 		return ""
@@ -141,8 +141,8 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 	return out
 }
 
-// running returns what runs where. The key is that of a host or an engine, or the address
-// of a storage node that is no host of the fleet.
+// running returns the workloads on each machine. The map key is a host or engine key, or
+// the address of a storage node that is not a host in the fleet.
 func running(s *screen.Snapshot) map[string][]string {
 	out := map[string][]string{}
 	host := func(name string) string { return fleet.Target{Kind: fleet.KindHost, Name: name}.Key() }
@@ -177,7 +177,7 @@ func running(s *screen.Snapshot) map[string][]string {
 	return out
 }
 
-// Total returns what the machines cost a day, in each unit, or "" if none has a price.
+// Total returns the machines' daily cost in each unit, or "" if none has a price.
 func Total(machines []*Machine) string {
 	sums := map[string]float64{}
 	for _, m := range machines {

@@ -10,13 +10,14 @@ import (
 type Bar struct {
 	Value float64
 	Style Style
-	Gap   bool // nothing is drawn: there is no reading
+	Gap   bool // no reading, so nothing is drawn
 }
 
 // BarsMargin is the width of the scale to the left of a graph.
 const BarsMargin = 10
 
-// Bars draws a graph that is rows high, starting from zero, with the axis below it.
+// Bars draws a graph that is the given number of rows high, with a scale that starts at
+// zero and the axis below it.
 func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
 	top := roundUp(tallest(bars))
 	out := make([]string, 0, rows+2)
@@ -37,7 +38,7 @@ func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
 	return append(out, t.Dim.Paint(Fit("0", BarsMargin-3, true, ""))+t.Border.Paint(" "+t.Glyph.BL+t.Glyph.H)+axis)
 }
 
-// shade fades blue and green bars towards the foot of a graph, over its lower half.
+// shade fades blue and green bars towards the bottom, across the lower half of a graph.
 func (t *Theme) shade(s Style, row, rows int) Style {
 	switch quarter := 4 * row / rows; {
 	case rows < 4 || quarter >= len(t.blues):
@@ -70,8 +71,8 @@ func tallest(bars []Bar) float64 {
 	return top
 }
 
-// block returns the glyph for the part of a bar in one cell; a part of 1 or more fills it. A
-// measured zero is drawn as a line along the baseline.
+// block returns the glyph for the part of a bar that falls in one cell; a part of 1 or more
+// fills the cell. A measured zero is drawn as a line along the baseline.
 func (t *Theme) block(b Bar, part float64, ground bool) string {
 	steps := t.Glyph.Top
 	switch {
@@ -85,7 +86,7 @@ func (t *Theme) block(b Bar, part float64, ground bool) string {
 	return steps[int(part*float64(len(steps)))]
 }
 
-// roundUp rounds n up to the next of 1, 2, 5, 10, 15, 20, 50…
+// roundUp rounds n up to the next value in the series 1, 2, 5, 10, 15, 20, 50…
 func roundUp(n float64) float64 {
 	size := math.Pow(10, math.Floor(math.Log10(n)))
 	for _, x := range []float64{1, 1.5, 2, 5} {

@@ -10,9 +10,9 @@ const (
 	leastColumn = 4 // minimum width of a priority 0 column
 )
 
-// arrange computes column widths. It places the priority 0 columns and as many others as fit
-// at their minimum width, grows them to Want in order, and gives the rest to the Flex
-// column. When scrolled sideways, it ignores priorities.
+// arrange computes column widths. It places the priority 0 columns and as many others as
+// fit at their minimum width, grows them to Want in order, and gives the remaining width to
+// the Flex column. When the table is scrolled sideways, priorities are ignored.
 func (t *Table) arrange() {
 	if t.layout != nil && t.laidW == t.w && t.laidN == len(t.Columns) {
 		return
@@ -59,10 +59,11 @@ func (t *Table) arrange() {
 	}
 }
 
-// skipped reports whether a column is scrolled out of view. The first never is.
+// skipped reports whether a column is scrolled out of view. The first column never is.
 func (t *Table) skipped(column int) bool { return column > 0 && column <= t.skip }
 
-// fits reports whether the remaining columns fit when skip of them are scrolled away.
+// fits reports whether the remaining columns fit when skip columns are scrolled out of
+// view.
 func (t *Table) fits(skip int) bool {
 	need := gutter - 1
 	for i, c := range t.Columns {

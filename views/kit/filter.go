@@ -20,7 +20,7 @@ type Language[T any] struct {
 type FilterField[T any] struct {
 	Name  string
 	Match func(row T, text string) bool // text is lower case and non-empty
-	// Jumps means that a longer text may match rows that its prefix does not.
+	// Jumps is true if extending the text can match rows that did not match before.
 	Jumps bool
 }
 

@@ -49,7 +49,7 @@ func TestFilter(t *testing.T) {
 	}
 }
 
-// Narrows never claims more than is true.
+// Narrows never gives a false positive.
 func TestNarrowsKeepsItsWord(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(3, 4))
 	words := []string{"r", "re", "red", "!r", "!re", "~r", "~re", "has:r", "has:re", "long:a", "long:ab", "#even", "#eve", "x:y"}

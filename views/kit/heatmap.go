@@ -45,7 +45,7 @@ type heatLine struct {
 	group  int
 	first  bool // shows the group's name
 	folded bool // shows a count instead of cells
-	more   int  // if non-zero, the line reports this many omitted groups
+	more   int  // if non-zero, the number of omitted groups to report
 	runs   []heatRun
 }
 
@@ -77,8 +77,8 @@ func (m *HeatMap) Need(w int) (least, want int) {
 	return len(m.lay(len(dense)-1, math.MaxInt)), want
 }
 
-// Lay lays out the map within w columns and most lines, and returns its height. If the cells
-// do not fit in any layout, it falls back to one line of counts per group.
+// Lay lays out the map in w columns and no more than most lines, and returns its height. If
+// the cells do not fit in any layout, it falls back to one line of counts per group.
 func (m *HeatMap) Lay(w, most int) int {
 	m.w, m.lines = w, nil
 	if m.label = 0; len(m.groups) > 1 || len(m.groups) == 1 && m.groups[0].Name != "" {

@@ -11,9 +11,9 @@ import (
 	tea "charm.land/bubbletea/v2"
 )
 
-// Input is a single-line editor. It uses bubbles for editing but draws itself, because the
-// bubbles cursor counts runes rather than columns and sends messages to blink. Input uses
-// the terminal's own cursor instead.
+// Input is a single-line editor. It uses the bubbles package for editing but does its own
+// drawing, because the bubbles cursor counts runes rather than columns and sends messages
+// in order to blink. Input uses the terminal's own cursor instead.
 type Input struct {
 	Prompt      string
 	Placeholder string
@@ -24,8 +24,8 @@ type Input struct {
 	x     int // cursor column in the last View
 }
 
-// inputMost is the maximum length of typed or pasted input. It is enough for any name, path
-// or reason, and small enough to process on every key press.
+// inputMost is the maximum length of typed or pasted input. It is large enough for any
+// name, path or reason, and small enough to process on every key press.
 const inputMost = 1000
 
 // NewInput returns an empty, unfocused input.
@@ -81,7 +81,7 @@ func (i *Input) Update(msg tea.Msg) tea.Cmd {
 }
 
 // oneLine trims trailing newlines and turns other newlines and tabs into spaces. It drops
-// control characters, and format characters that can reorder or hide text.
+// control characters, as well as format characters that can reorder or hide text.
 func oneLine(s string) string {
 	s = strings.ReplaceAll(strings.TrimRight(s, "\r\n"), "\r\n", "\n")
 	return strings.Map(func(r rune) rune {

@@ -19,7 +19,7 @@ var levelWords = map[string]level{
 	"warn": {marked: true}, "warning": {marked: true},
 }
 
-// levelWithin is the number of bytes searched, since levels appear early in a line.
+// levelWithin is the number of bytes searched at the start of a line, where levels appear.
 const levelWithin = 200
 
 // levels returns a styled span for the first level keyword in a line.

@@ -84,7 +84,8 @@ func (b *logBuffer) rank(n int) int {
 }
 
 // add inserts lines in time order, searching from the end, and returns how many match the
-// filter. anchors point to line numbers, which are adjusted for lines inserted before them.
+// filter. Each anchor points to a line number, which is adjusted when lines are inserted
+// before it.
 func (b *logBuffer) add(lines []LogLine, anchors ...*int) (shown int) {
 	batch := make([]logEntry, len(lines))
 	for i, l := range lines {

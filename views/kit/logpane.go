@@ -163,8 +163,8 @@ func (p *LogPane) Next(n int) {
 	p.goTo(((i+n)%hits.len() + hits.len()) % hits.len())
 }
 
-// Ends reports whether the current match is the first and the last one loaded. Both are true
-// if there are no matches.
+// Ends reports whether the current match is the first one loaded and whether it is the
+// last. Both are true if there are no matches.
 func (p *LogPane) Ends() (first, last bool) {
 	hits := &p.buf.hits
 	n := hits.len()
@@ -210,8 +210,8 @@ func (p *LogPane) Matches() string {
 	return fmt.Sprintf("%d/%d", hits.rank(p.hit)+1, hits.len())
 }
 
-// Only shows only the lines that match query or, if it starts with !, those that do not. An
-// empty query shows all lines.
+// Only restricts the pane to lines that match query or, if query starts with !, to those
+// that do not. An empty query shows all lines.
 func (p *LogPane) Only(query string) { p.only = query; p.refilter() }
 
 // SetStreams sets which streams are shown. Notes belong to both.
@@ -245,8 +245,8 @@ func (p *LogPane) SetTimes(m Times) { p.times = m }
 // Times reports how times are shown.
 func (p *LogPane) Times() Times { return p.times }
 
-// Status describes any departure from plain following: paused, with the number of new lines;
-// the filter; and the search.
+// Status describes anything other than simply following the log: a pause (with the number
+// of new lines), the filter and the search.
 func (p *LogPane) Status() string {
 	var parts []string
 	if !p.follow {

@@ -15,8 +15,9 @@ type matcher struct {
 	re   *regexp.Regexp // nil for plain text
 }
 
-// regexpSigns distinguish a regular expression from plain text. Brackets and dots are
-// excluded, since they are common in literal searches ("[INFO]", "1.2.3").
+// regexpSigns are the substrings that distinguish a regular expression from plain text.
+// Brackets and dots are excluded, since they are common in literal searches ("[INFO]",
+// "1.2.3").
 var regexpSigns = []string{"|", ".*", ".+", `\`, "^"}
 
 // newMatcher returns nil for the empty query.
@@ -105,8 +106,8 @@ func indexFold(text, needle string) int {
 	last := len(text) - len(needle)
 	nextLower, nextUpper := -1, -1
 	for i := 0; i <= last; i++ {
-		// Find each case with the vectorized IndexByte, and cache the result until the scan
-		// passes it.
+		// Find the upper- and lower-case byte with the vectorized IndexByte, and cache each
+		// position until the scan passes it.
 		if nextLower < i {
 			nextLower = indexByte(text, lower, i)
 		}

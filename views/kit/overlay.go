@@ -21,9 +21,9 @@ type Overlay interface {
 	Restyle(*Theme)
 }
 
-// Question is a prompt whose answer starts or stops something. So that keys meant for
-// something else cannot answer it, the console drops keys until the user has had time to
-// read it.
+// Question is a prompt whose answer starts or stops something. The console drops keys until
+// the user has had time to read the question, so that keys meant for something else cannot
+// answer it.
 type Question struct {
 	Letters string // valid answer keys; any other letter suggests unrelated typing
 	Early   bool   // keys are still ignored, and the dialog hides its hints

@@ -15,7 +15,7 @@ type Column struct {
 type Cell struct {
 	Text      string // one sanitized line; may contain its own styles
 	Style     Style
-	Key, Does string // a key that helps and what it does, at the right end; Text gives way
+	Key, Does string // a suggested key and its action, right-aligned; Text is truncated to fit
 }
 
 // Row is one line of a table. A row with a Group is a heading that spans all columns.
@@ -51,7 +51,7 @@ type Table struct {
 	top    int
 	skip   int // columns after the first that are scrolled out of view
 	key    string
-	moved  bool // the user has moved the cursor; until then it stays on the first line
+	moved  bool // set once the user moves the cursor, which until then stays on the first line
 	marks  map[string]bool
 	anchor string // last mark, for ranges
 	layout []placed
@@ -70,9 +70,9 @@ func (t *Table) Resize(w, h int) {
 	t.reveal()
 }
 
-// SetRows replaces the rows. The cursor stays on the row with the same key or, failing that,
-// the same index. Until the user moves it, it stays on the first row, so that a list that is
-// still loading does not start in the middle.
+// SetRows replaces the rows. The cursor stays on the row with the same key or, failing
+// that, the same index. Until the user moves the cursor, it stays on the first row, so that
+// it does not end up in the middle of a list that is still loading.
 func (t *Table) SetRows(rows Rows) {
 	t.rows = rows
 	if !t.moved {
@@ -239,7 +239,7 @@ func (t *Table) len() int {
 
 func (t *Table) body() int { return max(1, t.h-1) }
 
-// steer moves the cursor on the user's behalf.
+// steer moves the cursor in response to user input.
 func (t *Table) steer(to int) {
 	t.moved = true
 	t.move(to)

@@ -137,7 +137,8 @@ func (t *Table) paint(b *strings.Builder, style Style, text string, selected boo
 	}
 }
 
-// tells reports whether a style carries news that even the selected line must keep.
+// tells reports whether a style conveys status, and so must be kept even on the selected
+// line.
 func (t *Theme) tells(s Style) bool {
 	return s == t.Bad || s == t.Warn || s == t.Unknown || s == t.Blue || s == t.Green
 }

@@ -37,8 +37,8 @@ func Cut(text string, width int, tail string) string {
 	return text
 }
 
-// Fit truncates or pads text to exactly width columns. It pads on the right, or on the left
-// if right is set.
+// Fit truncates or pads text to exactly width columns. The text is left-aligned, or
+// right-aligned if right is set.
 func Fit(text string, width int, right bool, tail string) string {
 	if width <= 0 {
 		return ""

@@ -18,7 +18,7 @@ type Theme struct {
 	Chrome, Tab, TabActive                  Style
 	Blue, Green                             Style // reserved for service colours
 
-	blues, greens [2]Style // fainter shades for the foot of a graph, faintest first
+	blues, greens [2]Style // fainter shades for the bottom of a graph, faintest first
 
 	Glyph Glyphs
 }

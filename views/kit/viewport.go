@@ -44,7 +44,8 @@ func (p place) down(n, count int, rows func(int) int) place {
 	}
 }
 
-// lowest returns the top place at which the last of count lines ends in screen row h.
+// lowest returns the top-of-screen place that makes the last of count lines end on screen
+// row h.
 func lowest(count, h int, rows func(int) int) place {
 	if count == 0 {
 		return place{}
@@ -60,7 +61,7 @@ func (p place) above(q place) bool {
 type laid struct {
 	text   string
 	plain  bool
-	starts []int  // row offsets, when wrapped and not plain
+	starts []int  // row offsets, if the line is wrapped and not plain
 	spans  []span // the line's own styles
 	marks  []span // search matches
 	used   int    // frame in which it was last drawn

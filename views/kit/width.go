@@ -45,8 +45,8 @@ func plain(text string) bool {
 	return true
 }
 
-// unit returns the length and width of the first indivisible piece of text, which must not
-// be empty. A style sequence is a unit of width zero.
+// unit returns the length and width of the first indivisible piece of text. The text must
+// not be empty. A style sequence is a unit of width zero.
 func unit(text string) (bytes, columns int) {
 	c := text[0]
 	switch {

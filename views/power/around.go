@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// around lists what is related to the host: its containers and its recent runs.
+// around lists the host's containers and recent runs.
 func (d *detail) around(int) []string {
 	s := kit.Sheet{Theme: d.s.look.Theme}
 	for _, e := range d.s.snap.Fleet.Engines {

@@ -7,7 +7,7 @@ import (
 	"ringside/backends/bmc"
 )
 
-// A cursor key and the frame after it, with 1,000 hosts. Budget: 0.3 ms.
+// One cursor key press and the resulting frame, with 1,000 hosts. Budget: 0.3 ms.
 func BenchmarkKeyAndView(b *testing.B) {
 	for _, size := range sizes {
 		b.Run(fmt.Sprintf("%dx%d", size.w, size.h), func(b *testing.B) {
@@ -27,7 +27,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 	})
 }
 
-// One filter character and the frame after it.
+// One filter keystroke and the resulting frame.
 func BenchmarkFilterKey(b *testing.B) {
 	for _, c := range []struct{ name, before, key string }{{"narrower", "sw0", "1"}, {"wider", "sw01", "backspace"}, {"range", "sw[001-04", "0"}, {"field", "state:o", "n"}} {
 		b.Run(c.name, func(b *testing.B) {

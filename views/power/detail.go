@@ -28,7 +28,7 @@ type detail struct {
 	ctx    context.Context // for all of the view's requests
 	cancel context.CancelFunc
 	reads  [parts]reading
-	insist bool // the user asked to read even though the BMC is refusing us
+	insist bool // the user forced a read although the BMC is refusing requests
 
 	info    bmc.Info
 	boot    bmc.Boot
@@ -49,7 +49,8 @@ func newDetail(s *Screen, it *item) *detail {
 	return d
 }
 
-// start reads the parts that are visible and due, unless the BMC is already refusing us.
+// start reads the parts that are visible and due for a refresh, unless the BMC is already
+// refusing requests.
 func (d *detail) start() tea.Cmd {
 	var cmds []tea.Cmd
 	if untouched[trouble(d.item.Entry.Err)] && !d.insist {
@@ -65,7 +66,7 @@ func (d *detail) start() tea.Cmd {
 	return tea.Batch(cmds...)
 }
 
-// refresh loads a new snapshot and reads any parts that were held back.
+// refresh loads a new snapshot and reads any parts that were deferred.
 func (d *detail) refresh() tea.Cmd {
 	if it, ok := d.s.list.Find(d.item.Spec.Name); ok {
 		d.item = it
@@ -96,7 +97,8 @@ func (d *detail) do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// turn moves n pages forward or back, and reads the parts that are due there.
+// turn moves n pages forward or back, and reads any parts of the new page that are due for
+// a refresh.
 func (d *detail) turn(n int) tea.Cmd {
 	first := d.first()
 	d.tab = first + (max(d.tab, first)-first+n+len(pages)-first)%(len(pages)-first)

@@ -54,8 +54,8 @@ func hasState(it *item, text string) bool {
 	return strings.HasPrefix(strings.ToLower(it.Status.Word), text) || strings.HasPrefix(hosts.Word(it.Status.Kind), text)
 }
 
-// healthWord returns the health reported by the BMC: ok, warning or critical; faulty if it
-// only lists faults; or none if it reports nothing.
+// healthWord returns the health reported by the BMC: ok, warning or critical. It returns
+// faulty if the BMC only lists faults, and none if it reports nothing.
 func healthWord(it *item) string {
 	switch {
 	case it.Facts == nil:

@@ -76,8 +76,9 @@ func askedNow(all []impact.Asked) map[string]impact.Asked {
 	return out
 }
 
-// notable lists the hosts that deserve a row, starting with those changing state. Hosts that
-// are off are omitted: either that is intended, or it is reported as a problem.
+// notable lists the hosts that need a row, starting with those changing state. Hosts that
+// are off are omitted, because they are either meant to be off or already reported as a
+// problem.
 func notable(list []hosts.Host, asked map[string]impact.Asked, now time.Time) []glance.Row {
 	var out []glance.Row
 	ranks := map[string]int{}

@@ -11,8 +11,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// The screen against BMCs that speak the real protocols: one IPMI, one Redfish, one that is
-// silent and one that refuses us.
+// Tests the screen against BMCs that speak the real protocols: one IPMI, one Redfish, one
+// that is silent and one that refuses our login.
 func TestAgainstTheLab(t *testing.T) {
 	l, err := lab.Start(lab.Options{Dir: t.TempDir(), Speed: 20, Engines: []lab.EngineOptions{}, Hosts: []labbmc.Spec{
 		{Name: "one", Site: "tokyo", Rack: "r1"},

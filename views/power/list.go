@@ -65,7 +65,7 @@ type list struct {
 	heat  kit.HeatMap
 	signs []kit.HeatSign // one per host
 
-	mapped  bool // the map is turned on
+	mapped  bool // whether the map is enabled
 	mapRows int  // height of the map
 }
 
@@ -170,8 +170,8 @@ func (l *list) restyle() {
 	l.fit()
 }
 
-// fit divides the height. The map gets at most a third and falls back to counts if that is
-// too little; the table gets the rest.
+// fit divides the height between the map and the table. The map gets at most a third, and
+// shows only counts if that is too little. The table gets the rest.
 func (l *list) fit() {
 	if l.s.w <= 0 || l.s.h <= 0 {
 		return

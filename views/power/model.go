@@ -22,7 +22,7 @@ type item struct {
 	asked   impact.Asked // the request in progress
 	asking  bool
 	last    change // the last power change
-	changed bool   // last is set
+	changed bool   // whether last is set
 
 	shown bool // matches the filter; used by list.paint
 }

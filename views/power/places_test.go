@@ -69,7 +69,7 @@ func TestMarksAndActs(t *testing.T) {
 	if got := r.screen.Selection(); len(got) != 1 || got[0].Name != "sw002" {
 		t.Errorf("without marks %v is selected", got)
 	}
-	r.Press("b") // by site: a heading stands for its hosts
+	r.Press("b") // by site: a heading selects its hosts
 	r.Press("home")
 	if n := len(r.screen.Selection()); n != 25 {
 		t.Errorf("the heading of tokyo stands for %d hosts", n)
@@ -90,8 +90,8 @@ func TestWattsPerRack(t *testing.T) {
 	r.See("8 on · 2.4 kW", "8 on · 1.2 kW from 4")
 }
 
-// The map shows the selected and marked hosts, and folds if it would take more than a third
-// of the screen.
+// The map shows the selected and marked hosts, and collapses if it would take up more than
+// a third of the screen.
 func TestMap(t *testing.T) {
 	r := newRobot(t, newWorld(), 80, 21)
 	r.screen.Show("host//sw002")

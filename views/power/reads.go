@@ -42,8 +42,8 @@ var plan = [parts]struct {
 // afterError is the retry delay after a failure.
 const afterError = 15 * time.Second
 
-// untouched lists the errors for which retrying does harm: accounts get locked, and a BMC
-// with no free sessions stays full. Only the user can retry these.
+// untouched lists the errors for which retrying is harmful: it can lock the account, or
+// keep the BMC's sessions exhausted. Only the user can trigger a retry.
 var untouched = map[bmc.Trouble]bool{bmc.WrongPassword: true, bmc.SessionsFull: true, bmc.Unsupported: true}
 
 // reading is the load state of a part.

@@ -117,9 +117,9 @@ func underWay(asked []impact.Asked) (impact.Asked, bool) {
 	return asked[i], true
 }
 
-// change is the last power change that was observed, or that was requested and failed.
+// change is the most recent observed power change or failed power request.
 type change struct {
-	to     string // "off"; the requested state if it failed
+	to     string // such as "off"; on failure, the requested state
 	at     time.Time
 	by     string // empty if unexpected
 	run    string

@@ -134,8 +134,8 @@ func (s *Screen) leave() {
 	}
 }
 
-// Back undoes the innermost state: first within the current view, then the detail view
-// itself. It returns false when there is nothing left to undo.
+// Back goes back one level. It first clears any state within the current view, then closes
+// the detail view. It returns false if there is nothing left to close.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	if s.detail == nil {

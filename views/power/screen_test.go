@@ -113,7 +113,7 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	r.screen = newScreen(func(string) (controller, bool) { return r.bmcs, true })
 	r.screen.later = func(_ time.Duration, m tea.Msg) tea.Cmd { r.beats = append(r.beats, m); return nil }
 	r.Start(t, r, r.screen, func() screen.Snapshot { return r.world.snapshot() }, width, height)
-	r.screen.list.SortBy("fleet") // tests count on the configured order
+	r.screen.list.SortBy("fleet") // tests rely on the configured order
 	return r
 }
 
@@ -136,7 +136,7 @@ type fakeBMCs struct {
 	events  []bmc.Event
 	errs    map[part]error
 	reads   map[part]int
-	block   chan struct{} // reads wait for it, or for their context
+	block   chan struct{} // reads block on it or on their context
 	ended   int           // reads that were cancelled
 }
 

@@ -48,7 +48,7 @@ func System(bmcs *bmc.Set) screen.System {
 	}
 }
 
-// addresses returns the addresses under which an alert may name a host that has a BMC.
+// addresses returns the addresses by which an alert may refer to a host that has a BMC.
 func addresses(h fleet.Host) []string {
 	out := append([]string{h.BMC.Address}, h.IPs...)
 	if h.BMC.Port != 0 {

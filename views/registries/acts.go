@@ -98,8 +98,8 @@ func choose(title string, list []choice) tea.Cmd {
 	}})
 }
 
-// syncNow plans copying what is missing: for the selected syncs, or for the selected tags,
-// their repository or their whole sync.
+// syncNow plans copying the missing tags. The scope is the selected syncs, the selected
+// tags, their repository, or their whole sync.
 func (s *Screen) syncNow() tea.Cmd {
 	if s.detail == nil && s.tab != tagsPage {
 		var targets []fleet.Target
@@ -128,8 +128,8 @@ func (s *Screen) syncNow() tea.Cmd {
 	return choose("Sync now", choices)
 }
 
-// syncChoices returns what one sync can copy: the selected tags that its source has, their
-// repository, or everything.
+// syncChoices returns the choices for one sync: copy the selected tags that exist at its
+// source, their repository, or everything.
 func (s *Screen) syncChoices(p *pair, list []*tag) (out []choice) {
 	var only, repositories []string
 	for _, t := range list {

@@ -7,8 +7,8 @@ import (
 	"ringside/backends/impact"
 )
 
-// One cursor key plus a frame, with 5,000 tags in 200 repositories and 1,000 containers.
-// Budget: 0.3 ms.
+// One cursor key press and the resulting frame, with 5,000 tags in 200 repositories and
+// 1,000 containers. Budget: 0.3 ms.
 func BenchmarkKeyAndView(b *testing.B) {
 	for _, page := range []int{syncsPage, tagsPage} {
 		for _, size := range sizes {
@@ -32,7 +32,7 @@ func BenchmarkKeyAndViewMarked(b *testing.B) {
 	}
 }
 
-// One filter keystroke plus a frame, over 5,000 tags.
+// One filter keystroke and the resulting frame, with 5,000 tags.
 func BenchmarkFilterKey(b *testing.B) {
 	r := newRobot(b, many(5000), 80, 21).page(tagsPage).Press("/").Text("app0")
 	for b.Loop() {

@@ -24,8 +24,8 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	return s.lost()
 }
 
-// lost gives up on the wanted subject once every sync has been read without finding it.
-// Otherwise a pending key would wait forever.
+// lost gives up on the wanted subject if it is still missing after every sync has been
+// read. Otherwise a pending key would wait forever.
 func (s *Screen) lost() tea.Cmd {
 	for _, p := range s.pairs.All() {
 		if p.Entry.Err == nil && (p.Facts == nil || p.Facts.Swept.IsZero()) {

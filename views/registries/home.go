@@ -15,8 +15,8 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// atHome is the registries pane on the home screen: each sync's progress, then the tags that
-// the targets lack.
+// atHome is the registries pane on the home screen: each sync's progress, then the tags
+// missing from the targets.
 var atHome = screen.Glance{
 	Pane: glance.Pane{Half: true, Good: 5,
 		Columns: []kit.Column{{Min: 1, Want: 1}, {Min: 8, Want: 10}, {Min: 16, Want: 24, Flex: true}, {Min: 5, Want: 5, Right: true, Priority: 1}}},
@@ -104,8 +104,8 @@ var syncSigns = [...]glance.Sign{syncs.Unread: glance.Unknown, syncs.Unreadable:
 // lackingMost is the maximum number of tags listed below the syncs.
 const lackingMost = 5
 
-// lacking returns the tags that the targets lack, most recently changed first. There may be
-// thousands, so it keeps only the top few as it scans.
+// lacking returns the tags missing from the targets, most recently changed first. There may
+// be thousands, so it keeps only the top few as it scans.
 func lacking(list []syncs.Sync, s screen.Snapshot) (out []glance.Row) {
 	type lack struct {
 		of   *registry.Facts

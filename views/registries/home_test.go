@@ -12,7 +12,7 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// Of thousands of missing tags, the newest are shown.
+// When thousands of tags are missing, the newest are shown.
 func TestLackingShowsTheNewest(t *testing.T) {
 	noon := time.Date(2026, 11, 23, 12, 4, 0, 0, time.UTC)
 	f := &fleet.Fleet{Registries: []fleet.Registry{{Name: "tokyo"}, {Name: "shanghai"}}, Syncs: []fleet.Sync{{Name: "tyo-sha", From: "tokyo", To: "shanghai"}}}

@@ -17,8 +17,9 @@ import (
 	"ringside/views/screen"
 )
 
-// Against two lab registries: the screen shows a lag, y copies the tags with progress bars,
-// and both sides end up equal. Cancelling a run with x leaves no partial image.
+// With two lab registries, the screen shows that the target is behind, y copies the tags
+// with progress bars, and both registries end up identical. Cancelling a run with x leaves
+// no partial image.
 func TestSyncsAgainstTheLab(t *testing.T) {
 	lib := lab.NewLibrary()
 	start := func(o lab.Options) *lab.Registry {
@@ -79,7 +80,7 @@ func TestSyncsAgainstTheLab(t *testing.T) {
 		}
 	}
 	r.Await("a lag", "! 1 behind", "! missing  team/web:1", "not verified", "plain HTTP")
-	const crawl = 100 << 10 // bytes a second: no copy ends while the test waits to see it
+	const crawl = 100 << 10 // bytes per second; slow enough for the test to see each copy
 	near.Shape(0, crawl)
 	r.Press("y")
 	carryOut()

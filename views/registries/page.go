@@ -10,7 +10,7 @@ type page = lists.Page
 
 func newPage(t *kit.Theme, w int) *page { return &page{Theme: t, Width: w, Names: 12} }
 
-// Short names for the signs, which most lines of this package use.
+// Short names for the signs, which are used throughout this package.
 type sign = glance.Sign
 
 const (

@@ -73,8 +73,8 @@ func (s *Screen) lagFacts(g *page, p *pair) {
 	}
 }
 
-// nextLook says when the next full comparison is due. The time is coarse so that an idle
-// screen does not redraw.
+// nextLook describes when the next full comparison is due. The time is coarse so that an
+// idle screen does not redraw.
 func nextLook(f *registry.Facts, now time.Time) string {
 	in := f.Next.Sub(now)
 	if f.Next.IsZero() || in <= 0 {
@@ -115,7 +115,7 @@ func (s *Screen) howFar(p syncs.Progress) string {
 	return text
 }
 
-// whose says who started the run and how long it has been running.
+// whose describes who started the run and how long it has been running.
 func (s *Screen) whose(r *actions.RunRecord) string {
 	return "by " + r.Actor.User + ", for " + screen.Since(r.Created, s.snap.Now)
 }

@@ -20,7 +20,7 @@ import (
 	"ringside/views/screen/syncs"
 )
 
-// Screen is a row of four pages. A tag's detail view covers the pages while it is open.
+// Screen has four tabbed pages. A tag's detail view covers the pages while it is open.
 type Screen struct {
 	look   screen.Look
 	snap   screen.Snapshot
@@ -208,8 +208,8 @@ func (s *Screen) open() tea.Cmd {
 	return nil
 }
 
-// Back backs out one level: first any state within the page, then the tag, the page and the
-// screen.
+// Back goes back one level. It first clears any state within the page, then closes the tag,
+// then leaves the page, and finally the screen.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	switch {

@@ -56,7 +56,7 @@ func TestSyncNow(t *testing.T) {
 	r.pick("these 2 tags")
 	r.wants(of(actions.Args{"only": "team/web:1.9.2,team/api:3.3.0"}))
 
-	// A tag that the source lacks cannot be copied.
+	// A tag that is missing from the source cannot be copied.
 	for _, name := range []string{"team/web:1.8.0", "team/web:0.9"} {
 		r = newRobot(t, w, 140, 37).page(tagsPage)
 		r.screen.tags.Show(name)
@@ -64,7 +64,7 @@ func TestSyncNow(t *testing.T) {
 	}
 }
 
-// If a tag is in several syncs, the chosen one copies it.
+// If a tag is in several syncs, the sync that the user chooses copies it.
 func TestSyncNowAsksWhich(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37).page(tagsPage)
@@ -169,7 +169,7 @@ func TestShowOfWhatIsGone(t *testing.T) {
 	r.Press("tab").See("[Tags]")
 }
 
-// Each registry problem leads to its subject on this screen.
+// Each registry problem links to its subject on this screen.
 func TestProblemsHaveTheirLine(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37)
@@ -294,7 +294,8 @@ func TestDeployedSinceTheLook(t *testing.T) {
 	r.See("team/web:0.9: not in any registry")
 }
 
-// A running tag that the source lost is missing there, not just extra on the target.
+// A running tag that has disappeared from the source is shown as missing there, not just as
+// extra on the target.
 func TestLostAtTheSource(t *testing.T) {
 	w := troubled()
 	w.ran("tokyo-2", "production", "web registry.tyo.example:5000/team/web:1.8.0 8")

@@ -31,7 +31,7 @@ func tagColumns(at []string) []lists.Column[*Screen, *tag] {
 	out := []column{
 		{Column: kit.Column{Key: "state", Title: "STATE", Min: 9, Want: 9}, Cell: func(s *Screen, t *tag) kit.Cell {
 			c := signCell(s.look.Theme, t.sign(), string(t.state))
-			if s.outdated(t) { // the row is dimmed, but that must show without colour too
+			if s.outdated(t) { // the row is dimmed, but that is invisible without colour
 				c.Text = s.look.Theme.Glyph.Stale + " " + string(t.state)
 			}
 			return c
@@ -158,7 +158,7 @@ func tagFoot(s *Screen, t *tag) (string, kit.Style) {
 	return t.name + ": " + strings.Join(parts, " "+theme.Glyph.Bullet+" "), style
 }
 
-// runWords describe how a running image compares with its registry's.
+// runWords describe how a running image compares with the one in the registry.
 var runWords = map[registry.RunState]string{registry.Runs: "(same)", registry.RunsMoved: "(different image)", registry.RunsGone: "(deleted)", registry.RunsOther: "(unknown)"}
 
 // sentence describes a tag's state in one sync.

@@ -19,7 +19,7 @@ type tag struct {
 	name  string         // team/web:1.9.2
 	state registry.State // worst state across its syncs
 	since time.Time      // when it entered that state
-	older bool           // the state may predate since
+	older bool           // the state may have begun earlier
 	why   string         // reason for an unknown state
 	runs  runs
 
@@ -63,7 +63,7 @@ func tagsOf(im *impact.Images) []*tag {
 		t.runs = count(t.Running)
 		if len(t.In) == 0 {
 			t.state = nowhere
-			if t.runs.gone == 0 { // started after the last comparison, so some registry had it
+			if t.runs.gone == 0 { // started after the last comparison, so it was in some registry
 				t.state = registry.Unknown
 			}
 		}
@@ -90,7 +90,7 @@ type runs struct {
 	same, moved, gone, unknown int
 	digest                     string // digest of the worst case
 	several                    bool   // the worst cases have more than one digest
-	production                 bool   // production runs an image its registry lost or replaced
+	production                 bool   // production runs an image that was removed or replaced in its registry
 }
 
 func count(list []registry.Run) (r runs) {
@@ -121,8 +121,8 @@ func count(list []registry.Run) (r runs) {
 	return r
 }
 
-// attention ranks tags by urgency. The most urgent run in production and can no longer be
-// pulled.
+// attention ranks tags by urgency. The most urgent tags are those that run in production
+// and can no longer be pulled.
 func (t *tag) attention() float64 {
 	switch r := t.runs; {
 	case r.gone > 0 && r.production:
@@ -277,7 +277,7 @@ func (t *tag) engines() []string {
 	return t.on
 }
 
-// odds groups the tags that differ by sync, worst first.
+// odds returns the differing tags, grouped by sync, worst first.
 func odds(all []*tag) map[string][]odd {
 	out := map[string][]odd{}
 	for _, x := range states[:len(states)-1] {

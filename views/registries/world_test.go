@@ -91,7 +91,7 @@ func (w *world) ran(engine, environment string, containers ...string) {
 	w.store.Put(fleet.Reading{Source: "docker/" + engine, At: ago(2 * time.Second), Facts: f})
 }
 
-// troubled returns a world with one of every case.
+// troubled returns a world with one example of each case.
 func troubled() *world {
 	w := newWorld()
 	moved := tagged("2.0.3", registry.Moved, "c", "d", 3*time.Hour)

@@ -22,7 +22,7 @@ func Describe(t *kit.Theme, r actions.RunRecord, now time.Time) []string {
 		}
 	}
 	status := style.Paint(text)
-	if r.Error == "" { // an error already starts with the count
+	if r.Error == "" { // the error message already starts with the count
 		status += t.Dim.Paint("  " + r.Tally().String())
 	}
 	say("status", status)

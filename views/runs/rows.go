@@ -23,7 +23,7 @@ type Row struct {
 	Console    string     `json:"console"` // console or command
 	Targets    int        `json:"targets"`
 	Steps      int        `json:"steps"`       // for a rollback, only steps that had an effect
-	Ended      int        `json:"steps_ended"` // succeeded or already done; for a rollback, rolled back
+	Ended      int        `json:"steps_ended"` // steps that succeeded or were already done; for a rollback, steps undone
 	Failed     int        `json:"steps_failed"`
 	NotStarted int        `json:"steps_not_started"`
 	Sent       int        `json:"steps_not_confirmed"`
@@ -115,7 +115,8 @@ func Steps(r actions.RunRecord, now time.Time) []Step {
 	return out
 }
 
-// took returns a finished interval's duration, or the elapsed time of a live one.
+// took returns the duration of a finished interval, or the time elapsed so far if it is
+// still running.
 func took(from, to time.Time, alive bool, now time.Time) (time.Duration, bool) {
 	switch {
 	case from.IsZero():

@@ -82,7 +82,7 @@ func TestRows(t *testing.T) {
 	}
 }
 
-// arranged returns what the list shows.
+// arranged returns the list's contents after filtering and sorting.
 func arranged(query, by string) string {
 	s := shown(80, 21, false)
 	s.list.SetQuery(query)

@@ -97,8 +97,8 @@ func (s *Screen) current() string {
 	return s.open
 }
 
-// Back closes the open run, or else clears the filter, or else the marks. It returns false
-// when there is nothing left to undo.
+// Back closes the open run, clears the filter or clears the marks, whichever applies first.
+// It returns false if there is nothing left to undo.
 func (s *Screen) Back() bool {
 	if s.open == "" {
 		return s.list.Back()
@@ -134,7 +134,8 @@ func (s *Screen) copy() tea.Cmd {
 	return screen.Send(screen.Copy{What: what, Text: strings.Join(ids, "\n")})
 }
 
-// act asks the console to act on the run, or shows why the action does not apply.
+// act asks the console to perform an action on the run, or shows why the action does not
+// apply.
 func (s *Screen) act(what string) tea.Cmd {
 	r, ok := s.run(s.current())
 	if !ok {

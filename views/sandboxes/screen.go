@@ -22,7 +22,7 @@ type Screen struct {
 
 	list     *lists.List[*Screen, *Row]
 	accounts []sandbox.Account
-	opened   bool // the selected sandbox has the whole page
+	opened   bool // the selected sandbox fills the page
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -96,7 +96,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-// create asks for a template, if there is a choice. The console then asks for the rest.
+// create prompts for a template if there is more than one. The console then prompts for the
+// other arguments.
 func (s *Screen) create() tea.Cmd {
 	up := func(template any) tea.Msg {
 		if it, ok := template.(kit.Item); ok {

@@ -1,5 +1,5 @@
-// Package sandboxes is the Sandboxes page: every sandbox with its owner, its end and what it
-// holds, and what each owner has.
+// Package sandboxes implements the Sandboxes page. It shows every sandbox with its owner,
+// end time and resources, and the totals for each owner.
 package sandboxes
 
 import (
@@ -39,18 +39,18 @@ func System(set *sandbox.Set) screen.System {
 	}
 }
 
-// Row is one sandbox at one moment.
+// Row is a snapshot of one sandbox.
 type Row struct {
 	*sandbox.Sandbox
 	Use   sandbox.Use
 	Now   time.Time
-	Stale bool // its place does not answer, so this is the last that was known
+	Stale bool // its engine or cloud does not answer, so this is the last known state
 }
 
 // Key implements lists.Thing.
 func (r *Row) Key() string { return r.ID }
 
-// Rows returns every sandbox that is known, sorted by end.
+// Rows returns all known sandboxes, sorted by end time.
 func Rows(s *screen.Snapshot) (out []*Row) {
 	for e, f := range watch.Latest[*sandbox.Facts](s.State) {
 		measured, _ := s.State.Entry(sandbox.UseSource + f.Place.Name)
@@ -76,10 +76,11 @@ func (r *Row) sign() glance.Sign {
 	return signs[r.State(r.Now)]
 }
 
-// late is how long a chore may wait before it seems that nobody reaps.
+// late is how long a stop or deletion may be overdue before we assume that reap is not
+// being run.
 const late = time.Hour
 
-// trouble returns what is wrong with a sandbox and what to do, or "".
+// trouble returns a sandbox's problem and the suggested fix, or "" if there is none.
 func (r *Row) trouble() (text, do string) {
 	const reap = "run ringside sandbox reap --yes, and schedule it with cron or a timer"
 	switch state := r.State(r.Now); {
@@ -122,7 +123,7 @@ func problems(s *screen.Snapshot) (out []impact.Problem) {
 	return out
 }
 
-// homeLine appears only while a sandbox has ended: the pane's rows are scarce.
+// homeLine returns a row only if a sandbox has ended, because the pane has little room.
 func homeLine(s *screen.Snapshot) (glance.Row, glance.Census, bool) {
 	rows := Rows(s)
 	ended := slices.DeleteFunc(slices.Clone(rows), func(r *Row) bool { return r.Lost != "" || r.Now.Before(r.Ends) })
@@ -140,7 +141,7 @@ func homeLine(s *screen.Snapshot) (glance.Row, glance.Census, bool) {
 func diskOf(r *Row) *int64   { return r.Use.Disk }
 func memoryOf(r *Row) *int64 { return r.Use.Memory }
 
-// total sums up a measurement. It is unknown if any part of it is.
+// total sums a measurement across rows. The result is unknown if any value is unknown.
 func total(rows []*Row, of func(*Row) *int64) *int64 {
 	var sum int64
 	for _, r := range rows {

@@ -65,7 +65,7 @@ func kind() *lists.Kind[*Screen, *Row] {
 	}
 }
 
-// silent returns a line for each place that does not answer.
+// silent returns a line for each engine or cloud that does not answer.
 func (s *Screen) silent() (out []string) {
 	for e := range s.snap.State.All() {
 		if place, ours := strings.CutPrefix(e.Source, sandbox.Source); ours && e.Err != nil {
@@ -132,7 +132,8 @@ func (s *Screen) detail(r *Row) []string {
 	return p.Lines
 }
 
-// owners returns the table of owners. If it has room for only some, they include selected.
+// owners returns the table of owners. If not all of them fit, the selected owner is always
+// included.
 func (s *Screen) owners(selected string, room int) []string {
 	p := lists.Page{Theme: s.theme, Width: s.w}
 	p.Line(lists.Rule(s.theme, "By owner", s.snap.Now.UTC().Month().String(), s.w))

@@ -11,7 +11,8 @@ import (
 	"ringside/backends/sandbox"
 )
 
-// span rounds to one unit, and to minutes at least, so that a still page stays still.
+// span rounds a duration to one unit, no smaller than a minute, so that an idle page is not
+// redrawn.
 func span(d time.Duration) string {
 	switch d = d.Abs(); {
 	case d < time.Minute:
@@ -36,7 +37,7 @@ func (r *Row) at(t time.Time) string {
 	return t.In(r.Now.Location()).Format("Jan 2 15:04") + " (" + relative(t, r.Now) + ")"
 }
 
-// When describes the end: "in 3d", "ended 19h ago".
+// When describes the end time: "in 3d", "ended 19h ago".
 func (r *Row) When() string {
 	switch state := r.State(r.Now); state {
 	case sandbox.NoLease, sandbox.Leftovers, sandbox.Deleting, sandbox.Done:
@@ -77,7 +78,7 @@ func Reach(a sandbox.Address) string {
 	return fmt.Sprintf("%s:%d%s at %s", a.Service, a.Inside, strings.TrimSuffix("/"+a.Protocol, "/tcp"), net.JoinHostPort(a.Host, strconv.Itoa(a.Port)))
 }
 
-// Facts describes a sandbox as names and texts, for the page and for "sandbox show".
+// Facts describes a sandbox as name-value pairs, for the page and for "sandbox show".
 func (r *Row) Facts() (out [][2]string) {
 	say := func(name string, parts ...string) {
 		if text := strings.Join(parts, ", "); text != "" {

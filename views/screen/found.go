@@ -2,7 +2,7 @@ package screen
 
 import "ringside/backends/fleet"
 
-// Found is something that the palette and "ringside open" can find.
+// Found is an item that the palette and "ringside open" can find.
 type Found struct {
 	Name   string
 	Note   string // kind and location: "host tokyo r12"
@@ -11,8 +11,8 @@ type Found struct {
 	// Addresses are other ways to refer to it: host names, IP addresses, host:port
 	// pairs or URLs. Empty strings are ignored.
 	Addresses []string
-	// Secondary marks another view of something that a different system lists, such as
-	// the storage node on a host. When both match, "ringside open" picks the other.
+	// Secondary marks another view of an item that a different system lists, such as the
+	// storage node on a host. When both match, "ringside open" picks the primary one.
 	Secondary bool
 }
 

@@ -51,9 +51,9 @@ func NewRoom(name string, screens ...Screen) *Room {
 	panic(fmt.Sprintf("unknown room %q", name))
 }
 
-// Rooms returns the console's rooms: home first, runs last and the systems in between. Plain
-// systems appear only if the fleet has any. touch wakes the console when a screen changes
-// without a new reading.
+// Rooms returns the console's rooms: home first, runs last and the systems in between. A
+// plain system appears only if the fleet uses it. touch wakes the console when a screen
+// changes without a new reading.
 func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room) {
 	live, first := map[string][]Screen{"home": {home}, "runs": runs}, map[string]Screen{}
 	for _, y := range all {

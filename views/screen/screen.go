@@ -37,7 +37,7 @@ type Snapshot struct {
 type Look struct {
 	Theme  *kit.Theme
 	Marker bool        // show the cursor as a marker only, for slow links
-	Keys   *keymap.Map // for screens that name a key; may be nil
+	Keys   *keymap.Map // for screens that mention a key; may be nil
 }
 
 // Screen is one full-size view in the console. Only the console calls its methods, from
@@ -119,7 +119,7 @@ type Borrow struct {
 	Done func(error) tea.Msg
 }
 
-// RunAct is a user's request concerning an existing run.
+// RunAct is a user request to operate on an existing run.
 type RunAct struct {
 	Run  string
 	What string // "cancel", "resume", "rollback" or "logs" (answered with RunLogs)
@@ -131,7 +131,8 @@ type RunLogs struct{ Run actions.RunRecord }
 // Acknowledge asks the console to acknowledge the problem with this ID.
 type Acknowledge struct{ Problem string }
 
-// Release names the acknowledgement of Problem or, if that is empty, the hold on Target.
+// Release identifies what to end: the acknowledgement of Problem or, if Problem is empty,
+// the hold on Target.
 type Release struct {
 	Target  fleet.Target
 	Problem string

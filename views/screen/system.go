@@ -27,8 +27,8 @@ type System struct {
 	Sources []watch.Source
 	// Problems returns what needs attention, for home, status and check.
 	Problems func(*Snapshot) []impact.Problem
-	// Read reports the scopes (engines, hosts, clusters) that have been read. A problem that
-	// appears in one of them later has a known start time.
+	// Read reports the scopes (engines, hosts, clusters) that have been read. If a problem
+	// later appears in one of them, its start time is known.
 	Read func(*Snapshot, func(scope string))
 
 	// Home is its pane on the home screen. A system with Things gets one line in its room's
@@ -42,8 +42,8 @@ type System struct {
 	Things func(*Snapshot) []Thing
 	About  string // one-line help for that command
 
-	// Stages means that a target's detail view shows its runs, so no dialog needs to cover
-	// it.
+	// Stages is true if a target's detail view shows its runs, so that no run dialog is
+	// needed.
 	Stages bool
 	// Details lists the kinds for which enter opens the detail view rather than just
 	// selecting the row.
@@ -57,7 +57,8 @@ type System struct {
 	Insecure func(*Snapshot) bool
 	// Find lists its palette entries. If nil, the palette offers only the screen.
 	Find func(*Snapshot) []Found
-	// Words are what operators call its actions, where that differs from their verbs.
+	// Words are the operators' terms for its actions, where they differ from the actions'
+	// verbs.
 	Words []Word
 }
 

@@ -9,7 +9,8 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// A system that forgets something, or takes what belongs to another one, is refused.
+// A system is rejected if it omits a required field or claims something that belongs to
+// another system.
 func TestSystemsAreComplete(t *testing.T) {
 	whole := System{Name: "power", Room: "machines", Kinds: []string{fleet.KindHost, fleet.KindRack}, Details: []string{fleet.KindHost},
 		Screen:   func(func()) Screen { return nil },

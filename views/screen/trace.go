@@ -1,6 +1,6 @@
 package screen
 
-// TracePrefix starts a subject of the Images page that opens the trace of an image.
+// TracePrefix is the subject prefix that makes the Images page open an image's trace.
 const TracePrefix = "trace/"
 
 // Trace asks the console to show the trace of an image, by tag, digest or ID.

@@ -14,7 +14,8 @@ const nothing = "no service selected"
 
 func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
 
-// deployAndSwap requests a single plan for both; the console prompts for the release.
+// deployAndSwap requests a single plan that deploys and then swaps; the console prompts for
+// the release.
 func (s *Screen) deployAndSwap() tea.Cmd {
 	targets := s.Selection()
 	if len(targets) == 0 {

@@ -8,7 +8,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// many is a fleet of n services on ten engines.
+// many returns a fleet of n services on ten engines.
 func many(n int) *world {
 	w := newFleet()
 	for i := range n {
@@ -41,7 +41,7 @@ func BenchmarkKeyAndView(b *testing.B) {
 	}
 }
 
-// A new picture and the frame after it, with 200 services.
+// A new snapshot and the frame after it, with 200 services.
 func BenchmarkRefresh(b *testing.B) {
 	w := many(200)
 	r := newRobot(b, w, 80, 21)

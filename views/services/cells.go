@@ -173,7 +173,7 @@ func otherText(it *item, now time.Time) string {
 	}
 	state := it.OtherState
 	switch {
-	case state == "not ready" && it.OtherHealth != "healthy" && it.OtherHealth != "running": // otherwise it is a proxy that considers it down
+	case state == "not ready" && it.OtherHealth != "healthy" && it.OtherHealth != "running": // otherwise the cause is a proxy that reports it as down
 		state = it.OtherHealth
 	case state == "held" && it.HeldUntil != nil:
 		state = "kept " + kit.Age(it.HeldUntil.Sub(now))

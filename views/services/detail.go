@@ -97,7 +97,7 @@ func (d *detail) resize(w, h int) {
 // bothHigh is the minimum height for showing the text below the stage.
 const bothHigh = 32
 
-// wordsHigh is enough for the text; on a taller screen the graph gets the rest.
+// wordsHigh is the height that the text needs; on a taller screen the graph gets the rest.
 const wordsHigh = 18
 
 // stageHeight returns the stage's height, or 0 if only the text is shown.

@@ -8,7 +8,7 @@ import (
 
 var sizes = []struct{ w, h int }{{80, 21}, {140, 37}}
 
-// places are what to look at, each from a fresh screen.
+// places lists the views to render, each from a fresh screen.
 var places = map[string]func(*robot){
 	"list":      func(r *robot) { r.Press("down", "space", "down") },
 	"filter":    func(r *robot) { r.Press("/").Text("health:unhealthy colour:blue") },
@@ -36,7 +36,7 @@ func TestFrames(t *testing.T) {
 	}
 }
 
-// Any size must do: the console decides what is too small.
+// Every size must work; the console decides what is too small.
 func TestFramesKeepTheirSize(t *testing.T) {
 	for name, visit := range places {
 		r := newRobot(t, newWorld(), 80, 21)

@@ -82,7 +82,7 @@ func (e Event) afterBuild(r *actions.RunRecord) (out []Event) {
 		one.fill(d.Params)
 		undone := func(s actions.StepRecord) bool { return s.Status != actions.Succeeded && s.Status != actions.Skipped }
 		if r.Status.Final() && !slices.ContainsFunc(service.Part(r, one.Service).Steps, undone) {
-			one.Status, one.Error = string(actions.Succeeded), "" // whatever happened to later services
+			one.Status, one.Error = string(actions.Succeeded), "" // regardless of what happened to later services
 		}
 		out = append(out, one)
 	}

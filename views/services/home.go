@@ -50,7 +50,7 @@ var atHome = screen.Glance{
 	},
 }
 
-// glimpse is a snapshot plus what its runs say about each service.
+// glimpse is a snapshot plus per-service information from its runs.
 type glimpse struct {
 	screen.Snapshot
 	going map[string]*actions.RunRecord // by service key
@@ -144,8 +144,8 @@ func rate(n float64) string {
 	return fmt.Sprintf("%.0f", n)
 }
 
-// proxies lists the proxies of all services, which are watched closely while the home screen
-// shows them.
+// proxies lists the proxies of all services. They are read in more detail while the home
+// screen shows them.
 func proxies(f *fleet.Fleet) map[string][]string {
 	out := map[string][]string{}
 	for _, svc := range f.Services {
@@ -168,7 +168,7 @@ func withGraphs(g screen.Glance) screen.Glance {
 			}
 			p := papers[svc.Name]
 			p.take(svc.Proxies)
-			if requests, _ := p.since(time.Time{}); requests > 0 { // an idle service leaves the screen still
+			if requests, _ := p.since(time.Time{}); requests > 0 { // an idle service causes no redraws
 				c.Graphs = append(c.Graphs, glance.Graph{Title: svc.Name, Note: "requests per second", Draw: func(t *kit.Theme, w, h int) []string {
 					return p.draw(t, w, h-2, 2)
 				}})

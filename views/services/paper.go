@@ -65,7 +65,7 @@ func (p *paper) take(proxies []impact.ProxyState) {
 	}
 	p.seconds = p.seconds[max(0, len(p.seconds)-paperMost):]
 	if !slices.ContainsFunc(p.seconds, func(s second) bool { return s.requests()+s.failed > 0 }) {
-		p.seconds = p.seconds[max(0, len(p.seconds)-1):] // without users, the graph stands still
+		p.seconds = p.seconds[max(0, len(p.seconds)-1):] // with no traffic, the graph does not advance
 	}
 }
 
@@ -105,7 +105,8 @@ func (p *paper) columns(n int) []second {
 }
 
 // draw renders the graph, rows high and w columns wide, with an axis that names the colours
-// and a row of failures below it. All seconds get the same width, up to wide columns.
+// and a row of failures below it. Every second is drawn at the same width, at most wide
+// columns.
 func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
 	room := max(1, w-kit.BarsMargin-1)
 	for wide > 1 && wide*len(p.seconds) > room {
@@ -124,7 +125,7 @@ func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
 	return append(t.Bars(served, rows, axis(t, inks, cols, room)), t.BarRow("failed", failed))
 }
 
-// axis labels each range of columns with the colour that served it, or with its initial.
+// axis labels each range of columns with the name or initial of the colour that served it.
 func axis(t *kit.Theme, inks [2]kit.Style, cols []second, w int) string {
 	line := kit.Inked{}
 	for from := 0; from < len(cols); {

@@ -10,7 +10,8 @@ import (
 	"ringside/backends/traffic"
 )
 
-// A colour that runs is not ready while a proxy finds it down: users would get errors.
+// A running colour is not ready while a proxy reports it as down, because users would get
+// errors.
 func TestDownInAProxyIsNotReady(t *testing.T) {
 	w := newFleet()
 	w.serve("web", "production", []string{"tokyo-1"})
@@ -29,8 +30,8 @@ func TestDownInAProxyIsNotReady(t *testing.T) {
 	}
 }
 
-// One dead proxy hides nothing that the other and the engines tell, and what is live
-// everywhere is not known.
+// One dead proxy does not hide what the other proxy and the engines report, but the overall
+// live colour is unknown.
 func TestOneOfTwoProxiesIsSilent(t *testing.T) {
 	w := newFleet()
 	w.serve("web", "production", []string{"tokyo-1"}, "edge-1", "edge-2")

@@ -83,7 +83,7 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	if s.detail != nil {
 		return []fleet.Target{s.detail.it.target()}
 	}
-	if s.wanted != "" { // the requested service has not appeared yet, so the cursor is on another
+	if s.wanted != "" { // the requested service has not appeared yet, so the cursor is on a different one
 		return nil
 	}
 	for _, it := range s.list.Items() {
@@ -206,7 +206,7 @@ func (s *Screen) View() string {
 		return s.detail.view()
 	}
 	view := s.list.View()
-	if strings.Count(view, "\n")+1 != s.h { // too short for the minimum layout
+	if strings.Count(view, "\n")+1 != s.h { // the screen is too short for the minimum layout
 		return strings.Join(kit.Lines(view, s.w, s.h), "\n")
 	}
 	return view

@@ -23,7 +23,7 @@ import (
 
 var noon = time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC)
 
-// world is a fleet of services made by hand.
+// world is a hand-built fleet of services.
 type world struct {
 	fleet *fleet.Fleet
 	store *watch.Store
@@ -37,7 +37,7 @@ func newFleet() *world {
 	return &world{fleet: &fleet.Fleet{}, store: watch.NewStore(), now: noon, facts: map[string]*docker.Facts{}}
 }
 
-// serve adds a service on engines with a HAProxy, and on more with names of their own.
+// serve adds a service on engines, with one HAProxy or with the named proxies.
 func (w *world) serve(name, environment string, engines []string, proxies ...string) {
 	if len(proxies) == 0 {
 		proxies = []string{"haproxy"}
@@ -55,7 +55,7 @@ func (w *world) serve(name, environment string, engines []string, proxies ...str
 	}
 }
 
-// run puts a container of a colour on an engine.
+// run adds a container of the given colour to an engine.
 func (w *world) run(engine, service string, c fleet.Colour, version, run string, age time.Duration, change ...func(*docker.Container)) *docker.Container {
 	image := "registry.tyo.example:5000/team/" + service
 	x := &docker.Container{Engine: engine, ID: engine + service + string(c) + version, Name: service + "-" + string(c) + "-" + run, Image: image, Tag: version,
@@ -68,7 +68,7 @@ func (w *world) run(engine, service string, c fleet.Colour, version, run string,
 	return x
 }
 
-// proxy reports what a proxy has live, with rates of the live colour.
+// proxy reports a proxy's live colour and that colour's rates.
 func (w *world) proxy(service, proxy string, live fleet.Colour, rps, errs float64, change ...func(*traffic.View)) {
 	side := func(c fleet.Colour) traffic.Side {
 		return traffic.Side{Name: "be_" + service + "_" + string(c), Servers: []traffic.Server{{Name: "s1", State: traffic.Up}}}
@@ -105,7 +105,7 @@ func (w *world) snapshot() screen.Snapshot {
 	return s
 }
 
-// record makes a run on a service.
+// record returns a run on a service.
 func record(id, kind, service, title string, age time.Duration, status actions.Status, params map[string]any, steps ...actions.StepRecord) actions.RunRecord {
 	params["service"] = service
 	raw, err := json.Marshal(params)
@@ -123,7 +123,7 @@ func record(id, kind, service, title string, age time.Duration, status actions.S
 	return r
 }
 
-// newWorld has a service of every kind.
+// newWorld returns a world with a service of every kind.
 func newWorld() *world {
 	w := newFleet()
 	w.serve("web", "production", []string{"tokyo-1", "tokyo-2"}, "edge-1", "edge-2")
@@ -164,7 +164,7 @@ func newWorld() *world {
 	return w
 }
 
-// swapping is a swap of web in its drain.
+// swapping adds a swap of web that is in its drain step.
 func swapping(w *world) {
 	r := record("r9", "service.swap", "web", "swap web from blue 1.9.1 to green 1.9.2", 25*time.Second, actions.Running,
 		map[string]any{"from": "blue", "to": "green", "drain": 30 * time.Second, "will": impact.Release{Version: "1.9.2", Run: "01kb01hv3nq8d"}},
@@ -183,10 +183,10 @@ type robot struct {
 	screentest.Robot[*robot]
 	world  *world
 	screen *Screen
-	acts   []keymap.ID // those that the console does itself
+	acts   []keymap.ID // actions that the console handles itself
 }
 
-// keeping is the screen behind a console that keeps acts to itself.
+// keeping wraps the screen and intercepts action keys, as the console does.
 type keeping struct {
 	*Screen
 	acts *[]keymap.ID
@@ -204,11 +204,11 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	t.Helper()
 	r := &robot{world: w, screen: New()}
 	r.Start(t, r, keeping{r.screen, &r.acts}, func() screen.Snapshot { return r.world.snapshot() }, width, height)
-	r.screen.list.SortBy("fleet") // tests count on the configured order
+	r.screen.list.SortBy("fleet") // tests rely on the configured order
 	return r
 }
 
-// first are the names in the list's order.
+// order returns the service names in list order.
 func (r *robot) order() string {
 	var out []string
 	for _, it := range r.screen.list.Shown() {
@@ -287,7 +287,7 @@ func TestActsAreAboutWhatIsSelected(t *testing.T) {
 	}
 }
 
-// A run that goes on is told by its step, with what it counts down.
+// An active run is shown with its current step and countdown.
 func TestARunIsSeen(t *testing.T) {
 	w := newWorld()
 	swapping(w)
@@ -331,7 +331,8 @@ func TestShow(t *testing.T) {
 	if r.Press("enter"); !r.screen.Strip().Over {
 		t.Error("nothing was opened")
 	}
-	// One that is not known yet is opened when it is; the keys until then mean it.
+	// A service that has not appeared yet opens when it does; keys pressed before then apply
+	// to it.
 	r.screen.Show("service//late")
 	r.Run(r.screen.Do(keymap.Open))
 	if got := r.screen.Selection(); got != nil {

@@ -37,8 +37,8 @@ func (d *detail) stage(w, h int) []string {
 	return strings.Split(strings.Join(kit.Lines(strings.Join(out, "\n"), w, h), "\n"), "\n")
 }
 
-// paperWide returns the columns per second while space lasts, chosen so that a 30-second
-// swap fills the graph.
+// paperWide returns the number of columns per second used until the graph is full. It is
+// chosen so that a 30-second swap fills the graph.
 func paperWide(w int) int {
 	if w >= twoPanes {
 		return 4
@@ -160,7 +160,7 @@ func (d *detail) counted() (left, right string) {
 	return t.Strong.Paint("0 failed requests"), right
 }
 
-// sentence says which colour users are on and what to do next.
+// sentence describes which colour users are on and what to do next.
 func (d *detail) sentence() string {
 	t, it := d.s.look.Theme, d.it
 	if it.Live == "" {
@@ -195,8 +195,8 @@ func (d *detail) rolledBack() bool {
 	return r != nil && r.Status == actions.Failed && e.From == d.it.Live && moved(r)
 }
 
-// watched reports whether a run has yet to finish watching the new colour. Until it does, it
-// rolls back automatically on failure.
+// watched reports whether a run has yet to finish watching the new colour. Until then, a
+// failure triggers an automatic rollback.
 func watched(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
 		if strings.HasPrefix(s.Name, "watch ") {

@@ -14,8 +14,8 @@ import (
 	"ringside/views/kit/kittest"
 )
 
-// answered is a proxy that sent n requests a second to blue, and from a moment on to
-// green, which failed one.
+// answered returns a proxy that sent n requests per second to blue and then, after the
+// swap, to green, where one request failed.
 func answered(n float64, seconds, swapped int) []impact.ProxyState {
 	f := &traffic.Facts{}
 	for i := range seconds {
@@ -31,7 +31,7 @@ func answered(n float64, seconds, swapped int) []impact.ProxyState {
 	return []impact.ProxyState{{Rates: f}}
 }
 
-// A release that did not hold is told by what Ringside did about it, and by why.
+// For a failed release, the screen shows what Ringside did about it and why.
 func TestRolledBack(t *testing.T) {
 	w := newWorld()
 	swapping(w)
@@ -43,11 +43,12 @@ func TestRolledBack(t *testing.T) {
 	newRobot(t, w, 80, 21).Press("enter").See("✗ watch", "✓ roll back", "✗ failed", "Rolled back automatically. Users are on BLUE 1.9.1.", " 8 of 24 answers are errors")
 }
 
-// The graph changes its ink at the switch, counts exactly, and folds when it is full.
+// The graph changes colour at the switch, has exact counts, and merges columns when it is
+// full.
 func TestPaper(t *testing.T) {
 	var p paper
 	p.take(answered(8, 30, 20))
-	p.take(answered(8, 40, 20)) // what was known already is not counted again
+	p.take(answered(8, 40, 20)) // samples already seen are not counted again
 	if all, failed := p.since(noon.Add(19 * time.Second)); all != 160 || failed != 1 {
 		t.Errorf("%d requests, %d failed", all, failed)
 	}
@@ -84,7 +85,7 @@ func TestAnIdleServiceStandsStill(t *testing.T) {
 	}
 }
 
-// Without colour, only the axis shows who served a short range.
+// Without colour, only the axis shows which side served the requests in a short range.
 func TestAxisNamesShortRanges(t *testing.T) {
 	t.Parallel()
 	var cols []second

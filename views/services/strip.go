@@ -11,7 +11,7 @@ import (
 	"ringside/views/screen/releases"
 )
 
-// acts maps step name prefixes to the labels in the strip.
+// acts maps step name prefixes to their labels in the strip.
 var acts = []struct{ begins, word string }{
 	{"build ", "build"}, {"push ", "build"}, {"copy ", "copy"}, {"pull ", "pull"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
 	{"check that ", "gate"}, {"check what ", "watch"}, {"watch ", "watch"}, {"drain ", "drain"}, {"keep ", "keep"}, {"stop ", "tidy"}, {"remove ", "tidy"}, {"release ", "tidy"},

@@ -8,7 +8,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// One cursor key plus a frame, with 200 nodes of 10 disks each. Budget: 0.3 ms.
+// One cursor key press and the resulting frame, with 200 nodes of 10 disks each. Budget:
+// 0.3 ms.
 func BenchmarkKeyAndView(b *testing.B) {
 	for _, page := range []int{nodesPage, disksPage} {
 		for _, size := range sizes {
@@ -23,7 +24,8 @@ func BenchmarkKeyAndView(b *testing.B) {
 	}
 }
 
-// One mark plus a frame. The what-if runs in the background and is not included.
+// Marking one item and drawing the resulting frame. The what-if runs in the background and
+// is not included.
 func BenchmarkMarkAndView(b *testing.B) {
 	r := newRobot(b, calm(b, 200, 10), 80, 21).page(nodesPage)
 	r.Hold = true
@@ -34,7 +36,7 @@ func BenchmarkMarkAndView(b *testing.B) {
 	}
 }
 
-// One filter keystroke plus a frame, over 2,000 disks.
+// One filter keystroke and the resulting frame, with 2,000 disks.
 func BenchmarkFilterKey(b *testing.B) {
 	r := newRobot(b, calm(b, 200, 10), 80, 21).page(disksPage).Press("/").Text("sw0")
 	for b.Loop() {

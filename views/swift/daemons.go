@@ -47,7 +47,7 @@ func (p *page) daemons(f *swift.Node, now time.Time) {
 	p.seen("expirer", f.Expirer.At, f.Expirer.Why(), now, func() (string, sign) {
 		return fmt.Sprintf("last pass took %s, %s expired", took(f.Expirer.Value.Took), fleet.Count(f.Expirer.Value.Expired, "object")), good
 	})
-	if r := f.Relinker; r.Known() { // it only runs while a partition power changes
+	if r := f.Relinker; r.Known() { // the relinker runs only during a partition power change
 		p.seen("relinker", r.At, "", now, func() (string, sign) {
 			text := fmt.Sprintf("%s: %d of %d partitions", r.Value.Step, r.Value.Done, r.Value.Total)
 			if r.Value.Errors > 0 {

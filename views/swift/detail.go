@@ -17,7 +17,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// detail is the page for one node: everything it reported, each item with its age.
+// detail is the page for one node. It shows every value the node reported, with its age.
 type detail struct {
 	s     *Screen
 	name  string // address in the rings

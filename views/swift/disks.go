@@ -82,8 +82,8 @@ func diskSuspicion(d *disk) string {
 	return ""
 }
 
-// share returns how far the disk's usage exceeds that expected for its weight, as a
-// fraction, or NaN if unknown.
+// share returns the fraction by which the disk's usage exceeds the usage expected for its
+// weight, or NaN if unknown.
 func (d *disk) share() float64 {
 	if _, known := d.Fullness(); !known || d.Expected <= 0 {
 		return math.NaN()

@@ -56,7 +56,7 @@ func (p *page) factLines(o *swift.Overview) {
 	p.versions(o)
 }
 
-// of says how many nodes reported, or returns "" if all did.
+// of describes how many nodes reported, or returns "" if all did.
 func of(known, all int) string {
 	if known == all {
 		return ""
@@ -284,7 +284,7 @@ func (p *page) replicationFacts(o *swift.Overview) {
 	}
 }
 
-// accused returns the disks that look healthy but that other nodes fail to replicate to.
+// accused returns the disks that look healthy even though replication to them fails.
 func accused(o *swift.Overview) (out []swift.Victim) {
 	for _, v := range o.Victims {
 		well := true

@@ -77,8 +77,8 @@ func (f *ringFigures) shares(o *swift.Overview) map[string][]float64 {
 	return out
 }
 
-// share returns the percentage by which a device's replica count exceeds that expected for
-// its weight, or NaN if not known yet. It sums over all rings so that a ring with few
+// share returns the percentage by which a device's replica count exceeds the count expected
+// for its weight, or NaN if not known yet. It sums over all rings so that a ring with few
 // partitions cannot dominate.
 func share(shares map[string][]float64, d *swift.DeviceView) float64 {
 	expected := 0.0

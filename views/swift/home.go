@@ -68,7 +68,7 @@ func (f *figures) add(x swift.Figures) {
 	}
 }
 
-// text lists the worst count first, so that truncation drops the least important.
+// text formats the counts, most severe first, so that truncation drops the least important.
 func (f figures) text() string {
 	var parts []string
 	for _, x := range []struct {
@@ -189,7 +189,7 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 	return out
 }
 
-// fewer joins up to most names and counts the rest.
+// fewer joins a limited number of names and counts the rest.
 func fewer(names []string, most int) string {
 	if len(names) <= most {
 		return strings.Join(names, " ")

@@ -23,7 +23,7 @@ type node struct {
 	files fileState
 	site  string
 
-	pass    time.Time // end of the least recent of its last replication passes
+	pass    time.Time // earliest end time among its latest replication passes
 	passed  bool
 	suspect string // why it needs attention despite being up; "" if healthy
 
@@ -253,8 +253,8 @@ type tally struct {
 	word string
 }
 
-// tallies formats counts as "● 118 up · ✗ 2 down of 120". It omits zero counts, except for
-// the first.
+// tallies formats counts as "● 118 up · ✗ 2 down of 120". It omits zero counts, but always
+// shows the first count.
 func tallies(t *kit.Theme, total int, list []tally) string {
 	var parts []string
 	for i, c := range list {

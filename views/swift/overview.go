@@ -29,8 +29,8 @@ var policyColumns = []struct {
 	{"UNREADABLE", 12, 0, false, func(t *kit.Theme, v *swift.PolicyView) string { return figure(t, v.Figures, unreadable, t.Bad) }},
 }
 
-// figure formats one of the three partition counts, in style if it is nonzero. A count that
-// might be zero is styled as unknown.
+// figure formats one of the three partition counts, using style if the count is nonzero. A
+// count that might be zero is styled as unknown.
 func figure(t *kit.Theme, f swift.Figures, of func(ring.Counts) int, style kit.Style) string {
 	n := both(f, of)
 	switch {

@@ -11,7 +11,7 @@ type page struct{ lists.Page }
 
 func newPage(t *kit.Theme, w int) *page { return &page{lists.Page{Theme: t, Width: w, Names: 14}} }
 
-// Short names for the signs, which most lines of this package use.
+// Short names for the signs, which are used throughout this package.
 type sign = glance.Sign
 
 const (

@@ -220,7 +220,7 @@ func TestMeanings(t *testing.T) {
 	}
 }
 
-// If no node answers, the screen blames our own network, not the cluster.
+// If no node answers, the screen blames the local network, not the cluster.
 func TestNobodyAnswers(t *testing.T) {
 	w := calm(t, 16, 4)
 	for name := range w.nodes {

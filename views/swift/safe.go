@@ -13,8 +13,8 @@ import (
 	"ringside/views/kit"
 )
 
-// safe reports whether the node can go down without putting any more partitions below quorum
-// or making any more unreadable.
+// safe reports whether the node can go down without any more partitions falling below
+// quorum or becoming unreadable.
 func (l loss) safe() bool { return l.belowQuorum == 0 && l.unreadable == 0 }
 
 // ifOffCell shows the effect of losing one more node: none, partitions below primary quorum,

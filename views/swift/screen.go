@@ -15,7 +15,7 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen shows one cluster at a time, as a row of pages. A node's detail view covers the
+// Screen shows one cluster at a time, on tabbed pages. A node's detail view covers the
 // pages while it is open.
 type Screen struct {
 	look screen.Look
@@ -258,7 +258,8 @@ func (s *Screen) open() tea.Cmd {
 	return nil
 }
 
-// Back backs out one level: first any state within the page, then the node, then the screen.
+// Back goes back one level. It first clears any state within the page, then closes the
+// node, then leaves the screen.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	switch {

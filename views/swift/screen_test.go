@@ -36,8 +36,8 @@ func TestWhatIfFollowsTheMarks(t *testing.T) {
 	r.page(nodesPage).Press("home", "space").See("If sw001 (4 disks) goes down")
 }
 
-// The screen never waits for a what-if. It shows the previous answer meanwhile, computes one
-// at a time, and ends on the latest question.
+// The screen never waits for a what-if. It keeps showing the previous answer, runs one
+// computation at a time, and eventually answers the latest question.
 func TestWhatIfIsWorkedOutBeside(t *testing.T) {
 	r := newRobot(t, troubled(t), 80, 21).page(nodesPage)
 	r.Press("space")
@@ -91,8 +91,8 @@ func TestWhatIfAsksOnlyWhenItMust(t *testing.T) {
 	}
 }
 
-// In a healthy cluster every single node is safe, and so is the largest set that gets
-// marked.
+// In a healthy cluster, any one node is safe to take down, and so is the largest safe set
+// once it is marked.
 func TestSafe(t *testing.T) {
 	w := calm(t, 16, 4)
 	r := newRobot(t, w, 140, 37).page(nodesPage)
@@ -179,7 +179,7 @@ func TestActsAreOnHosts(t *testing.T) {
 	}
 }
 
-// Show reaches every kind of subject, even before anything has been read.
+// Show can jump to every kind of subject, even before anything has been read.
 func TestShow(t *testing.T) {
 	r := newRobot(t, troubled(t), 80, 21)
 	r.screen.Show("node/objects/sw007")
@@ -297,7 +297,7 @@ func TestClusters(t *testing.T) {
 	newRobot(t, calm(t, 4, 2), 80, 21).Press("C")
 }
 
-// The screen claims nothing before it has data.
+// The screen shows no status before it has data.
 func TestBeforeAnythingIsRead(t *testing.T) {
 	w := calm(t, 4, 2)
 	empty := &world{fleet: w.fleet, store: w.store, now: noon}
@@ -310,7 +310,7 @@ func TestBeforeAnythingIsRead(t *testing.T) {
 	newRobot(t, w, 80, 21).See("unexpected end", "the nodes are unknown until the ring files are read")
 	none := newRobot(t, &world{fleet: &fleet.Fleet{}, store: w.store, now: noon}, 80, 21)
 	none.See("no Swift cluster found")
-	for range pages { // no key may panic without data
+	for range pages { // no key may cause a panic when there is no data
 		none.Press("tab")
 		for _, k := range []string{"L", "H", "C", "c", "w", "down", "end"} {
 			none.Press(k)

@@ -26,7 +26,7 @@ func System(clusters *swift.Set) screen.System {
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, o := range s.Clusters {
-				if o.Rings != nil && o.NodeCount().Unknown == 0 { // before that, new problems are only being discovered
+				if o.Rings != nil && o.NodeCount().Unknown == 0 { // problems found before this point are not necessarily new
 					scope(o.Cluster.Name)
 				}
 			}

@@ -20,7 +20,7 @@ type whatIf struct {
 	known verdict
 	calm  verdict // last answer with no marks, cached so that unmarking is free
 	hop   bool    // jump to the next safe node once the answer arrives
-	seeks bool    // a search for the largest safe set is running
+	seeks bool    // whether a search for the largest safe set is running
 }
 
 // A question holds all the inputs to a what-if computation.

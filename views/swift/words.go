@@ -43,8 +43,8 @@ func span(least, most int) string {
 	return fmt.Sprintf("%d-%d", least, most)
 }
 
-// few joins up to most names with spaces and counts the rest. several does the same with
-// commas, for items that contain spaces.
+// few joins a limited number of names with spaces and counts the rest. several does the
+// same with commas, for items that contain spaces.
 func few(names []string, most int) string     { return some(names, most, " ") }
 func several(names []string, most int) string { return some(names, most, ", ") }
 
@@ -55,10 +55,12 @@ func some(names []string, most int, between string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], between), len(names)-most)
 }
 
-// unread reports whether the first answers are still to come. Failures arrive sooner.
+// unread reports whether the first responses are still pending. Failures arrive sooner than
+// responses.
 func unread(c swift.Count) bool { return c.Up == 0 && c.Unknown > c.Down }
 
-// upOf says how many are up. Before the first answer there is nothing to count: never "0 of 120".
+// upOf describes how many are up. Before the first response there is nothing to count, so
+// it never returns "0 of 120".
 func upOf(c swift.Count, what string) string {
 	switch {
 	case unread(c) && c.Down == 0:

@@ -145,7 +145,7 @@ func (w *world) silence(name string) {
 	w.put(swift.NodeSource("objects", w.nodes[name].Node), nil, &fleet.Error{Where: "cluster objects: node " + name, Op: "GET recon/time", Trouble: swift.Silent, Why: "no answer in 2s"})
 }
 
-// troubled returns a cluster with one of every problem.
+// troubled returns a cluster with one problem of each kind.
 func troubled(t testing.TB) *world {
 	w := calm(t, 16, 4)
 	w.silence("sw003")
@@ -200,7 +200,7 @@ func newRobot(t testing.TB, w *world, width, height int) *robot {
 	r := &robot{world: w, screen: New()}
 	r.Start(t, r, r.screen, func() screen.Snapshot { return r.world.snapshot() }, width, height)
 	r.screen.nodes.SortBy("node")
-	r.screen.disks.SortBy("disk") // tests count on the configured order
+	r.screen.disks.SortBy("disk") // tests rely on the configured order
 	return r
 }
 

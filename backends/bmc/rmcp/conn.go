@@ -24,9 +24,9 @@ type Conn struct {
 	handshake handshake
 	last      []byte          // the last datagram written
 	asked     time.Time       // when it was first written
-	latency   time.Duration   // of the last response
+	latency   time.Duration   // latency of the last response
 	answers   int             // number of responses passed on
-	once      map[string]bool // datagrams written since Once; nil outside it
+	once      map[string]bool // datagrams written during Once; nil at other times
 	patience  time.Duration   // response timeout during Once
 	deaf      bool            // reads fail immediately
 	stopped   int             // the caller whose context is done, or 0
@@ -50,8 +50,8 @@ func Dial(ctx context.Context, address string, who Account) (*Conn, error) {
 	return &Conn{Conn: udp, handshake: handshake{Account: who}}, nil
 }
 
-// Dial returns c the first time and fails afterwards. Otherwise, once closed, the library
-// would open a new socket for every datagram.
+// Dial returns c the first time and fails afterwards. Otherwise, after c is closed, the
+// library would open a new socket for every datagram.
 func (c *Conn) Dial(string, string) (net.Conn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -62,8 +62,9 @@ func (c *Conn) Dial(string, string) (net.Conn, error) {
 	return kept{c}, nil
 }
 
-// ErrKept is what the library gets when it closes the socket. After a successful Close it would
-// forget the socket, and a keepalive that was waiting for its turn would panic.
+// ErrKept is returned to the library when it closes the socket. After a successful Close,
+// the library would discard the socket, and a keepalive that was waiting for its turn would
+// panic.
 var ErrKept = errors.New("rmcp: closed")
 
 type kept struct{ *Conn }
@@ -111,9 +112,9 @@ func (c *Conn) Follow(ctx context.Context) (release func()) {
 	}
 }
 
-// Once suppresses retransmissions until release is called, and waits patience on each of the
-// library's attempts. The library resends unanswered requests, and a BMC that misses the
-// duplicate would run the command twice.
+// Once suppresses retransmissions until release is called, and uses patience as the timeout
+// for each of the library's attempts. The library resends unanswered requests, and a BMC
+// that fails to detect the duplicate would run the command twice.
 func (c *Conn) Once(patience time.Duration) (release func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -49,7 +49,7 @@ type handshake struct {
 
 	k1, k2 []byte
 	seen   window
-	codes  map[string]bool // of all answers so far, while their sequence number has not changed
+	codes  map[string]bool // authentication codes seen while the sequence number has not changed
 }
 
 // Datagram layout, in bytes (section 13.6 and table 13-8).
@@ -155,7 +155,7 @@ func (h *handshake) capabilities(p []byte) bool {
 	}
 	h.told.Stage = Capable
 	if data := b[7 : length-1]; b[6] == 0 && len(data) >= 4 {
-		if h.User == "" { // the library checks the wrong bit: null user names have their own
+		if h.User == "" { // the library checks the wrong bit; null user names have their own
 			data[2] |= 0x01
 			b[length-1] = -sum(b[3 : length-1])
 		}
@@ -206,7 +206,7 @@ func (h *handshake) reply(p, body []byte) bool {
 	integrity := types.IntegrityAlg(h.suite[1])
 	n, known := crypto.IntegrityAuthCodeLen(integrity)
 	kind, shortest := types.PayloadTypeIPMI, shortestReply
-	if h.listening && p[5]&^protected == byte(types.PayloadTypeSOL) { // console data that arrives at another time is dropped, and the BMC repeats it
+	if h.listening && p[5]&^protected == byte(types.PayloadTypeSOL) { // console data arriving at other times is dropped; the BMC resends it
 		kind, shortest = types.PayloadTypeSOL, serialHeader
 	}
 	if p[5]&^protected != byte(kind) || p[5]&authenticated == 0 || binary.LittleEndian.Uint32(p[6:]) != h.consoleID ||
@@ -218,7 +218,7 @@ func (h *handshake) reply(p, body []byte) bool {
 	if err != nil || !bytes.Equal(want, code) {
 		return false
 	}
-	plain := body // some BMCs sign their answers but do not encrypt them
+	plain := body // some BMCs sign their responses but do not encrypt them
 	if p[5]&protected == protected {
 		if len(body) < 32 || len(body)%16 != 0 || types.CryptAlg(h.suite[2]) != types.CryptAlg_AES_CBC_128 {
 			return false

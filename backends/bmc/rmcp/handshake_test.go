@@ -180,8 +180,8 @@ func TestWindow(t *testing.T) {
 	}
 }
 
-// Only datagrams from someone who knows the password enter a session, and no input causes a
-// panic at any stage.
+// A session accepts only datagrams from someone who knows the password, and no input causes
+// a panic at any stage.
 func FuzzReceived(f *testing.F) {
 	h := begun(f, Acknowledged)
 	good := h.answer(1, make([]byte, 20))

@@ -7,9 +7,9 @@ package rmcp
 // response. Its last four data bytes are unused vendor data.
 const capabilitiesLength = shortestReply + 8
 
-// repairCapabilities completes an answer to Get Channel Authentication Capabilities that
-// lacks the vendor data, and corrects its checksums. The datagram is buf[:n]; the result
-// is its new length. Any other datagram is left alone.
+// repairCapabilities pads a Get Channel Authentication Capabilities response that lacks the
+// vendor data, and corrects its checksums. The datagram is buf[:n]; the result is its new
+// length. Any other datagram is left unchanged.
 func repairCapabilities(buf []byte, n int) int {
 	if n < header15+shortestReply || buf[rmcpHeader] != 0 {
 		return n
@@ -31,8 +31,9 @@ func repairCapabilities(buf []byte, n int) int {
 // Beyond that, responses are dropped and the driver opens a new session.
 const maxUncounted = 1024
 
-// isNew reports whether an authentic answer has not been seen before. Some BMCs give every
-// answer the same sequence number; theirs are told apart by their authentication codes.
+// isNew reports whether an authenticated response has not been seen before. Some BMCs give
+// every response the same sequence number; those responses are distinguished by their
+// authentication codes.
 func (h *handshake) isNew(seq uint32, code []byte) bool {
 	first := !h.seen.any
 	switch counted := h.seen.fresh(seq); {

@@ -12,9 +12,10 @@ type Message struct {
 	Data   []byte
 }
 
-// Listen delivers everything that the BMC sends, until stop is called or the socket fails, and
-// then closes the channel. The library reads only while it waits for a response, which is too
-// late for a serial console. Meanwhile its requests are sent, but its reads fail.
+// Listen delivers everything that the BMC sends, until stop is called or the socket fails,
+// and then closes the channel. The library reads only while it waits for a response, which
+// is too late for a serial console. While Listen is active, the library's requests are
+// still sent, but its reads fail.
 func (c *Conn) Listen() (messages <-chan Message, stop func()) {
 	c.listen(true)
 	out := make(chan Message)

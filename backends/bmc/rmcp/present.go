@@ -15,8 +15,8 @@ var question = []byte{
 	9, 0x20, 0x18, 0xc8, 0x81, 0x00, 0x38, 0x8e, 0x04, 0xb5,
 }
 
-// Present probes address for IPMI, making up to tries attempts with a timeout of wait each.
-// It returns an error if there is no response.
+// Present probes address for IPMI. tries is the maximum number of attempts, and wait is the
+// timeout for each. It returns an error if there is no response.
 func Present(ctx context.Context, address string, wait time.Duration, tries int) (Told, error) {
 	c, err := Dial(ctx, address, Account{})
 	if err != nil {

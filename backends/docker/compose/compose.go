@@ -32,7 +32,7 @@ import (
 )
 
 // Source identifies a service in a Compose file. Vars are used in addition to the process
-// environment and the .env file next to it, as in Compose.
+// environment and the .env file next to the Compose file, as in Compose.
 type Source struct {
 	File, Service string
 	Vars          map[string]string
@@ -182,10 +182,10 @@ func (r *reader) load(ctx context.Context, env types.Mapping, resolve bool) (*ty
 	return p.WithServicesLabelsResolved(false)
 }
 
-// strangers rejects extended or included files that fail fleet.CheckOwn. It poses as a
-// resource loader that accepts only those files, then fails to load them.
+// strangers rejects extended or included files that fail fleet.CheckOwn. It acts as a
+// resource loader that accepts only those files and then fails to load them.
 type strangers struct {
-	dirs map[string]bool // of the files seen so far; a path may be relative to any of them
+	dirs map[string]bool // directories of the files seen so far; a path may be relative to any of them
 	err  error
 }
 
@@ -210,9 +210,9 @@ func (s *strangers) Load(context.Context, string) (string, error) { return "", s
 // Dir implements loader.ResourceLoader.
 func (s *strangers) Dir(path string) string { return filepath.Dir(path) }
 
-// project names the project as Compose does: COMPOSE_PROJECT_NAME first, then the name in
-// the file, then the directory. If the directory name has no valid characters, such as 東京,
-// it uses the service name.
+// project returns the project name as Compose determines it: COMPOSE_PROJECT_NAME first,
+// then the name in the file, then the directory. If the directory name has no valid
+// characters, such as 東京, it uses the service name.
 func project(env types.Mapping, dir, service string) (name string, explicit bool) {
 	if name = env["COMPOSE_PROJECT_NAME"]; name != "" {
 		return name, true
@@ -235,8 +235,8 @@ func (r *reader) found(list []loader.UnsupportedAttribute) {
 	}
 }
 
-// substitute interpolates variables. Compose treats an unset one as empty and warns; we
-// record it and reject it if the service uses it.
+// substitute interpolates variables. Compose treats an unset variable as empty and prints a
+// warning; we record it and reject it if the service uses it.
 func (r *reader) substitute(text string, m template.Mapping) (string, error) {
 	return template.SubstituteWithOptions(text, m, template.WithoutLogging,
 		template.WithReplacementFunction(func(sub string, m template.Mapping, cfg *template.Config) (string, error) {
@@ -297,7 +297,7 @@ func (r *reader) uses(name string) bool {
 	return regexp.MustCompile(`(?m)^\s*extends\s*:`).MatchString(part)
 }
 
-// unresolved returns a function that loads the file once more, with its paths as written.
+// unresolved returns a function that loads the file again, with its paths as written.
 func (r *reader) unresolved(ctx context.Context, env types.Mapping) func() (*types.Project, error) {
 	raw := &reader{Source: r.Source, text: r.text, missing: map[string]bool{}}
 	return sync.OnceValues(func() (*types.Project, error) { return raw.load(ctx, env, false) })

@@ -30,7 +30,7 @@ type conversion struct {
 	project *types.Project
 	s       types.ServiceConfig
 	out     *Container
-	volumes []string // for a sandbox: the project's own
+	volumes []string // for a sandbox: the project's own volumes
 	errs    []error
 }
 
@@ -199,7 +199,7 @@ func (c *conversion) networks() {
 }
 
 // ports finds the single port that the colours publish. Any other published port would
-// conflict between them.
+// cause a conflict between the two colours.
 func (c *conversion) ports() {
 	for _, p := range c.s.Expose {
 		port, err := network.ParsePort(p)

@@ -25,9 +25,9 @@ type Member struct {
 	Volumes []string // the named volumes it mounts that belong to the project
 }
 
-// ReadProject reads every service of a file as one of many copies of it, named project. Nothing
-// in the result can collide with another copy. Services come after those they depend on, and
-// those in a profile are left out, as they are by Compose.
+// ReadProject reads every service in a file, for one of many copies of the project, using
+// the given project name. Nothing in the result can collide with another copy. Each service
+// comes after its dependencies. As in Compose, services in a profile are skipped.
 func ReadProject(ctx context.Context, file, project string, vars map[string]string) ([]Member, error) {
 	src := Source{File: file, Vars: map[string]string{}}
 	maps.Copy(src.Vars, vars)
@@ -38,7 +38,7 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 	}
 	p, err := r.load(ctx, env, true)
 	switch {
-	case len(r.missing) > 0: // every service is used, so every variable is
+	case len(r.missing) > 0: // all services are used, so all variables are needed
 		return nil, fmt.Errorf("%s %w: %w", file, ErrUnset, unset(slices.Sorted(maps.Keys(r.missing))[0]))
 	case err != nil && strings.Contains(err.Error(), "required variable"):
 		return nil, fmt.Errorf("%s %w: %s", file, ErrUnset, fleet.Clean(unquoted(err)))
@@ -77,15 +77,16 @@ func ReadProject(ctx context.Context, file, project string, vars map[string]stri
 	return out, errors.Join(errs...)
 }
 
-// forSandboxes rewords the reasons that are written for the two colours of a service.
+// forSandboxes rewords rejection reasons that were written for the two colours of a
+// service.
 var forSandboxes = strings.NewReplacer(
 	"a colour must be able to run without depending on another container", "sharing another container's namespace is not supported",
 	"a colour has one container per engine", "a sandbox has one container for each service",
 	"a deploy pulls the image by digest", "a sandbox pulls images that are missing from its engine",
 	"the two colours need", "two sandboxes need", "a deploy", "a sandbox", "before the deploy", "as a service")
 
-// separate rejects what copies of a project would have in common without saying so, and lets
-// the other services find this one by its name.
+// separate rejects anything that copies of a project would implicitly share, and lets the
+// other services reach this one by name.
 func (c *conversion) separate() {
 	own := func(key, kind, name, actual string) bool {
 		if !strings.HasPrefix(actual, c.project.Name+"_") {
@@ -115,7 +116,7 @@ func (c *conversion) separate() {
 	}
 }
 
-// publish publishes a port of a copy on whichever port the engine has free.
+// publish publishes a container port on any free port of the engine.
 func (c *conversion) publish(p types.ServicePortConfig, port network.Port) {
 	ip, err := netip.ParseAddr(p.HostIP)
 	switch {

@@ -16,8 +16,8 @@ import (
 // Small is a size limit, in bytes, that fits any certificate or configuration file.
 const Small = 4 << 20
 
-// Error reports an exceeded limit. A peer that causes one is considered unhealthy, whatever
-// its other responses say.
+// Error reports an exceeded limit. A peer that causes one is considered unhealthy,
+// regardless of its other responses.
 type Error struct{ did, limit, what string } // "sends", "64 MB", "its list of containers"
 
 func (e *Error) Error() string {
@@ -37,7 +37,7 @@ func Of(err error) *Error {
 	switch {
 	case errors.As(err, &e):
 		return e
-	case err != nil && strings.Contains(err.Error(), "server response headers exceeded"): // net/http has no type for it
+	case err != nil && strings.Contains(err.Error(), "server response headers exceeded"): // net/http has no error type for this
 		return &Error{"sends", size(maxHeader), "a header"}
 	}
 	return nil

@@ -93,7 +93,7 @@ func (l *lastBytes) Read(p []byte) (int, error) {
 	}
 }
 
-// A read that gets bytes together with its deadline still reports the timeout.
+// A read that receives bytes just as its deadline expires still reports the timeout.
 func TestBytesAtTheDeadline(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 type conn struct {
 	net.Conn
 	seen int    // header bytes read so far
-	last []byte // the last few, since the terminator may span two reads
+	last []byte // the last few bytes, since the terminator may span two reads
 	done bool
 }
 

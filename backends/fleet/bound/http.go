@@ -140,5 +140,5 @@ func (b *body) wait(p []byte) (n int, late bool, err error) {
 	n, err = b.ReadCloser.Read(p)
 	closed := !timer.Stop()
 	b.left -= time.Since(began)
-	return n, closed && err != io.EOF, err // even with bytes: no further read would succeed
+	return n, closed && err != io.EOF, err // even if bytes were read: no further read would succeed
 }

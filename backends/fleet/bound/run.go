@@ -6,9 +6,10 @@ import (
 	"time"
 )
 
-// Run is cmd.Run for a command that may leave a process behind, as gpg does with its agent
-// and ssh with a shared connection. That process inherits the output pipes and never closes
-// them, so reading ends shortly after the command does. This is not a failure.
+// Run is like cmd.Run, for a command that may leave a process behind, as gpg does with its
+// agent and ssh with a shared connection. That process inherits the output pipes and never
+// closes them, so Run stops reading shortly after the command exits. This is not treated as
+// a failure.
 func Run(cmd *exec.Cmd) error {
 	cmd.WaitDelay = 3 * time.Second
 	if err := cmd.Run(); !errors.Is(err, exec.ErrWaitDelay) {

@@ -1,8 +1,8 @@
 package bound
 
-// maxParts limits the objects, arrays and array elements in one response, because a few
-// bytes of input ([{},{},{}…) can cost the decoder hundreds. An engine sends about 20 per
-// container.
+// maxParts limits the number of objects, arrays and array elements in one response, because
+// a few bytes of input ([{},{},{}…) can cost the decoder hundreds of bytes. An engine sends
+// about 20 parts per container.
 const maxParts = 400_000
 
 // shape scans JSON as it streams by, to track a value's size and detect its end. Input that

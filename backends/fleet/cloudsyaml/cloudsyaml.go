@@ -41,9 +41,9 @@ func Read(name, file string, getenv func(string) string) (auth gophercloud.AuthO
 	return auth, endpoint, t, nil
 }
 
-// cloudFiles reads clouds.yaml and its companion files from the locations OpenStack's client
-// uses. They determine where credentials are sent, so untrusted files are rejected and the
-// library is never left to open any itself.
+// cloudFiles reads clouds.yaml and its companion files from the locations OpenStack's
+// client uses. They determine where credentials are sent, so untrusted files are rejected
+// and the library is never allowed to open any itself.
 func cloudFiles(file string, getenv func(string) string) ([]clouds.ParseOption, error) {
 	places := func(name string) []string {
 		own := filepath.Dir(filepath.Dir(fleet.UserFile(getenv)))

@@ -105,8 +105,8 @@ func (f field) number(s string) (int, error) {
 const horizon = 9
 
 // Next returns the first scheduled time after t, in t's location, or zero if there is none.
-// A time skipped by daylight saving moves to the adjacent hour, and a repeated time counts
-// once.
+// A time skipped by a daylight saving change moves to the adjacent hour, and a repeated
+// time counts only once.
 func (s Schedule) Next(t time.Time) time.Time {
 	year, month, day := t.Date()
 	for d := range horizon * 366 {

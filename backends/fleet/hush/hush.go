@@ -21,8 +21,8 @@ import (
 // Masked is the text that replaces a secret.
 const Masked = "********"
 
-// Only the most recently used secrets are remembered, so that a process that gets a new
-// token every minute for months does not grow.
+// Only the most recently used secrets are remembered, so that memory use does not grow in a
+// process that gets a new token every minute for months.
 const (
 	mostKept   = 1000
 	mostTokens = 2000

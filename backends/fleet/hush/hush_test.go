@@ -123,7 +123,8 @@ func TestCommonSecrets(t *testing.T) {
 	}
 }
 
-// For example, Go quotes a malformed status line up to its first space.
+// Part of a secret is masked too. For example, Go quotes a malformed status line only up to
+// its first space.
 func TestPartsOfASecret(t *testing.T) {
 	fresh(t)
 	Login("root", "Kr9/v+X&w4 swordfish")
@@ -196,7 +197,7 @@ func TestWriter(t *testing.T) {
 	}
 }
 
-// A line too long to buffer is split without splitting a secret.
+// A line that is too long to buffer is split, but never in the middle of a secret.
 func TestWriterOfALongLine(t *testing.T) {
 	fresh(t)
 	Add("hunter2hunter")

@@ -12,13 +12,13 @@ import (
 
 const (
 	tiny    = 4  // a shorter secret gets no pattern of its own
-	short   = 6  // a shorter secret could match anything
+	short   = 6  // a shorter secret could match by chance
 	chance  = 12 // a word or number this long does not appear by chance
 	longest = 64 // pattern length limit; the rest of the word is masked too
 	line    = 16 // lines this long in a multi-line secret are secrets too
 	core    = 5  // minimum length of a base64 or hex pattern
 
-	mostWords = 10 // up to this many words in a secret are masked individually
+	mostWords = 10 // secrets with up to this many words are also masked word by word
 )
 
 // pattern is one encoding of a secret.

@@ -10,8 +10,8 @@ import (
 )
 
 // flags lists the single-letter password flags of well-known programs; "login" covers
-// docker, podman, skopeo and helm. attached means that the secret can be in the same word,
-// and next that it can be the next word (mysql -p alone prompts for it).
+// docker, podman, skopeo and helm. attached means that the secret can be in the same word;
+// next means that it can be the following word (mysql -p alone prompts for it).
 var flags = []struct {
 	programs string
 	flag     string

@@ -1,8 +1,8 @@
-// Package redact masks secrets that Ringside was never told about; package hush masks the
-// others. It decides which parts of a variable, label, argument or output are secret: by
-// name, by shape (shapes.go) or by the preceding flag (args.go). It errs on the side of
-// masking, but keeps readable what operators need every day: paths, versions, digests,
-// addresses and public keys.
+// Package redact masks secrets that were never registered with Ringside; package hush masks
+// the registered ones. It decides which parts of a variable, label, argument or output are
+// secret: by name, by shape (shapes.go) or by the preceding flag (args.go). It errs on the
+// side of masking, but leaves visible the values that operators need every day: paths,
+// versions, digests, addresses and public keys.
 package redact
 
 import (
@@ -34,7 +34,7 @@ var (
 	harmlessWords = []string{"compass", "bypass", "encompass", "trespass"}
 	// lastWords indicate a secret only at the end of a name: SSH_KEY, GITHUB_PAT.
 	lastWords = []string{"key", "keys", "pw", "pwd", "pat", "auth", "masterauth", "pin", "otp", "salt", "dsn", "cookie", "bearer", "jwt", "psk", "sig", "signature", "community"}
-	// describing words at the end of a name refer to a secret without containing it.
+	// describing lists final words that make a name refer to a secret rather than hold one.
 	describing = []string{"file", "path", "dir", "url", "uri", "host", "port", "type", "method", "enabled", "ttl", "expiry", "expires", "timeout", "length",
 		"size", "id", "name", "algorithm", "user", "username", "version", "policy", "header", "issuer", "endpoint", "server", "mode", "min", "max", "days", "count"}
 	// publicWords mark a key as public, like those that images use to verify downloads.
@@ -63,7 +63,8 @@ func describes(name string, as []string) bool {
 
 var camel = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 
-// wordsOf splits DB_PASSWORD_2, db.password and dbPassword into the same words.
+// wordsOf splits a name into words, so that DB_PASSWORD_2, db.password and dbPassword give
+// the same result.
 func wordsOf(name string) []string {
 	words := strings.FieldsFunc(strings.ToLower(camel.ReplaceAllString(name, "${1}_$2")), func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	for len(words) > 1 && strings.Trim(words[len(words)-1], "0123456789") == "" {

@@ -21,7 +21,7 @@ func TestSecretVariables(t *testing.T) {
 		"|CI_JOB_TOKEN=S3", "|NPM_TOKEN=S3", "|NEO4J_AUTH=neo4j/S3", "|SECRET_KEY_BASE=S3", "|APP_KEY=base64:S3AAAA==", "|JWT_SECRET=S3", "|dbPassword=S3",
 		"|spring.datasource.password=S3", "|API_KEY_2=S3", "|apikey=S3", "|SENTRY_DSN=https://S3@sentry.example/1", "|SMTP_PASS=S3", "|PASSWORD=12345S3",
 		"|ENCRYPTION_KEY=/S3+abcdef0123456789abcDEFxyz=", "|COOKIE_SECRET=S3", "|SLACK_SIGNING_SECRET=S3", "|DB_PW=S3", "|WORDPRESS_AUTH_SALT=S3",
-		// By shape, whatever the name.
+		// Secrets detected by shape, regardless of the name.
 		"postgres://app:|DATABASE_URL=postgres://app:S3@db:5432/shop", "@db/shop|DATABASE_URL=postgres://app:S3/x@y#z@db/shop",
 		"jdbc:postgresql://u:|SPRING_DATASOURCE_URL=jdbc:postgresql://u:S3@db/x", "jdbc:mysql://db/x?user=u|JDBC_URL=jdbc:mysql://db/x?user=u&password=S3",
 		"mongodb+srv://u:|MONGO=mongodb+srv://u:S3@c0.example/x?retryWrites=true", "amqp://guest:|BROKER=amqp://guest:S3@mq:5672/", "@redis:6379/0|CELERY=redis://:S3@redis:6379/0",
@@ -136,7 +136,7 @@ func BenchmarkMaskCommand(b *testing.B) {
 }
 
 func TestShell(t *testing.T) {
-	for command, want := range map[string]string{ // the secrets follow the bar
+	for command, want := range map[string]string{ // the expected secrets follow the "|"
 		"systemctl restart swiftd; echo '**********'":      "systemctl restart swiftd; echo '**********'|",
 		"backup --password=S3cret /srv":                    "backup --password=# /srv|S3cret",
 		"PGPASSWORD=S3cret psql -c vacuum; echo done":      "PGPASSWORD=# psql -c vacuum; echo done|S3cret",

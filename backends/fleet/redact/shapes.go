@@ -21,7 +21,7 @@ var shapes = []struct {
 	{"jdbc:oracle:", regexp.MustCompile(`jdbc:oracle:\w+:[^\s/@"']+/([^\s@"']+)@`)},
 	{"A", regexp.MustCompile(`\bA[KS]IA[A-Z0-9]{16}[\s:,/]+([A-Za-z0-9/+]{40,})`)}, // an AWS access key and secret key together
 	{"A", regexp.MustCompile(`\bA[KS]IA[A-Z0-9]{16}:([^\s"',]+)`)},                 // other S3 services may use short secrets
-	// Chat webhook URLs, which are secrets themselves.
+	// Chat webhook URLs, which are themselves secrets.
 	{"hooks.", regexp.MustCompile(`hooks\.slack\.com/(?:services|workflows)/([^\s"']+)`)},
 	{"discord", regexp.MustCompile(`discord(?:app)?\.com/api/webhooks/([^\s"']+)`)},
 	{"webhook.", regexp.MustCompile(`webhook\.office\.com/([^\s"']+)`)},

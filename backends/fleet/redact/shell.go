@@ -8,14 +8,15 @@ import (
 )
 
 var (
-	// expansion matches a value that the shell looks up, so it is not the secret itself.
+	// expansion matches a value that the shell expands. Such a value is not the secret
+	// itself.
 	expansion = regexp.MustCompile("^\"?(?:\\$\\(|`|\\$\\{?[A-Z_][A-Z0-9_]*\\}?\"?;?$)")
 	firstWord = regexp.MustCompile(`^(?:\\.|[^\s"']|"[^"]*"|'[^']*')+`)
 )
 
-// Shell masks the secrets in a command that somebody typed, and returns them too. The result
-// is the record of what ran, so unlike Command it keeps $(cat FILE), $VARIABLE, and the
-// program after PASSWORD=x.
+// Shell masks the secrets in a command that a user typed, and also returns those secrets.
+// The result is the record of what ran, so unlike Command it preserves $(cat FILE),
+// $VARIABLE and the program name after PASSWORD=x.
 func Shell(command string) (shown string, secrets []string) {
 	masked := Command(command)
 	if masked == command {

@@ -9,7 +9,7 @@ import (
 func TestNext(t *testing.T) {
 	for _, c := range []struct {
 		b     Backoff
-		steps []time.Duration // maximum of each wait; the minimum is half that
+		steps []time.Duration // upper bound of each wait; the lower bound is half that
 	}{
 		{Backoff{}, []time.Duration{250 * time.Millisecond, 500 * time.Millisecond, time.Second, 2 * time.Second, 4 * time.Second, 8 * time.Second, 15 * time.Second, 15 * time.Second}},
 		{Backoff{Min: time.Second, Max: 3 * time.Second}, []time.Duration{time.Second, 2 * time.Second, 3 * time.Second, 3 * time.Second}},

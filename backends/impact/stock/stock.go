@@ -1,5 +1,6 @@
-// Package stock decides which images and volumes are still needed, and what removing the
-// others frees. The pages and the plans both use it, so they name the same sizes.
+// Package stock determines which images and volumes are still needed, and how much space
+// removing the rest would free. Both the pages and the plans use it, so they show the same
+// sizes.
 package stock
 
 import (
@@ -15,13 +16,13 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Use says what needs an image or volume.
+// Use describes how an image or volume is used.
 type Use string
 
-// The uses, from the weakest claim to the strongest.
+// Uses, from least to most needed.
 const (
 	Unused  Use = "unused"
-	Kept    Use = "kept" // no container uses it, but a prune leaves it
+	Kept    Use = "kept" // not used by any container, but not pruned
 	Stopped Use = "stopped"
 	Running Use = "running"
 )
@@ -38,15 +39,15 @@ func (u Use) Title() string {
 type Item struct {
 	Target   fleet.Target
 	Use      Use
-	Why      string // what needs it: "2 containers", "on hold"; "" if nothing does
-	Bound    bool   // it must not be removed, even if it is named
+	Why      string // why it is needed: "2 containers", "on hold"; "" if it is not
+	Bound    bool   // must not be removed, even by name
 	Nameless bool   // a dangling image or an anonymous volume
 	Size     int64  // bytes, including shared layers; -1 if unknown
 	Created  time.Time
 	Users    []*docker.Container
 
 	Image  *docker.Image  // nil for a volume
-	Among  *docker.Images // the images of its engine
+	Among  *docker.Images // all images on the same engine
 	Volume *docker.VolumeUsage
 }
 
@@ -64,8 +65,8 @@ func (it *Item) Short() string {
 // Held is the set of target keys that are on hold.
 type Held map[string]bool
 
-// Alias returns another name under which an image is on hold, or "". An image goes by its
-// first tag, so a new tag can change its name after the hold was added.
+// Alias returns another name under which an image is on hold, or "". An image is named
+// after its first tag, so adding a tag can change its name after it was put on hold.
 func (h Held) Alias(it *Item) string {
 	if it.Image == nil {
 		return ""
@@ -101,8 +102,7 @@ func newItem(kind, name string, e fleet.Engine, users []*docker.Container, held 
 	return it
 }
 
-// keep protects an item that no container uses from a prune and, if bound is set, from any
-// removal.
+// keep protects an unused item from pruning and, if bound is set, from any removal.
 func (it *Item) keep(why string, bound bool) {
 	if it.Use == Unused || it.Use == Kept && bound {
 		it.Use, it.Why, it.Bound = Kept, why, bound
@@ -129,7 +129,8 @@ func Images(f *docker.Images, held Held) []*Item {
 		}
 	}
 	for _, it := range out {
-		// Removing a base frees nothing, and a trace needs it to name the layers.
+		// Removing a base image frees no space, and a trace needs the image to identify the
+		// layers.
 		if l := it.Image.Layers; len(l) > 0 && needs[l[len(l)-1].Chain] > 0 {
 			it.keep("base of "+fleet.Count(needs[l[len(l)-1].Chain], "image"), false)
 		}
@@ -157,7 +158,8 @@ func Volumes(f *docker.Volumes, held Held) []*Item {
 	return out
 }
 
-// listedBy names what a marker container stands for.
+// listedBy returns the name of the sandbox that a marker container represents, or else the
+// container's name.
 func listedBy(c *docker.Container) string {
 	if name := c.Labels[docker.LabelSandbox]; name != "" {
 		return "sandbox " + name
@@ -165,12 +167,12 @@ func listedBy(c *docker.Container) string {
 	return c.Name
 }
 
-// Rule narrows a prune. The zero Rule takes every unused image and every unused anonymous
-// volume.
+// Rule limits what a prune removes. The zero Rule selects every unused image and every
+// unused anonymous volume.
 type Rule struct {
 	Dangling bool      // only images without a tag
-	Named    bool      // also volumes with a name
-	Before   time.Time // only what was created earlier; zero for everything
+	Named    bool      // also named volumes
+	Before   time.Time // only items created before this; zero for all
 }
 
 // Takes reports whether a prune removes the item.
@@ -184,21 +186,21 @@ func (r Rule) Takes(it *Item) bool {
 	return it.Nameless || r.Named
 }
 
-// Pruned returns what a prune removes of the items.
+// Pruned returns the items that a prune would remove.
 func (r Rule) Pruned(items []*Item) Removal {
 	return Remove(slices.DeleteFunc(slices.Clone(items), func(it *Item) bool { return !r.Takes(it) }))
 }
 
-// Removal is a set of items in an order in which the engines can remove them.
+// Removal is a set of items, ordered so that the engines can remove them.
 type Removal struct {
 	Items   []*Item
-	Frees   []int64 // bytes, for each item in that order
-	Parents []*Item // left out, because the engine built an image on them that stays
+	Frees   []int64 // bytes freed by each item, in the same order
+	Parents []*Item // skipped: local parents of an image that is being kept
 	Total   int64
 	Rough   bool // an engine did not report all sizes
 }
 
-// Remove works out the removal of items.
+// Remove plans the removal of items.
 func Remove(items []*Item) (out Removal) {
 	byEngine := map[string][]*Item{}
 	var engines []string
@@ -224,7 +226,7 @@ func (r *Removal) add(it *Item, frees int64, rough bool) {
 	r.Items, r.Frees, r.Total, r.Rough = append(r.Items, it), append(r.Frees, frees), r.Total+frees, r.Rough || rough
 }
 
-// addImages adds images of one engine, each after those that were built on it.
+// addImages adds one engine's images, each after the images built on it.
 func (r *Removal) addImages(list []*Item) {
 	among, children := list[0].Among, map[string]int{}
 	for _, img := range among.List {

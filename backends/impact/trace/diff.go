@@ -15,9 +15,10 @@ import (
 	"ringside/backends/impact"
 )
 
-// Instances returns the containers that stand for a service in an environment. The service is
-// a blue-green service, a Compose service (optionally PROJECT/SERVICE) or a container name.
-// Blue-green services with the same repository count as one. It prefers live containers.
+// Instances returns the containers that represent a service in an environment, preferring
+// live ones. The service is a blue-green service, a Compose service (optionally
+// PROJECT/SERVICE) or a container name. Blue-green services with the same repository count
+// as one.
 func Instances(services []impact.Service, all []*docker.Container, name, environment string) (out []*docker.Container) {
 	same := map[string]bool{name: true}
 	for _, s := range services {
@@ -53,15 +54,15 @@ func Instances(services []impact.Service, all []*docker.Container, name, environ
 	return out
 }
 
-// Instance is everything that is compared about one container.
+// Instance holds the data that Diff compares for one container.
 type Instance struct {
 	*docker.Detail
 	Engine *docker.Facts
 	Base   string
-	Marker string // of its host; "" if it has none or cannot be read
+	Marker string // its host's marker; "" if missing or unreadable
 }
 
-// Difference is one property in two environments.
+// Difference holds one property's values in two environments.
 type Difference struct {
 	Kind   string    `json:"kind"` // image, container, variable, limit or host
 	Name   string    `json:"name"`
@@ -69,7 +70,7 @@ type Difference struct {
 	Same   bool      `json:"same"`
 }
 
-// property is a value as it is shown, and as it is compared.
+// property holds a value in two forms: for display and for comparison.
 type property struct{ kind, name, shown, plain string }
 
 var kinds = []string{"image", "container", "variable", "limit", "host"}

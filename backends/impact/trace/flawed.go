@@ -17,12 +17,13 @@ import (
 	"ringside/backends/registry"
 )
 
-// Remote is an image in a registry, once for each of its platforms. Engines that only pull
-// finished images do not have their bases, so only a registry knows those layers.
+// Remote is an image in a registry, with one entry per platform. Engines that only pull
+// finished images do not have the base images, so those layers can be identified only from
+// a registry.
 type Remote struct{ Images []*docker.Image }
 
-// Source returns a source of the *Remote that ref names, or nil if ref is not in one of the
-// registries.
+// Source returns a source that reports the *Remote for ref, or nil if ref is not in any of
+// the registries.
 func Source(registries []*registry.Registry, name, ref string) *poll.Source {
 	named, err := reference.ParseDockerRef(ref)
 	if err != nil {

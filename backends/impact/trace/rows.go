@@ -11,7 +11,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Row is one station of a trace, from the build to the containers.
+// Row is one stage of a trace, which leads from the build to the containers.
 type Row struct {
 	Kind  string `json:"kind"` // base, build, machine, profile, registry, image or container
 	Name  string `json:"name"`
@@ -20,7 +20,7 @@ type Row struct {
 
 	Digest      string `json:"digest,omitempty"`
 	Image       string `json:"image,omitempty"`
-	Base        string `json:"base,omitempty"` // what its image is built on
+	Base        string `json:"base,omitempty"` // the base of its image
 	Host        string `json:"host,omitempty"`
 	Environment string `json:"environment,omitempty"`
 	Service     string `json:"service,omitempty"`
@@ -28,7 +28,7 @@ type Row struct {
 	Live        bool   `json:"live"`
 }
 
-// Rows returns the stations of the trace, in order.
+// Rows returns the stages of the trace, in order.
 func (t *Trace) Rows() (out []Row) {
 	add := func(r Row) {
 		if !slices.Contains(out, r) {
@@ -58,7 +58,7 @@ func (t *Trace) Rows() (out []Row) {
 		}
 	}
 	synced := t.registries()
-	for _, img := range t.world.Remote { // read from its registry, which may have no sync
+	for _, img := range t.world.Remote { // read from a registry, which may not be part of a sync
 		if host, _, _ := strings.Cut(img.Digests[0], "/"); img.Is(t.Ref) && !slices.ContainsFunc(synced, func(r Row) bool { return r.Digest == digestOf(img.Digests[0]) }) {
 			add(Row{Kind: fleet.KindRegistry, Name: docker.ShortImage(Name(img)), Where: host, Digest: digestOf(img.Digests[0])})
 		}
@@ -89,7 +89,7 @@ func (t *Trace) Rows() (out []Row) {
 	return out
 }
 
-// stamp returns the build that an image's labels name.
+// stamp returns the build recorded in an image's labels.
 func stamp(img *docker.Image) (r Row, ok bool) {
 	return buildRow(img.Labels[fleet.LabelBuild], img.Labels[fleet.LabelRevision], img.Labels[fleet.LabelEnvironment], img.Labels[fleet.LabelBaseName])
 }

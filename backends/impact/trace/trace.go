@@ -22,14 +22,14 @@ type World struct {
 	Engines  []*docker.Images // in fleet order
 	Unread   []string         // engines whose images are unknown or out of date
 	Remote   []*docker.Image  // images that were read from registries
-	Builds   []build.Record   // the successful ones
+	Builds   []build.Record   // successful builds only
 	Services []impact.Service
 	Synced   *impact.Images // may be nil
 
-	tops map[docker.Chain][]*docker.Image // images with a name, by their top layer
+	tops map[docker.Chain][]*docker.Image // named images, by top layer
 }
 
-// Of returns the images in a state.
+// Of collects the images in s.
 func Of(f *fleet.Fleet, s *watch.State, services []impact.Service, synced *impact.Images) *World {
 	w := &World{Fleet: f, Services: services, Synced: synced}
 	for _, e := range f.Engines {
@@ -66,7 +66,7 @@ func (w *World) each(f func(*docker.Image)) {
 	}
 }
 
-// Bases returns what an image is built on, nearest first.
+// Bases returns an image's base images, nearest first.
 func (w *World) Bases(img *docker.Image) (names []string) {
 	if w.tops == nil {
 		w.tops = map[docker.Chain][]*docker.Image{}
@@ -79,8 +79,8 @@ func (w *World) Bases(img *docker.Image) (names []string) {
 	for at, l := range slices.Backward(img.Layers) {
 		var base *docker.Image
 		for _, b := range w.tops[l.Chain] {
-			// Of images with the same layers, the oldest is the base of the others. One with
-			// the same name is another engine's build of the same image.
+			// Among images with the same layers, the oldest is the base of the others. An image
+			// with the same name is just another engine's build of the same image.
 			older := b.ID != img.ID && Name(b) != Name(img) && !b.Created.IsZero() && b.Created.Before(img.Created)
 			if (at < len(img.Layers)-1 || older) && (base == nil || b.Created.Before(base.Created)) {
 				base = b
@@ -110,13 +110,13 @@ func Name(img *docker.Image) string {
 	return img.Name()
 }
 
-// Trace is everything that has an image in it.
+// Trace lists everything that contains a given image.
 type Trace struct {
 	Ref        string
-	Roots      []*docker.Image // what Ref names; a tag can differ between engines
+	Roots      []*docker.Image // the images Ref resolves to; a tag can differ between engines
 	Copies     []Copy          // the roots on engines, and the images built on them
 	Containers []Container
-	Builds     []build.Record // the runs that made it, or that built on it
+	Builds     []build.Record // the runs that built it or used it as a base
 
 	world *World
 }
@@ -128,18 +128,18 @@ type Copy struct {
 	Root   bool
 }
 
-// Container is a container, and what it means to users.
+// Container is a container and its role in serving users.
 type Container struct {
 	*docker.Container
 	From    *docker.Image
 	Host    string
 	Service string // its blue-green service, its Compose service, or else its name
 	Colour  fleet.Colour
-	Live    bool // it is running, and it is not the idle colour of a service
+	Live    bool // running, and not the idle colour of a service
 }
 
-// Trace follows the image that ref names. For the checksum of a machine image, it follows the
-// container image that the same run made.
+// Trace traces the image that ref names. Given the checksum of a machine image, it traces
+// the container image built by the same run.
 func (w *World) Trace(ref string) *Trace {
 	t := &Trace{Ref: ref, world: w}
 	for _, r := range w.Builds {
@@ -182,13 +182,13 @@ func (w *World) Trace(ref string) *Trace {
 
 func digestOf(repoDigest string) string { return repoDigest[strings.IndexByte(repoDigest, '@')+1:] }
 
-// SameName compares two references without Docker Hub's implied prefixes.
+// SameName compares two references, ignoring Docker Hub's implied prefixes.
 func SameName(a, b string) bool {
 	short := func(s string) string { return strings.TrimPrefix(strings.TrimPrefix(s, "docker.io/"), "library/") }
 	return short(a) == short(b)
 }
 
-// Containers returns every container of the fleet.
+// Containers returns every container in the fleet.
 func (w *World) Containers() (out []Container) {
 	for _, e := range w.Engines {
 		for _, img := range e.List {
@@ -210,8 +210,8 @@ func (w *World) users(e fleet.Engine, img *docker.Image) (out []Container) {
 	return out
 }
 
-// Idle reports whether a container belongs to the colour of a service that is known to get no
-// users.
+// Idle reports whether a container belongs to a service colour that is known to receive no
+// user traffic.
 func Idle(services []impact.Service, c *docker.Container) bool {
 	return slices.ContainsFunc(services, func(s impact.Service) bool {
 		return s.Name == c.Labels[fleet.LabelService] && s.Live != "" && s.Live != fleet.Colour(c.Labels[fleet.LabelColour])
@@ -234,7 +234,7 @@ func (c Container) rank() int {
 // Found reports whether anything is known about the image.
 func (t *Trace) Found() bool { return len(t.Roots)+len(t.Copies)+len(t.Builds) > 0 }
 
-// Services returns the blue-green services that have one of the containers, in fleet order.
+// Services returns the blue-green services that own any of the containers, in fleet order.
 func (t *Trace) Services() []fleet.Service {
 	return slices.DeleteFunc(slices.Clone(t.world.Fleet.Services), func(s fleet.Service) bool {
 		return !slices.ContainsFunc(t.Containers, func(c Container) bool { return c.Labels[fleet.LabelService] == s.Name })
@@ -268,7 +268,7 @@ func (t *Trace) Summary() string {
 		fleet.Count(len(t.Containers), "container"), fleet.Count(len(services), "service"), fleet.Count(len(hosts), "host"), have, what, are)
 }
 
-// Gap says what the trace may have missed, or returns "".
+// Gap describes what the trace may have missed, or returns "".
 func (t *Trace) Gap() string {
 	if len(t.world.Unread) == 0 {
 		return t.moved()
@@ -276,9 +276,9 @@ func (t *Trace) Gap() string {
 	return strings.TrimSuffix("there may be more on "+fleet.Fold(t.world.Unread)+", which Ringside has not read; "+t.moved(), "; ")
 }
 
-// moved describes the containers outside the trace that are built on an untagged image from the
-// repository of a traced tag. Pulling a newer base takes the tag from the old one, so that the
-// containers with its flaws would otherwise drop out of the trace unnoticed.
+// moved describes containers outside the trace that are built on an untagged image from the
+// same repository as a traced tag. Pulling a newer base untags the old one, so containers
+// that still have its flaws would otherwise drop out of the trace unnoticed.
 func (t *Trace) moved() (text string) {
 	if strings.Contains(t.Ref, "sha256:") || len(t.Roots) == 0 || len(t.Roots[0].Digests) == 0 {
 		return ""

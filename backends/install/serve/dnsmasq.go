@@ -16,7 +16,8 @@ import (
 	"ringside/backends/install"
 )
 
-// dnsmasq gives boot options beside the site's DHCP server, which still gives the addresses.
+// dnsmasq provides boot options alongside the site's DHCP server, which still assigns the
+// addresses.
 type dnsmasq struct {
 	program string
 	args    []string
@@ -34,13 +35,13 @@ func newDnsmasq(p *install.Profile) (*dnsmasq, error) {
 			return nil, errors.New("the boot service needs dnsmasq; install it (on Debian, the package is dnsmasq-base)")
 		}
 	}
-	at, _ := netip.ParseAddrPort(p.Serve) // it was checked when the file was read
+	at, _ := netip.ParseAddrPort(p.Serve) // validated when the file was read
 	cards, err := net.Interfaces()
 	if err != nil {
 		return nil, err
 	}
 	for _, card := range cards {
-		addresses, _ := card.Addrs() // then it is not the one
+		addresses, _ := card.Addrs() // on error, the interface is skipped
 		for _, a := range addresses {
 			if prefix, err := netip.ParsePrefix(a.String()); err == nil && prefix.Addr() == at.Addr() {
 				return &dnsmasq{program: program, args: options(p, card.Name, at.Addr())}, nil
@@ -50,7 +51,7 @@ func newDnsmasq(p *install.Profile) (*dnsmasq, error) {
 	return nil, fmt.Errorf("no interface of this machine has the address %s", at.Addr())
 }
 
-// options lets firmware load iPXE by TFTP, and sends iPXE to our boot script.
+// options lets firmware load iPXE over TFTP, and points iPXE to our boot script.
 func options(p *install.Profile, card string, ip netip.Addr) []string {
 	args := []string{"--keep-in-foreground", "--conf-file=" + os.DevNull, "--pid-file=", "--leasefile-ro", "--log-facility=-", "--log-dhcp", "--port=0",
 		"--interface=" + card, "--except-interface=lo", "--bind-interfaces", "--dhcp-range=" + ip.String() + ",proxy",
@@ -62,11 +63,11 @@ func options(p *install.Profile, card string, ip netip.Addr) []string {
 	return args
 }
 
-// leashed runs a program until its standard input ends, so that dnsmasq stops even if Ringside
-// is killed.
+// leashed runs a program until its standard input is closed, so that dnsmasq stops even if
+// Ringside is killed.
 const leashed = `exec 3<&0; "$@" & pid=$!; (read -r _ <&3; kill $pid) >/dev/null 2>&1 & wait $pid`
 
-// start starts dnsmasq again for these machines. It cannot reload them.
+// start restarts dnsmasq for the given machines, because dnsmasq cannot reload the list.
 func (d *dnsmasq) start(macs []string) (err error) {
 	d.stop()
 	c := exec.Command("sh", append([]string{"-c", leashed, "sh", d.program}, d.args...)...)
@@ -97,7 +98,7 @@ func (d *dnsmasq) stop() {
 	}
 }
 
-// lastWords returns what dnsmasq said at its start, which is when it fails.
+// lastWords returns dnsmasq's startup output, since failures happen at startup.
 func (d *dnsmasq) lastWords() string {
 	lines := strings.Split(strings.TrimSpace(fleet.CleanLines(d.said.String())), "\n")
 	return strings.Join(lines[max(0, len(lines)-2):], "; ") + " (it needs root, and exclusive use of ports 67, 69 and 4011)"

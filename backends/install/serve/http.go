@@ -20,7 +20,7 @@ import (
 	"ringside/backends/install"
 )
 
-// firstScript is the same for every machine. It makes iPXE say which one it is.
+// firstScript is the same for every machine. It makes iPXE identify the machine.
 const firstScript = "/boot.ipxe"
 
 // request is a request from a machine that is being installed.
@@ -32,8 +32,9 @@ type request struct {
 	rest   string // the path after the ID
 }
 
-// routes maps the first part of a path to its answer, and the last stage at which it is given.
-// A host that is past its answer file gets no boot script, so it cannot install itself twice.
+// routes maps the first path segment to its handler and the last stage at which it is
+// served. A host that has already fetched its answer file gets no boot script, so it cannot
+// be installed twice.
 var routes = map[string]struct {
 	until  install.Stage
 	answer func(*Server, context.Context, request) (io.ReadCloser, error)
@@ -46,7 +47,7 @@ var routes = map[string]struct {
 
 func text(s string) io.ReadCloser { return io.NopCloser(strings.NewReader(s)) }
 
-// refusal is a reason not to answer.
+// refusal is the reason for refusing a request.
 type refusal string
 
 func (r refusal) Error() string { return string(r) }
@@ -67,7 +68,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	var body io.ReadCloser
 	var err error = refusal("it is past that stage")
-	if r.Method == http.MethodHead && parts[0] != "files" { // it must not use up a secret
+	if r.Method == http.MethodHead && parts[0] != "files" { // HEAD must not consume a one-time secret
 		return
 	} else if q.record.Stage <= route.until {
 		body, err = route.answer(s, r.Context(), q)
@@ -82,7 +83,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 		if size, err = io.Copy(w, body); err != nil {
-			status = 499 // the client went away
+			status = 499 // the client disconnected
 		}
 	case errors.As(err, new(refusal)):
 		status = http.StatusForbidden
@@ -107,7 +108,7 @@ func (s *Server) identify(q *request) bool {
 		return false
 	}
 	q.host = s.Fleet.Hosts[i]
-	q.record, _ = s.Book.Record(q.host.Name) // one that cannot be read is not running
+	q.record, _ = s.Book.Record(q.host.Name) // an unreadable record counts as not running
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return q.record.Profile == s.Profile.Name && q.record.State(s.alive[q.record.Run]) == install.Running
@@ -137,7 +138,8 @@ func (s *Server) bootScript(_ context.Context, q request) (io.ReadCloser, error)
 	return text(script), nil
 }
 
-// answerFile gives out a file with secrets once per boot, and only to its machine.
+// answerFile serves a file that contains secrets, once per boot and only to the machine it
+// belongs to.
 func (s *Server) answerFile(ctx context.Context, q request) (io.ReadCloser, error) {
 	if q.rest != "" && q.rest != "user-data" { // cloud-init asks for meta-data and vendor-data too
 		return text(""), nil
@@ -163,7 +165,7 @@ func (s *Server) answerFile(ctx context.Context, q request) (io.ReadCloser, erro
 // isMachine reports whether a request comes from the host's configured address or, according to
 // the kernel's neighbour table, from one of its network cards.
 func (s *Server) isMachine(q request) bool {
-	table, _ := bound.File("/proc/net/arp", bound.Small) // other systems have none
+	table, _ := bound.File("/proc/net/arp", bound.Small) // only Linux has this file
 	for line := range strings.Lines(string(table)) {
 		if f := strings.Fields(line); len(f) > 3 && f[0] == q.ip && s.machines[f[3]] == q.host.Name {
 			return true
@@ -172,7 +174,8 @@ func (s *Server) isMachine(q request) bool {
 	return slices.Contains(install.Addresses(q.host), q.ip)
 }
 
-// once notes on disk that this boot has had its secrets, so that a restart does not forget it.
+// once records that the secrets have been served for this boot. The record is stored on
+// disk so that it survives a restart.
 func (s *Server) once(q request) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

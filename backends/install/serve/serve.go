@@ -1,5 +1,6 @@
-// Package serve is a boot service for sites that have none: proxy DHCP and TFTP by dnsmasq, and
-// HTTP. It answers only the machines of a running install.
+// Package serve is a boot service for sites that have none. It provides proxy DHCP and TFTP
+// through dnsmasq, as well as HTTP. It answers only machines that are part of a running
+// install.
 package serve
 
 import (
@@ -27,10 +28,10 @@ type Server struct {
 	Profile *install.Profile
 	Alive   func(context.Context) (map[string]bool, error) // the IDs of the running installs
 	Say     func(format string, args ...any)
-	Image   Image // of the profile's build, if it names one
+	Image   Image // from the profile's build, if it has one
 
 	machines install.Machines
-	log      io.Writer // the profile's evidence
+	log      io.Writer // the log that Evidence reads
 
 	mu    sync.Mutex
 	alive map[string]bool
@@ -39,12 +40,12 @@ type Server struct {
 // Image is a machine image for the installer to write to the disk.
 type Image struct{ File, SHA256, Environment string }
 
-// imagePath is where the image is among the files.
+// imagePath is the image's path among the served files.
 const imagePath = "built/image"
 
 const maxLog = 32 << 20
 
-// Run waits for an install, serves it, and returns when none is running any more.
+// Run waits for an install, serves it, and returns when no more installs are running.
 func (s *Server) Run(ctx context.Context) (err error) {
 	p := s.Profile
 	if s.machines, err = p.ReadMachines(); err != nil {
@@ -66,7 +67,7 @@ func (s *Server) Run(ctx context.Context) (err error) {
 		return err
 	}
 	if info, err := os.Stat(p.ServedLog()); err == nil && info.Size() > maxLog {
-		_ = os.Remove(p.ServedLog()) // if it stays, it only grows
+		_ = os.Remove(p.ServedLog()) // on failure, the log just keeps growing
 	}
 	file, err := fleet.AppendOwn(p.ServedLog())
 	if err != nil {
@@ -76,13 +77,13 @@ func (s *Server) Run(ctx context.Context) (err error) {
 	s.log, d.log = file, file
 	web := &http.Server{Handler: s, ReadHeaderTimeout: 30 * time.Second, IdleTimeout: time.Minute, WriteTimeout: time.Hour, MaxHeaderBytes: 16 << 10, ErrorLog: log.New(io.Discard, "", 0)}
 	defer web.Close()
-	safe.Go("boot service", func() { _ = web.Serve(listener) }) // it ends with Close
+	safe.Go("boot service", func() { _ = web.Serve(listener) }) // returns after Close
 	defer d.stop()
 	s.Say("listening on %s; waiting for ringside install run %s", p.Serve, p.Name)
 	return s.follow(ctx, d)
 }
 
-// follow keeps dnsmasq set to the machines of the running installs.
+// follow keeps dnsmasq configured for the machines in the running installs.
 func (s *Server) follow(ctx context.Context, d *dnsmasq) error {
 	macs := s.machines.MACs()
 	var served []string

@@ -12,8 +12,9 @@ import (
 	"ringside/backends/install"
 )
 
-// render fills in a template. Only {{word}} and {{secret NAME}} are placeholders, so that iPXE's
-// ${mac} and Jinja's {{ spaced }} stay as they are. secret is nil where secrets are not allowed.
+// render fills in a template. Only {{word}} and {{secret NAME}} are placeholders, so iPXE's
+// ${mac} and Jinja's {{ spaced }} are left unchanged. secret is nil where secrets are not
+// allowed.
 func (s *Server) render(path string, q request, secret func(fleet.Credential) (string, error)) (string, error) {
 	template, err := fleet.ReadOwn(path)
 	if err != nil {
@@ -55,7 +56,7 @@ func (s *Server) render(path string, q request, secret func(fleet.Credential) (s
 	return out, err
 }
 
-// check finds mistakes in the profile before a machine does.
+// check finds mistakes in the profile before a machine runs into them.
 func (s *Server) check() error {
 	_, files := os.Stat(s.Profile.Files)
 	_, script := s.render(s.Profile.BootScript, request{}, nil)

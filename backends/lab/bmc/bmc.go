@@ -51,7 +51,7 @@ type BMCs struct {
 	stranger func() (*authority, error)
 	list     []*BMC
 	byName   map[string]*BMC
-	ctx      context.Context // done on Close
+	ctx      context.Context // cancelled by Close
 	cancel   context.CancelFunc
 	wg       sync.WaitGroup // all listener loops
 }
@@ -72,7 +72,7 @@ func Start(o Options) (*BMCs, error) {
 
 func (s *BMCs) start() error {
 	if len(s.opts.Hosts) == 0 {
-		return nil // and write no files
+		return nil // nothing to do, so write no files
 	}
 	if s.opts.Dir == "" {
 		dir, err := os.MkdirTemp("", "ringside-bmcs-")
@@ -136,7 +136,7 @@ func (s *BMCs) Host(name string) *BMC { return s.byName[name] }
 // All returns the BMCs in the order they were given.
 func (s *BMCs) All() []*BMC { return s.list }
 
-// Hosts returns the hosts as a configuration file would describe them.
+// Hosts returns the hosts as they would appear in a configuration file.
 func (s *BMCs) Hosts() []fleet.Host {
 	hosts := make([]fleet.Host, len(s.list))
 	for i, b := range s.list {

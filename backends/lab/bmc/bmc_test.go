@@ -37,7 +37,7 @@ func until(t testing.TB, what string, ok func() bool) {
 	}
 }
 
-// TestFleet checks that the lab describes itself as a configuration file would.
+// TestFleet checks that the lab's fleet looks like one loaded from a configuration file.
 func TestFleet(t *testing.T) {
 	dir := t.TempDir()
 	s := startLab(t, Options{Dir: dir, Hosts: []Spec{

@@ -62,7 +62,7 @@ func (b *bootOptions) device() bootDevice {
 	return bootDevice{s, "None", "disk"}
 }
 
-// set stores flags. Those set over IPMI expire after a minute without a power command,
+// set stores flags. Flags set over IPMI expire after a minute without a power command,
 // unless parameter 3 prevents it.
 func (b *bootOptions) set(flags [5]byte, now time.Time, forgets bool) {
 	b.flags, b.expires = flags, time.Time{}

@@ -17,7 +17,7 @@ const (
 )
 
 // chassis is one simulated host. It has no goroutine: scheduled events run on the next
-// access, with the time at which they were due.
+// access, as of the time they were due.
 type chassis struct {
 	bmcs  *BMCs
 	seed  uint64
@@ -32,9 +32,9 @@ type chassis struct {
 	move      int  // power transition counter; events of superseded transitions are dropped
 	boot      bootOptions
 	running   bool   // the OS is running
-	booted    string // device of the last boot
+	booted    string // device used for the last boot
 	boots     int
-	netboot   func()    // plays a boot from the network; nil for the usual one
+	netboot   func()    // simulates a network boot; nil for the default
 	started   time.Time // time of the last boot
 	identify  identify
 	restores  byte // restore policy: 0 off, 1 previous, 2 on (IPMI v2.0 section 28.8)
@@ -130,8 +130,8 @@ const (
 	pastBegan
 	pastEnded
 	pastEvents
-	wobbles = 1000 // and up: one per time slot
-	stories = 2000 // and up: one per past event
+	wobbles = 1000 // first of a range: one per time slot
+	stories = 2000 // first of a range: one per past event
 )
 
 // whim returns a host-specific number in [0, 1).

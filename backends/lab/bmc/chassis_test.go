@@ -54,8 +54,8 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestFanFault checks that a stopped fan overheats a processor, that this is logged, and
-// that it cools down afterwards.
+// TestFanFault checks that a stopped fan overheats a processor, that the overheating is
+// logged, and that the processor cools down afterwards.
 func TestFanFault(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: Many(1)})
@@ -139,8 +139,8 @@ func TestPower(t *testing.T) {
 	}
 }
 
-// TestRunning checks that the OS starts some time after power-on and stops with it, and that
-// Changed is called.
+// TestRunning checks that the OS starts some time after power-on and stops at power-off,
+// and that Changed is called.
 func TestRunning(t *testing.T) {
 	clock := newHand()
 	told := 0

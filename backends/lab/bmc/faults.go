@@ -14,7 +14,7 @@ const (
 	Silent        Fault = "silent"         // datagrams are dropped; connections are accepted but never answered
 	Refused       Fault = "refused"        // the port is closed
 	WrongPassword Fault = "wrong-password" // the password was changed; sessions end
-	SessionsFull  Fault = "sessions-full"  // another client takes every session slot; ours end
+	SessionsFull  Fault = "sessions-full"  // another client takes every session slot, ending ours
 	Starting      Fault = "starting"       // the BMC reports that it is not ready
 	NeverSoftOff  Fault = "never-soft-off" // the OS ignores the power button
 	Stuck         Fault = "stuck"          // power commands are accepted but ignored
@@ -31,7 +31,7 @@ var effects = map[Fault]func(b *BMC, on bool){
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if b.web != nil {
-			b.web.cut() // so that the next connection sees it
+			b.web.cut() // so that the next connection sees the change
 		}
 	},
 	FanFault: func(b *BMC, on bool) {
@@ -52,7 +52,7 @@ func either(first bool, a, b event) event {
 	return b
 }
 
-// stopFan stops or restarts a fan, which heats or cools a processor.
+// stopFan stops or restarts a fan, causing a processor to heat up or cool down.
 func (c *chassis) stopFan(now time.Time, stops bool) {
 	c.log.add(now, either(stops, fanStopped, fanBack))
 	c.heat.value, c.heat.at = c.heat.now(now, !stops, c.bmcs.pace()), now

@@ -22,7 +22,7 @@ type BMC struct {
 	logins  logins
 	tty     serial
 
-	lights sync.Map    // of the drives: bay to bool
+	lights sync.Map    // drive lights, as a map from bay to bool
 	dying  atomic.Bool // a restart was requested but not yet acknowledged
 
 	mu   sync.Mutex // guards everything below

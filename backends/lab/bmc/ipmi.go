@@ -17,12 +17,12 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// line is a BMC's UDP port. Its server, a life, is created on the first datagram and
+// line is a BMC's UDP port. Its server (see life) is created on the first datagram and
 // recreated after a BMC restart.
 type line struct {
 	bmc  *BMC
 	conn *net.UDPConn
-	done chan struct{} // closed with the port
+	done chan struct{} // closed when the port closes
 
 	unread     []byte // a datagram for the next read; used only by the serving goroutine
 	unreadFrom *net.UDPAddr
@@ -78,7 +78,7 @@ func (l *line) read(buf []byte) (int, *net.UDPAddr, error) {
 	for {
 		n, from, err := l.conn.ReadFromUDP(buf)
 		if err != nil {
-			if errors.Is(err, os.ErrDeadlineExceeded) { // the life was ended
+			if errors.Is(err, os.ErrDeadlineExceeded) { // end was called
 				_ = l.conn.SetReadDeadline(time.Time{})
 			}
 			return 0, nil, err
@@ -109,7 +109,8 @@ func (l *line) end() {
 	}
 }
 
-// forgetIdle expires idle sessions, which a BMC does only when a new one is opened.
+// forgetIdle expires idle sessions. A BMC otherwise does this only when a new session is
+// opened.
 func (l *line) forgetIdle() {
 	l.mu.Lock()
 	v := l.life
@@ -119,8 +120,8 @@ func (l *line) forgetIdle() {
 	}
 }
 
-// life is a BMC's firmware between two restarts. It is also its server's transport, so it
-// sees every datagram.
+// life is one run of a BMC's firmware, from one restart to the next. It is also its
+// server's transport, so it sees every datagram.
 type life struct {
 	line   *line
 	bmc    *ipmibmc.BMC

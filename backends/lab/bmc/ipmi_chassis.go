@@ -44,13 +44,13 @@ func chassisControl(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	case !ok:
 		return nil, types.CodeParameterOutOfRange
 	case b.chassis.do(a) != nil:
-		return nil, types.CodeNotSupported // not in the current state
+		return nil, types.CodeNotSupported // not allowed in the current state
 	}
 	return nil, types.CodeOK
 }
 
 // chassisIdentify implements section 28.5. The first byte is the duration in seconds
-// (default 15, 0 for off); bit 0 of the second keeps the light on indefinitely.
+// (default 15, 0 for off); bit 0 of the second byte keeps the light on indefinitely.
 func chassisIdentify(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	seconds := byte(15)
 	if len(data) > 0 {

@@ -29,8 +29,8 @@ const (
 	eightBit   = 0xc0 // ID string type: 8-bit ASCII, with the length in the low bits
 )
 
-// newRecord returns a record of the given type and ID string offset, filled in up to the
-// sensor number.
+// newRecord returns a record with the given type and ID string offset. The fields up to the
+// sensor number are filled in.
 func newRecord(kind byte, idAt int, id string) []byte {
 	r := make([]byte, idAt, idAt+len(id))
 	r = append(r, id...)

@@ -64,8 +64,8 @@ func mustConnect(t testing.TB, s *BMCs, b *BMC) *peer {
 	return c
 }
 
-// TestBootFlags checks that IPMI boot flags expire after a minute unless told not to, and
-// are consumed by one boot unless persistent.
+// TestBootFlags checks that IPMI boot flags expire after a minute unless expiry is
+// disabled, and are consumed by one boot unless persistent.
 func TestBootFlags(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: Many(1)})

@@ -2,16 +2,16 @@ package bmc
 
 import "time"
 
-// Moment is one moment of a boot from the network.
+// Moment is one event in a network boot.
 type Moment struct {
-	After   time.Duration // since the previous one
+	After   time.Duration // delay after the previous event
 	Console string        // what the host prints
 	Do      func(at time.Time)
-	Up      bool // its system is running from now on
+	Up      bool // the OS is running from this point on
 }
 
-// Unbox makes the host a new one: it is off, and has no system. Each boot from the network
-// plays the moments that script returns for that attempt, which counts from 1.
+// Unbox resets the host to its factory state: powered off, with no OS. Each network boot
+// plays the events that script returns for that attempt. Attempts are numbered from 1.
 func (b *BMC) Unbox(script func(attempt int) []Moment) {
 	c := b.chassis
 	c.look()
@@ -24,8 +24,8 @@ func (b *BMC) Unbox(script func(attempt int) []Moment) {
 	}
 }
 
-// play schedules the moments of one boot. Unlike other events, they cannot wait until somebody
-// asks the BMC, because they show in the servers' logs.
+// play schedules the events of one boot. Unlike other events, they cannot be deferred until
+// the BMC is queried, because they appear in the servers' logs.
 func (b *BMC) play(boot int, moments []Moment) {
 	if len(moments) == 0 {
 		return

@@ -22,8 +22,8 @@ func (c *chassis) do(a act) error {
 	return a(c, now)
 }
 
-// turnOn takes a second or two. It does nothing if the host is on, even if it is shutting
-// down.
+// turnOn powers the host on, which takes a second or two. It does nothing if the host is
+// on, even if it is shutting down.
 func (c *chassis) turnOn(now time.Time) error {
 	if c.state == off && !c.cycling() {
 		c.move++
@@ -65,7 +65,7 @@ func (c *chassis) fall(at time.Time, takes time.Duration, next func(at time.Time
 	})
 }
 
-// darken applies the loss of power.
+// darken applies the effects of losing power.
 func (c *chassis) darken(at time.Time) {
 	c.turn(at, c.powered())
 	c.state, c.soft = off, false
@@ -87,7 +87,8 @@ func (c *chassis) forceOff(now time.Time) error {
 	return nil
 }
 
-// softOff asks the OS to shut down, which takes a few seconds or is ignored.
+// softOff asks the OS to shut down. The OS either takes a few seconds to do so or ignores
+// the request.
 func (c *chassis) softOff(now time.Time) error {
 	if c.state != on {
 		return refusedUnless(c.soft)

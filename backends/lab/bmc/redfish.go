@@ -59,7 +59,7 @@ func (w *web) close() {
 	w.mu.Unlock()
 	w.cut()
 	w.server.Close()
-	w.listener.Close() // the server knows it only once Serve runs
+	w.listener.Close() // the server tracks the listener only after Serve starts
 }
 
 // cut closes the open connections but keeps listening.
@@ -98,7 +98,7 @@ type stalling struct {
 	net.Conn
 	web  *web
 	once sync.Once
-	done chan struct{} // closed with the connection
+	done chan struct{} // closed when the connection closes
 }
 
 var errEnded = errors.New("connection closed")

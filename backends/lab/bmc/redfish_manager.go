@@ -115,7 +115,8 @@ func (q *request) logEntry() {
 	q.notFound()
 }
 
-// logObject reads only immutable chassis fields.
+// logObject returns the Redfish object for a log entry. It reads only immutable chassis
+// fields.
 func (c *chassis) logObject(path string, e entry) object {
 	code := "Assert"
 	if e.kind&0x80 != 0 {

@@ -14,7 +14,7 @@ import (
 // object is a JSON object.
 type object = map[string]any
 
-// link is a reference to a resource.
+// link returns a reference to a resource.
 func link(path string) object { return object{"@odata.id": path} }
 
 // request is a Redfish request and its response writer.

@@ -9,7 +9,7 @@ import (
 // bays are the drive slots of every host. The disk dN is in bay N.
 var bays = []string{"1", "2", "3", "4", "5", "6"}
 
-// DriveSerial is the serial number of a host's disk, such as "d3".
+// DriveSerial returns the serial number of one of a host's disks, such as "d3".
 func DriveSerial(host, disk string) string { return strings.ToUpper("LAB-" + host + "-" + disk) }
 
 func (q *request) storageList() {

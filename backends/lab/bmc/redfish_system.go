@@ -76,7 +76,8 @@ func (q *request) system() {
 	q.resource("ComputerSystem.v1_13_0.ComputerSystem", m.system, "System", v)
 }
 
-// light returns IndicatorLED, which blinks until it is switched off.
+// light returns the IndicatorLED value. A light that stays on until it is switched off is
+// reported as Blinking.
 func light(lit, always bool) string {
 	switch {
 	case always:
@@ -201,7 +202,8 @@ func unknownProperty(name string) *failure {
 	return &failure{http.StatusBadRequest, "PropertyUnknown", "The property " + name + " is not in the list of valid properties for the resource."}
 }
 
-// change applies the given fields and leaves the rest (DSP0268 ComputerSystem Boot).
+// change applies the given fields and leaves the rest unchanged (DSP0268 ComputerSystem
+// Boot).
 func (b *bootOptions) change(now time.Time, enabled, target, mode *string) {
 	valid := b.valid(now)
 	flags := b.flags

@@ -131,7 +131,7 @@ func follow(v any, keys ...string) any {
 }
 
 // TestRedfishIsWhole follows every link from the root (DSP0266 sections 6.5, 8.2 and 9.5)
-// and checks that each resource reports the same path.
+// and checks that each resource reports the path it was fetched from.
 func TestRedfishIsWhole(t *testing.T) {
 	t.Parallel()
 	s := startLab(t, Options{Hosts: []Spec{{Name: "a", Protocol: Redfish, Model: 1}, {Name: "b", Protocol: Redfish, Model: 2}, {Name: "c", Protocol: Redfish, Model: 3, Events: 120}}})

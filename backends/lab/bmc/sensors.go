@@ -85,8 +85,8 @@ const (
 	numPower, numP12V, numSupply1, numSupply2 = 0x20, 0x21, 0x30, 0x31
 )
 
-// processor returns a sensor whose temperature follows the load, and rises as given if the
-// fan stops.
+// processor returns a sensor whose temperature follows the load, and rises towards hot if
+// the fan stops.
 func processor(extra, hot float64) func(weather) (float64, bool) {
 	return func(w weather) (float64, bool) {
 		t := w.room + w.warmth*(14+38*w.load+extra) + w.wobble

@@ -10,13 +10,13 @@ import (
 	"github.com/bougou/go-ipmi/pkg/hal"
 )
 
-// serial is a host's serial port. As with most real BMCs, what the host prints while nobody
-// listens is lost.
+// serial is a host's serial port. As with most real BMCs, output is lost while no client is
+// connected.
 type serial struct {
 	mu      sync.Mutex
 	open    bool
 	pending bytes.Buffer
-	stalled string // the last line of a host that has no system running
+	stalled string // last line printed by a host with no OS running
 }
 
 func (s *serial) Open(context.Context) (hal.ConsoleConn, error) {
@@ -34,8 +34,8 @@ func (s *serial) Close() error {
 	return nil
 }
 
-// Write echoes the keys, and answers enter with a login prompt. An installer repeats its last
-// line instead.
+// Write echoes keystrokes and responds to Enter with a login prompt. An installer repeats
+// its last line instead.
 func (s *serial) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	prompt := cmp.Or(s.stalled, "login: ")
@@ -44,7 +44,7 @@ func (s *serial) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// show prints one moment of a boot.
+// show prints the console output of one boot event.
 func (s *serial) show(m Moment) {
 	s.print([]byte(m.Console + "\r\n"))
 	s.mu.Lock()

@@ -6,13 +6,14 @@ import (
 	"sync"
 )
 
-// sessions tracks a life's RMCP+ sessions by watching its datagrams, because the server does
-// not report when one becomes active (IPMI v2.0 sections 13.22 to 13.24).
+// sessions tracks a BMC's RMCP+ sessions between restarts. It watches the datagrams,
+// because the server does not report when a session becomes active (IPMI v2.0 sections
+// 13.22 to 13.24).
 type sessions struct {
 	count *counters
 
 	mu      sync.Mutex
-	wanted  map[string]uint32 // console address to the BMC session ID in its RAKP message 3
+	wanted  map[string]uint32 // BMC session ID from RAKP message 3, by console address
 	active  map[uint32]bool   // by the BMC's session ID
 	closing map[uint32]bool   // sessions being closed by their client
 }
@@ -30,8 +31,9 @@ const (
 	payloadRAKP4 = 0x15
 )
 
-// setup returns the payload of a session setup datagram of the given type, or nil. It starts
-// with the message tag, status, two bytes and the receiver's session ID.
+// setup returns the payload of a session setup datagram of the given type, or nil. The
+// payload starts with the message tag, the status, two more bytes and the receiver's
+// session ID.
 func setup(p []byte, kind byte) []byte {
 	if len(p) < atPayload+8 || p[atClass] != classIPMI || p[atFormat] != formatRMCP || p[atPayloadType] != kind {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// tool finds a program that speaks IPMI, or skips.
+// tool finds an IPMI client program, or skips the test.
 func tool(t *testing.T, name string) string {
 	t.Helper()
 	for _, where := range []string{name, "/usr/sbin/" + name} {
@@ -25,7 +25,7 @@ func tool(t *testing.T, name string) string {
 	return ""
 }
 
-// run runs a program, which finds the lab's password in its environment.
+// run runs a program with the lab's password in its environment.
 func run(t *testing.T, s *BMCs, argv ...string) (string, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 60*time.Second)
@@ -36,7 +36,7 @@ func run(t *testing.T, s *BMCs, argv ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-// TestIpmitool has ipmitool look at everything, and change it.
+// TestIpmitool uses ipmitool to read and change everything.
 func TestIpmitool(t *testing.T) {
 	t.Parallel()
 	path := tool(t, "ipmitool")
@@ -45,7 +45,7 @@ func TestIpmitool(t *testing.T) {
 			t.Parallel()
 			s := startLab(t, Options{Speed: 20, Hosts: []Spec{{Name: "sw001", Model: 1}}})
 			b := s.Host("sw001")
-			wait := "20" // seconds: a retransmitted command would run twice
+			wait := "20" // in seconds; long, since a retransmitted command would run twice
 			ask := func(args string) (string, error) {
 				return run(t, s, append([]string{path, "-I", "lanplus", "-H", "127.0.0.1", "-p", fmt.Sprint(b.Port()), "-U", Username, "-E", "-C", suite, "-N", wait}, strings.Fields(args)...)...)
 			}
@@ -116,7 +116,7 @@ func TestIpmitool(t *testing.T) {
 			if c := b.Counters(); c.Open != 0 || c.Opened == 0 || c.Opened != c.Closed {
 				t.Errorf("sessions: %+v", c)
 			}
-			wait = "1" // it drops what arrives while it restarts
+			wait = "1" // the BMC drops requests while it restarts
 			is("mc reset cold", "Sent cold reset command to MC")
 			until(t, "its session is lost, after the answer", func() bool { return b.Counters().Lost == 1 })
 			power("on")
@@ -124,8 +124,8 @@ func TestIpmitool(t *testing.T) {
 	}
 }
 
-// TestFreeIPMI has the FreeIPMI programs look at what ipmitool does not, without
-// any of their workarounds.
+// TestFreeIPMI uses the FreeIPMI programs, with no workarounds enabled, to check what
+// ipmitool does not cover.
 func TestFreeIPMI(t *testing.T) {
 	t.Parallel()
 	ipmipower, sensors, sel := tool(t, "ipmipower"), tool(t, "ipmi-sensors"), tool(t, "ipmi-sel")

@@ -1,6 +1,6 @@
-// Package cloud simulates clouds for the demo and for tests. One model of machines is served
-// through one of three protocols: Keystone and nova, EC2's query API, or libvirt's remote
-// protocol.
+// Package cloud simulates clouds for the demo and for tests. A single machine model is
+// served through one of three protocols: Keystone and nova, EC2's query API, or libvirt's
+// remote protocol.
 package cloud
 
 import (
@@ -35,10 +35,10 @@ const (
 // any AMI and type.
 type Options struct {
 	Name, Kind, Site, Environment string
-	Dir                           string // for its socket or its file of credentials
+	Dir                           string // for its socket or credentials file
 	Machines                      []Machine
-	Takes                         time.Duration   // from accepting a change to showing it
-	Page                          int             // most machines in one page of a list; default 1,000
+	Takes                         time.Duration   // delay before an accepted change takes effect
+	Page                          int             // maximum machines per list page; default 1,000
 	Seen                          func(op string) // called before each request is served
 }
 
@@ -49,17 +49,17 @@ type Machine struct {
 	Public     string // a floating or Elastic address
 	Tags       map[string]string
 	Age        time.Duration // time since it was created
-	Off        time.Duration // time since it stopped; 0 if it runs
+	Off        time.Duration // time since it stopped; 0 if running
 	Fault      string        // OpenStack only: why it is in state ERROR
 	Log        string        // KVM only: the file that its console is logged to
 }
 
-// Faults is how a cloud misbehaves.
+// Faults describes how a cloud misbehaves.
 type Faults struct {
 	Delay     time.Duration // before each response
 	Hang      bool          // requests get no response
-	Throttle  int           // this many of the next requests are refused as too frequent
-	Expire    bool          // the tokens issued so far end; new logins work
+	Throttle  int           // number of upcoming requests to reject as rate-limited
+	Expire    bool          // existing tokens expire; new logins work
 	LoggedOut bool          // no token or login works
 	ReadOnly  bool          // changes are not permitted
 	Hold      bool          // changes are accepted but do not finish
@@ -80,7 +80,7 @@ type machine struct {
 	id, state string
 	task      string // the action in progress: create, start, stop, reboot or delete
 	due       time.Time
-	boot      int // a number that is new for every start
+	boot      int // changes on every start
 	created   time.Time
 	started   time.Time
 	ended     time.Time // when it last stopped
@@ -97,7 +97,7 @@ type event struct {
 	at     time.Time
 }
 
-// tasks lists the states in which an action is allowed, and the state it leads to.
+// tasks lists, for each action, the states in which it is allowed and the resulting state.
 var tasks = map[string]struct {
 	from []string
 	to   string
@@ -127,7 +127,7 @@ type Cloud struct {
 	volumes  map[string]bool // KVM's pool
 }
 
-// Start starts a cloud. It accepts connections when Start returns.
+// Start starts a cloud. The cloud is accepting connections when Start returns.
 func Start(o Options) (c *Cloud, err error) {
 	o.Page = cmp.Or(o.Page, 1000)
 	c = &Cloud{opts: o, secret: rand.Text(), token: rand.Text(), closed: make(chan struct{}), changed: make(chan struct{}), volumes: map[string]bool{baseImage: true}}
@@ -155,7 +155,7 @@ func Start(o Options) (c *Cloud, err error) {
 	if c.server = (&http.Server{Handler: http.HandlerFunc(c.serveEC2)}); o.Kind == OpenStack {
 		c.server.Handler = c.openStack()
 	}
-	c.spawn(func() { _ = c.server.Serve(c.listener) }) // it ends with Close
+	c.spawn(func() { _ = c.server.Serve(c.listener) }) // returns after Close
 	if err := c.writeLogin(); err != nil {
 		c.Close()
 		return nil, err
@@ -200,7 +200,7 @@ func (c *Cloud) Set(f Faults) {
 	defer c.mu.Unlock()
 	if c.faults = f; f.Expire && c.server != nil {
 		c.token = rand.Text()
-		_ = c.writeLogin() // otherwise the login stays expired
+		_ = c.writeLogin() // on failure, the login stays expired
 	}
 	close(c.changed)
 	c.changed = make(chan struct{})
@@ -216,8 +216,8 @@ func (c *Cloud) Close() {
 	os.Remove(c.file())
 }
 
-// enter begins a request: it waits as the faults say, locks the cloud and finishes the
-// changes that are due. The caller unlocks it.
+// enter begins a request: it applies any delay or hang, locks the cloud and finishes the
+// changes that are due. The caller must unlock the cloud.
 func (c *Cloud) enter(op string) (throttled bool) {
 	if c.opts.Seen != nil {
 		c.opts.Seen(op)
@@ -296,7 +296,7 @@ func (c *Cloud) begin(m *machine, action string) bool {
 	return true
 }
 
-// page returns the machines that follow the one with ID after, and whether there are more.
+// page returns the machines that follow the given ID, and reports whether there are more.
 func (c *Cloud) page(after string, most int, wanted func(*machine) bool) (out []*machine, more bool) {
 	for _, m := range c.machines[slices.Index(c.machines, c.find(after))+1:] {
 		if wanted(m) {

@@ -56,7 +56,7 @@ func (c *Cloud) serveEC2(w http.ResponseWriter, r *http.Request) {
 
 var authorization = regexp.MustCompile(`^AWS4-HMAC-SHA256 Credential=([^/]+)/([^,]+), ?SignedHeaders=([^,]+), ?Signature=(\w+)$`)
 
-// authenticate checks a Signature Version 4 over the request as it arrived.
+// authenticate verifies the Signature Version 4 signature of the request as received.
 func (c *Cloud) authenticate(r *http.Request, body []byte) *ec2Fault {
 	parts, stamp := authorization.FindStringSubmatch(r.Header.Get("Authorization")), r.Header.Get("X-Amz-Date")
 	at, err := time.Parse("20060102T150405Z", stamp)

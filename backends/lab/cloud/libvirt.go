@@ -40,8 +40,8 @@ func (c *Cloud) accept() {
 	}
 }
 
-// serveLibvirt answers the calls of one connection. The numbers of procedures and errors
-// are those of libvirt's remote_protocol.x and virterror.h.
+// serveLibvirt handles the calls on one connection. The procedure and error numbers come
+// from libvirt's remote_protocol.x and virterror.h.
 func (c *Cloud) serveLibvirt(conn net.Conn) {
 	for {
 		head := make([]byte, 28)
@@ -63,7 +63,7 @@ func (c *Cloud) serveLibvirt(conn net.Conn) {
 			}
 			c.mu.Unlock()
 			kind = 1
-		} else if status == 2 { // a stream's data needs no answer; its end does
+		} else if status == 2 { // only the end of a stream needs a reply, not its data
 			continue
 		}
 		conn.Write(pack(28+len(answer), 0x20008086, 1, proc, kind, serial, status, answer))
@@ -144,7 +144,7 @@ func (c *Cloud) define(text string) []byte {
 	return m.domain()
 }
 
-// storage serves the one pool.
+// storage serves the only storage pool.
 func (c *Cloud) storage(proc int, a *args) ([]byte, *virError) {
 	pool := a.string()
 	switch {
@@ -217,7 +217,7 @@ func pack(values ...any) (b []byte) {
 	return b
 }
 
-// args reads XDR. Past its end, it reads zeros.
+// args reads XDR. Reads past the end return zeros.
 type args struct{ rest []byte }
 
 func (a *args) take(n int) []byte {

@@ -27,7 +27,7 @@ const (
 
 var flavors = []string{"m1.small", "m1.medium", "m1.large"}
 
-// novaRequest has the parts of every request body that the simulation reads.
+// novaRequest holds all the request body fields that the simulation reads.
 type novaRequest struct {
 	Auth struct {
 		Identity struct {
@@ -45,14 +45,14 @@ type novaRequest struct {
 	Reboot   json.RawMessage `json:"reboot"`
 }
 
-// openStack serves Keystone, nova, and the lists of glance and neutron.
+// openStack serves Keystone, nova, and the list endpoints of glance and neutron.
 func (c *Cloud) openStack() http.Handler {
 	mux := http.NewServeMux()
 	const login = "POST /v3/auth/tokens"
 	route := func(pattern string, f func(r *http.Request, body novaRequest, m *machine) any) {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 			var body novaRequest
-			_ = json.NewDecoder(r.Body).Decode(&body) // most requests have none
+			_ = json.NewDecoder(r.Body).Decode(&body) // most requests have no body
 			throttled := c.enter(pattern)
 			var answer any
 			m, code := c.find(r.PathValue("id")), http.StatusOK

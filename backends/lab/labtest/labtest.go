@@ -12,7 +12,7 @@ import (
 func Run(m *testing.M) int {
 	flag.Parse()
 	together := "16"
-	if testing.Short() { // as with the race detector, where tests compute more than they wait
+	if testing.Short() { // used with the race detector, which makes tests CPU-bound
 		together = "8"
 	}
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {

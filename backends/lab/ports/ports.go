@@ -1,8 +1,9 @@
-// Package ports hands out ports of 127.0.0.1 that stay free while nothing listens on them,
-// so that a simulated server can refuse connections, or start late.
+// Package ports allocates ports on 127.0.0.1 that stay reserved while nothing listens on
+// them, so that a simulated server can refuse connections or start late.
 //
-// The ports lie below the ephemeral range and are reserved in blocks. A UDP socket on a
-// block's first port reserves the rest, for TCP and UDP, against labs in any process.
+// The ports are below the ephemeral range and are reserved in blocks. A UDP socket on a
+// block's first port reserves the rest, for both TCP and UDP, so that no lab in any process
+// takes them.
 package ports
 
 import (
@@ -18,7 +19,7 @@ const (
 	tries = 500
 )
 
-// Set is the ports of one owner. The zero value is ready to use.
+// Set holds the ports of one owner. The zero value is ready to use.
 type Set struct {
 	guards     []*net.UDPConn
 	next, left int // in the newest block
@@ -62,7 +63,7 @@ func (s *Set) reserve() error {
 	return err
 }
 
-// Close gives up all ports.
+// Close releases all ports.
 func (s *Set) Close() {
 	for _, guard := range s.guards {
 		guard.Close()
@@ -70,8 +71,8 @@ func (s *Set) Close() {
 	*s = Set{}
 }
 
-// Settle waits until sockets that were just closed have let go of their ports. A child
-// process holds a copy of every socket between its fork and its exec.
+// Settle waits until recently closed sockets have released their ports. A child process
+// holds a copy of every socket between fork and exec.
 func Settle() {
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()

@@ -141,7 +141,7 @@ func (l *Library) small(mediaType string, content []byte) descriptor {
 func marshal(v any) []byte {
 	out, err := json.Marshal(v)
 	if err != nil {
-		panic("lab registry: " + err.Error()) // plain values always marshal
+		panic("lab registry: " + err.Error()) // marshalling plain values never fails
 	}
 	return out
 }

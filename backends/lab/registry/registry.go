@@ -71,8 +71,9 @@ type Registry struct {
 	serial       int
 }
 
-// Registries have the ports between those of package ports and the ephemeral range, and
-// take them in turn, so that a stopped registry finds its port free again.
+// Registries use the ports between the range used by the ports package and the ephemeral
+// range. Ports are assigned sequentially, so that a stopped registry's port is still free
+// when it resumes.
 const firstPort, portCount = 30_000, 2_700
 
 var (

@@ -42,7 +42,8 @@ func (p *repository) find(reference string) (manifest, bool) {
 	return m, ok
 }
 
-// missing returns the digests that a manifest references but the repository lacks.
+// missing returns the digests that a manifest references but that are not in the
+// repository.
 func (p *repository) missing(d document) (out []string) {
 	need := slices.Clone(d.Layers)
 	if d.Config != nil {

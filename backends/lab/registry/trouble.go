@@ -60,10 +60,12 @@ func (r *Registry) Refuse(kind string, status int, after time.Duration, times in
 	}
 }
 
-// CutUp breaks one connection after that many more bytes have been uploaded.
+// CutUp breaks one connection after the given number of additional bytes have been
+// uploaded.
 func (r *Registry) CutUp(after int64) { r.wrong.cut(true, after) }
 
-// CutDown breaks one connection after that many more bytes have been downloaded.
+// CutDown breaks one connection after the given number of additional bytes have been
+// downloaded.
 func (r *Registry) CutDown(after int64) { r.wrong.cut(false, after) }
 
 func (t *trouble) cut(up bool, after int64) {

@@ -17,13 +17,13 @@ import (
 	"ringside/backends/lab/bmc"
 )
 
-// Host is a simulated Linux host. It has no shell: it recognises Ringside's scripts by name,
-// and knows a few commands. Set its fields before it serves.
+// Host is a simulated Linux host. It has no shell: it recognises Ringside's scripts by name
+// and supports a few commands. Set its fields before calling Serve.
 type Host struct {
 	Name              string
 	Kernel, Installed string
 	Booted            time.Time
-	Started, Changed  time.Time // when its daemon started (zero if stopped) and its configuration changed
+	Started, Changed  time.Time // when its daemon started (zero if stopped) and when its configuration changed
 	LegDown           bool      // eth1 in bond0 is down
 	Disk              int       // percent of / in use
 	Files             map[string]string
@@ -162,7 +162,7 @@ func (h *Host) df() string {
 	return fmt.Sprintf("Filesystem 1024-blocks     Used Available Capacity Mounted on\n/dev/md0   %11d %8d %9d %7d%% /\n", blocks, used, blocks-used, h.Disk)
 }
 
-// Install gives the host a fresh system with these files.
+// Install gives the host a fresh OS with the given files.
 func (h *Host) Install(files map[string]string) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

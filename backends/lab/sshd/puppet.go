@@ -17,7 +17,7 @@ const (
 	sysctlFile, sysctlLine = "/etc/sysctl.d/60-swift.conf", "net.core.somaxconn = 4096\n"
 )
 
-// job runs the command of a job, which may be one of Ringside's own. The caller holds h.mu.
+// job runs a job's command, which may be one of Ringside's own. The caller holds h.mu.
 func (h *Host) job(command string) (out string, code int, takes time.Duration) {
 	if _, verb, ok := strings.Cut(command, "/etc/init.d/swiftd "); ok {
 		return h.command("systemctl " + verb)

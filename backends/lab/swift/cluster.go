@@ -27,9 +27,9 @@ type Options struct {
 	Disks       int      // per node; default 5
 	Zones       int      // default 4
 	PartPower   int      // for the object ring; default 14
-	Dir         string   // for ring files, swift.conf and the key; default is a temporary directory that Close removes
+	Dir         string   // directory for ring files, swift.conf and the key; default is a temporary one that Close removes
 	Seed        uint64
-	Speed       float64          // speed of the story: 1 is real time, 0 freezes it
+	Speed       float64          // speed of the scripted events: 1 is real time, 0 freezes them
 	Calm        bool             // start with no problems
 	Now         func() time.Time // nil for time.Now
 	// Powered reports whether a host has power. A node without power is silent. If nil, all
@@ -97,8 +97,8 @@ const (
 	archive = "object-1"
 )
 
-// Start builds the rings and starts all servers. They are accepting connections when it
-// returns.
+// Start builds the rings and starts all servers. When it returns, the servers are accepting
+// connections.
 func Start(o Options) (*Cluster, error) {
 	o.Name = cmp.Or(o.Name, "objects")
 	o.Disks, o.Zones, o.PartPower = cmp.Or(o.Disks, 5), cmp.Or(o.Zones, 4), cmp.Or(o.PartPower, 14)
@@ -145,9 +145,9 @@ func (c *Cluster) start() error {
 // listen opens the listeners of all nodes and the proxy.
 func (c *Cluster) listen() error {
 	if !c.opts.ByPort {
-		// Each cluster uses its own subnet of 127.0.0.0/8, and reserves it with a UDP socket,
-		// since its nodes may be stopped. On Linux the whole range is local; elsewhere only
-		// 127.0.0.1 is.
+		// Each cluster uses its own subnet of 127.0.0.0/8. It reserves the subnet with a UDP
+		// socket, since its nodes may be stopped. On Linux the whole range is local; elsewhere
+		// only 127.0.0.1 is.
 		const subnets = 180
 		for try := range subnets {
 			subnet := fmt.Sprintf("127.%d", 64+(os.Getpid()+17*try)%subnets)
@@ -168,7 +168,7 @@ func (c *Cluster) listen() error {
 	return c.listenAt("127.0.0.1:0", func(int) string { return "127.0.0.1:0" })
 }
 
-// listenAt opens the proxy's listener, and node i's at address(i).
+// listenAt opens the proxy's listener, and a listener for each node i at address(i).
 func (c *Cluster) listenAt(proxy string, address func(i int) string) error {
 	c.nodes = nil
 	for i, name := range c.opts.Nodes {
@@ -272,7 +272,7 @@ func writeRing(r *Ring, path string) (sum string, err error) {
 type both [2]interface{ Write([]byte) (int, error) }
 
 func (b both) Write(p []byte) (int, error) {
-	_, _ = b[1].Write(p) // a hash; cannot fail
+	_, _ = b[1].Write(p) // writing to a hash cannot fail
 	return b[0].Write(p)
 }
 
@@ -371,7 +371,7 @@ func (c *Cluster) Close() error {
 // now returns the cluster's current time.
 func (c *Cluster) now() time.Time { return c.opts.Now() }
 
-// age returns the elapsed story time, scaled by Speed.
+// age returns the elapsed simulated time, scaled by Speed.
 func (c *Cluster) age() time.Duration {
 	return time.Duration(float64(c.now().Sub(c.began)) * c.opts.Speed)
 }

@@ -23,7 +23,7 @@ type disk struct {
 
 	// Guarded by the cluster's mutex.
 	state  diskState
-	filled float64       // fraction used at the start of the story
+	filled float64       // fraction used at the start of the simulation
 	grow   time.Duration // time to go from empty to full; 0 means no growth
 	fate   *fate         // scripted failure, if any
 	full   bool

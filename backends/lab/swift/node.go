@@ -17,10 +17,10 @@ type storageNode struct {
 	index   int
 	disks   []*disk
 
-	// Changed by faults and the story; guarded by the cluster's mutex.
+	// Changed by faults and scripted events; guarded by the cluster's mutex.
 	conf    string          // MD5 of a mismatched swift.conf; "" if it matches
-	stale   map[string]bool // rings it has the previous version of
-	missing map[string]bool // rings it lacks
+	stale   map[string]bool // rings for which the node has the previous version
+	missing map[string]bool // rings that the node is missing
 	skew    time.Duration   // clock skew
 	late    time.Duration   // added to the age of its object replication
 	fails   map[string]int  // HTTP status to return, by check
@@ -141,7 +141,7 @@ var answers = map[string]func(*storageNode, time.Time) any{
 		}
 		return object{"objects": total, "containers": n.rot["containers"], "accounts": n.rot["accounts"], "policies": policies}
 	},
-	"async": func(n *storageNode, now time.Time) any { // a cron job counts every five minutes
+	"async": func(n *storageNode, now time.Time) any { // a cron job updates the count every five minutes
 		return object{"async_pending": n.async, "async_pending_last": n.stamp(now.Truncate(5 * time.Minute).Add(time.Duration(n.index) * 100 * time.Millisecond))}
 	},
 	"replication/account": func(n *storageNode, now time.Time) any {
@@ -242,7 +242,8 @@ func wave(n *storageNode, purpose uint64) float64 {
 	return float64(x>>11) / (1 << 53)
 }
 
-// pass returns when the last pass of the given length ended. Each node has its own phase.
+// pass returns when the last pass of the given length ended. Passes are staggered across
+// nodes.
 func (n *storageNode) pass(now time.Time, length time.Duration) (last time.Time, took time.Duration) {
 	phase := time.Duration(wave(n, uint64(length)) * float64(length))
 	return now.Add(-phase), length - length/9

@@ -60,8 +60,9 @@ func Servers(servers, disks, zones int, address func(server int) (ip string, por
 	return out
 }
 
-// MakeRing assigns all replicas exactly by weight, and as far apart as the weights allow. It
-// takes a fraction of a second for 2^18 partitions with 3 replicas on 600 devices.
+// MakeRing assigns all replicas in exact proportion to weight, and as far apart as the
+// weights allow. It takes a fraction of a second for 2^18 partitions with 3 replicas on 600
+// devices.
 func MakeRing(s RingSpec) (*Ring, error) {
 	parts := 1 << s.PartPower
 	if s.PartPower < 0 || s.PartPower > 24 || s.Replicas < 1 || s.Replicas > 255 {
@@ -76,9 +77,9 @@ func MakeRing(s RingSpec) (*Ring, error) {
 	return r, r.assign(s.Seed)
 }
 
-// Change returns the next version of the ring after change edits its devices: weight 0
-// drains a device and nil removes it. It moves as few replicas as it can, and only one per
-// partition where possible.
+// Change returns the next version of the ring, after the change function has edited its
+// devices: weight 0 drains a device and nil removes it. It moves as few replicas as it can,
+// and only one per partition where possible.
 func (r *Ring) Change(seed uint64, change func(devices []*Device) []*Device) (*Ring, error) {
 	next := &Ring{PartPower: r.PartPower, NextPartPower: r.NextPartPower, Version: r.Version + 2}
 	for _, d := range r.Devices {
@@ -102,7 +103,7 @@ type node struct {
 	children []*node
 	device   int // for leaves only
 	want     int // replicas it still needs
-	has      int // replicas it has of the current partition
+	has      int // its replica count for the current partition
 }
 
 // assign gives every device its share.
@@ -216,8 +217,8 @@ func (a *assigner) add(id, want int) {
 	}
 }
 
-// release unassigns a partition's replicas from removed or overfull devices. If one is set,
-// it stops after the first overfull device.
+// release unassigns a partition's replicas from removed or overfull devices. If the
+// argument one is true, it stops after the first overfull device.
 func (a *assigner) release(part int, one bool) {
 	for _, row := range a.Rows {
 		if part >= len(row) || row[part] == nobody {
@@ -289,7 +290,7 @@ func (a *assigner) pick() uint16 {
 	return uint16(at.device)
 }
 
-// better returns the preferable of two sibling domains.
+// better returns the better of two sibling domains.
 func better(x, y *node) *node {
 	switch {
 	case x == nil:

@@ -27,7 +27,7 @@ func (c *Cluster) story() {
 
 // tales maps node numbers to their initial problems.
 var tales = map[int]func(*storageNode){
-	5: func(n *storageNode) { n.disks[1].filled, n.disks[1].grow = 0.962, 80*24*time.Hour }, // three days from full
+	5: func(n *storageNode) { n.disks[1].filled, n.disks[1].grow = 0.962, 80*24*time.Hour }, // will be full in three days
 	9: func(n *storageNode) { n.strays = []string{"lost+found"} },
 	23: func(n *storageNode) {
 		n.disks[2].fate = &fate{ails: 20 * time.Second, dies: 75 * time.Second, back: 4 * time.Minute, whole: 8 * time.Minute, every: 11 * time.Minute}
@@ -74,7 +74,7 @@ func (c *Cluster) Fail(node, check string, status int) {
 	c.change(func() { n.fails[check] = status })
 }
 
-// Stick makes one of a node's checks hang, as a failing disk would.
+// Stick makes one of a node's checks hang, as it would on a failing disk.
 func (c *Cluster) Stick(node, check string, on bool) {
 	n := c.must(node)
 	c.change(func() { n.stuck[check] = on })

@@ -16,7 +16,8 @@ type Records struct {
 	ECH       []byte
 }
 
-// DNS serves zone over UDP, and returns its address. An HTTPS record applies to every port.
+// DNS serves zone over UDP and returns the server's address. An HTTPS record applies to
+// every port.
 func (s *Servers) DNS(zone map[string]Records) (string, error) {
 	c, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {

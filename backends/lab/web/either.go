@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Either returns a listener that accepts both plain HTTP and TLS, like a server that answers
-// its proxy's health checks and its users on one port.
+// Either returns a listener that accepts both plain HTTP and TLS, like a server that
+// handles its proxy's health checks and user traffic on one port.
 func Either(ln net.Listener, conf *tls.Config) net.Listener {
 	e := &either{ln, make(chan net.Conn), make(chan struct{})}
 	safe.Go("lab listener", func() {

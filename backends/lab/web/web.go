@@ -1,5 +1,5 @@
-// Package web simulates what stands between users and a service: a certificate authority, a
-// DNS server, and servers for HTTP/1.1, HTTP/2 and HTTP/3.
+// Package web simulates the infrastructure between users and a service: a certificate
+// authority, a DNS server, and servers for HTTP/1.1, HTTP/2 and HTTP/3.
 package web
 
 import (
@@ -28,7 +28,7 @@ import (
 type Authority struct {
 	PEM  []byte // its own certificate
 	root *x509.Certificate
-	key  *ecdsa.PrivateKey // also the key of all that it issues
+	key  *ecdsa.PrivateKey // also the key of every certificate it issues
 }
 
 const day = 24 * time.Hour
@@ -50,7 +50,8 @@ func NewAuthority() *Authority {
 	return &Authority{pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), must(x509.ParseCertificate(der)), key}
 }
 
-// Issue returns the TLS settings of a server whose 90-day certificate has the given time left.
+// Issue returns a server's TLS settings, with a 90-day certificate that expires after the
+// duration left.
 func (a *Authority) Issue(left time.Duration, names ...string) *tls.Config {
 	end := time.Now().Add(left)
 	c := &x509.Certificate{DNSNames: names, NotBefore: end.Add(-90 * day), NotAfter: end}
@@ -64,7 +65,7 @@ type Servers struct {
 	wg   sync.WaitGroup
 }
 
-// start runs serve until Close closes the given things.
+// start runs serve until Close closes everything in open.
 func (s *Servers) start(serve func(), open ...io.Closer) {
 	s.open = append(s.open, open...)
 	s.wg.Add(1)
@@ -80,7 +81,7 @@ func (s *Servers) Close() {
 	s.open = nil
 }
 
-// TCP serves HTTP/1.1 and HTTP/2, as far as conf allows them.
+// TCP serves HTTP/1.1 and HTTP/2, if conf allows them.
 func (s *Servers) TCP(at netip.AddrPort, conf *tls.Config, h http.Handler) error {
 	ln, err := tls.Listen("tcp", at.String(), conf)
 	if err != nil {
@@ -102,7 +103,8 @@ func (s *Servers) QUIC(at netip.AddrPort, conf *tls.Config, h http.Handler) erro
 	return nil
 }
 
-// modest keeps quic-go from asking for large buffers, and from warning that it got none.
+// modest stops quic-go from requesting large buffers, and from warning that the request
+// failed.
 type modest struct{ net.PacketConn }
 
 func (modest) SetReadBuffer(int) error  { return nil }

@@ -22,16 +22,16 @@ import (
 
 // Record is what Ringside remembers about one change on one host.
 type Record struct {
-	Preview *Preview  `json:"preview,omitempty"` // nil once it was applied
-	Applied string    `json:"applied,omitempty"` // the revision that the host was last seen to have
+	Preview *Preview  `json:"preview,omitempty"` // nil once the change is applied
+	Applied string    `json:"applied,omitempty"` // the revision last seen on the host
 	At      time.Time `json:"at,omitzero"`       // when Applied was recorded
-	Owed    []string  `json:"owed,omitempty"`    // units that are older than their files
+	Owed    []string  `json:"owed,omitempty"`    // units that need a restart to load their files
 
 	Run     string         `json:"run,omitempty"`     // the last run that began on the host
-	Open    bool           `json:"open,omitempty"`    // that run has not been seen to finish
+	Open    bool           `json:"open,omitempty"`    // whether that run is unfinished, as far as we know
 	Before  map[string]int `json:"before,omitempty"`  // the units' process IDs before that run; 0 if stopped
-	Failed  string         `json:"failed,omitempty"`  // stays until a later run or preview is clean
-	Started []string       `json:"started,omitempty"` // held units that the run started
+	Failed  string         `json:"failed,omitempty"`  // kept until a later run or preview succeeds
+	Started []string       `json:"started,omitempty"` // units that the run started although they were on hold
 }
 
 // Preview is the result of a dry run on one host.
@@ -73,7 +73,7 @@ type Book struct {
 	state string // directory of the records
 
 	mu      sync.Mutex
-	bundle  Bundle // without its files
+	bundle  Bundle // without the file contents
 	scanned time.Time
 	cache   map[string]cached
 	busy    map[string]bool
@@ -90,7 +90,7 @@ const (
 	rescan    = 5 * time.Second // minimum interval between hashes of the directory
 )
 
-// Books returns a book for each change of a fleet. Records are kept below stateDir.
+// Books returns a book for each of a fleet's changes. Records are stored under stateDir.
 func Books(f *fleet.Fleet, stateDir string) (out []*Book) {
 	var units map[string][]fleet.Unit
 	for _, c := range fleet.Changes.Of(f) {
@@ -112,7 +112,7 @@ func (b *Book) Target() fleet.Target {
 	return fleet.Target{Kind: fleet.KindChange, Name: b.Change.Name, Environment: b.Change.Environment}
 }
 
-// Fed returns the units of a host that the change configures.
+// Fed returns the host's units that the change configures.
 func (b *Book) Fed(host string) []fleet.Unit {
 	return slices.DeleteFunc(slices.Clone(b.Units[host]), func(u fleet.Unit) bool {
 		return b.Change.Units != nil && !slices.Contains(b.Change.Units, u.Name)
@@ -145,7 +145,7 @@ func (b *Book) Pack(ctx context.Context) (*Facts, Bundle, error) {
 	}
 	f, err := b.facts()
 	if err == nil {
-		f.Revision = bundle.Revision // another scan may have come in between
+		f.Revision = bundle.Revision // another scan may have run in the meantime
 	}
 	return f, bundle, err
 }

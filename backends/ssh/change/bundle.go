@@ -1,5 +1,5 @@
-// Package change knows how to run Puppet, Ansible and scripts on a host, how to read what
-// they report, and what those reports mean.
+// Package change runs Puppet, Ansible and scripts on a host, and parses and interprets
+// their reports.
 package change
 
 import (
@@ -64,7 +64,8 @@ func scan(ctx context.Context, dir, entry string, w io.Writer) (Bundle, error) {
 		case d.IsDir():
 			h.Typeflag, room = tar.TypeDir, room+info.Size()
 		case d.Type() == fs.ModeSymlink:
-			// A link that leads elsewhere would bring in files that the revision does not cover.
+			// A link that points outside the directory would include files that the revision does
+			// not cover.
 			h.Typeflag = tar.TypeSymlink
 			if h.Linkname, err = fs.ReadLink(files, name); filepath.IsAbs(h.Linkname) || !filepath.IsLocal(filepath.Join(filepath.Dir(name), h.Linkname)) {
 				return fmt.Errorf("%s is a link that points outside the directory", name)

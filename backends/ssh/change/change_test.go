@@ -21,7 +21,7 @@ var (
 	script  = fleet.Change{Script: "run"}
 )
 
-// noop is a report of Puppet 7.23.
+// noop returns a report from Puppet 7.23.
 func noop(t testing.TB) string {
 	report, err := os.ReadFile("testdata/noop.yaml")
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 // Fresh is how long a preview remains valid.
 const Fresh = 15 * time.Minute
 
-// State is where a host stands with a change.
+// State is the status of a change on one host.
 type State string
 
 // States. Only a Ready host can be part of a plan.
@@ -49,7 +49,7 @@ func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names 
 	return held, names
 }
 
-// Free returns those of a host's units that no hold covers.
+// Free returns the given units of a host that are not on hold.
 func (h Holds) Free(host string, units []string) []string {
 	return slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return h[host]+h[host+"/"+unit] != "" })
 }
@@ -151,7 +151,7 @@ func Owes(units []string) string {
 	return "restart owed: the old configuration of " + strings.Join(units, " and ") + " is still in use"
 }
 
-// Trouble says what went wrong in the last run on the host, "" if nothing did.
+// Trouble describes what went wrong in the last run on the host, or returns "".
 func (r Record) Trouble(s Situation) string {
 	switch {
 	case len(r.Started) > 0:
@@ -166,7 +166,7 @@ func (r Record) Trouble(s Situation) string {
 	return ""
 }
 
-// foresee evaluates a preview that has effects.
+// foresee evaluates a preview that predicts changes.
 func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 	g := Group{State: Ready, Warnings: []string{}, Effects: slices.Clone(p.Effects)}
 	var spared []string
@@ -175,7 +175,7 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 			return slices.ContainsFunc(p.Effects, func(e Effect) bool { return e.On(u, kinds...) })
 		}
 		switch hold, stopped := holds[host+"/"+u.Name], p.Units[u.Name] == survey.Stopped; {
-		case hold != "" && has(Start, Restart, Stop) && b.Change.Puppet == "": // only Puppet can be made to skip it
+		case hold != "" && has(Start, Restart, Stop) && b.Change.Puppet == "": // only Puppet can skip a unit on hold
 			g.State, g.Says = Held, "skipped: it would "+string(p.Effects[slices.IndexFunc(p.Effects, func(e Effect) bool { return e.On(u, Start, Restart, Stop) })].Kind)+" "+u.Name+", which is "+hold
 			g.Warnings, g.Effects = []string{}, p.Effects
 			return g
@@ -206,7 +206,7 @@ func (b *Book) foresee(host string, p *Preview, holds Holds) Group {
 	return g
 }
 
-// startsEarly reports whether a file of a unit changes after the unit's last start.
+// startsEarly reports whether one of a unit's files changes after the unit's last start.
 func startsEarly(u fleet.Unit, effects []Effect) bool {
 	written := false
 	for _, e := range slices.Backward(effects) {
@@ -218,8 +218,8 @@ func startsEarly(u fleet.Unit, effects []Effect) bool {
 	return false
 }
 
-// Verified reports whether the same files have been fully applied in the verification
-// environment: on at least one host, and with no problems on any.
+// Verified reports whether the same files have been fully applied to at least one host in
+// the verification environment, with no problems on any host there.
 func Verified(f *Facts, others []*Facts) bool {
 	return slices.ContainsFunc(others, func(o *Facts) bool {
 		if o.Change.Environment != "verification" || o.Change.Entry() != f.Change.Entry() {

@@ -45,7 +45,8 @@ func decodePuppet(report []byte) (r puppetReport, ok bool) {
 	return r, err == nil && r.Status != ""
 }
 
-// parsePuppet reads a report. The exit code of a noop run says nothing about pending changes.
+// parsePuppet parses a report. The exit code of a noop run does not show whether changes
+// are pending.
 func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 	r, ok := decodePuppet(report)
 	if !ok {
@@ -60,7 +61,7 @@ func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 		switch {
 		case l.Level == "err" && r.Status == "failed" && l.Source != "Facter":
 			return nil, failure(strings.TrimPrefix(resource+": "+l.Message, ": "))
-		case strings.HasPrefix(l.Message, "Would have triggered 'refresh'"): // it has no event
+		case strings.HasPrefix(l.Message, "Would have triggered 'refresh'"): // a noop refresh has no event
 			refreshed[resource] = true
 		case strings.HasPrefix(l.Message, "\n--- "):
 			diffs[resource] = l.Message
@@ -80,7 +81,7 @@ func parsePuppet(report []byte, _ []fleet.Unit) (out []Effect, _ error) {
 			}
 		}
 		file := resource.Title
-		if m := diffHeader.FindStringSubmatch(diffs[key]); m != nil { // a title need not be the path
+		if m := diffHeader.FindStringSubmatch(diffs[key]); m != nil { // the title may differ from the path
 			file = m[1]
 		}
 		if resource.Type == "File" && path.IsAbs(file) {

@@ -43,7 +43,7 @@ const (
 	maxLine    = 400 // bytes
 )
 
-// tool is one way to make a change.
+// tool is one way to apply a change.
 type tool struct {
 	command func(Run) string
 	// parse returns the effects in a report, or a failure if the report contains one.
@@ -79,7 +79,7 @@ func (t tool) read(report []byte, job ssh.JobState, units []fleet.Unit, host str
 		output := strings.TrimSpace(string(job.Output))
 		why := output[strings.LastIndexByte(output, '\n')+1:]
 		for _, m := range errorLine.FindAllStringSubmatch(output, -1) {
-			if !strings.HasPrefix(m[1], "Facter:") { // those do not stop a run
+			if !strings.HasPrefix(m[1], "Facter:") { // Facter errors do not stop a run
 				why = m[1]
 				break
 			}
@@ -120,7 +120,7 @@ func changedLines(diff string) (out []string) {
 		switch {
 		case strings.HasPrefix(line, "@@"):
 			inHunk = true
-		case strings.HasPrefix(line, "--- before"): // Ansible's next diff
+		case strings.HasPrefix(line, "--- before"): // start of Ansible's next diff
 			inHunk = false
 		case inHunk && line != "" && (line[0] == '+' || line[0] == '-'):
 			out = append(out, line)
@@ -148,7 +148,7 @@ func (e Effect) On(u fleet.Unit, kinds ...Kind) bool {
 
 var serviceStates = map[string]Kind{"started": Start, "restarted": Restart, "reloaded": Restart, "stopped": Stop}
 
-// parseAnsible reads what callback.py wrote.
+// parseAnsible parses the output of callback.py.
 func parseAnsible(report []byte, _ []fleet.Unit) (out []Effect, err error) {
 	var failed error
 	tasks := 0
@@ -189,8 +189,8 @@ var (
 	scriptVerbs = map[string]Kind{"start": Start, "restart": Restart, "reload": Restart, "stop": Stop}
 )
 
-// parseScript reads a dry run: each line is one effect. Lines that name a unit and a verb, or
-// one of a unit's files, are recognised.
+// parseScript parses the output of a dry run: each line is one effect. It recognises lines
+// that name a unit and a verb, or one of a unit's files.
 func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 	for line := range strings.Lines(string(report)) {
 		line = strings.TrimSpace(line)
@@ -206,7 +206,8 @@ func parseScript(report []byte, units []fleet.Unit) (out []Effect, _ error) {
 				}
 			}
 		}
-		// Word order says nothing: "restart swiftd to load /etc/swiftd.conf" writes first.
+		// Ignore word order: "restart swiftd to load /etc/swiftd.conf" means that the file is
+		// written first.
 		sorts.Stable(out[n:], func(a, b Effect) int { return len(b.Diff) - len(a.Diff) })
 		if len(out) == n && line != "" {
 			out = append(out, Effect{Kind: Other, Name: line})

@@ -27,7 +27,7 @@ type Run struct {
 	Patterns []string // likewise, but expanded on the host
 }
 
-// asRoot wraps a script in sudo if the change asks for that.
+// asRoot wraps a script in sudo if the change requires it.
 func asRoot(sudo bool, script string) string {
 	if !sudo {
 		return script
@@ -40,13 +40,14 @@ func (r Run) places() string {
 	return fmt.Sprintf("base=$HOME/.ringside/changes/%s\nfiles=$base/%s out=$base/%s\n", r.Change.Name, r.Revision, ssh.Quote(r.ID+"."+r.Host.Spec().Name))
 }
 
-// checkMarker repeats Refusal on the host, for whoever runs the commands by hand.
+// checkMarker repeats the Refusal check on the host, in case the commands are run by hand.
 func (r Run) checkMarker() string {
 	return fmt.Sprintf(`tr -s ' \t' '\n\n' <"${RINGSIDE_ROOT-}%s" | grep -qxF %s || { echo "the marker does not match" >&2; exit 1; }`+"\n",
 		fleet.MarkerFile, ssh.Quote("environment="+r.Change.Environment))
 }
 
-// Refusal returns why a host with this marker must not receive a change, or "" if it may.
+// Refusal returns the reason a host with this marker must not receive a change, or "" if
+// there is none.
 func Refusal(c fleet.Change, h fleet.Host, m fleet.Marker) string {
 	switch env := m.Get("environment"); {
 	case m == "":
@@ -141,7 +142,7 @@ func needs(program string) string {
 	return fmt.Sprintf("command -v %s >/dev/null || { echo %s >&2; exit 127; }\n", ssh.Quote(program), ssh.Quote(program+" is not installed"))
 }
 
-// puppetCommand adds a manifest that turns the held services into no-ops.
+// puppetCommand adds a manifest that sets noop on any services that are on hold.
 func puppetCommand(r Run) string {
 	program, holds := cmp.Or(r.Change.Program, "puppet"), "# Services on hold.\n"
 	for _, u := range r.Held {
@@ -194,7 +195,7 @@ func scriptCommand(r Run) string {
 // maxReport limits the size of a report. Puppet writes about 1 KB per resource.
 const maxReport = 16 << 20
 
-// ErrRolledBack means that a run ended, but its files have been restored since.
+// ErrRolledBack means that a run finished, but its files have since been restored.
 var ErrRolledBack = errors.New("it was rolled back; apply the change again")
 
 // Result fetches the report of a finished job and returns its effects. It fails if the tool

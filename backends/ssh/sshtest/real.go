@@ -30,7 +30,7 @@ func Real(t testing.TB) *Rig {
 	return &Rig{dir, t}
 }
 
-// Host returns a host of the rig as the fleet would describe it.
+// Host returns the fleet.Host for one of the rig's hosts.
 func (r *Rig) Host(name string) fleet.Host {
 	return fleet.Host{Name: name, Environment: "production", SSH: &fleet.SSH{Address: name, Config: filepath.Join(r.Dir, "config")}}
 }

@@ -28,7 +28,7 @@ type Farm struct {
 	down sync.Map
 }
 
-// Start starts hosts that stop with the test.
+// Start starts hosts that stop when the test ends.
 func Start(t testing.TB, names ...string) *Farm {
 	t.Helper()
 	if runtime.GOOS != "linux" {
@@ -66,7 +66,7 @@ func (f *Farm) serve(ctx context.Context, s sshd.Session) int {
 	return cmd.ProcessState.ExitCode() & 255
 }
 
-// SetDown makes a host drop its connections, or answer again.
+// SetDown takes a host down, dropping its connections, or brings it back up.
 func (f *Farm) SetDown(host string, down bool) {
 	if f.down.Delete(host); down {
 		f.down.Store(host, true)

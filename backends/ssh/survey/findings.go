@@ -13,7 +13,7 @@ import (
 // Level is the severity of a finding.
 type Level uint8
 
-// Levels, in rising order. A Note is shown with the host, but is not a problem.
+// Levels, in increasing order. A Note is shown with the host, but is not a problem.
 const (
 	Note Level = iota + 1
 	Warning
@@ -50,9 +50,9 @@ type Finding struct {
 
 // Thresholds.
 const (
-	NearlyFull = 90 // percent of a disk
+	NearlyFull = 90 // percent of a disk in use
 	full       = 98
-	slowStart  = 1900 * time.Millisecond // for a command to start
+	slowStart  = 1900 * time.Millisecond // threshold for a slow command start
 )
 
 // judge lists what is wrong with a host, worst first.
@@ -101,8 +101,8 @@ func (u Unit) findings() []Finding {
 	return nil
 }
 
-// deletions reports files that are gone. A changed directory is only a note, because an
-// editor's swap file changes it too.
+// deletions reports deleted files. A changed directory is only a note, because an editor's
+// swap file also changes it.
 func (u Unit) deletions() (out []Finding) {
 	for _, file := range u.Missing {
 		out = append(out, Finding{Kind: KindDeleted, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing, or hidden from this login",

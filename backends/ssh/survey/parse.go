@@ -65,7 +65,7 @@ func short(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), 512)], "")
 }
 
-// seconds reads the first figure of /proc/uptime.
+// seconds parses the first field of /proc/uptime.
 func seconds(text string) time.Duration {
 	first, _, _ := strings.Cut(text, " ")
 	d, _ := time.ParseDuration(first + "s")
@@ -110,8 +110,8 @@ var (
 	notDisks = regexp.MustCompile(`^/(proc|sys|dev)(/|$)|^/var/lib/(docker|containers|kubelet)/.+/|^/run/(containerd|docker|credentials)/`)
 )
 
-// disks reads the two tables of df. Read-only mounts, such as images, are always full and
-// are left out.
+// disks parses the two df tables. Read-only mounts, such as images, are always full, so
+// they are skipped.
 func disks(df string, mounts []string) (out []Disk) {
 	readOnly := map[string]bool{}
 	for _, line := range mounts {
@@ -140,7 +140,7 @@ func disks(df string, mounts []string) (out []Disk) {
 	return out
 }
 
-// process is what /proc/PID/stat says.
+// process holds fields from /proc/PID/stat.
 type process struct {
 	pid         int
 	name, state string
@@ -159,11 +159,12 @@ func parseProcess(line string) (p process, ok bool) {
 	return p, err == nil
 }
 
-// clockError covers the rounding of the kernel's clocks. It is always counted in favour of
-// the daemon, so one that restarts right after a change is never called stale.
+// clockError allows for rounding in the kernel's clocks. It is always applied in the
+// daemon's favour, so a daemon that restarts right after a change is never reported as
+// stale.
 const clockError = 30 * time.Millisecond
 
-// unit works out the state of a daemon. It compares ctimes, because tools that copy files
+// unit determines the state of a daemon. It compares ctimes, because tools that copy files
 // often keep an old mtime.
 func unit(spec fleet.Unit, v values) Unit {
 	u := Unit{Name: spec.Name, State: Unknown, Why: v.one("unknown")}
@@ -197,7 +198,7 @@ func unit(spec fleet.Unit, v values) Unit {
 		u.Why = "the host has no usable stat command"
 		return u
 	}
-	if now.Nanosecond() == 0 { // this stat rounds down to seconds
+	if now.Nanosecond() == 0 { // this version of stat rounds down to seconds
 		now = now.Add(time.Second)
 	}
 	boot := now.Add(clockError - seconds(v.one("clock")))
@@ -205,8 +206,8 @@ func unit(spec fleet.Unit, v values) Unit {
 	if !pidFile.IsZero() && u.Loaded.Sub(pidFile) > time.Minute && !strings.HasPrefix(spec.Name, p.name) {
 		return Unit{Name: spec.Name, State: Stopped} // stale PID file: another process has reused the PID
 	}
-	// A pid file written at the start is stamped by the same clock as the other files, so it
-	// needs no allowance. That catches a file that is written just after a restart.
+	// A PID file written at startup is timestamped by the same clock as the other files, so
+	// it needs no margin. This catches a file that is written just after a restart.
 	if pidFile.Nanosecond() != 0 && u.Loaded.Sub(pidFile) < time.Second {
 		u.Loaded = pidFile
 	}
@@ -232,7 +233,7 @@ func unit(spec fleet.Unit, v values) Unit {
 	return u
 }
 
-// findDeleted looks for signs of deleted files, given the ctimes of what exists.
+// findDeleted looks for signs of deleted files, given the ctimes of the existing ones.
 func (u *Unit) findDeleted(spec fleet.Unit, changed map[string]time.Time) {
 	for _, file := range spec.Files {
 		if _, there := changed[file]; !there && !strings.ContainsAny(file, "*?[") {

@@ -14,7 +14,7 @@ import (
 	"ringside/backends/ssh"
 )
 
-// Name is the name of the source. The readings of a host are called "ssh/HOST".
+// Name is the name of the source. Each host's readings are named "ssh/HOST".
 const Name = "ssh"
 
 // Every is how often a host is read.
@@ -29,13 +29,13 @@ const firstWait = 500 * time.Millisecond
 // retryAfter overrides Every after certain kinds of failure.
 var retryAfter = map[fleet.Trouble]time.Duration{
 	ssh.Unreachable: Every / 3, ssh.Refused: Every / 3, ssh.Lost: Every / 3, // it may be booting
-	ssh.Denied: 15 * time.Minute, // refused logins can get an account or address locked
+	ssh.Denied: 15 * time.Minute, // refused logins can lock out an account or address
 }
 
-// Source reads the hosts of a fleet, each at its own pace. It is a watch.Source.
+// Source reads the hosts of a fleet, each on its own schedule. It is a watch.Source.
 //
-// Nobody expects a console to log in to hosts unasked, so a host is polled only if the
-// configuration says so, or while the Hosts page is on screen.
+// Users do not expect a console to log in to hosts on its own, so a host is polled only if
+// the configuration says so, or while the Hosts page is on screen.
 type Source struct {
 	Hosts   []*Host
 	visible atomic.Bool
@@ -113,7 +113,7 @@ func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
 			}
 		}
 	}
-	if len(s.Watched()) == 0 { // nothing is outstanding
+	if len(s.Watched()) == 0 { // no readings to wait for
 		report(fleet.Reading{Source: Name, At: time.Now()})
 	}
 	if !retry.Rest(ctx, firstWait, nil) {

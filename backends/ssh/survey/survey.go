@@ -19,7 +19,7 @@ import (
 // Facts is an immutable snapshot of what one host reported.
 type Facts struct {
 	Kernel    string // running
-	Installed string // newest kernel in /boot, "" when none is visible
+	Installed string // newest kernel in /boot; "" if none is visible
 	Uptime    time.Duration
 	Marker    fleet.Marker
 	Units     []Unit
@@ -37,21 +37,21 @@ type Unit struct {
 	State   UnitState `json:"state"`
 	PID     int       `json:"pid,omitempty"`
 	Loaded  time.Time `json:"loaded,omitzero"`   // when it last started or reloaded
-	File    string    `json:"file,omitempty"`    // the configuration file that changed last
+	File    string    `json:"file,omitempty"`    // the most recently changed configuration file
 	Changed time.Time `json:"changed,omitzero"`  // when File changed
 	Why     string    `json:"why,omitempty"`     // why the state is unknown
-	Missing []string  `json:"missing,omitempty"` // files that are named in full, but are not there
+	Missing []string  `json:"missing,omitempty"` // files that are listed by exact name but do not exist
 
-	emptied string // a directory of its files that changed later than any of them
+	emptied string // a directory modified more recently than any of the unit's files in it
 }
 
-// UnitState is how a daemon is doing.
+// UnitState is the status of a daemon.
 type UnitState string
 
 // States of a unit.
 const (
 	Running UnitState = "running"
-	Stale   UnitState = "stale" // older than its configuration
+	Stale   UnitState = "stale" // started before its configuration changed
 	Stopped UnitState = "stopped"
 	Frozen  UnitState = "frozen" // by SIGSTOP or a debugger
 	Unknown UnitState = "unknown"
@@ -81,13 +81,14 @@ type Disk struct {
 	Inodes int    `json:"inodes_percent"`
 }
 
-// Full is how full the disk is, by space or by inodes, in percent.
+// Full returns the disk's usage in percent: space or inodes, whichever is higher.
 func (d Disk) Full() int { return max(d.Used, d.Inodes) }
 
 //go:embed facts.sh
 var source string
 
-// script is facts.sh without comments and indentation: the host reads it byte by byte.
+// script is facts.sh without comments or indentation, because the host reads it byte by
+// byte.
 var script = sync.OnceValue(func() string { return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(source, "") })
 
 // read reads the facts of a host.
@@ -116,11 +117,12 @@ func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) 
 	return f, nil
 }
 
-// directory ends the name of a directory that is read only to notice deleted files.
+// directory is a suffix that marks a directory as being checked only for deleted files.
 const directory = "/./"
 
-// withDirectories adds the directory of each pattern like conf.d/*, which changes when a file
-// is deleted. Patterns like /etc/swift*.conf share theirs with other programs.
+// withDirectories adds the directory of each pattern such as conf.d/*, since the directory
+// changes when a file is deleted. Patterns such as /etc/swift*.conf are skipped because
+// other programs share their directory.
 func withDirectories(files []string) []string {
 	out := slices.Clone(files)
 	for _, f := range files {

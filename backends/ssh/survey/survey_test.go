@@ -23,7 +23,7 @@ func newSource(t testing.TB, f *fleet.Fleet) *Source {
 	return NewSource(f, pool)
 }
 
-// texts are the findings, without those that depend on the machine that runs the test.
+// texts returns the findings, except those that depend on the machine running the test.
 func texts(f *Facts, ignore ...string) (out []string) {
 	for _, x := range f.Findings {
 		if x.Kind != KindSlow && !slices.Contains(ignore, x.Kind) {
@@ -242,13 +242,13 @@ func TestRealFaults(t *testing.T) {
 				{"mv /etc/ringside/marker /tmp", "no marker", "mv /tmp/marker /etc/ringside"},
 				{"touch /boot/vmlinuz-99.0.0-1-amd64", "reboot due", "rm /boot/vmlinuz-99*"},
 			}
-			if name == "h004" { // the other two also serve the tests of package ssh
+			if name == "h004" { // the other two are also used by the tests in package ssh
 				faults = append(faults, [3]string{"cat /dev/zero >/var/log/big 2>/dev/null || true", "disk / is full", "rm /var/log/big"})
 			}
 			for _, c := range faults {
 				for _, step := range [][2]string{{c[0], c[1]}, {c[2], ""}} {
 					rig.In(name, step[0])
-					// A host that stalls between reading its two clocks misjudges that one reading.
+					// If a host stalls between reading its two clocks, that one reading is wrong.
 					sshtest.Until(t, fmt.Sprintf("%q after %s", step[1], step[0]), func() bool {
 						f, err := read(t.Context(), h.Host, []fleet.Unit{swiftd})
 						if err != nil {
@@ -264,7 +264,7 @@ func TestRealFaults(t *testing.T) {
 	}
 }
 
-// BenchmarkFacts reads the hosts of ".ci/hosts up DIR 100" on kept connections.
+// BenchmarkFacts reads the hosts from ".ci/hosts up DIR 100" over existing connections.
 func BenchmarkFacts(b *testing.B) {
 	rig, unit := sshtest.Real(b), swiftd
 	unit.Hosts = []string{"h[001-250]"}

@@ -8,8 +8,8 @@ import (
 // worstBalance is the balance Swift reports for a zero-weight device that has partitions.
 const worstBalance = 999.99
 
-// Balance returns the largest percentage by which any device deviates from its share by
-// weight, as defined by Swift's RingBuilder.get_balance.
+// Balance returns the largest percentage by which any device deviates from its weighted
+// share, as defined by Swift's RingBuilder.get_balance.
 func (r *Ring) Balance() float64 {
 	worst, weight := 0.0, r.Weight()
 	for _, d := range r.spec.Devices {
@@ -91,7 +91,7 @@ func (r *Ring) dispersion(replicas float64) float64 {
 	return 100 * float64(close) / (float64(len(rows[0])) * replicas)
 }
 
-// lookAt is a tier level at which replicas can be too close together.
+// lookAt is a tier level at which replicas might be too close together.
 type lookAt struct {
 	level int
 	// apartIsEnough is true if replicas in different domains at this level cannot violate a

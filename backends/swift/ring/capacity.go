@@ -14,7 +14,7 @@ type Capacity struct {
 	Free           int64   // additional data that fits before a disk fills
 	First          *Device // the disk that will fill up first; nil if unknown
 	Balanced       int64   // Usable if replicas were placed exactly by weight
-	PerHost        int64   // data added by one more average host, after rebalancing
+	PerHost        int64   // capacity gained from one more average host, after rebalancing
 }
 
 // Capacity computes the ring's capacity from each device's disk and share of the replicas. A

@@ -185,7 +185,7 @@ func unzip(data []byte) []byte {
 	return b.Bytes()
 }
 
-// TestGoodFiles covers the variations of older and third-party writers.
+// TestGoodFiles covers the variations in files written by older and third-party tools.
 func TestGoodFiles(t *testing.T) {
 	row, other := []uint16{0, 2, 0, 2}, []uint16{2, 0, 2, 0}
 	swapped := []uint16{0, 2 << 8, 0, 2 << 8}

@@ -12,8 +12,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// seed adds small ring files to a fuzz target, decompressed as well, because a fuzzer cannot
-// get mutations past a checksum.
+// seed adds small ring files to a fuzz target, both compressed and decompressed, because a
+// fuzzer cannot get mutations past a checksum.
 func seed(f *testing.F, add func(data []byte)) {
 	for _, replicas := range []float64{2, 2.5, 6} {
 		m, err := lab.MakeRing(lab.RingSpec{Devices: lab.Servers(7, 1, 3, func(s int) (string, int) { return fmt.Sprintf("10.0.0.%d", s+1), 6200 }), Replicas: replicas, PartPower: 3, Version: 3, Seed: 1})

@@ -72,8 +72,8 @@ func (w *walk) take(id uint16) {
 }
 
 // walkOrder yields the partitions to search for handoffs. It starts at an offset derived
-// from part, strides so as to visit at most 65,536, and wraps around. As in Swift, the
-// wrapped pass starts from the stride, not from 0.
+// from part, uses a stride that visits at most 65,536 partitions, and wraps around. As in
+// Swift, the wrapped pass starts from the stride, not from 0.
 func (r *Ring) walkOrder(part int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		parts := r.Partitions()

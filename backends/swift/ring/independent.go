@@ -49,8 +49,8 @@ type independent struct {
 	chosen []int
 }
 
-// search returns the largest independent set it finds within among, or known if none is
-// larger, along with an upper bound on the size.
+// search returns the largest independent set it finds in the vertex set among, along with
+// an upper bound on the size. It returns known if it finds no larger set.
 func (s *independent) search(among bitset, known []int) (best []int, atMost int) {
 	s.best = known
 	_, groups := s.group(among)

@@ -1,7 +1,7 @@
 package ring
 
-// Next returns, for each host, how much WhatIf(off) would increase if that host also went
-// down. It makes a single pass over the partitions.
+// Next returns, for each host, how much the counts from WhatIf(off) would increase if that
+// host also went down. It makes a single pass over the partitions.
 func (r *Ring) Next(hosts []Host, off Off, q Quorum) []Counts {
 	n := &next{r: r, q: q, of: r.hostIndex(hosts), off: off, words: make([]uint64, len(hosts)), out: make([]Counts, len(hosts))}
 	for i := range n.out {
@@ -73,7 +73,8 @@ func (n *next) look(ids []uint16) {
 	}
 }
 
-// verdict evaluates a partition with gone replicas down, including those on host.
+// verdict evaluates a partition, where gone is the number of replicas down, including those
+// on host.
 func (n *next) verdict(ids []uint16, gone int, host uint16) uint64 {
 	if n.q.copies <= 1 {
 		return n.q.verdict(len(ids), gone, len(ids)-gone)

@@ -43,8 +43,8 @@ func (v pickled) float() float64 { return math.Float64frombits(v.bits) }
 // object is a string, or a container that may grow after being referenced.
 type object struct {
 	text  string
-	ints  []int32   // for a list of only small integers
-	items []pickled // for any other list
+	ints  []int32   // used if the list has only small integers
+	items []pickled // used for any other list
 	dict  map[string]pickled
 }
 

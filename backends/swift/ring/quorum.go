@@ -8,8 +8,8 @@ type Quorum struct {
 	data, parity, copies int // erasure code parameters; zero for replication
 }
 
-// maxFragments limits an erasure code. The libraries support at most 32 fragments, and a
-// ring at most 255 replicas.
+// maxFragments limits the number of fragments in an erasure code. The libraries support at
+// most 32 fragments, and a ring can have at most 255 replicas.
 const maxFragments = 255
 
 // ErasureCoded returns the quorum for a policy with the given numbers of data and parity

@@ -14,7 +14,7 @@ type Layer struct {
 }
 
 // Safe is a set of hosts that can go down together, on top of those already down, without
-// putting any more partitions below primary quorum or making any more unreadable.
+// any more partitions falling below primary quorum or becoming unreadable.
 type Safe struct {
 	Hosts  []string // sorted by region, zone and name
 	AtMost int      // upper bound on the size of any safe set
@@ -55,8 +55,8 @@ func SafeHosts(layers []Layer, by HostKey) Safe {
 	return out
 }
 
-// Limits that keep the search well under a second: steps for a pairwise problem, and
-// replicas examined otherwise.
+// Limits that keep the search well under a second. They count steps for a pairwise problem,
+// and replicas examined for any other.
 const (
 	searchSteps = 20_000
 	searchWork  = 40_000_000
@@ -69,11 +69,11 @@ type safeProblem struct {
 	hosts   []Host
 	allowed bitset   // hosts that are up and safe to take down alone
 	joined  []bitset // pairs that must not go down together
-	// pairwise is true if allowed and joined fully describe the problem: no partition can
-	// afford to lose two of its hosts without affording all of them.
+	// pairwise is true if allowed and joined fully describe the problem: any partition that
+	// can afford to lose two of its hosts can afford to lose all of them.
 	pairwise bool
 	room     [][]uint8   // by layer and partition: primaries it can still lose, or anyNumber
-	has      [][][]int32 // by layer and host: its partitions, once per replica that is up
+	has      [][][]int32 // partitions by layer and host, listed once per replica that is up
 	work     int         // remaining budget, in replicas examined
 }
 
@@ -109,7 +109,8 @@ func newSafeProblem(layers []Layer, by HostKey) *safeProblem {
 	return p
 }
 
-// addLayer computes the room of each partition in a ring, and the hosts that exceed it.
+// addLayer computes how many primaries each partition in a ring can lose, and finds the
+// hosts that exceed that limit.
 func (p *safeProblem) addLayer(l Layer, at map[string]int, by HostKey) {
 	r := l.Ring
 	of := make([]int, len(r.spec.Devices))
@@ -148,7 +149,8 @@ func (p *safeProblem) addLayer(l Layer, at map[string]int, by HostKey) {
 	p.room, p.has = append(p.room, room), append(p.has, has)
 }
 
-// anyNumber is the room of a partition that cannot get any worse.
+// anyNumber means that a partition can lose any number of primaries, because it cannot get
+// any worse.
 const anyNumber = 255
 
 // roomOf returns how many more primaries a partition can lose. A partition already below
@@ -180,7 +182,8 @@ func roomOf(ids []uint16, l Layer) uint8 {
 	return anyNumber
 }
 
-// judge marks the hosts and pairs of hosts that exceed one partition's room.
+// judge marks the hosts and pairs of hosts that hold more primaries than a partition can
+// afford to lose.
 func (p *safeProblem) judge(hosts, counts []int, room int) {
 	all := 0
 	for i, a := range hosts {
@@ -201,8 +204,8 @@ func (p *safeProblem) judge(hosts, counts []int, room int) {
 	}
 }
 
-// mass returns an upper bound on the set size. It takes the smallest hosts first until some
-// ring's total room is used up.
+// mass returns an upper bound on the set size. It takes the smallest hosts first, until
+// some ring cannot afford to lose any more primaries.
 func (p *safeProblem) mass() int {
 	most := len(p.hosts)
 	for layer, room := range p.room {

@@ -118,8 +118,8 @@ func TestQuorum(t *testing.T) {
 	}
 }
 
-// TestDoubled checks that a device with a partition twice counts as one primary, as in
-// Swift.
+// TestDoubled checks that a device that holds a partition twice counts as one primary, as
+// in Swift.
 func TestDoubled(t *testing.T) {
 	r := small(t, func(s *ring.Spec) { s.Rows = [][]uint16{{0, 1, 0, 1}, {0, 3, 3, 2}, {2, 2, 2, 3}} })
 	off := r.NewOff()
@@ -274,7 +274,8 @@ func TestCompare(t *testing.T) {
 	if _, err := ring.Compare(double, old, ring.Quorum{}); err == nil || !strings.Contains(err.Error(), "order of the arguments") {
 		t.Error(err)
 	}
-	// A disk re-added under a different ID has not moved. A new address is reported.
+	// A disk re-added under a different ID does not count as moved. A changed address is
+	// reported.
 	other := small(t, func(s *ring.Spec) {
 		back := *s.Devices[3]
 		back.ID = 4
@@ -287,7 +288,7 @@ func TestCompare(t *testing.T) {
 	if d.Moved != 0 || d.Devices[0].Change != ring.Readdressed || d.Devices[3].Change != ring.Kept || d.Devices[3].New.ID != 4 {
 		t.Errorf("%+v", d)
 	}
-	// When a disk is drained and replaced, replicas out equal replicas in.
+	// When a disk is drained and replaced, as many replicas move out as move in.
 	moved := small(t, func(s *ring.Spec) {
 		s.Devices[1].Weight = 0
 		s.Devices = append(s.Devices, &ring.Device{ID: 4, Region: 1, Zone: 3, IP: "10.0.0.3", Port: 6200, Name: "d0", Weight: 100})

@@ -10,7 +10,7 @@ import (
 )
 
 // source is a reader that tracks its offset. It allocates only for bytes actually read,
-// whatever lengths the file claims.
+// regardless of the lengths that the file declares.
 type source struct {
 	r     io.Reader
 	place string
@@ -53,7 +53,7 @@ func (s *source) take(n int, what string) ([]byte, error) {
 // rowStep is how many bytes of a row are read at a time.
 const rowStep = 64 << 10
 
-// row reads n device IDs of the given width, or fewer if the data ends.
+// row reads n device IDs of the given width, or fewer if the data ends early.
 func (s *source) row(n, width int, order binary.ByteOrder, replica int) ([]uint16, error) {
 	out := make([]uint16, 0, min(n, 1<<20))
 	buffer := make([]byte, min(n*width, rowStep))

@@ -37,7 +37,7 @@ var swiftThere = sync.OnceValue(func() error {
 	return nil
 })
 
-// ask runs the Python side.
+// ask runs the Python side of the comparison.
 func ask[T any](tb testing.TB, args ...string) (answer T) {
 	tb.Helper()
 	c := exec.Command(python, append([]string{"testdata/swift_rings.py"}, args...)...)
@@ -86,7 +86,7 @@ type theirs struct {
 	} `json:"what_if"`
 }
 
-// pair is a ring before and after a change, its builder, and what moved.
+// pair holds a ring before and after a change, its builder, and the resulting moves.
 type pair struct {
 	Old, New theirs
 	Builder  struct {
@@ -311,7 +311,7 @@ func TestBuilderAsSwift(t *testing.T) {
 	}
 }
 
-// TestCompareAsSwift checks what each change to the random rings moved.
+// TestCompareAsSwift checks the moves caused by each change to the random rings.
 func TestCompareAsSwift(t *testing.T) {
 	dir, pairs := randomRings(t)
 	for _, p := range pairs {

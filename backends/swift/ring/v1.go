@@ -52,7 +52,7 @@ func parseV1(s *source) (spec Spec, err error) {
 			return spec, err
 		}
 		if len(row) == 0 && i == rows-1 && i > 0 {
-			break // fractional replica too small to cover any partition
+			break // the fractional replica is too small to cover any partition
 		}
 		spec.Rows = append(spec.Rows, row)
 		if len(row) < 1<<spec.PartPower && i < rows-1 {

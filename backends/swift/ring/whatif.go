@@ -7,7 +7,7 @@ import "slices"
 type Counts struct {
 	Partitions  int // total in the ring
 	Degraded    int // at least one primary is down
-	BelowQuorum int // writes rely on handoffs, or may be refused if erasure-coded
+	BelowQuorum int // writes need handoffs; erasure-coded writes may be refused
 	Unreadable  int // no replica is up, or too few distinct fragments
 	ReplicasOff int // replicas on devices that are down
 }
@@ -28,8 +28,8 @@ func (c *Counts) add(word uint64, sign int) {
 	c.Unreadable += sign * int(word>>42)
 }
 
-// verdict evaluates a partition with n primaries, off of them down, and fragmentsOn distinct
-// fragments up. Copies of a fragment count once.
+// verdict evaluates a partition that has n primaries. off is the number of primaries down,
+// and fragmentsOn is the number of distinct fragments up. Copies of a fragment count once.
 func (q Quorum) verdict(n, off, fragmentsOn int) (word uint64) {
 	if off > 0 {
 		word |= degraded
@@ -169,7 +169,7 @@ func (s PartState) Degraded() bool { return s.word&degraded != 0 }
 // BelowQuorum reports whether a write relies on handoffs.
 func (s PartState) BelowQuorum() bool { return s.word&belowQuorum != 0 }
 
-// Unreadable reports whether too few primaries are up to read.
+// Unreadable reports whether too few primaries are up to serve a read.
 func (s PartState) Unreadable() bool { return s.word&unreadable != 0 }
 
 // Part returns the state of one partition.

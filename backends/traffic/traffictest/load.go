@@ -40,7 +40,7 @@ func Standard(base string) Load {
 type Result struct {
 	Requests   int64
 	Failed     int64 // non-200 responses, or no response on a fresh connection
-	Reset      int64 // of Failed, connections that the proxy reset
+	Reset      int64 // failures caused by a proxy reset
 	IdleClosed int64 // keep-alive connections closed silently; the request was retried
 	Cut        int64 // streams that ended before the load did
 	Slowest    time.Duration
@@ -48,9 +48,9 @@ type Result struct {
 	First      string           // the first failure
 }
 
-// Unexpected returns how many failures a proxy of this kind should not have had. Caddy
-// reloads for each swap, and now and then resets a connection that arrives at that moment.
-// One reset a swap is tolerated there, and nothing anywhere else.
+// Unexpected returns the number of failures beyond those expected for this kind of proxy.
+// Caddy reloads on each swap and occasionally resets a connection that arrives at that
+// moment, so it is allowed one reset per swap. Other proxies are allowed no failures.
 func (r Result) Unexpected(kind string, swaps int64) int64 {
 	if kind == "caddy" {
 		return r.Failed - min(r.Reset, swaps)
@@ -205,8 +205,8 @@ func (c *conn) dial(host string) error {
 	return err
 }
 
-// request sends one request on the keep-alive connection, and retries on a fresh one if it
-// was closed before any response arrived.
+// request sends one request on the keep-alive connection. If that connection closes before
+// any response arrives, it retries on a fresh one.
 func (r *Running) request(c *conn, head, body string) {
 	began := time.Now()
 	r.requests.Add(1)

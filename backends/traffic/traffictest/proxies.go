@@ -59,12 +59,12 @@ func StartProxies(t testing.TB, blue, green string, kinds ...string) *Real {
 	return StartProxiesIn(t, nil, blue, green, kinds...)
 }
 
-// StartProxiesIn is StartProxies on a host of .ci/hosts; in is the command that runs another
-// one there.
+// StartProxiesIn is like StartProxies, but runs the proxies on a host from .ci/hosts; in is
+// the command prefix for running a program on that host.
 func StartProxiesIn(t testing.TB, in []string, blue, green string, kinds ...string) *Real {
 	t.Helper()
 	Require(t, kinds...)
-	script, err := filepath.Abs("../../.ci/proxies") // tests run in their package, two levels below the root
+	script, err := filepath.Abs("../../.ci/proxies") // tests run in their package directory, two levels below the root
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,7 +74,7 @@ func StartProxiesIn(t testing.TB, in []string, blue, green string, kinds ...stri
 	}
 	command := func(args ...string) *exec.Cmd { return exec.Command(script, args...) }
 	if in != nil {
-		os.Remove(dir) // it exists only there
+		os.Remove(dir) // the directory exists only on that host
 		text, _ := os.ReadFile(script)
 		command = func(args ...string) *exec.Cmd {
 			return exec.Command(in[0], slices.Concat(in[1:], []string{"/bin/bash", "-c", string(text), "proxies"}, args)...)

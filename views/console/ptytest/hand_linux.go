@@ -15,7 +15,7 @@ func (s *Session) rest() {
 	if err != nil {
 		return
 	}
-	keyboard, err := unix.Open(fmt.Sprint("/dev/pts/", n), unix.O_RDONLY|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0) // a child that inherited it would hide the exit
+	keyboard, err := unix.Open(fmt.Sprint("/dev/pts/", n), unix.O_RDONLY|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0) // if inherited by a child, it would mask the program's exit
 	if err != nil {
 		return
 	}

@@ -18,7 +18,7 @@ type pen struct {
 	bold, underline, reverse bool
 }
 
-// apply carries out the parameters of an SGR sequence.
+// apply applies the parameters of an SGR sequence.
 func (p *pen) apply(params []int) {
 	for i := 0; i < len(params); i++ {
 		switch n := params[i]; {

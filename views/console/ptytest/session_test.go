@@ -43,7 +43,7 @@ func TestScreenModel(t *testing.T) {
 		"reverse index at top": {"a\x1b[1;1H\x1bMb", "b\na\n\n"},
 	} {
 		v := newVT(5, 3)
-		for i := range len(c.in) { // a byte at a time: pieces must not matter
+		for i := range len(c.in) { // one byte at a time: chunk boundaries must not matter
 			v.write([]byte{c.in[i]})
 		}
 		if got := v.text(); got != c.want {

@@ -21,11 +21,11 @@ const (
 	defaultInk, defaultBack        = "#d0d0d0", "#1c1c1c"
 )
 
-// SVG draws frames as an image that needs no script and no font file. Several frames
-// make a looping CSS animation; viewers that do not animate show the last one.
+// SVG draws frames as an image that needs no script and no font file. Several frames make a
+// looping CSS animation; viewers that do not animate show the last one.
 //
-// The frames lie side by side on a strip that moves behind a window. Each distinct line
-// is defined once, which keeps a long recording small.
+// The frames are laid out side by side on a strip that moves behind a window. Each distinct
+// line is defined once, which keeps a long recording small.
 func SVG(title string, frames ...Frame) string {
 	w, h := len(frames[0].cells[0])*cellW, len(frames[0].cells)*cellH
 	var total, at time.Duration
@@ -75,7 +75,7 @@ func (p pen) colours() (ink, back string) {
 	return p.ink, p.back
 }
 
-// drawLine draws one run of cells with the same pen at a time.
+// drawLine draws a line in runs of cells that share a pen.
 func drawLine(cells []cell) string {
 	var b strings.Builder
 	for from, to := 0, 0; from < len(cells); from = to {
@@ -105,8 +105,8 @@ func drawLine(cells []cell) string {
 	return b.String()
 }
 
-// drawRun draws cells from x on. Fonts differ in width, so each phrase is stretched to
-// its columns and each symbol is placed on its own.
+// drawRun draws cells starting at column x. Fonts differ in width, so each phrase is
+// stretched to its columns and each symbol is positioned separately.
 func drawRun(cells []cell, x int) string {
 	ascii := func(i int) bool { return i < len(cells) && len(cells[i].text) == 1 && cells[i].text != " " }
 	var text, path strings.Builder
@@ -154,8 +154,8 @@ var (
 	}
 )
 
-// shape returns the rectangles of a line-drawing or block character, and nil for any
-// other. Drawn with a font, these would leave gaps or overlap.
+// shape returns the rectangles that make up a line-drawing or block character, or nil for
+// any other character. If drawn with a font, these characters would leave gaps or overlap.
 func shape(r rune) []box {
 	switch {
 	case r >= '▁' && r <= '█':

@@ -19,7 +19,7 @@ func TestSVG(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
-		`<g fill="#ff0000" font-weight="700"><text x="0" y="14" textLength="45">a &lt;b&gt;</text></g>`, // once, for both frames
+		`<g fill="#ff0000" font-weight="700"><text x="0" y="14" textLength="45">a &lt;b&gt;</text></g>`, // defined once, used by both frames
 		`<path d="M54 9h18v1h-18z"/>`,
 		`<rect x="0" width="27" height="18" fill="#d0d0d0"/>`,
 		"0.00%{transform:translateX(204px)}25.00%{transform:translateX(0px)}",

@@ -23,7 +23,7 @@ type player struct {
 }
 
 const (
-	patience  = 2 * time.Minute // for any one condition: the machine may be very busy
+	patience  = 2 * time.Minute // timeout per condition; the machine may be very busy
 	pollEvery = 100 * time.Millisecond
 	keystroke = 120 * time.Millisecond
 )
@@ -72,7 +72,7 @@ func (p *player) wait(what string, ok func() bool) {
 	}
 }
 
-// until waits for the console to show something, and returns what it shows then.
+// until waits until the console's display satisfies ok, and returns that display.
 func (p *player) until(what string, ok func(Sight) bool) (s Sight) {
 	p.wait(what, func() bool {
 		if s, p.err = p.Console.Look(p.ctx); p.err == nil {
@@ -132,7 +132,7 @@ func (p *player) idle(t fleet.Target) {
 	})
 }
 
-// backstage runs an action without showing it, and waits for it to end.
+// backstage runs an action without showing it, and waits for it to finish.
 func (p *player) backstage(action string, t fleet.Target, args actions.Args) {
 	if p.err != nil {
 		return

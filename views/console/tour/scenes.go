@@ -25,17 +25,17 @@ var Scenes = []Scene{
 	{"X", "Shut down the wrong host", "the plan shows what would break", shutdown, web},
 }
 
-// The cast. The lab's demo fleet has all of these.
+// Names used in the scenes. All of them exist in the lab's demo fleet.
 const (
 	badVersion = "1.9.6" // passes its health check, then fails users' requests
 	unplugged  = "sw054" // a storage node
 	repository = "team/web"
-	newVersion = "1.9.2" // Shanghai does not have it
+	newVersion = "1.9.2" // missing from the Shanghai registry
 )
 
 var (
 	versions = map[fleet.Colour]string{fleet.Blue: "1.9.1", fleet.Green: newVersion}
-	doomed   = []string{"sw005", "sw011", "sw151"} // two storage nodes that can be spared, and web's host
+	doomed   = []string{"sw005", "sw011", "sw151"} // two storage nodes that are safe to take down, and web's host
 
 	web, server, shanghai = &set{resetWeb}, &set{resetServer}, &set{resetShanghai}
 )
@@ -160,7 +160,7 @@ func (p *player) releaseKept() {
 	}
 }
 
-// resetServer powers the server on, and waits until Swift has its node back.
+// resetServer powers the server on, and waits until its Swift node is up again.
 func resetServer(p *player) {
 	p.idle(p.host(unplugged))
 	p.backstage("power.on", p.host(unplugged), nil)
@@ -181,7 +181,8 @@ func resetShanghai(p *player) {
 	}
 }
 
-// reread spares the audience the wait for the next poll of a host's BMC and of Swift.
+// reread refreshes a host's BMC and Swift, so that the audience need not wait for the next
+// poll.
 func (p *player) reread(host string) {
 	sources := []string{"bmc/" + host}
 	for _, c := range p.Env.Fleet.Clusters {

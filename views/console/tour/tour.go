@@ -1,6 +1,6 @@
-// Package tour is the script of the demo. A scene uses the console as a person would: it
-// presses keys, reads plans and confirms them, so everything it shows is the real code at
-// work. It waits for conditions, never for words on the screen; it pauses only to let
+// Package tour contains the demo's script. A scene uses the console as a person would: it
+// presses keys, reads plans and confirms them, so everything it shows comes from the real
+// code. It waits for conditions, never for text on the screen, and pauses only to let
 // people read.
 package tour
 
@@ -38,10 +38,10 @@ type Faults struct {
 	Unpush   func(site, repository, tag string)
 }
 
-// Caption says what to watch.
+// Caption tells the viewer what to watch.
 type Caption struct {
 	Title     string
-	At, Of    int    // the scene's place in the tour
+	At, Of    int    // the scene's position in the tour
 	Key, Text string // the key that a person would press here, if any
 	Over      bool   // keep the last frame until a key is pressed
 }
@@ -50,21 +50,21 @@ type Caption struct {
 type Sight struct {
 	screen.Snapshot
 	Plan *actions.Plan // waiting for confirmation; nil if there is none
-	Safe bool          // the plan is blocked, and enter would keep its safe targets
+	Safe bool          // the plan is blocked; enter would keep only its safe targets
 	Err  error         // why a plan could not be made or started
 }
 
-// Console is what a tour plays on. Once a person takes over, it drops whatever the tour
-// sends and cancels the tour's context.
+// Console is the console that a tour drives. Once a user takes over, it drops whatever the
+// tour sends and cancels the tour's context.
 type Console interface {
 	Say(Caption)
 	Send(tea.Msg)
-	// Clear closes every dialog and goes home, to the first line.
+	// Clear closes every dialog and goes to the first line of Home.
 	Clear()
 	// Point puts the cursor on a problem on the home screen.
 	Point(problem string)
 	Look(context.Context) (Sight, error)
-	// Refresh asks the named sources to read again now.
+	// Refresh refreshes the named sources immediately.
 	Refresh(sources ...string)
 	// End shows the card. If hold is set, it first keeps the last frame up until a key is
 	// pressed.
@@ -130,8 +130,8 @@ func (t *Tour) Play(ctx context.Context, scenes []Scene) error {
 	return p.err
 }
 
-// Loop plays every scene over and over, for a stand at a meetup, until ctx ends. A round
-// that fails is reported, and the next one starts afresh.
+// Loop plays every scene repeatedly until ctx is done, for example at a meetup booth. If a
+// round fails, Loop reports it and starts a new round from the beginning.
 func (t *Tour) Loop(ctx context.Context, failed func(error)) {
 	for p := (&player{ctx: ctx}); p.err == nil; p.rest(4 * time.Second) {
 		if err := t.Play(ctx, Scenes); err != nil && ctx.Err() == nil {
@@ -140,7 +140,7 @@ func (t *Tour) Loop(ctx context.Context, failed func(error)) {
 	}
 }
 
-// target finds a target of the demo's fleet.
+// target finds a target in the demo fleet.
 func target[T any](all []T, name string, of func(T) fleet.Target) fleet.Target {
 	for _, x := range all {
 		if t := of(x); t.Name == name {

@@ -20,14 +20,14 @@ type Pane struct {
 	Half    bool         // may share a row with another half-width pane
 	Good    int          // preferred height, including the frame
 	Spare   bool         // shrinks so that other panes get their preferred height
-	Fills   bool         // fills the gap next to a lone half-width pane below others
+	Fills   bool         // fills the gap beside a lone half-width pane in a lower row
 }
 
 // Content is what a pane shows for one snapshot.
 type Content struct {
 	None   bool                      // the fleet has no such system, so hide the pane
 	Notes  func(*kit.Theme) []string // for the top border; the first that fits is used; optional
-	Empty  string                    // shown if there is nothing else
+	Empty  string                    // shown if the pane is empty
 	Chart  Chart                     // drawn above the rows; optional
 	Rows   []Row                     // rows that must be shown
 	More   []Row                     // shown below Rows as space allows
@@ -63,11 +63,11 @@ type Row struct {
 	Dim     bool
 
 	Effects []string       // its consequences, shown on the line below
-	Remedy  Remedy         // the key that helps, if any
+	Remedy  Remedy         // the suggested key, if any
 	Targets []fleet.Target // the targets for actions, if the row covers several
 }
 
-// Remedy is a key that helps with a problem, and what it does.
+// Remedy is the suggested key for a problem, with its description.
 type Remedy struct {
 	Key  keymap.ID
 	Does string

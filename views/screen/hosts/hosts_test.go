@@ -53,7 +53,7 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// Every kind differs from every other without colour, in both sets of glyphs.
+// Every kind is distinguishable without colour, in both glyph sets.
 func TestSignsDifferInShape(t *testing.T) {
 	for _, ascii := range []bool{false, true} {
 		theme := kit.NewTheme(true, ascii)

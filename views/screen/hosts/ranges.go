@@ -10,7 +10,7 @@ import (
 // the same for ten hosts as for a million.
 type span struct {
 	text    []string
-	numbers [][]bounds // between the texts
+	numbers [][]bounds // the ranges between the text parts
 	open    bool       // the last bracket is still open; match what precedes it
 }
 

@@ -17,12 +17,12 @@ import (
 type Kind uint8
 
 // Only On, Off and Turning come from a reading. The other kinds imply nothing about the
-// power.
+// power state.
 const (
 	On         Kind = iota
 	Off             // as reported by the BMC
 	Turning         // turning on or off
-	Unknown         // the BMC answers but does not report the power
+	Unknown         // the BMC answers but does not report the power state
 	Silent          // no answer, or the last one is too old
 	Unreadable      // the BMC refuses the read, or the request cannot be sent
 	Unread          // not read yet
@@ -79,7 +79,7 @@ func StatusOf(e watch.Entry, read bool, now time.Time) Status {
 }
 
 // Look returns the symbol for the map and the list. A fault takes precedence over the power
-// state, because users scan the map for hosts in trouble.
+// state, because users scan the map for faulty hosts.
 func (s Status) Look(t *kit.Theme) kit.HeatSign {
 	switch s.Health {
 	case bmc.Critical:

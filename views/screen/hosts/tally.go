@@ -17,7 +17,7 @@ type Tally struct {
 // words holds each kind's label in counts.
 var words = [kinds]string{On: "on", Off: "off", Turning: "turning", Unknown: "unknown", Silent: "silent", Unreadable: "unreadable", Unread: "not read yet"}
 
-// Count tallies the hosts in list at the indices which.
+// Count tallies the hosts in list at the given indices.
 func Count(list []Host, which []int) (t Tally) {
 	for _, i := range which {
 		t.Add(list[i].Status)

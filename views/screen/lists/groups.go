@@ -110,7 +110,7 @@ func (l *List[S, T]) GroupBy(id string) {
 	clear(l.folded)
 	at := l.table.Key()
 	l.sort()
-	l.table.Select(at) // keep the cursor on the item, not on a heading that took its line
+	l.table.Select(at) // keep the cursor on the item, even if a heading moved into its line
 }
 
 // fold collapses or expands the group under the cursor.

@@ -11,7 +11,7 @@ import (
 	"ringside/views/kit/kittest"
 )
 
-// grouped is a list of things that can be put below their first letter.
+// grouped returns a list of things that can be grouped by their first letter.
 func grouped(t testing.TB, things ...*thing) *List[*place, *thing] {
 	k := kinds()
 	letter := func(it *thing) string { return it.name[:min(1, len(it.name))] }
@@ -87,7 +87,8 @@ func TestGroups(t *testing.T) {
 	on("b1")
 }
 
-// Marks on what is gone are no reason to act on what is under the cursor.
+// If the marked items have disappeared, an action must not fall back to the item under the
+// cursor.
 func TestMarksOnWhatIsGone(t *testing.T) {
 	a, b := &thing{"a", 1}, &thing{"b", 2}
 	l := grouped(t, a, b)
@@ -101,8 +102,8 @@ func TestMarksOnWhatIsGone(t *testing.T) {
 	}
 }
 
-// What is merged part by part is the same as what is loaded at once, and only what is
-// new is looked at.
+// Merging part by part gives the same result as loading everything together, and only new
+// items are processed.
 func TestMerge(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(5, 6))
 	l, looked := grouped(t), 0
@@ -118,7 +119,7 @@ func TestMerge(t *testing.T) {
 			l.GroupBy(by)
 		}
 		fresh, there := 0, 6
-		if step%10 == 0 { // some are gone, and come back
+		if step%10 == 0 { // some items disappear and come back
 			there = rnd.IntN(6)
 		}
 		for i := range parts {

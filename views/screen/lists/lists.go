@@ -14,8 +14,9 @@ import (
 	"ringside/views/kit"
 )
 
-// Thing is an item in a list: a pointer. The constraint has only methods, not comparable,
-// because the compiler then generates one copy of this package for all pointer types.
+// Thing is an item in a list, and must be a pointer. The constraint lists only methods and
+// omits comparable, so that the compiler generates one copy of this package for all pointer
+// types.
 type Thing interface {
 	Key() string // stable identity, used to keep the cursor on the item
 }
@@ -70,9 +71,9 @@ type List[S any, T Thing] struct {
 	round, parts int     // used by Merge
 	ranked       []*entry[T]
 	spare        []*entry[T] // previous ranked slice, for reuse
-	all          []T         // the items of ranked
-	passed       []*entry[T] // the entries of ranked that match the filter
-	shown        []T         // the items of passed
+	all          []T         // the items in ranked
+	passed       []*entry[T] // the entries in ranked that match the filter
+	shown        []T         // the items in passed
 	groups       []group[T]
 	lines        []line[T]
 
@@ -186,8 +187,9 @@ func (l *List[S, T]) Unfilter() bool {
 	return had
 }
 
-// Do handles a list binding and reports whether id was one. It does not handle Sort, because
-// only the screen can open that dialog. Open on a heading collapses or expands it.
+// Do handles id if it is a list binding, and reports whether it did. It does not handle
+// Sort, because only the screen can open that dialog. On a heading, Open collapses or
+// expands the group.
 func (l *List[S, T]) Do(id keymap.ID) bool {
 	switch {
 	case move(&l.table, id):

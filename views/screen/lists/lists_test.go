@@ -54,7 +54,7 @@ func names(list []*thing) string {
 	return strings.Join(out, " ")
 }
 
-// What is not known comes last in both directions.
+// Unknown values come last in both directions.
 func TestSort(t *testing.T) {
 	l := list(t, &place{}, &thing{"b", 2}, &thing{"c", math.NaN()}, &thing{"a", 1}, &thing{"", 3})
 	for _, c := range []struct {
@@ -108,7 +108,8 @@ func TestFilterAndMarks(t *testing.T) {
 	}
 }
 
-// What an order goes by may change without a new picture; other orders stay.
+// Sort keys may change without a new snapshot. The list is re-sorted only if the current
+// order uses them.
 func TestChanged(t *testing.T) {
 	a, b := &thing{"a", 1}, &thing{"b", 2}
 	l := list(t, &place{}, a, b)
@@ -122,7 +123,7 @@ func TestChanged(t *testing.T) {
 	}
 }
 
-// SetMarks takes the other marks away; what is not there has none.
+// SetMarks clears the other marks and ignores keys that are not in the list.
 func TestSetMarks(t *testing.T) {
 	a, b := &thing{"a", 1}, &thing{"b", 2}
 	l := list(t, &place{}, a, b)
@@ -157,7 +158,7 @@ func TestDrawsWhatIsSeen(t *testing.T) {
 	p.drawn = 0
 	l.Do(keymap.Last)
 	_ = l.View()
-	if p.drawn != 5 { // 8 lines: status, heading, 5 rows, foot
+	if p.drawn != 5 { // 8 lines: status, heading, 5 rows, footer
 		t.Errorf("%d cells were made for a frame", p.drawn)
 	}
 }

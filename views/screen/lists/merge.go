@@ -81,7 +81,7 @@ func (l *List[S, T]) Merge(parts ...*Part[T]) {
 	l.sorted()
 }
 
-// enter builds the part's entries and appends them to to.
+// enter builds the part's entries and appends them to the given slice.
 func (p *Part[T]) enter(to []*entry[T]) []*entry[T] {
 	p.entries = slices.Grow(p.entries[:0], len(p.things))
 	to = slices.Grow(to, len(p.things))

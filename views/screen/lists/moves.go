@@ -5,8 +5,7 @@ import (
 	"ringside/views/kit"
 )
 
-// move handles a binding that moves a table's cursor or marks rows, and reports whether id
-// was one.
+// move handles id if it moves a table's cursor or marks rows, and reports whether it did.
 func move(t *kit.Table, id keymap.ID) bool {
 	do, ok := moves[id]
 	if ok {
@@ -29,8 +28,7 @@ var moves = map[keymap.ID]func(*kit.Table){
 	keymap.MarkAll:  func(t *kit.Table) { t.MarkAll() },
 }
 
-// MoveText handles a binding that scrolls or wraps a text pane, and reports whether id was
-// one.
+// MoveText handles id if it scrolls or wraps a text pane, and reports whether it did.
 func MoveText(p *kit.TextPane, id keymap.ID) bool {
 	do, ok := textMoves[id]
 	if ok {
@@ -53,8 +51,8 @@ var textMoves = map[keymap.ID]func(*kit.TextPane){
 	keymap.Wrap:     func(p *kit.TextPane) { p.SetWrap(!p.Wrapped()) },
 }
 
-// MoveTyping handles the movement keys that a filter input does not use, and reports whether
-// key was one. Keys use Bubble Tea's names.
+// MoveTyping handles the movement keys that a filter input does not use, and reports
+// whether it handled key. Keys use Bubble Tea's names.
 func MoveTyping(t *kit.Table, key string) bool { return move(t, typed[key]) }
 
 var typed = map[string]keymap.ID{"up": keymap.Up, "down": keymap.Down, "pgup": keymap.PageUp, "pgdown": keymap.PageDown}

@@ -13,7 +13,7 @@ import (
 type Page struct {
 	Theme *kit.Theme
 	Width int
-	Names int // width of the column of names
+	Names int // width of the name column
 	Lines []string
 }
 
@@ -61,7 +61,7 @@ func (p *Page) Line(text string) {
 	p.Lines = append(p.Lines, kit.Cut(text, p.Width, p.Theme.Glyph.Ellipsis))
 }
 
-// Dot joins the parts that are not empty with bullets.
+// Dot joins the non-empty parts with bullets.
 func (p *Page) Dot(parts ...string) string {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(s string) bool { return s == "" })
 	return strings.Join(parts, " "+p.Theme.Glyph.Bullet+" ")

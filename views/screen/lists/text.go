@@ -24,7 +24,7 @@ func NewText(prompt *kit.Prompt, fill func()) *Text {
 	return t
 }
 
-// Do handles a text binding and reports whether id was one.
+// Do handles id if it is a text binding, and reports whether it did.
 func (t *Text) Do(theme *kit.Theme, id keymap.ID) bool {
 	if id == keymap.Search {
 		t.prompt.Open(theme, kit.PromptOptions{Title: "only", Hint: "words  ~fuzzy  !not", Value: t.query, Live: t.Only,
@@ -35,7 +35,7 @@ func (t *Text) Do(theme *kit.Theme, id keymap.ID) bool {
 	return MoveText(t.TextPane, id)
 }
 
-// Only shows just the lines that match query.
+// Only limits the text to lines that match query.
 func (t *Text) Only(query string) {
 	t.query = query
 	t.Jump(false)

@@ -85,7 +85,8 @@ func drainOf(r *actions.RunRecord) time.Duration {
 	return p.Drain
 }
 
-// stepNow returns the running step, or else the last one started, or nil if none has.
+// stepNow returns the running step, or else the last one started. It returns nil if no step
+// has started.
 func stepNow(r *actions.RunRecord) (now *actions.StepRecord) {
 	for i := range r.Steps {
 		s := &r.Steps[i]

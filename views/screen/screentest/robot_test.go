@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen"
 )
 
-// page is a screen that shows a text and answers the keys of movement.
+// page is a screen that shows text and handles the movement keys.
 type page struct {
 	screen.Screen
 	text string
@@ -30,7 +30,7 @@ func (p *page) Do(id keymap.ID) tea.Cmd {
 	return tea.Batch(screen.Send(screen.Toast{Text: string(id)}), screen.Send(string(id)))
 }
 
-// verdict is a test that only notes that it failed.
+// verdict is a fake test that only records whether it failed.
 type verdict struct {
 	testing.TB
 	failed bool
@@ -48,7 +48,7 @@ func start(t *testing.T, text string) (*robot, *page, *verdict) {
 	return r, p, v
 }
 
-// What a robot looks at fails the test when it is not so.
+// A robot's checks fail the test when their condition is not met.
 func TestChecksFail(t *testing.T) {
 	for name, c := range map[string]struct {
 		bad, good func(*robot)
@@ -74,8 +74,8 @@ func run(step func(*robot), r *robot, v *verdict) bool {
 	return v.failed
 }
 
-// What the screen asks of the console is kept, all else goes back to it; held
-// commands wait for Release.
+// The screen's requests to the console are recorded, and all other messages go back to the
+// screen. Queued commands wait for Release.
 func TestCommands(t *testing.T) {
 	r, p, _ := start(t, "web")
 	r.Hold = true
@@ -88,7 +88,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// A tick comes after Fresh, so that what is waited for can come about.
+// Fresh runs before each tick, so that the awaited condition can become true.
 func TestAwait(t *testing.T) {
 	r, p, _ := start(t, "0")
 	n := 0

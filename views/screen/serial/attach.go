@@ -21,7 +21,7 @@ type Attachment struct {
 	Context  context.Context
 	Engine   Attacher
 	ID, Name string
-	Cut      bool // set by Run: the session ended although the user did not leave
+	Cut      bool // set by Run if the session ended without the user detaching
 
 	terminal
 }
@@ -45,12 +45,12 @@ func (s *Attachment) Run() error {
 	})
 }
 
-// Ended describes a session that was cut.
+// Ended returns the message for a session that was cut off.
 func (s *Attachment) Ended() string {
 	return s.Name + " closed the connection; its main process may have exited"
 }
 
-// watched notes the end of the user's input.
+// watched records when the user's input ends.
 type watched struct {
 	io.Reader
 	ended atomic.Bool

@@ -7,11 +7,11 @@ import (
 	"unicode/utf8"
 )
 
-// filter passes on text, and the control sequences that a BIOS menu needs. It drops those that
-// make the terminal answer, or change its title, clipboard or modes.
+// filter passes through text and the control sequences that a BIOS menu needs. It drops
+// sequences that make the terminal reply, or that change its title, clipboard or modes.
 type filter struct {
 	to      io.Writer
-	pending []byte // an unfinished character or sequence
+	pending []byte // an incomplete character or sequence
 }
 
 const (
@@ -35,7 +35,7 @@ func (f *filter) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-// judge reports whether p is a whole character or sequence, and a harmless one.
+// judge reports whether p is a complete character or sequence, and whether it is safe.
 func judge(p []byte) (whole, safe bool) {
 	last := p[len(p)-1]
 	switch {

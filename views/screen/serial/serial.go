@@ -1,4 +1,4 @@
-// Package serial lends the terminal to a host's serial console or to a container's main
+// Package serial connects the terminal to a host's serial console or to a container's main
 // process.
 package serial
 
@@ -45,7 +45,8 @@ func (t *terminal) SetStderr(io.Writer)     {}
 
 type file interface{ Fd() uintptr }
 
-// tidy undoes what a host may have left behind: colours, a scroll region, a hidden cursor.
+// tidy resets any state that a host may have left behind: colours, a scroll region or a
+// hidden cursor.
 const tidy = "\x1b[m\x1b7\x1b[r\x1b8\x1b[?25h\r\n"
 
 // lend calls use with the terminal in raw mode. The input ends at any of the keys in leave,
@@ -70,7 +71,7 @@ func (t *terminal) lend(what, leave string, use func(in io.Reader, out io.Writer
 	return use(keyboard{keys, leave}, &filter{to: t.out})
 }
 
-// keyboard ends at any of the keys in leave.
+// keyboard is an input that ends at any of the keys in leave.
 type keyboard struct {
 	io.Reader
 	leave string

@@ -13,8 +13,8 @@ type Progress struct {
 	Runs        []*actions.RunRecord // active runs, newest first
 	Tags, Ended int                  // total and finished steps
 	Done, Total int64                // bytes, for the steps that have started
-	Waiting     int                  // steps not yet started, whose size is unknown
-	Left        time.Duration        // until the started steps finish
+	Waiting     int                  // steps not yet started; their size is unknown
+	Left        time.Duration        // time until the started steps finish
 	LeftKnown   bool
 }
 

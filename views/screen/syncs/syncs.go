@@ -30,7 +30,8 @@ type Sync struct {
 // Source returns the name of the source that compares a sync.
 func Source(sync string) string { return "registry/" + sync }
 
-// fresh is the maximum age of current activity, which is reported four times a second.
+// fresh is the maximum age at which activity counts as current. Activity is reported four
+// times a second.
 const fresh = 3 * time.Second
 
 // Read returns the syncs in fleet order.

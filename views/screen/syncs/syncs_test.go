@@ -32,7 +32,7 @@ func TestStatus(t *testing.T) {
 		err   error
 		late  time.Duration
 		want  Status
-		now   bool // what is known is of now
+		now   bool // whether the status is current
 	}{
 		"nothing yet":         {nil, nil, 0, Status{Unread, "not read"}, false},
 		"in its first look":   {facts(registry.Counts{Equal: 3}, func(f *registry.Facts) { f.Swept = time.Time{} }), nil, 0, Status{Unread, "comparing"}, false},
@@ -57,8 +57,8 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// What a run has done is counted by the registry it writes to; how long the rest takes
-// is said only while something moves here.
+// A run's progress is attributed to the registry it writes to. The time remaining is shown
+// only while this process is transferring data.
 func TestProgress(t *testing.T) {
 	f := someFleet()
 	step := func(to string, s actions.Status, done, total int64) actions.StepRecord {
@@ -97,7 +97,7 @@ func TestProgress(t *testing.T) {
 	}
 }
 
-// Every kind but the two that are not known differs without colour.
+// Every kind except the two unknown ones is distinguishable without colour.
 func TestSignsDifferInShape(t *testing.T) {
 	for _, ascii := range []bool{false, true} {
 		seen := map[string]Kind{}

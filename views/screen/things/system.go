@@ -14,7 +14,8 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// System completes an entry that has a Name, a Room, Kinds, Sources and Things.
+// System fills in the remaining fields of an entry that has a Name, a Room, Kinds, Sources
+// and Things.
 func System(y screen.System) screen.System {
 	if y.Things == nil || len(y.Kinds) == 0 {
 		return y // Systems.Check reports the missing field
@@ -60,9 +61,8 @@ const source = " source"
 // read yet.
 func Source(t screen.Thing) bool { return strings.HasSuffix(t.Target.Kind, source) }
 
-// whole returns a system's things without duplicate names. Sources that are failing or
-// unread are listed first, except those with exactly one thing, which already shows that
-// state.
+// whole returns a system's things without duplicate names. Failing or unread sources are
+// listed first, unless a source has exactly one thing, which already shows that state.
 func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
 	return func(s *screen.Snapshot) (out []screen.Thing) {
 		var list []screen.Thing

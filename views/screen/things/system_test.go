@@ -13,8 +13,8 @@ import (
 	"ringside/views/screen"
 )
 
-// A source that yields several things is never silent: it is shown itself while they are
-// not known, and its failure is one problem.
+// A source that yields several things is always visible: it is listed in their place while
+// they are unknown, and its failure counts as one problem.
 func TestASourceOfSeveral(t *testing.T) {
 	y := System(screen.System{Name: "queues", Kinds: []string{"queue"}, Sources: []watch.Source{poll.New("spool/mail", 0, 0, nil)},
 		Things: func(s *screen.Snapshot) (out []screen.Thing) {
