@@ -22,7 +22,7 @@ const lockImage = "ringside-lock:1"
 // its marker behind; after this long, others may take it over.
 const lockFor = 2 * time.Hour
 
-// claimLimit is generous, because no user is waiting for a build.
+// claimLimit is the timeout for checking the lock after a build. Nobody is waiting, so it is long.
 const claimLimit = 30 * time.Second
 
 // Marker labels, in addition to fleet.LabelLock and fleet.LabelRun.
