@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// TestBinary builds the program once and runs it as a user would, on the embedded
-// fleet, with no home and no network.
+// TestBinary builds the program once and runs it as a user would, on the embedded fleet,
+// with no home directory and no network.
 func TestBinary(t *testing.T) {
 	t.Parallel()
 	bin := filepath.Join(t.TempDir(), "ringside")

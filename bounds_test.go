@@ -11,7 +11,7 @@ import (
 )
 
 // unbounded maps calls that read or write without a limit to their replacements. The files
-// listed with a call are exempt, each for its own reason.
+// listed with a call are exempt; each has its own reason.
 var unbounded = map[string]struct {
 	instead string
 	may     []string
@@ -31,13 +31,13 @@ var unbounded = map[string]struct {
 	"fleet.WriteNew": {"app.writeNew, which heeds --read-only", []string{"views/command/app.go"}},
 	"fleet.WriteOwn": {"app.writeNew, which heeds --read-only", []string{
 		"backends/inventory/inventory.go",                  // the last good list
-		"backends/cloud/book.go",                           // the last list of instances, and the hours they ran
+		"backends/cloud/book.go",                           // the last list of instances, and how many hours they ran
 		"backends/build/book.go",                           // the results of each build
 		"backends/build/scratch.go",                        // what to clean up after a build
 		"backends/install/book.go",                         // the progress of each install
 		"backends/install/serve/http.go",                   // which boots have received their secrets
 		"backends/ssh/change/book.go",                      // each host's last report on a change
-		"backends/ssh/config.go",                           // the cache of ssh -G
+		"backends/ssh/config.go",                           // cached "ssh -G" output
 		"backends/swift/memory.go",                         // internal state, like the ledger
 		"views/command/crash.go", "views/console/crash.go", // crash reports
 	}},

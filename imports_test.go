@@ -13,7 +13,7 @@ import (
 // layer specifies which of our packages may be imported by the packages under a path. A
 // package belongs to the first layer whose path contains it.
 type layer struct {
-	path string   // "views/kit": this package and those below it
+	path string   // such as "views/kit"; includes subpackages
 	may  []string // paths, including subpackages; "." is the layer itself
 }
 

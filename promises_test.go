@@ -59,8 +59,8 @@ var sentence = regexp.MustCompile(`^[A-Z].*\.$`)
 
 var promise = regexp.MustCompile(`(?m)^Promise \(([a-z ]+)\): (.+)$`)
 
-// promises collects the promises from all tests by area, each formatted as a line of the
-// page.
+// promises collects the promises from all tests and groups them by area. Each is formatted
+// as a line of docs/safety.md.
 func promises(t *testing.T) map[string][]string {
 	held := map[string][]string{}
 	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {

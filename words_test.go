@@ -75,8 +75,8 @@ func machineMadeIn(text string) (found []string) {
 	return found
 }
 
-// words reduces text to its lower-case words, each with a space on both sides, so that
-// a phrase matches across line breaks but never inside a word or across a clause.
+// words reduces text to its lower-case words, each with a space on both sides, so that a
+// phrase matches across line breaks but never inside a word or across a clause boundary.
 func words(text string) string {
 	split := func(r rune) bool { return !unicode.IsLetter(r) && !strings.ContainsRune(".,;:-_", r) }
 	return " " + strings.Join(strings.FieldsFunc(apart.Replace(strings.ToLower(text)), split), " ") + " "
@@ -176,8 +176,8 @@ func TestWordChecksMatch(t *testing.T) {
 	}
 }
 
-// The copy and sort menus have their own shortcut letters. None may use a key that moves
-// the menu's cursor.
+// The copy and sort menus have their own shortcut letters. No shortcut may use a key that
+// moves the menu's cursor.
 func TestMenuLettersLeaveTheCursorKeys(t *testing.T) {
 	t.Parallel()
 	letter := regexp.MustCompile(`\b(Key|Letter): "[jkgG]"`)

@@ -54,7 +54,7 @@ type Arg struct {
 	Flag     bool                    // boolean; takes no value
 	Check    func(text string) error // nil accepts any text
 	// Suggest prefills the field in the console, for example with the current name for a
-	// rename. If nil, Default is used.
+	// rename. If it is nil, Default is used.
 	Suggest func(env *Env, targets []fleet.Target) string
 	// Choices, if non-nil, returns values for the console to offer, such as known tags. It
 	// uses only cached state. The user can always type a different value.

@@ -8,7 +8,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// ManyTargets is the number of targets above which the user must type the count.
+// ManyTargets is the number of targets above which the user must type the count to confirm.
 const ManyTargets = 10
 
 // confirmation chooses how a plan must be confirmed, based on what it affects. An unnamed

@@ -37,14 +37,14 @@ type run struct {
 	stuck    []string // steps that cannot be undone and remain in effect
 	broken   error    // the ledger error that ended the run
 	refused  error    // the mutex error that prevented the run from starting
-	lost     error    // why an urgent run is not being recorded, or no longer is
+	lost     error    // why an urgent run is not, or is no longer, being recorded
 	absent   bool     // the run was never written to the ledger
 	standing []string // steps whose automatic rollback failed
 }
 
 // newRun creates a run from its ledger record. Steps that an earlier execution rolled back
-// or never started become pending again. Steps that it ran keep their records until this
-// execution reaches them.
+// or never started become pending again. Steps that it did run keep their records until
+// this execution reaches them.
 func newRun(r *Runner, p *Plan, rec RunRecord, undo bool) *run {
 	ctx, cancel := context.WithCancel(context.Background())
 	rec.Steps, rec.Back = slices.Clone(rec.Steps), undo
@@ -115,7 +115,7 @@ func (x *run) begun() int {
 	return x.acts
 }
 
-// todo returns the steps to process: all of them, or for a rollback those that ran.
+// todo returns the steps to process: all of them or, for a rollback, those that ran.
 func (x *run) todo() (out []int) {
 	if x.undo {
 		return x.rec.ToUndo()
@@ -283,7 +283,7 @@ func (x *run) finish(todo int) {
 	if (err == nil || errors.As(err, new(TakenOver))) && !x.absent {
 		err = x.r.end(end)
 	}
-	if err != nil && !errors.As(err, new(TakenOver)) { // whoever took over has recorded the outcome
+	if err != nil && !errors.As(err, new(TakenOver)) { // the process that took over has recorded the outcome
 		x.r.mu.Lock()
 		x.r.unended = append(x.r.unended, end)
 		x.r.mu.Unlock()

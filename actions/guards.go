@@ -93,7 +93,8 @@ func Held(ctx context.Context, env *Env, targets []fleet.Target) (out []Finding)
 	return out
 }
 
-// covers reports whether the hold applies to t, comparing names from one configuration.
+// covers reports whether the hold applies to t. It compares names, so both must come from
+// the same configuration.
 func (h Hold) covers(f *fleet.Fleet, t fleet.Target) bool {
 	if t.Key() == h.Target.Key() {
 		return true

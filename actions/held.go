@@ -13,7 +13,7 @@ func (e *HeldError) Error() string {
 	return fmt.Sprintf("%s is locked by %s: %s", e.Target, e.Lock.Holder(), e.Lock.Title)
 }
 
-// TakenOver says why a process may no longer continue its run.
+// TakenOver is the reason a process may no longer continue its run.
 type TakenOver string
 
 func (t TakenOver) Error() string { return string(t) }
@@ -33,7 +33,7 @@ func (l Lock) Concerns(env *Env, t fleet.Target) bool {
 	return l.Account == "" && l.Target == t.Key() || l.Keys.Meet(KeysOf(env, t))
 }
 
-// Yields reports whether the lock gives way to a rollback, because its run is still building.
+// Yields reports whether the lock yields to a rollback because its run is still building.
 func (l Lock) Yields(ctx context.Context, env *Env) bool {
 	if env.Ledger == nil || l.Account != "" || l.Building {
 		return l.Building

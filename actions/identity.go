@@ -43,8 +43,8 @@ type way struct {
 	part string // the part referred to; empty for the whole
 }
 
-// waysTo defines what identifies each kind of target. Targets of other kinds, and targets
-// missing from the fleet, are identified by name.
+// waysTo defines what identifies each kind of target. Targets of unlisted kinds, and
+// targets missing from the fleet, are identified by name.
 var waysTo = map[string]func(*Env, fleet.Target) []way{
 	fleet.KindHost:      hostWays,
 	fleet.KindEngine:    engineWays,
@@ -171,7 +171,7 @@ func hostWays(env *Env, t fleet.Target) (out []way) {
 	return out
 }
 
-// engineWays returns an engine's address and, once reported, its ID.
+// engineWays returns an engine's address and, once the engine has reported it, its ID.
 func engineWays(env *Env, t fleet.Target) (out []way) {
 	id := t.ID
 	if env.State != nil {

@@ -19,8 +19,8 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
-// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
-// starts, resumes or rolls back a run in a directory and dies at a given point.
+// TestMain lets the test binary act as a console that crashes. If RINGSIDE_TEST_DIE is set,
+// it starts, resumes or rolls back a run in a directory and dies at a given point.
 func TestMain(m *testing.M) {
 	if os.Getenv("RINGSIDE_TEST_DIE") == "" {
 		os.Exit(labtest.Run(m))
@@ -162,7 +162,7 @@ func TestKilledAtEveryPoint(t *testing.T) {
 	}
 }
 
-// Likewise for a killed rollback: it can be completed, or the run can be resumed.
+// The same applies to a killed rollback: it can be completed, or the run can be resumed.
 func TestRollbackKilledAtEveryPoint(t *testing.T) {
 	t.Parallel()
 	for i := range killSteps {

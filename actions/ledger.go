@@ -19,7 +19,7 @@ type Ledger interface {
 	// if a live process is still executing the run.
 	Adopt(ctx context.Context, id string, actor Actor, a Approval, back bool) (RunRecord, error)
 	// Step atomically records the state of steps and returns once it is on disk. It returns a
-	// TakenOver if another process has taken over the run or one of its locks.
+	// TakenOver error if another process has taken over the run or one of its locks.
 	Step(ctx context.Context, run string, steps ...StepRecord) error
 	// SaveLog stores the tail of a log that a step is about to remove, replacing any log
 	// that the step saved earlier.
@@ -67,7 +67,7 @@ type Lock struct {
 	Actor  Actor
 	Since  time.Time
 
-	Building bool // another account or machine says that its run is still building
+	Building bool // the run, on another account or machine, is reported as still building
 
 	Account string // the owning account, if not ours
 	Keys    Keys   // identifies the target regardless of its name; if nil, Target is used

@@ -22,7 +22,7 @@ type answer struct {
 	at  time.Time
 }
 
-// known is process-wide, so all plans resolve names the same way.
+// known is the process-wide cache, so that all plans resolve names the same way.
 var known = names{of: map[string]answer{}}
 
 // DNS lookup limits. A name that does not resolve in time is compared as text. Locks need

@@ -27,8 +27,8 @@ type Plan struct {
 	Parallel int    // lanes that run concurrently within a stage; at least 1
 	StopAt   int    // stop starting steps after this many failures; 0 means 1
 
-	// Waves means that the stages are independent and only set the pace. A stage starts even
-	// if steps in the previous one failed, up to the StopAt limit.
+	// Waves means that the stages are independent and exist only to pace the run. A stage
+	// starts even if steps in the previous one failed, up to the StopAt limit.
 	Waves bool
 	Pause time.Duration // delay after a stage that changed something
 
@@ -46,8 +46,8 @@ type Plan struct {
 
 	Undo bool // set by Rebuild for a rollback, so that guards check the reverse change
 
-	// Restored describes the state after a Together group is rolled back: "Users are on
-	// green 1.9.2."
+	// Restored describes the state after a Together group is rolled back, such as "Users are
+	// on green 1.9.2."
 	Restored string
 
 	Mutex Mutex // held during the run to exclude consoles on other machines; optional
@@ -127,8 +127,8 @@ type Unconfirmed string
 
 func (u Unconfirmed) Error() string { return string(u) }
 
-// NothingDone marks an error from Do or Undo as having changed nothing, because the request
-// was refused or never sent.
+// NothingDone marks an error from Do or Undo to indicate that nothing changed, because the
+// request was refused or never sent.
 func NothingDone(err error) error {
 	if err == nil {
 		return nil

@@ -20,7 +20,7 @@ type batch struct {
 	err     error // likewise
 }
 
-// write returns once the steps are on disk. Its timeout starts when the write itself
+// write returns once the steps are on disk. Its timeout starts only when the actual write
 // begins.
 func (s *scribe) write(ledger Ledger, run string, steps []StepRecord) error {
 	s.mu.Lock()

@@ -45,8 +45,8 @@ type Actor struct {
 	From   string `json:"from,omitempty"`   // remote address of the login
 }
 
-// Named formats an account and the person using it: "ops (mika)". The person's name is
-// self-chosen, so it is sanitized and truncated.
+// Named formats an account and the person using it: "ops (mika)". People choose their own
+// names, so the name is sanitized and truncated.
 func Named(account, person string) string {
 	person = strings.TrimSpace(strings.NewReplacer("(", "", ")", "").Replace(fleet.Clean(person)))
 	if r := []rune(person); len(r) > 40 {

@@ -58,14 +58,14 @@ func (a Approval) Past(run string) bool {
 // Past reports whether r overrides the given run's lock.
 func (r RunRecord) Past(run string) bool { return past(r.Override, r.Findings, run) }
 
-// yieldGuard marks the finding about a lock that yields to a rollback.
+// yieldGuard is the guard name of the finding about a lock that yields to a rollback.
 const yieldGuard = "building"
 
-// GivesWay ends the text of that finding.
+// GivesWay is the last part of that finding's text.
 const GivesWay = "it is still building, so the rollback goes first and that run will not deploy"
 
-// past reports whether the user saw run's lock in the plan, and either overrode it or was
-// told that it yields to the rollback.
+// past reports whether the user saw the given run's lock in the plan, and either overrode
+// it or was told that it yields to the rollback.
 func past(override string, seen []Finding, run string) bool {
 	return slices.ContainsFunc(seen, func(f Finding) bool {
 		overridden := override != "" && strings.HasSuffix(f.Guard, "lock") && f.Level == Block

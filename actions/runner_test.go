@@ -300,7 +300,7 @@ func TestInterruptWhileWaiting(t *testing.T) {
 // Whichever write fails, no step runs without first being recorded, the run fails with the
 // reason, and the locks are released once the ledger recovers.
 func TestLedgerFailsAtEveryWrite(t *testing.T) {
-	const writes = 1 + 2*3 + 1 // begin, before and after each of three steps, end
+	const writes = 1 + 2*3 + 1 // one to begin, two for each of three steps, one to end
 	for n := range writes {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			w, r := newWorld(t, 3, 1)

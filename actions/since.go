@@ -8,8 +8,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// since warns about changes that other runs, from any account on the machine, made to a
-// run's targets after it started. Resuming or rolling back the run would overwrite someone's
+// since warns about changes made to a run's targets after it started, by other runs from
+// any account on the machine. Resuming or rolling back the run would overwrite someone's
 // later decision.
 func since(ctx context.Context, env *Env, run RunRecord, undo bool) (out []Finding) {
 	if env.Ledger == nil {

@@ -121,7 +121,7 @@ func (x *run) leave(i int, why string) bool {
 	return false
 }
 
-// once handles a step that must not be repeated and that an earlier execution started. If
+// once handles a step that must not be repeated but was started by an earlier execution. If
 // that execution saw it finish, there is nothing to do.
 func (x *run) once(ctx context.Context, i int, earlier StepRecord) bool {
 	if earlier.Status == Succeeded || earlier.Status == Sent {
@@ -150,7 +150,7 @@ func (x *run) once(ctx context.Context, i int, earlier StepRecord) bool {
 }
 
 // look reports whether the step's effect is in place. During a rollback, a partly undone
-// effect still counts.
+// effect still counts as in place.
 func look(ctx context.Context, s Step, back bool) (there bool, seen error) {
 	if back && s.Undone != nil {
 		gone, seen := s.Undone(ctx)

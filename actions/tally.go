@@ -109,7 +109,7 @@ func (r *RunRecord) Again(back bool) error {
 		return fmt.Errorf("run %s is complete: %w", r.ID, ErrNothingToDo)
 	case back && r.Status == RolledBack:
 		return fmt.Errorf("run %s is already rolled back: %w", r.ID, ErrNothingToDo)
-	case back && !r.CanUndo() && !r.Unfinished(): // a rollback closes an unfinished run
+	case back && !r.CanUndo() && !r.Unfinished(): // an unfinished run can always be closed by a rollback
 		return fmt.Errorf("nothing to roll back; %w: run %s did nothing that can be undone", ErrNoWay, r.ID)
 	}
 	return nil

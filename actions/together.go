@@ -8,8 +8,8 @@ import (
 )
 
 // takeBack undoes, in reverse order, the steps of every partly completed Together group. It
-// does so no matter how the run was stopped, even if it was cancelled. Effects that predate
-// the run are left in place.
+// does so regardless of how the run was stopped, even if it was cancelled. Effects that
+// predate the run are left in place.
 func (x *run) takeBack() {
 	for _, group := range x.halfDone() {
 		for i, s := range slices.Backward(x.plan.Steps) {

@@ -191,7 +191,7 @@ func TestFoldFindings(t *testing.T) {
 	}
 }
 
-// A hold covers everything on or in its target.
+// A hold covers everything that runs on or belongs to its target.
 func TestHoldsReach(t *testing.T) {
 	env := &actions.Env{Now: time.Now, Fleet: &fleet.Fleet{
 		Hosts:   []fleet.Host{{Name: "sw1", Site: "tokyo", Rack: "r1"}, {Name: "sw2", Site: "tokyo", Rack: "r2"}, {Name: "sw3", Site: "osaka", Rack: "r1"}},

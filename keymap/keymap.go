@@ -21,8 +21,8 @@ type Scope string
 type Binding struct {
 	ID    ID
 	Scope Scope
-	Keys  []string // Bubble Tea key names: "ctrl+p", "pgdown", "space", "?"
-	Short string   // for the hint line: "filter"
+	Keys  []string // Bubble Tea key names, such as "ctrl+p", "pgdown" or "?"
+	Short string   // for the hint line, such as "filter"
 	Help  string   // for the help dialog: starts with a verb, at most 40 columns
 	Hint  int      // position in the hint line, from 1; 0 means help only
 }
@@ -131,8 +131,8 @@ func (m *Map) Lookup(scopes []Scope, key string) (ID, bool) {
 	return "", false
 }
 
-// In returns the bindings of scopes in table order, with Global last. It omits bindings
-// whose keys are all shadowed by an inner scope.
+// In returns the bindings in the given scopes, in table order, with Global last. It omits
+// bindings whose keys are all shadowed by an inner scope.
 func (m *Map) In(scopes ...Scope) []Binding {
 	var out []Binding
 	taken := map[string]bool{}
@@ -189,7 +189,7 @@ var named = map[string]bool{"up": true, "down": true, "left": true, "right": tru
 	"end": true, "enter": true, "esc": true, "tab": true, "space": true, "backspace": true, "delete": true, "insert": true,
 	"f1": true, "f2": true, "f3": true, "f4": true, "f5": true, "f6": true, "f7": true, "f8": true, "f9": true, "f10": true, "f11": true, "f12": true}
 
-// Normal validates a key name and returns it in Bubble Tea's spelling.
+// Normal validates a key name and returns it in the form that Bubble Tea uses.
 func Normal(key string) (string, error) {
 	if key == " " {
 		return "space", nil

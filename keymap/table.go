@@ -41,7 +41,7 @@ const (
 	Holds      Scope = "holds"
 )
 
-// Scopes for the selected line on the home screen, by the kind of item it shows.
+// Scopes for the selected line on the home screen, one for each kind of item.
 const (
 	HomeActs      Scope = "home: items with actions"
 	HomeContainer Scope = "home: containers"
@@ -229,10 +229,10 @@ const (
 func GoTo(room string) ID { return ID("go." + room) }
 
 // Table lists every binding with its default keys. A letter means the same action on every
-// screen where that action applies: U is up, X is down and T is down then up, for containers
-// and hosts alike. Actions use capital letters and always open a dialog, so a stray keypress
-// changes nothing. The exceptions are d, s and y (deploy, swap and sync), which also open a
-// dialog; p is reserved for power.
+// screen where that action applies: U means up, X means down and T means down then up, for
+// containers and hosts alike. Actions use capital letters and always open a dialog, so a
+// stray keypress changes nothing. The only lowercase action keys are d, s and y (deploy,
+// swap and sync), which also open a dialog; p is reserved for power.
 var Table = []Binding{
 	{GoTo("home"), Global, []string{"1"}, "home", "go home: problems and overview", 0},
 	{GoTo("machines"), Global, []string{"2"}, "machines", "go to machines and power control", 0},

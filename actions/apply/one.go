@@ -10,7 +10,7 @@ import (
 )
 
 // One previews a change on a host that was just installed, and applies it as a step of the
-// install's run. The checks are the same as for any other apply, and cannot be overridden.
+// install run. The checks are the same as for any other apply, and cannot be overridden.
 func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Host, progress actions.Progress) error {
 	b, err := s.Book(name)
 	if err != nil {

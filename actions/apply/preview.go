@@ -109,8 +109,8 @@ func UnitTarget(h fleet.Host, unit string) fleet.Target {
 var errStraggler = errors.New("the preview took much longer than on the other hosts and was stopped")
 
 // grace returns how long a preview waits for the remaining hosts once half of them have
-// reported. This is three times the elapsed time, capped so that the first report does not
-// expire. age is the age of that report.
+// reported. The wait is three times the elapsed time, capped so that the first report does
+// not expire. age is the age of that report.
 func (s *Set) grace(elapsed, age time.Duration) time.Duration {
 	return max(s.patience, min(3*elapsed, change.Fresh/2-age))
 }
@@ -240,9 +240,9 @@ func note(r *change.Record, b *change.Book, host, revision string, p *change.Pre
 	}
 }
 
-// started returns the units on hold that are now running but were stopped earlier: either
-// before the preview (a dry run may have side effects) or before a run whose outcome was
-// never checked.
+// started returns the units on hold that are running now but were not running earlier:
+// either before the preview (a dry run may have side effects) or before a run whose outcome
+// was never checked.
 func (s *Set) started(ctx context.Context, host string, was change.Record, p *change.Preview) (out []string) {
 	stopped := slices.DeleteFunc(slices.Clone(p.Held), func(unit string) bool {
 		pid, known := was.Before[unit]

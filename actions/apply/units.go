@@ -53,7 +53,7 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 			}
 			var losses []actions.Finding
 			all := func(string) bool { return true }
-			if p.Waves, losses = pace(env, hosts, args, all); v == stop { // a stop leaves all waves down at once
+			if p.Waves, losses = pace(env, hosts, args, all); v == stop { // a stop leaves the hosts of all waves down together
 				losses = outages(env, [][]string{slices.Concat(p.Waves...)}, all)
 			}
 			plan, err := v.plan(ctx, set(), env, p, nil)
@@ -113,7 +113,7 @@ func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitPar
 	if err != nil {
 		return nil, err
 	}
-	if v == restart { // the standard guard finds holds on their hosts
+	if v == restart { // the standard guard already checks for holds on the hosts
 		held := slices.DeleteFunc(actions.Held(ctx, env, targets), func(f actions.Finding) bool { return !strings.Contains(f.Subject, "/") })
 		plan.Findings = append(plan.Findings, actions.Fold(held)...)
 	}
@@ -139,7 +139,7 @@ func heldSince(ctx context.Context, env *actions.Env, h fleet.Host, units []flee
 	return err
 }
 
-// do starts the command, unless allowed returns an error, and waits for it to take effect.
+// do starts the command and waits for it to take effect, unless allowed returns an error.
 func (v unitVerb) do(ctx context.Context, s *Set, job ssh.Job, units []fleet.Unit, progress actions.Progress, allowed func() error) error {
 	spec := job.Host.Spec()
 	facts, err := s.facts(ctx, spec.Name)

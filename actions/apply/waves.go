@@ -44,7 +44,7 @@ func pace(env *actions.Env, hosts []fleet.Host, args actions.Args, restarts func
 	return waves, losses
 }
 
-// split returns a canary followed by waves, each within a single rack.
+// split divides hosts into a canary followed by waves, each within a single rack.
 func split(hosts []fleet.Host, size int) (waves [][]string) {
 	waves = [][]string{{hosts[0].Name}}
 	open := map[[2]string]int{} // the wave being filled for each rack
@@ -59,7 +59,8 @@ func split(hosts []fleet.Host, size int) (waves [][]string) {
 }
 
 // outages reports what Swift would lose if all hosts in a wave restarted their daemons
-// together. It picks the most severe wave, and the largest if several tie.
+// together. It picks the wave with the most severe loss, or the largest such wave if there
+// is a tie.
 func outages(env *actions.Env, waves [][]string, restarts func(host string) bool) (out []actions.Finding) {
 	worst, size := actions.Warn, 0
 	for _, wave := range waves {

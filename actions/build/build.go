@@ -100,7 +100,7 @@ func Services(f *fleet.Fleet, b fleet.Build) []fleet.Service {
 	})
 }
 
-// order is a build and, optionally, one service to deploy its image to.
+// order specifies a build and, optionally, one service to deploy its image to.
 type order struct {
 	build   fleet.Build
 	service *fleet.Service

@@ -139,7 +139,8 @@ func (x Set) Guards() (out []actions.Guard) {
 // mutexes locks several services together: either all of them or none.
 type mutexes []service.Lock
 
-// claim returns the step that follows the builds. Until then, the locks give way to a rollback.
+// claim returns the step that claims the locks after the builds. Until it runs, the locks
+// yield to a rollback.
 func (all *mutexes) claim(run string, after actions.Step) actions.Step {
 	claimed := false
 	return actions.Step{Name: "check that no rollback came first", Target: after.Target, Stage: after.Stage + 1, Looks: true,

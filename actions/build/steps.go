@@ -79,7 +79,7 @@ func (j *job) steps() []actions.Step {
 	})
 }
 
-// built reports whether the run has built the image, and can still push it.
+// built reports whether the run has built the image and can still push it.
 func (j *job) built(ctx context.Context) (bool, error) {
 	r, err := j.record()
 	switch {

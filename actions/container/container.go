@@ -39,7 +39,7 @@ type act struct {
 	one               bool // takes a single target
 	args              []actions.Arg
 	parse             func(actions.Args, *params) error // nil if there are no arguments
-	text              func(params) string               // follows the targets in titles: " to web-2"
+	text              func(params) string               // text after the targets in titles: " to web-2"
 
 	there  func(*docker.Container) string                    // why there is nothing to do, or ""
 	same   func(*docker.Container, params) string            // like there, but depends on the arguments; may be nil
@@ -122,7 +122,7 @@ func (a act) action(engines Engines) actions.Action {
 }
 
 // parallel is the number of containers handled concurrently: enough to overlap the
-// ten-second stop timeouts, but not enough to overload an engine.
+// ten-second stop timeouts, but not so many that they overload an engine.
 const parallel = 8
 
 // plan builds the plan from its parameters alone.

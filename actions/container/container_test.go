@@ -219,8 +219,8 @@ func TestPull(t *testing.T) {
 	}
 }
 
-// When two consoles stop the same container, one does so and the other is told who holds
-// the lock.
+// When two consoles try to stop the same container, one succeeds and the other reports who
+// holds the lock.
 func TestTwoConsolesStopOne(t *testing.T) {
 	anyEngine(t, func(t *testing.T, r *rig) {
 		web := r.make(t, 0, docker.Running, nil, nil)
@@ -353,7 +353,7 @@ func FuzzParseMemory(f *testing.F) {
 	})
 }
 
-// Stopping a live container triggers a warning, or a block in production if nothing can
+// Stopping a live container triggers a warning; in production, it is blocked if nothing can
 // take over. A restart only triggers a warning.
 func TestGuardOfServices(t *testing.T) {
 	_, r := newLab(t)

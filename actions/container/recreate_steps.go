@@ -84,8 +84,8 @@ func (x recreating) fresh(ctx context.Context) (*docker.Container, error) {
 
 type finder func(context.Context) (*docker.Container, error)
 
-// is returns a check that applies test to the container that find returns, which may be
-// nil.
+// is returns a check that applies test to the container returned by find. The container may
+// be nil.
 func is(find finder, test func(*docker.Container) bool) func(context.Context) (bool, error) {
 	return func(ctx context.Context) (bool, error) {
 		c, err := find(ctx)

@@ -206,7 +206,7 @@ func TestRealRecreateAndAttach(t *testing.T) {
 	r.isBack(t, old)
 }
 
-// closing detaches as soon as there is any output.
+// closing detaches from the container as soon as there is any output.
 type closing struct{ io.Closer }
 
 func (c closing) Write(p []byte) (int, error) { return len(p), c.Close() }

@@ -23,14 +23,14 @@ type params struct {
 	Colour    fleet.Colour   `json:"colour"`
 	Release   impact.Release `json:"release"`
 	Migration bool           `json:"migration,omitempty"` // the release contains a contract migration
-	Stamp     string         `json:"stamp,omitempty"`     // the image's environment label at planning time; empty if absent or unread
+	Stamp     string         `json:"stamp,omitempty"`     // the image's environment label at planning time; empty if absent or not read
 	Sync      []syncs.Bring  `json:"sync,omitempty"`      // tags to copy to registries first
 	Places    []place        `json:"places"`
 	Ways      []service.Way  `json:"ways,omitempty"` // how the gate reaches the release
 	Swap      *swap.Params   `json:"swap,omitempty"` // nil to deploy without swapping
 	Takeover  []string       `json:"takeover,omitempty"`
 	Silent    []string       `json:"silent,omitempty"` // proxies unreachable at planning time
-	Behind    []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the colour first
+	Behind    []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the idle colour first
 }
 
 // place holds the deploy's parameters for one engine.
@@ -134,8 +134,8 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 // Stages of a deploy.
 const (
 	stageSync    = iota // copy the image to registries that lack it
-	stagePrepare        // pull the image, create the container
-	stageStart          // stop the old container, start the new one, check its health
+	stagePrepare        // pull the image and create the container
+	stageStart          // stop the old container, start the new one and check its health
 	stageGate
 )
 

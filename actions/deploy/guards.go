@@ -19,7 +19,7 @@ func Guards(w service.World) []actions.Guard {
 		}
 		s, err := service.Find(env, fleet.Target{Name: p.Service})
 		if err == nil {
-			err = service.Used(ctx, service.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan itself switches the proxies that are behind
+			err = service.Used(ctx, service.Without{World: w, Silent: p.Behind}, s, p.Colour) // the plan itself switches the proxies that missed a switch
 		}
 		if err == nil {
 			return nil

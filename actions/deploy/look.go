@@ -47,7 +47,7 @@ type found struct {
 	asked    error        // error querying a sync
 	has      bool         // the engine already has the image
 	labels   map[string]string
-	size     int64 // size of the live image there; 0 if unknown
+	size     int64 // size of the live image on this engine; 0 if unknown
 	free     int64
 	freeOK   bool
 	networks []string // missing networks
@@ -293,7 +293,7 @@ func (l *look) judgeSpace(name string, f found) {
 	}
 }
 
-// holders records the containers now in the colour. Running ones will be stopped; the others
+// holders records the colour's current containers. Running ones will be stopped; the others
 // will be removed.
 func (l *look) holders(p *place, i int) {
 	at := l.st.Colour(l.colour).Places[i]

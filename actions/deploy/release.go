@@ -28,7 +28,7 @@ func (l *look) askSyncs(ctx context.Context) {
 		bring *syncs.Bring
 		err   error
 	}
-	answers := map[string]*answer{} // keyed by repository, which a site's engines share
+	answers := map[string]*answer{} // keyed by repository, since a site's engines share one
 	var wg sync.WaitGroup
 	for i, f := range l.found {
 		repository := l.repository(l.engines[i])
@@ -124,8 +124,9 @@ func (l *look) judgeStamp(labels map[string]string) {
 	}
 }
 
-// judgeImage checks that every engine will get the same digest and that the image is allowed
-// here. If sync is set, the image is first copied to registries that lack it.
+// judgeImage checks that every engine will get the same digest and that the image is
+// allowed in this environment. If sync is set, the image is first copied to registries that
+// lack it.
 func (l *look) judgeImage(sync bool) error {
 	digest, from := l.theDigest()
 	if digest == "" && !slices.ContainsFunc(l.found, func(f found) bool { return f.err != nil || f.asked != nil || !docker.IsUnknownImage(f.resolve) }) {
@@ -214,8 +215,8 @@ func host(repository string) string {
 	return "docker.io"
 }
 
-// misplaced returns the reason an image labelled stamp may not run in environment, or "" if
-// it may. In production, the only accepted label is production.
+// misplaced returns the reason an image with the environment label stamp may not run in
+// environment, or "" if it may. In production, the only accepted label is "production".
 func misplaced(stamp, environment string) string {
 	if environment == "production" && stamp != "production" {
 		return fmt.Sprintf("the image is labelled for %s, but this is production", stamp)

@@ -17,7 +17,7 @@ import (
 // pullLimit is the timeout for one pull, which may move gigabytes over a slow link.
 const pullLimit = 30 * time.Minute
 
-// on is a deploy on one engine.
+// on represents a deploy to one engine.
 type on struct {
 	*docker.Engine
 	*deployment
@@ -41,7 +41,7 @@ func (o on) steps() []actions.Step {
 	steps := []actions.Step{o.pull(), o.create()}
 	for _, t := range o.place.Leftovers {
 		st := service.Remove(o.Engine, t, "remove "+t.String()+" (left by an earlier deploy)")
-		steps = append(steps, stays(st)) // a rollback restores only the immediately preceding container
+		steps = append(steps, stays(st)) // a rollback restores only the previous container
 	}
 	for i := range steps {
 		steps[i].Stage, steps[i].Target = stagePrepare, o.target()
@@ -130,7 +130,7 @@ func (o on) create() actions.Step {
 			}
 			spec, err := o.spec(ctx)
 			if err != nil {
-				return true, nil // it was created from the spec in effect at the time
+				return true, nil // it was created from the spec that applied then
 			}
 			for _, n := range spec.NetworkNames() {
 				if !slices.Contains(c.Networks, n) {

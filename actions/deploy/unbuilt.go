@@ -24,8 +24,8 @@ type Ahead struct {
 	Registries syncs.Registries
 }
 
-// Prepare checks the deploy like any other. Only the Params, Findings and Sides of the
-// returned plan may be used.
+// Prepare runs the same checks as for any other deploy. Only the Params, Findings and Sides
+// of the returned plan may be used.
 func (a Ahead) Prepare(ctx context.Context, env *actions.Env, s fleet.Service, image Unbuilt, swap bool) (*actions.Plan, error) {
 	args := actions.Args{}
 	if swap {
@@ -120,7 +120,8 @@ func late(s *actions.Step, find func() (actions.Step, error)) {
 	}
 }
 
-// judgeUnbuilt checks that the image will be allowed here and can reach every engine's registry.
+// judgeUnbuilt checks that the image will be allowed in this environment and can be copied
+// to every engine's registry.
 func (l *look) judgeUnbuilt(image Unbuilt) {
 	l.judgeStamp(map[string]string{fleet.LabelEnvironment: image.Environment})
 	seen := map[string]bool{image.Repository: true}

@@ -12,10 +12,11 @@ import (
 // holdReason is the prefix of the hold's reason; the disk's name follows.
 const holdReason = "replacing disk "
 
-// loss returns the impact of pulling a disk. It detects other replacements by their holds,
-// because a healthy disk that is waiting to be pulled still looks like a good copy.
+// loss returns the impact of pulling a disk. It detects other replacements in progress by
+// their holds, because a healthy disk that is waiting to be pulled still looks like a good
+// copy.
 func loss(ctx context.Context, env *actions.Env, o *swift.Overview, d *swift.DeviceView) []impact.Loss {
-	holds, _ := env.Ledger.Holds(ctx) // without a ledger, the hold step fails
+	holds, _ := env.Ledger.Holds(ctx) // if the ledger is unusable, the hold step fails anyway
 	leaving := slices.DeleteFunc(slices.Clone(o.Devices), func(x *swift.DeviceView) bool {
 		why := holdReason + o.Cluster.Name + "/" + x.Label()
 		return x == d || !slices.ContainsFunc(holds, func(h actions.Hold) bool { return h.Why == why })
@@ -31,9 +32,9 @@ func blocking(losses []impact.Loss) string {
 	return ""
 }
 
-// awaitDisk waits for the new disk. Days may pass before someone arrives, so awaitDisk
-// keeps checking the other copies, and keeps the light on only while the old disk is safe
-// to pull.
+// awaitDisk waits for the new disk. It may be days before someone replaces the old one, so
+// awaitDisk keeps checking the other copies and leaves the light on only while the old disk
+// is safe to pull.
 func (w World) awaitDisk(env *actions.Env, p params, lamp *lamp) func(context.Context, actions.Progress) error {
 	return func(ctx context.Context, progress actions.Progress) error {
 		lit, warned, first := lamp != nil && lamp.lit(ctx), false, true

@@ -32,7 +32,7 @@ const id = "swift.replace"
 // params holds everything needed to rebuild the plan.
 type params struct {
 	Target fleet.Target  `json:"target"`
-	Device string        `json:"device"` // its ID in the cluster
+	Device string        `json:"device"` // the disk's ID in the cluster
 	Name   string        `json:"name"`   // directory under /srv/node
 	Host   string        `json:"host"`   // "" if the node is not a host in the fleet
 	Used   int64         `json:"used"`   // bytes on the old disk, 0 if unknown

@@ -220,7 +220,7 @@ func (k kind) plan(hosts Hosts, p *params, earlier []actions.StepRecord) (*actio
 	return plan, err
 }
 
-// checkMarker rejects a host whose marker contradicts the configuration, unless the plan
+// checkMarker rejects a host whose marker does not match the configuration, unless the plan
 // showed that same marker and the user overrode the block.
 func (p *params) checkMarker(ctx context.Context, h *ssh.Host) error {
 	ctx, cancel := context.WithTimeout(ctx, callLimit)

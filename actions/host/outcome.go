@@ -27,12 +27,12 @@ const (
 type Outcome struct {
 	Host   string `json:"host"`
 	State  State  `json:"state"`
-	Code   *int   `json:"exit_code"` // null if there is none
+	Code   *int   `json:"exit_code"` // null if there is no exit code
 	Output string `json:"output"`    // stdout and stderr together
 	Error  string `json:"error"`
 }
 
-// Retry reports whether the command failed and is certainly no longer running.
+// Retry reports whether the command failed and is definitely no longer running.
 func (o Outcome) Retry() bool { return o.State == Failed || o.State == NotRun }
 
 func exited(host string, code int, output string) Outcome {

@@ -40,14 +40,14 @@ func ReadOnly(f *fleet.Fleet, command string) bool {
 // AskLimit is how long a read-only command may take by default.
 const AskLimit = 30 * time.Second
 
-// ask runs command $1. sshd leaves a command running after Ringside stops waiting, so a
-// command with arguments, such as "du /", is killed on the host after $2 seconds.
+// ask runs the command in $1. sshd leaves a command running after Ringside stops waiting,
+// so a command with arguments, such as "du /", is killed on the host after $2 seconds.
 const ask = `exec 2>&1
 case $1 in *' '*) timeout 9 true >/dev/null 2>&1 && exec timeout "$2" sh -c "$1" ;; esac
 eval "$1"`
 
-// Ask runs a read-only command on hosts, at most parallel at a time (0 means no limit). It
-// calls report once per host, from several goroutines.
+// Ask runs a read-only command on hosts. parallel limits how many run at a time; 0 means no
+// limit. Ask calls report once per host, from several goroutines.
 func Ask(ctx context.Context, hosts []*ssh.Host, command string, limit time.Duration, parallel int, report func(i int, o Outcome)) {
 	if parallel <= 0 {
 		parallel = len(hosts)

@@ -73,7 +73,7 @@ func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
 				return actions.NothingDone(plain(err))
 			}
 			if s.Phase == ssh.Absent {
-				if earlier.Unit != "" || len(earlier.Output) > 0 { // it was seen running
+				if earlier.Unit != "" || len(earlier.Output) > 0 { // the job was seen running earlier
 					return errors.New("it ran before, but the host no longer has a record of the job; not started again")
 				}
 				if p.script() == "" {

@@ -48,7 +48,7 @@ func (j *job) boot(ctx context.Context) error {
 func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	r := &j.record
 	failed := func(err error) error {
-		if t := fleet.TroubleOf(err); t == bmc.Silent || t == bmc.Refused { // omit the address, so that a rack's errors are grouped
+		if t := fleet.TroubleOf(err); t == bmc.Silent || t == bmc.Refused { // omit the address so that errors across a rack can be grouped
 			return stuck{"not powered on", "its BMC does not answer"}
 		}
 		return stuck{"not powered on", fleet.Short(err)}
@@ -120,11 +120,11 @@ func (j *job) pxeOff(ctx context.Context) error {
 // follow watches the evidence until the host's marker can be read or a stage times out.
 func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	r := &j.record
-	early := sync.OnceFunc(func() { _ = j.pxeOff(ctx) }) // repeated at the end, with error checking
+	early := sync.OnceFunc(func() { _ = j.pxeOff(ctx) }) // retried at the end, where errors are checked
 	login := &login{shell: j.shell}
 	watching := j.env.Now() // after a resume, the evidence may be older than any timeout
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
-		now := j.env.Now() // taken before reading the logs, so no on-time event is missed
+		now := j.env.Now() // taken before reading the logs, so that no event before the deadline is missed
 		events, unread := logs.Of(j.Name, r.Began)
 		if j.console.note(r); j.profile.Advance(r, events, j.judged) {
 			return j.stopLoop(ctx)

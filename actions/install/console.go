@@ -17,10 +17,10 @@ import (
 // hung host prints nothing more, so connecting afterwards would be too late.
 type console struct {
 	bmc.Transcript
-	trouble atomic.Value // a string: why it is not being recorded
+	trouble atomic.Value // holds a string: why the console is not being recorded
 	before  []string     // what an earlier run recorded
 	stop    func()
-	ended   chan struct{} // closed once the BMC has freed it, which may take seconds
+	ended   chan struct{} // closed once the BMC frees the console, which may take seconds
 }
 
 // listen returns once the console is open or has failed to open. It never takes the console
@@ -48,7 +48,7 @@ func (j *job) listen(ctx context.Context) *console {
 	return c
 }
 
-// note copies the last lines into a record.
+// note copies the console's last lines into a record.
 func (c *console) note(r *install.Record) {
 	const kept = 30
 	lines := append(c.before[:len(c.before):len(c.before)], c.Lines()...)

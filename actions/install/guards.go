@@ -21,7 +21,8 @@ import (
 // NewTag marks hosts that have never held any data.
 const NewTag = "new"
 
-// ours is how long an unfinished install counts as proof that a host holds no other data.
+// ours is how long an unfinished install counts as proof that a host has no other data on
+// it.
 const ours = 24 * time.Hour
 
 // Guards returns the check that only empty hosts are erased. It runs again when a plan starts
@@ -75,7 +76,7 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 	return ""
 }
 
-// inUse returns what is known to be on the hosts, and what could not be read.
+// inUse returns the known uses of the hosts, and anything that could not be checked.
 func inUse(env *actions.Env, hosts []string) (known, unknown []actions.Finding) {
 	if hosts == nil {
 		return nil, nil
@@ -164,8 +165,8 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 	return actions.Fold(slices.DeleteFunc(findings, func(f actions.Finding) bool { return f.Text == "" })), ctx.Err()
 }
 
-// Check returns an error unless the profile can track and complete the install on the
-// hosts.
+// Check returns an error unless an install with this profile can be tracked and completed
+// on the hosts.
 func Check(f *fleet.Fleet, p *install.Profile, hosts []string) error {
 	machines, err := p.ReadMachines()
 	if err != nil {

@@ -75,11 +75,11 @@ type entry struct {
 	Name     string `json:"name"`
 	Profile  string `json:"profile"`
 	After    string `json:"after,omitempty"`    // the previous run on this host
-	Boot     bool   `json:"boot,omitempty"`     // erase it instead of continuing from its current stage
+	Boot     bool   `json:"boot,omitempty"`     // erase the host instead of continuing from its current stage
 	Released bool   `json:"released,omitempty"` // the operator declared it safe to erase
-	On       bool   `json:"on,omitempty"`       // it was on when the plan was made
+	On       bool   `json:"on,omitempty"`       // the host was on at planning time
 	Skips    string `json:"skips,omitempty"`    // the stage to skip
-	Lent     bool   `json:"lent,omitempty"`     // the run that left it unfinished still holds its lock
+	Lent     bool   `json:"lent,omitempty"`     // the host is still locked by the run that left it unfinished
 }
 
 func positive(text string) error {

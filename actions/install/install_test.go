@@ -72,7 +72,7 @@ func TestASlowBMCDoesNotDelayTheVerdict(t *testing.T) {
 	})
 }
 
-// The log still shows the loop, but the operator has mended it.
+// The log still shows the loop, but the operator has fixed it.
 func TestAnOldLoopDoesNotCutThePowerAgain(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "loop")

@@ -43,7 +43,7 @@ type job struct {
 	savedAt       time.Time
 	progress      actions.Progress
 	endTurn       func()
-	judged        time.Time // when the operator chose to continue; a loop before that is over
+	judged        time.Time // when the operator chose to continue; earlier loops are ignored
 	console       *console  // nil until the host has its turn
 }
 
@@ -92,7 +92,7 @@ func (j *job) done(context.Context) (bool, error) {
 	return r.Run != j.After && (r.Stage == install.Done || r.Aside), err
 }
 
-// untouched keeps a rollback from reporting that it has undone an unfinished install.
+// untouched prevents a rollback from reporting that it has undone an unfinished install.
 func (j *job) untouched(context.Context) (bool, error) {
 	r, err := j.set.Book.Record(j.Name)
 	return r.Run == j.After || r.Run == j.params.ID && r.Began.IsZero(), err
@@ -107,7 +107,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	j.progress = progress
 	defer func() {
 		if j.endTurn(); j.console != nil {
-			<-j.console.ended // after the verdict is saved
+			<-j.console.ended // wait only after the verdict is saved
 		}
 	}()
 	if err := j.adopt(); err != nil {
@@ -123,7 +123,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		return errors.Join(err, j.save())
 	}
 	if !r.Began.IsZero() && r.Stage <= install.SSH {
-		defer func() { // runs after the verdict is saved, so a slow BMC cannot delay that
+		defer func() { // deferred so that a slow BMC cannot delay saving the verdict
 			if err := j.pxeOff(context.WithoutCancel(ctx)); err != nil {
 				progress.Log("it may boot from the network again: %s", fleet.Reason(err))
 			}
@@ -181,15 +181,15 @@ func (j *job) save() error {
 	default:
 		j.progress.Log("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", r.Stage-1, r.Seen), ": "))
 	}
-	if j.savedAt.IsZero() || j.record.Stage != j.saved.Stage { // it writes to the ledger
+	if j.savedAt.IsZero() || j.record.Stage != j.saved.Stage { // Amount writes to the ledger
 		j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")
 	}
 	j.saved, j.savedAt = j.record, time.Now()
 	return j.set.Book.Put(j.record)
 }
 
-// update saves a new stage at once. Other news, such as lines on the console, waits so that a
-// run writes about 50 records a second at most.
+// update saves a stage change immediately. Other changes, such as new console lines, are
+// delayed so that a run writes at most about 50 records per second.
 func (j *job) update() error {
 	if j.record.Stage == j.saved.Stage && time.Since(j.savedAt) < time.Duration(len(j.params.Hosts))*time.Second/50 {
 		return nil

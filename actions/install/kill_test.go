@@ -24,7 +24,7 @@ type mortal struct {
 	dead  chan struct{}
 
 	once   sync.Once
-	left   *install.Record // as it was on disk at that point
+	left   *install.Record // the record as it was on disk at that point
 	counts sync.Mutex
 	calls  map[string]int
 }
@@ -129,7 +129,7 @@ func (r *rig) killAndResume(m *machine, point string, away time.Duration) {
 	r.set = &living
 	resume(run)
 	status, changes := r.wait(run), 1
-	if point == "after change 1" { // it was applied, but not recorded; a real change finds nothing to do then
+	if point == "after change 1" { // applied but not recorded; a real change would be a no-op the second time
 		changes = 2
 	}
 	r.with(m.name, func(m *machine) {

@@ -94,7 +94,7 @@ func (j *job) count(ctx context.Context, run suite, what string) (report *result
 		if n := ended.Load(); n > shown {
 			shown = n
 			j.record.Saw(j.env.Now(), "%s so far, %d failed", fleet.Count(int(n), "test"), bad.Load())
-			_ = j.save() // saved again with the verdict, with error checking
+			_ = j.save() // saved again with the verdict, where errors are checked
 			j.progress.Amount(n, 0, "tests")
 		}
 	}
@@ -134,10 +134,10 @@ func (j *job) testHere(ctx context.Context, command string, out io.Writer) (stri
 	return exited(c.ProcessState.ExitCode(), stderr.String()), nil
 }
 
-// Probe is the outcome of one of Ringside's own checks.
+// Probe is the outcome of one of Ringside's built-in checks.
 type Probe struct {
 	Name   string
-	Failed string // the reason; "" if it passed
+	Failed string // why it failed; "" if it passed
 }
 
 // probing lets the hosts of a run share a cluster's probes, since each round reads every
@@ -159,7 +159,7 @@ func (j *job) probe(ctx context.Context, cluster string, out io.Writer) (string,
 	if p.started.Load() == before || p.cluster != cluster {
 		p.started.Add(1)
 		if p.last, p.cluster = j.set.Probes(ctx, cluster), cluster; ctx.Err() != nil {
-			p.cluster = "" // other hosts have more time, so do not reuse this round
+			p.cluster = "" // cut short, so other hosts must not reuse this round
 		}
 	}
 	fmt.Fprintf(out, "1..%d\n", len(p.last))

@@ -55,7 +55,7 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 	}
 	holds, err := env.Ledger.Holds(ctx)
 	if err != nil || len(holds) == 0 {
-		return nil // the hold guard already blocks on the error
+		return nil // the hold guard already blocks the plan on this error
 	}
 	f, hosts := impact.AsHosts(env.Fleet, env.State(), p.Targets)
 	var on []fleet.Target

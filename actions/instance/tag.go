@@ -115,8 +115,8 @@ func (r planner) buildTags(ctx context.Context, env *actions.Env, verb string, t
 	return r.plan(verb, p)
 }
 
-// againstLease says why an instance that is a sandbox cannot take the tags, or returns "". Its
-// lease would undo them, or they would get around the owner's limit.
+// againstLease returns the reason the tags cannot be set on a sandbox instance, or "". Tags
+// are rejected if the lease would undo them or if they would bypass the owner's limit.
 func againstLease(env *actions.Env, in cloud.Instance, set map[string]string) string {
 	s := sandbox.OfInstance(in)
 	if s == nil {

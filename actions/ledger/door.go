@@ -11,7 +11,7 @@ import (
 )
 
 // door is the only connector to the database. It masks known secrets in every string
-// argument, so that they never reach the file.
+// argument, so that they are never written to the file.
 type door struct{ dsn string }
 
 func openDB(dsn string) *sql.DB { return sql.OpenDB(door{dsn}) }

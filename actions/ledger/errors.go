@@ -44,7 +44,8 @@ func (l *Ledger) wrap(doing string, err error) error {
 	return fmt.Errorf("ledger %s: %s: %w", l.path, doing, err)
 }
 
-// broken marks an error caused by the file, its disk, or another process locking it.
+// broken marks an error caused by the ledger file, its disk, or a lock that another process
+// holds on the file.
 type broken struct{ error }
 
 func (b broken) Unwrap() error        { return b.error }

@@ -38,7 +38,7 @@ func record(title string, steps int, targets ...fleet.Target) actions.RunRecord 
 	return r
 }
 
-// deadActor returns an earlier process that had our PID.
+// deadActor returns an actor for an earlier process that had our PID.
 func deadActor() actions.Actor {
 	a := SelfAs("console", "")
 	a.Started--
@@ -244,7 +244,7 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// An unusable file is rejected with its name and a suggested fix.
+// An unusable file is rejected with an error that gives its name and a suggested fix.
 func TestOpenRefuses(t *testing.T) {
 	for _, tt := range []struct {
 		name string

@@ -42,7 +42,7 @@ var hostname = sync.OnceValue(func() string {
 	return fleet.Clean(h)
 })
 
-// liveness caches which processes are alive for the duration of one query.
+// liveness caches, for the duration of one query, which processes are alive.
 type liveness map[actions.Actor]bool
 
 // elsewhere is how long a run on another host counts as alive after its last write, since

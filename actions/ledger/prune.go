@@ -8,8 +8,8 @@ import (
 	"ringside/actions"
 )
 
-// Retention limits by age and count. Unfinished runs are kept until someone resumes them or
-// rolls them back.
+// Retention limits, by age and by count. Unfinished runs are kept until someone resumes
+// them or rolls them back.
 const (
 	keepFor    = 400 * 24 * time.Hour // a year, plus time to review it
 	keepRuns   = 10_000

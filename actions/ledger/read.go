@@ -143,7 +143,7 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 	return runs, err
 }
 
-// heldLock is a lock and whether its process is alive.
+// heldLock is a lock, with a flag for whether its process is alive.
 type heldLock struct {
 	actions.Lock
 	alive bool

@@ -148,7 +148,7 @@ func (l *Ledger) own(ctx context.Context, tx *sql.Tx, run string) error {
 	if n, err := res.RowsAffected(); err != nil || n == 1 {
 		return err
 	}
-	var why string // lock has recorded one, unless the run was adopted since
+	var why string // recorded by lock, unless the run has since been adopted
 	_ = tx.QueryRowContext(ctx, "SELECT error FROM runs WHERE id = ? AND session = ''", run).Scan(&why)
 	return actions.TakenOver(cmp.Or(why, fmt.Sprintf("run %s does not belong to this process, or was taken over by another", run)))
 }

@@ -119,8 +119,8 @@ func (l *Ledger) migrate(ctx context.Context) error {
 	})
 }
 
-// version reads the schema version and rejects a newer one, since writing to it could lose
-// the newer version's data.
+// version reads the schema version. It rejects a newer schema, since writing to that ledger
+// could lose data stored by the newer program.
 func version(row *sql.Row) (v int, err error) {
 	if err := row.Scan(&v); err != nil {
 		return 0, err

@@ -24,9 +24,9 @@ import (
 )
 
 // board is where accounts publish posts: "ringside-UID" directories inside a world-writable
-// one such as /var/tmp. Each directory represents the account that owns it, and only files
-// owned by that account are read, so no account can impersonate another. If someone else
-// has taken the name, "ringside-UID-…" is used instead.
+// directory such as /var/tmp. Each directory represents the account that owns it, and only
+// files owned by that account are read, so no account can impersonate another. If someone
+// else has taken the name, "ringside-UID-…" is used instead.
 //
 // A run's process locks its file for as long as the process lives (fcntl(2), open file
 // description locks). Taking such a lock requires write access, and the kernel releases it
@@ -43,7 +43,7 @@ const (
 	unfinished = ".new-" // name prefix of files still being written
 )
 
-// limit is the timeout for one read of the board, or one post. Tests lengthen it.
+// limit is the timeout for one read of the board, or one post. Tests increase it.
 var limit = 2 * time.Second
 
 // do runs f with a timeout, since file I/O has none of its own.
@@ -206,7 +206,7 @@ func open(in *os.File, name string, flags int) (*os.File, error) {
 	flags |= unix.O_RDONLY | unix.O_NOFOLLOW | unix.O_NONBLOCK | unix.O_NOCTTY | unix.O_CLOEXEC
 	for {
 		fd, err := unix.Openat2(int(in.Fd()), name, &unix.OpenHow{Flags: uint64(flags), Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_XDEV | unix.RESOLVE_NO_SYMLINKS})
-		if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // before Linux 5.6, or a container that forbids it
+		if errors.Is(err, unix.ENOSYS) || errors.Is(err, unix.EPERM) { // Linux before 5.6, or a container that forbids the call
 			fd, err = unix.Openat(int(in.Fd()), name, flags, 0)
 		}
 		if errors.Is(err, unix.EINTR) {

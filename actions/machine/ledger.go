@@ -27,12 +27,13 @@ type Ledger struct {
 
 	mu       sync.Mutex
 	taken    map[string]func() // unlock functions, by run ID
-	building map[string]post   // the posts that give way to a rollback, by run ID
+	building map[string]post   // the posts that yield to a rollback, by run ID
 	trouble  error             // error from the last post
 	posted   sync.Once
 }
 
-// Share shares a ledger's locks and holds with all accounts that post in place.
+// Share shares a ledger's locks and holds with all accounts that post in the directory
+// place.
 func Share(own actions.Ledger, place string, env func() *actions.Env) *Ledger {
 	return &Ledger{Ledger: own, board: newBoard(place), env: env, taken: map[string]func(){}, building: map[string]post{}}
 }
@@ -52,8 +53,9 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 	return run, err
 }
 
-// take locks a run's targets for all accounts, from before it is recorded until it ends. If
-// sharing is unavailable, as the plan will have noted, only the ledger's own locks apply.
+// take locks a run's targets for all accounts, from before the run is recorded until it
+// ends. If sharing is unavailable, only the ledger's own locks apply; the plan has already
+// reported this.
 func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run string) bool, record func() error) error {
 	env := l.env()
 	actions.Resolve(ctx, env, run.Targets...)
@@ -88,15 +90,15 @@ func (l *Ledger) take(ctx context.Context, run actions.RunRecord, past func(run 
 	return nil
 }
 
-// Step implements actions.Ledger. Once a run has finished building, it is posted again, so that
-// it no longer gives way.
+// Step implements actions.Ledger. Once a run has finished building, it is posted again so
+// that it no longer yields to a rollback.
 func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
 	l.mu.Lock()
 	p, building := l.building[run]
 	l.mu.Unlock()
 	if building && slices.ContainsFunc(steps, actions.StepRecord.EndsBuilding) {
 		p.Building = false
-		free, err := l.board.take(ctx, p, func(post) bool { return true }) // the service's own lock decides a race
+		free, err := l.board.take(ctx, p, func(post) bool { return true }) // the service lock resolves any race
 		if l.failed(err); free != nil {
 			l.give(run)
 			l.mu.Lock()

@@ -66,7 +66,7 @@ func record(env *actions.Env, targets ...fleet.Target) actions.RunRecord {
 
 var web = fleet.Target{Kind: fleet.KindService, Name: "web"}
 
-// building returns a run that builds the image of a service before it deploys it.
+// building returns a run that builds a service's image and then deploys it.
 func building(env *actions.Env, service fleet.Target) actions.RunRecord {
 	run := record(env, service)
 	run.Steps = []actions.StepRecord{{Target: fleet.Target{Kind: fleet.KindBuild, Name: "x"}, Acted: true}, {Index: 1, Target: service}}
@@ -176,7 +176,8 @@ func findings(t *testing.T, env *actions.Env, targets ...fleet.Target) (out []st
 	return out
 }
 
-// rollback returns the record of a rollback of web, with what the guards have found.
+// rollback returns the record of a rollback of the web service, including the guards'
+// findings.
 func rollback(t *testing.T, env *actions.Env) actions.RunRecord {
 	run := record(env, web)
 	for _, g := range actions.Guards() {
@@ -383,7 +384,7 @@ func TestPlanted(t *testing.T) {
 			return os.WriteFile(filepath.Join(place, fmt.Sprint(prefix, thief, "-file")), text, 0o644)
 		},
 		func() error { return os.Symlink(good, filepath.Join(den, "link")) },
-		func() error { return os.Link(good, filepath.Join(den, "hard-link")) }, // owned by mika, unlike the directory
+		func() error { return os.Link(good, filepath.Join(den, "hard-link")) }, // the file is owned by mika, but the directory is not
 		func() error { return unix.Mkfifo(filepath.Join(den, "fifo"), 0o644) },
 		func() error { return os.Mkdir(filepath.Join(den, "directory"), 0o755) },
 		func() error { return os.Symlink("/dev/zero", filepath.Join(den, "endless")) },

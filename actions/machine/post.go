@@ -31,13 +31,13 @@ type post struct {
 	Keys    actions.Keys `json:"keys"`
 	On      actions.Keys `json:"on,omitempty"`
 
-	Building bool `json:"building,omitempty"` // the run gives way to a rollback
+	Building bool `json:"building,omitempty"` // the run yields to a rollback
 
-	account account // the file's owner, whatever the content claims
+	account account // the file's owner, regardless of its contents
 	state   state
 }
 
-// state is a run's progress as reported by the kernel, so a file cannot fake it.
+// state is a run's progress. It comes from the kernel, so it cannot be faked in a file.
 type state int
 
 const (

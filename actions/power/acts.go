@@ -93,8 +93,9 @@ func loses(s seen, _ params) []actions.Finding {
 		Text: "loses data not yet written to disk: there is no shutdown first"}}
 }
 
-// still returns the targets of failed steps that were last seen in one of the states.
-// undoing selects steps that were being undone, which wait for the opposite state.
+// still returns the targets of failed steps that were last seen in one of the given states.
+// If undoing is set, it selects steps that were being undone, which wait for the opposite
+// state.
 func still(run actions.RunRecord, undoing bool, states ...actions.Observed) actions.Next {
 	var n actions.Next
 	for _, s := range run.Steps {
@@ -114,7 +115,8 @@ func offNext(run actions.RunRecord) (actions.Next, bool) {
 	return n, true
 }
 
-// onNext does the same after a rollback, which shuts down the hosts that were turned on.
+// onNext is like offNext, but for a rollback, which shuts down the hosts that were turned
+// on.
 func onNext(run actions.RunRecord) (actions.Next, bool) {
 	n := still(run, true, words[bmc.On], words[bmc.TurningOff])
 	n.Action, n.Why = "power.force", hosts(n)+" still on: cut the power?"

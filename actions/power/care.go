@@ -39,7 +39,7 @@ var clearEvents = act{
 		if err != nil {
 			return false, err
 		}
-		return len(list) < 2, actions.Observed("entries remain") // many BMCs log the clearing itself
+		return len(list) < 2, actions.Observed("entries remain") // many BMCs add an entry when the log is cleared
 	},
 	do: func(ctx context.Context, j *job) error {
 		list, err := j.Events(ctx, savedEvents)

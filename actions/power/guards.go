@@ -39,7 +39,7 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 	}
 	holds, err := env.Ledger.Holds(ctx)
 	if err != nil {
-		return nil // the hold guard already blocks on this error
+		return nil // the hold guard already blocks the plan on this error
 	}
 	for _, h := range holds {
 		if h.Target.Kind != fleet.KindEngine && h.Target.Kind != fleet.KindContainer {

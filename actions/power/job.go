@@ -138,8 +138,8 @@ func send(v bmc.Verb) func(context.Context, *job) error {
 	return func(ctx context.Context, j *job) error { return j.send(ctx, v) }
 }
 
-// settle is how long to wait for a host to appear as off, if its BMC has no other way to
-// indicate a restart.
+// settle is how long to wait for a host to be reported as off, if its BMC has no other way
+// to indicate a restart.
 var settle = 10 * time.Second
 
 // restarted reports whether the request was sent, the host is on, and it has since been

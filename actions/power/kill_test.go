@@ -18,8 +18,8 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
-// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
-// starts a run on the hosts in a directory and kills itself at a given point.
+// TestMain lets the test binary act as a console that crashes. If RINGSIDE_TEST_DIE is set,
+// it starts a run on the hosts in a directory and kills itself at a given point.
 func TestMain(m *testing.M) {
 	dir, act, point := os.Getenv("RINGSIDE_TEST_DIR"), os.Getenv("RINGSIDE_TEST_ACT"), os.Getenv("RINGSIDE_TEST_DIE")
 	if point == "" {

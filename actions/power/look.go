@@ -207,7 +207,8 @@ func (a act) why(env *actions.Env, targets []fleet.Target) (first string) {
 	return first
 }
 
-// surgeOf is the number of hosts that may start at once without triggering a finding.
+// surgeOf is the number of hosts that may start simultaneously without triggering a
+// finding.
 const surgeOf = 20
 
 // inrush adds a note when many hosts start at once. Their power supplies draw several times

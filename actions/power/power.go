@@ -52,10 +52,10 @@ func Actions(c Controllers) []actions.Action {
 // act defines one power action.
 type act struct {
 	verb, title, help string
-	does              string                            // precedes the hosts in titles: "turn on"
+	does              string                            // text before the hosts in titles: "turn on"
 	args              []actions.Arg                     // in addition to the wave arguments
 	parse             func(actions.Args, *params) error // nil if args is empty
-	text              func(params) string               // follows the hosts in titles; may be nil
+	text              func(params) string               // text after the hosts in titles; may be nil
 	surge             bool                              // starts hosts, which draws inrush current
 	blind             bool                              // ignores the power state
 

@@ -73,8 +73,8 @@ func TestActs(t *testing.T) {
 	}
 }
 
-// For a BMC that lacks the requested method, the plan uses and names a fallback. A BMC with
-// no fallback is skipped and does not hold up the others.
+// If a BMC lacks the requested method, the plan uses a fallback and says which one. A BMC
+// with no fallback is skipped and does not hold up the others.
 func TestRestartsByWhatIsOffered(t *testing.T) {
 	offOn := []bmc.Way{{bmc.ForceOff, bmc.TurnOn}}
 	for _, tt := range []struct {
@@ -168,7 +168,7 @@ func TestCancelledBetweenOffAndOn(t *testing.T) {
 	}
 }
 
-// Some BMCs report less: only the boot device, or no identify light state.
+// Some BMCs report only the boot device, or do not report the state of the identify light.
 func TestBoardsThatTellLess(t *testing.T) {
 	r := newRig(t, t.TempDir(), 1, bmc.On)
 	b := r.bmcs["sw001"]
@@ -257,7 +257,7 @@ func TestSoftOffThatNeverEnds(t *testing.T) {
 	})
 }
 
-// Rolling back a power-on shuts the host down gracefully, and makes the same offer.
+// Rolling back a power-on shuts the host down gracefully, and also offers to force it off.
 func TestRollbackThatNeverEnds(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -358,7 +358,7 @@ func TestBuildRefuses(t *testing.T) {
 	}
 }
 
-// Starting many hosts at once adds a note, but not with the default waves.
+// Starting many hosts at once adds a note, unless the default waves are used.
 func TestInrush(t *testing.T) {
 	r := newRig(t, t.TempDir(), 30, bmc.Off)
 	if p := r.build(t, "on", nil, r.hosts()...); strings.Contains(said(p.Findings), "inrush") || p.Pause != 10*time.Second {
@@ -427,8 +427,8 @@ func TestWhatRunsThere(t *testing.T) {
 	}
 }
 
-// When two consoles switch the same host, one does so and the other is told who holds the
-// lock.
+// When two consoles try to switch the same host, one succeeds and the other reports who
+// holds the lock.
 func TestTwoConsoles(t *testing.T) {
 	r := newRig(t, t.TempDir(), 1, bmc.On)
 	other := *r.env
@@ -579,7 +579,7 @@ func TestBook(t *testing.T) {
 	}
 }
 
-// The console's typical load: a hundred unchanged runs on every host in the fleet.
+// This is the console's typical load: a hundred unchanged runs on every host in the fleet.
 func BenchmarkBook(b *testing.B) {
 	var runs []actions.RunRecord
 	for i := range 100 {

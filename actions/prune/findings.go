@@ -64,7 +64,7 @@ func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 }
 
 // aliases lists the tags that are removed along with an image. A user who chose one tag may
-// expect the others to stay, as with docker rmi, so they get a warning.
+// expect the others to stay, as with docker rmi, so the plan shows a warning.
 func aliases(r stock.Removal, held stock.Held, chosen bool) (out []actions.Finding) {
 	for _, it := range r.Items {
 		if it.Image == nil {

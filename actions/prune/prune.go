@@ -74,7 +74,7 @@ func action(engines Engines, kind, verb, help string, args ...actions.Arg) actio
 				}
 				held = Held(holds, env.Now())
 			}
-			if verb == "prune" { // for a remove, a hold blocks the plan instead
+			if verb == "prune" { // for the remove action, a hold blocks the plan instead
 				spared = held
 			}
 			items, findings := read(ctx, engines, targets, spared)

@@ -29,7 +29,7 @@ var ReadLimit = 4 * time.Second
 
 const (
 	readMost = 8         // concurrent reads
-	harmless = 1_000_000 // losing fewer bytes than this is only a note
+	harmless = 1_000_000 // losing fewer bytes than this produces only a note
 )
 
 // Guard reports the data that would be lost when a plan, or its rollback, removes

@@ -11,7 +11,7 @@ import (
 )
 
 // TestOneWayToRemove checks that containers are removed only through Remove. Service locks
-// are exempt, since their containers never run.
+// are exempt, since their marker containers never run.
 func TestOneWayToRemove(t *testing.T) {
 	calls := map[string]int{}
 	err := filepath.WalkDir("..", func(path string, d fs.DirEntry, err error) error {

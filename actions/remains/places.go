@@ -30,7 +30,7 @@ func places(left docker.Left) (where []string, more bool) {
 			count[top(c.Path, added)]++
 		}
 	}
-	// Report sibling files by their directory.
+	// Group sibling files under their directory.
 	beside := map[string][]string{}
 	for p := range count {
 		beside[path.Dir(p)] = append(beside[path.Dir(p)], p)

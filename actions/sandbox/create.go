@@ -104,8 +104,8 @@ func (c creation) reserve(ctx context.Context) error {
 	if twin := namesake(all, &sandbox.Sandbox{Lease: c.lease}); twin != nil && !twin.Deleting {
 		why = fmt.Sprintf("someone else is creating %s at the same time", twin.Target())
 	}
-	// Among sandboxes that are only reserved, count just the earlier ones; otherwise every
-	// caller would withdraw.
+	// Of the sandboxes that are reserved but not built, count only the earlier ones;
+	// otherwise every caller would withdraw.
 	ahead := slices.DeleteFunc(all, func(s *sandbox.Sandbox) bool {
 		return !s.Built && (s.Created.After(c.lease.Created) || s.Created.Equal(c.lease.Created) && s.ID > c.ID)
 	})
@@ -152,7 +152,7 @@ func (c creation) build(ctx context.Context, p actions.Progress) error {
 		}
 		return nil
 	})
-	if dropped { // whoever deleted it did not see the parts created later
+	if dropped { // the process that deleted it missed the parts created since
 		err = errors.Join(err, c.withdraw(ctx, p.Log))
 	}
 	return errors.Join(failed, err)

@@ -117,8 +117,8 @@ func TestExtendedWhileItIsStopped(t *testing.T) {
 }
 
 // A process that dies sends no more requests. This test simulates a crash after each
-// request that changes something, from the first request of up to the last request of the
-// reap that deletes the sandbox.
+// request that changes something, from the first request of the up action to the last
+// request of the reap that deletes the sandbox.
 func TestKilledAtEveryRequest(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("slow: set RINGSIDE_TEST_ALL=1")
@@ -296,7 +296,7 @@ func TestClockJumps(t *testing.T) {
 	}
 	b.wrong.Store(0)
 
-	b.add(365 * day) // both clocks jump, as when they are on one machine
+	b.add(365 * day) // both clocks jump, as they would on a single machine
 	p := b.planned(plans.ReapID)
 	b.wrong.Store(int64(time.Hour))
 	contains(t, story(b.start(p)()), "failed stop", "differ by 1 h")

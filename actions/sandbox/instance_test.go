@@ -22,8 +22,8 @@ var instances = map[string]fleet.Template{
 	cloud.KVM:       {Image: "default/debian-${VERSION}.qcow2", Size: "2c-4g"},
 }
 
-// inCloud starts a cloud, and returns a function that changes the template to an instance
-// in that cloud.
+// inCloud starts a cloud, and returns a function that changes the template to use an
+// instance in that cloud.
 func (w *world) inCloud(o labcloud.Options) func(*fleet.Fleet) {
 	dir, err := os.MkdirTemp("", "cloud") // short enough for a socket path
 	w.must(err)
@@ -88,7 +88,7 @@ func TestInstanceFromStartToEnd(t *testing.T) {
 	}
 }
 
-// One side has read the lease and is about to write it when the other side runs to
+// One process has read the lease and is about to write it when the other runs to
 // completion.
 func TestInstanceExtendedAtTheLastMoment(t *testing.T) {
 	t.Parallel()

@@ -73,7 +73,7 @@ var extend = verb{
 		if !it.Ends.IsZero() {
 			step.Undone = holds(h, true, func(s *sandbox.Sandbox) bool { return !s.Ends.Equal(it.To) })
 			step.Undo = changing(h, func(s *sandbox.Sandbox) {
-				if s.Ends.Equal(it.To) { // a later extension is kept
+				if s.Ends.Equal(it.To) { // keep any later extension
 					s.Ends = it.Ends
 				}
 			})
@@ -163,7 +163,7 @@ var wake = verb{
 
 // once returns a step's action, and a function that reports whether it has succeeded.
 func once(f func(context.Context) error) (do func(context.Context, actions.Progress) error, done func() bool) {
-	succeeded := false // a step's functions run one after the other
+	succeeded := false // a step's functions run sequentially
 	return func(ctx context.Context, _ actions.Progress) error {
 		err := f(ctx)
 		succeeded = err == nil
@@ -171,8 +171,8 @@ func once(f func(context.Context) error) (do func(context.Context, actions.Progr
 	}, func() bool { return succeeded }
 }
 
-// started checks that a sandbox is awake. A stopped container may be a job that has
-// finished, but that can be assumed only after the step has started it.
+// started checks that a sandbox is awake. A stopped container may be a finished job, but it
+// is treated as one only after the step has started it.
 func started(h sandbox.Handle, acted func() bool) func(context.Context) (bool, error) {
 	return holds(h, false, func(s *sandbox.Sandbox) bool {
 		for _, p := range s.Parts {

@@ -43,7 +43,7 @@ func deleting(h sandbox.Handle, it item, may sandbox.Change) actions.Step {
 // measureLimit is how long a plan waits for the sizes of the items it deletes.
 const measureLimit = 3 * time.Second
 
-// inventory lists everything that the plan deletes, and what it leaves alone.
+// inventory lists everything that the plan deletes and everything that it keeps.
 func (b *planner) inventory() {
 	ctx, cancel := context.WithTimeout(b.ctx, measureLimit)
 	defer cancel()
@@ -96,7 +96,8 @@ var reap = verb{
 	step: func(h sandbox.Handle, it item) actions.Step { return chores[it.Chore](chore{h, it}) },
 }
 
-// Busy describes the run on this machine that has locked a sandbox, or returns "".
+// Busy describes the run on this machine that has locked a sandbox, or returns "" if there
+// is none.
 func Busy(ctx context.Context, env *actions.Env, t fleet.Target) string {
 	locks, _ := env.Ledger.Locks(ctx) // the lock guard reports errors
 	for _, l := range locks {

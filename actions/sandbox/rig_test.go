@@ -49,7 +49,7 @@ volumes:
 `
 )
 
-// clock does not move until a test advances it.
+// clock is a fake clock that moves only when a test advances it.
 type clock struct{ ahead atomic.Int64 }
 
 func (c *clock) now() time.Time {
@@ -130,7 +130,7 @@ func (b *bastion) list() []*sandbox.Sandbox {
 	return b.set.Survey(b.t.Context(), b.set.Places).Sandboxes
 }
 
-// only returns the only sandbox.
+// only returns the single existing sandbox.
 func (b *bastion) only() *sandbox.Sandbox {
 	b.t.Helper()
 	list := b.list()

@@ -33,9 +33,10 @@ type verb struct {
 	// sandbox.
 	plan func(*planner, *sandbox.Sandbox, *item) bool
 	step func(sandbox.Handle, item) actions.Step
-	// wide verbs read every place that has sandboxes, to count the owner's sandboxes.
+	// wide means that the verb reads every place that has sandboxes, in order to count the
+	// owner's sandboxes.
 	wide bool
-	// harmless verbs are not destructive.
+	// harmless means that the verb is not destructive.
 	harmless bool
 }
 
@@ -156,7 +157,8 @@ func (v verb) build(b *planner, targets []fleet.Target) (*actions.Plan, error) {
 	return plan, err
 }
 
-// nothing explains an empty plan. A warning means that the request could not be fulfilled.
+// nothing returns the error for an empty plan. A warning among the findings means that the
+// request could not be fulfilled.
 func nothing(findings []actions.Finding) error {
 	err, why := actions.ErrNothingToDo, ""
 	for _, f := range actions.Fold(findings) {

@@ -52,11 +52,12 @@ func upAction(set func() *sandbox.Set) actions.Action {
 		}}
 }
 
-// order holds the recorded parameters of an up run. Its only item is the sandbox.
+// order holds the recorded parameters of a run of the up action. Its only item is the
+// sandbox.
 type order struct {
 	params
 	Lease  map[string]string `json:"lease"`
-	Exists bool              `json:"exists,omitempty"`  // an earlier up reserved it
+	Exists bool              `json:"exists,omitempty"`  // reserved by an earlier run of up
 	Over   bool              `json:"over,omitempty"`    // the plan showed that it exceeds a limit
 	Wait   bool              `json:"wait,omitempty"`    // wait until it is healthy
 	Silent []string          `json:"silent,omitempty"`  // places that did not respond and are not queried again
@@ -65,7 +66,7 @@ type order struct {
 	recipe *sandbox.Recipe // as shown in the plan; nil in a resumed run
 }
 
-// Ordered returns the sandbox that an up plan creates.
+// Ordered returns the sandbox created by a plan of the up action.
 func Ordered(set *sandbox.Set, p *actions.Plan) (sandbox.Handle, error) {
 	var o order
 	if err := json.Unmarshal(p.Params, &o); err != nil {

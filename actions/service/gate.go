@@ -28,7 +28,8 @@ const (
 )
 
 // Gate is the test that a colour must pass before it receives traffic. The colour must be
-// up in every proxy and return Times good responses in a row over each of Ways.
+// up in every proxy and return consecutive good responses over each route in Ways. Times is
+// the number required.
 type Gate struct {
 	World   World
 	Service fleet.Service
@@ -185,7 +186,7 @@ func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 	return ""
 }
 
-// askAll tests all ways concurrently. Identical failures are reported once.
+// askAll tests all routes concurrently. Identical failures are reported once.
 func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
 	var wg sync.WaitGroup
 	var good atomic.Int64
@@ -221,8 +222,8 @@ func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
 	return fmt.Errorf("%s failed the gate: %s", g.Colour, strings.Join(causes, "; "))
 }
 
-// ask sends test requests over one way until Times in a row succeed. A failure resets the
-// streak. count is called with each change in the streak's length.
+// ask sends test requests over one route until g.Times consecutive requests succeed. A
+// failure resets the streak. count is called with each change in the streak's length.
 func (g Gate) ask(ctx context.Context, way Way, count func(int)) (slowest time.Duration, err error) {
 	x, err := way.open(ctx, g.World, g.Service, g.Colour)
 	if err != nil {
@@ -270,7 +271,7 @@ func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
 	return ""
 }
 
-// command runs the operator's own check.
+// command runs the operator's custom check.
 func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) error {
 	var addresses []string
 	for _, e := range g.Service.EnginesOf(g.Colour) {

@@ -19,10 +19,11 @@ import (
 const lockImage = "ringside-lock:1"
 
 // lockFor is how long a marker is assumed to belong to a live run. A run that dies leaves
-// its marker behind; after this long, others may take it over.
+// its marker behind; after this time, other runs may take it over.
 const lockFor = 2 * time.Hour
 
-// claimLimit is the timeout for checking the lock after a build. Nobody is waiting, so it is long.
+// claimLimit is the timeout for checking the lock after a build. It is long because no user
+// is waiting.
 const claimLimit = 30 * time.Second
 
 // Marker labels, in addition to fleet.LabelLock and fleet.LabelRun.
@@ -33,7 +34,7 @@ const (
 	lockPID      = "ringside.lock.pid"
 	lockConsole  = "ringside.lock.console"
 	lockSince    = "ringside.lock.since"
-	lockBuilding = "ringside.lock.building" // set while the marker gives way to a rollback
+	lockBuilding = "ringside.lock.building" // set while the marker yields to a rollback
 )
 
 // Lock is an actions.Mutex implemented as a marker container on each of a service's
@@ -168,8 +169,8 @@ func (l Lock) spec(run actions.RunRecord) docker.Spec {
 	return s
 }
 
-// Claim replaces the markers of a run that has finished building with ones that no longer give
-// way. It fails if a rollback has, or may have, taken one of them.
+// Claim replaces the markers of a run that has finished building with ones that no longer
+// yield to a rollback. It fails if a rollback has, or may have, taken one of them.
 func (l Lock) Claim(ctx context.Context, run string) error {
 	gone := fmt.Errorf("it gave way to a rollback of %s, or its lock was removed; check the service, then deploy the image", l.Service.Name)
 	for _, m := range l.read(ctx, claimLimit) {
@@ -241,7 +242,7 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 		}
 		seen[lock.Run] = true
 		if t.Back && lock.Yields(ctx, env) {
-			if !inLedger(ctx, env, lock.Run) { // otherwise the guard of the ledger's locks says so
+			if !inLedger(ctx, env, lock.Run) { // otherwise the lock guard reports it
 				t.Add("service lock", actions.Warn, s.Name, "locked by %q: %s; %s", lock.Title, lock.Holder(), actions.GivesWay)
 			}
 			continue
@@ -252,7 +253,7 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 	return takeover
 }
 
-// inLedger reports whether the ledger knows of a lock that the run holds.
+// inLedger reports whether the ledger lists a lock held by the run.
 func inLedger(ctx context.Context, env *actions.Env, run string) bool {
 	if env.Ledger == nil {
 		return false

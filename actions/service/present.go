@@ -59,7 +59,7 @@ func NowWithin(ctx context.Context, env *actions.Env, w World, s fleet.Service, 
 	case len(sure) > 0:
 		p.Live, p.Why = impact.Live(sure)
 		p.Meant = p.Live
-	case len(late) > 0: // these proxies determine what users get, whatever was intended
+	case len(late) > 0: // these proxies determine where users go, regardless of what was intended
 		p.Live, p.Why = impact.Live(late)
 		p.Meant = missed[late[0].Name]
 	default: // no proxy is reachable; Look reports that
@@ -121,9 +121,9 @@ func Used(ctx context.Context, w World, s fleet.Service, c fleet.Colour) error {
 // concurrently. The service lock excludes other processes.
 var switched sync.Mutex
 
-// Switched records that a proxy's users should now be on want. If why is non-nil, the proxy
-// is added to the late list; otherwise it is removed. The other late proxies are updated to
-// follow the same colour.
+// Switched records that a proxy's users should now be on the colour want. If why is
+// non-nil, the proxy is added to the list of late proxies; otherwise it is removed. The
+// other late proxies are updated to follow the same colour.
 func Switched(env *actions.Env, s fleet.Service, x *traffic.Proxy, want fleet.Colour, why error) error {
 	if env.Ledger == nil {
 		return nil

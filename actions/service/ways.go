@@ -178,7 +178,7 @@ func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way,
 	}
 	defer x.close()
 	a, err := x.ask(ctx)
-	if err == nil && a.Status != st.Gate.Status && a.Status < 500 { // an unhealthy server would return 5xx
+	if err == nil && a.Status != st.Gate.Status && a.Status < 500 { // a 5xx status would only mean an unhealthy server
 		err = fmt.Errorf("GET %s returns %d when sent directly to live %s: users probably reach it by a different route", st.Gate.Path, a.Status, st.Live)
 	}
 	return way, err
@@ -220,8 +220,8 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 	return nil
 }
 
-// Gate returns the ways in which a gate can test the idle colour, and adds a finding for any
-// engines that would go live untested.
+// Gate returns the routes over which a gate can test the idle colour, and adds a finding
+// for any engines that would go live untested.
 func (t *Tell) Gate(ctx context.Context, w World, st impact.Service, level actions.Level) []Way {
 	ways, blind := Ways(ctx, w, st)
 	places := slices.DeleteFunc(slices.Clone(st.Engines), func(e string) bool { return blind[e] == "" })

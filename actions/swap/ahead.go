@@ -31,12 +31,12 @@ func ahead(ctx context.Context, env *actions.Env, st service.Present) (next impa
 	return next, false
 }
 
-// order sorts containers by when they were deployed.
+// order returns a key for sorting containers by when they were deployed.
 func order(c *docker.Container) string {
 	return cmp.Or(c.Labels[fleet.LabelOrder], c.Labels[fleet.LabelRun])
 }
 
-// liveOrder returns the order of the live colour's newest container.
+// liveOrder returns the sort key of the live colour's newest container.
 func liveOrder(st service.Present) (newest string) {
 	for _, p := range st.Colour(st.Live).Places {
 		if p.Container != nil {

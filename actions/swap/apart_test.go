@@ -10,8 +10,8 @@ import (
 	"ringside/backends/lab"
 )
 
-// apart starts a lab in which blue belongs on tokyo-1 and green on tokyo-2. With stray set,
-// tokyo-2 still has a blue container.
+// apart starts a lab in which blue belongs on tokyo-1 and green on tokyo-2. If stray is
+// set, tokyo-2 still has a blue container.
 func apart(t *testing.T, stray bool) (*lab.Lab, *rig) {
 	t.Helper()
 	o := shape{}.options()

@@ -210,7 +210,7 @@ func TestStranded(t *testing.T) {
 	r.expect(t, atFirst)
 }
 
-// broken is a ledger on a full disk or, with reads set, one whose file is gone.
+// broken is a ledger on a full disk or, if reads is set, one whose file is gone.
 type broken struct {
 	actions.Ledger
 	reads bool

@@ -27,9 +27,9 @@ type outcome struct {
 // a later round.
 var roundLimits = []time.Duration{3 * time.Second, 6 * time.Second, 12 * time.Second, 12 * time.Second, 12 * time.Second}
 
-// confirm returns an error only if a difference that blocks the swap appears on the same
-// leg in three consecutive rounds. A round in which this machine stalled does not count.
-// All other differences are logged, as is any comparison that could not be made.
+// confirm returns an error only if the same blocking difference appears on the same leg in
+// three consecutive rounds. A round in which this machine stalled does not count. All other
+// differences are logged, as is any comparison that could not be made.
 func confirm(ctx context.Context, pr actions.Progress, what string, stops func(endpoint.Difference) bool, try round) error {
 	seen := map[string]int{} // consecutive rounds, by kind and leg
 	for i, limit := range roundLimits {

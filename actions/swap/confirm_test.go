@@ -23,8 +23,8 @@ func (l *logged) Log(format string, args ...any) { l.text += fmt.Sprintf(format+
 // Promise (gate): A slow answer or a busy machine is not a lost leg: a swap stops only if the same leg fails three times in a row, with more time for each try.
 func TestOnlyALastingLossStopsASwap(t *testing.T) {
 	t.Parallel()
-	// One letter per round: a and b mean that leg is lost, s is a stall, w a warning, e an
-	// error.
+	// One letter per round: a or b means that the leg of that name is lost, s is a stall, w
+	// is a warning and e is an error.
 	for rounds, want := range map[string]string{
 		".": "none lost", "w": "warning: web: changed", "e": "not compared: no DNS", "a.": "none lost", "aa.": "none lost",
 		"aaa": "error web: a: lost", "saaa": "error web: a: lost", "abbb": "error web: b: lost", "ababa": "kept changing", "asssa": "too busy",

@@ -19,7 +19,7 @@ func TestOldErrorsExcuseNothing(t *testing.T) {
 	t.Parallel()
 	l, r := newLab(t, shape{verify: patience, releases: map[string]lab.Release{"team/web:3": {Errors: 30}}})
 	var wg sync.WaitGroup
-	for range 50 { // green is empty: the proxy answers 503 and counts it
+	for range 50 { // green is empty, so the proxy returns 503 and counts the error
 		wg.Go(func() {
 			for range 60 {
 				req, _ := http.NewRequestWithContext(t.Context(), "GET", l.Proxies("web")[0].URL(), nil)

@@ -24,8 +24,8 @@ import (
 	"ringside/backends/lab/labtest"
 )
 
-// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
-// acts on another process's fleet and kills itself at a given point.
+// TestMain lets the test binary act as a console that crashes. If RINGSIDE_TEST_DIE is set,
+// it acts on another process's fleet and kills itself at a given point.
 func TestMain(m *testing.M) {
 	if at := os.Getenv("RINGSIDE_TEST_DIE"); at != "" {
 		if err := die(os.Getenv("RINGSIDE_TEST_DIR"), os.Getenv("RINGSIDE_TEST_DO"), at); err != nil {
@@ -139,7 +139,7 @@ func setLab(t *testing.T, before ...string) (string, *rig) {
 	return stage(t, l.Fleet(), before...)
 }
 
-// stage opens a fleet and brings it to the scene's initial state.
+// stage opens a fleet and puts it in the scene's initial state.
 func stage(t *testing.T, f *fleet.Fleet, before ...string) (string, *rig) {
 	t.Helper()
 	dir := t.TempDir()
@@ -195,7 +195,7 @@ func TestKilledAtEveryStep(t *testing.T) {
 	killEveryStep(t, labScene, "")
 }
 
-// Likewise for rolling back a whole run, which undoes as much as it can.
+// The same applies to rolling back a whole run, which undoes as much as it can.
 func TestUndoKilledAtEveryStep(t *testing.T) {
 	t.Parallel()
 	killEveryUndo(t, labScene)
@@ -244,7 +244,8 @@ func TestFates(t *testing.T) {
 	}
 }
 
-// killEveryStep skips steps whose names start with the prefix given in but.
+// killEveryStep kills a run at every step, except those whose names start with the prefix
+// in the "but" argument.
 func killEveryStep(t *testing.T, scene scene, but string) {
 	for _, c := range []struct {
 		do     string
@@ -377,7 +378,7 @@ func killEveryUndo(t *testing.T, scene scene) {
 		back := r.ended(t, id, err)
 		complete(t, r, back, actions.RolledBack)
 		for i, s := range back.Steps {
-			if rec.Steps[i].Acted && !slices.Contains(s.Output, "nothing to undo") { // as for a read-only step
+			if rec.Steps[i].Acted && !slices.Contains(s.Output, "nothing to undo") { // read-only steps, for example, have nothing to undo
 				todo = append(todo, i)
 			}
 		}

@@ -94,8 +94,8 @@ func TestRegistryLag(t *testing.T) {
 	}
 }
 
-// Other kinds of lag: a moved tag, a service whose only site lacks the image, an unreachable
-// source, and an image that no sync copies.
+// This test covers other kinds of registry lag: a moved tag, a service whose only site
+// lacks the image, an unreachable source, and an image that no sync copies.
 func TestRegistryLagFindings(t *testing.T) {
 	for name, c := range map[string]struct {
 		before func(l *lab.Lab, r *rig)

@@ -30,7 +30,8 @@ func endpointsOf(env *actions.Env, name string) []endpoint.Target {
 	return slices.DeleteFunc(endpoint.Of(env.Fleet), func(t endpoint.Target) bool { return t.Service != name })
 }
 
-// each calls f concurrently for 0 to n-1, and waits for all calls to return.
+// each calls f concurrently for each index from 0 to n-1, and waits for all calls to
+// return.
 func each(n int, f func(i int)) {
 	var wg sync.WaitGroup
 	for i := range n {
@@ -154,8 +155,9 @@ func (l *legs) after(ctx context.Context, pr actions.Progress, i int) error {
 	return confirm(ctx, pr, fmt.Sprintf("%s on %s", t.Name, l.p.To), func(d endpoint.Difference) bool { return d.Lost }, against(t, was))
 }
 
-// again returns a target for the addresses in was. It skips the legs that did not respond
-// in that report, since they cannot be lost and would use up the whole time limit.
+// again returns a target for the addresses in the earlier report, was. It skips the legs
+// that did not respond in that report, since they cannot be lost and would use up the whole
+// time limit.
 func again(t endpoint.Target, was *endpoint.Report) endpoint.Target {
 	t = t.Pinned(was)
 	t.Skip = func(at netip.AddrPort, p endpoint.Protocol) bool {
@@ -214,7 +216,7 @@ func (l *legs) preview(t endpoint.Target, was *endpoint.Report) round {
 }
 
 // colours returns a round that probes both colours at their own ports on one engine. If the
-// old colour does not run there, its first engine is used instead.
+// old colour does not run there, it is probed on its first engine instead.
 func (l *legs) colours(t endpoint.Target, engine string) round {
 	return func(ctx context.Context, limit time.Duration) (outcome, error) {
 		t.Limit = limit

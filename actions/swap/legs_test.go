@@ -55,8 +55,8 @@ func TestLegsInASwap(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			// Legs are deliberately left unmeasured when the machine stalls, so this may take
-			// another try.
+			// Legs are deliberately left unmeasured when the machine stalls, so this may need
+			// more than one attempt.
 			until(t, "a swap as expected", func() bool {
 				l, r := legLab(t, c.passthrough, c.change)
 				rec := r.act(t, "service.deploy", actions.Args{"image": c.image, "swap": "true"})

@@ -27,7 +27,7 @@ type moving struct {
 	mu   sync.Mutex
 	away map[string]bool
 
-	engines sync.Once // fills in seen before the first switch is undone
+	engines sync.Once // populates the seen field before the first switch is undone
 	seen    impact.Service
 }
 
@@ -48,7 +48,7 @@ func (m *moving) there() (out []*traffic.Proxy) {
 //
 // A swap switches all proxies or none, apart from those already known to be unreachable. In
 // a rollback, or when undoing a swap, each proxy is switched independently: an unreachable
-// one is added to the late list and does not delay the others.
+// one is added to the list of late proxies and does not delay the others.
 func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 	name := x.Spec().Name
 	free := m.p.Back || slices.Contains(m.p.Silent, name)
@@ -124,7 +124,7 @@ func (m *moving) force(ctx context.Context, x *traffic.Proxy, to fleet.Colour) b
 	return x.Force(ctx, to) == nil
 }
 
-// late adds a proxy to the late list and logs what that means for its users.
+// late adds a proxy to the list of late proxies and logs what that means for its users.
 func (m *moving) late(pr actions.Progress, x *traffic.Proxy, to fleet.Colour, why error) {
 	name := x.Spec().Name
 	if x.Leave(to) == nil {

@@ -15,8 +15,9 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// One of two real HAProxies is killed, or suspended so that it accepts connections but
-// never responds. The other rolls back immediately, and the first does so once it is back.
+// One of two real HAProxy instances is killed, or suspended so that it accepts connections
+// but never responds. The other rolls back immediately, and the first does so once it is
+// back.
 func TestRealProxyIsAway(t *testing.T) {
 	for name, c := range map[string]struct {
 		signal syscall.Signal
@@ -74,8 +75,8 @@ func TestRealProxyIsAway(t *testing.T) {
 	}
 }
 
-// The files of a stopped nginx can still be read. It counts as an unreachable proxy, with
-// or without a header that identifies its colour.
+// The files of a stopped nginx can still be read, but it counts as an unreachable proxy,
+// with or without a header that identifies its colour.
 func TestRealRollbackPastAStoppedNginx(t *testing.T) {
 	for _, tells := range []string{"X-Upstream", ""} {
 		t.Run("tells "+tells, func(t *testing.T) {

@@ -45,14 +45,14 @@ var serial atomic.Int64
 
 // real describes a service on the real engines.
 type real struct {
-	kinds       []string // proxies; default haproxy twice
-	host        string   // the .ci/hosts host that runs the proxies; default this machine
+	kinds       []string // proxy kinds; default: two HAProxy instances
+	host        string   // the .ci/hosts host that runs the proxies; default: this machine
 	environment string
 	verify      time.Duration
 	gate        fleet.Gate
 	drain       time.Duration
 	apart       bool   // blue runs only on the first engine, green only on the second
-	health      string // health check interval, the main source of load; default 1s
+	health      string // health check interval, the main source of load; default: 1s
 }
 
 // start starts the proxies and runs the first release on both engines, with blue live.
@@ -229,8 +229,8 @@ func openReal(t testing.TB, o real) *rig {
 	return r
 }
 
-// Twenty swaps under load, with two real engines and each kind of real proxy. With HAProxy,
-// no request is affected.
+// This test runs twenty swaps under load, with two real engines and each kind of real
+// proxy. With HAProxy, no request is affected.
 func TestRealTwentySwaps(t *testing.T) {
 	for _, kinds := range [][]string{{"haproxy", "haproxy2"}, {"nginx"}, {"caddy"}} {
 		t.Run(kinds[0], func(t *testing.T) {
@@ -355,8 +355,8 @@ var realScene = scene{set: func(t *testing.T, before ...string) (string, *rig) {
 	return stage(t, real{verify: 150 * time.Millisecond}.start(t), before...)
 }}
 
-// atOnce limits the number of concurrent real services. With more, the containers on a
-// two-core machine are starved of CPU until the proxy marks them as down.
+// atOnce limits the number of concurrent real services. Any more would starve the
+// containers of CPU on a two-core machine, and the proxy would mark them as down.
 var atOnce = make(chan struct{}, 4)
 
 // A run is killed before or after every step, with real engines and real HAProxy, and then

@@ -137,7 +137,7 @@ type shape struct {
 	verify      time.Duration
 	releases    map[string]lab.Release
 	compose     string
-	times       int // test requests in a row; default 3
+	times       int // consecutive test requests; default: 3
 }
 
 func (s shape) options() lab.Options {
@@ -296,8 +296,8 @@ func (r *rig) picture(t testing.TB) string {
 // leave CPU for parallel tests, but still detects a 10 ms gap.
 func (r *rig) load(t testing.TB) func() traffictest.Result { return r.loadOf(t, 10*time.Millisecond) }
 
-// loaded limits how many services get traffic at once. Sixteen would take more than two
-// cores, and then the proxies miss their deadlines.
+// loaded limits how many services get traffic at a time. Sixteen would need more than two
+// cores, causing the proxies to miss their deadlines.
 var loaded = make(chan struct{}, 4)
 
 // takeTurn waits for a free slot in limit. The slot is held until done is called or the

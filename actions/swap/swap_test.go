@@ -129,7 +129,7 @@ func TestDeployReplaces(t *testing.T) {
 	r.saved(t, id, "no route to the database")
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
 	r.done(t, "service.deploy", actions.Args{"image": "3"})
-	r.expect(t, strings.ReplaceAll(replaced, "2 exited", "3 exited")) // only the immediately preceding container is kept
+	r.expect(t, strings.ReplaceAll(replaced, "2 exited", "3 exited")) // only the previous container is kept
 	for _, c := range r.look(t).Green.Places[0].Others {
 		l.Engine("tokyo-1").Log(c.Name, "stderr", "the last word of "+c.Name)
 	}

@@ -77,7 +77,7 @@ func TestGoesWrong(t *testing.T) {
 			at: func(l *lab.Lab, r *rig, point string, i int) {
 				if point == "before" && stepNamed(r, i, "watch") {
 					go func() {
-						for r.Live()[0].Steps[i].Total == 0 && !r.Live()[0].Status.Final() { // until the watch has seen it healthy
+						for r.Live()[0].Steps[i].Total == 0 && !r.Live()[0].Status.Final() { // wait until the watch has seen it healthy
 							time.Sleep(5 * time.Millisecond)
 						}
 						l.Engine("tokyo-1").Crash("web-green-" + r.Live()[0].ID)
@@ -319,8 +319,8 @@ func TestStamp(t *testing.T) {
 }
 
 // Two operators swap at the same time. On one machine the ledger admits only one of them,
-// and across machines the markers do. If the markers were pruned, the proxy's own state is
-// checked.
+// and across machines the markers do the same. If the markers were pruned, the proxy's own
+// state is checked.
 func TestTwoOperators(t *testing.T) {
 	t.Parallel()
 	var swapping atomic.Bool

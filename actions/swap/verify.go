@@ -19,7 +19,7 @@ const (
 	verifyPace  = 500 * time.Millisecond
 	patience    = 3  // consecutive failed checks or probes needed to fail the watch
 	enough      = 20 // minimum requests for computing an error rate
-	enoughAtEnd = 5  // the same, once the watch period is over
+	enoughAtEnd = 5  // minimum requests once the watch period is over
 )
 
 // step watches the new colour under live traffic. It is grouped with the switches, so they

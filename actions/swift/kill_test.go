@@ -15,8 +15,8 @@ import (
 	"ringside/actions"
 )
 
-// TestMain lets the test binary act as a console that crashes. With RINGSIDE_TEST_DIE, it
-// starts a probe and kills itself at a given point.
+// TestMain lets the test binary act as a console that crashes. If RINGSIDE_TEST_DIE is set,
+// it starts a probe and kills itself at a given point.
 func TestMain(m *testing.M) {
 	point := os.Getenv("RINGSIDE_TEST_DIE")
 	if point == "" {

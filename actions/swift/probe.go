@@ -1,6 +1,6 @@
 // Package swift implements the Swift probe, which checks that a cluster accepts data by
-// writing an object, reading it back and deleting it. On request it checks the expirer and the
-// auditors too.
+// writing an object, reading it back and deleting it. Optionally, it also checks the
+// expirer and the auditors.
 //
 // The object's name is chosen at planning time and stored in Params, so that a killed run
 // can find its object again. The content is derived from the name.
@@ -48,7 +48,7 @@ const stepLimit = 60 * time.Second
 type params struct {
 	fleet.Target
 	swift.TestObject
-	Daemons time.Duration `json:"daemons,omitempty"` // how long to wait for the expirer; 0 checks no daemons
+	Daemons time.Duration `json:"daemons,omitempty"` // how long to wait for the expirer; 0 skips the daemon checks
 }
 
 // Actions returns the cluster actions.
@@ -67,7 +67,7 @@ func Actions(c Clusters) []actions.Action {
 			if err != nil {
 				return nil, err
 			}
-			wait, _ := time.ParseDuration(args["daemons"]) // it was checked
+			wait, _ := time.ParseDuration(args["daemons"]) // already validated
 			plan, err := params{targets[0], swift.NewTestObject(args["policy"]), wait}.plan(cluster)
 			if err != nil {
 				return nil, err
@@ -152,7 +152,8 @@ func (p params) read(c Cluster) actions.Step {
 	return p.check("read it back and compare it", timed("read back", p.TestObject, c.ReadTest))
 }
 
-// daemons returns the steps that check what a round trip cannot show.
+// daemons returns the steps that check the auditors and the expirer, which a round trip
+// does not test.
 func (p params) daemons(c Cluster) []actions.Step {
 	auditors := p.check("check the auditors of every node", func(ctx context.Context, _ actions.Progress) error { return c.CheckAuditors(ctx) })
 	expirer := p.check("wait until the expirer removes an expired object", func(ctx context.Context, _ actions.Progress) error {
@@ -201,7 +202,7 @@ func RoundTrip(ctx context.Context, c Cluster) error {
 	return cmp.Or(read, deleted)
 }
 
-// Reads and deletes leave nothing to undo.
+// nothing is a no-op undo, since reads and deletes leave nothing to undo.
 func nothing(context.Context, actions.Progress) error { return nil }
 func always(context.Context) (bool, error)            { return true, nil }
 

@@ -12,8 +12,8 @@ import (
 	"ringside/backends/registry"
 )
 
-// Bring describes a single tag for a sync to copy. The copy is the first step of a
-// different kind of plan that needs the tag.
+// Bring describes a single tag for a sync to copy. The copy runs as the first step of
+// another kind of plan that needs the tag.
 type Bring struct {
 	Sync       fleet.Target `json:"sync"`
 	From       string       `json:"from"` // registry names

@@ -69,7 +69,7 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) (out []actio
 	return out
 }
 
-// comesBack notes when a sync will restore a deleted tag.
+// comesBack adds a note if a sync will restore a deleted tag.
 func comesBack(env *actions.Env, r Registries, p *actions.Plan) (out []actions.Finding) {
 	if p.Kind != "tag.delete" || p.Undo {
 		return nil

@@ -34,7 +34,7 @@ const (
 	copyLimit   = 24 * time.Hour   // for one image over a slow link; a stalled transfer fails much sooner
 	deleteLimit = 2 * time.Minute
 	createLimit = time.Minute
-	tagsAtOnce  = 4 // lets other copies get ready while one is uploading
+	tagsAtOnce  = 4 // lets other copies prepare while one is uploading
 )
 
 // SplitTag splits the name of a tag target, such as "team/web:1.9.2" or "team/web@sha256:…".

@@ -212,7 +212,7 @@ func BenchmarkSilent(b *testing.B) {
 			}
 			round()
 			first := others
-			s.Sweep(context.Background(), nil, Parallel, func(string, *Facts, error) {}) // after this, the silent BMCs are known
+			s.Sweep(context.Background(), nil, Parallel, func(string, *Facts, error) {}) // after this sweep, the silent BMCs are known
 			var sum time.Duration
 			for b.Loop() {
 				others = 0

@@ -78,7 +78,7 @@ func (c *Controller) choose(ctx context.Context) (driver, error) {
 }
 
 // drivers returns the candidate drivers. They are created once, so that their cached data
-// and open sessions survive a call to doubt.
+// and open sessions survive a call to c.doubt.
 func (c *Controller) drivers() (*ipmi, *redfish) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

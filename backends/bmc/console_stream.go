@@ -16,7 +16,7 @@ import (
 
 // A stream counts time in ticks. One tick is the timeout for a datagram.
 const (
-	askEvery  = 5  // ticks between checks of who owns the console
+	askEvery  = 5  // ticks between console ownership checks
 	maxSilent = 20 // maximum ticks without any message
 	maxKeys   = 32 // maximum bytes per packet
 )
@@ -152,8 +152,8 @@ func (s *stream) print(number uint8, text []byte) (err error) {
 	return errors.Join(err, failed)
 }
 
-// checkOwner parses the response to ask. Any other response only shows that the BMC is
-// alive.
+// checkOwner parses the response to the query sent by ask. Any other response only shows
+// that the BMC is alive.
 func (s *stream) checkOwner(response []byte) error {
 	const command, code, session = 5, 6, 7 // offsets
 	if len(response) < session+4 || response[command] != types.CommandGetPayloadInstanceInfo.ID || response[code] != 0 {

@@ -59,7 +59,7 @@ func TestConsoleOnlyListens(t *testing.T) {
 	must(t, err)
 	must(t, c.Switch(ctx, TurnOn))
 	until(t, "the host's output", func() bool {
-		_, _ = c.Status(ctx) // the simulated host starts when somebody looks
+		_, _ = c.Status(ctx) // the simulated host starts when its status is read
 		return slices.Contains(seen.Lines(), "no route to host")
 	})
 	leave()

@@ -41,14 +41,14 @@ type Controller struct {
 	choosing turn // held during protocol detection
 	mu       sync.Mutex
 	driver   driver // nil until detected
-	ipmi     *ipmi  // created on demand, like redfish
+	ipmi     *ipmi  // created on demand, as is the redfish field
 	redfish  *redfish
 	known    Power // last state read; "" before the first poll
 	was      Power
 	changed  time.Time
 	busy     time.Time // a power change is expected until this time
 	watts    float64   // power draw; 0 if unknown
-	drawn    time.Time // time of the last attempt to read watts
+	drawn    time.Time // time of the last attempt to read the power draw
 
 	listening sync.Mutex
 	report    func(fleet.Reading) // callback of the running Watch, or nil

@@ -11,7 +11,7 @@ import (
 // Drive is a disk as reported by its BMC.
 type Drive struct {
 	Path string `json:"path"` // path of its Redfish resource
-	Slot string `json:"slot"` // the label on the chassis, or else the BMC's name for it
+	Slot string `json:"slot"` // the label on the chassis, or else the BMC's name for the slot
 }
 
 // driveLimit allows time for one request per drive.

@@ -3,12 +3,14 @@ package bmc
 import "context"
 
 // driver speaks one protocol to one BMC. It is safe for concurrent use and serialises
-// commands. Errors are *reason if the cause is known. Strings in results are safe to print.
+// commands. Errors have type *reason if the cause is known. Strings in results are safe to
+// print.
 type driver interface {
 	name() string // "ipmi", "redfish"
 
 	status(ctx context.Context) (*Facts, error)
-	// power sends the verb once. Success means accepted, not completed.
+	// power sends the verb once. Success means that it was accepted, not that it has
+	// completed.
 	power(ctx context.Context, v Verb) error
 	// offers reports which verbs are supported. If told is false, the result is only a guess.
 	offers(ctx context.Context) (offer func(Verb) bool, told bool, err error)

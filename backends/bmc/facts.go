@@ -80,7 +80,8 @@ type Boot struct {
 	Device     Device
 	Persistent bool // for every boot, not just the next
 	EFI        bool // UEFI rather than legacy
-	// Whether the BMC reported each flag; some store only the device.
+	// These fields record whether the BMC reported each flag; some BMCs store only the
+	// device.
 	EFIKnown, PersistentKnown bool
 }
 

@@ -89,7 +89,7 @@ func TestWeakenedSuite(t *testing.T) {
 	r.set(nil, func(p []byte) [][]byte {
 		const openSessionResponse = 0x11
 		if len(p) > 48 && p[5] == openSessionResponse {
-			p[16+16], p[16+24], p[16+32] = 0, 0, 0 // no authentication, integrity, encryption
+			p[16+16], p[16+24], p[16+32] = 0, 0, 0 // no authentication, integrity or encryption
 		}
 		return [][]byte{p}
 	})

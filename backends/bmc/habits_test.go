@@ -200,7 +200,7 @@ func TestHabits(t *testing.T) {
 	}
 }
 
-// Nameless IPMI accounts, and BMCs with a K_G key.
+// This test covers IPMI accounts without a name, and BMCs with a K_G key.
 func TestIPMIAccounts(t *testing.T) {
 	t.Parallel()
 	for _, h := range []struct {
@@ -255,7 +255,7 @@ func TestSlowIPMI(t *testing.T) {
 
 func cut(path string) string { return "/" + strings.Trim(path, "/") }
 
-// Old TLS versions, and certificates without a name.
+// This test covers old TLS versions and certificates without a name.
 func TestTLSHabits(t *testing.T) {
 	for _, h := range []struct {
 		name string

@@ -13,8 +13,8 @@ import (
 
 const patience = 60 * time.Second
 
-// opened closes a controller at the end of the test, waiting as long as its BMC takes to
-// confirm the logout.
+// opened arranges for a controller to be closed at the end of the test, waiting as long as
+// its BMC takes to confirm the logout.
 func opened(t testing.TB, c *Controller) *Controller {
 	c.linger = patience
 	t.Cleanup(func() {
@@ -65,7 +65,8 @@ func until(t testing.TB, what string, ok func() bool) {
 }
 
 // brief is the timeout for a request that is expected to go unanswered. All other requests
-// use patience, so that a busy machine causes neither failures nor retransmissions.
+// use the patience timeout, so that a busy machine causes neither failures nor
+// retransmissions.
 const brief = 200 * time.Millisecond
 
 // doubtful is the timeout for a login whose first steps must be answered within three

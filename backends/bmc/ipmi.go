@@ -209,7 +209,8 @@ func (d *ipmi) login(ctx context.Context) error {
 }
 
 // loginWith tries one cipher suite. If again is set, it retries once when the handshake
-// gets out of step. On failure, other reports whether a different suite might work.
+// gets out of sync. On failure, the "other" result reports whether a different suite might
+// work.
 func (d *ipmi) loginWith(ctx context.Context, suite int, who rmcp.Account, again bool) (other bool, err error) {
 	conn, err := rmcp.Dial(ctx, d.address, who)
 	if err != nil {

@@ -31,7 +31,7 @@ func (d *ipmi) info(ctx context.Context) (Info, error) {
 	for _, part := range []func(context.Context, *client.Client, *Info) error{guid, slots, product} {
 		err := d.read(ctx, func(ctx context.Context, c *client.Client) error { return part(ctx, c, &out) })
 		var answer *types.ResponseError
-		if err != nil && !errors.As(err, &answer) { // skip parts that the BMC refuses
+		if err != nil && !errors.As(err, &answer) { // skip items that the BMC refuses to report
 			return out, err
 		}
 	}

@@ -9,8 +9,9 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// padded accepts a truncated response, as ipmitool does. The first needed bytes must be
-// present; the rest are zero-filled to the length that the library requires.
+// padded accepts a truncated response, as ipmitool does. The "needed" field is the number
+// of leading bytes that must be present; the rest are zero-filled to the length that the
+// library requires.
 type padded struct {
 	types.Response
 	needed, full int
@@ -28,8 +29,8 @@ func pad(data []byte, needed, full int) []byte {
 // reservationTries is the number of attempts for a read whose reservation is cancelled.
 const reservationTries = 8
 
-// reserved runs a read that needs a reservation. A BMC has only one, so any other tool
-// that reads sensors at the same time cancels ours (section 33.11).
+// reserved runs a read that needs a reservation. A BMC has only one reservation, so any
+// other tool that reads sensors at the same time cancels ours (section 33.11).
 func reserved(ctx context.Context, read func() error) error {
 	pause := retry.Backoff{Min: 40 * time.Millisecond, Max: time.Second}
 	for try := 1; ; try++ {

@@ -69,8 +69,8 @@ func mixedUp(told rmcp.Told) bool {
 
 var errPrivilege = &reason{trouble: WrongPassword, why: "the account may not use this privilege level", hint: "set bmc.privilege: operator, or raise the account's level"}
 
-// refusals explains the RMCP+ status codes (table 13-15). other marks those that a different
-// cipher suite might avoid.
+// refusals explains the RMCP+ status codes (table 13-15). The "other" field marks those
+// that a different cipher suite might avoid.
 var refusals = map[types.RmcpStatusCode]struct {
 	other     bool
 	trouble   Trouble
@@ -104,7 +104,7 @@ func completion(e *types.ResponseError, reading bool) error {
 	if code == types.CodeUnspecifiedError && reading {
 		return &reason{trouble: Booting, why: "the BMC returned \"unspecified error\"", hint: "common while a BMC is starting", err: e}
 	}
-	if code == 0 { // raised by the library for an unparsable response
+	if code == 0 { // returned by the library for an unparsable response
 		return &reason{trouble: Rejected, why: errNonsense.Error(), err: e}
 	}
 	return &reason{trouble: Rejected, why: fmt.Sprintf("the BMC returned error code %#02x", uint8(code)), err: e}

@@ -23,7 +23,8 @@ func (l bmcs) Hosts() []fleet.Host {
 	return hosts
 }
 
-// start starts a lab with no spontaneous events. speed applies to requested actions.
+// start starts a lab with no spontaneous events. speed is the simulation speed for
+// requested actions.
 func start(t testing.TB, speed float64, hosts ...lab.Spec) bmcs {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Hosts: hosts, Seed: 7, Speed: speed})

@@ -189,8 +189,8 @@ func TestFacts(t *testing.T) {
 	})
 }
 
-// Covers everything besides power: the event log, restore policy, power draw and BMC
-// restart.
+// This test covers everything except power control: the event log, restore policy, power
+// draw and BMC restart.
 func TestCare(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {

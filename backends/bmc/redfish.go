@@ -36,7 +36,7 @@ type redfish struct {
 	wanted   string // system ID; "" if the BMC manages only one
 	insecure string
 	http     *http.Client
-	wire     *http.Transport // the transport underneath http
+	wire     *http.Transport // the transport used by the http field
 	setup    error           // error building the TLS configuration
 
 	turn turn
@@ -50,7 +50,7 @@ type redfish struct {
 	self  string       // path of the system; "" until found
 	meter string       // path of the power draw resource; "" until found
 	last  *computerSystem
-	read  time.Time // when last was read
+	read  time.Time // when the "last" field was fetched
 }
 
 func newRedfish(c *Controller) *redfish {
@@ -69,7 +69,7 @@ func newRedfish(c *Controller) *redfish {
 	}
 	d.wire = t
 	d.http = &http.Client{Transport: bound.NewTransport(t, bound.Rule{Most: maxBody}.Always),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }} // send handles redirects
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }} // redirects are handled by send
 	if c.host.BMC.Plain {
 		d.base, d.insecure = baseOf("http", d.address), "plain HTTP: neither encrypted nor authenticated"
 		return d
@@ -84,8 +84,8 @@ func (d *redfish) name() string { return "redfish" }
 // baseOf joins scheme and address, escaping any IPv6 zone.
 func baseOf(scheme, address string) string { return (&url.URL{Scheme: scheme, Host: address}).String() }
 
-// suites lists Go's default cipher suites, then the RSA key exchange ones that old BMCs
-// require. Go uses those only if nothing better is available.
+// suites lists Go's default cipher suites, then the RSA key exchange suites that old BMCs
+// require. Go uses the latter only if nothing better is available.
 var suites = func() (out []uint16) {
 	for _, s := range tls.CipherSuites() {
 		out = append(out, s.ID)

@@ -64,7 +64,8 @@ func targetOf(target string) Device {
 	return Device(strings.ToLower(fleet.Clean(target)))
 }
 
-// spelt returns the element of among that equals name, ignoring case, or "".
+// spelt returns the first item in the given list that equals name, ignoring case, or "" if
+// there is none.
 func spelt(name string, among []string) string {
 	for _, a := range among {
 		if strings.EqualFold(a, name) {

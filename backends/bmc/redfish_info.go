@@ -45,7 +45,7 @@ func (d *redfish) info(ctx context.Context) (Info, error) {
 }
 
 // members returns the paths in links or, if there are none, the members of the collection
-// named by all. A missing collection is not an error.
+// named by the "all" argument. A missing collection is not an error.
 func (d *redfish) members(ctx context.Context, links []link, all link) ([]string, error) {
 	var out []string
 	for _, l := range links {

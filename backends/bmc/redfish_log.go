@@ -144,8 +144,8 @@ func (d *redfish) logs(ctx context.Context, services []link) ([]string, error) {
 	return out, nil
 }
 
-// entries pages through a log and returns inline entries and links to the rest. It stops
-// early if the log is ordered newest first.
+// entries pages through a log and returns the inline entries, plus links to the rest. It
+// stops early if the log is ordered newest first.
 func (d *redfish) entries(ctx context.Context, next string, most int) (out []Event, links []string, err error) {
 	for page := 0; next != "" && page < maxLogPages; page++ {
 		var c collection

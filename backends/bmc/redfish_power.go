@@ -39,7 +39,8 @@ func (d *redfish) system(ctx context.Context) (*computerSystem, error) {
 // response.
 const fresh = time.Second
 
-// lately returns the cached system if it is fresh and nothing has changed since.
+// lately returns the cached system resource if it is fresh and nothing has changed since it
+// was read.
 func (d *redfish) lately(ctx context.Context) (*computerSystem, error) {
 	d.known.Lock()
 	s, read := d.last, d.read
@@ -168,9 +169,9 @@ func (d *redfish) status(ctx context.Context) (*Facts, error) {
 // example, also takes down the BMC.
 var resetTypes = map[Verb][]string{
 	TurnOn:   {"On", "ForceOn"},
-	SoftOff:  {"GracefulShutdown", "PushPowerButton"}, // HPE iLO 4 and old Dell BMCs have only the button
+	SoftOff:  {"GracefulShutdown", "PushPowerButton"}, // HPE iLO 4 and old Dell BMCs support only the power button
 	ForceOff: {"ForceOff"},
-	Cycle:    {"PowerCycle", "ForcePowerCycle"}, // the second is Huawei's
+	Cycle:    {"PowerCycle", "ForcePowerCycle"}, // Huawei uses the second
 	Reset:    {"ForceRestart"},
 	Restart:  {"GracefulRestart"},
 }

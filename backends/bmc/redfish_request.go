@@ -41,7 +41,7 @@ type loginState struct {
 	token   string
 	session string // session path, for logout
 	basic   string // the password, if the service refused a session
-	untried error  // why it refused; cleared once it accepts the password
+	untried error  // why the session was refused; cleared once the password is accepted
 }
 
 func (l loginState) none() bool { return l.token == "" && l.basic == "" }

@@ -162,8 +162,8 @@ var readingTypes = map[string]string{"Temperature": "temperature", "Rotational":
 var unitNames = map[string]string{"Cel": "C", "RPM": "RPM", "W": "W", "V": "V", "A": "A", "%": "%"}
 
 // sensorCollection appends a collection's sensors to those already read from the same
-// chassis. That can cost one request each, so it is skipped unless the collection has more
-// sensors than out.
+// chassis. That can cost one request per sensor, so it is skipped unless the collection has
+// more sensors than are already in out.
 func (d *redfish) sensorCollection(ctx context.Context, path string, out []Sensor) ([]Sensor, error) {
 	if path == "" {
 		return out, nil

@@ -36,7 +36,8 @@ func TestRedfishPowerState(t *testing.T) {
 	}
 }
 
-// The reset type that each verb maps to for each vendor ("" if unsupported).
+// This test checks the reset type that each verb maps to for each vendor ("" if
+// unsupported).
 func TestResetTypes(t *testing.T) {
 	for make, row := range map[string]struct {
 		offers string

@@ -138,7 +138,7 @@ func TestLateChallenge(t *testing.T) {
 		}
 		return [][]byte{held, p}
 	})
-	waits(c, 5*time.Second) // expires once, for the challenge, but applies to every response
+	waits(c, 5*time.Second) // only the challenge times out, but this applies to every response
 	status(t, c)
 	r.set(nil, nil)
 	if n := b.Counters(); late != 2 || n.Opened != 1 {

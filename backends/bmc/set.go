@@ -72,10 +72,10 @@ func enter(ctx context.Context, lanes chan struct{}) (leave func(), err error) {
 	return func() { late.Stop(); free() }, nil
 }
 
-// Sweep reads the power state of hosts (nil means all that have a BMC), with up to parallel
-// reads at a time. It calls the "each" callback once per host, serially, as responses
-// arrive. Dead BMCs do not hold up the others. Sweep returns when all hosts have been read
-// or ctx is done; either way, the callback is called for every host.
+// Sweep reads the power state of hosts (nil means all that have a BMC). parallel limits the
+// number of concurrent reads. Sweep calls the "each" callback once per host, serially, as
+// responses arrive. Dead BMCs do not hold up the others. Sweep returns when all hosts have
+// been read or ctx is done; either way, the callback is called for every host.
 func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func(host string, f *Facts, err error)) {
 	var (
 		mu    sync.Mutex
@@ -104,8 +104,8 @@ func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func
 	wg.Wait()
 }
 
-// pick returns the controllers of hosts in order, with recently silent ones last. It reports
-// hosts without a BMC through tell.
+// pick returns the controllers of hosts in order, with recently silent ones last. It
+// reports hosts without a BMC through the tell callback.
 func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controller {
 	all := s.controllers
 	if hosts != nil {

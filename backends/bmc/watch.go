@@ -9,15 +9,15 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Poll intervals. A BMC can respond at a higher rate than it can sustain: some crash when
-// polled every few seconds for days.
+// Poll intervals. A BMC that handles frequent polls briefly may not sustain them: some
+// crash when polled every few seconds for days.
 const (
 	restMin     = 10 * time.Second // between polls of a healthy BMC
 	restMax     = 15 * time.Second
 	busyRest    = 2 * time.Second // while a power change is expected
 	busyFor     = time.Minute
 	refreshRest = time.Second            // minimum gap, however often Refresh is called
-	beat        = time.Second            // polls due within the same beat are sent together
+	beat        = time.Second            // polls due within the same interval are sent together
 	startSpread = 500 * time.Millisecond // window over which a fleet's first polls are spread
 )
 

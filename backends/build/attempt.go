@@ -87,7 +87,7 @@ func (a *Attempt) Run(ctx context.Context, labels map[string]string, report func
 		select {
 		case <-tick.C:
 		case err = <-ended:
-			_, running = <-ended // once it is closed, the last line has arrived
+			_, running = <-ended // once the channel is closed, all lines have arrived
 		}
 		if lines := a.log.news(); len(lines) > 0 {
 			report(lines)
@@ -139,9 +139,10 @@ func (a *Attempt) Close() error {
 	return loadScratch(a.scratch.dir).sweep() // the supervisor failed, or never started
 }
 
-// Sweep cleans up after the earlier attempts of a build whose supervisors died too, as in a power
-// cut: those of one run, or all if run is "". It waits for an attempt that is still alive, because
-// killing Packer while it cleans up would leave its instance in a cloud.
+// Sweep cleans up after earlier attempts of a build whose supervisors also died, for
+// example in a power cut. It covers the attempts of the given run, or of all runs if run is
+// "". It waits for any attempt that is still alive, because killing Packer while it cleans
+// up would leave its cloud instance behind.
 func (b *Book) Sweep(ctx context.Context, name, run string, waiting func()) error {
 	dirs, err := b.entries(name, scratchPrefix+run, "")
 	for _, dir := range dirs {

@@ -159,7 +159,8 @@ func (b *Book) entries(name, prefix, suffix string) (out []string, _ error) {
 // to it.
 func (b *Book) files(name, run string) string { return filepath.Join(b.dir, name, run) }
 
-// Record returns what a run built. Its State is empty if the build has not started.
+// Record returns the record of what a run built. Its State is empty if the build has not
+// started.
 func (b *Book) Record(name, run string) (Record, error) {
 	r := Record{Build: name, Run: run}
 	text, err := bound.File(b.files(name, run)+".json", bound.Small)

@@ -7,7 +7,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// CloudImage returns the ID of the image that the newest good run of a build made for a cloud.
+// CloudImage returns the ID of the image that a build's newest successful run produced for
+// the given cloud.
 func (b *Book) CloudImage(name string, c fleet.Cloud) (string, error) {
 	if _, err := b.Find(name); err != nil {
 		return "", err

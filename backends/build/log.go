@@ -56,7 +56,7 @@ func (s *splitter) flush() {
 // of output costs little.
 type log struct {
 	packer  bool     // the lines are in Packer's machine-readable format
-	secrets []string // masked wherever they appear; hush would skip a plain word or number
+	secrets []string // always masked; package hush would skip a plain word or number
 
 	mu          sync.Mutex
 	ring        [keptLines][]byte
@@ -176,7 +176,7 @@ func learnSecrets(spec fleet.Build) (declared []string) {
 		if !slices.Contains(spec.Secrets, name) && redact.Value(name, value, false) != hush.Masked {
 			continue
 		}
-		for line := range strings.Lines(value) { // a key is printed line by line
+		for line := range strings.Lines(value) { // a multiline key is printed line by line
 			if secret := hush.Add(cmp.Or(strings.TrimSpace(line), value)); len(secret) >= 4 && slices.Contains(spec.Secrets, name) {
 				declared = append(declared, secret)
 			}

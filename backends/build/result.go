@@ -88,8 +88,8 @@ func (a *Attempt) Result(ctx context.Context) (r Result, _ error) {
 	return r, err
 }
 
-// collect sets a file aside for Keep and computes its checksum. A file that the template wrote
-// outside its directory stays where it is.
+// collect sets a file aside for Keep and computes its checksum. A file that the template
+// wrote outside its directory is not moved.
 func (a *Attempt) collect(ctx context.Context, name string) (Machine, error) {
 	if rel, err := filepath.Rel(a.scratch.path(copyDir), name); err == nil && filepath.IsLocal(rel) {
 		name = rel

@@ -113,8 +113,9 @@ func (s *scratch) sweep() error {
 	return errors.Join(files, removeAll(s.dir))
 }
 
-// sweepContainers removes the containers that mount the scratch directory, as Packer's do, or that
-// have the attempt's name. The engine itself removes the container of a stopped docker build.
+// sweepContainers removes the containers that mount the scratch directory, as Packer's do,
+// or that have the attempt's name. If a docker build is stopped, the engine itself removes
+// its container.
 func (s *scratch) sweepContainers(ctx context.Context) (err error) {
 	pause := retry.Backoff{Min: 50 * time.Millisecond, Max: 2 * time.Second}
 	for {

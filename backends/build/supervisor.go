@@ -19,8 +19,8 @@ import (
 // The supervisor is Ringside's own binary, started in its own session so that a build has
 // no terminal to prompt on. It copies the build's output to stdout, and then writes one
 // line to stderr: empty for success, or else the error. When its stdin closes, it stops the
-// build and cleans up. That happens when Ringside is finished, when the run is cancelled
-// and when Ringside is killed, so all three take the same code path.
+// build and cleans up. That happens when Ringside is done with the build, when the run is
+// cancelled and when Ringside is killed, so all three cases take the same code path.
 
 const supervisorArg = "supervise-build"
 
@@ -64,7 +64,7 @@ func (a *Attempt) supervised(ctx context.Context, command []string, dir string, 
 	return nil
 }
 
-// Supervise acts as the supervisor of a build and exits, if the process was started as one.
+// Supervise supervises a build and then exits, if the process was started as a supervisor.
 // Otherwise it returns immediately. A program that runs builds must call it first.
 func Supervise() {
 	if len(os.Args) < 5 || os.Args[1] != supervisorArg || !isScratch(os.Args[2]) {

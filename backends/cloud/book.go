@@ -94,8 +94,8 @@ func (b *book) note(list []Instance, at time.Time) {
 				ran.From = p.Seen
 			}
 		}
-		// EC2 replaces the time of a stop with that of the deletion, so the instance may have
-		// been off for most of this span.
+		// EC2 replaces the stop time with the deletion time, so the instance may have been off
+		// for most of this span.
 		going := in.State == Deleted || in.Requested == Deleted
 		if !going && !ran.From.IsZero() && ran.To.After(ran.From) {
 			p.Ran = union(append(p.Ran, ran))

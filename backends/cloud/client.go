@@ -27,7 +27,7 @@ const (
 	// process requested. The limit is needed because a guest may ignore a request to shut
 	// down.
 	requestedFor = 10 * time.Minute
-	// lag is how long EC2 may still show the fault of an earlier attempt after a request.
+	// lag is how long after a request EC2 may still show the fault from an earlier attempt.
 	lag = 15 * time.Second
 )
 
@@ -48,7 +48,7 @@ type Client struct {
 type request struct {
 	state State
 	at    time.Time
-	shown bool // the cloud has shown the instance on its way
+	shown bool // the cloud has reported the instance as transitioning
 }
 
 // call runs f with a deadline and adds an explanation to any error.
@@ -100,8 +100,8 @@ func (c *Client) Get(ctx context.Context, id string) (in Instance, err error) {
 	return in, nil
 }
 
-// GetAll is Get for several instances. For more than a few it lists the cloud instead, except
-// on KVM, whose list may have earlier tags and disks.
+// GetAll is like Get, but for several instances. For more than a few, it lists all
+// instances instead, except on KVM, where the list may have stale tags and disks.
 func (c *Client) GetAll(ctx context.Context, ids []string) ([]Instance, error) {
 	out := make([]Instance, len(ids))
 	if len(ids) <= 3 || c.Kind == KVM {
@@ -222,8 +222,8 @@ func (c *Client) Target(in Instance) fleet.Target {
 // OwnerTag returns the name of the tag that people set to claim an instance.
 func (c *Client) OwnerTag() string { return cmp.Or(c.Spec.OwnerTag, "owner") }
 
-// finish cleans what a driver has read and derives the rest. It reports whether a request
-// of this process has just come to an end.
+// finish sanitizes the fields that a driver has read and derives the others. It reports
+// whether a request made by this process has just ended.
 func (c *Client) finish(in *Instance) (ended bool) {
 	for _, s := range []*string{&in.ID, &in.Name, &in.Fault, &in.Size, &in.Zone, &in.Project} {
 		*s = clean(*s)
@@ -274,7 +274,7 @@ func ParseUntil(text string) (time.Time, error) {
 	return time.Parse(time.RFC3339, text)
 }
 
-// clean makes one line of a cloud's text safe to display.
+// clean makes one line of text from a cloud safe to display.
 func clean(s string) string { return fleet.Clean(s[:min(len(s), 1024)]) }
 
 // newHTTP returns a client for a cloud's API. A page of 1,000 instances takes up to 10 MB.
@@ -299,7 +299,7 @@ func patiently(ctx context.Context, send func() error) error {
 // atOnce is the maximum number of concurrent requests to one cloud.
 const atOnce = 8
 
-// each calls f for 0 to n-1, a few at a time. It stops at the first error.
+// each calls f for each index from 0 to n-1, a few at a time. It stops at the first error.
 func each(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -112,7 +112,8 @@ type Event struct {
 	Error  string    `json:"error,omitempty"`
 }
 
-// driver is one kind of cloud. Client adds deadlines, cleans the text and explains errors.
+// driver implements one kind of cloud. Client adds deadlines, sanitizes the text and
+// explains errors.
 type driver interface {
 	// list returns all instances. If name is set, it may omit those with other names.
 	list(ctx context.Context, name string) ([]Instance, error)

@@ -105,7 +105,7 @@ func await(t *testing.T, c *Client, id string, want State) Instance {
 	}
 }
 
-// life takes one instance from creation to deletion. The same test runs against the real
+// life takes one instance from creation to deletion. The same test also runs against real
 // clouds.
 func life(t *testing.T, c *Client, r Request) {
 	ctx := t.Context()

@@ -92,7 +92,7 @@ func clip(spans []Span, period Span) (out []Span) {
 	return out
 }
 
-// usage combines two of nova's records. The usage report gives each instance's lifetime,
+// usage combines two kinds of nova record. The usage report gives each instance's lifetime,
 // but includes the time it was off; the action log shows when it was off.
 func (n *nova) usage(ctx context.Context, c *Client, period Span) (out []Use, err error) {
 	const layout = "2006-01-02T15:04:05"

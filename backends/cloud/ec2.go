@@ -47,7 +47,8 @@ var ec2States = map[string][2]State{"pending": {Pending, Running}, "running": {R
 
 var reasonTime = regexp.MustCompile(`\((\d{4}-\d\d-\d\d \d\d:\d\d:\d\d) (?:GMT|UTC)\)`)
 
-// onPurpose matches the causes that mean that a user or the guest turned an instance off.
+// onPurpose matches the causes that indicate that a user or the guest turned an instance
+// off.
 var onPurpose = regexp.MustCompile(`^Client\.(User|Instance)Initiated`)
 
 func (x ec2Instance) instance(project string) Instance {
@@ -203,7 +204,7 @@ func (e *ec2) consoleLog(ctx context.Context, id string) (string, error) {
 	return string(text), err
 }
 
-// history returns the latest start and stop. The full record is in CloudTrail.
+// history returns the latest start and stop events. The full record is in CloudTrail.
 func (e *ec2) history(ctx context.Context, id string) (out []Event, err error) {
 	in, err := e.get(ctx, id)
 	if err != nil {

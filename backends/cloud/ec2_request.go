@@ -105,7 +105,7 @@ func (e *ec2) post(ctx context.Context, k *awsKeys, body string, answer any) err
 		Code    string `xml:"Errors>Error>Code"`
 		Message string `xml:"Errors>Error>Message"`
 	}
-	_ = xml.Unmarshal(text, &fault) // if this fails, the HTTP status is the reason
+	_ = xml.Unmarshal(text, &fault) // if this fails, the HTTP status is used as the reason
 	if fault.Code == "DryRunOperation" {
 		return nil
 	}

@@ -18,7 +18,7 @@ const (
 	Denied      fleet.Trouble = "denied"
 	Throttled   fleet.Trouble = "throttled"
 	NotFound    fleet.Trouble = "not found" // the instance does not exist
-	Conflict    fleet.Trouble = "conflict"  // the instance's state does not allow it
+	Conflict    fleet.Trouble = "conflict"  // not allowed in the instance's current state
 	Rejected    fleet.Trouble = "rejected"
 	Unsupported fleet.Trouble = "unsupported"
 	Garbled     fleet.Trouble = "garbled"

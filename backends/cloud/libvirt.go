@@ -16,9 +16,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// describedFor is how long a list reuses a domain's description. Fetching descriptions
-// takes two calls per domain, whereas fetching the states of all domains takes two calls in
-// total.
+// describedFor is how long a domain's description is cached for listings. Fetching
+// descriptions takes two calls per domain, whereas fetching the states of all domains takes
+// two calls in total.
 const describedFor = 10 * time.Minute
 
 // libvirt is the driver for one hypervisor.

@@ -98,7 +98,7 @@ func (l *libvirt) create(ctx context.Context, r Request) (id string, err error) 
 	if strings.HasPrefix(l.spec.Libvirt, "test:") {
 		kind = "test"
 	}
-	if !strings.Contains(l.spec.Libvirt, "/session") { // a user's own daemon cannot write there
+	if !strings.Contains(l.spec.Libvirt, "/session") { // a per-user daemon cannot write there
 		log = `<log file="/var/log/libvirt/qemu/` + esc(r.Name) + `-console.log"/>`
 	}
 	x, err := c.call(ctx, procDefineXML, fmt.Sprintf(domainXML, kind, esc(r.Name), element, size[1], strings.ToUpper(size[3])+"iB", size[2], disks, esc(cmp.Or(r.Network, "default")), log))

@@ -22,7 +22,8 @@ type console struct {
 	} `xml:"log"`
 }
 
-// logFile returns the file on the hypervisor that gets the domain's console output, or "".
+// logFile returns the file on the hypervisor that receives the domain's console output, or
+// "".
 func (d description) logFile() string {
 	for _, c := range slices.Concat(d.Serials, d.Consoles) {
 		if c.Log.File != "" {
@@ -34,7 +35,7 @@ func (d description) logFile() string {
 	return ""
 }
 
-// consoleLog reads the file itself, since libvirt has no call for it.
+// consoleLog reads the log file directly, since libvirt has no call for it.
 func (l *libvirt) consoleLog(ctx context.Context, id string) (string, error) {
 	c, d, err := l.find(ctx, id)
 	if err != nil {

@@ -98,7 +98,7 @@ func (c *rpc) receive() error {
 		c.mu.Lock()
 		select {
 		case c.waiting[serial] <- r:
-		default: // the caller has given up
+		default: // the caller is no longer waiting
 		}
 		c.mu.Unlock()
 	}
@@ -125,8 +125,8 @@ func (c *rpc) upload(ctx context.Context, data []byte, proc uint32, args ...any)
 		delete(c.waiting, serial)
 		c.mu.Unlock()
 	}()
-	// A connection over SSH does not support deadlines, so close it on a timeout. It should
-	// be replaced in that case anyway.
+	// A connection over SSH does not support deadlines, so close it on a timeout. A
+	// connection that times out should be replaced anyway.
 	hangUp := func() {
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			c.conn.Close()

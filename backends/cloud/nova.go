@@ -157,7 +157,7 @@ func (n *nova) lookUp(ctx context.Context, in service, what, name string) (strin
 		return name, nil
 	}
 	path := what + "s"
-	if what != "flavor" { // nova cannot filter by name
+	if what != "flavor" { // nova cannot filter flavors by name
 		path += "?name=" + url.QueryEscape(name)
 	}
 	var answer struct{ Flavors, Images, Networks []struct{ ID, Name string } }

@@ -57,7 +57,7 @@ func TestRealLibvirt(t *testing.T) {
 	}
 	id, err := c.Create(ctx, Request{Name: "new", Image: "default-pool/base.qcow2", Size: "1c-1g"})
 	must(t, err)
-	if _, err := c.ConsoleLog(ctx, id); !strings.Contains(fmt.Sprint(err), "read /var/log/libvirt/qemu/new-console.log as root") { // the test driver writes none
+	if _, err := c.ConsoleLog(ctx, id); !strings.Contains(fmt.Sprint(err), "read /var/log/libvirt/qemu/new-console.log as root") { // the test driver writes no console log
 		t.Errorf("a new domain must log its console: %v", err)
 	}
 }
@@ -94,7 +94,7 @@ func TestRealSeedImage(t *testing.T) {
 	}
 }
 
-// botocore is Amazon's own client. It checks the test double's signatures and XML.
+// botocore, Amazon's own client library, verifies the test double's signatures and XML.
 func TestRealBotocoreAcceptsTheDouble(t *testing.T) {
 	everything(t)
 	r := start(t, lab.Options{Kind: EC2, Page: 2, Machines: append(machines(2), lab.Machine{Name: "x", Public: "203.0.113.9", Off: time.Hour})})

@@ -90,7 +90,7 @@ func (c *Client) Every() time.Duration { return cmp.Or(c.Spec.Every, time.Minute
 // Facts is a cloud's list of instances.
 type Facts struct {
 	Instances  []Instance
-	Remembered bool // saved by an earlier session; the cloud has not responded in this one
+	Remembered bool // saved by an earlier session; the cloud has not responded yet
 }
 
 // Source is the watch.Source of a cloud. It first reports the list that an earlier session

@@ -87,9 +87,10 @@ func (e *Engine) Unpause(ctx context.Context, id string) error {
 	})
 }
 
-// Remove removes a container. force kills it first, and volumes also removes its anonymous
-// volumes. A removal that is already in progress, for example after a crash, is not an
-// error, so the container may still exist briefly after Remove returns.
+// Remove removes a container. If force is set, it kills the container first; if volumes is
+// set, it also removes its anonymous volumes. A removal that is already in progress, for
+// example after a crash, is not an error, so the container may still exist briefly after
+// Remove returns.
 func (e *Engine) Remove(ctx context.Context, id string, force, volumes bool) error {
 	return e.act(id, "remove", func(cl *client.Client) error {
 		_, err := cl.ContainerRemove(ctx, id, client.ContainerRemoveOptions{Force: force, RemoveVolumes: volumes})
@@ -142,8 +143,8 @@ func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings
 				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a CPU limit, so it was set to the host's total of %d cores", host.Info.NCPU))
 			}
 			if liftMemory {
-				// The engine ignores a swap limit of -1 here, but a large one has the same
-				// effect.
+				// The engine ignores a swap limit of -1 here, but a large limit is effectively
+				// unlimited.
 				r.Memory = host.Info.MemTotal
 				r.MemorySwap = swapLimit(container.Resources{MemorySwap: min(now.MemorySwap, 0)}, r.Memory)
 				warnings = append(warnings, fmt.Sprintf("the engine cannot remove a memory limit, so it was set to the host's total of %d MiB", host.Info.MemTotal>>20))

@@ -90,7 +90,7 @@ const MaxLogLine = 64 << 10
 
 // LogOptions selects the part of a log to read.
 type LogOptions struct {
-	Tail         int       // number of lines from the end; 0 with a zero Since means all
+	Tail         int       // number of lines from the end; 0 means all if Since is zero
 	Since, Until time.Time // zero means unbounded
 	Follow       bool
 	Stdout       bool

@@ -65,7 +65,7 @@ func contextEndpoint(getenv func(string) string, name string) (string, *tls.Conf
 		return localSockets(getenv)[0], nil, nil
 	}
 	dir := filepath.Join(dockerDir(getenv), "contexts")
-	id := digest.FromString(name).Encoded() // as the Docker CLI names its directories
+	id := digest.FromString(name).Encoded() // the Docker CLI names its directories this way
 	files, _ := filepath.Glob(filepath.Join(dir, "tls", id, "docker", "*"))
 	for _, f := range append(files, filepath.Join(dir, "meta", id, "meta.json")) {
 		if err := fleet.CheckOwn(f); err != nil {

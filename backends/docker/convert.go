@@ -46,7 +46,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 		c.Health = health(s.Health.Status)
 	}
 	if c.State != Running {
-		c.Health = "" // the last status before it stopped is meaningless
+		c.Health = "" // the last health status of a stopped container is meaningless
 	}
 	if s.NetworkSettings != nil {
 		c.Networks = networkNames(s.NetworkSettings.Networks)
@@ -54,7 +54,7 @@ func (e *Engine) container(s *container.Summary, digests map[string][]string) *C
 	return c
 }
 
-// ownName returns the container's own name. The others are link aliases of the form
+// ownName returns the container's own name. Its other names are link aliases of the form
 // "/other/alias".
 func ownName(names []string) string {
 	for _, n := range names {
@@ -78,8 +78,8 @@ func splitImage(ref string) (repository, tag string) {
 	return ref, ""
 }
 
-// isImageID reports whether a list entry shows the image's ID, which happens once its name
-// points to another image.
+// isImageID reports whether a list entry shows the image's ID instead of its name. That
+// happens once the name points to a different image.
 func isImageID(image, id string) bool {
 	return strings.HasPrefix(image, "sha256:") ||
 		len(image) >= 12 && strings.HasPrefix(strings.TrimPrefix(id, "sha256:"), image)
@@ -173,7 +173,7 @@ func cleanAll(list []string) []string {
 	return out
 }
 
-// known holds the container fields that only an inspect returns.
+// known holds the container fields that are available only from an inspect request.
 type known struct {
 	state             State
 	health            Health

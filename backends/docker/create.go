@@ -83,15 +83,15 @@ func (s *Spec) Publish(ip string, host, inside int) error {
 	return nil
 }
 
-// HostNetwork reports whether the container uses the host's network, in which case nothing
-// needs publishing.
+// HostNetwork reports whether the container uses the host's network, in which case no ports
+// need to be published.
 func (s Spec) HostNetwork() bool { return s.Host.NetworkMode == network.NetworkHost }
 
 // NetworkNames returns the sorted names of the required networks.
 func (s Spec) NetworkNames() []string { return slices.Sorted(maps.Keys(s.Networks)) }
 
-// Sum returns a fingerprint of the whole spec. It is keyed because the spec may contain
-// secrets short enough to brute-force.
+// Sum returns a fingerprint of the whole spec. The hash is keyed because the spec may
+// contain secrets short enough to brute-force.
 func (s Spec) Sum(key string) string {
 	b, err := json.Marshal(struct {
 		container.Config
@@ -115,7 +115,7 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	if err := e.checkID(name); err != nil {
 		return "", nil, err
 	}
-	for _, kv := range s.Config.Env { // the engine may quote them in its errors
+	for _, kv := range s.Config.Env { // the engine may echo these values in its errors
 		if k, v, _ := strings.Cut(kv, "="); redact.Value(k, v, true) == hush.Masked {
 			hush.Add(v)
 		}
@@ -160,8 +160,8 @@ func (e *Engine) Attach(ctx context.Context, c *Container, s Spec) error {
 	return nil
 }
 
-// Labelled lists and inspects the containers that have all the given labels, each "name" or
-// "name=value".
+// Labelled lists and inspects the containers that have all the given labels. Each label is
+// "name" or "name=value".
 func (e *Engine) Labelled(ctx context.Context, labels ...string) ([]*Container, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -265,7 +265,7 @@ func IsDenied(err error) bool {
 	return err != nil && (says("access to the resource is denied")(err) || says("unauthorized")(err))
 }
 
-// LacksNetworks returns those of the named networks that are missing from the engine.
+// LacksNetworks returns the names in the list that match no network on the engine.
 func (e *Engine) LacksNetworks(ctx context.Context, names ...string) (missing []string, err error) {
 	if len(names) == 0 {
 		return nil, nil
@@ -310,7 +310,7 @@ func (e *Engine) MakeNetworks(ctx context.Context, s Spec) (made []string, err e
 }
 
 // twin reports whether someone else concurrently created a network with the same name.
-// Engines allow that; the older one wins.
+// Engines allow duplicate names; the older network wins.
 func (e *Engine) twin(ctx context.Context, cl *client.Client, name, id string) bool {
 	list, err := cl.NetworkList(ctx, client.NetworkListOptions{})
 	if err != nil {
@@ -323,8 +323,8 @@ func (e *Engine) twin(ctx context.Context, cl *client.Client, name, id string) b
 	return len(same) > 1 && same[0].ID != id
 }
 
-// IsConflict reports whether a name is taken or the object's state does not allow the
-// operation.
+// IsConflict reports whether err means that a name is taken or that the object's state does
+// not allow the operation.
 func IsConflict(err error) bool { return errdefs.IsConflict(err) }
 
 // ImportEmpty creates an empty image without using a registry. That is enough for a

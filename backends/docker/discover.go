@@ -116,7 +116,7 @@ func (d *discovery) host() {
 	}
 	u, err := url.Parse(address)
 	if err != nil || u.Scheme == "" {
-		d.note("DOCKER_HOST is not a valid address; use unix:///path, tcp://host:port or ssh://user@host") // never quote it: it may contain a password
+		d.note("DOCKER_HOST is not a valid address; use unix:///path, tcp://host:port or ssh://user@host") // never print the value: it may contain a password
 		return
 	}
 	e := fleet.Engine{Name: hostName(u), Address: address, Origin: "DOCKER_HOST"}

@@ -88,7 +88,7 @@ func TestDiscoverNothing(t *testing.T) {
 	}
 }
 
-// Everything discovered round-trips through a starter file.
+// All discovered engines survive a round trip through a starter file.
 func TestDiscoverStarter(t *testing.T) {
 	for host, want := range map[string]string{
 		"tcp://[::1]:2375":             "1 tcp://[::1]:2375",

@@ -49,11 +49,11 @@ func (e *Engine) Spec() fleet.Engine { return e.spec }
 // Name returns the source name: "docker/tokyo-1".
 func (e *Engine) Name() string { return "docker/" + e.spec.Name }
 
-// Refresh requests a full list now, or a reconnect if the engine is unreachable.
+// Refresh requests an immediate full listing, or a reconnect if the engine is unreachable.
 func (e *Engine) Refresh() { token(e.refresh) }
 
-// Look sets the IDs of the containers on screen. Stats are polled only for these, and they
-// are inspected first.
+// Look sets the IDs of the containers on screen. Only these containers are polled for
+// stats, and they are inspected first.
 func (e *Engine) Look(ids []string) {
 	ids = append([]string(nil), ids...)
 	e.looked.Store(&ids)
@@ -136,8 +136,8 @@ func (e *Engine) opened() (*client.Client, error) {
 	return cl, nil
 }
 
-// reopen returns a new client on the same link, to renegotiate the API version. The engine
-// may have been replaced by an older one.
+// reopen returns a new client on the same link, to renegotiate the API version in case the
+// engine was replaced by an older one.
 func (e *Engine) reopen() (*client.Client, error) {
 	e.mu.Lock()
 	line := e.line
@@ -165,7 +165,8 @@ var errClosed = errors.New("the connection was closed by Ringside")
 // errGone reports a container that was removed while being read.
 var errGone = errdefs.ErrNotFound.WithMessage("it has just been removed")
 
-// idleConnections is enough for the concurrent stats and inspect requests to one engine.
+// idleConnections is the size of the connection pool, which is enough for the concurrent
+// stats and inspect requests to one engine.
 const idleConnections = 12
 
 // engineHost is a placeholder; the link dials the real address.
@@ -189,8 +190,8 @@ func (e *Engine) newClient() (*client.Client, error) {
 	)
 }
 
-// attacher creates a client for calls that hijack their connection and so dial it
-// themselves.
+// attacher creates a client for calls that hijack their connection and therefore do their
+// own dialling.
 func (e *Engine) attacher(version string) (*client.Client, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

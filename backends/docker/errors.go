@@ -69,7 +69,7 @@ func (e *Engine) tunnelTrouble(err error) *reason {
 	return l.tunnel.trouble()
 }
 
-// reasons explains failures on an established connection.
+// reasons holds explanations for failures on an established connection.
 var reasons = []struct {
 	is        func(error) bool
 	why, hint string

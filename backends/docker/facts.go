@@ -79,9 +79,9 @@ type Container struct {
 	Known    bool
 	Started  time.Time // zero if it never ran
 	Finished time.Time // zero if it never exited
-	ExitCode int       // of the last exit
+	ExitCode int       // code from the last exit
 	OOM      bool      // the last exit was an OOM kill
-	Restarts int       // restarts by the restart policy since creation
+	Restarts int       // restarts triggered by the restart policy since creation
 	Policy   string    // restart policy: "no", "always", "unless-stopped", "on-failure:3"
 	Fleeting bool      // started with --rm, so it is removed when it stops
 	TTY      bool      // its log is one raw stream

@@ -101,7 +101,8 @@ func refersTo(ref, id, name string) bool {
 	return ref == name || len(ref) >= 12 && strings.HasPrefix(id, ref)
 }
 
-// RemoveNetwork removes a network. The engine refuses if a running container is on it.
+// RemoveNetwork removes a network. The engine refuses if a running container is attached to
+// it.
 func (e *Engine) RemoveNetwork(ctx context.Context, id string) error {
 	cl, err := e.open()
 	if err != nil {
@@ -115,7 +116,8 @@ func (e *Engine) RemoveNetwork(ctx context.Context, id string) error {
 }
 
 // MakeVolume creates the volume for a mount and returns its labels. If a volume with that
-// name exists, the engine leaves it unchanged, so only the labels show who owns it.
+// name exists, the engine leaves it unchanged, so the labels are the only way to identify
+// its owner.
 func (e *Engine) MakeVolume(ctx context.Context, m mount.Mount) (labels map[string]string, err error) {
 	cl, err := e.open()
 	if err != nil {

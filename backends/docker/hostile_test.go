@@ -14,8 +14,8 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// pour serves a prefix and then repeats a chunk forever. It counts the calls and the bytes
-// that the client read.
+// pour serves a prefix and then repeats a chunk forever. It counts the requests and the
+// bytes read by the client.
 type pour struct {
 	path         string // a regular expression
 	first, again string

@@ -27,14 +27,14 @@ type Images struct {
 // Image is an image on an engine.
 type Image struct {
 	ID      string   // "sha256:…"
-	Parent  string   // ID of the listed image it was built on, if built by this engine
+	Parent  string   // ID of its parent image in the list, if built by this engine
 	Tags    []string // "repository:tag"
 	Digests []string // "repository@sha256:…"
 	Labels  map[string]string
 	Created time.Time
 	Size    int64        // bytes, including shared layers
 	Layers  []Layer      // lowest first
-	Rough   bool         // the engine's history does not account for Size
+	Rough   bool         // the layer sizes in the image history do not add up to Size
 	Users   []*Container // the containers created from it, in any state
 }
 
@@ -72,7 +72,7 @@ func ShortImage(ref string) string {
 
 const (
 	maxImages  = 20_000
-	imageLanes = 8 // concurrent inspects per engine
+	imageLanes = 8 // concurrent inspect requests per engine
 )
 
 // Images reads the engine's images, their layers and the containers that use them. If sized
@@ -144,7 +144,7 @@ func imageNames(list []string) []string {
 	return out
 }
 
-// layering is the cached layer data for an image ID. An ID's layers never change.
+// layering is the cached layer data for an image ID. The layers of a given ID never change.
 type layering struct {
 	layers       []Layer
 	sized, rough bool
@@ -243,8 +243,8 @@ func (e *Engine) DropImage(ctx context.Context, id string) error {
 	if err = remove(id); !IsConflict(err) || !says("referenced in")(err) {
 		return e.fail(op, err)
 	}
-	// The image has several names. The engine would remove all but the last, even if the
-	// image is in use.
+	// The image has several names. The engine would remove every name but the last, even if
+	// the image is in use.
 	users, listErr := cl.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("ancestor", id)})
 	if listErr != nil || len(users.Items) > 0 {
 		return e.fail(op, cmp.Or(listErr, inUse))

@@ -45,9 +45,9 @@ var setting = regexp.MustCompile(`^(.*#\(nop\))?\s*(ARG|CMD|ENTRYPOINT|ENV|EXPOS
 
 // weigh fills in layer sizes from an image's history, which is sorted newest first. The
 // history does not say which entries are layers. Entries with a size are layers; the
-// remaining layers are matched to the earliest entries that can add one. Bytes that the
-// history does not account for go to the top layer, and rough reports whether they exceed
-// 2% of the total.
+// remaining layers are matched to the earliest entries that could have added a layer. Bytes
+// that the history does not account for go to the top layer, and rough reports whether they
+// exceed 2% of the total.
 func weigh(layers []Layer, history []image.HistoryResponseItem, total int64) (rough bool) {
 	spare := len(layers)
 	for _, h := range history {
@@ -75,8 +75,9 @@ func weigh(layers []Layer, history []image.HistoryResponseItem, total int64) (ro
 	return left > total/50
 }
 
-// Frees returns the bytes that removing each image would free, if they are removed in the
-// given order. A layer counts once, when the last image that uses it is removed.
+// Frees returns the number of bytes that removing each image would free, if the images are
+// removed in the given order. A layer is counted once, when the last image that uses it is
+// removed.
 func (f *Images) Frees(removed []*Image) []int64 {
 	users := map[Chain]int{}
 	for _, img := range f.List {

@@ -91,7 +91,7 @@ type splitter struct {
 	stream   Stream
 	emit     func(LogLine)
 	unframed bool   // record boundaries must be inferred from length
-	head     []byte // the start of a record, until its timestamp is complete
+	head     []byte // buffers the start of a record until its timestamp is complete
 	inHead   bool
 	run      int // bytes since the record's timestamp
 	at       time.Time
@@ -206,7 +206,7 @@ func (s *splitter) finish() {
 	s.emit(LogLine{At: s.at, Stream: s.stream, Text: text, Cut: cut + s.cut})
 	s.line, s.cut, s.cr, s.open, s.at = s.line[:0], 0, false, false, time.Time{}
 	if cap(s.line) > 4<<10 {
-		s.line = nil // do not pin the memory of one long line
+		s.line = nil // do not keep a large buffer because of one long line
 	}
 }
 

@@ -40,7 +40,7 @@ func newLink(spec fleet.Engine) (*link, error) {
 	switch {
 	case spec.Context != "":
 		address, conf, err = contextEndpoint(os.Getenv, spec.Context)
-		plain = plain || conf == nil // the context's author chose this; the console shows a warning
+		plain = plain || conf == nil // the context was configured without TLS; the console shows a warning
 	case spec.TLS != nil:
 		conf, err = tlsConfig(*spec.TLS)
 	}

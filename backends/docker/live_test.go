@@ -15,9 +15,9 @@ import (
 	"ringside/backends/fleet"
 )
 
-// The tests in live_*_test.go need real engines. `.ci/engines up DIR` starts them and writes
-// their addresses to DIR/env. With RINGSIDE_REQUIRE_ENGINES=1, missing engines fail the
-// tests.
+// The tests in live_*_test.go need real engines. `.ci/engines up DIR` starts them and
+// writes their addresses to DIR/env. With RINGSIDE_REQUIRE_ENGINES=1, the tests fail if the
+// engines are missing.
 
 const (
 	appImage  = "ringside-test/app:v1"
@@ -37,13 +37,13 @@ func liveEnv(t testing.TB, name string) string {
 	return v
 }
 
-// live returns engine A or B, closed at the end of the test.
+// live returns engine A or B and closes it when the test ends.
 func live(t testing.TB, name string) *Engine {
 	t.Helper()
 	return opened(t, fleet.Engine{Name: "eng-" + strings.ToLower(name), Site: "lab", Environment: "development", Address: liveEnv(t, "RINGSIDE_TEST_ENGINE_"+name)})
 }
 
-// opened returns an engine that does not appear dead just because the machine is busy.
+// opened returns an engine that is not considered dead just because the machine is busy.
 // Tests of unresponsive engines restore beatLimit.
 func opened(t testing.TB, spec fleet.Engine) *Engine {
 	e := New(spec)
@@ -62,7 +62,8 @@ func soon(t testing.TB) context.Context {
 	return ctx
 }
 
-// create creates a container, removed at the end of the test, and returns its ID.
+// create creates a container and returns its ID. The container is removed when the test
+// ends.
 func create(t testing.TB, e *Engine, change func(*container.Config, *container.HostConfig), args ...string) string {
 	t.Helper()
 	conf := &container.Config{Image: appImage, Cmd: args, Labels: map[string]string{composeProject: "shop", composeService: "web", "evil\x1b[31m": "x\x1b]0;t\x07y"}}

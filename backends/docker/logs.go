@@ -13,11 +13,11 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Logs reads a container's log and calls line for each line as it completes. It returns nil
-// at the end of the log, or when ctx is done while following. If neither stream is selected,
-// both are read.
+// Logs reads a container's log and calls line for each complete line. It returns nil at the
+// end of the log, or when ctx is done in follow mode. If neither stream is selected, both
+// are read.
 //
-// While following, a dead engine looks the same as a quiet container, so Logs pings the
+// In follow mode, a dead engine looks the same as a quiet container, so Logs pings the
 // engine periodically and returns an error if it stops responding.
 func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(LogLine)) error {
 	cl, err := e.open()

@@ -11,8 +11,8 @@ import (
 	"ringside/backends/fleet/redact"
 )
 
-// Masked returns a copy of d with secrets masked, which is what every view shows by default.
-// Its Plain field holds the original.
+// Masked returns a copy of d with secrets masked, which is what every view shows by
+// default. The copy's Plain field holds the original.
 func (d *Detail) Masked() *Detail {
 	out := *d
 	out.Plain = d
@@ -22,7 +22,7 @@ func (d *Detail) Masked() *Detail {
 		shown := redact.Value(v.Name, v.Value, true)
 		out.Env[i].Value, out.Env[i].Secret = shown, shown != v.Value
 		if shown == hush.Masked && !hush.Common(v.Value) {
-			pairs = append(pairs, v.Value, hush.Masked) // it may also appear in a command line
+			pairs = append(pairs, v.Value, hush.Masked) // the value may also appear in a command line
 		}
 	}
 	out.repeated = strings.NewReplacer(pairs...)
@@ -49,8 +49,8 @@ func (d *Detail) Hide(text string) string {
 	return d.repeated.Replace(text)
 }
 
-// command masks two parts of one command together, because the program in the first
-// determines what the flags in the second mean.
+// command masks two parts of one command together, because the program named in the first
+// part determines what the flags in the second mean.
 func (d *Detail) command(first, second []string) (a, b []string) {
 	all := redact.Args(slices.Concat(first, second))
 	for i := range all {
@@ -108,7 +108,8 @@ func (d *Detail) value(name string, v any) any {
 	return v
 }
 
-// texts converts list to strings. plain is false if it contains anything else.
+// texts converts list to strings. plain is false if list contains a value that is not a
+// string.
 func texts(list []any) (out []string, plain bool) {
 	out = make([]string, len(list))
 	for i, v := range list {

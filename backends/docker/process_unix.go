@@ -7,5 +7,6 @@ import (
 	"syscall"
 )
 
-// killGroup kills the process and its children, such as a ProxyJump's ssh.
+// killGroup kills the process and its children, such as the ssh process started for
+// ProxyJump.
 func killGroup(cmd *exec.Cmd) { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	inspectLanes = 4 // concurrent inspects per engine
+	inspectLanes = 4 // concurrent inspect requests per engine
 	inspectLimit = 10 * time.Second
 )
 
@@ -43,7 +43,7 @@ func (e *Engine) inspect(ctx context.Context, id string) (*client.ContainerInspe
 	return &in, c, err
 }
 
-// complete adds the fields that only the list and the image provide.
+// complete adds the fields that are available only from the container list and the image.
 func (e *Engine) complete(ctx context.Context, cl *client.Client, in *client.ContainerInspectResult) (*Container, error) {
 	id := in.Container.ID
 	list, err := cl.ContainerList(ctx, client.ContainerListOptions{All: true, Filters: make(client.Filters).Add("id", id)})
@@ -128,8 +128,8 @@ func (e *Engine) readEngine(ctx context.Context, cl *client.Client) (*Facts, err
 	}, nil
 }
 
-// readList returns the sorted container list. A nil ids means all containers; if digests is
-// nil, it reads the images too.
+// readList returns the sorted container list. If ids is nil, it lists all containers. If
+// digests is nil, it also reads the images.
 func (e *Engine) readList(ctx context.Context, cl *client.Client, ids []string, digests map[string][]string) ([]*Container, error) {
 	o := client.ContainerListOptions{All: true}
 	if ids != nil {
@@ -170,10 +170,10 @@ func (e *Engine) readDigests(ctx context.Context, cl *client.Client) (map[string
 	return out, nil
 }
 
-// inspectAll inspects containers a few at a time. Failures are omitted: most were just
-// removed, which the next list will show. limit applies to each inspect, because the engine
-// hangs on a stuck container. It returns an error only if ctx is done or the engine exceeds
-// a size limit.
+// inspectAll inspects containers a few at a time. Containers that cannot be inspected are
+// omitted: usually they were just removed, as the next listing will show. limit applies to
+// each request, because the engine hangs on a stuck container. inspectAll returns an error
+// only if ctx is done or the engine exceeds a size limit.
 func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string, limit time.Duration) (map[string]known, error) {
 	var (
 		over error
@@ -211,8 +211,8 @@ func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string
 	return out, e.fail("inspect containers", cmp.Or(over, ctx.Err()))
 }
 
-// plainID matches valid container names and IDs. Anything else could escape to another API
-// path.
+// plainID matches valid container names and IDs. Anything else could redirect the request
+// to a different API path.
 var plainID = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9_.-]*$`)
 
 func (e *Engine) checkID(id string) error {
@@ -225,7 +225,7 @@ func (e *Engine) checkID(id string) error {
 // onceLimit is the timeout for a one-shot read, including the ssh login.
 const onceLimit = 10 * time.Second
 
-// Read reads the engine once and reports it as Watch does.
+// Read reads the engine once and reports the result as Watch does.
 func (e *Engine) Read(ctx context.Context, report func(fleet.Reading)) {
 	ctx, cancel := fleet.Within(ctx, onceLimit)
 	defer cancel()

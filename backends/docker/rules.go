@@ -9,8 +9,8 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// maxContainers limits the length of a container list. It is more than any engine runs, yet
-// small enough to display.
+// maxContainers limits the length of a container list. The limit is higher than any real
+// engine needs, yet small enough to display.
 const maxContainers = 20_000
 
 const maxStats = 1 << 20
@@ -56,12 +56,13 @@ type excess struct {
 	at  time.Time
 }
 
-// probation is how long an engine counts as unhealthy after exceeding a limit, regardless
-// of its other responses. It is long enough for the problem to recur.
+// probation is how long an engine is considered unhealthy after exceeding a limit,
+// regardless of its other responses. It is long enough for the problem to recur.
 const probation = time.Minute
 
 // overstepped records an exceeded limit and cancels the session. The reader cannot be
-// relied on to report the error, for example when it affects one inspect among many.
+// relied on to report the error, for example when only one of many inspect requests is
+// affected.
 func (e *Engine) overstepped(err error) {
 	x := &excess{e.fail("watch", err), time.Now()}
 	e.excess.Store(x)

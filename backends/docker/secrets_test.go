@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Engines quote the command of a container that fails to start.
+// When a container fails to start, the engine includes its command in the error.
 func TestSecretsInEngineErrors(t *testing.T) {
 	f, e := startFake(t, "1.51", 1)
 	var message atomic.Value

@@ -8,13 +8,13 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Rate limit for background inspects. It covers 10,000 containers in a few minutes with
-// little load on the engine.
+// Rate limit for background inspections. At this rate, 10,000 containers take a few minutes
+// and put little load on the engine.
 const (
 	trickleBatch = 8
 	tricklePause = 100 * time.Millisecond
 	trickleShow  = 500 * time.Millisecond // how often their results are reported
-	applyLimit   = 2 * time.Second        // timeout for an inspect after an event; slower ones go to the background
+	applyLimit   = 2 * time.Second        // timeout for inspecting after an event; slower requests move to the background
 )
 
 // run keeps the table up to date until ctx is done or a read fails.
@@ -26,7 +26,7 @@ func (w *watcher) run(ctx context.Context) error {
 	var (
 		gathered <-chan time.Time // fires when a burst of events has been collected
 		show     <-chan time.Time // fires to report background inspect results
-		busy     bool             // a batch of inspects is in progress
+		busy     bool             // a batch of inspections is in progress
 	)
 	for {
 		select {
@@ -143,7 +143,7 @@ func (w *watcher) apply(ctx context.Context) error {
 	return nil
 }
 
-// again queues containers for another read, as if they had had an event.
+// again queues containers for another read, as if an event had arrived for each.
 func (w *watcher) again(ids []string) {
 	if len(ids) == 0 {
 		return

@@ -14,9 +14,9 @@ import (
 var shells = []string{"/bin/bash", "/usr/bin/bash", "/bin/ash", "/bin/sh", "/usr/bin/sh"}
 
 // Shell runs an interactive command on a TTY in a container and returns its exit code. If
-// ctx is done first, it closes the connection, but the engine cannot stop the command. If
-// Stdin has a Cancel() bool method, as in cancelreader, it is called at the end so that no
-// keystroke is lost.
+// ctx is done first, Shell closes the connection, but the engine cannot stop the command.
+// If Stdin has a Cancel() bool method, as in cancelreader, Shell calls it at the end so
+// that no keystroke is lost.
 func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode int, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -81,7 +81,7 @@ func (e *Engine) Shell(ctx context.Context, id string, o ShellOptions) (exitCode
 	return e.execResult(ctx, cl, x.ID, op)
 }
 
-// execResult waits for the exit code, which may lag slightly behind the end of the stream.
+// execResult waits for the exit code, which may arrive slightly after the stream ends.
 func (e *Engine) execResult(ctx context.Context, cl *client.Client, exec, op string) (int, error) {
 	for {
 		r, err := cl.ExecInspect(ctx, exec, client.ExecInspectOptions{})
@@ -136,7 +136,7 @@ func findShell(ctx context.Context, cl *client.Client, id string) (string, error
 			return "", err
 		}
 	}
-	// A removed container also returns "not found" for every path.
+	// If the container was removed, the engine also returns "not found" for every path.
 	if _, err := cl.ContainerInspect(ctx, id, client.ContainerInspectOptions{}); err != nil {
 		return "", err
 	}

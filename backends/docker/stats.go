@@ -18,12 +18,12 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Stats polling. Each container takes the engine about 10 ms per poll.
+// Stats polling. Each poll takes the engine about 10 ms per container.
 const (
 	statsLanes = 8
 	statsEvery = 2 * time.Second
 	statsSoon  = 400 * time.Millisecond // delay before the first poll, to skip containers that scroll past
-	statsFirst = 700 * time.Millisecond // delay before its second poll, which is needed for rates
+	statsFirst = 700 * time.Millisecond // delay before the second poll, which is needed for rates
 	statsLimit = 5 * time.Second        // timeout for polling all visible containers
 	keepUnseen = 2 * time.Minute        // how long history is kept after a container goes off screen
 )
@@ -92,7 +92,7 @@ func (e *Engine) runningLooked() []string {
 	if f == nil || len(looked) == 0 {
 		return nil
 	}
-	running := make(map[string]bool, len(looked)) // keep it small: the engine may have thousands
+	running := make(map[string]bool, len(looked)) // keep the map small: the engine may have thousands of containers
 	for _, id := range looked {
 		running[id] = false
 	}
@@ -104,7 +104,7 @@ func (e *Engine) runningLooked() []string {
 	return slices.DeleteFunc(slices.Clone(looked), func(id string) bool { return !running[id] })
 }
 
-// Sample polls the given running containers twice, gap apart.
+// Sample polls the given running containers twice, waiting for gap between polls.
 func (e *Engine) Sample(ctx context.Context, ids []string, gap time.Duration) (*StatsFacts, error) {
 	cl, err := e.open()
 	if err != nil {
@@ -201,8 +201,8 @@ type sample struct {
 func sampleOf(v *container.StatsResponse) sample {
 	s := sample{at: v.Read, cpu: v.CPUStats.CPUUsage.TotalUsage, limit: int64(v.MemoryStats.Limit), pids: int(v.PidsStats.Current)}
 	s.memory = int64(v.MemoryStats.Usage)
-	// Subtract reclaimable page cache. cgroup v1 has a total_ field for the whole subtree;
-	// v2 has only the plain one.
+	// Subtract reclaimable page cache. cgroup v1 has a total_ field for the whole subtree; v2
+	// has only the unprefixed field.
 	cache, ok := v.MemoryStats.Stats["total_inactive_file"]
 	if !ok {
 		cache = v.MemoryStats.Stats["inactive_file"]
@@ -266,7 +266,7 @@ func (h histories) add(engine string, samples map[string]sample) *StatsFacts {
 	return f
 }
 
-// rates compares two samples. A counter that decreased means that the container restarted.
+// rates compares two samples. If a counter decreased, the container restarted.
 func rates(a, b sample) *Stats {
 	nan := math.NaN()
 	st := &Stats{At: b.at, CPU: nan, Memory: b.memory, MemLimit: b.limit, NetRx: nan, NetTx: nan, DiskRd: nan, DiskWr: nan, PIDs: b.pids}

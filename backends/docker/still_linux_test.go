@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// BenchmarkWatchStill measures the CPU used to watch an idle engine, including the fake's
-// share. With 10,000 containers, background inspects are still running.
+// BenchmarkWatchStill measures the CPU used to watch an idle engine, including the CPU used
+// by the fake. With 10,000 containers, background inspections are still running.
 func BenchmarkWatchStill(b *testing.B) {
 	for _, n := range []int{40, 10_000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
@@ -28,7 +28,7 @@ func BenchmarkWatchStill(b *testing.B) {
 			for b.Loop() {
 				at := s.get(e.Name()).At
 				for !s.get(e.Name()).At.After(at) {
-					time.Sleep(300 * time.Millisecond) // infrequently: checking uses CPU too
+					time.Sleep(300 * time.Millisecond) // check rarely, because checking also uses CPU
 				}
 			}
 			b.ReportMetric(float64(cpu()-before)/float64(time.Since(began))*100, "%cpu")

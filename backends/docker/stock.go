@@ -22,8 +22,8 @@ type stock struct {
 func (s *stock) changed() { s.changes.Add(1) }
 
 // Stock is a watch.Source for an engine's images or volumes. Reading them is expensive for
-// the engine, so Stock reads them only while they are on screen, unless Always is set. Even
-// then, it reads sizes only while they are on screen.
+// the engine, so Stock reads them only while they are on screen, unless Always is set.
+// Sizes are read only while on screen, even if Always is set.
 type Stock struct {
 	Always bool
 
@@ -35,11 +35,11 @@ type Stock struct {
 	again  chan struct{}
 }
 
-// Timing of a Stock.
+// Intervals and timeouts for a Stock.
 const (
 	StockEvery = time.Minute      // interval between reads when there are no events
 	StockLimit = 2 * time.Minute  // timeout for one read; the engine walks every file of every volume
-	stockIdle  = 15 * time.Second // replaces gap while nothing is on screen
+	stockIdle  = 15 * time.Second // used instead of gap while nothing is on screen
 )
 
 // ImageSource returns the source "images/NAME", which reports *Images.
@@ -65,7 +65,8 @@ func (e *Engine) source(prefix string, gap time.Duration, read func(context.Cont
 // Name implements watch.Source, as do Read and Watch.
 func (s *Stock) Name() string { return s.name }
 
-// Look implements watch.Looker. Any subject means that the page is on screen.
+// Look implements watch.Looker. A non-empty list of subjects means that the page is on
+// screen.
 func (s *Stock) Look(subjects []string) {
 	if shown := len(subjects) > 0; s.shown.Swap(shown) != shown && shown {
 		token(s.again)
@@ -99,8 +100,8 @@ func (s *Stock) Read(ctx context.Context, report func(fleet.Reading)) {
 	report(r)
 }
 
-// Watch leaves reconnecting to the engine's own Watch, and reads only while the engine is
-// connected. A slow engine spends at most a fifth of its time on these reads.
+// Watch reads only while the engine is connected; the engine's own Watch handles
+// reconnecting. A slow engine spends at most a fifth of its time on these reads.
 func (s *Stock) Watch(ctx context.Context, report func(fleet.Reading)) {
 	report(fleet.Reading{Source: s.name}) // so that nothing waits for the first read
 	var due, soonest time.Time

@@ -47,7 +47,7 @@ func (e *Engine) Successor(ctx context.Context, id, image string) (Spec, error) 
 	s.Config.Image = image
 	mode := s.Host.NetworkMode
 	if strings.HasPrefix(old.ID, s.Config.Hostname) && len(s.Config.Hostname) == 12 || mode.IsContainer() || mode == network.NetworkHost {
-		s.Config.Hostname = "" // it was chosen by the engine
+		s.Config.Hostname = "" // the engine generated the old host name
 	}
 	for port := range s.Host.PortBindings { // a port must be exposed to be published
 		if s.Config.ExposedPorts == nil {
@@ -84,7 +84,7 @@ func disinherit(c *container.Config, img *dockerspec.DockerOCIImageConfig) {
 			c.Cmd = nil
 		}
 	} else if len(c.Entrypoint) == 0 {
-		c.Entrypoint = []string{""} // it was cleared on purpose
+		c.Entrypoint = []string{""} // the entrypoint was cleared on purpose
 	}
 	for own, inherited := range map[*string]string{&c.User: img.User, &c.WorkingDir: img.WorkingDir, &c.StopSignal: img.StopSignal} {
 		if *own == inherited {

@@ -6,12 +6,12 @@ import (
 )
 
 // table holds one engine's containers and survives reconnects. Published containers are
-// immutable: a change replaces the pointer, and an equal value keeps it.
+// immutable: the pointer is replaced when a container changes, and kept otherwise.
 type table struct {
 	byID     map[string]*Container
 	knowns   map[string]known
-	check    map[string]bool // waiting for an inspect
-	disagree map[string]int  // consecutive times that list and inspect disagreed on the state
+	check    map[string]bool // waiting to be inspected
+	disagree map[string]int  // consecutive times that list and inspect returned different states
 	digests  map[string][]string
 	sorted   []*Container // as last published
 	dirty    bool         // byID differs from sorted
@@ -21,8 +21,8 @@ func newTable() *table {
 	return &table{byID: map[string]*Container{}, knowns: map[string]known{}, check: map[string]bool{}, disagree: map[string]int{}}
 }
 
-// maxDisagree limits how many times a container is relisted immediately. After that, it
-// waits for the next full list.
+// maxDisagree limits how many times a container is relisted immediately. After that, the
+// container waits for the next full listing.
 const maxDisagree = 30
 
 // replace applies a full list.
@@ -52,7 +52,8 @@ func (t *table) update(ids []string, now []*Container) {
 	}
 }
 
-// put adds c with its inspect data, unless that data was read in a different state.
+// put adds c with its inspect data, unless that data was read while the container was in a
+// different state.
 func (t *table) put(c *Container) {
 	k, ok := t.knowns[c.ID]
 	if ok && k.state == c.State {
@@ -81,10 +82,10 @@ func (t *table) remove(id string) {
 	delete(t.disagree, id)
 }
 
-// learn applies the inspect results for ids. A container without a result is gone, or will
-// be read with the next list. It returns the IDs to list again because the list is out of
-// date: Docker 20.10 shows a container as running after its "die" event, until cleanup
-// finishes.
+// learn applies the inspect results for ids. A container without a result is either gone or
+// will be read with the next listing. learn returns the IDs whose list entries are out of
+// date and must be read again: Docker 20.10 shows a container as running after its "die"
+// event, until cleanup finishes.
 func (t *table) learn(ids []string, knowns map[string]known) (stale []string) {
 	for _, id := range ids {
 		delete(t.check, id)
@@ -132,7 +133,8 @@ func (t *table) recheck(ids []string) {
 	}
 }
 
-// unknown returns up to n containers waiting for an inspect, starting with those in first.
+// unknown returns up to n containers that are waiting to be inspected, starting with those
+// listed in the argument first.
 func (t *table) unknown(first []string, n int) (ids []string) {
 	if len(t.check) == 0 {
 		return nil
@@ -163,7 +165,7 @@ func (t *table) pick(ids []string) map[string]*Container {
 }
 
 // unchanged returns the IDs of the containers that have not changed since they were picked.
-// Results for the others are stale, so those stay queued.
+// The other containers stay queued, because their results are stale.
 func (t *table) unchanged(asked map[string]*Container) (ids []string) {
 	for id, c := range asked {
 		if t.byID[id] == c {

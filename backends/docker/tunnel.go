@@ -64,7 +64,8 @@ func newTunnel(u *url.URL, socket string) (*tunnel, error) {
 	return t, nil
 }
 
-// to returns a tunnel over the same route to a TCP address as seen from the remote host.
+// to returns a tunnel that uses the same route to reach a TCP address, as seen from the
+// remote host.
 func (t *tunnel) to(address string) *tunnel {
 	return &tunnel{host: t.host, args: append(t.args[:len(t.args)-1:len(t.args)-1], address)}
 }
@@ -99,8 +100,8 @@ func (t *tunnel) dial(ctx context.Context) (net.Conn, error) {
 }
 
 // trouble explains why a tunnelled connection just broke: ssh exited, or the remote host
-// could not open the socket. Otherwise it returns nil. ssh prints the reason on stderr,
-// which may arrive slightly after the connection closes.
+// could not open the socket. If neither happened, it returns nil. ssh prints the reason on
+// stderr, and that output may arrive slightly after the connection closes.
 func (t *tunnel) trouble() *reason {
 	t.mu.Lock()
 	r := t.run
@@ -130,7 +131,7 @@ func (t *tunnel) trouble() *reason {
 }
 
 // saysWithin is the maximum time between ssh's message and the broken connection that it
-// explains. An older message was about a different connection.
+// explains. Older messages refer to a different connection.
 var saysWithin = 500 * time.Millisecond
 
 func (t *tunnel) start() (*sshRun, error) {
@@ -199,14 +200,14 @@ func startSSH(args []string) (*sshRun, error) {
 		"-o", "StreamLocalBindUnlink=yes",
 		"-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=2",
 		"-o", "ConnectTimeout=8",
-		// A shared master connection would stay open after Ringside exits, along with the
-		// forward and its root access to that host.
+		// A shared master connection would stay open after Ringside exits, and so would the
+		// forwarded socket, which gives root access to that host.
 		"-o", "ControlMaster=no", "-o", "ControlPath=none",
 		"-L", r.socket + ":" + args[n],
 	}, args[:n]...)
 	cmd := exec.Command(program, full...)
 	cmd.Stderr = &r.stderr
-	cmd.WaitDelay = time.Second // a ProxyJump's ssh may hold stderr open for longer
+	cmd.WaitDelay = time.Second // the ssh process for ProxyJump may keep stderr open
 	ownGroup(cmd)
 	r.stop = func() {
 		select {
@@ -304,7 +305,7 @@ func (t *tail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// next returns a channel that the next write closes.
+// next returns a channel that is closed on the next write.
 func (t *tail) next() <-chan struct{} {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -314,7 +315,8 @@ func (t *tail) next() <-chan struct{} {
 	return t.more
 }
 
-// lately reports whether the last write contained text and happened within limit.
+// lately reports whether the last write contained the given text and is no older than
+// limit.
 func (t *tail) lately(text string, limit time.Duration) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

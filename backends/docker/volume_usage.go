@@ -32,7 +32,7 @@ type VolumeUsage struct {
 	Created      time.Time
 	Size         int64        // bytes; -1 if unknown
 	Users        []*Container // the containers that mount it by name or by path, in any state
-	Listed       []*Container // Ringside's marker containers that name it in a label, or share its sandbox
+	Listed       []*Container // Ringside's marker containers that list it in a label or belong to the same sandbox
 
 	path string // its directory on the host
 }

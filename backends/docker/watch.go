@@ -14,8 +14,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Watch timing. The heartbeat pause and timeout add up to under 2 s, the deadline for
-// noticing a dead engine.
+// Intervals and timeouts for Watch. The heartbeat interval and timeout add up to less than
+// 2 s, the deadline for detecting a dead engine.
 const (
 	heartbeatPause = 500 * time.Millisecond
 	heartbeatLimit = 1300 * time.Millisecond
@@ -23,8 +23,8 @@ const (
 	gatherFor      = 120 * time.Millisecond // window for batching a burst of events
 	listEvery      = 60 * time.Second       // full relist, in case events are missed
 	connectLimit   = 12 * time.Second       // for the engine info and the event stream
-	answerLimit    = 5 * time.Second        // for the first response; a slower ssh login carries over to the next attempt
-	readLimit      = 30 * time.Second       // for one list: 10,000 containers over a slow link
+	answerLimit    = 5 * time.Second        // for the first response; a slower ssh login continues into the next attempt
+	readLimit      = 30 * time.Second       // for one listing; allows for 10,000 containers over a slow link
 	manyChanged    = 64                     // with this many changes, a full list is cheaper
 )
 
@@ -59,7 +59,7 @@ func (e *Engine) Watch(ctx context.Context, report func(fleet.Reading)) {
 	}
 }
 
-// session runs one connection until the engine stops responding.
+// session serves a single connection until the engine stops responding.
 func (e *Engine) session(ctx context.Context, t *table, report func(fleet.Reading), connected func()) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -143,7 +143,7 @@ type inspected struct {
 	knowns map[string]known
 }
 
-// watched filters for the events that affect the list. It makes the engine omit exec
+// watched is a filter for the events that affect the list. It makes the engine omit exec
 // events, since each health check produces three of them.
 var watched = make(client.Filters).
 	Add("type", "container", "image", "network").
@@ -163,7 +163,7 @@ func (w *watcher) openEvents(ctx context.Context, cancel context.CancelCauseFunc
 	}
 }
 
-// gather records which containers have events, as they arrive.
+// gather reads events as they arrive and records which containers they affect.
 func (w *watcher) gather(ctx context.Context, stream client.EventsResult, cancel context.CancelCauseFunc) {
 	for {
 		select {

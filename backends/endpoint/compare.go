@@ -16,7 +16,7 @@ type Difference struct {
 	Text  string   `json:"text"`
 	Legs  []string `json:"legs"` // such as "HTTP/2 on IPv6"
 	// Lost is set if users lose something immediately: a leg, its TLS version or its status.
-	// Only these differences roll back a swap that has already switched.
+	// Only these differences trigger a rollback after traffic has been switched.
 	Lost bool `json:"lost"`
 }
 
@@ -27,8 +27,9 @@ func (d Difference) String() string {
 	return fleet.Few(d.Legs, 3) + ": " + d.Text
 }
 
-// Compare returns what changes for users who move from a to b, worst first. A leg that either
-// side could not measure is not compared. With noReplay, newly offered 0-RTT is critical.
+// Compare returns what changes for users who move from a to b, worst first. Legs that could
+// not be measured on either side are skipped. If noReplay is set, newly offered 0-RTT is a
+// critical difference.
 func Compare(a, b *Report, noReplay bool) (out []Difference) {
 	var before, after []Millis
 	for _, pair := range pairs(a, b) {
@@ -55,7 +56,7 @@ func Compare(a, b *Report, noReplay bool) (out []Difference) {
 			for _, d := range compareCertificates(a, b, was.Certificate, is.Certificate) {
 				add(is, d)
 			}
-			if !pair.is.At.Addr().IsLoopback() { // on loopback, timings only measure the CPU
+			if !pair.is.At.Addr().IsLoopback() { // on loopback, timings reflect only CPU time
 				before, after = append(before, was.FirstByte), append(after, is.FirstByte)
 			}
 		}

@@ -42,7 +42,7 @@ type Finding struct {
 	Answered string           `json:"answered,omitempty"`
 	Fix      string           `json:"fix,omitempty"`
 	Recipes  []Recipe         `json:"recipes,omitempty"`
-	At       []netip.AddrPort `json:"addresses,omitempty"` // empty if it is about the whole endpoint
+	At       []netip.AddrPort `json:"addresses,omitempty"` // empty if it applies to the whole endpoint
 }
 
 // rule checks one address. It returns the zero Finding if there is nothing to report. The
@@ -51,7 +51,7 @@ type rule func(*Report, *Address) Finding
 
 var rules = []rule{dead, badCertificate, expiring, serverError, oldTLS, noHTTP1, noHTTP2, noHTTP3, otherSite, altSvcPort, recordPort, staleECH, clientError, unmeasured}
 
-// judge sets the state of each leg, and the findings.
+// judge sets the state of each leg and fills in the findings.
 func (r *Report) judge() {
 	for a, l := range r.Legs() {
 		l.State = r.stateOf(a, l)
@@ -110,7 +110,8 @@ func (r *Report) anywhere(i int) bool {
 // inDNS reports whether the HTTPS record offers a protocol on the endpoint's own port.
 func (r *Report) inDNS(p Protocol) bool { return r.Record.offers(p) && r.Record.Port == r.Port }
 
-// announces reports whether the address's Alt-Svc header names its own port.
+// announces reports whether the address's Alt-Svc header advertises the port that was
+// probed.
 func (r *Report) announces(a *Address) bool {
 	return slices.Contains(a.AltSvc, r.Port) || slices.Contains(a.AltSvc, a.At.Port())
 }
@@ -131,7 +132,7 @@ func (r *Report) promisesHTTP3(a *Address) string {
 	return fmt.Sprintf("%s HTTP/3 on port %d", who, r.Port)
 }
 
-// promisesHTTP2 returns the reason users may expect HTTP/2, or "".
+// promisesHTTP2 returns the reason why users may expect HTTP/2, or "".
 func (r *Report) promisesHTTP2() string {
 	switch {
 	case r.inDNS(HTTP2):
@@ -165,7 +166,7 @@ func (r *Report) on(list []netip.AddrPort) string {
 	return " on " + fleet.Few(names, 2)
 }
 
-// aboutDNS returns the findings that concern the name rather than one address.
+// aboutDNS returns the findings that concern the DNS name rather than a single address.
 func (r *Report) aboutDNS() (out []Finding) {
 	if len(r.Addresses) == 0 {
 		return []Finding{{Kind: "no-address", Level: Critical, Text: "the name has no address in DNS", Users: "nobody can reach " + r.Host, Fix: "check the name, or publish its A and AAAA records"}}

@@ -57,7 +57,7 @@ func (p *prober) get(ctx context.Context, t http.RoundTripper, method string, be
 	return nil
 }
 
-// page identifies a response well enough to tell one site from another.
+// page is a fingerprint of a response, precise enough to distinguish one site from another.
 type page struct {
 	sum  [sha256.Size]byte
 	says string // its title, redirect or first line

@@ -38,7 +38,7 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	g.Wait()
 	r.Record, r.Took = record(), since(r.At)
 	busy := lost() > p.Limit/3
-	if ctx.Err() != nil { // legs that were cut short prove nothing
+	if ctx.Err() != nil { // results from interrupted legs are meaningless
 		err = ctx.Err()
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -221,8 +221,8 @@ func routeBetween(from, to netip.Addr) route {
 	return route{private: to.Is6() && from.IsPrivate() && !to.IsPrivate()}
 }
 
-// doubt explains why this machine's network may be the reason an address is unreachable, or
-// returns "".
+// doubt explains why an address may be unreachable because of this machine's own network,
+// or returns "".
 func (w route) doubt(a *Address) string {
 	switch {
 	case w.none != "":

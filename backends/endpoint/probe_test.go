@@ -34,10 +34,10 @@ type site struct {
 	altPort                                int // offset from the real port; -1 for no header
 	page, pageOnUDP                        func() string
 	status                                 int
-	length                                 string // Content-Length, regardless of what is sent
+	length                                 string // Content-Length header, regardless of the actual body
 }
 
-// rig is app.test on IPv4 and IPv6, with its DNS.
+// rig serves app.test on IPv4 and IPv6, along with its DNS records.
 type rig struct {
 	four, six site
 	alpn      []string // default h3, h2
@@ -47,7 +47,7 @@ type rig struct {
 
 func says(text string) func() string { return func() string { return text } }
 
-// echKey returns a server's key, and the list to publish for it.
+// echKey returns a server's ECH key and the config list to publish for it.
 func echKey(id byte) (tls.EncryptedClientHelloKey, []byte) {
 	key, _ := ecdh.X25519().GenerateKey(rand.Reader)
 	b := append([]byte{id, 0, 0x20, 0, 32}, key.PublicKey().Bytes()...)
@@ -63,7 +63,8 @@ func check(t testing.TB, err error) {
 	}
 }
 
-// stage returns a reserved port, a CA and its file. It skips the test without IPv6.
+// stage returns a reserved port, a CA and the CA's file. It skips the test if IPv6 is
+// unavailable.
 func stage(t testing.TB) (port int, ca *web.Authority, file string) {
 	ln, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
@@ -144,8 +145,8 @@ func (g rig) start(t testing.TB) (Target, []byte) {
 
 func both(s site) rig { return rig{four: s, six: s} }
 
-// settled probes until wrong returns "", with increasing time limits, since any leg can
-// time out on a busy machine.
+// settled probes repeatedly until the wrong function returns "". It raises the time limit
+// on each attempt, since any leg can time out on a busy machine.
 func settled(t *testing.T, target Target, wrong func(*Report) string) *Report {
 	t.Helper()
 	target.Limit = 500 * time.Millisecond
@@ -263,7 +264,7 @@ func TestAProbeThatIsCutShortIsNoResult(t *testing.T) {
 	}
 }
 
-// mute is an endpoint whose packets are dropped.
+// mute returns an endpoint whose packets are dropped.
 func mute(url string, addresses ...string) Target {
 	return Target{Endpoint: fleet.Endpoint{URL: url, Addresses: addresses}, Dial: func(ctx context.Context) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() }}
 }
@@ -298,7 +299,8 @@ func TestNamesInAReport(t *testing.T) {
 	})
 }
 
-// A recipe that omitted IPv6 would announce HTTP/3 where nothing is listening.
+// A recipe that omitted IPv6 would advertise HTTP/3 on an address where nothing is
+// listening.
 func TestRecipesCoverEachFamily(t *testing.T) {
 	t.Parallel()
 	r := report(same)

@@ -20,8 +20,8 @@ var servers = [...]string{"HAProxy", "nginx", "Caddy"}
 // address.
 type cookbook [len(servers)]string
 
-// Caddy offers all of this unless its configuration restricts it. Binding both 0.0.0.0 and
-// [::] does not help: Caddy 2.6 then fails to start.
+// Caddy offers all of these features unless its configuration restricts them. Binding both
+// 0.0.0.0 and [::] does not help: Caddy 2.6 then fails to start.
 const (
 	caddyProtocols = "# 2.6 or later: remove \"protocols\" from the global servers block"
 	caddyBind      = "# remove \"bind\" and \"default_bind\", or add your IPv6 address"
@@ -40,8 +40,8 @@ var (
 )
 
 // recipes returns the recipe for the endpoint's server, or all recipes if the server is
-// unknown. HAProxy passes on the Server header of its backends, so "nginx" in that header
-// is only a hint, and HAProxy's recipe is kept.
+// unknown. HAProxy forwards the Server header of its backends, so "nginx" in that header is
+// only a hint, and the HAProxy recipe is included too.
 func (r *Report) recipes(book cookbook) (out []Recipe) {
 	header, six := "", false
 	for a, l := range r.Legs() {

@@ -20,7 +20,7 @@ import (
 
 // Record is the HTTPS record that clients prefer (RFC 9460).
 type Record struct {
-	Target string       `json:"target,omitempty"` // another host that it directs clients to
+	Target string       `json:"target,omitempty"` // an alternative host that clients should connect to
 	Port   uint16       `json:"port"`
 	ALPN   []string     `json:"alpn"`
 	Hints  []netip.Addr `json:"hints"`
@@ -98,7 +98,7 @@ func (p *prober) nameservers() (out []netip.AddrPort) {
 
 // ask queries one server for the HTTPS records of name.
 func ask(ctx context.Context, network string, server netip.AddrPort, name string) (*dns.Message, error) {
-	const size = 1232 // the largest response that fits any path without fragmentation
+	const size = 1232 // the largest response that avoids fragmentation on any path
 	n, err := dns.NewName(name)
 	if err != nil {
 		return nil, err
@@ -135,7 +135,8 @@ func ask(ctx context.Context, network string, server netip.AddrPort, name string
 	return &answer, nil
 }
 
-// exchange sends one message and reads one. On a stream, each is preceded by its length.
+// exchange sends one message and reads the reply. On a stream, each message is preceded by
+// its length.
 func exchange(c net.Conn, stream bool, out []byte, size int) ([]byte, error) {
 	if stream {
 		out = append(binary.BigEndian.AppendUint16(nil, uint16(len(out))), out...)

@@ -1,7 +1,8 @@
 // Package endpoint probes an https URL the way its users reach it. One name can be reached
 // in many ways: each combination of an address and a protocol (HTTP/1.1, HTTP/2 or HTTP/3)
 // is a leg, and any leg can break independently. The package compares the legs that respond
-// with those that DNS and the Alt-Svc header advertise, and one set of legs with another.
+// with those advertised by DNS and the Alt-Svc header. It can also compare two sets of
+// legs.
 package endpoint
 
 import (
@@ -42,7 +43,7 @@ const (
 // alpn maps protocols to their names in TLS and DNS.
 var alpn = map[Protocol]string{HTTP1: "http/1.1", HTTP2: "h2", HTTP3: "h3"}
 
-// State is the verdict on one leg.
+// State is the result of checking one leg.
 type State string
 
 // The states of a leg.
@@ -53,7 +54,7 @@ const (
 	Unmeasured State = "not measurable"
 )
 
-// Failure says why a leg got no response.
+// Failure describes why a leg got no response.
 type Failure string
 
 // The failures.
@@ -61,7 +62,7 @@ const (
 	Refused     Failure = "refused" // nothing listens
 	Silent      Failure = "no answer"
 	Unreachable Failure = "unreachable"
-	NoALPN      Failure = "not accepted" // the server declines the protocol
+	NoALPN      Failure = "not accepted" // the server rejects the protocol
 	WrongName   Failure = "wrong name"
 	Expired     Failure = "expired"
 	Untrusted   Failure = "untrusted"
@@ -71,7 +72,7 @@ const (
 // Answer is "yes", "no", or empty if it was not measured.
 type Answer string
 
-// The measured answers.
+// Possible values of a measured Answer.
 const (
 	Yes Answer = "yes"
 	No  Answer = "no"
@@ -121,7 +122,7 @@ type Address struct {
 	Others     []Leg          `json:"other_ports,omitempty"` // legs on other ports listed in Alt-Svc or DNS
 	AltSvc     []uint16       `json:"alt_svc_ports"`         // ports on which the header announces HTTP/3
 	ECH        Answer         `json:"ech,omitempty"`         // whether it accepts the key published in DNS
-	ECHKeys    []byte         `json:"ech_keys,omitempty"`    // the keys that it offers instead
+	ECHKeys    []byte         `json:"ech_keys,omitempty"`    // the keys that the server offers instead
 
 	otherSite bool // HTTP/3 consistently returns a different page
 	twin      bool // another address differs only in its port
@@ -142,10 +143,10 @@ type Leg struct {
 	PostQuantum bool         `json:"post_quantum"`
 	Certificate *Certificate `json:"certificate,omitempty"`
 	Resumes     Answer       `json:"resumes,omitempty"`
-	EarlyData   Answer       `json:"zero_rtt,omitempty"` // Go cannot send early data over TCP
+	EarlyData   Answer       `json:"zero_rtt,omitempty"` // HTTP/3 only: Go cannot send early data over TCP
 	Migrates    Answer       `json:"migrates,omitempty"`
 	RoundTrips  int          `json:"round_trips,omitempty"` // from the first packet to the first byte
-	Connect     Millis       `json:"connect_ms,omitempty"`  // this and the next two are measured from the first packet
+	Connect     Millis       `json:"connect_ms,omitempty"`  // this field and the next two are measured from the first packet
 	Handshake   Millis       `json:"handshake_ms,omitempty"`
 	FirstByte   Millis       `json:"first_byte_ms,omitempty"`
 	Colour      string       `json:"colour,omitempty"` // from fleet.ColourHeader or Target.Tells
@@ -321,7 +322,8 @@ func (r *Report) Level() Level {
 	return r.Findings[0].Level
 }
 
-// Blind reports whether nothing could be measured from here, and nothing is known to be wrong.
+// Blind reports whether nothing could be measured from this machine and no problem is
+// known.
 func (r *Report) Blind() bool {
 	t := Tally{}.Add(r)
 	return t[Works]+t[Fails] == 0 && r.Level() == Note

@@ -97,7 +97,8 @@ func serverError(_ *Report, a *Address) Finding {
 	return Finding{}
 }
 
-// clientError reports a status that shows the leg works but suggests a mistyped URL.
+// clientError reports an HTTP status indicating that the leg works but the URL may be
+// mistyped.
 func clientError(_ *Report, a *Address) Finding {
 	for _, l := range a.Legs {
 		if l.Status/100 == 4 {
@@ -150,7 +151,7 @@ func noHTTP3(r *Report, a *Address) Finding {
 	case !l.failed() || !a.serves():
 		return Finding{}
 	case l.State == NotOffered && len(a.Others) > 0:
-		return Finding{} // it is announced on another port
+		return Finding{} // HTTP/3 is announced on another port
 	case l.State == NotOffered:
 		return Finding{Kind: "h3-missing", Text: "HTTP/3 is not offered{on}", Fix: "open " + l.place() + ", turn on HTTP/3 and announce it", Recipes: r.recipes(forHTTP3)}
 	}

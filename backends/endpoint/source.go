@@ -12,14 +12,14 @@ import (
 const (
 	atOnce    = 16               // maximum endpoints probed concurrently
 	readLimit = time.Minute      // timeout for one probe, once it has started
-	soon      = 30 * time.Second // the interval while an endpoint is broken or unknown
+	soon      = 30 * time.Second // probe interval while an endpoint is broken or unknown
 	head      = 300 * time.Millisecond
 )
 
 // Source watches one endpoint. Its facts are a *Report.
 type Source struct {
 	target Target
-	turns  chan struct{} // shared by all sources of one call to Sources
+	turns  chan struct{} // shared by all sources created by one call to Sources
 	again  chan struct{}
 }
 

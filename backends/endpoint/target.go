@@ -32,9 +32,9 @@ type Target struct {
 	Header http.Header   // extra request headers
 	Tells  string        // a response header that names the colour, if fleet.ColourHeader is missing
 	Limit  time.Duration // time limit for each leg; default usualLimit
-	// Dial, if set, replaces TCP connections. HTTP/3 cannot be measured through it.
+	// Dial, if set, is used to open TCP connections. HTTP/3 cannot be measured through it.
 	Dial func(context.Context) (net.Conn, error)
-	// Skip, if set, selects legs to leave unmeasured.
+	// Skip, if set, selects the legs that should not be measured.
 	Skip func(netip.AddrPort, Protocol) bool
 }
 
@@ -143,7 +143,7 @@ func (t Target) ShownURL() string { return fleet.Clean(redact.Text(t.URL)) }
 // Source returns the name of the endpoint's source.
 func (t Target) Source() string { return fleet.KindEndpoint + "/" + t.Name }
 
-// Subject returns the endpoint as the subject of problems and holds.
+// Subject returns the target that identifies the endpoint in problems and holds.
 func (t Target) Subject() fleet.Target {
 	return fleet.Target{Kind: fleet.KindEndpoint, Name: t.Name, Site: t.Site, Environment: t.Environment}
 }

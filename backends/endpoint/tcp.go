@@ -76,8 +76,8 @@ func (p *prober) askTCP(ctx context.Context, at netip.AddrPort, conf *tls.Config
 	return st.DidResume, p.get(ctx, t, http.MethodGet, began, l)
 }
 
-// hidden reports whether the server accepts the ECH keys published in DNS, and returns the
-// keys that it offers instead.
+// hidden reports whether the server accepts the ECH keys published in DNS, and returns any
+// keys that the server offers instead.
 func (p *prober) hidden(ctx context.Context, at netip.AddrPort, keys []byte) (Answer, []byte) {
 	ctx, cancel := context.WithTimeout(ctx, p.Limit)
 	defer cancel()
@@ -117,7 +117,7 @@ func (l *Leg) fail(err error) {
 	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE), errors.Is(err, syscall.ENOBUFS),
 		errors.Is(err, syscall.EADDRNOTAVAIL), errors.Is(err, syscall.EPERM):
 		l.unmeasured("this machine cannot send the request: " + l.Why)
-	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(l.Why, "actively refused"): // the Windows wording
+	case errors.Is(err, syscall.ECONNREFUSED), strings.Contains(l.Why, "actively refused"): // the error text on Windows
 		l.Failure, l.Why = Refused, l.place()+" is closed"
 	case errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH), errors.Is(err, syscall.EACCES):
 		l.Failure, l.Why = Unreachable, l.place()+" is unreachable"

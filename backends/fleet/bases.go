@@ -3,7 +3,7 @@ package fleet
 // Kinds of targets in an engine's storage.
 const (
 	KindVolume = "volume" // Scope is the engine
-	KindBase   = "base"   // a flawed base image, by its name in the configuration
+	KindBase   = "base"   // a flawed base image, identified by its name in the configuration
 )
 
 // Base is a base image that containers should no longer be built on.

@@ -36,8 +36,8 @@ func (d *decoder) bmc(v *value) *BMC {
 // ownProtocol maps keys to the only protocol they apply to.
 var ownProtocol = map[string]string{"cipher_suite": "ipmi", "privilege": "ipmi", "kg": "ipmi", "tls": "redfish", "plain": "redfish", "system": "redfish"}
 
-// bmcs expands the shared settings b into one BMC per host. It returns nil if the hosts have
-// none.
+// bmcs expands the shared settings b into one BMC per host. It returns nil if the hosts
+// have no BMC.
 func (d *decoder) bmcs(b *BMC, v *value, hosts []numbered) []*BMC {
 	addresses := d.pattern(v.get("address"), hosts)
 	if b == nil || addresses == nil {
@@ -64,7 +64,7 @@ func (d *decoder) bmcs(b *BMC, v *value, hosts []numbered) []*BMC {
 }
 
 // sameBMC rejects two hosts with the same BMC, because powering off one would also affect
-// the other. Hosts may share a BMC if each specifies its system.
+// the other. Hosts may share a BMC if each specifies its own system ID.
 func (d *decoder) sameBMC(address *value, first int) {
 	for i, h := range d.fleet.Hosts[first:] {
 		k := strings.ToLower(h.BMC.Address) + " " + strconv.Itoa(h.BMC.Port)

@@ -12,7 +12,7 @@ import (
 const (
 	maxBytes   = 4 << 20
 	maxMarks   = 500_000 // : , [ { - and newlines
-	maxBlank   = 1000    // lines; parsing them in a block scalar takes quadratic time
+	maxBlank   = 1000    // blank lines; parsing them in a block scalar takes quadratic time
 	maxNesting = 32      // of [ and {
 	maxIndent  = 128     // columns
 	maxDashes  = 8       // "- - -" in one line
@@ -96,7 +96,7 @@ func plain(ps *problems, tokens token.Tokens) bool {
 			levels.leave(at.Column)
 			entry = t
 			if bare != nil && place(bare).Line != at.Line && place(bare).Column >= at.Column {
-				at, why = place(bare), "this entry has no value" // always a mistake, and slow to parse in bulk
+				at, why = place(bare), "this entry has no value" // always a mistake, and slow to parse when repeated
 			}
 		case token.AnchorType, token.AliasType:
 			aliases++

@@ -11,8 +11,9 @@ import (
 // KindBuild is the kind of a declared build.
 const KindBuild = "build"
 
-// Labels that Ringside stamps on the images it builds, along with LabelEnvironment. An
-// unknown value is set to "", so that the image does not inherit the value from its base.
+// Labels that Ringside sets on the images it builds, along with LabelEnvironment. A label
+// whose value is unknown is set to "", so that the image does not inherit the value from
+// its base.
 const (
 	LabelBuild      = "ringside.build"     // name of the build
 	LabelBuildRun   = "ringside.build.run" // ID of the run that built it
@@ -65,7 +66,7 @@ var (
 	bareRepository = regexp.MustCompile(`^([\w.-]+(:\d+)?/)?[a-z0-9][a-z0-9._/-]*$`)
 )
 
-// check validates the rules that struct tags cannot express.
+// check enforces the rules that struct tags cannot express.
 func (b Build) check(d *decoder, v *value) {
 	_, engine := d.fleet.Engine(b.Engine)
 	switch {

@@ -13,8 +13,8 @@ const (
 	KindUnit   = "unit" // a daemon; Scope is its host
 )
 
-// Change is a directory of configuration files, the hosts it applies to, and how to run it
-// on them. Exactly one of Puppet, Ansible and Script is set.
+// Change describes a directory of configuration files, the hosts it applies to, and how to
+// apply it. Exactly one of Puppet, Ansible and Script is set.
 type Change struct {
 	Name        string        `key:"name" doc:"Name of the change."`
 	Hosts       []string      `key:"hosts" need:"yes" doc:"Where it is applied: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
@@ -35,7 +35,8 @@ type Change struct {
 var Changes = NewSection[Change]("changes", "Configuration that Ringside previews and applies with Puppet, Ansible or a script.", `changes:
   - {name: base, hosts: "tag:swift", environment: production, directory: puppet, puppet: site.pp}`)
 
-// Entry is the manifest, playbook or script, relative to the directory.
+// Entry returns the path of the manifest, playbook or script, relative to the change's
+// directory.
 func (c Change) Entry() string { return cmp.Or(c.Puppet, c.Ansible, c.Script) }
 
 // Dir returns the directory of the change on this machine.
@@ -61,7 +62,7 @@ func (c Change) Selects(f *Fleet) (out []Host) {
 	return out
 }
 
-// check validates the rules that struct tags cannot express.
+// check enforces the rules that struct tags cannot express.
 func (c Change) check(d *decoder, v *value) {
 	switch tools := slices.DeleteFunc([]string{c.Puppet, c.Ansible, c.Script}, func(s string) bool { return s == "" }); {
 	case len(tools) != 1:

@@ -23,7 +23,7 @@ type value struct {
 	num   int
 	yes   bool
 	keys  []key    // object, dict
-	items []*value // the keys' values, or the entries of a list or texts
+	items []*value // the value of each key, or the entries of a list (including kindTexts)
 }
 
 type key struct {
@@ -85,7 +85,7 @@ type checker struct {
 	anchors map[string]ast.Node
 	inAlias bool
 	aliased int
-	told    bool // exceeding maxAliased has been reported
+	told    bool // the maxAliased error was already reported
 }
 
 // check returns the value of n, or reports a problem and returns nil if n does not match s.
@@ -218,7 +218,7 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 	}
 	v.keys = make([]key, 0, len(pairs))
 	v.items = make([]*value, 0, len(pairs))
-	var seen map[string]Position // for dicts only; objects have few enough keys to search
+	var seen map[string]Position // for dicts only; objects are small enough for a linear search
 	if s.kind == kindDict {
 		seen = make(map[string]Position, len(pairs))
 	}
@@ -264,8 +264,8 @@ func (c *checker) checkKeys(n ast.Node, s *shape, name string, v *value) bool {
 	return true
 }
 
-// unknown reports an unknown key. Where the key could be a secret, it is quoted only if it
-// looks like a typo of a known key.
+// unknown reports an unknown key. If the key could be a secret, the message includes it
+// only if it looks like a typo of a known key.
 func (c *checker) unknown(k key, s *shape) {
 	near := nearest(k.name, slices.Values(s.fieldNames()))
 	hint := "allowed here: " + strings.Join(s.fieldNames(), ", ")
@@ -392,8 +392,8 @@ func keyText(k ast.MapKeyNode) string {
 	return k.GetToken().Value
 }
 
-// start returns the position of n. For a mapping, that is its first key rather than its
-// colon.
+// start returns the position of n. For a mapping, this is the position of its first key
+// rather than its colon.
 func start(n ast.Node) Position {
 	switch m := n.(type) {
 	case *ast.MappingNode:

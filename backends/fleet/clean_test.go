@@ -64,8 +64,8 @@ func TestClean(t *testing.T) {
 	}
 }
 
-// A line of nothing but introducers takes linear time. If each one searched to the end of
-// the line for its terminator, this would take hours.
+// A line that contains only introducers is cleaned in linear time. If each one caused a
+// search to the end of the line for its terminator, this test would take hours.
 func TestCleanHostileLine(t *testing.T) {
 	for _, intro := range []string{"\u009d", "\u009b", "\x1b]", "\x1b[", "\x1bP", "\u0090x", "\x1b(", "\x1b"} {
 		if got := Clean(strings.Repeat(intro, 4<<20)); strings.Trim(got, "x") != "" {

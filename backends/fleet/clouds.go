@@ -49,7 +49,7 @@ func (c Cloud) Path(f *Fleet) string {
 	return (&decoder{problems: &problems{file: f.File}}).path(c.File)
 }
 
-// check validates the rules that struct tags cannot express.
+// check enforces the rules that struct tags cannot express.
 func (c Cloud) check(d *decoder, v *value) {
 	kinds := slices.DeleteFunc([]string{"openstack", "aws", "libvirt"}, func(key string) bool { return v.str(key) == "" })
 	if len(kinds) != 1 {

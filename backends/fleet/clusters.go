@@ -18,7 +18,7 @@ type Cluster struct {
 	Site        string
 	Environment string
 	Rings       RingFiles
-	SwiftConf   string     // path of swift.conf on the machine with the rings; "" means next to the rings
+	SwiftConf   string     // path of swift.conf on the machine with the rings; "" means the ring directory
 	Proxies     []string   // "http://host:port" URLs; API requests go to the first
 	Auth        *SwiftAuth // nil if only recon is used
 	TLS         *TLS       // for the proxies; only CA and SkipVerify apply
@@ -56,9 +56,9 @@ func (f *Fleet) Cluster(name string) (Cluster, bool) {
 	return Cluster{}, false
 }
 
-// Addresses maps each lowercased address that a ring might use for a host (its ip list, SSH
-// address or name) to the host's name. An address shared by two hosts is omitted, unless one
-// of them has it in its ip list.
+// Addresses maps each lowercased address that a ring might use for a host (its "ip" list,
+// SSH address or name) to the host's name. An address shared by two hosts is omitted,
+// unless one of the hosts has it in its "ip" list.
 func (f *Fleet) Addresses() map[string]string {
 	out := make(map[string]string, 2*len(f.Hosts))
 	for _, of := range []func(Host) []string{
@@ -131,7 +131,7 @@ func parseSSH(text string) (SSH, error) {
 	return s, checkHostAddress(s.Address)
 }
 
-// ipLists expands the patterns in an ip list. It returns one list per pattern, with one
+// ipLists expands the patterns in an "ip" list. It returns one list per pattern, with one
 // entry per host.
 func (d *decoder) ipLists(list *value, hosts []numbered) (out [][]string) {
 	for _, p := range list.list() {
@@ -142,8 +142,8 @@ func (d *decoder) ipLists(list *value, hosts []numbered) (out [][]string) {
 	return out
 }
 
-// sameIP rejects an address that is in two hosts' ip lists, because a ring device at that
-// address would belong to both hosts.
+// sameIP rejects an address that is in the "ip" lists of two hosts, because a ring device
+// at that address would belong to both.
 func (d *decoder) sameIP(list *value, first int) {
 	for i, h := range d.fleet.Hosts[first:] {
 		for _, ip := range h.IPs {

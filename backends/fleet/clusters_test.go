@@ -96,7 +96,7 @@ func TestAddresses(t *testing.T) {
 `)
 	equal(t, "addresses", f.Addresses(), map[string]string{
 		"10.1.0.1": "sw1", "10.1.0.2": "sw2", "10.0.0.1": "sw1",
-		"10.0.0.2": "odd",                                           // an ip list takes precedence over an ssh address
+		"10.0.0.2": "odd",                                           // an "ip" list takes precedence over an SSH address
 		"db":       "odd",                                           // and over a name
 		"sw1":      "sw1", "sw2": "sw2", "web": "Web", "odd": "odd", // two hosts share the address "gate"
 	})

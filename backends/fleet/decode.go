@@ -34,7 +34,7 @@ type decoder struct {
 	fleet *Fleet
 	sites map[string]bool
 	hosts map[string]int // name to index in fleet.Hosts
-	gaps  bool           // hosts is incomplete because of an invalid entry
+	gaps  bool           // the hosts map is incomplete because of an invalid entry
 	// seenBMCs holds indexes into fleet.Hosts, by address and port, then by system.
 	seenBMCs map[string]map[string]int
 	ips      map[string]int // IP address to index in fleet.Hosts
@@ -131,8 +131,9 @@ var usual = map[string][]string{
 	"verification": {"verify", "verif"}, "development": {"dev", "devel", "develop"},
 }
 
-// environment returns the environment set in v. Any name is allowed, but a likely typo gets
-// a notice, because a misspelled "production" would not trigger the extra confirmation.
+// environment returns the environment set in v. Any name is allowed, but a likely typo
+// produces a notice, because a misspelled "production" would not trigger the extra
+// confirmation.
 func (d *decoder) environment(v *value) string {
 	e := v.get("environment")
 	if e == nil {

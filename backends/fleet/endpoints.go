@@ -31,7 +31,7 @@ type Endpoint struct {
 var Endpoints = NewSection[Endpoint]("endpoints", "Endpoints: https URLs to probe on every address, with HTTP/1.1, HTTP/2 and HTTP/3.", `endpoints:
   - {name: www, url: "https://www.example.com/"}`)
 
-// check validates the rules that struct tags cannot express.
+// check enforces the rules that struct tags cannot express.
 func (e Endpoint) check(d *decoder, v *value) {
 	if _, _, err := ParseHTTPS(e.URL); err != nil && e.URL != "" {
 		d.add(v.get("url").at, "such as https://www.example.com/", "%v", err)

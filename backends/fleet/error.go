@@ -13,7 +13,7 @@ type Error struct {
 	Op      string // "list containers"
 	Trouble Trouble
 	Why     string // "permission denied on /var/run/docker.sock"
-	Hint    string // what to do next; "" if there is no better advice than to retry
+	Hint    string // what to do next; "" if the only advice is to retry
 	Err     error  // the cause, for errors.Is and errors.As
 }
 

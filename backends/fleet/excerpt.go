@@ -13,7 +13,7 @@ import (
 const shown = 60
 
 // excerpt returns a printable version of line and the number of display columns before the
-// problem. It keeps YAML punctuation, known keys and anything the message quotes, and
+// problem. It keeps YAML punctuation, known keys and any text quoted in message, and
 // replaces the rest with ellipses.
 func excerpt(line string, column int, message string) (string, int) {
 	var keep []string
@@ -80,7 +80,7 @@ next:
 }
 
 // quoted returns the length of text at line[i:], including surrounding quotes or a trailing
-// colon, or 0 if it is not there.
+// colon, or 0 if text does not appear there.
 func quoted(line string, i int, text string) int {
 	word := func(i int) bool {
 		return i >= 0 && i < len(line) && (line[i] >= 0x80 || line[i] == '_' || unicode.IsLetter(rune(line[i])) || unicode.IsDigit(rune(line[i])))
@@ -118,11 +118,11 @@ var knownKeys = sync.OnceValue(func() map[string]bool {
 	return all
 })
 
-// login matches values that may contain a login: root:secret@host, root:secret or a query
-// string.
+// login matches values that may contain credentials: root:secret@host, root:secret or a
+// query string.
 var login = regexp.MustCompile(`@|:[^/\d]|://.*\?`)
 
-// withoutLogins redacts quoted values in message that match login.
+// withoutLogins redacts the quoted values in message that match the login pattern.
 func withoutLogins(message string) string {
 	return quotes.ReplaceAllStringFunc(message, func(q string) string {
 		if login.MatchString(q[1 : len(q)-1]) {

@@ -16,8 +16,9 @@ import (
 const FileName = "ringside.yaml"
 
 // Find returns the configuration file to use. In order, it tries explicit (--config),
-// $RINGSIDE_CONFIG, ./ringside.yaml and $XDG_CONFIG_HOME/ringside/ringside.yaml. The first
-// two must exist if set; found is false if neither of the others exists.
+// $RINGSIDE_CONFIG, ./ringside.yaml and $XDG_CONFIG_HOME/ringside/ringside.yaml. If either
+// of the first two is set, that file must exist. found is false if neither of the last two
+// exists.
 func Find(explicit string, getenv func(string) string) (path string, found bool, err error) {
 	for _, named := range []struct{ by, path string }{{"--config", explicit}, {"$RINGSIDE_CONFIG", getenv("RINGSIDE_CONFIG")}} {
 		if named.path == "" {

@@ -19,17 +19,18 @@ type Fleet struct {
 	Clusters    []Cluster
 	Registries  []Registry
 	Syncs       []Sync
-	HostsFrom   *HostsFrom // nil: all hosts are in the file
+	HostsFrom   *HostsFrom // nil if all hosts are listed in the file
 	Units       []Unit
 	Credentials map[string]Credential
 	Keys        map[string][]string // user key overrides, by binding ID
 	Theme       string              // "", "auto", "dark", "light"
 	Notices     []string            // non-fatal warnings
 
-	// ReadOnlyCommands may run on hosts without a plan, in addition to the built-in ones.
+	// ReadOnlyCommands lists commands that may run on hosts without a plan, in addition to
+	// the built-in ones.
 	ReadOnlyCommands []string
 
-	sections map[string]any // sections added by systems: name to []T
+	sections map[string]any // sections added by systems; maps each name to a []T
 }
 
 // Site is a location, such as tokyo or shanghai.
@@ -56,7 +57,7 @@ type Host struct {
 // BMC holds the connection settings for a host's management controller.
 type BMC struct {
 	Address    string
-	Port       int // 0: 623 for IPMI, 443 for Redfish (80 when Plain)
+	Port       int // 0 means 623 for IPMI and 443 for Redfish (80 if Plain is set)
 	Credential string
 	Driver     string        // auto, ipmi, redfish; "" is auto
 	Timeout    time.Duration // per request; 0 means the protocol's default
@@ -149,7 +150,7 @@ const (
 	KindDevice    = "device" // Scope is the cluster, Name "NODE/DEVICE"
 )
 
-// Target is the object of an action.
+// Target identifies what an action applies to.
 type Target struct {
 	Kind        string `json:"kind"`
 	Scope       string `json:"scope,omitempty"` // namespace of Name, such as a container's engine
@@ -159,8 +160,8 @@ type Target struct {
 	Environment string `json:"environment,omitempty"`
 }
 
-// Key identifies the target in locks, holds and history. If the target has an ID, the key is
-// the same even on consoles that name its engine differently.
+// Key identifies the target in locks, holds and history. If the target has an ID, the key
+// is the same even on consoles that use different names for its engine.
 func (t Target) Key() string {
 	if t.ID != "" {
 		return t.Kind + "/" + t.ID

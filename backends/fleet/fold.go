@@ -114,7 +114,8 @@ func (a folded) compare(b folded) int {
 	return cmp.Or(len(a.numbers)-len(b.numbers), slices.Compare(a.texts, b.texts))
 }
 
-// byNumber compares the first numbers of two ranges. On a tie, the shorter text comes first.
+// byNumber compares the first numbers of two ranges. If they are equal, the shorter text
+// comes first.
 func byNumber(a, b string) int {
 	x, _, _ := strings.Cut(strings.ReplaceAll(a, ",", "-"), "-")
 	y, _, _ := strings.Cut(strings.ReplaceAll(b, ",", "-"), "-")
@@ -129,8 +130,8 @@ func numeral(digits string) int {
 	return n
 }
 
-// foldAt merges patterns that differ only in number i. rows must be in numeric order, and
-// the result is ordered by each group's first number.
+// foldAt merges patterns that differ only in their i'th number. rows must be in numeric
+// order, and the result is ordered by each group's first number.
 func foldAt(rows []folded, i int) []folded {
 	var out []folded
 	group := map[string]int{}

@@ -44,7 +44,7 @@ type Profile struct {
 var Profiles = NewSection[Profile]("installs", "How new hosts are installed from the network.", `installs:
   - {name: storage, machines: machines.txt, logs: [/var/log/dnsmasq.log, /var/log/nginx/access.log]}`)
 
-// check validates the rules that struct tags cannot express.
+// check enforces the rules that struct tags cannot express.
 func (p Profile) check(d *decoder, v *value) {
 	at, err := netip.ParseAddrPort(p.Serve)
 	switch {

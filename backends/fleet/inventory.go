@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// HostsFrom is a program that lists more hosts, in the JSON format of Ansible.
+// HostsFrom is a program that lists additional hosts in Ansible's JSON format.
 type HostsFrom struct {
 	Command []string
 	Every   time.Duration

@@ -6,13 +6,14 @@ const (
 	LabelService   = "ringside.service"   // name of the service
 	LabelColour    = "ringside.colour"    // blue or green
 	LabelRun       = "ringside.run"       // ID of the run that created it
-	LabelOrder     = "ringside.order"     // when it was deployed, in the form of a run ID; a resumed run deploys long after its ID
+	LabelOrder     = "ringside.order"     // deploy time, formatted as a run ID; a resumed run may deploy long after it began
 	LabelImage     = "ringside.image"     // as requested: "registry.example/team/web:1.9.2"
 	LabelBy        = "ringside.by"        // user who created it
 	LabelMigration = "ringside.migration" // "contract" if the release cannot be rolled back instantly
 	LabelLock      = "ringside.lock"      // on a lock marker: name of the locked service
 
-	// LabelEnvironment is set on an image at build time to the environment it is meant for.
+	// LabelEnvironment is set on an image at build time. It names the environment that the
+	// image is meant for.
 	LabelEnvironment = "ringside.environment"
 )
 

@@ -11,8 +11,8 @@ import (
 
 // OpenOwn opens a file that controls what Ringside does: the configuration or a file it
 // refers to. Such a file can run commands as the user, so it is rejected if another user
-// owns it or can write to it. Another user's symlink is also rejected, since it would let
-// them choose which file is read.
+// owns it or can write to it. A symlink owned by another user is also rejected, since it
+// would let that user choose which file is read.
 func OpenOwn(path string) (*os.File, error) {
 	link, err := os.Lstat(path)
 	if err != nil {
@@ -27,7 +27,7 @@ func OpenOwn(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, err := f.Stat() // stat the open file, which can no longer be swapped
+	info, err := f.Stat() // stat the open file, which can no longer be replaced
 	if err != nil {
 		f.Close()
 		return nil, err
@@ -43,7 +43,8 @@ func OpenOwn(path string) (*os.File, error) {
 	return f, nil
 }
 
-// ReadOwn reads a whole file with the checks of OpenOwn. It rejects pipes and devices.
+// ReadOwn reads a whole file, applying the same checks as OpenOwn. It rejects pipes and
+// devices.
 func ReadOwn(path string) ([]byte, error) {
 	if err := bound.Check(path, bound.Small); err != nil {
 		return nil, err
@@ -66,8 +67,9 @@ func CheckOwn(path string) error {
 	return err
 }
 
-// AppendOwn opens a file for appending, creating it if needed. It rejects another user's
-// file. It also rejects another user's symlink, which could point to any of our files.
+// AppendOwn opens a file for appending, creating it if needed. It rejects a file owned by
+// another user. It also rejects a symlink owned by another user, since the link could point
+// to any of our files.
 func AppendOwn(path string) (*os.File, error) {
 	refused := func(why string) error {
 		return fmt.Errorf("%s was not written: %s (%w)", Clean(path), why, fs.ErrPermission)

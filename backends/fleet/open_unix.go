@@ -36,8 +36,8 @@ func foreign(path string, info fs.FileInfo) string {
 	return fmt.Sprintf("it is owned by %s, who could make Ringside act as you; if you trust it, copy it or run: sudo chown root %s", Clean(name), Clean(path))
 }
 
-// writable returns an explanation if other users can write the file. A per-user private
-// group, which many distributions create, does not count.
+// writable returns an explanation if other users can write to the file. Write access for
+// the user's private group, which many distributions create, is allowed.
 func writable(path string, info fs.FileInfo) string {
 	mode := info.Mode()
 	s, ok := info.Sys().(*syscall.Stat_t)
@@ -60,10 +60,10 @@ func private(uid, gid uint32) bool {
 	return err == nil && g.Name == u.Username
 }
 
-// OwnHome returns the home directory that Ringside should write to. If root is running with
-// another user's $HOME, as under sudo -E, it returns root's own home: root-owned files
-// would lock the user out, and the user could redirect root's writes with a symlink. If the
-// directory is missing, its nearest existing parent is checked instead.
+// OwnHome returns the home directory that Ringside should write to. If Ringside runs as
+// root with another user's $HOME, as under sudo -E, OwnHome returns root's own home:
+// root-owned files would lock the user out, and the user could redirect root's writes with
+// a symlink. If the directory is missing, its nearest existing parent is checked instead.
 func OwnHome(home string) string {
 	info, err := os.Stat(home)
 	for at := home; errors.Is(err, fs.ErrNotExist) && at != filepath.Dir(at); {

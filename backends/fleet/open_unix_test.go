@@ -118,7 +118,7 @@ func TestOwnHome(t *testing.T) {
 		t.Skip("only root can give directories away")
 	}
 	must(t, os.Chown(dir, 65534, 65534))
-	for _, path := range []string{dir, filepath.Join(dir, ".local", "state")} { // the second does not exist yet
+	for _, path := range []string{dir, filepath.Join(dir, ".local", "state")} { // the second path does not exist yet
 		if got := OwnHome(path); got == path || got == "" {
 			t.Errorf("somebody else's: %q", got)
 		}

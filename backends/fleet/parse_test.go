@@ -69,8 +69,7 @@ func equal(t *testing.T, what string, got, want any) {
 	}
 }
 
-// with returns a file with one valid engine, followed by the given lines, starting at line
-// 2.
+// with returns a file that has one valid engine on line 1, followed by the given lines.
 func with(more string) string { return "engines: [{name: ok, context: default}]\n" + more }
 
 func eng(e string) string { return "engines:\n  - {name: a, " + e + "}" }
@@ -183,8 +182,8 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// All problems are reported together, in file order and with their lines. An invalid entry
-// causes no errors in its neighbours.
+// All problems are reported together, in file order and with their source lines. An invalid
+// entry causes no errors in its neighbours.
 func TestProblemText(t *testing.T) {
 	_, err := Parse("dir/ringside.yaml", []byte(`sites: {東京: {}}
 hosts:

@@ -11,8 +11,8 @@ import (
 // MaxHosts is the maximum number of hosts in a fleet, and of names in a range.
 const MaxHosts = 100_000
 
-// numbered is a name and its number, taken from the last range or else from the last run of
-// digits. digits is "" if the name has no number.
+// numbered is a name and its number, which is taken from the last range or, if there is
+// none, from the last run of digits. digits is "" if the name has no number.
 type numbered struct{ name, digits string }
 
 // expand returns the names in a pattern, in order: "sw[001-003,7]" is sw001 sw002 sw003 sw7,

@@ -62,7 +62,7 @@ func ParseLifetime(text string) (time.Duration, error) {
 	return time.Duration(days)*24*time.Hour + rest, nil
 }
 
-// check validates the rules that struct tags cannot express.
+// check enforces the rules that struct tags cannot express.
 func (t Template) check(d *decoder, v *value) {
 	switch {
 	case (t.Compose == "") == (t.Cloud == ""):
@@ -82,7 +82,7 @@ func (t Template) check(d *decoder, v *value) {
 
 func (Owner) check(d *decoder, v *value) { checkAmounts(d, v, "longest") }
 
-// checkAmounts validates an entry's memory and the named lifetimes.
+// checkAmounts validates an entry's memory size and the named lifetime fields.
 func checkAmounts(d *decoder, v *value, lifetimes ...string) {
 	for _, key := range lifetimes {
 		if _, err := ParseLifetime(v.str(key)); err != nil && v.str(key) != "" {

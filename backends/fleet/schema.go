@@ -45,7 +45,7 @@ var (
 	yes     = func(doc string) *shape { return &shape{kind: kindBool, doc: doc} }
 )
 
-// root is the whole configuration file.
+// root is the shape of the whole configuration file.
 var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []field{
 	{name: "environment", shape: environmentShape},
 	{name: "sites", shape: &shape{kind: kindDict, names: nameSyntax, of: site, empty: true,

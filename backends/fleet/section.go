@@ -23,8 +23,8 @@ import (
 // arguments or a string for sh -c.
 type Section[T any] struct{ name string }
 
-// NewSection registers a section; call it to initialise a package variable. The starter file
-// shows example when the section has no entries.
+// NewSection registers a section; call it to initialise a package variable. The starter
+// file shows the example when the section has no entries.
 func NewSection[T any](name, doc, example string) Section[T] {
 	s := &section{name: name, doc: doc, example: example, entry: reflect.TypeFor[T]()}
 	sections = append(sections, s)
@@ -41,7 +41,7 @@ func (s Section[T]) Of(f *Fleet) []T {
 	return list
 }
 
-// Set replaces the entries of a fleet that was not read from a file.
+// Set replaces the section's entries in a fleet that was not read from a file.
 func (s Section[T]) Set(f *Fleet, list ...T) {
 	if f.sections == nil {
 		f.sections = map[string]any{}

@@ -59,21 +59,21 @@ func (s Service) EnginesOf(c Colour) []string {
 	return s.Engines
 }
 
-// Compose locates a service's container definition.
+// Compose identifies the Compose file entry that defines a service's container.
 type Compose struct {
 	File    string
 	Service string // service name in the file
 }
 
-// Ports holds the host addresses of both colours. They are fixed because a proxy that
-// reloads knows only its own configuration.
+// Ports holds the host addresses of both colours. The addresses are fixed, because after a
+// reload a proxy knows only those in its configuration.
 type Ports struct {
 	Container int // port inside the container; 0 means use the Compose file's
 	Publish
 	Engines map[string]Publish // overrides, by engine
 }
 
-// Publish is the published address of both colours on one host.
+// Publish holds the published addresses of both colours on one host.
 type Publish struct {
 	IP          string
 	Blue, Green int
@@ -105,11 +105,12 @@ type Gate struct {
 	Times   int           // consecutive successes required
 	Within  time.Duration // overall time limit, including the health check
 	Latency time.Duration // maximum response time; 0 means no limit
-	Errors  int           // allowed error rate in percent, on top of the old colour's
+	Errors  int           // allowed error rate above the old colour's, in percent
 	Command []string      // optional extra check; must exit with status 0
 }
 
-// Traffic is one proxy in front of a service. Exactly one of the kinds is set.
+// Traffic is one proxy in front of a service. Exactly one of the proxy-specific fields is
+// set.
 type Traffic struct {
 	Name    string // unique within the service: "haproxy"
 	SSH     string // name of the host it runs on; "" for this machine
@@ -165,7 +166,7 @@ func (c Caddy) Upstreams(colour Colour) []string { return pick(colour, c.Blue, c
 // Nginx is switched by rewriting the server lines of an include file and reloading.
 type Nginx struct {
 	Include     string   // file that holds the upstream block
-	Upstream    string   // name of the upstream
+	Upstream    string   // name of the upstream block
 	Config      string   // main configuration file, for nginx -t; "" means the built-in path
 	PID         string   // PID file of the master process
 	Reload      []string // custom reload command; nil means send SIGHUP
@@ -178,7 +179,7 @@ func (n Nginx) Servers(c Colour) []string { return pick(c, n.Blue, n.Green) }
 
 // Traefik is switched through its file provider.
 type Traefik struct {
-	File        string // in the provider's directory; Traefik must watch the directory
+	File        string // file in the provider's directory, which Traefik must watch
 	API         string // optional URL of the API, used to confirm a switch
 	Service     string // the Traefik service whose servers are replaced, or
 	Router      string // the router whose service is replaced

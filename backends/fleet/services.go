@@ -23,8 +23,8 @@ const (
 
 	// PreviewHeader routes a request to a given colour, regardless of which one is live.
 	PreviewHeader = "X-Ops-Preview"
-	// ColourHeader is the response header in which a proxy identifies the colour that
-	// answered, by name, backend or server address.
+	// ColourHeader is the response header that a proxy uses to identify which colour
+	// responded. It holds the colour's name, backend or server address.
 	ColourHeader = "X-Ringside-Colour"
 	nginxPID     = "/run/nginx.pid"
 )

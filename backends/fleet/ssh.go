@@ -28,7 +28,7 @@ func (s SSH) Options() (args []string) {
 	return args
 }
 
-// ssh decodes an ssh: entry, except for its address pattern.
+// ssh decodes an "ssh" entry, except for its address pattern.
 func (d *decoder) ssh(v *value) *SSH {
 	file := func(key string) string {
 		if v.str(key) == "" {

@@ -83,8 +83,8 @@ type writer struct{ b bytes.Buffer }
 
 func (w *writer) line(s string) { w.b.WriteString(s + "\n") }
 
-// section starts a section of the file: a comment, then its key, or a commented-out example
-// if the section is unused.
+// section starts a section of the file. It writes a comment, followed by the section's key
+// or, if the section is unused, a commented-out example.
 func (w *writer) section(name string, used bool, doc, example string) {
 	if w.b.Len() > 0 && !bytes.HasSuffix(w.b.Bytes(), []byte("\n\n")) {
 		w.line("")

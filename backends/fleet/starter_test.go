@@ -102,7 +102,8 @@ func TestSchema(t *testing.T) {
 	}
 }
 
-// Every shape is documented, because the schema's descriptions are the reference.
+// Every shape is documented, because the schema's descriptions serve as the reference
+// documentation.
 func TestSchemaIsDocumented(t *testing.T) {
 	var walk func(path string, s *shape)
 	walk = func(path string, s *shape) {

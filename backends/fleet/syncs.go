@@ -20,7 +20,7 @@ type Sync struct {
 	Platforms    []string // "linux/amd64"; nil for all
 	DeleteExtra  int      // maximum number of tags to delete at a time; 0 disables deletion
 	Every        time.Duration
-	Schedule     string // crontab expression; if neither this nor Every is set, sync on demand
+	Schedule     string // crontab expression; if neither this nor Every is set, the sync runs on demand
 	Bandwidth    int64  // bytes per second; 0 means unlimited
 	Referrers    bool   // also copy signatures and other referrers
 	Origin       string

@@ -16,7 +16,8 @@ type Unit struct {
 	Workers bool     // a reload replaces its child processes, as with nginx
 }
 
-// Traits are the attributes that select hosts, keyed by the prefix in "tag:swift".
+// Traits holds the attributes by which hosts can be selected, keyed by prefix, such as
+// "tag" in "tag:swift".
 var Traits = map[string]func(Host) []string{
 	"site": func(h Host) []string { return []string{h.Site} },
 	"rack": func(h Host) []string { return []string{h.Rack, h.Site + "/" + h.Rack} },

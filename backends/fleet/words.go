@@ -36,8 +36,8 @@ func twoUnits(n time.Duration, unit string, rest time.Duration, restUnit string)
 	return fmt.Sprintf("%d %s %d %s", n, unit, rest, restUnit)
 }
 
-// Count returns n followed by noun, in the plural unless n is 1: "1 request",
-// "2 proxies". The noun must have a regular plural.
+// Count returns n followed by noun, which is pluralised unless n is 1: "1 request", "2
+// proxies". The noun must have a regular plural.
 func Count[N ~int | ~int64 | ~uint64](n N, noun string) string {
 	ends := func(suffixes ...string) bool {
 		for _, s := range suffixes {
@@ -59,8 +59,8 @@ func Count[N ~int | ~int64 | ~uint64](n N, noun string) string {
 	return fmt.Sprintf("%d %s", n, noun)
 }
 
-// Few joins the first few names and counts the rest: "a, b and 3 more". most limits how
-// many are listed.
+// Few joins the first few names and counts the rest: "a, b and 3 more". The argument most
+// limits how many are listed.
 func Few(names []string, most int) string {
 	if len(names) <= most {
 		return strings.Join(names, ", ")

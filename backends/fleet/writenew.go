@@ -33,7 +33,7 @@ func WriteNew(path string, data []byte) error {
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		return exists(path)
-	case err != nil: // the file system has no hard links
+	case err != nil: // the file system does not support hard links
 		return writeExclusive(path, data)
 	}
 	return syncDir(dir)

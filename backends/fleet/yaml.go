@@ -48,7 +48,7 @@ func syntaxError(ps *problems, err error) {
 		GetMessage() string
 	}
 	if !errors.As(err, &e) || e.GetToken() == nil {
-		ps.add(Position{}, "", "invalid YAML") // err's text would quote the file
+		ps.add(Position{}, "", "invalid YAML") // err's text would include the file's content
 		return
 	}
 	at, msg := place(e.GetToken()), e.GetMessage()

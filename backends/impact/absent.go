@@ -11,9 +11,9 @@ import (
 )
 
 // Absent groups a host's unreachable engines and storage nodes under a single host problem,
-// if the host is off or its BMC is also silent. Being off is not a problem in itself.
-// problems must already have been processed by Explain and Fallout, which handle unexpected
-// power losses.
+// if the host is off or its BMC is also silent. A host that is merely off is not a problem.
+// The problems must already have been processed by Explain and Fallout, which handle
+// unexpected power losses.
 //
 // The host's problem has its own ID, so an acknowledged "BMC silent" does not hide a
 // storage node that dies later.
@@ -60,7 +60,8 @@ func unanswered(p Problem) bool {
 }
 
 // absence returns the problem that explains why a host's engines or storage nodes are
-// unreachable. with is the ID of another problem that belongs under it, or "".
+// unreachable. The result named "with" is the ID of another problem to group under it, or
+// "".
 func absence(f *fleet.Fleet, s *watch.State, name string, problems []Problem, now time.Time) (p Problem, with string, ok bool) {
 	h, _ := f.Host(name)
 	entry, _ := s.Entry("bmc/" + name)
@@ -75,7 +76,7 @@ func absence(f *fleet.Fleet, s *watch.State, name string, problems []Problem, no
 	case facts != nil && facts.Power == bmc.Off:
 		p.ID, p.Text, p.Since = "bmc/off/"+name, "powered off", facts.Changed
 		p.Why, p.Do = "its BMC reports that it is off", "power it on, or put it on hold"
-		return p, "", now.Sub(facts.Changed) >= askedGrace // before that, it could still turn out to be a power loss
+		return p, "", now.Sub(facts.Changed) >= askedGrace // until then, it could still turn out to be a power loss
 	}
 	return p, "", false
 }

@@ -6,8 +6,8 @@ import (
 	"ringside/backends/bmc"
 )
 
-// Asked is a power change requested through Ringside. Callers build these from the runs,
-// because this package knows nothing about plans.
+// Asked is a power change requested through Ringside. Callers build these from the run
+// history, because this package knows nothing about plans.
 type Asked struct {
 	Host   string
 	Want   bmc.Power // target state

@@ -7,8 +7,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Explain sets Cause on problems that result from another one: anything on a host that lost
-// power, and the containers of an unreachable engine.
+// Explain sets Cause on problems that result from another problem: those on a host that
+// lost power, and those of containers on an unreachable engine.
 func Explain(f *fleet.Fleet, problems []Problem) {
 	dark, silent := map[string]string{}, map[string]string{} // causes by host and by engine
 	for _, p := range problems {

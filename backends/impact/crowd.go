@@ -30,7 +30,7 @@ type crowd struct {
 // spot is a rack, or a whole site if rack is empty.
 type spot struct{ site, rack string }
 
-// one is a rule that matched a single host.
+// one is a match of a rule on a single host.
 type one struct {
 	*host
 	rule  hostRule
@@ -62,7 +62,7 @@ func (c *crowd) add(l *host, r hostRule, quiet string) {
 	c.found = append(c.found, o)
 }
 
-// same is the key under which problems are merged.
+// same is the key by which problems are merged.
 type same struct {
 	rule, kind, quiet string
 	severity          Severity
@@ -70,7 +70,7 @@ type same struct {
 }
 
 // problems merges the matches by rack. It merges by site instead if more than two racks are
-// affected, and for racks with too few matches of their own.
+// affected, or if a rack has too few matches of its own.
 func (c *crowd) problems() []Problem {
 	groups := map[same][]one{}
 	var order []same

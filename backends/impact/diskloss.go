@@ -4,9 +4,10 @@ import (
 	"ringside/backends/swift"
 )
 
-// DiskLoss returns the effect on partitions of permanently discarding a disk. Unlike a host
-// that is powered off, a disk that is already down still matters: it may hold the last
-// copy. The disks in leaving are about to be pulled too, so their copies do not count.
+// DiskLoss returns how permanently discarding a disk would affect partitions. In contrast
+// to powering off a host, this matters even if the disk is already down: it may hold the
+// last copy. The disks listed in leaving are about to be pulled too, so their copies do not
+// count.
 func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceView) (out []Loss) {
 	var lost, weak, doubtful figures
 	gone := []string{d.ID()}

@@ -10,8 +10,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// StaleAfter is the age at which facts count as stale even though no poll failed. A healthy
-// source reports several times in this period.
+// StaleAfter is the age at which facts are considered stale even if no poll failed. A
+// healthy source reports several times in this period.
 const StaleAfter = 30 * time.Second
 
 // Stale reports whether a source's facts are out of date: the last poll failed, or the last
@@ -170,8 +170,9 @@ func container(c *docker.Container, now time.Time) (Problem, bool) {
 	return Problem{}, false
 }
 
-// ended reports whether a container that should be running has exited on its own. Exits by
-// signal are ignored: "docker stop" causes them and leaves the policy unchanged.
+// ended reports whether a container that should be running has exited on its own. Exits
+// caused by a signal are ignored, because "docker stop" causes them without changing the
+// restart policy.
 func ended(c *docker.Container, now time.Time) bool {
 	stopped := c.ExitCode == 130 || c.ExitCode == 137 || c.ExitCode == 143
 	return c.State == docker.Exited && c.Known && c.ExitCode != 0 && !stopped && c.Policy != "no" && c.Policy != "" && recent(c.Finished, now)

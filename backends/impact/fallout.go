@@ -40,7 +40,7 @@ func Fallout(f *fleet.Fleet, problems []Problem, clusters []*swift.Overview, ser
 }
 
 // blamePartitions groups lost partitions under their cause, but only if powering the hosts
-// back on would restore all of them. Otherwise they are still listed separately.
+// back on would restore all of the partitions. Otherwise they remain a separate problem.
 func blamePartitions(problems []Problem, o *swift.Overview, dark []string, cause string) {
 	prefix := "swift/" + o.Cluster.Name + "/"
 	for i := range problems {
@@ -54,9 +54,9 @@ func blamePartitions(problems []Problem, o *swift.Overview, dark []string, cause
 	}
 }
 
-// darkNodes adds a problem for each storage node on a powered-off host. Without this, many
-// down nodes would share one cluster-wide problem, which cannot be listed under a single
-// host.
+// darkNodes adds a problem for each storage node on a powered-off host. Otherwise, when
+// many nodes are down, they would share one cluster-wide problem, which cannot be listed
+// under a single host.
 func darkNodes(problems []Problem, o *swift.Overview, dark []string, causes map[string]string) []Problem {
 	for _, h := range dark {
 		for _, n := range o.NodesOf(h) {

@@ -11,7 +11,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// Loss is something that goes down, or may go down, with a set of hosts.
+// Loss is something that goes down, or may go down, when a set of hosts does.
 type Loss struct {
 	Guard   string // the reporting system: "containers"
 	Level   string // finding level: note, warn or block
@@ -19,8 +19,8 @@ type Loss struct {
 	Text    string
 }
 
-// losses has one function per system. Adding one here extends every plan that takes hosts
-// down and every screen that previews the impact.
+// losses has one function per system. A function added here applies to every plan that
+// takes hosts down and every screen that previews the impact.
 var losses = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) []Loss{
 	containersOn,
 	partitionsOn,

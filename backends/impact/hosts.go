@@ -38,7 +38,7 @@ func (r *HostReport) Level() survey.Level {
 // bootTime is how long after power-on a host may take to answer.
 const bootTime = 5 * time.Minute
 
-// HostReports combines each host's own report with its BMC's.
+// HostReports combines each host's own report with the report from its BMC.
 func HostReports(hosts []*survey.Host, state *watch.State, now time.Time) []*HostReport {
 	out, read, marked := make([]*HostReport, len(hosts)), 0, 0
 	for i, h := range hosts {
@@ -85,7 +85,7 @@ func noAnswer(r *HostReport, state *watch.State, now time.Time) survey.Finding {
 type HostGroup struct {
 	survey.Finding
 	ID    string
-	Rack  string // set if the hosts lost the same leg in one rack, which points to its switch
+	Rack  string // set if hosts in one rack lost the same leg, which suggests a switch fault
 	Hosts []*HostReport
 }
 
@@ -134,8 +134,9 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 	return out
 }
 
-// HostProblems returns one problem for each group that needs attention. Hosts in quiet are
-// on hold and are skipped, because a daemon stopped there was stopped on purpose.
+// HostProblems returns one problem for each group that needs attention. Hosts in the quiet
+// map are on hold and are skipped, because any stopped daemon on them was stopped on
+// purpose.
 func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem) {
 	reports = slices.DeleteFunc(slices.Clone(reports), func(r *HostReport) bool { return quiet[r.Name] != "" })
 	for i, r := range reports {

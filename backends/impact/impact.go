@@ -1,5 +1,5 @@
-// Package impact analyses all systems together: what needs attention now, and what an action
-// would break elsewhere. Its functions are pure: state in, text out.
+// Package impact analyses all systems together, to find what needs attention now and what
+// an action would break elsewhere. Its functions are pure: they take state and return text.
 package impact
 
 import (
@@ -33,7 +33,7 @@ type Problem struct {
 	Since    time.Time // zero if unknown
 	Cause    string    // ID of the problem that caused this one, or ""
 	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
-	Scope    string    // the source it was found in, if not its subject; see Onset
+	Scope    string    // the source that reported it, if different from its subject; see Onset
 
 	dark []string // hosts that this problem leaves without power
 }

@@ -72,7 +72,7 @@ func (p Places) Of(in *cloud.Instance, site string) (out []fleet.Target) {
 	return out
 }
 
-// AsHosts returns a fleet in which the virtual machines that go down with the targets
+// AsHosts returns a fleet in which the virtual machines affected by losing the targets
 // appear as hosts. It also returns the names of those hosts. This lets all checks for host
 // loss apply to instances too. A target is an instance or a hypervisor host.
 func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fleet, []string) {
@@ -97,8 +97,8 @@ func AsHosts(f *fleet.Fleet, s *watch.State, targets []fleet.Target) (*fleet.Fle
 	return f, hosts
 }
 
-// adopt returns the hosts that correspond to an instance, adding one to f if there is none,
-// and assigns the instance's addresses and engines to them.
+// adopt returns the hosts that correspond to an instance, adding a host to f if there is
+// none. It assigns the instance's addresses and engines to those hosts.
 func adopt(f *fleet.Fleet, name string, in *cloud.Instance, places []fleet.Target) (hosts []string) {
 	for i := range f.Hosts {
 		if h := &f.Hosts[i]; slices.Contains(places, HostTarget(*h)) {
@@ -157,7 +157,8 @@ func InstanceLoss(f *fleet.Fleet, s *watch.State, targets []fleet.Target, now ti
 	return out
 }
 
-// SandboxOf returns the sandbox that an instance is according to the last list, or nil.
+// SandboxOf returns the sandbox that corresponds to an instance in the latest listing, or
+// nil.
 func SandboxOf(s *watch.State, t fleet.Target) *sandbox.Sandbox {
 	list, _ := Instances(s, t.Scope)
 	if i := slices.IndexFunc(list, func(in cloud.Instance) bool { return in.ID == t.ID }); i >= 0 {

@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// Onset records when problems were first seen, if their facts carry no start time. The
-// start of a problem that is already present on the first poll remains unknown: it could be
-// an hour or a month old.
+// Onset records when problems were first seen, if their facts carry no start time. If a
+// problem is already present at the first poll, its start time remains unknown: the problem
+// could be an hour or a month old.
 type Onset struct {
 	seen  map[string]time.Time
 	known map[string]bool // sources that had facts at the previous call
 }
 
-// Fill sets Since on problems that lack it. known holds the scopes (a container's engine, or
-// a host) that have facts so far.
+// Fill sets Since on problems that lack it. known holds the scopes (a container's engine,
+// or a host) for which facts have been received.
 func (o *Onset) Fill(problems []Problem, known map[string]bool, now time.Time) {
 	next := make(map[string]time.Time, len(problems))
 	for i := range problems {

@@ -17,9 +17,9 @@ func HostTarget(h fleet.Host) fleet.Target {
 }
 
 // Power returns the power and BMC problems of all hosts, worst first. asked lists the power
-// changes requested through Ringside, in any order. quiet maps hosts on hold to the reason;
-// their critical problems become warnings and their warnings are dropped. A problem shared
-// by many hosts in a rack or site is reported once.
+// changes requested through Ringside, in any order. quiet maps each host on hold to the
+// reason for the hold; for those hosts, critical problems become warnings and warnings are
+// dropped. A problem shared by many hosts in a rack or site is reported once.
 func Power(f *fleet.Fleet, s *watch.State, asked []Asked, quiet map[string]string, now time.Time) []Problem {
 	by := make(map[string][]Asked, len(asked))
 	for _, a := range asked {
@@ -66,7 +66,7 @@ type hostRule struct {
 	severity Severity
 	holds    func(*host) bool
 	text     func(*host) string // for a single host
-	many     func(*host) string // for several hosts, after the count; nil means use text
+	many     func(*host) string // for several hosts, shown after the count; nil means use the text field
 	why      func(*host) string
 	do       string
 	since    func(*host) time.Time
@@ -75,7 +75,7 @@ type hostRule struct {
 	off      bool // the hosts have no power, so everything on them is down
 }
 
-// dark returns hosts if the rule implies that they have no power.
+// dark returns the given hosts if the rule implies that they have no power.
 func (r *hostRule) dark(hosts []string) []string {
 	if !r.off {
 		return nil
@@ -90,7 +90,7 @@ const (
 	askedSkew    = time.Minute      // clock skew between consoles
 	askedSlack   = 5 * time.Minute  // time for a requested change to show up
 	failedSlack  = 30 * time.Minute // likewise, if the request timed out
-	askedWindow  = 24 * time.Hour   // how long a request explains the current state
+	askedWindow  = 24 * time.Hour   // how long a request can account for the current state
 	changeWindow = time.Hour        // how long an unexpected power-on is reported
 	overdueAfter = 10 * time.Minute
 )
@@ -196,7 +196,7 @@ func (l *host) last() (last Asked) {
 	return last
 }
 
-// lost reports whether the host is off although its last request powered it on.
+// lost reports whether the host is off although the last request was to power it on.
 func lost(l *host) bool {
 	a := l.last()
 	return l.fresh() && l.facts.Power == bmc.Off && a.Want == bmc.On && !a.Failed && !a.Until.IsZero() &&
@@ -227,7 +227,8 @@ func trouble(err error) bmc.Trouble {
 	return cmp.Or(fleet.TroubleOf(err), bmc.Other)
 }
 
-// troubles describes each kind of failure, for one BMC and for several (after the count).
+// troubles describes each kind of failure, with one text for a single BMC and another that
+// follows a count of BMCs.
 var troubles = map[bmc.Trouble]struct{ one, many string }{
 	bmc.Silent:        {"BMC silent", "BMCs silent"},
 	bmc.Refused:       {"BMC refuses connections", "BMCs refuse connections"},

@@ -25,8 +25,8 @@ func TagTarget(r fleet.Registry, repository, tag string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindTag, Scope: r.Name, Name: repository + ":" + tag, Site: r.Site, Environment: r.Environment}
 }
 
-// Running lists the engines' running and paused containers in the form registry.Matrix
-// takes.
+// Running lists the engines' running and paused containers in the form that registry.Matrix
+// expects.
 func Running(s *watch.State) (out []registry.Running) {
 	n := 0
 	for _, f := range watch.Latest[*docker.Facts](s) {
@@ -109,7 +109,7 @@ func SyncStale(f *registry.Facts, now time.Time) bool {
 	return !f.Next.IsZero() && now.Sub(f.Next) > StaleAfter+registryPatience
 }
 
-// registryPatience is how long a comparison may overrun its schedule.
+// registryPatience is how late a comparison may be.
 const registryPatience = 5 * time.Minute
 
 func reason(err error) string {
@@ -120,8 +120,8 @@ func reason(err error) string {
 	return err.Error()
 }
 
-// lagGrace is how long an automatic sync may lag, beyond its interval, before it is a
-// problem. The interval of a cron schedule is taken to be a day.
+// lagGrace is how long an automatic sync may lag, beyond its interval, before the lag is
+// reported as a problem. The interval of a cron schedule is assumed to be one day.
 const lagGrace = 5 * time.Minute
 
 // lag reports the tags that the target is still missing.
@@ -135,7 +135,7 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 	}
 	var names []string
 	var since time.Time
-	older := false // predates the first comparison, so the start is unknown
+	older := false // the lag predates the first comparison, so its start is unknown
 	for _, r := range facts.Repositories {
 		for _, t := range r.Tags {
 			if t.State != registry.Gone && t.State != registry.Moved || now.Sub(t.Since) < grace {

@@ -100,7 +100,7 @@ func TestRegistries(t *testing.T) {
 }
 
 // Images is recomputed only after a comparison or a change in running images, because
-// screens detect changes by pointer.
+// screens detect changes by comparing pointers.
 func TestImagesMemo(t *testing.T) {
 	f := &fleet.Fleet{Registries: []fleet.Registry{{Name: "tokyo", Address: "tyo:5000"}, {Name: "shanghai", Address: "sha:5000"}}}
 	store := watch.NewStore()

@@ -18,8 +18,9 @@ const (
 )
 
 // Push describes whether a ring is safe to push again. Swift moves one replica of a
-// partition at a time, so pushing again before the last ring has reached every node and
-// been fully replicated removes the copies that replication needs as its source.
+// partition at a time. If a new ring is pushed before the previous one has reached every
+// node and replication has finished, the copies that replication needs as its source are
+// removed.
 type Push struct {
 	Policy  *swift.PolicyView
 	Pushed  time.Time // when our ring file was written; zero if unknown
@@ -31,9 +32,9 @@ type Push struct {
 }
 
 // Pushes evaluates every ring in a cluster. A ring is safe to push if all nodes and proxies
-// have the same file as we do, every node has replicated since, and min_part_hours has
-// elapsed (if the builder file is available). A node or proxy that does not report makes the
-// answer Uncertain, never Yes.
+// have the same file as we do, every node has replicated since the last push, and
+// min_part_hours has elapsed (if the builder file is available). If a node or proxy does
+// not report, the answer is Uncertain, never Yes.
 func Pushes(o *swift.Overview) (out []Push) {
 	for _, v := range o.Policies {
 		p := Push{Policy: v, Pushed: v.Changed, Safe: Yes}

@@ -44,7 +44,7 @@ func TestPushes(t *testing.T) {
 	type overview = *swift.Overview
 	for name, c := range map[string]struct {
 		change func(overview)
-		safe   string // for the replicated ring, then the other
+		safe   string // for the replicated ring, then the erasure-coded one
 		says   string // for the first ring
 	}{
 		"all has come through": {func(overview) {}, "yes yes", ""},

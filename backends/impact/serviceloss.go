@@ -28,8 +28,8 @@ func servicesOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Ti
 	return out
 }
 
-// serviceLoss returns the effect on a service of losing some of its engines. Losing the last
-// live copy in production blocks the plan, so an outage needs an override.
+// serviceLoss returns how losing some of its engines would affect a service. Losing the
+// last live copy in production blocks the plan, so causing an outage requires an override.
 func serviceLoss(svc *Service, away map[string]bool) Loss {
 	l := Loss{Guard: "services", Level: "warn", Subject: svc.Name}
 	if svc.Live == "" {
@@ -71,7 +71,8 @@ func (l *Loss) idle(svc *Service, away map[string]bool) {
 // Serving returns the engines on which the colour is known to be running and healthy.
 func (c *ColourState) Serving() []string { return c.serving(func(Place) bool { return true }) }
 
-// serving is like Serving, limited to the places for which counts is true.
+// serving is like Serving, but includes only the places for which the counts function
+// returns true.
 func (c *ColourState) serving(counts func(Place) bool) (out []string) {
 	for _, p := range c.Places {
 		one := ColourState{Colour: c.Colour, Places: []Place{p}}

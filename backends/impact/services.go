@@ -31,8 +31,9 @@ func (s *Service) Colour(c fleet.Colour) *ColourState {
 	return &s.Blue
 }
 
-// Ready reports whether c can take traffic and, if not, why. It must not have failed its
-// last gate, and it must be up on every engine and on every proxy that was polled.
+// Ready reports whether c can take traffic and, if not, why. The colour must not have
+// failed its last gate, and it must be up on every engine and on every proxy that was
+// polled.
 func (s *Service) Ready(c fleet.Colour) (bool, string) {
 	if s.Colour(c).Refused {
 		return false, "it failed its gate"
@@ -70,7 +71,7 @@ type ProxyState struct {
 	Rates      *traffic.Facts
 	Err        error
 	At         time.Time    // time of the last poll; zero if never polled
-	Missed     fleet.Colour // the colour of a swap this proxy missed while unreachable, or ""
+	Missed     fleet.Colour // target colour of a swap that this proxy missed while unreachable, or ""
 }
 
 // ColourState is one colour of a service across all its engines.
@@ -96,7 +97,7 @@ type Place struct {
 	Engine    string
 	Known     bool // the engine was polled
 	Err       error
-	Container *docker.Container   // the newest running container, else the newest; nil if none
+	Container *docker.Container   // the newest running container or, failing that, the newest; nil if none
 	Others    []*docker.Container // older containers left by a deploy
 }
 
@@ -250,7 +251,7 @@ func (c *ColourState) add(proxies []ProxyState) {
 	}
 }
 
-// Live returns the colour that is live on all the proxies, or the reason there is none.
+// Live returns the colour that is live on all the proxies, or the reason why there is none.
 func Live(proxies []ProxyState) (fleet.Colour, string) {
 	var out fleet.Colour
 	for i, p := range proxies {

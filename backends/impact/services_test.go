@@ -158,7 +158,8 @@ func TestServiceMemo(t *testing.T) {
 	}
 }
 
-// One snapshot of 50 services on 10 engines with 1,000 containers each.
+// BenchmarkServices takes one snapshot of 50 services on 10 engines with 1,000 containers
+// each.
 func BenchmarkServices(b *testing.B) {
 	s := newStage("production")
 	for i := range 10 {

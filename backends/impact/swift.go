@@ -16,8 +16,8 @@ func ClusterTarget(c fleet.Cluster) fleet.Target {
 	return fleet.Target{Kind: fleet.KindCluster, Name: c.Name, Site: c.Site, Environment: c.Environment}
 }
 
-// Alert thresholds for a Swift cluster. The replication and clock limits match the published
-// alerts of large clusters.
+// Alert thresholds for a Swift cluster. The replication and clock limits match the alert
+// rules published for large clusters.
 const (
 	PassLimit  = 3 * time.Hour      // age of the oldest completed replication pass
 	FullWithin = 3 * 24 * time.Hour // projected time until a disk is full
@@ -27,8 +27,8 @@ const (
 	asyncLeast = 10                 // likewise, on a node that had almost none
 )
 
-// Swift returns a cluster's problems, worst first. Hosts in quiet are on hold and are not
-// reported as unreachable.
+// Swift returns a cluster's problems, worst first. Hosts in the quiet map are on hold and
+// are not reported as unreachable.
 func Swift(o *swift.Overview, quiet map[string]string) []Problem {
 	l := &cluster{o: o, quiet: quiet}
 	for _, look := range clusterLooks {
@@ -324,8 +324,8 @@ func fullDisks(l *cluster) {
 	}, "full within "+about(FullWithin)+" at this rate")
 }
 
-// driftingConf reports swift.conf drift and growing quarantines. Together they have wiped
-// out whole clusters: with the wrong hash suffix, the auditor treats every object as
+// driftingConf reports swift.conf drift and growing quarantine counts. This combination has
+// wiped out whole clusters: with the wrong hash suffix, the auditor treats every object as
 // corrupt.
 func driftingConf(l *cluster) {
 	differ := map[*swift.NodeView]bool{}

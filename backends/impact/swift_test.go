@@ -14,7 +14,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// ringed is a lab cluster of eight hosts in four zones, with three disks each.
+// ringed is a lab cluster of eight hosts in four zones, with three disks per host.
 type ringed struct {
 	*swift.Cluster
 	t     *testing.T
@@ -143,7 +143,7 @@ func TestSwiftProblems(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newRinged(t)
-			if name == "the proxy hangs" { // this fault needs a timeout, so poll until the nodes answer in time
+			if name == "the proxy hangs" { // this fault needs a short timeout, so poll until the nodes respond in time
 				r.fleet.Clusters[0].Recon.Timeout = 2 * time.Second
 				r.Cluster = swift.New(r.fleet, r.fleet.Clusters[0])
 			}
@@ -171,7 +171,8 @@ func (r *ringed) told(n *swift.NodeView, change func(*swift.Node)) {
 	r.store.Put(fleet.Reading{Source: swift.NodeSource("objects", n.Name), At: n.At, Facts: &facts})
 }
 
-// Some container updates are always pending; it is a problem only if they do not drain.
+// Some container updates are always pending; they are a problem only if the backlog does
+// not drain.
 func TestWaitingUpdates(t *testing.T) {
 	r := newRinged(t)
 	n := r.look().Nodes[3]
@@ -241,7 +242,7 @@ func TestPartitionsOn(t *testing.T) {
 	if got := ask("elsewhere"); len(got) != 0 {
 		t.Errorf("a host of no cluster: %v", got)
 	}
-	// Replaced disks hold nothing yet, so losing two hosts loses the last copies.
+	// Replaced disks are still empty, so losing two hosts destroys the last copies.
 	if got := ask("sw002", "sw003"); got["block"] != "" {
 		t.Errorf("two hosts: %v", got)
 	}
@@ -252,8 +253,8 @@ func TestPartitionsOn(t *testing.T) {
 	if got := ask("sw002", "sw003"); !strings.Contains(got["block"], "3 disks are still backfilling and count as down: sw001/d1, sw001/d2, sw001/d3") {
 		t.Errorf("two hosts and three empty disks: %v", got)
 	}
-	// Two hosts are already down. That is not attributed to the plan, but a third host holds
-	// the last replica of some partitions.
+	// Two hosts are already down. Their loss is not attributed to the plan, but a third host
+	// holds the last replica of some partitions.
 	r.lab.Stop("sw001")
 	r.lab.Stop("sw002")
 	r.look()

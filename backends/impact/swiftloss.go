@@ -49,8 +49,9 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	return out
 }
 
-// unsettled reports rings whose last push has not fully replicated. What-if assumes that
-// replicas are at their new locations, which may not be true yet.
+// unsettled reports rings that have not finished replicating since their last push. The
+// what-if analysis assumes that replicas are at their new locations, which may not be true
+// yet.
 func unsettled(o *swift.Overview) (out []Loss) {
 	var rings []string
 	for _, p := range Pushes(o) {

@@ -27,8 +27,8 @@ const Source = "installs"
 // Facts holds the records, by host. The records and the map are never modified.
 type Facts struct{ Records map[string]*Record }
 
-// Book stores one record file per host, so that all of the account's consoles see the same
-// installs.
+// Book stores one record file per host, so that all consoles running as the same user see
+// the same installs.
 type Book struct {
 	Profiles []*Profile
 
@@ -94,7 +94,7 @@ func (b *Book) Watch(ctx context.Context, report func(fleet.Reading)) {
 			wait = time.Second
 		}
 		retry.Rest(ctx, retry.OnBeat(wait, time.Second), b.changed)
-		retry.Rest(ctx, 100*time.Millisecond, nil) // hosts write in bursts
+		retry.Rest(ctx, 100*time.Millisecond, nil) // batch host updates, which arrive in bursts
 	}
 }
 

@@ -31,7 +31,7 @@ type Evidence struct {
 	tails  []tail
 	at     map[string]string // the host at each address
 	events map[string][]Event
-	strays []Event // requests from addresses whose lease may be logged a moment later
+	strays []Event // requests from addresses whose DHCP lease may not be logged yet
 }
 
 // NewEvidence prepares to read the logs. Hosts are identified by their configured addresses
@@ -57,7 +57,7 @@ func Addresses(h fleet.Host) []string {
 	return append([]string{h.SSH.Address}, h.IPs...)
 }
 
-// Forget discards a host's events so far. Call it before powering the host on.
+// Forget discards the events collected for a host. Call it before powering the host on.
 func (e *Evidence) Forget(host string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -129,8 +129,9 @@ type tail struct {
 	parser parser
 }
 
-// read calls each for every new event. Lines that arrive while Ringside is watching are
-// stamped with our own clock, so the server's clock and time zone do not matter.
+// read calls the given function for every new event. Lines that arrive while Ringside is
+// watching are stamped with the local time, so the server's clock and time zone do not
+// matter.
 func (t *tail) read(now time.Time, each func(Event)) error {
 	info, err := os.Stat(t.path)
 	switch {
@@ -156,7 +157,7 @@ func (t *tail) read(now time.Time, each func(Event)) error {
 	in := bufio.NewReaderSize(io.NewSectionReader(f, t.offset, info.Size()-t.offset), maxLine)
 	for {
 		line, err := in.ReadSlice('\n')
-		if err == io.EOF { // an unfinished line is read again
+		if err == io.EOF { // a partial line is reread next time
 			return nil
 		} else if err != nil && err != bufio.ErrBufferFull {
 			return err

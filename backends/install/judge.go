@@ -48,9 +48,10 @@ func (e Event) String() string {
 	return who
 }
 
-// Advance moves a record as far as the events prove. It reports whether the host has asked for
-// the kernel again after its answer file, and so is about to install itself twice. Such requests
-// count only from a time on.
+// Advance moves a record to the latest stage that the events confirm. It reports whether
+// the host requested the kernel again after fetching its answer file, which means that it
+// is about to be installed twice. Kernel requests earlier than the from argument do not
+// count as repeats.
 func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool) {
 	answered := false
 	for _, e := range events {
@@ -74,7 +75,7 @@ func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool
 	return false
 }
 
-// missing describes the expected event that is missing at each stage.
+// missing describes, for each stage, the expected event that did not happen.
 var missing = [Done]string{DHCP: "its firmware got no address", Kernel: "no kernel was sent", Answers: "no answer file was sent", Installed: "the installer did not finish"}
 
 // OldSystem is the cause reported for a host that booted from its disk. Such a host has
@@ -87,7 +88,7 @@ var signs = []struct{ line, cause string }{
 	{"Kernel panic", "its kernel panicked"},
 }
 
-// Panicked returns the cause if a console shows a kernel panic, and otherwise "".
+// Panicked returns the cause if the console output shows a kernel panic, or "" otherwise.
 func Panicked(console []string) string {
 	for _, s := range signs {
 		if slices.ContainsFunc(console, func(line string) bool { return strings.Contains(line, s.line) }) {
@@ -137,12 +138,13 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 	case r.Stage == Answers && latest.Kind == Fetched:
 		return what, "nothing arrived after its kernel and boot files, not even a DHCP request: it may be hung or have no network"
 	}
-	// A web server logs a request only once it has ended.
+	// A web server logs a request only after the request has finished.
 	return what, "no request for its " + r.Stage.String() + " was logged: HTTP may be blocked on its network, or a download may be very slow"
 }
 
-// networks returns the /24 of an address and that of its peers, if there are at least two
-// peers and all are in one network. Otherwise it returns the address's network twice.
+// networks returns the /24 networks of an address and of its peers, if there are at least
+// two peers and all are in one network. Otherwise, both results are the address's own
+// network.
 func networks(address string, peers []string) (own, theirs netip.Prefix) {
 	network := func(text string) netip.Prefix {
 		a, _ := netip.ParseAddr(text) // an invalid address gives the zero prefix

@@ -34,8 +34,8 @@ type Event struct {
 
 // parser recognises the lines of all supported servers, so one file may hold several logs.
 type parser struct {
-	now         time.Time // syslog has no year
-	xid, vendor string    // dnsmasq logs the client just before the request
+	now         time.Time // syslog timestamps have no year
+	xid, vendor string    // dnsmasq logs these just before the request
 }
 
 func (p *parser) parse(line string) Event {
@@ -69,7 +69,7 @@ func (p *parser) stamp(line string) time.Time {
 		return t
 	}
 	first, _, _ := strings.Cut(line, " ")
-	t, _ := time.Parse(time.RFC3339, first) // zero if it does not parse
+	t, _ := time.Parse(time.RFC3339, first) // zero if parsing fails
 	return t
 }
 
@@ -136,7 +136,7 @@ func combined(line string) (e Event) {
 		return e
 	}
 	e = fetched(client[len(client)-3], asked[1], status)
-	e.At, _ = time.Parse("02/Jan/2006:15:04:05 -0700", when) // zero if it does not parse
+	e.At, _ = time.Parse("02/Jan/2006:15:04:05 -0700", when) // zero if parsing fails
 	return e
 }
 
@@ -156,7 +156,7 @@ func caddy(line string) (e Event) {
 	if seconds, ok := l.TS.(float64); ok {
 		e.At = time.UnixMilli(int64(seconds * 1000))
 	} else if text, ok := l.TS.(string); ok {
-		e.At, _ = time.Parse(time.RFC3339, text) // zero if it does not parse
+		e.At, _ = time.Parse(time.RFC3339, text) // zero if parsing fails
 	}
 	return e
 }

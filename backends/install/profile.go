@@ -63,7 +63,7 @@ type Machines map[string]string
 // ID returns the canonical form of a MAC address or UUID, or "" if text is neither.
 func ID(text string) string {
 	text = strings.ToLower(text)
-	if len(text) == 20 { // pxelinux prefixes the hardware type
+	if len(text) == 20 { // pxelinux prepends the hardware type
 		text = strings.TrimPrefix(text, "01-")
 	}
 	if mac, err := net.ParseMAC(text); err == nil && len(mac) == 6 {

@@ -12,8 +12,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// group is one group in the output of "ansible-inventory --list". Inventory scripts may give
-// a plain list of hosts instead.
+// group is one group in the output of "ansible-inventory --list". Inventory scripts may
+// print a plain list of hosts instead.
 type group struct {
 	Hosts    []string
 	Children []string

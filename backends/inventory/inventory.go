@@ -77,7 +77,7 @@ func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink 
 	case !acceptShrink && shrank(len(kept.Hosts), len(l.Hosts)):
 		kept.Warning = fmt.Sprintf("the inventory shrank from %d to %s; if that is correct, run ringside hosts inventory --accept", len(kept.Hosts), fleet.Count(len(l.Hosts), "host"))
 		return kept
-	case len(l.Hosts) == 0 && !acceptShrink: // Ansible exits with 0 when it cannot read its sources
+	case len(l.Hosts) == 0 && !acceptShrink: // Ansible exits with code 0 even if it cannot read its sources
 		kept.Warning = "the inventory program lists no hosts"
 		return kept
 	}
@@ -91,7 +91,8 @@ func (i *Inventory) Get(ctx context.Context, maxAge time.Duration, acceptShrink 
 }
 
 // shrank reports whether so many hosts have disappeared that the inventory's source is
-// probably down: either all of them, or more than two and more than 10%.
+// probably down. That is the case if all hosts are gone, or if the loss exceeds both two
+// hosts and 10%.
 func shrank(before, after int) bool {
 	return before > 0 && after == 0 || before-after > max(2, before/10)
 }

@@ -229,7 +229,8 @@ func transport(e *Engine) *http.Transport {
 	return &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dialEngine(ctx, e) }}
 }
 
-// TestMarker checks that exactly one of many concurrent creates with the same name wins.
+// TestMarker checks that exactly one of many concurrent create requests with the same name
+// succeeds.
 func TestMarker(t *testing.T) {
 	r := newRig(t, EngineOptions{Images: []string{"ops-lease:1"}})
 	results := make(chan error, 20)

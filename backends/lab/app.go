@@ -24,7 +24,7 @@ type Release struct {
 	Errors    int               // percentage of requests that return 500
 	SickAfter int               // becomes unhealthy after this many user requests; 0 means never
 	Slow      time.Duration     // delay before every response
-	NoHTTP2   bool              // no HTTP/2, if its proxy passes TLS through
+	NoHTTP2   bool              // no HTTP/2; applies only if its proxy passes TLS through
 	AltSvc    string            // an Alt-Svc header that it sends
 	Labels    map[string]string // image labels
 }

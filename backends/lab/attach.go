@@ -9,7 +9,7 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// attach streams what a container prints from now on. Its input is ignored.
+// attach streams a container's new output. Input is ignored.
 func (e *Engine) attach(a *answer, r *http.Request, c *instance) {
 	e.mu.Lock()
 	now, seen, tty := e.now(), c.writtenNo, c.spec.TTY

@@ -107,7 +107,7 @@ func (p *Packer) Run(ctx context.Context, command []string, dir string, out io.W
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "packer-manifest.json"), text, 0o600))
 }
 
-// derive adds an unnamed image that consists of base plus, if size is not 0, one new layer.
+// derive adds an unnamed image that consists of base and, if size is not 0, one new layer.
 // The caller holds e.mu.
 func (e *Engine) derive(base *image, size int64) *image {
 	e.serial++

@@ -8,9 +8,9 @@ import (
 	"ringside/backends/lab/sshd"
 )
 
-// AddChanges adds the demo's change to a fleet, once for verification and once for
-// production. It stops the daemon on two hosts and returns those units, each with a reason
-// to put it on hold.
+// AddChanges adds the demo's change to a fleet twice: for the verification environment and
+// for production. It stops the daemon on two hosts and returns those units, each with a
+// reason for putting it on hold.
 func (l *Lab) AddChanges(f *fleet.Fleet) (held map[fleet.Target]string, err error) {
 	dir := filepath.Join(l.opts.Dir, "puppet")
 	fleet.Changes.Set(f,

@@ -46,8 +46,8 @@ var demoPrices = []fleet.Price{
 	{Size: "m1.large", PerHour: "0.08 USD"}, {Size: "m1.medium", PerHour: "0.04 USD"}, {Size: "m1.small", PerHour: "0.02 USD"}, {Size: "*", Cloud: "kvm-sha", PerHour: "0.03 USD"},
 }
 
-// AddClouds adds two clouds and a hypervisor with forty instances, six of them without an
-// owner. It starts them on the first call.
+// AddClouds adds two clouds and a hypervisor with forty instances, six of which have no
+// owner. The first call starts the simulations.
 func (l *Lab) AddClouds(f *fleet.Fleet) error {
 	for i, d := range demoClouds[len(l.clouds):] {
 		o := cloud.Options{Name: d.name, Kind: d.kind, Site: d.site, Environment: d.environment, Dir: l.opts.Dir}

@@ -8,7 +8,7 @@ import (
 )
 
 // The demo's Swift nodes run on its hosts: a powered-off node is silent, and the fleet
-// matches them by address.
+// matches nodes to hosts by address.
 func TestSwiftNodesAreHosts(t *testing.T) {
 	t.Parallel()
 	l, err := Start(Options{Seed: 1})

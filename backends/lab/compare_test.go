@@ -30,7 +30,7 @@ import (
 // frames, and JSON keys and types. The lab may omit keys but must not invent any.
 //
 // The test needs a dedicated engine: lists and disk usage show every container, and an
-// engine remembers only its last 256 events.
+// engine keeps only its last 256 events.
 func TestLikeTheRealOne(t *testing.T) {
 	address := os.Getenv("RINGSIDE_TEST_ENGINE_E")
 	path, ok := strings.CutPrefix(address, "unix://")
@@ -209,7 +209,8 @@ func (s *side) record() map[string]any {
 		must("inspect", err)
 		return in.Container.State.Health.Status == "healthy"
 	}
-	// Once it is healthy and has logged, the program also handles signals.
+	// Once the program is healthy and has written to its log, it is also ready to handle
+	// signals.
 	ready := func() {
 		for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 			if _, log := s.call(http.MethodGet, c+"/logs?stdout=1&tail=1"); health() && strings.Contains(string(log), "after the long line") {

@@ -49,13 +49,13 @@ type instance struct {
 	exitCode int
 	oom      bool
 	restarts int // restarts triggered by the restart policy
-	backoff  int // consecutive restart delays
+	backoff  int // number of consecutive delayed restarts
 	manual   bool
 	again    bool // a restart is in progress
 	pid      int
 	life     int // incremented on each start and exit, to invalidate older scheduled tasks
 
-	files     map[string]int64 // from the spec, plus any written since
+	files     map[string]int64 // files from the spec, plus any written later
 	policy    string
 	nanoCPUs  int64
 	memory    int64

@@ -13,7 +13,8 @@ const (
 	china = "registry.sha.example:5000/"
 )
 
-// kinds are the templates for the demo's containers. Each row names one and may modify it.
+// kinds holds the templates for the demo's containers. Each row refers to a template and
+// may modify it.
 var kinds = map[string]ContainerSpec{
 	"web": {
 		Image: "team/web", Command: []string{"nginx", "-g", "daemon off;"}, Logs: "nginx", LogRate: 3, Policy: "unless-stopped", Takes: 300 * time.Millisecond,
@@ -70,8 +71,8 @@ var kinds = map[string]ContainerSpec{
 	},
 }
 
-// A row is one of the demo's containers. If its kind's image has no tag, the image comes
-// from the site's registry with the row's tag.
+// A row is one of the demo's containers. If the image in its template has no tag, the image
+// comes from the site's registry and uses the row's tag.
 type row struct {
 	project, service, kind, tag string
 	age, up                     time.Duration
@@ -190,7 +191,7 @@ func japanese(s *ContainerSpec) {
 	s.Labels = map[string]string{"owner": "田中", "purpose": "新しい画面の評価 🎌", "ringside.until": "2030-01-31"}
 }
 
-// Demo returns the engines for ringside demo: two sites, five engines and 41 containers.
+// Demo returns the engines for "ringside demo": two sites, five engines and 41 containers.
 func Demo() []EngineOptions {
 	out := make([]EngineOptions, len(demoEngines))
 	for i, d := range demoEngines {
@@ -203,7 +204,7 @@ func Demo() []EngineOptions {
 }
 
 // demoServices are the demo's services. The first has both colours running, so it can be
-// swapped immediately. The tags below exercise every action.
+// swapped immediately. The tags in demoReleases exercise every action.
 var demoServices = []ServiceOptions{
 	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8, Wavy: true, Verify: 5 * time.Second},
 	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5, Wavy: true, Passthrough: true},
@@ -219,7 +220,7 @@ var demoReleases = map[string]Release{
 	tokyo + "team/api:1.4.1":     {NoHTTP2: true},
 }
 
-// colour makes a container one colour of a service.
+// colour assigns a container to one colour of a service.
 func colour(service, colour, run string) func(*ContainerSpec) {
 	return func(s *ContainerSpec) {
 		_, tag, _ := split(s.Image)

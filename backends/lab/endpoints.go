@@ -29,8 +29,9 @@ func (f *fronts) authority() *web.Authority {
 	return f.ca
 }
 
-// AddEndpoints gives each service an HTTPS endpoint on IPv4 and IPv6, and a DNS name. A
-// proxy that terminates TLS advertises HTTP/3 on both, but serves it only on IPv4.
+// AddEndpoints gives each service a DNS name and an HTTPS endpoint on IPv4 and IPv6. A
+// proxy that terminates TLS advertises HTTP/3 on both IP versions, but serves it only on
+// IPv4.
 func (l *Lab) AddEndpoints(f *fleet.Fleet) error {
 	ca := filepath.Join(l.opts.Dir, "endpoints.pem")
 	if err := os.WriteFile(ca, l.fronts.authority().PEM, 0o600); err != nil {

@@ -107,9 +107,9 @@ func (e *Engine) Address() string { return e.network + "://" + e.address }
 // Name returns the engine's name in the fleet.
 func (e *Engine) Name() string { return e.opts.Name }
 
-// Start restarts a stopped engine and does nothing to a running one. Without LiveRestore,
-// containers restart according to their policy. Start panics if the socket cannot be
-// reopened, since a test cannot recover from that.
+// Start restarts a stopped engine; it does nothing if the engine is running. Without
+// LiveRestore, containers restart according to their policy. Start panics if the socket
+// cannot be reopened, since a test cannot recover from that.
 func (e *Engine) Start() {
 	if err := e.serve(); err != nil {
 		panic("lab: " + err.Error())
@@ -186,8 +186,8 @@ func (e *Engine) Running() bool {
 	return e.serving != nil
 }
 
-// fileName derives a socket name from an engine's name. It is short because the whole path
-// must fit in 107 bytes.
+// fileName derives a socket name from an engine's name. The result is short because the
+// whole path must fit in 107 bytes.
 func fileName(name string, n int) string {
 	s := strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r == '-' {

@@ -22,7 +22,7 @@ type execution struct {
 	id        string
 	container *instance
 	request   container.ExecCreateRequest
-	life      int // the container's life counter when it started
+	life      int // the container's life counter when the command started
 	begun     bool
 	running   bool
 	exitCode  int

@@ -140,8 +140,8 @@ func (e *Engine) must(ref string) *instance {
 	return c
 }
 
-// Add creates a container and returns its ID. Adding it emits events, unlike the engine's
-// initial containers.
+// Add creates a container and returns its ID. Unlike the engine's initial containers, a
+// container added this way emits events.
 func (e *Engine) Add(spec ContainerSpec) string {
 	e.lab.mu.Lock()
 	e.lab.stock(spec.image())
@@ -199,8 +199,8 @@ func (e *Engine) end(name string, code int, oom bool) {
 	}
 }
 
-// CrashLoop sets whether a container crashes one second after every start. It only loops if
-// the container has a restart policy.
+// CrashLoop sets whether a container crashes one second after every start. The crash
+// repeats only if the container has a restart policy.
 func (e *Engine) CrashLoop(name string, on bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

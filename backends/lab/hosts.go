@@ -34,7 +34,7 @@ var demoStories = map[int]func(*bmc.Spec){
 	12:  func(s *bmc.Spec) { s.Events = 380 },
 	17:  func(s *bmc.Spec) { s.Off = true },
 	42:  func(s *bmc.Spec) { s.CutAfter = 4 * time.Minute },
-	54:  func(s *bmc.Spec) { s.BootsIn = time.Second }, // the tour cuts its power
+	54:  func(s *bmc.Spec) { s.BootsIn = time.Second }, // the tour cuts this host's power
 	66:  func(s *bmc.Spec) { s.Faults = []bmc.Fault{bmc.NeverSoftOff} },
 	89:  func(s *bmc.Spec) { s.Faults = []bmc.Fault{bmc.Silent} },
 	101: func(s *bmc.Spec) { s.Suites = []int{3} },
@@ -45,7 +45,7 @@ var demoStories = map[int]func(*bmc.Spec){
 // rackSize is the number of servers in a rack.
 const rackSize = 20
 
-// DemoHosts returns the hosts for ringside demo: sw001 to sw240, a fifth of them with
+// DemoHosts returns the hosts for "ringside demo": sw001 to sw240. A fifth of them use
 // Redfish.
 func DemoHosts() []bmc.Spec {
 	out := bmc.Many(demoHosts[len(demoHosts)-1].last)

@@ -80,7 +80,7 @@ func TestEnginesFollowTheirHosts(t *testing.T) {
 	b.Cut() // its engine may still be stopping when the lab closes
 }
 
-// TestBMCFaults toggles every presenter fault on and off.
+// TestBMCFaults turns each of the presenter's faults on and off.
 func TestBMCFaults(t *testing.T) {
 	t.Parallel()
 	l, err := Start(Options{Speed: 100})

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// hash derives 32 bytes from the lab's seed, the engine's name and parts. All IDs and random
-// choices come from it, so a seed reproduces a fleet.
+// hash derives 32 bytes from the lab's seed, the engine's name and the given parts. All IDs
+// and random choices are derived from it, so the same seed always produces the same fleet.
 func (e *Engine) hash(parts ...string) [32]byte {
 	return sha256.Sum256(fmt.Appendf(nil, "%d\x00%s\x00%s", e.lab.opts.Seed, e.opts.Name, strings.Join(parts, "\x00")))
 }
@@ -48,8 +48,8 @@ func unit(h uint64) float64 { return float64(h>>11) / (1 << 53) }
 // seedOf derives a container's seed for mix.
 func seedOf(h [32]byte) uint64 { return binary.LittleEndian.Uint64(h[:]) }
 
-// minor returns the minor number of an API version: 41 for "1.41". An invalid version counts
-// as the newest.
+// minor returns the minor number of an API version: 41 for "1.41". An invalid version is
+// treated as the newest.
 func minor(api string) int {
 	_, m, ok := strings.Cut(api, ".")
 	n, err := strconv.Atoi(m)

@@ -95,8 +95,8 @@ func (s *imageStore) find(ref string) *image {
 	return nil
 }
 
-// nameOf returns a container's image as the list shows it: the name it was created with, or
-// the ID if that name now refers to a different image.
+// nameOf returns a container's image as shown in the container list: the name that the
+// container was created with, or the ID if that name now refers to a different image.
 func (s *imageStore) nameOf(c *instance) string {
 	repo, tag, dig := split(c.image)
 	if img := s.tags[repo+":"+tag]; dig != "" || img != nil && img.id == c.imageID {

@@ -61,8 +61,8 @@ func (c *instance) mountPoints() []mountPoint {
 	return out
 }
 
-// endpoints returns the container's network attachments. They have addresses only while it
-// is up.
+// endpoints returns the container's network attachments. They have addresses only while the
+// container is up.
 func (c *instance) endpoints(api int) map[string]endpoint {
 	out := map[string]endpoint{}
 	for i, name := range c.networks() {

@@ -20,7 +20,7 @@ const firstNew, lastNew, hangs = 121, 132, 127
 const burnIn = "1..4\nok 1 - 24 disks answer\nok 2 - memory matches the order\nok 3 - both links are up\nok 4 - swiftd listens\n"
 
 // AddInstalls turns twelve of the demo's hosts into new, powered-off servers, and adds the
-// profile and the change that install them.
+// profile and the change used to install them.
 func (l *Lab) AddInstalls(f *fleet.Fleet) error {
 	dir := filepath.Join(l.opts.Dir, "install")
 	log, machines := filepath.Join(dir, "boot.log"), ""

@@ -25,7 +25,7 @@ const (
 // explicitly written. Time is divided into equal slots with one entry each. An entry depends
 // only on its slot number and the seed, so any part of the log can be read without the rest.
 type journal struct {
-	spans   []span // periods of logging, oldest first; all closed
+	spans   []span // periods of logging, oldest first; each has an end time
 	author  author // nil if no lines are generated
 	width   int64  // slot width in nanoseconds
 	seed    uint64
@@ -105,7 +105,8 @@ func (j *journal) each(from, to time.Time, yield func(line) bool) {
 	j.merge(from, to, slices.DeleteFunc(j.written, func(l line) bool { return l.at.Before(from) || l.at.After(to) }), yield)
 }
 
-// merge yields the generated lines between two times and all of written, in time order.
+// merge yields the generated lines between two times together with all the written lines,
+// in time order.
 func (j *journal) merge(from, to time.Time, written []line, yield func(line) bool) {
 	for _, s := range j.spans {
 		for k, last := j.slots(s, from, to); k <= last; k++ {
@@ -129,7 +130,7 @@ func (j *journal) merge(from, to time.Time, written []line, yield func(line) boo
 	}
 }
 
-// last returns the last n wanted lines between two times, oldest first. Its cost does not
+// last returns the last n matching lines between two times, oldest first. Its cost does not
 // depend on the length of the log.
 func (j *journal) last(n int, from, to time.Time, wanted func(line) bool) []line {
 	var out []line // newest first

@@ -28,11 +28,11 @@ import (
 
 // Options configures a lab.
 type Options struct {
-	Dir      string             // for sockets; default is a temporary directory that Close removes
+	Dir      string             // directory for sockets; default is a temporary one that Close removes
 	Engines  []EngineOptions    // nil for the demo's two sites
 	Services []ServiceOptions   // services on Engines; the demo has its own
 	Releases map[string]Release // image behaviour, by "repository:tag"
-	Sites    bool               // add the demo's registries, without latency or builds; implied for the demo
+	Sites    bool               // add the demo's registries, without latency or builds; always on in the demo
 	Seed     uint64             // the same seed gives the same IDs, logs and events
 	Speed    float64            // 1 is real time, 10 is ten times as fast, 0 freezes the simulation
 	Now      func() time.Time   // the engines' clock; nil for time.Now
@@ -75,7 +75,7 @@ type Lab struct {
 	lacks        map[string]bool            // "repository:tag" references missing from the registry
 }
 
-// Start starts a lab. Its servers are accepting connections when it returns.
+// Start starts a lab. The lab's servers are accepting connections when Start returns.
 func Start(o Options) (*Lab, error) {
 	demo := o.Engines == nil
 	if demo {

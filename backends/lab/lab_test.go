@@ -196,7 +196,7 @@ func TestNothingStays(t *testing.T) {
 		cancel()
 		logs.Close()
 		shell.Close()
-		for range res.Err { // closed when its goroutine ends
+		for range res.Err { // the channel is closed when its goroutine exits
 		}
 		cl.Close()
 	}

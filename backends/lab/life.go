@@ -62,8 +62,9 @@ func (e *Engine) die(c *instance, code int, oom bool) {
 	}
 }
 
-// applyPolicy restarts an exited container if its policy says so. As in Docker, the delay
-// starts at 100 ms and doubles for each run shorter than ten seconds, up to a minute.
+// applyPolicy restarts an exited container if its restart policy requires it. As in Docker,
+// the delay starts at 100 ms and doubles for each run shorter than ten seconds, up to a
+// minute.
 func (e *Engine) applyPolicy(c *instance) {
 	name, limit, _ := strings.Cut(c.policy, ":")
 	tries, _ := strconv.Atoi(limit)
@@ -105,7 +106,8 @@ func (e *Engine) setHealth(c *instance, health string) {
 	c.wake()
 }
 
-// later is like after, but skips f if the container has started or exited since.
+// later is like the after method, but skips f if the container has started or exited in the
+// meantime.
 func (e *Engine) later(c *instance, d time.Duration, f func()) {
 	life := c.life
 	e.after(d, func() {
@@ -174,7 +176,8 @@ func (e *Engine) ail(c *instance, first, every, lasts time.Duration) {
 }
 
 // recover simulates a daemon restart. Without LiveRestore, it stops all containers and
-// restarts those whose policy says so. Earlier events and executions are discarded.
+// restarts them according to their restart policies. Earlier events and executions are
+// discarded.
 func (e *Engine) recover() {
 	e.events = eventLog{}
 	e.execs = map[string]*execution{}

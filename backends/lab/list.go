@@ -122,7 +122,7 @@ func parseFilters(s string) (filters, error) {
 	return f, nil
 }
 
-// has reports whether term has no filter, or has one that accepts value.
+// has reports whether the filter for term accepts value, or there is no such filter.
 func (f filters) has(term, value string) bool {
 	return len(f[term]) == 0 || f[term][value]
 }

@@ -67,7 +67,7 @@ func (w logWanted) wants(l line) bool {
 }
 
 // follow streams log lines until the container exits or the client disconnects. It starts
-// after time from; seen is the number of written lines to skip.
+// after the time given by from; seen is the number of written lines to skip.
 func (e *Engine) follow(r *http.Request, c *instance, out logWriter, from time.Time, seen int) {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()

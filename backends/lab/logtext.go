@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// An author generates one log entry of one or more lines. whim is its only source of
-// randomness, so the output is deterministic.
+// An author generates one log entry of one or more lines. The whim argument is its only
+// source of randomness, so the output is deterministic.
 type author func(whim uint64, at time.Time) []line
 
 var authors = map[string]author{
@@ -22,7 +22,8 @@ var authors = map[string]author{
 	"colour":   colourLog,
 }
 
-// pick chooses one of words. n distinguishes between picks that use the same whim.
+// pick chooses one of the given words. n distinguishes between choices that use the same
+// whim value.
 func pick(whim uint64, n uint64, words ...string) string {
 	return words[mix(whim, n)%uint64(len(words))]
 }

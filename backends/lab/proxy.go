@@ -37,12 +37,12 @@ type Proxy struct {
 	address string // frontend address: 127.0.0.1:…
 
 	mu       sync.Mutex
-	colours  map[string]string // host to backend
+	colours  map[string]string // maps host to backend
 	backends map[string]*backend
 	refusal  string // if set, the error returned for every change
 	deaf     bool   // accepts changes but ignores them
 	closed   bool   // ignores the preview header
-	pid      int    // PID of the process that took over, not visible locally; 0 if none
+	pid      int    // PID of the new process after TakeOver, not visible locally; 0 if none
 	hung     chan struct{}
 	running  *proxying
 }
@@ -163,8 +163,8 @@ func (p *Proxy) Reload() error {
 }
 
 // TakeOver simulates the new process started by an HAProxy reload. Its counters start at 0,
-// and the old process's streams continue uncounted. Neither process is visible locally, as
-// if the proxy ran in a container.
+// and the old process's streams stay open but are no longer counted. Neither process is
+// visible locally, as if the proxy ran in a container.
 func (p *Proxy) TakeOver() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -189,7 +189,7 @@ func (p *Proxy) Deafen(on bool) {
 }
 
 // ClosePreviews makes the proxy treat test requests as user traffic, as it would if its
-// preview rule allowed only other machines.
+// preview rule did not allow this machine.
 func (p *Proxy) ClosePreviews() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -209,8 +209,8 @@ func (p *Proxy) Hang(on bool) {
 	}
 }
 
-// switchByHand flips a host between two backends, bypassing any plan and without updating
-// the map file.
+// switchByHand switches a host between two backends, without using a plan or updating the
+// map file.
 func (p *Proxy) switchByHand(host, one, other string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -270,8 +270,8 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b.forward(w, r)
 }
 
-// upstreams uses a new connection for each request, so that a stopping server cannot close a
-// reused one.
+// upstreams uses a new connection for each request, so that a server that is stopping
+// cannot close a reused connection.
 var upstreams = &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext}
 
 func (b *backend) forward(w http.ResponseWriter, r *http.Request) {

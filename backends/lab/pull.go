@@ -12,8 +12,8 @@ import (
 )
 
 // The demo's engines pull from their site's registry (see registries.go). All other images
-// come from a simulated registry. It has every repository that an engine started with, and
-// every tag except "missing" and those removed by Lack.
+// come from a simulated registry. That registry has every repository that an engine had at
+// startup, and every tag except "missing" and those removed by Lack.
 
 // Push points a tag at a new image, so that the next pull gets a different digest.
 func (l *Lab) Push(ref string) {
@@ -109,7 +109,7 @@ type progressDetail struct {
 	Total   int64 `json:"total,omitempty"`
 }
 
-// pull simulates a pull, with layers downloading in parallel over a realistic time. The
+// pull simulates a pull, with layers downloading in parallel at a realistic speed. The
 // image appears only at the end; disconnecting earlier aborts the pull.
 func (e *Engine) pull(a *answer, r *http.Request) {
 	q := r.URL.Query()

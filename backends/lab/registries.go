@@ -24,8 +24,8 @@ import (
 	"ringside/backends/lab/registry"
 )
 
-// The demo has a registry at each site. Builds are pushed to Tokyo's. Shanghai's is far away
-// and syncs from Tokyo's.
+// The demo has a registry at each site. Builds are pushed to the Tokyo registry. The
+// Shanghai registry is far away and syncs from Tokyo.
 
 // siteRegistry is a registry and the name that engines use for it.
 type siteRegistry struct {
@@ -62,7 +62,7 @@ var stale = pushed{"team/jobs", "2.0.3"}
 var onlyThere = pushed{"team/web", "1.7.4"}
 
 // Layer sizes in bytes: shared by all images, shared within a repository, and unique to an
-// image (varied by tag).
+// image (this size varies by tag).
 const (
 	baseLayer = 18 << 20
 	repoLayer = 7 << 20
@@ -70,7 +70,8 @@ const (
 	newLayer  = 12 << 20 // for images missing in Shanghai, so that a sync lasts long enough to watch
 )
 
-// teamImage describes one of the team's images. round distinguishes rebuilds.
+// teamImage describes one of the team's images. round distinguishes between rebuilds of the
+// same tag.
 func teamImage(p pushed, round int) registry.Image {
 	name := p.repository + ":" + p.tag
 	if round > 0 {
@@ -102,8 +103,8 @@ func (l *Lab) releaseOf(repo, tag string) Release {
 	return l.opts.Releases[repo+":"+tag]
 }
 
-// teamImages returns the images that the demo's containers run, the history, and the
-// releases a presenter can deploy.
+// teamImages returns the images that the demo's containers run, those listed in history,
+// and the releases that a presenter can deploy.
 func teamImages() []pushed {
 	seen := map[pushed]bool{}
 	var out []pushed
@@ -131,8 +132,8 @@ func teamImages() []pushed {
 	return out
 }
 
-// startRegistries starts and fills the registries. In the demo, Shanghai's has high latency
-// and limited bandwidth.
+// startRegistries starts and fills the registries. In the demo, the Shanghai registry has
+// high latency and limited bandwidth.
 func (l *Lab) startRegistries(demo bool) error {
 	authority, conf, err := authority()
 	if err != nil {

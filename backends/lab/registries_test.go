@@ -49,7 +49,7 @@ func TestRegistries(t *testing.T) {
 		t.Errorf("%v is %s and %s", stale, a, b)
 	}
 
-	// Engines run the images that their registry has.
+	// The images that the engines run exist in their registry.
 	ctx, cancel := context.WithTimeout(context.Background(), 60*time.Second)
 	defer cancel()
 	for _, name := range l.Engines() {

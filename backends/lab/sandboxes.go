@@ -36,7 +36,7 @@ const ciTemplate = `services:
 // demoSandboxes lists the projects on shanghai-dev that become sandboxes.
 var demoSandboxes = []struct {
 	name, id, owner, purpose string
-	age, left                time.Duration // left is negative once the sandbox has expired
+	age, left                time.Duration // time left; negative once the sandbox has expired
 	volumes                  map[string]int64
 }{
 	{"eval-tanaka", "7a4c19e0b352", "tanaka", "新しい画面の評価", 5 * time.Hour, time.Hour, map[string]int64{"db": 3_100_000_000}},

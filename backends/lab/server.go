@@ -111,8 +111,8 @@ func (e *Engine) handle(s *serving, w http.ResponseWriter, r *http.Request) {
 	defer s.wg.Done()
 	a := &answer{ResponseWriter: w, engine: e, serving: s, request: r, api: e.api}
 
-	// Read the body first. Only then does net/http detect a client disconnect, which a hung
-	// engine relies on.
+	// Read the body first. net/http detects a client disconnect only after that, and a hung
+	// engine relies on the detection.
 	body, err := io.ReadAll(io.LimitReader(r.Body, 8<<20))
 	if err != nil {
 		return
@@ -222,7 +222,7 @@ func (a *answer) hijack(contentType string) (conn net.Conn, input io.Reader, rel
 	s.mu.Lock()
 	s.hijacked[conn] = true
 	s.mu.Unlock()
-	if s.ctx.Err() != nil { // stopped just before the connection was registered
+	if s.ctx.Err() != nil { // the engine stopped just before the connection was registered
 		conn.Close()
 	}
 	fmt.Fprintf(conn, "HTTP/1.1 101 UPGRADED\r\nContent-Type: %s\r\nConnection: Upgrade\r\nUpgrade: tcp\r\nApi-Version: %s\r\n\r\n", contentType, a.engine.opts.API)

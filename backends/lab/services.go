@@ -17,8 +17,8 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// ServiceOptions describes a blue-green service behind lab proxies. Its containers, whether
-// initial or created later, serve real HTTP on loopback ports while they run.
+// ServiceOptions describes a blue-green service behind lab proxies. Its containers,
+// including any created later, serve real HTTP on loopback ports while they run.
 type ServiceOptions struct {
 	Name    string
 	Engines []string
@@ -29,7 +29,7 @@ type ServiceOptions struct {
 	Proxies int                       // default 1
 	Rate    float64                   // background traffic in requests per second; 0 for none
 	Wavy    bool                      // the traffic rises and falls around Rate, as real traffic does
-	Gate    fleet.Gate                // zero fields default to a gate on /healthz
+	Gate    fleet.Gate                // unset fields default to those of a gate on /healthz
 	Health  time.Duration             // health check interval in the Compose file; default 1 s
 	Compose string                    // extra lines for the service in the Compose file, indented four spaces
 	Verify  time.Duration             // default 10 s
@@ -205,8 +205,8 @@ func (l *Lab) Proxies(service string) []*Proxy {
 	return nil
 }
 
-// servesAt returns the address for an initial container that belongs to a service, based on
-// its colour, or "" for any other container.
+// servesAt returns the listen address of one of a service's initial containers, based on
+// its colour. It returns "" for any other container.
 func (l *Lab) servesAt(engine string, labels map[string]string) string {
 	for _, s := range l.services {
 		if s.Name != labels["ringside.service"] {

@@ -12,8 +12,8 @@ import (
 	"strings"
 )
 
-// shell is a toy sh, just enough to look around a simulated container. It supports words,
-// quotes, variables, ;, && and ||. Redirected output is discarded.
+// shell is a toy sh with just enough features to explore a simulated container. It supports
+// words, quotes, variables, ;, && and ||. Redirected output is discarded.
 type shell struct {
 	ctx    context.Context
 	engine *Engine

@@ -35,12 +35,12 @@ type ContainerSpec struct {
 	Project, Service string // used for the Compose labels
 	Ports            []PortSpec
 	Mounts           []MountSpec
-	Files            map[string]int64 // sizes of files it has written, in its own layer or a volume
+	Files            map[string]int64 // sizes of files it has written to its own layer or a volume
 	Networks         []string         // default Project_default, or bridge
 
 	State    string        // running (default), paused, exited, created, restarting, dead
 	Age      time.Duration // time since creation; default one hour
-	Up       time.Duration // time since it started, or exited if not running; default Age
+	Up       time.Duration // time since it started or, if not running, since it exited; default Age
 	ExitCode int           // last exit code, if not running
 	OOM      bool
 	Restarts int
@@ -49,7 +49,7 @@ type ContainerSpec struct {
 	Policy   string // restart policy: no (default), always, unless-stopped, on-failure, on-failure:3
 	CPUs     float64
 	Memory   int64         // limit in bytes, 0 for none
-	Takes    time.Duration // time from SIGTERM to exit; killed if it exceeds the grace period
+	Takes    time.Duration // time from SIGTERM to exit; if longer than the grace period, it is killed
 	OnTerm   int           // exit code after SIGTERM, default 0
 	Health   *HealthSpec
 	Load     Load
@@ -94,12 +94,12 @@ type Load struct {
 	PIDs   int
 }
 
-// Life scripts what happens to a container on its own. A zero duration disables the event.
+// Life schedules a container's spontaneous events. A zero duration disables the event.
 type Life struct {
 	CrashEvery     time.Duration // uptime before it crashes
 	CrashCode      int
 	UnhealthyEvery time.Duration
 	UnhealthyFor   time.Duration
-	RunEvery       time.Duration // for a recurring job that exits with code 0
+	RunEvery       time.Duration // interval for a recurring job that exits with code 0
 	RunFor         time.Duration
 }

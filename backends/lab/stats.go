@@ -8,8 +8,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 )
 
-// stats responds with one immediate sample (one-shot), one sample paired with another from a
-// second earlier, or a stream of one sample per second.
+// stats responds in one of three ways: with one immediate sample (one-shot), with a sample
+// paired with the one from a second earlier, or with a stream of one sample per second.
 func (e *Engine) stats(a *answer, r *http.Request, c *instance) {
 	q := r.URL.Query()
 	stream := q.Get("stream") == "" || truthy(q.Get("stream"))
@@ -89,7 +89,7 @@ func (e *Engine) sample(c *instance) (container.StatsResponse, bool) {
 	return s, true
 }
 
-// blkioWord returns an operation's name as the host's cgroup version spells it.
+// blkioWord returns an operation's name as it is spelled in the host's cgroup version.
 func (e *Engine) blkioWord(op string) string {
 	if e.cgroup() == "1" {
 		return op

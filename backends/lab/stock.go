@@ -33,7 +33,7 @@ var demoVolumes = map[string][]VolumeSpec{
 	"shanghai-dev": {{Name: digestOf("volume", "dev")[7:], Size: 1_100e6, Age: 15 * day}},
 }
 
-// AddStock gives the demo's images their bases, adds unused images and volumes, and declares
+// AddStock assigns bases to the demo's images, adds unused images and volumes, and marks
 // one base as flawed.
 func (l *Lab) AddStock(f *fleet.Fleet) {
 	for _, e := range l.engines {

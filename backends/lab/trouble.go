@@ -33,7 +33,7 @@ type hold struct {
 
 // Hold blocks the calls that match pattern (see Refuse) until release is called. arrived is
 // closed when the first such call is blocked. This lets a test intervene in the middle of a
-// step, however slow the machine is.
+// step, no matter how slow the machine is.
 func (e *Engine) Hold(pattern string) (arrived <-chan struct{}, release func()) {
 	h := &hold{pattern: pattern, arrived: make(chan struct{}), released: make(chan struct{})}
 	h.arrive = sync.OnceFunc(func() { close(h.arrived) })
@@ -67,7 +67,7 @@ func (e *Engine) Slow(d time.Duration) {
 
 // Refuse fails the calls whose method and unversioned path match pattern, in which *
 // matches anything ("POST /containers/*/stop", "GET *"). It fails the given number of
-// calls, or all of them if times is negative, until end is called.
+// calls, or all of them if times is negative. Calling end removes the fault.
 func (e *Engine) Refuse(pattern string, status int, message string, times int) (end func()) {
 	t := &e.wrong
 	r := &refusal{pattern, status, message, times}

@@ -11,7 +11,7 @@ type usage struct {
 	memory, cache  int64         // bytes
 	rx, tx         uint64        // bytes since the start
 	read, written  uint64        // bytes since the start
-	periods, throt uint64        // CPU limit periods: total and throttled
+	periods, throt uint64        // CPU quota periods: total and throttled
 }
 
 // waves make the load vary realistically. No period is a multiple of another, so the sum
@@ -39,8 +39,8 @@ func swung(seed uint64, t float64) (v float64) {
 	return v
 }
 
-// usage computes the container's usage at now from its uptime. It keeps no state, so it
-// costs nothing unless it is read. At speed 0 the load is constant.
+// usage computes the container's usage at the given time from its uptime. It keeps no
+// state, so it costs nothing unless it is called. At speed 0 the load is constant.
 func (c *instance) usage(now time.Time, speed float64) usage {
 	if !c.up() {
 		return usage{}

@@ -121,7 +121,8 @@ func (e *Engine) listVolumes(a *answer, r *http.Request) {
 	a.json(http.StatusOK, map[string]any{"Volumes": e.volumeList(wanted, false), "Warnings": nil})
 }
 
-// createVolume returns the existing volume if the name is taken, as Docker does.
+// createVolume creates a volume. If the name is taken, it returns the existing volume, as
+// Docker does.
 func (e *Engine) createVolume(a *answer, r *http.Request) {
 	var req volume.CreateRequest
 	if err := json.NewDecoder(r.Body).Decode(&req); err != nil {

@@ -1,6 +1,6 @@
 // Package plugin runs Nagios-style monitoring plugins: programs that report a status in
-// their exit code and the reason on their first line of output. They let Ringside show
-// systems that it has no backend for.
+// their exit code and the reason on their first line of output. Plugins let Ringside show
+// systems for which it has no backend.
 package plugin
 
 import (
@@ -93,7 +93,7 @@ func (s Spec) run(ctx context.Context) (any, error) {
 	if code := cmd.ProcessState.ExitCode(); code >= 0 && code < int(Unknown) {
 		f.State = State(code)
 	}
-	if says, _, ok := strings.Cut(f.Says, "|"); ok { // performance data follows
+	if says, _, ok := strings.Cut(f.Says, "|"); ok { // performance data follows the "|"
 		f.Says = strings.TrimSpace(says)
 	}
 	return f, nil

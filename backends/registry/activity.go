@@ -65,8 +65,8 @@ func newActivity(name string) *activity {
 	return &activity{name: name, wake: make(chan struct{}, 1), running: map[*Transfer]bool{}}
 }
 
-// begin adds a transfer. The caller must modify it only through update, and call end when
-// done.
+// begin adds a transfer. The caller must modify it only through update, and must call end
+// when done.
 func (a *activity) begin(t Transfer) *Transfer {
 	a.mu.Lock()
 	a.running[&t] = true
@@ -107,7 +107,7 @@ func (a *activity) snapshot() (running []Transfer, sent int64) {
 // sample.
 const activityEvery = 250 * time.Millisecond
 
-// watch reports while transfers are running and sleeps otherwise.
+// watch reports activity while transfers are running and sleeps otherwise.
 func (a *activity) watch(ctx context.Context, source string, report func(fleet.Reading)) {
 	var history []float64
 	for {
@@ -122,7 +122,8 @@ func (a *activity) watch(ctx context.Context, source string, report func(fleet.R
 	}
 }
 
-// follow reports until all transfers end and returns the new history, or nil if ctx is done.
+// follow reports activity until all transfers end. It returns the new history, or nil if
+// ctx is done.
 func (a *activity) follow(ctx context.Context, source string, history []float64, report func(fleet.Reading)) []float64 {
 	tick := time.NewTicker(activityEvery)
 	defer tick.Stop()

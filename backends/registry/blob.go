@@ -37,7 +37,7 @@ func (r *run) blob(ctx context.Context, d descriptor.Descriptor) error {
 		}
 		c.mu.Unlock()
 		select {
-		case <-other: // either the target has it now, or we try next
+		case <-other: // either the target has it now, or it is our turn
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
@@ -258,7 +258,7 @@ func (b *delivery) probe(ctx context.Context) {
 	}
 }
 
-// errThere aborts an upload when the blob turns out to exist.
+// errThere aborts an upload when the target turns out to have the blob already.
 var errThere = errors.New("the blob already exists")
 
 // content streams a blob from the source to the target. It opens the source on the first
@@ -301,7 +301,7 @@ func (c *content) open() error {
 	if err != nil {
 		return c.from.fail(op, in, err)
 	}
-	// Bypass do, because the call must outlive this function.
+	// Bypass the do method, because the call must outlive this function.
 	whole, err := client.BlobGet(withCall(c.ctx, in), c.from.ref(c.Repository, ""), c.desc)
 	if err != nil {
 		return c.from.fail(op, in, err)
@@ -320,9 +320,9 @@ func (c *content) open() error {
 	return nil
 }
 
-// unsure reports whether a refused mount would leave it unclear whether the blob is absent.
-// A refusal proves absence only for a mount from the blob's own repository, and only on
-// registries where mounts work. For small blobs, uploading is cheaper than checking.
+// unsure reports whether the blob might exist even if its mount is refused. A refusal
+// proves that the blob is absent only if the mount was from the blob's own repository and
+// the registry supports mounts. For small blobs, uploading is cheaper than checking.
 func (c *content) unsure() bool {
 	return c.mount != "" && c.desc.Size >= surely && (c.mount != c.TargetRepository || c.to.mounts.get() != mountsWork)
 }
@@ -332,9 +332,9 @@ type existence struct {
 	err   error
 }
 
-// earlyLooks is how many of the first blobs are checked for existence while their upload is
-// being opened, to avoid stalling the queue. By the time later blobs start, it is usually
-// known whether mounts work.
+// earlyLooks is the number of initial blobs whose existence check runs while their upload
+// is being opened, to avoid stalling the queue. By the time later blobs start, it is
+// usually known whether mounts work.
 const earlyLooks = 2
 
 func (c *content) lookEarly() {

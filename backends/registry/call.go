@@ -11,7 +11,7 @@ import (
 // the transport, which records the outcome in it.
 type call struct {
 	mount    string        // repository an upload may mount its blob from
-	patience time.Duration // total time to wait if the registry asks us to
+	patience time.Duration // maximum total wait when asked to back off
 	stats    *Stats        // optional request and byte counters
 	upload   *upload       // the blob being uploaded; nil for other calls
 	bare     bool          // strip the mount request that the library adds to an upload

@@ -39,9 +39,9 @@ func compare(name string, source, target seen) (t Tag, ok bool) {
 	return t, true
 }
 
-// remember sets each tag's Since from the previous sweep and reuses the old strings, so that
-// a sweep that finds no changes retains no new memory. Both lists must be sorted. first
-// means there was no previous sweep.
+// remember sets each tag's Since from the previous sweep and reuses the old strings, so
+// that a sweep that finds no changes retains no new memory. Both lists must be sorted. If
+// first is set, there was no previous sweep.
 func remember(tags, before []Tag, now time.Time, first bool) {
 	for i := range tags {
 		t := &tags[i]

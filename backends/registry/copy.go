@@ -20,7 +20,7 @@ type Options struct {
 	Referrers bool          // also copy signatures and other referrers
 	Bandwidth int64         // bytes per second, on top of the registries' limits; 0 for no limit
 	Sisters   []Sister      // other target repositories that may share blobs
-	Patience  time.Duration // total time to wait if a registry asks us to; 0 means 5 minutes
+	Patience  time.Duration // maximum total wait when asked to back off; 0 means 5 minutes
 }
 
 // Copier copies images between two registries. It remembers which target repository has
@@ -55,12 +55,12 @@ func NewCopier(from, to *Registry, o Options) *Copier {
 	}
 }
 
-// Fresh marks a target repository as empty, which skips existence checks for anything c did
-// not copy itself.
+// Fresh marks a target repository as empty, so that c skips existence checks for anything
+// it did not copy itself.
 func (c *Copier) Fresh(repository string) { c.fresh[repository] = true }
 
 // Copier returns a Copier with the sync's configuration. Its transfers appear in the sync's
-// Activity. Images that f shows as identical on both sides serve as sisters.
+// Activity. Images that are identical on both sides, according to f, are used as sisters.
 func (s *Sync) Copier(f *Facts) *Copier {
 	c := NewCopier(s.from, s.to, Options{Platforms: s.spec.Platforms, Referrers: s.spec.Referrers, Bandwidth: s.spec.Bandwidth, Sisters: equalOnes(f)})
 	c.activity = s.activity
@@ -170,7 +170,7 @@ func (c *Copier) Alone(err error) bool {
 	return false
 }
 
-// patient returns a call that waits when the registry asks it to.
+// patient returns a call that waits when the registry asks it to back off.
 func (r *run) patient(s *Stats) *call { return &call{patience: r.copier.options.Patience, stats: s} }
 
 func (r *run) copy(ctx context.Context) error {

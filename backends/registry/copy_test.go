@@ -137,7 +137,8 @@ func TestCopyAs(t *testing.T) {
 	if d, _ := r.b.Digest("mirror/web", "live"); d != built.Digest {
 		t.Error(d)
 	}
-	// A copy within one registry uploads nothing: blobs are mounted or already present.
+	// A copy within one registry uploads nothing, because every blob is mounted or already
+	// present.
 	r.a.Reset()
 	same := NewCopier(r.from, r.from, Options{})
 	for _, to := range []string{"team/web", "team/other"} {

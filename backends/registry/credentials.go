@@ -42,7 +42,7 @@ func loginFor(ctx context.Context, spec fleet.Registry, credentials map[string]f
 		return login{username: c.Username, password: secret}, nil
 	}
 	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), config.Dir())
-	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // the file specifies programs to run
+	if err := fleet.CheckOwn(filepath.Join(dir, config.ConfigFileName)); err != nil { // the file can name programs to run
 		return login{}, &reason{NoSecret, "cannot read Docker's config.json: " + fleet.Clean(err.Error()), ""}
 	}
 	file, err := config.Load(dir)

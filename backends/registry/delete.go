@@ -63,8 +63,8 @@ func (r *Registry) deleteReference(ctx context.Context, op, repository, referenc
 }
 
 // replaceAndDelete points the tag at a placeholder image and deletes that image. This would
-// destroy the tag if deletes were disabled, so it first checks that they work. It restores
-// the tag on failure.
+// destroy the tag if deletion were disabled, so it first checks that deletion works. It
+// restores the tag on failure.
 func (r *Registry) replaceAndDelete(ctx context.Context, op, repository, tag string) error {
 	err := r.deleteReference(ctx, op, repository, madeUpDigest())
 	if !IsMissing(err) {

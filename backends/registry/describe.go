@@ -40,7 +40,7 @@ func (r *Registry) Digests(ctx context.Context, repository string, tags []string
 type Described struct {
 	Digest    string    `json:"digest"`
 	MediaType string    `json:"media_type"`
-	Size      int64     `json:"size"` // bytes in all platforms' blobs and manifests, counting shared blobs once
+	Size      int64     `json:"size"` // total bytes of blobs and manifests on all platforms; shared blobs count once
 	Platforms []string  `json:"platforms,omitempty"`
 	Read      time.Time `json:"read"`
 }
@@ -130,7 +130,7 @@ func (r *Registry) Labels(ctx context.Context, repository, reference string) (ma
 	return out, nil
 }
 
-// config reads a single image's configuration. It is empty if m is not an image.
+// config reads a single image's configuration. The result is empty if m is not an image.
 func (r *Registry) config(ctx context.Context, repository string, m manifest.Manifest) (out v1.Image, err error) {
 	image, ok := m.(manifest.Imager)
 	if !ok {

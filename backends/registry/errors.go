@@ -110,7 +110,7 @@ func (r *Registry) fail(op string, c *call, err error) error {
 	return out
 }
 
-// reason is an explained failure, for cases that an HTTP status does not describe.
+// reason explains a failure that an HTTP status does not describe.
 type reason struct {
 	trouble   Trouble
 	why, hint string

@@ -48,7 +48,7 @@ type Side struct {
 	Insecure                string // why the connection is unverified; "" if verified
 }
 
-// Counts is the number of tags in each state.
+// Counts holds the number of tags in each state.
 type Counts struct{ Equal, Missing, Moved, Extra, Unknown int }
 
 // Behind returns the number of tags that need copying.
@@ -87,7 +87,7 @@ type Tag struct {
 	State          State
 	Source, Target string    // digests; "" if absent or unknown
 	Since          time.Time // when State was first seen
-	Older          bool      // State was seen in the first sweep, so it may predate Since
+	Older          bool      // State was seen in the first sweep, so it may have begun before Since
 	Why            string    // the error message, if State is Unknown
 }
 

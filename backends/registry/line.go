@@ -6,22 +6,23 @@ import (
 	"sync"
 )
 
-// A line is a transfer queue that limits the bytes in flight. Unfinished uploads are lost if
-// the program is killed or the network fails, so blobs are sent one at a time per stream,
-// except that small ones go together. To avoid gaps, the next transfer may open (a round
-// trip to each registry, plus its first few bytes) when the previous one is nearly done.
+// A line is a transfer queue that limits the bytes in flight. Unfinished uploads are lost
+// if the program is killed or the network fails, so each stream sends one blob at a time,
+// except that small blobs are sent together. To keep the link busy, the next transfer may
+// open when the previous one is nearly done. Opening takes a round trip to each registry
+// and sends the first few bytes.
 type line struct {
 	streams int
 
 	mu      sync.Mutex
 	open    []*turn       // transfers with bytes left, in sending order
 	wait    []waiting     // transfers waiting to open, in order
-	changed chan struct{} // closed and replaced when an open transfer leaves
+	changed chan struct{} // closed and replaced when an open transfer leaves the queue
 }
 
 // Thresholds for the line, in bytes.
 const (
-	lookahead = 4 << 20   // the next transfer may open when this much is left
+	lookahead = 4 << 20   // the next transfer may open when this many bytes remain
 	together  = 256 << 10 // total size of small blobs that are sent together
 	firstPart = 16 << 10  // sent early to start a transfer's request; fills the write buffer
 )
@@ -80,7 +81,7 @@ func (l *line) ahead() (n int64) {
 	return n + l.left()
 }
 
-// left returns the unsent bytes of the open transfers.
+// left returns the number of unsent bytes in the open transfers.
 func (l *line) left() (n int64) {
 	for _, t := range l.open {
 		n += t.size - t.sent
@@ -95,7 +96,7 @@ func (l *line) room(size int64) bool {
 	return len(l.open) < l.streams || len(l.open) == l.streams && left <= lookahead || left+size <= together
 }
 
-// next wakes the first waiter if there is room. The waiter adds itself to open.
+// next wakes the first waiter if there is room. The waiter adds itself to l.open.
 func (l *line) next() {
 	if len(l.wait) > 0 && l.room(l.wait[0].size) {
 		close(l.wait[0].ready)
@@ -103,7 +104,7 @@ func (l *line) next() {
 	}
 }
 
-// allow blocks until some of n bytes may be sent and returns how many.
+// allow blocks until up to n bytes may be sent, and returns how many.
 func (t *turn) allow(ctx context.Context, n int) (int, error) {
 	for {
 		may, changed := t.may(int64(n))

@@ -60,9 +60,9 @@ const (
 )
 
 // Join compares each container that runs a synced image with its registry. If several syncs
-// cover the image, the latest sweep wins. A mismatched container created after that sweep is
-// RunsOther, since its image may have been pushed in between. Join does no I/O and looks up
-// only each container's tag, so it stays cheap with many tags.
+// cover the image, the latest sweep wins. A container that does not match but was created
+// after that sweep is RunsOther, since its image may have been pushed in between. Join does
+// no I/O and looks up only each container's tag, so it stays cheap with many tags.
 func Join(syncs []*Facts, registries []fleet.Registry, running []Running) (out []Run) {
 	for _, r := range running {
 		if r.Tag == "" {
@@ -108,7 +108,7 @@ func (r Running) compare(c Cell) RunState {
 	return RunsMoved
 }
 
-// cell returns one side of the tag. The zero Tag is known to be absent.
+// cell returns one side of the tag. The zero Tag counts as known to be absent.
 func (t Tag) cell(source bool) Cell {
 	digest := t.Target
 	if source {
@@ -239,8 +239,8 @@ func (f *Facts) sourceOf(registry, repository string) (source string, ok bool) {
 	return "", false
 }
 
-// covers reports whether a tag belongs to the sync and its repository has been compared.
-// Otherwise its absence means nothing.
+// covers reports whether a tag belongs to the sync and its repository has been compared. If
+// not, the tag's absence from f means nothing.
 func (f *Facts) covers(repository, tag string) bool {
 	if f.picks == nil || !f.picks(repository, tag) {
 		return false

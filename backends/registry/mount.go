@@ -30,7 +30,7 @@ func (m *mounting) learn(s mountState) {
 	m.state = s
 }
 
-// probe reports whether the caller should test if mounts work.
+// probe reports whether the caller should test whether mounts work.
 func (m *mounting) probe() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

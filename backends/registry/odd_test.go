@@ -59,7 +59,7 @@ func tagOf(d map[string]any, suffix string) string {
 	return strings.Replace(d["digest"].(string), ":", "-", 1) + suffix
 }
 
-// oddities fills a shelf with the given number of families of 16 tags each.
+// oddities fills a shelf with the given number of families, each of which has 16 tags.
 func oddities(families int) *shelf {
 	s := &shelf{blobs: map[string][]byte{}}
 	type m = map[string]any
@@ -68,8 +68,8 @@ func oddities(families int) *shelf {
 		image := func(tag string, layers ...m) m {
 			return s.put(tag, ociManifest, m{"config": s.blob(ociConfig, `{"architecture":"amd64","os":"linux","rootfs":{"type":"layers","diff_ids":[]},"n":"`+n+tag+`"}`), "layers": layers})
 		}
-		// artifact adds a referrer of subject, listed the way registries without the referrers
-		// API list them.
+		// artifact adds a referrer of subject and lists it as a registry without the referrers
+		// API would.
 		artifact := func(kind, content string, subject m) m {
 			d := s.put("", ociManifest, m{"mediaType": ociManifest, "artifactType": kind, "config": s.blob(ociEmpty, "{}"), "layers": []m{s.blob(kind, content+n)}, "subject": subject})
 			d["artifactType"] = kind
@@ -120,7 +120,8 @@ func (s *shelf) push(t testing.TB, address, repository string) (tags []string) {
 	return tags
 }
 
-// differs returns the first manifest that a registry does not have byte for byte.
+// differs returns the first manifest that is missing from a registry or is not
+// byte-for-byte identical there.
 func (s *shelf) differs(t testing.TB, address, repository string) string {
 	t.Helper()
 	for _, m := range s.manifests {

@@ -12,7 +12,7 @@ type pace struct {
 	burst float64 // units allowed at once after an idle period
 
 	mu   sync.Mutex
-	free time.Time // when the units granted so far will be used up at this rate
+	free time.Time // when the units granted so far will be used up at the configured rate
 }
 
 // newPace returns a limiter for rate, or nil if there is no limit.

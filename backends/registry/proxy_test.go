@@ -104,7 +104,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, q *http.Request) {
 	p.pass.ServeHTTP(w, q)
 }
 
-// passage is a body passing through the proxy.
+// passage is a request or response body that passes through the proxy.
 type passage struct {
 	io.ReadCloser
 	p   *proxy

@@ -57,7 +57,7 @@ type pushed struct {
 	err   error
 }
 
-// once copies a manifest by digest. Later callers wait for the first.
+// once copies a manifest by digest. Later callers wait for the first one to finish.
 func (p *pusher) once(ctx context.Context, n *node) error {
 	p.mu.Lock()
 	d := p.done[n]
@@ -84,8 +84,8 @@ func (p *pusher) once(ctx context.Context, n *node) error {
 	return d.err
 }
 
-// below copies a manifest's blobs and child manifests. It descends even into an existing
-// index, which may be missing some platforms.
+// below copies a manifest's blobs and child manifests. It descends into an index even if
+// the target has it, because some platforms may be missing.
 func (p *pusher) below(ctx context.Context, n *node) error {
 	var jobs []func(context.Context) error
 	for _, child := range n.children {
@@ -99,8 +99,8 @@ func (p *pusher) below(ctx context.Context, n *node) error {
 	return sideBySide(ctx, jobs)
 }
 
-// maxAttempts is how many times a manifest or blob is tried on transient errors. Waits
-// requested by the registry do not count.
+// maxAttempts is the maximum number of attempts to copy a manifest or blob when errors are
+// transient. Waits requested by the registry do not count.
 const maxAttempts = 6
 
 // put writes a manifest under a tag or digest. Its dependencies must already be present. If

@@ -84,9 +84,9 @@ func TestRealHelper(t *testing.T) {
 	}
 }
 
-// TestRealCuts breaks a download, breaks an upload, or kills the program at 20 random
-// points. The next run must complete, waste at most one blob in total, and never expose the
-// tag without its blobs.
+// TestRealCuts interrupts a download, interrupts an upload, or kills the program at 20
+// random points. The next run must complete, waste at most one blob in total, and never
+// expose the tag without its blobs.
 func TestRealCuts(t *testing.T) {
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
@@ -135,7 +135,7 @@ func TestRealCuts(t *testing.T) {
 			_, _, down := a.counts()
 			// Allow for manifests and the first part of each queued blob.
 			slack := int64(20<<10 + fleetConcurrency*firstPart)
-			// Bytes buffered by the kernel for a killed reader count as read.
+			// Bytes that the kernel buffered for a killed reader count as read.
 			ahead := map[string]int64{"kill": socketBuffers}[kind]
 			if up > img.total+img.largest+slack || down > img.total+img.largest+slack+ahead {
 				t.Errorf("up %d, down %d of %d, largest blob %d", up, down, img.total, img.largest)

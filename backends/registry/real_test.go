@@ -72,8 +72,8 @@ func archive(words string, size int) []byte {
 	return out.Bytes()
 }
 
-// newRealImage builds a two-platform image. layers names the layers; equal names give equal
-// layers. refers adds a signature.
+// newRealImage builds a two-platform image with the named layers. Layers with the same name
+// are identical. If refers is set, the image gets a signature.
 func newRealImage(tag string, size int, refers bool, layers ...string) *realImage {
 	img := &realImage{tag: tag, blobs: map[string][]byte{}}
 	blob := func(mediaType string, b []byte) map[string]any {

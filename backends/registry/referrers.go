@@ -11,8 +11,9 @@ import (
 )
 
 // referrers lists a digest's referrers using the referrers API (distribution specification,
-// "Listing Referrers"). Registries without it keep the list in a tag, which is copied like
-// any other. For those, referrers returns nothing and stops asking after the first response.
+// "Listing Referrers"). Registries without that API keep the list in a tag, which is copied
+// like any other. For those, referrers returns nothing and sends no more requests after the
+// first response.
 func (r *Registry) referrers(ctx context.Context, repository, digest string, c *call) (out []string, err error) {
 	if !r.lists.Load() {
 		r.asking.Lock()
@@ -56,7 +57,7 @@ func isList(tag string) bool {
 	return ok && kind == ""
 }
 
-// Refers reports whether tag names a referrers list, or a referrer by digest.
+// Refers reports whether tag names a referrers list or is the digest of a referrer.
 func Refers(tag string) bool { return isList(tag) || IsDigest(tag) }
 
 // Lists reports whether tag is a referrers list and the target's copy includes all of the
@@ -84,9 +85,10 @@ func (c *call) isUnlisted() bool {
 	return c.unlisted
 }
 
-// members maps each referrer in the referrers lists among tags to the digest of its list. A
-// referrer such as an SBOM has no tag, so this is the only way to find its own signature.
-// The lists are read only if the source has digest tags that are not yet accounted for.
+// members reads the referrers lists found in tags and maps each referrer to the digest of
+// its list. A referrer such as an SBOM has no tag, so this is the only way to find its
+// signature. The lists are read only if the source has digest tags that are not yet
+// accounted for.
 func (w *sweep) members(ctx context.Context, r *Repository, tags []Tag, source listing, accounted func(tag, subject string) bool) map[string]string {
 	open := func(tag string) bool {
 		subject, _, ok := digestTag(tag)

@@ -196,8 +196,8 @@ func (r *Registry) Ping(ctx context.Context) error {
 	})
 }
 
-// repositories returns the registry's catalog, in the order received. Many registries do not
-// offer one, and fail with Unsupported or Forbidden.
+// repositories returns the registry's catalog, in the order received. Many registries do
+// not offer one, in which case it fails with Unsupported or Forbidden.
 func (r *Registry) repositories(ctx context.Context, stats *Stats) (names []string, err error) {
 	const page = 1000
 	last := ""
@@ -269,7 +269,7 @@ func (r *Registry) tags(ctx context.Context, repository string, stats *Stats) (t
 }
 
 // Digest returns the digest a tag points to. Its HEAD request accepts every manifest type,
-// since a registry returns 404 for a type that is not listed.
+// since a registry returns 404 if the manifest's type is not accepted.
 func (r *Registry) Digest(ctx context.Context, repository, tag string) (string, error) {
 	return r.digest(ctx, repository, tag, reading(nil))
 }

@@ -74,8 +74,8 @@ type regsyncFilter struct {
 const maxRegsync = 1 << 20
 
 // ImportRegsync converts a regsync configuration to registries, syncs and credentials.
-// Unsupported settings are skipped and described in notices. Passwords written in the file
-// are never copied.
+// Unsupported settings are skipped and described in notices. Passwords in the file are
+// never copied.
 func ImportRegsync(r io.Reader) (f *fleet.Fleet, notices []string, err error) {
 	src, err := bound.All(r, maxRegsync)
 	if bound.Of(err) != nil {

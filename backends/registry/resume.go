@@ -26,7 +26,8 @@ func (u *upload) sends(req *http.Request) bool {
 	return u != nil && u.size >= worthResuming && req.Method == http.MethodPut && req.ContentLength == u.size && strings.Contains(req.URL.Path, "/uploads/")
 }
 
-// broke saves the upload's URL if it failed with a network error or a transient status.
+// broke saves the upload's URL if the upload failed with a network error or a transient
+// status.
 func (u *upload) broke(req *http.Request, resp *http.Response) {
 	if resp != nil && resp.StatusCode < 500 && resp.StatusCode != http.StatusRequestTimeout && resp.StatusCode != http.StatusTooManyRequests {
 		return
@@ -78,9 +79,9 @@ func (t *transport) goOn(req *http.Request, c *call) *http.Request {
 	return rest
 }
 
-// partly disguises a partial response starting at c.from as a full one, which is all the
-// library accepts. If the registry ignored the range, c.from stays set and the caller must
-// skip that many bytes.
+// partly makes a partial response that starts at c.from look like a full one, because the
+// library accepts only full responses. If the registry ignored the range, c.from stays set
+// and the caller must skip that many bytes.
 func partly(resp *http.Response, body *download, c *call) {
 	if resp.StatusCode == http.StatusPartialContent && strings.HasPrefix(resp.Header.Get("Content-Range"), fmt.Sprintf("bytes %d-", c.from)) {
 		resp.StatusCode = http.StatusOK

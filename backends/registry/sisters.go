@@ -25,7 +25,7 @@ type sisters struct {
 	mu     sync.Mutex
 	where  map[string]string // target repository, by blob digest
 	unread []Sister
-	read   chan struct{} // closed once unread has been read; nil until reading starts
+	read   chan struct{} // closed once the manifests in unread are read; nil until reading starts
 }
 
 const (
@@ -90,7 +90,7 @@ func (s *sisters) find(ctx context.Context, blob string, size int64, repository 
 	return where
 }
 
-// readAll reads the sisters' manifests, ignoring any that fail.
+// readAll reads the sisters' manifests, ignoring any that cannot be read.
 func (s *sisters) readAll(ctx context.Context, all []Sister, stats *Stats) {
 	type job struct {
 		Sister

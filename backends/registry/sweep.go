@@ -60,7 +60,7 @@ func (s *side) judge(err error) error {
 	return s.gaveUp
 }
 
-// look compares the sync's repositories. If only is not nil, it selects which ones. look
+// look compares the sync's repositories, or those selected by only if it is not nil. It
 // calls found with each result, possibly concurrently. An error means that a whole registry
 // is unreadable.
 func (s *Sync) look(ctx context.Context, only func(repository string) bool, found func(*Repository)) (requests int, err error) {
@@ -75,7 +75,7 @@ func (s *Sync) look(ctx context.Context, only func(repository string) bool, foun
 	return w.run(ctx, names, found)
 }
 
-// lookAt is like look, for the named repositories.
+// lookAt is like look, but compares only the named repositories.
 func (s *Sync) lookAt(ctx context.Context, names []string, found func(*Repository)) (requests int, err error) {
 	return s.sweep().run(ctx, names, found)
 }
@@ -106,7 +106,8 @@ func (w *sweep) run(ctx context.Context, names []string, found func(*Repository)
 
 const repositoriesAtOnce = 8
 
-// each calls f for 0 through n-1, atOnce at a time, and waits for all calls to return.
+// each calls f for 0 through n-1, with up to atOnce calls running at a time, and waits for
+// all of them to return.
 func each(n, atOnce int, f func(int)) {
 	var wg sync.WaitGroup
 	next := make(chan int)
@@ -323,7 +324,7 @@ func (w *sweep) referrers(ctx context.Context, r *Repository, images []Tag, aske
 	return late, there, err
 }
 
-// heads compares tags, with one HEAD request to each side that lists them.
+// heads compares tags, sending one HEAD request per tag to each side that lists it.
 func (w *sweep) heads(ctx context.Context, r *Repository, tags []string, source, target listing) ([]Tag, error) {
 	slices.Sort(tags)
 	tags = slices.Compact(tags)

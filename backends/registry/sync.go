@@ -8,15 +8,15 @@ import (
 	"ringside/backends/fleet/match"
 )
 
-// Sync is one configured sync. It is a watch.Source, with Refresh, that compares the two
-// registries, and it provides the Copier between them.
+// Sync is one configured sync. It is a watch.Source that compares the two registries and
+// supports Refresh. It also provides a Copier between them.
 type Sync struct {
 	spec         fleet.Sync
 	from, to     *Registry
 	repositories match.Patterns
 	tags         match.Patterns
-	refresh      chan struct{} // signals: run a full sweep now
-	wake         chan struct{} // signals: touched has changed
+	refresh      chan struct{} // signals that a full sweep should run now
+	wake         chan struct{} // signals that touched has changed
 	activity     *activity
 
 	mu      sync.Mutex

@@ -136,7 +136,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
-// silentOrTold reports whether an immediate retry is pointless, because err is a timeout or
+// silentOrTold reports whether an immediate retry is pointless because err is a timeout or
 // one of our own errors.
 func silentOrTold(err error) bool {
 	var r *reason
@@ -185,7 +185,7 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	return conn, err
 }
 
-// host returns the registry's own host. Its token server may be elsewhere.
+// host returns the registry's own host. Its token server may be on a different one.
 func (t *transport) host() string { return hostname(t.spec) }
 
 // replayable reports whether a request can be resent, and returns its body if it had to be
@@ -477,8 +477,8 @@ func (d *download) resume(cause error) error {
 	return &brokenOff{cause}
 }
 
-// brokenOff wraps the error from an interrupted download. Given the bare cause, the library
-// would retry on its own.
+// brokenOff wraps the error from an interrupted download. If it saw the unwrapped error,
+// the library would retry on its own.
 type brokenOff struct{ cause error }
 
 func (b *brokenOff) Error() string { return "the download was interrupted: " + b.cause.Error() }

@@ -122,8 +122,8 @@ func (w *walk) tagged(ctx context.Context, tag string) (*node, error) {
 	return w.node(ctx, digest, 1, true)
 }
 
-// node reads a manifest and everything it references. top means the target is known not to
-// have it.
+// node reads a manifest and everything it references. If top is set, the target is known
+// not to have the manifest.
 func (w *walk) node(ctx context.Context, digest string, depth int, top bool) (*node, error) {
 	w.mu.Lock()
 	n := w.nodes[digest]
@@ -229,7 +229,7 @@ func (w *walk) children(ctx context.Context, n *node, index manifest.Indexer, de
 	return nil
 }
 
-// particular explains a feature of a manifest that a registry may reject.
+// particular describes a manifest feature that a registry may reject.
 type particular struct{ why, hint string }
 
 var (
@@ -239,7 +239,8 @@ var (
 	old    = &particular{"it does not accept the image format used before Docker 1.10", "push the image again with a newer Docker"}
 )
 
-// refuses returns the error for a registry that rejects such a manifest.
+// refuses returns the error to report when a registry rejects a manifest that has feature
+// p.
 func (r *run) refuses(what string, p *particular, err error) error {
 	if p == partial {
 		r.to.whole.Store(true) // make later copies fail fast

@@ -16,8 +16,8 @@ import (
 // Polling intervals.
 const (
 	sweepEvery   = time.Minute
-	sweepPerTime = 20          // average request budget per second; large syncs are swept less often
-	firstReports = time.Second // progress interval during the first sweep, which may be slow
+	sweepPerTime = 20          // average requests per second; large syncs are swept less often
+	firstReports = time.Second // interval between progress reports in the first sweep, which may be slow
 )
 
 // Watch reports the sync as *Facts under Name, and its running transfers as

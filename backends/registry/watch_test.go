@@ -77,8 +77,8 @@ func TestCompare(t *testing.T) {
 	wants(t, "all", states(f), "team/gone 1=extra; team/r0 1=missing; team/r1 1=missing; team/r2 1=missing; team/r3 1=missing; team/r4 1=missing; "+
 		"team/web 1.9.1=equal 1.10.0=moved 1.10.1=missing old=extra"+nobodys+" sha256-"+one.Digest[7:]+".sig=missing")
 	wants(t, "counts", f.Counts, Counts{Equal: 2, Missing: 7, Moved: 1, Extra: 2})
-	// Expect one HEAD per tag per side that has it, and one referrers request per image that
-	// both sides have.
+	// Expect one HEAD request per tag for each side that has it, and one referrers request
+	// per image that both sides have.
 	wants(t, "source", r.a.Counts().Requests, "map[catalog:3 manifest HEAD:10 referrers:1 tags:8]") // team/web has two pages
 	wants(t, "target", r.b.Counts().Requests, "map[catalog:1 manifest HEAD:5 tags:8]")
 	wants(t, "requests", f.Requests, 36)
@@ -156,7 +156,8 @@ func (c *collect) last(source string) fleet.Reading {
 	return c.names[source]
 }
 
-// swept waits for facts that meet a condition. It skips the progress of a slow first sweep.
+// swept waits for facts that meet a condition. It skips the progress reports of a slow
+// first sweep.
 func (c *collect) swept(what string, ok func(*Facts) bool) (f *Facts) {
 	c.t.Helper()
 	c.t.until(what, func() bool {
@@ -223,7 +224,7 @@ func TestActivity(t *testing.T) {
 	})
 }
 
-// Two transfers move at 1 MB/s each for two seconds.
+// Two transfers run at 1 MB/s each for two seconds.
 func TestActivityRate(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

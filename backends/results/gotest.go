@@ -9,8 +9,8 @@ import (
 
 var goEnds = map[string]Status{"pass": Passed, "fail": Failed, "skip": Skipped}
 
-// readGo reads "go test -json" output. A package is treated as a setup: it counts only if
-// it never finishes, or fails with no failing test.
+// readGo reads "go test -json" output. A package is treated as a setup step: it counts only
+// if it never finishes, or if it fails without any failing test.
 func readGo(t *tally, in *bufio.Reader) error {
 	err := t.lines(in, func(line []byte) bool {
 		var e struct {

@@ -79,8 +79,8 @@ var junitEnds = map[string]Status{"failure": Failed, "error": Failed, "skipped":
 func readJUnit(t *tally, in *bufio.Reader) error {
 	type element struct {
 		name         string
-		says, before int  // number of tests the suite declares, and number seen before it
-		failed       bool // it claims a failure
+		says, before int  // number of tests the suite declares, and number seen before the suite
+		failed       bool // the suite reports a failure
 	}
 	var open []element
 	var x *Test // the open testcase

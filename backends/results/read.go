@@ -22,9 +22,9 @@ var readers = map[Format]func(*tally, *bufio.Reader) error{"subunit": readSubuni
 // Options describes what a stream is expected to contain.
 type Options struct {
 	Format  Format     // "" means detect it from the first lines
-	Expect  []string   // names of required tests, as from "go test -list"
+	Expect  []string   // names of required tests, as printed by "go test -list"
 	AtLeast int        // minimum number of tests
-	Empty   bool       // it is fine if no tests ran
+	Empty   bool       // allow a run with no tests
 	Ended   func(Test) // called as each result arrives; may be nil
 }
 
@@ -101,7 +101,7 @@ func guess(in *bufio.Reader) (Format, error) {
 	}
 }
 
-// lines calls the function each for every line, truncated to maxLine, until it returns
+// lines passes every line, truncated to maxLine, to the callback until the callback returns
 // false.
 func (t *tally) lines(in *bufio.Reader, each func(line []byte) bool) error {
 	var line []byte

@@ -75,7 +75,7 @@ type Report struct {
 	Problems []string // problems with the stream itself
 }
 
-// Count returns the number of tests with status s, excluding setups.
+// Count returns the number of tests with status s, excluding setup steps.
 func (r *Report) Count(s Status) (n int) {
 	for _, t := range r.Tests {
 		if t.Status == s && !t.Setup {
@@ -85,7 +85,7 @@ func (r *Report) Count(s Status) (n int) {
 	return n
 }
 
-// Bad returns the tests and setups that make the report red.
+// Bad returns the tests and setup steps that make the report red.
 func (r *Report) Bad() (out []Test) {
 	for _, t := range r.Tests {
 		if t.Status.Bad() {

@@ -13,7 +13,7 @@ import (
 	"testing/iotest"
 )
 
-// packet encodes a subunit packet with a time, a tag and, if there is text, a file.
+// packet encodes a subunit packet with a time, a tag and, if text is not empty, a file.
 func packet(status uint16, id, file, text string) string {
 	str := func(p []byte, s string) []byte {
 		return append(binary.BigEndian.AppendUint16(p, 0x4000|uint16(len(s))), s...)

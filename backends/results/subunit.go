@@ -150,7 +150,7 @@ func (t *tally) packet(flags int64, f *fields) bool {
 	}
 	x := t.test(id)
 	_, x.Setup = setUp(id)
-	if file == "traceback" || file == "reason" || strings.HasPrefix(file, "traceback-") { // skip the logs, which would bury the reason
+	if file == "traceback" || file == "reason" || strings.HasPrefix(file, "traceback-") { // skip the logs, which would obscure the reason
 		t.note(x, content)
 	}
 	switch status := flags & 7; status {

@@ -56,7 +56,7 @@ func (t *tally) note(x *Test, text string) {
 	t.whys, x.Why = t.whys+len(why)-len(x.Why), why
 }
 
-// end records a result. A test that is repeated stays failed if it ever failed.
+// end records a result. A repeated test counts as failed if any of its runs failed.
 func (t *tally) end(x *Test, s Status) {
 	if x.Status != Failed && x.Status != Unexpected {
 		x.Status = s
@@ -74,7 +74,7 @@ func printable(x Test) Test {
 	return x
 }
 
-// finish compares the tests with the expected ones.
+// finish compares the tests that were seen with the expected ones.
 func (t *tally) finish() *Report {
 	t.expect()
 	t.Tests = slices.DeleteFunc(t.Tests, func(x Test) bool { return x.parent || x.Setup && !x.Status.Bad() })
@@ -114,7 +114,8 @@ func (t *tally) expect() {
 	}
 }
 
-// setUp returns the class or module that a unittest fixture such as "setUpClass (a.B)" is for.
+// setUp returns the class or module that a unittest fixture such as "setUpClass (a.B)"
+// belongs to.
 func setUp(id string) (scope string, ok bool) {
 	verb, rest, found := strings.Cut(id, " (")
 	scope, closed := strings.CutSuffix(rest, ")")

@@ -21,7 +21,8 @@ var tap = sync.OnceValue(func() tapSyntax {
 	}
 })
 
-// isTAP recognises a line of TAP. The "ok" that go test prints for a package is not one.
+// isTAP recognises a line of TAP. The "ok" line that go test prints for a package does not
+// count.
 func isTAP(line string) bool {
 	return strings.HasPrefix(line, "TAP version ") || tap().plan.MatchString(line) || tap().result.MatchString(line) && !strings.HasPrefix(line, "ok  \t")
 }

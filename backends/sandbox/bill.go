@@ -53,8 +53,8 @@ func (l *Lease) charge(month string, hours float64) Charge {
 	return Charge{month, l.Owner, l.Name, l.ID, l.Template, hours, l.Price, hours * l.Price}
 }
 
-// Bill returns a month's charges, sorted by owner. It covers the existing sandboxes and the
-// charges in past, which are those of deleted sandboxes.
+// Bill returns a month's charges, sorted by owner. It covers both existing sandboxes and
+// deleted ones, whose charges are passed in past.
 func Bill(month string, existing []*Sandbox, past []Charge, now time.Time) []Charge {
 	byID := map[string]Charge{} // a repeated removal records its charge twice
 	for _, c := range past {
@@ -81,7 +81,7 @@ type Account struct {
 	Units     float64 `json:"units"`
 }
 
-// Accounts totals the sandboxes and a bill by owner.
+// Accounts totals the sandboxes and their charges by owner.
 func Accounts(f *fleet.Fleet, existing []*Sandbox, bill []Charge) (out []Account) {
 	by := map[string]Account{}
 	for _, s := range existing {

@@ -67,7 +67,7 @@ func (l *Lease) stamp(name string, own map[string]string) map[string]string {
 	return out
 }
 
-// prepare provides the image, networks and volumes of a service, and returns its container.
+// prepare sets up the image, networks and volumes of a service, and returns its container.
 func (e engine) prepare(ctx context.Context, m compose.Member, s *Sandbox, log Log) (docker.Spec, error) {
 	spec := m.Clone()
 	wanted, err := e.ImageVolumes(ctx, m.Image)
@@ -89,7 +89,7 @@ func (e engine) prepare(ctx context.Context, m compose.Member, s *Sandbox, log L
 		if v.Type != mount.TypeVolume || v.Source != "" && !slices.Contains(m.Volumes, v.Source) {
 			continue // it does not belong to the sandbox
 		}
-		// Name anonymous volumes, or they could not be found once their container is gone.
+		// Name anonymous volumes so that they can still be found once their container is gone.
 		v.Source = cmp.Or(v.Source, fmt.Sprintf("%s_%s_%.4x", s.Name, m.Service, sha256.Sum256([]byte(v.Target))))
 		options := *cmp.Or(v.VolumeOptions, &mount.VolumeOptions{})
 		options.Labels, v.VolumeOptions = s.stamp(v.Source, options.Labels), &options
@@ -131,8 +131,8 @@ func (e engine) makeNetworks(ctx context.Context, spec docker.Spec, s *Sandbox) 
 	return nil
 }
 
-// withImageVolumes returns a container's mounts, plus one for each volume path that the
-// image declares and for which the engine would otherwise create an anonymous volume.
+// withImageVolumes returns a container's mounts, plus a mount for each volume path declared
+// by the image that would otherwise get an anonymous volume.
 func withImageVolumes(spec docker.Spec, wanted []string) []mount.Mount {
 	mounts, covered := slices.Clone(spec.Host.Mounts), map[string]bool{}
 	for _, m := range mounts {

@@ -18,7 +18,7 @@ type Handle struct {
 	ID    string
 }
 
-// Read returns the sandbox and the reading of its place, or ErrGone.
+// Read returns the sandbox and the facts about its place, or ErrGone.
 func (h Handle) Read(ctx context.Context) (*Sandbox, *Facts, error) {
 	f, err := h.Set.Read(ctx, h.Place)
 	if err != nil {
@@ -30,7 +30,7 @@ func (h Handle) Read(ctx context.Context) (*Sandbox, *Facts, error) {
 	return nil, f, ErrGone
 }
 
-// Change modifies the given sandbox's lease, or returns an error to refuse.
+// Change modifies the given sandbox's lease, or returns an error to reject the change.
 type Change func(*Sandbox, *Facts) error
 
 func patience() *retry.Backoff { return &retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second} }
@@ -54,8 +54,8 @@ func (h Handle) Update(ctx context.Context, change Change) (*Sandbox, error) {
 }
 
 // Delete deletes the sandbox if the may callback allows it. The callback sees the same
-// lease that is then marked for deletion, so an extension either comes first and is seen,
-// or comes later and is refused. Parts that others use are kept, along with the lease that
+// lease that is then marked for deletion, so a concurrent extension is either visible to
+// the callback or rejected. Parts that others use are kept, along with the lease that
 // tracks them.
 func (h Handle) Delete(ctx context.Context, may Change, log Log) error {
 	now := h.Set.Now()

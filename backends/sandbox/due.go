@@ -9,7 +9,7 @@ type Chore string
 const (
 	Warn   Chore = "warn"   // it expires soon
 	Stop   Chore = "stop"   // it has expired
-	Delete Chore = "delete" // its grace period is over, or its owner is done with it
+	Delete Chore = "delete" // its grace period is over, or its owner no longer needs it
 	Spare  Chore = "spare"  // others have stopped using its remaining parts
 	Share  Chore = "share"  // others are using its remaining parts again
 )
@@ -49,8 +49,8 @@ func (s *Sandbox) Due(now time.Time) Chore {
 	return ""
 }
 
-// ending reports whether the lease expires soon. A short lease gets its warning halfway
-// through.
+// ending reports whether the lease expires soon. For a short lease, the warning comes at
+// the halfway point.
 func (l *Lease) ending(now time.Time) bool {
 	return now.Before(l.Ends) && l.Ends.Sub(now) <= min(l.Warn, l.Ends.Sub(l.Created)/2)
 }

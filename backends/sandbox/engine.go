@@ -16,14 +16,14 @@ import (
 	"ringside/backends/fleet/sorts"
 )
 
-// engine is a Docker engine as a Place.
+// engine implements Place for a Docker engine.
 type engine struct{ *docker.Engine }
 
 // Labels used only on engines.
 const (
-	// labelPart repeats the object's own name. A container inherits its image's labels, so
-	// all the other labels also match on a container whose image was committed from one of
-	// ours.
+	// labelPart repeats the object's own name. It is needed because a container inherits its
+	// image's labels: if the image was committed from one of our containers, all the other
+	// labels match.
 	labelPart  = Label + ".part"
 	labelOrder = Label + ".order"
 	labelNeeds = "com.docker.compose.depends_on"
@@ -180,8 +180,8 @@ func (e engine) Awaited(ctx context.Context, s *Sandbox) (string, error) {
 	return "", nil
 }
 
-// awaited describes why a container is not ready yet. A container that exited with code 0
-// is treated as a finished job, and counts as ready.
+// awaited returns the reason a container is not ready yet. A container that exited with
+// code 0 is treated as a finished job, and counts as ready.
 func (e engine) awaited(ctx context.Context, p Part, toExit bool) (string, error) {
 	c, err := e.Get(ctx, p.ID)
 	switch {

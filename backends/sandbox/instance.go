@@ -12,7 +12,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// inCloud is a cloud as a Place. Each sandbox is one instance, whose tags are the lease.
+// inCloud implements Place for a cloud. Each sandbox is one instance, whose tags hold the
+// lease.
 type inCloud struct{ *cloud.Client }
 
 // labelDoomed holds the end time that a deletion decision was based on. Clouds have no
@@ -53,9 +54,9 @@ func (c inCloud) sandbox(in cloud.Instance) *Sandbox {
 	return s
 }
 
-// OfInstance returns the sandbox that an instance is, without its place, or nil. From its first
-// change on, the lease names the instance by its ID, so a clone with the same name and tags is
-// not taken for it.
+// OfInstance returns the sandbox that an instance belongs to, with Place unset, or nil.
+// After its first update, the lease identifies the instance by ID, so a clone with the same
+// name and tags is not mistaken for it.
 func OfInstance(in cloud.Instance) *Sandbox {
 	if belongs(in.ID, in.Tags) == "" && belongs(in.Name, in.Tags) == "" {
 		return nil
@@ -70,7 +71,7 @@ func OfInstance(in cloud.Instance) *Sandbox {
 		s.Lease, s.Lost = Lease{ID: in.Tags[labelID], Name: in.Tags[Label], Owner: in.Owner}, "its lease cannot be read: "+err.Error()
 		return s
 	}
-	s.Ends = later(s.Ends, in.Until) // somebody may have extended the instance directly
+	s.Ends = later(s.Ends, in.Until) // someone may have extended the instance directly
 	s.Deleting = s.Deleting && in.Tags[labelDoomed] == format(&s.Ends) || in.Requested == cloud.Deleted
 	if !s.Built && in.State == cloud.Failed {
 		s.Grace = 0 // it never ran, and might not accept more tags

@@ -36,16 +36,16 @@ type Lease struct {
 	Purpose  string
 	Template string
 	Job      string // the CI job it was created for
-	Set      string // variables for the template: "VERSION=4.0 DB=small"
+	Set      string // template variables, such as "VERSION=4.0 DB=small"
 
 	Created, Ends time.Time
 	Warn          time.Duration // how long before Ends the owner is warned
 	Grace         time.Duration // how long it stays stopped before it is deleted
 	Memory        int64         // the sum of its memory limits; 0 if it is unlimited
-	Price         float64       // units per hour awake
+	Price         float64       // cost per hour while awake
 
-	Built  bool      // everything was created
-	Listed []string  // its parts when it was built: "volume:eval-wang_db"
+	Built  bool      // all parts were created
+	Listed []string  // its parts when it was built, such as "volume:eval-wang_db"
 	Awake  time.Time // when it was last started; zero while it is stopped
 	Used   Hours     // before Awake
 
@@ -57,7 +57,7 @@ type Lease struct {
 	// sandbox cannot be extended.
 	Deleting bool
 	Shared   bool      // parts were kept because others use them
-	Spared   time.Time // deadline for those parts once nobody uses them
+	Spared   time.Time // when those parts are due for deletion, once unused
 }
 
 // fields returns the lease's fields, keyed by label suffix.

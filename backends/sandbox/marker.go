@@ -73,8 +73,8 @@ func (e engine) Write(ctx context.Context, was *Sandbox, l Lease) error {
 	if err != nil || last.Container == nil {
 		return err
 	}
-	// The name is also free after two more changes, or once the sandbox is deleted. In both
-	// cases, the marker that was read is gone.
+	// The name also becomes free again after two more changes, or once the sandbox is
+	// deleted. In both cases, the marker that was read no longer exists.
 	if _, err := e.Get(ctx, last.ID); docker.IsNotFound(err) {
 		if err := e.Remove(ctx, Part{Kind: Container, ID: id}); err != nil {
 			return err
@@ -83,7 +83,7 @@ func (e engine) Write(ctx context.Context, was *Sandbox, l Lease) error {
 	} else if err != nil {
 		return err
 	}
-	_ = e.Forget(ctx, was) // older markers are ignored, and the next change retries
+	_ = e.Forget(ctx, was) // older markers are ignored; the next change retries the removal
 	return nil
 }
 

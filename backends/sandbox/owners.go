@@ -13,7 +13,7 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// Limits are an owner's limits. Zero means no limit.
+// Limits holds an owner's limits. Zero means no limit.
 type Limits struct {
 	Sandboxes int
 	Memory    int64
@@ -39,8 +39,8 @@ func LimitsOf(f *fleet.Fleet, owner string) Limits {
 	return l
 }
 
-// Crowded returns the count and memory limits that an owner would exceed if l's sandbox
-// were awake along with the others.
+// Crowded describes the limits on sandbox count and memory that the owner would exceed if
+// l's sandbox were awake along with the others.
 func (lim Limits) Crowded(l *Lease, others []*Sandbox) (out []string) {
 	names, memory := []string{}, l.Memory
 	for _, s := range others {

@@ -38,7 +38,7 @@ func (s *Set) Template(name string) (fleet.Template, error) {
 type Recipe struct {
 	fleet.Template
 	Limit int64    // memory limit; 0 if unlimited
-	Makes []string // what it creates: "db (postgres:16)"
+	Makes []string // what it creates, such as "db (postgres:16)"
 
 	members  []compose.Member
 	userData string
@@ -127,8 +127,8 @@ func NewLease(t fleet.Template, now time.Time) Lease {
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
-// NameFrom builds a sandbox name from words. If that changes anything other than the dots
-// in a version, it appends a hash, so that different jobs get different names.
+// NameFrom builds a sandbox name from words. If it has to replace anything other than dots,
+// as in a version number, it appends a hash so that different jobs get different names.
 func NameFrom(words ...string) string {
 	whole := strings.Join(words, "-")
 	name := strings.Trim(notInName.ReplaceAllString(strings.ToLower(whole), "-"), "-")

@@ -60,8 +60,8 @@ type Address struct {
 	Port     int    `json:"port"`
 }
 
-// Target returns the sandbox as a target. Its key is the name alone, so that one machine never
-// creates a sandbox in two places at once.
+// Target returns the sandbox as a target. Its key is the name alone, so that one machine
+// never creates the same sandbox in two places at once.
 func (s *Sandbox) Target() fleet.Target {
 	return fleet.Target{Kind: fleet.KindSandbox, Scope: s.Place.Name, ID: s.Name, Name: s.Name, Site: s.Place.Site, Environment: s.Place.Environment}
 }
@@ -108,7 +108,8 @@ func (s *Sandbox) List() (out []string) {
 	return out
 }
 
-// Names returns the names of the parts of one kind, each with its size if use includes it.
+// Names returns the names of the parts of one kind, each with its size if that was
+// measured.
 func (s *Sandbox) Names(kind string, use Use) (out []string) {
 	for _, p := range s.Parts {
 		if size, known := use.Sizes[p.ID]; p.Kind == kind && known && kind == Volume {

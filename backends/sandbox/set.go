@@ -20,7 +20,7 @@ import (
 // sandbox's labels, and it changes only objects that it has reported.
 type Place interface {
 	Target() fleet.Target
-	// Takes reports whether a template's sandboxes may be created here.
+	// Takes reports whether sandboxes may be created here from the template.
 	Takes(fleet.Template) bool
 	// Read returns the sandboxes and, if the place has its own clock, the time on that clock.
 	Read(context.Context) ([]*Sandbox, time.Time, error)
@@ -62,7 +62,8 @@ type Set struct {
 	Fleet  *fleet.Fleet
 	Places []Place
 	Now    func() time.Time
-	// BuiltImage returns the newest image that a build made for a cloud, for "image: build:NAME".
+	// BuiltImage returns the newest image that a build produced for a cloud. It resolves
+	// "image: build:NAME".
 	BuiltImage func(build string, c fleet.Cloud) (id string, _ error)
 
 	dir     string // directory for billing records

@@ -8,14 +8,14 @@ import (
 	"ringside/backends/fleet/poll"
 )
 
-// Source names. The first two are prefixes for a place's name.
+// Source names. The first two are prefixes, followed by a place's name.
 const (
 	Source     = "sandboxes/"     // reports *Facts
 	UseSource  = "sandbox-usage/" // reports map[string]Use
 	BillSource = "sandbox-bill"   // reports []Charge: this month's charges for deleted sandboxes
 )
 
-// Measuring makes an engine scan every volume, so it is done infrequently.
+// Measurements are infrequent because they make the engine scan every volume.
 const (
 	readEvery    = 30 * time.Second
 	measureEvery = 5 * time.Minute

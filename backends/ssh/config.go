@@ -63,7 +63,7 @@ type resolver struct {
 	turns pacer
 
 	mu      sync.Mutex
-	cache   map[string]*settings // by command line; nil until it is loaded
+	cache   map[string]*settings // keyed by command line; nil until loaded
 	changed bool
 }
 
@@ -123,7 +123,8 @@ func complaint(log string) string {
 var configFile = regexp.MustCompile(`(?m)^debug1: (?:Reading configuration data (.+?)|.* include (.+) matched no files)\r?$`)
 
 // configFiles finds the files that ssh read, and the directories where new ones would
-// appear. It returns nil if the answer depends on more than files and must not be cached.
+// appear. It returns nil if ssh's output depends on more than these files and so must not
+// be cached.
 func configFiles(log string) (files []string) {
 	if strings.Contains(log, "Executing command") { // Match exec
 		return nil

@@ -60,7 +60,8 @@ type File struct {
 	Backup  string      // ID under which the old file is kept for Restore; "" for no backup
 }
 
-// stage sets f to the real file that $1 resolves to, and part to a hidden name next to it.
+// stage sets $f to the real file that $1 resolves to, and $part to a hidden name next to
+// it.
 const stage = `f=$1; [ ! -h "$f" ] || f=$(readlink -f "$f") || exit
 [ -d "${f%/*}/" ] || { echo "there is no directory ${f%/*}" >&2; exit 1; }
 [ ! -d "$f" ] || { echo "$f is a directory: write $f/ to copy into it" >&2; exit 1; }

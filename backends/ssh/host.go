@@ -60,7 +60,7 @@ func (h *Host) Via() string {
 	return "built-in client"
 }
 
-// Verify logs in again unless the current connection is newer than maxAge. An old
+// Verify logs in again unless the current connection is younger than maxAge. An old
 // connection keeps working after sshd dies, the host key changes or the login is revoked,
 // so it would hide those problems. If the new login fails, the old connection stays in use.
 func (h *Host) Verify(ctx context.Context, maxAge time.Duration) error {

@@ -34,11 +34,11 @@ const (
 type JobState struct {
 	Phase  Phase
 	Code   int    // Exited only
-	Bytes  int64  // output size so far; Running only
+	Bytes  int64  // output size so far; set only while Running
 	Output []byte // last 64 KB of combined stdout and stderr; empty while Running
 }
 
-// findJob sets d to the directory of job $1, or to "". It falls back to /dev/shm, because
+// findJob sets $d to the directory of job $1, or to "". It falls back to /dev/shm, because
 // commands must still run when the disk is full.
 const findJob = `id=$1 d= home=$HOME/.ringside/jobs shm=/dev/shm/ringside-jobs-$USER
 for base in "$home" "$shm"; do
@@ -93,7 +93,7 @@ kill -TERM "-$pid" 2>/dev/null || kill -TERM "$pid"`
 // name includes the host, because hosts may share a home directory.
 func (j Job) name() string { return j.ID + "." + j.Host.spec.Name }
 
-// Start starts the job unless it was started before. It is safe to repeat.
+// Start starts the job unless it has already been started. It is safe to call again.
 func (j Job) Start(ctx context.Context, command string) error {
 	_, err := j.Host.Output(ctx, Script{Name: "start", Text: startJob, Args: []string{j.name(), command}})
 	return err

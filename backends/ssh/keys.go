@@ -61,7 +61,7 @@ func (c *fileCache[T]) get(files []string, parse func([]string) (T, error)) (T, 
 	return e.value, e.err
 }
 
-// knownHosts are the host keys that the user trusts.
+// knownHosts holds the host keys that the user trusts.
 type knownHosts struct {
 	lookUp      gossh.HostKeyCallback
 	authorities bool // has @cert-authority lines, which only the system's ssh fully supports

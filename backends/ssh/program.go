@@ -106,7 +106,8 @@ var programSays = []struct {
 	{"timed out", noAnswer(false)},
 }
 
-// offending matches the file and host name of a changed key. The host may be a jump host.
+// offending matches the file and host name in ssh's warning about a changed key. The host
+// may be a jump host.
 var offending = regexp.MustCompile(`(?s)Offending \S+ key in ([^\n]+):\d+\s.*[Hh]ost key for (\S+) has changed`)
 
 func programFailure(stderr string) error {

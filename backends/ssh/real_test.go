@@ -72,9 +72,9 @@ func TestRealFaults(t *testing.T) {
 	}
 }
 
-// BenchmarkTrue runs true on the hosts from ".ci/hosts up DIR 100", including logins, and
-// compares the time with pssh using the same key exchange and cipher. "first" starts
-// without the ssh -G cache.
+// BenchmarkTrue runs "true" on the hosts from ".ci/hosts up DIR 100", including logins, and
+// compares the time with that of pssh using the same key exchange and cipher. The "first"
+// case starts without the "ssh -G" cache.
 func BenchmarkTrue(b *testing.B) {
 	rig := sshtest.Real(b)
 	var specs []fleet.Host

@@ -34,15 +34,15 @@ const DefaultLimit = 256 << 10
 // Result is the outcome of a script. Its text is raw host output: clean it before displaying
 // it.
 type Result struct {
-	Code   int // exit code; -1 when Cut
+	Code   int // exit code; -1 if Cut is set
 	Out    []byte
 	Stderr string
 	Cut    bool          // the output reached its limit, and the script was abandoned
-	Delay  time.Duration // from the request to the first output; 0 when not measured
+	Delay  time.Duration // time from the request to the first output; 0 if not measured
 }
 
-// command is the only text that the login shell sees, so any shell works. The script is sent
-// as the first line of stdin. A truncated line is not run.
+// command returns the only text that the login shell sees, so any shell works. The script
+// is sent as the first line of stdin, and is not run if that line is truncated.
 func (s Script) command() string {
 	return `sh -c 'IFS= read -r s && eval "$(printf %b "$s")"' ringside-` + s.Name
 }
@@ -147,7 +147,8 @@ func (h *Host) runBuiltIn(ctx context.Context, s Script, out *capture, stderr io
 	return r, err
 }
 
-// capture keeps output up to a limit, and closes the full channel if the limit is exceeded.
+// capture keeps output up to a limit, and closes its "full" channel if the limit is
+// exceeded.
 type capture struct {
 	limit  int
 	stream io.Writer // gets the output instead of b; may be nil

@@ -46,7 +46,7 @@ type Pool struct {
 }
 
 // NewPool prepares the hosts without connecting to them. It caches "ssh -G" output in
-// stateDir, unless that is "".
+// stateDir, unless stateDir is "".
 func NewPool(hosts []fleet.Host, stateDir string) *Pool {
 	p := &Pool{byName: map[string]*Host{}, logins: make(pacer, 64), programs: make(pacer, 8)}
 	p.config.dir, p.config.turns = stateDir, make(pacer, 2*runtime.NumCPU())

@@ -24,8 +24,8 @@ type Group struct {
 	MD5     string
 	Version int // ring version; 0 if unknown
 	Members []string
-	// Behind is the number of versions by which the group lags the majority, if both versions
-	// are known. It is negative if the group is ahead. Each builder change is one version.
+	// Behind is how many versions the group is behind the majority, if both versions are
+	// known. It is negative if the group is ahead. Each builder change counts as one version.
 	Behind int
 }
 
@@ -112,7 +112,8 @@ func (a *Agreement) take(by map[string][]string, member string, needed bool, s s
 	}
 }
 
-// group builds the groups, largest first. Ties go to our copy, then to the newest.
+// group builds the groups, largest first. In a tie, our copy comes first, then the newest
+// version.
 func (a *Agreement) group(by map[string][]string, versions map[string]int) {
 	for md5, members := range by {
 		a.Groups = append(a.Groups, Group{MD5: md5, Version: versions[md5], Members: members})

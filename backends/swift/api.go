@@ -25,9 +25,9 @@ import (
 // login, the account's totals. It is immutable once reported.
 type API struct {
 	Cluster  string
-	URL      string // "http://proxy:8080"; from the catalogue if using Keystone
-	Login    string // "admin:admin", "cloud archive"; "" without a login
-	Account  string // "AUTH_admin"; "" without a login
+	URL      string // such as "http://proxy:8080"; from the catalogue with Keystone
+	Login    string // such as "admin:admin" or "cloud archive"; "" without a login
+	Account  string // such as "AUTH_admin"; "" without a login
 	Insecure string // why the connection is unverified or unencrypted; "" if secure
 
 	Version  string // the proxy's Swift version
@@ -196,7 +196,7 @@ type ContainerTotals struct {
 }
 
 // Containers lists up to limit (at most 10,000) of the account's containers that sort after
-// the given name. Pass the last name returned to get the next page.
+// the given name. To get the next page, pass the last name that was returned.
 func (c *Cluster) Containers(ctx context.Context, after string, limit int) ([]ContainerTotals, error) {
 	var out []ContainerTotals
 	err := c.ask(ctx, "list containers", func(ctx context.Context, sc *gophercloud.ServiceClient) error {

@@ -276,7 +276,7 @@ func TestSSH(t *testing.T) {
 	if len(lines) != 2 || !strings.HasPrefix(lines[0], "-T -o BatchMode=yes ") || !strings.Contains(lines[0], " -l ops -p 2222 -- sw001 cd -- '") {
 		t.Errorf("%d calls:\n%s", len(lines), said)
 	}
-	for range 2 { // nothing has changed by the second pass, which lists but does not fetch
+	for range 2 { // nothing changes, so the second pass lists files but fetches none
 		if err := c.rings.update(t.Context()); err != nil {
 			t.Fatal(err)
 		}

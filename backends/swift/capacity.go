@@ -9,7 +9,7 @@ import (
 // Capacity describes the space on disks with nonzero weight. Sizes are raw bytes on disk,
 // except in Policies, which counts bytes of user data.
 type Capacity struct {
-	Disks, Unknown    int   // weighted disks, and how many of them have an unknown size
+	Disks, Unknown    int   // disks with nonzero weight, and how many are of unknown size
 	Size, Used, Avail int64 // summed over disks of known size
 	Fullest           *DeviceView
 	PerNode           int64 // mean size of nodes whose disk sizes are all known; 0 if none
@@ -94,9 +94,9 @@ func (o *Overview) room(p *PolicyView) Room {
 type Recovery struct {
 	Filling  []*DeviceView
 	Draining []*DeviceView
-	Parts    int64         // partitions still to move, estimated
+	Parts    int64         // estimated number of partitions still to move
 	Bytes    int64         // raw bytes still to move
-	Rate     float64       // rate at which Bytes shrinks, per second; negative if it grows
+	Rate     float64       // bytes per second by which Bytes shrinks; negative if it grows
 	Over     time.Duration // period over which Rate was measured; zero if not known yet
 }
 
@@ -116,7 +116,7 @@ func (r Recovery) Left() (d time.Duration, ok bool) {
 func (o *Overview) recovery() {
 	r := &o.Recovery
 	rated := false
-	var usedOfAll float64 // divided by replicas: raw bytes per partition replica
+	var usedOfAll float64 // divided by replicas, gives raw bytes per partition replica
 	var replicas float64
 	for _, d := range o.Devices {
 		if _, ok := d.Fullness(); ok && d.State == DeviceOK && d.Weight > 0 && !d.below(fillingBelow) {

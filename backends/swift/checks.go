@@ -13,8 +13,8 @@ type check struct {
 	read  func(*reader, []byte) error // stores a response in the facts
 	fail  func(*Node, error)          // records an error, keeping the previous value
 
-	// disks is set if the server touches the data disks while handling the request, so that
-	// a failing disk can stall it on a healthy node.
+	// disks is set if the server touches the data disks while handling the request. A failing
+	// disk can then stall the request even on a healthy node.
 	disks  bool
 	kind   Kind // only for nodes with this kind of server; "" for all
 	ec     bool // only if a policy is erasure-coded
@@ -68,7 +68,7 @@ func skewed[T any](parse func([]byte, time.Duration) (T, bool, error)) func(*rea
 
 const (
 	livenessEvery = 20 * time.Second // maximum time between requests to a node
-	serversEvery  = 15 * time.Second // for probing each of a node's ports; in effect, every sweep
+	serversEvery  = 15 * time.Second // for probing a node's ports; in practice, once per sweep
 	relinkEvery   = 15 * time.Second // for the relinker, during a partition power change
 )
 

@@ -16,9 +16,9 @@ import (
 const (
 	defaultLimit = 2 * time.Second // timeout for one request to a node
 	// maxProbes limits concurrent liveness probes per cluster, and maxSweeps limits
-	// concurrent sweeps of live nodes. The limits keep a busy machine from delaying
-	// responses, which would make nodes look silent. A request that takes longer than
-	// givesWay gives up its slot.
+	// concurrent sweeps of live nodes. Without these limits, a busy machine could delay
+	// responses and make nodes look silent. A request that takes longer than givesWay
+	// releases its slot.
 	maxProbes = 256
 	maxSweeps = 32
 	givesWay  = 250 * time.Millisecond
@@ -212,7 +212,7 @@ func (c *Cluster) Refresh() {
 // onceLimit is the timeout for Read. It allows for fetching the rings over ssh.
 const onceLimit = 20 * time.Second
 
-// Read is like Sweep, for callers that get their errors from the readings.
+// Read is like Sweep, but returns no error. Errors are reported only in the readings.
 func (c *Cluster) Read(ctx context.Context, report func(fleet.Reading)) {
 	ctx, cancel := fleet.Within(ctx, onceLimit)
 	defer cancel()
@@ -220,9 +220,9 @@ func (c *Cluster) Read(ctx context.Context, report func(fleet.Reading)) {
 }
 
 // Sweep reads everything once, concurrently, and reports it as Watch does. It returns when
-// all nodes, all proxies and the API have answered or failed. If some hang, that takes
+// all nodes, all proxies and the API have answered or failed. If some hang, it takes
 // slightly longer than the node timeout, which also applies to the API. It returns an error
-// only if the rings cannot be read, since they list the nodes. It shares nothing with Watch
+// only if the rings, which list the nodes, cannot be read. It shares nothing with Watch
 // except the saved history used to detect changes.
 func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
 	path := c.memory.path

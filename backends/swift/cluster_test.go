@@ -58,7 +58,8 @@ func newWorld(t testing.TB, o lab.Options) *world {
 	return w
 }
 
-// Agree reports whether all reporting members have the same file and none lacks it.
+// Agree reports whether all members that reported have the same file and none is missing
+// it.
 func (a Agreement) Agree() bool {
 	return len(a.Groups) <= 1 && len(a.Missing) == 0 && len(a.Unreadable) == 0
 }
@@ -190,7 +191,7 @@ func TestCalmCluster(t *testing.T) {
 			w := newWorld(t, opts)
 			began := time.Now()
 			o := w.sweep()
-			margin := 10*time.Millisecond + 2*time.Since(began) // for comparing two clocks
+			margin := 10*time.Millisecond + 2*time.Since(began) // tolerance for comparing two clocks
 			if !allUp(o) || o.DeviceCount() != (Count{Total: 24, Up: 24}) {
 				t.Fatalf("nodes %+v, devices %+v, proxies %+v", o.NodeCount(), o.DeviceCount(), o.ProxyCount())
 			}
@@ -410,7 +411,7 @@ func TestHungNodesHoldUpNobody(t *testing.T) {
 // it when it recovers.
 func TestOtherPort(t *testing.T) {
 	t.Parallel()
-	var hung, dead atomic.Bool // the object server's faults; it keeps its port so that nothing else takes it
+	var hung, dead atomic.Bool // object server faults; it keeps its port so that nothing else takes it
 	serve := func(ails bool) *httptest.Server {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if ails && dead.Load() {
@@ -547,7 +548,7 @@ func TestWhatIf(t *testing.T) {
 	if w := gold(Selection{Zones: []Zone{{1, 1}, {1, 2}, {1, 3}, {1, 4}}}); w.Then.AtLeast.Unreadable != 256 {
 		t.Errorf("everything: %+v", w)
 	}
-	// A device that is already down is in both figures and counts once.
+	// A device that is already down appears in both figures and is counted once.
 	w.lab.Unmount("sw001", "d1")
 	o = w.sweep()
 	if w := gold(Selection{Nodes: []string{"sw001"}}); w.Devices != 2 || w.Now.AtLeast.Degraded == 0 {
@@ -614,7 +615,7 @@ func TestNoRings(t *testing.T) {
 	}
 }
 
-// Viewing a node polls its memory usage.
+// Viewing a node causes its memory usage to be polled.
 func TestLook(t *testing.T) {
 	w := newWorld(t, small())
 	w.watch()

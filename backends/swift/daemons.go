@@ -70,11 +70,12 @@ func (c *Cluster) listsTest(ctx context.Context, o TestObject) (listed bool, err
 	return listed, err
 }
 
-// auditorSilence is how old an auditor's report may be. By default it reports every hour, and
-// dates a report to the start of that hour.
+// auditorSilence is the maximum age of an auditor's report. By default, an auditor reports
+// every hour and timestamps each report with the start of that hour.
 const auditorSilence = 6 * time.Hour
 
-// CheckAuditors reads all nodes, and returns an error unless their auditors run without errors.
+// CheckAuditors reads all nodes, and returns an error unless their auditors are running
+// without errors.
 func (c *Cluster) CheckAuditors(ctx context.Context) error {
 	var mu sync.Mutex
 	read := map[string]Entry{}
@@ -92,7 +93,7 @@ func (c *Cluster) CheckAuditors(ctx context.Context) error {
 	}}).auditors()
 }
 
-// auditors names each trouble once, with its nodes.
+// auditors returns an error that lists each auditor problem once, with the affected nodes.
 func (o *Overview) auditors() error {
 	var troubles []string
 	nodes := map[string][]string{}
@@ -120,7 +121,7 @@ func auditorTroubles(n *Node, now time.Time) (out []string) {
 		a, objects, trouble := n.Auditor.Of(k), n.Replication.Object, ""
 		switch {
 		case !slices.ContainsFunc(n.Servers, func(s Server) bool { return slices.Contains(s.Kinds, k) }):
-		case k == Object && a.Null && objects.Known() && objects.Value.Attempted == 0: // it reports nothing until there is an object
+		case k == Object && a.Null && objects.Known() && objects.Value.Attempted == 0: // the auditor reports nothing until there is an object
 		case a.Null:
 			trouble = "has never reported"
 		case !a.Known():

@@ -19,7 +19,7 @@ const (
 	NotKnown  DeviceState = "unknown"
 )
 
-// up reduces s to a State.
+// up converts s to a State.
 func (s DeviceState) up() State {
 	switch s {
 	case DeviceOK:
@@ -75,8 +75,8 @@ func (d *DeviceView) Fullness() (part float64, ok bool) {
 	return float64(d.Usage.Used) / float64(d.Usage.Size), true
 }
 
-// Full estimates the time until the disk is full at its current rate. A refilling disk has
-// no estimate, since it will stop filling once it has its share.
+// Full estimates the time until the disk is full at its current rate. There is no estimate
+// for a disk that is being refilled, since it will stop filling once it has its share.
 func (d *DeviceView) Full() (in time.Duration, ok bool) {
 	if d.Usage == nil || !d.Usage.Mounted || d.Filling() {
 		return 0, false
@@ -87,7 +87,7 @@ func (d *DeviceView) Full() (in time.Duration, ok bool) {
 // Leftover reports whether a zero-weight disk still has replicas or data.
 func (d *DeviceView) Leftover() bool {
 	part, ok := d.Fullness()
-	return d.Draining && (d.Parts > 0 || ok && part > 0.02) // an empty XFS is not quite empty
+	return d.Draining && (d.Parts > 0 || ok && part > 0.02) // an empty XFS file system still uses some space
 }
 
 // Stray is an entry under /srv/node that is not in any ring: a leftover from a removed

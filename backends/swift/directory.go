@@ -45,7 +45,7 @@ func (d *directory) list(context.Context) ([]file, error) {
 		}
 		info, err := os.Stat(filepath.Join(d.path, e.Name())) // follows links
 		if err != nil || !info.Mode().IsRegular() {
-			continue // just removed; a missing ring is detected by its absence
+			continue // just removed; missing rings are detected elsewhere
 		}
 		out = append(out, file{e.Name(), stamp(info), info.ModTime()})
 	}
@@ -58,7 +58,8 @@ func (d *directory) list(context.Context) ([]file, error) {
 	return out, nil
 }
 
-// stamp returns a value that changes when a file is replaced, written to or chmodded.
+// stamp returns a value that changes when a file is replaced or written to, or when its
+// mode changes.
 func stamp(info os.FileInfo) string {
 	return fmt.Sprint(info.Size(), " ", info.ModTime().UnixNano(), " ", info.Mode())
 }

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// swift-ring-builder puts a timestamp in each backup's name, and the name is in the gzip
-// header. Nodes report the MD5 of the file with the deployed name.
+// swift-ring-builder puts a timestamp in each backup's name, and the name is stored in the
+// gzip header. Nodes report the MD5 of the file as deployed, without the timestamp.
 func TestAsDeployed(t *testing.T) {
 	packed := func(name, comment string) []byte {
 		var b bytes.Buffer

@@ -108,7 +108,8 @@ func timedOut(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &n) && n.Timeout()
 }
 
-// silent reports whether err means no response at all, rather than a bad one.
+// silent reports whether err means that there was no response at all, as opposed to a bad
+// one.
 func silent(err error) bool {
 	var r *reason
 	return !errors.As(err, &r)

@@ -20,8 +20,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// Seen is the result of one check and when it was read. A failed attempt keeps the previous
-// value.
+// Seen holds the result of one check and the time it was read. A failed attempt keeps the
+// previous value.
 type Seen[T any] struct {
 	Value T
 	At    time.Time // when it was read; zero if never
@@ -76,7 +76,7 @@ func (p *PerKind[T]) Of(k Kind) *Seen[T] {
 // its own age. A Node is immutable once reported.
 type Node struct {
 	Cluster string
-	Node    string // ring address: the IP, or IP:port with nodes_by: port
+	Node    string // ring address: the IP, or IP:port if "nodes_by: port" is set
 	Servers []Server
 
 	Version     Seen[string] // "2.30.1"
@@ -93,7 +93,7 @@ type Node struct {
 	Sockets     Seen[Sockets]
 	DriveErrors Seen[int64] // counted by swift-drive-audit
 
-	Replication    PerKind[Replication] // Object covers replicated policies only
+	Replication    PerKind[Replication] // the Object field covers only replicated policies
 	Reconstruction Seen[Reconstruction] // for erasure-coded policies
 	Updater        PerKind[Updater]     // Container, Object
 	Auditor        PerKind[Auditor]
@@ -106,7 +106,7 @@ type Node struct {
 type Server struct {
 	Port  int
 	Kinds []Kind       // what the rings expect there
-	Up    Seen[string] // its self-reported type, such as "object-server"; Err if unreachable
+	Up    Seen[string] // its self-reported type, such as "object-server"; Err is set if unreachable
 }
 
 // Clock compares a node's clock with ours.
@@ -141,7 +141,7 @@ type Usage struct {
 	Pace  Pace      // rate of change of Used
 	Since time.Time // when this disk was first seen
 	Anew  bool      // it was replaced or emptied at Since
-	Began int64     // Used at Since
+	Began int64     // the value of Used at Since
 }
 
 // Pace is the rate at which a disk fills. Over is the measurement period; zero means there
@@ -151,8 +151,8 @@ type Pace struct {
 	Over           time.Duration
 }
 
-// horizon limits extrapolation to this multiple of the measurement period: a one-hour burst
-// says nothing about next week.
+// horizon limits extrapolation to this multiple of the measurement period, because a
+// one-hour burst cannot predict next week's usage.
 const horizon = 12
 
 // Full estimates the time until avail bytes are used up. ok is false if the disk is not
@@ -175,10 +175,10 @@ type Quarantined struct {
 	Policies                      map[int]int64 // objects, by policy index
 }
 
-// Total returns the sum of all kinds.
+// Total returns the sum of the counts for all kinds.
 func (q Quarantined) Total() int64 { return q.Accounts + q.Containers + q.Objects }
 
-// Quarantine is the current count plus a baseline from 12 to 24 hours ago. Clearing the
+// Quarantine holds the current count and a baseline from 12 to 24 hours ago. Clearing the
 // quarantine resets the baseline.
 type Quarantine struct {
 	Quarantined
@@ -227,11 +227,11 @@ type Updater struct {
 }
 
 // Auditor holds an auditor's statistics. They cover the time since its last log line, not
-// the whole pass. For the corruption it found, see Quarantined.
+// the whole pass. See Quarantined for the corruption that it found.
 type Auditor struct {
 	Took        time.Duration // duration of the last pass; zero if not reported
 	Started     time.Time     // by our clock; zero if not reported
-	Latest      time.Time     // like Started, but the newest if there is an auditor for each disk
+	Latest      time.Time     // like Started, but the latest start if each disk has its own auditor
 	Errors      int64
 	Quarantined int64
 	Bytes       int64
@@ -274,7 +274,7 @@ type Proxy struct {
 	Address   string // "proxy.tyo.example:8080"
 	Healthy   Seen[bool]
 	Version   Seen[string]            // Swift version, from /info
-	Clock     Seen[Clock]             // this and the next two require recon in the proxy's pipeline
+	Clock     Seen[Clock]             // this field and the next two require recon in the proxy's pipeline
 	RingMD5   Seen[map[string]string] // by ring name
 	SwiftConf Seen[string]
 	Insecure  string // why TLS is unverified; "" if verified or plain HTTP

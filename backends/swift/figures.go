@@ -52,7 +52,7 @@ type memoEntry struct {
 	used   bool
 }
 
-// whatIf is a cached version of r.WhatIf.
+// whatIf is like r.WhatIf, but caches the results.
 func (m *Memo) whatIf(r ring.Named, off ring.Off, most bool) ring.Counts {
 	if m == nil {
 		return r.WhatIf(off, r.Quorum())
@@ -136,8 +136,8 @@ func (p *PolicyView) figures(off, maybe ring.Off, memo *Memo) Figures {
 	return f
 }
 
-// StateIn returns the device's state in one ring. A healthy disk is still down for a ring
-// whose server is down.
+// StateIn returns the device's state in one ring. Even a healthy disk counts as down in a
+// ring whose server is down.
 func (d *DeviceView) StateIn(m Member) State {
 	s := d.State.up()
 	if s != Up || d.Node.Facts == nil {
@@ -198,7 +198,7 @@ func (o *Overview) WhatIf(s Selection) (out []WhatIf, unknown []string) {
 }
 
 // WithHosts counts the partitions in all rings that would still be below quorum or
-// unreadable if these hosts were back up with all their disks.
+// unreadable if the given hosts were up again with all their disks.
 func (o *Overview) WithHosts(hosts []string) (sum ring.Counts) {
 	back, _ := o.choose(Selection{Nodes: hosts})
 	for _, p := range o.Policies {

@@ -128,8 +128,8 @@ func (p *place) order(first int) {
 	sorts.Func(p.ports, func(a, b port) int { return cmp.Or(rank(a)-rank(b), a.number-b.number) })
 }
 
-// nodeName returns a node's unique name: its ring address, including the port with nodes_by:
-// port.
+// nodeName returns a node's unique name: its ring address, including the port if "nodes_by:
+// port" is set.
 func nodeName(spec fleet.Cluster, ip string, number int) string {
 	if spec.NodesBy == "port" {
 		return net.JoinHostPort(canonical(ip), strconv.Itoa(number))

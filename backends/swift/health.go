@@ -28,9 +28,9 @@ const (
 	testBytes  = 4096
 	testExpiry = 3600 // seconds
 
-	// containerLag is how long a write may get 404 for a container that was just created. The
-	// proxy may query a replica that does not have the container yet, and caches that answer
-	// (6 s by default).
+	// containerLag is how long writes to a newly created container may fail with 404. The
+	// proxy may query a replica that does not have the container yet, and then caches that
+	// answer (for 6 s by default).
 	containerLag = 15 * time.Second
 )
 
@@ -47,7 +47,7 @@ func NewTestObject(policy string) TestObject {
 // Path returns "container/object".
 func (o TestObject) Path() string { return o.Container + "/" + o.Name }
 
-// content returns 4 KiB derived from the name.
+// content returns 4 KiB of data derived from the name.
 func (o TestObject) content() []byte {
 	out := make([]byte, 0, testBytes)
 	for sum := sha256.Sum256([]byte(o.Name)); len(out) < testBytes; sum = sha256.Sum256(sum[:]) {
@@ -56,8 +56,8 @@ func (o TestObject) content() []byte {
 	return out
 }
 
-// WriteTest writes a test object, creating its container if needed. The object expires after
-// an hour in case it is never deleted. took covers only the write.
+// WriteTest writes a test object, creating its container if needed. The object expires
+// after an hour in case it is never deleted. The returned duration covers only the write.
 func (c *Cluster) WriteTest(ctx context.Context, o TestObject) (took time.Duration, err error) {
 	pause := retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 	for first := time.Now(); ; {

@@ -9,9 +9,9 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// Filling reports whether the disk holds much less than others of its weight, as a new or
-// replaced disk does. Disks are never equally full, so the shortfall must exceed both 20%
-// of its expected data and 1% of its size.
+// Filling reports whether the disk holds much less data than others of the same weight, as
+// a new or replaced disk does. Disks are never equally full, so the shortfall must exceed
+// both 20% of its expected data and 1% of its size.
 func (d *DeviceView) Filling() bool {
 	_, known := d.Fullness()
 	return known && d.State == DeviceOK && d.below(fillingBelow) && float64(d.Expected-d.Usage.Used) > fillingLeast*float64(d.Usage.Size)
@@ -28,9 +28,9 @@ func (d *DeviceView) below(part float64) bool {
 
 // hold infers whether each disk has the data the rings assign to it, which recon does not
 // report. A disk has its data once every other node has completed a replication pass that
-// started after the disk appeared. Until then, a disk is missing data if we saw it replaced
-// or if it holds much less than the others. If all disks are nearly empty, the answer is
-// unknown.
+// started after the disk appeared. Until then, a disk counts as missing data if we saw that
+// it was replaced or if it holds much less than the others. If all disks are nearly empty,
+// the answer is unknown.
 func (o *Overview) hold() {
 	accused := map[string]bool{}
 	for _, n := range o.Nodes {
@@ -88,15 +88,15 @@ func (d *DeviceView) Lacks() string {
 	return text
 }
 
-// oldest holds the two earliest start times among the last completed passes of a ring's
-// nodes. A zero time means unknown.
+// oldest holds the two earliest times at which a node in a ring started its last completed
+// pass. A zero time means unknown.
 type oldest struct {
 	node      *NodeView
 	at, other time.Time
 }
 
-// except returns the earliest time among all nodes but n. A node's own passes only send
-// data, so they say nothing about what it has received.
+// except returns the earliest time among all nodes except n. A node's own passes only send
+// data, so they do not show what it has received.
 func (o oldest) except(n *NodeView) time.Time {
 	if o.node == n {
 		return o.other

@@ -69,8 +69,8 @@ func (p *place) has(k Kind) bool {
 type node struct {
 	cluster *Cluster
 	place   atomic.Pointer[place]
-	refresh chan struct{} // signals: run all checks now
-	wake    chan struct{} // signals: run any checks that are due
+	refresh chan struct{} // signals that all checks should run now
+	wake    chan struct{} // signals that any due checks should run
 	looked  atomic.Bool
 
 	// Owned by the watch goroutine.
@@ -182,8 +182,8 @@ func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 	return n.nextDue(p), nil
 }
 
-// If a server has not answered within 1/doubt of the timeout, the node's other servers are
-// probed too, up to mostAsked at a time.
+// If a server has not answered after the timeout divided by doubt, the node's other servers
+// are probed too, up to mostAsked at a time.
 const (
 	doubt     = 4
 	mostAsked = 3
@@ -195,7 +195,7 @@ type sign struct {
 	answer answer
 	clock  Clock
 	err    error
-	silent bool // no response at all; even an invalid one shows that something is up
+	silent bool // no response at all; even an invalid one proves the server is up
 }
 
 // alive finds a port that answers and reads the node's clock from it. It tries the last

@@ -98,7 +98,7 @@ type NodeView struct {
 	DriftKnown   bool
 	StaleRings   []string // rings that are missing or differ from the majority's
 	ConfDiffers  bool     // its swift.conf differs from the majority's
-	Accuser      bool     // it fails to replicate to most nodes, so its own disks are suspect
+	Accuser      bool     // replication to most nodes fails, so its own disks are suspect
 
 	place *place
 }
@@ -106,7 +106,7 @@ type NodeView struct {
 // Label returns the host name if known, or else the address.
 func (n *NodeView) Label() string { return cmp.Or(n.Host, n.Name) }
 
-// Target returns the node's target for use in plans and problems.
+// Target returns the node as a target, for use in plans and problems.
 func (o *Overview) Target(n *NodeView) fleet.Target {
 	return fleet.Target{Kind: fleet.KindNode, Scope: o.Cluster.Name, Name: n.Label(), Site: o.Cluster.Site, Environment: o.Cluster.Environment}
 }

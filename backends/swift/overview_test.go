@@ -103,8 +103,8 @@ func TestClocks(t *testing.T) {
 	}
 }
 
-// A node that fails to replicate to most of the cluster is itself the suspect. The data was
-// recorded from a node with an unmounted disk.
+// If a node fails to replicate to most of the cluster, that node itself is suspected. The
+// data was recorded from a node with an unmounted disk.
 func TestAccuser(t *testing.T) {
 	failing := func(file string) PerKind[Replication] {
 		r, ok, err := parseReplication(sample(t, file, "replication/object"), Object, 0)

@@ -10,7 +10,7 @@ var t0 = time.Date(2026, 11, 25, 12, 0, 0, 0, time.UTC)
 
 func minutes(n int) time.Time { return t0.Add(time.Duration(n) * time.Minute) }
 
-// The quarantine only grows until it is cleared, so only recent additions are reported.
+// The quarantine keeps growing until it is cleared, so only recent additions are reported.
 func TestQuarantineBaseline(t *testing.T) {
 	var p past
 	for i, c := range []struct {

@@ -5,12 +5,13 @@ import (
 	"time"
 )
 
-// Each node is polled for its ring checksums once a minute, at staggered times. After a ring
-// push, that would compare new checksums with old ones and blame the wrong nodes. So at the
-// first sign of a push, Ringside polls all nodes at once, then polls more often for a while.
+// Each node is polled for its ring checksums once a minute, at staggered times. After a
+// ring push, new checksums would therefore be compared with old ones, and the wrong nodes
+// would be flagged. So at the first sign of a push, Ringside polls all nodes at once, then
+// polls more often for a while.
 const (
 	pushEvery = 10 * time.Second
-	pushLasts = 5 * time.Minute // after the last change
+	pushLasts = 5 * time.Minute // measured from the last change
 )
 
 // pushing reports whether a ring file has changed recently, locally or on any server.

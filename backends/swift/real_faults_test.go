@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// With only the object server dead, the other servers answer recon. The node is up and only
-// its object devices are down.
+// When only the object server is dead, the other servers answer recon requests. The node is
+// up and only its object devices are down.
 func realDead(t *testing.T, r *rig, w *world) {
 	r.rig("stop", "n4", "object")
 	o := w.until("the dead server", func(o *Overview) bool {
@@ -35,7 +35,7 @@ func realDead(t *testing.T, r *rig, w *world) {
 	if text := r.recon("object", "--unmounted", "--quarantined"); !strings.Contains(text, "Failed: 0.0%, no_result: 0, reported: 3") {
 		t.Errorf("swift-recon has learned:\n%s", text)
 	}
-	// The other nodes' replicators fail on its two disks and no others.
+	// The other nodes' replicators report failures for this node's two disks and no others.
 	r.rig("once", "n1", "object-replicator")
 	o = w.until("the victims", func(o *Overview) bool { return len(o.Victims) > 0 })
 	for _, v := range o.Victims {
@@ -48,7 +48,7 @@ func realDead(t *testing.T, r *rig, w *world) {
 	w.until("no victims", func(o *Overview) bool { return len(o.Victims) == 0 })
 }
 
-// With a whole host dead, the figures match the what-if prediction.
+// When a whole host is dead, the figures match the what-if prediction.
 func realHostDead(t *testing.T, r *rig, w *world) {
 	o := w.until("a healthy cluster", fourUp)
 	predicted, unknown := o.WhatIf(Selection{Nodes: []string{"n2"}})
@@ -65,7 +65,7 @@ func realHostDead(t *testing.T, r *rig, w *world) {
 			t.Errorf("%s: predicted %+v, came %+v", p.Ring.Title(), predicted[i].Then, p.Figures)
 		}
 	}
-	// Being below quorum for gold and container does not make writes fail.
+	// Writes succeed even though the gold and container rings are below quorum.
 	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil {
 		t.Error(err)
 	}
@@ -106,7 +106,7 @@ func realUnmounted(t *testing.T, r *rig, w *world) {
 	if _, _, _, _, err := checkObject(t.Context(), w.Cluster, "gold"); err != nil { // through handoffs
 		t.Error(err)
 	}
-	// Its own replicator fails for every other node, which makes it the suspect.
+	// Its own replicator fails for every other node, so the node itself is suspected.
 	r.rig("once", "n1", "object-replicator")
 	w.until("the accuser", func(o *Overview) bool { return o.mustNode(t, "n1").Accuser && len(o.Victims) == 0 })
 	r.rig("mount", "n1", "d2")
@@ -237,7 +237,7 @@ func realStaleRing(t *testing.T, r *rig, w *world) {
 }
 
 // A weight change without a rebalance is visible only in the builder. A second rebalance is
-// refused for the period that we predict.
+// refused for as long as we predict.
 func realBuilder(t *testing.T, r *rig, w *world) {
 	o := w.until("a builder that agrees with its ring", func(o *Overview) bool {
 		p, _ := o.Policy("container")
@@ -352,8 +352,8 @@ func realAsync(t *testing.T, r *rig, w *world) {
 	w.until("no updates", func(o *Overview) bool { return o.Async.Pending == 0 && o.Async.Known == 4 })
 }
 
-// The auditors quarantine corrupt files, counted by policy. The count remains after
-// replication has repaired them.
+// The auditors quarantine corrupt files, which are counted by policy. The count remains
+// after replication has repaired the files.
 func realCorrupt(t *testing.T, r *rig, w *world) {
 	damage := func(node, pattern string, change func(path string) error) {
 		t.Helper()
@@ -408,8 +408,8 @@ func realCorrupt(t *testing.T, r *rig, w *world) {
 	r.rig("once", "n1", "object-replicator", "container-replicator")
 }
 
-// During a partition power change, the ring has the next power and the relinker reports its
-// progress.
+// During a partition power change, the ring contains the next partition power and the
+// relinker reports its progress.
 func realPartPower(t *testing.T, r *rig, w *world) {
 	r.builder("object-2", "prepare_increase_partition_power")
 	r.builder("object-2", "write_ring")
@@ -427,8 +427,8 @@ func realPartPower(t *testing.T, r *rig, w *world) {
 	})
 }
 
-// The worst mistake: quotes around the hash suffix on one node. Its auditor quarantines
-// everything, so swift.conf differs and the quarantine grows.
+// The worst mistake is to put quotes around the hash suffix on one node. Its swift.conf
+// then differs, and its quarantine grows because its auditor quarantines everything.
 func realHashSuffix(t *testing.T, r *rig, w *world) {
 	// An object is a hash directory. It may hold two fragments and is quarantined as a
 	// whole.

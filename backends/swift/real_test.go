@@ -123,7 +123,7 @@ func (r *rig) edit(path string, change func(string) string) (back func()) {
 	return func() { write(old) }
 }
 
-// world watches the real cluster.
+// world returns a world that watches the real cluster.
 func (r *rig) world(t testing.TB) *world {
 	t.Helper()
 	f := &fleet.Fleet{Credentials: map[string]fleet.Credential{"rig": {Name: "rig", Username: "admin:admin", Password: fleet.Secret{Env: "RIG_KEY"}}}}
@@ -269,7 +269,7 @@ func realObject(t *testing.T, r *rig, w *world) {
 		t.Errorf("%v", list)
 	}
 	a, err := w.Ping(t.Context())
-	// The rig's password equals the account name, so the name is masked too.
+	// The rig's password is the same as the account name, so the name is masked too.
 	if err != nil || a.Version != "2.30.1" || a.Account != "AUTH_"+hush.Masked || len(a.Policies) != 3 || !a.Policies[0].Default {
 		t.Errorf("%+v, %v", a, err)
 	}

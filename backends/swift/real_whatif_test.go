@@ -10,7 +10,7 @@ import (
 
 var missingCopies = regexp.MustCompile(`# (Object|Container) partition (\d+) missing (\d+) cop`)
 
-// realWhatIf stops real hosts. swift-dispersion-report, which queries every primary of a
+// realWhatIf stops real hosts. swift-dispersion-report, which queries all primaries for one
 // fifth of the partitions, must find exactly the missing copies that we predicted for each
 // partition.
 func realWhatIf(t *testing.T, r *rig, w *world) {

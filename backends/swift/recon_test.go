@@ -31,7 +31,7 @@ func sample(t testing.TB, file, path string) []byte {
 	return all[path]
 }
 
-// unix converts a recon timestamp.
+// unix converts a recon timestamp to a time.Time.
 func unix(s float64) time.Time { return time.Unix(0, int64(s*1e6)*1000) }
 
 func near(a, b time.Time) bool { return a.Sub(b).Abs() < time.Millisecond }
@@ -157,8 +157,8 @@ func TestFailureNodes(t *testing.T) {
 	}
 }
 
-// TestOddAnswers covers what the samples do not: other shapes that Swift can send, and
-// malicious input.
+// TestOddAnswers covers what the samples do not: other response formats that Swift can
+// send, and malicious input.
 func TestOddAnswers(t *testing.T) {
 	for _, c := range []struct {
 		what  string

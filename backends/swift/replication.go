@@ -15,7 +15,7 @@ type ReplicationView struct {
 	Kind      Kind
 	Erasure   bool // reconstruction of erasure-coded policies; Kind is Object
 	Nodes     int  // nodes with this kind of server
-	Known     int  // nodes that reported the end of their last pass
+	Known     int  // nodes that reported when their last pass ended
 	Never     int  // nodes that reported null: the daemon never ran, or its cache is broken
 	Oldest    *NodeView
 	OldestAt  time.Time // when Oldest's last pass ended; zero if Known is 0
@@ -95,8 +95,9 @@ func (o *Overview) passes(k Kind, erasure bool, of func(*Node) (pass, bool, bool
 	return v
 }
 
-// victims attributes replication failures to their cause. A device that many nodes fail to
-// reach is broken; a node that fails to reach most of the cluster has a broken disk itself.
+// victims attributes replication failures to their cause. If many nodes fail to reach a
+// device, that device is broken. If a node fails to reach most of the cluster, one of its
+// own disks is broken.
 func (o *Overview) victims() {
 	type key struct{ address, device string }
 	found := map[key]*Victim{}

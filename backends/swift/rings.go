@@ -27,15 +27,15 @@ type Rings struct {
 	From    string               // "/etc/swift", "sw001:/etc/swift"
 	Rings   []ring.Named         // readable rings: account, container, then policies by index
 	Changed map[string]time.Time // modification times, by ring name
-	Broken  []Broken             // unreadable files; a previously read ring also stays in Rings
+	Broken  []Broken             // unreadable files; a ring that was read earlier stays in Rings too
 	Conf    *ring.Conf           // nil without a readable swift.conf; all policies then count as replicated
 	ConfMD5 string               // "" without a swift.conf
 	Notices []string
 
 	Builders map[string]*ring.Builder // by ring name, for builder files found next to the rings
 
-	// Versions maps ring name and MD5 to version, for files seen while watching or found in
-	// the builder's backups.
+	// Versions maps a ring name and an MD5 to a version, for files seen while watching or
+	// found in the builder's backups.
 	Versions map[string]map[string]int
 
 	once  sync.Once
@@ -45,7 +45,7 @@ type Rings struct {
 // Broken describes a file that could not be read.
 type Broken struct{ Name, Why string } // Name: "object.ring.gz", "swift.conf"
 
-// Ring finds a ring by its name: "account", "object-1".
+// Ring finds a ring by its name, such as "account" or "object-1".
 func (r *Rings) Ring(name string) (ring.Named, bool) {
 	if r != nil {
 		for _, n := range r.Rings {
@@ -280,8 +280,8 @@ func (w *ringWatch) build(stamps map[string]string, contents map[string]content)
 	return r
 }
 
-// addRing adds a ring, parsing it if fresh. If it is unchanged or has become unreadable, the
-// previous version is kept.
+// addRing adds a ring, parsing it if it has changed. If it is unchanged or has become
+// unreadable, the previous version is kept.
 func (r *Rings) addRing(old *Rings, file, name string, c content, fresh bool) {
 	before, known := old.Ring(name)
 	parsed, written := before.Ring, old.Changed[name]
@@ -296,7 +296,7 @@ func (r *Rings) addRing(old *Rings, file, name string, c content, fresh bool) {
 		return
 	}
 	n, err := ring.Name(parsed, name, r.Conf)
-	if err != nil { // it contradicts swift.conf but is still worth showing
+	if err != nil { // the ring contradicts swift.conf but is still worth showing
 		r.Notices = append(r.Notices, fleet.Clean(err.Error()))
 	}
 	r.Rings = append(r.Rings, n)

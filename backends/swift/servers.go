@@ -6,7 +6,7 @@ import (
 )
 
 // Dead describes unresponsive servers of one kind on a node that is otherwise up. The other
-// servers still report on the disks, but this kind's data is unreachable.
+// servers still report on the disks, but data of this kind is unreachable.
 type Dead struct {
 	Kinds []Kind
 	Ports []int

@@ -18,9 +18,9 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// remote is a store for ring files on another host. It lists them by MD5 and fetches changed
-// ones as one tar archive. It runs the system's ssh in batch mode, so ~/.ssh/config, agents
-// and known_hosts apply, and ssh never prompts.
+// remote is a store for ring files on another host. It lists them with their MD5s and
+// fetches changed ones as one tar archive. It runs the system's ssh in batch mode, so
+// ~/.ssh/config, agents and known_hosts apply, and ssh never prompts.
 type remote struct {
 	ssh  fleet.SSH
 	path string
@@ -132,7 +132,8 @@ func (r *remote) run(ctx context.Context, command string, limit int) ([]byte, er
 	return nil, &reason{Other, "cannot start ssh: " + fleet.Clean(err.Error()), "install an OpenSSH client"}
 }
 
-// sshSays maps ssh's error messages to explanations. HOST stands for the host's address.
+// sshSays maps ssh's error messages to explanations. HOST is a placeholder for the host's
+// address.
 var sshSays = []struct {
 	text    string
 	trouble Trouble

@@ -7,8 +7,9 @@ import (
 	"ringside/backends/fleet/sorts"
 )
 
-// exchange replaces each address in from with the corresponding one in to, preserving the
-// rest of text. text must contain each address in from exactly once, and none in to.
+// exchange replaces each address in from with the corresponding address in to, preserving
+// the rest of text. The text must contain each old address exactly once, and none of the
+// new ones.
 func exchange(text string, from, to []string) (string, error) {
 	if len(from) != len(to) {
 		return "", fmt.Errorf("it has %d addresses of one colour, but the other colour has %d", len(from), len(to))

@@ -28,7 +28,7 @@ type fakeCaddy struct {
 	trailer bool
 	deaf    bool // accepts changes but ignores them
 	meddle  func()
-	reset   map[string]int // number of requests to reset unread, by method
+	reset   map[string]int // number of requests to reset without reading, by method
 	lost    bool           // drop the response to the next change
 }
 
@@ -152,7 +152,8 @@ func TestCaddyRefuses(t *testing.T) {
 }
 
 // Caddy replaces its admin listener on every change and drops waiting connections.
-// Interrupted reads are retried; an interrupted change is checked before it is retried.
+// Interrupted reads are retried; an interrupted change is retried only after checking
+// whether it took effect.
 func TestCaddyDropsConnections(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
@@ -258,8 +259,8 @@ func TestTraefik(t *testing.T) {
 			if v, err := p.Look(t.Context()); err != nil || v.Live != fleet.Green || !v.Agrees() {
 				t.Errorf("settled: %+v, %v", v, err)
 			}
-			// If Traefik ignores the file, the file is restored so that the switch cannot happen
-			// later.
+			// If Traefik ignores the file, the file is restored so that the switch cannot take
+			// effect later.
 			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 			defer cancel()
 			if err := p.Switch(ctx, fleet.Green, fleet.Blue); err == nil {

@@ -32,20 +32,20 @@ type Answer struct {
 // Asks reports whether test requests can be sent through this proxy.
 func (p *Proxy) Asks() bool { return p.spec.URL != "" }
 
-// Preview sends a test request to c through the proxy, regardless of which colour is live.
-// Only Answer.By shows whether the proxy honoured the preview header.
+// Preview sends a test request to colour c through the proxy, regardless of which colour is
+// live. Only Answer.By shows whether the proxy honoured the preview header.
 func (p *Proxy) Preview(ctx context.Context, c fleet.Colour, path string) (Answer, error) {
 	a, err := p.ask(ctx, path, p.spec.Preview, string(c))
 	return a, p.fail(fmt.Sprintf("test request to %s", c), err)
 }
 
-// Probe sends a test request as a user would.
+// Probe sends a test request the way a user would send a real one.
 func (p *Proxy) Probe(ctx context.Context, path string) (Answer, error) {
 	a, err := p.ask(ctx, path, "", "")
 	return a, p.fail("probe", err)
 }
 
-// unanswered is the error of a probe that got no response at all.
+// unanswered is the error for a probe that got no response at all.
 type unanswered struct{ error }
 
 // tells probes the service and returns one response header.
@@ -127,8 +127,8 @@ type question struct {
 	h2c       bool
 }
 
-// cacheSigns maps each header that indicates a cache hit to a substring of its value; ""
-// matches any value.
+// cacheSigns maps each header that can indicate a cache hit to the substring that its value
+// must contain; "" matches any value.
 var cacheSigns = map[string]string{"Age": "", "Cache-Status": "hit", "X-Cache": "hit", "X-Cache-Status": "hit", "Cf-Cache-Status": "hit"}
 
 // ask sends one request on a fresh connection, since a reused one could still go to the
@@ -197,8 +197,8 @@ func (p *Proxy) signed(h http.Header) fleet.Colour {
 	return by
 }
 
-// tlsConfig returns the TLS settings for an https URL, verifying the name that users
-// request.
+// tlsConfig returns the TLS settings for an https URL. The certificate is verified against
+// the host name that users request.
 func (p *Proxy) tlsConfig() (*tls.Config, error) {
 	u, err := url.Parse(p.spec.URL)
 	if err != nil || u.Scheme != "https" {

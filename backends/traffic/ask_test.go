@@ -13,8 +13,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Direct requests to a colour work in each protocol, do not follow redirects and detect
-// cached responses.
+// Direct requests to a colour work with every protocol and do not follow redirects. Cached
+// responses are detected.
 func TestAt(t *testing.T) {
 	live := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the redirect was followed") }))
 	defer live.Close()
@@ -63,7 +63,7 @@ func TestAt(t *testing.T) {
 	}
 }
 
-// The answering colour is derived from the response headers.
+// The colour that answered is derived from the response headers.
 func TestSigned(t *testing.T) {
 	ha := fleet.Traffic{HAProxy: &fleet.HAProxy{Blue: "be_web_blue", Green: "be_web_green"}}
 	ng := fleet.Traffic{Nginx: &fleet.Nginx{Tells: "X-Upstream", Blue: []string{"10.0.0.1:1", "10.0.0.2:1"}, Green: []string{"10.0.0.1:2"}}}

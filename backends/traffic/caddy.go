@@ -109,8 +109,9 @@ func loopback(host string) bool {
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// counts reads each upstream's in-flight requests. Caddy lists only upstreams in use, so a
-// missing one has none, unless streams outlive a switch. In that case the count is unknown.
+// counts reads the number of in-flight requests for each upstream. Caddy lists only
+// upstreams that are in use, so an unlisted one has no requests. If streams can outlive a
+// switch, however, its count is unknown.
 func (c *caddy) counts(ctx context.Context, v *View, outlive bool) error {
 	var list []struct {
 		Address  string `json:"address"`

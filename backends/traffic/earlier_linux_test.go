@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// HAProxy's clock stops while it is suspended, but its socket still identifies it. A
-// process with a different socket is not mistaken for the one that answered.
+// HAProxy's clock stops while it is suspended, but the process can still be identified by
+// its socket. A process with a different socket is not mistaken for the one that answered.
 func TestHAProxyThatWasStopped(t *testing.T) {
 	if path := os.Getenv("RINGSIDE_TEST_SOCKET"); path != "" { // this process poses as HAProxy
 		if _, err := net.Listen("unix", path+".1.tmp"); err != nil {

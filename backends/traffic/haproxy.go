@@ -53,8 +53,8 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 	return v, h.earlier(ctx, v)
 }
 
-// earlier adds the sessions still held by pre-reload processes, since the current process
-// counts from 0.
+// earlier adds the sessions still held by processes from before a reload, since the current
+// process starts counting at 0.
 func (h *haproxy) earlier(ctx context.Context, v *View) error {
 	out, err := h.command(ctx, "show info")
 	if err != nil {
@@ -136,9 +136,9 @@ func (h *haproxy) fileValue(ctx context.Context) (string, error) {
 	return value, nil
 }
 
-// mapLine returns the single line of a map file with the given key, and its value. A line is
-// a key, whitespace and a value that runs to the end of the line; # starts a comment line
-// (configuration manual, "map").
+// mapLine returns the only line in a map file that has the given key, and its value. A line
+// is a key, whitespace and a value that runs to the end of the line; # starts a comment
+// line (configuration manual, "map").
 func mapLine(text, key string) (line, value string, err error) {
 	for l := range strings.Lines(text) {
 		f := strings.Fields(l)

@@ -52,7 +52,7 @@ func labProxy(t testing.TB) (*lab.Lab, *traffic.Proxy) {
 	return l, p
 }
 
-// The lab's proxy behaves like HAProxy and likewise drops no requests.
+// The lab's proxy behaves like HAProxy: it drops no requests.
 func TestLabSwapsUnderLoad(t *testing.T) {
 	t.Parallel()
 	_, p := labProxy(t)
@@ -134,7 +134,7 @@ func TestLabTrouble(t *testing.T) {
 	}
 }
 
-// A lab container responds only while running, and a port can be bound only once.
+// A lab container responds only while it is running, and a port can be bound only once.
 func TestLabContainers(t *testing.T) {
 	t.Parallel()
 	l, p := labProxy(t)

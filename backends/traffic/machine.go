@@ -32,10 +32,10 @@ type machine interface {
 	run(ctx context.Context, args []string) (output string, err error)
 	hangUp(ctx context.Context, pid int) error
 
-	// These need Linux's /proc.
+	// The following methods need Linux's /proc.
 	clock(ctx context.Context) (now time.Time, uptime time.Duration, err error)
 	processes(ctx context.Context) (stats []string, err error)        // each /proc/PID/stat
-	titles(ctx context.Context, of []process) (map[int]string, error) // their command lines
+	titles(ctx context.Context, of []process) (map[int]string, error) // the processes' command lines
 	descriptors(ctx context.Context, pid int) (links []string, err error)
 }
 
@@ -68,7 +68,7 @@ func (here) dial(ctx context.Context, network, address string) (net.Conn, error)
 
 func (here) run(ctx context.Context, args []string) (string, error) {
 	if _, err := exec.LookPath(args[0]); err != nil && !strings.Contains(args[0], "/") {
-		if path, err := exec.LookPath("/usr/sbin/" + args[0]); err == nil { // not in every user's PATH
+		if path, err := exec.LookPath("/usr/sbin/" + args[0]); err == nil { // /usr/sbin is not in every user's PATH
 			args = append([]string{path}, args[1:]...)
 		}
 	}

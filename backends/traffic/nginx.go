@@ -53,8 +53,8 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 	return v, nil
 }
 
-// open counts the connections to colours that are not live. Only pre-reload workers can hold
-// any.
+// open counts the connections to colours that are not live. Only workers from before a
+// reload can have any.
 func (n *nginx) open(ctx context.Context, v *View, m master) {
 	for c, side := range map[fleet.Colour]*Side{fleet.Blue: &v.Blue, fleet.Green: &v.Green} {
 		if c == v.Live {
@@ -71,8 +71,8 @@ func (n *nginx) open(ctx context.Context, v *View, m master) {
 }
 
 // inForce determines which colour the running workers route to. It fails if nginx does not
-// answer, even if its files are readable. Otherwise a stopped proxy could contradict the
-// colour that the other proxies report, and block a rollback.
+// answer, even if its files are readable. Otherwise a stopped proxy could appear to
+// disagree with the other proxies about the live colour, and block a rollback.
 func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 	var told string
 	var err error
@@ -203,10 +203,12 @@ func (n *nginx) swap(ctx context.Context, was *View, to fleet.Colour) error {
 }
 
 // steady is the number of consecutive probes that must see the new colour when processes
-// cannot be inspected. An old worker accepts connections until it is signalled.
+// cannot be inspected. One is not enough, because an old worker accepts connections until
+// it is signalled.
 const steady = 5
 
-// wait blocks until all workers use the reloaded config. old lists the pre-reload workers.
+// wait blocks until all workers use the reloaded config. old lists the workers from before
+// the reload.
 func (n *nginx) wait(ctx context.Context, to fleet.Colour, old []int) error {
 	limited, cancel := context.WithTimeout(ctx, reloadLimit)
 	defer cancel()

@@ -16,7 +16,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// ticks is USER_HZ, the unit of times in /proc (proc(5)). It is 100 on all our architectures.
+// ticks is USER_HZ, the unit of times in /proc (proc(5)). It is 100 on all supported
+// architectures.
 const ticks = 100
 
 // process holds the fields of /proc/PID/stat.
@@ -140,15 +141,15 @@ func hangUp(ctx context.Context, on machine, pidFile string) error {
 	return on.hangUp(ctx, pid)
 }
 
-// sameStart is how far a process's age may differ from its reported uptime. A slow machine
-// can take this long to load a large configuration.
+// sameStart is the maximum difference between a process's age and its reported uptime. A
+// slow machine can take this long to load a large configuration.
 const sameStart = time.Minute
 
 // earlierThan finds old HAProxy processes that are still draining after a reload. The
 // current process lists them on its command line (-sf). pid must be the process that
 // reported this uptime, not one with the same PID on another machine or in a container.
-// HAProxy's clock stops while it is suspended or its machine is paused, so if the times
-// disagree, the socket is checked instead.
+// HAProxy's clock stops while it is suspended or its machine is paused, so if its age and
+// uptime disagree, the process is identified by its socket instead.
 func earlierThan(ctx context.Context, on machine, pid int, uptime time.Duration, socket string) (out []int, err error) {
 	_, sinceBoot, err := on.clock(ctx)
 	if err != nil {

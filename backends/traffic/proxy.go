@@ -31,14 +31,14 @@ type leaver interface {
 	leave(ctx context.Context, to fleet.Colour) error
 }
 
-// forcer is a driver that can switch the running proxy without its saved config.
+// forcer is a driver that can switch the running proxy without updating its saved config.
 type forcer interface {
 	force(ctx context.Context, to fleet.Colour) error
 }
 
-// Proxy is one proxy in front of one service. It is a watch.Source and provides the reads
-// and switches that plans use. It is safe for concurrent use. Every error it returns is a
-// *fleet.Error or a *MovedError.
+// Proxy is one proxy in front of one service. It is a watch.Source and provides the read
+// and switch operations that plans use. It is safe for concurrent use. Every error it
+// returns is a *fleet.Error or a *MovedError.
 type Proxy struct {
 	service string
 	spec    fleet.Traffic
@@ -76,7 +76,7 @@ func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 // Spec returns the proxy's configuration.
 func (p *Proxy) Spec() fleet.Traffic { return p.spec }
 
-// Name returns the source name: "traffic/web/haproxy".
+// Name returns the source name, such as "traffic/web/haproxy".
 func (p *Proxy) Name() string { return "traffic/" + p.service + "/" + p.spec.Name }
 
 // Target returns the target that identifies the proxy in actions.
@@ -134,7 +134,8 @@ func (p *Proxy) Leave(to fleet.Colour) error {
 }
 
 // Force switches only the running proxy. Use it when the saved config cannot be read or
-// written, such as on a full disk. Users come first; the saved config is fixed later.
+// written, for example because the disk is full. Moving users takes priority; the saved
+// config is fixed later.
 func (p *Proxy) Force(ctx context.Context, to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()

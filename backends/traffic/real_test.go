@@ -73,8 +73,8 @@ func (r *rig) must(t testing.TB, err error) {
 	}
 }
 
-// reload reloads HAProxy and waits until a new process answers, showing that it has read
-// the files.
+// reload reloads HAProxy and waits until a new process answers, which proves that it has
+// read the files.
 func (r *rig) reload(t testing.TB) {
 	t.Helper()
 	worker := func() string {
@@ -113,7 +113,8 @@ func (r *rig) served(t testing.TB) string {
 	return a.Header.Get("X-Served-By")
 }
 
-// Covers the live colour, test requests, the switch, and a second operator's switch.
+// This test covers reading the live colour, test requests, switching, and a switch by a
+// second operator.
 func TestRealSwitch(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
@@ -141,8 +142,8 @@ func TestRealSwitch(t *testing.T) {
 	}
 }
 
-// Twenty swaps under load. HAProxy drops nothing, the others close idle connections, and
-// Caddy 2.6 cuts streams.
+// This test runs twenty swaps under load. HAProxy drops nothing, the other proxies close
+// idle connections, and Caddy 2.6 cuts streams.
 func TestRealSwapsUnderLoad(t *testing.T) {
 	const swaps = 20
 	for _, kind := range kinds {

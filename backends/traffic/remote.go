@@ -62,7 +62,7 @@ func machineOf(t fleet.Traffic, hosts []*ssh.Host) machine {
 	if i := slices.IndexFunc(hosts, func(h *ssh.Host) bool { return h.Spec().Name == t.SSH }); i >= 0 {
 		return remote{hosts[i]}
 	}
-	panic("traffic: the fleet has no SSH address for " + t.SSH) // checked when the file was read
+	panic("traffic: the fleet has no SSH address for " + t.SSH) // validated when the configuration was loaded
 }
 
 // remote is a host reached over SSH.

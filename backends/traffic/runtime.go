@@ -12,7 +12,7 @@ import (
 
 const (
 	commandLimit = 5 * time.Second // timeout for one runtime API command
-	maxAnswer    = 8 << 20         // response size limit; fits `show stat` for thousands of servers
+	maxAnswer    = 8 << 20         // response size limit; enough for `show stat` with thousands of servers
 )
 
 // command sends one command to HAProxy's runtime API and returns the response without its
@@ -39,7 +39,7 @@ func (h *haproxy) command(ctx context.Context, text string) (string, error) {
 		return "", said(ctx, err)
 	}
 	b, err := bound.All(conn, maxAnswer)
-	if err != nil || ctx.Err() != nil { // a closed forwarded connection looks like a short response
+	if err != nil || ctx.Err() != nil { // closing a forwarded connection looks like a short response
 		return "", said(ctx, err)
 	}
 	return strings.TrimRight(string(b), "\n"), nil

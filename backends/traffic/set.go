@@ -11,7 +11,7 @@ type Set struct {
 	by  map[string][]*Proxy
 }
 
-// NewSet returns the proxies of services. They do not connect until first use.
+// NewSet returns the proxies of the given services. They do not connect until first use.
 func NewSet(services []fleet.Service, hosts ...*ssh.Host) *Set {
 	s := &Set{by: map[string][]*Proxy{}}
 	for _, svc := range services {

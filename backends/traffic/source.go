@@ -9,7 +9,8 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// Facts holds what the source "traffic/SERVICE/PROXY" reports. Readings contain a *Facts.
+// Facts holds the data reported by the source "traffic/SERVICE/PROXY". Readings contain a
+// *Facts.
 type Facts struct {
 	Service, Proxy, Kind string
 	*View
@@ -133,7 +134,7 @@ type rates struct {
 	past []Sample
 }
 
-// rateGap is the minimum time between two polls used for a rate.
+// rateGap is the minimum time between two polls that are used to compute a rate.
 const rateGap = 200 * time.Millisecond
 
 func (r *rates) next(at time.Time, v *View) (blue, green Rate, past []Sample) {
@@ -151,7 +152,8 @@ func (r *rates) next(at time.Time, v *View) (blue, green Rate, past []Sample) {
 	return blue, green, r.past
 }
 
-// rate returns the change per second. A counter that decreased was reset by a restart.
+// rate returns the change per second. If a counter decreased, it is assumed to have been
+// reset by a restart.
 func rate(was, now Side, gap time.Duration) Rate {
 	if was.Requests < 0 || now.Requests < was.Requests || now.Errors < was.Errors {
 		return Rate{}

@@ -14,8 +14,8 @@ import (
 	"ringside/backends/fleet/retry"
 )
 
-// applyLimit is how long Traefik gets to pick up a changed file. By default it waits two
-// seconds for further changes (providers.providersThrottleDuration).
+// applyLimit is how long Traefik may take to pick up a changed file. By default it waits
+// two seconds for further changes (providers.providersThrottleDuration).
 const applyLimit = 20 * time.Second
 
 // traefik switches by rewriting a file that Traefik's file provider watches. The active
@@ -117,7 +117,8 @@ func (t *traefik) inForce(ctx context.Context) ([]string, []Server, error) {
 	return urls, servers, nil
 }
 
-// qualified adds the file provider's suffix to name, unless it has a provider already.
+// qualified adds the file provider's suffix to name, unless name already includes a
+// provider.
 func qualified(name string) string {
 	if strings.Contains(name, "@") {
 		return url.PathEscape(name)

@@ -3,7 +3,7 @@
 // switches between them. HAProxy (runtime socket and map file), Caddy (admin API), nginx
 // (include file and reload) and Traefik (file provider) share one interface.
 //
-// The running proxy is the source of truth for what is live. Its saved config can differ
+// The running proxy is the source of truth for the live colour. Its saved config can differ
 // after a crash or a manual change; View.Agrees detects this and Proxy.Settle repairs it.
 package traffic
 
@@ -18,7 +18,7 @@ import (
 // View is an immutable snapshot of one proxy.
 type View struct {
 	Live     fleet.Colour // the colour serving users; "" if neither or unknown (see Why)
-	LiveName string       // the proxy's name for it: a backend or addresses
+	LiveName string       // the proxy's name for Live: a backend or addresses
 	Keeps    bool         // whether the proxy has a saved config that we can read
 	Kept     fleet.Colour // the colour that would be live after a reload or restart
 	KeptName string
@@ -26,7 +26,7 @@ type View struct {
 	Blue     Side
 	Green    Side
 	Leaving  int      // old processes still draining after a reload
-	Unseen   string   // why Sessions may undercount, or ""
+	Unseen   string   // why Sessions may be too low, or ""
 	Version  string   // proxy version, or "" if not reported
 	Insecure string   // why the connection to the proxy is insecure; "" if secure or local
 	Notes    []string // side effects and risks of switching this proxy
@@ -49,7 +49,7 @@ func (v *View) Side(c fleet.Colour) Side {
 
 // Side is one colour as a proxy sees it.
 type Side struct {
-	Name     string   // the proxy's name for it
+	Name     string   // the proxy's name for the colour
 	Servers  []Server // in the proxy's order; empty if not reported
 	Sessions int      // open requests and streams, including those in old processes; -1 if unknown
 	Requests int64    // responses since the proxy started; -1 if unknown

@@ -101,8 +101,8 @@ func NewStore() *Store {
 	return &Store{entries: map[string]Entry{}, wake: map[chan struct{}]struct{}{}}
 }
 
-// Put stores a reading, unless it is older than the current facts. A failed reading keeps
-// the old facts and records the error and when the failures began.
+// Put stores a reading, unless it is older than the current facts. For a failed reading, it
+// keeps the old facts and records the error and when the failures began.
 func (s *Store) Put(r fleet.Reading) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,7 +127,7 @@ func (s *Store) Put(r fleet.Reading) {
 	s.changed()
 }
 
-// Touch wakes subscribers for a change outside the store, such as new log lines or the
+// Touch notifies subscribers of a change outside the store, such as new log lines or the
 // progress of a run.
 func (s *Store) Touch() {
 	s.mu.Lock()

@@ -15,7 +15,7 @@ import (
 // A failed attempt is a reading with Err set.
 type Source interface {
 	Name() string
-	// Read reads once, using its own timeout unless ctx has a deadline.
+	// Read reads the system once, using its own timeout unless ctx has a deadline.
 	Read(ctx context.Context, report func(fleet.Reading))
 	// Watch reports readings until ctx is done, then cleans up and returns. It reconnects
 	// automatically, with backoff and jitter.

@@ -130,7 +130,7 @@ func (s *stuck) Watch(ctx context.Context, _ func(fleet.Reading)) {
 }
 func (s *stuck) Look(ids []string) { s.looked <- ids }
 
-// steady reports once per request.
+// steady is a source that reports once per Refresh call.
 type steady struct {
 	name string
 	ask  chan struct{}
@@ -234,7 +234,7 @@ func TestConcurrentUse(t *testing.T) {
 	}
 }
 
-// Measures one tick, with 500 sources each writing once between ticks.
+// This benchmark measures one tick, with 500 sources each writing once between ticks.
 func BenchmarkTickOf500Sources(b *testing.B) {
 	s := NewStore()
 	var names [500]string

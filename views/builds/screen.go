@@ -107,7 +107,7 @@ func (s *Screen) deploy(it *Item) tea.Cmd {
 	}
 }
 
-// copyResult copies the newest image's reference by digest, and the checksums in sha256sum
+// copyResult copies the newest image's digest reference, and the checksums in sha256sum
 // format.
 func copyResult(it *Item) tea.Cmd {
 	r, _ := build.Newest(it.Records)

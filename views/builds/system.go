@@ -87,7 +87,7 @@ func Items(s *screen.Snapshot) (out []*Item) {
 	return out
 }
 
-// settle fills in a record with the ledger's information about its run.
+// settle adds the ledger's information about a record's run to the record.
 func (it *Item) settle(r *build.Record, runs []actions.RunRecord) {
 	i := slices.IndexFunc(runs, func(run actions.RunRecord) bool { return run.ID == r.Run && plans.Step(&run, r.Build) != nil })
 	if i >= 0 && !runs[i].Status.Final() && r.Run == it.Records[0].Run {
@@ -148,7 +148,7 @@ func Made(r build.Record) string {
 	return strings.Join(parts, ", ")
 }
 
-// Took returns how long the latest build took, or has been running.
+// Took returns how long the latest build took, or how long it has been running.
 func (it *Item) Took(now time.Time) time.Duration {
 	if it.State == build.Running {
 		return now.Sub(it.Began).Truncate(time.Second)

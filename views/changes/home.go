@@ -10,7 +10,7 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// urgency orders the states, starting with the one that most needs attention.
+// urgency lists the states, most urgent first.
 var urgency = []change.State{change.Failed, change.Applying, change.Previewing, change.Ready, change.Unknown, change.Owing, change.Refused, change.Due, change.Current, change.Held}
 
 var homeSigns = map[change.State]glance.Sign{
@@ -18,7 +18,7 @@ var homeSigns = map[change.State]glance.Sign{
 	change.Unknown: glance.Unknown, change.Owing: glance.Warn, change.Refused: glance.Warn, change.Due: glance.Off,
 }
 
-// homeLine shows the change that most needs attention in the room's pane on Home.
+// homeLine shows the most urgent change in the room's pane on the home screen.
 func homeLine(set *apply.Set, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
 	if len(set.Books) == 0 {
 		return r, c, false

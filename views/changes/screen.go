@@ -19,7 +19,8 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// focus is the part of the page that has the cursor. Enter goes down and esc goes up.
+// focus is the part of the page that has the cursor. Enter moves it down a level and esc
+// moves it up.
 type focus int
 
 const (

@@ -44,7 +44,7 @@ func System(set *apply.Set, readOnly bool) screen.System {
 	return y
 }
 
-// facts returns nil unless the last reading of a change succeeded.
+// facts returns a change's facts, or nil if its last reading did not succeed.
 func facts(b *change.Book, s *screen.Snapshot) *change.Facts {
 	e, _ := s.State.Entry(b.Name())
 	if f, _ := e.Facts.(*change.Facts); e.Err == nil {
@@ -96,7 +96,7 @@ func problems(set *apply.Set, s *screen.Snapshot) (out []impact.Problem) {
 	return out
 }
 
-// Summary is one change at a glance.
+// Summary is an overview of one change.
 type Summary struct {
 	Name        string               `json:"change"`
 	Environment string               `json:"environment"`
@@ -164,7 +164,7 @@ func (s Summary) Says() string {
 	return cmp.Or(s.Error, strings.Join(parts, ", "), "not read yet")
 }
 
-// worst returns the state that most needs attention.
+// worst returns the most urgent state.
 func (s Summary) worst() change.State {
 	if i := slices.IndexFunc(urgency, func(state change.State) bool { return s.States[state] > 0 }); i >= 0 {
 		return urgency[i]

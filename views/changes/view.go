@@ -27,7 +27,7 @@ type group struct {
 	names string
 }
 
-// Key depends on the hosts, so a mark never carries over to different hosts.
+// Key is derived from the hosts, so a mark never carries over to different hosts.
 func (g *group) Key() string { return g.names }
 
 func changeColumn(c kit.Column, text func(*row) string) lists.Column[*Screen, *row] {
@@ -84,10 +84,10 @@ func (s *Screen) layOut() {
 	}
 	var lines []string
 	if g, ok := s.groups.Current(); ok {
-		if s.focus == onDiff && kit.Width(g.names) > s.w-20 { // the title may truncate the names
+		if s.focus == onDiff && kit.Width(g.names) > s.w-20 { // the names may be truncated in the title
 			lines = append(lines, g.names)
 		}
-		if s.focus == onDiff || len(g.Effects) == 0 || kit.Width(g.Says) > s.w-18 { // the row may truncate the text
+		if s.focus == onDiff || len(g.Effects) == 0 || kit.Width(g.Says) > s.w-18 { // the text may be truncated in the row
 			lines = append(lines, g.Says)
 		}
 		for _, w := range g.Warnings {
@@ -107,7 +107,7 @@ func (s *Screen) View() string {
 	var parts []string
 	if r, ok := s.changes.Current(); ok && s.focus != onDiff {
 		groups := s.groups.ViewBelow()
-		if s.focus == onChanges { // one cursor at a time
+		if s.focus == onChanges { // show only one cursor at a time
 			groups = s.idleGroups()
 		}
 		parts = append(parts, s.changes.ViewBelow(), s.rule(r.Name+" on "+fleet.Count(r.Hosts, "host"), s.note(r)), groups)
@@ -132,8 +132,8 @@ func (s *Screen) idleGroups() string {
 	return s.groups.ViewBelow()
 }
 
-// note says when the change was last applied or previewed, and whether it still needs
-// verification before production.
+// note reports when the change was last applied or previewed, and whether it must still be
+// verified before it goes to production.
 func (s *Screen) note(r *row) string {
 	ago := func(t time.Time) string {
 		if s.snap.Now.Sub(t) < time.Minute {

@@ -102,7 +102,7 @@ func checkArgs(c *cobra.Command, x actions.Action, args []string, values actions
 		if arg.Required && v == "" {
 			return usage("%s needs --%s: %s", x.Verb, arg.Name, arg.Help)
 		}
-		if arg.Check != nil && (v != "" || c.Flags().Changed(arg.Name)) { // a script's variable may be unset
+		if arg.Check != nil && (v != "" || c.Flags().Changed(arg.Name)) { // the value may come from an unset script variable
 			if err := arg.Check(v); err != nil {
 				return usage("--%s %q: %w", arg.Name, v, err)
 			}

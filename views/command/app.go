@@ -74,10 +74,10 @@ type app struct {
 	choosers      choosers
 	inventory     *inventory.Inventory           // nil without hosts_from
 	listed        *inventory.List                // the inventory's hosts that are in the fleet
-	newer         atomic.Pointer[newList]        // a newer, different list, or nil
+	newer         atomic.Pointer[newList]        // a newer host list that differs, or nil
 	configured    *fleet.Fleet                   // the fleet without the inventory's hosts
 	inventoryWait inventoryWait                  // must be set before the fleet is loaded
-	runner        atomic.Pointer[actions.Runner] // the latest runner; its runs are awaited on a signal
+	runner        atomic.Pointer[actions.Runner] // the latest runner; on a signal, we wait for its runs
 	hungUp        atomic.Bool                    // the first signal was SIGHUP
 }
 

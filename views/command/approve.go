@@ -22,7 +22,7 @@ type planRow struct {
 	Engine  string `json:"engine"`
 	Text    string `json:"text"`
 	Final   string `json:"final"`   // why the step cannot be undone, or "" if it can
-	Confirm string `json:"confirm"` // what the console would require: enter, yes or the word to type
+	Confirm string `json:"confirm"` // confirmation the console would require: enter, yes or a word to type
 }
 
 var planColumns = []column[planRow]{
@@ -224,7 +224,7 @@ func (a *app) line(ctx context.Context) (string, error) {
 	}
 }
 
-// tell prints the findings at or above level least.
+// tell prints the findings at or above the given level.
 func (a *app) tell(p *actions.Plan, least actions.Level) {
 	for _, f := range p.Findings {
 		if f.Level >= least {

@@ -105,8 +105,8 @@ func (w *workshop) until(what string, ok func() bool) {
 
 func (w *workshop) latest() map[string]any { return decode(w.t, w.want(0, "builds list -o json"))[0] }
 
-// stop sends a signal to Ringside once the build has started, and checks the output and
-// that nothing is left behind.
+// stop sends a signal to Ringside once the build has started. It then checks the output and
+// verifies that nothing is left behind.
 func (w *workshop) stop(signal syscall.Signal, underWay func() bool) {
 	w.t.Helper()
 	cmd, out := w.child("build x -y", "")
@@ -177,8 +177,8 @@ func (w *workshop) sh(script string, args ...string) string {
 
 func (w *workshop) docker(args ...string) string { return w.sh(`docker "$@"`, args...) }
 
-// withEngine pushes a base image with a shell to the registry of .ci/engines. Ringside
-// connects to the engine over TLS, while the test uses its socket.
+// withEngine pushes a base image that has a shell to the registry started by .ci/engines.
+// Ringside connects to the engine over TLS, while the test uses its socket.
 func (w *workshop) withEngine() *workshop {
 	if w.engine = os.Getenv("RINGSIDE_TEST_ENGINE_B"); w.engine == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
 		w.t.Skip("no real engine (see .ci/engines)")
@@ -238,7 +238,7 @@ func TestPackerFails(t *testing.T) {
 func TestPackerHostile(t *testing.T) {
 	w := packerWorkshop(t)
 	w.env = append(w.env, "LICENCE=plum,tree-4711", "NPM_TOKEN=quince-0815-x")
-	const flood = "seq 2100" // TestPackerFloods has the full size
+	const flood = "seq 2100" // TestPackerFloods tests the full size
 	w.write("src/hostile.sh", `read answer || echo no stdin; read answer </dev/tty || echo no terminal
 printf '\033]0;title\007\033[2Jcrimson\n'; echo "$LICENCE and $NPM_TOKEN, db_password=sloe-1234"; printf %s "$LICENCE" | base64`)
 	w.template(nullBuilder, shellLocal(flood+"; sh hostile.sh")+`, {"type": "breakpoint"}`)
@@ -253,8 +253,9 @@ printf '\033]0;title\007\033[2Jcrimson\n'; echo "$LICENCE and $NPM_TOKEN, db_pas
 	}
 }
 
-// Packer itself needs minutes of CPU to pass on 100 MB, and the more lines, the longer. So these
-// lines are long, and TestBuildFloods has a million short ones from a stand-in.
+// Packer itself needs minutes of CPU time to forward 100 MB of output, and more lines take
+// longer. This test therefore uses long lines; TestBuildFloods uses a million short ones
+// from a fake Packer.
 func TestPackerFloods(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("set RINGSIDE_TEST_ALL=1")

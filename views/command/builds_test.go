@@ -21,9 +21,9 @@ import (
 	"ringside/backends/lab"
 )
 
-// twoServices returns a lab in which "web" and "api" have release 1 live on blue. Its tests
-// do not run in parallel: while Packer and Puppet are running, the lab's proxy can exceed
-// the few seconds allowed for a switch.
+// twoServices returns a lab in which "web" and "api" have release 1 live on blue. Tests
+// that use it do not run in parallel: while Packer and Puppet are running, the lab's proxy
+// can take longer than the few seconds allowed for a switch.
 func twoServices(t *testing.T) *bench {
 	t.Helper()
 	o := lab.Options{Seed: 1, Engines: []lab.EngineOptions{{Name: "e", Environment: "verification", PullTakes: time.Millisecond}}}
@@ -130,8 +130,8 @@ func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
 	b.live(t, "web green 2, api green 2")
 }
 
-// building starts a build of web that will swap, and holds it in Packer. It returns the run, and a
-// function that lets it go on and returns how it ended.
+// building starts a run that builds web and then swaps, and pauses it in Packer. It returns
+// the run, and a function that lets the run continue and returns its result.
 func (b *bench) building(t *testing.T, env map[string]string) (run string, wait func() result) {
 	building, finish, ended := make(chan struct{}), make(chan struct{}), make(chan result)
 	slow := &bench{lab: b.lab, env: env}
@@ -168,7 +168,7 @@ func TestRollbackWhileBuilding(t *testing.T) {
 	b.live(t, "web blue 1, api blue 1")
 }
 
-// The build has a ledger of its own, as it would on another machine.
+// The build has its own ledger, as it would on another machine.
 func TestRollbackWhileSomebodyElseIsBuilding(t *testing.T) {
 	for _, back := range []string{"rollback web", "runs rollback "} {
 		t.Run(back, func(t *testing.T) {
@@ -302,7 +302,7 @@ echo '{"builds": [{"builder_type": "docker", "artifact_id": "made:1"}]}' >packer
 	}
 }
 
-// script makes a shell script stand in for Packer.
+// script replaces Packer with a shell script.
 func (w *workshop) script(text string) {
 	w.write("bin/packer", "#!/bin/sh\n"+text)
 	w.template(nullBuilder, "")

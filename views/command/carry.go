@@ -167,7 +167,8 @@ const safePoint = actions.DefaultStepTimeout + 5*time.Second
 // follow prints each step as it finishes, until the run ends. A signal cancels the run or
 // stops it at a safe point; either outcome is recorded.
 func (a *app) follow(ctx context.Context, r *actions.Runner, id string, j job, news <-chan struct{}) (actions.RunRecord, error) {
-	// Without a terminal, a lost SSH session only closes the pipes. The run goes on unseen.
+	// Without a terminal, a lost SSH session only closes the pipes. The run continues with no
+	// output.
 	pipes := make(chan os.Signal, 1)
 	signal.Notify(pipes, syscall.SIGPIPE)
 	defer signal.Stop(pipes)
@@ -269,9 +270,9 @@ func (a *app) progress(rec actions.RunRecord, told map[int]time.Time) {
 		}
 		fmt.Fprintln(a.Err, line)
 		if rec.Kind == host.RunID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
-			continue // the output is available from ringside runs show
+			continue // the output is available from "ringside runs show"
 		}
-		if s.Target.Kind == fleet.KindBuild { // its log was shown as it ran
+		if s.Target.Kind == fleet.KindBuild { // the build's log was shown while it ran
 			s.Output = s.Output[max(0, len(s.Output)-5):]
 		}
 		for _, o := range s.Output {
@@ -359,8 +360,8 @@ func skipped(targets []fleet.Target) []resultRow {
 	return out
 }
 
-// planned reports whether a plan has steps for a target. A pull targets images, each of
-// which represents the containers that use it.
+// planned reports whether a plan has steps for a target. The targets of a pull are images,
+// each of which represents the containers that use it.
 func planned(p *actions.Plan, t fleet.Target) bool {
 	for _, x := range p.Targets {
 		if x.Key() == t.Key() || x.Kind != t.Kind {

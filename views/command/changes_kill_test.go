@@ -15,7 +15,7 @@ import (
 // mortal is a ledger that kills its process just before or after it records a step.
 type mortal struct {
 	actions.Ledger
-	point string // "before done: apply on h3"
+	point string // such as "before done: apply on h3"
 }
 
 func (m mortal) Step(ctx context.Context, run string, steps ...actions.StepRecord) error {
@@ -76,8 +76,8 @@ var countedRun = shellChange(8, "kick", "etc/init.d/swiftd restart; echo x >>cou
 
 const applyAll = "apply c --wave 1 -y --reason test"
 
-// appliedOnce checks that a run of countedRun ended in the expected state, whatever path it
-// took.
+// appliedOnce checks that a run of countedRun ended in the expected state, regardless of
+// how it got there.
 func (b *changeBench) appliedOnce() {
 	b.t.Helper()
 	b.want(0, "changes show c", fmt.Sprintf("h[1-%d]  up to date", len(b.Hosts)))

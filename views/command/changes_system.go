@@ -209,7 +209,7 @@ The preview is a separate run; it sends the files to a staging directory on the 
 --dry-run stops after it. Without that flag, previews less than 15 minutes old are
 reused. The exit code is 3 if a host was left behind, failed, or still needs a restart.`}
 	values := map[string]*string{}
-	for _, arg := range action.Args[1:] { // the hosts are positional
+	for _, arg := range action.Args[1:] { // skip the hosts, which are positional arguments
 		values[arg.Name] = c.Flags().String(arg.Name, arg.Default, arg.Help)
 	}
 	return a.changeCommand(c, func(ctx context.Context, x chosenChange) error {
@@ -278,7 +278,7 @@ func (a *app) preview(ctx context.Context, x *chosenChange, hosts string) error 
 	a.complain("run %s: %s", id, plan.Title)
 	rec, err := runner.Wait(ctx, id)
 	if err != nil {
-		runner.Cancel(id) // whatever the signal, there is nothing to resume
+		runner.Cancel(id) // a preview is never resumed, whichever signal it was
 		_, _ = runner.Wait(context.WithoutCancel(ctx), id)
 		return exit(ExitCancelled, "the preview was cancelled; nothing was applied")
 	}
@@ -294,7 +294,7 @@ func (a *app) preview(ctx context.Context, x *chosenChange, hosts string) error 
 func (a *app) suggestUnits(x chosenChange) {
 	units := map[string][]string{}
 	for _, h := range x.hosts {
-		r, _ := x.Record(h.Name) // it was just read
+		r, _ := x.Record(h.Name) // the record was just read
 		for verb, list := range map[string][]string{"stop": r.Started, "restart": x.at.Holds.Free(h.Name, r.Owed)} {
 			for _, unit := range list {
 				units[verb] = append(units[verb], h.Name+"/"+unit)

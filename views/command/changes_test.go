@@ -92,16 +92,16 @@ func toolBench(t *testing.T, n int, tool string) *changeBench {
 }
 
 // shellChange returns a script that prints plan in a dry run. Otherwise the script sets the
-// number of workers and runs the command given as then. The pause ensures that the file is
-// clearly newer than a running daemon.
+// number of workers and runs the "then" command. It pauses so that the file is clearly
+// newer than a running daemon.
 func shellChange(workers int, plan, then string) string {
 	return fmt.Sprintf("#!/bin/sh\ncd\nif [ \"$1\" = -n ]; then grep -q %d etc/swiftd.conf || printf 'write /proc/self/cwd/etc/swiftd.conf\\n%s\\n'; exit; fi\n"+
 		"sleep 0.06; echo 'workers = %[1]d' >etc/swiftd.conf\n%[3]s\n", workers, plan, then)
 }
 
-// troubles tests the three mistakes that changes are designed to prevent. proper sets 8
-// workers and restarts the daemon; sloppy sets 16, restarts nothing, and starts the daemon
-// with a plain command.
+// troubles tests the three mistakes that changes are designed to prevent. The "proper"
+// version sets 8 workers and restarts the daemon; the "sloppy" one sets 16, restarts
+// nothing, and starts the daemon with a plain command.
 func (b *changeBench) troubles(normal, held, wrong, entry, proper, sloppy string, puppet bool) {
 	const yes = " -y --reason test --override test"
 	b.in(wrong, "echo environment=verification >etc/ringside/marker")
@@ -206,7 +206,7 @@ func TestApplyStops(t *testing.T) {
 	b.Write("h4", "fail", "")
 	b.want(ExitFailed, "apply c h[2-5] --wave 1 --max-failures 2 -y --reason test")
 	b.is("h2", "workers = 8 running")
-	b.is("h5", "workers = 4 running") // the budget spans waves
+	b.is("h5", "workers = 4 running") // the failure budget spans waves
 	b.want(ExitFailed, "status", "failed or did not finish on h[1,3-4]", "has not reached h6")
 
 	// The next run finds nothing to change on the hosts where the first one failed, but they

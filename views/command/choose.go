@@ -24,12 +24,12 @@ type chooser interface {
 	targets(ctx context.Context, a *app, args []string) ([]fleet.Target, *watch.State, error)
 }
 
-// narrowing is a flag whose comma-separated values narrow a selection. It refuses an empty
-// value, so that a script's unset variable does not select everything.
+// narrowing is a flag whose comma-separated values narrow a selection. It rejects an empty
+// value, so that an unset variable in a script does not select everything.
 type narrowing []string
 
 func (n *narrowing) String() string { return strings.Join(*n, ",") }
-func (n *narrowing) Type() string   { return "stringSlice" } // cobra offers such a flag again
+func (n *narrowing) Type() string   { return "stringSlice" } // makes cobra complete the flag more than once
 
 func (n *narrowing) Set(text string) error {
 	values := strings.Split(text, ",")
@@ -73,8 +73,8 @@ func (c *containerChoice) targets(ctx context.Context, a *app, args []string) ([
 	return targets, w.state, nil
 }
 
-// lookForAct is like look, for commands that change something. It requires every engine to
-// answer; otherwise a name could be ambiguous or a filter incomplete.
+// lookForAct is like look, but for commands that change something. It requires every engine
+// to answer; otherwise a name could be ambiguous or a filter incomplete.
 func (a *app) lookForAct(ctx context.Context, engines []string) (*world, error) {
 	w, err := a.look(ctx, engines)
 	if err != nil {

@@ -40,7 +40,7 @@ type Demo struct {
 	Faults *tour.Faults      // faults that the tour injects; nil means no tour
 	Close  func() error
 
-	Builder build.Simulation // stands in for Packer
+	Builder build.Simulation // simulates Packer
 
 	Held map[fleet.Target]string // targets that start out on hold, with the reason
 }
@@ -50,13 +50,13 @@ type Options struct {
 	Args    []string // excluding the program name
 	Version string   // if "", taken from the build info
 	Commit  string   // likewise
-	Date    string   // likewise; the commit date, RFC 3339
+	Date    string   // the commit date in RFC 3339; same default as Version
 
 	// StartDemo starts the embedded fleet. It is supplied by main, the only package allowed
 	// to import the lab.
 	StartDemo func() (*Demo, error)
 
-	In       io.Reader // In, Out, Err and Getenv default to the process's own
+	In       io.Reader // In, Out, Err and Getenv default to those of the process
 	Out, Err io.Writer
 	Getenv   func(string) string
 	// Signals delivers requests to cancel (os.Interrupt) or to stop at a safe point (any

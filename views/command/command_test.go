@@ -23,7 +23,7 @@ type bench struct {
 	env    map[string]string
 	change func(*fleet.Fleet) // modifies the lab's fleet; may be nil
 
-	builder build.Simulation // stands in for Packer; change may set it
+	builder build.Simulation // simulates Packer; the change function may set it
 }
 
 func engine(name, env string, containers ...lab.ContainerSpec) lab.EngineOptions {
@@ -81,7 +81,8 @@ func (b *bench) run(t *testing.T, args ...string) result {
 	return b.typed(t, "", args...)
 }
 
-// typed runs a command line with in as terminal input, or with no terminal if in is empty.
+// typed runs a command line with the given terminal input, or with no terminal if the input
+// is empty.
 func (b *bench) typed(t *testing.T, in string, args ...string) result {
 	t.Helper()
 	var out, errOut bytes.Buffer
@@ -332,7 +333,7 @@ func TestHoldByAnotherAddress(t *testing.T) {
 	}
 }
 
-// TestGuardsSee checks that a guard gets the data it needs: what depends on a container.
+// TestGuardsSee checks that a guard gets the data it needs: a container's dependents.
 func TestGuardsSee(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
@@ -347,8 +348,8 @@ func TestSilentEngine(t *testing.T) {
 	b := newBench(t)
 	b.lab.Engine("test").Hang(true)
 	b.run(t, "hold", "list") // creates the ledger
-	// The other engines must answer within the same timeout, so it is long and all the
-	// commands run concurrently.
+	// The other engines must answer within the same timeout, so the timeout is long and all
+	// the commands run concurrently.
 	var list, status, check, act, show result
 	var all sync.WaitGroup
 	for r, args := range map[*result]string{&list: "containers list -o json", &status: "status -o json", &check: "check",

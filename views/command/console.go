@@ -23,8 +23,8 @@ import (
 // closeLimit is how long to wait for the sources to stop before abandoning them.
 const closeLimit = 2 * time.Second
 
-// console runs the console, and restarts it whenever it asks to load the inventory's new
-// hosts.
+// console runs the console, and restarts it whenever the console asks to load new hosts
+// from the inventory.
 func (a *app) console(ctx context.Context) error {
 	if a.flags.noColor {
 		os.Setenv("NO_COLOR", "1")
@@ -32,10 +32,11 @@ func (a *app) console(ctx context.Context) error {
 	if a.flags.tour && a.flags.readOnly {
 		return usage("--tour changes the demo fleet, so it cannot be used with --read-only")
 	}
-	// Measuring the first symbol builds a 2 MB table. Build it while the configuration loads.
+	// The first width measurement of a symbol builds a 2 MB table. Build it while the
+	// configuration loads.
 	safe.Go("width table", func() { kit.Width(kit.Unicode.Cursor) })
 	a.inventoryWait = waitIfMissing
-	lasting := len(a.closers) // such as the log, which outlives a fleet
+	lasting := len(a.closers) // closers that outlive a fleet, such as the log's
 	if _, err := a.load(); err != nil {
 		return err
 	}
@@ -101,7 +102,7 @@ func (a *app) showConsole(ctx context.Context, latest *atomic.Pointer[actions.Ru
 	return err
 }
 
-// dark reports whether the configured theme is dark; nil means follow the terminal.
+// dark reports whether the configured theme is dark; nil means use the terminal's setting.
 func dark(theme string) *bool {
 	yes := theme == "dark"
 	if !yes && theme != "light" {

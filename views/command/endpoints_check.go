@@ -60,7 +60,7 @@ unless it is announced. --read-timeout sets the time limit of each leg (default 
 	return c
 }
 
-// endpointVerdict is one endpoint's result for a monitoring system.
+// endpointVerdict is one endpoint's result, as reported to a monitoring system.
 type endpointVerdict struct {
 	Name   string `json:"name"`
 	URL    string `json:"url"`
@@ -162,7 +162,7 @@ func (a *app) printComparison(from, to endpoints.Endpoint) error {
 			return exit(pluginUnknown, "cannot compare: %s: %s", v.Name, v.Text)
 		}
 	}
-	// If no leg works, "no difference" could be mistaken for good news.
+	// If no leg works, "no difference" could be mistaken for success.
 	works := func(v endpointVerdict) bool { return endpoint.Tally{}.Add(v.Report)[endpoint.Works] > 0 }
 	if len(from.Report.Addresses) == 0 || !works(c.From) && !works(c.To) {
 		return exit(pluginUnknown, "cannot compare: %s: %s", c.From.Name, c.From.Text)

@@ -135,7 +135,7 @@ func (a *app) probe(ctx context.Context, targets []endpoint.Target) []endpoints.
 		targets[i].Limit = a.flags.readTimeout
 	}
 	var wg sync.WaitGroup
-	for i, source := range endpoint.Sources(targets) { // separately, since two may have the same name
+	for i, source := range endpoint.Sources(targets) { // one source each, since two targets may have the same name
 		wg.Add(1)
 		safe.Go("probe "+targets[i].Name, func() {
 			defer wg.Done()

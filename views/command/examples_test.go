@@ -100,8 +100,8 @@ func newRoot() *cobra.Command {
 	return root
 }
 
-// TestDocsParse checks every link, every command in a shell block, and the command and
-// flag names in running text.
+// TestDocsParse checks every link, every command in a shell block, and the command and flag
+// names in the prose.
 func TestDocsParse(t *testing.T) {
 	t.Parallel()
 	root, seen := newRoot(), 0
@@ -177,7 +177,7 @@ func TestDocsRun(t *testing.T) {
 	t.Cleanup(func() { l.Close() })
 	ringDir, _ := rings(t)
 	paths := map[string]string{"/etc/swift": ringDir, "./new": ringDir, "swiftd.conf": filepath.Join(ringDir, "swift.conf"), "saved": filepath.Join(t.TempDir(), "saved")}
-	for path, text := range pages(t) { // one at a time: they share the BMCs' few sessions
+	for path, text := range pages(t) { // one at a time, since the BMCs allow few sessions
 		if slices.Contains(runElsewhere, filepath.Base(path)) {
 			continue
 		}

@@ -78,8 +78,9 @@ colours end soon.`,
 	return c
 }
 
-// readShift adds the runs since a given time to snap, plus older unfinished ones. Unlike a
-// snapshot, it fails if the ledger is unreadable, because "no holds" would be misleading.
+// readShift adds to snap all runs since the given time, plus any older unfinished ones.
+// Unlike a snapshot, it fails if the ledger is unreadable, because "no holds" would be
+// misleading.
 func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.Time) (err error) {
 	ctx, cancel := a.limited(ctx, readLimit)
 	defer cancel()
@@ -101,8 +102,8 @@ func (a *app) readShift(ctx context.Context, snap *screen.Snapshot, since time.T
 	return err
 }
 
-// problemNotes lists the problems. A time later than start is just when this command
-// noticed the problem, so it is treated as unknown.
+// problemNotes lists the problems. A problem's Since is omitted unless it is before start,
+// because a later time shows only when this command noticed the problem.
 func problemNotes(snap *screen.Snapshot, start time.Time) (out []handoverRow) {
 	for _, p := range impact.Causes(snap.Problems) {
 		r := handoverRow{Section: "problems", Kind: "problem", Subject: p.Subject.String(), Text: p.Text, Status: p.Severity.String(), Note: p.Acked}
@@ -137,10 +138,10 @@ func runNotes(list []actions.RunRecord) (out []handoverRow) {
 	return out
 }
 
-// holdNotes lists old colours, holds, and any acknowledgements that expire before the time
-// soon.
+// holdNotes lists old colours, holds, and any acknowledgements that expire before the given
+// time.
 func holdNotes(snap *screen.Snapshot, soon time.Time) (out []handoverRow) {
-	kept := map[string]bool{} // IDs of the containers of old colours, each of which has a hold
+	kept := map[string]bool{} // IDs of the old colours' containers; each has a hold
 	for _, s := range snap.Services {
 		live := cmp.Or(s.Live, s.Seen())
 		if live == "" {

@@ -109,7 +109,7 @@ Prefix any other target with its kind, as in plugin:backup or image:tokyo-1/node
 			}
 		}
 		state := &watch.State{}
-		if len(engines) > 0 { // key holds by engine ID, which all users share, or by address if the engine is down
+		if len(engines) > 0 { // holds are keyed by engine ID, which is the same for all users, or by address if the engine is down
 			w, err := a.look(ctx, engines)
 			if err != nil {
 				return err
@@ -281,8 +281,8 @@ func (a *app) holdRelease() *cobra.Command {
 		})}
 }
 
-// named finds holds by the name their creator used. It returns our own holds, and the owner
-// of a matching hold from another account.
+// named finds holds by the name their creator used. It returns our own holds and, if
+// another account has a matching hold, its owner.
 func named(all []actions.Hold, name string) (ours []actions.Hold, others string) {
 	for _, h := range all {
 		switch {

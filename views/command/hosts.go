@@ -42,7 +42,8 @@ func (c *hostChoice) flags(a *app, cmd *cobra.Command) {
 // common maps each selector prefix, such as "site" in site:tokyo, to a host's values.
 var common = fleet.Traits
 
-// needs returns what a host must have to be selected, and the configuration key for it.
+// needs returns what a host must have in order to be selected, and the corresponding
+// configuration key.
 func (c *hostChoice) needs() (what, key string) {
 	if c.ssh {
 		return "SSH address", "ssh"
@@ -79,7 +80,7 @@ func (c *hostChoice) targets(ctx context.Context, a *app, args []string) ([]flee
 }
 
 // pick returns the selected hosts in fleet order, without duplicates. An explicitly named
-// host must meet the requirement given by needs.
+// host must meet the requirement returned by c.needs.
 func (c *hostChoice) pick(a *app, args []string) ([]fleet.Host, error) {
 	a.inventoryWait = waitIfOld
 	f, err := a.load()
@@ -237,7 +238,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 	var wg sync.WaitGroup
 	engines := enginesOf(f, targets)
 	for _, s := range servicesAt(f, targets, engines) {
-		for _, e := range s.Engines { // the other engines that could serve its users
+		for _, e := range s.Engines { // the other engines that could serve the service's users
 			if !slices.Contains(engines, e) {
 				engines = append(engines, e)
 			}
@@ -274,7 +275,8 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 	return state, ctx.Err()
 }
 
-// servicesAt returns the services on engines, if targets could take them down.
+// servicesAt returns the services on the given engines, if an action on the targets could
+// take them down.
 func servicesAt(f *fleet.Fleet, targets []fleet.Target, engines []string) (out []fleet.Service) {
 	if !slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost || t.Kind == fleet.KindContainer }) {
 		return nil
@@ -287,7 +289,8 @@ func servicesAt(f *fleet.Fleet, targets []fleet.Target, engines []string) (out [
 	return out
 }
 
-// enginesOf returns the engines that run the targets or run on them, without duplicates.
+// enginesOf returns the engines that the targets run on, or that run on the targets,
+// without duplicates.
 func enginesOf(f *fleet.Fleet, targets []fleet.Target) []string {
 	var out []string
 	hosts := map[string]bool{}

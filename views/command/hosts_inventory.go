@@ -103,14 +103,14 @@ func (a *app) watchInventory(s *screen.System) {
 	}
 }
 
-// newList is a list of hosts that the console has yet to load.
+// newList is a list of hosts that the console has not loaded yet.
 type newList struct {
 	*inventory.List
 	changes string
 }
 
-// outdatedHosts blocks a plan if the inventory has since changed or dropped its hosts.
-// Their old addresses may now belong to other machines.
+// outdatedHosts blocks a plan if any of its hosts has since been changed in or removed from
+// the inventory. Their old addresses may now belong to other machines.
 func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) (out []actions.Finding) {
 	newer := a.newer.Load()
 	if newer == nil || p.Undo {

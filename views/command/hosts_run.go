@@ -26,8 +26,9 @@ import (
 	"ringside/views/hosts"
 )
 
-// hostAction sets up the command for an action on hosts. split separates the hosts from the
-// other arguments, which it stores in values. direct may do the work without a plan.
+// hostAction sets up the command for an action on hosts. The split function separates the
+// hosts from the other arguments, which it stores in values. The direct function may do the
+// work without a plan.
 func (a *app) hostAction(c *cobra.Command, id string, split func(args []string, values actions.Args) []string,
 	direct func(context.Context, []fleet.Host, actions.Args) (done bool, err error)) *cobra.Command {
 	x, _ := a.registry.Get(id)

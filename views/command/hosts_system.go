@@ -147,8 +147,8 @@ func (a *app) surveyHosts(ctx context.Context, choice *hostChoice, args []string
 	return impact.HostReports(list, store.State(), time.Now()), ctx.Err()
 }
 
-// printFacts prints hosts as structured output, or by calling table. It fails if any host
-// did not answer.
+// printFacts prints hosts as structured output, or by calling the table function. It fails
+// if any host did not answer.
 func (a *app) printFacts(rows []hostFacts, table func() error) error {
 	if a.flags.output != "table" {
 		table = func() error { return emit(a, rows, nil) }

@@ -36,7 +36,7 @@ func newSSHBench(t *testing.T, n int, more ...string) *sshBench {
 	return b
 }
 
-// want runs a command line, checks its exit code and what it printed, and returns stdout.
+// want runs a command line, checks its exit code and output, and returns stdout.
 func (b *sshBench) want(code int, args string, parts ...string) string {
 	b.t.Helper()
 	words, command, dash := strings.Cut(args, " -- ")

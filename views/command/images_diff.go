@@ -111,8 +111,9 @@ func (a *app) instancesOf(ctx context.Context, w *trace.World, state *watch.Stat
 	return out, nil
 }
 
-// markersOf reads the markers of the containers' hosts, without the word that names the host. It
-// reports the hosts that do not answer, and returns the exit code for them.
+// markersOf reads the markers of the containers' hosts, omitting the "host=" field. It
+// reports any hosts that do not answer, and returns an error with the corresponding exit
+// code.
 func (a *app) markersOf(ctx context.Context, containers []*docker.Container) (_ map[string]string, partial error) {
 	ctx, cancel := a.limited(ctx, 3*readLimit)
 	defer cancel()

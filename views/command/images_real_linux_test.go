@@ -85,7 +85,8 @@ func (e ownEngine) onDisk() float64 {
 
 // load adds unlabelled images app:FROM to app:TO to the engine. Image n is built on base
 // n%10 and adds three layers: one with only a directory, one with dependencies shared with
-// a few other images, and one of its own. If bases is set, load also adds the base images.
+// a few other images, and one that is unique. If bases is set, load also adds the base
+// images.
 func (e ownEngine) load(from, to int, scale int, bases bool) {
 	var archive bytes.Buffer
 	w, known := tar.NewWriter(&archive), map[string]string{}
@@ -151,7 +152,8 @@ func TestRealPruneFreesWhatItSays(t *testing.T) {
 	for n := 0; n < 490; n += 13 {
 		e.create(fmt.Sprint("c", n), fmt.Sprint("app:", n))
 	}
-	// The engine's own builds have parents and intermediate images, and images can have several names.
+	// Images built on the engine have parents and intermediate images, and an image can have
+	// several names.
 	e.docker([]byte("FROM app:1\nENV A=c\nLABEL b=c\n"), "build", "-t", "built:1", "-")
 	e.docker([]byte("FROM app:2\nENV A=c\n"), "build", "-t", "built:2", "-")
 	e.create("built", "built:2")

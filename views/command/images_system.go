@@ -104,7 +104,7 @@ func (a *app) readSources(ctx context.Context, sources []watch.Source) (state *w
 	return state, partial
 }
 
-// stockItems returns the images and volumes in a state.
+// stockItems returns the images and volumes in the given state.
 func (a *app) stockItems(ctx context.Context, state *watch.State) (out []*stock.Item) {
 	held := prune.Held(a.held(ctx), time.Now())
 	for _, f := range watch.Latest[*docker.Images](state) {

@@ -48,8 +48,8 @@ The exit code is 3 if a source did not answer.`,
 	return c
 }
 
-// traceSources returns the sources for the images on all engines, for ref and the flawed
-// bases in their registries, and for the named systems.
+// traceSources returns the sources needed for a trace: the images on all engines, the
+// registry entries for ref and the flawed bases, and the named systems.
 func (a *app) traceSources(ref string, systems ...string) ([]watch.Source, error) {
 	sources, err := a.stockSources(fleet.KindImage, nil, false)
 	for _, b := range append(slices.Clone(fleet.FlawedBases.Of(a.fleet)), fleet.Base{Image: ref}) {

@@ -13,8 +13,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// expiryWait allows for a pass of the container updater and then one of the expirer. By default,
-// each runs every 5 min.
+// expiryWait allows time for one pass of the container updater, followed by one pass of the
+// expirer. By default, each runs every 5 min.
 const expiryWait = 15 * time.Minute
 
 // probeCluster runs the checks of "swift probe --daemons" and "swift settled" as the tests of an install.

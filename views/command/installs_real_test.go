@@ -11,7 +11,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// It starts a cluster of its own, because the tests of backends/swift break the shared one.
+// This test starts its own cluster, because the tests in backends/swift break the shared
+// one.
 func TestInstallProbesRealSwift(t *testing.T) {
 	script := os.Getenv("RINGSIDE_TEST_SWIFT_RIG")
 	if script == "" || os.Getenv("RINGSIDE_TEST_ALL") == "" {
@@ -29,7 +30,7 @@ func TestInstallProbesRealSwift(t *testing.T) {
 	if text, err := os.ReadFile(filepath.Join(dir, "rig.json")); err != nil || json.Unmarshal(text, &state) != nil {
 		t.Fatal("cannot read the rig's state:", err)
 	}
-	t.Setenv("RIG_KEY", "key-of-the-probe") // it is masked in later tests too
+	t.Setenv("RIG_KEY", "key-of-the-probe") // this value is masked in later tests too
 	b := installBench(t)
 	simulated := b.change
 	b.change = func(f *fleet.Fleet) {
@@ -39,7 +40,8 @@ func TestInstallProbesRealSwift(t *testing.T) {
 			Proxies: []string{"http://" + state.Net + ".10:8080"}, Auth: &fleet.SwiftAuth{TempAuth: "rig"}}}
 		patient(f)
 	}
-	// install runs the expirer, and what it needs, until the command ends.
+	// install runs an install command, and keeps running the container updater and the
+	// expirer until the command ends.
 	install := func(line string, code int, says ...string) {
 		ended := make(chan result, 1)
 		go func() { ended <- b.line(t, "install "+line+" --yes --reason x --read-timeout 1m") }()

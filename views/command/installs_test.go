@@ -41,7 +41,7 @@ func TestInstall(t *testing.T) {
 		says []string
 	}{
 		{"run storage sw001,sw151 --release sw001,sw151 --override x --yes --reason x --read-timeout 1m", ExitBlocked, []string{"sw001: has disks in the rings", "sw151: serves web", "containers on tokyo-1"}},
-		{"run probed sw123 --yes --reason x --read-timeout 1m", ExitBlocked, []string{"it is not tagged new"}}, // it may hold an undeclared database
+		{"run probed sw123 --yes --reason x --read-timeout 1m", ExitBlocked, []string{"it is not tagged new"}}, // the host may have an undeclared database
 		{"run other sw121", ExitUsage, []string{"no profile"}},
 		{"run storage sw121,sw125 --yes --reason x --read-timeout 1m", ExitDone, nil},
 		{"list", ExitDone, []string{"sw[121,125]", "tested"}},

@@ -67,7 +67,7 @@ func (a *app) recalled() *watch.Store {
 	return store
 }
 
-// cloudsFor returns the sources of the clouds that the arguments can refer to.
+// cloudsFor returns the sources for the clouds that the arguments could refer to.
 func (a *app) cloudsFor(args []string) (out []watch.Source, err error) {
 	if _, err := a.load(); err != nil {
 		return nil, err

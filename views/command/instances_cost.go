@@ -116,7 +116,8 @@ func (a *app) readUsage(ctx context.Context, period cloud.Span) (uses map[string
 	return uses, failed
 }
 
-// costRows sums usage up by one of costKeys. Different units are never added together.
+// costRows totals usage, grouped by one of costKeys. Different units are never added
+// together.
 func costRows(f *fleet.Fleet, uses map[string][]cloud.Use, month, by string) (rows []*costRow) {
 	key, at := costKeys[by], map[string]*costRow{}
 	for _, c := range fleet.Clouds.Of(f) {
@@ -127,7 +128,7 @@ func costRows(f *fleet.Fleet, uses map[string][]cloud.Use, month, by string) (ro
 			if priced {
 				item.PerHour = &price
 			}
-			if by == "instance" { // several may share a name
+			if by == "instance" { // several instances may share a name
 				id += u.ID
 			}
 			r := at[id]
@@ -198,7 +199,7 @@ func (a *app) printCost(rows []*costRow, by string, asCSV bool) error {
 	})
 }
 
-// asText keeps a spreadsheet from running a tag's value as a formula.
+// asText keeps a spreadsheet from evaluating a tag's value as a formula.
 func asText(s string) string {
 	if strings.IndexAny(s, "=+-@") == 0 {
 		return "'" + s

@@ -16,7 +16,8 @@ import (
 	"ringside/backends/traffic/traffictest"
 )
 
-// A node for libvirt's test driver, which gives the first domain the second address of the range.
+// libvirtNode configures libvirt's test driver, which gives the first domain the second
+// address in the range.
 const libvirtNode = `<node>
 <network><name>n</name><ip address="127.0.4.1" prefix="24"><dhcp><range start="127.0.4.20" end="127.0.4.29"/></dhcp></ip></network>
 <domain type="test"><name>owned</name><memory>1048576</memory><os><type>hvm</type></os><devices><interface type="network"><source network="n"/></interface></devices></domain>
@@ -31,9 +32,9 @@ const acrossCompose = `services:
     healthcheck: {test: [CMD, /svc, -probe, "http://${RINGSIDE_IP}:${RINGSIDE_PORT}/healthz"], interval: 2s, timeout: 30s}
 `
 
-// Blue runs on a real engine whose host is an instance in the EC2 double, and green on one
-// whose host is a domain of a real libvirtd. Only their addresses join them. The test logs the
-// figure in docs/performance.md.
+// Blue runs on a real engine whose host is an instance in the fake EC2. Green runs on one
+// whose host is a domain of a real libvirtd. Hosts are matched to instances only by
+// address. The test logs the figure quoted in docs/performance.md.
 func TestRealSwapBetweenClouds(t *testing.T) {
 	image := os.Getenv("RINGSIDE_TEST_SERVICE")
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" || image == "" {

@@ -68,13 +68,13 @@ func (a *app) instancesSystem() system {
 	}
 }
 
-// withGuests stores the known state of the instances that go down with the targets. It
-// returns a fleet and targets in which those instances appear as hosts.
+// withGuests stores the known state of the instances that would go down with the targets.
+// It returns a fleet and targets in which those instances appear as hosts.
 func (a *app) withGuests(ctx context.Context, f *fleet.Fleet, targets []fleet.Target, store *watch.Store) (*fleet.Fleet, []fleet.Target) {
 	for i, c := range a.clouds.All() {
 		source := a.clouds.Sources()[i]
 		if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindInstance && t.Scope == c.Spec.Name }) {
-			source.Recall(store.Put) // it was listed when the targets were chosen
+			source.Recall(store.Put) // the cloud was listed when the targets were chosen
 		}
 		hypervisor := slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost && t.Name == c.Spec.Host })
 		if hypervisor {
@@ -95,7 +95,7 @@ type cloudRow struct {
 	Kind      string `json:"kind"` // cloud
 	Name      string `json:"name"`
 	Type      string `json:"type"`
-	Instances *int   `json:"instances"` // null if the cloud did not answer; likewise the next two
+	Instances *int   `json:"instances"` // this field and the next two are null if the cloud did not answer
 	Running   *int   `json:"running"`
 	Unowned   *int   `json:"unowned"`
 	PerDay    string `json:"cost_per_day"`

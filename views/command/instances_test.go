@@ -131,7 +131,7 @@ func TestSandboxWithoutAnAddressSaysSo(t *testing.T) {
 	if r := b.prints(t, "sandbox up vm --name mine --yes -o env", ExitDone, "SANDBOX_HOST="); strings.Contains(r.err, "no address") {
 		t.Error(r.err)
 	}
-	b.prints(t, "sandbox sleep mine --yes", ExitDone) // libvirt knows no address of a domain that is off
+	b.prints(t, "sandbox sleep mine --yes", ExitDone) // libvirt reports no address for a domain that is off
 	b.prints(t, "sandbox show mine -o env", ExitDone, "SANDBOX_NAME=mine", "has no address")
 }
 
@@ -262,7 +262,8 @@ func TestCost(t *testing.T) {
 	b.prints(t, "cost --month 2025-12 -o json", ExitDone, "[]")
 }
 
-// TestThousandInstances logs the figures in docs/performance.md. Every response takes 20 ms.
+// TestThousandInstances logs the figures quoted in docs/performance.md. Every response
+// takes 20 ms.
 func TestThousandInstances(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("needs RINGSIDE_TEST_ALL=1")

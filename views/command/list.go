@@ -51,7 +51,7 @@ func (a *app) list() *cobra.Command {
 	return c
 }
 
-// containerRows returns the rows for the picked containers.
+// containerRows returns the rows for the selected containers.
 func containerRows(w *world, picked []*docker.Container) []containers.Row {
 	keep := make(map[string]bool, len(picked))
 	for _, c := range picked {
@@ -63,7 +63,7 @@ func containerRows(w *world, picked []*docker.Container) []containers.Row {
 // sampleGap is the time between the two polls of a measurement.
 const sampleGap = time.Second
 
-// sample measures the picked containers on all engines in parallel.
+// sample measures the selected containers on all engines in parallel.
 func (a *app) sample(ctx context.Context, w *world, picked []*docker.Container) {
 	store := watch.NewStore()
 	for e := range w.state.All() {

@@ -177,7 +177,7 @@ func (a *app) readLog(ctx context.Context, t *tail, o docker.LogOptions) {
 	})
 }
 
-// merge prints finite logs in time order.
+// merge prints logs that are not being followed, in time order.
 func merge(tails []*tail, show func(*tail, docker.LogLine) error) error {
 	heads := make([]*docker.LogLine, len(tails))
 	next := func(i int) {

@@ -20,7 +20,7 @@ type column[T any] struct {
 	title string
 	right bool
 	flex  bool // truncated in the middle if the terminal is too narrow
-	drop  int  // order of hiding if still too narrow, highest first; 0 means never
+	drop  int  // order for hiding columns that still don't fit, highest first; 0 means never
 	cell  func(T) cell
 }
 
@@ -43,8 +43,8 @@ const (
 	bold kit.Style = "1"
 )
 
-// emit prints a list in the requested format. It is compiled once for each type of row, so
-// the work is done in functions that are not generic.
+// emit prints a list in the requested format. It is compiled once per row type, so it
+// leaves the real work to non-generic functions.
 func emit[T any](a *app, list []T, columns []column[T]) error {
 	if a.flags.output == "json" || a.flags.output == "yaml" {
 		return a.encode(len(list), func(i int) any { return list[i] })
@@ -141,7 +141,8 @@ func (a *app) table(heads []head, rows [][]cell) string {
 // least is the minimum width of a flexible column.
 const least = 16
 
-// fit returns each column's width, or -1 for a hidden column. A room of 0 means unlimited.
+// fit returns each column's width, or -1 for a hidden column. If room is 0, the width is
+// unlimited.
 func fit(heads []head, rows [][]cell, room int) []int {
 	widths := make([]int, len(heads))
 	over := -room - gap

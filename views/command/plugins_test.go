@@ -115,8 +115,7 @@ plugins:
 	}
 }
 
-// Each section's example for the starter file parses, and gives its system something to
-// monitor.
+// Each section's starter-file example parses and gives its system something to monitor.
 func TestTheExamplesOfSections(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder

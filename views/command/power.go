@@ -160,8 +160,8 @@ func (a *app) foldHosts(rows []view.Row) []bunch {
 	return out
 }
 
-// foldWithin folds names into self-contained patterns of at most room columns each. A room
-// of 0 means unlimited.
+// foldWithin folds names into self-contained patterns of at most room columns each. If room
+// is 0, the width is unlimited.
 func foldWithin(names []string, room int) []string {
 	all := fleet.Fold(names)
 	if room == 0 || len(all) <= room || len(names) == 1 {

@@ -43,8 +43,8 @@ func newRack(t *testing.T) *bench {
 	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}, change: func(f *fleet.Fleet) { patientBMCs(f, "") }}
 }
 
-// patientBMCs gives every BMC except the silent one a timeout long enough for a busy
-// machine.
+// patientBMCs gives every BMC except the silent one a timeout long enough for a heavily
+// loaded machine.
 func patientBMCs(f *fleet.Fleet, silent string) {
 	for _, h := range f.Hosts {
 		if h.BMC != nil && h.Name != silent {

@@ -20,7 +20,7 @@ type world struct {
 	fleet   *fleet.Fleet
 	engines []fleet.Engine // the engines that were read
 	state   *watch.State
-	failed  int // engines that did not answer
+	failed  int // number of engines that did not answer
 }
 
 // look reads the named engines, or all engines, in parallel, each with its own timeout. An
@@ -87,7 +87,7 @@ func (w *world) facts(e fleet.Engine) *docker.Facts {
 	return f
 }
 
-// containers returns all containers that were read, with engines in fleet order.
+// containers returns all containers that were read, ordered by engine as in the fleet.
 func (w *world) containers() []*docker.Container {
 	var out []*docker.Container
 	for _, e := range w.engines {

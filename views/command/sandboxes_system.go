@@ -97,7 +97,8 @@ var sandboxColumns = []column[sandboxRow]{
 }
 
 // surveySandboxes reads every engine and cloud, since a template that was removed from the
-// configuration may have left sandboxes anywhere. It reports those that do not answer.
+// configuration may have left sandboxes anywhere. It reports the engines and clouds that do
+// not answer.
 func (a *app) surveySandboxes(ctx context.Context) (survey sandbox.Survey, partial, err error) {
 	if _, err := a.load(); err != nil {
 		return survey, nil, err
@@ -112,7 +113,7 @@ func (a *app) surveySandboxes(ctx context.Context) (survey sandbox.Survey, parti
 	return survey, partial, ctx.Err()
 }
 
-// findSandboxes resolves names, each NAME or PLACE/NAME.
+// findSandboxes resolves names of the form NAME or PLACE/NAME.
 func findSandboxes(survey sandbox.Survey, names []string) (out []*sandbox.Sandbox, err error) {
 	for _, name := range names {
 		found := slices.DeleteFunc(slices.Clone(survey.Sandboxes), func(s *sandbox.Sandbox) bool { return s.Name != name && s.Target().String() != name })
@@ -353,7 +354,8 @@ func (a *app) sandboxPlan(ctx context.Context, env *actions.Env, id string, targ
 	return a.registry.Build(ctx, env, id, targets, args)
 }
 
-// tellNotes prints the notes that --yes omits. They list what is deleted and what is kept.
+// tellNotes prints the plan's notes, which --yes would otherwise hide. They list what is
+// deleted and what is kept.
 func (a *app) tellNotes(p *actions.Plan) {
 	for _, f := range p.Findings {
 		if a.flags.yes && !a.flags.dryRun && !p.Blocked() && f.Level == actions.Note && f.Guard == "sandbox" {

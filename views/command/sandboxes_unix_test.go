@@ -38,8 +38,8 @@ func newWorkplace(t *testing.T, files map[string]string) workplace {
 	w := workplace{t, t.TempDir()}
 	files["ringside"] = "#!/bin/sh\nRINGSIDE_TEST_MAIN=1 exec " + singleQuoted(self) + ` "$@"`
 	for name, text := range files {
-		// Write the files from a shell, because a program cannot be run while this process has
-		// it open for writing.
+		// Write the files from a shell, because an executable cannot be run while this process
+		// has it open for writing.
 		cmd := exec.Command("sh", "-c", `cat >"$0" && chmod 700 "$0"`, filepath.Join(w.dir, name))
 		if cmd.Stdin = strings.NewReader(text); cmd.Run() != nil {
 			t.Fatal("cannot write", name)
@@ -75,8 +75,8 @@ func (w workplace) set() *sandbox.Set {
 	return sandbox.NewSet(f, engines, &cloud.Set{}, "")
 }
 
-// sandboxPage returns docs/sandboxes.md, and a workplace with that page's files and two
-// engines.
+// sandboxPage returns the text of docs/sandboxes.md, along with a workplace that has two
+// engines and the files from that page.
 func sandboxPage(t *testing.T) (page string, w workplace) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" && os.Getenv("RINGSIDE_REQUIRE_ENGINES") == "" {
 		t.Skip("slow: set RINGSIDE_TEST_ALL=1")

@@ -92,7 +92,7 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 	pause, waited := retry.Backoff{Min: 100 * time.Millisecond, Max: 3 * time.Second}, false
 	for try := 1; ; pause.Wait(ctx) {
 		plan, err := a.sandboxPlan(ctx, env, plans.UpID, []fleet.Target{plans.TemplateTarget(template)}, args)
-		if errors.Is(err, sandbox.ErrDeleting) && try < upTries { // possibly by a concurrent up that is yielding
+		if errors.Is(err, sandbox.ErrDeleting) && try < upTries { // a concurrent up may be backing out
 			try++
 			continue
 		} else if err != nil {
@@ -129,7 +129,7 @@ func (a *app) upSandbox(ctx context.Context, template string, args actions.Args)
 
 // watchRefusal reports whether a cloud rejected the plan's first step. Retrying would not
 // help, and could create a second instance. A name conflict is worth one more try, since
-// the name may belong to the same sandbox, which the next plan would join.
+// the name may belong to the same sandbox, which the next plan would reuse.
 func watchRefusal(plan *actions.Plan, first bool) *atomic.Bool {
 	refused, do := new(atomic.Bool), plan.Steps[0].Do
 	plan.Steps[0].Do = func(ctx context.Context, p actions.Progress) error {

@@ -325,7 +325,7 @@ func (a *app) printService(s impact.Service, holds []actions.Hold, now time.Time
 			containers = append(containers, p)
 		}
 	}
-	_ = emit(a, containers, a.partColumns(now)) // a closed pipe surfaces on the next write
+	_ = emit(a, containers, a.partColumns(now)) // the next write detects a closed pipe
 	a.printf("\n")
 	_ = emit(a, proxies, a.proxyColumns())
 }

@@ -13,8 +13,8 @@ import (
 	"ringside/views/containers"
 )
 
-// detailRow is the full description of one container. Lists hold strings. A number's name
-// gives its unit, and 0 means no limit.
+// detailRow is the full description of one container. Lists hold strings. The name of a
+// numeric field includes its unit, and 0 means no limit.
 type detailRow struct {
 	containers.Row
 	Command      string   `json:"command"`

@@ -23,16 +23,17 @@ var (
 const echo = 300 * time.Millisecond
 
 // Shutdown timeouts after a signal. The console restores the terminal within tidyTime. If
-// the terminal still works, patience is how long a command may take to finish cleaning up.
+// the terminal still works, a command has until patience expires to finish cleaning up.
 const (
 	tidyTime = 1500 * time.Millisecond
 	wordTime = 300 * time.Millisecond
 	patience = 10 * time.Second
 )
 
-// watchSignals cancels the context on the first signal: ctrl-c cancels, any other signal
-// interrupts. A second signal exits immediately; the ledger has the unfinished runs. SIGHUP
-// never counts as a second one, because both the kernel and the shell send it.
+// watchSignals cancels the context on the first signal: ctrl-c cancels, and any other
+// signal interrupts. A second signal causes an immediate exit; unfinished runs remain in
+// the ledger. SIGHUP never counts as a second signal, because both the kernel and the shell
+// send it.
 func (a *app) watchSignals(ctx context.Context) context.Context {
 	ctx, cancel := context.WithCancelCause(ctx)
 	a.signalled = ctx
@@ -86,9 +87,9 @@ func (a *app) insist() {
 	})
 }
 
-// finishBuilds waits for the runs that are in the middle of a build, if the terminal has hung
-// up. A build cannot continue without Ringside, and its own timeout bounds the wait. So
-// does any further signal that asks Ringside to quit.
+// finishBuilds waits for runs that are in the middle of a build if the terminal has hung
+// up, because a build cannot continue without Ringside. The wait also ends if the build
+// times out or another SIGINT or SIGTERM arrives.
 func (a *app) finishBuilds(r *actions.Runner) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -35,8 +35,8 @@ type section struct {
 	partial bool         // at least one source did not answer
 }
 
-// sectionOf returns the section that shows rows. If silent is not nil, it reports whether a
-// row represents an unresponsive source.
+// sectionOf returns the section that shows rows. The optional silent function reports
+// whether a row represents an unresponsive source.
 func sectionOf[T any](a *app, rows []T, columns []column[T], silent func(T) bool) section {
 	s := section{print: func() error { return emit(a, rows, columns) }, partial: silent != nil && slices.ContainsFunc(rows, silent)}
 	for _, r := range rows {

@@ -65,8 +65,8 @@ func (r *ringFiles) load(a *app) (d *ring.Dir, damaged, err error) {
 	return d, damaged, nil
 }
 
-// layers returns two views of the rings: one with the --down devices down, and one with the
-// --unknown devices also down.
+// layers returns two views of the rings: one in which only the --down devices are down, and
+// one in which the --unknown devices are down too.
 func (r *ringFiles) layers(d *ring.Dir) (least, most []ring.Layer, err error) {
 	down, err := targets(d, "--down", r.down)
 	if err != nil {
@@ -140,7 +140,7 @@ func (r *ringFiles) completeTargets(_ *cobra.Command, _ []string, typed string) 
 type ringName struct {
 	Ring   string `json:"ring"`   // account, container, object, object-1
 	Policy string `json:"policy"` // storage policy name; "" for account and container rings
-	Scheme string `json:"scheme"` // replicated, "ec 4+2"; "replicated (assumed)" without a swift.conf
+	Scheme string `json:"scheme"` // replicated or "ec 4+2"; "replicated (assumed)" without a swift.conf
 }
 
 func nameOf(n ring.Named) ringName {

@@ -19,8 +19,8 @@ import (
 // sweepLimit is the timeout for reading one cluster. It allows for fetching rings over SSH.
 const sweepLimit = 20 * time.Second
 
-// readClusters sweeps clusters in parallel into store. Failures are recorded in the
-// readings.
+// readClusters sweeps clusters in parallel and saves the readings in store. Failures are
+// recorded in the readings.
 func (a *app) readClusters(ctx context.Context, clusters []*swift.Cluster, store *watch.Store) {
 	var wg sync.WaitGroup
 	for _, c := range clusters {

@@ -109,7 +109,7 @@ func TestSwiftClusterCommands(t *testing.T) {
 	}
 }
 
-// The key in the console and the command line run the same plan.
+// The console key and the CLI command run the same plan.
 func TestSwiftProbe(t *testing.T) {
 	t.Parallel()
 	b := newStore(t)
@@ -147,7 +147,7 @@ func TestSwiftProbeOfDaemons(t *testing.T) {
 	probe("soon", ExitUsage, "a duration")
 	probe("5m", ExitDone, "the expirer")
 	b.lab.Swift().StopExpirer(true)
-	probe("1s", ExitFailed, "the expirer") // on a busy machine, the write may use up the second
+	probe("1s", ExitFailed, "the expirer") // on a busy machine, the write may take the whole second
 	b.lab.Swift().Stop("sw002")
 	probe("5m", ExitFailed, "sw002: no answer, so the auditors are unknown")
 }

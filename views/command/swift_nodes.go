@@ -239,7 +239,7 @@ type fileRow struct {
 	Behind  int      `json:"behind"`  // versions behind, if both are known
 	Ours    bool     `json:"ours"`    // the local copy is this version
 	Count   int      `json:"count"`
-	Members []string `json:"members"` // nodes by address, "proxy ADDRESS"
+	Members []string `json:"members"` // node addresses, or "proxy ADDRESS"
 }
 
 func fileRows(o *swift.Overview) []fileRow {

@@ -42,7 +42,7 @@ func newDiskBench(t *testing.T) (*bench, *sshtest.Farm) {
 	}}, farm
 }
 
-// othersToo sets or releases the holds of two more replacements.
+// othersToo sets or releases the holds for two other disk replacements.
 func othersToo(t *testing.T, b *bench, on bool) {
 	t.Helper()
 	for _, h := range []string{"sw002", "sw003"} {
@@ -110,7 +110,7 @@ func TestReplaceDisk(t *testing.T) {
 		return b.objects(t, "runs list", 0)[0]["id"].(string)
 	}
 	b.line(t, "hold list")   // creates the ledger
-	oldDiskWorks := func() { // its data does not count as progress
+	oldDiskWorks := func() { // the old disk's data does not count as progress
 		var wait actions.StepRecord
 		sshtest.Until(t, "a look at the disk", func() bool {
 			wait = a.runner.Load().Live()[0].Steps[2]

@@ -14,8 +14,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// ringRow is one ring. Field names give the units of times and sizes. Fields that come from
-// the builder are null if there is no builder file.
+// ringRow is one ring. The names of time and size fields include their units. Fields that
+// come from the builder are null if there is no builder file.
 type ringRow struct {
 	ringName
 	Partitions     int      `json:"partitions"`

@@ -11,8 +11,8 @@ import (
 	"ringside/backends/swift/ring"
 )
 
-// safeRow is one host and the effect of taking it down now. The counts are partitions,
-// across all rings, that would newly enter each state.
+// safeRow is one host and the effect of taking it down now. Each count is the number of
+// partitions, across all rings, that would newly enter that state.
 type safeRow struct {
 	Host        string   `json:"host"`
 	Region      int      `json:"region"`

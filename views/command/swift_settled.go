@@ -58,7 +58,7 @@ func settledColumns(*app) []column[settledRow] {
 	}
 }
 
-// settledCodes maps the worst ring's answer to an exit code.
+// settledCodes maps the worst answer among the rings to an exit code.
 var settledCodes = map[impact.Answer]int{impact.Yes: ExitDone, impact.No: ExitBlocked, impact.Uncertain: ExitFailed}
 
 func (a *app) swiftSettled() *cobra.Command {

@@ -104,8 +104,8 @@ func whatIfRows(d *ring.Dir, least, most []ring.Layer) []whatIfRow {
 	return rows
 }
 
-// passed reports whether any ring could reach the limit. The states nest, so a worse state
-// counts too.
+// passed reports whether any ring could reach the limit. A state worse than the limit also
+// counts.
 func passed(rows []whatIfRow, limit string) bool {
 	for _, r := range rows {
 		if n := map[string]int{"degraded": r.DegradedAtMost, "below-quorum": r.BelowQuorumAtMost, "unreadable": r.UnreadableAtMost}[limit]; n > 0 {

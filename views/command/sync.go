@@ -88,7 +88,7 @@ type syncRow struct {
 	Moved       *int    `json:"moved"`
 	Extra       *int    `json:"extra"`
 	Unknown     *int    `json:"unknown"`
-	Requests    int     `json:"requests"` // made by the comparison
+	Requests    int     `json:"requests"` // number made during the comparison
 	Took        float64 `json:"took_seconds"`
 	Unverified  string  `json:"unverified"` // why a connection is not verified
 	Trouble     string  `json:"trouble"`

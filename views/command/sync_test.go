@@ -45,7 +45,8 @@ func (r *twoRegistries) build(tag string) lab.Built {
 	return r.lib.Build(lab.Image{Name: tag, Platforms: []string{"linux/amd64"}, Layers: func(string) []lab.Layer { return []lab.Layer{{Name: tag, Size: 1000}} }})
 }
 
-// A fleet with only registries has a status, which lists the same problems as the console.
+// Status works for a fleet that has only registries, and lists the same problems as the
+// console.
 func TestStatusOfRegistriesAlone(t *testing.T) {
 	r := newRegistries(t)
 	add := r.change

@@ -44,7 +44,7 @@ type system struct {
 // choosers maps each kind of target to its command-line chooser.
 type choosers map[string]func(actions.Action) chooser
 
-// systems returns the console's part of every entry.
+// systems returns the console part of every entry.
 func (a *app) systems() screen.Systems { return consoleParts(a.entries()) }
 
 func consoleParts(entries []system) (out screen.Systems) {

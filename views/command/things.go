@@ -64,8 +64,8 @@ func (a *app) thingColumns(name string) []column[thingRow] {
 	}
 }
 
-// plain derives a system's whole entry from its Things: a command named after it, its table
-// in status, a check for each source, and choosers.
+// plain derives a system's whole entry from its Things: a command named after the system,
+// its table in status, a check for each source, and choosers.
 func (a *app) plain(y screen.System) system {
 	if y.Things == nil || len(y.Kinds) == 0 {
 		return system{System: y} // checkEntries reports what is missing

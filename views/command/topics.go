@@ -108,7 +108,7 @@ func (a *app) man(root *cobra.Command) *cobra.Command {
 			return withCode(err)
 		}
 		text := page.Build(roff.NewDocument())
-		if day, _, ok := strings.Cut(a.build().Date, "T"); ok { // the library writes today's date, which is not reproducible
+		if day, _, ok := strings.Cut(a.build().Date, "T"); ok { // the library's default, today's date, is not reproducible
 			_, body, _ := strings.Cut(text, "\n")
 			text = fmt.Sprintf(".TH RINGSIDE 1 %q %q\n%s", day, "ringside "+a.version(), body)
 		}

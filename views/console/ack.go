@@ -2,11 +2,11 @@ package console
 
 import "time"
 
-// ack detects when a frame has reached the terminal, so that a slow link gets new data no
-// faster than it can carry it. A few frames after new data, ack queries the terminal's
+// ack detects when a frame has reached the terminal, so that new data is sent no faster
+// than a slow link can carry it. A few frames after new data, ack queries the terminal's
 // device attributes. The reply grants credit for the next update, after a pause of one
-// round trip that keeps the link free for keystrokes. It is a pure state machine: events
-// in, steps out.
+// round trip that keeps the link free for keystrokes. ack is a pure state machine: it takes
+// events and returns steps.
 type ack struct {
 	phase ackPhase
 	gen   int
@@ -40,8 +40,8 @@ type ackMsg struct {
 	gen   int
 }
 
-// ackStep tells the caller what to do: query the terminal, grant the pump credit, or deliver
-// an event after a delay.
+// ackStep tells the caller what to do: query the terminal, grant credit to the pump, or
+// deliver an event after a delay.
 type ackStep struct {
 	ask, credit bool
 	after       time.Duration

@@ -75,8 +75,9 @@ func (m *model) why(a actions.Action, targets []fleet.Target) string {
 	return ""
 }
 
-// asks reports whether an action needs a prompt before planning: a required argument is
-// missing, or no arguments were given and one has a suggestion based on the current state.
+// asks reports whether an action needs a prompt before planning: either a required argument
+// is missing, or no arguments were given and the current state suggests a value for one of
+// them.
 func asks(a actions.Action, have actions.Args) bool {
 	for _, x := range a.Args {
 		if x.Required && have[x.Name] == "" || x.Suggest != nil && have == nil {

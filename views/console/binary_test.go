@@ -86,7 +86,7 @@ var build = sync.OnceValues(func() (string, error) {
 		return "", err
 	}
 	path := filepath.Join(dir, "ringside")
-	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "ringside") // build it like the tests, so that nothing is compiled twice
+	cmd := exec.Command("go", "build", "-ldflags", "-s -w", "-o", path, "ringside") // use the same settings as the tests, so nothing is compiled twice
 	if testing.Short() {                                                            // only the race detector needs cgo; without cgo the build is cached
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	}

@@ -9,8 +9,8 @@ import (
 	"ringside/views/kit"
 )
 
-// cardKey opens the card in the demo, wherever the key is otherwise unbound. On the card
-// itself, it plays every scene.
+// cardKey opens the card in the demo, wherever the key is otherwise unbound. When the card
+// is open, it plays every scene.
 const cardKey = "t"
 
 // card is the demo's "Try this" welcome dialog. Its result is the scenes to play, or a key

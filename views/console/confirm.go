@@ -12,8 +12,8 @@ import (
 )
 
 // confirmForm is the confirmation area below a plan: a single key for low-risk plans, and
-// fields to fill in for the rest. With fields, a stray key or the wrong word cannot confirm
-// the plan.
+// fields to fill in for the rest. The fields prevent a stray key or the wrong word from
+// confirming the plan.
 type confirmForm struct {
 	word   string // the word to type; "" if a key is enough
 	fields []confirmField

@@ -65,7 +65,7 @@ type Options struct {
 	ASCII    bool
 	ReadOnly bool
 	Dark     *bool  // if nil, query the terminal's background colour
-	Slow     *bool  // whether the link is slow; if nil, true over SSH
+	Slow     *bool  // whether the link is slow; if nil, assumed slow over SSH
 	Banner   string // shown in the header, such as "demo"
 	Open     string // a subject to open at startup; see seek
 	Version  string // for crash reports

@@ -13,7 +13,7 @@ import (
 type dialog struct {
 	kit.Overlay
 	answer func(result any) tea.Cmd
-	alone  bool // opened without a keypress, so no pending key, not even esc, is meant for it
+	alone  bool // opened without a keypress, so pending keys, even esc, are not meant for it
 }
 
 // refresher is a dialog that shows live data.

@@ -205,7 +205,7 @@ func newRig(t testing.TB, change ...func(*Options)) *rig {
 		c(&o)
 	}
 	r.model = newModel(o, &trail{})
-	r.reading.time = 0 // no reading delay, unless a test sets one
+	r.reading.time = 0 // no delay for reading a dialog, unless a test sets one
 	r.resize(80, 24)
 	return r
 }

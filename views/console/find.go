@@ -57,7 +57,7 @@ func (m *model) problemEntries() (out []entry) {
 // A verb is something the palette can start on a named target: "reboot sw017".
 type verb struct {
 	words []string // the first is the canonical name
-	hint  string   // what to type after the word
+	hint  string   // what to type after the verb
 	fits  func(*model, []fleet.Target) bool
 	start func(*model, []fleet.Target) tea.Cmd
 }

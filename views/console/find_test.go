@@ -158,7 +158,7 @@ func onCall(t *testing.T, readOnly bool) *rig {
 		o.Systems = screen.Systems{power.System(bmc.NewSet(&fleet.Fleet{}))}
 		o.Rooms = []*screen.Room{screen.NewRoom("home", home.New(o.Systems)), screen.NewRoom("runs", holds.New(o.Systems))}
 	})
-	r.now = time.Now() // the ledger expires entries by the real clock
+	r.now = time.Now() // the ledger uses the real clock to expire entries
 	r.o.Store.Put(fleet.Reading{Source: "bmc/sw002", At: r.now, Facts: &bmc.Facts{Host: "sw002", Power: bmc.Off, Was: bmc.On, Changed: r.now.Add(-time.Minute)}})
 	r.tick()
 	return r

@@ -69,7 +69,7 @@ func takeClock(p *tea.Program) chan<- time.Time {
 		return nil
 	}
 	tick := make(chan time.Time)
-	clock := time.NewTicker(time.Hour) // its original channel is never read, so it never fires
+	clock := time.NewTicker(time.Hour) // C is replaced, so the ticker's own ticks are never seen
 	clock.C = tick
 	*(**time.Ticker)(field.Addr().UnsafePointer()) = clock
 	return tick

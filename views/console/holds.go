@@ -23,7 +23,7 @@ type note struct {
 	key   keymap.ID
 	verb  string
 	words []string                            // its synonyms in the palette
-	hint  string                              // what to type after the word
+	hint  string                              // what to type after the verb
 	why   func(*model, []fleet.Target) string // why it does not apply; "" if it does
 	ask   func(*model, []fleet.Target) tea.Cmd
 }
@@ -48,8 +48,8 @@ func (n note) start(m *model, targets []fleet.Target) tea.Cmd {
 	return n.ask(m, targets)
 }
 
-// holdable returns the targets to hold for t: t itself, or the hosts behind a storage node,
-// a disk or a range. It accepts the same kinds as "ringside hold add".
+// holdable returns the targets to hold for t: t itself, or the corresponding hosts if t is
+// a storage node, a disk or a range. It accepts the same kinds as "ringside hold add".
 func (m *model) holdable(t fleet.Target) (out []fleet.Target) {
 	if t.Kind == fleet.KindSite && t.Site == "" { // hosts without a site, folded into one problem
 		return nil
@@ -140,7 +140,8 @@ func (m *model) whyNoAck(targets []fleet.Target) string {
 
 func (m *model) askAck(targets []fleet.Target) tea.Cmd { return m.acknowledge(m.problemsOf(targets)) }
 
-// acknowledgeOne acknowledges only the problem with the given ID, not others on its subject.
+// acknowledgeOne acknowledges only the problem with the given ID, not others with the same
+// subject.
 func (m *model) acknowledgeOne(id string) tea.Cmd {
 	i := slices.IndexFunc(m.snap.Problems, func(p impact.Problem) bool { return p.ID == id })
 	if i < 0 {

@@ -35,7 +35,7 @@ const (
 	pasteLong = 1000
 	pasteGap  = 500 * time.Millisecond
 
-	halfMost = 64 // maximum length of half
+	halfMost = 64 // maximum length of pastes.half
 	markRoom = len(pasteStart) + len(pasteEnd) + halfMost
 )
 

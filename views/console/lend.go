@@ -35,8 +35,8 @@ func (m *model) lendNow() tea.Cmd {
 	return run
 }
 
-// measure matches the terminal's text measurement. Bubble Tea lays out cells by grapheme
-// cluster once the terminal reports support for mode 2027.
+// measure makes the console measure text the same way as the terminal. Bubble Tea lays out
+// cells by grapheme cluster once the terminal reports support for mode 2027.
 func measure(r tea.ModeReportMsg) {
 	if r.Mode == ansi.ModeUnicodeCore && (r.Value == ansi.ModeSet || r.Value == ansi.ModeReset || r.Value == ansi.ModePermanentlySet) {
 		kit.SetGraphemes(true)

@@ -66,8 +66,8 @@ func (m *model) menuKey(action string) string {
 // selection.
 var gentle = []string{"power.on", "container.start", "container.unpause", "power.identify"}
 
-// harmless returns the menu's initial selection, so that a hasty enter does not plan a
-// shutdown.
+// harmless returns the menu's initial selection, so that pressing enter too soon does not
+// plan a shutdown.
 func harmless(items []kit.Item) string {
 	for _, id := range gentle {
 		if slices.ContainsFunc(items, func(it kit.Item) bool { return it.ID == id && it.Why == "" }) {

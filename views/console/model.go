@@ -50,7 +50,7 @@ type model struct {
 	ack       ack
 	slow      bool
 	painted   string // the last frame
-	repainted bool   // frame changed since the last tick; a slow link is queried only if set
+	repainted bool   // the frame changed since the last tick; if not, a slow link is not queried
 
 	leaving bool // waiting for the terminal's last reply before quitting
 	lending lending

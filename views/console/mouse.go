@@ -25,13 +25,13 @@ type click struct {
 	at time.Time
 }
 
-// pointer is a screen with several panes. Point focuses the one at x, y and returns the
-// column in which it draws its cursor.
+// pointer is a screen with several panes. Point focuses the pane at x, y and returns the
+// column of that pane's cursor.
 type pointer interface {
 	Point(x, y int) (column int)
 }
 
-// arrows is a list that the arrow keys move through.
+// arrows is a list that is navigated with the arrow keys.
 type arrows struct {
 	cursor func() int // the screen line of its cursor, -1 if it has none
 	step   func(by int) tea.Cmd
@@ -92,7 +92,7 @@ func (a arrows) walk(y int) tea.Cmd {
 	for at >= 0 && (y-at)*by > 0 {
 		cmds = append(cmds, a.step(by))
 		next := a.cursor()
-		if next == at { // the end of the list, or it has scrolled
+		if next == at { // the list has ended or scrolled
 			break
 		}
 		at, steps = next, steps+1
@@ -132,7 +132,8 @@ func (m *model) arrowsAt(x, y int) arrows {
 	}
 }
 
-// cursorLine finds the glyph in a column of lines that start at screen line top.
+// cursorLine finds glyph in the given column of lines. The first of them is at screen line
+// top.
 func cursorLine(lines []string, glyph string, column, top int) int {
 	for i, l := range lines {
 		if strings.Contains(l, glyph) && ansi.Strip(ansi.Cut(l, column, column+1)) == glyph {

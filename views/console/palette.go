@@ -137,7 +137,7 @@ type palette struct {
 	input   *kit.Input
 	theme   *kit.Theme
 
-	seeking bool // "ringside open" is using it, and no key has been pressed; see seek
+	seeking bool // opened by "ringside open" and no key pressed yet; see seek
 	waiting bool // while seeking: some sources have not reported yet
 }
 

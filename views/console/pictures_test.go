@@ -76,7 +76,7 @@ func TestPictures(t *testing.T) {
 	c.See("RINGSIDE")
 	time.Sleep(time.Second)
 	c.escape()                   // the welcome card
-	time.Sleep(20 * time.Second) // for silent BMCs to time out, and for graphs to fill
+	time.Sleep(20 * time.Second) // wait for silent BMCs to time out and graphs to fill
 	c.still("home", "Home: the fleet's problems, and a pane for each system", "sw089", "118 of 120")
 
 	c.Press("2")

@@ -17,7 +17,8 @@ import (
 // operation is the subject of a plan dialog: an action, or a run to resume or roll back.
 type operation struct {
 	title string
-	// retitle returns the title for a built plan, which may leave targets out. It may be nil.
+	// retitle returns the title for a built plan, which may omit some targets. The field may
+	// be nil.
 	retitle func(*actions.Plan) string
 	args    actions.Args
 	undo    bool // undo the plan's steps in reverse order
@@ -27,11 +28,11 @@ type operation struct {
 	edit  func() tea.Cmd // prompts for the arguments again; nil if there are none
 	// next returns the follow-up for a finished run. It is offered, never run automatically.
 	next func(actions.RunRecord) (actions.Next, bool)
-	// stage is the view that shows the run in place of the dialog. If zero, the dialog stays
-	// open.
+	// stage is the view that shows the run in place of the dialog. If stage is zero, the
+	// dialog stays open.
 	stage screen.Go
-	// safe finds the targets of a blocked plan that can proceed, and narrow plans the same
-	// action for them. Both are nil if there is only one target.
+	// safe finds the targets that can still proceed when a plan is blocked, and narrow plans
+	// the same action for only those targets. Both are nil if there is only one target.
 	safe   func(context.Context, *actions.Plan) []fleet.Target
 	narrow func([]fleet.Target) tea.Cmd
 }
@@ -59,7 +60,7 @@ type planDialog struct {
 	opened time.Time // when the building or starting phase began
 	plan   *actions.Plan
 	was    []actions.StepRecord // the steps' previous state; nil for a new plan
-	safe   []fleet.Target       // the targets of a blocked plan that can proceed
+	safe   []fleet.Target       // targets that can proceed even though the plan is blocked
 	err    error
 	form   confirmForm
 
@@ -127,7 +128,7 @@ func (d *planDialog) Cursor() *tea.Cursor { return d.cursor }
 // Typing reports whether the dialog is asking for a word or a reason.
 func (d *planDialog) Typing() bool { return d.phase == review && len(d.form.fields) > 0 && !d.readOnly }
 
-// Question returns nil unless a key could start or stop something.
+// Question returns the current question, or nil if no key could start or stop anything.
 func (d *planDialog) Question() *kit.Question { return d.question }
 
 // early reports whether it is too soon for a key to answer the question.
@@ -167,7 +168,7 @@ func (d *planDialog) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	case safeMsg:
 		if msg.plan == d.plan {
 			if d.safe = msg.safe; d.offers() {
-				d.form.hint = "" // set if enter was pressed before the offer appeared
+				d.form.hint = "" // it is set if enter was pressed before the offer appeared
 			}
 		}
 	case startedMsg:

@@ -18,8 +18,8 @@ import (
 const (
 	planWidth = 92 // maximum columns
 	foldAfter = 12 // steps shown before the rest are collapsed
-	foldLeast = 3  // likewise, when space is short
-	lastLines = 3  // lines shown of a step's output
+	foldLeast = 3  // the same, when space is short
+	lastLines = 3  // lines of a step's output to show
 )
 
 // View draws the current phase: a scrolling part, a fixed part below it, and the keys.
@@ -157,7 +157,7 @@ func (d *planDialog) verdict() string {
 	case len(d.plan.Findings) > 0: // only notes, which could be mistaken for warnings
 		says = t.Good.Paint(t.Glyph.Done + " no warnings")
 	}
-	if d.plan.Confirm.Why == fleet.Count(warnings, "warning") { // says already includes the count
+	if d.plan.Confirm.Why == fleet.Count(warnings, "warning") { // avoid repeating the count
 		return says
 	}
 	return strings.TrimSpace(d.plan.Confirm.Why + "  " + says)
@@ -179,7 +179,7 @@ func (d *planDialog) planLines(w, room int) []string {
 	return slices.Concat(head, sides, d.stepList(names, min(foldAfter, max(foldLeast, room-len(head)-len(sides)-3))))
 }
 
-// stepList lists the steps, collapsing those beyond fold.
+// stepList lists the steps in at most fold lines, collapsing the rest into a count.
 func (d *planDialog) stepList(names []string, fold int) []string {
 	t, p := d.theme, d.plan
 	head := "Steps"

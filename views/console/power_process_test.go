@@ -35,7 +35,7 @@ func rackedAt(t *testing.T, speed float64, specs []bmc.Spec, change ...func(*fle
 	t.Cleanup(func() { l.Close() })
 	f := l.Fleet()
 	for _, h := range f.Hosts {
-		h.BMC.Timeout = 5 * time.Second // for a busy machine
+		h.BMC.Timeout = 5 * time.Second // allow for a busy machine
 	}
 	for _, c := range change {
 		c(f)
@@ -169,8 +169,8 @@ func TestBMCSessionsAreClosed(t *testing.T) {
 }
 
 // TestBMCSecretsGoNowhere looks for BMC passwords in the output, in every file written and
-// in the arguments of every process started, however Ringside obtains the password and
-// whatever goes wrong.
+// in the arguments of every process started. It covers each way of obtaining the password,
+// as well as failures.
 func TestBMCSecretsGoNowhere(t *testing.T) {
 	t.Parallel()
 	specs := bmc.Many(5)

@@ -126,7 +126,7 @@ func TestStuckOutputDoesNotHoldTheEnd(t *testing.T) {
 	p.out.mu.Lock()
 	p.out.stuck = stuck
 	p.out.mu.Unlock()
-	p.in.Write([]byte("3")) // something to write
+	p.in.Write([]byte("3")) // give the console something to write
 	p.cancel()
 	if err := p.end(); !errors.Is(err, ErrInterrupted) {
 		t.Error(err)
@@ -166,7 +166,7 @@ func TestPanicsGiveAReport(t *testing.T) {
 					t.Errorf("the report does not say %q:\n%s", want, report)
 				}
 			}
-			p.until("the screen is given back", func() bool { // Run may return before it is restored
+			p.until("the screen is given back", func() bool { // Run may return before the screen is restored
 				out := p.out.String()
 				return strings.LastIndex(out, "\x1b[?1049l") > strings.LastIndex(out, "\x1b[?1049h")
 			})

@@ -93,7 +93,7 @@ func (p *pump) picture() screen.Snapshot {
 // is stale or a run is in progress, and otherwise every minute.
 func aging(s screen.Snapshot) time.Duration {
 	for e := range s.State.All() {
-		slow := (strings.HasPrefix(e.Source, "swift/") || strings.HasPrefix(e.Source, "registry/")) && e.Err == nil // read every few minutes
+		slow := (strings.HasPrefix(e.Source, "swift/") || strings.HasPrefix(e.Source, "registry/")) && e.Err == nil // these are read only every few minutes
 		slow = slow || strings.HasPrefix(e.Source, "ssh")                                                           // its page shows ages in minutes
 		if impact.Stale(e, s.Now) && !slow {
 			return paceAging

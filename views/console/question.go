@@ -9,8 +9,8 @@ import (
 	"ringside/views/kit"
 )
 
-// reading stops users from answering a question they have not read, whether with a key
-// already in flight when it appeared or with a word meant for somewhere else.
+// reading stops users from answering a question they have not read, either with a key that
+// was already in flight when the question appeared or with typing meant for something else.
 type reading struct {
 	question *kit.Question // the top dialog's question
 	until    time.Time     // keys are dropped until this time; each key extends it
@@ -72,8 +72,8 @@ func (m *model) early() bool {
 	return true
 }
 
-// stray detects a letter that is not an answer to the top question. That letter is part of a
-// word meant for somewhere else, so the following letters are dropped too.
+// stray detects a letter that is not an answer to the top question. Such a letter is part
+// of a word meant for something else, so the following letters are dropped too.
 func (m *model) stray(key tea.KeyPressMsg) tea.Cmd {
 	r, top := &m.reading, m.top()
 	if top == nil || top.Typing() || top.Question() == nil || top.Question() != r.question || key.Text == "" || strings.Contains(r.question.Letters, key.Text) {

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// real returns a setting of the rig that runs real engines (.ci/engines). If the setting is
+// real returns a setting from the real-engine test rig (.ci/engines). If the setting is
 // missing, it skips the test, or fails it if engines are required.
 func real(t *testing.T, name string) string {
 	t.Helper()

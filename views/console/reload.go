@@ -17,7 +17,7 @@ type Reload struct {
 
 func (r *Reload) Error() string { return "the hosts have changed: " + r.Changes }
 
-// unattended is how long after the last keypress Home loads new hosts automatically.
+// unattended is the idle time after which Home loads new hosts automatically.
 const unattended = time.Minute
 
 // reload ends the program if there are new hosts and no run, dialog, open log or output

@@ -14,7 +14,7 @@ import (
 )
 
 // releasing starts a lab with a service under steady traffic, and creates a configuration
-// for it. A release has the given time to become healthy.
+// for it. A release must become healthy within the given time.
 func releasing(t *testing.T, within time.Duration) (*lab.Lab, string) {
 	t.Helper()
 	l, err := lab.Start(lab.Options{Seed: 1, Releases: map[string]lab.Release{"team/web:2": {}, "team/web:ill": {Ill: true}},
@@ -101,7 +101,7 @@ func TestAnIllReleaseFromHome(t *testing.T) {
 }
 
 // focus presses tab until the given pane on Home has focus. The initial focus depends on
-// whether there are problems, so after each key it opens the palette to confirm that the
+// whether there are problems. After each key, focus opens the palette to confirm that the
 // key was handled.
 func focus(s *ptytest.Session, pane string) {
 	for range 10 {

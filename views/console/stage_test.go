@@ -123,7 +123,7 @@ func TestAnyKeyTakesOver(t *testing.T) {
 	}
 }
 
-// listScreen is five rows under a heading.
+// listScreen is a screen with five rows under a heading.
 type listScreen struct {
 	fakeScreen
 	at int

@@ -13,8 +13,8 @@ import (
 	"ringside/views/console/ptytest"
 )
 
-// jam stops reading the terminal and waits until the program blocks on a write. It calls
-// more to make the program produce output.
+// jam stops reading the terminal and waits until the program blocks on a write. The more
+// callback makes the program produce output.
 func jam(t *testing.T, s *ptytest.Session, more func()) {
 	t.Helper()
 	s.Stall(true)

@@ -88,7 +88,7 @@ func TestNothingRawReachesTheTerminal(t *testing.T) {
 	}
 	s.See("last line")
 	tidy(t, s)
-	s.Press("esc") // separately, or the terminal would read it as alt+enter
+	s.Press("esc") // send separately, or it would be read as alt+enter
 	s.Unsee("last line")
 	s.Press("enter")
 	s.See("Overview")

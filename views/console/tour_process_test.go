@@ -43,7 +43,7 @@ func TestTheTourShowsItsMoments(t *testing.T) {
 	}
 	t.Parallel()
 	s, _ := watchTour(t)
-	moment(s, "tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // the tour has reset the fleet and starts again
+	moment(s, "tour 1/5", "Users are on BLUE 1.9.1.", "GREEN 1.9.2") // the tour has reset the fleet and restarted
 	moment(s, "tour 1/5", "Users are on GREEN 1.9.2.")
 	s.Press("z")
 	s.See("Over to you")

@@ -22,7 +22,7 @@ type touring struct {
 	loop bool // restart after the last scene
 
 	caption tour.Caption  // accessed only by Update
-	seen    chan struct{} // a key has dismissed the last frame
+	seen    chan struct{} // signals that a key has dismissed the last frame
 }
 
 // cue is a request from the tour to Update.

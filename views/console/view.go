@@ -131,7 +131,8 @@ func environments(f *fleet.Fleet) string {
 	return fmt.Sprintf("%s +%d", names[0], len(names)-1)
 }
 
-// risk ranks environments. An unrecognised one ranks as riskier than the harmless ones.
+// risk ranks environments. An unrecognised environment counts as riskier than those known
+// to be harmless.
 func risk(environment string) int {
 	order := []string{"production", "staging", "", "verification", "development"}
 	if i := slices.Index(order, environment); i >= 0 {
@@ -199,8 +200,8 @@ func (m *model) tabNames() (names []string, room int) {
 	return names, room
 }
 
-// hintLine caches the hint line and its inputs. It changes with the view, not with every
-// key.
+// hintLine caches the hint line and its inputs. The line changes with the view, not on
+// every key press.
 type hintLine struct {
 	scopes []keymap.Scope
 	typing bool

@@ -9,7 +9,7 @@ import (
 	"ringside/backends/watch"
 )
 
-// crowd is 10,000 containers on ten engines.
+// crowd creates 10,000 containers on ten engines.
 func crowd(b *testing.B) (*robot, []*docker.Container) {
 	w := &world{store: watch.NewStore(), now: noon, fleet: &fleet.Fleet{}}
 	var last []*docker.Container
@@ -54,7 +54,7 @@ func BenchmarkFilterKey(b *testing.B) {
 	}
 }
 
-// One tick with no changes, and one in which one of the ten engines has new facts.
+// One tick with no changes, and another in which one of the ten engines has new facts.
 func BenchmarkRefresh(b *testing.B) {
 	r, last := crowd(b)
 	for _, group := range []string{"none", "project"} {

@@ -13,8 +13,8 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// columns lists all columns in order; the width determines which are shown. On screens
-// narrower than wide, the image column shows only the tag.
+// columns lists all columns in order; the width determines which are shown. If the screen
+// width is less than the constant wide, the image column shows only the tag.
 var columns = []lists.Column[*Screen, *item]{
 	{Column: kit.Column{Key: "state", Title: "STATE", Min: 12, Want: 12}, Cell: stateCell},
 	{Column: kit.Column{Key: "name", Title: "NAME", Min: 13, Want: 22, Flex: true}, Cell: func(_ *Screen, it *item) kit.Cell { return kit.Cell{Text: it.c.Name} }},

@@ -37,7 +37,7 @@ type follower struct {
 	bytes   int
 	skipped int
 	last    time.Time // time of the newest line, to resume from
-	said    string    // last note, if no line has followed it; used to avoid repeats
+	said    string    // last note, if no line has followed it; prevents repeats
 }
 
 // follow starts following a container's log.
@@ -147,8 +147,8 @@ func (f *follower) put(l kit.LogLine) (first bool) {
 	return first
 }
 
-// trim drops the oldest lines to fit the limits. put calls it at twice the limits, so the
-// amortized cost per line is constant.
+// trim drops the oldest lines to fit the limits. put calls it only when the buffer reaches
+// twice the limits, so the amortized cost per line is constant.
 func (f *follower) trim() {
 	from := max(0, len(f.lines)-keepLines)
 	for i := range from {

@@ -54,8 +54,8 @@ func engineCensus(s screen.Snapshot, n census) glance.Census {
 	return c
 }
 
-// strip counts containers by sign. It is drawn as one glyph per container, worst first, so
-// that only healthy ones are cut off on the right.
+// strip counts containers by status. It is drawn as one glyph per container, worst first,
+// so that only healthy ones are cut off on the right.
 type strip [glance.Unknown + 1]int
 
 var stripOrder = []glance.Sign{glance.Bad, glance.Warn, glance.Busy, glance.Unknown, glance.Off, glance.Good}
@@ -75,7 +75,7 @@ func (s strip) text(t *kit.Theme, w int) string {
 // census counts the containers of one engine, or of all.
 type census struct {
 	up, all, unhealthy int
-	unknown            int // how many of all are on unreachable engines
+	unknown            int // number of containers on unreachable engines
 	strip              strip
 }
 
@@ -164,8 +164,8 @@ func engines(s screen.Snapshot) ([]glance.Row, census) {
 // worstMost is the maximum number of problem containers listed below the engines.
 const worstMost = 5
 
-// worst lists the containers that have problems, in problem order, under a heading and in
-// the same columns as the engines.
+// worst lists the containers that have problems, in the same order as the problems. The
+// list has a heading and uses the same columns as the engines.
 func worst(s screen.Snapshot) []glance.Row {
 	byID := map[string]*docker.Container{}
 	var out []glance.Row

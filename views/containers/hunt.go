@@ -39,7 +39,7 @@ type hunt struct {
 // hunted is the result of a hunt.
 type hunted struct {
 	of      *hunt
-	reached []time.Time // per stream, how far the search got; zero for the end of the log
+	reached []time.Time // how far the search got in each stream; zero means the end of the log
 	err     error
 }
 

@@ -10,8 +10,8 @@ import (
 	"ringside/backends/watch"
 )
 
-// Tests the screen against engines that speak the real API, with a log that spans an engine
-// restart, a flood of lines, and a malicious name.
+// This test runs the screen against engines that speak the real API. It covers a log that
+// spans an engine restart, a flood of lines, and a malicious name.
 func TestAgainstTheLab(t *testing.T) {
 	l, err := lab.Start(lab.Options{Dir: t.TempDir(), Speed: 1, Engines: []lab.EngineOptions{{Name: "one", Containers: []lab.ContainerSpec{
 		{Name: "web", Project: "shop", Policy: "always", Logs: "nginx", LogRate: 20, Env: []string{"DB_PASSWORD=correct-horse"}},

@@ -14,7 +14,7 @@ import (
 	"ringside/views/screen"
 )
 
-// Limits of a log pane, and the amount of history it starts with.
+// Limits for a log pane, and the amount of history it loads initially.
 const (
 	logLines = 20_000
 	logBytes = 16 << 20
@@ -49,7 +49,7 @@ type stream struct {
 	started  time.Time // the container's last known start time
 	name     string    // label that distinguishes its lines
 	oldest   time.Time // lines are loaded from this time on; zero if there are none
-	sought   time.Time // no match between this time and oldest; zero if not searched
+	sought   time.Time // searched from here to oldest without a match; zero if not searched
 	style    kit.Style
 	silent   bool // the engine is unreachable
 	gone     bool
@@ -280,7 +280,8 @@ func (l *logs) clear() {
 	l.again()
 }
 
-// back cancels a running search, or else clears the filter, or else clears the query.
+// back cancels a running search. If there is none, it clears the filter or, failing that,
+// the query.
 func (l *logs) back() bool {
 	switch {
 	case l.hunt != nil:

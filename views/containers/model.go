@@ -17,9 +17,9 @@ import (
 type item struct {
 	c    *docker.Container
 	src  *source
-	name string // lower case, like the text field
+	name string // in lower case, as is item.text
 	text string // the text that plain filter words are matched against
-	rank uint8  // result of attention
+	rank uint8  // as returned by attention
 }
 
 func newItem(c *docker.Container, src *source) *item {
@@ -34,8 +34,8 @@ func (it *item) target() fleet.Target {
 		Site: it.c.Site, Environment: it.c.Environment}
 }
 
-// part is a source and its items. It lives as long as the engine is in the fleet, so items
-// can point to it while its entry and facts are replaced.
+// part is a source and its items. It exists as long as the engine is in the fleet, so items
+// can keep pointing to it when its entry and facts are replaced.
 type part struct {
 	source
 	lists.Part[*item]

@@ -43,8 +43,8 @@ type past struct {
 	more  bool // the section was cut off at pastMost
 }
 
-// A log is read backwards in growing windows. The first spans pastSpan, and each later one
-// is pastGrow times as long as the last, up to pastEver.
+// A log is read backwards in growing windows. The first spans pastSpan, and each subsequent
+// window is pastGrow times as long as the previous one, up to pastEver.
 const (
 	pastSpan = 10 * time.Minute
 	pastGrow = 6
@@ -206,7 +206,7 @@ func (l *logs) addPast(m older) {
 }
 
 // showPast stops following and replaces the loaded lines with an older section. The section
-// ends at the latest time up to which all the containers' logs were read.
+// ends at the last point covered by every container's log.
 func (l *logs) showPast(m older) {
 	l.close()
 	l.apart = true
@@ -233,9 +233,9 @@ func (l *logs) showPast(m older) {
 
 func byTime(a, b kit.LogLine) int { return a.At.Compare(b.At) }
 
-// readBefore reads the lines before until. The engine's tail option counts only from the end
-// of the log, so this requests ever longer windows until it has enough lines or passes the
-// container's creation time.
+// readBefore reads the lines before until. The engine's tail option counts only from the
+// end of the log, so readBefore requests progressively longer windows until it has enough
+// lines or reaches the container's creation time.
 func readBefore(ctx context.Context, e engine, c *docker.Container, until time.Time) (past, error) {
 	for span := pastSpan; ; span *= pastGrow {
 		since := until.Add(-span)

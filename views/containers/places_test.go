@@ -107,7 +107,7 @@ func TestShowGoesToASubject(t *testing.T) {
 	r.screen.Show("engine//tokyo-2")
 	r.See("engine:tokyo-2", "2/9 shown")
 	r.screen.Show("container/" + idOf("late"))
-	r.Press("enter") // aimed at a container that has not appeared yet
+	r.Press("enter") // targets a container that has not appeared yet
 	r.See("2/9 shown")
 	r.world.put("tokyo-2", container("late", "x", "1", nil))
 	r.Tick()

@@ -33,7 +33,7 @@ type Row struct {
 	State       string `json:"state"`  // created, running, paused, restarting, removing, exited, dead
 	Health      string `json:"health"` // healthy, unhealthy, starting, "" without a health check
 
-	ExitCode *int       `json:"exit_code"` // of the last exit; null if running or never run
+	ExitCode *int       `json:"exit_code"` // last exit code; null if running or never run
 	Created  *time.Time `json:"created"`
 	Started  *time.Time `json:"started"`
 	Finished *time.Time `json:"finished"`
@@ -41,7 +41,7 @@ type Row struct {
 	Restarts *int       `json:"restarts"`       // automatic restarts since creation
 	Policy   *string    `json:"policy"`         // restart policy: no, always, unless-stopped, on-failure:3
 
-	CPU         *float64 `json:"cpu_percent"` // of one core: 250 is two and a half cores
+	CPU         *float64 `json:"cpu_percent"` // percent of one core: 250 means 2.5 cores
 	Memory      *int64   `json:"memory_bytes"`
 	MemoryLimit *int64   `json:"memory_limit_bytes"` // null if unlimited
 	Ports       string   `json:"ports"`              // "127.0.0.1:8080->80/tcp, 9000/tcp"

@@ -166,7 +166,7 @@ func TestModelGrowsAsItIsBuilt(t *testing.T) {
 		switch rnd.IntN(6) {
 		case 0, 1, 2:
 			w.put(engines[rnd.IntN(len(engines))].Name, random()...)
-		case 3: // an engine leaves the fleet, or all come back
+		case 3: // remove an engine from the fleet, or restore them all
 			f := *w.fleet
 			f.Engines = newWorld().fleet.Engines[rnd.IntN(3):]
 			w.fleet = &f

@@ -140,8 +140,8 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return s.top().do(id)
 }
 
-// Back goes back one level: first within the top view, then by closing that view. It
-// returns false when only the list is left.
+// Back goes back one level: within the top view if possible, or else by closing that view.
+// It returns false when only the list is left.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	if s.top().back() {

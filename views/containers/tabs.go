@@ -27,7 +27,7 @@ var (
 	tabTitles []string
 )
 
-func init() { // tabs is set here to avoid an initialization cycle
+func init() { // set here to avoid an initialization cycle
 	tabs = []tab{
 		{"Overview", true, false, (*detail).overview},
 		{"Env", false, false, (*detail).environment},
@@ -71,7 +71,7 @@ func (d *detail) overview() []string {
 	s := d.sheet()
 	state := signOf(theme, c)
 	s.Paint("state", state.glyph+" "+state.word, state.style)
-	if !c.Known { // fall back on the engine's status text, though it goes stale
+	if !c.Known { // fall back on the engine's status text, even though it goes stale
 		s.Add("", c.Status)
 	}
 	if c.Health != "" {

@@ -21,7 +21,7 @@ import (
 // Screen is the Endpoints page.
 type Screen struct {
 	targets []endpoint.Target
-	typed   []*atomic.Pointer[Endpoint] // added in this session; a command stores each result
+	typed   []*atomic.Pointer[Endpoint] // added in this session; a tea.Cmd stores each result
 	ctx     context.Context             // cancels their probes
 	stop    context.CancelFunc
 

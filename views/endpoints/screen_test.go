@@ -32,8 +32,8 @@ func address(at string, h3 endpoint.State) *endpoint.Address {
 	return a
 }
 
-// world has a healthy endpoint, one with a warning, one that cannot be probed any more, and
-// one that has not been probed yet.
+// world returns four endpoints: one healthy, one with a warning, one that can no longer be
+// probed, and one that has not been probed yet.
 func world() ([]endpoint.Target, screen.Snapshot) {
 	f, store := &fleet.Fleet{}, watch.NewStore()
 	var list []fleet.Endpoint

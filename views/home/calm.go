@@ -13,7 +13,8 @@ import (
 
 const nothingKnown = "nothing configured yet: try ringside demo, or ringside init"
 
-// calm returns the message shown when there are no problems, noting anything not read yet.
+// calm returns the message shown when there are no problems. It mentions any sources that
+// have not been read yet.
 func calm(all []glance.Census) string {
 	var things, asked []string
 	unread, sources, oldest := 0, 0, time.Duration(0)

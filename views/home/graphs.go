@@ -49,8 +49,8 @@ const (
 	eventSteps = 24
 )
 
-// events counts recent known events: runs, new problems and each container's latest start or
-// stop.
+// events counts the recent events that Ringside knows about: runs, new problems and each
+// container's latest start or stop.
 func events(s *screen.Snapshot) glance.Graph {
 	end := s.Now.Truncate(eventStep).Add(eventStep)
 	var all, bad [eventSteps]float64

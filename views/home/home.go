@@ -19,7 +19,7 @@ import (
 
 // Screen is the home screen.
 type Screen struct {
-	all     []*pane // includes one for each system that is not plain
+	all     []*pane // includes a pane for each non-plain system
 	plain   screen.Systems
 	of      map[string]int // each room's index in all
 	shelves []shelf        // the visible shelves
@@ -27,7 +27,7 @@ type Screen struct {
 	focus   int
 	chosen  bool // the user has pressed a key, so stop moving the focus
 	snap    screen.Snapshot
-	looking map[string][]string // subjects to read in more detail for the panes
+	looking map[string][]string // subjects that the panes need in more detail
 	systems screen.Systems
 	w, h    int
 
@@ -41,8 +41,8 @@ type Screen struct {
 var _ screen.Screen = (*Screen)(nil)
 
 // New returns the home screen: the problems, a pane for each system in order of importance,
-// and recent runs. If space is short, the last panes are dropped. Systems that the fleet
-// does not have get no pane.
+// and recent runs. If space is short, the last panes are dropped. Only systems that are in
+// the fleet get a pane.
 func New(systems screen.Systems) *Screen {
 	s := &Screen{input: kit.NewInput("/ ", "words  ~fuzzy  !not"), systems: systems, of: map[string]int{}}
 	s.all = append(s.all, newPane("", &attentionPane))

@@ -192,7 +192,7 @@ func TestEverySizeHolds(t *testing.T) {
 	}
 }
 
-// Checks which panes are shown and how they are arranged.
+// TestLayout checks which panes are shown and how they are arranged.
 func TestLayout(t *testing.T) {
 	hostsOnly := powered(picture(false))
 	hostsOnly.Fleet = &fleet.Fleet{Hosts: hostsOnly.Fleet.Hosts}
@@ -249,7 +249,7 @@ func TestThreeAbreast(t *testing.T) {
 			for _, n := range s.widths {
 				sum += n
 			}
-			if sum != w-1 { // and the right border
+			if sum != w-1 { // plus the right border
 				t.Errorf("a shelf of %v columns in %d", s.widths, w)
 			}
 		}

@@ -19,8 +19,8 @@ const (
 )
 
 // shelve groups panes into shelves w columns wide. A full-width pane gets its own shelf,
-// half-width panes share a shelf if they fit, and a filler takes the gap next to the last
-// of them.
+// half-width panes share a shelf if they fit, and a filler pane takes the gap next to the
+// last half-width pane.
 func shelve(panes []*pane, w int) []shelf {
 	most := 1
 	switch {
@@ -60,10 +60,11 @@ func (s *shelf) measure(w int) {
 }
 
 // arrange divides h lines among the shelves and drops those that do not fit. The first
-// shelf, which holds the problems, gets what it needs up to two fifths of h. Spare shelves
-// are dropped so that the others reach their preferred height. The rest shrink to their
-// minimum before any is dropped, starting from the last. Remaining lines are handed out in
-// order. If graphs is set, any surplus is left free for graphs.
+// shelf, which holds the problems, gets the height it needs, up to two fifths of h. Spare
+// shelves are dropped so that the others can reach their preferred height. The other
+// shelves shrink to their minimum height before any of them is dropped, and the last is
+// dropped first. Remaining lines are assigned in order. If graphs is set, any surplus is
+// left free for graphs.
 func arrange(shelves []shelf, h int, graphs bool) []shelf {
 	if len(shelves) == 0 {
 		return nil

@@ -11,7 +11,7 @@ import (
 )
 
 // line summarises a plain system for its room's pane: it either reports that all is OK or
-// names the unhealthy items. The row links to the worst one. ok is false if the system has
+// names the unhealthy items. The row links to the worst item. ok is false if the system has
 // no items.
 func line(y *screen.System, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
 	if y.Line != nil {

@@ -23,7 +23,7 @@ type pane struct {
 	keys    *keymap.Map // if nil, remedies are not shown
 	focus   bool
 	w, h    int
-	shown   []glance.Row // Rows, plus as many of More as fit
+	shown   []glance.Row // Rows, plus as many rows from More as fit
 	picture []string     // the cached chart
 	cells   []kit.Cell
 }
@@ -105,7 +105,7 @@ func (p *pane) effects(all []string) string {
 	return p.theme.Dim.Paint(g.BL+" ") + text
 }
 
-// move performs a cursor movement. The cursor never stops on a line of effects.
+// move moves the cursor by calling do. The cursor never stops on a line of effects.
 func (p *pane) move(do func(*kit.Table)) {
 	from := p.table.Cursor()
 	do(p.table)

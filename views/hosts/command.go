@@ -21,7 +21,7 @@ import (
 )
 
 // command is a command started from this page. A read-only command runs directly. Any other
-// becomes a plan, and its output is shown once its run appears.
+// command goes through a plan, and its output is shown once its run appears.
 type command struct {
 	text    string
 	masked  string // the text with secrets masked, as shown and recorded

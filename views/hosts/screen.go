@@ -16,8 +16,8 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is the Hosts page. Its layers, from the bottom, are the summary, the hosts in one
-// of its rows, a single host, and a command's output. Back removes the top layer.
+// Screen is the Hosts page. From the bottom up, its layers are the summary, the hosts in
+// one summary row, a single host, and a command's output. Back removes the top layer.
 type Screen struct {
 	hosts    []*survey.Host
 	readOnly bool

@@ -84,7 +84,7 @@ func (s *Screen) preview(h int) []string {
 	return lines
 }
 
-// spared returns the hosts in a story's rack that answer and are unaffected.
+// spared returns the reachable, unaffected hosts in a story's rack.
 func (s *Screen) spared(it *story) (g impact.HostGroup) {
 	for _, r := range s.reports {
 		if it.Rack != "" && r.Rack == it.Rack && r.Site == it.Hosts[0].Site && r.Facts != nil && r.Entry.Err == nil && !slices.Contains(it.Hosts, r) {

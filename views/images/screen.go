@@ -32,7 +32,7 @@ type Screen struct {
 	snap screen.Snapshot
 	w, h int
 
-	facts  []any // one per engine, nil if unread; the list is built from these and held
+	facts  []any // one per engine, nil if unread; the list is built from facts and held
 	held   stock.Held
 	failed map[string]error // by engine
 	world  *trace.World
@@ -42,19 +42,19 @@ type Screen struct {
 	wanted string        // the item to select once it is read
 
 	traced  string         // the image whose trace is open; "" shows the list
-	base    fleet.Base     // set if the traced image is a flawed base
+	base    fleet.Base     // set if the traced image is a flawed base image
 	rebuild []fleet.Target // the services in the trace that can be rebuilt
 	text    *kit.TextPane
 
 	registries []*registry.Registry
-	remote     remote // of the open trace
+	remote     remote // registry data for the open trace
 }
 
-// remote is what a registry says about an image that the engines may not have.
+// remote holds a registry's information about an image that the engines may not have.
 type remote struct {
 	ref    string
 	images []*docker.Image
-	gap    string // why its layers are not known
+	gap    string // why its layers are unknown
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -209,7 +209,7 @@ func (s *Screen) Back() bool {
 	return true
 }
 
-// Show selects an item, or opens the trace of a flawed base or of any image.
+// Show selects an item, or opens the trace of an image, such as a flawed base image.
 func (s *Screen) Show(subject string) tea.Cmd {
 	s.traced, s.base, s.wanted = "", fleet.Base{}, ""
 	for _, b := range fleet.FlawedBases.Of(s.snap.Fleet) {

@@ -89,7 +89,7 @@ func TestTraceWrapsBetweenWords(t *testing.T) {
 	r.See("\n production")
 }
 
-// No engine has the base, and no label names it.
+// No engine has the base image, and no label refers to it.
 func TestTraceOfABaseInARegistry(t *testing.T) {
 	t.Parallel()
 	l, err := lab.Start(lab.Options{Seed: 1, Sites: true, Engines: []lab.EngineOptions{{Name: "e", Site: "tokyo"}}})

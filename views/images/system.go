@@ -23,7 +23,7 @@ func system(kind string) screen.System {
 }
 
 // System returns the system for a fleet's images. It reads them in the background only if
-// there are flawed bases to look for.
+// there are flawed base images to look for.
 func System(f *fleet.Fleet, engines *docker.Set, registries []*registry.Registry) screen.System {
 	y, bases := system(fleet.KindImage), fleet.FlawedBases.Of(f)
 	y.Kinds = append(y.Kinds, fleet.KindBase)
@@ -66,7 +66,8 @@ func Volumes(engines *docker.Set) screen.System {
 
 func world(s *screen.Snapshot) *trace.World { return trace.Of(s.Fleet, s.State, s.Services, s.Images) }
 
-// rebuildable returns a function that lists the services in a trace whose image has a build.
+// rebuildable returns a function that lists the services in a trace whose image has a build
+// configured.
 func rebuildable(f *fleet.Fleet) func(*trace.Trace) []fleet.Target {
 	return func(t *trace.Trace) (out []fleet.Target) {
 		for _, s := range t.Services() {

@@ -41,7 +41,7 @@ func (s *Screen) key(id keymap.ID, usual string) string {
 	return s.look.Keys.Key(id)
 }
 
-// detail describes the selected item, and how much space each key would free.
+// detail describes the selected item, and how much space each key's action would free.
 func (s *Screen) detail() []string {
 	t := s.look.Theme
 	p := lists.Page{Theme: t, Width: s.w}

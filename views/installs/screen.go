@@ -31,10 +31,10 @@ type Screen struct {
 	snap  screen.Snapshot
 	w, h  int
 
-	facts *install.Facts // hosts is built from this and alive
+	facts *install.Facts // hosts is built from facts and alive
 	alive map[string]bool
 	hosts []Host
-	only  []string // the hosts of the opened row; nil shows all, folded
+	only  []string // the hosts in the opened row; nil shows all hosts, grouped
 	list  *lists.List[*Screen, *Group]
 }
 
@@ -193,8 +193,9 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	return nil
 }
 
-// fill loads the rows. Rows for installs in progress come and go, so a cursor on one of
-// them moves to the most urgent row. Otherwise the cursor follows its row's first host.
+// fill loads the rows. Rows for installs in progress come and go, so if the cursor is on
+// one of them, it moves to the most urgent row. Otherwise the cursor follows its row's
+// first host.
 func (s *Screen) fill() {
 	was, ok := s.list.Current()
 	hosts := slices.DeleteFunc(slices.Clone(s.hosts), func(h Host) bool { return s.only != nil && !slices.Contains(s.only, h.Spec.Name) })

@@ -1,4 +1,4 @@
-// Package installs implements the Installs page, which shows hosts by stage, from power on
+// Package installs implements the Installs page, which shows hosts by stage, from power-on
 // to tested. Hosts at the same stage share a row, as do hosts in the same rack that are
 // stuck for the same reason.
 package installs

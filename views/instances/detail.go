@@ -19,7 +19,7 @@ import (
 	"ringside/views/kit"
 )
 
-// detail is the open instance.
+// detail is the detail view of one instance.
 type detail struct {
 	*Machine
 	log    bool // show its console log instead of its facts
@@ -149,8 +149,8 @@ func (e Entry) Text() string {
 	return text
 }
 
-// Timeline merges the cloud's actions with the runs on an instance, or on the sandbox that it
-// is, newest first.
+// Timeline merges the cloud's actions with the runs on an instance, newest first. If the
+// instance is a sandbox, runs on that sandbox are included.
 func Timeline(m *Machine, events []cloud.Event, runs []actions.RunRecord) (out []Entry) {
 	box := sandbox.OfInstance(m.Instance)
 	for _, e := range events {

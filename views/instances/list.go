@@ -169,8 +169,8 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 	return k
 }
 
-// widen makes room for the cells that mislead when they are cut. It makes none for an IPv6
-// address.
+// widen makes room for cells that would be misleading if truncated. IPv6 addresses get no
+// extra room.
 func (s *Screen) widen(all []*Machine) {
 	for i := range s.columns {
 		c := &s.columns[i]

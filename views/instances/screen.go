@@ -16,7 +16,8 @@ import (
 	"ringside/views/screen/lists"
 )
 
-// Screen is the Instances page: the list, and the details or the console log of one instance.
+// Screen is the Instances page. It shows the list, or the details or console log of one
+// instance.
 type Screen struct {
 	clouds  *cloud.Set
 	theme   *kit.Theme

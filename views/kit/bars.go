@@ -16,8 +16,8 @@ type Bar struct {
 // BarsMargin is the width of the scale to the left of a graph.
 const BarsMargin = 10
 
-// Bars draws a graph that is the given number of rows high, with a scale that starts at
-// zero and the axis below it.
+// Bars draws a graph with the given height in rows. Its scale starts at zero, and the axis
+// is drawn below the graph.
 func (t *Theme) Bars(bars []Bar, rows int, axis string) []string {
 	top := roundUp(tallest(bars))
 	out := make([]string, 0, rows+2)

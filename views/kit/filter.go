@@ -20,7 +20,7 @@ type Language[T any] struct {
 type FilterField[T any] struct {
 	Name  string
 	Match func(row T, text string) bool // text is lower case and non-empty
-	// Jumps is true if extending the text can match rows that did not match before.
+	// Jumps is true if typing more text can match rows that did not match before.
 	Jumps bool
 }
 
@@ -52,7 +52,7 @@ func (l *Language[T]) Parse(query string) Filter[T] {
 			if i := slices.IndexFunc(l.Fields, func(f FilterField[T]) bool { return f.Name == name }); i >= 0 {
 				t.field, t.text = &l.Fields[i], value
 			} else {
-				f.Unknown = append(f.Unknown, name) // web:1.9 is also a valid word
+				f.Unknown = append(f.Unknown, name) // a word such as web:1.9 is still valid
 			}
 		}
 		if t.text == "" {

@@ -157,8 +157,8 @@ func (x *field) check() {
 	}
 }
 
-// View draws the form. If it is taller than the screen, View shows the fields around the
-// focused one, always including that field's help or error.
+// View draws the form. If the form is taller than the screen, View shows the fields around
+// the focused one, always including that field's help or error.
 func (f *Form) View(w, h int) string {
 	t := f.theme
 	f.cursor = nil

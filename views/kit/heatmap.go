@@ -66,8 +66,8 @@ var dense = []struct {
 // SetGroups replaces the map's contents.
 func (m *HeatMap) SetGroups(groups []HeatGroup) { m.groups, m.lines = groups, nil }
 
-// Need returns the height of the most compact and the most spacious layout in w columns. If
-// w is too narrow for cells, both are one line of counts per group.
+// Need returns the heights of the most compact and the most spacious layouts in w columns.
+// If w is too narrow for cells, both layouts have one line of counts per group.
 func (m *HeatMap) Need(w int) (least, want int) {
 	m.Lay(w, math.MaxInt)
 	want = len(m.lines)
@@ -77,8 +77,9 @@ func (m *HeatMap) Need(w int) (least, want int) {
 	return len(m.lay(len(dense)-1, math.MaxInt)), want
 }
 
-// Lay lays out the map in w columns and no more than most lines, and returns its height. If
-// the cells do not fit in any layout, it falls back to one line of counts per group.
+// Lay lays out the map in w columns, with most as the maximum number of lines, and returns
+// its height. If the cells do not fit in any layout, it falls back to one line of counts
+// per group.
 func (m *HeatMap) Lay(w, most int) int {
 	m.w, m.lines = w, nil
 	if m.label = 0; len(m.groups) > 1 || len(m.groups) == 1 && m.groups[0].Name != "" {

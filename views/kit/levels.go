@@ -5,7 +5,7 @@ import "strings"
 // level describes a severity keyword in a log line.
 type level struct {
 	bad    bool
-	marked bool // counts only after = " or [, as in level=error, "warn", [error]
+	marked bool // counts only after '=', '"' or '[', as in level=error, "warn", [error]
 }
 
 // levelWords are matched as whole words. The common lower-case ones also occur in ordinary

@@ -6,12 +6,12 @@ import (
 	"time"
 )
 
-// logBuffer holds the newest lines of one or more logs in time order, up to a limit on lines
-// and bytes. A line keeps its number when older lines are dropped; the number changes only
-// when lines are inserted before it.
+// logBuffer holds the newest lines of one or more logs in time order, up to a limit on
+// lines and bytes. A line keeps its number when older lines are dropped; the number changes
+// only when lines are inserted before it.
 //
-// Lines from one source always stay in arrival order, even if its clock goes backwards: each
-// is treated as no older than its predecessor.
+// Lines from one source always stay in arrival order, even if the source's clock goes
+// backwards: a line is never treated as older than its predecessor.
 type logBuffer struct {
 	maxLines, maxBytes int
 
@@ -182,8 +182,8 @@ func byOrder(x, y logEntry) int {
 	return 0
 }
 
-// merge merges a sorted batch into the first n sorted entries of all, which has room for
-// both. On equal times, batch entries go last, or first if older is set.
+// merge merges a sorted batch into the first n sorted entries of the slice all, which has
+// room for both. If times are equal, batch entries go last, or first if older is set.
 func merge(all []logEntry, n int, batch []logEntry, older bool) {
 	i, j := n-1, len(batch)-1
 	for k := len(all) - 1; j >= 0; k-- {

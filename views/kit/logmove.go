@@ -49,7 +49,8 @@ func (p *LogPane) Jump(last bool) {
 	p.set(place{})
 }
 
-// Scroll moves unwrapped lines sideways by n steps, up to the widest visible line.
+// Scroll moves unwrapped lines sideways by n steps, stopping at the end of the widest
+// visible line.
 func (p *LogPane) Scroll(n int) {
 	if p.wrap {
 		return

@@ -163,8 +163,8 @@ func (p *LogPane) Next(n int) {
 	p.goTo(((i+n)%hits.len() + hits.len()) % hits.len())
 }
 
-// Ends reports whether the current match is the first one loaded and whether it is the
-// last. Both are true if there are no matches.
+// Ends reports whether the current match is the first of the loaded matches, and whether it
+// is the last. Both are true if there are no matches.
 func (p *LogPane) Ends() (first, last bool) {
 	hits := &p.buf.hits
 	n := hits.len()
@@ -245,8 +245,8 @@ func (p *LogPane) SetTimes(m Times) { p.times = m }
 // Times reports how times are shown.
 func (p *LogPane) Times() Times { return p.times }
 
-// Status describes anything other than simply following the log: a pause (with the number
-// of new lines), the filter and the search.
+// Status describes any state other than the default of following the log: a pause (with the
+// number of new lines), the filter and the search.
 func (p *LogPane) Status() string {
 	var parts []string
 	if !p.follow {

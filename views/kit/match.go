@@ -106,8 +106,8 @@ func indexFold(text, needle string) int {
 	last := len(text) - len(needle)
 	nextLower, nextUpper := -1, -1
 	for i := 0; i <= last; i++ {
-		// Find the upper- and lower-case byte with the vectorized IndexByte, and cache each
-		// position until the scan passes it.
+		// Find the upper- and lower-case forms of the byte with the vectorized IndexByte, and
+		// cache each position until the scan passes it.
 		if nextLower < i {
 			nextLower = indexByte(text, lower, i)
 		}

@@ -21,7 +21,7 @@ type Item struct {
 
 // MenuOptions configures a menu.
 type MenuOptions struct {
-	Filter   bool   // typing filters fuzzily; otherwise letters are shortcuts
+	Filter   bool   // if set, typing applies a fuzzy filter; otherwise letters are shortcuts
 	Selected string // ID of the initial selection; defaults to the first enabled item
 	Width    int    // preferred width, including the frame; 0 to fit the items
 	Empty    string // placeholder for when there are no items
@@ -126,7 +126,7 @@ func (m *Menu) add(items []Item) {
 	m.cursor = max(0, slices.IndexFunc(m.shown, func(s match) bool { return m.items[s.item] == at }))
 }
 
-// Update handles the arrow keys and enter, and letters as filter text or shortcuts.
+// Update handles the arrow keys and enter, and treats letters as filter text or shortcuts.
 func (m *Menu) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if more, ok := msg.(MoreItems); ok && more.Menu == m {
 		m.add(more.Items)

@@ -228,8 +228,8 @@ func TestLogOnlyAndStreams(t *testing.T) {
 	}
 }
 
-// After any sequence of operations, the pane's frame is exact and its indexes match a naive
-// scan of all lines.
+// After any sequence of operations, the pane's frame has exactly the right size and its
+// indexes match a naive scan of all lines.
 func TestLogAgainstSimpleModel(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	words := []string{"error", "GET /v1", "東京", "完了", "😀", "x", strings.Repeat("long ", 30), "e\u0301"}

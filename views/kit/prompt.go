@@ -63,8 +63,8 @@ func (p *Prompt) Key(msg tea.Msg) tea.Cmd {
 	return cmd
 }
 
-// Line draws the prompt in w columns. If the prompt is closed, Line returns its otherwise
-// argument.
+// Line draws the prompt in w columns. If the prompt is closed, Line returns the fallback
+// text passed as otherwise.
 func (p *Prompt) Line(t *Theme, w int, otherwise string) string {
 	if p.input == nil {
 		return otherwise

@@ -6,7 +6,7 @@ type Column struct {
 	Title    string
 	Min      int  // minimum width
 	Want     int  // preferred width
-	Priority int  // 0 is kept as long as possible; others are added lowest first
+	Priority int  // 0 is dropped last; others are added in ascending order
 	Right    bool // right-aligned
 	Flex     bool // takes the remaining width
 }
@@ -51,7 +51,7 @@ type Table struct {
 	top    int
 	skip   int // columns after the first that are scrolled out of view
 	key    string
-	moved  bool // set once the user moves the cursor, which until then stays on the first line
+	moved  bool // the user has moved the cursor; until then it stays on the first line
 	marks  map[string]bool
 	anchor string // last mark, for ranges
 	layout []placed
@@ -140,8 +140,8 @@ func (t *Table) Jump(last bool) {
 	}
 }
 
-// Scroll scrolls sideways by n columns to reveal those that do not fit. Each positive step
-// hides one column after the first, until the rightmost is visible.
+// Scroll scrolls sideways by n columns to reveal those that do not fit. Each step to the
+// right hides one more column, never the first, until the rightmost column is visible.
 func (t *Table) Scroll(n int) {
 	for ; n < 0 && t.skip > 0; n++ {
 		t.skip--

@@ -262,7 +262,7 @@ func TestTheCursorWaitsOnTheFirstLineUntilSomebodyMovesIt(t *testing.T) {
 	}
 }
 
-// words are rows whose only cell is their key.
+// words is a list of rows, each with its key as its only cell.
 type words []string
 
 func (w words) Len() int         { return len(w) }

@@ -95,8 +95,8 @@ func cutLeft(text string, n int) string {
 	return spaces(over) + text[i:]
 }
 
-// at returns the byte offset at which column n starts. over is the number of columns by
-// which the preceding character overshoots n.
+// at returns the byte offset at which column n starts. The result over is the number of
+// columns by which the preceding character extends past n.
 func at(text string, n int) (i, over int) {
 	used := 0
 	for i < len(text) && used < n {
@@ -104,7 +104,7 @@ func at(text string, n int) (i, over int) {
 		i += size
 		used += w
 	}
-	for i < len(text) { // zero-width characters belong to the preceding one
+	for i < len(text) { // zero-width characters belong to the preceding character
 		size, w := unit(text[i:])
 		if w > 0 || n <= 0 {
 			break
@@ -114,7 +114,8 @@ func at(text string, n int) (i, over int) {
 	return i, max(0, used-max(n, 0))
 }
 
-// Join aligns left and right at opposite ends of width columns, truncating left first.
+// Join aligns left and right at opposite ends of width columns. If they do not fit, left is
+// truncated first.
 func Join(left, right string, width int, tail string) string {
 	r := Width(right)
 	if r >= width {

@@ -63,7 +63,8 @@ func (p *TextPane) Jump(last bool) {
 // sideways is the number of columns per Scroll step.
 const sideways = 8
 
-// Scroll moves unwrapped lines sideways by n steps, up to the widest visible line.
+// Scroll moves unwrapped lines sideways by n steps, stopping at the end of the widest
+// visible line.
 func (p *TextPane) Scroll(n int) {
 	if p.wrap {
 		return

@@ -32,7 +32,7 @@ func NewTheme(dark, ascii bool) *Theme {
 	return &t
 }
 
-// themes builds each theme once: every widget asks for one when it is created.
+// themes builds each theme only once, because every widget requests one when it is created.
 var themes = map[bool]func() Theme{
 	true:  sync.OnceValue(func() Theme { return buildTheme(true) }),
 	false: sync.OnceValue(func() Theme { return buildTheme(false) }),

@@ -44,7 +44,7 @@ func (p place) down(n, count int, rows func(int) int) place {
 	}
 }
 
-// lowest returns the top-of-screen place that makes the last of count lines end on screen
+// lowest returns the top-of-screen place at which the last of count lines ends on screen
 // row h.
 func lowest(count, h int, rows func(int) int) place {
 	if count == 0 {
@@ -106,8 +106,9 @@ func (l *laid) row(r, w int) (from, to int) {
 	return l.starts[r], to
 }
 
-// window returns the byte range of an unwrapped line in columns left to left+w. pad
-// compensates for a split wide character, and more reports whether the line continues.
+// window returns the byte range of an unwrapped line that falls between columns left and
+// left+w. pad compensates for a split wide character, and more reports whether the line
+// continues.
 func (l *laid) window(left, w int) (pad, from, to int, more bool) {
 	if l.plain {
 		from, to = min(left, len(l.text)), min(left+w, len(l.text))

@@ -43,8 +43,8 @@ func (s *Screen) clips() []screen.ClipOf[*item] {
 	}
 }
 
-// copyMenu opens the copy menu: the view's own entries first, then the host fields, with one
-// line per host, and finally the names as a range that the filter and CLI accept.
+// copyMenu opens the copy menu. It lists the view's own entries first, then the host fields
+// (one line per host), and finally the names as a range that the filter and CLI accept.
 func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
 		return toast(true, nothing)

@@ -28,7 +28,7 @@ type detail struct {
 	ctx    context.Context // for all of the view's requests
 	cancel context.CancelFunc
 	reads  [parts]reading
-	insist bool // the user forced a read although the BMC is refusing requests
+	insist bool // the user forced a read even though the BMC is refusing requests
 
 	info    bmc.Info
 	boot    bmc.Boot

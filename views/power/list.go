@@ -61,7 +61,7 @@ type list struct {
 	*lists.List[*Screen, *item]
 	s     *Screen
 	fleet *fleet.Fleet
-	items []*item // in fleet order; an item's place is its index
+	items []*item // in fleet order, indexed by item.place
 	heat  kit.HeatMap
 	signs []kit.HeatSign // one per host
 
@@ -171,7 +171,7 @@ func (l *list) restyle() {
 }
 
 // fit divides the height between the map and the table. The map gets at most a third, and
-// shows only counts if that is too little. The table gets the rest.
+// shows only counts if that is not enough. The table gets the rest.
 func (l *list) fit() {
 	if l.s.w <= 0 || l.s.h <= 0 {
 		return

@@ -15,7 +15,7 @@ import (
 type item struct {
 	hosts.Host
 	place int    // index in the fleet
-	name  string // lower case, like text and tags
+	name  string // in lower case, as are text and tags
 	text  string // the text that plain filter words are matched against
 	tags  string
 
@@ -65,7 +65,7 @@ func (it *item) powerNow(arrow string, now time.Time) string {
 // verbs labels requests in the list. Only the run shows whether a power-off was forced.
 var verbs = map[bmc.Verb]string{bmc.TurnOn: "on", bmc.SoftOff: "off", bmc.ForceOff: "off", bmc.Cycle: "cycle", bmc.Reset: "reset"}
 
-// whose returns who requested a change, or "unexpected".
+// whose returns the user who requested a change, or "unexpected".
 func whose(c change) string {
 	if c.by == "" {
 		return "unexpected"

@@ -170,7 +170,7 @@ func TestOverviewTellsWhatItDoesNotKnow(t *testing.T) {
 	}
 	r.Press("esc")
 
-	// A BMC that refuses our password is left alone, so that it does not lock the account.
+	// A BMC that refuses our password is not retried, so that it does not lock the account.
 	open(r, "sw011")
 	r.See("error         user oncall is refused", "boot          skipped: wrong password; r tries anyway")
 	if n := r.bmcs.reads[bootPart]; n != 1 {
@@ -221,7 +221,7 @@ func TestReadsEndWithTheDetail(t *testing.T) {
 	}
 	toTab(r, "Sensors")
 	last := r.beats[len(r.beats)-1]
-	r.Press("tab") // away from the sensors
+	r.Press("tab") // leave the sensors page
 	r.Run(r.screen.Update(last))
 	if n := r.bmcs.reads[sensorsPart]; n != 1 {
 		t.Errorf("%d reads of sensors that nobody looks at", n)

@@ -27,8 +27,9 @@ const (
 // eventsMost is the maximum number of event log entries to read.
 const eventsMost = 500
 
-// plan gives each part's timeout, which includes queueing for the BMC, and its polling
-// interval. A BMC handles one request at a time, and too many can crash it.
+// plan gives each part's polling interval and its timeout, which includes time spent
+// queueing for the BMC. A BMC handles one request at a time, and too many requests can
+// crash it.
 var plan = [parts]struct {
 	limit, again time.Duration
 	read         func(context.Context, controller) (any, error)
@@ -42,8 +43,8 @@ var plan = [parts]struct {
 // afterError is the retry delay after a failure.
 const afterError = 15 * time.Second
 
-// untouched lists the errors for which retrying is harmful: it can lock the account, or
-// keep the BMC's sessions exhausted. Only the user can trigger a retry.
+// untouched lists the errors for which retrying is harmful, because it can lock the account
+// or keep the BMC out of free sessions. Only the user can trigger a retry.
 var untouched = map[bmc.Trouble]bool{bmc.WrongPassword: true, bmc.SessionsFull: true, bmc.Unsupported: true}
 
 // reading is the load state of a part.

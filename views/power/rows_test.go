@@ -170,7 +170,7 @@ func TestOrders(t *testing.T) {
 		{"read", "none", true, "sw001"},
 		{"driver", "none", true, "sw008 sw001"},
 		{"fleet", "rack", false, "sw001 sw002"},
-		{"fleet", "rack", true, "sw008 sw007"}, // groups keep their order,
+		{"fleet", "rack", true, "sw008 sw007"}, // groups keep their order
 		{"fleet", "tag", false, "sw001 sw003"}, // swift, then swift proxy
 	} {
 		l.arrange(c.order, c.reverse, c.group)

@@ -127,7 +127,7 @@ func (r *robot) line(text string) string {
 	return ""
 }
 
-// fakeBMCs answer from memory.
+// fakeBMCs is a set of BMCs that answer from memory.
 type fakeBMCs struct {
 	mu      sync.Mutex
 	info    bmc.Info
@@ -136,7 +136,7 @@ type fakeBMCs struct {
 	events  []bmc.Event
 	errs    map[part]error
 	reads   map[part]int
-	block   chan struct{} // reads block on it or on their context
+	block   chan struct{} // reads block until it is ready or their context is done
 	ended   int           // reads that were cancelled
 }
 

@@ -98,8 +98,8 @@ func choose(title string, list []choice) tea.Cmd {
 	}})
 }
 
-// syncNow plans copying the missing tags. The scope is the selected syncs, the selected
-// tags, their repository, or their whole sync.
+// syncNow builds a plan to copy the missing tags. The scope is the selected syncs, the
+// selected tags, their repository, or their whole sync.
 func (s *Screen) syncNow() tea.Cmd {
 	if s.detail == nil && s.tab != tagsPage {
 		var targets []fleet.Target
@@ -160,8 +160,8 @@ func (s *Screen) syncChoices(p *pair, list []*tag) (out []choice) {
 	return append(out, choice{title: "the whole sync", note: p.Spec.Name, cmd: run(nil)})
 }
 
-// copyTag plans copying a tag to a new name. If the registries have different images, it
-// asks which to use.
+// copyTag builds a plan to copy a tag to a new name. If the registries have different
+// images, it asks which to use.
 func (s *Screen) copyTag() tea.Cmd {
 	list := s.picked()
 	switch {
@@ -186,8 +186,8 @@ func (s *Screen) copyTag() tea.Cmd {
 	return choose("Copy "+t.name, choices)
 }
 
-// deleteTags plans deleting tags. If several registries have them, it asks which to delete
-// from.
+// deleteTags builds a plan to delete tags. If several registries have them, it asks which
+// registry to delete from.
 func (s *Screen) deleteTags() tea.Cmd {
 	list := s.picked()
 	if len(list) == 0 {

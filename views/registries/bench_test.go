@@ -41,8 +41,8 @@ func BenchmarkFilterKey(b *testing.B) {
 	}
 }
 
-// Measures an idle tick, a tick with changed containers, and the join of tags with
-// containers, which runs once per change outside the screen.
+// BenchmarkRefresh measures an idle tick, a tick with changed containers, and the join of
+// tags with containers, which runs outside the screen once per change.
 func BenchmarkRefresh(b *testing.B) {
 	w := many(5000)
 	r := newRobot(b, w, 80, 21).page(tagsPage)

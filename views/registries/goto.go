@@ -24,8 +24,8 @@ func (s *Screen) Show(subject string) tea.Cmd {
 	return s.lost()
 }
 
-// lost gives up on the wanted subject if it is still missing after every sync has been
-// read. Otherwise a pending key would wait forever.
+// lost abandons the pending jump if its subject is still missing after every sync has been
+// read. Otherwise a deferred key press would wait forever.
 func (s *Screen) lost() tea.Cmd {
 	for _, p := range s.pairs.All() {
 		if p.Entry.Err == nil && (p.Facts == nil || p.Facts.Swept.IsZero()) {
@@ -64,6 +64,6 @@ func (s *Screen) goTo(subject string) bool {
 // showPair moves the cursor to the named sync.
 func (s *Screen) showPair(name string) bool {
 	ok := s.pairs.Show(name)
-	s.Turn(syncsPage) // after moving the cursor, because the panel follows it
+	s.Turn(syncsPage) // do this after moving the cursor, because the panel follows it
 	return ok
 }

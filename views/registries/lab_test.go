@@ -17,9 +17,9 @@ import (
 	"ringside/views/screen"
 )
 
-// With two lab registries, the screen shows that the target is behind, y copies the tags
-// with progress bars, and both registries end up identical. Cancelling a run with x leaves
-// no partial image.
+// With two lab registries, the screen shows that the target is behind, pressing y copies
+// the tags and shows progress bars, and both registries end up identical. Cancelling a run
+// with x leaves no partial image.
 func TestSyncsAgainstTheLab(t *testing.T) {
 	lib := lab.NewLibrary()
 	start := func(o lab.Options) *lab.Registry {

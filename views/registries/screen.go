@@ -111,8 +111,8 @@ func (s *Screen) Type(msg tea.Msg) tea.Cmd {
 	return cmd
 }
 
-// Selection returns the marked syncs or tags, or the one under the cursor. A tag refers to
-// the first registry that has it, which is normally its source.
+// Selection returns the marked syncs or tags, or the one under the cursor. A tag's target
+// refers to the first registry that has the tag, which is normally its source.
 func (s *Screen) Selection() (out []fleet.Target) {
 	if s.detail == nil && s.tab == syncsPage {
 		for _, p := range s.pairs.Items() {
@@ -208,8 +208,8 @@ func (s *Screen) open() tea.Cmd {
 	return nil
 }
 
-// Back goes back one level. It first clears any state within the page, then closes the tag,
-// then leaves the page, and finally the screen.
+// Back goes back one level. Successive calls clear any state within the page, close the
+// tag, leave the page, and finally leave the screen.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	switch {

@@ -64,7 +64,7 @@ func TestSyncNow(t *testing.T) {
 	}
 }
 
-// If a tag is in several syncs, the sync that the user chooses copies it.
+// If a tag is in several syncs, the user chooses which one copies it.
 func TestSyncNowAsksWhich(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37).page(tagsPage)
@@ -294,8 +294,8 @@ func TestDeployedSinceTheLook(t *testing.T) {
 	r.See("team/web:0.9: not in any registry")
 }
 
-// A running tag that has disappeared from the source is shown as missing there, not just as
-// extra on the target.
+// A tag that is in use but has disappeared from the source is shown as missing there, not
+// just as extra on the target.
 func TestLostAtTheSource(t *testing.T) {
 	w := troubled()
 	w.ran("tokyo-2", "production", "web registry.tyo.example:5000/team/web:1.8.0 8")
@@ -305,7 +305,7 @@ func TestLostAtTheSource(t *testing.T) {
 	r.Press("enter").See("! tokyo        missing", "tokyo no longer has it")
 }
 
-// A snapshot with no registry changes keeps the list, but ages still advance.
+// If a snapshot has no registry changes, the list is reused, but ages still advance.
 func TestOnlyWhatChangedIsMadeAnew(t *testing.T) {
 	w := troubled()
 	r := newRobot(t, w, 140, 37).page(tagsPage)

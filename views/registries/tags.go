@@ -31,7 +31,7 @@ type tag struct {
 
 func (t *tag) Key() string { return t.name }
 
-// nowhere is the state of a tag that is running but not in any registry.
+// nowhere is the state of a tag that is in use but not in any registry.
 const nowhere registry.State = "nowhere"
 
 // states lists the tag states, worst first.
@@ -63,7 +63,7 @@ func tagsOf(im *impact.Images) []*tag {
 		t.runs = count(t.Running)
 		if len(t.In) == 0 {
 			t.state = nowhere
-			if t.runs.gone == 0 { // started after the last comparison, so it was in some registry
+			if t.runs.gone == 0 { // started after the last comparison, so the tag was in some registry
 				t.state = registry.Unknown
 			}
 		}
@@ -88,8 +88,8 @@ func (t *tag) nobody() string {
 // runs counts a tag's containers by how their images compare with the registry's.
 type runs struct {
 	same, moved, gone, unknown int
-	digest                     string // digest of the worst case
-	several                    bool   // the worst cases have more than one digest
+	digest                     string // digest of the worst-affected container
+	several                    bool   // the worst-affected containers have different digests
 	production                 bool   // production runs an image that was removed or replaced in its registry
 }
 
@@ -139,7 +139,7 @@ func (t *tag) attention() float64 {
 	return 4 + float64(rank(t.state))
 }
 
-// elsewhere reports whether the column's registry has a different image than the sync's
+// elsewhere reports whether the column's registry has a different image from the sync's
 // source.
 func (s *Screen) elsewhere(t *tag, column int) bool {
 	c := t.Cells[column]
@@ -154,8 +154,8 @@ func (s *Screen) elsewhere(t *tag, column int) bool {
 	return false
 }
 
-// missing reports whether the column's registry should have the tag, because its source has
-// it or a container pulled it from there.
+// missing reports whether the column's registry should have the tag, either because the
+// sync's source has it or because a container pulled it from that registry.
 func (s *Screen) missing(t *tag, column int) bool {
 	for _, r := range t.Running {
 		if r.Registry == s.images.Registries[column] && r.State == registry.RunsGone {

@@ -83,7 +83,7 @@ func (s *Screen) bar(share float64, known bool) string {
 	return t.Busy.Paint(t.Bar(share, w)) + fmt.Sprintf(" %3.0f%%", math.Floor(share*100))
 }
 
-// tagLines adds the run's running and failed steps.
+// tagLines adds the steps of the run that are running or have failed.
 func (s *Screen) tagLines(g *page, p *pair, r *actions.RunRecord) {
 	for _, x := range r.Steps {
 		if x.Target.Scope != p.Spec.To {

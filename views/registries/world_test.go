@@ -73,7 +73,8 @@ func tagged(name string, s registry.State, source, target string, for_ time.Dura
 	return t
 }
 
-// ran stores an engine with containers, each "NAME IMAGE DIGEST". The digest is optional.
+// ran stores an engine with containers, each given as "NAME IMAGE DIGEST". The digest is
+// optional.
 func (w *world) ran(engine, environment string, containers ...string) {
 	f := &docker.Facts{Engine: engine, Site: "tokyo"}
 	for _, c := range containers {

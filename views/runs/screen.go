@@ -98,7 +98,7 @@ func (s *Screen) current() string {
 }
 
 // Back closes the open run, clears the filter or clears the marks, whichever applies first.
-// It returns false if there is nothing left to undo.
+// It returns false if there is nothing to close or clear.
 func (s *Screen) Back() bool {
 	if s.open == "" {
 		return s.list.Back()

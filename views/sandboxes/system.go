@@ -76,8 +76,8 @@ func (r *Row) sign() glance.Sign {
 	return signs[r.State(r.Now)]
 }
 
-// late is how long a stop or deletion may be overdue before we assume that reap is not
-// being run.
+// late is how long a stop or deletion may be overdue before we assume that nobody is
+// running reap.
 const late = time.Hour
 
 // trouble returns a sandbox's problem and the suggested fix, or "" if there is none.
@@ -123,7 +123,7 @@ func problems(s *screen.Snapshot) (out []impact.Problem) {
 	return out
 }
 
-// homeLine returns a row only if a sandbox has ended, because the pane has little room.
+// homeLine returns a row only if a sandbox has ended, because space in the pane is limited.
 func homeLine(s *screen.Snapshot) (glance.Row, glance.Census, bool) {
 	rows := Rows(s)
 	ended := slices.DeleteFunc(slices.Clone(rows), func(r *Row) bool { return r.Lost != "" || r.Now.Before(r.Ends) })

@@ -93,7 +93,8 @@ func (s *Screen) empty() string {
 	return "Not read yet."
 }
 
-// tableHeight includes the status line, the warnings and the heading.
+// tableHeight returns the table's height, including the status line, the warnings and the
+// heading.
 func (s *Screen) tableHeight() int {
 	rows := len(s.list.All())
 	if rows == 0 {

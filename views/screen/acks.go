@@ -9,8 +9,8 @@ import (
 	"ringside/backends/impact"
 )
 
-// acknowledge marks the problems that acks cover and moves them to the end, keeping
-// their order. A warning that has since turned critical is no longer covered.
+// acknowledge marks the problems covered by acks and moves them to the end, keeping their
+// order. A warning that has since become critical is no longer covered.
 func acknowledge(problems []impact.Problem, acks []actions.Ack, now time.Time) {
 	for _, a := range acks {
 		i := slices.IndexFunc(problems, func(p impact.Problem) bool { return p.ID == a.Problem })

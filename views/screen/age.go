@@ -14,8 +14,8 @@ func Since(t, now time.Time) string {
 	return kit.Age(now.Sub(t))
 }
 
-// Minutes is like Since, but changes at most once a minute, so that a still page is not redrawn
-// every second.
+// Minutes is like Since, but changes at most once a minute, so that an idle page is not
+// redrawn every second.
 func Minutes(t, now time.Time) string {
 	if !t.IsZero() && now.Sub(t) < time.Minute {
 		return "<1m"

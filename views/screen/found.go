@@ -11,12 +11,12 @@ type Found struct {
 	// Addresses are other ways to refer to it: host names, IP addresses, host:port
 	// pairs or URLs. Empty strings are ignored.
 	Addresses []string
-	// Secondary marks another view of an item that a different system lists, such as the
-	// storage node on a host. When both match, "ringside open" picks the primary one.
+	// Secondary marks an alternative view of an item that a different system lists, such as
+	// the storage node on a host. When both match, "ringside open" picks the primary one.
 	Secondary bool
 }
 
-// Word is an operator's word for an action whose verb is different: "reboot" for
+// Word is a synonym that operators use for an action's verb, such as "reboot" for
 // "power.restart". The palette accepts both.
 type Word struct {
 	Say    string

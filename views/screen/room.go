@@ -51,7 +51,7 @@ func NewRoom(name string, screens ...Screen) *Room {
 	panic(fmt.Sprintf("unknown room %q", name))
 }
 
-// Rooms returns the console's rooms: home first, runs last and the systems in between. A
+// Rooms returns the console's rooms: Home first, Runs last and the systems in between. A
 // plain system appears only if the fleet uses it. touch wakes the console when a screen
 // changes without a new reading.
 func (all Systems) Rooms(home Screen, runs []Screen, touch func()) (out []*Room) {

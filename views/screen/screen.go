@@ -16,8 +16,8 @@ import (
 	"ringside/views/kit"
 )
 
-// Snapshot is the state that a screen draws. It is immutable and is replaced only on a tick,
-// so a keypress never pays for processing new data.
+// Snapshot is the state that a screen draws. It is immutable and is replaced only on a
+// tick, so processing new data never slows down a keypress.
 type Snapshot struct {
 	Fleet    *fleet.Fleet
 	State    *watch.State
@@ -101,7 +101,8 @@ type Toast struct {
 	Text string
 }
 
-// Copy asks the console to copy text to the clipboard. What describes it in the toast.
+// Copy asks the console to copy text to the clipboard. The What field describes the text in
+// the toast.
 type Copy struct{ What, Text string }
 
 // Overlay asks the console to open a dialog. When the dialog closes, Answer is called with
@@ -113,7 +114,7 @@ type Overlay struct {
 
 // Borrow asks the console to hand the terminal to another program. The program starts once
 // no terminal queries are outstanding, so that it cannot receive their replies. Done
-// converts its exit into a message.
+// converts the program's result into a message.
 type Borrow struct {
 	Run  tea.ExecCommand
 	Done func(error) tea.Msg

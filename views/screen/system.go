@@ -20,25 +20,26 @@ type System struct {
 	Room  string   // the entry in Places that holds its pages
 	Kinds []string // the target kinds shown on its screen
 
-	// Screen creates its screen. touch wakes the console when the screen changes without a
-	// new reading.
+	// Screen creates the system's screen. touch wakes the console when the screen changes
+	// without a new reading.
 	Screen func(touch func()) Screen
-	// Sources read its state: once for a command, continuously for the console.
+	// Sources read the system's state: once for a command, continuously for the console.
 	Sources []watch.Source
-	// Problems returns what needs attention, for home, status and check.
+	// Problems returns the problems that need attention, for Home and the status and check
+	// commands.
 	Problems func(*Snapshot) []impact.Problem
 	// Read reports the scopes (engines, hosts, clusters) that have been read. If a problem
 	// later appears in one of them, its start time is known.
 	Read func(*Snapshot, func(scope string))
 
-	// Home is its pane on the home screen. A system with Things gets one line in its room's
-	// pane instead.
+	// Home is the system's pane on the home screen. A system with Things gets one line in its
+	// room's pane instead.
 	Home Glance
-	// Line returns its line in its room's pane, for a system with neither Home nor Things.
-	// ok is false if the fleet does not use the system.
+	// Line returns the system's line in its room's pane, for a system with neither Home nor
+	// Things. ok is false if the fleet does not use the system.
 	Line func(*Snapshot) (r glance.Row, c glance.Census, ok bool)
-	// Things lists the items of a plain system. Package things derives the system's page,
-	// status, "ringside check" and its own command from them.
+	// Things lists the items of a plain system. From these, package things derives the
+	// system's page, its status, its part of "ringside check" and its own command.
 	Things func(*Snapshot) []Thing
 	About  string // one-line help for that command
 
@@ -48,17 +49,19 @@ type System struct {
 	// Details lists the kinds for which enter opens the detail view rather than just
 	// selecting the row.
 	Details []string
-	// Actions apply to its targets, Guards review the plans of all systems, and Checks are
-	// its tests for "ringside check".
+	// Actions apply to the system's targets, Guards review the plans of all systems, and
+	// Checks are the system's tests for "ringside check".
 	Actions []actions.Action
 	Guards  []actions.Guard
 	Checks  []Check
-	// Insecure reports whether any of its connections is unverified. It may be nil.
+	// Insecure reports whether any of the system's connections is unverified. The field may
+	// be nil.
 	Insecure func(*Snapshot) bool
-	// Find lists its palette entries. If nil, the palette offers only the screen.
+	// Find lists the system's palette entries. If Find is nil, the palette offers only the
+	// screen.
 	Find func(*Snapshot) []Found
-	// Words are the operators' terms for its actions, where they differ from the actions'
-	// verbs.
+	// Words are operators' terms for the system's actions, where they differ from the
+	// actions' verbs.
 	Words []Word
 }
 

@@ -6,8 +6,9 @@ import (
 	"ringside/views/screen/glance"
 )
 
-// Thing is one item of a plain system: a line on its page, in status and in its own command.
-// Package things derives the rest of a System from these.
+// Thing is one item of a plain system. It appears as a line on the system's page, in status
+// and in the system's own command. Package things derives the rest of a System from these
+// items.
 type Thing struct {
 	Target fleet.Target
 	Sign   glance.Sign
@@ -16,8 +17,8 @@ type Thing struct {
 	Entry  watch.Entry // the reading it came from
 }
 
-// Seen builds a Thing from a source's entry; tell fills in the status from the last reading.
-// If the source is failing or has not been read, the status says that instead.
+// Seen builds a Thing from a source's entry; tell fills in the status from the last
+// reading. If the source is failing or has not been read, the status reports that instead.
 func Seen(target fleet.Target, e watch.Entry, tell func(*Thing)) Thing {
 	t := Thing{Target: target, Entry: e}
 	if e.Facts != nil {

@@ -31,7 +31,7 @@ type Event struct {
 	Error    string     `json:"error"`
 }
 
-// recorded holds the ledger parameters common to all service plans.
+// recorded holds the parameters that all service plans record in the ledger.
 type recorded struct {
 	Service string         `json:"service"`
 	From    fleet.Colour   `json:"from"`

@@ -157,7 +157,7 @@ func proxies(f *fleet.Fleet) map[string][]string {
 }
 
 // withGraphs adds a graph of each service's requests, for large screens. Each column covers
-// more time as the paper fills, so eventually the graph changes only once a minute.
+// more time as the graph fills, so eventually the graph changes only once a minute.
 func withGraphs(g screen.Glance) screen.Glance {
 	read, papers := g.Read, map[string]*paper{}
 	g.Read = func(s screen.Snapshot) glance.Content {

@@ -18,7 +18,7 @@ type item struct {
 	place int                // index in the fleet
 	text  string             // lower-case text searched by the filter
 	going *actions.RunRecord // its active or unfinished run, or nil
-	gate  releases.Gate      // for the release in the idle colour
+	gate  releases.Gate      // gate result for the release in the idle colour
 }
 
 func (it *item) target() fleet.Target { return it.svc.Target() }

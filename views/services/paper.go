@@ -104,9 +104,9 @@ func (p *paper) columns(n int) []second {
 	return out
 }
 
-// draw renders the graph, rows high and w columns wide, with an axis that names the colours
-// and a row of failures below it. Every second is drawn at the same width, at most wide
-// columns.
+// draw renders the graph at the given height in rows and width w, with an axis that names
+// the colours and a row of failures below it. Every second is drawn at the same width; wide
+// is the maximum number of columns per second.
 func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
 	room := max(1, w-kit.BarsMargin-1)
 	for wide > 1 && wide*len(p.seconds) > room {

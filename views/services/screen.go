@@ -148,8 +148,8 @@ func (s *Screen) lookAt() {
 	}
 }
 
-// Back clears the detail view's filter, or else closes that view, or else clears the list's
-// filter or marks.
+// Back clears the detail view's filter, closes that view, or clears the list's filter or
+// marks, whichever applies first.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	if s.detail == nil {

@@ -34,7 +34,7 @@ func (s sides) put(name string, blue, green string) {
 		kit.Fit(blue, s.w, false, t.Glyph.Ellipsis)+"  "+kit.Cut(green, s.w, t.Glyph.Ellipsis))
 }
 
-// both adds a line with the result of calling of on each colour.
+// both adds a line with the value that the function of returns for each colour.
 func (s sides) both(name string, of func(*impact.ColourState) string, blue, green *impact.ColourState) {
 	s.put(name, of(blue), of(green))
 }

@@ -37,8 +37,8 @@ func (d *detail) stage(w, h int) []string {
 	return strings.Split(strings.Join(kit.Lines(strings.Join(out, "\n"), w, h), "\n"), "\n")
 }
 
-// paperWide returns the number of columns per second used until the graph is full. It is
-// chosen so that a 30-second swap fills the graph.
+// paperWide returns the number of columns per second to use until the graph is full. The
+// value is chosen so that a 30-second swap fills the graph.
 func paperWide(w int) int {
 	if w >= twoPanes {
 		return 4
@@ -195,8 +195,8 @@ func (d *detail) rolledBack() bool {
 	return r != nil && r.Status == actions.Failed && e.From == d.it.Live && moved(r)
 }
 
-// watched reports whether a run has yet to finish watching the new colour. Until then, a
-// failure triggers an automatic rollback.
+// watched reports whether a run has not yet finished watching the new colour. Until it has,
+// a failure triggers an automatic rollback.
 func watched(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
 		if strings.HasPrefix(s.Name, "watch ") {

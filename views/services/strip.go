@@ -55,7 +55,7 @@ func (d *detail) strip(w int) string {
 			parts[slices.IndexFunc(parts, func(p part) bool { return p.word == word })].more = " " + more
 		}
 	}
-	if d.rolledBack() { // the switch did happen; what never started no longer matters
+	if d.rolledBack() { // the switch did happen; steps that never started no longer matter
 		parts = append(slices.DeleteFunc(parts, func(p part) bool {
 			return p.status != actions.Succeeded && p.status != actions.Failed && p.word != "switch"
 		}), part{word: "roll back", status: actions.Succeeded})

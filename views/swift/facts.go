@@ -167,7 +167,7 @@ func (p *page) diskFacts(o *swift.Overview) {
 // harmless reports whether the file system itself created s.
 func harmless(s swift.Stray) bool { return s.Name == "lost+found" && !s.Mounted }
 
-// fileFacts adds one line for the rings and one for swift.conf, saying whether the nodes
+// fileFacts adds one line for the rings and one for swift.conf, showing whether the nodes
 // agree.
 func (p *page) fileFacts(o *swift.Overview) {
 	var wrong []string

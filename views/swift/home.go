@@ -53,8 +53,8 @@ var atHome = screen.Glance{
 // grave ranks signs, worst first.
 var grave = [...]int{glance.Bad: 0, glance.Warn: 1, glance.Unknown: 2, glance.Busy: 3, glance.Off: 4, glance.Good: 5}
 
-// figures counts the affected partitions of one ring or a whole cluster. Each pair is a
-// lower bound and an upper bound that counts unknown devices as down.
+// figures counts the affected partitions of one ring or a whole cluster. Each pair holds a
+// lower and an upper bound; the upper bound counts unknown devices as down.
 type figures struct{ degraded, below, unreadable [2]int }
 
 func (f *figures) add(x swift.Figures) {

@@ -112,8 +112,8 @@ func (l *located) add(r *swift.Rings, name, what string, part int, sum string) e
 	return nil
 }
 
-// path adds an account and, if given, the container and object. Only the container knows an
-// object's policy, so all policies are shown unless one is named.
+// path adds an account and, if given, the container and object. An object's policy is
+// recorded only in its container, so all policies are shown unless one is named.
 func (l *located) path(r *swift.Rings, text, only string) error {
 	account, container, object, err := ring.SplitPath(text)
 	if err != nil {

@@ -23,7 +23,7 @@ type node struct {
 	files fileState
 	site  string
 
-	pass    time.Time // earliest end time among its latest replication passes
+	pass    time.Time // oldest end time among its latest replication passes
 	passed  bool
 	suspect string // why it needs attention despite being up; "" if healthy
 
@@ -46,7 +46,7 @@ func views(list []*node) []*swift.NodeView {
 // fileState describes how a node's rings and swift.conf compare with the majority's.
 type fileState struct {
 	known   bool
-	behind  int // how many versions its oldest ring lags; 0 if none or unknown
+	behind  int // versions behind, for its oldest ring; 0 if none or unknown
 	odd     int // rings that differ from the majority
 	missing int // rings that are missing or unreadable
 	conf    bool

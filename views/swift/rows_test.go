@@ -200,7 +200,7 @@ func usedOf(d *disk) float64 {
 	return part
 }
 
-// The legend never says that writes simply fail; it matches Swift's measured behaviour.
+// The legend never simply says that writes fail; it matches Swift's measured behaviour.
 func TestMeanings(t *testing.T) {
 	w := calm(t, 16, 4)
 	if got := meanings(w.overview()); got != nil {
@@ -220,7 +220,7 @@ func TestMeanings(t *testing.T) {
 	}
 }
 
-// If no node answers, the screen blames the local network, not the cluster.
+// If no node answers, the screen reports a problem with the local network, not the cluster.
 func TestNobodyAnswers(t *testing.T) {
 	w := calm(t, 16, 4)
 	for name := range w.nodes {

@@ -44,7 +44,7 @@ func ifOffCell(s *Screen, n *node) kit.Cell {
 	return c
 }
 
-// lossRank orders nodes safest first. It returns NaN if the loss is unknown.
+// lossRank orders nodes from safest to least safe. It returns NaN if the loss is unknown.
 func lossRank(n *node) float64 {
 	l := n.loss
 	if !n.judged || l.replicas == 0 {

@@ -258,8 +258,8 @@ func (s *Screen) open() tea.Cmd {
 	return nil
 }
 
-// Back goes back one level. It first clears any state within the page, then closes the
-// node, then leaves the screen.
+// Back goes back one level. Successive calls clear any state within the page, close the
+// node, and finally leave the screen.
 func (s *Screen) Back() bool {
 	s.wanted, s.then = "", ""
 	switch {

@@ -61,7 +61,7 @@ func TestWhatIfIsWorkedOutBeside(t *testing.T) {
 	if figuresOf(r.Frame()) == figuresOf(before) {
 		t.Error("the figures did not change")
 	}
-	// Unmarking is free, because the answer with no marks is cached.
+	// Unmarking needs no computation, because the answer with no marks is cached.
 	r.Hold = true
 	r.Press("esc")
 	if !r.screen.ask.current() || r.screen.ask.asked.asks() {
@@ -128,7 +128,8 @@ func TestSafe(t *testing.T) {
 	}
 }
 
-// With only replicated rings, a whole zone is safe, and n steps through the safe nodes.
+// With only replicated rings, a whole zone is safe to take down, and the n key steps
+// through the safe nodes.
 func TestNextSafeWalks(t *testing.T) {
 	w := calm(t, 16, 4)
 	w.rings.Rings = w.rings.Rings[:3]

@@ -10,15 +10,16 @@ import (
 	"ringside/views/screen"
 )
 
-// whatIf tracks what would remain available if the marked nodes and disks went down too. It
-// is computed in the background, one question at a time, because large rings would delay key
-// presses. The previous answer is shown dimmed until the new one arrives.
+// whatIf tracks what would remain available if the marked nodes and disks also went down.
+// It is computed in the background, one question at a time, because computing it for large
+// rings would delay key presses. The previous answer is shown dimmed until the new one
+// arrives.
 type whatIf struct {
 	shown bool // whether the panel is enabled
 	asked question
 	busy  bool
 	known verdict
-	calm  verdict // last answer with no marks, cached so that unmarking is free
+	calm  verdict // last answer with no marks, cached so that unmarking is instant
 	hop   bool    // jump to the next safe node once the answer arrives
 	seeks bool    // whether a search for the largest safe set is running
 }
@@ -105,7 +106,7 @@ func (s *Screen) question() question {
 // asks reports whether anything is marked.
 func (q question) asks() bool { return len(q.nodes)+len(q.disks) > 0 }
 
-// think stores an answer and recomputes if the question has changed since.
+// think stores an answer and recomputes if the question has changed in the meantime.
 func (s *Screen) think(m thought) tea.Cmd {
 	s.ask.busy, s.ask.known = false, m.verdict
 	if !m.to.asks() {

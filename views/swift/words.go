@@ -59,8 +59,8 @@ func some(names []string, most int, between string) string {
 // responses.
 func unread(c swift.Count) bool { return c.Up == 0 && c.Unknown > c.Down }
 
-// upOf describes how many are up. Before the first response there is nothing to count, so
-// it never returns "0 of 120".
+// upOf describes how many items are up. Before the first response there is nothing to
+// count, so it avoids a misleading "0 of 120".
 func upOf(c swift.Count, what string) string {
 	switch {
 	case unread(c) && c.Down == 0:

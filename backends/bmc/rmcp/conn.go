@@ -34,7 +34,7 @@ type Conn struct {
 	given     bool
 }
 
-// Account holds the login. Key is the BMC's K_G key, or nil if it has none.
+// Account holds the login credentials. Key is the BMC's K_G key, or nil if it has none.
 type Account struct {
 	User, Password string
 	Key            []byte

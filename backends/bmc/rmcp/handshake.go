@@ -155,7 +155,7 @@ func (h *handshake) capabilities(p []byte) bool {
 	}
 	h.told.Stage = Capable
 	if data := b[7 : length-1]; b[6] == 0 && len(data) >= 4 {
-		if h.User == "" { // the library checks the wrong bit; null user names have their own
+		if h.User == "" { // the library checks the wrong bit; null user names use a separate one
 			data[2] |= 0x01
 			b[length-1] = -sum(b[3 : length-1])
 		}
@@ -245,7 +245,7 @@ func sum(p []byte) (s byte) {
 // window tracks recent sequence numbers, to reject replayed responses (section 6.12.14).
 type window struct {
 	highest uint32
-	seen    uint64 // bit i: highest-i
+	seen    uint64 // bit i represents sequence number highest-i
 	any     bool
 }
 

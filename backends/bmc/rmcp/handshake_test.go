@@ -70,7 +70,7 @@ func capabilities(v20 bool) []byte {
 	return append([]byte{6, 0, 0xff, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, byte(len(b))}, b...)
 }
 
-// reply builds an in-session response.
+// answer builds an in-session response.
 func (h *handshake) answer(seq uint32, plain []byte) []byte {
 	body, _ := crypto.EncryptAESPayload(plain, h.k2, make([]byte, 16))
 	p := packet(types.PayloadTypeIPMI, protected, console, seq, body)

@@ -11,7 +11,7 @@ import (
 // administrator level. It does not identify the sender.
 var question = []byte{
 	0x06, 0x00, 0xff, classIPMI, // RMCP
-	0x00, 0, 0, 0, 0, 0, 0, 0, 0, // no authentication, sequence, session
+	0x00, 0, 0, 0, 0, 0, 0, 0, 0, // no authentication, sequence number or session
 	9, 0x20, 0x18, 0xc8, 0x81, 0x00, 0x38, 0x8e, 0x04, 0xb5,
 }
 

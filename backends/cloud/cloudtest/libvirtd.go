@@ -25,7 +25,7 @@ func Libvirtd(t testing.TB) (dir, socket string) {
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	cmd := exec.Command("/usr/sbin/libvirtd")
 	cmd.Env = []string{"HOME=" + dir, "XDG_RUNTIME_DIR=" + dir, "PATH=/usr/bin:/bin"}
-	if os.Getuid() == 0 { // as root it would be the system's daemon
+	if os.Getuid() == 0 { // as root, it would run as the system daemon
 		err = os.Chown(dir, 65534, 65534)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 65534, Gid: 65534}}
 	}

@@ -269,7 +269,7 @@ func (r *reader) check() error {
 
 // unset returns the error for a variable that has no value.
 func unset(name string) error {
-	if name != strings.ToUpper(name) { // it could be the tail of a password containing $
+	if name != strings.ToUpper(name) { // it could be the end of a password that contains "$"
 		return errors.New("a lowercase variable is not set; write a literal $ as $$")
 	}
 	return fmt.Errorf("the variable %s is not set; if it may be empty, write ${%s:-}", name, name)

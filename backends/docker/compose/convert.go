@@ -273,8 +273,8 @@ func (c *conversion) mounts() {
 	}
 }
 
-// bindText formats a bind mount in "docker run -v" syntax, if that can express it. With -v,
-// every engine creates a missing host path; with a mount, only Docker 23 and later do.
+// bindText formats a bind mount in "docker run -v" syntax, if possible. With -v, every
+// engine creates a missing host path; with a mount, only Docker 23 and later do.
 func bindText(v types.ServiceVolumeConfig) (text string, ok bool) {
 	b := v.Bind
 	if b == nil || !bool(b.CreateHostPath) || b.Recursive != "" || strings.Contains(v.Source+v.Target, ":") {

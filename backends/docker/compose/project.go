@@ -25,9 +25,9 @@ type Member struct {
 	Volumes []string // the named volumes it mounts that belong to the project
 }
 
-// ReadProject reads every service in a file, for one of many copies of the project, using
-// the given project name. Nothing in the result can collide with another copy. Each service
-// comes after its dependencies. As in Compose, services in a profile are skipped.
+// ReadProject reads every service in a file for one copy of the project, using the given
+// project name. Nothing in the result can collide with another copy. Each service comes
+// after its dependencies. As in Compose, services in a profile are skipped.
 func ReadProject(ctx context.Context, file, project string, vars map[string]string) ([]Member, error) {
 	src := Source{File: file, Vars: map[string]string{}}
 	maps.Copy(src.Vars, vars)

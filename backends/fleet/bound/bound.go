@@ -13,7 +13,8 @@ import (
 	"sync"
 )
 
-// Small is a size limit, in bytes, that fits any certificate or configuration file.
+// Small is a size limit, in bytes, that is large enough for any certificate or
+// configuration file.
 const Small = 4 << 20
 
 // Error reports an exceeded limit. A peer that causes one is considered unhealthy,
@@ -86,8 +87,8 @@ func File(path string, limit int64) ([]byte, error) {
 	return b, err
 }
 
-// Check vets a file that a library will read in full. If it exists, it must be a regular
-// file of at most limit bytes.
+// Check validates a file that a library will read in full. If the file exists, it must be a
+// regular file of at most limit bytes.
 func Check(path string, limit int64) error {
 	info, err := os.Stat(path)
 	switch {

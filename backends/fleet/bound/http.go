@@ -62,7 +62,7 @@ func (t *Transport) RoundTrip(req *http.Request) (*http.Response, error) {
 }
 
 // Upgrades returns a transport for requests that hijack their connection. It limits the
-// response header, which the caller would otherwise read unbounded.
+// size of the response header, which the caller would otherwise read without a limit.
 func Upgrades(dial func(ctx context.Context, network, address string) (net.Conn, error)) *http.Transport {
 	return &http.Transport{DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := dial(ctx, network, address)
@@ -99,7 +99,7 @@ type body struct {
 	io.ReadCloser
 	rule  Rule
 	shape shape
-	left  time.Duration // remaining time that reads may block
+	left  time.Duration // time left for blocking reads
 	err   *Error
 }
 
@@ -140,5 +140,5 @@ func (b *body) wait(p []byte) (n int, late bool, err error) {
 	n, err = b.ReadCloser.Read(p)
 	closed := !timer.Stop()
 	b.left -= time.Since(began)
-	return n, closed && err != io.EOF, err // even if bytes were read: no further read would succeed
+	return n, closed && err != io.EOF, err // late even if bytes were read, since further reads would fail
 }

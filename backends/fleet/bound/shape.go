@@ -5,8 +5,8 @@ package bound
 // about 20 parts per container.
 const maxParts = 400_000
 
-// shape scans JSON as it streams by, to track a value's size and detect its end. Input that
-// is not JSON is harmless, because the decoder fails immediately.
+// shape scans a JSON stream to track each value's size and detect its end. Input that is
+// not JSON is harmless, because the decoder fails immediately.
 type shape struct {
 	stream  bool   // measure each value separately
 	inside  []byte // open brackets

@@ -41,9 +41,9 @@ func Read(name, file string, getenv func(string) string) (auth gophercloud.AuthO
 	return auth, endpoint, t, nil
 }
 
-// cloudFiles reads clouds.yaml and its companion files from the locations OpenStack's
-// client uses. They determine where credentials are sent, so untrusted files are rejected
-// and the library is never allowed to open any itself.
+// cloudFiles reads clouds.yaml and its companion files from the locations that the
+// OpenStack client uses. These files determine where credentials are sent, so untrusted
+// ones are rejected, and the library is never allowed to open a file itself.
 func cloudFiles(file string, getenv func(string) string) ([]clouds.ParseOption, error) {
 	places := func(name string) []string {
 		own := filepath.Dir(filepath.Dir(fleet.UserFile(getenv)))
@@ -100,7 +100,7 @@ func trusted(texts ...[]byte) (files []string) {
 	return files
 }
 
-// firstOwn reads the first of places that exists. If none does, path is "".
+// firstOwn reads the first file in places that exists. If none exists, path is "".
 func firstOwn(places []string) (path string, text []byte, err error) {
 	for _, path := range places {
 		if text, err := fleet.ReadOwn(path); !errors.Is(err, fs.ErrNotExist) {

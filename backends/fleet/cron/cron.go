@@ -12,7 +12,7 @@ import (
 // Schedule is a parsed crontab expression. Each field is a bit set.
 type Schedule struct {
 	minute, hour, day, month, weekday uint64
-	anyDay, anyWeekday                bool // the field was *
+	anyDay, anyWeekday                bool // the field was "*"
 }
 
 type field struct {
@@ -101,7 +101,8 @@ func (f field) number(s string) (int, error) {
 	return n, nil
 }
 
-// horizon is how many years Next searches. The next 29 February can be eight years away.
+// horizon is how many years ahead Next searches. The next 29 February can be eight years
+// away.
 const horizon = 9
 
 // Next returns the first scheduled time after t, in t's location, or zero if there is none.

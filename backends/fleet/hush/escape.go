@@ -7,8 +7,8 @@ import (
 )
 
 // unescape removes one layer of JSON, URL and HTML escapes from text. places maps each
-// output byte to its offset in the original text; at is that mapping for text, or nil if
-// text is the original. more is false if there were no escapes.
+// output byte to its offset in the original text. The argument at is the same mapping for
+// the input, or nil if the input is the original. more is false if there were no escapes.
 func unescape(text string, at []int) (out string, places []int, more bool) {
 	var b []byte
 	done := 0 // text[:done] has been copied to b

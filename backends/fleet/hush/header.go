@@ -18,7 +18,8 @@ func Proxies(getenv func(string) string) {
 	}
 }
 
-// maxToken bounds a token's length. Anything longer is not a token and would waste memory.
+// maxToken limits a token's length. A longer value is not a token, and storing it would
+// waste memory.
 const maxToken = 8 << 10
 
 // Headers registers the logins, tokens and cookies in request or response headers.

@@ -1,14 +1,14 @@
-// Package hush remembers every secret that Ringside has read and masks them in text. Code
-// that reads or receives a secret registers it with Add, Login or Token. fleet.Clean masks
-// incoming text, and all output is masked again.
+// Package hush remembers every secret that Ringside has read and masks those secrets in
+// text. Code that reads or receives a secret registers it with Add, Login or Token.
+// fleet.Clean masks incoming text, and all output is masked again.
 //
 // Secrets are recognised as plain text, in base64 (alone or embedded), in hex, and under
 // several layers of JSON, URL or HTML escaping.
 //
-// Not every occurrence can be masked: a password "a" would black out the screen, and a
-// password "tokyo" would hide host names. A secret that is a word, a number or shorter than
-// 6 characters is masked only as a whole word near login-related text. One shorter than 4 is
-// masked only together with its user name.
+// Not every occurrence can be masked: the password "a" would black out the screen, and the
+// password "tokyo" would hide host names. A secret that is a word or a number, or is
+// shorter than 6 characters, is masked only as a whole word near login-related text. A
+// secret shorter than 4 characters is masked only together with its user name.
 package hush
 
 import (
@@ -36,7 +36,7 @@ var (
 	index = newIndex()
 )
 
-// group holds one kind of secret, with the patterns for each.
+// group holds the secrets of one kind, along with their patterns.
 type group struct {
 	most, tick int
 	twice      bool // also match double base64, as used in Docker's auth headers

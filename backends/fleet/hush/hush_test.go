@@ -229,7 +229,7 @@ func FuzzMask(f *testing.F) {
 	})
 }
 
-// A coloured 140 x 40 frame, with 2,000 known passwords and tokens.
+// BenchmarkMask masks a coloured 140 x 40 frame, with 2,000 known passwords and tokens.
 func BenchmarkMask(b *testing.B) {
 	fresh(b)
 	for i := range 1000 {

@@ -28,7 +28,8 @@ func (t *table) add(ps []*pattern) {
 // span is a byte range in a text.
 type span struct{ from, to int }
 
-// layers is how many layers of escaping are removed. JSON in JSON in a URL has three.
+// layers is how many layers of escaping are removed. For example, JSON nested in JSON
+// inside a URL has three.
 const layers = 4
 
 // Mask returns text with all known secrets masked.

@@ -15,7 +15,7 @@ const (
 	short   = 6  // a shorter secret could match by chance
 	chance  = 12 // a word or number this long does not appear by chance
 	longest = 64 // pattern length limit; the rest of the word is masked too
-	line    = 16 // lines this long in a multi-line secret are secrets too
+	line    = 16 // in a multi-line secret, lines this long are masked individually
 	core    = 5  // minimum length of a base64 or hex pattern
 
 	mostWords = 10 // secrets with up to this many words are also masked word by word
@@ -107,7 +107,7 @@ func listed(secret string) (out []*pattern) {
 func inBase64(s string) (out []string) {
 	for before := range 3 {
 		b := base64.RawStdEncoding.EncodeToString([]byte("\x00\x00"[:before] + s))
-		// At six bits per character, keep only the characters that s alone determines.
+		// Each character encodes six bits; keep only the characters that depend solely on s.
 		from, to := (8*before+5)/6, 8*(before+len(s))/6
 		out = append(out, b[from:to])
 	}

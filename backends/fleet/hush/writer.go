@@ -15,8 +15,8 @@ type Writer struct {
 	rest []byte // the buffered partial line
 }
 
-// longestLine limits how much of a line is buffered. Beyond it, only the last mayBeHalf
-// bytes are held back, since they may contain the start of a secret.
+// longestLine limits how much of a line is buffered. Beyond that limit, only the last
+// mayBeHalf bytes are held back, since they may contain the start of a secret.
 const (
 	longestLine = 1 << 20
 	mayBeHalf   = 2 * maxToken

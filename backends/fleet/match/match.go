@@ -11,7 +11,7 @@ import (
 // Pattern is one compiled pattern.
 type Pattern struct {
 	text  string
-	not   bool   // excludes its matches
+	not   bool   // strings that match are excluded
 	exact string // the only string that matches; "" if not a literal
 	match func(string) bool
 }
@@ -22,7 +22,8 @@ func (p Pattern) Exact() (text string, ok bool) { return p.exact, p.exact != "" 
 // String returns the pattern as written.
 func (p Pattern) String() string { return p.text }
 
-// Patterns selects strings that match any of its patterns and none of those starting with !.
+// Patterns selects strings that match at least one of its patterns and none of the
+// exclusions, which start with "!".
 type Patterns []Pattern
 
 // Match reports whether ps selects s. If all the patterns are exclusions, everything else is
@@ -42,8 +43,8 @@ func (ps Patterns) Match(s string) bool {
 	return picked || !positive && len(ps) > 0
 }
 
-// Exact returns the selected strings if every pattern is a literal, which saves listing the
-// candidates.
+// Exact returns the selected strings if every pattern is a literal, so that the caller does
+// not need to list the candidates.
 func (ps Patterns) Exact() (texts []string, ok bool) {
 	for _, p := range ps {
 		text, exact := p.Exact()
@@ -78,8 +79,9 @@ func parseAll(texts []string, one func(string) (Pattern, error)) (Patterns, erro
 	return ps, nil
 }
 
-// ParseRepository compiles a repository pattern: "team/web", "team/*" (one level), "team/**"
-// (all levels) or a regular expression between slashes. A leading ! excludes.
+// ParseRepository compiles a repository pattern: "team/web", "team/*" (one level),
+// "team/**" (all levels) or a regular expression between slashes. A leading "!" negates the
+// pattern.
 func ParseRepository(text string) (Pattern, error) {
 	return parse(text, func(body string) (Pattern, error) {
 		if p, ok, err := expression(body); ok {
@@ -96,7 +98,7 @@ func ParseRepository(text string) (Pattern, error) {
 }
 
 // ParseTag compiles a tag pattern: "1.9.2", "v*", a version range such as ">=1.2 <2" or a
-// regular expression between slashes. A leading ! excludes.
+// regular expression between slashes. A leading "!" negates the pattern.
 func ParseTag(text string) (Pattern, error) {
 	return parse(text, func(body string) (Pattern, error) {
 		if p, ok, err := expression(body); ok {

@@ -16,8 +16,8 @@ type Version struct {
 // maxVersion is the maximum tag length in the distribution specification.
 const maxVersion = 128
 
-// ParseVersion parses a tag; ok is false if it is not a version. Build metadata after +,
-// which only a range can contain, is ignored.
+// ParseVersion parses a tag; ok is false if it is not a version. Build metadata after "+"
+// is ignored; it can appear only in a range.
 func ParseVersion(s string) (v Version, ok bool) {
 	if len(s) > maxVersion {
 		return v, false

@@ -19,8 +19,8 @@ type Source struct {
 	turn         chan struct{} // held during a poll
 }
 
-// New returns a source that calls look at the given interval, with limit as the timeout. The
-// facts that look returns must not be modified afterwards.
+// New returns a source that calls the look function at the given interval, with limit as
+// the timeout. The facts that it returns must not be modified afterwards.
 func New(name string, every, limit time.Duration, look func(context.Context) (any, error)) *Source {
 	return &Source{name, every, limit, look, make(chan struct{}, 1), make(chan struct{}, 1)}
 }
@@ -30,7 +30,7 @@ func (p *Source) Name() string { return p.name }
 
 func (p *Source) Read(ctx context.Context, report func(fleet.Reading)) { report(p.read(ctx)) }
 
-// grace is how long a poll has to return its own error after the timeout.
+// grace is the extra time that a poll gets after the timeout to return its own error.
 const grace = 2 * time.Second
 
 // read polls once. A poll that ignores its context, such as one stuck on a dead NFS mount,

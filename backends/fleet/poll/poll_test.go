@@ -10,7 +10,7 @@ import (
 	"ringside/backends/fleet"
 )
 
-// A poll that ignores its context blocks no caller, and no second poll starts.
+// A poll that ignores its context does not block callers, and no second poll starts.
 func TestAStuckLook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		free, looks := make(chan bool), atomic.Int64{}

@@ -10,8 +10,9 @@ import (
 )
 
 // flags lists the single-letter password flags of well-known programs; "login" covers
-// docker, podman, skopeo and helm. attached means that the secret can be in the same word;
-// next means that it can be the following word (mysql -p alone prompts for it).
+// docker, podman, skopeo and helm. attached means that the secret can be in the same word
+// as the flag; next means that it can be the following word (mysql -p on its own prompts
+// for the password).
 var flags = []struct {
 	programs string
 	flag     string
@@ -40,7 +41,7 @@ var places = []struct {
 	nth            int
 }{
 	{"rabbitmqctl", "add_user", 2}, {"rabbitmqctl", "change_password", 2}, {"rabbitmqctl", "authenticate_user", 2},
-	{"mc", "set", 4}, {"mc", "add", 4}, // alias set, config host add
+	{"mc", "set", 4}, {"mc", "add", 4}, // "mc alias set" and "mc config host add"
 	{"htpasswd", "-b", 3}, {"htpasswd", "-bc", 3}, {"htpasswd", "-bB", 3}, {"htpasswd", "-Bb", 3},
 	{"htpasswd", "-nb", 2}, {"htpasswd", "-bn", 2}, {"htpasswd", "-nbB", 2}, {"htpasswd", "-bnB", 2}, {"htpasswd", "-nBb", 2}, {"htpasswd", "-Bbn", 2},
 }
@@ -85,7 +86,7 @@ func Args(args []string) []string {
 	return byFlags(out)
 }
 
-// byFlags masks arguments that the preceding words identify as secrets.
+// byFlags masks arguments that are identified as secrets by the words before them.
 func byFlags(args []string) []string {
 	out := slices.Clone(args)
 	program, follows, login := "", false, false
@@ -176,7 +177,7 @@ func maskLogin(word string) string {
 // shellWords splits a command string into words, keeping quotes.
 var shellWords = regexp.MustCompile(`(?:[^\s"']|"[^"]*"|'[^']*')+`)
 
-// quoted matches a quoted run of several words, such as the command after sh -c.
+// quoted matches a quoted string of several words, such as the command after sh -c.
 var quoted = regexp.MustCompile(`"[^"]*\s[^"]*"|'[^']*\s[^']*'`)
 
 // Command masks the secrets in a command string.

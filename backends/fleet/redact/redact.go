@@ -15,8 +15,8 @@ import (
 	"ringside/backends/fleet/hush"
 )
 
-// Value masks the secret parts of a named value. Labels are full of hashes, so
-// random-looking values count as secrets only in variables.
+// Value masks the secret parts of a named value. Labels often contain hashes, so
+// random-looking values are treated as secrets only in variables.
 func Value(name, value string, variable bool) string {
 	switch {
 	case harmlessValue(value), name == "PWD" && strings.HasPrefix(value, "/"):
@@ -34,10 +34,11 @@ var (
 	harmlessWords = []string{"compass", "bypass", "encompass", "trespass"}
 	// lastWords indicate a secret only at the end of a name: SSH_KEY, GITHUB_PAT.
 	lastWords = []string{"key", "keys", "pw", "pwd", "pat", "auth", "masterauth", "pin", "otp", "salt", "dsn", "cookie", "bearer", "jwt", "psk", "sig", "signature", "community"}
-	// describing lists final words that make a name refer to a secret rather than hold one.
+	// describing lists final words indicating that a name refers to a secret but does not
+	// hold one.
 	describing = []string{"file", "path", "dir", "url", "uri", "host", "port", "type", "method", "enabled", "ttl", "expiry", "expires", "timeout", "length",
 		"size", "id", "name", "algorithm", "user", "username", "version", "policy", "header", "issuer", "endpoint", "server", "mode", "min", "max", "days", "count"}
-	// publicWords mark a key as public, like those that images use to verify downloads.
+	// publicWords mark a key as public, such as a key that an image uses to verify downloads.
 	publicWords = []string{"public", "pub", "gpg", "pgp", "oldpwd"}
 	digestWords = []string{"sha", "sha1", "sha256", "sha512", "checksum", "digest", "commit", "revision", "hash", "version", "gpg", "pgp"}
 )
@@ -73,7 +74,8 @@ func wordsOf(name string) []string {
 	return words
 }
 
-// harmlessValue reports whether value is safe under any name, such as a boolean or a path.
+// harmlessValue reports whether value is safe to show regardless of its name, as a boolean
+// or a path is.
 func harmlessValue(value string) bool {
 	switch strings.ToLower(value) {
 	case "", "true", "false", "yes", "no", "on", "off", "none", "null", "0", "1":

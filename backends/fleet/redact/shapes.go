@@ -10,7 +10,7 @@ import (
 // shapes match secrets in arbitrary text. The secret is the last group, or the whole match
 // if there are no groups.
 var shapes = []struct {
-	needs string // substring required for the pattern to be tried
+	needs string // try the pattern only if the text contains this substring
 	re    *regexp.Regexp
 }{
 	// Logins in URLs, matched up to the last @ to catch unescaped passwords:
@@ -69,8 +69,8 @@ func secretAssignment(name, value string) bool {
 }
 
 // replaceGroups masks the last matched group, or the whole match if re has no groups. If
-// judge is set, the first group is a name and judge decides; if it declines, the search
-// resumes at the value.
+// judge is set, the first group is a name, and judge decides whether to mask the value; if
+// it returns false, the search resumes at the value.
 func replaceGroups(re *regexp.Regexp, text string, judge func(name, value string) bool) string {
 	var b strings.Builder
 	for {

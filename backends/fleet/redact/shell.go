@@ -15,8 +15,8 @@ var (
 )
 
 // Shell masks the secrets in a command that a user typed, and also returns those secrets.
-// The result is the record of what ran, so unlike Command it preserves $(cat FILE),
-// $VARIABLE and the program name after PASSWORD=x.
+// The result serves as the record of what ran, so unlike Command, Shell preserves $(cat
+// FILE), $VARIABLE and the program name after PASSWORD=x.
 func Shell(command string) (shown string, secrets []string) {
 	masked := Command(command)
 	if masked == command {

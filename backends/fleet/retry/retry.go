@@ -35,12 +35,13 @@ func (b *Backoff) Next() time.Duration {
 // Reset clears the failure count. Call it after a successful attempt.
 func (b *Backoff) Reset() { b.n = 0 }
 
-// Wait sleeps for Next. It returns false if ctx is done first.
+// Wait sleeps for the duration returned by Next. It returns false if ctx is done first.
 func (b *Backoff) Wait(ctx context.Context) bool {
 	return Rest(ctx, b.Next(), nil)
 }
 
-// Rest sleeps for d or until asked fires. It returns false if ctx is done first.
+// Rest sleeps for d, or until it receives from the asked channel. It returns false if ctx
+// is done first.
 func Rest(ctx context.Context, d time.Duration, asked <-chan struct{}) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()

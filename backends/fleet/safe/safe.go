@@ -1,6 +1,6 @@
-// Package safe starts all of Ringside's goroutines. A panic in a bare goroutine would exit
-// with the terminal still on the alternate screen. Here, panics go to a single handler that
-// restores the terminal and writes a report.
+// Package safe starts all of Ringside's goroutines. A panic in a bare goroutine would end
+// the program with the terminal still on the alternate screen. This package sends panics to
+// a single handler that restores the terminal and writes a report.
 package safe
 
 import (

@@ -1,7 +1,8 @@
 // Package sorts sorts slices of structs with one shared implementation.
 //
-// The sorts in package slices are compiled again for each struct type, at about 15 kB each.
-// They are faster, so use them for pointers, strings and numbers, and for long lists.
+// The sort functions in package slices are instantiated for each struct type, at about 15
+// kB each. They are faster, so use them for pointers, strings and numbers, and for long
+// lists.
 package sorts
 
 import "sort"

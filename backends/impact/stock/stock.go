@@ -22,7 +22,7 @@ type Use string
 // Uses, from least to most needed.
 const (
 	Unused  Use = "unused"
-	Kept    Use = "kept" // not used by any container, but not pruned
+	Kept    Use = "kept" // not used by any container, but protected from pruning
 	Stopped Use = "stopped"
 	Running Use = "running"
 )
@@ -30,7 +30,7 @@ const (
 // Uses lists every Use in that order.
 var Uses = []Use{Unused, Kept, Stopped, Running}
 
-// Title describes the items with this use.
+// Title returns a heading for the items with this use.
 func (u Use) Title() string {
 	return map[Use]string{Unused: "unused", Kept: "unused, but kept", Stopped: "used by stopped containers only", Running: "used by running containers"}[u]
 }
@@ -40,7 +40,7 @@ type Item struct {
 	Target   fleet.Target
 	Use      Use
 	Why      string // why it is needed: "2 containers", "on hold"; "" if it is not
-	Bound    bool   // must not be removed, even by name
+	Bound    bool   // must not be removed, even if requested by name
 	Nameless bool   // a dangling image or an anonymous volume
 	Size     int64  // bytes, including shared layers; -1 if unknown
 	Created  time.Time
@@ -129,8 +129,8 @@ func Images(f *docker.Images, held Held) []*Item {
 		}
 	}
 	for _, it := range out {
-		// Removing a base image frees no space, and a trace needs the image to identify the
-		// layers.
+		// Removing a base image frees no space, and tracing needs the base image to identify
+		// its layers.
 		if l := it.Image.Layers; len(l) > 0 && needs[l[len(l)-1].Chain] > 0 {
 			it.keep("base of "+fleet.Count(needs[l[len(l)-1].Chain], "image"), false)
 		}
@@ -191,7 +191,7 @@ func (r Rule) Pruned(items []*Item) Removal {
 	return Remove(slices.DeleteFunc(slices.Clone(items), func(it *Item) bool { return !r.Takes(it) }))
 }
 
-// Removal is a set of items, ordered so that the engines can remove them.
+// Removal is a set of items, in an order in which the engines can remove them.
 type Removal struct {
 	Items   []*Item
 	Frees   []int64 // bytes freed by each item, in the same order
@@ -226,7 +226,7 @@ func (r *Removal) add(it *Item, frees int64, rough bool) {
 	r.Items, r.Frees, r.Total, r.Rough = append(r.Items, it), append(r.Frees, frees), r.Total+frees, r.Rough || rough
 }
 
-// addImages adds one engine's images, each after the images built on it.
+// addImages adds one engine's images, placing each image after those built on it.
 func (r *Removal) addImages(list []*Item) {
 	among, children := list[0].Among, map[string]int{}
 	for _, img := range among.List {

@@ -66,7 +66,7 @@ type Instance struct {
 type Difference struct {
 	Kind   string    `json:"kind"` // image, container, variable, limit or host
 	Name   string    `json:"name"`
-	Values [2]string `json:"values"` // with secrets masked; several are joined by " | "
+	Values [2]string `json:"values"` // with secrets masked; multiple values are joined by " | "
 	Same   bool      `json:"same"`
 }
 

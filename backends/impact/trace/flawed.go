@@ -18,8 +18,8 @@ import (
 )
 
 // Remote is an image in a registry, with one entry per platform. Engines that only pull
-// finished images do not have the base images, so those layers can be identified only from
-// a registry.
+// finished images do not have the base images, so base layers can be identified only from a
+// registry.
 type Remote struct{ Images []*docker.Image }
 
 // Source returns a source that reports the *Remote for ref, or nil if ref is not in any of
@@ -49,7 +49,7 @@ func Source(registries []*registry.Registry, name, ref string) *poll.Source {
 				Digests: []string{reference.FamiliarName(named) + "@" + digest}, Layers: docker.Stack(layers)})
 		}
 		if registry.IsMissing(err) {
-			err = nil // an engine may still have it
+			err = nil // an engine may still have the image
 		}
 		return out, err
 	})

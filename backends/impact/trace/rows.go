@@ -64,7 +64,7 @@ func (t *Trace) Rows() (out []Row) {
 		}
 	}
 	out = append(out, synced...)
-	for _, c := range t.Copies { // engines remember where they pulled or pushed an image
+	for _, c := range t.Copies { // engines record which registries an image was pulled from or pushed to
 		for _, d := range c.Digests {
 			r := Row{Kind: fleet.KindRegistry, Name: docker.ShortImage(Name(c.Image)), Digest: digestOf(d), Note: "pulled or pushed; not checked"}
 			r.Where, _, _ = strings.Cut(d, "/")

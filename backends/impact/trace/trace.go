@@ -1,5 +1,5 @@
-// Package trace answers "who still runs this image?" and "what is this built on?". It compares
-// layers, so it also traces images that have no labels.
+// Package trace answers "where is this image still running?" and "what is it built on?". It
+// compares layers, so it also traces images that have no labels.
 package trace
 
 import (
@@ -116,7 +116,7 @@ type Trace struct {
 	Roots      []*docker.Image // the images Ref resolves to; a tag can differ between engines
 	Copies     []Copy          // the roots on engines, and the images built on them
 	Containers []Container
-	Builds     []build.Record // the runs that built it or used it as a base
+	Builds     []build.Record // the runs that built the image or used it as a base
 
 	world *World
 }
@@ -241,8 +241,8 @@ func (t *Trace) Services() []fleet.Service {
 	})
 }
 
-// Summary returns "12 containers of 5 services on 7 hosts have this base; 2 are live in
-// production".
+// Summary returns text such as "12 containers of 5 services on 7 hosts have this base; 2
+// are live in production".
 func (t *Trace) Summary() string {
 	what := "this image"
 	if slices.ContainsFunc(t.Copies, func(c Copy) bool { return !c.Root }) {
@@ -277,8 +277,9 @@ func (t *Trace) Gap() string {
 }
 
 // moved describes containers outside the trace that are built on an untagged image from the
-// same repository as a traced tag. Pulling a newer base untags the old one, so containers
-// that still have its flaws would otherwise drop out of the trace unnoticed.
+// same repository as a traced tag. Pulling a newer base untags the old one, so without this
+// check, containers that still have the old base's flaws would silently drop out of the
+// trace.
 func (t *Trace) moved() (text string) {
 	if strings.Contains(t.Ref, "sha256:") || len(t.Roots) == 0 || len(t.Roots[0].Digests) == 0 {
 		return ""

@@ -51,7 +51,8 @@ func newDnsmasq(p *install.Profile) (*dnsmasq, error) {
 	return nil, fmt.Errorf("no interface of this machine has the address %s", at.Addr())
 }
 
-// options lets firmware load iPXE over TFTP, and points iPXE to our boot script.
+// options returns the dnsmasq options that let firmware load iPXE over TFTP and point iPXE
+// to our boot script.
 func options(p *install.Profile, card string, ip netip.Addr) []string {
 	args := []string{"--keep-in-foreground", "--conf-file=" + os.DevNull, "--pid-file=", "--leasefile-ro", "--log-facility=-", "--log-dhcp", "--port=0",
 		"--interface=" + card, "--except-interface=lo", "--bind-interfaces", "--dhcp-range=" + ip.String() + ",proxy",
@@ -63,8 +64,8 @@ func options(p *install.Profile, card string, ip netip.Addr) []string {
 	return args
 }
 
-// leashed runs a program until its standard input is closed, so that dnsmasq stops even if
-// Ringside is killed.
+// leashed is a script that runs a program until the script's standard input is closed, so
+// that dnsmasq stops even if Ringside is killed.
 const leashed = `exec 3<&0; "$@" & pid=$!; (read -r _ <&3; kill $pid) >/dev/null 2>&1 & wait $pid`
 
 // start restarts dnsmasq for the given machines, because dnsmasq cannot reload the list.
@@ -98,7 +99,8 @@ func (d *dnsmasq) stop() {
 	}
 }
 
-// lastWords returns dnsmasq's startup output, since failures happen at startup.
+// lastWords returns the end of dnsmasq's startup output, since dnsmasq normally fails at
+// startup, if at all.
 func (d *dnsmasq) lastWords() string {
 	lines := strings.Split(strings.TrimSpace(fleet.CleanLines(d.said.String())), "\n")
 	return strings.Join(lines[max(0, len(lines)-2):], "; ") + " (it needs root, and exclusive use of ports 67, 69 and 4011)"

@@ -20,7 +20,7 @@ import (
 	"ringside/backends/install"
 )
 
-// firstScript is the same for every machine. It makes iPXE identify the machine.
+// firstScript is the same for every machine. It tells iPXE to send the machine's ID.
 const firstScript = "/boot.ipxe"
 
 // request is a request from a machine that is being installed.

@@ -26,7 +26,7 @@ type Server struct {
 	Fleet   *fleet.Fleet
 	Book    *install.Book
 	Profile *install.Profile
-	Alive   func(context.Context) (map[string]bool, error) // the IDs of the running installs
+	Alive   func(context.Context) (map[string]bool, error) // returns the IDs of the running installs
 	Say     func(format string, args ...any)
 	Image   Image // from the profile's build, if it has one
 

@@ -56,7 +56,7 @@ func (s *Server) render(path string, q request, secret func(fleet.Credential) (s
 	return out, err
 }
 
-// check finds mistakes in the profile before a machine runs into them.
+// check finds mistakes in the profile before they affect a machine.
 func (s *Server) check() error {
 	_, files := os.Stat(s.Profile.Files)
 	_, script := s.render(s.Profile.BootScript, request{}, nil)

@@ -4,7 +4,7 @@ import (
 	"testing"
 )
 
-// BenchmarkStart starts and closes as many idle BMCs as the demo has, a fifth of them
+// BenchmarkStart starts and closes as many idle BMCs as the demo has. A fifth of them use
 // Redfish.
 func BenchmarkStart(b *testing.B) {
 	hosts := Many(240)

@@ -36,8 +36,8 @@ type Options struct {
 	Speed float64          // simulation speed: 1 is real time; 0 disables spontaneous events and runs actions in real time
 	Now   func() time.Time // the hosts' clock; nil means time.Now
 
-	// Changed is called when a host's OS is seen to have started or stopped. It must not
-	// block or call back into the BMC.
+	// Changed is called when the simulation detects that a host's OS has started or stopped.
+	// It must not block or call back into the BMC.
 	Changed func(host string)
 }
 
@@ -47,7 +47,7 @@ type BMCs struct {
 	ownDir   string // removed on Close
 	ports    ports.Set
 	password string
-	trusted  *authority // nil without Redfish
+	trusted  *authority // nil if no BMC uses Redfish
 	stranger func() (*authority, error)
 	list     []*BMC
 	byName   map[string]*BMC
@@ -72,7 +72,7 @@ func Start(o Options) (*BMCs, error) {
 
 func (s *BMCs) start() error {
 	if len(s.opts.Hosts) == 0 {
-		return nil // nothing to do, so write no files
+		return nil // no BMCs, so write no files
 	}
 	if s.opts.Dir == "" {
 		dir, err := os.MkdirTemp("", "ringside-bmcs-")

@@ -74,7 +74,7 @@ func TestFleet(t *testing.T) {
 	}
 }
 
-// TestNothingStays checks for leaks when labs are closed mid-activity.
+// TestNothingStays checks for leaks when busy labs are closed.
 func TestNothingStays(t *testing.T) {
 	goroutines, files := runtime.NumGoroutine(), openFiles(t)
 	var dir string

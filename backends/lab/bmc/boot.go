@@ -9,7 +9,7 @@ import (
 // table 28-14, parameter 5.
 type bootOptions struct {
 	flags      [5]byte
-	expires    time.Time // when the valid bit clears unless a power command arrives; zero means never
+	expires    time.Time // when the valid bit is cleared if no power command arrives; zero means never
 	keep       byte      // parameter 3: events that do not clear the valid bit
 	inProgress byte      // parameter 0
 	ack        [2]byte   // parameter 4
@@ -31,7 +31,7 @@ const bootTimeout = 60 * time.Second
 type bootDevice struct {
 	selector byte
 	target   string // Redfish BootSourceOverrideTarget
-	says     string // name reported after booting from it
+	says     string // name reported after booting from this device
 }
 
 var bootDevices = []bootDevice{

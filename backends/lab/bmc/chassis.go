@@ -17,7 +17,7 @@ const (
 )
 
 // chassis is one simulated host. It has no goroutine: scheduled events run on the next
-// access, as of the time they were due.
+// access, backdated to the time they were due.
 type chassis struct {
 	bmcs  *BMCs
 	seed  uint64
@@ -28,7 +28,7 @@ type chassis struct {
 	agenda    []due      // soonest first
 	state     power
 	soft      bool // turning off through an OS shutdown
-	commanded bool // the last power-on was by command
+	commanded bool // the last power-on was caused by a command
 	move      int  // power transition counter; events of superseded transitions are dropped
 	boot      bootOptions
 	running   bool   // the OS is running
@@ -98,7 +98,8 @@ func (c *chassis) run(is bool) {
 	}
 }
 
-// plan schedules do, provided that move is still the current transition by then.
+// plan schedules the function do, which runs only if move is still the current transition
+// at that time.
 func (c *chassis) plan(at time.Time, move int, do func(time.Time)) {
 	i, _ := slices.BinarySearchFunc(c.agenda, at, func(d due, at time.Time) int {
 		if d.at.After(at) {
@@ -130,8 +131,8 @@ const (
 	pastBegan
 	pastEnded
 	pastEvents
-	wobbles = 1000 // first of a range: one per time slot
-	stories = 2000 // first of a range: one per past event
+	wobbles = 1000 // start of a range, with one value per time slot
+	stories = 2000 // start of a range, with one value per past event
 )
 
 // whim returns a host-specific number in [0, 1).

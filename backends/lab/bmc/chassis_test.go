@@ -31,7 +31,7 @@ func TestStory(t *testing.T) {
 	if a.Power() != "On" {
 		t.Errorf("before its time %s", a.Power())
 	}
-	clock.move(time.Hour) // it happened unobserved
+	clock.move(time.Hour) // the power is cut while nothing is polling
 	if a.Power() != "Off" {
 		t.Errorf("after its time %s", a.Power())
 	}

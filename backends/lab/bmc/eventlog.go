@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// event is the content of a log entry, as in IPMI v2.0 table 32-1 from the sensor type
-// onwards.
+// event is the content of a log entry: the fields of IPMI v2.0 table 32-1, starting at the
+// sensor type.
 type event struct {
 	sensorType byte
 	sensor     byte

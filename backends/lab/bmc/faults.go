@@ -100,8 +100,8 @@ func (b *BMC) Slow(d time.Duration) {
 // restartTakes is how long a BMC restart takes, in simulated time.
 const restartTakes = 12 * time.Second
 
-// Restart restarts the BMC without affecting the host. Sessions are lost, and for d of
-// simulated time (default 12 seconds) IPMI is silent and Redfish returns 503.
+// Restart restarts the BMC without affecting the host. Sessions are lost. For the duration
+// d in simulated time (default 12 seconds), IPMI is silent and Redfish returns 503.
 func (b *BMC) Restart(d time.Duration) {
 	if d == 0 {
 		d = restartTakes

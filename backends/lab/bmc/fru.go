@@ -25,8 +25,8 @@ func (inventory) DeviceIDs(context.Context) ([]uint8, error)     { return []uint
 func (inventory) Write(context.Context, uint8, []byte) error     { return hal.ErrNotSupported }
 func (inventory) Delete(_ context.Context, deviceID uint8) error { return hal.ErrNotSupported }
 
-// fruImage is a common header (section 8), a board area (section 11) and a
-// product area (section 12).
+// fruImage returns a common header (section 8), a board area (section 11) and a product
+// area (section 12).
 func fruImage(board, product []string) []byte {
 	b := fruArea([]byte{1, 0, 0, 0, 0, 0}, append(board, "")) // version, length, English, unspecified date; no file ID
 	p := fruArea([]byte{1, 0, 0}, append(product, ""))

@@ -14,8 +14,8 @@ var deviceInfo = ipmibmc.DeviceInfo{
 	ManufacturerID: 32473, ProductID: 1, AdditionalDeviceSupport: 0xbf,
 }
 
-// hardware is the IPMI server's hardware layer. It provides storage to the library and the
-// BMC to our own commands.
+// hardware is the IPMI server's hardware layer. It gives the library access to storage, and
+// our own commands access to the BMC.
 type hardware struct {
 	bmc  *BMC
 	life *life

@@ -27,8 +27,8 @@ type BMC struct {
 
 	mu   sync.Mutex // guards everything below
 	port int        // the same for UDP and TCP
-	line *line      // nil if closed or without IPMI
-	web  *web       // nil if closed or without Redfish
+	line *line      // nil if closed or if IPMI is disabled
+	web  *web       // nil if closed or if Redfish is disabled
 }
 
 func newBMC(s *BMCs, spec Spec) *BMC {

@@ -24,7 +24,7 @@ type line struct {
 	conn *net.UDPConn
 	done chan struct{} // closed when the port closes
 
-	unread     []byte // a datagram for the next read; used only by the serving goroutine
+	unread     []byte // a datagram saved for the next read; used only by the serving goroutine
 	unreadFrom *net.UDPAddr
 
 	mu   sync.Mutex
@@ -78,7 +78,7 @@ func (l *line) read(buf []byte) (int, *net.UDPAddr, error) {
 	for {
 		n, from, err := l.conn.ReadFromUDP(buf)
 		if err != nil {
-			if errors.Is(err, os.ErrDeadlineExceeded) { // end was called
+			if errors.Is(err, os.ErrDeadlineExceeded) { // the end method was called
 				_ = l.conn.SetReadDeadline(time.Time{})
 			}
 			return 0, nil, err
@@ -97,7 +97,7 @@ func (l *line) close() {
 	l.end()
 }
 
-// end ends the current life, losing all sessions.
+// end stops the current server (see life), dropping all sessions.
 func (l *line) end() {
 	l.mu.Lock()
 	v := l.life
@@ -120,7 +120,7 @@ func (l *line) forgetIdle() {
 	}
 }
 
-// life is one run of a BMC's firmware, from one restart to the next. It is also its
+// life is one run of a BMC's firmware, from one restart to the next. It also acts as the
 // server's transport, so it sees every datagram.
 type life struct {
 	line   *line
@@ -189,7 +189,7 @@ func (v *life) ReadFrom(buf []byte) (int, net.Addr, error) {
 		if errors.Is(err, net.ErrClosed) {
 			break
 		}
-		if err == nil && v.ended.Load() { // it must not be answered from a session that is lost
+		if err == nil && v.ended.Load() { // do not respond from a session that has ended
 			v.line.putBack(buf[:n], from)
 		} else if err == nil {
 			v.in(buf[:n], from)
@@ -207,7 +207,7 @@ func (v *life) in(p []byte, from *net.UDPAddr) {
 	v.sessions.in(p, from)
 }
 
-// occupy takes every free session slot and keeps its sessions alive.
+// occupy takes every free session slot and keeps those sessions alive.
 func (v *life) occupy() {
 	for _, id := range v.others {
 		v.bmc.Sessions.Touch(id)
@@ -244,11 +244,12 @@ func (v *life) WriteTo(p []byte, to net.Addr) (int, error) {
 	return n, err
 }
 
-// Close leaves the port open, because it outlives the server.
+// Close leaves the port open, because the port outlives the server.
 func (v *life) Close() error { return nil }
 
-// sleepy is a clock that lets hundreds of BMCs rest. Sessions are expired when a new one is
-// opened, so the 3-second sweep never runs. An open serial console sends ten times a second.
+// sleepy is a clock that keeps hundreds of idle BMCs from waking up. It disables the
+// 3-second session sweep, since sessions are expired when a new one is opened. An open
+// serial console sends output ten times a second.
 type sleepy struct{ clock.Clock }
 
 func (s sleepy) NewTicker(d time.Duration) clock.Ticker {

@@ -65,7 +65,8 @@ func chassisIdentify(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	return nil, types.CodeOK
 }
 
-// setRestorePolicy implements section 28.8. The value 3 only queries the supported policies.
+// setRestorePolicy implements section 28.8. The value 3 queries the supported policies
+// without changing anything.
 func setRestorePolicy(b *BMC, data []byte) ([]byte, types.CompletionCode) {
 	const ask, all = 3, 0x07
 	if len(data) < 1 || data[0]&0x07 > ask {

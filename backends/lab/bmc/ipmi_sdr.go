@@ -43,7 +43,7 @@ func newRecord(kind byte, idAt int, id string) []byte {
 func fullRecord(s *sensor) []byte {
 	r := newRecord(0x01, 48, s.name)
 	copy(r[7:], []byte{s.number, s.entity, s.instance, 0x7f, 0x68, s.kind, 0x01})
-	r[18] = s.readable() // all of its thresholds are readable, none settable
+	r[18] = s.readable() // all thresholds are readable; none is settable
 	r[21] = s.unit
 	r[24] = byte(s.m)
 	r[25] = byte(s.m>>8&3) << 6

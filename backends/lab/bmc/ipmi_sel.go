@@ -8,7 +8,7 @@ import (
 )
 
 // seconds encodes an IPMI timestamp (IPMI v2.0 section 37). A BMC whose clock was never set
-// counts from startup, below 20000000h.
+// counts from startup, using values below 20000000h.
 func (c *chassis) seconds(at time.Time) uint32 {
 	switch {
 	case at.IsZero():

@@ -41,7 +41,7 @@ func repositoryInfo(b *BMC, _ []byte) ([]byte, types.CompletionCode) {
 	out = binary.LittleEndian.AppendUint16(out, 0) // no free space
 	out = binary.LittleEndian.AppendUint32(out, c.seconds(c.log.began))
 	out = binary.LittleEndian.AppendUint32(out, c.seconds(c.log.began))
-	return append(out, 0x03), types.CodeOK // reserve, allocation info
+	return append(out, 0x03), types.CodeOK // supports reserve and allocation info
 }
 
 // sensorReading implements IPMI v2.0 section 35.14.

@@ -25,7 +25,7 @@ func (p *peer) Close(ctx context.Context) (err error) {
 	return err
 }
 
-// connect opens a session with suite 17.
+// connect opens a session with cipher suite 17.
 func connect(t testing.TB, s *BMCs, b *BMC) (*peer, error) {
 	t.Helper()
 	return connectWithin(t, s, b, time.Minute)
@@ -34,7 +34,7 @@ func connect(t testing.TB, s *BMCs, b *BMC) (*peer, error) {
 // brief is the timeout for a request that may go unanswered.
 const brief = time.Second
 
-// connectWithin is connect with a timeout for each request.
+// connectWithin is like connect, but with a timeout for each request.
 func connectWithin(t testing.TB, s *BMCs, b *BMC, limit time.Duration) (*peer, error) {
 	t.Helper()
 	c, err := client.NewClient("127.0.0.1", b.Port(), Username, s.password)
@@ -65,7 +65,7 @@ func mustConnect(t testing.TB, s *BMCs, b *BMC) *peer {
 }
 
 // TestBootFlags checks that IPMI boot flags expire after a minute unless expiry is
-// disabled, and are consumed by one boot unless persistent.
+// disabled, and apply to only one boot unless they are persistent.
 func TestBootFlags(t *testing.T) {
 	clock := newHand()
 	s := startLab(t, Options{Speed: 1, Now: clock.Now, Hosts: Many(1)})

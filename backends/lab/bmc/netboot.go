@@ -11,7 +11,8 @@ type Moment struct {
 }
 
 // Unbox resets the host to its factory state: powered off, with no OS. Each network boot
-// plays the events that script returns for that attempt. Attempts are numbered from 1.
+// plays the events that the script function returns for that attempt. Attempts are numbered
+// from 1.
 func (b *BMC) Unbox(script func(attempt int) []Moment) {
 	c := b.chassis
 	c.look()

@@ -8,8 +8,8 @@ import (
 // errRefused means that the current power state does not allow the action.
 var errRefused = errors.New("not allowed in this power state")
 
-// act is a power action. It returns errRefused or nil; acceptance does not guarantee that it
-// takes effect.
+// act is a power action. It returns errRefused or nil; nil does not guarantee that the
+// action takes effect.
 type act func(c *chassis, now time.Time) error
 
 // do runs due events and then applies a power action.
@@ -23,7 +23,7 @@ func (c *chassis) do(a act) error {
 }
 
 // turnOn powers the host on, which takes a second or two. It does nothing if the host is
-// on, even if it is shutting down.
+// already on, even while it is shutting down.
 func (c *chassis) turnOn(now time.Time) error {
 	if c.state == off && !c.cycling() {
 		c.move++
@@ -115,7 +115,7 @@ func (c *chassis) cycle(now time.Time) error {
 	return nil
 }
 
-// softCycle is an OS reboot: Redfish's GracefulRestart.
+// softCycle reboots the OS, as Redfish's GracefulRestart does.
 func (c *chassis) softCycle(now time.Time) error {
 	if c.state != on {
 		return errRefused

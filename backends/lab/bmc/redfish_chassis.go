@@ -68,8 +68,8 @@ func (b *BMC) measure() (all []measured, w weather) {
 	return all, w
 }
 
-// digits returns the rounding factor: 1 for whole units, which the Thermal schema requires
-// for fans, and more for other sensors.
+// digits returns the rounding factor: 1 for fans, for which the Thermal schema requires
+// whole numbers, and a larger factor for other sensors.
 func (s *sensor) digits() float64 {
 	switch s.kind {
 	case kindFan:

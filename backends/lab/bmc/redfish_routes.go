@@ -94,7 +94,7 @@ var redfishRoutes = []redfishRoute{
 
 type bmcKey struct{}
 
-// routes serves all BMCs; the request's context identifies which one.
+// routes serves all BMCs; the request's context identifies the BMC.
 var routes = sync.OnceValue(func() *http.ServeMux {
 	mux := http.NewServeMux()
 	for _, rt := range redfishRoutes {

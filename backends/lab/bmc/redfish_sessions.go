@@ -70,8 +70,9 @@ func (b *BMC) knows(user, password string) bool {
 	return user == Username && subtle.ConstantTimeCompare([]byte(password), []byte(b.password())) == 1
 }
 
-// authenticate accepts a session token, or a user name and password; the latter need a free
-// session slot for the duration of the request. On failure it writes the error response.
+// authenticate accepts a session token, or a user name and password. Password
+// authentication needs a free session slot for the duration of the request. On failure,
+// authenticate writes the error response.
 func (q *request) authenticate() bool {
 	f := q.admit()
 	if f == nil {

@@ -216,7 +216,7 @@ func TestRedfishSessions(t *testing.T) {
 			v.want(http.StatusNotFound, "DELETE", p, nil)
 		}
 	}
-	v.want(http.StatusUnauthorized, "GET", system, nil) // its session was closed last
+	v.want(http.StatusUnauthorized, "GET", system, nil) // this client's session has now been closed
 	other.want(http.StatusOK, "GET", system, nil)
 	if c := b.Counters(); c.Opened != 4 || c.Closed != 4 || c.Open != 0 || c.Lost != 0 {
 		t.Errorf("after closing: %+v", c)
@@ -253,7 +253,7 @@ func TestRedfishFaults(t *testing.T) {
 	well()
 
 	b.Set(Refused, true)
-	until(t, "connections are refused", func() bool { // a child process may hold the port until its exec is complete
+	until(t, "connections are refused", func() bool { // a child process may hold the port until it has called exec
 		_, _, err := v.ask("GET", "/redfish/v1/Systems/1", nil)
 		return err != nil && strings.Contains(err.Error(), "refused")
 	})

@@ -85,8 +85,8 @@ const (
 	numPower, numP12V, numSupply1, numSupply2 = 0x20, 0x21, 0x30, 0x31
 )
 
-// processor returns a sensor whose temperature follows the load, and rises towards hot if
-// the fan stops.
+// processor returns a sensor whose temperature follows the load, and rises towards the hot
+// value if the fan stops.
 func processor(extra, hot float64) func(weather) (float64, bool) {
 	return func(w weather) (float64, bool) {
 		t := w.room + w.warmth*(14+38*w.load+extra) + w.wobble
@@ -118,7 +118,7 @@ var sensors = []sensor{
 	{numFan4, "FAN4", kindFan, unitRPM, 29, 4, 60, 0, limits{600, 900, 0, 0}, fan(4)},
 	{numPower, "Pwr Consumption", kindOther, unitWatt, 7, 1, 4, 0, limits{0, 0, 800, 900}, func(w weather) (float64, bool) {
 		if !w.powered {
-			return 11, true // the BMC itself
+			return 11, true // power drawn by the BMC itself
 		}
 		return 96 + 290*w.load + 30*w.spin + 6*w.wobble, true
 	}},

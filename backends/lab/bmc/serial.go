@@ -34,8 +34,8 @@ func (s *serial) Close() error {
 	return nil
 }
 
-// Write echoes keystrokes and responds to Enter with a login prompt. An installer repeats
-// its last line instead.
+// Write echoes keystrokes and responds to Enter with a login prompt. If an installer is
+// running, its last line is repeated instead.
 func (s *serial) Write(p []byte) (int, error) {
 	s.mu.Lock()
 	prompt := cmp.Or(s.stalled, "login: ")

@@ -12,7 +12,7 @@ type Protocol string
 const (
 	IPMI    Protocol = "ipmi"
 	Redfish Protocol = "redfish"
-	Both    Protocol = "both" // on the same port number, UDP and TCP
+	Both    Protocol = "both" // UDP and TCP, on the same port number
 )
 
 // Spec describes one host and its BMC.
@@ -39,7 +39,7 @@ type Spec struct {
 	Clockless bool          // the BMC's clock was never set, so events have no date
 }
 
-// Many returns n healthy, powered-on IPMI hosts named sw001 and so on.
+// Many returns n healthy, powered-on IPMI hosts named sw001, sw002 and so on.
 func Many(n int) []Spec {
 	out := make([]Spec, n)
 	for i := range out {

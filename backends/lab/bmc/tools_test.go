@@ -45,7 +45,7 @@ func TestIpmitool(t *testing.T) {
 			t.Parallel()
 			s := startLab(t, Options{Speed: 20, Hosts: []Spec{{Name: "sw001", Model: 1}}})
 			b := s.Host("sw001")
-			wait := "20" // in seconds; long, since a retransmitted command would run twice
+			wait := "20" // in seconds; generous, since a retransmitted command would run twice
 			ask := func(args string) (string, error) {
 				return run(t, s, append([]string{path, "-I", "lanplus", "-H", "127.0.0.1", "-p", fmt.Sprint(b.Port()), "-U", Username, "-E", "-C", suite, "-N", wait}, strings.Fields(args)...)...)
 			}

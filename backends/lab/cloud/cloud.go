@@ -35,7 +35,7 @@ const (
 // any AMI and type.
 type Options struct {
 	Name, Kind, Site, Environment string
-	Dir                           string // for its socket or credentials file
+	Dir                           string // directory for its socket or credentials file
 	Machines                      []Machine
 	Takes                         time.Duration   // delay before an accepted change takes effect
 	Page                          int             // maximum machines per list page; default 1,000
@@ -45,8 +45,8 @@ type Options struct {
 // Machine is a virtual machine. Only Name is required.
 type Machine struct {
 	Name, Size string
-	Address    string // default: one from 10.64.0.0/16
-	Public     string // a floating or Elastic address
+	Address    string // default: an address from 10.64.0.0/16
+	Public     string // a floating or Elastic IP address
 	Tags       map[string]string
 	Age        time.Duration // time since it was created
 	Off        time.Duration // time since it stopped; 0 if running
@@ -56,7 +56,7 @@ type Machine struct {
 
 // Faults describes how a cloud misbehaves.
 type Faults struct {
-	Delay     time.Duration // before each response
+	Delay     time.Duration // delay before each response
 	Hang      bool          // requests get no response
 	Throttle  int           // number of upcoming requests to reject as rate-limited
 	Expire    bool          // existing tokens expire; new logins work

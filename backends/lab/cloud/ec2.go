@@ -162,7 +162,7 @@ func (m *machine) ec2() string {
 	var reason, cause, public, tags string
 	if m.state == stopped || m.state == deleted {
 		at := m.ended
-		if m.state == deleted { // even if it was off before
+		if m.state == deleted { // use the deletion time, even if it stopped earlier
 			at = m.due
 		}
 		reason = "User initiated (" + at.UTC().Format(time.DateTime) + " GMT)"

@@ -82,7 +82,7 @@ func (c *Cloud) libvirt(proc int, a *args) ([]byte, *virError) {
 		return pack(1, 0), nil
 	case 84, 93, 94, 95, 98, 100:
 		return c.storage(proc, a)
-	case 273: // all domains; none is paused
+	case 273: // list all domains; none is paused
 		_, flags := a.int(), a.int()
 		var list []byte
 		page, _ := c.page("", -1, func(m *machine) bool { return m.state != deleted && flags == 0 })

@@ -1,4 +1,5 @@
-// Package labtest runs tests that mostly wait for a lab, another process or a screen.
+// Package labtest runs tests that spend most of their time waiting for a lab, another
+// process or a screen.
 package labtest
 
 import (
@@ -12,7 +13,7 @@ import (
 func Run(m *testing.M) int {
 	flag.Parse()
 	together := "16"
-	if testing.Short() { // used with the race detector, which makes tests CPU-bound
+	if testing.Short() { // -short is used with the race detector, which makes tests CPU-bound
 		together = "8"
 	}
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {

@@ -1,9 +1,9 @@
-// Package ports allocates ports on 127.0.0.1 that stay reserved while nothing listens on
-// them, so that a simulated server can refuse connections or start late.
+// Package ports allocates ports on 127.0.0.1 that stay reserved even while nothing listens
+// on them, so that a simulated server can refuse connections or start late.
 //
 // The ports are below the ephemeral range and are reserved in blocks. A UDP socket on a
-// block's first port reserves the rest, for both TCP and UDP, so that no lab in any process
-// takes them.
+// block's first port reserves the rest of the block, for both TCP and UDP, so that no other
+// lab, in this or any other process, uses those ports.
 package ports
 
 import (
@@ -25,7 +25,7 @@ type Set struct {
 	next, left int // in the newest block
 }
 
-// Find calls open with reserved ports until it succeeds.
+// Find calls open with successive reserved ports until a call succeeds.
 func (s *Set) Find(open func(port int) error) (err error) {
 	for range tries {
 		if s.left == 0 {

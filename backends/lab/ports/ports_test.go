@@ -4,7 +4,7 @@ import "testing"
 
 func TestNoPortHasTwoOwners(t *testing.T) {
 	seen := map[int]bool{}
-	for range 100 { // enough sets for some to pick the same block
+	for range 100 { // enough sets that some pick the same block
 		var s Set
 		t.Cleanup(s.Close)
 		for range block {

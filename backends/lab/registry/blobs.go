@@ -82,7 +82,8 @@ func (r *Registry) begin(w http.ResponseWriter, q *http.Request, name, _ string)
 	r.at(w, id, u, http.StatusAccepted)
 }
 
-// at writes an upload's progress (distribution specification, "Pushing a blob in chunks").
+// at responds with an upload's progress (distribution specification, "Pushing a blob in
+// chunks").
 func (r *Registry) at(w http.ResponseWriter, id string, u *upload, status int) {
 	h := w.Header()
 	h.Set("Location", fmt.Sprintf("/v2/%s/blobs/uploads/%s?at=%d", u.name, id, u.size))

@@ -56,7 +56,7 @@ type Registry struct {
 	mux     *http.ServeMux
 	wrong   trouble
 	seen    counter
-	up      *pace // to the registry
+	up      *pace // traffic to the registry
 	down    *pace
 
 	power   sync.Mutex // serializes Stop and Resume
@@ -71,9 +71,9 @@ type Registry struct {
 	serial       int
 }
 
-// Registries use the ports between the range used by the ports package and the ephemeral
-// range. Ports are assigned sequentially, so that a stopped registry's port is still free
-// when it resumes.
+// Registries use ports above those of package ports and below the ephemeral range. Ports
+// are assigned sequentially, so that a stopped registry's port is still free when the
+// registry resumes.
 const firstPort, portCount = 30_000, 2_700
 
 var (

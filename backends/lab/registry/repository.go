@@ -26,7 +26,7 @@ func newManifest(mediaType string, body []byte) manifest {
 type repository struct {
 	blobs     map[string]bool // digests
 	manifests map[string]manifest
-	tags      map[string]string // tag to digest
+	tags      map[string]string // maps tag to digest
 }
 
 func newRepository() *repository {
@@ -197,7 +197,7 @@ func (r *Registry) Raw(name, reference string) []byte {
 }
 
 // Broken returns the tags, as "repository:tag", that reference missing content. A registry
-// that validates manifests has none.
+// that validates manifests has no such tags.
 func (r *Registry) Broken() (out []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 )
 
 // room reports whether the request's repository is usable, and writes an error if not. Some
-// registries require the repository, or for Harbor its project, to be created first.
+// registries require the repository (or, for Harbor, its project) to be created first.
 func (r *Registry) room(w http.ResponseWriter, q *http.Request) bool {
 	name, _, found := strings.Cut(strings.TrimPrefix(q.URL.Path, "/v2/"), "/blobs/")
 	if !found {

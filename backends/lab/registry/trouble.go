@@ -44,9 +44,9 @@ func (r *Registry) Hang(on bool) {
 	}
 }
 
-// Refuse fails the given number of requests of a kind ("blob GET", "manifest *", "*"), or
-// all of them if times is negative. A nonzero after is sent as Retry-After, for use with 429
-// or 503.
+// Refuse fails the given number of requests of one kind ("blob GET", "manifest *", "*"), or
+// all of them if times is negative. If the after argument is nonzero, it is sent as
+// Retry-After, for use with 429 or 503.
 func (r *Registry) Refuse(kind string, status int, after time.Duration, times int) (end func()) {
 	t := &r.wrong
 	f := &refusal{kind, status, after, times}

@@ -32,7 +32,7 @@ type Host struct {
 	mu      sync.Mutex
 	jobs    map[string]job
 	report  string             // from the last Puppet run
-	backups map[string]*string // nil: there was no file
+	backups map[string]*string // a nil entry means that the file did not exist
 }
 
 type job struct {

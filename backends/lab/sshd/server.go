@@ -42,9 +42,10 @@ type Server struct {
 }
 
 // Start starts a server and writes its key files into dir. A host drops its connections if
-// up returns false. The context passed to serve is cancelled when the connection closes.
+// the up function returns false. The context passed to serve is cancelled when the
+// connection closes.
 func Start(dir string, up func(host string) bool, serve func(context.Context, Session) (code int)) (*Server, error) {
-	_, key, _ := ed25519.GenerateKey(nil) // one key is both host key and user key
+	_, key, _ := ed25519.GenerateKey(nil) // the same key serves as host key and user key
 	signer, _ := ssh.NewSignerFromKey(key)
 	block, _ := ssh.MarshalPrivateKey(key, "")
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

@@ -70,7 +70,7 @@ type ringFile struct {
 	name   string
 	ring   *Ring
 	md5    string
-	oldMD5 string         // two versions behind; "" if none
+	oldMD5 string         // checksum from two versions ago; "" if none
 	parts  map[string]int // replicas by "node/device"
 }
 
@@ -146,8 +146,8 @@ func (c *Cluster) start() error {
 func (c *Cluster) listen() error {
 	if !c.opts.ByPort {
 		// Each cluster uses its own subnet of 127.0.0.0/8. It reserves the subnet with a UDP
-		// socket, since its nodes may be stopped. On Linux the whole range is local; elsewhere
-		// only 127.0.0.1 is.
+		// socket, since its nodes may be stopped. On Linux, the whole range is local; on other
+		// systems, only 127.0.0.1 is.
 		const subnets = 180
 		for try := range subnets {
 			subnet := fmt.Sprintf("127.%d", 64+(os.Getpid()+17*try)%subnets)
@@ -268,7 +268,7 @@ func writeRing(r *Ring, path string) (sum string, err error) {
 	return hex.EncodeToString(h.Sum(nil)), err
 }
 
-// both writes to two writers at once.
+// both is a writer that duplicates its writes to two writers.
 type both [2]interface{ Write([]byte) (int, error) }
 
 func (b both) Write(p []byte) (int, error) {
@@ -302,7 +302,8 @@ func (c *Cluster) devices() []*Device {
 
 func (c *Cluster) keyFile() string { return filepath.Join(c.dir, "key") }
 
-// Fleet adds the cluster to f and each node's address to its host, creating hosts as needed.
+// Fleet adds the cluster to f and adds each node's address to its host, creating hosts as
+// needed.
 func (c *Cluster) Fleet(f *fleet.Fleet) {
 	spec := fleet.Cluster{
 		Name: c.opts.Name, Site: c.opts.Site, Environment: c.opts.Environment, Rings: fleet.RingFiles{Path: c.dir},

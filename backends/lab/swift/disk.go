@@ -31,7 +31,7 @@ type disk struct {
 
 // fate scripts a disk that repeatedly fails and is replaced.
 type fate struct {
-	ails, dies, back, whole, every time.Duration // offsets within one cycle
+	ails, dies, back, whole, every time.Duration // time offsets within one cycle
 }
 
 // diskNow is a snapshot of a disk.

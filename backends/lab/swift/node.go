@@ -22,7 +22,7 @@ type storageNode struct {
 	stale   map[string]bool // rings for which the node has the previous version
 	missing map[string]bool // rings that the node is missing
 	skew    time.Duration   // clock skew
-	late    time.Duration   // added to the age of its object replication
+	late    time.Duration   // added to the age of its last object replication pass
 	fails   map[string]int  // HTTP status to return, by check
 	stuck   map[string]bool // checks that hang although the node is healthy
 	async   int             // pending updates
@@ -242,8 +242,8 @@ func wave(n *storageNode, purpose uint64) float64 {
 	return float64(x>>11) / (1 << 53)
 }
 
-// pass returns when the last pass of the given length ended. Passes are staggered across
-// nodes.
+// pass returns the time at which the last pass of the given length ended. Passes are
+// staggered across nodes.
 func (n *storageNode) pass(now time.Time, length time.Duration) (last time.Time, took time.Duration) {
 	phase := time.Duration(wave(n, uint64(length)) * float64(length))
 	return now.Add(-phase), length - length/9

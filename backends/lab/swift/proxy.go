@@ -15,7 +15,7 @@ import (
 )
 
 // proxy is the cluster's proxy, with tempauth, one account and recon. It stores only a few
-// objects, in memory: enough for logins, totals and the test object.
+// objects in memory, which is enough for logins, totals and the test object.
 type proxy struct {
 	server
 	cluster *Cluster
@@ -87,7 +87,8 @@ func (c *Cluster) Garble(on bool) {
 	c.proxy.garbled = on
 }
 
-// StopExpirer keeps objects that were told to expire. Otherwise they are removed at once.
+// StopExpirer makes the cluster keep objects that are set to expire. Otherwise they are
+// removed immediately.
 func (c *Cluster) StopExpirer(on bool) {
 	c.proxy.mu.Lock()
 	defer c.proxy.mu.Unlock()

@@ -38,7 +38,7 @@ type Ring struct {
 // RingSpec describes a ring to generate.
 type RingSpec struct {
 	Devices   []*Device // indexed by ID; nil for unused IDs
-	Replicas  float64   // a fraction gives a short last row
+	Replicas  float64   // a fractional value makes the last row shorter
 	PartPower int
 	Version   int
 	Seed      uint64 // the same seed gives the same ring
@@ -78,8 +78,8 @@ func MakeRing(s RingSpec) (*Ring, error) {
 }
 
 // Change returns the next version of the ring, after the change function has edited its
-// devices: weight 0 drains a device and nil removes it. It moves as few replicas as it can,
-// and only one per partition where possible.
+// devices: a weight of 0 drains a device, and nil removes it. Change moves as few replicas
+// as it can, and only one per partition where possible.
 func (r *Ring) Change(seed uint64, change func(devices []*Device) []*Device) (*Ring, error) {
 	next := &Ring{PartPower: r.PartPower, NextPartPower: r.NextPartPower, Version: r.Version + 2}
 	for _, d := range r.Devices {
@@ -106,7 +106,7 @@ type node struct {
 	has      int // its replica count for the current partition
 }
 
-// assign gives every device its share.
+// assign gives every device its share of replicas.
 func (r *Ring) assign(seed uint64) error {
 	a, err := r.newAssigner(seed)
 	if err != nil {
@@ -217,8 +217,8 @@ func (a *assigner) add(id, want int) {
 	}
 }
 
-// release unassigns a partition's replicas from removed or overfull devices. If the
-// argument one is true, it stops after the first overfull device.
+// release unassigns a partition's replicas from removed or overfull devices. If the "one"
+// argument is true, it stops after the first overfull device.
 func (a *assigner) release(part int, one bool) {
 	for _, row := range a.Rows {
 		if part >= len(row) || row[part] == nobody {

@@ -68,7 +68,8 @@ func (c *Cluster) change(f func()) {
 	f()
 }
 
-// Fail makes one of a node's checks return status. Zero restores it.
+// Fail makes one of a node's checks return the given status. Zero restores normal
+// responses.
 func (c *Cluster) Fail(node, check string, status int) {
 	n := c.must(node)
 	c.change(func() { n.fails[check] = status })
@@ -162,7 +163,7 @@ func (c *Cluster) Late(node string, d time.Duration) {
 	c.change(func() { n.late = d })
 }
 
-// Async sets a node's pending container updates.
+// Async sets a node's number of pending container updates.
 func (c *Cluster) Async(node string, pending int) {
 	n := c.must(node)
 	c.change(func() { n.async = pending })

@@ -50,8 +50,8 @@ func NewAuthority() *Authority {
 	return &Authority{pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), must(x509.ParseCertificate(der)), key}
 }
 
-// Issue returns a server's TLS settings, with a 90-day certificate that expires after the
-// duration left.
+// Issue returns a server's TLS settings, with a 90-day certificate that has the given time
+// left before it expires.
 func (a *Authority) Issue(left time.Duration, names ...string) *tls.Config {
 	end := time.Now().Add(left)
 	c := &x509.Certificate{DNSNames: names, NotBefore: end.Add(-90 * day), NotAfter: end}
@@ -65,7 +65,7 @@ type Servers struct {
 	wg   sync.WaitGroup
 }
 
-// start runs serve until Close closes everything in open.
+// start runs serve in the background until Close closes the closers passed in open.
 func (s *Servers) start(serve func(), open ...io.Closer) {
 	s.open = append(s.open, open...)
 	s.wg.Add(1)
@@ -128,7 +128,7 @@ func (s *Servers) Relay(at netip.AddrPort, pick func() string) error {
 	return nil
 }
 
-// relay ends when either side closes.
+// relay copies data in both directions until either side closes.
 func relay(in net.Conn, to string) {
 	defer in.Close()
 	out, err := net.DialTimeout("tcp", to, time.Minute)

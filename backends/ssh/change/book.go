@@ -87,7 +87,7 @@ type cached struct {
 const (
 	every     = 30 * time.Second
 	readLimit = 20 * time.Second
-	rescan    = 5 * time.Second // minimum interval between hashes of the directory
+	rescan    = 5 * time.Second // minimum interval between rehashing the directory
 )
 
 // Books returns a book for each of a fleet's changes. Records are stored under stateDir.
@@ -137,7 +137,7 @@ func (b *Book) Facts(ctx context.Context) (*Facts, error) {
 	return b.facts()
 }
 
-// Pack is like Facts, and also returns the files for Stage.
+// Pack is like Facts, but also returns the files for Stage.
 func (b *Book) Pack(ctx context.Context) (*Facts, Bundle, error) {
 	bundle, err := pack(ctx, b.Dir, b.Change.Entry())
 	if err := b.note(bundle, err); err != nil {
@@ -210,7 +210,8 @@ func (b *Book) Record(host string) (Record, error) {
 	return b.load(host)
 }
 
-// Update changes the record of a host. change must replace slices and maps, not modify them.
+// Update changes the record of a host. The change function must replace slices and maps,
+// not modify them.
 func (b *Book) Update(host string, change func(*Record)) error {
 	defer b.Refresh()
 	b.mu.Lock()

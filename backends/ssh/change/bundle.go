@@ -26,7 +26,7 @@ const maxBundle = 64 << 20
 // Bundle is a snapshot of a change's directory.
 type Bundle struct {
 	Revision string // hash of the names, contents and executable bits of its files
-	VCS      string // "git 8c1f2ab-dirty"; "" outside a working copy
+	VCS      string // such as "git 8c1f2ab-dirty"; "" outside a working copy
 
 	archive []byte // tar.gz
 }

@@ -35,8 +35,8 @@ const (
 // States lists the states in display order.
 var States = []State{Ready, Current, Owing, Held, Refused, Failed, Unknown, Applying, Previewing, Due}
 
-// Holds describes the holds on hosts and units, by "HOST" and "HOST/UNIT":
-// "on hold until 09:00 (disk swap)".
+// Holds describes the holds on hosts and units. Keys are "HOST" or "HOST/UNIT", and values
+// look like "on hold until 09:00 (disk swap)".
 type Holds map[string]string
 
 // Units returns the host's units that are on hold.
@@ -49,12 +49,12 @@ func (h Holds) Units(host string, units []fleet.Unit) (held []fleet.Unit, names 
 	return held, names
 }
 
-// Free returns the given units of a host that are not on hold.
+// Free returns those of the given units that are not on hold on the host.
 func (h Holds) Free(host string, units []string) []string {
 	return slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return h[host]+h[host+"/"+unit] != "" })
 }
 
-// Situation holds the inputs to a verdict other than the records.
+// Situation holds the inputs to a verdict, other than the records.
 type Situation struct {
 	Holds Holds
 	Alive map[string]bool // IDs of the runs in progress
@@ -70,7 +70,7 @@ type Group struct {
 	Effects  []Effect `json:"effects"`
 }
 
-// Text is the group's line in a summary.
+// Text returns the group's line in a summary.
 func (g Group) Text() string { return strings.Join(append([]string{g.Says}, g.Warnings...), "; ") }
 
 // Valid reports whether the host's preview is still valid.
@@ -219,7 +219,7 @@ func startsEarly(u fleet.Unit, effects []Effect) bool {
 }
 
 // Verified reports whether the same files have been fully applied to at least one host in
-// the verification environment, with no problems on any host there.
+// the verification environment, and no host there has problems.
 func Verified(f *Facts, others []*Facts) bool {
 	return slices.ContainsFunc(others, func(o *Facts) bool {
 		if o.Change.Environment != "verification" || o.Change.Entry() != f.Change.Entry() {

@@ -34,7 +34,8 @@ var (
 	puppetEvents = map[string]Kind{"service_started": Start, "service_stopped": Stop, "executed_command": Command}
 	refreshes    = map[string]Kind{"Service": Restart, "Exec": Command}
 
-	// parsing limits how many reports are decoded at once: each takes many times its size.
+	// parsing limits how many reports are decoded at once, because decoding one takes many
+	// times its size in memory.
 	parsing = make(chan struct{}, 2)
 )
 

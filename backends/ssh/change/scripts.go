@@ -24,7 +24,7 @@ type Run struct {
 	Preview  bool
 	Held     []fleet.Unit
 	Keep     []string // files to back up for a rollback
-	Patterns []string // likewise, but expanded on the host
+	Patterns []string // like Keep, but expanded on the host
 }
 
 // asRoot wraps a script in sudo if the change requires it.
@@ -137,7 +137,7 @@ func (r Run) ByHand(dir string) string {
 		ssh.Quote(dir), login, ssh.Quote("sh -c "+ssh.Quote(r.stageScript())), login, r.Command())
 }
 
-// needs fails with a clear message if a program is missing.
+// needs returns shell code that fails with a clear message if a program is missing.
 func needs(program string) string {
 	return fmt.Sprintf("command -v %s >/dev/null || { echo %s >&2; exit 127; }\n", ssh.Quote(program), ssh.Quote(program+" is not installed"))
 }
@@ -198,8 +198,8 @@ const maxReport = 16 << 20
 // ErrRolledBack means that a run finished, but its files have since been restored.
 var ErrRolledBack = errors.New("it was rolled back; apply the change again")
 
-// Result fetches the report of a finished job and returns its effects. It fails if the tool
-// failed. units are the host's units.
+// Result fetches the report of a finished job and returns its effects, given the host's
+// units. It returns an error if the tool failed.
 func (r Run) Result(ctx context.Context, job ssh.JobState, units []fleet.Unit) ([]Effect, error) {
 	if job.Phase != ssh.Exited {
 		return nil, errors.New("it was killed, or the host restarted")

@@ -18,8 +18,8 @@ import (
 	"ringside/backends/lab/sshd"
 )
 
-// Farm is a set of test hosts. Each has a directory that serves as its home, and as its root
-// for the marker, /boot and /sys.
+// Farm is a set of test hosts. Each has a directory that serves as its home directory, and
+// as the root directory for the marker, /boot and /sys.
 type Farm struct {
 	Hosts []fleet.Host // in the environment "development"
 
@@ -92,7 +92,7 @@ func (f *Farm) Write(host, file, text string) {
 func (f *Farm) Script(host, name, text string) {
 	f.t.Helper()
 	// Use a child process to write the file. If this process had it open for writing while
-	// another test forked, it could not be executed.
+	// another test forked, the file could not be executed.
 	cmd := exec.Command("sh", "-c", `mkdir -p bin && cat >bin/.new && chmod +x bin/.new && mv bin/.new "bin/$0"`, name)
 	cmd.Dir, cmd.Stdin = f.Path(host, ""), strings.NewReader("#!/bin/sh\n"+text+"\n")
 	if err := cmd.Run(); err != nil {

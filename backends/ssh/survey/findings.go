@@ -50,9 +50,9 @@ type Finding struct {
 
 // Thresholds.
 const (
-	NearlyFull = 90 // percent of a disk in use
+	NearlyFull = 90 // disk usage, in percent
 	full       = 98
-	slowStart  = 1900 * time.Millisecond // threshold for a slow command start
+	slowStart  = 1900 * time.Millisecond // a command that takes this long to start is slow
 )
 
 // judge lists what is wrong with a host, worst first.
@@ -102,7 +102,7 @@ func (u Unit) findings() []Finding {
 }
 
 // deletions reports deleted files. A changed directory is only a note, because an editor's
-// swap file also changes it.
+// swap file can also cause the change.
 func (u Unit) deletions() (out []Finding) {
 	for _, file := range u.Missing {
 		out = append(out, Finding{Kind: KindDeleted, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing, or hidden from this login",

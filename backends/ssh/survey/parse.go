@@ -39,7 +39,7 @@ func parse(out string, units []fleet.Unit) (f *Facts, ok bool) {
 	return f, ok
 }
 
-// values are the "key:value" lines of the output, by key.
+// values holds the "key:value" lines of the output, by key.
 type values map[string][]string
 
 func fields(text string) values {
@@ -59,7 +59,7 @@ func (v values) one(key string) string {
 	return short(v[key][0])
 }
 
-// short makes a value safe to show.
+// short makes a value safe to display.
 func short(text string) string {
 	text = strings.TrimSpace(fleet.Clean(text))
 	return strings.ToValidUTF8(text[:min(len(text), 512)], "")

@@ -151,7 +151,8 @@ func (s *Source) poll(ctx context.Context, h *Host, report func(fleet.Reading)) 
 	}
 }
 
-// Look implements watch.Looker. Any subject means that all hosts are on screen.
+// Look implements watch.Looker. If there are any subjects, all hosts count as being on
+// screen.
 func (s *Source) Look(subjects []string) {
 	if visible := subjects != nil; !s.visible.Swap(visible) && visible {
 		signal(s.shown)

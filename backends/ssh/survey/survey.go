@@ -87,8 +87,8 @@ func (d Disk) Full() int { return max(d.Used, d.Inodes) }
 //go:embed facts.sh
 var source string
 
-// script is facts.sh without comments or indentation, because the host reads it byte by
-// byte.
+// script is facts.sh with comments and indentation removed, because the host reads it byte
+// by byte.
 var script = sync.OnceValue(func() string { return regexp.MustCompile(`(?m)^\t*(#.*\n)?`).ReplaceAllString(source, "") })
 
 // read reads the facts of a host.
@@ -117,7 +117,7 @@ func read(ctx context.Context, h *ssh.Host, units []fleet.Unit) (*Facts, error) 
 	return f, nil
 }
 
-// directory is a suffix that marks a directory as being checked only for deleted files.
+// directory is a suffix that marks a directory to be checked only for deleted files.
 const directory = "/./"
 
 // withDirectories adds the directory of each pattern such as conf.d/*, since the directory

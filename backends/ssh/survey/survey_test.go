@@ -234,7 +234,7 @@ func TestRealFaults(t *testing.T) {
 			rig := sshtest.Real(t)
 			h := newSource(t, &fleet.Fleet{Hosts: []fleet.Host{rig.Host(name)}}).Hosts[0]
 			const restart = "/etc/init.d/swiftd restart"
-			faults := [][3]string{ // fault, finding, repair
+			faults := [][3]string{ // each entry is a fault, its finding and its repair
 				{"/etc/init.d/swiftd stop", "swiftd is stopped", "/etc/init.d/swiftd start"},
 				{"sleep 1.2; echo more >>/etc/swiftd.conf", "swiftd is using an old configuration", "echo more >>/etc/swiftd.conf; " + restart},
 				{"sleep 1.2; touch -d 2014-01-01 /etc/swiftd.conf", "swiftd is using an old configuration", restart},

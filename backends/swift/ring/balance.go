@@ -99,8 +99,8 @@ type lookAt struct {
 	apartIsEnough bool
 }
 
-// levelsToLookAt returns the levels worth checking. It skips those where every domain may
-// hold all replicas, and the device level if no device has a partition twice.
+// levelsToLookAt returns the levels worth checking. It skips levels where every domain may
+// hold all replicas. It also skips the device level if no device holds a partition twice.
 func (r *Ring) levelsToLookAt(allowed [4][]uint8) []lookAt {
 	var out []lookAt
 	least := [4]uint8{maxRows, maxRows, maxRows, maxRows}
@@ -122,8 +122,8 @@ func (r *Ring) levelsToLookAt(allowed [4][]uint8) []lookAt {
 	return out
 }
 
-// allowed returns the maximum replicas of a partition for each domain, by level. A domain
-// with no weight is allowed none.
+// allowed returns, for each level and domain, the maximum number of replicas of one
+// partition. A domain with no weight is allowed none.
 func (r *Ring) allowed(replicas float64) [4][]uint8 {
 	var out [4][]uint8
 	parent := map[domain]float64{{}: replicas}

@@ -9,7 +9,8 @@ import (
 	"ringside/backends/fleet"
 )
 
-// Builder is a parsed .builder file, which holds more than the ring it produces.
+// Builder is a parsed .builder file, which holds more information than the ring it
+// produces.
 type Builder struct {
 	File          string
 	ID            string // "" if last saved by Swift before 2.15
@@ -23,7 +24,7 @@ type Builder struct {
 	Dispersion    float64 // as of the last rebalance; see Ring.Dispersion
 	Devices       []*Device
 	Removing      []int     // IDs to be removed at the next rebalance
-	LastMoves     time.Time // reference time for the ages of moves; zero if never moved, or reset
+	LastMoves     time.Time // the time that move ages are relative to; zero if never moved or if reset
 	ring          *Ring     // nil if never rebalanced
 	sinceMove     []uint8   // hours from each partition's last move to LastMoves
 }
@@ -238,8 +239,8 @@ func (b *Builder) moves(f *fields) {
 	}
 }
 
-// rows reads the assignments. An empty last row means the fractional replica is too small to
-// cover any partition.
+// rows reads the assignments. An empty last row means that the fractional part of the
+// replica count is too small to cover any partition.
 func (b *Builder) rows(f *fields) [][]uint16 {
 	list := f.list("_replica2part2dev")
 	if f.err == nil {

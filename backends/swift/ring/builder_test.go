@@ -62,8 +62,8 @@ func pickleValue(v any) (b []byte) {
 // raw is a pickle fragment that is written verbatim.
 type raw string
 
-// builder returns a builder with 4 partitions and 2 replicas on devices 0 and 2, with
-// changes applied.
+// builder returns a builder with 4 partitions and 2 replicas on devices 0 and 2, with the
+// given changes applied.
 func builder(changes object) object {
 	dev := func(id int) object { return with(device(id), "parts", 4) }
 	b := object{
@@ -140,7 +140,7 @@ func TestPickleBounds(t *testing.T) {
 	for name, c := range map[string]struct{ piece, says string }{
 		"values":  {"N", "values on the stack"},
 		"marks":   {"(", "marks"},
-		"objects": {"]q\x00a", "objects"},           // a list appended to the one below it
+		"objects": {"]q\x00a", "objects"},           // each list is appended to the one below it on the stack
 		"memo":    {"r\x00\x00\x00\x00", "objects"}, // memoized repeatedly
 	} {
 		data := append([]byte("\x80\x02]]"), strings.Repeat(c.piece, 3<<20)...)

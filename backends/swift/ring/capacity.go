@@ -9,11 +9,11 @@ type Disk struct{ Size, Used int64 }
 // divided by the replica count or erasure code overhead.
 type Capacity struct {
 	Raw, Used      int64   // raw bytes on the known disks
-	Known, Unknown int     // devices with replicas or weight, by whether their size is known
-	Usable         int64   // data that fits before a disk fills, given empty, unshared disks
-	Free           int64   // additional data that fits before a disk fills
+	Known, Unknown int     // devices with replicas or weight, of known and unknown size
+	Usable         int64   // data that fits before any disk is full, if disks are empty and unshared
+	Free           int64   // additional data that fits before any disk is full
 	First          *Device // the disk that will fill up first; nil if unknown
-	Balanced       int64   // Usable if replicas were placed exactly by weight
+	Balanced       int64   // what Usable would be if replicas were placed exactly by weight
 	PerHost        int64   // capacity gained from one more average host, after rebalancing
 }
 
@@ -74,7 +74,7 @@ func whole(x float64) int64 {
 }
 
 // MoveBytes estimates how many bytes a change moves, using the mean replica size on each
-// source disk. unknown counts the replicas on disks of unknown size.
+// source disk. The unknown result counts the replicas on disks of unknown size.
 func (d *Diff) MoveBytes(disk func(*Device) (Disk, bool)) (bytes int64, unknown int) {
 	for _, x := range d.Devices {
 		if x.Out == 0 {

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Change is how a device differs between two rings.
+// Change describes how a device differs between two rings.
 type Change string
 
 // Device changes. Kept means unchanged.
@@ -71,10 +71,10 @@ type HostDiff struct {
 // Disks are identified by address and name, so one that was removed and re-added under a
 // different ID has not moved. One that keeps its ID but changes address or name is treated
 // as the same disk and reported as Readdressed, since a ring cannot show whether the data
-// came with it.
+// moved with it.
 //
-// After a partition power change, the new ring has a power-of-two multiple of the old ring's
-// partitions. That alone moves nothing.
+// After a partition power change, the number of partitions is multiplied by a power of two.
+// That alone moves no data.
 func Compare(old, new *Ring, q Quorum) (*Diff, error) {
 	shift := new.PartPower() - old.PartPower()
 	if shift < 0 {
@@ -106,7 +106,7 @@ func trimZeros(list []int) []int {
 	return list
 }
 
-// disks numbers the physical disks across two rings.
+// disks assigns numbers to the physical disks in two rings.
 type disks struct {
 	old, new []int // indexed by device ID; -1 if none
 	count    int

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// Kind is the type of data a ring places.
+// Kind is the type of data that a ring is used for.
 type Kind string
 
 // Kinds of rings.
@@ -112,8 +112,9 @@ var errNoPolicy = errors.New("no matching storage policy")
 
 var ringNames = regexp.MustCompile(`^(account|container|object|object-([1-9][0-9]*))$`)
 
-// Name attaches a name and a policy from conf to r. If conf is nil, object rings are assumed
-// to be replicated. An unrecognized name is treated as an object ring with no policy.
+// Name attaches a name to r, along with its policy from conf. If conf is nil, object rings
+// are assumed to be replicated. An unrecognized name is treated as an object ring with no
+// policy.
 func Name(r *Ring, name string, conf *Conf) (Named, error) {
 	n := Named{Ring: r, Name: name, Kind: Object, Assumed: true}
 	m := ringNames.FindStringSubmatch(name)

@@ -92,8 +92,8 @@ func device(id int) object {
 	return object{"id": id, "region": 1, "zone": 1, "ip": "10.0.0.1", "port": 6200, "device": fmt.Sprint("d", id), "weight": 1.0}
 }
 
-// header returns a header for 4 partitions and 3 devices, with device 1 removed and changes
-// applied.
+// header returns a header for 4 partitions and 3 devices, with device 1 removed and the
+// given changes applied.
 func header(changes object) object {
 	h := object{"byteorder": "little", "devs": []any{device(0), nil, device(2)}, "part_shift": 30, "replica_count": 2, "version": 3}
 	for k, v := range changes {

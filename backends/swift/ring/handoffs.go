@@ -73,7 +73,7 @@ func (w *walk) take(id uint16) {
 
 // walkOrder yields the partitions to search for handoffs. It starts at an offset derived
 // from part, uses a stride that visits at most 65,536 partitions, and wraps around. As in
-// Swift, the wrapped pass starts from the stride, not from 0.
+// Swift, it continues at the stride after wrapping, not at 0.
 func (r *Ring) walkOrder(part int) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		parts := r.Partitions()

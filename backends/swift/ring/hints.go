@@ -11,12 +11,12 @@ type Hints struct {
 	Wait         time.Duration // time until recently moved partitions may move again
 	LastMoves    time.Time     // zero if never
 	Movable      int           // partitions that may move now
-	Away         int           // replicas above their device's share; at least this many would move
+	Away         int           // replicas in excess of their device's share; at least this many would move
 	Balance      float64       // with the current weights
 	Dispersion   float64       // with the current assignments
 	Overload     float64       // 0.1 means 10%
 	Pending      []Pending     // devices that differ between the builder and the ring file
-	Behind       int           // versions by which the ring file lags the builder; negative if ahead
+	Behind       int           // how many versions the ring file is behind the builder; negative if ahead
 	Obsolete     bool          // the ring file differs from what the builder would write
 }
 

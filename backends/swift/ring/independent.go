@@ -49,8 +49,8 @@ type independent struct {
 	chosen []int
 }
 
-// search returns the largest independent set it finds in the vertex set among, along with
-// an upper bound on the size. It returns known if it finds no larger set.
+// search returns the largest independent set it finds within the given vertices, along with
+// an upper bound on the size. If it finds no set larger than known, it returns known.
 func (s *independent) search(among bitset, known []int) (best []int, atMost int) {
 	s.best = known
 	_, groups := s.group(among)

@@ -79,7 +79,7 @@ func parseINI(file, text string) ([]section, error) {
 	return out, nil
 }
 
-// cutAny is like strings.Cut, but cuts at the first of any of chars.
+// cutAny is like strings.Cut, but cuts at the first occurrence of any character in chars.
 func cutAny(s, chars string) (before, after string, found bool) {
 	if i := strings.IndexAny(s, chars); i >= 0 {
 		return s[:i], s[i+1:], true
@@ -110,7 +110,7 @@ const (
 	maxValue      = 64 << 10
 )
 
-// resolver expands references. why holds the first error.
+// resolver expands references. Its why field holds the first error.
 type resolver struct {
 	options map[string]option
 	left    int

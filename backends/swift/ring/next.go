@@ -73,8 +73,8 @@ func (n *next) look(ids []uint16) {
 	}
 }
 
-// verdict evaluates a partition, where gone is the number of replicas down, including those
-// on host.
+// verdict evaluates a partition. gone is the number of replicas that are down, including
+// those on host.
 func (n *next) verdict(ids []uint16, gone int, host uint16) uint64 {
 	if n.q.copies <= 1 {
 		return n.q.verdict(len(ids), gone, len(ids)-gone)

@@ -10,7 +10,7 @@ import (
 // A builder file is a Python pickle, which is a program for a small stack machine. This
 // implementation supports only the 27 opcodes needed for a dict of numbers, strings, lists
 // and arrays (protocol 2; see pickletools.py), and one global, array.array, which it never
-// calls. Anything else is rejected by name.
+// calls. Anything else is rejected with an error that names it.
 
 // valueKind is the type of a value on the stack.
 type valueKind uint8
@@ -30,7 +30,8 @@ func (k valueKind) String() string {
 	return [...]string{"None", "a bool", "an int", "a float", "a string", "a list", "a dict", "the array type"}[k]
 }
 
-// pickled is a single value. Numbers are stored in bits, everything else in object.
+// pickled is a single value. Numbers are stored in the bits field, everything else in the
+// object field.
 type pickled struct {
 	kind valueKind
 	bits uint64
@@ -309,8 +310,8 @@ func (u *unpickler) extend(n int) error {
 	return nil
 }
 
-// extend appends values and returns how many items were newly stored in items rather than in
-// the compact ints.
+// extend appends values and returns how many of them were newly stored in o.items rather
+// than in the more compact o.ints.
 func (o *object) extend(values []pickled) (costly int) {
 	if o.items == nil {
 		before := len(o.ints)

@@ -31,7 +31,7 @@ func BenchmarkAgainstPython(b *testing.B) {
 	}
 }
 
-// pythonTimes are in milliseconds.
+// pythonTimes holds timings in milliseconds.
 type pythonTimes struct {
 	Load, Counts, Dispersion float64
 	WhatIf                   float64 `json:"what_if"`

@@ -35,12 +35,14 @@ func (q Quorum) String() string {
 	return fmt.Sprintf("ec %d+%d", q.data, q.parity)
 }
 
-// Replicas returns the replica count the policy's ring must have, or 0 for any.
+// Replicas returns the replica count that the policy's ring must have, or 0 if any count is
+// allowed.
 func (q Quorum) Replicas() int { return (q.data + q.parity) * q.copies }
 
-// Write returns how many of n primaries must be up for a write to need no handoffs. For
-// replication this is Swift's quorum_size, floor((n+1)/2). For erasure coding it is (data+1)
-// * copies, since pyeclib's min_parity_fragments_needed is 1 for every code it supports.
+// Write returns how many of n primaries must be up for a write to succeed without handoffs.
+// For replication this is Swift's quorum_size, floor((n+1)/2). For erasure coding it is
+// (data+1) * copies, since pyeclib's min_parity_fragments_needed is 1 for every code it
+// supports.
 func (q Quorum) Write(n int) int {
 	if q.Erasure() {
 		return (q.data + 1) * q.copies

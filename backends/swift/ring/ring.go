@@ -152,7 +152,8 @@ func (r *Ring) count() error {
 	return nil
 }
 
-// stray returns an error locating the first assignment to an invalid device ID.
+// stray returns an error that gives the location of the first assignment to an invalid
+// device ID.
 func (r *Ring) stray(id int, why string, args ...any) error {
 	for replica, row := range r.spec.Rows {
 		if part := slices.Index(row, uint16(id)); part >= 0 {

@@ -55,8 +55,8 @@ func SafeHosts(layers []Layer, by HostKey) Safe {
 	return out
 }
 
-// Limits that keep the search well under a second. They count steps for a pairwise problem,
-// and replicas examined for any other.
+// Limits that keep the search time well under a second. They are measured in steps for a
+// pairwise problem, and in replicas examined otherwise.
 const (
 	searchSteps = 20_000
 	searchWork  = 40_000_000
@@ -72,7 +72,7 @@ type safeProblem struct {
 	// pairwise is true if allowed and joined fully describe the problem: any partition that
 	// can afford to lose two of its hosts can afford to lose all of them.
 	pairwise bool
-	room     [][]uint8   // by layer and partition: primaries it can still lose, or anyNumber
+	room     [][]uint8   // primaries that each partition can still lose, by layer; may be anyNumber
 	has      [][][]int32 // partitions by layer and host, listed once per replica that is up
 	work     int         // remaining budget, in replicas examined
 }
@@ -204,8 +204,8 @@ func (p *safeProblem) judge(hosts, counts []int, room int) {
 	}
 }
 
-// mass returns an upper bound on the set size. It takes the smallest hosts first, until
-// some ring cannot afford to lose any more primaries.
+// mass returns an upper bound on the number of hosts in a safe set. It counts hosts,
+// smallest first, until some ring cannot afford to lose any more primaries.
 func (p *safeProblem) mass() int {
 	most := len(p.hosts)
 	for layer, room := range p.room {
@@ -288,9 +288,9 @@ func (p *safeProblem) able() []int {
 	return out
 }
 
-// greedy tries starting from each zone, because replicas are spread across zones and so
-// hosts in one zone rarely share a partition. It then tries the hosts with the fewest
-// conflicts first.
+// greedy runs a greedy search starting from each zone in turn: replicas are spread across
+// zones, so hosts in one zone rarely share a partition. It then runs one that starts with
+// the hosts that have the fewest conflicts.
 func (p *safeProblem) greedy() (best []int) {
 	order := p.able()
 	place := func(h int) [2]int { return [2]int{p.hosts[h].Region, p.hosts[h].Zone} }
@@ -307,7 +307,7 @@ func (p *safeProblem) greedy() (best []int) {
 	return p.try(order, best)
 }
 
-// draw tries random orders, with a fixed seed.
+// draw tries the hosts in random orders, using a fixed seed.
 func (p *safeProblem) draw(best []int, work int) []int {
 	order := p.able()
 	lot := rand.New(rand.NewPCG(1, uint64(len(order))))
@@ -318,7 +318,8 @@ func (p *safeProblem) draw(best []int, work int) []int {
 	return best
 }
 
-// try takes hosts in the given order and returns the larger of the result and best.
+// try builds a safe set by adding hosts in the given order. It returns that set or best,
+// whichever is larger.
 func (p *safeProblem) try(order, best []int) []int {
 	var got []int
 	for _, h := range order {

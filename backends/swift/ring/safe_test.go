@@ -65,7 +65,7 @@ func offWith(l ring.Layer, names []string) ring.Off {
 }
 
 // harm reports, by brute force, whether losing the hosts would put another partition below
-// quorum or make one already below it unreadable.
+// quorum, or make a partition that is already below quorum unreadable.
 func harm(layers []ring.Layer, names []string) bool {
 	for _, l := range layers {
 		before, after := l.Off, offWith(l, names)
@@ -147,7 +147,7 @@ func anyOn(layers []ring.Layer, names []string) bool {
 }
 
 // TestSafeHostsAtScale checks that a whole zone of a well-dispersed ring is safe and proven
-// maximal. With erasure coding the result is safe but not proven.
+// maximal. With erasure coding, the result is safe but not proven maximal.
 func TestSafeHostsAtScale(t *testing.T) {
 	replicated := ring.Layer{Ring: made(t, 120, 5, 4, 14, 3, 1)}
 	if got := ring.SafeHosts([]ring.Layer{replicated}, ring.ByIP); len(got.Hosts) != 30 || !got.Largest() || harm([]ring.Layer{replicated}, got.Hosts) {

@@ -206,7 +206,7 @@ func TestCapacity(t *testing.T) {
 	const size = 1000
 	used := map[int]int64{0: 500, 1: 400, 2: 400, 3: 300}
 	disk := func(d *ring.Device) (ring.Disk, bool) { return ring.Disk{Size: size, Used: used[d.ID]}, true }
-	// Each disk has 2 of 8 replicas, so it stores half a byte per byte of data.
+	// Each disk has 2 of the 8 replicas, so it stores half a byte per byte of data.
 	c := r.Capacity(ring.Quorum{}, 0.9, disk)
 	want := ring.Capacity{Raw: 4 * size, Used: 1600, Known: 4, Usable: 1800, Free: 800, First: r.Device(0), Balanced: 1800, PerHost: 900}
 	if c != want {
@@ -257,7 +257,7 @@ func TestCompare(t *testing.T) {
 	if d := compare(turned, erasure(t, 1, 1, 1)); d.Moved != 8 || d.SeveralMoving() != 4 || d.BelowQuorum != 4 {
 		t.Errorf("fragments changed places: %+v", d)
 	}
-	// After a partition power increase, each partition becomes two on the same devices.
+	// After a partition power increase, each partition splits into two on the same devices.
 	double := small(t, func(s *ring.Spec) {
 		s.PartPower = 3
 		for i, row := range s.Rows {

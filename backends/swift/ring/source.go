@@ -21,7 +21,8 @@ func (s *source) fail(at int64, format string, args ...any) error {
 	return &FormatError{"", s.place, at, fmt.Errorf(format, args...)}
 }
 
-// fill reads until b is full or the data ends. It returns io.EOF only for a clean end.
+// fill reads until b is full or the data ends. It returns io.EOF only if the data ends
+// cleanly.
 func (s *source) fill(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		var got int

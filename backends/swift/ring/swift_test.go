@@ -108,8 +108,8 @@ type pair struct {
 	}
 }
 
-// peakOf makes the test binary load a ring and print its peak memory, which requires a fresh
-// process.
+// peakOf is the environment variable that makes the test binary load a ring and print its
+// peak memory. Measuring that requires a fresh process.
 const peakOf = "RINGSIDE_PEAK_OF"
 
 func printPeak(path string) int {

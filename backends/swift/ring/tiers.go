@@ -14,7 +14,8 @@ type domain struct {
 	device       int
 }
 
-// path returns the device's domain at a level: 0 region, 1 zone, 2 server, 3 device.
+// path returns the device's domain at a level: 0 for region, 1 for zone, 2 for server or 3
+// for device.
 func (d *Device) path(level int) domain {
 	out := domain{region: d.Region}
 	if level >= 1 {
@@ -24,7 +25,7 @@ func (d *Device) path(level int) domain {
 		out.ip = d.IP
 	}
 	if level >= 3 {
-		out.device = d.ID + 1 // nonzero, to differ from a server's path
+		out.device = d.ID + 1 // nonzero, so that it differs from a server's path
 	}
 	return out
 }

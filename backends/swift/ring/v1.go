@@ -6,7 +6,8 @@ import (
 	"fmt"
 )
 
-// headerV1 is the JSON header of a version 1 ring. Pointers distinguish absent from zero.
+// headerV1 is the JSON header of a version 1 ring. Pointers distinguish absent fields from
+// zero values.
 type headerV1 struct {
 	ByteOrder     string          `json:"byteorder"`
 	Devices       json.RawMessage `json:"devs"`
@@ -16,9 +17,9 @@ type headerV1 struct {
 	NextPartPower *int            `json:"next_part_power"`
 }
 
-// parseV1 parses a version 1 ring after the magic: a big-endian uint32 length, the JSON
-// header, then one row of uint16 device IDs per replica (see deserialize_v1 in
-// swift/common/ring/ring.py).
+// parseV1 parses the part of a version 1 ring that follows the magic number: a big-endian
+// uint32 length, the JSON header, then one row of uint16 device IDs per replica (see
+// deserialize_v1 in swift/common/ring/ring.py).
 func parseV1(s *source) (spec Spec, err error) {
 	b, err := s.take(4, "the header length")
 	if err != nil {

@@ -22,9 +22,9 @@ const (
 	sectionAssignments = "swift/ring/assignments"
 )
 
-// tailV2 is the length of the end of a version 2 file: the index offset in a flushed stored
-// block (18 bytes), then the end of the deflate stream and the gzip trailer (13 bytes). See
-// swift/common/ring/io.py.
+// tailV2 is the length of the tail of a version 2 file: the index offset in a flushed
+// stored block (18 bytes), then the end of the deflate stream and the gzip trailer (13
+// bytes). See swift/common/ring/io.py.
 const tailV2 = 18 + 13
 
 // lastBlock is the empty stored block that ends the deflate stream.

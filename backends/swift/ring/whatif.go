@@ -3,7 +3,7 @@ package ring
 import "slices"
 
 // Counts describes the effect on a ring's partitions when some devices are down. The counts
-// nest: Unreadable is a subset of BelowQuorum, which is a subset of Degraded.
+// are nested: Unreadable is a subset of BelowQuorum, which is a subset of Degraded.
 type Counts struct {
 	Partitions  int // total in the ring
 	Degraded    int // at least one primary is down
@@ -148,7 +148,8 @@ func judgeCopies(rows [][]uint16, lo, hi int, off *[maxDevices]uint8, q Quorum) 
 	return word
 }
 
-// judgeRows evaluates one partition the way judge does, counting a doubled device twice.
+// judgeRows evaluates one partition the way judge does: a device that holds the partition
+// twice is counted twice.
 func (r *Ring) judgeRows(part int, off *[maxDevices]uint8, q Quorum) uint64 {
 	return judge(r.spec.Rows[:r.ReplicaCount(part)], part, part+1, off, q)
 }
@@ -196,9 +197,9 @@ func (r *Ring) Part(part int, off Off, q Quorum) PartState {
 	return s
 }
 
-// Worst returns up to limit degraded partitions, worst first: unreadable, then below quorum,
-// then merely degraded. Within each class they are sorted by most primaries down, then by
-// partition number.
+// Worst returns up to limit degraded partitions, worst first: unreadable, then below
+// quorum, then merely degraded. Within each class, those with the most primaries down come
+// first, and ties are sorted by partition number.
 func (r *Ring) Worst(off Off, q Quorum, limit int) []PartState {
 	var found [3][maxRows + 1][]PartState
 	kind := func(word uint64) int {

@@ -28,7 +28,8 @@ type Load struct {
 	Streams int
 }
 
-// patience is how long the load waits for anything. A busy machine is not a failure.
+// patience is the timeout for everything that the load waits for. It is long so that a busy
+// machine does not cause failures.
 const patience = 30 * time.Second
 
 // Standard returns the load used for the tables in blue-green.md.
@@ -142,7 +143,7 @@ func (r *Running) Warm(t testing.TB) {
 type conn struct {
 	net.Conn
 	r    *bufio.Reader
-	used bool // it has served a request
+	used bool // the connection has served a request
 }
 
 func (r *Running) worker(turn func(*conn)) {

@@ -59,8 +59,8 @@ func StartProxies(t testing.TB, blue, green string, kinds ...string) *Real {
 	return StartProxiesIn(t, nil, blue, green, kinds...)
 }
 
-// StartProxiesIn is like StartProxies, but runs the proxies on a host from .ci/hosts; in is
-// the command prefix for running a program on that host.
+// StartProxiesIn is like StartProxies, but runs the proxies on a host from .ci/hosts. The
+// "in" argument is the command prefix for running a program on that host.
 func StartProxiesIn(t testing.TB, in []string, blue, green string, kinds ...string) *Real {
 	t.Helper()
 	Require(t, kinds...)

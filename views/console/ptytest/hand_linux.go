@@ -22,7 +22,8 @@ func (s *Session) rest() {
 	defer unix.Close(keyboard)
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); {
 		time.Sleep(5 * time.Millisecond)
-		// A poll waits for input that the kernel has not delivered yet; TIOCINQ alone misses it.
+		// Poll also covers input that the kernel has not delivered yet, which TIOCINQ alone
+		// would miss.
 		if _, err := unix.Poll([]unix.PollFd{{Fd: int32(keyboard), Events: unix.POLLIN}}, 0); err == unix.EINTR {
 			continue
 		}

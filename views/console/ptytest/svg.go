@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Frame is a copy of the screen, and how long an animation shows it.
+// Frame is a copy of the screen, along with its duration in an animation.
 type Frame struct {
 	cells [][]cell
 	shown time.Duration
@@ -21,8 +21,8 @@ const (
 	defaultInk, defaultBack        = "#d0d0d0", "#1c1c1c"
 )
 
-// SVG draws frames as an image that needs no script and no font file. Several frames make a
-// looping CSS animation; viewers that do not animate show the last one.
+// SVG draws frames as an image that needs no script or font file. Multiple frames form a
+// looping CSS animation; viewers without animation support show the last one.
 //
 // The frames are laid out side by side on a strip that moves behind a window. Each distinct
 // line is defined once, which keeps a long recording small.

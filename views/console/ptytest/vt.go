@@ -151,7 +151,7 @@ func (t *vt) index() {
 	}
 }
 
-// scroll moves the lines from..bot up by n, or down if n is negative.
+// scroll moves the lines in the range from..bot up by n, or down if n is negative.
 func (t *vt) scroll(from, n int) {
 	for ; n > 0; n-- {
 		copy(t.cells[from:t.bot+1], t.cells[from+1:t.bot+1])

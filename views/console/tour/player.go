@@ -41,7 +41,7 @@ func (p *player) send(msg tea.Msg) {
 	}
 }
 
-// rest gives people time to read.
+// rest gives viewers time to read.
 func (p *player) rest(d time.Duration) {
 	if p.err != nil {
 		return
@@ -88,7 +88,8 @@ func (p *player) plan() *actions.Plan {
 	return p.until("the plan", func(s Sight) bool { return s.Plan != nil }).Plan
 }
 
-// confirm lets people read the plan, confirms it, and returns the ID of its run.
+// confirm gives viewers time to read the plan, then confirms it and returns the ID of its
+// run.
 func (p *player) confirm(read time.Duration) (run string) {
 	plan := p.plan()
 	if p.rest(read); p.err != nil {

@@ -15,8 +15,8 @@ import (
 	"ringside/views/screen"
 )
 
-// Scenes lists the tour's scenes in order. Except for p, each scene's key does the same
-// thing in the console.
+// Scenes lists the tour's scenes in order. Each scene's key, except p, triggers the same
+// action in the normal console.
 var Scenes = []Scene{
 	{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
 	{"d", "Ship a bad release", "it rolls back automatically", badRelease, web},
@@ -122,8 +122,8 @@ func shutdown(p *player) {
 	p.rest(2000 * ms)
 }
 
-// resetWeb restores the original release of each colour, with users on BLUE. Only the idle
-// colour can be deployed to, so this takes up to two deploys and two swaps.
+// resetWeb restores the original release of each colour, with users on BLUE. Deploys can
+// target only the idle colour, so this takes up to two deploys and two swaps.
 func resetWeb(p *player) {
 	p.idle(p.service())
 	for range 4 {

@@ -28,8 +28,8 @@ type Scene struct {
 	set  *set // the part of the fleet it changes
 }
 
-// set is a part of the fleet that scenes change. Reset restores it, whatever a scene or a
-// visitor did to it.
+// set is a part of the fleet that scenes change. Its reset function restores it after any
+// change by a scene or a user.
 type set struct{ reset func(*player) }
 
 // Faults injects the failures that only the lab can cause.

@@ -18,8 +18,8 @@ type span struct {
 type bounds struct{ from, to, digits int }
 
 // Ranges returns a name matcher for a filter word that contains a bracket, or nil for any
-// other word. A partly typed word matches on its complete prefix, so the list does not
-// flicker. The word and the names must be lower case.
+// other word. For a partly typed word, only the complete part is matched, so the list does
+// not flicker. The word and the names must be lower case.
 func Ranges(word string) func(name string) bool {
 	if !strings.Contains(word, "[") {
 		return nil

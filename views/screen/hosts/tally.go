@@ -14,7 +14,7 @@ type Tally struct {
 	Warning, Critical int
 }
 
-// words holds each kind's label in counts.
+// words holds the label for each kind in a tally.
 var words = [kinds]string{On: "on", Off: "off", Turning: "turning", Unknown: "unknown", Silent: "silent", Unreadable: "unreadable", Unread: "not read yet"}
 
 // Count tallies the hosts in list at the given indices.
@@ -44,8 +44,8 @@ func (t *Tally) Add(s Status) {
 	}
 }
 
-// Text formats the tally as "238 on · 1 off · 1 silent". The kinds add up to the total;
-// hosts with a fault are counted again at the end.
+// Text formats the tally as "238 on · 1 off · 1 silent". The counts by kind add up to the
+// total; hosts with a fault are also counted separately at the end.
 func (t Tally) Text(theme *kit.Theme) string {
 	return t.join(theme, " "+theme.Glyph.Bullet+" ", func(n int, _ kit.HeatSign, word string) string {
 		return fmt.Sprintf("%d %s", n, word)
@@ -93,5 +93,5 @@ func (t Tally) join(theme *kit.Theme, between string, text func(int, kit.HeatSig
 	return strings.Join(parts, between)
 }
 
-// Word returns a kind's label in counts.
+// Word returns the label for a kind in a tally.
 func Word(k Kind) string { return words[k] }

@@ -102,8 +102,8 @@ func TestMarksOnWhatIsGone(t *testing.T) {
 	}
 }
 
-// Merging part by part gives the same result as loading everything together, and only new
-// items are processed.
+// Merging one part at a time gives the same result as loading everything together, and only
+// new items are processed.
 func TestMerge(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(5, 6))
 	l, looked := grouped(t), 0

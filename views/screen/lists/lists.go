@@ -44,7 +44,7 @@ type Kind[S any, T Thing] struct {
 	Brief       func(S, []T) string   // used if Counts does not fit; nil truncates Counts
 	GroupCounts func(S, []T) []string // summaries for a heading, longest first
 
-	Hint      string // example of a term specific to this filter
+	Hint      string // an example term specific to this filter
 	ShowOrder bool   // show the sort order even if that truncates Counts
 	PlainText bool   // Counts is unstyled, so style the whole status line
 }
@@ -61,7 +61,7 @@ type List[S any, T Thing] struct {
 	empty   string
 
 	order   *Order[T]
-	reverse bool // opposite to the order's default direction
+	reverse bool // reverses the order's default direction
 	group   *Grouping[S, T]
 	folded  map[string]bool
 	query   string
@@ -125,7 +125,7 @@ func (l *List[S, T]) setQuery(query string) {
 	}
 }
 
-// keep shows the things that match the filter; the first n are already shown. It avoids
+// keep shows the items that match the filter; the first n are already shown. It avoids
 // dereferencing the entries, which would cost as much as the filter itself.
 func (l *List[S, T]) keep(n int, entries []*entry[T], things []T) {
 	f, passed, shown := l.filter, l.passed[:n], l.shown[:n] // in place: writes never overtake reads

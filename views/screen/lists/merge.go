@@ -43,8 +43,9 @@ func (l *List[S, T]) Load(things []T) {
 	l.Merge(&l.whole)
 }
 
-// Merge shows the given parts. It sorts only the parts that were Set since the last call and
-// merges them into the rest, so it is almost free when nothing has changed.
+// Merge shows the given parts. It sorts only the parts on which Set has been called since
+// the last Merge, and merges them into the rest, so it is very cheap when nothing has
+// changed.
 func (l *List[S, T]) Merge(parts ...*Part[T]) {
 	changed := len(parts) != l.parts
 	l.parts = len(parts)

@@ -33,7 +33,7 @@ func Going(runs []actions.RunRecord) map[string]*actions.RunRecord {
 	return out
 }
 
-// Gate is a release's result at the gate.
+// Gate is the result of a release's health gate.
 type Gate struct {
 	Status   actions.Status // "" if unknown
 	Previews int64          // successful test requests
@@ -54,7 +54,7 @@ func (g Gate) String() string {
 // Results holds the latest gate result of each release.
 type Results map[service.Deployed]Gate
 
-// Of returns the result of a service's release.
+// Of returns the gate result for a service's release.
 func (all Results) Of(name string, r impact.Release) Gate {
 	return all[service.Deployed{Service: name, Run: r.Run}]
 }

@@ -18,9 +18,9 @@ import (
 	"ringside/views/screen"
 )
 
-// Robot stands in for the console for one screen. A package's own robot embeds it and passes
-// its own type as R. Chainable methods return R, so the methods of both can be mixed in one
-// chain.
+// Robot stands in for the console for one screen. A package's own robot type embeds Robot
+// and passes itself as R. Chainable methods return R, so the methods of both types can be
+// mixed in one chain.
 type Robot[R any] struct {
 	T     testing.TB
 	Fresh func()    // if set, updates the test's state before each tick
@@ -205,7 +205,7 @@ func (r *Robot[R]) Await(what string, parts ...string) {
 }
 
 // Looks compares the frame with the golden files NAME-WIDTH (colour) and NAME-WIDTH-ascii,
-// and validates it in the other themes. It leaves the screen in ASCII mode.
+// and validates the frame in the other themes. It leaves the screen in ASCII mode.
 func (r *Robot[R]) Looks(name string) R {
 	r.T.Helper()
 	name = fmt.Sprintf("%s-%d", name, r.w)

@@ -50,7 +50,7 @@ func (s *Attachment) Ended() string {
 	return s.Name + " closed the connection; its main process may have exited"
 }
 
-// watched records when the user's input ends.
+// watched is a reader that records when the user's input ends.
 type watched struct {
 	io.Reader
 	ended atomic.Bool

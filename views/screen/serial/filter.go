@@ -44,7 +44,7 @@ func judge(p []byte) (whole, safe bool) {
 		return utf8.FullRune(p), r != utf8.RuneError && (unicode.IsGraphic(r) || strings.ContainsRune("\r\n\b\t", r))
 	case len(p) == 1:
 		return false, false
-	case strings.IndexByte("]PX^_", p[1]) >= 0: // a string, up to its terminator
+	case strings.IndexByte("]PX^_", p[1]) >= 0: // a control string, up to its terminator
 		return last == '\a' || last == '\n' || last == '\\' && p[len(p)-2] == 0x1b, false
 	case p[1] != '[':
 		return last < 0x20 || last > 0x2f, false

@@ -49,8 +49,8 @@ type file interface{ Fd() uintptr }
 // hidden cursor.
 const tidy = "\x1b[m\x1b7\x1b[r\x1b8\x1b[?25h\r\n"
 
-// lend calls use with the terminal in raw mode. The input ends at any of the keys in leave,
-// and the output is filtered.
+// lend calls the function use with the terminal in raw mode. Any key listed in leave ends
+// the input, and the output is filtered.
 func (t *terminal) lend(what, leave string, use func(in io.Reader, out io.Writer) error) error {
 	in, ok := t.in.(file)
 	if !ok || !term.IsTerminal(in.Fd()) {
@@ -71,7 +71,7 @@ func (t *terminal) lend(what, leave string, use func(in io.Reader, out io.Writer
 	return use(keyboard{keys, leave}, &filter{to: t.out})
 }
 
-// keyboard is an input that ends at any of the keys in leave.
+// keyboard is an input that ends when any key listed in leave is pressed.
 type keyboard struct {
 	io.Reader
 	leave string

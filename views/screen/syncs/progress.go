@@ -65,11 +65,12 @@ func Of(r *actions.RunRecord, sync string) bool {
 	return r.Kind == "sync.run" && slices.ContainsFunc(r.Targets, func(t fleet.Target) bool { return t.Key() == sync })
 }
 
-// paceOver is the number of one-second samples averaged for the transfer rate. Data moves in
-// bursts, and the time remaining should not jump with them.
+// paceOver is the number of one-second samples averaged for the transfer rate. Data moves
+// in bursts, and averaging keeps the time remaining steady.
 const paceOver = 8
 
-// pace returns the sync's recent transfer rate, or 0 if this process does not know it.
+// pace returns the sync's recent transfer rate, or 0 if the rate is not available in this
+// process.
 func (y *Sync) pace() float64 {
 	if !y.Flowing {
 		return 0

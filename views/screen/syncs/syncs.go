@@ -52,8 +52,8 @@ func Read(f *fleet.Fleet, s *watch.State, runs []actions.RunRecord, now time.Tim
 	return out
 }
 
-// Rate returns the transfer rate in bytes per second, or false if this process does not know
-// it.
+// Rate returns the transfer rate in bytes per second, or false if the rate is not available
+// in this process.
 func (y *Sync) Rate() (float64, bool) {
 	if !y.Flowing {
 		return 0, false

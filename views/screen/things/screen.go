@@ -166,7 +166,8 @@ func (s *Screen) copy() tea.Cmd {
 	return screen.Send(screen.Copy{What: fleet.Count(len(names), "name"), Text: strings.Join(names, "\n")})
 }
 
-// Back closes the open thing, or else clears the filter, or else the marks.
+// Back closes the open thing, clears the filter or clears the marks, whichever applies
+// first.
 func (s *Screen) Back() bool {
 	if s.open == "" {
 		return s.list.Back()

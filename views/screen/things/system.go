@@ -1,6 +1,6 @@
-// Package things provides the whole UI for a plain system, meaning one that is just a list
-// of things, each healthy or not. Its page, its line on the home screen, its problems and
-// its palette entries all derive from that list, so none can be left out.
+// Package things provides the whole UI for a plain system: one that is just a list of
+// things, each either healthy or not. The system's page, its line on the home screen, its
+// problems and its palette entries all derive from that list, so none can be left out.
 package things
 
 import (
@@ -62,7 +62,8 @@ const source = " source"
 func Source(t screen.Thing) bool { return strings.HasSuffix(t.Target.Kind, source) }
 
 // whole returns a system's things without duplicate names. Failing or unread sources are
-// listed first, unless a source has exactly one thing, which already shows that state.
+// listed first, except for a source with exactly one thing, because that thing already
+// shows the source's state.
 func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
 	return func(s *screen.Snapshot) (out []screen.Thing) {
 		var list []screen.Thing
