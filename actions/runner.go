@@ -213,7 +213,7 @@ func (r *Runner) rebuild(ctx context.Context, id string, undo bool) (*Plan, RunR
 		return s.Name == was.Name && s.Stage == was.Stage && s.Target.Key() == was.Target.Key()
 	})
 	if !same {
-		return nil, rec, fmt.Errorf("run %s comes from a version of ringside with different steps for %q; nothing was started: check its targets and make a new plan", rec.ID, rec.Kind)
+		return nil, rec, fmt.Errorf("run %s was created by a version of ringside with different steps for %q; nothing was started: check its targets and make a new plan", rec.ID, rec.Kind)
 	}
 	return p, rec, nil
 }

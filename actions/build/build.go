@@ -50,7 +50,7 @@ func (x Set) Actions() []actions.Action {
 		Args: []actions.Arg{tag, flag("deploy", "then deploy it to its services and test it"), flag("swap", "then deploy it, and swap if the gate passes")},
 	}, {
 		ID: RebuildID, Verb: "rebuild", Title: "Rebuild, deploy and swap", Takes: fleet.KindService, Many: true, Build: x.renew, Rebuild: x.rebuild,
-		Help: "Rebuild the images of services on their newest base, then deploy and swap one service after another.",
+		Help: "Rebuild the images of services on their newest base, then deploy and swap one service at a time.",
 		Args: []actions.Arg{tag},
 		Why: func(env *actions.Env, targets []fleet.Target) string {
 			for _, t := range targets {
@@ -87,7 +87,7 @@ func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
 		found = slices.DeleteFunc(found, func(b fleet.Build) bool { return b.Environment != s.Environment })
 	}
 	if len(found) != 1 {
-		return s, fleet.Build{}, fmt.Errorf("several builds produce the image of %s: give exactly one of them the service's environment", s.Name)
+		return s, fleet.Build{}, fmt.Errorf("several builds produce the image of %s: set the service's environment on exactly one of them", s.Name)
 	}
 	return s, found[0], nil
 }

@@ -135,7 +135,7 @@ func (j *job) build(ctx context.Context, pr actions.Progress) error {
 	}
 	cleaned := "it was cleaned up"
 	if left != nil {
-		cleaned = "cleaning up failed: " + left.Error()
+		cleaned = "cleanup failed: " + left.Error()
 		pr.Log("%s", cleaned)
 	}
 	if err == nil {
@@ -161,7 +161,7 @@ func (j *job) make(ctx context.Context, pr actions.Progress, a *build.Attempt, r
 	baseID := ""
 	if r.Revision = sources.Revision; j.engine != nil && sources.Base != "" && sources.Base != "scratch" {
 		if baseID, r.BaseDigest, err = j.pullBase(ctx, pr, sources.Base); err != nil {
-			return fmt.Errorf("cannot get its base: %w", err)
+			return fmt.Errorf("cannot get its base image: %w", err)
 		}
 		r.Base = sources.Base
 		pr.Log("base %s is sha256 %s", r.Base, service.Short(r.BaseDigest))

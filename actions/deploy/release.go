@@ -38,7 +38,7 @@ func (l *look) askSyncs(ctx context.Context) {
 		a := &answer{}
 		answers[repository] = a
 		wg.Add(1)
-		safe.Go("ask syncs to "+repository, func() {
+		safe.Go("check syncs to "+repository, func() {
 			defer wg.Done()
 			a.bring, a.err = syncs.Behind(ctx, l.env.Fleet, l.registries, repository, l.want.tag)
 		})

@@ -46,7 +46,7 @@ type params struct {
 // Replace returns the disk replacement action.
 func Replace(w World) actions.Action {
 	return actions.Action{ID: id, Verb: "replace", Title: "Replace a disk", Takes: fleet.KindDevice,
-		Help: "Light a disk's slot, put its host on hold, and wait until the new disk has filled.",
+		Help: "Light a disk's slot, put its host on hold, and wait for the new disk to backfill.",
 		Args: []actions.Arg{{Name: "every", Default: "30s", Help: "how often to check the disk", Check: func(text string) error {
 			if d, err := time.ParseDuration(text); err != nil || d <= 0 {
 				return errors.New("it must be a duration such as 30s")

@@ -141,7 +141,7 @@ func follow(ctx context.Context, job ssh.Job, command string, s ssh.JobState, pr
 // exits, the job keeps running: interrupting a package upgrade would do more harm.
 func abandon(ctx context.Context, job ssh.Job) error {
 	if !errors.Is(context.Cause(ctx), context.Canceled) {
-		return errors.New("still running at the timeout; resume the run to keep waiting")
+		return errors.New("still running after the timeout; resume the run to keep waiting")
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()

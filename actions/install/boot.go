@@ -202,7 +202,7 @@ func (j *job) explain(ctx context.Context, events []install.Event, unread error,
 	case r.Stage == install.Installed && j.profile.Report == "":
 		s.cause += "; " + login.trouble()
 	case unread != nil:
-		s.cause = "unknown: cannot read the evidence: " + fleet.Reason(unread)
+		s.cause = "unknown: cannot read the boot logs: " + fleet.Reason(unread)
 	}
 	return s
 }

@@ -46,9 +46,9 @@ func Guards(set func() *Set) []actions.Guard {
 			}
 			erased = append(erased, e.Name)
 			if why := doubt(h, e, &r, env.Now()); err != nil {
-				out = append(out, block(e.Name, "cannot read its earlier installs: "+fleet.Reason(err)))
+				out = append(out, block(e.Name, "cannot read its install history: "+fleet.Reason(err)))
 			} else if why != "" {
-				out = append(out, block(e.Name, "may contain data: "+why+"; check, then name it in --release"))
+				out = append(out, block(e.Name, "may contain data: "+why+"; check, then list it in --release"))
 			}
 		}
 		known, unknown := inUse(env, erased)

@@ -24,7 +24,7 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 		{"", "done: "}, {"colleague", "done: "},
 		{"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC received the command, but"},
 		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server received its request, but offered no address: ignored"}, {"disk", "DHCP: it booted from its disk"},
-		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server returned 404 for its kernel"},
+		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server returned 404 for the kernel"},
 		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server returned 404"},
 		{"frozen", "answer file: nothing arrived after its kernel"}, {"route", "answer file: no request for its answer file was logged: HTTP may be blocked"},
 		{"hang", "install: the installer is hung"}, {"loop", "install: it started to reinstall itself"},

@@ -131,7 +131,7 @@ func againstLease(env *actions.Env, in cloud.Instance, set map[string]string) st
 		case k == cloud.TagUntil && until.Before(s.Ends):
 			return "whose end can only be made later than " + s.Ends.UTC().Format("2006-01-02 15:04 UTC") + "; to end it sooner, run: ringside sandbox done " + s.Name
 		case k == cloud.TagUntil && most > 0 && until.Sub(env.Now()) > most:
-			return "which " + s.Owner + " may keep for " + fleet.Span(most) + " from now; choose an earlier date"
+			return "which " + s.Owner + " may keep for up to " + fleet.Span(most) + " from now; choose an earlier date"
 		}
 	}
 	return ""

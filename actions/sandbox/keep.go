@@ -37,7 +37,7 @@ func (b *planner) crowded(s *sandbox.Sandbox) bool {
 
 var extend = verb{
 	Action: actions.Action{ID: ExtendID, Verb: "extend", Title: "Extend sandboxes", Help: "Keep sandboxes for longer.",
-		Args: []actions.Arg{{Name: "by", Default: "1d", Help: "how much longer, such as 8h or 3d; counted from now if it has ended", Check: checkLifetime,
+		Args: []actions.Arg{{Name: "by", Default: "1d", Help: "how much longer, such as 8h or 3d; from now if the lease has ended", Check: checkLifetime,
 			Suggest: func(*actions.Env, []fleet.Target) string { return "1d" }}}},
 	harmless: true,
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {

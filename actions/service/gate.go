@@ -55,7 +55,7 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	defer cancel()
 	ctx, fail := context.WithCancelCause(ctx)
 	watched := make(chan struct{})
-	safe.Go("watch the containers of a gate", func() {
+	safe.Go("watch containers during a gate", func() {
 		defer close(watched)
 		restarts := map[string]int{}
 		for pause(ctx, endedPace) {

@@ -134,7 +134,7 @@ func (m *moving) late(pr actions.Progress, x *traffic.Proxy, to fleet.Colour, wh
 		pr.Log("users of %s may stay on %s; once it is back, run: ringside services settle %s. Could not record this: %v", name, to.Other(), m.s.Name, err)
 		return
 	}
-	pr.Log("users of %s may stay on %s until it is back; an open console will then switch it, or run: ringside services settle %s", name, to.Other(), m.s.Name)
+	pr.Log("users of %s may stay on %s until it is back; a running console then switches it, or run: ringside services settle %s", name, to.Other(), m.s.Name)
 }
 
 // Follow returns steps that switch the named late proxies to the live colour. Rolling back

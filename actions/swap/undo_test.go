@@ -34,7 +34,7 @@ func TestRunRollbackNeedsTheOldColour(t *testing.T) {
 		"deploy, blue is dead":     {false, stopBlue, "blue is not ready", true},
 		"deploy, blue is retired":  {false, retire, "blue is not ready", true},
 		"swap, blue is dead":       {true, stopBlue, "blue is not ready", true},
-		"deploy, blue is replaced": {false, replace, "blue now holds 3, not 1", false},
+		"deploy, blue is replaced": {false, replace, "blue now has 3, not 1", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

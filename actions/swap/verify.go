@@ -56,7 +56,7 @@ type verifying struct {
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	v.first, v.restarts = map[string]counted{}, map[string]int{}
 	if v.proxies = v.there(); len(v.proxies) == 0 {
-		return fmt.Errorf("no proxy could be switched. Once one is back, an open console will send its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
+		return fmt.Errorf("no proxy could be switched. Once one is back, a running console will send its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
 	}
 	began := time.Now() // monotonic, so clock changes have no effect
 	for {
@@ -149,7 +149,7 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 		return nil
 	}
 	if share := gone.percent(); share > v.allowed() {
-		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s higher",
+		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s above that",
 			share, gone.Errors, gone.Requests, proxy, v.base, fleet.Count(v.s.Gate.Errors, "percentage point"))
 	}
 	return nil

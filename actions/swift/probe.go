@@ -155,8 +155,8 @@ func (p params) read(c Cluster) actions.Step {
 // daemons returns the steps that check the auditors and the expirer, which a round trip
 // does not test.
 func (p params) daemons(c Cluster) []actions.Step {
-	auditors := p.check("check the auditors of every node", func(ctx context.Context, _ actions.Progress) error { return c.CheckAuditors(ctx) })
-	expirer := p.check("wait until the expirer removes an expired object", func(ctx context.Context, _ actions.Progress) error {
+	auditors := p.check("check the auditors on every node", func(ctx context.Context, _ actions.Progress) error { return c.CheckAuditors(ctx) })
+	expirer := p.check("wait for the expirer to remove an expired object", func(ctx context.Context, _ actions.Progress) error {
 		return c.CheckExpirer(ctx, p.Policy, p.Daemons)
 	})
 	auditors.Stage, auditors.Timeout = 3, stepLimit

@@ -67,7 +67,7 @@ func mixedUp(told rmcp.Told) bool {
 	return false
 }
 
-var errPrivilege = &reason{trouble: WrongPassword, why: "the account may not use this privilege level", hint: "set bmc.privilege: operator, or raise the account's level"}
+var errPrivilege = &reason{trouble: WrongPassword, why: "the account cannot use this privilege level", hint: "set bmc.privilege to operator, or raise the account's level"}
 
 // refusals explains the RMCP+ status codes (table 13-15). The "other" field marks those
 // that a different cipher suite might avoid.

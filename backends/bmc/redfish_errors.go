@@ -141,7 +141,7 @@ func (d *redfish) words(ctx context.Context, err error, method string) error {
 	case strings.Contains(err.Error(), "protocol version"):
 		return &reason{trouble: BadTLS, why: d.address + " supports only TLS 1.1 or older, which is insecure", hint: "update the BMC's firmware, or set driver: ipmi", err: err}
 	case strings.Contains(err.Error(), "tls:"):
-		return &reason{trouble: BadTLS, why: "TLS failed with " + d.address + ": " + lastWords(err), hint: "update the BMC's firmware, or set driver: ipmi", err: err}
+		return &reason{trouble: BadTLS, why: "TLS error with " + d.address + ": " + lastWords(err), hint: "update the BMC's firmware, or set driver: ipmi", err: err}
 	}
 	if r := badName(d.address, err); r != nil {
 		return r

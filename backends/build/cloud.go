@@ -32,7 +32,7 @@ func (b *Book) CloudImage(name string, c fleet.Cloud) (string, error) {
 	case err != nil:
 		return "", err
 	case c.Libvirt != "":
-		return "", fmt.Errorf("%s is a KVM cloud: copy the file that ringside builds images lists into a pool, and name it as POOL/VOLUME", c.Name)
+		return "", fmt.Errorf("%s is a KVM cloud: copy the file (see ringside builds images) into a pool, and specify it as POOL/VOLUME", c.Name)
 	case !built:
 		return "", fmt.Errorf("%s has no machine image yet: run ringside build %[1]s", name)
 	case len(ids) == 0:

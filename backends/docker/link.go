@@ -153,7 +153,7 @@ func tlsConfig(t fleet.TLS) (*tls.Config, error) {
 		}
 		b, err := fleet.ReadOwn(f)
 		if err != nil {
-			return nil, &reason{why: "cannot read a TLS file: " + fleet.Clean(err.Error()), hint: "check the engine's tls settings"}
+			return nil, &reason{why: "cannot read a TLS file: " + fleet.Clean(err.Error()), hint: "check the engine's TLS settings"}
 		}
 		pem[i] = b
 	}

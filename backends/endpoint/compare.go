@@ -68,7 +68,7 @@ func Compare(a, b *Report, noReplay bool) (out []Difference) {
 			add(&pair.is.Legs[h3], Difference{Kind: "alt-svc-gone", Level: Warning, Text: "no longer announced by Alt-Svc"})
 		}
 		if pair.is.otherSite && pair.was.Legs[h3].State == Works {
-			add(&pair.is.Legs[h3], Difference{Kind: "other-site", Level: Critical, Lost: true, Text: "serves a different site than TCP"})
+			add(&pair.is.Legs[h3], Difference{Kind: "other-site", Level: Critical, Lost: true, Text: "serves a different site than over TCP"})
 		}
 	}
 	for _, family := range []string{"IPv6", "IPv4"} {

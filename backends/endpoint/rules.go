@@ -159,7 +159,7 @@ func noHTTP3(r *Report, a *Address) Finding {
 		Promised: r.promisesHTTP3(a), Answered: l.Why}
 	switch {
 	case l.badCertificate():
-		f.Kind, f.Fix = "h3-certificate", l.place()+" has a different certificate than TCP: send both to the same server"
+		f.Kind, f.Fix = "h3-certificate", l.place()+" has a different certificate than over TCP: send both to the same server"
 		if l.Failure == WrongName {
 			f.Answered = l.Certificate.isFor()
 		}
@@ -226,7 +226,7 @@ func staleECH(_ *Report, a *Address) Finding {
 	if a.ECH != No {
 		return Finding{}
 	}
-	f := Finding{Kind: "stale-ech", Level: Warning, Text: "the ECH key in DNS is rejected{on}", Users: "clients that hide the name (ECH) must connect twice, and some give up",
+	f := Finding{Kind: "stale-ech", Level: Warning, Text: "the ECH key in DNS is rejected{on}", Users: "clients that use ECH must connect twice, and some give up",
 		Promised: "the HTTPS record has an ECH key", Answered: "the server does not accept it, and offers no other key", Fix: "turn on ECH on the server, or remove ech from the HTTPS record"}
 	if len(a.ECHKeys) > 0 {
 		f.Answered, f.Fix = "the server has a different key", "publish ech="+base64.StdEncoding.EncodeToString(a.ECHKeys)

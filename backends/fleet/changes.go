@@ -17,7 +17,7 @@ const (
 // apply it. Exactly one of Puppet, Ansible and Script is set.
 type Change struct {
 	Name        string        `key:"name" doc:"Name of the change."`
-	Hosts       []string      `key:"hosts" need:"yes" doc:"Where it is applied: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
+	Hosts       []string      `key:"hosts" need:"yes" doc:"Where to apply it: host names, ranges, tag:TAG, role:ROLE, site:SITE or rack:RACK."`
 	Environment string        `key:"environment"`
 	Directory   string        `key:"directory" need:"yes" doc:"Its files, relative to this file. All of them are sent to each host."`
 	Puppet      string        `key:"puppet" doc:"Manifest, or directory of manifests, for puppet apply."`

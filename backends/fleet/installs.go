@@ -23,8 +23,8 @@ type Profile struct {
 
 	Change     string `key:"change" doc:"The change to apply once the marker is correct."`
 	Tests      string `key:"tests" doc:"Shell command to run on each host. It must print subunit, TAP, JUnit or go test -json."`
-	LocalTests string `key:"local_tests" doc:"Like tests, but it runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
-	Probes     string `key:"probes" doc:"Swift cluster that must pass swift probe --daemons and swift settled after the other tests."`
+	LocalTests string `key:"local_tests" doc:"Like \"tests\", but runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
+	Probes     string `key:"probes" doc:"Swift cluster that must pass \"swift probe --daemons\" and \"swift settled\" after the other tests."`
 
 	DHCPWithin    time.Duration `key:"dhcp_within" doc:"Time allowed from power-on to getting an address. Default: 10m."`
 	KernelWithin  time.Duration `key:"kernel_within" doc:"Time allowed from getting an address to fetching the kernel. Default: 2m."`
@@ -34,9 +34,9 @@ type Profile struct {
 	TestsWithin   time.Duration `key:"tests_within" doc:"Time allowed for the tests on one host. Default: 30m."`
 
 	Serve      string `key:"serve" doc:"IPv4 address and port of this machine, for ringside install serve."`
-	Files      string `key:"files" doc:"For serve: directory with the kernel, the initrd, and iPXE as undionly.kpxe and ipxe.efi."`
-	BootScript string `key:"boot_script" doc:"For serve: template of the iPXE script."`
-	AnswerFile string `key:"answer_file" doc:"For serve: template of the kickstart, preseed or autoinstall file."`
+	Files      string `key:"files" doc:"For \"serve\": directory with the kernel, the initrd, and iPXE as undionly.kpxe and ipxe.efi."`
+	BootScript string `key:"boot_script" doc:"For \"serve\": template of the iPXE script."`
+	AnswerFile string `key:"answer_file" doc:"For \"serve\": template of the kickstart, preseed or autoinstall file."`
 	Build      string `key:"build" doc:"For serve: the build whose newest machine image the templates get as {{image}} and {{checksum}}."`
 }
 

@@ -19,22 +19,22 @@ type Template struct {
 	Compose string   `key:"compose" doc:"Compose file with the sandbox's services."`
 	Engines []string `key:"engines" doc:"Engines that may run it. Default: all non-production engines."`
 
-	Cloud    string `key:"cloud" doc:"Instead of compose: the cloud that runs the sandbox as a single instance."`
+	Cloud    string `key:"cloud" doc:"Instead of \"compose\": the cloud that runs the sandbox as a single instance."`
 	Image    string `key:"image" doc:"For cloud: the instance's image, or build:NAME for the newest one of a build."`
-	Size     string `key:"size" doc:"For cloud: its flavor or instance type."`
-	Network  string `key:"network" doc:"For cloud: its network or subnet."`
-	UserData string `key:"user_data" doc:"For cloud: file with its user data."`
-	Memory   string `key:"memory" doc:"For cloud: the memory that counts towards the owner's limit, such as 4GB."`
+	Size     string `key:"size" doc:"For \"cloud\": its flavor or instance type."`
+	Network  string `key:"network" doc:"For \"cloud\": its network or subnet."`
+	UserData string `key:"user_data" doc:"For \"cloud\": file with its user data."`
+	Memory   string `key:"memory" doc:"For \"cloud\": the memory that counts towards the owner's limit, such as 4GB."`
 
 	Keep  string `key:"keep" doc:"How long a sandbox is kept if --keep is not given, such as 8h or 3d. Default: 1d."`
 	Warn  string `key:"warn" doc:"How far in advance to warn the owner that a sandbox will end. Default: 1d."`
 	Grace string `key:"grace" doc:"How long it stays stopped before it is deleted. Default: 1d."`
-	Price int    `key:"price" doc:"Cost per hour, in units, while it is awake."`
+	Price int    `key:"price" doc:"Cost in units per hour while it is awake."`
 }
 
 // Owner holds a sandbox owner's limits and contact details.
 type Owner struct {
-	Name      string `key:"name" doc:"Name of the owner. The entry named default applies to everyone; an owner's own entry overrides it key by key."`
+	Name      string `key:"name" doc:"Name of the owner. The entry named \"default\" applies to everyone; an owner's own entry overrides it key by key."`
 	Sandboxes int    `key:"sandboxes" doc:"How many sandboxes they may have."`
 	Memory    string `key:"memory" doc:"How much memory their sandboxes may use while awake, such as 8GB."`
 	Longest   string `key:"longest" doc:"Maximum time from now until a sandbox ends, such as 14d."`

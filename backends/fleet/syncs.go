@@ -174,7 +174,7 @@ var syncShape = &shape{kind: kindObject, doc: "Copies images from one registry t
 		doc: `Rename repositories at the target: {"team/*": "mirror/team/*"}.`}},
 	{name: "platforms", shape: &shape{kind: kindList, min: 1, of: &shape{kind: kindText, syntax: platformSyntax, doc: "Platform: os/architecture."},
 		doc: "Copy only these platforms of multi-platform images. The digest stays the same, so the target must accept incomplete indexes."}},
-	{name: "delete_extra", shape: &shape{kind: kindObject, doc: "Delete tags from the target that the source no longer has. Default: off.", fields: []field{
+	{name: "delete_extra", shape: &shape{kind: kindObject, doc: "Delete target tags that the source no longer has. Default: off.", fields: []field{
 		{name: "max", required: true, shape: &shape{kind: kindNumber, min: 1, max: 1000, doc: "Safety limit: if more tags than this would be deleted, none are."}},
 	}}},
 	{name: "every", shape: &shape{kind: kindText, syntax: durationSyntax, max: 20, doc: `How often "ringside sync run --watch" copies missing tags.`}},

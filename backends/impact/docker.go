@@ -145,7 +145,7 @@ var rules = []rule{
 		func(c *docker.Container) string {
 			return fmt.Sprintf("restarted %d times", c.Restarts)
 		},
-		"it restarted only recently", "check its log to see why it exited", started},
+		"it restarted recently", "check its log to see why it exited", started},
 	{"oom", Warning,
 		func(c *docker.Container, now time.Time) bool {
 			return c.OOM && c.State == docker.Running && recent(c.Started, now)

@@ -103,7 +103,7 @@ var hostRules = [][]hostRule{
 			kind: func(l *host) string { return string(trouble(l.entry.Err)) },
 			why:  whySilent, do: "run ringside check", since: func(l *host) time.Time { return l.entry.Since }},
 		{name: "stale", severity: Warning, holds: func(l *host) bool { age, ok := l.entry.Age(l.now); return ok && age > 2*StaleAfter },
-			text: func(*host) string { return "no updates from the BMC" }, many: func(*host) string { return "BMCs stopped updating" },
+			text: func(*host) string { return "no updates from the BMC" }, many: func(*host) string { return "BMCs stopped reporting" },
 			why: func(*host) string { return "the last update is old, but there was no error" }, do: "press r to refresh",
 			since: func(l *host) time.Time { return l.entry.At }},
 	},

@@ -263,7 +263,7 @@ func Live(proxies []ProxyState) (fleet.Colour, string) {
 		case p.View.Live == "":
 			return "", fmt.Sprintf("%s: %s", p.Name, p.View.Why)
 		case i > 0 && p.View.Live != out:
-			return "", fmt.Sprintf("%s routes to %s, but %s to %s", proxies[0].Name, out, p.Name, p.View.Live)
+			return "", fmt.Sprintf("%s routes to %s, but %s routes to %s", proxies[0].Name, out, p.Name, p.View.Live)
 		}
 		out = p.View.Live
 	}

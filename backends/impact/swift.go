@@ -463,7 +463,7 @@ func wrongClocks(l *cluster) {
 	l.each(list, "clock", Warning, func(*swift.NodeView) time.Time { return time.Time{} },
 		func(n *swift.NodeView) string { return "its clock is off by " + about(n.Drift.Abs()) }, "have clock drift",
 		func(n *swift.NodeView) string {
-			return "compared to most nodes; with clock drift, old data can overwrite new"
+			return "relative to most nodes; with clock drift, old data can overwrite new"
 		}, "check its time sync (NTP)")
 }
 

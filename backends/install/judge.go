@@ -114,7 +114,7 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 		return what, cause
 	}
 	if e, ok := last(func(e Event) bool { return e.Kind == Fetched && p.asks(e) == r.Stage }); ok && r.Stage < Installed {
-		return what, fmt.Sprintf("the server returned %d for its %s", e.Status, r.Stage)
+		return what, fmt.Sprintf("the server returned %d for the %s", e.Status, r.Stage)
 	}
 	_, system := last(func(e Event) bool { return e.System })
 	ask, asked := last(func(e Event) bool { return e.Kind == Asked && !e.System })
@@ -132,7 +132,7 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 	case own != theirs:
 		return what, fmt.Sprintf("its address is in %s, but its rack is in %s: check the VLAN of its switch port", own, theirs)
 	case loaded && !file.worked():
-		return what, fmt.Sprintf("the server returned %d for a file that it needs to boot", file.Status)
+		return what, fmt.Sprintf("the server returned %d for a file the host needs to boot", file.Status)
 	case r.Stage == Kernel && !loaded:
 		return what, "it has an address, but loaded no boot file: check that DHCP specifies one for it"
 	case r.Stage == Answers && latest.Kind == Fetched:

@@ -121,7 +121,7 @@ func (p *Profile) CheckLogs() error {
 		}
 		f, err := os.Open(path)
 		if err != nil {
-			return fmt.Errorf("cannot read the evidence: %w", err)
+			return fmt.Errorf("cannot read the boot logs: %w", err)
 		}
 		f.Close()
 	}

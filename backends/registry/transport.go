@@ -53,11 +53,11 @@ func newTransport(spec fleet.Registry) (*transport, error) {
 	if spec.CA != "" {
 		pem, err := fleet.ReadOwn(spec.CA)
 		if err != nil {
-			return nil, &reason{BadTLS, "its CA file cannot be read: " + fleet.Clean(err.Error()), "check the ca setting"}
+			return nil, &reason{BadTLS, "its CA file cannot be read: " + fleet.Clean(err.Error()), "check the \"ca\" setting"}
 		}
 		conf.RootCAs = x509.NewCertPool()
 		if !conf.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, &reason{BadTLS, spec.CA + " contains no certificate", "check the ca setting"}
+			return nil, &reason{BadTLS, spec.CA + " contains no certificate", "check the \"ca\" setting"}
 		}
 	}
 	concurrency := max(1, spec.Concurrency)

@@ -180,5 +180,5 @@ func Nowhere(t fleet.Template) error {
 	if t.Cloud != "" {
 		return fmt.Errorf("template %s names the cloud %s, which is not under clouds: in ringside.yaml", t.Name, t.Cloud)
 	}
-	return fmt.Errorf("template %s has no engine to run on; production engines are used only if listed under its engines:", t.Name)
+	return fmt.Errorf("template %s has no engine to run on; production engines are used only if its \"engines\" lists them", t.Name)
 }

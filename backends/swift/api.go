@@ -216,7 +216,7 @@ func (c *Cluster) Containers(ctx context.Context, after string, limit int) ([]Co
 
 func (c *Cluster) hasLogin() error {
 	if c.api == nil || c.spec.Auth == nil {
-		return c.fail("api", "log in", &reason{BadLogin, "no auth is configured for the cluster", `add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME} to it`})
+		return c.fail("api", "log in", &reason{BadLogin, "the cluster has no \"auth\" setting", `add auth: {tempauth: CREDENTIAL} or auth: {cloud: NAME} to it`})
 	}
 	return nil
 }

@@ -114,7 +114,7 @@ func (m *mounted) UnmarshalJSON(b []byte) error {
 	}
 	var text string
 	if err := json.Unmarshal(b, &text); err != nil {
-		return fmt.Errorf("%w: mounted is not a boolean or a string", errShape)
+		return fmt.Errorf("%w: \"mounted\" is not a boolean or a string", errShape)
 	}
 	m.fault = cmp.Or(fleet.Clean(text), "error")
 	return nil

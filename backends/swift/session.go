@@ -105,7 +105,7 @@ func (s *session) keystone(ctx context.Context) (*gophercloud.ServiceClient, err
 	}
 	sc, err := openstack.NewObjectStorageV1(pc, endpoint)
 	if err != nil {
-		return nil, &reason{Rejected, "the catalogue has no object store: " + fleet.Clean(err.Error()), "check region and interface in clouds.yaml"}
+		return nil, &reason{Rejected, "the catalogue has no object store: " + fleet.Clean(err.Error()), "check the region and interface in clouds.yaml"}
 	}
 	return sc, nil
 }

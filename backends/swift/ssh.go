@@ -141,7 +141,7 @@ var sshSays = []struct {
 	hint    string
 }{
 	{"REMOTE HOST IDENTIFICATION HAS CHANGED", BadLogin, "the host key of HOST has changed", "this could be a man-in-the-middle attack; if the host was reinstalled: ssh-keygen -R HOST"},
-	{"Host key verification failed", BadLogin, "the host key of HOST is unknown", "connect once by hand and compare the fingerprint: ssh HOST"},
+	{"Host key verification failed", BadLogin, "the host key of HOST is unknown", "connect once by hand and check the fingerprint: ssh HOST"},
 	{"Permission denied (", BadLogin, "HOST refused the login: permission denied", "check that the key is in the agent and authorized there; try: ssh HOST"},
 	{"Could not resolve hostname", Unreachable, "cannot resolve HOST", "check the address"},
 	{"Connection refused", Refused, "HOST refused the connection", "check that sshd is running"},

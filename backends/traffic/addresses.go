@@ -12,7 +12,7 @@ import (
 // new ones.
 func exchange(text string, from, to []string) (string, error) {
 	if len(from) != len(to) {
-		return "", fmt.Errorf("it has %d addresses of one colour, but the other colour has %d", len(from), len(to))
+		return "", fmt.Errorf("one colour has %d addresses, but the other has %d", len(from), len(to))
 	}
 	type place struct{ at, which int }
 	var places []place

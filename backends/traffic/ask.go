@@ -51,7 +51,7 @@ type unanswered struct{ error }
 // tells probes the service and returns one response header.
 func (p *Proxy) tells(ctx context.Context, header string) (string, error) {
 	if !p.Asks() {
-		return "", fmt.Errorf("cannot check the header %s: the proxy has no url configured", header)
+		return "", fmt.Errorf("cannot check the header %s: the proxy has no URL configured", header)
 	}
 	a, err := p.ask(ctx, p.gate.Path, "", "")
 	if err != nil {
@@ -62,7 +62,7 @@ func (p *Proxy) tells(ctx context.Context, header string) (string, error) {
 
 func (p *Proxy) ask(ctx context.Context, path, header, value string) (Answer, error) {
 	if !p.Asks() {
-		return Answer{}, &reason{why: "cannot send test requests: the proxy has no url configured", hint: "add url: http://host:port"}
+		return Answer{}, &reason{why: "cannot send test requests: the proxy has no URL configured", hint: "add url: http://host:port"}
 	}
 	conf, err := p.tlsConfig()
 	if err != nil {

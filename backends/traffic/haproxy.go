@@ -117,7 +117,7 @@ func (h *haproxy) liveValue(answer string) (string, error) {
 	case found != "":
 		return found, nil
 	case strings.Contains(answer, "Unknown map"):
-		return "", &reason{why: "HAProxy has no map " + h.Map, hint: "map: must match haproxy.cfg exactly; `show map` lists them"}
+		return "", &reason{why: "HAProxy has no map " + h.Map, hint: "\"map\" must match haproxy.cfg exactly; `show map` lists the maps"}
 	case strings.Contains(answer, "Permission denied"):
 		return "", &reason{why: "the runtime socket lacks admin rights", hint: "stats socket … level admin"}
 	}

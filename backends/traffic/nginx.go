@@ -104,7 +104,7 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 	case err != nil:
 		v.Why = err.Error()
 	case m.err != nil:
-		v.Why = fmt.Sprintf("cannot tell if the file is active: %v; set a response header in tells:", m.err)
+		v.Why = fmt.Sprintf("cannot tell if the file is active: %v; set \"tells\" to a response header", m.err)
 	case m.newest.Before(changed.Add(-startJitter)):
 		// The file is newer than every worker, so they still use its old contents.
 		v.Live = v.Kept.Other()

@@ -136,7 +136,7 @@ func hangUp(ctx context.Context, on machine, pidFile string) error {
 	case err != nil:
 		return err
 	case !bytes.Contains(title, []byte("nginx")):
-		return &reason{why: fmt.Sprintf("process %d (from %s) is not nginx", pid, pidFile), hint: "check pid in the proxy's settings"}
+		return &reason{why: fmt.Sprintf("process %d (from %s) is not nginx", pid, pidFile), hint: "check the proxy's \"pid\" setting"}
 	}
 	return on.hangUp(ctx, pid)
 }

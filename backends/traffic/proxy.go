@@ -177,7 +177,7 @@ var reasons = []struct {
 	why, hint string
 }{
 	{is(context.Canceled), "cancelled", ""},
-	{is(os.ErrNotExist), "not found", "check the path, and that the proxy runs on this machine"},
+	{is(os.ErrNotExist), "not found", "check the path and that the proxy runs on this machine"},
 	{is(os.ErrPermission), "permission denied", "your user needs access to the proxy's socket and files"},
 	{is(syscall.ECONNREFUSED), "connection refused", "check that the proxy is running"},
 	{is(syscall.ENOSPC), "the disk is full", "free some space; nothing was changed"},

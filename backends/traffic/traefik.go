@@ -183,7 +183,7 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 	err = ctx.Err()
 	if err == nil {
-		err = &reason{why: fmt.Sprintf("the file was written, but Traefik did not pick it up within %s", fleet.Span(applyLimit)), hint: "check Traefik's log, and that it watches the directory, not the file"}
+		err = &reason{why: fmt.Sprintf("the file was written, but Traefik did not pick it up within %s", fleet.Span(applyLimit)), hint: "check Traefik's log; it must watch the directory, not the file"}
 	}
 	if was.Live == to.Other() {
 		if e := t.on.replace(t.File, before); e != nil {

@@ -84,7 +84,7 @@ func problems(set *apply.Set, s *screen.Snapshot) (out []impact.Problem) {
 			}
 		}
 		if started != nil {
-			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or release the hold and preview")
+			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or release the hold, then preview")
 		}
 		if failed != nil {
 			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing")

@@ -36,7 +36,7 @@ func (a *app) runDemo(c *cobra.Command, args []string) error {
 			break
 		}
 		if arg == "demo" {
-			return usage("demo is given twice; remove one")
+			return usage("\"demo\" is given twice; remove one")
 		}
 		if !strings.HasPrefix(arg, "-") {
 			break

@@ -237,7 +237,7 @@ func (a *app) theme() *kit.Theme {
 func (a *app) hostsCheck() *cobra.Command {
 	c := &cobra.Command{Use: "check [HOST...]", Short: "Monitoring check: host problems, plugin exit codes",
 		Long: `Read hosts once (default: all with an SSH address) and print a line in monitoring plugin
-format, then a line for each problem with the hosts that have it. Hosts on hold are
+format, then a line for each problem, listing the affected hosts. Hosts on hold are
 skipped. The exit code is 0 OK, 1 WARNING, 2 CRITICAL, or 3 UNKNOWN if no host answers.
 Usage and configuration errors also exit with 3.`}
 	choice := &hostChoice{ssh: true}

@@ -222,7 +222,7 @@ func (c *stockChoice) flags(a *app, cmd *cobra.Command) {
 func (c *stockChoice) check(args []string) error {
 	switch {
 	case c.prune && len(args) > 0:
-		return usage("prune takes no names; use remove for that")
+		return usage("prune takes no names; use \"remove\" instead")
 	case c.prune && c.all == (c.engines != nil):
 		return usage("on which engines? Use either --engine or --all")
 	case !c.prune && len(args) == 0:

@@ -13,8 +13,8 @@ import (
 
 func (a *app) installServe() *cobra.Command {
 	return &cobra.Command{Use: "serve PROFILE", Short: "Boot the hosts of a running install: proxy DHCP, TFTP and HTTP", Args: cobra.ExactArgs(1), GroupID: "act",
-		Long: `Run the boot service for a profile that has serve:, alongside any DHCP server. It waits
-for ringside install run, answers only the machines in that run, and stops when the run
+		Long: `Run the boot service for a profile with "serve" set, alongside any DHCP server. It waits
+for "ringside install run", answers only the machines in that run, and stops when the run
 ends. It starts dnsmasq, which needs root.`,
 		ValidArgsFunction: a.completeProfiles,
 		RunE: a.run(func(ctx context.Context, args []string) error {
@@ -27,7 +27,7 @@ ends. It starts dnsmasq, which needs root.`,
 			case err != nil:
 				return usage("%w", err)
 			case p.Serve == "":
-				return usage("the profile %s uses the site's own boot service; add serve: to use Ringside's", p.Name)
+				return usage("the profile %s uses the site's own boot service; set \"serve\" to use Ringside's", p.Name)
 			case a.flags.readOnly:
 				return actions.ErrReadOnly
 			case a.flags.dryRun:

@@ -223,7 +223,7 @@ func (a *app) printMachines(list []*instances.Machine) error {
 func (a *app) instanceList() *cobra.Command {
 	c := &cobra.Command{Use: "list [INSTANCE...]", Aliases: []string{"ls"}, Short: "List instances with their owner, end date and cost",
 		Example: "  ringside instances list owner:none\n  ringside instances list --metal site:tokyo --output json"}
-	metal := c.Flags().Bool("metal", false, "include physical hosts, and read what runs on each machine")
+	metal := c.Flags().Bool("metal", false, "include physical hosts, and check what runs on each machine")
 	known := c.Flags().Bool("known", false, "show the last known lists without querying the clouds")
 	instanceChoice{}.flags(a, c)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {

@@ -54,9 +54,9 @@ var costKeys = map[string]func(costItem) string{
 func (a *app) costCommand() *cobra.Command {
 	c := &cobra.Command{Use: "cost", Short: "Show monthly instance costs by owner or project", Args: cobra.NoArgs,
 		Long: `Multiply the hours that each instance ran by the price of its size. OpenStack's hours
-come from its own records. EC2 reports only an instance's latest run, and libvirt none,
-so their hours are marked as observed: they may miss time when Ringside was not watching.
-Months are in UTC. The exit code is 3 if a cloud did not answer.`,
+come from its own records. EC2 reports only an instance's latest run, and libvirt reports
+none, so their hours are marked as observed and may omit periods when Ringside was not
+watching. Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 		Example: "  ringside cost --by owner --month 2026-11\n  ringside cost --by instance --csv"}
 	by := c.Flags().String("by", "owner", "owner, project, cloud or instance")
 	month := c.Flags().String("month", "", "the month, such as 2026-11 (default: this month so far)")
@@ -85,7 +85,7 @@ Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 			}
 		}
 		if observed != nil {
-			a.complain("no complete records for %s: observed hours may miss time when Ringside was not watching", few(observed))
+			a.complain("no complete records for %s: observed hours may omit periods when Ringside was not watching", few(observed))
 		}
 		return failed
 	})

@@ -62,7 +62,7 @@ func (p *picking) check(args []string, act bool) error {
 	}
 	switch {
 	case ways > 1:
-		return usage("name containers, or use --filter or --all, not both")
+		return usage("give either container names or --filter/--all, not both")
 	case ways == 0 && act:
 		return usage("which containers? Give NAME, ENGINE/NAME or an ID prefix, or use --filter QUERY or --all")
 	}

@@ -26,7 +26,7 @@ to close it. If someone else is using the console, the exit code is 4.`}
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return choice.complete(a, args, begun)
 	}
-	look := c.Flags().Bool("look", false, "send nothing: print the host's output briefly, then exit")
+	look := c.Flags().Bool("look", false, "print the host's output briefly, then exit; send no input")
 	length := c.Flags().Duration("for", 2*time.Second, "how long --look listens")
 	take := c.Flags().Bool("take", false, "disconnect whoever is using the console")
 	c.RunE = a.run(func(ctx context.Context, args []string) error {

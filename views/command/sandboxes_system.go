@@ -192,8 +192,8 @@ func (a *app) printSandboxes(rows []*sandboxes.Row) error {
 }
 
 func (a *app) sandboxBill() *cobra.Command {
-	c := &cobra.Command{Use: "bill", Short: "Total a month's hours and units by owner", Args: cobra.NoArgs,
-		Long: `Total the hours that sandboxes were awake in a month (UTC), and what they cost. The bill
+	c := &cobra.Command{Use: "bill", Short: "Show monthly hours and units by owner", Args: cobra.NoArgs,
+		Long: `Show how many hours sandboxes were awake in a month (UTC), and what they cost. The bill
 includes every sandbox that exists, and those that this account deleted on this machine.`}
 	month := c.Flags().String("month", "", "the `MONTH`, such as 2026-11 (default: this one)")
 	each := c.Flags().Bool("each", false, "list each sandbox instead of each owner")
@@ -279,7 +279,7 @@ func (c *sandboxChoice) targets(ctx context.Context, a *app, args []string) ([]f
 		a.forJob(c.job)
 		if found = slices.DeleteFunc(survey.Sandboxes, func(s *sandbox.Sandbox) bool { return s.Job != c.job }); len(found) == 0 {
 			if partial != nil {
-				return nil, nil, exit(ExitFailed, "no sandbox of job %q was found, but some engines or clouds did not answer", c.job)
+				return nil, nil, exit(ExitFailed, "no sandbox for job %q was found, but some engines or clouds did not answer", c.job)
 			}
 			if !c.tidies {
 				return nil, nil, usage("job %q has no sandbox; see ringside sandbox list", c.job)
@@ -299,7 +299,7 @@ func sandboxTargets(list []*sandbox.Sandbox) (out []fleet.Target) {
 }
 
 func (a *app) sandboxReap() *cobra.Command {
-	return &cobra.Command{Use: "reap", GroupID: "act", Args: cobra.NoArgs, Short: "Warn, stop and delete sandboxes according to their leases; a dry run unless --yes is given",
+	return &cobra.Command{Use: "reap", GroupID: "act", Args: cobra.NoArgs, Short: "Warn owners, then stop and delete expired sandboxes; a dry run unless --yes is given",
 		Long: `Warn the owners of sandboxes that end soon, stop those that have ended, and delete those
 whose grace period is over or that are marked as done. Each lease is read again right
 before its step.

@@ -101,7 +101,7 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 		how = append(how, w.String())
 	}
 	if len(how) > 0 {
-		detail += ", the gate tests a release " + strings.Join(how, ", ")
+		detail += ", the gate tests releases " + strings.Join(how, ", ")
 	}
 	if len(blind) > 0 {
 		detail += ", the gate cannot use " + service.Reasons(blind)

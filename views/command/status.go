@@ -57,7 +57,7 @@ func (a *app) status() *cobra.Command {
 	return &cobra.Command{Use: "status", Short: "Summarise the fleet and list its problems", Args: cobra.NoArgs,
 		Long: `Read the whole fleet once and print a table for each system, then the same problems
 that the console shows. The exit code is 3 if a source did not answer. Other problems
-do not change it.`,
+do not affect it.`,
 		RunE: a.run(func(ctx context.Context, _ []string) error {
 			a.inventoryWait = waitIfOld
 			f, err := a.load()

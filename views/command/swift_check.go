@@ -36,7 +36,7 @@ func (a *app) swiftCheck() *cobra.Command {
 	c := &cobra.Command{Use: "check [CLUSTER]", Short: "Monitoring check: one line per cluster, plugin exit codes",
 		Long: `Read each cluster once and print one line in monitoring plugin format: the status, the
 worst problem and performance data. Trends (quarantined items, async pendings, disk
-fill rate) are measured against earlier calls by the same account. The exit code is the
+fill rate) are measured against earlier checks by the same account. The exit code is the
 plugin code of the worst cluster: 0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN (its rings
 cannot be read, or nothing answers). Usage and configuration errors also exit with 3.`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeClusters}

@@ -20,8 +20,8 @@ const mostContainers = 10_000
 
 func (a *app) swiftContainers() *cobra.Command {
 	c := &cobra.Command{Use: "containers CLUSTER", Short: "List the account's containers with object counts and sizes",
-		Long: `List the containers in the account configured under the cluster's auth:, in Swift's
-order. The numbers are Swift's own and can lag behind writes.`,
+		Long: `List the containers in the account configured in the cluster's "auth" setting, in
+Swift's order. The numbers come from Swift and can lag behind writes.`,
 		Args: cobra.ExactArgs(1), ValidArgsFunction: a.completeClusters}
 	after := c.Flags().String("after", "", "only names after `NAME`")
 	limit := c.Flags().Int("limit", mostContainers, fmt.Sprintf("list at most `N` containers (limit %d)", mostContainers))

@@ -295,7 +295,7 @@ func fileColumns(*app) []column[fileRow] {
 }
 
 func (a *app) swiftFiles() *cobra.Command {
-	return ofCluster(a, "md5", "Compare ring files and swift.conf across all nodes and proxies", `Show one line per version of each file that must match everywhere, and which nodes and
-proxies have it. A node that lacks a ring it needs is "missing"; swift-recon counts that
-as a match.`, fileRows, fileColumns)
+	return ofCluster(a, "md5", "Compare ring files and swift.conf across all nodes and proxies", `For each file that must match everywhere, show one line per version, with the nodes and
+proxies that have it. A node that lacks a ring it needs is "missing"; swift-recon counts
+that as a match.`, fileRows, fileColumns)
 }

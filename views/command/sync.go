@@ -274,7 +274,7 @@ func (a *app) syncHistory() *cobra.Command {
 }
 
 func (a *app) syncImport() *cobra.Command {
-	return &cobra.Command{Use: "import FILE", Short: "Convert a regsync configuration for ringside.yaml", Args: cobra.ExactArgs(1),
+	return &cobra.Command{Use: "import FILE", Short: "Convert a regsync file to ringside.yaml format", Args: cobra.ExactArgs(1),
 		Long: `Read a regclient regsync configuration and print its registries and syncs for
 ringside.yaml. Settings that cannot be converted are listed on stderr. Passwords are
 never copied.`,

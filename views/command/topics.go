@@ -56,7 +56,7 @@ Selecting hosts
   --all                   all hosts that have a BMC
 
 Commands that change something ask first, like the console. --yes skips the prompt.
-Where the console makes you type a word (production, more than 10 targets, warnings),
+If a plan needs typed confirmation (production, more than 10 targets, warnings),
 --yes also needs --reason WHY. --override WHY overrides a blocking guard. Both reasons
 are recorded.`
 

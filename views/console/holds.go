@@ -29,8 +29,8 @@ type note struct {
 }
 
 var (
-	holdNote = note{keymap.Hold, "hold", []string{"maintenance", "downtime"}, "add a host, engine or container", (*model).whyNoHold, (*model).askHold}
-	ackNote  = note{keymap.Acknowledge, "acknowledge", []string{"silence", "ack", "mute"}, "add the problem's subject", (*model).whyNoAck, (*model).askAck}
+	holdNote = note{keymap.Hold, "hold", []string{"maintenance", "downtime"}, "type a host, engine or container", (*model).whyNoHold, (*model).askHold}
+	ackNote  = note{keymap.Acknowledge, "acknowledge", []string{"silence", "ack", "mute"}, "type the problem's subject", (*model).whyNoAck, (*model).askAck}
 	notes    = []note{holdNote, ackNote}
 )
 

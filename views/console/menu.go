@@ -19,7 +19,7 @@ func (m *model) menu(targets []fleet.Target) tea.Cmd {
 	}
 	items := m.menuItems(targets)
 	if len(items) == 0 {
-		return m.toast(screen.Toast{Bad: true, Text: "no actions for a " + targets[0].Kind})
+		return m.toast(screen.Toast{Bad: true, Text: "no actions for this " + targets[0].Kind})
 	}
 	return m.open(kit.NewMenu("Actions for "+named(targets), items, kit.MenuOptions{Width: 60, Selected: harmless(items)}), func(result any) tea.Cmd {
 		item, _ := result.(kit.Item)

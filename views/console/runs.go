@@ -202,7 +202,7 @@ const unfinishedShown = 6
 // View draws the list around the cursor.
 func (d *unfinishedDialog) View(w, h int) string {
 	t, now := d.theme, d.now()
-	lines := []string{"A console stopped during these runs. Finished steps are kept.", "Nothing continues until you resume it.", ""}
+	lines := []string{"A console exited during these runs. Finished steps are kept.", "A run continues only if you resume it.", ""}
 	top := max(0, d.at-unfinishedShown+1)
 	for i := top; i < min(len(d.runs), top+unfinishedShown); i++ {
 		r := d.runs[i]

@@ -66,7 +66,7 @@ func (m *model) takeOver() tea.Cmd {
 	}
 	t.stop()
 	m.touring = nil
-	return m.toast(screen.Toast{Text: "Over to you. " + cardKey + " brings the card back."})
+	return m.toast(screen.Toast{Text: "Over to you. " + cardKey + " reopens the card."})
 }
 
 func (t *touring) cue(do func(*model) tea.Cmd) { t.m.post(cue{t, do}) }

@@ -181,13 +181,13 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 	to, id := route(m.o.Keys, p, key.String(), m.own)
 	switch to {
 	case toDialog:
-		m.trail.add("a key for a dialog")
+		m.trail.add("key press in a dialog")
 		if early && (key.String() != "esc" || m.top().alone) {
 			return m.stray(key)
 		}
 		return tea.Batch(m.dialogUpdate(len(m.dialogs)-1, key), m.stray(key))
 	case toInput:
-		m.trail.add("a key for an input")
+		m.trail.add("key press in an input")
 		return s.Type(key)
 	case toScreen:
 		m.trail.add("key " + string(id))

@@ -54,7 +54,7 @@ const (
 // earlier loads the lines before each container's oldest loaded line.
 func (l *logs) earlier() tea.Cmd {
 	if l.pane.Len() >= logLines {
-		return toast(true, fmt.Sprintf("%d lines loaded, the maximum: press @ to jump to a time", l.pane.Len()))
+		return toast(true, fmt.Sprintf("%d lines loaded (the maximum): press @ to jump to a time", l.pane.Len()))
 	}
 	return l.ask(time.Time{}, func(ctx context.Context, e engine, it *item, until time.Time) (past, error) {
 		return readBefore(ctx, e, it.c, until)

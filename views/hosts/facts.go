@@ -107,7 +107,7 @@ func Sheet(t *kit.Theme, r *impact.HostReport, runs []string, now time.Time) []s
 	s.Add("up", fleet.Span(cmp.Or(f.Uptime.Truncate(time.Minute), f.Uptime.Truncate(time.Second))))
 	s.Add("marker", string(f.Marker))
 	s.Add("runs", strings.Join(runs, ", "))
-	s.Add("read", fmt.Sprintf("%s from %s by the %s", ago(r.Entry.At, now), r.SSH.Address, f.Via))
+	s.Add("read", fmt.Sprintf("%s from %s via the %s", ago(r.Entry.At, now), r.SSH.Address, f.Via))
 	if len(f.Units) > 0 {
 		s.Head("Units")
 	}

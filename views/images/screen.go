@@ -191,7 +191,7 @@ func (s *Screen) askRegistry() tea.Cmd {
 	return func() tea.Msg {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		r := remote{ref: ref, gap: "there may be more: the registry did not give its layers"}
+		r := remote{ref: ref, gap: "there may be more: the registry did not list its layers"}
 		for _, facts := range watch.Latest[*trace.Remote](watch.Once(ctx, source)) {
 			if len(facts.Images) > 0 {
 				r.images, r.gap = facts.Images, ""

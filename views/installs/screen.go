@@ -142,7 +142,7 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 		return s.console(m.host, true)
 	case consoleEnded:
 		if fleet.TroubleOf(m.err) == bmc.Taken {
-			ask := kit.NewAsk("Console in use", "A colleague or a running install is using the console of "+m.host+". Taking it disconnects them.", "take it", "cancel")
+			ask := kit.NewAsk("Console in use", "A colleague or a running install is using the console of "+m.host+". Taking over disconnects them.", "take it", "cancel")
 			return screen.Send(screen.Overlay{Dialog: ask, Answer: func(result any) tea.Msg {
 				if result == true {
 					return consoleWanted{m.host}

@@ -59,7 +59,7 @@ func (s *Screen) moving(g *page, p *pair) {
 	if p.Flowing {
 		s.blobLines(g, p.Activity)
 	} else {
-		g.Dim("no blob transfers in this console; runs in other processes show tags only")
+		g.Dim("no blob transfers in this console; for other processes, only tags are shown")
 	}
 }
 

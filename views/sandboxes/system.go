@@ -117,7 +117,7 @@ func problems(s *screen.Snapshot) (out []impact.Problem) {
 	for e, f := range watch.Latest[*sandbox.Facts](s.State) {
 		if why := f.Skewed(); why != "" {
 			out = append(out, impact.Problem{ID: "sandboxes/clock/" + f.Place.Name, System: "sandboxes", Severity: impact.Warning, Subject: f.Place, Scope: e.Source,
-				Text: "no sandboxes are created or reaped here", Why: why, Do: "correct the wrong clock"})
+				Text: "no sandboxes are created or reaped here", Why: why, Do: "fix the incorrect clock"})
 		}
 	}
 	return out

@@ -27,7 +27,7 @@ func (s *Screen) act(id keymap.ID) tea.Cmd {
 		return toast(true, "select a node first: actions work on hosts")
 	}
 	if lost := hostless(nodes); len(lost) > 0 {
-		return toast(true, few(lost, 3)+": no host in the fleet has this address; add it to the host's ips: in ringside.yaml")
+		return toast(true, few(lost, 3)+": no host in the fleet has this address; add it to the host's \"ips\" in ringside.yaml")
 	}
 	targets := s.hosts(nodes)
 	if id == keymap.Acts {

@@ -21,7 +21,7 @@ func (p *page) alarm(o *swift.Overview) {
 		}
 	}
 	if len(names) > 0 {
-		p.Fact(bad, "STOP", few(names, 6)+": stop the auditors there now, then compare swift.conf. It differs and quarantine is growing: a wrong hash suffix makes every object look corrupt")
+		p.Fact(bad, "STOP", few(names, 6)+": stop the auditors there now, then compare swift.conf. The file differs and quarantine is growing: a wrong hash suffix makes every object look corrupt")
 	}
 }
 
@@ -305,7 +305,7 @@ func never(r swift.ReplicationView) string {
 	if r.Never == 0 {
 		return ""
 	}
-	return fmt.Sprintf(", never run or broken cache on %s", fleet.Count(r.Never, "node"))
+	return fmt.Sprintf(", never ran or bad cache on %s", fleet.Count(r.Never, "node"))
 }
 
 func (p *page) asyncFact(o *swift.Overview) {

@@ -154,7 +154,7 @@ func (l *located) path(r *swift.Rings, text, only string) error {
 // handoffs.
 func (p *page) locateLines(o *swift.Overview, l *located) {
 	if l == nil {
-		p.Dim("find an account, container or object: its disks, their state and the handoffs")
+		p.Dim("find the disks for an account, container or object, their state and handoffs")
 		p.Dim("")
 		for _, x := range []string{"AUTH_shop/photos/cat.jpg", "gold AUTH_shop/photos/cat.jpg", "AUTH_shop", "object-1 1234", "/srv/node/d1/objects/1234/5f2/<hash>/<time>.data"} {
 			p.Dim("  " + x)

@@ -146,7 +146,7 @@ func (p *page) capacityLines(o *swift.Overview, probe func() (string, sign)) {
 				p.Plain(r.Policy.Name, "unknown")
 				continue
 			}
-			text := fmt.Sprintf("%s usable in total, %s more until %s is full", size(r.Usable), size(r.Capacity.Free), r.First.Label())
+			text := fmt.Sprintf("%s usable in total, %s left until %s is full", size(r.Usable), size(r.Capacity.Free), r.First.Label())
 			if r.PerHost > 0 {
 				text += fmt.Sprintf("; each extra node adds %s", size(r.PerHost))
 			}
@@ -204,7 +204,7 @@ func (p *page) api(o *swift.Overview) {
 		p.Fact(bad, "api", "does not answer: "+words(o.APIErr))
 		return
 	case a == nil && len(o.Cluster.Proxies) == 0:
-		p.Dim("no proxy configured: add proxies: in ringside.yaml")
+		p.Dim("no proxy configured: add \"proxies\" to ringside.yaml")
 		return
 	case a == nil:
 		p.Dim("not read yet")

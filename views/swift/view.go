@@ -80,7 +80,7 @@ func (s *Screen) fillOverview() {
 	p := newPage(t, s.w)
 	switch {
 	case s.o == nil:
-		p.Dim("no Swift cluster found: add clusters: to ringside.yaml, or run ringside on a host with /etc/swift")
+		p.Dim("no Swift cluster found: add \"clusters\" to ringside.yaml, or run ringside on a host with /etc/swift")
 	case s.o.Rings == nil && s.o.RingsErr != nil:
 		p.Fact(bad, "rings", words(s.o.RingsErr))
 		p.Dim("the nodes are unknown until the ring files are read")

@@ -60,7 +60,7 @@ var refused = map[string]string{
 	"platform":           "push an image for the engine's platform",
 	"post_start":         "hooks are not run: move this hook to the image's entrypoint",
 	"pre_start":          "hooks are not run: move this hook to the image's entrypoint, or run it separately before the deploy",
-	"pre_stop":           "hooks are not run: handle the stop signal",
+	"pre_stop":           "hooks are not run: handle the stop signal instead",
 	"provider":           "it is not a container",
 	"pull_refresh_after": "a deploy pulls exactly the digest that it was given",
 	"secrets":            "these files are on the machine that runs Compose: mount them from the host",

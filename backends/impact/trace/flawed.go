@@ -70,7 +70,7 @@ func (w *World) Problems(rebuildable func(*Trace) []fleet.Target) (out []impact.
 		switch {
 		case len(t.Containers) > 0:
 			p.Text, p.Do = t.Summary(), "rebuild these images on a fixed base, and replace their containers"
-			p.Why = strings.TrimSuffix(docker.ShortImage(b.Image)+": "+cmp.Or(b.Why, "it is declared flawed")+"; "+t.Gap(), "; ")
+			p.Why = strings.TrimSuffix(docker.ShortImage(b.Image)+": "+cmp.Or(b.Why, "it is listed as flawed")+"; "+t.Gap(), "; ")
 			if len(w.Unread) > 0 {
 				p.Text += "; " + fleet.Count(len(w.Unread), "engine") + " not read"
 			}

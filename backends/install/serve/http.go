@@ -147,7 +147,7 @@ func (s *Server) answerFile(ctx context.Context, q request) (io.ReadCloser, erro
 	secret := false
 	answers, err := s.render(s.Profile.AnswerFile, q, func(c fleet.Credential) (string, error) {
 		if secret = true; !s.isMachine(q) {
-			return "", refusal("its secrets are served only to that machine")
+			return "", refusal("secrets are served only to the host itself")
 		}
 		ctx, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()

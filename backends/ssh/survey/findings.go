@@ -106,7 +106,7 @@ func (u Unit) findings() []Finding {
 func (u Unit) deletions() (out []Finding) {
 	for _, file := range u.Missing {
 		out = append(out, Finding{Kind: KindDeleted, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing, or hidden from this login",
-			Do: "restore it before the next restart, or remove it from the unit's files"})
+			Do: "restore it before the next restart, or remove it from the unit's file list"})
 	}
 	if u.emptied != "" {
 		out = append(out, Finding{Kind: KindDeleted, Level: Note, Text: u.Name + " may have lost a file in " + u.emptied,
