@@ -211,7 +211,7 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 		return fmt.Errorf("%q is not a valid tag", tag)
 	}
 	if sources.Base == "" {
-		t.Add("base", actions.Note, b.Name, "its base is unknown, so it is neither pulled nor stamped; set base: in ringside.yaml")
+		t.Add("base", actions.Note, b.Name, "its base image is unknown, so Ringside cannot pull it or record its digest; set base: in ringside.yaml")
 	}
 	e, ok := x.World.Engine(b.Engine)
 	if !ok {

@@ -289,7 +289,7 @@ func TestRefusedTags(t *testing.T) {
 	r.push("team/web", "1")
 	rec = r.run(r.plan("sync.run", nil, r.sync()))
 	var err error
-	if why := rec.Steps[0].Error; !strings.Contains(why, "it only accepts images with all their platforms (remove platforms: from the sync") {
+	if why := rec.Steps[0].Error; !strings.Contains(why, "it only accepts images with all their platforms (remove \"platforms:\" from the sync") {
 		t.Errorf("an index with a part missing: %s", why)
 	}
 

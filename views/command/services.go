@@ -240,7 +240,7 @@ func (a *app) serviceColumns() []column[view.Row] {
 		{title: "LIVE", cell: func(r view.Row) cell {
 			switch {
 			case r.Live == "" && r.Seen != "":
-				return cell{g.Unknown + " " + r.Seen + ", a proxy is silent", warn}
+				return cell{g.Unknown + " " + r.Seen + ", a proxy is not responding", warn}
 			case r.Live == "":
 				return cell{g.Unknown + " unknown", bad}
 			case !r.Settled:
