@@ -144,6 +144,15 @@ func TestSourcesUsePlainEnglish(t *testing.T) {
 	})
 }
 
+func TestDocsUsePlainEnglish(t *testing.T) {
+	t.Parallel()
+	eachFile(t, ".md", func(path, text string) {
+		for _, phrase := range bannedIn(text) {
+			t.Errorf("%s: %q: write %s", path, phrase, banned[phrase])
+		}
+	})
+}
+
 func TestFramesAndDocsHaveReadableNumbers(t *testing.T) {
 	t.Parallel()
 	for _, suffix := range []string{".golden", ".md"} {

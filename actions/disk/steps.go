@@ -128,7 +128,7 @@ func (l *lamp) set(on bool) func(context.Context, actions.Progress) error {
 		}
 		switch {
 		case err != nil:
-			progress.Log("the light did NOT change: %s; find the disk by serial number %s", fleet.Reason(err), p.Serial)
+			progress.Log("the light may NOT have changed: %s; find the disk by serial number %s", fleet.Reason(err), p.Serial)
 		case lit != on:
 			progress.Log("the BMC accepted the request but does not show the change; find the disk by serial number %s", p.Serial)
 		case on:

@@ -57,6 +57,17 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 	})
 }
 
+func TestTooFewTestsAreRed(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "")
+		r.set.Book.Profiles[0].TestsAtLeast = 3
+		r.wait(r.start(RunID, "h1", actions.Args{}))
+		if got, want := r.record("h1").Cause, "expected at least 3 tests, found 2"; got != want {
+			t.Errorf("the cause is %q, want %q", got, want)
+		}
+	})
+}
+
 func TestASlowBMCDoesNotDelayTheVerdict(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "cable")

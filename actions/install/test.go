@@ -35,13 +35,14 @@ func (j *job) test(ctx context.Context) error {
 	r := &j.record
 	r.Tests = nil
 	for _, t := range []struct {
-		what string
-		run  suite
-	}{{j.profile.Tests, j.testThere}, {j.profile.LocalTests, j.testHere}, {j.profile.Probes, j.probe}} {
+		what    string
+		run     suite
+		atLeast int
+	}{{j.profile.Tests, j.testThere, j.profile.TestsAtLeast}, {j.profile.LocalTests, j.testHere, j.profile.LocalTestsAtLeast}, {j.profile.Probes, j.probe, 0}} {
 		if t.what == "" {
 			continue
 		}
-		report, note := j.count(ctx, t.run, t.what)
+		report, note := j.count(ctx, t.run, t.what, t.atLeast)
 		if ctx.Err() != nil {
 			report.Problems = append([]string{"the tests were stopped after " + fleet.Span(j.env.Now().Sub(r.Since))}, report.Problems...)
 		}
@@ -63,7 +64,7 @@ func (j *job) test(ctx context.Context) error {
 }
 
 // count runs a suite and reads its results as they arrive. The record shows the count so far.
-func (j *job) count(ctx context.Context, run suite, what string) (report *results.Report, note string) {
+func (j *job) count(ctx context.Context, run suite, what string, atLeast int) (report *results.Report, note string) {
 	in, out := io.Pipe()
 	var failed error
 	var ended, bad atomic.Int64
@@ -76,7 +77,7 @@ func (j *job) count(ctx context.Context, run suite, what string) (report *result
 	safe.Go("results of "+j.Name, func() {
 		defer close(read)
 		defer io.Copy(io.Discard, in) // let the tests finish and clean up
-		report = results.Read(in, results.Options{Ended: func(t results.Test) {
+		report = results.Read(in, results.Options{AtLeast: atLeast, Ended: func(t results.Test) {
 			if ended.Add(1); t.Status.Bad() {
 				bad.Add(1)
 			}

@@ -26,6 +26,9 @@ type Profile struct {
 	LocalTests string `key:"local_tests" doc:"Like \"tests\", but runs on this machine, with RINGSIDE_HOST and RINGSIDE_ADDRESS set."`
 	Probes     string `key:"probes" doc:"Swift cluster that must pass \"swift probe --daemons\" and \"swift settled\" after the other tests."`
 
+	TestsAtLeast      int `key:"tests_at_least" doc:"How many tests \"tests\" must report. Set it for JUnit and go test -json, which do not say what was planned."`
+	LocalTestsAtLeast int `key:"local_tests_at_least" doc:"The same for \"local_tests\"."`
+
 	DHCPWithin    time.Duration `key:"dhcp_within" doc:"Time allowed from power-on to getting an address. Default: 10m."`
 	KernelWithin  time.Duration `key:"kernel_within" doc:"Time allowed from getting an address to fetching the kernel. Default: 2m."`
 	AnswersWithin time.Duration `key:"answers_within" doc:"Time allowed from fetching the kernel to fetching the answer file. Default: 5m."`
@@ -37,7 +40,7 @@ type Profile struct {
 	Files      string `key:"files" doc:"For \"serve\": directory with the kernel, the initrd, and iPXE as undionly.kpxe and ipxe.efi."`
 	BootScript string `key:"boot_script" doc:"For \"serve\": template of the iPXE script."`
 	AnswerFile string `key:"answer_file" doc:"For \"serve\": template of the kickstart, preseed or autoinstall file."`
-	Build      string `key:"build" doc:"For serve: the build whose newest machine image the templates get as {{image}} and {{checksum}}."`
+	Build      string `key:"build" doc:"For \"serve\": the build whose newest machine image the templates get as {{image}} and {{checksum}}."`
 }
 
 // Profiles is the section of the configuration file that declares install profiles.

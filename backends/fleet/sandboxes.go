@@ -20,7 +20,7 @@ type Template struct {
 	Engines []string `key:"engines" doc:"Engines that may run it. Default: all non-production engines."`
 
 	Cloud    string `key:"cloud" doc:"Instead of \"compose\": the cloud that runs the sandbox as a single instance."`
-	Image    string `key:"image" doc:"For cloud: the instance's image, or build:NAME for the newest one of a build."`
+	Image    string `key:"image" doc:"For \"cloud\": the instance's image, or build:NAME for the newest one of a build."`
 	Size     string `key:"size" doc:"For \"cloud\": its flavor or instance type."`
 	Network  string `key:"network" doc:"For \"cloud\": its network or subnet."`
 	UserData string `key:"user_data" doc:"For \"cloud\": file with its user data."`

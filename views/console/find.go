@@ -48,7 +48,7 @@ func (m *model) problemEntries() (out []entry) {
 	}
 	if !tls {
 		out = append(out, newEntry("certificates", "no TLS problems", func(m *model) tea.Cmd {
-			return m.toast(screen.Toast{Text: "No TLS problems so far. Ringside reports a certificate when it fails, not before it expires."})
+			return m.toast(screen.Toast{Text: "No TLS problems so far. Only endpoints are checked for expiry."})
 		}))
 	}
 	return out

@@ -9,6 +9,7 @@ import (
 
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/impact"
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/kit"
@@ -106,6 +107,9 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case id == keymap.Sort:
 		return s.list.AskOrder()
 	case ok && id == keymap.Open && m.Kind == Metal:
+		if h, _ := s.snap.Fleet.Host(m.Name); h.BMC == nil {
+			return screen.Send(screen.Go{Screen: "hosts", Subject: impact.KindHosts + "//" + m.Name})
+		}
 		return screen.Send(screen.Go{Screen: "power", Subject: m.Key(), Open: "detail"})
 	case ok && id == keymap.ConsoleLog && m.Kind == Metal:
 		return screen.Send(screen.Toast{Bad: true, Text: "a host has no console log; open its serial console on the Power page"})

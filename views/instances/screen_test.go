@@ -9,6 +9,7 @@ import (
 	"ringside/backends/bmc"
 	"ringside/backends/cloud"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/keymap"
 	"ringside/views/screen"
@@ -44,6 +45,32 @@ func world(extra int) (*cloud.Set, screen.Snapshot) {
 	store.Put(fleet.Reading{Source: "bmc/sw001", At: now, Facts: &bmc.Facts{Power: bmc.On}})
 	run := actions.RunRecord{ID: "r1", Title: "start private/app", Status: actions.Succeeded, Created: now.Add(-time.Hour), Actor: actions.Actor{User: "ops"}, Targets: []fleet.Target{{Kind: fleet.KindInstance, ID: "id-app"}}}
 	return cloud.NewSet(f, cloud.Options{Getenv: func(string) string { return "" }}), screen.Snapshot{Fleet: f, State: store.State(), Now: now, Runs: []actions.RunRecord{run}}
+}
+
+func TestHostsWithoutABMC(t *testing.T) {
+	t.Parallel()
+	clouds, snap := world(0)
+	snap.Fleet.Hosts = []fleet.Host{{Name: "app"}, {Name: "hv1"}, {Name: "hv2"}} // app is an instance
+	store := watch.NewStore()
+	store.Put(fleet.Reading{Source: "cloud/private", At: now, Facts: &cloud.Facts{Instances: []cloud.Instance{{ID: "1", Name: "app"}}}})
+	store.Put(fleet.Reading{Source: "cloud/aws", At: now, Facts: &cloud.Facts{}})
+	store.Put(fleet.Reading{Source: survey.Name + "/hv1", At: now, Facts: &survey.Facts{}})
+	physical := func() (out string) {
+		snap.State = store.State()
+		for _, m := range Machines(clouds, &snap, true) {
+			if m.Kind == Metal {
+				out += fmt.Sprintf("%s %s;", m.Name, m.State)
+			}
+		}
+		return out
+	}
+	if got := physical(); got != "" {
+		t.Errorf("while a cloud is unread: %s", got)
+	}
+	store.Put(fleet.Reading{Source: "cloud/kvm", At: now, Facts: &cloud.Facts{}})
+	if got, want := physical(), "hv1 running;hv2 unknown;"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
 }
 
 func TestPage(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
+	"ringside/backends/ssh/survey"
 	"ringside/backends/watch"
 	"ringside/views/screen"
 	"ringside/views/screen/glance"
@@ -96,7 +97,8 @@ func Amount(n float64, unit string) string { return strings.TrimSpace(fmt.Sprint
 var powerStates = map[bmc.Power][2]cloud.State{bmc.On: {cloud.Running}, bmc.Off: {cloud.Stopped},
 	bmc.TurningOn: {cloud.Stopped, cloud.Running}, bmc.TurningOff: {cloud.Running, cloud.Stopped}}
 
-// Machines returns the instances of all clouds and, if metal is set, the hosts with a BMC.
+// Machines returns the instances of all clouds and, if metal is set, the physical hosts. A
+// host without a BMC counts as physical once every cloud has been read and none has it.
 func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine) {
 	places, runs := impact.PlacesOf(s.Fleet), running(s)
 	add := func(m *Machine, keys ...string) {
@@ -110,22 +112,28 @@ func Machines(clouds *cloud.Set, s *screen.Snapshot, metal bool) (out []*Machine
 		}
 		out = append(out, m)
 	}
+	virtual, unread := map[string]bool{}, false
 	for _, c := range clouds.All() {
 		list, e := impact.Instances(s.State, c.Spec.Name)
+		unread = unread || e.Facts == nil
 		for _, in := range list {
 			keys := slices.Clone(in.Addresses)
 			for _, t := range places.Of(&in, c.Spec.Site) {
-				keys = append(keys, t.Key())
+				keys, virtual[t.Key()] = append(keys, t.Key()), true
 			}
 			add(&Machine{Instance: in, Target: c.Target(in), Kind: c.Kind, Cloud: c.Spec.Name, Entry: e}, keys...)
 		}
 	}
 	for _, h := range s.Fleet.Hosts {
-		if h.BMC == nil || !metal {
+		if !metal || h.BMC == nil && (unread || virtual[impact.HostTarget(h).Key()]) {
 			continue
 		}
 		m := &Machine{Instance: cloud.Instance{Name: h.Name, State: cloud.Unknown, Size: Metal, Zone: h.Rack, Addresses: h.IPs}, Target: impact.HostTarget(h), Kind: Metal, Cloud: Metal}
-		m.Entry, _ = s.State.Entry("bmc/" + h.Name)
+		if m.Entry, _ = s.State.Entry("bmc/" + h.Name); h.BMC == nil {
+			if m.Entry, _ = s.State.Entry(survey.Name + "/" + h.Name); m.Entry.Facts != nil {
+				m.State = cloud.Running
+			}
+		}
 		if f, ok := m.Entry.Facts.(*bmc.Facts); ok && powerStates[f.Power][0] != "" {
 			m.State, m.Requested = powerStates[f.Power][0], powerStates[f.Power][1]
 		}

@@ -87,7 +87,7 @@ type cached struct {
 const (
 	every     = 30 * time.Second
 	readLimit = 20 * time.Second
-	rescan    = 5 * time.Second // minimum interval between rehashing the directory
+	rescan    = 5 * time.Second // minimum interval between rehashes of the directory
 )
 
 // Books returns a book for each of a fleet's changes. Records are stored under stateDir.
