@@ -207,6 +207,7 @@ type Finding struct {
 	Level   Level  `json:"level"`
 	Subject string `json:"subject,omitempty"` // the affected target: "tokyo-1/web"
 	Text    string `json:"text"`              // the problem and what to do about it
+	Firm    bool   `json:"firm,omitempty"`    // a Block that no override passes
 }
 
 // ConfirmKind is what the user must do to confirm a plan.
@@ -228,10 +229,10 @@ type Confirm struct {
 
 // Blocked reports whether a finding blocks the plan.
 func (p *Plan) Blocked() bool {
-	for _, f := range p.Findings {
-		if f.Level == Block {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.Findings, func(f Finding) bool { return f.Level == Block })
+}
+
+// Refused reports whether the plan is blocked even with an override.
+func (p *Plan) Refused() bool {
+	return slices.ContainsFunc(p.Findings, func(f Finding) bool { return f.Firm })
 }

@@ -185,7 +185,7 @@ func (r *Runner) allowed(p *Plan, a Approval) error {
 		return ErrNoLedger
 	case len(p.Steps) == 0:
 		return ErrNothingToDo
-	case p.Blocked() && a.Override == "":
+	case p.Blocked() && a.Override == "", p.Refused():
 		return fmt.Errorf("%w: %s", ErrBlocked, p.Findings[0].Text)
 	case !a.Confirmed:
 		return ErrNotConfirmed

@@ -126,7 +126,7 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
 		now := j.env.Now() // taken before reading the logs, so that no event before the deadline is missed
 		events, unread := logs.Of(j.Name, r.Began)
-		if j.console.note(r); j.profile.Advance(r, events, j.judged) {
+		if j.console.note(r); j.profile.Advance(r, events) {
 			return j.stopLoop(ctx)
 		}
 		if r.Stage > install.Answers {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -41,18 +40,19 @@ func Guards(set func() *Set) []actions.Guard {
 				lent = append(lent, impact.HostTarget(h))
 			}
 			r, err := set().Book.Record(e.Name)
-			if !e.Boot || r.Run == p.ID && !r.Began.IsZero() {
+			if err != nil {
+				out = append(out, refuse(e.Name, "cannot read its install history: "+fleet.Reason(err)))
+				continue
+			}
+			if waiting := r.Run == e.After || r.Run == p.ID && r.Began.IsZero() && !r.Aside; !e.Boot || !waiting {
 				continue
 			}
 			erased = append(erased, e.Name)
-			if why := doubt(h, e, &r, env.Now()); err != nil {
-				out = append(out, block(e.Name, "cannot read its install history: "+fleet.Reason(err)))
-			} else if why != "" {
-				out = append(out, block(e.Name, "may contain data: "+why+"; check, then list it in --release"))
+			if why := doubt(h, e, &r, env.Now()); why != "" {
+				out = append(out, refuse(e.Name, "may contain data: "+why+"; check, then list it in --release"))
 			}
 		}
-		known, unknown := inUse(env, erased)
-		return slices.Concat(known, unknown, out, actions.Held(ctx, env, lent))
+		return slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))
 	}}}
 }
 
@@ -60,14 +60,23 @@ func block(subject, text string) actions.Finding {
 	return actions.Finding{Guard: "empty", Level: actions.Block, Subject: subject, Text: text}
 }
 
+// refuse returns a block that cannot be overridden.
+func refuse(subject, text string) actions.Finding {
+	f := block(subject, text)
+	f.Firm = true
+	return f
+}
+
 // doubt returns the reason a host may hold data, or "".
 func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
-	tried := !r.Began.IsZero() && now.Sub(r.Began) < ours
+	tried := !e.Tried.IsZero() && now.Sub(e.Tried) < ours
 	switch {
 	case e.Released:
 	case r.Used:
 		return "an operating system has been seen on it"
-	case tried && r.Stage == install.Installed: // we have erased it already
+	case e.Up:
+		return "its last install left a system that answers over SSH (install skip keeps it)"
+	case tried && e.Wiped:
 	case !slices.Contains(h.Tags, NewTag):
 		return "it is not tagged " + NewTag
 	case e.On && !tried:
@@ -76,20 +85,20 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 	return ""
 }
 
-// inUse returns the known uses of the hosts, and anything that could not be checked.
-func inUse(env *actions.Env, hosts []string) (known, unknown []actions.Finding) {
+// inUse refuses the hosts that are known to be in use, and blocks those that might be.
+func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 	if hosts == nil {
-		return nil, nil
+		return nil
 	}
 	f, state := env.Fleet, env.State()
 	for _, c := range f.Clusters {
 		o := impact.Cluster(f, c, state, env.Now(), nil)
 		if o.Rings == nil || len(o.Rings.Broken) > 0 {
-			unknown = append(unknown, block(c.Name, "cannot read all its rings to see if they use these hosts"))
+			out = append(out, block(c.Name, "cannot read all its rings to see if they use these hosts"))
 		}
 		for _, host := range hosts {
 			if o.Rings != nil && len(o.NodesOf(host)) > 0 {
-				known = append(known, block(host, "has disks in the rings of "+c.Name+"; remove them from the rings first"))
+				out = append(out, refuse(host, "has disks in the rings of "+c.Name+"; remove them from the rings first"))
 			}
 		}
 	}
@@ -100,34 +109,24 @@ func inUse(env *actions.Env, hosts []string) (known, unknown []actions.Finding) 
 		}
 		for _, s := range services {
 			if s.Live != "" && slices.Contains(s.Engines, e.Name) {
-				known = append(known, block(e.Host, fmt.Sprintf("serves %s (%s is live); move the service first", s.Name, s.Live)))
+				out = append(out, refuse(e.Host, fmt.Sprintf("serves %s (%s is live); move the service first", s.Name, s.Live)))
 			}
 		}
 		entry, _ := state.Entry("docker/" + e.Name)
 		if facts, _ := entry.Facts.(*docker.Facts); facts != nil && len(facts.Containers) > 0 {
-			known = append(known, block(e.Host, "has "+fleet.Count(len(facts.Containers), "container")+" on "+e.Name+"; remove them first"))
+			out = append(out, refuse(e.Host, "has "+fleet.Count(len(facts.Containers), "container")+" on "+e.Name+"; remove them first"))
 		} else if facts == nil || entry.Err != nil {
-			unknown = append(unknown, block(e.Host, "runs engine "+e.Name+", which does not answer: its containers are unknown"))
+			out = append(out, block(e.Host, "runs engine "+e.Name+", which does not answer: its containers are unknown"))
 		}
 	}
-	return actions.Fold(known), unknown
+	return out
 }
 
-// inUseError is a block that cannot be overridden.
-type inUseError []actions.Finding
+// loginLimit is how long a plan waits to learn whether a host has a system.
+const loginLimit = 5 * time.Second
 
-func (e inUseError) Error() string {
-	var parts []string
-	for _, f := range e {
-		parts = append(parts, f.Subject+": "+f.Text)
-	}
-	return "in use, so this cannot be overridden: " + strings.Join(parts, ". ")
-}
-
-func (inUseError) Unwrap() error { return actions.ErrBlocked }
-
-// inspect rejects hosts that are in use or whose install could not be tracked, and reads
-// the power state of the hosts to be erased.
+// inspect rejects hosts whose install could not be tracked, and reads the state of the hosts
+// to be erased.
 func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actions.Finding, error) {
 	var erased []string
 	byProfile := map[string][]string{}
@@ -136,8 +135,8 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 			erased, byProfile[e.Profile] = append(erased, e.Name), append(byProfile[e.Profile], e.Name)
 		}
 	}
-	if known, _ := inUse(env, erased); known != nil {
-		return nil, inUseError(known)
+	if slices.ContainsFunc(inUse(env, erased), func(f actions.Finding) bool { return f.Firm }) {
+		return nil, nil // the guard refuses the plan, which matters more than the errors below
 	}
 	for name, hosts := range byProfile {
 		profile, _ := s.Book.Profile(name) // already looked up by the plan
@@ -152,11 +151,17 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 			wg.Add(1)
 			safe.Go("read "+e.Name, func() {
 				defer wg.Done()
-				b, _ := s.Reach(e.Name)
+				b, shell := s.Reach(e.Name)
 				if f, err := b.Status(ctx); err != nil {
 					findings[i] = actions.Finding{Guard: "power", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off"}
 				} else {
 					e.On = f.Power != bmc.Off
+				}
+				if e.On && !e.Released && !e.Tried.IsZero() { // it may have finished while no run followed it
+					ctx, cancel := context.WithTimeout(ctx, loginLimit)
+					defer cancel()
+					marker, _ := shell.Marker(ctx) // a stuck host is not expected to answer
+					e.Up = marker != ""
 				}
 			})
 		}

@@ -80,6 +80,11 @@ type entry struct {
 	On       bool   `json:"on,omitempty"`       // the host was on at planning time
 	Skips    string `json:"skips,omitempty"`    // the stage to skip
 	Lent     bool   `json:"lent,omitempty"`     // the host is still locked by the run that left it unfinished
+
+	// What the previous install left behind.
+	Tried time.Time `json:"tried,omitzero"`  // when it powered the host on
+	Wiped bool      `json:"wiped,omitempty"` // its installer erased the disks
+	Up    bool      `json:"up,omitempty"`    // the host answers over SSH, with a marker
 }
 
 func positive(text string) error {
@@ -170,6 +175,9 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 	}
 	alive := Alive(runs)
 	released, _ := fleet.Expand(args["release"]) // already validated
+	if i := slices.IndexFunc(released, func(name string) bool { _, ok := env.Fleet.Host(name); return !ok }); i >= 0 {
+		return nil, &actions.ArgumentError{Err: fmt.Errorf("cannot release %q: there is no such host; give names or ranges, not tags", released[i])}
+	}
 	p := &params{ID: actions.NewID(env.Now()), Kind: kind}
 	p.Wave, _ = strconv.Atoi(args["wave"])
 	p.StopAt, _ = strconv.Atoi(args["max-failures"])
@@ -182,6 +190,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s %s", t.Name, why)}
 		}
 		e := entry{Name: t.Name, Profile: r.Profile, After: r.Run, Released: slices.Contains(released, t.Name), Boot: kind == RunID || kind == RetryID && r.Stage <= install.Installed}
+		e.Tried, e.Wiped = r.Began, r.Stage == install.Installed
 		if kind == RunID {
 			e.Profile = args["profile"]
 		}
@@ -229,7 +238,7 @@ const stepLimit = 7 * 24 * time.Hour
 func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) {
 	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: cmp.Or(p.Wave, len(p.Hosts)), StopAt: cmp.Or(p.StopAt, len(p.Hosts)), Harmless: p.Kind == AsideID}
 	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
-	var names, erased, finished, begun []string
+	var names, erased, finished, aside, begun []string
 	for _, e := range p.Hosts {
 		j, err := shared.job(e)
 		if err != nil {
@@ -250,8 +259,10 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 		names = append(names, e.Name)
 		switch r, _ := s.Book.Record(e.Name); { // an unreadable record is reported by the step
 		case p.Kind == AsideID:
-		case r.Run != e.After && (r.Stage == install.Done || r.Aside):
+		case r.Run != e.After && r.Stage == install.Done:
 			finished = append(finished, e.Name)
+		case r.Run != e.After && (r.Aside || r.Run != p.ID):
+			aside = append(aside, e.Name)
 		case r.Run == p.ID && !r.Began.IsZero() && r.Stage <= install.Answers:
 			if j.takeTurn(); r.Stage == install.Power {
 				erased = append(erased, e.Name)
@@ -274,7 +285,8 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 	for _, f := range []actions.Finding{
 		{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks will be erased"},
 		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(begun), Text: "already started; tracked from the current stage, without booting again"},
-		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished or set aside; skipped"},
+		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished; skipped"},
+		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(aside), Text: "set aside or taken over by another run; left as it is, and counted as failed"},
 	} {
 		if f.Subject != "" {
 			plan.Findings = append(plan.Findings, f)

@@ -2,6 +2,7 @@ package install
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func bubble(t *testing.T, f func(*testing.T)) {
 
 func TestEachBrokenLinkIsNamed(t *testing.T) {
 	cases := [][2]string{
-		{"", "done: "}, {"colleague", "done: "},
+		{"", "done: "}, {"colleague", "done: "}, {"lost", "done: "},
 		{"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC received the command, but"},
 		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server received its request, but offered no address: ignored"}, {"disk", "DHCP: it booted from its disk"},
 		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server returned 404 for the kernel"},
@@ -178,7 +179,7 @@ func TestRetrySkipAside(t *testing.T) {
 	})
 }
 
-// Promise (data): An install erases only hosts that are tagged new, powered off and never seen with a system, or that you release by name.
+// Promise (data): An install erases only hosts that are tagged new, powered off and never seen with a system, or that you release by name. No override changes that.
 func TestUnknownIsNotEmpty(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "", "", "disk", "")
@@ -190,12 +191,17 @@ func TestUnknownIsNotEmpty(t *testing.T) {
 		for host, why := range map[string]string{"h1": "not tagged new", "h2": "but powered on", "h3": "an operating system has been seen", "h4": "an operating system has been seen"} {
 			for release, blocked := range map[string]bool{"": true, "h5": true, "h[1-4]": false} {
 				plan, err := r.build(RunID, host, actions.Args{"release": release})
-				if r.must(err); plan.Blocked() != blocked || blocked && !strings.Contains(plan.Findings[0].Text, why) {
+				if r.must(err); plan.Refused() != blocked || blocked && !strings.Contains(plan.Findings[0].Text, why) {
 					t.Errorf("%s, with %q released: %+v", host, release, plan.Findings)
 				}
 			}
 		}
-		plan, err := r.build(RunID, "h5", actions.Args{})
+		plan, err := r.build(RunID, "h1", actions.Args{})
+		r.must(err)
+		if _, err := r.runner.Start(t.Context(), plan, actions.Approval{Confirmed: true, Override: "test"}); !errors.Is(err, actions.ErrBlocked) {
+			t.Errorf("an override released a host: %v", err)
+		}
+		plan, err = r.build(RunID, "h5", actions.Args{})
 		r.must(err)
 		r.with("h5", func(m *machine) { m.on = true }) // while the plan awaits confirmation
 		run, err := r.runner.Start(t.Context(), plan, confirmed)

@@ -43,8 +43,7 @@ type job struct {
 	savedAt       time.Time
 	progress      actions.Progress
 	endTurn       func()
-	judged        time.Time // when the operator chose to continue; earlier loops are ignored
-	console       *console  // nil until the host has its turn
+	console       *console // nil until the host has its turn
 }
 
 func (x *run) job(e entry) (j *job, err error) {
@@ -89,7 +88,7 @@ func (j *job) takeTurn() {
 
 func (j *job) done(context.Context) (bool, error) {
 	r, err := j.set.Book.Record(j.Name)
-	return r.Run != j.After && (r.Stage == install.Done || r.Aside), err
+	return r.Run != j.After && r.Stage == install.Done, err
 }
 
 // untouched prevents a rollback from reporting that it has undone an unfinished install.
@@ -111,7 +110,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 		}
 	}()
 	if err := j.adopt(); err != nil {
-		return actions.NothingDone(err)
+		return actions.Alone(actions.NothingDone(err))
 	}
 	r := &j.record
 	err := j.stages(ctx)
@@ -151,11 +150,13 @@ func (j *job) adopt() (err error) {
 	if j.saved, err = j.set.Book.Record(j.Name); err != nil {
 		return err
 	}
-	if j.saved.Stuck() || !j.Boot {
-		j.judged = j.env.Now()
-	}
 	r := &j.record
-	switch *r = j.saved; {
+	if *r = j.saved; r.Stuck() || r.Run != j.params.ID {
+		r.Judged = j.env.Now()
+	}
+	switch {
+	case r.Aside && r.Run != j.After:
+		return errors.New("it is set aside and its install is unfinished; to continue it, use install retry")
 	case r.Run == j.params.ID:
 	case r.Run != j.After:
 		return fmt.Errorf("run %s has taken over", r.Run)
@@ -179,7 +180,7 @@ func (j *job) save() error {
 	case slices.Contains(r.Skipped, r.Stage-1):
 		j.progress.Log("skipped %s", r.Stage-1)
 	default:
-		j.progress.Log("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", r.Stage-1, r.Seen), ": "))
+		j.progress.Log("%s", strings.TrimSuffix(fmt.Sprintf("passed %s: %s", r.Stage-1, r.Proof), ": "))
 	}
 	if j.savedAt.IsZero() || j.record.Stage != j.saved.Stage { // Amount writes to the ledger
 		j.progress.Amount(int64(j.record.Stage), int64(install.Done), "stages")

@@ -188,6 +188,8 @@ func (m *machine) boot(ctx context.Context, fault string) {
 		"bootfile": {lease}, "kernel": {lease, get("/vmlinuz", 404)}, "vlan": {lease, kernel}, "initrd": {lease, kernel, "Kernel panic: Unable to mount root fs"},
 		"answer": {lease, kernel, get("/ks/a", 404)}, "hang": {lease, kernel, answers}, "ssh": {lease, kernel, answers, report},
 		"frozen": {lease, kernel}, "route": {lease, kernel, dhcp("vendor class: udhcp\n") + ack},
+		"late": {lease, kernel, answers, "1", "2", "3", "4", "5", "6", "7", "8", "9", report, "login:"},
+		"lost": {lease, kernel, answers, get("/report", 404), "login:"},
 		"loop": {lease, kernel, answers, report, lease, kernel},
 	}[fault]
 	if !broken {

@@ -1,8 +1,10 @@
 package fleet
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -49,6 +51,10 @@ var Profiles = NewSection[Profile]("installs", "How new hosts are installed from
 
 // check enforces the rules that struct tags cannot express.
 func (p Profile) check(d *decoder, v *value) {
+	p.checkPaths(d, v)
+	if p.TestsAtLeast != 0 && p.Tests == "" || p.LocalTestsAtLeast != 0 && p.LocalTests == "" {
+		d.add(v.at, "", `"tests_at_least" needs "tests", and "local_tests_at_least" needs "local_tests"`)
+	}
 	at, err := netip.ParseAddrPort(p.Serve)
 	switch {
 	case p.Serve == "" && p.Logs == nil:
@@ -60,5 +66,35 @@ func (p Profile) check(d *decoder, v *value) {
 		d.add(v.get("serve").at, "such as 10.30.0.5:8080", "serve needs an IPv4 address of this machine and a port")
 	case slices.Contains([]string{p.Files, p.BootScript, p.AnswerFile}, ""):
 		d.add(v.at, "", `"serve" needs "files", "boot_script" and "answer_file"`)
+	}
+}
+
+// Defaults for the paths in the boot logs.
+const (
+	DefaultKernel  = "vmlinuz"
+	DefaultAnswers = "/ks/"
+)
+
+// PathMatches reports whether a path in a boot log matches a profile's kernel, answers or
+// report.
+func PathMatches(pattern, path string) bool {
+	return pattern != "" && (strings.HasSuffix(path, pattern) || strings.HasSuffix(pattern, "/") && strings.Contains(path, pattern))
+}
+
+// checkPaths rejects a path that would hide the requests of another stage. A request counts
+// for the latest stage that it matches.
+func (p Profile) checkPaths(d *decoder, v *value) {
+	paths := [][2]string{{"report", p.Report}, {"answers", cmp.Or(p.Answers, DefaultAnswers)}, {"kernel", cmp.Or(p.Kernel, DefaultKernel)}}
+	for i, x := range paths {
+		at := cmp.Or(v.get(x[0]), v).at
+		if x[1] == "/" {
+			d.add(at, "use a longer path", "%q matches every request", x[0])
+			continue
+		}
+		for _, earlier := range paths[i+1:] {
+			if PathMatches(x[1], "/"+earlier[1]) {
+				d.add(at, "give each stage a path of its own", "%q also matches the requests for %q", x[0], earlier[0])
+			}
+		}
 	}
 }

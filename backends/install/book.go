@@ -33,12 +33,14 @@ type Book struct {
 	Profiles []*Profile
 
 	dir     string
+	hosts   []fleet.Host
 	once    *poll.Source
 	changed chan struct{}
 
 	mu    sync.Mutex
 	cache map[string]cached
 	last  *Facts
+	logs  map[string]*lateLogs // by profile
 }
 
 type cached struct {
@@ -49,7 +51,7 @@ type cached struct {
 
 // NewBook returns a Book for a fleet's installs. It does no I/O.
 func NewBook(f *fleet.Fleet, stateDir string) *Book {
-	b := &Book{changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}}
+	b := &Book{hosts: f.Hosts, changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}, logs: map[string]*lateLogs{}}
 	if stateDir != "" {
 		b.dir = filepath.Join(stateDir, "installs")
 	}
@@ -124,6 +126,19 @@ func (b *Book) path(host string) string { return filepath.Join(b.dir, host+".jso
 
 // load returns the record of a host. The caller holds b.mu.
 func (b *Book) load(host string) (*Record, error) {
+	r, err := b.stored(host)
+	if err != nil {
+		return nil, err
+	}
+	if late := b.late(*r); late != nil {
+		c := b.cache[host]
+		c.record, r = late, late
+		b.cache[host] = c
+	}
+	return r, nil
+}
+
+func (b *Book) stored(host string) (*Record, error) {
 	info, err := os.Stat(b.path(host))
 	if errors.Is(err, fs.ErrNotExist) {
 		return &Record{Host: host}, nil

@@ -115,7 +115,7 @@ func (e *Evidence) read(now time.Time) (err error) {
 func (e *Evidence) add(host string, v Event) {
 	list := e.events[host]
 	if len(list) == maxEvents {
-		i := max(0, slices.IndexFunc(list, func(v Event) bool { return e.profile.asks(v) <= DHCP || v.Status >= 400 }))
+		i := max(0, slices.IndexFunc(list, func(v Event) bool { s := e.profile.asks(v); return s <= DHCP || v.Status >= 400 && s != Installed }))
 		list = slices.Delete(list, i, i+1)
 	}
 	e.events[host] = append(list, v)

@@ -69,7 +69,7 @@ func TestEvidence(t *testing.T) {
 		t.Helper()
 		events, err := e.Of("h1", began)
 		r := Record{Stage: DHCP}
-		if p.Advance(&r, events, time.Time{}); err != nil || r.Stage.String()+": "+r.Seen != want {
+		if p.Advance(&r, events); err != nil || r.Stage.String()+": "+r.Seen != want {
 			t.Fatalf("%s: %s: %s (%v)", why, r.Stage, r.Seen, err)
 		}
 	}

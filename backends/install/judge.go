@@ -6,23 +6,21 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"time"
+
+	"ringside/backends/fleet"
 )
 
 // asks returns the stage that an event belongs to, or Power if there is none.
 func (p *Profile) asks(e Event) Stage {
-	matches := func(pattern string) bool {
-		return pattern != "" && (strings.HasSuffix(e.Path, pattern) || strings.HasSuffix(pattern, "/") && strings.Contains(e.Path, pattern))
-	}
 	switch {
 	case e.Kind != Fetched && e.System:
 	case e.Kind != Fetched:
 		return DHCP
-	case matches(p.Report):
+	case fleet.PathMatches(p.Report, e.Path):
 		return Installed
-	case matches(p.Answers):
+	case fleet.PathMatches(p.Answers, e.Path):
 		return Answers
-	case matches(p.Kernel):
+	case fleet.PathMatches(p.Kernel, e.Path):
 		return Kernel
 	}
 	return Power
@@ -50,9 +48,8 @@ func (e Event) String() string {
 
 // Advance moves a record to the latest stage that the events confirm. It reports whether
 // the host requested the kernel again after fetching its answer file, which means that it
-// is about to be installed twice. Kernel requests earlier than the from argument do not
-// count as repeats.
-func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool) {
+// is about to be installed twice. Kernel requests from before r.Judged do not count.
+func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
 	answered := false
 	for _, e := range events {
 		stage := p.asks(e)
@@ -60,9 +57,11 @@ func (p *Profile) Advance(r *Record, events []Event, from time.Time) (loops bool
 			r.Saw(e.At, "%s", e)
 		}
 		switch {
-		case !e.worked() || stage == Power || stage == Installed && r.Stage < Installed:
+		case stage == Installed && r.Stage == Installed: // the request is the report, whatever the server answers
+			r.Saw(e.At, "requested %s", e.Path)
+		case !e.worked() || stage == Power || stage == Installed:
 			continue
-		case stage == Kernel && answered && !e.At.Before(from):
+		case stage == Kernel && answered && !e.At.Before(r.Judged):
 			r.Saw(e.At, "%s", e)
 			return true
 		case stage == Answers:

@@ -19,7 +19,7 @@ func TestRealLogs(t *testing.T) {
 		evidence := NewEvidence(p, Machines{mac: "h1", "52:54:00:77:00:02": "h2"}, nil)
 		events, err := evidence.Of("h1", time.Time{})
 		r := &Record{Stage: DHCP}
-		if p.Advance(r, events, time.Time{}); err != nil || len(events) != 5 || r.Stage != Installed || r.Address != "10.77.0.101" {
+		if p.Advance(r, events); err != nil || len(events) != 5 || r.Stage != Installed || r.Address != "10.77.0.101" {
 			t.Errorf("%s: at %s after %s (%v)", logs, r.Stage, events, err)
 		}
 		for _, e := range events {

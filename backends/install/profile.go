@@ -23,7 +23,7 @@ type Profile struct {
 
 // Paths served by "install serve".
 const (
-	ServedAnswers = "/ks/"
+	ServedAnswers = fleet.DefaultAnswers
 	ServedReport  = "/report"
 )
 
@@ -32,7 +32,7 @@ func newProfile(f *fleet.Fleet, spec fleet.Profile, dir string) *Profile {
 		Power: time.Minute, DHCP: cmp.Or(spec.DHCPWithin, 10*time.Minute), Kernel: cmp.Or(spec.KernelWithin, 2*time.Minute),
 		Answers: cmp.Or(spec.AnswersWithin, 5*time.Minute), Installed: cmp.Or(spec.InstallWithin, 45*time.Minute),
 		SSH: cmp.Or(spec.SSHWithin, 10*time.Minute), Tests: cmp.Or(spec.TestsWithin, 30*time.Minute)}}
-	p.Kernel, p.Answers, p.Logs = cmp.Or(p.Kernel, "vmlinuz"), cmp.Or(p.Answers, ServedAnswers), append([]string(nil), p.Logs...)
+	p.Kernel, p.Answers, p.Logs = cmp.Or(p.Kernel, fleet.DefaultKernel), cmp.Or(p.Answers, fleet.DefaultAnswers), append([]string(nil), p.Logs...)
 	paths := []*string{&p.Machines, &p.Files, &p.BootScript, &p.AnswerFile}
 	for i := range p.Logs {
 		paths = append(paths, &p.Logs[i])

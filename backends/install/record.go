@@ -57,7 +57,9 @@ type Record struct {
 	Deaf    string    `json:"console_error"`
 	Skipped []Stage   `json:"skipped"`
 	Aside   bool      `json:"aside"`
-	Used    bool      `json:"has_system"` // an OS was seen on the host and has not been erased since
+	Used    bool      `json:"has_system"`            // an OS was seen on the host and has not been erased since
+	Judged  time.Time `json:"continued_at,omitzero"` // when the operator chose to continue; earlier loops are ignored
+	Proof   string    `json:"-"`                     // the evidence that ended the previous stage
 }
 
 // Stuck reports whether the install is stuck at its current stage.
@@ -68,7 +70,7 @@ func (r *Record) Reach(s Stage, at time.Time) {
 	if s <= r.Stage {
 		return
 	}
-	if r.Stage, r.Since = s, at; s >= SSH {
+	if r.Stage, r.Since, r.Proof = s, at, r.Seen; s >= SSH {
 		r.Used = true
 	}
 }

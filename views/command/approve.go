@@ -121,6 +121,10 @@ func asks(c actions.Confirm) string {
 func (a *app) approve(ctx context.Context, j job) (actions.Approval, error) {
 	p := j.plan
 	ok := actions.Approval{Confirmed: true, Reason: a.flags.reason, Override: a.flags.override}
+	if p.Refused() {
+		a.tell(p, actions.Block)
+		return ok, exit(ExitBlocked, "%w; --override does not apply", actions.ErrBlocked)
+	}
 	if p.Blocked() && a.flags.override == "" {
 		a.tell(p, actions.Note)
 		return ok, exit(ExitBlocked, "%w; to go ahead anyway, add --override WHY (recorded)", actions.ErrBlocked)

@@ -49,7 +49,7 @@ func (a *app) carryOut(ctx context.Context, env *actions.Env, j job) error {
 		if err := emit(a, rows, planColumns); err != nil {
 			return err
 		}
-		if j.plan.Blocked() && a.flags.override == "" {
+		if j.plan.Blocked() && a.flags.override == "" || j.plan.Refused() {
 			return said(ExitBlocked)
 		}
 		return said(ExitPlanned)
@@ -239,6 +239,8 @@ func verdict(rec actions.RunRecord, cause error) error {
 		return exit(ExitCancelled, "run %s was interrupted and cannot be undone; to continue: ringside runs resume %[1]s", rec.ID)
 	case rec.Status == actions.Interrupted:
 		return exit(ExitCancelled, "run %s was interrupted; to continue: ringside runs resume %[1]s; to undo it: ringside runs rollback %[1]s", rec.ID)
+	case rec.Status == actions.Cancelled && !rec.CanUndo():
+		return exit(ExitCancelled, "run %s was cancelled and has nothing that can be undone; to continue: ringside runs resume %[1]s", rec.ID)
 	case rec.Status == actions.Cancelled:
 		return exit(ExitCancelled, "run %s was cancelled; to undo its finished steps: ringside runs rollback %[1]s", rec.ID)
 	case cause != nil && rec.Status.Final():

@@ -3,6 +3,7 @@ package command
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -63,8 +64,8 @@ func (a *app) takeProfile(c *cobra.Command) {
 	c.Use, c.Example = "run PROFILE HOST...", "  ringside install run storage tag:new --dry-run\n  ringside install run storage sw017 --release sw017"
 	c.Long = `Boot hosts from the network once, track them in the logs of the DHCP and web servers,
 check their markers, apply the profile's change and run its tests. Only hosts that are
-tagged "new" and powered off, or named in --release, are erased. Hosts with disks in a
-ring, containers or a live service are refused, even with --override.`
+tagged "new" and powered off, or named in --release, are erased, even with --override.
+Hosts with disks in a ring, containers or a live service are always refused.`
 	c.Flag("profile").Hidden = true
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 || c.Flags().Set("profile", args[0]) != nil {
@@ -154,6 +155,9 @@ func (a *app) installCommand(c *cobra.Command, show func([]installs.Host) error)
 			return e.Err
 		}
 		hosts := slices.DeleteFunc(installs.Hosts(snap), func(h installs.Host) bool { return len(args) > 0 && !named[h.Spec.Name] })
+		if len(args) > 0 && len(hosts) == 0 {
+			return usage("no install is recorded for %s, and none is expected without the tag %q", fleet.Fold(slices.Collect(maps.Keys(named))), plans.NewTag)
+		}
 		if err := show(hosts); err != nil || !slices.ContainsFunc(hosts, func(h installs.Host) bool { return h.State == install.Stuck || h.State == install.Paused }) {
 			return err
 		}

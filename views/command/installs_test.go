@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 )
@@ -41,7 +42,10 @@ func TestInstall(t *testing.T) {
 		says []string
 	}{
 		{"run storage sw001,sw151 --release sw001,sw151 --override x --yes --reason x --read-timeout 1m", ExitBlocked, []string{"sw001: has disks in the rings", "sw151: serves web", "containers on tokyo-1"}},
-		{"run probed sw123 --yes --reason x --read-timeout 1m", ExitBlocked, []string{"it is not tagged new"}}, // the host may have an undeclared database
+		{"run probed sw123 --override x --yes --reason x --read-timeout 1m", ExitBlocked, []string{"it is not tagged new", "--override does not apply"}}, // the host may have an undeclared database
+		{"run probed sw123 --override x --dry-run --read-timeout 1m", ExitBlocked, nil},
+		{"run probed sw123 --release tag:new", ExitUsage, []string{"not tags"}},
+		{"show sw001", ExitUsage, []string{"no install is recorded for sw001"}},
 		{"run other sw121", ExitUsage, []string{"no profile"}},
 		{"run storage sw121,sw125 --yes --reason x --read-timeout 1m", ExitDone, nil},
 		{"list", ExitDone, []string{"sw[121,125]", "tested"}},
@@ -56,5 +60,13 @@ func TestInstall(t *testing.T) {
 				t.Fatalf("%s: want %q: %+v", c.line, want, r)
 			}
 		}
+	}
+}
+
+func TestACancelledInstallSuggestsNoRollback(t *testing.T) {
+	t.Parallel()
+	run := actions.RunRecord{Status: actions.Cancelled, Steps: []actions.StepRecord{{Status: actions.Failed, Acted: true, Final: "the disks are erased"}}}
+	if hint := verdict(run, nil).Error(); strings.Contains(hint, "rollback") || !strings.Contains(hint, "resume") {
+		t.Error(hint)
 	}
 }

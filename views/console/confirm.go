@@ -31,6 +31,9 @@ type confirmField struct {
 // original reason.
 func newConfirmForm(p *actions.Plan, resumed bool, t *kit.Theme) confirmForm {
 	var f confirmForm
+	if p.Refused() {
+		return f
+	}
 	add := func(name, label, placeholder string) {
 		in := kit.NewInput("", placeholder)
 		in.Restyle(t)

@@ -263,6 +263,7 @@ func (d *planDialog) reviewKey(key tea.KeyPressMsg) (cmd tea.Cmd, result any, do
 		return nil, nil, k == "enter"
 	case k == "enter" && d.offers():
 		return nil, func() tea.Cmd { return d.op.narrow(d.safe) }, true
+	case d.plan.Refused():
 	default:
 		if d.form.update(key) {
 			d.phase, d.opened, d.question = starting, d.now(), nil

@@ -231,3 +231,16 @@ func TestTheEndOfARunSuggests(t *testing.T) {
 		t.Error("it is suggested twice")
 	}
 }
+
+func TestAFirmBlockOffersNoOverride(t *testing.T) {
+	r := newRig(t)
+	r.press("X")
+	d := r.topPlan()
+	d.plan.Findings = []actions.Finding{{Level: actions.Block, Firm: true, Text: "it holds data"}}
+	d.form = newConfirmForm(d.plan, false, d.theme)
+	r.press("y", "enter")
+	r.sees("This block cannot be overridden")
+	if len(r.runner.started) > 0 {
+		t.Error("it ran")
+	}
+}

@@ -344,6 +344,11 @@ func (d *planDialog) confirmLines(w int) []fixedLine {
 	switch {
 	case d.readOnly:
 		return append(out, fixedLine{text: t.Warn.Paint("Read-only mode: you can view this plan but not run it.")})
+	case d.plan.Refused():
+		if d.safe != nil {
+			out = append(out, fixedLine{text: d.offerLine(w)})
+		}
+		return append(out, fixedLine{text: t.Warn.Paint("This block cannot be overridden.")})
 	case len(f.fields) == 0:
 		return append(out, fixedLine{text: d.plan.Confirm.Why + ": press enter to run"})
 	}
@@ -420,7 +425,9 @@ func (d *planDialog) keys() []string {
 func (d *planDialog) reviewKeys() []string {
 	var keys []string
 	switch {
-	case d.readOnly:
+	case d.readOnly, d.plan.Refused() && !d.offers():
+	case d.plan.Refused():
+		keys = append(keys, "enter", "keep the safe ones")
 	case d.offers():
 		keys = append(keys, "enter", "keep the safe ones", "tab", "next field")
 	case len(d.form.fields) > 1:

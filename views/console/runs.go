@@ -20,7 +20,7 @@ func (m *model) runAct(a screen.RunAct) tea.Cmd {
 	runner := m.o.Runner
 	switch a.What {
 	case "cancel":
-		ask := kit.NewAsk("Cancel this run?", "Running steps are stopped and no new steps start.\nFinished steps are kept; you can roll them back.", "cancel the run", "keep running")
+		ask := kit.NewAsk("Cancel this run?", "Running steps are stopped and no new steps start.\nFinished steps are kept.", "cancel the run", "keep running")
 		return m.open(ask, func(any) tea.Cmd {
 			return func() tea.Msg { runner.Cancel(a.Run); return nil }
 		})
