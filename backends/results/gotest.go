@@ -12,14 +12,17 @@ var goEnds = map[string]Status{"pass": Passed, "fail": Failed, "skip": Skipped}
 // readGo reads "go test -json" output. A package is treated as a setup step: it counts only
 // if it never finishes, or if it fails without any failing test.
 func readGo(t *tally, in *bufio.Reader) error {
+	n := 0
 	err := t.lines(in, func(line []byte) bool {
 		var e struct {
 			Action, Package, ImportPath, Test, Output string
 			Elapsed                                   float64
 		}
-		if json.Unmarshal(line, &e) != nil || e.Action == "" {
-			return true // the tool's own messages
+		if n++; json.Unmarshal(line, &e) != nil || e.Action == "" {
+			t.goMessage(n, string(line))
+			return true
 		}
+		t.recognised = true
 		built, _, _ := strings.Cut(e.ImportPath, " ")
 		pkg := cmp.Or(e.Package, strings.TrimSuffix(built, "_test"), "tests")
 		x := t.test(pkg)
@@ -66,4 +69,17 @@ func readGo(t *tally, in *bufio.Reader) error {
 		}
 	}
 	return err
+}
+
+// goMessage handles a line that is not an event. Most are harmless messages from the tool,
+// but before Go 1.24 a package that failed to build was reported only in this way.
+func (t *tally) goMessage(n int, line string) {
+	switch words := strings.Fields(line); {
+	case strings.HasPrefix(line, "{"):
+		t.problem("line %d is truncated or damaged", n)
+	case strings.HasPrefix(line, "FAIL\t") && len(words) > 1:
+		x := t.test(words[1])
+		x.Setup, x.Status = true, Failed
+		t.note(x, strings.Join(words[2:], " ")+"\n")
+	}
 }

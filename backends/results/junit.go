@@ -76,6 +76,12 @@ func attribute(e xml.StartElement, name string) string {
 
 var junitEnds = map[string]Status{"failure": Failed, "error": Failed, "skipped": Skipped}
 
+// junitStatuses maps a test case's status attribute, which GoogleTest, CTest and Ginkgo write.
+var junitStatuses = map[string]Status{
+	"notrun": Skipped, "disabled": Skipped, "skipped": Skipped, "pending": Skipped,
+	"fail": Failed, "failed": Failed, "failure": Failed, "error": Failed, "panicked": Failed, "timedout": Failed, "aborted": Failed, "interrupted": Failed,
+}
+
 func readJUnit(t *tally, in *bufio.Reader) error {
 	type element struct {
 		name         string
@@ -101,18 +107,16 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 			if len(open) == maxDepth {
 				return errors.New("the elements are nested too deeply")
 			}
-			failures = failures || junitEnds[e.Name.Local] == Failed
+			t.recognised = t.recognised || e.Name.Local == "testcase" || strings.HasPrefix(e.Name.Local, "testsuite")
 			says, _ := strconv.Atoi(attribute(e, "tests"))
 			failed := strings.Trim(attribute(e, "failures")+attribute(e, "errors"), "0") != ""
 			open = append(open, element{e.Name.Local, says, cases, failed})
 			if e.Name.Local == "testcase" && x == nil {
 				cases++
 				id := strings.TrimPrefix(attribute(e, "classname")+"."+attribute(e, "name"), ".")
-				x, status = t.test(fmt.Sprint(cases, id)), Passed // names may repeat
+				x = t.test(fmt.Sprint(cases, id)) // names may repeat
+				status = cmp.Or(junitStatuses[strings.ToLower(attribute(e, "status"))], Passed)
 				x.ID, x.Status = name(id), Lost
-				if s := attribute(e, "status"); s == "notrun" || s == "disabled" { // GoogleTest and CTest
-					status = Skipped
-				}
 				_, x.Setup = setUp(id)
 				if s, _ := strconv.ParseFloat(strings.ReplaceAll(attribute(e, "time"), ",", ""), 64); s > 0 && !math.IsInf(s, 0) {
 					x.Seconds = s
@@ -123,6 +127,7 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 				}
 			} else if s == Failed {
 				t.problem("a suite failed: %s", cmp.Or(name(attribute(e, "message")), "no reason given"))
+				failures = true
 			}
 		case xml.CharData:
 			if x != nil && junitEnds[open[len(open)-1].name] != "" {
@@ -132,7 +137,7 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 			was := open[len(open)-1]
 			if open = open[:len(open)-1]; was.name == "testcase" && x != nil {
 				t.end(x, status)
-				x = nil
+				x, failures = nil, failures || status == Failed
 			} else if found := cases - was.before; found < was.says && !missing {
 				t.problem("a suite claims %d tests, but lists %d", was.says, found)
 				missing = true // enclosing suites would report the same problem

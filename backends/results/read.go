@@ -53,7 +53,9 @@ func Read(r io.Reader, o Options) *Report {
 		t.Format, err = guess(in)
 	}
 	if read := readers[t.Format]; read != nil {
-		err = read(t, in)
+		if err = read(t, in); err == nil && !t.recognised {
+			err = fmt.Errorf("no test results in the format %q", t.Format)
+		}
 	} else if err == nil {
 		err = fmt.Errorf("unknown format %q", t.Format)
 	}

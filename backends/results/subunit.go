@@ -83,16 +83,24 @@ func intact(packet []byte) bool {
 
 func readSubunit(t *tally, in *bufio.Reader) error {
 	defer t.blameSetups()
-	var packet []byte
-	follow := 0 // remaining bytes of a UTF-8 character; one of them may be 0xb3
+	var packet, text []byte // text is what a test printed since the last packet
+	follow := 0             // remaining bytes of a UTF-8 character; one of them may be 0xb3
 	for at := 0; !t.full; {
 		head, err := in.Peek(1)
+		if err != nil || head[0] == signature && follow == 0 || len(text) == maxPacket {
+			if i := unsigned(text); i >= 0 {
+				return fmt.Errorf("the packet at byte %d is damaged", at-len(text)+i)
+			}
+			text = text[:0]
+		}
 		if err == io.EOF {
+			t.recognised = t.recognised || at == 0 // a run that selects no tests writes nothing
 			return nil
 		} else if err != nil {
 			return err
 		}
-		if b := head[0]; b != signature || follow > 0 { // text that a test printed
+		if b := head[0]; b != signature || follow > 0 {
+			text = append(text, b)
 			if follow = max(0, follow-1); b&0xc0 != 0x80 {
 				follow = [16]int{0xc: 1, 0xd: 1, 0xe: 2, 0xf: 3}[b>>4]
 			}
@@ -119,9 +127,21 @@ func readSubunit(t *tally, in *bufio.Reader) error {
 		case !t.packet(bigEndian(packet[1:3]), &fields{rest: packet[header : size-crc32.Size]}):
 			return fmt.Errorf("the packet at byte %d is damaged", at)
 		}
-		at += size
+		at, t.recognised = at+size, true
 	}
 	return nil
+}
+
+// unsigned returns the offset of a packet at either end of text that has lost its signature,
+// or -1. It overwrites text.
+func unsigned(text []byte) int {
+	for i := range text {
+		text[i] = signature
+		if _, size := packetSize(text[i:]); size > 0 && (i+size == len(text) || i == 0 && size < len(text)) && intact(text[i:i+size]) {
+			return i
+		}
+	}
+	return -1
 }
 
 // packet applies one packet, and reports whether it was well-formed.

@@ -15,6 +15,7 @@ type tally struct {
 	index       map[string]int
 	names, whys int // bytes kept
 	full        bool
+	recognised  bool // something in the stream had the format
 }
 
 func (t *tally) problem(format string, args ...any) {

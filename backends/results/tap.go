@@ -30,9 +30,14 @@ func isTAP(line string) bool {
 func readTAP(t *tally, in *bufio.Reader) error {
 	plan, last, bailed := -1, 0, ""
 	failed := "" // the test that diagnostics belong to
+	inYAML := false
 	err := t.lines(in, func(p []byte) bool {
 		line := string(p)
-		if why, ok := strings.CutPrefix(line, "Bail out!"); ok {
+		inner := strings.TrimLeft(line, " \t")
+		if inner != "" {
+			inYAML = inner != line && (inner == "---" || inYAML && inner != "...")
+		}
+		if why, ok := strings.CutPrefix(inner, "Bail out!"); ok && !inYAML { // a subtest may bail out too
 			bailed = "bailed out: " + cmp.Or(strings.TrimSpace(name(why)), "no reason given")
 			return false
 		}
@@ -65,7 +70,7 @@ func readTAP(t *tally, in *bufio.Reader) error {
 		}
 		return true
 	})
-	if t.Planned = plan >= 0; t.Planned {
+	if t.Planned, t.recognised = plan >= 0, plan >= 0; t.Planned {
 		for _, x := range t.Tests {
 			if n, _ := strconv.Atoi(strings.Fields(x.ID)[0]); n < 1 || n > plan {
 				t.problem("test %s is outside the plan 1..%d", x.ID, plan)

@@ -48,6 +48,9 @@ test had the expected result. The exit code is 3 if a file fails.`}
 		if o.Format = results.Format(*format); *format != "" && !slices.Contains(results.Formats, *format) {
 			return usage("--format %q: must be one of %s", *format, strings.Join(results.Formats, ", "))
 		}
+		if o.AtLeast < 0 {
+			return usage("--at-least %d: must not be negative", o.AtLeast)
+		}
 		if o.Expect, err = expectedTests(*expect); err != nil {
 			return usage("--expect: %w", err)
 		}
