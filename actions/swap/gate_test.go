@@ -58,6 +58,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 //
 // Promise (gate): What was not checked is called "not checked", and the plan warns of it before it starts.
 func TestGateThatCannotAsk(t *testing.T) {
+	t.Parallel()
 	_, r := newLabOf(t, shape{gate: fleet.Gate{Status: 204}}, // the live colour answers 200 at its own address
 		func(f *fleet.Fleet) { f.Services[0].Traffic[0].URL = "" })
 	p := r.build(t, "service.deploy", actions.Args{"image": "2"})

@@ -9,6 +9,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
+	"ringside/backends/lab/labtest"
 )
 
 // The service's repositories at its two sites.
@@ -171,6 +172,9 @@ func TestStampInRegistry(t *testing.T) {
 // A deploy killed before or after the sync's copy resumes without resending data. If it is
 // rolled back, only the image remains.
 func TestRegistryLagKilled(t *testing.T) {
+	if labtest.Apart(t) {
+		return
+	}
 	t.Setenv("RINGSIDE_TEST_IMAGE", "1.9.2")
 	there := strings.NewReplacer("tokyo-2", "shanghai-1", "1 running", "1.9.1 running", "2 running", "1.9.2 running").Replace
 	for _, f := range fates {

@@ -231,6 +231,9 @@ func TestThousand(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts 1000 BMCs")
 	}
+	if labtest.Apart(t) {
+		return
+	}
 	const n = 1000
 	f, _ := bench(t, wanted{BMCs: n})
 	memory := func() (mib float64) {

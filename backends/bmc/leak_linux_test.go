@@ -7,11 +7,15 @@ import (
 
 	"ringside/backends/fleet"
 	lab "ringside/backends/lab/bmc"
+	"ringside/backends/lab/labtest"
 )
 
 // Opening, reading and closing twenty BMCs a hundred times leaks no goroutines, file
 // descriptors or sessions.
 func TestNothingLeaks(t *testing.T) {
+	if labtest.Apart(t) {
+		return
+	}
 	hosts := lab.Many(20)
 	for i := range 5 {
 		hosts[i].Protocol, hosts[10+i].Protocol = lab.Redfish, lab.Both
@@ -21,6 +25,7 @@ func TestNothingLeaks(t *testing.T) {
 		s := NewSet(&fleet.Fleet{Hosts: l.Hosts(), Credentials: l.Credentials()})
 		for _, c := range s.All() {
 			c.linger = patience
+			waits(c, patience)
 		}
 		s.Sweep(soon(t), nil, 20, func(_ string, _ *Facts, err error) { must(t, err) })
 		s.Close()

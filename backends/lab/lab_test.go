@@ -11,6 +11,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/events"
 	"github.com/moby/moby/client"
+
+	"ringside/backends/lab/labtest"
 )
 
 // rig is a lab engine and a real client connected to it.
@@ -163,6 +165,9 @@ func TestDemo(t *testing.T) {
 
 // TestNothingStays checks for leaks when closing labs with open streams and active faults.
 func TestNothingStays(t *testing.T) {
+	if labtest.Apart(t) {
+		return
+	}
 	before := runtime.NumGoroutine()
 	for range 5 {
 		l, err := Start(Options{Speed: 100})

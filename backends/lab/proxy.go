@@ -274,6 +274,12 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // cannot close a reused connection.
 var upstreams = &http.Transport{DisableKeepAlives: true, DialContext: (&net.Dialer{Timeout: 30 * time.Second}).DialContext}
 
+// buffers gives each response a small buffer instead of the default 32 KB.
+type buffers struct{}
+
+func (buffers) Get() []byte { return make([]byte, 1<<10) }
+func (buffers) Put([]byte)  {}
+
 func (b *backend) forward(w http.ResponseWriter, r *http.Request) {
 	server := b.pick()
 	if server == "" {
@@ -282,7 +288,7 @@ func (b *backend) forward(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	(&httputil.ReverseProxy{
-		Transport: upstreams,
+		Transport: upstreams, BufferPool: buffers{},
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.Out.URL.Scheme, r.Out.URL.Host, r.Out.Host = "http", server, r.In.Host
 		},

@@ -89,6 +89,7 @@ func (b *bench) lastRun(t *testing.T) string {
 }
 
 func TestBuild(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	b.says(t, ExitUsage, "build nope", `there is no build "nope"`)
 	b.says(t, ExitUsage, "build storage-node --swap", "nothing to deploy to")
@@ -107,6 +108,7 @@ func TestBuild(t *testing.T) {
 }
 
 func TestRebuildStopsAtTheFirstBadService(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	add := b.change
 	b.change = func(f *fleet.Fleet) {
@@ -122,6 +124,7 @@ func TestRebuildStopsAtTheFirstBadService(t *testing.T) {
 
 // Promise (way back): The rollback of a rebuild is refused if an old colour can no longer serve its users.
 func TestRebuildRollbackNeedsTheOldColours(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	b.says(t, 0, "rebuild web api --tag 2 -y --reason cve")
 	run := b.lastRun(t)
@@ -153,6 +156,7 @@ func (b *bench) building(t *testing.T, env map[string]string) (run string, wait 
 
 // Promise (way back): A run that is still building does not block the rollback of its service, and does not deploy afterwards.
 func TestRollbackWhileBuilding(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
 	run, wait := b.building(t, b.env)
@@ -170,6 +174,7 @@ func TestRollbackWhileBuilding(t *testing.T) {
 
 // The build has its own ledger, as it would on another machine.
 func TestRollbackWhileSomebodyElseIsBuilding(t *testing.T) {
+	t.Parallel()
 	for _, back := range []string{"rollback web", "runs rollback "} {
 		t.Run(back, func(t *testing.T) {
 			b := twoServices(t)
@@ -187,6 +192,7 @@ func TestRollbackWhileSomebodyElseIsBuilding(t *testing.T) {
 }
 
 func TestBuildDoesNotDeployWithoutCheckingItsLock(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	_, wait := b.building(t, b.env)
 	b.lab.Engine("e").Refuse("GET /containers/ringside-lock-web/json", 500, "too busy", 1)
@@ -195,6 +201,7 @@ func TestBuildDoesNotDeployWithoutCheckingItsLock(t *testing.T) {
 }
 
 func TestBuildThatDeploysNoLongerGivesWay(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	b.says(t, 0, "rebuild web --tag 2 -y --reason cve")
 	_, wait := b.building(t, map[string]string{"HOME": b.env["HOME"], "XDG_STATE_HOME": t.TempDir()})
@@ -214,6 +221,7 @@ func TestBuildThatDeploysNoLongerGivesWay(t *testing.T) {
 
 // The run that deploys last has the older ID.
 func TestRollbackAfterAnOlderRunWasResumed(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	add := b.change
 	b.change = func(f *fleet.Fleet) {
@@ -233,6 +241,7 @@ func TestRollbackAfterAnOlderRunWasResumed(t *testing.T) {
 }
 
 func TestRebuildOnAFlawedBase(t *testing.T) {
+	t.Parallel()
 	b := twoServices(t)
 	add, flawed := b.change, "debian:12.9"
 	b.change = func(f *fleet.Fleet) { add(f); fleet.FlawedBases.Set(f, fleet.Base{Name: "CVE-1", Image: flawed}) }

@@ -119,7 +119,7 @@ func TestCompletions(t *testing.T) {
 	}
 	// With a dead engine, completion omits only that engine's names and is barely delayed.
 	b.lab.Engine("prod").Hang(true)
-	if r := b.run(t, cobra.ShellCompRequestCmd, "containers", "stop", ""); !strings.Contains(r.out, "db\t") || strings.Contains(r.out, "api\t") {
+	if r := b.run(t, cobra.ShellCompRequestCmd, "containers", "stop", "--read-timeout", "15s", ""); !strings.Contains(r.out, "db\t") || strings.Contains(r.out, "api\t") {
 		t.Errorf("with a dead engine: %+v", r)
 	}
 	for shell, check := range map[string][]string{"bash": {"bash", "-n"}, "zsh": {"zsh", "-n"}, "fish": {"fish", "--no-execute"}} {

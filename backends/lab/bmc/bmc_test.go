@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"ringside/backends/lab/labtest"
 )
 
 func startLab(t testing.TB, o Options) *BMCs {
@@ -76,6 +78,9 @@ func TestFleet(t *testing.T) {
 
 // TestNothingStays checks for leaks when busy labs are closed.
 func TestNothingStays(t *testing.T) {
+	if labtest.Apart(t) {
+		return
+	}
 	goroutines, files := runtime.NumGoroutine(), openFiles(t)
 	var dir string
 	for range 5 {

@@ -12,6 +12,8 @@ import (
 	"github.com/bougou/go-ipmi/pkg/client"
 	control "github.com/bougou/go-ipmi/pkg/command/chassis"
 	"github.com/bougou/go-ipmi/pkg/types"
+
+	"ringside/backends/lab/labtest"
 )
 
 // peer wraps go-ipmi's client, whose Close may be called only once.
@@ -242,6 +244,9 @@ func TestSessionSlots(t *testing.T) {
 
 // TestThousand checks that a thousand BMCs use little memory.
 func TestThousand(t *testing.T) {
+	if labtest.Apart(t) {
+		return
+	}
 	s := startLab(t, Options{Hosts: Many(1000)})
 	for _, b := range s.All() {
 		c := mustConnect(t, s, b)

@@ -4,6 +4,11 @@ package labtest
 
 import (
 	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"runtime/debug"
+	"strings"
 	"testing"
 )
 
@@ -19,5 +24,33 @@ func Run(m *testing.M) int {
 	if f := flag.Lookup("test.parallel"); f.Value.String() == f.DefValue {
 		_ = flag.Set(f.Name, together)
 	}
+	if flag.Lookup("test.bench").Value.String() == "" { // benchmarks need the program's own setting
+		debug.SetGCPercent(400)
+	}
 	return m.Run()
+}
+
+// Apart runs a top-level test in a process of its own, in parallel with the other tests, and
+// returns true. In that process it returns false. It is for tests that count goroutines or
+// set variables, which would otherwise make all other tests wait.
+func Apart(t *testing.T) bool {
+	t.Helper()
+	const name = "RINGSIDE_TEST_APART"
+	if os.Getenv(name) == t.Name() {
+		return false
+	}
+	t.Parallel()
+	c := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$", fmt.Sprint("-test.short=", testing.Short()), "-test.timeout=10m")
+	c.Env = append(os.Environ(), name+"="+t.Name())
+	out, err := c.CombinedOutput()
+	text := strings.ReplaceAll("\n"+string(out), "\n", "\n| ") // so that it is not read as this process's results
+	switch {
+	case err == nil && strings.Contains(text, "| --- SKIP: "):
+		t.Skip(text)
+	case err != nil || !strings.Contains(text, "| --- PASS: "):
+		t.Error(err, text)
+	default:
+		t.Log(text)
+	}
+	return true
 }
