@@ -60,7 +60,13 @@ func holds(ctx context.Context, env *Env, p *Plan) []Finding {
 
 // Held returns findings for the holds on targets. It is for plans that affect more than
 // their declared targets. A failure to read the holds also blocks the plan.
-func Held(ctx context.Context, env *Env, targets []fleet.Target) (out []Finding) {
+func Held(ctx context.Context, env *Env, targets []fleet.Target) []Finding {
+	return HeldSince(ctx, env, targets, time.Time{})
+}
+
+// HeldSince is like Held, but ignores holds from before the given time. It lets a step that
+// has waited for long notice a hold that its plan did not show.
+func HeldSince(ctx context.Context, env *Env, targets []fleet.Target, since time.Time) (out []Finding) {
 	if env.Ledger == nil {
 		return nil // nothing starts without a ledger
 	}
@@ -73,7 +79,7 @@ func Held(ctx context.Context, env *Env, targets []fleet.Target) (out []Finding)
 	}
 	now := env.Now()
 	for _, h := range all {
-		if !h.Until.IsZero() && !h.Until.After(now) {
+		if !h.Until.IsZero() && !h.Until.After(now) || h.Since.Before(since) {
 			continue
 		}
 		for _, t := range targets {

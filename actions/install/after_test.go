@@ -1,11 +1,15 @@
 package install
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/impact"
 	"ringside/backends/install"
 )
 
@@ -35,9 +39,12 @@ func TestALateHostWithoutAReportIsNotErased(t *testing.T) {
 		r.set.Book.Profiles[0].Report = ""
 		r.wait(r.start(RunID, "h1", actions.Args{}))
 		time.Sleep(time.Hour)
-		plan, err := r.build(RetryID, "h1", nil)
-		if r.must(err); !plan.Refused() || !strings.Contains(plan.Findings[0].Text, "answers over SSH") {
-			t.Errorf("%+v", plan.Findings)
+		for _, fault := range []string{"key", "unmarked", ""} {
+			r.with("h1", func(m *machine) { m.fault = fault })
+			plan, err := r.build(RetryID, "h1", nil)
+			if r.must(err); !plan.Refused() || !strings.Contains(plan.Findings[0].Text, "answers over SSH") {
+				t.Errorf("%s: %+v", fault, plan.Findings)
+			}
 		}
 		if r.wait(r.start(SkipID, "h1", nil)) != actions.Succeeded || r.machines["h1"].boots != 1 {
 			t.Errorf("%d boots: %+v", r.machines["h1"].boots, r.record("h1"))
@@ -90,6 +97,80 @@ func TestALoopThatBeganWhileNoRunWatchedIsStopped(t *testing.T) {
 		resume(run)
 		if r.wait(run); r.machines["h1"].on || !strings.Contains(r.record("h1").Cause, "reinstall") {
 			t.Errorf("%+v", r.record("h1"))
+		}
+	})
+}
+
+func TestAHostThatFinishesWhileItsRetryWaitsIsNotErased(t *testing.T) {
+	for _, report := range []string{"/report", ""} {
+		t.Run("report "+report, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, "cable", "late")
+				r.set.Book.Profiles[0].Report = report
+				r.wait(r.start(RunID, "h[1-2]", actions.Args{}))
+				if report != "" { // only the log shows it
+					r.with("h2", func(m *machine) { m.fault = "mute" })
+				}
+				r.wait(r.startInOrder(RetryID, "h[1-2]"))
+				if r.with("h2", func(m *machine) { m.fault = "" }); r.machines["h2"].boots != 1 {
+					t.Fatalf("it was erased: %+v", r.record("h2"))
+				}
+				next := map[bool]string{true: SkipID, false: RetryID}[report == ""]
+				if r.wait(r.start(next, "h2", nil)) != actions.Succeeded || r.machines["h2"].boots != 1 {
+					t.Errorf("%+v", r.record("h2"))
+				}
+			})
+		})
+	}
+}
+
+// startInOrder starts a run in which the hosts take their turns one by one, in order.
+func (r *rig) startInOrder(id, hosts string) string {
+	plan, err := r.build(id, hosts, actions.Args{"wave": "1"})
+	r.must(err)
+	for i, s := range plan.Steps {
+		plan.Steps[i].Do = func(ctx context.Context, p actions.Progress) error {
+			time.Sleep(time.Duration(i) * time.Millisecond)
+			return s.Do(ctx, p)
+		}
+	}
+	run, err := r.runner.Start(r.Context(), plan, confirmed)
+	r.must(err)
+	return run
+}
+
+// Promise (data): A hold keeps an install from erasing a host that is still waiting for its turn.
+func TestAHoldWithdrawsAWaitingHost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "", "")
+		run := r.startInOrder(RunID, "h[1-3]")
+		time.Sleep(time.Second)
+		r.must(r.env.Ledger.Hold(t.Context(), actions.Hold{Target: impact.HostTarget(r.env.Fleet.Hosts[1]), By: "ren", Why: "mine", Since: time.Now()}))
+		if r.wait(run); r.machines["h2"].boots != 0 || !strings.Contains(r.record("h2").Cause, "on hold by ren") || r.record("h3").Stage != install.Done {
+			t.Errorf("%+v\n%+v", r.record("h2"), r.record("h3"))
+		}
+	})
+}
+
+func TestAnAbandonedInstallDoesNotEraseAtTheNextBoot(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "")
+		m := r.machines["h1"]
+		m.slow = 3 * time.Second
+		r.start(RunID, "h1", actions.Args{})
+		time.Sleep(time.Second)
+		r.restart()
+		r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
+		on := &actions.Plan{Kind: "power.on", Targets: []fleet.Target{impact.HostTarget(r.env.Fleet.Hosts[0])}}
+		blocked := func() bool { return Guards(func() *Set { return r.set })[1].Check(t.Context(), r.env, on) != nil }
+		if m.device != bmc.PXE || m.on || !blocked() {
+			t.Fatalf("device %s, on: %v, blocked: %v", m.device, m.on, blocked())
+		}
+		if plan, err := r.build(RunID, "h1", actions.Args{}); err != nil || !plan.Refused() {
+			t.Errorf("a host that may have installed itself is not refused: %v", err)
+		}
+		if r.wait(r.start(AsideID, "h1", nil)) != actions.Succeeded || m.device == bmc.PXE || blocked() {
+			t.Errorf("device %s: %+v", m.device, r.record("h1"))
 		}
 	})
 }

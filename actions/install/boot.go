@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,10 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringside/actions"
 	"ringside/backends/bmc"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
+	"ringside/backends/impact"
 	"ringside/backends/install"
 )
 
@@ -29,8 +32,8 @@ func (j *job) boot(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if int(j.failed.Load()) >= j.params.StopAt {
-			return stuck{"not started", "too many other hosts are stuck"}
+		if err := j.stillAllowed(ctx, logs); err != nil {
+			return err
 		}
 	}
 	j.console = j.listen(ctx)
@@ -41,6 +44,24 @@ func (j *job) boot(ctx context.Context) error {
 		}
 	}
 	return j.follow(ctx, logs)
+}
+
+// stillAllowed checks, when a host's turn comes, what may have changed while it waited.
+func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence) error {
+	if r := &j.record; !j.Released && !j.Tried.IsZero() {
+		events, _ := logs.Of(j.Name, j.Tried) // unreadable logs are reported by follow
+		if j.profile.Reported(install.Record{}, events) != nil || j.On && answers(ctx, j.shell) {
+			r.Began, r.Stage, r.Used = j.Tried, install.Installed, true
+			return stuck{"not erased again", "its last install finished while it waited: skip the stage to keep its system"}
+		}
+	}
+	if held := actions.HeldSince(ctx, j.env, []fleet.Target{impact.HostTarget(j.host)}, j.planned); held != nil {
+		return stuck{"not started", held[0].Text}
+	}
+	if int(j.failed.Load()) >= j.params.StopAt {
+		return stuck{"not started", "too many other hosts are stuck"}
+	}
+	return nil
 }
 
 // powerOn boots the host from the network, once. If a killed run already powered the host
@@ -70,15 +91,18 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 		}
 	}
 	logs.Forget(j.Name)
-	r.Began, r.Since = j.env.Now(), j.env.Now()
+	r.Began, r.Since, r.Armed = j.env.Now(), j.env.Now(), true
 	if err := j.save(); err != nil {
 		return err
 	}
-	kept, err := j.bmc.SetBoot(ctx, bmc.Boot{Device: bmc.PXE, EFI: !j.profile.Legacy, EFIKnown: true})
+	// If this call were cancelled, it could take effect after the call that clears it.
+	whole, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
+	defer cancel()
+	kept, err := j.bmc.SetBoot(whole, bmc.Boot{Device: bmc.PXE, EFI: !j.profile.Legacy, EFIKnown: true})
 	if err == nil && kept.Device != bmc.PXE {
 		err = errors.New("its BMC accepted network boot, but did not save it")
 	}
-	if err == nil {
+	if err = cmp.Or(err, ctx.Err()); err == nil {
 		err = j.power(ctx, bmc.TurnOn, bmc.On)
 	}
 	if err != nil {
@@ -114,6 +138,7 @@ func (j *job) pxeOff(ctx context.Context) error {
 	if err == nil && kept.Device == bmc.PXE {
 		return errors.New("its BMC is still set to boot from the network")
 	}
+	j.record.Armed = j.record.Armed && err != nil
 	return err
 }
 

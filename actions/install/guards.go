@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/power"
 	"ringside/backends/bmc"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/impact"
 	"ringside/backends/install"
+	"ringside/backends/ssh"
 )
 
 // NewTag marks hosts that have never held any data.
@@ -24,8 +26,8 @@ const NewTag = "new"
 // it.
 const ours = 24 * time.Hour
 
-// Guards returns the check that only empty hosts are erased. It runs again when a plan starts
-// or resumes.
+// Guards returns the checks that only empty hosts are erased. They run again when a plan
+// starts or resumes.
 func Guards(set func() *Set) []actions.Guard {
 	return []actions.Guard{{Name: "empty", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) (out []actions.Finding) {
 		var p params
@@ -53,6 +55,17 @@ func Guards(set func() *Set) []actions.Guard {
 			}
 		}
 		return slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))
+	}}, {Name: "network boot", Check: func(_ context.Context, _ *actions.Env, plan *actions.Plan) (out []actions.Finding) {
+		if !power.Boots(plan) || Follows(plan.Kind) {
+			return nil
+		}
+		for _, t := range plan.Targets {
+			if r, _ := set().Book.Record(t.Name); r.Armed { // an unreadable record must not keep a host off
+				out = append(out, actions.Finding{Guard: "network boot", Level: actions.Block, Subject: t.Name,
+					Text: "may be erased: an unfinished install set it to boot from the network; resume that run, or clear this with install aside"})
+			}
+		}
+		return out
 	}}}
 }
 
@@ -74,8 +87,10 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 	case e.Released:
 	case r.Used:
 		return "an operating system has been seen on it"
+	case e.Left:
+		return "its last install was interrupted, and may have finished (resume that run to keep it)"
 	case e.Up:
-		return "its last install left a system that answers over SSH (install skip keeps it)"
+		return "it answers over SSH, so its last install may have finished (install skip keeps it)"
 	case tried && e.Wiped:
 	case !slices.Contains(h.Tags, NewTag):
 		return "it is not tagged " + NewTag
@@ -122,8 +137,14 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 	return out
 }
 
-// loginLimit is how long a plan waits to learn whether a host has a system.
-const loginLimit = 5 * time.Second
+// answers reports whether an SSH server runs on a host. The login need not succeed, since a
+// new system has a new key.
+func answers(ctx context.Context, shell Shell) bool {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	_, err := shell.Marker(ctx)
+	return err == nil || slices.Contains([]fleet.Trouble{ssh.UnknownKey, ssh.ChangedKey, ssh.Denied, ssh.Slow, ssh.Failed}, fleet.TroubleOf(err))
+}
 
 // inspect rejects hosts whose install could not be tracked, and reads the state of the hosts
 // to be erased.
@@ -157,12 +178,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				} else {
 					e.On = f.Power != bmc.Off
 				}
-				if e.On && !e.Released && !e.Tried.IsZero() { // it may have finished while no run followed it
-					ctx, cancel := context.WithTimeout(ctx, loginLimit)
-					defer cancel()
-					marker, _ := shell.Marker(ctx) // a stuck host is not expected to answer
-					e.Up = marker != ""
-				}
+				e.Up = e.On && !e.Released && !e.Tried.IsZero() && answers(ctx, shell)
 			})
 		}
 	}

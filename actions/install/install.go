@@ -84,7 +84,8 @@ type entry struct {
 	// What the previous install left behind.
 	Tried time.Time `json:"tried,omitzero"`  // when it powered the host on
 	Wiped bool      `json:"wiped,omitempty"` // its installer erased the disks
-	Up    bool      `json:"up,omitempty"`    // the host answers over SSH, with a marker
+	Up    bool      `json:"up,omitempty"`    // the host answers over SSH
+	Left  bool      `json:"left,omitempty"`  // its run stopped following it, so it may have finished
 }
 
 func positive(text string) error {
@@ -190,7 +191,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s %s", t.Name, why)}
 		}
 		e := entry{Name: t.Name, Profile: r.Profile, After: r.Run, Released: slices.Contains(released, t.Name), Boot: kind == RunID || kind == RetryID && r.Stage <= install.Installed}
-		e.Tried, e.Wiped = r.Began, r.Stage == install.Installed
+		e.Tried, e.Wiped, e.Left = r.Began, r.Stage == install.Installed, !r.Began.IsZero() && !r.Stuck()
 		if kind == RunID {
 			e.Profile = args["profile"]
 		}
@@ -237,19 +238,19 @@ const stepLimit = 7 * 24 * time.Hour
 
 func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) {
 	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: cmp.Or(p.Wave, len(p.Hosts)), StopAt: cmp.Or(p.StopAt, len(p.Hosts)), Harmless: p.Kind == AsideID}
-	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
-	var names, erased, finished, aside, begun []string
+	shared := &run{set: s, env: env, params: p, planned: env.Now(), turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
+	var names, erased, kept, finished, aside, begun []string
 	for _, e := range p.Hosts {
 		j, err := shared.job(e)
 		if err != nil {
 			return nil, err
 		}
-		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Final: "Ringside keeps no copy of the disks"}
+		step := actions.Step{Target: impact.HostTarget(j.host), Name: "install " + e.Name, Timeout: stepLimit, Detached: true, Done: j.done, Undone: j.untouched, Do: j.do, Final: "a stage that has run is not reversed"}
 		if e.Lent || p.Kind == AsideID {
 			step.Target = Target(j.host)
 		}
 		if p.Kind == AsideID {
-			step = s.aside(step.Target)
+			step = j.aside()
 		}
 		if e.Skips != "" {
 			step.Name, step.Final = "continue the install of "+e.Name, "a skipped stage is not checked again"
@@ -273,6 +274,11 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 			begun = append(begun, e.Name)
 		case e.Boot:
 			erased = append(erased, e.Name)
+		case e.Skips == "":
+			kept = append(kept, e.Name)
+		}
+		if len(erased) > 0 && erased[len(erased)-1] == e.Name {
+			step.Final = "Ringside keeps no copy of the disks"
 		}
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 	}
@@ -284,6 +290,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 	plan.Findings = actions.Fold(plan.Findings)
 	for _, f := range []actions.Finding{
 		{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks will be erased"},
+		{Guard: "erase", Level: actions.Note, Subject: fleet.Fold(kept), Text: "keeps its system, and repeats the stage that failed"},
 		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(begun), Text: "already started; tracked from the current stage, without booting again"},
 		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished; skipped"},
 		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(aside), Text: "set aside or taken over by another run; left as it is, and counted as failed"},
@@ -294,20 +301,4 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 	}
 	plan.Params, err = json.Marshal(p)
 	return plan, err
-}
-
-func (s *Set) aside(t fleet.Target) actions.Step {
-	set := func(aside bool) func(context.Context, actions.Progress) error {
-		return func(context.Context, actions.Progress) error {
-			r, err := s.Book.Record(t.Name)
-			if r.Aside = aside; err != nil {
-				return err
-			}
-			return s.Book.Put(r)
-		}
-	}
-	return actions.Step{Target: t, Name: "set " + t.Name + " aside", Do: set(true), Undo: set(false), Done: func(context.Context) (bool, error) {
-		r, err := s.Book.Record(t.Name)
-		return r.Aside, err
-	}}
 }

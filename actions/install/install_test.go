@@ -51,7 +51,7 @@ func TestEachBrokenLinkIsNamed(t *testing.T) {
 			if took := rec.Steps[i].Ended.Sub(x.Since); strings.Contains(x.Missing, "within") && (took < time.Minute || took > time.Minute+5*time.Second) {
 				t.Errorf("%s was named after %v on the bubble's clock", c[0], took)
 			}
-			if m.boots > 1 || m.device == bmc.PXE && c[0] != "sticky" || (m.changes == 1) != (x.Stage > install.Change) || c[0] == "loop" && m.on || (x.Deaf != "") != (c[0] == "colleague") {
+			if m.boots > 1 || m.device == bmc.PXE && c[0] != "sticky" || x.Armed != (m.device == bmc.PXE) || (m.changes == 1) != (x.Stage > install.Change) || c[0] == "loop" && m.on || (x.Deaf != "") != (c[0] == "colleague") {
 				t.Errorf("%s: %d boots, device %s, %d changes, on: %v, console: %q", c[0], m.boots, m.device, m.changes, m.on, x.Deaf)
 			}
 		}

@@ -21,6 +21,7 @@ type run struct {
 	set     *Set
 	env     *actions.Env
 	params  *params
+	planned time.Time
 	turns   chan struct{} // held from power-on until the answer file is fetched
 	failed  atomic.Int64
 	probing probing
@@ -52,12 +53,14 @@ func (x *run) job(e entry) (j *job, err error) {
 	switch j.host, ok = x.env.Fleet.Host(e.Name); {
 	case !ok:
 		return nil, fmt.Errorf("%s is not in the fleet any more", e.Name)
-	case x.params.Kind == AsideID:
-		return j, nil
-	case j.host.BMC == nil || j.host.SSH == nil:
+	case j.host.BMC != nil && j.host.SSH != nil:
+		j.bmc, j.shell = x.set.Reach(e.Name)
+	case x.params.Kind != AsideID:
 		return nil, fmt.Errorf("%s needs both bmc: and ssh: in the configuration", e.Name)
 	}
-	j.bmc, j.shell = x.set.Reach(e.Name)
+	if x.params.Kind == AsideID {
+		return j, nil
+	}
 	if j.profile, err = x.set.Book.Profile(e.Profile); err != nil {
 		return nil, &actions.ArgumentError{Err: err}
 	}
@@ -123,7 +126,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	}
 	if !r.Began.IsZero() && r.Stage <= install.SSH {
 		defer func() { // deferred so that a slow BMC cannot delay saving the verdict
-			if err := j.pxeOff(context.WithoutCancel(ctx)); err != nil {
+			if err := j.disarm(context.WithoutCancel(ctx)); err != nil {
 				progress.Log("it may boot from the network again: %s", fleet.Reason(err))
 			}
 		}()
@@ -161,7 +164,7 @@ func (j *job) adopt() (err error) {
 	case r.Run != j.After:
 		return fmt.Errorf("run %s has taken over", r.Run)
 	case j.Boot:
-		*r = install.Record{Host: j.Name, Profile: j.Profile, Used: r.Used}
+		*r = install.Record{Host: j.Name, Profile: j.Profile, Used: r.Used, Armed: r.Armed}
 	case j.params.Kind == SkipID:
 		r.Skipped = append(slices.Clone(r.Skipped), r.Stage)
 		r.Reach(r.Stage+1, j.env.Now())

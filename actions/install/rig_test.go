@@ -235,8 +235,10 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
-	case !m.up:
+	case !m.up, m.fault == "mute":
 		return "", &fleet.Error{Trouble: ssh.Refused}
+	case m.fault == "key":
+		return "", &fleet.Error{Trouble: ssh.UnknownKey}
 	case m.fault == "unmarked":
 		return "", nil
 	case m.fault == "environment":

@@ -98,7 +98,7 @@ func (e *Evidence) read(now time.Time) (err error) {
 	})
 	for _, v := range fresh {
 		host := e.machines[v.MAC]
-		if v.Kind == Fetched && e.at[v.IP] != "" {
+		if v.Claimed = v.Kind == Fetched && e.at[v.IP] == ""; v.Kind == Fetched && !v.Claimed {
 			host = e.at[v.IP]
 		}
 		if host != "" {

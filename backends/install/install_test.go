@@ -106,3 +106,18 @@ func BenchmarkReplay(b *testing.B) {
 		}
 	}
 }
+
+func TestOnlyTheHostItselfStartsALoop(t *testing.T) {
+	t.Parallel()
+	const proxy, get = "2001-01-01 00:00:00 dnsmasq-dhcp[1]: PXE(br0) " + mac + " proxy\n", "10.0.0.%d - - [01/Jan/2001:00:00:00 +0000] \"GET /" + mac + "%s HTTP/1.1\" 200 1\n"
+	for again, want := range map[string]bool{fmt.Sprintf(get, 9, "/vmlinuz"): false, fmt.Sprintf(get, 7, "/vmlinuz"): true, proxy + fmt.Sprintf(get, 9, "/vmlinuz"): true} {
+		p, log := logFile(t)
+		e := NewEvidence(p, Machines{mac: "h1"}, nil)
+		log(proxy+get+get, 7, "/vmlinuz", 7, "/ks/a")
+		e.Of("h1", time.Time{})
+		log("%s", again)
+		if events, err := e.Of("h1", time.Time{}); err != nil || p.Advance(new(Record), events) != want {
+			t.Errorf("%s: want a loop: %v (%v)", again, want, err)
+		}
+	}
+}

@@ -50,9 +50,18 @@ func (e Event) String() string {
 // the host requested the kernel again after fetching its answer file, which means that it
 // is about to be installed twice. Kernel requests from before r.Judged do not count.
 func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
-	answered := false
+	answered, rebooted := false, false
+	own := map[string]bool{} // the addresses that it has booted from
 	for _, e := range events {
 		stage := p.asks(e)
+		switch {
+		case !answered:
+			own[e.IP] = true
+		case stage == DHCP:
+			rebooted = true
+		case stage == Kernel && e.Claimed && !own[e.IP] && !rebooted:
+			continue // someone else's request must not cut the power
+		}
 		if r.Address = cmp.Or(e.IP, r.Address); r.Stage < SSH {
 			r.Saw(e.At, "%s", e)
 		}
@@ -124,7 +133,7 @@ func (p *Profile) Explain(r *Record, events []Event, peers []string) (what, caus
 		return what, "the DHCP server received its request, but offered no address" + strings.TrimSuffix(": "+ask.Refusal, ": ")
 	case r.Stage <= Kernel && system:
 		return what, OldSystem
-	case r.Stage == DHCP:
+	case r.Stage == DHCP, r.Address == "" && len(events) == 0:
 		return what, "no DHCP request arrived: check its cable and the VLAN of its switch port"
 	case r.Stage == Installed:
 		return what, "the installer is hung or waiting for input: check its console"

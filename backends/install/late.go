@@ -27,6 +27,11 @@ func (b *Book) late(r Record) *Record {
 	}
 	l.read = time.Now()
 	events, _ := l.Of(r.Host, r.Began) // likewise
+	return p.Reported(r, events)
+}
+
+// Reported returns the record of a host whose events show a finished install, or nil.
+func (p *Profile) Reported(r Record, events []Event) *Record {
 	if loops := p.Advance(&r, events); loops || r.Stage != SSH {
 		return nil
 	}

@@ -27,6 +27,7 @@ type Event struct {
 	Kind    Kind
 	MAC, IP string
 	System  bool   // requested by an OS, not the firmware; false if unknown
+	Claimed bool   // attributed only by an ID in the request, which anyone could send
 	Refusal string // why it got no address
 	Path    string
 	Status  int // HTTP status code

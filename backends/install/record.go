@@ -58,6 +58,7 @@ type Record struct {
 	Skipped []Stage   `json:"skipped"`
 	Aside   bool      `json:"aside"`
 	Used    bool      `json:"has_system"`            // an OS was seen on the host and has not been erased since
+	Armed   bool      `json:"network_boot"`          // its BMC may still be set to boot from the network
 	Judged  time.Time `json:"continued_at,omitzero"` // when the operator chose to continue; earlier loops are ignored
 	Proof   string    `json:"-"`                     // the evidence that ended the previous stage
 }

@@ -183,8 +183,12 @@ func (a *app) installShow() *cobra.Command {
 				if seen != "" {
 					seen += ", " + fleet.Span(time.Since(h.SeenAt).Round(time.Second)) + " ago"
 				}
+				var skipped []string
+				for _, s := range h.Skipped {
+					skipped = append(skipped, s.String())
+				}
 				const next = "\n             "
-				for _, fact := range [][2]string{{"last seen", seen}, {"missing", h.Missing}, {"cause", h.Cause}, {"tests", strings.Join(h.Tests, next)}, {"console", strings.Join(h.Console, next)}, {"no console", h.Deaf}} {
+				for _, fact := range [][2]string{{"last seen", seen}, {"missing", h.Missing}, {"cause", h.Cause}, {"skipped", strings.Join(skipped, ", ")}, {"tests", strings.Join(h.Tests, next)}, {"console", strings.Join(h.Console, next)}, {"no console", h.Deaf}} {
 					if fact[1] != "" {
 						a.printf("  %-10s %s\n", fact[0], fact[1])
 					}

@@ -120,6 +120,9 @@ func (g *Group) Says() string {
 	case install.Stuck, install.Paused, install.Running, install.Aside:
 		return string(g.State) + " at " + g.Stage.String()
 	}
+	if n := len(g.Skipped); n > 0 {
+		return string(g.State) + ", " + fleet.Count(n, "stage") + " skipped"
+	}
 	return string(g.State)
 }
 

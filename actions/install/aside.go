@@ -1,0 +1,61 @@
+package install
+
+import (
+	"context"
+	"fmt"
+
+	"ringside/actions"
+)
+
+// aside returns the step that gives up on a host. It also clears the boot device if an
+// interrupted run has left it set.
+func (j *job) aside() actions.Step {
+	book := j.set.Book
+	mark := func(aside bool) error {
+		r, err := book.Record(j.Name)
+		if r.Aside = aside; err != nil {
+			return err
+		}
+		return book.Put(r)
+	}
+	return actions.Step{Target: Target(j.host), Name: "set " + j.Name + " aside",
+		Done: func(context.Context) (bool, error) {
+			r, err := book.Record(j.Name)
+			return r.Aside && !r.Armed, err
+		},
+		Do: func(ctx context.Context, _ actions.Progress) (err error) {
+			if err := mark(true); err != nil {
+				return err
+			}
+			if j.record, err = book.Record(j.Name); err != nil || !j.record.Armed {
+				return err
+			}
+			if err := j.disarm(ctx); err != nil {
+				return fmt.Errorf("it is set aside, but may still boot from the network: %w", err)
+			}
+			return nil
+		},
+		Undo: func(context.Context, actions.Progress) error { return mark(false) },
+		Undone: func(context.Context) (bool, error) {
+			r, err := book.Record(j.Name)
+			return !r.Aside, err
+		},
+	}
+}
+
+// disarm clears the boot device of a host that no run follows any more, and records that
+// unless another run has taken the host over.
+func (j *job) disarm(ctx context.Context) error {
+	if j.bmc == nil {
+		return fmt.Errorf("%s has no BMC in the configuration", j.Name)
+	}
+	if err := j.pxeOff(ctx); err != nil {
+		return err
+	}
+	r, err := j.set.Book.Record(j.Name)
+	if err != nil || r.Run != j.record.Run || !r.Armed {
+		return err
+	}
+	r.Armed = false
+	return j.set.Book.Put(r)
+}
