@@ -49,6 +49,12 @@ func readGo(t *tally, in *bufio.Reader) error {
 		return true
 	})
 	for key, i := range t.index {
+		// A benchmark that passes has no result of its own.
+		if pkg, name, _ := strings.Cut(key, " "); strings.HasPrefix(name, "Benchmark") && t.Tests[i].Status == Lost && t.Tests[t.index[pkg]].Status == Passed {
+			t.end(&t.Tests[i], Passed)
+		}
+	}
+	for key, i := range t.index {
 		x := t.Tests[i]
 		for end := range len(key) {
 			if key[end] != ' ' && (key[end] != '/' || !strings.Contains(key[:end], " ")) {
@@ -75,7 +81,7 @@ func readGo(t *tally, in *bufio.Reader) error {
 // but before Go 1.24 a package that failed to build was reported only in this way.
 func (t *tally) goMessage(n int, line string) {
 	switch words := strings.Fields(line); {
-	case strings.HasPrefix(line, "{"):
+	case strings.HasPrefix(line, "{"), strings.Contains(line, `"Action":`):
 		t.problem("line %d is truncated or damaged", n)
 	case strings.HasPrefix(line, "FAIL\t") && len(words) > 1:
 		x := t.test(words[1])

@@ -33,6 +33,9 @@ func (l *lenient) ReadByte() (byte, error) {
 	}
 	for len(l.rest) == 0 {
 		r, size, err := l.in.ReadRune()
+		if r == '&' {
+			r = l.control()
+		}
 		switch {
 		case err != nil:
 			return 0, err
@@ -50,6 +53,24 @@ func (l *lenient) ReadByte() (byte, error) {
 	b := l.rest[0]
 	l.rest = l.rest[1:]
 	return b, nil
+}
+
+// control reads the rest of a reference to a control character, such as "&#27;", and returns
+// that character. For anything else, it reads nothing and returns the ampersand.
+func (l *lenient) control() rune {
+	next, _ := l.in.Peek(len("#x001b;")) // the next read reports any error
+	ref, _, ended := strings.Cut(string(next), ";")
+	digits, numeric := strings.CutPrefix(ref, "#")
+	base := 10
+	if hex, ok := strings.CutPrefix(digits, "x"); ok {
+		digits, base = hex, 16
+	}
+	n, err := strconv.ParseUint(digits, base, 5) // up to 31
+	if !ended || !numeric || err != nil {
+		return '&'
+	}
+	_, _ = l.in.Discard(len(ref) + 1) // cannot fail after Peek
+	return rune(n)
 }
 
 // escape replaces ESC during XML parsing, so that whole colour sequences can be removed
@@ -78,7 +99,7 @@ var junitEnds = map[string]Status{"failure": Failed, "error": Failed, "skipped":
 
 // junitStatuses maps a test case's status attribute, which GoogleTest, CTest and Ginkgo write.
 var junitStatuses = map[string]Status{
-	"notrun": Skipped, "disabled": Skipped, "skipped": Skipped, "pending": Skipped,
+	"notrun": NotRun, "disabled": Skipped, "skipped": Skipped, "pending": Skipped,
 	"fail": Failed, "failed": Failed, "failure": Failed, "error": Failed, "panicked": Failed, "timedout": Failed, "aborted": Failed, "interrupted": Failed,
 }
 
@@ -116,6 +137,9 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 				id := strings.TrimPrefix(attribute(e, "classname")+"."+attribute(e, "name"), ".")
 				x = t.test(fmt.Sprint(cases, id)) // names may repeat
 				status = cmp.Or(junitStatuses[strings.ToLower(attribute(e, "status"))], Passed)
+				if status == NotRun && strings.Contains(id, "DISABLED_") { // GoogleTest's way to skip
+					status = Skipped
+				}
 				x.ID, x.Status = name(id), Lost
 				_, x.Setup = setUp(id)
 				if s, _ := strconv.ParseFloat(strings.ReplaceAll(attribute(e, "time"), ",", ""), 64); s > 0 && !math.IsInf(s, 0) {

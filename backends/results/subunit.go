@@ -166,7 +166,7 @@ func (t *tally) packet(flags int64, f *fields) bool {
 		file, content = f.text(), f.text()
 	}
 	if f.short || id == "" {
-		return !f.short
+		return !f.short && subunitEnds[flags&7] != Failed // a failure must name its test
 	}
 	x := t.test(id)
 	_, x.Setup = setUp(id)
