@@ -162,11 +162,9 @@ func (x *run) stage(lanes [][]int) {
 		workers = len(lanes)
 	}
 	next := make(chan []int)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for range workers {
-		wg.Add(1)
-		safe.Go("run "+x.id, func() {
-			defer wg.Done()
+		wg.Go("run "+x.id, func() {
 			for lane := range next {
 				x.lane(lane)
 			}

@@ -45,12 +45,10 @@ func (n *names) resolve(ctx context.Context, hosts []string) {
 	ctx, cancel := context.WithTimeout(ctx, lookupLimit)
 	defer cancel()
 	turn := make(chan struct{}, lookupMost)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for _, host := range n.due(hosts) {
-		wg.Add(1)
 		turn <- struct{}{}
-		safe.Go("look up "+host, func() {
-			defer wg.Done()
+		wg.Go("look up "+host, func() {
 			defer func() { <-turn }()
 			if ctx.Err() != nil {
 				return // the next plan will retry

@@ -135,16 +135,14 @@ func (s *Set) previewAll(ctx context.Context, b *change.Book, revision string, h
 	defer time.AfterFunc(limit(b.Change), stop).Stop()
 	var (
 		mu           sync.Mutex
-		wg           sync.WaitGroup
+		wg           safe.Group
 		good, others int
 		failed       error
 		first        time.Time // when the first successful result arrived
 		timer        *time.Timer
 	)
 	for _, h := range hosts {
-		wg.Add(1)
-		safe.Go("preview on "+h.Name, func() {
-			defer wg.Done()
+		wg.Go("preview on "+h.Name, func() {
 			defer b.SetBusy(h.Name, false)
 			run := change.Run{Change: b.Change, Revision: f.Revision, Host: s.hosts[h.Name].Host, ID: id, Preview: true}
 			p := &change.Preview{Key: f.Key()}

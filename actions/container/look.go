@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -112,12 +111,10 @@ func (r reading) trouble() (guard string, level actions.Level, text string) {
 func readAll(ctx context.Context, engines Engines, targets []fleet.Target) []reading {
 	out := make([]reading, len(targets))
 	turn := make(chan struct{}, parallel)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, t := range targets {
-		wg.Add(1)
 		turn <- struct{}{}
-		safe.Go("read "+t.String(), func() {
-			defer wg.Done()
+		wg.Go("read "+t.String(), func() {
 			defer func() { <-turn }()
 			out[i] = read(ctx, engines, t)
 		})

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -125,11 +124,9 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 // ask queries all engines concurrently.
 func (l *look) ask(ctx context.Context) {
 	l.found = make([]found, len(l.engines))
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, name := range l.engines {
-		wg.Add(1)
-		safe.Go("ask "+name, func() {
-			defer wg.Done()
+		wg.Go("ask "+name, func() {
 			ctx, cancel := context.WithTimeout(ctx, askLimit)
 			defer cancel()
 			l.found[i] = l.askOne(ctx, name)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"ringside/actions"
 	"ringside/actions/service"
@@ -29,7 +28,7 @@ func (l *look) askSyncs(ctx context.Context) {
 		err   error
 	}
 	answers := map[string]*answer{} // keyed by repository, since a site's engines share one
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, f := range l.found {
 		repository := l.repository(l.engines[i])
 		if f.err != nil || answers[repository] != nil {
@@ -37,9 +36,7 @@ func (l *look) askSyncs(ctx context.Context) {
 		}
 		a := &answer{}
 		answers[repository] = a
-		wg.Add(1)
-		safe.Go("check syncs to "+repository, func() {
-			defer wg.Done()
+		wg.Go("check syncs to "+repository, func() {
 			a.bring, a.err = syncs.Behind(ctx, l.env.Fleet, l.registries, repository, l.want.tag)
 		})
 	}

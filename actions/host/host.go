@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -118,10 +117,9 @@ func (hosts Hosts) find(names []string) (out []*ssh.Host, err error) {
 
 // each calls f for all hosts concurrently.
 func each(hosts []*ssh.Host, f func(i int, h *ssh.Host)) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, h := range hosts {
-		wg.Add(1)
-		safe.Go("ask "+h.Spec().Name, func() { defer wg.Done(); f(i, h) })
+		wg.Go("ask "+h.Spec().Name, func() { f(i, h) })
 	}
 	wg.Wait()
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -97,12 +96,10 @@ type reading struct {
 func (a act) readAll(ctx context.Context, c Controllers, targets []fleet.Target) []reading {
 	out := make([]reading, len(targets))
 	turn := make(chan struct{}, most)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, t := range targets {
-		wg.Add(1)
 		turn <- struct{}{}
-		safe.Go("read "+t.Name, func() {
-			defer wg.Done()
+		wg.Go("read "+t.Name, func() {
 			defer func() { <-turn }()
 			out[i] = a.readOne(ctx, c, t)
 		})

@@ -130,15 +130,13 @@ func read(ctx context.Context, engines Engines, targets []fleet.Target, held sto
 	ctx, cancel := context.WithTimeout(ctx, docker.StockLimit)
 	defer cancel()
 	var mu sync.Mutex
-	var wg sync.WaitGroup
+	var wg safe.Group
 	found, failed := map[string]*stock.Item{}, map[string]error{}
 	for i, t := range targets {
 		if slices.ContainsFunc(targets[:i], func(o fleet.Target) bool { return o.Scope == t.Scope }) {
 			continue
 		}
-		wg.Add(1)
-		safe.Go("read "+t.Kind+"s of "+t.Scope, func() {
-			defer wg.Done()
+		wg.Go("read "+t.Kind+"s of "+t.Scope, func() {
 			list, err := readEngine(ctx, engines, t, held)
 			mu.Lock()
 			defer mu.Unlock()

@@ -61,16 +61,14 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 	}
 	found := make([][]actions.Finding, len(removed))
 	turn := make(chan struct{}, readMost)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, r := range removed {
 		e, ok := engines.Engine(r.Container.Scope)
 		if !ok {
 			continue // the plan cannot reach it either
 		}
-		wg.Add(1)
 		turn <- struct{}{}
-		safe.Go("read what "+r.Container.String()+" wrote", func() {
-			defer wg.Done()
+		wg.Go("read what "+r.Container.String()+" wrote", func() {
 			defer func() { <-turn }()
 			left, err := e.Left(ctx, cmp.Or(r.Container.ID, r.Container.Name))
 			switch {

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -188,13 +187,11 @@ func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 
 // askAll tests all routes concurrently. Identical failures are reported once.
 func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	var good atomic.Int64
 	errs := make([]error, len(g.Ways))
 	for i, way := range g.Ways {
-		wg.Add(1)
-		safe.Go("ask "+way.String(), func() {
-			defer wg.Done()
+		wg.Go("ask "+way.String(), func() {
 			slowest, err := g.ask(ctx, way, func(n int) { p.Amount(good.Add(int64(n)), int64(len(g.Ways)*g.Times), "requests") })
 			if errs[i] = err; err == nil {
 				p.Log("%s %s: %s, slowest %s", g.Colour, way, fleet.Count(g.Times, "good test request"), fleet.Span(slowest))

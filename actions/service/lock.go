@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -103,11 +102,9 @@ func (l Lock) read(ctx context.Context, limit time.Duration) []marker {
 			out = append(out, marker{engine: e})
 		}
 	}
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i := range out {
-		wg.Add(1)
-		safe.Go("read the lock of "+l.Service.Name, func() {
-			defer wg.Done()
+		wg.Go("read the lock of "+l.Service.Name, func() {
 			m := &out[i]
 			if m.is, m.err = m.engine.Get(ctx, l.name()); docker.IsNotFound(m.err) {
 				m.is, m.err = nil, nil

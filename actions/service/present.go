@@ -185,11 +185,9 @@ func (w Without) Proxies(service string) (out []*traffic.Proxy) {
 // AnswerLimit.
 func Views(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
 	out := make([]*traffic.View, len(proxies))
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, x := range proxies {
-		wg.Add(1)
-		safe.Go("look at "+x.Name(), func() {
-			defer wg.Done()
+		wg.Go("look at "+x.Name(), func() {
 			ctx, cancel := context.WithTimeout(ctx, x.Allow(AnswerLimit))
 			defer cancel()
 			out[i], _ = x.Look(ctx)

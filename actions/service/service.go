@@ -47,13 +47,11 @@ func Look(ctx context.Context, w World, s fleet.Service) impact.Service {
 
 func look(ctx context.Context, w World, s fleet.Service, engineLimit time.Duration) impact.Service {
 	var mu sync.Mutex
-	var wg sync.WaitGroup
+	var wg safe.Group
 	engines := map[string]impact.Reading[[]*docker.Container]{}
 	proxies := map[string]impact.Reading[*traffic.Facts]{}
 	side := func(what string, limit time.Duration, f func(context.Context)) {
-		wg.Add(1)
-		safe.Go("read "+what, func() {
-			defer wg.Done()
+		wg.Go("read "+what, func() {
 			ctx, cancel := context.WithTimeout(ctx, limit)
 			defer cancel()
 			f(ctx)

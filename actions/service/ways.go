@@ -126,13 +126,11 @@ func Ways(ctx context.Context, w World, st impact.Service) (ways []Way, blind ma
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
 	var mu sync.Mutex
-	var wg sync.WaitGroup
+	var wg safe.Group
 	found := map[string]Way{}
 	blind = map[string]string{}
 	try := func(name string, f func() (Way, error)) {
-		wg.Add(1)
-		safe.Go("find a test route to "+name, func() {
-			defer wg.Done()
+		wg.Go("find a test route to "+name, func() {
 			way, err := f()
 			mu.Lock()
 			defer mu.Unlock()

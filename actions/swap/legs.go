@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -33,10 +32,9 @@ func endpointsOf(env *actions.Env, name string) []endpoint.Target {
 // each calls f concurrently for each index from 0 to n-1, and waits for all calls to
 // return.
 func each(n int, f func(i int)) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i := range n {
-		wg.Add(1)
-		safe.Go("compare legs", func() { defer wg.Done(); f(i) })
+		wg.Go("compare legs", func() { f(i) })
 	}
 	wg.Wait()
 }

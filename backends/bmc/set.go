@@ -79,7 +79,7 @@ func enter(ctx context.Context, lanes chan struct{}) (leave func(), err error) {
 func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func(host string, f *Facts, err error)) {
 	var (
 		mu    sync.Mutex
-		wg    sync.WaitGroup
+		wg    safe.Group
 		lanes = make(chan struct{}, max(parallel, 1))
 	)
 	tell := func(host string, f *Facts, err error) {
@@ -93,9 +93,7 @@ func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func
 			tell(c.host.Name, nil, c.fail("read power", err))
 			continue
 		}
-		wg.Add(1)
-		safe.Go("sweep "+c.host.Name, func() {
-			defer wg.Done()
+		wg.Go("sweep "+c.host.Name, func() {
 			defer leave()
 			f, err := c.Status(ctx)
 			tell(c.host.Name, f, err)
@@ -133,12 +131,10 @@ func (s *Set) pick(hosts []string, tell func(string, *Facts, error)) []*Controll
 // slowest BMC, at most 2 seconds, and may be called more than once. Failing to close a
 // session is not an error: the work is done, and the session will expire.
 func (s *Set) Close() {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	s.secrets.forget()
 	for _, c := range s.controllers {
-		wg.Add(1)
-		safe.Go("close "+c.Name(), func() {
-			defer wg.Done()
+		wg.Go("close "+c.Name(), func() {
 			if err := c.Close(context.Background()); err != nil {
 				slog.Debug("session not closed", "bmc", c.host.Name, "error", err)
 			}

@@ -303,13 +303,12 @@ const atOnce = 8
 func each(ctx context.Context, n int, f func(ctx context.Context, i int) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	slots := make(chan struct{}, atOnce)
 	for i := 0; i < n && ctx.Err() == nil; i++ {
 		slots <- struct{}{}
-		wg.Add(1)
-		safe.Go("cloud request", func() {
-			defer func() { <-slots; wg.Done() }()
+		wg.Go("cloud request", func() {
+			defer func() { <-slots }()
 			if err := f(ctx, i); err != nil {
 				cancel(err)
 			}

@@ -158,15 +158,13 @@ func (e *Engine) withLayers(ctx context.Context, cl *client.Client, images []*Im
 	}
 	var (
 		mu     sync.Mutex
-		wg     sync.WaitGroup
+		wg     safe.Group
 		failed error
 		now    = make(map[string]layering, len(images))
 		jobs   = make(chan *Image)
 	)
 	for range imageLanes {
-		wg.Add(1)
-		safe.Go("inspect images of "+e.Name(), func() {
-			defer wg.Done()
+		wg.Go("inspect images of "+e.Name(), func() {
 			for img := range jobs {
 				l, ok := before[img.ID]
 				var err error

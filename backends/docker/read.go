@@ -178,14 +178,12 @@ func (e *Engine) inspectAll(ctx context.Context, cl *client.Client, ids []string
 	var (
 		over error
 		mu   sync.Mutex
-		wg   sync.WaitGroup
+		wg   safe.Group
 		out  = make(map[string]known, len(ids))
 		jobs = make(chan string)
 	)
 	for range min(inspectLanes, len(ids)) {
-		wg.Add(1)
-		safe.Go("docker inspect", func() {
-			defer wg.Done()
+		wg.Go("docker inspect", func() {
 			for id := range jobs {
 				one, cancel := context.WithTimeout(ctx, limit)
 				in, err := cl.ContainerInspect(one, id, client.ContainerInspectOptions{})

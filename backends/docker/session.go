@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/safe"
 )
 
 // Rate limit for background inspections. At this rate, 10,000 containers take a few minutes
@@ -63,9 +62,7 @@ func (w *watcher) run(ctx context.Context) error {
 			if ids := w.table.unknown(w.lookedAt(), trickleBatch); len(ids) > 0 && !busy {
 				busy = true
 				asked := w.table.pick(ids)
-				w.wg.Add(1)
-				safe.Go("inspect "+w.Name(), func() {
-					defer w.wg.Done()
+				w.wg.Go("inspect "+w.Name(), func() {
 					knowns, _ := w.inspectAll(ctx, w.cl, ids, inspectLimit)
 					w.inspected <- inspected{asked, knowns}
 				})

@@ -139,7 +139,7 @@ func (e *Engine) Sample(ctx context.Context, ids []string, gap time.Duration) (*
 func (e *Engine) sample(ctx context.Context, cl *client.Client, ids []string) (samples map[string]sample, err error) {
 	var (
 		mu   sync.Mutex
-		wg   sync.WaitGroup
+		wg   safe.Group
 		jobs = make(chan string, len(ids))
 	)
 	samples = make(map[string]sample, len(ids))
@@ -148,9 +148,7 @@ func (e *Engine) sample(ctx context.Context, cl *client.Client, ids []string) (s
 	}
 	close(jobs)
 	for range min(statsLanes, len(ids)) {
-		wg.Add(1)
-		safe.Go("docker stats", func() {
-			defer wg.Done()
+		wg.Go("docker stats", func() {
 			for id := range jobs {
 				s, ok, bad := poll(ctx, cl, id)
 				mu.Lock()

@@ -32,9 +32,8 @@ const (
 // "/stats", until ctx is done. It follows the engine's events, relists after every reconnect
 // and once a minute, and retries with backoff while the engine is unreachable.
 func (e *Engine) Watch(ctx context.Context, report func(fleet.Reading)) {
-	var wg sync.WaitGroup
-	wg.Add(1)
-	safe.Go("stats "+e.Name(), func() { defer wg.Done(); e.watchStats(ctx, report) })
+	var wg safe.Group
+	wg.Go("stats "+e.Name(), func() { e.watchStats(ctx, report) })
 	defer wg.Wait()
 	defer e.latest.Store(nil)
 
@@ -88,9 +87,8 @@ func (e *Engine) session(ctx context.Context, t *table, report func(fleet.Readin
 	if err != nil {
 		return err
 	}
-	w.wg.Add(2)
-	safe.Go("events "+e.Name(), func() { defer w.wg.Done(); w.gather(ctx, stream, cancel) })
-	safe.Go("heartbeat "+e.Name(), func() { defer w.wg.Done(); w.heartbeat(ctx, cancel) })
+	w.wg.Go("events "+e.Name(), func() { w.gather(ctx, stream, cancel) })
+	w.wg.Go("heartbeat "+e.Name(), func() { w.heartbeat(ctx, cancel) })
 	if err := w.list(ctx, began); err != nil {
 		return cause(ctx, err)
 	}
@@ -125,7 +123,7 @@ type watcher struct {
 	at     time.Time     // when they were last confirmed
 	took   time.Duration // duration of the last read
 	report func(fleet.Reading)
-	wg     sync.WaitGroup // the session's goroutines
+	wg     safe.Group // the session's goroutines
 
 	inspected chan inspected
 	alive     chan time.Time // times of successful heartbeats

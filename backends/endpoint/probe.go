@@ -25,15 +25,15 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	}
 	r := &Report{Name: t.Name, URL: t.ShownURL(), Host: fleet.Clean(p.url.Hostname()), Port: p.port, At: time.Now(), server: t.Server}
 	lost := watchStalls()
-	var g group
+	var g safe.Group
 	record := sync.OnceValue(func() *Record { return p.record(ctx) })
-	g.start(func() { record() })
+	g.Go("probe an endpoint", func() { record() })
 	err = p.resolve(ctx, r)
 	for _, a := range r.Addresses {
 		a.twin = slices.ContainsFunc(r.Addresses, func(b *Address) bool { return b != a && b.At.Addr() == a.At.Addr() })
 	}
 	for _, a := range r.Addresses {
-		g.start(func() { p.address(ctx, a, record) })
+		g.Go("probe an endpoint", func() { p.address(ctx, a, record) })
 	}
 	g.Wait()
 	r.Record, r.Took = record(), since(r.At)
@@ -52,14 +52,6 @@ func Probe(ctx context.Context, t Target) (*Report, error) {
 	}
 	r.judge()
 	return r, nil
-}
-
-// group runs functions concurrently.
-type group struct{ sync.WaitGroup }
-
-func (g *group) start(f func()) {
-	g.Add(1)
-	safe.Go("probe an endpoint", func() { defer g.Done(); f() })
 }
 
 // watchStalls measures how long this process is prevented from running, for example by an
@@ -127,10 +119,11 @@ func (p *prober) address(ctx context.Context, a *Address, record func() *Record)
 		}
 		return l
 	}
-	var tcp, rest group
-	tcp.start(func() { a.Legs[h1] = leg(HTTP1, a.At.Port()) })
-	tcp.start(func() { a.Legs[h2] = leg(HTTP2, a.At.Port()) })
-	rest.start(func() { a.Legs[h3] = leg(HTTP3, a.At.Port()) })
+	const where = "probe an endpoint"
+	var tcp, rest safe.Group
+	tcp.Go(where, func() { a.Legs[h1] = leg(HTTP1, a.At.Port()) })
+	tcp.Go(where, func() { a.Legs[h2] = leg(HTTP2, a.At.Port()) })
+	rest.Go(where, func() { a.Legs[h3] = leg(HTTP3, a.At.Port()) })
 	tcp.Wait()
 	if a.serves() {
 		a.AltSvc = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.Legs[h1].altSvc, a.Legs[h2].altSvc))))
@@ -139,7 +132,7 @@ func (p *prober) address(ctx context.Context, a *Address, record func() *Record)
 			if port != p.port && port != a.At.Port() {
 				others = append(others, Leg{})
 				l := &others[len(others)-1]
-				rest.start(func() { *l = leg(protocol, port) })
+				rest.Go(where, func() { *l = leg(protocol, port) })
 			}
 		}
 		for _, port := range a.AltSvc {

@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/ports"
 	"ringside/backends/lab/web"
 )
@@ -273,10 +274,10 @@ func TestTheWaitForATurnIsNotATimeOut(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		targets := slices.Repeat([]Target{mute("https://app.test/", "192.0.2.1")}, atOnce*int(readLimit/usualLimit+1))
-		var g group
+		var g safe.Group
 		var unread atomic.Int64
 		for _, s := range Sources(targets) {
-			g.start(func() {
+			g.Go("probe an endpoint", func() {
 				if s.read(t.Context()).Err != nil {
 					unread.Add(1)
 				}

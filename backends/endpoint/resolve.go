@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
 	"ringside/backends/fleet/sorts"
 )
 
@@ -44,9 +45,9 @@ func (p *prober) resolve(ctx context.Context, r *Report) error {
 
 	var six, four []netip.Addr
 	var err6, err4 error
-	var g group
-	g.start(func() { six, err6 = p.lookUp(ctx, "ip6", host) })
-	g.start(func() { four, err4 = p.lookUp(ctx, "ip4", host) })
+	var g safe.Group
+	g.Go("probe an endpoint", func() { six, err6 = p.lookUp(ctx, "ip6", host) })
+	g.Go("probe an endpoint", func() { four, err4 = p.lookUp(ctx, "ip4", host) })
 	g.Wait()
 	if err := errors.Join(err4, err6); err != nil && len(six)+len(four) == 0 {
 		return &fleet.Error{Why: "cannot look up " + host + ": " + dnsReason(err), Hint: "check this machine's DNS server", Err: err}

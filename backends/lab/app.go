@@ -73,9 +73,7 @@ func (e *Engine) bind(c *instance) error {
 	ln = e.lab.secured(ln, a.release)
 	a.server, a.port = &http.Server{Handler: a, ErrorLog: nobody}, ln
 	c.app = a
-	e.lab.apps.Add(1)
-	safe.Go("lab app "+c.name, func() {
-		defer e.lab.apps.Done()
+	e.lab.apps.Go("lab app "+c.name, func() {
 		_ = a.server.Serve(ln) // returns ErrServerClosed after unbind
 	})
 	return nil

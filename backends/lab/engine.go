@@ -54,7 +54,7 @@ type serving struct {
 	server *http.Server
 	ctx    context.Context // done when the engine is stopped
 	cancel context.CancelFunc
-	wg     sync.WaitGroup // the accept loop, the task loop and every request
+	wg     safe.Group // the accept loop, the task loop and every request
 
 	mu       sync.Mutex
 	hijacked map[net.Conn]bool
@@ -144,15 +144,10 @@ func (e *Engine) serve() error {
 		BaseContext: func(net.Listener) context.Context { return s.ctx },
 	}
 	e.serving = s
-	s.wg.Add(2)
-	safe.Go("lab "+e.opts.Name, func() {
-		defer s.wg.Done()
+	s.wg.Go("lab "+e.opts.Name, func() {
 		_ = s.server.Serve(ln) // returns ErrServerClosed after Stop
 	})
-	safe.Go("lab life "+e.opts.Name, func() {
-		defer s.wg.Done()
-		e.live(s.ctx)
-	})
+	s.wg.Go("lab life "+e.opts.Name, func() { e.live(s.ctx) })
 	return nil
 }
 

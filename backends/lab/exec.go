@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/moby/moby/api/types/container"
@@ -128,10 +127,8 @@ func (e *Engine) begin(id string, req container.ExecStartRequest) (x *execution,
 // session runs the command, interrupting its input if the container exits.
 func (e *Engine) session(ctx context.Context, x *execution, input io.Reader, output io.Writer, interrupt func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	watching.Add(1)
-	safe.Go("lab exec", func() {
-		defer watching.Done()
+	var watching safe.Group
+	watching.Go("lab exec", func() {
 		e.untilDeath(ctx, x.container, x.life)
 		cancel()
 		interrupt()

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/bmc"
 	"ringside/backends/lab/cloud"
 	"ringside/backends/lab/ports"
@@ -46,8 +47,8 @@ type Lab struct {
 	ownDir   string // removed on Close
 	engines  []*Engine
 	services []*labService
-	ports    ports.Set      // the services' ports
-	apps     sync.WaitGroup // running apps
+	ports    ports.Set  // the services' ports
+	apps     safe.Group // running apps
 	fronts   fronts
 	bmcs     *bmc.BMCs
 	cluster  *swift.Cluster // nil if there is none
@@ -64,7 +65,7 @@ type Lab struct {
 	library    *registry.Library
 	registries []siteRegistry
 	authority  string // path of the registries' CA certificate
-	building   sync.WaitGroup
+	building   safe.Group
 	stopBuilds func() // nil if no builds are running
 
 	mu           sync.Mutex

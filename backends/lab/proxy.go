@@ -53,7 +53,7 @@ type proxying struct {
 	admin net.Listener
 	ctx   context.Context
 	stop  context.CancelFunc
-	wg    sync.WaitGroup
+	wg    safe.Group
 }
 
 // A backend holds the servers and counters of one colour.
@@ -124,9 +124,8 @@ func (p *Proxy) start() error {
 	r := &proxying{front: &http.Server{Handler: p}, admin: admin}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	p.running = r
-	r.wg.Add(2)
-	safe.Go("lab proxy "+p.name, func() { defer r.wg.Done(); _ = r.front.Serve(ln) })
-	safe.Go("lab proxy socket "+p.name, func() { defer r.wg.Done(); p.administer(r) })
+	r.wg.Go("lab proxy "+p.name, func() { _ = r.front.Serve(ln) })
+	r.wg.Go("lab proxy socket "+p.name, func() { p.administer(r) })
 	return nil
 }
 
@@ -350,9 +349,7 @@ func (p *Proxy) administer(r *proxying) {
 		if err != nil {
 			return
 		}
-		r.wg.Add(1)
-		safe.Go("lab proxy command", func() {
-			defer r.wg.Done()
+		r.wg.Go("lab proxy command", func() {
 			defer conn.Close()
 			stop := context.AfterFunc(r.ctx, func() { conn.Close() })
 			defer stop()

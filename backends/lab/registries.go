@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/registry"
 )
 
@@ -172,11 +171,7 @@ func (l *Lab) startRegistries(demo bool) error {
 	if demo && l.opts.Speed > 0 {
 		ctx, cancel := context.WithCancel(context.Background())
 		l.stopBuilds = cancel
-		l.building.Add(1)
-		safe.Go("lab builds", func() {
-			defer l.building.Done()
-			l.builds(ctx)
-		})
+		l.building.Go("lab builds", func() { l.builds(ctx) })
 	}
 	return nil
 }

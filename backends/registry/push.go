@@ -37,11 +37,9 @@ func (p *pusher) transfer(ctx context.Context, root *node) error {
 func sideBySide(ctx context.Context, jobs []func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for _, job := range jobs {
-		wg.Add(1)
-		safe.Go("copy", func() {
-			defer wg.Done()
+		wg.Go("copy", func() {
 			if err := job(ctx); err != nil {
 				cancel(err)
 			}

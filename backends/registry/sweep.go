@@ -109,12 +109,10 @@ const repositoriesAtOnce = 8
 // each calls f for 0 through n-1, with up to atOnce calls running at a time, and waits for
 // all of them to return.
 func each(n, atOnce int, f func(int)) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	next := make(chan int)
 	for range min(n, atOnce) {
-		wg.Add(1)
-		safe.Go("registry", func() {
-			defer wg.Done()
+		wg.Go("registry", func() {
 			for i := range next {
 				f(i)
 			}
@@ -330,7 +328,7 @@ func (w *sweep) heads(ctx context.Context, r *Repository, tags []string, source,
 	tags = slices.Compact(tags)
 	out := make([]Tag, len(tags))
 	here := make([]bool, len(tags))
-	var wg sync.WaitGroup
+	var wg safe.Group
 	var mu sync.Mutex
 	var down error
 	for i, t := range tags {
@@ -341,9 +339,7 @@ func (w *sweep) heads(ctx context.Context, r *Repository, tags []string, source,
 		if ctx.Err() != nil {
 			break
 		}
-		wg.Add(1)
-		safe.Go("registry", func() {
-			defer wg.Done()
+		wg.Go("registry", func() {
 			defer func() { <-w.slots }()
 			var a, b seen
 			var errA, errB error

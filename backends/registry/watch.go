@@ -23,9 +23,8 @@ const (
 // Watch reports the sync as *Facts under Name, and its running transfers as
 // *Activity under Name + "/activity", until ctx is done.
 func (s *Sync) Watch(ctx context.Context, report func(fleet.Reading)) {
-	var wg sync.WaitGroup
-	wg.Add(1)
-	safe.Go("activity "+s.Name(), func() { defer wg.Done(); s.activity.watch(ctx, s.Name()+"/activity", report) })
+	var wg safe.Group
+	wg.Go("activity "+s.Name(), func() { s.activity.watch(ctx, s.Name()+"/activity", report) })
 	defer wg.Wait()
 
 	w := &watcher{Sync: s, report: report, byName: map[string]*Repository{}}

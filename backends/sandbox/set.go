@@ -205,10 +205,9 @@ func Roomiest(ctx context.Context, places []Place) (Place, error) {
 }
 
 func each(places []Place, do func(int, Place)) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, p := range places {
-		wg.Add(1)
-		safe.Go("sandboxes on "+p.Target().Name, func() { defer wg.Done(); do(i, p) })
+		wg.Go("sandboxes on "+p.Target().Name, func() { do(i, p) })
 	}
 	wg.Wait()
 }

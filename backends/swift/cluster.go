@@ -121,10 +121,9 @@ func enter(ctx context.Context, places chan struct{}) (leave func()) {
 // Watch polls the rings, nodes, proxies and API, each on its own schedule, until ctx is
 // done. It takes the list of nodes from the rings.
 func (c *Cluster) Watch(ctx context.Context, report func(fleet.Reading)) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	start := func(what string, f func()) {
-		wg.Add(1)
-		safe.Go(c.Name()+" "+what, func() { defer wg.Done(); f() })
+		wg.Go(c.Name()+" "+what, f)
 	}
 	defer c.close()
 	defer wg.Wait()
@@ -239,15 +238,13 @@ func (c *Cluster) Sweep(ctx context.Context, report func(fleet.Reading)) error {
 }
 
 func (c *Cluster) sweep(ctx context.Context, report func(fleet.Reading)) error {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	defer wg.Wait()
 	for _, p := range c.proxies {
-		wg.Add(1)
-		safe.Go(c.Name()+" proxy", func() { defer wg.Done(); p.read(ctx, report) })
+		wg.Go(c.Name()+" proxy", func() { p.read(ctx, report) })
 	}
 	if c.api != nil {
-		wg.Add(1)
-		safe.Go(c.Name()+" api", func() { defer wg.Done(); c.api.read(ctx, c.limit()*5/4, report) })
+		wg.Go(c.Name()+" api", func() { c.api.read(ctx, c.limit()*5/4, report) })
 	}
 	r, err := c.rings.read(ctx, report)
 	if err != nil {
@@ -255,8 +252,7 @@ func (c *Cluster) sweep(ctx context.Context, report func(fleet.Reading)) error {
 	}
 	for _, p := range r.places(c.spec) {
 		n := c.newNode(p)
-		wg.Add(1)
-		safe.Go(c.Name()+" node", func() { defer wg.Done(); n.read(ctx, report) })
+		wg.Go(c.Name()+" node", func() { n.read(ctx, report) })
 	}
 	return nil
 }

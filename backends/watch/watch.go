@@ -34,10 +34,9 @@ func Sources[T Source](list []T) []Source {
 // Once reads the sources concurrently and returns the result.
 func Once(ctx context.Context, sources ...Source) *State {
 	store := NewStore()
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for _, src := range sources {
-		wg.Add(1)
-		safe.Go("read "+src.Name(), func() { defer wg.Done(); src.Read(ctx, store.Put) })
+		wg.Go("read "+src.Name(), func() { src.Read(ctx, store.Put) })
 	}
 	wg.Wait()
 	return store.State()
@@ -56,7 +55,7 @@ type Set struct {
 	store   *Store
 	cancel  context.CancelFunc
 	ctx     context.Context
-	wg      sync.WaitGroup
+	wg      safe.Group
 	mu      sync.Mutex
 	sources map[string]Source
 }
@@ -80,11 +79,7 @@ func (s *Set) Add(src Source) {
 		panic("watch: two sources named " + src.Name())
 	}
 	s.sources[src.Name()] = src
-	s.wg.Add(1)
-	safe.Go("watch "+src.Name(), func() {
-		defer s.wg.Done()
-		src.Watch(s.ctx, s.store.Put)
-	})
+	s.wg.Go("watch "+src.Name(), func() { src.Watch(s.ctx, s.store.Put) })
 }
 
 // Look tells each Looker which subjects are on screen. interest is keyed by source name;

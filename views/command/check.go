@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -99,11 +98,9 @@ func (a *app) checkAll(ctx context.Context, f *fleet.Fleet) []checkRow {
 	}
 	rows := make([]checkRow, len(tests))
 	turn := make(chan struct{}, sweepParallel) // querying a thousand BMCs at once could flood a switch
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, t := range tests {
-		wg.Add(1)
-		safe.Go("check "+t.Kind, func() {
-			defer wg.Done()
+		wg.Go("check "+t.Kind, func() {
 			if t.Kind == "bmc" {
 				turn <- struct{}{}
 				defer func() { <-turn }()

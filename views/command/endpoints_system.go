@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -134,11 +133,9 @@ func (a *app) probe(ctx context.Context, targets []endpoint.Target) []endpoints.
 	for i := range targets {
 		targets[i].Limit = a.flags.readTimeout
 	}
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, source := range endpoint.Sources(targets) { // one source each, since two targets may have the same name
-		wg.Add(1)
-		safe.Go("probe "+targets[i].Name, func() {
-			defer wg.Done()
+		wg.Go("probe "+targets[i].Name, func() {
 			out[i] = endpoints.Seen(targets[i:i+1], watch.Once(ctx, source))[0]
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -235,7 +234,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 	}
 	store := watch.NewStore()
 	f, targets = a.withGuests(ctx, f, targets, store)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	engines := enginesOf(f, targets)
 	for _, s := range servicesAt(f, targets, engines) {
 		for _, e := range s.Engines { // the other engines that could serve the service's users
@@ -244,11 +243,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 			}
 		}
 		for _, p := range a.Proxies(s.Name) {
-			wg.Add(1)
-			safe.Go("read "+p.Name(), func() {
-				defer wg.Done()
-				store.Put(p.Read(ctx))
-			})
+			wg.Go("read "+p.Name(), func() { store.Put(p.Read(ctx)) })
 		}
 	}
 	for _, name := range engines {
@@ -256,11 +251,7 @@ func (a *app) around(ctx context.Context, targets []fleet.Target) (*watch.State,
 		if !ok { // a recorded run may name an engine that has since been removed
 			continue
 		}
-		wg.Add(1)
-		safe.Go("read "+e.Name(), func() {
-			defer wg.Done()
-			a.readEngine(ctx, e, store)
-		})
+		wg.Go("read "+e.Name(), func() { a.readEngine(ctx, e, store) })
 	}
 	if slices.ContainsFunc(targets, func(t fleet.Target) bool { return t.Kind == fleet.KindHost }) {
 		a.readClusters(ctx, a.clusters.All(), store)

@@ -205,11 +205,9 @@ func (a *app) hostsFetch() *cobra.Command {
 		ctx, cancel := a.limited(ctx, 10*time.Minute)
 		defer cancel()
 		outcomes, turns := make([]host.Outcome, len(list)), make(chan struct{}, fetchParallel)
-		var wg sync.WaitGroup
+		var wg safe.Group
 		for i, h := range list {
-			wg.Add(1)
-			safe.Go("fetch from "+names[i], func() {
-				defer wg.Done()
+			wg.Go("fetch from "+names[i], func() {
 				outcomes[i] = host.Outcome{Host: names[i], State: host.Succeeded}
 				if err := a.fetch(ctx, h, turns, from, filepath.Join(dir, names[i], path.Base(from))); err != nil {
 					outcomes[i].State, outcomes[i].Error = host.Failed, fleet.Reason(err)

@@ -96,13 +96,11 @@ watching. Months are in UTC. The exit code is 3 if a cloud did not answer.`,
 func (a *app) readUsage(ctx context.Context, period cloud.Span) (uses map[string][]cloud.Use, failed error) {
 	ctx, cancel := a.limited(ctx, 10*time.Minute)
 	defer cancel()
-	var wg sync.WaitGroup
+	var wg safe.Group
 	var mu sync.Mutex
 	uses = map[string][]cloud.Use{}
 	for _, c := range a.clouds.All() {
-		wg.Add(1)
-		safe.Go("usage of "+c.Spec.Name, func() {
-			defer wg.Done()
+		wg.Go("usage of "+c.Spec.Name, func() {
 			list, err := c.Usage(ctx, period)
 			mu.Lock()
 			defer mu.Unlock()

@@ -7,7 +7,6 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -223,11 +222,9 @@ func (a *app) live(ctx context.Context, tails []*tail, show func(*tail, docker.L
 		err error // why the log was lost
 	}
 	all := make(chan item, 256)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for _, t := range tails {
-		wg.Add(1)
-		safe.Go("follow "+t.name, func() {
-			defer wg.Done()
+		wg.Go("follow "+t.name, func() {
 			put := func(x item) {
 				select {
 				case all <- x:

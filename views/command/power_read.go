@@ -2,7 +2,6 @@ package command
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"ringside/backends/bmc"
@@ -61,12 +60,10 @@ func readFolded[T, R any](ctx context.Context, a *app, choice *hostChoice, args 
 	}
 	rows, errs := make([][]T, len(picked)), make([]error, len(picked))
 	turn := make(chan struct{}, sweepParallel)
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, h := range picked {
-		wg.Add(1)
 		turn <- struct{}{}
-		safe.Go("read "+h.Name, func() {
-			defer wg.Done()
+		wg.Go("read "+h.Name, func() {
 			defer func() { <-turn }()
 			ctx, cancel := a.limited(ctx, limit)
 			defer cancel()

@@ -3,7 +3,6 @@ package command
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"ringside/backends/docker"
@@ -46,14 +45,10 @@ func (a *app) look(ctx context.Context, names []string) (*world, error) {
 			"add engines to ringside.yaml (ringside init writes a starter file), or try ringside demo")
 	}
 	store := watch.NewStore()
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for _, spec := range w.engines {
 		e, _ := a.set.Engine(spec.Name)
-		wg.Add(1)
-		safe.Go("read "+e.Name(), func() {
-			defer wg.Done()
-			a.readEngine(ctx, e, store)
-		})
+		wg.Go("read "+e.Name(), func() { a.readEngine(ctx, e, store) })
 	}
 	wg.Wait()
 	w.state = store.State()

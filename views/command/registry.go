@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -61,11 +60,9 @@ func (a *app) registryList() *cobra.Command {
 				return err
 			}
 			rows := make([]registryRow, len(f.Registries))
-			var wg sync.WaitGroup
+			var wg safe.Group
 			for i, r := range a.registries.Registries() {
-				wg.Add(1)
-				safe.Go("ping "+r.Spec().Name, func() {
-					defer wg.Done()
+				wg.Go("ping "+r.Spec().Name, func() {
 					ctx, cancel := a.limited(ctx, readLimit)
 					defer cancel()
 					began := time.Now()

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -179,24 +178,19 @@ func (a *app) readServices(ctx context.Context, names []string, rates bool) ([]i
 		a.complain("%v", err) // without the ledger, only the rollback window and missed switches are unknown
 	}
 	if rates {
-		var wg sync.WaitGroup
+		var wg safe.Group
 		for _, s := range list {
 			for _, p := range a.proxies.Proxies(s.Name) {
-				wg.Add(1)
-				safe.Go("sample "+p.Name(), func() { defer wg.Done(); p.Read(ctx) })
+				wg.Go("sample "+p.Name(), func() { p.Read(ctx) })
 			}
 		}
 		wg.Wait()
 		time.Sleep(rateGap)
 	}
 	out := make([]impact.Service, len(list))
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, s := range list {
-		wg.Add(1)
-		safe.Go("read "+s.Name, func() {
-			defer wg.Done()
-			out[i] = service.Look(ctx, a, s)
-		})
+		wg.Go("read "+s.Name, func() { out[i] = service.Look(ctx, a, s) })
 	}
 	wg.Wait()
 	service.Mark(out, late, runs)

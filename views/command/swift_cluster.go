@@ -3,7 +3,6 @@ package command
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,11 +21,9 @@ const sweepLimit = 20 * time.Second
 // readClusters sweeps clusters in parallel and saves the readings in store. Failures are
 // recorded in the readings.
 func (a *app) readClusters(ctx context.Context, clusters []*swift.Cluster, store *watch.Store) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for _, c := range clusters {
-		wg.Add(1)
-		safe.Go("sweep "+c.Name(), func() {
-			defer wg.Done()
+		wg.Go("sweep "+c.Name(), func() {
 			ctx, cancel := a.limited(ctx, sweepLimit)
 			defer cancel()
 			began := time.Now()

@@ -6,7 +6,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -149,11 +148,9 @@ tags cannot be read; being behind does not affect it.`,
 func (a *app) compare(ctx context.Context, picked []*registry.Sync) (rows []syncRow, tags []syncTagRow, failed bool) {
 	rows = make([]syncRow, len(picked))
 	all := make([][]syncTagRow, len(picked))
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, s := range picked {
-		wg.Add(1)
-		safe.Go("compare "+s.Name(), func() {
-			defer wg.Done()
+		wg.Go("compare "+s.Name(), func() {
 			ctx, cancel := a.limited(ctx, compareLimit)
 			defer cancel()
 			began := time.Now()

@@ -65,15 +65,13 @@ func (l *logs) seek(ahead bool) tea.Cmd {
 		defer done()
 		out := hunted{of: h, reached: from}
 		errs := make([]error, len(items))
-		var wg sync.WaitGroup
+		var wg safe.Group
 		for i, it := range items {
 			e, ok := engines(it.src.spec.Name)
 			if !ok {
 				continue
 			}
-			wg.Add(1)
-			safe.Go("search the log of "+it.c.ID, func() {
-				defer wg.Done()
+			wg.Go("search the log of "+it.c.ID, func() {
 				read := h.before
 				if ahead {
 					read = h.after

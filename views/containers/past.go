@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -111,15 +110,13 @@ func (l *logs) ask(since time.Time, read func(ctx context.Context, e engine, it 
 		ctx, cancel := context.WithTimeout(context.Background(), pastLimit)
 		defer cancel()
 		errs := make([]error, len(items))
-		var wg sync.WaitGroup
+		var wg safe.Group
 		for i, it := range items {
 			e, ok := engines(it.src.spec.Name)
 			if !ok {
 				continue
 			}
-			wg.Add(1)
-			safe.Go("older log of "+it.c.ID, func() {
-				defer wg.Done()
+			wg.Go("older log of "+it.c.ID, func() {
 				var err error
 				if answer.parts[i], err = read(ctx, e, it, until[i]); err != nil {
 					errs[i] = fmt.Errorf("%s: %s", it.c.Name, fleet.Reason(err))

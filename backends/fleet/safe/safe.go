@@ -5,6 +5,7 @@ package safe
 
 import (
 	"runtime/debug"
+	"sync"
 	"sync/atomic"
 )
 
@@ -18,6 +19,15 @@ func OnPanic(h Handler) { handler.Store(&h) }
 
 // Go runs f in a goroutine.
 func Go(where string, f func()) { go Do(where, f) }
+
+// Group is a sync.WaitGroup whose goroutines pass their panics to the handler.
+type Group struct{ sync.WaitGroup }
+
+// Go runs f in a goroutine that Wait waits for.
+func (g *Group) Go(where string, f func()) {
+	g.Add(1)
+	Go(where, func() { defer g.Done(); f() })
+}
 
 // Do calls f and passes any panic to the handler.
 func Do(where string, f func()) {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/ports"
 )
 
@@ -53,7 +54,7 @@ type BMCs struct {
 	byName   map[string]*BMC
 	ctx      context.Context // cancelled by Close
 	cancel   context.CancelFunc
-	wg       sync.WaitGroup // all listener loops
+	wg       safe.Group // all listener loops
 }
 
 // Start opens a port for every BMC. They are serving by the time it returns.

@@ -13,8 +13,6 @@ import (
 	"github.com/bougou/go-ipmi/pkg/clock"
 	"github.com/bougou/go-ipmi/pkg/server"
 	"github.com/bougou/go-ipmi/pkg/types"
-
-	"ringside/backends/fleet/safe"
 )
 
 // line is a BMC's UDP port. Its server (see life) is created on the first datagram and
@@ -40,11 +38,7 @@ func listenIPMI(b *BMC, port int) (*line, error) {
 		return nil, err
 	}
 	l := &line{bmc: b, conn: conn, done: make(chan struct{})}
-	b.bmcs.wg.Add(1)
-	safe.Go("lab BMC", func() {
-		defer b.bmcs.wg.Done()
-		l.serve()
-	})
+	b.bmcs.wg.Go("lab BMC", func() { l.serve() })
 	return l, nil
 }
 

@@ -10,8 +10,6 @@ import (
 	"net/http"
 	"sync"
 	"time"
-
-	"ringside/backends/fleet/safe"
 )
 
 // web is a BMC's Redfish service on a TCP port.
@@ -43,9 +41,7 @@ func listenRedfish(b *BMC, port int) (*web, error) {
 		ErrorLog:    log.New(io.Discard, "", 0), // TLS handshake errors are expected
 		BaseContext: func(net.Listener) context.Context { return b.bmcs.ctx },
 	}
-	b.bmcs.wg.Add(1)
-	safe.Go("lab BMC", func() {
-		defer b.bmcs.wg.Done()
+	b.bmcs.wg.Go("lab BMC", func() {
 		_ = w.server.Serve(w.listener) // always returns ErrServerClosed after close
 	})
 	return w, nil

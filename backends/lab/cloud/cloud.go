@@ -116,7 +116,7 @@ type Cloud struct {
 	server   *http.Server // nil for KVM
 	secret   string
 	closed   chan struct{}
-	wg       sync.WaitGroup
+	wg       safe.Group
 
 	mu       sync.Mutex
 	machines []*machine
@@ -164,8 +164,7 @@ func Start(o Options) (c *Cloud, err error) {
 }
 
 func (c *Cloud) spawn(f func()) {
-	c.wg.Add(1)
-	safe.Go("lab cloud", func() { defer c.wg.Done(); f() })
+	c.wg.Go("lab cloud", f)
 }
 
 func (c *Cloud) file() string { return filepath.Join(c.opts.Dir, "cloud-"+c.opts.Name) }

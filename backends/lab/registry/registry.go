@@ -62,7 +62,7 @@ type Registry struct {
 	power   sync.Mutex // serializes Stop and Resume
 	address string
 	server  *http.Server // nil while stopped
-	served  sync.WaitGroup
+	served  safe.Group
 
 	mu           sync.Mutex // guards the following
 	repositories map[string]*repository
@@ -120,9 +120,7 @@ func (r *Registry) Resume() error {
 	}
 	server := &http.Server{Handler: http.HandlerFunc(r.handle), ErrorLog: silent, ConnContext: connContext}
 	r.server = server
-	r.served.Add(1)
-	safe.Go("lab registry "+r.opts.Name, func() {
-		defer r.served.Done()
+	r.served.Go("lab registry "+r.opts.Name, func() {
 		_ = server.Serve(ln) // returns ErrServerClosed after Stop
 	})
 	return nil

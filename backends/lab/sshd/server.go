@@ -12,7 +12,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"sync"
 
 	"golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
@@ -38,7 +37,7 @@ type Server struct {
 
 	ctx    context.Context
 	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	wg     safe.Group
 }
 
 // Start starts a server and writes its key files into dir. A host drops its connections if
@@ -93,8 +92,7 @@ func (s *Server) Close() {
 }
 
 func (s *Server) spawn(f func()) {
-	s.wg.Add(1)
-	safe.Go("lab sshd", func() { defer s.wg.Done(); f() })
+	s.wg.Go("lab sshd", f)
 }
 
 func (s *Server) connection(tcp net.Conn) {

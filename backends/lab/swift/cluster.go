@@ -225,11 +225,9 @@ func (c *Cluster) makeRings() error {
 	}
 	errs := make([]error, len(specs))
 	c.rings = make([]*ringFile, len(specs))
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i, s := range specs {
-		wg.Add(1)
-		safe.Go("lab ring "+s.name, func() {
-			defer wg.Done()
+		wg.Go("lab ring "+s.name, func() {
 			r, err := MakeRing(RingSpec{Devices: c.devices(), Replicas: s.replicas, PartPower: s.power, Version: s.version, Seed: c.opts.Seed + s.seed})
 			if err != nil {
 				errs[i] = err

@@ -15,7 +15,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"sync"
 	"time"
 
 	"github.com/quic-go/quic-go"
@@ -62,14 +61,13 @@ func (a *Authority) Issue(left time.Duration, names ...string) *tls.Config {
 // Servers is a group of running servers. The zero value is ready to use.
 type Servers struct {
 	open []io.Closer
-	wg   sync.WaitGroup
+	wg   safe.Group
 }
 
 // start runs serve in the background until Close closes the closers passed in open.
 func (s *Servers) start(serve func(), open ...io.Closer) {
 	s.open = append(s.open, open...)
-	s.wg.Add(1)
-	safe.Go("lab web server", func() { defer s.wg.Done(); serve() })
+	s.wg.Go("lab web server", serve)
 }
 
 // Close stops all servers.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,10 +78,9 @@ func (s *Source) Read(ctx context.Context, report func(fleet.Reading)) {
 
 // ReadAll reads hosts concurrently, whether they are watched or not.
 func ReadAll(ctx context.Context, hosts []*Host, report func(fleet.Reading)) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for _, h := range hosts {
-		wg.Add(1)
-		safe.Go("read "+h.Source, func() { defer wg.Done(); report(h.reading(ctx)) })
+		wg.Go("read "+h.Source, func() { report(h.reading(ctx)) })
 	}
 	wg.Wait()
 }
@@ -103,13 +101,12 @@ func (h *Host) reading(ctx context.Context) fleet.Reading {
 
 // Watch implements watch.Source.
 func (s *Source) Watch(ctx context.Context, report func(fleet.Reading)) {
-	var wg sync.WaitGroup
+	var wg safe.Group
 	defer wg.Wait()
 	start := func(watched bool) {
 		for _, h := range s.Hosts {
 			if h.Watched == watched {
-				wg.Add(1)
-				safe.Go("watch "+h.Source, func() { defer wg.Done(); s.poll(ctx, h, report) })
+				wg.Go("watch "+h.Source, func() { s.poll(ctx, h, report) })
 			}
 		}
 	}
