@@ -15,6 +15,7 @@ import (
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/bound"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/traffic"
 )
@@ -57,7 +58,7 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	safe.Go("watch containers during a gate", func() {
 		defer close(watched)
 		restarts := map[string]int{}
-		for pause(ctx, endedPace) {
+		for retry.Rest(ctx, endedPace, nil) {
 			if err := g.ended(ctx, restarts); err != nil {
 				fail(err)
 			}
@@ -155,7 +156,7 @@ func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err 
 		} else if ctx.Err() == nil {
 			why = err.Error()
 		}
-		if !pause(ctx, gatePace) {
+		if !retry.Rest(ctx, gatePace, nil) {
 			return "", fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, fleet.Span(g.Service.Gate.Within), why+g.elsewhere(ctx, side))
 		}
 	}
@@ -243,7 +244,7 @@ func (g Gate) ask(ctx context.Context, way Way, count func(int)) (slowest time.D
 		if row == g.Times {
 			return slowest, nil
 		}
-		if !pause(ctx, previewPace) {
+		if !retry.Rest(ctx, previewPace, nil) {
 			break
 		}
 	}
@@ -344,7 +345,7 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 			}
 			why = "it has been up for less than " + fleet.Span(steady)
 		}
-		if !pause(ctx, gatePace) {
+		if !retry.Rest(ctx, gatePace, nil) {
 			if more {
 				why += probeSaid(ctx, e, name) + lastWords(ctx, e, name)
 			}
@@ -386,15 +387,4 @@ func probeSaid(ctx context.Context, e *docker.Engine, name string) string {
 		return fmt.Sprintf(": health check output %q", out)
 	}
 	return fmt.Sprintf(": health check exited with code %d", last.ExitCode)
-}
-
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }

@@ -97,7 +97,7 @@ func (c *Controller) Status(ctx context.Context) (*Facts, error) {
 func (c *Controller) Read(ctx context.Context, report func(fleet.Reading)) {
 	began := time.Now()
 	r := fleet.Reading{Source: c.Name()}
-	if leave, err := enter(ctx, c.lanes); err != nil {
+	if leave, err := fleet.Turn(ctx, c.lanes, grace); err != nil {
 		r.Err = c.fail("read power", err)
 	} else if f, err := c.Status(ctx); err != nil {
 		leave()

@@ -60,18 +60,6 @@ const Parallel = 256
 // waiting on a slow or dead BMC, which costs nothing and must not block the others.
 const grace = 50 * time.Millisecond
 
-// enter acquires a lane and returns a function that releases it.
-func enter(ctx context.Context, lanes chan struct{}) (leave func(), err error) {
-	select {
-	case lanes <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	free := sync.OnceFunc(func() { <-lanes })
-	late := time.AfterFunc(grace, free)
-	return func() { late.Stop(); free() }, nil
-}
-
 // Sweep reads the power state of hosts (nil means all that have a BMC). parallel limits the
 // number of concurrent reads. Sweep calls the "each" callback once per host, serially, as
 // responses arrive. Dead BMCs do not hold up the others. Sweep returns when all hosts have
@@ -88,7 +76,7 @@ func (s *Set) Sweep(ctx context.Context, hosts []string, parallel int, each func
 		each(host, f, err)
 	}
 	for _, c := range s.pick(hosts, tell) {
-		leave, err := enter(ctx, lanes)
+		leave, err := fleet.Turn(ctx, lanes, grace)
 		if err != nil {
 			tell(c.host.Name, nil, c.fail("read power", err))
 			continue

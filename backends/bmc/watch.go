@@ -51,7 +51,7 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 		case <-timer.C:
 		case <-c.refresh:
 			timer.Stop()
-			if !pause(ctx, refreshRest-time.Since(last)) {
+			if !retry.Rest(ctx, refreshRest-time.Since(last), nil) {
 				return
 			}
 		}
@@ -72,18 +72,6 @@ func (c *Controller) Watch(ctx context.Context, report func(fleet.Reading)) {
 		}
 		last = time.Now()
 		timer.Reset(retry.OnBeat(rest-beat/2, beat))
-	}
-}
-
-// pause sleeps for d. It returns false if ctx is done first.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"ringside/backends/fleet/redact"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 )
 
@@ -75,7 +76,7 @@ const (
 
 // expectLife cancels a call if the engine stops responding.
 func (e *Engine) expectLife(ctx context.Context, cl *client.Client, op string, cancel context.CancelCauseFunc) {
-	for pause(ctx, lifePause) == nil {
+	for retry.Sleep(ctx, lifePause) == nil {
 		limited, done := context.WithTimeout(ctx, lifeLimit)
 		_, err := cl.Ping(limited, client.PingOptions{})
 		done()

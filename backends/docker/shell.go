@@ -7,6 +7,7 @@ import (
 
 	"github.com/moby/moby/client"
 
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 )
 
@@ -91,7 +92,7 @@ func (e *Engine) execResult(ctx context.Context, cl *client.Client, exec, op str
 		if !r.Running {
 			return r.ExitCode, nil
 		}
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
+		if err := retry.Sleep(ctx, 20*time.Millisecond); err != nil {
 			return 0, e.fail(op, err)
 		}
 	}
@@ -109,7 +110,7 @@ func followSize(ctx context.Context, cl *client.Client, exec string, o ShellOpti
 		return err
 	}
 	for range 100 {
-		if set() == nil || pause(ctx, 20*time.Millisecond) != nil {
+		if set() == nil || retry.Sleep(ctx, 20*time.Millisecond) != nil {
 			break
 		}
 	}
@@ -141,15 +142,4 @@ func findShell(ctx context.Context, cl *client.Client, id string) (string, error
 		return "", err
 	}
 	return "", &reason{why: "it has no shell (tried bash, ash and sh)", hint: "specify a command that exists in its image"}
-}
-
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }

@@ -124,7 +124,7 @@ func (e *Engine) Sample(ctx context.Context, ids []string, gap time.Duration) (*
 	if len(first) == 0 {
 		return f, nil
 	}
-	if err := pause(ctx, gap); err != nil {
+	if err := retry.Sleep(ctx, gap); err != nil {
 		return nil, e.fail("read stats", err)
 	}
 	second, err := e.sample(ctx, cl, ids)

@@ -209,7 +209,7 @@ func (w *watcher) take() (ids []string, images bool) {
 // heartbeat cancels the session if a ping times out, as when the host or network fails
 // silently.
 func (w *watcher) heartbeat(ctx context.Context, cancel context.CancelCauseFunc) {
-	for pause(ctx, retry.OnBeat(0, heartbeatPause)) == nil {
+	for retry.Sleep(ctx, retry.OnBeat(0, heartbeatPause)) == nil {
 		at := time.Now()
 		limited, done := context.WithTimeout(ctx, w.beatLimit)
 		_, err := w.cl.Ping(limited, client.PingOptions{})

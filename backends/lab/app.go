@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/ports"
 )
@@ -163,7 +164,7 @@ func (a *app) awake(ctx context.Context) bool {
 	}
 }
 
-func (a *app) wait(d time.Duration) bool { return d <= 0 || sleep(a.ctx, d) }
+func (a *app) wait(d time.Duration) bool { return d <= 0 || retry.Rest(a.ctx, d, nil) }
 
 // stream hijacks the connection and writes to it until either side closes.
 func (a *app) stream(w http.ResponseWriter, r *http.Request) {

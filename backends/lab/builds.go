@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 )
 
 // templateBase is the image that the demo's templates build on.
@@ -87,7 +88,7 @@ func (p *Packer) Run(ctx context.Context, command []string, dir string, out io.W
 		fmt.Fprintf(out, "%d,,ui,say,==> %s: %s\n", time.Now().Unix(), b.Type, line)
 		if p.Pause != nil {
 			err = p.Pause(ctx, line)
-		} else if !sleep(ctx, time.Duration(float64(700*time.Millisecond)/max(1, p.Engine.lab.opts.Speed))) {
+		} else if !retry.Rest(ctx, time.Duration(float64(700*time.Millisecond)/max(1, p.Engine.lab.opts.Speed)), nil) {
 			err = ctx.Err()
 		}
 		if err != nil {

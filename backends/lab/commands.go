@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringside/backends/fleet/retry"
 )
 
 // builtin is the set of commands that exist only inside a shell.
@@ -273,7 +275,7 @@ func sleepInside(s *shell, argv []string) int {
 		s.echo("sleep: invalid number '" + argv[1] + "'\n")
 		return 1
 	}
-	if !sleep(s.ctx, time.Duration(seconds*float64(time.Second))) {
+	if !retry.Rest(s.ctx, time.Duration(seconds*float64(time.Second)), nil) {
 		return 143
 	}
 	return 0

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"ringside/backends/fleet/retry"
 )
 
 // The demo's engines pull from their site's registry (see registries.go). All other images
@@ -183,7 +185,7 @@ func (e *Engine) download(r *http.Request, ref string, say func(progress) bool) 
 		say(progress{Status: "Pulling fs layer", Detail: &progressDetail{}, ID: layers[i].id})
 	}
 	for step := range steps {
-		if !sleep(r.Context(), e.opts.PullTakes/steps) {
+		if !retry.Rest(r.Context(), e.opts.PullTakes/steps, nil) {
 			return false
 		}
 		for _, l := range layers {

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/lab/registry"
 )
 
@@ -188,12 +189,12 @@ func (l *Lab) builds(ctx context.Context) {
 	pace := func(d time.Duration) time.Duration { return time.Duration(float64(d) / l.opts.Speed) }
 	for n := 2; ; n++ {
 		p := pushed{"team/api", fmt.Sprintf("3.3.0-rc%d", n)}
-		if !sleep(ctx, pace(buildEvery-buildArrives)) {
+		if !retry.Rest(ctx, pace(buildEvery-buildArrives), nil) {
 			return
 		}
 		b := l.build(p, 0)
 		l.registries[0].Push(p.repository, p.tag, b)
-		if !sleep(ctx, pace(buildArrives)) {
+		if !retry.Rest(ctx, pace(buildArrives), nil) {
 			return
 		}
 		l.registries[1].Push(p.repository, p.tag, b)

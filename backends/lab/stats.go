@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/moby/moby/api/types/container"
+
+	"ringside/backends/fleet/retry"
 )
 
 // stats responds in one of three ways: with one immediate sample (one-shot), with a sample
@@ -25,7 +27,7 @@ func (e *Engine) stats(a *answer, r *http.Request, c *instance) {
 	}
 	enc := json.NewEncoder(a.stream("application/json"))
 	for {
-		if stream && enc.Encode(last) != nil || !sleep(r.Context(), time.Second) {
+		if stream && enc.Encode(last) != nil || !retry.Rest(r.Context(), time.Second, nil) {
 			return
 		}
 		next, _ := e.sample(c)

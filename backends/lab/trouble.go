@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"ringside/backends/fleet/retry"
 )
 
 // trouble holds an engine's active faults and call counts.
@@ -113,7 +115,7 @@ func (t *trouble) pass(ctx context.Context, call string) error {
 			}
 		}
 	}
-	if slow > 0 && !sleep(ctx, slow) {
+	if slow > 0 && !retry.Rest(ctx, slow, nil) {
 		return ctx.Err()
 	}
 	return t.stall(ctx)
@@ -169,15 +171,4 @@ func wildcard(pattern, s string) bool {
 		s = s[i+len(p):]
 	}
 	return true
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

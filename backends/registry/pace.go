@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"ringside/backends/fleet/retry"
 )
 
 // pace is a shared rate limiter, in units per second. A nil pace has no limit.
@@ -36,26 +38,11 @@ func (p *pace) wait(ctx context.Context, n int) error {
 	p.free = p.free.Add(p.time(float64(n)))
 	d := p.free.Sub(now)
 	p.mu.Unlock()
-	return sleep(ctx, d)
+	return retry.Sleep(ctx, d)
 }
 
 func (p *pace) time(n float64) time.Duration {
 	return time.Duration(n / p.rate * float64(time.Second))
-}
-
-// sleep waits for d. If ctx is done first, it returns ctx.Err().
-func sleep(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return ctx.Err()
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // A gate blocks all requests after a registry has asked us to wait.

@@ -130,7 +130,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			return t.receive(resp, req, c), nil
 		}
 		resp.Body.Close()
-		if err := sleep(req.Context(), wait); err != nil {
+		if err := retry.Sleep(req.Context(), wait); err != nil {
 			return nil, err
 		}
 	}
@@ -210,7 +210,7 @@ func (t *transport) once(req *http.Request, c *call) (*http.Response, error) {
 		if !c.mayWait(left) {
 			return nil, &reason{Limited, "rate limited for another " + fleet.Span(left), ""}
 		}
-		if err := sleep(ctx, left); err != nil {
+		if err := retry.Sleep(ctx, left); err != nil {
 			return nil, err
 		}
 	}
@@ -450,7 +450,7 @@ func (d *download) Read(p []byte) (int, error) {
 func (d *download) resume(cause error) error {
 	d.ReadCloser.Close()
 	for ; d.fruitless < maxRetries; d.fruitless++ {
-		if err := sleep(d.req.Context(), d.back.Next()); err != nil {
+		if err := retry.Sleep(d.req.Context(), d.back.Next()); err != nil {
 			return err
 		}
 		req := d.req.Clone(d.req.Context())

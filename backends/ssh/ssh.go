@@ -9,7 +9,6 @@ package ssh
 import (
 	"context"
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -88,12 +87,5 @@ func (p *Pool) Close() error {
 type pacer chan struct{}
 
 func (p pacer) wait(ctx context.Context) (done func(), err error) {
-	select {
-	case p <- struct{}{}:
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-	free := sync.OnceFunc(func() { <-p })
-	timer := time.AfterFunc(time.Second, free)
-	return func() { timer.Stop(); free() }, nil
+	return fleet.Turn(ctx, p, time.Second)
 }

@@ -78,14 +78,8 @@ func (a *api) watch(ctx context.Context, report func(fleet.Reading)) {
 		default:
 			wait = back.Next()
 		}
-		timer := time.NewTimer(wait)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
+		if !retry.Rest(ctx, wait, a.refresh) {
 			return
-		case <-a.refresh:
-			timer.Stop()
-		case <-timer.C:
 		}
 	}
 }

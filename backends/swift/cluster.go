@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 )
 
@@ -103,21 +104,6 @@ func (c *Cluster) limit() time.Duration {
 	return defaultLimit
 }
 
-// enter acquires a slot and returns a function that releases it, or nil if ctx is done.
-func enter(ctx context.Context, places chan struct{}) (leave func()) {
-	select {
-	case places <- struct{}{}:
-	case <-ctx.Done():
-		return nil
-	}
-	free := sync.OnceFunc(func() { <-places })
-	timer := time.AfterFunc(givesWay, free)
-	return func() {
-		timer.Stop()
-		free()
-	}
-}
-
 // Watch polls the rings, nodes, proxies and API, each on its own schedule, until ctx is
 // done. It takes the list of nodes from the rings.
 func (c *Cluster) Watch(ctx context.Context, report func(fleet.Reading)) {
@@ -129,7 +115,7 @@ func (c *Cluster) Watch(ctx context.Context, report func(fleet.Reading)) {
 	defer wg.Wait()
 	c.memory.load()
 	start("memory", func() {
-		for sleep(ctx, saveEvery) {
+		for retry.Rest(ctx, saveEvery, nil) {
 			c.remember()
 		}
 		c.remember()

@@ -139,17 +139,17 @@ func (n *node) read(ctx context.Context, report func(fleet.Reading)) (next time.
 // the node is unreachable.
 func (n *node) sweep(ctx context.Context) (time.Duration, error) {
 	p := n.place.Load()
-	leave := enter(ctx, n.cluster.probes)
-	if leave == nil {
-		return 0, ctx.Err()
+	leave, err := fleet.Turn(ctx, n.cluster.probes, givesWay)
+	if err != nil {
+		return 0, err
 	}
-	err := n.alive(ctx, p)
+	err = n.alive(ctx, p)
 	leave()
 	if err != nil {
 		return 0, err
 	}
-	if leave = enter(ctx, n.cluster.sweeps); leave == nil {
-		return 0, ctx.Err()
+	if leave, err = fleet.Turn(ctx, n.cluster.sweeps, givesWay); err != nil {
+		return 0, err
 	}
 	defer leave()
 	stalled := false // after one disk timeout, other disk checks wait for the next sweep

@@ -149,22 +149,11 @@ func (w *ringWatch) watch(ctx context.Context, report func(fleet.Reading), chang
 		case <-ctx.Done():
 		case <-w.refresh:
 			if w.every == remoteEvery { // coalesce the burst of requests after a ring push
-				_ = sleep(ctx, remoteAgain/10)
+				retry.Rest(ctx, remoteAgain/10, nil)
 			}
 		case <-timer.C:
 		}
 		timer.Stop()
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

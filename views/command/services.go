@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/actions/service"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/impact"
 	"ringside/backends/traffic"
@@ -106,12 +107,8 @@ func (a *app) waitFor(ctx context.Context, s fleet.Service, limit time.Duration)
 			a.complain("waiting for %s: %s", s.Name, holder)
 			told = holder
 		}
-		t := time.NewTimer(waitPace)
-		select {
-		case <-ctx.Done():
-			t.Stop()
-			return ctx.Err()
-		case <-t.C:
+		if err := retry.Sleep(ctx, waitPace); err != nil {
+			return err
 		}
 	}
 }

@@ -136,12 +136,8 @@ func waitUntil(ctx context.Context, at time.Time) bool {
 		if left <= 0 {
 			return ctx.Err() == nil
 		}
-		t := time.NewTimer(min(left, time.Minute))
-		select {
-		case <-ctx.Done():
-			t.Stop()
+		if !retry.Rest(ctx, min(left, time.Minute), nil) {
 			return false
-		case <-t.C:
 		}
 	}
 }

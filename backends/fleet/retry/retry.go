@@ -53,3 +53,11 @@ func Rest(ctx context.Context, d time.Duration, asked <-chan struct{}) bool {
 	}
 	return true
 }
+
+// Sleep waits for d. If ctx is done first, it returns ctx.Err().
+func Sleep(ctx context.Context, d time.Duration) error {
+	if d <= 0 || !Rest(ctx, d, nil) {
+		return ctx.Err()
+	}
+	return nil
+}

@@ -8,7 +8,8 @@ import (
 	"maps"
 	"net/http"
 	"sync"
-	"time"
+
+	"ringside/backends/fleet/retry"
 )
 
 // object is a JSON object.
@@ -120,14 +121,8 @@ func (b *BMC) serveRedfish(w http.ResponseWriter, r *http.Request) {
 	h.Set("OData-Version", "4.0")
 	h.Set("Cache-Control", "no-cache")
 	r = r.WithContext(context.WithValue(r.Context(), bmcKey{}, b))
-	if d := b.wrong.delay(); d > 0 {
-		t := time.NewTimer(d)
-		defer t.Stop()
-		select {
-		case <-t.C:
-		case <-r.Context().Done():
-			return
-		}
+	if d := b.wrong.delay(); d > 0 && !retry.Rest(r.Context(), d, nil) {
+		return
 	}
 	if b.wrong.away() || b.wrong.has(Starting) {
 		q := &request{Request: r, w: w, bmc: b}

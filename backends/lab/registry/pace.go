@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"ringside/backends/fleet/retry"
 )
 
 // pace limits bandwidth across all connections, in bytes per second.
@@ -33,20 +35,5 @@ func (p *pace) wait(ctx context.Context, n int) {
 	p.free = p.free.Add(time.Duration(float64(n) / float64(p.rate) * float64(time.Second)))
 	until := p.free
 	p.mu.Unlock()
-	sleep(ctx, time.Until(until))
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	retry.Rest(ctx, time.Until(until), nil)
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"ringside/backends/fleet/retry"
 )
 
 // trouble holds a registry's active faults.
@@ -104,7 +106,7 @@ func (t *trouble) pass(ctx context.Context) bool {
 	t.mu.Lock()
 	d := t.latency
 	t.mu.Unlock()
-	return sleep(ctx, d) && t.stall(ctx)
+	return retry.Rest(ctx, d, nil) && t.stall(ctx)
 }
 
 // stall blocks while the registry is hung. It returns false if ctx is done.
