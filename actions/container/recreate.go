@@ -13,7 +13,6 @@ import (
 	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/impact/stock"
 )
 
 // recreation holds the parameters of a recreate. They omit the container's configuration,
@@ -126,7 +125,7 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 	if left, err := e.Left(ctx, c.ID); err != nil {
 		tell("data", actions.Warn, "files that it wrote outside volumes stay in the old container; their size is unknown")
 	} else if left.Written >= 1e6 {
-		tell("data", actions.Warn, stock.Size(left.Written)+" that it wrote outside volumes stays in the old container")
+		tell("data", actions.Warn, fleet.Size(left.Written)+" that it wrote outside volumes stays in the old container")
 	}
 	if c.Project != "" {
 		tell("compose", actions.Note, "change the Compose file of "+c.Project+" too, and remove the old container before the next `docker compose up`")

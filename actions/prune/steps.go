@@ -73,7 +73,7 @@ func (p params) plan(kind string, engines Engines) (*actions.Plan, error) {
 		if it.Image != "" {
 			step = it.imageStep(e)
 		}
-		step.Target, step.Timeout, step.Name = it.Target, removeLimit, fmt.Sprintf("remove %s (%s)", it.Short, stock.Size(it.Frees))
+		step.Target, step.Timeout, step.Name = it.Target, removeLimit, fmt.Sprintf("remove %s (%s)", it.Short, fleet.Size(it.Frees))
 		plan.Targets, plan.Steps = append(plan.Targets, it.Target), append(plan.Steps, step)
 	}
 	return plan, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -206,9 +205,6 @@ func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 		}
 	}
 }
-
-// few joins names for use in a sentence.
-func few(names []string) string { return strings.Join(names, ", ") }
 
 // Mark annotates services with information from the ledger: releases that failed their last
 // gate, and late proxies. A proxy known to be late is ignored when determining the live

@@ -123,7 +123,7 @@ func (t *Tell) Proxies(st Present) {
 		}
 	}
 	if len(st.Behind) > 0 {
-		t.Add("proxy", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", few(st.Behind))
+		t.Add("proxy", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
 	}
 	if st.Live == "" && st.Settled() {
 		t.Add("proxy", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)

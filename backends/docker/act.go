@@ -154,7 +154,7 @@ func (e *Engine) Update(ctx context.Context, id string, c LimitChange) (warnings
 			return nil // nothing would change
 		}
 		out, err := cl.ContainerUpdate(ctx, id, client.ContainerUpdateOptions{Resources: &r})
-		warnings = append(warnings, cleanAll(out.Warnings)...)
+		warnings = append(warnings, fleet.CleanAll(out.Warnings)...)
 		return err
 	})
 	return warnings, err
@@ -186,5 +186,5 @@ func (e *Engine) Image(ctx context.Context, ref string) (id string, digests []st
 	if err != nil {
 		return "", nil, e.fail("find image "+fleet.Clean(ref), err)
 	}
-	return fleet.Clean(img.ID), cleanAll(img.RepoDigests), nil
+	return fleet.Clean(img.ID), fleet.CleanAll(img.RepoDigests), nil
 }

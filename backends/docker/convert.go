@@ -165,14 +165,6 @@ func cleanMap(m map[string]string) map[string]string {
 	return m
 }
 
-func cleanAll(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = fleet.Clean(s)
-	}
-	return out
-}
-
 // known holds the container fields that are available only from an inspect request.
 type known struct {
 	state             State

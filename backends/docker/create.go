@@ -128,7 +128,7 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	if err != nil {
 		return "", nil, e.fail("create container "+name, err)
 	}
-	return fleet.Clean(r.ID), cleanAll(r.Warnings), nil
+	return fleet.Clean(r.ID), fleet.CleanAll(r.Warnings), nil
 }
 
 // firstNetwork returns the network to use when creating the container. Engines before API
@@ -223,7 +223,7 @@ func (e *Engine) ImageOf(ctx context.Context, ref string) (ImageFacts, error) {
 	if err != nil {
 		return ImageFacts{}, e.fail("find image "+fleet.Clean(ref), err)
 	}
-	out := ImageFacts{ID: fleet.Clean(img.ID), Digests: cleanAll(img.RepoDigests), Size: img.Size}
+	out := ImageFacts{ID: fleet.Clean(img.ID), Digests: fleet.CleanAll(img.RepoDigests), Size: img.Size}
 	if img.Config != nil {
 		out.Labels = cleanMap(img.Config.Labels)
 	}

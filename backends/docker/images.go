@@ -139,7 +139,7 @@ func listed(items []image.Summary, containers []*Container) (out []*Image) {
 // imageNames sanitises and sorts tags or digests, dropping the placeholder that old engines
 // return.
 func imageNames(list []string) []string {
-	out := slices.DeleteFunc(cleanAll(list), func(s string) bool { return strings.HasPrefix(s, "<none>") })
+	out := slices.DeleteFunc(fleet.CleanAll(list), func(s string) bool { return strings.HasPrefix(s, "<none>") })
 	slices.Sort(out)
 	return out
 }
@@ -199,7 +199,7 @@ func readLayers(ctx context.Context, cl *client.Client, img *Image, sized bool) 
 	if err != nil {
 		return layering{}, err
 	}
-	l := layering{layers: Stack(cleanAll(in.RootFS.Layers)), sized: sized}
+	l := layering{layers: Stack(fleet.CleanAll(in.RootFS.Layers)), sized: sized}
 	if !sized {
 		return l, nil
 	}

@@ -29,10 +29,10 @@ func (e *Engine) Inspect(ctx context.Context, id string) (*Detail, error) {
 	d := &Detail{Container: *c, At: time.Now(), Raw: pretty(in.Raw)}
 	if conf := in.Container.Config; conf != nil {
 		d.Hostname, d.User, d.WorkDir = fleet.Clean(conf.Hostname), fleet.Clean(conf.User), fleet.Clean(conf.WorkingDir)
-		d.Entrypoint, d.Cmd = cleanAll(conf.Entrypoint), cleanAll(conf.Cmd)
+		d.Entrypoint, d.Cmd = fleet.CleanAll(conf.Entrypoint), fleet.CleanAll(conf.Cmd)
 		d.Env = environment(conf.Env)
 		if conf.Healthcheck != nil {
-			d.HealthTest = cleanAll(conf.Healthcheck.Test)
+			d.HealthTest = fleet.CleanAll(conf.Healthcheck.Test)
 		}
 	}
 	d.MountList = mounts(in.Container.Mounts)
@@ -110,7 +110,7 @@ func networks(in map[string]*network.EndpointSettings) []Network {
 		n := Network{Name: fleet.Clean(name)}
 		if ep := in[name]; ep != nil {
 			n.IP, n.Gateway, n.MAC = address(ep.IPAddress), address(ep.Gateway), ep.MacAddress.String()
-			n.Aliases = cleanAll(ep.Aliases)
+			n.Aliases = fleet.CleanAll(ep.Aliases)
 		}
 		out = append(out, n)
 	}
@@ -148,9 +148,9 @@ func (e *Engine) Top(ctx context.Context, id string) (*Processes, error) {
 	if err != nil {
 		return nil, e.fail("list processes of "+id, err)
 	}
-	p := &Processes{Titles: cleanAll(r.Titles)}
+	p := &Processes{Titles: fleet.CleanAll(r.Titles)}
 	for _, row := range r.Processes {
-		row = cleanAll(row)
+		row = fleet.CleanAll(row)
 		for i := range row {
 			row[i] = redact.Command(row[i])
 		}

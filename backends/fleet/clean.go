@@ -20,6 +20,15 @@ func Clean(s string) string { return hush.Mask(clean(s, false)) }
 // eight-column stops, and converts CRLF and CR to newlines.
 func CleanLines(s string) string { return hush.Mask(clean(s, true)) }
 
+// CleanAll returns a copy of list with Clean applied to each element.
+func CleanAll(list []string) []string {
+	out := make([]string, len(list))
+	for i, s := range list {
+		out[i] = Clean(s)
+	}
+	return out
+}
+
 func clean(s string, lines bool) string {
 	if isClean(s) {
 		return s

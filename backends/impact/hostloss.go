@@ -3,7 +3,6 @@ package impact
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/backends/docker"
@@ -88,10 +87,4 @@ func many(n int, one, more string) string {
 }
 
 // some lists the first three names and counts the rest.
-func some(names []string) string {
-	const most = 3
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func some(names []string) string { return fleet.Few(names, 3) }

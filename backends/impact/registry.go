@@ -158,17 +158,9 @@ func lag(f *fleet.Fleet, spec fleet.Sync, facts *registry.Facts, now time.Time) 
 		Why: facts.To.Registry + " is behind " + facts.From.Registry, Do: "run the sync to copy the missing tags"}
 	p.Text = names[0]
 	if len(names) > 1 {
-		p.Text = fmt.Sprintf("%d tags behind: %s", len(names), few(names))
+		p.Text = fmt.Sprintf("%d tags behind: %s", len(names), fleet.Few(names, 2))
 	}
 	return []Problem{p}
-}
-
-// few lists the first two names and counts the rest.
-func few(names []string) string {
-	if len(names) > 2 {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:2], ", "), len(names)-2)
-	}
-	return strings.Join(names, ", ")
 }
 
 // ran reports tags running in production that were deleted or moved in their registry.
@@ -195,7 +187,7 @@ func ran(f *fleet.Fleet, s *watch.State) (out []Problem) {
 			}
 		}
 		slices.Sort(where)
-		p.Why = "running as " + few(where)
+		p.Why = "running as " + fleet.Few(where, 2)
 		out = append(out, p)
 	}
 	return out

@@ -195,20 +195,6 @@ func TestFlood(t *testing.T) {
 	r.Flood("a", false)
 }
 
-func TestWildcard(t *testing.T) {
-	for _, tt := range []struct {
-		pattern, s string
-		want       bool
-	}{
-		{"GET /x", "GET /x", true}, {"GET /x", "GET /xy", false}, {"*", "", true}, {"POST /containers/*/stop", "POST /containers/a/b/stop", true},
-		{"a*b*c", "abc", true}, {"a*b*c", "acb", false}, {"ab*ba", "aba", false},
-	} {
-		if got := wildcard(tt.pattern, tt.s); got != tt.want {
-			t.Errorf("%q matches %q: %v", tt.pattern, tt.s, got)
-		}
-	}
-}
-
 // BenchmarkMany measures memory per container with 10,000 containers, and the time to list
 // 2,000 of them through the client.
 func BenchmarkMany(b *testing.B) {

@@ -3,10 +3,10 @@ package lab
 import (
 	"context"
 	"maps"
-	"strings"
 	"sync"
 	"time"
 
+	"ringside/backends/fleet/match"
 	"ringside/backends/fleet/retry"
 )
 
@@ -107,7 +107,7 @@ func (t *trouble) pass(ctx context.Context, call string) error {
 	slow, holds := t.slow, t.holds
 	t.mu.Unlock()
 	for _, h := range holds {
-		if wildcard(h.pattern, call) {
+		if match.Wildcard(h.pattern, call) {
 			h.arrive()
 			select {
 			case <-h.released:
@@ -142,7 +142,7 @@ func (t *trouble) refusal(call string) (status int, message string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, r := range t.refusals {
-		if r.left != 0 && wildcard(r.pattern, call) {
+		if r.left != 0 && match.Wildcard(r.pattern, call) {
 			if r.left > 0 {
 				r.left--
 			}
@@ -150,25 +150,4 @@ func (t *trouble) refusal(call string) (status int, message string) {
 		}
 	}
 	return 0, ""
-}
-
-// wildcard reports whether s matches pattern, in which * matches anything.
-func wildcard(pattern, s string) bool {
-	parts := strings.Split(pattern, "*")
-	if len(parts) == 1 {
-		return pattern == s
-	}
-	first, last := parts[0], parts[len(parts)-1]
-	if !strings.HasPrefix(s, first) || len(s) < len(first)+len(last) || !strings.HasSuffix(s, last) {
-		return false
-	}
-	s = s[len(first) : len(s)-len(last)]
-	for _, p := range parts[1 : len(parts)-1] {
-		i := strings.Index(s, p)
-		if i < 0 {
-			return false
-		}
-		s = s[i+len(p):]
-	}
-	return true
 }

@@ -57,9 +57,9 @@ func (lim Limits) Crowded(l *Lease, others []*Sandbox) (out []string) {
 	}
 	switch {
 	case lim.Memory > 0 && l.Memory == 0:
-		out = append(out, fmt.Sprintf("%s is limited to %s of memory, but template %s sets no limit; set mem_limit per service, or \"memory\" for an instance", l.Owner, Size(lim.Memory), l.Template))
+		out = append(out, fmt.Sprintf("%s is limited to %s of memory, but template %s sets no limit; set mem_limit per service, or \"memory\" for an instance", l.Owner, fleet.Size(lim.Memory), l.Template))
 	case lim.Memory > 0 && memory > lim.Memory:
-		out = append(out, fmt.Sprintf("%s is limited to %s of memory but would use %s; put a sandbox to sleep first", l.Owner, Size(lim.Memory), Size(memory)))
+		out = append(out, fmt.Sprintf("%s is limited to %s of memory but would use %s; put a sandbox to sleep first", l.Owner, fleet.Size(lim.Memory), fleet.Size(memory)))
 	}
 	return out
 }

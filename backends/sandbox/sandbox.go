@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/go-units"
-
 	"ringside/backends/fleet"
 )
 
@@ -113,7 +111,7 @@ func (s *Sandbox) List() (out []string) {
 func (s *Sandbox) Names(kind string, use Use) (out []string) {
 	for _, p := range s.Parts {
 		if size, known := use.Sizes[p.ID]; p.Kind == kind && known && kind == Volume {
-			out = append(out, p.Name+" "+Size(size))
+			out = append(out, p.Name+" "+fleet.Size(size))
 		} else if p.Kind == kind {
 			out = append(out, p.Name)
 		}
@@ -127,14 +125,6 @@ type Use struct {
 	Memory, Disk *int64           // bytes
 	Sizes        map[string]int64 // by part ID
 	Last         time.Time        // when it last started or logged anything
-}
-
-// Size formats bytes in decimal units: "9.0 GB".
-func Size(n int64) string {
-	if n < 1000 {
-		return fmt.Sprintf("%d B", n)
-	}
-	return units.CustomSize("%.1f %s", float64(n), 1000, []string{"B", "kB", "MB", "GB", "TB", "PB"})
 }
 
 // Sort sorts the sandboxes by expiry, soonest first.

@@ -243,7 +243,7 @@ func (o *Overview) choose(s Selection) (chosen []*DeviceView, unknown []string) 
 		node, device, _ := cutLast(name, "/")
 		found := false
 		for _, d := range o.Devices {
-			if d.Name == device && (d.Node.Name == canonical(node) || d.Node.Host == node && node != "") {
+			if d.Name == device && (d.Node.Name == ring.Canonical(node) || d.Node.Host == node && node != "") {
 				take([]*DeviceView{d})
 				found = true
 			}

@@ -11,6 +11,7 @@ import (
 
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/sorts"
+	"ringside/backends/swift/ring"
 )
 
 // A frame is the layout of nodes and devices according to the rings alone. It is computed
@@ -52,10 +53,10 @@ func (r *Rings) makeFrame(spec fleet.Cluster) *frame {
 			name := nodeName(spec, d.IP, d.Port)
 			at := byNode[name]
 			if at == nil {
-				at = &frameNode{region: d.Region, zone: d.Zone, place: &place{node: name, address: canonical(d.IP), replication: canonical(d.ReplicationIP)}}
+				at = &frameNode{region: d.Region, zone: d.Zone, place: &place{node: name, address: ring.Canonical(d.IP), replication: ring.Canonical(d.ReplicationIP)}}
 				byNode[name] = at
 			}
-			if at.place.replication != canonical(d.ReplicationIP) {
+			if at.place.replication != ring.Canonical(d.ReplicationIP) {
 				at.place.replication = ""
 			}
 			at.place.add(d.Port, n.Kind)
@@ -132,17 +133,9 @@ func (p *place) order(first int) {
 // port" is set.
 func nodeName(spec fleet.Cluster, ip string, number int) string {
 	if spec.NodesBy == "port" {
-		return net.JoinHostPort(canonical(ip), strconv.Itoa(number))
+		return net.JoinHostPort(ring.Canonical(ip), strconv.Itoa(number))
 	}
-	return canonical(ip)
-}
-
-// canonical normalizes an IP address, or lowercases a host name.
-func canonical(ip string) string {
-	if a, err := netip.ParseAddr(ip); err == nil {
-		return a.String()
-	}
-	return strings.ToLower(ip)
+	return ring.Canonical(ip)
 }
 
 // compareNodes orders IP addresses numerically, then host names alphabetically.

@@ -40,7 +40,7 @@ func (o *Overview) hold() {
 			}
 			for address, devices := range n.Facts.Replication.Of(k).Value.Failing {
 				for device := range devices {
-					accused[canonical(address)+"/"+device] = true
+					accused[ring.Canonical(address)+"/"+device] = true
 				}
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet"
+	"ringside/backends/swift/ring"
 )
 
 // Entry is the latest state of one source, as kept by the watch store.
@@ -163,7 +164,7 @@ func (o *Overview) DeviceCount() (c Count) {
 
 // Node finds a node by ring address or host name.
 func (o *Overview) Node(name string) (*NodeView, bool) {
-	i := slices.IndexFunc(o.Nodes, func(n *NodeView) bool { return n.Name == canonical(name) || n.Host == name && name != "" })
+	i := slices.IndexFunc(o.Nodes, func(n *NodeView) bool { return n.Name == ring.Canonical(name) || n.Host == name && name != "" })
 	if i < 0 {
 		return nil, false
 	}

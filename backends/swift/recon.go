@@ -94,7 +94,7 @@ func parseDirectories(b []byte) (Directories, bool, error) {
 	for root, names := range v { // there is exactly one
 		d := Directories{Root: fleet.Clean(root), Readable: names != nil}
 		if names != nil {
-			d.Names = cleanAll(*names)
+			d.Names = fleet.CleanAll(*names)
 			slices.Sort(d.Names)
 		}
 		return d, true, nil
@@ -282,12 +282,4 @@ func parseDriveErrors(b []byte) (int64, bool, error) {
 		return 0, false, err
 	}
 	return n.count(), n.ok, nil
-}
-
-func cleanAll(list []string) []string {
-	out := make([]string, len(list))
-	for i, s := range list {
-		out[i] = fleet.Clean(s)
-	}
-	return out
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet/sorts"
+	"ringside/backends/swift/ring"
 )
 
 // ReplicationView summarizes the passes of one kind of daemon. The age of the oldest
@@ -108,7 +109,7 @@ func (o *Overview) victims() {
 		accused := map[string]bool{}
 		for _, k := range Kinds {
 			for address := range n.Facts.Replication.Of(k).Value.Failing {
-				accused[canonical(address)] = true
+				accused[ring.Canonical(address)] = true
 			}
 		}
 		if most := max(2, len(o.Nodes)/2+1); len(accused) >= most {
@@ -119,7 +120,7 @@ func (o *Overview) victims() {
 		for _, k := range Kinds {
 			for address, devices := range n.Facts.Replication.Of(k).Value.Failing {
 				for device, failures := range devices {
-					id := key{canonical(address), device}
+					id := key{ring.Canonical(address), device}
 					if found[id] == nil {
 						found[id] = &Victim{Address: id.address, Device: device, Node: o.nodeAt(id.address)}
 					}

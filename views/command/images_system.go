@@ -158,7 +158,7 @@ func (a *app) stockList(kind string) *cobra.Command {
 			return err
 		}
 		if a.flags.output == "table" {
-			a.printf("%s take up %s; a prune frees %s\n", fleet.Count(len(items), kind), stock.Size(stock.Stored(items)), stock.Rule{}.Pruned(items).Amount())
+			a.printf("%s take up %s; a prune frees %s\n", fleet.Count(len(items), kind), fleet.Size(stock.Stored(items)), stock.Rule{}.Pruned(items).Amount())
 		}
 		return partial
 	})
@@ -190,7 +190,7 @@ func stockColumns(kind string) []column[stockRow] {
 	out := []column[stockRow]{
 		{title: "ENGINE", cell: text(func(r stockRow) string { return r.Engine })},
 		{title: strings.ToUpper(kind), flex: true, cell: text(func(r stockRow) string { return r.item.Short() })},
-		{title: "SIZE", right: true, cell: text(func(r stockRow) string { return stock.Size(r.item.Size) })},
+		{title: "SIZE", right: true, cell: text(func(r stockRow) string { return fleet.Size(r.item.Size) })},
 		{title: "USE", cell: text(func(r stockRow) string { return string(r.Use) })},
 		{title: "NEEDED BY", flex: true, cell: text(func(r stockRow) string { return r.NeededBy })},
 		{title: "AGE", right: true, drop: 1, cell: text(func(r stockRow) string { return screen.Since(r.item.Created, now) })},

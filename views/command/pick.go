@@ -172,10 +172,4 @@ func titles(list []*docker.Container) []string {
 }
 
 // few lists at most six names and counts the rest.
-func few(names []string) string {
-	const most = 6
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+func few(names []string) string { return fleet.Few(names, 6) }

@@ -155,7 +155,7 @@ func (s *Screen) fillTrace() {
 		if e.Root && e.Size > 0 && stock.Stored([]*stock.Item{{Image: e.Image}}) > 0 {
 			sheet.Head("Layers, lowest first")
 			for _, l := range e.Layers {
-				sheet.Text(fmt.Sprintf("%-19.19s  %9s", l.Diff, stock.Size(l.Size)))
+				sheet.Text(fmt.Sprintf("%-19.19s  %9s", l.Diff, fleet.Size(l.Size)))
 			}
 			break
 		}

@@ -52,7 +52,7 @@ func (s *Screen) Scopes() []keymap.Scope {
 func (s *Screen) Strip() screen.Strip {
 	strip, rows := screen.Strip{Pages: []string{"Sandboxes"}}, s.list.All()
 	if disk := total(rows, diskOf); len(rows) > 0 && disk != nil {
-		strip.Note = s.theme.Dim.Paint(sandbox.Size(*disk) + " on disk")
+		strip.Note = s.theme.Dim.Paint(fleet.Size(*disk) + " on disk")
 	}
 	return strip
 }

@@ -67,7 +67,7 @@ func Amount(n *int64) string {
 	case *n == 0:
 		return "-"
 	}
-	return sandbox.Size(*n)
+	return fleet.Size(*n)
 }
 
 // Reach describes an address: "web:80 at 10.0.0.5:32768".

@@ -92,11 +92,11 @@ func (p *page) nodeFacts(o *swift.Overview) {
 		look = unsure
 	}
 	if len(named) > 0 && !o.NobodyAnswers {
-		text += ": " + several(named, 4)
+		text += ": " + fleet.Few(named, 4)
 	}
 	p.Fact(look, "nodes", text)
 	if dead := deadServers(o); len(dead) > 0 {
-		p.Fact(bad, "servers", several(dead, 4))
+		p.Fact(bad, "servers", fleet.Few(dead, 4))
 	}
 	if len(o.Proxies) == 0 {
 		return
@@ -137,7 +137,7 @@ func (p *page) diskFacts(o *swift.Overview) {
 		}
 	}
 	if len(named) > 0 {
-		text += ": " + several(named, 4)
+		text += ": " + fleet.Few(named, 4)
 	}
 	if c.Down > len(named) {
 		text += fmt.Sprintf(", %d on silent nodes", c.Down-len(named))

@@ -150,10 +150,10 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 		return out
 	}
 	if c.Up < c.Total {
-		add(sign, "nodes", fmt.Sprintf("%d of %d up: %s", c.Up, c.Total, fewer(lost, 6)))
+		add(sign, "nodes", fmt.Sprintf("%d of %d up: %s", c.Up, c.Total, few(lost, 6)))
 	}
 	if dead := deadServers(o); len(dead) > 0 {
-		add(glance.Bad, "servers", fewer(dead, 1))
+		add(glance.Bad, "servers", few(dead, 1))
 	}
 	if c := o.ProxyCount(); c.Up < c.Total {
 		sign := glance.Warn
@@ -187,12 +187,4 @@ func partRows(o *swift.Overview) (out []glance.Row) {
 		add(f.sign(), p.Ring.Title(), fmt.Sprintf("%d parts, %d dev, %s", p.Ring.Partitions(), p.Devices.Total, scheme))
 	}
 	return out
-}
-
-// fewer joins a limited number of names and counts the rest.
-func fewer(names []string, most int) string {
-	if len(names) <= most {
-		return strings.Join(names, " ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], " "), len(names)-most)
 }

@@ -43,16 +43,13 @@ func span(least, most int) string {
 	return fmt.Sprintf("%d-%d", least, most)
 }
 
-// few joins a limited number of names with spaces and counts the rest. several does the
-// same with commas, for items that contain spaces.
-func few(names []string, most int) string     { return some(names, most, " ") }
-func several(names []string, most int) string { return some(names, most, ", ") }
-
-func some(names []string, most int, between string) string {
+// few joins a limited number of names with spaces and counts the rest. For items that
+// contain spaces, use fleet.Few.
+func few(names []string, most int) string {
 	if len(names) <= most {
-		return strings.Join(names, between)
+		return strings.Join(names, " ")
 	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], between), len(names)-most)
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most], " "), len(names)-most)
 }
 
 // unread reports whether the first responses are still pending. Failures arrive sooner than

@@ -150,3 +150,17 @@ func FuzzTag(f *testing.F) {
 		}
 	})
 }
+
+func TestWildcard(t *testing.T) {
+	for _, tt := range []struct {
+		pattern, s string
+		want       bool
+	}{
+		{"GET /x", "GET /x", true}, {"GET /x", "GET /xy", false}, {"*", "", true}, {"POST /containers/*/stop", "POST /containers/a/b/stop", true},
+		{"a*b*c", "abc", true}, {"a*b*c", "acb", false}, {"ab*ba", "aba", false},
+	} {
+		if got := Wildcard(tt.pattern, tt.s); got != tt.want {
+			t.Errorf("%q matches %q: %v", tt.pattern, tt.s, got)
+		}
+	}
+}

@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/docker/go-units"
-
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
@@ -258,9 +256,9 @@ func (r Removal) Amount() string {
 		return "an unknown amount"
 	}
 	if r.Rough {
-		return "about " + Size(r.Total)
+		return "about " + fleet.Size(r.Total)
 	}
-	return Size(r.Total)
+	return fleet.Size(r.Total)
 }
 
 // Stored returns the bytes that the items take up, counting shared layers once.
@@ -282,15 +280,4 @@ func Stored(items []*Item) (n int64) {
 		}
 	}
 	return n
-}
-
-// Size formats bytes in decimal units, as Docker does: "12.3 GB".
-func Size(n int64) string {
-	switch {
-	case n < 0:
-		return "unknown"
-	case n < 1000:
-		return fmt.Sprintf("%d B", n)
-	}
-	return units.CustomSize("%.1f %s", float64(n), 1000, []string{"B", "kB", "MB", "GB", "TB", "PB"})
 }

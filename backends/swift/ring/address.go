@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// canonical normalizes an IP address, or lowercases a host name.
-func canonical(ip string) string {
+// Canonical normalizes an IP address, or lowercases a host name.
+func Canonical(ip string) string {
 	if a, err := netip.ParseAddr(ip); err == nil {
 		return a.String()
 	}

@@ -84,7 +84,7 @@ func Compare(old, new *Ring, q Quorum) (*Diff, error) {
 		OldVersion: old.Version(), NewVersion: new.Version(), Partitions: new.Partitions(), Slots: new.Slots(),
 		Moving: make([]int, max(old.Rows(), new.Rows())+1),
 	}
-	disks := match(old, new)
+	disks := pairUp(old, new)
 	c := &comparison{old: old, new: new, shift: shift, disks: disks, in: make([]int, disks.count), out: make([]int, disks.count)}
 	for p := range new.Partitions() {
 		came := c.partition(p, q.Erasure())
@@ -112,10 +112,10 @@ type disks struct {
 	count    int
 }
 
-// match pairs up the devices in two rings that are the same disk.
-func match(old, new *Ring) disks {
+// pairUp pairs up the devices in two rings that are the same disk.
+func pairUp(old, new *Ring) disks {
 	type place struct{ ip, name string }
-	at := func(d *Device) place { return place{canonical(d.IP), d.Name} }
+	at := func(d *Device) place { return place{Canonical(d.IP), d.Name} }
 	m := disks{old: make([]int, len(old.spec.Devices)), new: make([]int, len(new.spec.Devices))}
 	byPlace := map[place]int{}
 	for id, d := range old.spec.Devices {
@@ -248,7 +248,7 @@ func (c *comparison) report(d *Diff) {
 	for disk, x := range byDisk {
 		x.In, x.Out, x.Change = c.in[disk], c.out[disk], x.change()
 		d.Devices = append(d.Devices, x)
-		key := canonical(x.Device().IP)
+		key := Canonical(x.Device().IP)
 		if hosts[key] == nil {
 			hosts[key] = &HostDiff{IP: x.Device().IP}
 		}
@@ -270,7 +270,7 @@ func (d DeviceDiff) change() Change {
 		return Added
 	case d.New == nil:
 		return Removed
-	case canonical(d.Old.IP) != canonical(d.New.IP) || d.Old.Name != d.New.Name || d.Old.Region != d.New.Region || d.Old.Zone != d.New.Zone:
+	case Canonical(d.Old.IP) != Canonical(d.New.IP) || d.Old.Name != d.New.Name || d.Old.Region != d.New.Region || d.Old.Zone != d.New.Zone:
 		return Readdressed
 	case d.Old.Weight != d.New.Weight:
 		return Reweighted

@@ -12,11 +12,11 @@ type HostKey func(*Device) string
 
 // ByIP identifies hosts by IP address alone, since a server may use a separate port for each
 // disk.
-func ByIP(d *Device) string { return canonical(d.IP) }
+func ByIP(d *Device) string { return Canonical(d.IP) }
 
 // ByAddress identifies hosts by IP address and port, for clusters whose nodes share an
 // address.
-func ByAddress(d *Device) string { return net.JoinHostPort(canonical(d.IP), strconv.Itoa(d.Port)) }
+func ByAddress(d *Device) string { return net.JoinHostPort(Canonical(d.IP), strconv.Itoa(d.Port)) }
 
 // Host is a machine and its devices in one ring.
 type Host struct {

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"ringside/backends/fleet/match"
 )
 
 // Target selects devices. It has one of these forms:
@@ -34,7 +36,7 @@ func ParseTarget(text string) (Target, error) {
 	if !isKey {
 		host, device, err := splitTarget(text)
 		t.match = func(d *Device) bool {
-			return likeHost(host, d.IP) && (device == "" || like(device, d.Name) || device == strconv.Itoa(d.Port))
+			return likeHost(host, d.IP) && (device == "" || match.Wildcard(device, d.Name) || device == strconv.Itoa(d.Port))
 		}
 		return t, err
 	}
@@ -98,30 +100,9 @@ func splitTarget(text string) (host, device string, err error) {
 // likeHost compares addresses in canonical form, and patterns as text.
 func likeHost(pattern, ip string) bool {
 	if strings.Contains(pattern, "*") {
-		return like(strings.ToLower(pattern), canonical(ip))
+		return match.Wildcard(strings.ToLower(pattern), Canonical(ip))
 	}
-	return canonical(pattern) == canonical(ip)
-}
-
-// like reports whether text matches pattern, in which * matches any characters.
-func like(pattern, text string) bool {
-	parts := strings.Split(pattern, "*")
-	if len(parts) == 1 {
-		return pattern == text
-	}
-	first, last := parts[0], parts[len(parts)-1]
-	if len(text) < len(first)+len(last) || !strings.HasPrefix(text, first) || !strings.HasSuffix(text, last) {
-		return false
-	}
-	text = text[len(first) : len(text)-len(last)]
-	for _, p := range parts[1 : len(parts)-1] {
-		at := strings.Index(text, p)
-		if at < 0 {
-			return false
-		}
-		text = text[at+len(p):]
-	}
-	return true
+	return Canonical(pattern) == Canonical(ip)
 }
 
 // Select returns the devices that match any of the targets.
