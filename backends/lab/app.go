@@ -16,6 +16,7 @@ import (
 	"ringside/backends/fleet/retry"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/ports"
+	"ringside/backends/lab/sim"
 )
 
 // Release describes the behaviour of one tag of a service's image.
@@ -132,7 +133,7 @@ func (a *app) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.URL.Path == "/stream":
 		a.stream(w, r)
-	case int(mix(a.c.seed, uint64(n+time.Now().UnixNano()))%100) < a.release.Errors:
+	case int(sim.Mix(a.c.seed, uint64(n+time.Now().UnixNano()))%100) < a.release.Errors:
 		http.Error(w, "something went wrong", http.StatusInternalServerError)
 	case r.URL.Path == "/slow":
 		ms, _ := strconv.Atoi(r.URL.Query().Get("ms"))

@@ -211,7 +211,7 @@ type execWriter struct {
 }
 
 func (w execWriter) Write(p []byte) (int, error) {
-	if err := w.engine.wrong.stall(w.ctx); err != nil {
+	if err := w.engine.wrong.hung.Wait(w.ctx); err != nil {
 		return 0, err
 	}
 	s := string(p)

@@ -33,19 +33,7 @@ func uuidOf(h [32]byte) string {
 
 func base36(n int) string { return strconv.FormatInt(int64(n), 36) }
 
-// mix is a fast hash of two numbers (the SplitMix64 finalizer), for random values needed
-// thousands of times per read.
-func mix(a, b uint64) uint64 {
-	x := a ^ (b+1)*0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
-}
-
-// unit maps a hash to [0, 1).
-func unit(h uint64) float64 { return float64(h>>11) / (1 << 53) }
-
-// seedOf derives a container's seed for mix.
+// seedOf derives a container's seed for sim.Mix.
 func seedOf(h [32]byte) uint64 { return binary.LittleEndian.Uint64(h[:]) }
 
 // minor returns the minor number of an API version: 41 for "1.41". An invalid version is

@@ -17,6 +17,7 @@ import (
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
 
 	"ringside/backends/fleet/sorts"
+	"ringside/backends/lab/sim"
 )
 
 // image is an image on an engine. Its tags are stored separately, since they can move.
@@ -64,7 +65,7 @@ func (s *imageStore) add(ref string) *image {
 	}
 	img := &image{
 		id: digestOf("image", dig), digest: dig, repo: repo,
-		size: 8<<20 + int64(mix(uint64(len(ref)), uint64(digestByte(ref)))%(400<<20)), made: s.engine.now().Add(-72 * time.Hour),
+		size: 8<<20 + int64(sim.Mix(uint64(len(ref)), uint64(digestByte(ref)))%(400<<20)), made: s.engine.now().Add(-72 * time.Hour),
 	}
 	if built, ok := s.engine.lab.stamped.Load(dig); ok {
 		*img = built.(image)

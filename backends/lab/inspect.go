@@ -11,6 +11,8 @@ import (
 	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/api/types/network"
 	"github.com/moby/moby/api/types/storage"
+
+	"ringside/backends/lab/sim"
 )
 
 // mountPoint and endpoint appear in both list and inspect responses.
@@ -77,10 +79,10 @@ func (c *instance) endpoints(api int) map[string]endpoint {
 			ep.Aliases = []string{c.spec.Service}
 		}
 		if c.published() {
-			h := mix(c.seed, uint64(i))
+			h := sim.Mix(c.seed, uint64(i))
 			third, last := byte(h>>8), byte(2+h%250)
 			net := 18 + digestByte(name)%12
-			ep.EndpointID = fmt.Sprintf("%016x%016x%016x%016x", h, mix(h, 1), mix(h, 2), mix(h, 3))
+			ep.EndpointID = fmt.Sprintf("%016x%016x%016x%016x", h, sim.Mix(h, 1), sim.Mix(h, 2), sim.Mix(h, 3))
 			ep.Gateway, ep.IPPrefixLen = fmt.Sprintf("172.%d.0.1", net), 16
 			ep.IPAddress = fmt.Sprintf("172.%d.%d.%d", net, third, last)
 			ep.MacAddress = fmt.Sprintf("02:42:ac:%02x:%02x:%02x", net, third, last)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringside/backends/fleet/sorts"
+	"ringside/backends/lab/sim"
 )
 
 // line is one line of a log.
@@ -73,7 +74,7 @@ func (e *Engine) journal(c *instance) journal {
 
 // slotTime returns the time of a slot's entry.
 func (j *journal) slotTime(k int64) time.Time {
-	return time.Unix(0, k*j.width+int64(unit(mix(j.seed, uint64(k)))*0.9*float64(j.width)))
+	return time.Unix(0, k*j.width+int64(sim.Unit(sim.Mix(j.seed, uint64(k)))*0.9*float64(j.width)))
 }
 
 // slots returns the first and last slots that may have an entry between two times.
@@ -96,7 +97,7 @@ func (j *journal) entry(k int64, s span, from, to time.Time) []line {
 	if at.Before(s.from) || at.After(s.to) || at.Before(from) || at.After(to) {
 		return nil
 	}
-	return j.author(mix(j.seed, uint64(k)^0x5bd1e995), at)
+	return j.author(sim.Mix(j.seed, uint64(k)^0x5bd1e995), at)
 }
 
 // each calls yield for every line in [from, to], oldest first, until yield returns false. A

@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"ringside/backends/lab/sim"
 )
 
 // Everything in this file requires the engine's lock.
@@ -138,7 +140,7 @@ func (e *Engine) fate(c *instance) {
 	}
 	l := c.spec.Life
 	whim := func(n uint64, d time.Duration) time.Duration { // d, plus or minus 20%
-		return e.paced(time.Duration(float64(d) * (0.8 + 0.4*unit(mix(c.seed+uint64(c.life), n)))))
+		return e.paced(time.Duration(float64(d) * (0.8 + 0.4*sim.Unit(sim.Mix(c.seed+uint64(c.life), n)))))
 	}
 	if l.CrashEvery > 0 {
 		e.later(c, whim(1, l.CrashEvery), func() {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"ringside/backends/lab/sim"
 )
 
 // An author generates one log entry of one or more lines. The whim argument is its only
@@ -25,7 +27,7 @@ var authors = map[string]author{
 // pick chooses one of the given words. n distinguishes between choices that use the same
 // whim value.
 func pick(whim uint64, n uint64, words ...string) string {
-	return words[mix(whim, n)%uint64(len(words))]
+	return words[sim.Mix(whim, n)%uint64(len(words))]
 }
 
 func out(at time.Time, text string) []line    { return []line{{at, stdout, text}} }
@@ -43,7 +45,7 @@ func nginxLog(whim uint64, at time.Time) []line {
 	status := pick(whim, 1, "200", "200", "200", "200", "200", "200", "304", "304", "301", "404", "499", "502")
 	return out(at, fmt.Sprintf(`10.4.%d.%d - - [%s] "%s %s HTTP/1.1" %s %d "-" "%s" rt=%.3f`,
 		whim>>8%4, whim>>16%256, at.Format("02/Jan/2006:15:04:05 -0700"), pick(whim, 2, "GET", "GET", "GET", "POST"),
-		pick(whim, 3, paths...), status, mix(whim, 4)%48000, pick(whim, 5, agents...), 0.002+0.2*unit(mix(whim, 6))))
+		pick(whim, 3, paths...), status, sim.Mix(whim, 4)%48000, pick(whim, 5, agents...), 0.002+0.2*sim.Unit(sim.Mix(whim, 6))))
 }
 
 func goLog(whim uint64, at time.Time) []line {
@@ -57,7 +59,7 @@ func goLog(whim uint64, at time.Time) []line {
 		message, extra = "request failed", `,"error":"context deadline exceeded"`
 	}
 	text := fmt.Sprintf(`{"time":"%s","level":"%s","msg":"%s","trace":"%016x","path":"%s","status":%s,"ms":%.1f%s}`,
-		at.UTC().Format(time.RFC3339Nano), level, message, whim, pick(whim, 3, paths...), pick(whim, 4, "200", "200", "200", "201", "404"), 400*unit(mix(whim, 5)), extra)
+		at.UTC().Format(time.RFC3339Nano), level, message, whim, pick(whim, 3, paths...), pick(whim, 4, "200", "200", "200", "201", "404"), 400*sim.Unit(sim.Mix(whim, 5)), extra)
 	if level == "ERROR" {
 		return errOut(at, text)
 	}
@@ -93,14 +95,14 @@ func postgresLog(whim uint64, at time.Time) []line {
 	stamp := at.UTC().Format("2006-01-02 15:04:05.000 UTC")
 	switch whim % 9 {
 	case 0, 1:
-		return errOut(at, fmt.Sprintf("%s [27] LOG:  checkpoint complete: wrote %d buffers (0.%d%%); write=%.3f s, sync=0.004 s, total=%.3f s", stamp, whim>>8%900, whim>>16%9, 20*unit(whim), 20*unit(whim)+0.03))
+		return errOut(at, fmt.Sprintf("%s [27] LOG:  checkpoint complete: wrote %d buffers (0.%d%%); write=%.3f s, sync=0.004 s, total=%.3f s", stamp, whim>>8%900, whim>>16%9, 20*sim.Unit(whim), 20*sim.Unit(whim)+0.03))
 	case 2:
 		return []line{
 			{at, stderr, fmt.Sprintf("%s [%d] ERROR:  duplicate key value violates unique constraint \"orders_pkey\"", stamp, 100+whim>>8%800)},
 			{at.Add(time.Microsecond), stderr, fmt.Sprintf("%s [%d] DETAIL:  Key (id)=(%d) already exists.", stamp, 100+whim>>8%800, whim>>20%99999)},
 		}
 	}
-	return errOut(at, fmt.Sprintf("%s [%d] LOG:  duration: %.3f ms  execute <unnamed>: %s", stamp, 100+whim>>8%800, 900*unit(mix(whim, 1)),
+	return errOut(at, fmt.Sprintf("%s [%d] LOG:  duration: %.3f ms  execute <unnamed>: %s", stamp, 100+whim>>8%800, 900*sim.Unit(sim.Mix(whim, 1)),
 		pick(whim, 2, "SELECT * FROM orders WHERE id = $1", "UPDATE stock SET free = free - $1 WHERE sku = $2", "INSERT INTO audit VALUES ($1, $2, $3)")))
 }
 

@@ -23,6 +23,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/ports"
+	"ringside/backends/lab/sim"
 )
 
 // Proxy simulates HAProxy in front of a service. It routes requests using a map of hosts to
@@ -35,6 +36,7 @@ type Proxy struct {
 	network string // network of the runtime socket
 	socket  string
 	address string // frontend address: 127.0.0.1:…
+	hung    sim.Hang
 
 	mu       sync.Mutex
 	colours  map[string]string // maps host to backend
@@ -43,7 +45,6 @@ type Proxy struct {
 	deaf     bool   // accepts changes but ignores them
 	closed   bool   // ignores the preview header
 	pid      int    // PID of the new process after TakeOver, not visible locally; 0 if none
-	hung     chan struct{}
 	running  *proxying
 }
 
@@ -196,17 +197,7 @@ func (p *Proxy) ClosePreviews() {
 }
 
 // Hang makes the runtime API accept connections but never respond.
-func (p *Proxy) Hang(on bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	switch {
-	case on && p.hung == nil:
-		p.hung = make(chan struct{})
-	case !on && p.hung != nil:
-		close(p.hung)
-		p.hung = nil
-	}
-}
+func (p *Proxy) Hang(on bool) { p.hung.Set(on) }
 
 // switchByHand switches a host between two backends, without using a plan or updating the
 // map file.
@@ -355,28 +346,13 @@ func (p *Proxy) administer(r *proxying) {
 			defer stop()
 			conn.SetDeadline(time.Now().Add(30 * time.Second))
 			line, err := bufio.NewReader(io.LimitReader(conn, 16<<10)).ReadString('\n')
-			if err != nil || !p.awake(r.ctx) {
+			if err != nil || p.hung.Wait(r.ctx) != nil {
 				return
 			}
 			for command := range strings.SplitSeq(strings.TrimSpace(line), ";") {
 				fmt.Fprintf(conn, "%s\n", p.command(strings.Fields(command)))
 			}
 		})
-	}
-}
-
-func (p *Proxy) awake(ctx context.Context) bool {
-	p.mu.Lock()
-	hung := p.hung
-	p.mu.Unlock()
-	if hung == nil {
-		return true
-	}
-	select {
-	case <-hung:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

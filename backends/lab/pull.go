@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"ringside/backends/fleet/retry"
+	"ringside/backends/lab/sim"
 )
 
 // The demo's engines pull from their site's registry (see registries.go). All other images
@@ -179,7 +180,7 @@ func (e *Engine) download(r *http.Request, ref string, say func(progress) bool) 
 	}
 	layers := make([]layer, 3+whim%4)
 	for i := range layers {
-		h := mix(whim, uint64(i))
+		h := sim.Mix(whim, uint64(i))
 		layers[i] = layer{fmt.Sprintf("%012x", h>>16), 1<<20 + int64(h%(60<<20)), int(h>>8) % 3, 0}
 		layers[i].ends = layers[i].begin + 3 + int(h>>24)%(steps-6)
 		say(progress{Status: "Pulling fs layer", Detail: &progressDetail{}, ID: layers[i].id})

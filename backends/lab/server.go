@@ -178,7 +178,7 @@ func (a *answer) stream(contentType string) io.Writer {
 type streaming struct{ a *answer }
 
 func (s streaming) Write(p []byte) (int, error) {
-	if err := s.a.engine.wrong.stall(s.a.request.Context()); err != nil {
+	if err := s.a.engine.wrong.hung.Wait(s.a.request.Context()); err != nil {
 		return 0, err
 	}
 	n, err := s.a.ResponseWriter.Write(p)

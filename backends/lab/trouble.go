@@ -8,12 +8,14 @@ import (
 
 	"ringside/backends/fleet/match"
 	"ringside/backends/fleet/retry"
+	"ringside/backends/lab/sim"
 )
 
 // trouble holds an engine's active faults and call counts.
 type trouble struct {
+	hung sim.Hang
+
 	mu       sync.Mutex
-	hung     chan struct{} // closed when the hang ends; nil if not hung
 	slow     time.Duration
 	refusals []*refusal
 	holds    []*hold
@@ -47,18 +49,7 @@ func (e *Engine) Hold(pattern string) (arrived <-chan struct{}, release func()) 
 
 // Hang makes the engine accept connections but never respond. Open streams stall. When the
 // hang ends, everything resumes where it left off.
-func (e *Engine) Hang(on bool) {
-	t := &e.wrong
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch {
-	case on && t.hung == nil:
-		t.hung = make(chan struct{})
-	case !on && t.hung != nil:
-		close(t.hung)
-		t.hung = nil
-	}
-}
+func (e *Engine) Hang(on bool) { e.wrong.hung.Set(on) }
 
 // Slow delays every response by d. Zero restores normal speed.
 func (e *Engine) Slow(d time.Duration) {
@@ -118,24 +109,7 @@ func (t *trouble) pass(ctx context.Context, call string) error {
 	if slow > 0 && !retry.Rest(ctx, slow, nil) {
 		return ctx.Err()
 	}
-	return t.stall(ctx)
-}
-
-// stall blocks while the engine is hung.
-func (t *trouble) stall(ctx context.Context) error {
-	for {
-		t.mu.Lock()
-		hung := t.hung
-		t.mu.Unlock()
-		if hung == nil {
-			return ctx.Err()
-		}
-		select {
-		case <-hung:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
+	return t.hung.Wait(ctx)
 }
 
 func (t *trouble) refusal(call string) (status int, message string) {

@@ -3,6 +3,8 @@ package lab
 import (
 	"math"
 	"time"
+
+	"ringside/backends/lab/sim"
 )
 
 // usage holds a container's cumulative and current resource usage.
@@ -25,14 +27,14 @@ var waves = []struct{ period, amplitude float64 }{
 // integral from 0 to t. The seed sets the phases.
 func swing(seed uint64, t float64) (v float64) {
 	for i, w := range waves {
-		v += w.amplitude * math.Sin(2*math.Pi*(t/w.period+unit(mix(seed, uint64(i)))))
+		v += w.amplitude * math.Sin(2*math.Pi*(t/w.period+sim.Unit(sim.Mix(seed, uint64(i)))))
 	}
 	return v
 }
 
 func swung(seed uint64, t float64) (v float64) {
 	for i, w := range waves {
-		phase := 2 * math.Pi * unit(mix(seed, uint64(i)))
+		phase := 2 * math.Pi * sim.Unit(sim.Mix(seed, uint64(i)))
 		k := 2 * math.Pi / w.period
 		v += w.amplitude / k * (math.Cos(phase) - math.Cos(k*t+phase))
 	}
@@ -75,19 +77,19 @@ func (c *instance) usage(now time.Time, speed float64) usage {
 func (c *instance) load() Load {
 	l := c.spec.Load
 	if l.CPU == 0 {
-		l.CPU = 0.002 + 0.03*unit(mix(c.seed, 100))
+		l.CPU = 0.002 + 0.03*sim.Unit(sim.Mix(c.seed, 100))
 	}
 	if limit := float64(c.nanoCPUs) / 1e9; limit > 0 {
 		l.CPU = min(l.CPU, limit/2) // the waves can at most double the load
 	}
 	if l.Memory == 0 {
-		l.Memory = 24<<20 + int64(unit(mix(c.seed, 101))*float64(80<<20))
+		l.Memory = 24<<20 + int64(sim.Unit(sim.Mix(c.seed, 101))*float64(80<<20))
 	}
 	if l.Net == 0 {
-		l.Net = 500 + 4000*unit(mix(c.seed, 102))
+		l.Net = 500 + 4000*sim.Unit(sim.Mix(c.seed, 102))
 	}
 	if l.Disk == 0 {
-		l.Disk = 2000 * unit(mix(c.seed, 103))
+		l.Disk = 2000 * sim.Unit(sim.Mix(c.seed, 103))
 	}
 	return l
 }
@@ -96,7 +98,7 @@ func (c *instance) pids() int {
 	if n := c.spec.Load.PIDs; n > 0 {
 		return n
 	}
-	return 1 + int(mix(c.seed, 104)%12)
+	return 1 + int(sim.Mix(c.seed, 104)%12)
 }
 
 // untilFull returns the time until a leak reaches the memory limit.

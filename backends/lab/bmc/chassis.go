@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"ringside/backends/lab/sim"
 )
 
 // power is a host's power state. IPMI reports only on or off; Redfish reports all four.
@@ -136,20 +138,9 @@ const (
 )
 
 // whim returns a host-specific number in [0, 1).
-func (c *chassis) whim(n uint64) float64 { return unit(mix(c.seed, n)) }
+func (c *chassis) whim(n uint64) float64 { return sim.Unit(sim.Mix(c.seed, n)) }
 
 // between returns a host-specific duration within a range.
 func (c *chassis) between(n uint64, low, high time.Duration) time.Duration {
 	return low + time.Duration(c.whim(n)*float64(high-low))
 }
-
-// mix is a fast hash of two numbers (the SplitMix64 finaliser).
-func mix(a, b uint64) uint64 {
-	x := a ^ (b+1)*0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
-}
-
-// unit maps a hash to [0, 1).
-func unit(h uint64) float64 { return float64(h>>11) / (1 << 53) }

@@ -3,6 +3,8 @@ package bmc
 import (
 	"slices"
 	"time"
+
+	"ringside/backends/lab/sim"
 )
 
 // event is the content of a log entry: the fields of IPMI v2.0 table 32-1, starting at the
@@ -82,7 +84,7 @@ func (c *chassis) past(now time.Time) {
 	step := now.Add(-c.between(pastEnded, 2*time.Hour, 50*time.Hour)).Sub(at) / time.Duration(n)
 	l.clear(l.began)
 	for len(l.entries) < n {
-		story := usual[mix(c.seed, stories+uint64(len(l.entries)))%uint64(len(usual))]
+		story := usual[sim.Mix(c.seed, stories+uint64(len(l.entries)))%uint64(len(usual))]
 		for i, e := range story {
 			l.add(at.Add(time.Duration(i)*20*time.Second), e)
 		}

@@ -3,6 +3,8 @@ package bmc
 import (
 	"math"
 	"time"
+
+	"ringside/backends/lab/sim"
 )
 
 // trend is a value that approaches 1 while powered and 0 otherwise.
@@ -144,7 +146,7 @@ func (c *chassis) weather(now time.Time) weather {
 	if speed := c.bmcs.opts.Speed; speed > 0 {
 		s := float64(now.UnixNano()) / 1e9 * speed
 		w.load += 0.12 * math.Sin(2*math.Pi*(s/700+c.whim(loadPhase)))
-		w.wobble = 2*unit(mix(c.seed, wobbles+uint64(s/4))) - 1 // changes every 4 seconds
+		w.wobble = 2*sim.Unit(sim.Mix(c.seed, wobbles+uint64(s/4))) - 1 // changes every 4 seconds
 		w.load += 0.03 * w.wobble
 	}
 	return w

@@ -7,6 +7,8 @@ import (
 	"encoding/hex"
 	"io"
 	"sync"
+
+	"ringside/backends/lab/sim"
 )
 
 // A blob is content that is either stored or generated.
@@ -44,26 +46,18 @@ func (n *noise) Read(p []byte) (int, error) {
 	p = p[:min(int64(len(p)), n.length-n.at)]
 	done := 0
 	for n.at%8 == 0 && len(p)-done >= 8 { // fast path for whole words
-		binary.LittleEndian.PutUint64(p[done:], mix(n.seed, uint64(n.at/8)))
+		binary.LittleEndian.PutUint64(p[done:], sim.Mix(n.seed, uint64(n.at/8)))
 		done += 8
 		n.at += 8
 	}
 	for done < len(p) {
 		var word [8]byte
-		binary.LittleEndian.PutUint64(word[:], mix(n.seed, uint64(n.at/8)))
+		binary.LittleEndian.PutUint64(word[:], sim.Mix(n.seed, uint64(n.at/8)))
 		c := copy(p[done:], word[n.at%8:])
 		done += c
 		n.at += int64(c)
 	}
 	return done, nil
-}
-
-// mix returns one pseudorandom 64-bit word, using the SplitMix64 finalizer.
-func mix(a, b uint64) uint64 {
-	x := a ^ (b+1)*0x9e3779b97f4a7c15
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
 }
 
 func digestOf(b []byte) string {

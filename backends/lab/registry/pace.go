@@ -35,5 +35,5 @@ func (p *pace) wait(ctx context.Context, n int) {
 	p.free = p.free.Add(time.Duration(float64(n) / float64(p.rate) * float64(time.Second)))
 	until := p.free
 	p.mu.Unlock()
-	retry.Rest(ctx, time.Until(until), nil)
+	_ = retry.Sleep(ctx, time.Until(until))
 }

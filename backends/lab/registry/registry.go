@@ -134,7 +134,7 @@ func (r *Registry) Stop() {
 		return
 	}
 	r.server.Close()
-	r.wrong.wake()
+	r.Hang(false) // so that no goroutine stays blocked
 	r.served.Wait()
 	ports.Settle()
 	r.server = nil

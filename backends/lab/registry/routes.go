@@ -125,7 +125,7 @@ type incoming struct {
 func (b *incoming) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p[:min(len(p), lineUnit)])
 	if n > 0 {
-		b.r.wrong.stall(b.q.Context())
+		b.r.wrong.hung.Wait(b.q.Context())
 		b.r.up.wait(b.q.Context(), n)
 		allowed := b.r.wrong.allow(true, n)
 		b.r.seen.bytes(int64(allowed), 0)
@@ -146,7 +146,7 @@ func (r *Registry) send(w http.ResponseWriter, q *http.Request, content io.Reade
 	for {
 		n, err := content.Read(buf)
 		if n > 0 {
-			r.wrong.stall(q.Context())
+			r.wrong.hung.Wait(q.Context())
 			r.down.wait(q.Context(), n)
 			allowed := r.wrong.allow(false, n)
 			r.seen.bytes(0, int64(allowed))

@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"ringside/backends/fleet/retry"
+	"ringside/backends/lab/sim"
 )
 
 // trouble holds a registry's active faults.
 type trouble struct {
+	hung sim.Hang
+
 	mu       sync.Mutex
 	latency  time.Duration
-	hung     chan struct{} // closed when the hang ends; nil if not hung
 	refusals []*refusal
 	cuts     []*cut
 	ask      func(kind string) int
@@ -33,18 +35,7 @@ type cut struct {
 }
 
 // Hang makes the registry accept requests but never respond. Transfers in progress stall.
-func (r *Registry) Hang(on bool) {
-	t := &r.wrong
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	switch {
-	case on && t.hung == nil:
-		t.hung = make(chan struct{})
-	case !on && t.hung != nil:
-		close(t.hung)
-		t.hung = nil
-	}
-}
+func (r *Registry) Hang(on bool) { r.wrong.hung.Set(on) }
 
 // Refuse fails the given number of requests of one kind ("blob GET", "manifest *", "*"), or
 // all of them if times is negative. If the after argument is nonzero, it is sent as
@@ -106,34 +97,7 @@ func (t *trouble) pass(ctx context.Context) bool {
 	t.mu.Lock()
 	d := t.latency
 	t.mu.Unlock()
-	return retry.Rest(ctx, d, nil) && t.stall(ctx)
-}
-
-// stall blocks while the registry is hung. It returns false if ctx is done.
-func (t *trouble) stall(ctx context.Context) bool {
-	for {
-		t.mu.Lock()
-		hung := t.hung
-		t.mu.Unlock()
-		if hung == nil {
-			return ctx.Err() == nil
-		}
-		select {
-		case <-hung:
-		case <-ctx.Done():
-			return false
-		}
-	}
-}
-
-// wake ends a hang, so that a stopped registry leaves no goroutines blocked.
-func (t *trouble) wake() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.hung != nil {
-		close(t.hung)
-		t.hung = nil
-	}
+	return retry.Sleep(ctx, d) == nil && t.hung.Wait(ctx) == nil
 }
 
 // OnRequest sets a hook that is called serially with the kind of each request. If f returns

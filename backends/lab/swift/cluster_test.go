@@ -208,10 +208,7 @@ func TestPresenterFaults(t *testing.T) {
 				out += n.name + " off\n"
 				continue
 			}
-			n.mu.Lock()
-			hung := n.hung != nil
-			n.mu.Unlock()
-			if hung {
+			if n.hung.Over() != nil {
 				out += n.name + " hung\n"
 				continue
 			}

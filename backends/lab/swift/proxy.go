@@ -96,7 +96,7 @@ func (c *Cluster) StopExpirer(on bool) {
 }
 
 // HangProxy makes the proxy accept connections but never respond.
-func (c *Cluster) HangProxy(on bool) { c.proxy.hang(on) }
+func (c *Cluster) HangProxy(on bool) { c.proxy.hung.Set(on) }
 
 func (p *proxy) handler() http.Handler {
 	mux := http.NewServeMux()

@@ -1,7 +1,6 @@
 package swift
 
 import (
-	"context"
 	"net"
 	"net/http"
 	"sync"
@@ -9,18 +8,19 @@ import (
 
 	"ringside/backends/fleet/safe"
 	"ringside/backends/lab/ports"
+	"ringside/backends/lab/sim"
 )
 
 // server is an HTTP server that can be stopped, hung and restarted.
 type server struct {
 	address  string       // listen address
 	accepted atomic.Int64 // connections accepted
+	hung     sim.Hang
 
 	mu       sync.Mutex
 	listener net.Listener // opened but not yet serving
 	http     *http.Server // nil while stopped
 	done     chan struct{}
-	hung     chan struct{} // closed when the hang ends; nil if not hung
 }
 
 // open starts listening. It records the address so that a restart can reuse it.
@@ -53,38 +53,10 @@ func (s *server) serve(h http.Handler) {
 // gate blocks requests while the server is hung.
 func (s *server) gate(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.wait(r.Context()) {
+		if s.hung.Wait(r.Context()) == nil {
 			h.ServeHTTP(w, r)
 		}
 	})
-}
-
-func (s *server) wait(ctx context.Context) bool {
-	for {
-		s.mu.Lock()
-		hung := s.hung
-		s.mu.Unlock()
-		if hung == nil {
-			return ctx.Err() == nil
-		}
-		select {
-		case <-hung:
-		case <-ctx.Done():
-			return false
-		}
-	}
-}
-
-func (s *server) hang(on bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case on && s.hung == nil:
-		s.hung = make(chan struct{})
-	case !on && s.hung != nil:
-		close(s.hung)
-		s.hung = nil
-	}
 }
 
 func (s *server) running() bool {

@@ -38,12 +38,12 @@ var tales = map[int]func(*storageNode){
 	71:  func(n *storageNode) { n.late = 5 * time.Hour },
 	77:  func(n *storageNode) { n.version = "2.31.1" },
 	78:  func(n *storageNode) { n.version = "2.31.1" },
-	89:  func(n *storageNode) { n.hang(true) },
+	89:  func(n *storageNode) { n.hung.Set(true) },
 	103: func(n *storageNode) { n.stale[gold] = true },
 }
 
 // Hang makes a node accept connections but never respond.
-func (c *Cluster) Hang(node string, on bool) { c.must(node).hang(on) }
+func (c *Cluster) Hang(node string, on bool) { c.must(node).hung.Set(on) }
 
 // Stop stops a node's servers, so that connections are refused. Go restarts them.
 func (c *Cluster) Stop(node string) { c.must(node).close() }
