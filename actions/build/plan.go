@@ -142,21 +142,15 @@ type mutexes []service.Lock
 // claim returns the step that claims the locks after the builds. Until it runs, the locks
 // yield to a rollback.
 func (all *mutexes) claim(run string, after actions.Step) actions.Step {
-	claimed := false
-	return actions.Step{Name: "check that no rollback came first", Target: after.Target, Stage: after.Stage + 1, Looks: true,
-		Do: func(ctx context.Context, _ actions.Progress) error {
-			for _, l := range *all {
-				if err := l.Claim(ctx, run); err != nil {
-					return actions.NothingDone(err)
-				}
+	step := actions.Step{Name: "check that no rollback came first", Target: after.Target, Stage: after.Stage + 1}
+	return service.Check(step, func(ctx context.Context, _ actions.Progress) error {
+		for _, l := range *all {
+			if err := l.Claim(ctx, run); err != nil {
+				return err
 			}
-			claimed = true
-			return nil
-		},
-		Done:   func(context.Context) (bool, error) { return claimed, nil },
-		Undo:   func(context.Context, actions.Progress) error { return nil },
-		Undone: func(context.Context) (bool, error) { return true, nil },
-	}
+		}
+		return nil
+	})
 }
 
 func (all mutexes) Lock(ctx context.Context, run actions.RunRecord) error {

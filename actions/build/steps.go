@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"ringside/actions"
-	"ringside/actions/deploy"
 	"ringside/actions/service"
 	"ringside/backends/build"
 	"ringside/backends/docker"
@@ -207,7 +206,7 @@ func (j *job) pullBase(ctx context.Context, pr actions.Progress, base string) (i
 		return img.ID, img.ID, nil
 	}
 	pr.Log("pulling the base, %s", base)
-	if digest, err = j.engine.Pull(ctx, base, deploy.Layers(pr)); err != nil {
+	if digest, err = j.engine.Pull(ctx, base, docker.Summed(pr.Amount)); err != nil {
 		return "", "", err
 	}
 	img, err := j.engine.ImageOf(ctx, base)
@@ -242,7 +241,7 @@ func (j *job) push(ctx context.Context, pr actions.Progress) error {
 	if ours, err := j.tagged(ctx); !ours {
 		return actions.NothingDone(cmp.Or(err, errors.New("the tag now points to a different image on the engine; resume the run to build again")))
 	}
-	if r.Digest, err = j.engine.Push(ctx, j.ref(), deploy.Layers(pr)); err != nil {
+	if r.Digest, err = j.engine.Push(ctx, j.ref(), docker.Summed(pr.Amount)); err != nil {
 		return actions.NothingDone(err)
 	}
 	if _, err := j.engine.Resolve(ctx, j.spec.Repository+"@"+r.Digest); err != nil {

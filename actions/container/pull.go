@@ -136,7 +136,7 @@ func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			var err error
-			digest, err = e.Pull(ctx, img.Name, layers(pr))
+			digest, err = e.Pull(ctx, img.Name, docker.Summed(pr.Amount))
 			if err != nil {
 				return err
 			}
@@ -150,22 +150,5 @@ func pullStep(e *docker.Engine, img fleet.Target) actions.Step {
 			}
 			return nil
 		},
-	}
-}
-
-// layers reports pull progress summed over all layers.
-func layers(pr actions.Progress) func(docker.PullProgress) {
-	type amount struct{ done, total int64 }
-	by := map[string]amount{}
-	return func(u docker.PullProgress) {
-		if u.Layer == "" || u.Total == 0 {
-			return
-		}
-		by[u.Layer] = amount{u.Current, u.Total}
-		var sum amount
-		for _, a := range by {
-			sum.done, sum.total = sum.done+a.done, sum.total+a.total
-		}
-		pr.Amount(sum.done, sum.total, "bytes")
 	}
 }

@@ -128,7 +128,7 @@ var errMoved = errors.New("the tag has moved since the plan was made; make a new
 func (x recreating) pull() actions.Step {
 	return actions.Step{Name: "pull " + x.Ref, Timeout: pullLimit, Done: x.hasImage,
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			digest, err := x.e.Pull(ctx, x.Ref, layers(pr))
+			digest, err := x.e.Pull(ctx, x.Ref, docker.Summed(pr.Amount))
 			if err == nil && digest != x.Digest {
 				return errMoved
 			}

@@ -73,7 +73,7 @@ func (o on) pull() actions.Step {
 			return true, o.stamped(img)
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			if _, err := o.Pull(ctx, o.pinned(), Layers(pr)); err != nil {
+			if _, err := o.Pull(ctx, o.pinned(), docker.Summed(pr.Amount)); err != nil {
 				return fmt.Errorf("%w%s", err, fullDisk(err))
 			}
 			img, err := o.ImageOf(ctx, o.pinned())
@@ -280,21 +280,4 @@ func (o on) healthy() actions.Step {
 		func(ctx context.Context, _ actions.Progress) error {
 			return service.Healthy(ctx, o.Engine, o.name(), o.s.Gate.Within)
 		})
-}
-
-// Layers reports the progress of a pull or push, summed over all layers.
-func Layers(pr actions.Progress) func(docker.PullProgress) {
-	type amount struct{ done, total int64 }
-	by := map[string]amount{}
-	return func(u docker.PullProgress) {
-		if u.Layer == "" || u.Total == 0 {
-			return
-		}
-		by[u.Layer] = amount{u.Current, u.Total}
-		var sum amount
-		for _, a := range by {
-			sum.done, sum.total = sum.done+a.done, sum.total+a.total
-		}
-		pr.Amount(sum.done, sum.total, "bytes")
-	}
 }

@@ -100,3 +100,20 @@ func imageName(ref string) (string, error) {
 func badImage(ref string) error {
 	return &reason{why: "\"" + fleet.Clean(ref) + "\" is not a valid image name", hint: "registry/repository:tag"}
 }
+
+// Summed returns a callback for Pull or Push that reports the bytes transferred over all
+// layers.
+func Summed(report func(done, total int64, unit string)) func(PullProgress) {
+	by := map[string]PullProgress{}
+	return func(p PullProgress) {
+		if p.Layer == "" || p.Total == 0 {
+			return
+		}
+		by[p.Layer] = p
+		var done, total int64
+		for _, l := range by {
+			done, total = done+l.Current, total+l.Total
+		}
+		report(done, total, "bytes")
+	}
+}

@@ -38,7 +38,7 @@ func listenIPMI(b *BMC, port int) (*line, error) {
 		return nil, err
 	}
 	l := &line{bmc: b, conn: conn, done: make(chan struct{})}
-	b.bmcs.wg.Go("lab BMC", func() { l.serve() })
+	b.bmcs.wg.Go("lab BMC", l.serve)
 	return l, nil
 }
 

@@ -163,9 +163,7 @@ func Start(o Options) (c *Cloud, err error) {
 	return c, nil
 }
 
-func (c *Cloud) spawn(f func()) {
-	c.wg.Go("lab cloud", f)
-}
+func (c *Cloud) spawn(f func()) { c.wg.Go("lab cloud", f) }
 
 func (c *Cloud) file() string { return filepath.Join(c.opts.Dir, "cloud-"+c.opts.Name) }
 func (c *Cloud) url() string  { return "http://" + c.listener.Addr().String() }

@@ -91,9 +91,7 @@ func (s *Server) Close() {
 	os.Remove(s.client.KnownHosts)
 }
 
-func (s *Server) spawn(f func()) {
-	s.wg.Go("lab sshd", f)
-}
+func (s *Server) spawn(f func()) { s.wg.Go("lab sshd", f) }
 
 func (s *Server) connection(tcp net.Conn) {
 	ctx, cancel := context.WithCancel(s.ctx)
