@@ -56,8 +56,6 @@ func (s *Screen) Selection() (out []fleet.Target) {
 	return out
 }
 
-func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
-
 func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	it, ok := s.list.Current()
 	if !ok {
@@ -72,17 +70,17 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.deploy(it)
 	case keymap.CancelRun:
 		if it.Going == nil || !it.Going.Alive {
-			return toast("no active run of " + it.Build + " to cancel")
+			return screen.Error("no active run of " + it.Build + " to cancel")
 		}
 		return screen.Send(screen.RunAct{Run: it.Run, What: "cancel"})
 	case keymap.ResumeRun:
 		if !it.unpushed() && (it.Going == nil || it.Going.Alive) {
-			return toast("no unfinished run of " + it.Build + " to resume")
+			return screen.Error("no unfinished run of " + it.Build + " to resume")
 		}
 		return screen.Send(screen.RunAct{Run: it.Run, What: "resume"})
 	case keymap.Open:
 		if it.Run == "" {
-			return toast(it.Build + " has no runs yet")
+			return screen.Error(it.Build + " has no runs yet")
 		}
 		return screen.Send(screen.Go{Screen: "runs", Subject: it.Run, Open: "detail"})
 	case keymap.Copy:
@@ -97,11 +95,11 @@ func (s *Screen) deploy(it *Item) tea.Cmd {
 	r, _ := build.Newest(it.Records)
 	switch services := plans.Services(s.snap.Fleet, it.Spec); {
 	case r.Digest == "":
-		return toast(it.Build + " has not pushed a container image")
+		return screen.Error(it.Build + " has not pushed a container image")
 	case len(services) == 0:
-		return toast("no service runs the image built by " + it.Build)
+		return screen.Error("no service runs the image built by " + it.Build)
 	case len(services) > 1:
-		return toast(fleet.Count(len(services), "service") + " run this image: copy its digest and deploy it from the Services page")
+		return screen.Error(fleet.Count(len(services), "service") + " run this image: copy its digest and deploy it from the Services page")
 	default:
 		return screen.Send(screen.Act{Action: "service.deploy", Targets: []fleet.Target{services[0].Target()}, Args: actions.Args{"image": r.Pinned()}})
 	}
@@ -118,7 +116,7 @@ func copyResult(it *Item) tea.Cmd {
 	if text := strings.TrimSpace(strings.Join(lines, "\n")); text != "" {
 		return screen.Send(screen.Copy{What: "the result of " + it.Build, Text: text})
 	}
-	return toast(it.Build + " has no result yet")
+	return screen.Error(it.Build + " has no result yet")
 }
 
 func (s *Screen) Show(subject string) tea.Cmd {

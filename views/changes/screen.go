@@ -132,8 +132,6 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-func toast(bad bool, text string) tea.Cmd { return screen.Send(screen.Toast{Bad: bad, Text: text}) }
-
 // request asks the console to plan an action on the change, limited to some of its hosts.
 func request(action string, r *row, hosts []fleet.Host) tea.Cmd {
 	args := actions.Args{}
@@ -150,7 +148,7 @@ func request(action string, r *row, hosts []fleet.Host) tea.Cmd {
 // preview starts a run in the background. The results arrive as readings of the change.
 func (s *Screen) preview(r *row, hosts []fleet.Host) tea.Cmd {
 	if s.readOnly {
-		return toast(true, "a preview sends files to hosts, and this console is read-only")
+		return screen.Error("a preview sends files to hosts, and this console is read-only")
 	}
 	return request(apply.PreviewID, r, hosts)
 }
@@ -161,7 +159,7 @@ func (s *Screen) apply(r *row, hosts []fleet.Host) tea.Cmd {
 		return !slices.ContainsFunc(r.Groups, func(g change.Group) bool { return g.State == change.Due && slices.Contains(g.Hosts, h.Name) })
 	})
 	if len(due) > 0 && !s.readOnly {
-		return tea.Batch(toast(false, "previewing "+fleet.Count(len(due), "host")+" first; check the result, then apply"), s.preview(r, due))
+		return tea.Batch(screen.Notice("previewing "+fleet.Count(len(due), "host")+" first; check the result, then apply"), s.preview(r, due))
 	}
 	return request(apply.ApplyID, r, hosts)
 }
@@ -177,7 +175,7 @@ func (s *Screen) units(r *row, hosts []fleet.Host, action, none string, of func(
 		}
 	}
 	if targets == nil {
-		return toast(true, none)
+		return screen.Error(none)
 	}
 	return screen.Send(screen.Act{Action: action, Targets: targets, Args: actions.Args{}})
 }

@@ -12,6 +12,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/sorts"
 	"ringside/views/kit"
+	"ringside/views/screen"
 )
 
 // Plan dialog dimensions.
@@ -90,7 +91,7 @@ func (d *planDialog) content(w, h int) (scrolled []string, fixed []fixedLine, no
 	}
 	head := fmt.Sprintf("%s  %d of %d", t.Busy.Paint(t.Bar(share(int64(count.Good), int64(count.All)), 20)), count.Good, count.All)
 	if d.phase == ended {
-		g, style := statusLook(t, d.record.Status)
+		g, style := screen.StatusLook(t, d.record.Status)
 		head = style.Paint(g + " " + string(d.record.Status))
 		if d.record.Error == "" { // an error already starts with the count
 			head += t.Dim.Paint("  " + count.String())

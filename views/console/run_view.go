@@ -18,7 +18,7 @@ func (d *planDialog) stepLines(w int) []string {
 	var out []string
 	for _, i := range d.record.Order() {
 		s := d.record.Steps[i]
-		g, style := statusLook(t, s.Status)
+		g, style := screen.StatusLook(t, s.Status)
 		right := string(s.Status)
 		switch {
 		case s.Status == actions.Running && s.Undoing:
@@ -61,23 +61,6 @@ func (d *planDialog) follow(content []string, room int) int {
 		line++
 	}
 	return min(max(0, line-room/2), max(0, len(content)-room))
-}
-
-// statusLook returns the glyph and style for a status.
-func statusLook(t *kit.Theme, s actions.Status) (string, kit.Style) {
-	switch s {
-	case actions.Running:
-		return t.Glyph.Busy, t.Busy
-	case actions.Succeeded:
-		return t.Glyph.Good, t.Good
-	case actions.Failed:
-		return t.Glyph.Bad, t.Bad
-	case actions.Cancelled, actions.Interrupted, actions.Sent:
-		return t.Glyph.Warn, t.Warn
-	case actions.RolledBack:
-		return t.Glyph.Paused, t.Busy
-	}
-	return t.Glyph.Off, t.Off
 }
 
 func share(done, total int64) float64 {

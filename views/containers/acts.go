@@ -25,7 +25,7 @@ func targets(items []*item) []fleet.Target {
 // acts opens the action menu for the containers.
 func (s *Screen) acts(items []*item) tea.Cmd {
 	if len(items) == 0 {
-		return toast(true, nothing)
+		return screen.Error(nothing)
 	}
 	return screen.Send(screen.Menu{Targets: targets(items)})
 }
@@ -33,7 +33,7 @@ func (s *Screen) acts(items []*item) tea.Cmd {
 // act requests a plan. The pause key resumes containers that are already paused.
 func (s *Screen) act(id keymap.ID, items []*item) tea.Cmd {
 	if len(items) == 0 {
-		return toast(true, nothing)
+		return screen.Error(nothing)
 	}
 	action := string(id)
 	if id == keymap.ActPause && allPaused(items) {
@@ -67,7 +67,7 @@ func (s *Screen) clips() []screen.ClipOf[*item] {
 // with one line per container.
 func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
-		return toast(true, nothing)
+		return screen.Error(nothing)
 	}
 	title := items[0].c.Name
 	if len(items) > 1 {

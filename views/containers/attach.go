@@ -20,14 +20,14 @@ type attachWanted struct{ item *item }
 // unless the container cannot take input.
 func (s *Screen) attach(items []*item) tea.Cmd {
 	if len(items) != 1 {
-		return toast(true, "select one container to attach to")
+		return screen.Error("select one container to attach to")
 	}
 	it := items[0]
 	switch {
 	case s.ReadOnly:
-		return toast(true, "cannot attach: Ringside is read-only")
+		return screen.Error("cannot attach: Ringside is read-only")
 	case it.c.State != docker.Running:
-		return toast(true, fmt.Sprintf("%s is %s: attach needs a running container", it.c.Name, it.c.State))
+		return screen.Error(fmt.Sprintf("%s is %s: attach needs a running container", it.c.Name, it.c.State))
 	case it.c.Environment != "production" || it.c.Known && !it.c.TTY:
 		return s.runAttach(it)
 	}
@@ -44,7 +44,7 @@ func (s *Screen) attach(items []*item) tea.Cmd {
 func (s *Screen) runAttach(it *item) tea.Cmd {
 	e, ok := s.engines(it.src.spec.Name)
 	if !ok {
-		return toast(true, "engine "+it.src.spec.Name+" is not in the fleet any more")
+		return screen.Error("engine " + it.src.spec.Name + " is not in the fleet any more")
 	}
 	run := &serial.Attachment{Context: context.Background(), Engine: e, ID: it.c.ID, Name: it.c.Name + " on " + it.src.spec.Name}
 	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg {

@@ -12,8 +12,8 @@ import (
 
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
-	"ringside/backends/fleet/safe"
 	"ringside/views/kit"
+	"ringside/views/screen"
 )
 
 // Limits on one search through log lines that are not loaded.
@@ -64,23 +64,14 @@ func (l *logs) seek(ahead bool) tea.Cmd {
 		ctx, done := context.WithTimeout(ctx, huntLimit)
 		defer done()
 		out := hunted{of: h, reached: from}
-		errs := make([]error, len(items))
-		var wg safe.Group
-		for i, it := range items {
-			e, ok := engines(it.src.spec.Name)
-			if !ok {
-				continue
-			}
-			wg.Go("search the log of "+it.c.ID, func() {
-				read := h.before
-				if ahead {
-					read = h.after
-				}
-				out.reached[i], errs[i] = read(ctx, e, it.c, from[i])
-			})
+		read := h.before
+		if ahead {
+			read = h.after
 		}
-		wg.Wait()
-		out.err = errors.Join(errs...)
+		out.err = readEach(engines, items, func(i int, e engine) (err error) {
+			out.reached[i], err = read(ctx, e, items[i].c, from[i])
+			return err
+		})
 		if cause := context.Cause(ctx); cause != nil {
 			out.err = cause
 		}
@@ -193,10 +184,10 @@ func (l *logs) hunted(m hunted) tea.Cmd {
 		return l.seek(true)
 	case m.err == nil && m.of.ahead:
 		l.whole = true
-		return toast(false, "no other match: searched "+lines+", up to now")
+		return screen.Notice("no other match: searched " + lines + ", up to now")
 	case m.err == nil:
 		l.whole = true
-		return toast(false, "no earlier match: searched "+lines+", back to the start")
+		return screen.Notice("no earlier match: searched " + lines + ", back to the start")
 	}
 	back := time.Time{}
 	for i, st := range l.streams {
@@ -212,9 +203,9 @@ func (l *logs) hunted(m hunted) tea.Cmd {
 		text += ", back to " + back.Local().Format(time.DateTime) + "; N continues"
 	}
 	if !errors.Is(m.err, context.DeadlineExceeded) && !errors.Is(m.err, errStopped) {
-		return toast(true, text+"; "+fleet.Reason(m.err))
+		return screen.Error(text + "; " + fleet.Reason(m.err))
 	}
-	return toast(false, text)
+	return screen.Notice(text)
 }
 
 var errStopped = errors.New("stopped")

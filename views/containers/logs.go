@@ -59,9 +59,9 @@ type stream struct {
 func (s *Screen) openLogs(items []*item) tea.Cmd {
 	switch {
 	case len(items) == 0:
-		return toast(true, nothing)
+		return screen.Error(nothing)
 	case len(items) > logsMost:
-		return toast(true, fmt.Sprintf("%d containers are too many for one log: mark at most %d", len(items), logsMost))
+		return screen.Error(fmt.Sprintf("%d containers are too many for one log: mark at most %d", len(items), logsMost))
 	}
 	if _, already := s.top().(*logs); already {
 		return nil
@@ -70,7 +70,7 @@ func (s *Screen) openLogs(items []*item) tea.Cmd {
 	l.pane.SetTimes(kit.TimesClock)
 	for _, it := range items {
 		if _, ok := s.engines(it.src.spec.Name); !ok {
-			return toast(true, "engine "+it.src.spec.Name+" is not in the fleet any more")
+			return screen.Error("engine " + it.src.spec.Name + " is not in the fleet any more")
 		}
 		l.streams = append(l.streams, &stream{item: it, silent: it.src.entry.Err != nil})
 	}

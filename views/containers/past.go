@@ -53,7 +53,7 @@ const (
 // earlier loads the lines before each container's oldest loaded line.
 func (l *logs) earlier() tea.Cmd {
 	if l.pane.Len() >= logLines {
-		return toast(true, fmt.Sprintf("%d lines loaded (the maximum): press @ to jump to a time", l.pane.Len()))
+		return screen.Error(fmt.Sprintf("%d lines loaded (the maximum): press @ to jump to a time", l.pane.Len()))
 	}
 	return l.ask(time.Time{}, func(ctx context.Context, e engine, it *item, until time.Time) (past, error) {
 		return readBefore(ctx, e, it.c, until)
@@ -109,24 +109,27 @@ func (l *logs) ask(since time.Time, read func(ctx context.Context, e engine, it 
 	return func() tea.Msg {
 		ctx, cancel := context.WithTimeout(context.Background(), pastLimit)
 		defer cancel()
-		errs := make([]error, len(items))
-		var wg safe.Group
-		for i, it := range items {
-			e, ok := engines(it.src.spec.Name)
-			if !ok {
-				continue
+		answer.err = readEach(engines, items, func(i int, e engine) (err error) {
+			if answer.parts[i], err = read(ctx, e, items[i], until[i]); err != nil {
+				return fmt.Errorf("%s: %s", items[i].c.Name, fleet.Reason(err))
 			}
-			wg.Go("older log of "+it.c.ID, func() {
-				var err error
-				if answer.parts[i], err = read(ctx, e, it, until[i]); err != nil {
-					errs[i] = fmt.Errorf("%s: %s", it.c.Name, fleet.Reason(err))
-				}
-			})
-		}
-		wg.Wait()
-		answer.err = errors.Join(errs...)
+			return nil
+		})
 		return answer
 	}
+}
+
+// readEach calls read concurrently for each item whose engine is still in the fleet.
+func readEach(engines func(string) (engine, bool), items []*item, read func(i int, e engine) error) error {
+	errs := make([]error, len(items))
+	var wg safe.Group
+	for i, it := range items {
+		if e, ok := engines(it.src.spec.Name); ok {
+			wg.Go("read the log of "+it.c.ID, func() { errs[i] = read(i, e) })
+		}
+	}
+	wg.Wait()
+	return errors.Join(errs...)
 }
 
 func (l *logs) update(msg tea.Msg) tea.Cmd {
@@ -141,7 +144,7 @@ func (l *logs) update(msg tea.Msg) tea.Cmd {
 	n := l.pane.Len()
 	switch room := logLines - n; {
 	case l.apart && !m.since.IsZero() && m.total() == 0 && m.err == nil:
-		return toast(false, "no lines since that time")
+		return screen.Notice("no lines since that time")
 	case !m.since.IsZero() && m.total() > 0 && (l.apart || m.anyMore() || m.total() > room):
 		l.showPast(m)
 	default:
@@ -158,13 +161,13 @@ func (l *logs) update(msg tea.Msg) tea.Cmd {
 	}
 	switch n = l.pane.Len() - n; {
 	case m.err != nil:
-		return toast(true, strings.ReplaceAll(m.err.Error(), "\n", "; "))
+		return screen.Error(strings.ReplaceAll(m.err.Error(), "\n", "; "))
 	case found || l.apart && !m.since.IsZero():
 		return nil // the result is visible on screen
 	case n <= 0:
-		return toast(false, "no older lines")
+		return screen.Notice("no older lines")
 	}
-	return toast(false, "loaded "+fleet.Count(n, "older line"))
+	return screen.Notice("loaded " + fleet.Count(n, "older line"))
 }
 
 func (m older) anyMore() bool {

@@ -131,7 +131,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		return s.attach(items)
 	case keymap.ShowTrace:
 		if len(items) != 1 {
-			return toast(true, "select one container to trace")
+			return screen.Error("select one container to trace")
 		}
 		return screen.Send(screen.Trace(items[0].c.ImageID))
 	case keymap.ShowLogs:
@@ -231,8 +231,6 @@ func (s *Screen) Close() {
 }
 
 func (s *Screen) now() time.Time { return s.snap.Now }
-
-func toast(bad bool, text string) tea.Cmd { return screen.Send(screen.Toast{Bad: bad, Text: text}) }
 
 func later(d time.Duration, msg tea.Msg) tea.Cmd {
 	return tea.Tick(d, func(time.Time) tea.Msg { return msg })

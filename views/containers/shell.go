@@ -34,18 +34,18 @@ type shellEnded struct {
 // shell commands bypass plans.
 func (s *Screen) shell(items []*item) tea.Cmd {
 	if len(items) == 0 {
-		return toast(true, nothing)
+		return screen.Error(nothing)
 	}
 	it := items[0]
 	switch {
 	case s.ReadOnly:
-		return toast(true, "cannot open a shell: Ringside is read-only")
+		return screen.Error("cannot open a shell: Ringside is read-only")
 	case len(items) > 1:
-		return toast(true, fmt.Sprintf("a shell needs one container, but %d are marked", len(items)))
+		return screen.Error(fmt.Sprintf("a shell needs one container, but %d are marked", len(items)))
 	case it.src.entry.Err != nil:
-		return toast(true, "engine "+it.src.spec.Name+" does not answer: "+fleet.Reason(it.src.entry.Err))
+		return screen.Error("engine " + it.src.spec.Name + " does not answer: " + fleet.Reason(it.src.entry.Err))
 	case it.c.State != docker.Running:
-		return toast(true, fmt.Sprintf("%s is %s: a shell needs a running container", it.c.Name, it.c.State))
+		return screen.Error(fmt.Sprintf("%s is %s: a shell needs a running container", it.c.Name, it.c.State))
 	case it.c.Environment != "production":
 		return s.runShell(it)
 	}
@@ -63,7 +63,7 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 func (s *Screen) runShell(it *item) tea.Cmd {
 	e, ok := s.engines(it.src.spec.Name)
 	if !ok {
-		return toast(true, "engine "+it.src.spec.Name+" is not in the fleet any more")
+		return screen.Error("engine " + it.src.spec.Name + " is not in the fleet any more")
 	}
 	run := &shellRun{engine: e, id: it.c.ID, name: it.c.Name, where: it.src.spec.Name}
 	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg { return shellEnded{run.name, run.code, err} }})
@@ -72,11 +72,11 @@ func (s *Screen) runShell(it *item) tea.Cmd {
 func (s *Screen) shellEnded(m shellEnded) tea.Cmd {
 	switch {
 	case m.err != nil:
-		return toast(true, "cannot open a shell in "+m.name+": "+fleet.Reason(m.err))
+		return screen.Error("cannot open a shell in " + m.name + ": " + fleet.Reason(m.err))
 	case m.code != 0:
-		return toast(false, fmt.Sprintf("the shell in %s exited with code %d", m.name, m.code))
+		return screen.Notice(fmt.Sprintf("the shell in %s exited with code %d", m.name, m.code))
 	}
-	return toast(false, "the shell in "+m.name+" exited")
+	return screen.Notice("the shell in " + m.name + " exited")
 }
 
 // shellRun is a shell that has taken over the terminal. It implements tea.ExecCommand.

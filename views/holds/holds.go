@@ -152,7 +152,7 @@ func (s *Screen) release(items []*item) tea.Cmd {
 	var lines []string
 	for i, it := range items {
 		if it.account != "" {
-			return screen.Send(screen.Toast{Bad: true, Text: "only " + it.by + " can release the hold on " + it.Target.String()})
+			return screen.Error("only " + it.by + " can release the hold on " + it.Target.String())
 		}
 		all = append(all, it.Release)
 		if i < listed {

@@ -43,8 +43,6 @@ func (s *Screen) dropCommand() {
 	s.command = nil
 }
 
-func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
-
 func (s *Screen) find(name string) *ssh.Host {
 	return s.hosts[slices.IndexFunc(s.hosts, func(h *survey.Host) bool { return h.Spec().Name == name })].Host
 }
@@ -52,7 +50,7 @@ func (s *Screen) find(name string) *ssh.Host {
 func (s *Screen) askCommand() tea.Cmd {
 	targets := s.Selection()
 	if len(targets) == 0 {
-		return toast("no host is selected")
+		return screen.Error("no host is selected")
 	}
 	where := fleet.Count(len(targets), "host")
 	if len(targets) == 1 {
@@ -107,13 +105,13 @@ func (s *Screen) retry() tea.Cmd {
 	for _, o := range c.shown {
 		switch i := slices.IndexFunc(c.targets, func(t fleet.Target) bool { return t.Name == o.Host }); {
 		case o.State == host.Waiting:
-			return toast("the command is still running")
+			return screen.Error("the command is still running")
 		case i >= 0 && (o.Retry() || o.State == host.Unknown && c.planned.IsZero()):
 			again = append(again, c.targets[i])
 		}
 	}
 	if len(again) == 0 {
-		return toast("no hosts to retry")
+		return screen.Error("no hosts to retry")
 	}
 	return s.run(c.text, again)
 }

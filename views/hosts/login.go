@@ -28,9 +28,9 @@ func (s *Screen) login() tea.Cmd {
 	}
 	switch {
 	case s.readOnly:
-		return toast("cannot open a shell: Ringside is read-only")
+		return screen.Error("cannot open a shell: Ringside is read-only")
 	case name == "":
-		return toast("no host is selected")
+		return screen.Error("no host is selected")
 	}
 	run := &login{Cmd: s.find(name).Login(), said: bound.NewOutput(4 << 10)}
 	return screen.Send(screen.Borrow{Run: run, Done: func(err error) tea.Msg {
@@ -47,7 +47,7 @@ func (s *Screen) login() tea.Cmd {
 
 func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 	if ended, ok := msg.(loginEnded); ok {
-		return toast(ended.problem)
+		return screen.Error(ended.problem)
 	}
 	return nil
 }

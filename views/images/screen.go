@@ -136,7 +136,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case id == keymap.Acts && len(s.Selection()) > 0:
 		return screen.Send(screen.Menu{Targets: s.Selection()})
 	case id == keymap.RebuildTraced && s.rebuild == nil:
-		return screen.Send(screen.Toast{Bad: true, Text: "no service in this trace has a build; see builds: in ringside.yaml"})
+		return screen.Error("no service in this trace has a build; see builds: in ringside.yaml")
 	case id == keymap.RebuildTraced:
 		return screen.Send(screen.Act{Action: build.RebuildID, Targets: s.rebuild, Args: actions.Args{}})
 	case s.traced != "":
@@ -144,7 +144,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case id == keymap.Remove && len(s.Selection()) > 0:
 		return screen.Send(screen.Act{Action: s.kind + ".remove", Targets: s.Selection(), Args: actions.Args{}})
 	case id == keymap.Prune && len(s.pruned.Items) == 0:
-		return screen.Send(screen.Toast{Text: "nothing to prune"})
+		return screen.Notice("nothing to prune")
 	case id == keymap.Prune:
 		return screen.Send(screen.Act{Action: s.kind + ".prune", Targets: targets(s.prunable()), Args: actions.Args{}})
 	case (id == keymap.ShowTrace || id == keymap.Open) && onItem && it.Image != nil:
@@ -163,14 +163,7 @@ func (s *Screen) copy() tea.Cmd {
 	if s.traced != "" {
 		return screen.Send(screen.Copy{What: "the trace", Text: s.text.Text()})
 	}
-	var names []string
-	for _, t := range s.Selection() {
-		names = append(names, t.Name)
-	}
-	if names == nil {
-		return nil
-	}
-	return screen.Send(screen.Copy{What: fleet.Count(len(names), "name"), Text: strings.Join(names, "\n")})
+	return screen.CopyNames(s.Selection(), func(t fleet.Target) string { return t.Name })
 }
 
 func (s *Screen) open(ref string, base fleet.Base) {

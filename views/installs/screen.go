@@ -123,15 +123,13 @@ type (
 	consoleWanted struct{ host string }
 )
 
-func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
-
 func (s *Screen) console(host string, take bool) tea.Cmd {
 	c, ok := s.bmcs.Controller(host)
 	switch {
 	case s.readOnly:
-		return toast("cannot open a console: Ringside is read-only")
+		return screen.Error("cannot open a console: Ringside is read-only")
 	case !ok:
-		return toast(host + " has no BMC")
+		return screen.Error(host + " has no BMC")
 	}
 	return screen.Send(screen.Borrow{Run: &serial.Session{Context: context.Background(), BMC: c, Take: take}, Done: func(err error) tea.Msg { return consoleEnded{host, err} }})
 }
@@ -150,7 +148,7 @@ func (s *Screen) Update(msg tea.Msg) tea.Cmd {
 				return nil
 			}})
 		} else if m.err != nil {
-			return toast(m.host + ": " + fleet.Short(m.err))
+			return screen.Error(m.host + ": " + fleet.Short(m.err))
 		}
 	}
 	return nil

@@ -112,7 +112,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		}
 		return screen.Send(screen.Go{Screen: "power", Subject: m.Key(), Open: "detail"})
 	case ok && id == keymap.ConsoleLog && m.Kind == Metal:
-		return screen.Send(screen.Toast{Bad: true, Text: "a host has no console log; open its serial console on the Power page"})
+		return screen.Error("a host has no console log; open its serial console on the Power page")
 	case ok && (id == keymap.Open || id == keymap.ConsoleLog):
 		return s.show(m, id == keymap.ConsoleLog)
 	case s.open != nil:
@@ -127,14 +127,7 @@ func (s *Screen) copy() tea.Cmd {
 	if s.open != nil {
 		return screen.Send(screen.Copy{What: "this text", Text: s.text.Text()})
 	}
-	var names []string
-	for _, t := range s.Selection() {
-		names = append(names, t.String())
-	}
-	if names == nil {
-		return nil
-	}
-	return screen.Send(screen.Copy{What: fleet.Count(len(names), "name"), Text: strings.Join(names, "\n")})
+	return screen.CopyNames(s.Selection(), fleet.Target.String)
 }
 
 func (s *Screen) Back() bool {

@@ -20,8 +20,6 @@ func targets(items []*item) []fleet.Target {
 	return out
 }
 
-func toast(bad bool, text string) tea.Cmd { return screen.Send(screen.Toast{Bad: bad, Text: text}) }
-
 // acts is the set of keys that start an action. Each key ID is also the action's ID.
 var acts = map[keymap.ID]bool{keymap.ActOn: true, keymap.ActOff: true, keymap.ActForce: true, keymap.ActCycle: true,
 	keymap.ActReset: true, keymap.ActBoot: true, keymap.ActIdentify: true}
@@ -47,7 +45,7 @@ func (s *Screen) clips() []screen.ClipOf[*item] {
 // (one line per host), and finally the names as a range that the filter and CLI accept.
 func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
-		return toast(true, nothing)
+		return screen.Error(nothing)
 	}
 	title, clips := items[0].Spec.Name, append(first, screen.Clips(items, s.clips())...)
 	if len(items) > 1 {

@@ -107,7 +107,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	case acts[id], id == keymap.Acts:
 		items := s.selected()
 		if len(items) == 0 {
-			return toast(true, nothing)
+			return screen.Error(nothing)
 		}
 		if id == keymap.Acts {
 			return screen.Send(screen.Menu{Targets: targets(items)})

@@ -19,8 +19,6 @@ import (
 
 const noTag = "open the Tags tab to pick a tag"
 
-func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
-
 // acts maps the keys that plan an action, cancel a run or open a trace to their handlers.
 var acts = map[keymap.ID]func(*Screen) tea.Cmd{
 	keymap.ActSync: (*Screen).syncNow, keymap.ActCopyTag: (*Screen).copyTag, keymap.ActDeleteTag: (*Screen).deleteTags, keymap.CancelRun: (*Screen).cancel,
@@ -36,7 +34,7 @@ func (s *Screen) trace() tea.Cmd {
 			}
 		}
 	}
-	return screen.Send(screen.Toast{Bad: true, Text: "a trace needs one tag and at least one engine"})
+	return screen.Error("a trace needs one tag and at least one engine")
 }
 
 // picked returns the tags an action would apply to, or nil on a page without tags.
@@ -107,20 +105,20 @@ func (s *Screen) syncNow() tea.Cmd {
 			targets = append(targets, p.Target)
 		}
 		if targets == nil {
-			return toast("no sync selected")
+			return screen.Error("no sync selected")
 		}
 		return screen.Send(screen.Act{Action: "sync.run", Targets: targets})
 	}
 	list := s.picked()
 	if len(list) == 0 {
-		return toast(noTag)
+		return screen.Error(noTag)
 	}
 	var choices []choice
 	for _, p := range s.pairs.All() {
 		choices = append(choices, s.syncChoices(p, list)...)
 	}
 	if len(choices) == 0 {
-		return toast("nothing to sync: the tag is not in the source")
+		return screen.Error("nothing to sync: the tag is not in the source")
 	}
 	for i := range choices {
 		choices[i].key = fmt.Sprint(i + 1)
@@ -166,9 +164,9 @@ func (s *Screen) copyTag() tea.Cmd {
 	list := s.picked()
 	switch {
 	case len(list) == 0:
-		return toast(noTag)
+		return screen.Error(noTag)
 	case len(list) > 1:
-		return toast("copy works on one tag at a time")
+		return screen.Error("copy works on one tag at a time")
 	}
 	t, digests := list[0], map[string]bool{}
 	var choices []choice
@@ -181,7 +179,7 @@ func (s *Screen) copyTag() tea.Cmd {
 		}
 	}
 	if len(choices) == 0 {
-		return toast("no registry has " + t.name)
+		return screen.Error("no registry has " + t.name)
 	}
 	return choose("Copy "+t.name, choices)
 }
@@ -191,7 +189,7 @@ func (s *Screen) copyTag() tea.Cmd {
 func (s *Screen) deleteTags() tea.Cmd {
 	list := s.picked()
 	if len(list) == 0 {
-		return toast(noTag)
+		return screen.Error(noTag)
 	}
 	at := map[string][]fleet.Target{}
 	for _, t := range list {
@@ -210,7 +208,7 @@ func (s *Screen) deleteTags() tea.Cmd {
 	}
 	switch {
 	case len(choices) == 0:
-		return toast("no registry has " + list[0].name)
+		return screen.Error("no registry has " + list[0].name)
 	case len(choices) > 1:
 		choices = append(choices, choice{key: "a", title: "from all registries", note: fleet.Count(len(all), "tag"), cmd: screen.Send(screen.Act{Action: "tag.delete", Targets: all})})
 	}
@@ -226,7 +224,7 @@ func (s *Screen) cancel() tea.Cmd {
 	var going []*past
 	if p, ok := s.pasts.Current(); ok && s.detail == nil && s.tab == historyPage {
 		if !syncs.Going(p.RunRecord) {
-			return toast("this run has finished")
+			return screen.Error("this run has finished")
 		}
 		going = []*past{p}
 	} else {
@@ -237,7 +235,7 @@ func (s *Screen) cancel() tea.Cmd {
 		}
 	}
 	if len(going) == 0 {
-		return toast("no run to cancel")
+		return screen.Error("no run to cancel")
 	}
 	choices := make([]choice, len(going))
 	for i, p := range going {
@@ -277,7 +275,7 @@ func (s *Screen) copyMenu(clips ...screen.Clip) tea.Cmd {
 		}
 	}
 	if len(clips) == 0 {
-		return toast("nothing to copy")
+		return screen.Error("nothing to copy")
 	}
 	for i := range clips {
 		clips[i].Key = fmt.Sprint(i + 1)

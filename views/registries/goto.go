@@ -7,6 +7,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/fleet"
+	"ringside/views/screen"
 )
 
 // Show jumps to the sync, tag or registry with the given target key.
@@ -34,7 +35,7 @@ func (s *Screen) lost() tea.Cmd {
 	}
 	_, name, _ := strings.Cut(s.wanted, "/")
 	s.wanted, s.then = "", ""
-	return toast(strings.TrimPrefix(name, "/") + " no longer exists")
+	return screen.Error(strings.TrimPrefix(name, "/") + " no longer exists")
 }
 
 // goTo jumps to subject and reports whether it was found.

@@ -152,7 +152,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	l := s.list()
 	switch {
 	case l == nil:
-		return s.doText(id)
+		return lists.DoText(s.moves, id)
 	case id == keymap.Open:
 		return s.open()
 	case id == keymap.Sort:
@@ -164,16 +164,6 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 		if s.tab == syncsPage {
 			s.fill() // the panel follows the cursor
 		}
-	}
-	return nil
-}
-
-func (s *Screen) doText(id keymap.ID) tea.Cmd {
-	if lists.MoveText(s.moves, id) {
-		return nil
-	}
-	if id == keymap.Copy {
-		return screen.Send(screen.Copy{What: "the page", Text: s.moves.Text()})
 	}
 	return nil
 }

@@ -86,18 +86,18 @@ func (s *Screen) View() string {
 	case s.w <= 0 || s.h <= 0:
 		return ""
 	case s.detail != nil:
-		return s.exact(s.detail.view())
+		return lists.Exact(s.detail.view(), s.w, s.h)
 	}
 	t := s.look.Theme
 	if s.tab == transfersPage {
 		foot := t.Dim.Paint(kit.Fit(" "+s.moves.Position(), s.w, false, t.Glyph.Ellipsis))
-		return s.exact(s.moves.View() + "\n" + foot)
+		return lists.Exact(s.moves.View()+"\n"+foot, s.w, s.h)
 	}
 	body := s.list().View()
 	if s.tab == syncsPage && s.panel > 0 {
 		body += "\n" + s.below
 	}
-	return s.exact(body)
+	return lists.Exact(body, s.w, s.h)
 }
 
 // panelView renders the selected sync's panel at its allotted height.
@@ -110,14 +110,6 @@ func (s *Screen) panelView() string {
 	rule := t.Border.Paint(t.Glyph.H)
 	head := kit.Fit(rule+" "+t.Strong.Paint(p.Spec.Name)+" "+t.Border.Paint(strings.Repeat(t.Glyph.H, s.w)), s.w, false, "")
 	return head + "\n" + strings.Join(kit.Lines(strings.Join(s.panelLines(p, s.w, s.panel-1), "\n"), s.w, s.panel-1), "\n")
-}
-
-// exact pads or crops view to the size of the screen, however small.
-func (s *Screen) exact(view string) string {
-	if strings.Count(view, "\n")+1 == s.h && s.w >= 8 {
-		return view
-	}
-	return strings.Join(kit.Lines(view, s.w, s.h), "\n")
 }
 
 func (s *Screen) Cursor() *tea.Cursor {

@@ -142,7 +142,7 @@ func (s *Screen) act(what string) tea.Cmd {
 		return nil
 	}
 	if why := refused(row(r, s.snap.Now), what); why != "" {
-		return screen.Send(screen.Toast{Bad: true, Text: why})
+		return screen.Error(why)
 	}
 	return screen.Send(screen.RunAct{Run: r.ID, What: what})
 }
@@ -163,7 +163,7 @@ func (s *Screen) takeLogs(run actions.RunRecord) tea.Cmd {
 		return nil
 	}
 	if !slices.ContainsFunc(run.Steps, func(r actions.StepRecord) bool { return len(r.Log) > 0 }) {
-		return screen.Send(screen.Toast{Text: "no saved logs: this run removed no container with a log"})
+		return screen.Notice("no saved logs: this run removed no container with a log")
 	}
 	s.logs = run
 	s.fill()

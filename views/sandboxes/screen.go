@@ -111,7 +111,7 @@ func (s *Screen) create() tea.Cmd {
 	}
 	switch len(items) {
 	case 0:
-		return screen.Send(screen.Toast{Bad: true, Text: noTemplates})
+		return screen.Error(noTemplates)
 	case 1:
 		return screen.Send(up(items[0]))
 	}

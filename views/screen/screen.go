@@ -3,6 +3,7 @@
 package screen
 
 import (
+	"strings"
 	"time"
 
 	tea "charm.land/bubbletea/v2"
@@ -144,3 +145,21 @@ type Releases []Release
 
 // Send returns a command that yields m.
 func Send(m tea.Msg) tea.Cmd { return func() tea.Msg { return m } }
+
+// Notice returns a command that shows text as a toast.
+func Notice(text string) tea.Cmd { return Send(Toast{Text: text}) }
+
+// Error returns a command that shows text as an error toast.
+func Error(text string) tea.Cmd { return Send(Toast{Bad: true, Text: text}) }
+
+// CopyNames returns a command that copies the targets' names, or nil if there are no targets.
+func CopyNames(targets []fleet.Target, name func(fleet.Target) string) tea.Cmd {
+	if len(targets) == 0 {
+		return nil
+	}
+	names := make([]string, len(targets))
+	for i, t := range targets {
+		names[i] = name(t)
+	}
+	return Send(Copy{What: fleet.Count(len(names), "name"), Text: strings.Join(names, "\n")})
+}

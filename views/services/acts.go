@@ -12,14 +12,12 @@ import (
 
 const nothing = "no service selected"
 
-func toast(text string) tea.Cmd { return screen.Send(screen.Toast{Bad: true, Text: text}) }
-
 // deployAndSwap requests a single plan that deploys and then swaps; the console prompts for
 // the release.
 func (s *Screen) deployAndSwap() tea.Cmd {
 	targets := s.Selection()
 	if len(targets) == 0 {
-		return toast(nothing)
+		return screen.Error(nothing)
 	}
 	return screen.Send(screen.Act{Action: "service.deploy", Targets: targets, Args: actions.Args{"swap": "true"}})
 }
@@ -29,9 +27,9 @@ func (s *Screen) cancel() tea.Cmd {
 	it := s.current()
 	switch {
 	case it == nil:
-		return toast(nothing)
+		return screen.Error(nothing)
 	case !it.underWay():
-		return toast("no active run on " + it.Service + " to cancel")
+		return screen.Error("no active run on " + it.Service + " to cancel")
 	}
 	return screen.Send(screen.RunAct{Run: it.going.ID, What: "cancel"})
 }
@@ -41,11 +39,11 @@ func (s *Screen) resume() tea.Cmd {
 	it := s.current()
 	switch {
 	case it == nil:
-		return toast(nothing)
+		return screen.Error(nothing)
 	case it.underWay():
-		return toast("a run is in progress on " + it.Service + "; x cancels it")
+		return screen.Error("a run is in progress on " + it.Service + "; x cancels it")
 	case it.going == nil:
-		return toast("no unfinished run on " + it.Service + " to resume")
+		return screen.Error("no unfinished run on " + it.Service + " to resume")
 	}
 	return screen.Send(screen.RunAct{Run: it.going.ID, What: "resume"})
 }
@@ -69,7 +67,7 @@ var clips = []screen.ClipOf[*item]{
 // with one line per service.
 func (s *Screen) copyMenu(items []*item, first ...screen.Clip) tea.Cmd {
 	if len(items) == 0 {
-		return toast(nothing)
+		return screen.Error(nothing)
 	}
 	title := items[0].Service
 	if len(items) > 1 {

@@ -18,7 +18,7 @@ func runLines(t *kit.Theme, r *actions.RunRecord, now time.Time, w int) (out []s
 	out = append(out, kit.Join(style.Paint(head), t.Dim.Paint(" "+r.Actor.User+" "+screen.Since(r.Created, now)), w, t.Glyph.Ellipsis))
 	for _, i := range r.Order() {
 		s := &r.Steps[i]
-		glyph, style := stepSign(t, s.Status)
+		glyph, style := screen.StatusLook(t, s.Status)
 		right := string(s.Status)
 		switch {
 		case s.Status == actions.Running:
@@ -54,20 +54,4 @@ func runLines(t *kit.Theme, r *actions.RunRecord, now time.Time, w int) (out []s
 		hint = "u resumes it; to roll it back, open 7 Runs"
 	}
 	return append(out, "  "+t.Dim.Paint(hint))
-}
-
-func stepSign(t *kit.Theme, s actions.Status) (string, kit.Style) {
-	switch s {
-	case actions.Running:
-		return t.Glyph.Busy, t.Busy
-	case actions.Succeeded:
-		return t.Glyph.Good, t.Good
-	case actions.Failed:
-		return t.Glyph.Bad, t.Bad
-	case actions.Cancelled, actions.Interrupted:
-		return t.Glyph.Warn, t.Warn
-	case actions.RolledBack:
-		return t.Glyph.Paused, t.Busy
-	}
-	return t.Glyph.Off, t.Off
 }

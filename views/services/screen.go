@@ -1,8 +1,6 @@
 package services
 
 import (
-	"strings"
-
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/backends/fleet"
@@ -205,11 +203,7 @@ func (s *Screen) View() string {
 	case s.detail != nil:
 		return s.detail.view()
 	}
-	view := s.list.View()
-	if strings.Count(view, "\n")+1 != s.h { // the screen is too short for the minimum layout
-		return strings.Join(kit.Lines(view, s.w, s.h), "\n")
-	}
-	return view
+	return lists.Exact(s.list.View(), s.w, s.h)
 }
 
 func (s *Screen) Cursor() *tea.Cursor {

@@ -335,7 +335,7 @@ func (d *detail) timeline(s *kit.Sheet, w int) {
 			continue
 		}
 		n++
-		glyph, style := stepSign(t, actions.Status(e.Status))
+		glyph, style := screen.StatusLook(t, actions.Status(e.Status))
 		what := e.What
 		if e.To != "" {
 			what += " " + strings.TrimSpace(e.To+" "+version(e.Version, e.Digest))

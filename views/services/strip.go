@@ -8,6 +8,7 @@ import (
 
 	"ringside/actions"
 	"ringside/views/kit"
+	"ringside/views/screen"
 	"ringside/views/screen/releases"
 )
 
@@ -62,7 +63,7 @@ func (d *detail) strip(w int) string {
 	}
 	var words []string
 	for _, p := range parts {
-		glyph, style := stepSign(t, p.status)
+		glyph, style := screen.StatusLook(t, p.status)
 		if p.status == actions.Succeeded || p.status == actions.RolledBack && d.rolledBack() {
 			glyph, style = t.Glyph.Done, t.Text
 		}

@@ -24,10 +24,10 @@ var acts = map[keymap.ID]bool{keymap.ActOn: true, keymap.ActOff: true, keymap.Ac
 func (s *Screen) act(id keymap.ID) tea.Cmd {
 	nodes := s.selected()
 	if len(nodes) == 0 {
-		return toast(true, "select a node first: actions work on hosts")
+		return screen.Error("select a node first: actions work on hosts")
 	}
 	if lost := hostless(nodes); len(lost) > 0 {
-		return toast(true, few(lost, 3)+": no host in the fleet has this address; add it to the host's \"ips\" in ringside.yaml")
+		return screen.Error(few(lost, 3) + ": no host in the fleet has this address; add it to the host's \"ips\" in ringside.yaml")
 	}
 	targets := s.hosts(nodes)
 	if id == keymap.Acts {
@@ -92,7 +92,7 @@ type clusterPicked struct{ name string }
 
 func (s *Screen) clusterMenu() tea.Cmd {
 	if len(s.snap.Clusters) < 2 {
-		return toast(true, "only one cluster is configured")
+		return screen.Error("only one cluster is configured")
 	}
 	items := make([]kit.Item, len(s.snap.Clusters))
 	for i, o := range s.snap.Clusters {

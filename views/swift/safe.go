@@ -11,6 +11,7 @@ import (
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
 	"ringside/views/kit"
+	"ringside/views/screen"
 )
 
 // safe reports whether the node can go down without any more partitions falling below
@@ -73,7 +74,7 @@ func (s *Screen) nextSafe() tea.Cmd {
 			return nil
 		}
 	}
-	return toast(true, "none of these is safe to take down now; sort by impact (f) to see the safest first")
+	return screen.Error("none of these is safe to take down now; sort by impact (f) to see the safest first")
 }
 
 // safest is the message that delivers the result of safeSet.
@@ -108,7 +109,7 @@ func (s *Screen) takeSafest(m safest) tea.Cmd {
 		return nil
 	}
 	if len(m.safe.Hosts) == 0 {
-		return toast(true, "no node is safe to take down: each would put partitions below primary quorum")
+		return screen.Error("no node is safe to take down: each would put partitions below primary quorum")
 	}
 	s.unmark()
 	s.nodes.SetMarks(m.safe.Hosts)
@@ -116,5 +117,5 @@ func (s *Screen) takeSafest(m safest) tea.Cmd {
 	if !m.safe.Largest() {
 		text = fmt.Sprintf("%s can go down together (largest set found; upper bound %d)", fleet.Count(len(m.safe.Hosts), "node"), m.safe.AtMost)
 	}
-	return tea.Batch(toast(false, text), s.rethink())
+	return tea.Batch(screen.Notice(text), s.rethink())
 }

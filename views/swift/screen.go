@@ -197,7 +197,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	if l := s.list(); l != nil {
 		return s.doList(l, id)
 	}
-	return s.doText(s.panes[s.tab], id)
+	return lists.DoText(s.panes[s.tab], id)
 }
 
 // doList handles a key on the node or disk list.
@@ -221,16 +221,6 @@ func (s *Screen) doList(l lister, id keymap.ID) tea.Cmd {
 		return s.rethink()
 	default:
 		l.Do(id)
-	}
-	return nil
-}
-
-func (s *Screen) doText(p *kit.TextPane, id keymap.ID) tea.Cmd {
-	if lists.MoveText(p, id) {
-		return nil
-	}
-	if id == keymap.Copy {
-		return screen.Send(screen.Copy{What: "the page", Text: p.Text()})
 	}
 	return nil
 }

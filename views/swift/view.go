@@ -6,6 +6,7 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/views/kit"
+	"ringside/views/screen/lists"
 )
 
 // twoPanes is the minimum width for a two-pane overview. The left pane is at least leastLeft
@@ -114,7 +115,7 @@ func (s *Screen) View() string {
 	case s.w <= 0 || s.h <= 0:
 		return ""
 	case s.detail != nil:
-		return s.exact(s.detail.view())
+		return lists.Exact(s.detail.view(), s.w, s.h)
 	}
 	t, body := s.look.Theme, ""
 	if l := s.list(); l != nil {
@@ -122,7 +123,7 @@ func (s *Screen) View() string {
 		if p := s.panel(s.w); len(p) > 0 && s.h-len(p) >= 5 {
 			body += "\n" + strings.Join(p, "\n")
 		}
-		return s.exact(body)
+		return lists.Exact(body, s.w, s.h)
 	}
 	foot := " " + s.panes[s.tab].Position()
 	switch {
@@ -135,15 +136,7 @@ func (s *Screen) View() string {
 	default:
 		body += s.panes[s.tab].View() + "\n"
 	}
-	return s.exact(body + s.prompt.Line(t, s.w, t.Dim.Paint(kit.Fit(foot, s.w, false, t.Glyph.Ellipsis))))
-}
-
-// exact pads or crops view to the size of the screen, however small.
-func (s *Screen) exact(view string) string {
-	if strings.Count(view, "\n")+1 == s.h && s.w >= 8 {
-		return view
-	}
-	return strings.Join(kit.Lines(view, s.w, s.h), "\n")
+	return lists.Exact(body+s.prompt.Line(t, s.w, t.Dim.Paint(kit.Fit(foot, s.w, false, t.Glyph.Ellipsis))), s.w, s.h)
 }
 
 func (s *Screen) Cursor() *tea.Cursor {

@@ -7,7 +7,6 @@ import (
 
 	"ringside/backends/swift"
 	"ringside/backends/swift/ring"
-	"ringside/views/screen"
 )
 
 // whatIf tracks what would remain available if the marked nodes and disks also went down.
@@ -185,8 +184,4 @@ func (s *Screen) tellLosses() {
 		n.loss, n.judged = s.ask.known.next[n.Name]
 	}
 	s.nodes.Changed(safeOrder)
-}
-
-func toast(isBad bool, text string) tea.Cmd {
-	return screen.Send(screen.Toast{Bad: isBad, Text: text})
 }

@@ -1,8 +1,11 @@
 package lists
 
 import (
+	tea "charm.land/bubbletea/v2"
+
 	"ringside/keymap"
 	"ringside/views/kit"
+	"ringside/views/screen"
 )
 
 // move handles id if it moves a table's cursor or marks rows, and reports whether it did.
@@ -35,6 +38,14 @@ func MoveText(p *kit.TextPane, id keymap.ID) bool {
 		do(p)
 	}
 	return ok
+}
+
+// DoText handles the keys of a page of text: movement and copying.
+func DoText(p *kit.TextPane, id keymap.ID) tea.Cmd {
+	if MoveText(p, id) || id != keymap.Copy {
+		return nil
+	}
+	return screen.Send(screen.Copy{What: "the page", Text: p.Text()})
 }
 
 var textMoves = map[keymap.ID]func(*kit.TextPane){

@@ -76,3 +76,11 @@ func Rule(t *kit.Theme, title, note string, w int) string {
 	line := func(n int) string { return t.Border.Paint(strings.Repeat(t.Glyph.H, max(0, n))) }
 	return line(2) + t.Strong.Paint(title) + line(w-4-kit.Width(title)-kit.Width(note)) + t.Dim.Paint(note) + line(2)
 }
+
+// Exact pads or crops view to the size of the screen, however small.
+func Exact(view string, w, h int) string {
+	if strings.Count(view, "\n")+1 == h && w >= 8 {
+		return view
+	}
+	return strings.Join(kit.Lines(view, w, h), "\n")
+}

@@ -156,14 +156,7 @@ func (s *Screen) copy() tea.Cmd {
 	if s.open != "" {
 		return screen.Send(screen.Copy{What: "this text", Text: s.text.Text()})
 	}
-	var names []string
-	for _, t := range s.Selection() {
-		names = append(names, t.String())
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return screen.Send(screen.Copy{What: fleet.Count(len(names), "name"), Text: strings.Join(names, "\n")})
+	return screen.CopyNames(s.Selection(), fleet.Target.String)
 }
 
 // Back closes the open thing, clears the filter or clears the marks, whichever applies
