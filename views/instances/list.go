@@ -101,7 +101,7 @@ func (s *Screen) kind() *lists.Kind[*Screen, *Machine] {
 				glyph, style := m.Sign(s.snap.Now).Look(s.theme)
 				return kit.Cell{Text: glyph, Style: style}
 			}},
-			plain(kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 16, Flex: true}, func(m *Machine) string { return m.Name }),
+			plain(kit.Column{Key: "name", Title: "NAME", Min: 12, Want: 16, Flex: true, Middle: true}, func(m *Machine) string { return m.Name }),
 			dim(kit.Column{Key: "kind", Title: "KIND", Min: 9, Want: 9, Priority: 7}, func(m *Machine) string { return m.Kind }),
 			dim(kit.Column{Key: "cloud", Title: "CLOUD", Min: 9, Want: 11}, where),
 			dim(kit.Column{Key: "project", Title: "PROJECT", Min: 8, Want: 10, Priority: 6}, project),

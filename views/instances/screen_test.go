@@ -113,6 +113,21 @@ func TestLongCostAndEndAreNotCut(t *testing.T) {
 	}
 }
 
+func TestLongNamesStayDistinct(t *testing.T) {
+	t.Parallel()
+	clouds, snap := world(0)
+	var list []cloud.Instance
+	for _, name := range []string{"billing-stage-1", "billing-stage-2", "billing-stage-reports-worker-3"} {
+		list = append(list, cloud.Instance{ID: name, Name: name, Owner: "li", State: cloud.Running})
+	}
+	store := watch.NewStore()
+	store.Put(fleet.Reading{Source: "cloud/private", At: now, Facts: &cloud.Facts{Instances: list}})
+	snap.State = store.State()
+	r := &robot{}
+	r.Start(t, r, New(clouds), func() screen.Snapshot { return snap }, 80, 20)
+	r.See("stage-1 ", "stage-2 ", "ker-3 ")
+}
+
 func TestProblems(t *testing.T) {
 	t.Parallel()
 	clouds, snap := world(0)

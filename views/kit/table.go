@@ -9,6 +9,7 @@ type Column struct {
 	Priority int  // 0 is dropped last; others are added in ascending order
 	Right    bool // right-aligned
 	Flex     bool // takes the remaining width
+	Middle   bool // truncates in the middle, for unstyled names that differ at the end
 }
 
 // Cell is one field of a row.

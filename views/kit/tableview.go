@@ -117,6 +117,9 @@ func (t *Table) line(b *strings.Builder, i int) {
 		if c.Key != "" && width > 2*hint {
 			width -= hint
 		}
+		if t.Columns[p.column].Middle {
+			c.Text = Middle(c.Text, width, g.Ellipsis)
+		}
 		t.paint(b, style, Fit(c.Text, width, t.Columns[p.column].Right, g.Ellipsis), flat)
 		if width < p.width {
 			t.paint(b, t.Theme.Key, "  "+c.Key, flat)
