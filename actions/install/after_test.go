@@ -39,7 +39,7 @@ func TestALateHostWithoutAReportIsNotErased(t *testing.T) {
 		r.set.Book.Profiles[0].Report = ""
 		r.wait(r.start(RunID, "h1", actions.Args{}))
 		time.Sleep(time.Hour)
-		for _, fault := range []string{"key", "unmarked", ""} {
+		for _, fault := range []string{"key", "mute", "unmarked", ""} {
 			r.with("h1", func(m *machine) { m.fault = fault })
 			plan, err := r.build(RetryID, "h1", nil)
 			if r.must(err); !plan.Refused() || !strings.Contains(plan.Findings[0].Text, "answers over SSH") {
@@ -109,7 +109,7 @@ func TestAHostThatFinishesWhileItsRetryWaitsIsNotErased(t *testing.T) {
 				r.set.Book.Profiles[0].Report = report
 				r.wait(r.start(RunID, "h[1-2]", actions.Args{}))
 				if report != "" { // only the log shows it
-					r.with("h2", func(m *machine) { m.fault = "mute" })
+					r.with("h2", func(m *machine) { m.fault = "firewall" })
 				}
 				r.wait(r.startInOrder(RetryID, "h[1-2]"))
 				if r.with("h2", func(m *machine) { m.fault = "" }); r.machines["h2"].boots != 1 {
@@ -149,6 +149,9 @@ func TestAHoldWithdrawsAWaitingHost(t *testing.T) {
 		if r.wait(run); r.machines["h2"].boots != 0 || !strings.Contains(r.record("h2").Cause, "on hold by ren") || r.record("h3").Stage != install.Done {
 			t.Errorf("%+v\n%+v", r.record("h2"), r.record("h3"))
 		}
+		if _, err := r.runner.Resume(t.Context(), run, actions.Approval{Confirmed: true, Override: "test"}); err != nil || r.wait(run) != actions.Failed || r.machines["h2"].boots != 0 {
+			t.Errorf("after a resume: %v: %+v", err, r.record("h2"))
+		}
 	})
 }
 
@@ -172,5 +175,47 @@ func TestAnAbandonedInstallDoesNotEraseAtTheNextBoot(t *testing.T) {
 		if r.wait(r.start(AsideID, "h1", nil)) != actions.Succeeded || m.device == bmc.PXE || blocked() {
 			t.Errorf("device %s: %+v", m.device, r.record("h1"))
 		}
+	})
+}
+
+func TestARetryThatNeverStartsKeepsTheRecord(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "cable", "late")
+		r.wait(r.start(RunID, "h[1-2]", actions.Args{}))
+		run := r.startInOrder(RetryID, "h[1-2]")
+		time.Sleep(time.Second)
+		r.runner.Cancel(run)
+		r.wait(run)
+		time.Sleep(time.Minute)
+		if cause := r.record("h2").Cause; !strings.Contains(cause, "reported after the time limit") {
+			t.Errorf("%+v", r.record("h2"))
+		}
+	})
+}
+
+func TestAResumeChecksAHostThatNeverBooted(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "bmc")
+		run := r.start(RunID, "h1", actions.Args{})
+		r.wait(run)
+		r.env.Fleet.Hosts[0].Tags = nil // installed by hand
+		if _, err := r.runner.Resume(t.Context(), run, confirmed); err == nil || !strings.Contains(err.Error(), "not tagged new; set it aside") {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAStalePlanSetsNoRunningInstallAside(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "cable")
+		r.wait(r.start(RunID, "h1", actions.Args{}))
+		aside, err := r.build(AsideID, "h1", nil)
+		r.must(err)
+		retry := r.start(RetryID, "h1", nil)
+		time.Sleep(time.Second)
+		if err := aside.Steps[0].Do(t.Context(), nil); err == nil || r.record("h1").Aside || r.machines["h1"].device != bmc.PXE {
+			t.Errorf("%v: %+v", err, r.record("h1"))
+		}
+		r.wait(retry)
 	})
 }

@@ -13,9 +13,13 @@ func (j *job) aside() actions.Step {
 	book := j.set.Book
 	mark := func(aside bool) error {
 		r, err := book.Record(j.Name)
-		if r.Aside = aside; err != nil {
+		if err != nil {
 			return err
 		}
+		if r.Run != j.After {
+			return actions.NothingDone(fmt.Errorf("run %s has taken over", r.Run))
+		}
+		r.Aside = aside
 		return book.Put(r)
 	}
 	return actions.Step{Target: Target(j.host), Name: "set " + j.Name + " aside",

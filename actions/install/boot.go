@@ -32,8 +32,8 @@ func (j *job) boot(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if err := j.stillAllowed(ctx, logs); err != nil {
-			return err
+		if int(j.failed.Load()) >= j.params.StopAt {
+			return stuck{"not started", "too many other hosts are stuck"}
 		}
 	}
 	j.console = j.listen(ctx)
@@ -46,22 +46,26 @@ func (j *job) boot(ctx context.Context) error {
 	return j.follow(ctx, logs)
 }
 
-// stillAllowed checks, when a host's turn comes, what may have changed while it waited.
-func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence) error {
-	if r := &j.record; !j.Released && !j.Tried.IsZero() {
-		events, _ := logs.Of(j.Name, j.Tried) // unreadable logs are reported by follow
-		if j.profile.Reported(install.Record{}, events) != nil || j.On && answers(ctx, j.shell) {
-			r.Began, r.Stage, r.Used = j.Tried, install.Installed, true
-			return stuck{"not erased again", "its last install finished while it waited: skip the stage to keep its system"}
-		}
-	}
-	if held := actions.HeldSince(ctx, j.env, []fleet.Target{impact.HostTarget(j.host)}, j.planned); held != nil {
+// stillAllowed checks, just before a host is erased, what may have changed while it waited.
+func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool) error {
+	if held := actions.HeldSince(ctx, j.env, []fleet.Target{impact.HostTarget(j.host)}, j.params.Made); held != nil {
 		return stuck{"not started", held[0].Text}
 	}
-	if int(j.failed.Load()) >= j.params.StopAt {
-		return stuck{"not started", "too many other hosts are stuck"}
+	switch {
+	case j.Released:
+		return nil
+	case on && !j.On:
+		return stuck{"not started", "it is on, but was not when the plan was made: check whether someone is using it"}
+	case j.Tried.IsZero():
+		return nil
 	}
-	return nil
+	events, _ := logs.Of(j.Name, j.Tried) // unreadable logs are reported by follow
+	finished := j.profile.Reported(install.Record{}, events) != nil || on && answers(ctx, j.shell, callLimit)
+	if !finished || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	j.record.Used = true
+	return stuck{"not erased again", "its last install seems to have finished while it waited"}
 }
 
 // powerOn boots the host from the network, once. If a killed run already powered the host
@@ -82,16 +86,17 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	case !r.Began.IsZero() && (f.Power != bmc.Off || len(events) > 0):
 		r.Reach(install.DHCP, j.env.Now())
 		return nil
-	case f.Power == bmc.Off:
-	case !j.On && !j.Released:
-		return stuck{"not started", "it is on, but was not when the plan was made: check whether someone is using it"}
-	default:
+	}
+	if err := j.stillAllowed(ctx, logs, f.Power != bmc.Off); err != nil {
+		return err
+	}
+	if f.Power != bmc.Off {
 		if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
 			return failed(err)
 		}
 	}
 	logs.Forget(j.Name)
-	r.Began, r.Since, r.Armed = j.env.Now(), j.env.Now(), true
+	r.Began, r.Since, r.Armed, r.Earlier = j.env.Now(), j.env.Now(), true, nil
 	if err := j.save(); err != nil {
 		return err
 	}

@@ -46,12 +46,16 @@ func Guards(set func() *Set) []actions.Guard {
 				out = append(out, refuse(e.Name, "cannot read its install history: "+fleet.Reason(err)))
 				continue
 			}
-			if waiting := r.Run == e.After || r.Run == p.ID && r.Began.IsZero() && !r.Aside; !e.Boot || !waiting {
+			if waiting := r.Run == e.After || r.Run == p.ID && r.Stage == install.Power && !r.Aside; !e.Boot || !waiting {
 				continue
 			}
 			erased = append(erased, e.Name)
+			advice := "check, then list it in --release"
+			if r.Run == p.ID {
+				advice = "set it aside to resume the run without it"
+			}
 			if why := doubt(h, e, &r, env.Now()); why != "" {
-				out = append(out, refuse(e.Name, "may contain data: "+why+"; check, then list it in --release"))
+				out = append(out, refuse(e.Name, "may contain data: "+why+"; "+advice))
 			}
 		}
 		return slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))
@@ -91,7 +95,6 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 		return "its last install was interrupted, and may have finished (resume that run to keep it)"
 	case e.Up:
 		return "it answers over SSH, so its last install may have finished (install skip keeps it)"
-	case tried && e.Wiped:
 	case !slices.Contains(h.Tags, NewTag):
 		return "it is not tagged " + NewTag
 	case e.On && !tried:
@@ -137,13 +140,14 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 	return out
 }
 
-// answers reports whether an SSH server runs on a host. The login need not succeed, since a
+// answers reports whether an SSH server may run on a host. The login need not succeed, since a
 // new system has a new key.
-func answers(ctx context.Context, shell Shell) bool {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+func answers(ctx context.Context, shell Shell, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	_, err := shell.Marker(ctx)
-	return err == nil || slices.Contains([]fleet.Trouble{ssh.UnknownKey, ssh.ChangedKey, ssh.Denied, ssh.Slow, ssh.Failed}, fleet.TroubleOf(err))
+	t := fleet.TroubleOf(err)
+	return t != ssh.Refused && t != ssh.Unreachable
 }
 
 // inspect rejects hosts whose install could not be tracked, and reads the state of the hosts
@@ -178,7 +182,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 				} else {
 					e.On = f.Power != bmc.Off
 				}
-				e.Up = e.On && !e.Released && !e.Tried.IsZero() && answers(ctx, shell)
+				e.Up = e.On && !e.Released && !e.Tried.IsZero() && answers(ctx, shell, 5*time.Second) // asked again, with more patience, at its turn
 			})
 		}
 	}

@@ -63,11 +63,12 @@ func Target(h fleet.Host) fleet.Target {
 
 // params holds everything needed to rebuild a plan.
 type params struct {
-	ID     string  `json:"id"`
-	Kind   string  `json:"kind"`
-	Hosts  []entry `json:"hosts"`
-	Wave   int     `json:"wave"`
-	StopAt int     `json:"stop_at"`
+	ID     string    `json:"id"`
+	Kind   string    `json:"kind"`
+	Hosts  []entry   `json:"hosts"`
+	Wave   int       `json:"wave"`
+	StopAt int       `json:"stop_at"`
+	Made   time.Time `json:"made,omitzero"` // a later hold withdraws a host that is still waiting
 }
 
 // entry describes what a plan does with one host.
@@ -82,10 +83,9 @@ type entry struct {
 	Lent     bool   `json:"lent,omitempty"`     // the host is still locked by the run that left it unfinished
 
 	// What the previous install left behind.
-	Tried time.Time `json:"tried,omitzero"`  // when it powered the host on
-	Wiped bool      `json:"wiped,omitempty"` // its installer erased the disks
-	Up    bool      `json:"up,omitempty"`    // the host answers over SSH
-	Left  bool      `json:"left,omitempty"`  // its run stopped following it, so it may have finished
+	Tried time.Time `json:"tried,omitzero"` // when it powered the host on
+	Up    bool      `json:"up,omitempty"`   // the host answers over SSH
+	Left  bool      `json:"left,omitempty"` // its run stopped following it, so it may have finished
 }
 
 func positive(text string) error {
@@ -179,7 +179,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 	if i := slices.IndexFunc(released, func(name string) bool { _, ok := env.Fleet.Host(name); return !ok }); i >= 0 {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("cannot release %q: there is no such host; give names or ranges, not tags", released[i])}
 	}
-	p := &params{ID: actions.NewID(env.Now()), Kind: kind}
+	p := &params{ID: actions.NewID(env.Now()), Kind: kind, Made: env.Now()}
 	p.Wave, _ = strconv.Atoi(args["wave"])
 	p.StopAt, _ = strconv.Atoi(args["max-failures"])
 	for _, t := range targets {
@@ -191,7 +191,8 @@ func (s *Set) build(ctx context.Context, env *actions.Env, kind string, targets 
 			return nil, &actions.ArgumentError{Err: fmt.Errorf("%s %s", t.Name, why)}
 		}
 		e := entry{Name: t.Name, Profile: r.Profile, After: r.Run, Released: slices.Contains(released, t.Name), Boot: kind == RunID || kind == RetryID && r.Stage <= install.Installed}
-		e.Tried, e.Wiped, e.Left = r.Began, r.Stage == install.Installed, !r.Began.IsZero() && !r.Stuck()
+		last := cmp.Or(r.Earlier, &r)
+		e.Tried, e.Left = last.Began, !last.Began.IsZero() && !last.Stuck()
 		if kind == RunID {
 			e.Profile = args["profile"]
 		}
@@ -238,7 +239,7 @@ const stepLimit = 7 * 24 * time.Hour
 
 func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) {
 	plan = &actions.Plan{ID: p.ID, Kind: p.Kind, Waiting: true, Parallel: cmp.Or(p.Wave, len(p.Hosts)), StopAt: cmp.Or(p.StopAt, len(p.Hosts)), Harmless: p.Kind == AsideID}
-	shared := &run{set: s, env: env, params: p, planned: env.Now(), turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
+	shared := &run{set: s, env: env, params: p, turns: make(chan struct{}, plan.Parallel), evidence: map[string]*install.Evidence{}}
 	var names, erased, kept, finished, aside, begun []string
 	for _, e := range p.Hosts {
 		j, err := shared.job(e)

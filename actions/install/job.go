@@ -21,7 +21,6 @@ type run struct {
 	set     *Set
 	env     *actions.Env
 	params  *params
-	planned time.Time
 	turns   chan struct{} // held from power-on until the answer file is fetched
 	failed  atomic.Int64
 	probing probing
@@ -124,6 +123,12 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 	if ctx.Err() != nil && !cancelled { // Ringside is exiting; the host continues without it
 		return errors.Join(err, j.save())
 	}
+	if r.Earlier != nil && r.Earlier.Run == j.After { // the host was not touched, so its previous record still holds
+		earlier := *r.Earlier
+		earlier.Used = r.Used
+		j.failed.Add(1)
+		return actions.NothingDone(errors.Join(err, j.set.Book.Put(earlier)))
+	}
 	if !r.Began.IsZero() && r.Stage <= install.SSH {
 		defer func() { // deferred so that a slow BMC cannot delay saving the verdict
 			if err := j.disarm(context.WithoutCancel(ctx)); err != nil {
@@ -164,7 +169,11 @@ func (j *job) adopt() (err error) {
 	case r.Run != j.After:
 		return fmt.Errorf("run %s has taken over", r.Run)
 	case j.Boot:
-		*r = install.Record{Host: j.Name, Profile: j.Profile, Used: r.Used, Armed: r.Armed}
+		earlier := r.Earlier
+		if !r.Began.IsZero() {
+			earlier = new(j.saved)
+		}
+		*r = install.Record{Host: j.Name, Profile: j.Profile, Used: r.Used, Armed: r.Armed, Earlier: earlier}
 	case j.params.Kind == SkipID:
 		r.Skipped = append(slices.Clone(r.Skipped), r.Stage)
 		r.Reach(r.Stage+1, j.env.Now())

@@ -235,8 +235,10 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
-	case !m.up, m.fault == "mute":
+	case !m.up, m.fault == "firewall":
 		return "", &fleet.Error{Trouble: ssh.Refused}
+	case m.fault == "mute":
+		return "", &fleet.Error{Trouble: ssh.Mute}
 	case m.fault == "key":
 		return "", &fleet.Error{Trouble: ssh.UnknownKey}
 	case m.fault == "unmarked":

@@ -60,6 +60,7 @@ type Record struct {
 	Used    bool      `json:"has_system"`            // an OS was seen on the host and has not been erased since
 	Armed   bool      `json:"network_boot"`          // its BMC may still be set to boot from the network
 	Judged  time.Time `json:"continued_at,omitzero"` // when the operator chose to continue; earlier loops are ignored
+	Earlier *Record   `json:"earlier,omitempty"`     // the previous install, until this one powers the host on
 	Proof   string    `json:"-"`                     // the evidence that ended the previous stage
 }
 

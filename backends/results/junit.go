@@ -146,7 +146,9 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 					x.Seconds = s
 				}
 			} else if s := junitEnds[e.Name.Local]; s != "" && x != nil {
-				if t.note(x, attribute(e, "message")+"\n"); status != Failed {
+				// CTest marks a test that it could not start as skipped too.
+				why := attribute(e, "message")
+				if t.note(x, why+"\n"); status != Failed && (status != NotRun || s == Failed || why == "" || strings.HasPrefix(why, "SKIP_")) {
 					status = s
 				}
 			} else if s == Failed {

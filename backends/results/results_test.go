@@ -101,7 +101,7 @@ var cases = []struct {
 	{"junit fewer", "<testsuites tests='3'><testsuite tests='3'><testcase name='a'/></testsuite></testsuites>", Options{}, "red 1 reported, 1 passed|a suite claims 3 tests, but lists 1"},
 	{"junit hides a failure", "<testsuites errors='10'><testsuite failures='0' errors='10'><testcase name='a'/></testsuite></testsuites>", Options{}, "red 1 reported, 1 passed|a suite claims failures, but lists none"},
 	{"junit disabled", "<testsuite failures='0'><testcase name='DISABLED_a' status='notrun'/></testsuite>", Options{}, "red 1 reported, 1 skipped|no tests ran"},
-	{"junit not run", "<testsuite><testcase name='a'/><testcase name='b' status='notrun'/><testcase name='c' status='notrun'><skipped/></testcase></testsuite>", Options{}, "red 3 reported, 1 passed, 1 skipped, 1 not run|b not run"},
+	{"junit not run", "<testsuite><testcase name='a'/><testcase name='b' status='notrun'><skipped message='no executable'/></testcase><testcase name='c' status='notrun'><skipped message='SKIP_RETURN_CODE=4'/></testcase></testsuite>", Options{}, "red 3 reported, 1 passed, 1 skipped, 1 not run|b not run no executable"},
 	{"junit references", "<testsuite><testcase name='a&#38;&amp;'><failure>&#27;[31mred&#x1B;[0m&#0;</failure></testcase></testsuite>", Options{}, "red 1 reported, 1 failed|a&& failed red"},
 	{"junit status", "<testsuite failures='1'><testcase name='a' status='FAILED'/><testcase name='b' status='run'/></testsuite>", Options{}, "red 2 reported, 1 passed, 1 failed|a failed"},
 	{"junit of a web page", "<html>502</html>", Options{Empty: true}, `red 0 reported|no test results in the format "junit"`},
