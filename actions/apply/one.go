@@ -6,6 +6,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
 )
 
@@ -18,6 +19,9 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Ho
 	}
 	hosts := []fleet.Host{h}
 	f, at, err := current(ctx, env, b)
+	if err == nil {
+		err = s.finish(ctx, env, b, h.Name, f.Records[h.Name], progress)
+	}
 	if err == nil {
 		err = s.previewAll(ctx, b, f.Revision, hosts, at, progress)
 	}
@@ -44,4 +48,32 @@ func (s *Set) One(ctx context.Context, env *actions.Env, name string, h fleet.Ho
 	ctx, cancel := context.WithTimeout(ctx, plan.Steps[0].Timeout)
 	defer cancel()
 	return plan.Steps[0].Do(ctx, progress)
+}
+
+// finish follows the job that an interrupted install left on a host, and returns its result.
+// A new preview would miss a failure that came after the files were written.
+func (s *Set) finish(ctx context.Context, env *actions.Env, b *change.Book, host string, r change.Record, progress actions.Progress) error {
+	if !r.Open {
+		return nil
+	}
+	x := &hostStep{set: s, env: env, book: b, run: NewRun(b, s.hosts[host].Host, "", r.Run, nil)} // the next preview finds the revision
+	ctx, cancel := context.WithTimeout(ctx, limit(b.Change))
+	defer cancel()
+	if job, err := state(ctx, x.job()); err != nil || job.Phase == ssh.Absent { // it never started, or the host was erased since
+		return err
+	}
+	return x.apply(ctx, progress)
+}
+
+// Unverified returns the reason that a change cannot be applied in production yet, or "".
+func (s *Set) Unverified(ctx context.Context, name string) string {
+	b, err := s.Book(name)
+	if err != nil {
+		return fleet.Reason(err)
+	}
+	f, err := b.Facts(ctx)
+	if err != nil {
+		return fleet.Reason(err)
+	}
+	return s.unverified(ctx, f)
 }

@@ -153,15 +153,17 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 	if err != nil {
 		return nil, err
 	}
-	if b.Change.Environment == "production" && !s.verified(ctx, f) {
-		plan.Findings = append(plan.Findings, actions.Finding{Guard: "verification", Level: actions.Block, Subject: name,
-			Text: "revision " + change.Short(f.Revision) + " has not been applied cleanly in verification; apply it there first"})
+	if why := s.unverified(ctx, f); why != "" {
+		plan.Findings = append(plan.Findings, actions.Finding{Guard: "verification", Level: actions.Block, Subject: name, Text: why})
 	}
 	plan.Findings = slices.Concat(plan.Findings, losses, findings)
 	return plan, nil
 }
 
-func (s *Set) verified(ctx context.Context, f *change.Facts) bool {
+func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
+	if f.Change.Environment != "production" {
+		return ""
+	}
 	var others []*change.Facts
 	for _, b := range s.Books {
 		if b.Change.Environment != f.Change.Environment {
@@ -170,7 +172,10 @@ func (s *Set) verified(ctx context.Context, f *change.Facts) bool {
 			}
 		}
 	}
-	return change.Verified(f, others)
+	if change.Verified(f, others) {
+		return ""
+	}
+	return "revision " + change.Short(f.Revision) + " has not been applied cleanly in verification; apply it there first"
 }
 
 // waves returns a plan with a step for each host. The first host is the canary.

@@ -163,13 +163,19 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 	if slices.ContainsFunc(inUse(env, erased), func(f actions.Finding) bool { return f.Firm }) {
 		return nil, nil // the guard refuses the plan, which matters more than the errors below
 	}
+	findings := make([]actions.Finding, len(p.Hosts))
 	for name, hosts := range byProfile {
 		profile, _ := s.Book.Profile(name) // already looked up by the plan
 		if err := Check(env.Fleet, profile, hosts); err != nil {
 			return nil, err
 		}
+		if profile.Change == "" {
+			continue
+		}
+		if why := s.Unverified(ctx, profile.Change); why != "" {
+			findings = append(findings, actions.Finding{Guard: "verification", Level: actions.Warn, Subject: profile.Change, Text: "the hosts will be stuck at this change: " + why})
+		}
 	}
-	findings := make([]actions.Finding, len(p.Hosts))
 	var wg sync.WaitGroup
 	for i := range p.Hosts {
 		if e := &p.Hosts[i]; e.Boot {

@@ -52,6 +52,8 @@ type Set struct {
 	Reach func(host string) (BMC, Shell)
 	// Apply previews a change on one host and applies it.
 	Apply func(ctx context.Context, env *actions.Env, change string, h fleet.Host, progress actions.Progress) error
+	// Unverified returns the reason that Apply would refuse a change on any host, or "".
+	Unverified func(ctx context.Context, change string) string
 	// Probes checks that a Swift cluster accepts data and has settled.
 	Probes func(ctx context.Context, cluster string) []Probe
 }

@@ -179,7 +179,7 @@ func TestRetrySkipAside(t *testing.T) {
 	})
 }
 
-// Promise (data): An install erases only hosts that are tagged new, powered off and never seen with a system, or that you release by name. No override changes that.
+// Promise (data): An install erases only hosts that are tagged new, powered off and not installed by Ringside before, or that you release by name. No override changes that.
 func TestUnknownIsNotEmpty(t *testing.T) {
 	bubble(t, func(t *testing.T) {
 		r := newRig(t, "", "", "", "disk", "")
@@ -207,6 +207,16 @@ func TestUnknownIsNotEmpty(t *testing.T) {
 		run, err := r.runner.Start(t.Context(), plan, confirmed)
 		if r.must(err); r.wait(run) != actions.Failed || r.machines["h5"].boots > 0 || !r.machines["h5"].on {
 			t.Errorf("a host that was switched on meanwhile: %+v", r.record("h5"))
+		}
+	})
+}
+
+func TestAnUnverifiedChangeIsNamedBeforeTheErase(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "")
+		r.set.Unverified = func(context.Context, string) string { return "it is unverified" }
+		if plan, err := r.build(RunID, "h1", actions.Args{}); err != nil || !strings.Contains(fmt.Sprint(plan.Findings), "stuck at this change: it is unverified") {
+			t.Errorf("%+v, %v", plan, err)
 		}
 	})
 }

@@ -65,6 +65,7 @@ func newRig(t *testing.T, faults ...string) *rig {
 	l, err := ledger.Open(t.Context(), filepath.Join(dir, "ledger.db"))
 	r.must(errors.Join(err, os.WriteFile(r.log, nil, 0o600), os.WriteFile(filepath.Join(dir, "machines"), []byte(list), 0o600)))
 	r.set = &Set{Book: install.NewBook(f, dir), Reach: func(host string) (BMC, Shell) { return r.machines[host], r.machines[host] },
+		Unverified: func(context.Context, string) string { return "" },
 		Apply: func(_ context.Context, _ *actions.Env, _ string, h fleet.Host, _ actions.Progress) error {
 			r.mu.Lock()
 			defer r.mu.Unlock()

@@ -113,7 +113,7 @@ func TestOnlyTheHostItselfStartsALoop(t *testing.T) {
 	for again, want := range map[string]bool{fmt.Sprintf(get, 9, "/vmlinuz"): false, fmt.Sprintf(get, 7, "/vmlinuz"): true, proxy + fmt.Sprintf(get, 9, "/vmlinuz"): true} {
 		p, log := logFile(t)
 		e := NewEvidence(p, Machines{mac: "h1"}, nil)
-		log(proxy+get+get, 7, "/vmlinuz", 7, "/ks/a")
+		log(proxy+get+get+get, 9, "/vmlinuz", 7, "/vmlinuz", 7, "/ks/a")
 		e.Of("h1", time.Time{})
 		log("%s", again)
 		if events, err := e.Of("h1", time.Time{}); err != nil || p.Advance(new(Record), events) != want {

@@ -51,12 +51,12 @@ func (e Event) String() string {
 // is about to be installed twice. Kernel requests from before r.Judged do not count.
 func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
 	answered, rebooted := false, false
-	own := map[string]bool{} // the addresses that it has booted from
+	own := map[string]bool{} // the addresses that it was given, or fetched its answer file from
 	for _, e := range events {
 		stage := p.asks(e)
 		switch {
 		case !answered:
-			own[e.IP] = true
+			own[e.IP] = own[e.IP] || stage == DHCP || stage == Answers && e.worked()
 		case stage == DHCP:
 			rebooted = true
 		case stage == Kernel && e.Claimed && !own[e.IP] && !rebooted:

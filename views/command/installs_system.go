@@ -20,7 +20,7 @@ import (
 )
 
 func (a *app) newInstalls(f *fleet.Fleet) *plans.Set {
-	return &plans.Set{Book: install.NewBook(f, cmp.Or(a.demoDir, a.stateDir())), Apply: a.changes.One, Probes: a.probeCluster, Reach: func(host string) (plans.BMC, plans.Shell) {
+	return &plans.Set{Book: install.NewBook(f, cmp.Or(a.demoDir, a.stateDir())), Apply: a.changes.One, Unverified: a.changes.Unverified, Probes: a.probeCluster, Reach: func(host string) (plans.BMC, plans.Shell) {
 		controller, _ := a.bmcs.Controller(host)
 		shell, _ := a.ssh.Host(host)
 		return controller, shell
