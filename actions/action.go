@@ -150,6 +150,9 @@ func (r *Registry) Build(ctx context.Context, env *Env, id string, targets []fle
 	if err != nil {
 		return nil, err
 	}
+	if _, ok := r.actions[p.Kind]; !ok {
+		return nil, fmt.Errorf("action %s made a plan of the unknown kind %q, which could not be resumed or rolled back", id, p.Kind)
+	}
 	r.check(ctx, env, p)
 	return p, nil
 }

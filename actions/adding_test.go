@@ -14,12 +14,12 @@ import (
 // queue stands in for the backend in docs/adding-a-system.md.
 type queue struct{ paused bool }
 
-func pause(queues map[string]*queue) actions.Action {
-	plan := func(targets []fleet.Target) (*actions.Plan, error) {
+func pause(queues func(*fleet.Fleet) map[string]*queue) actions.Action {
+	plan := func(env *actions.Env, targets []fleet.Target) (*actions.Plan, error) {
 		params, err := json.Marshal(targets)
 		p := &actions.Plan{Kind: "queue.pause", Title: "pause queues", Params: params, Targets: targets}
 		for _, t := range targets {
-			q, ok := queues[t.Name]
+			q, ok := queues(env.Fleet)[t.Name]
 			if !ok { // a recorded run may name a queue that has since been removed
 				return nil, fmt.Errorf("queue %s is not in the fleet any more", t)
 			}
@@ -32,15 +32,15 @@ func pause(queues map[string]*queue) actions.Action {
 		return p, err
 	}
 	return actions.Action{ID: "queue.pause", Verb: "pause", Title: "Pause queues", Help: "Let nothing leave queues.", Takes: "queue", Many: true,
-		Build: func(_ context.Context, _ *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
-			return plan(targets)
+		Build: func(_ context.Context, env *actions.Env, targets []fleet.Target, _ actions.Args) (*actions.Plan, error) {
+			return plan(env, targets)
 		},
-		Rebuild: func(_ context.Context, _ *actions.Env, params json.RawMessage) (*actions.Plan, error) {
+		Rebuild: func(_ context.Context, env *actions.Env, params json.RawMessage) (*actions.Plan, error) {
 			var targets []fleet.Target
 			if err := json.Unmarshal(params, &targets); err != nil {
 				return nil, err
 			}
-			return plan(targets)
+			return plan(env, targets)
 		}}
 }
 
@@ -49,7 +49,14 @@ func TestTheActionOfThePage(t *testing.T) {
 	t.Parallel()
 	queues := map[string]*queue{"in": {}}
 	r := newRig(t, filepath.Join(t.TempDir(), "ledger.db"), &world{}, actions.Options{})
-	r.reg.Add(pause(queues))
+	r.reg.Add(pause(func(*fleet.Fleet) map[string]*queue { return queues }))
+	misnamed := pause(func(*fleet.Fleet) map[string]*queue { return queues })
+	misnamed.ID = "queue.stop"
+	other := actions.NewRegistry()
+	other.Add(misnamed)
+	if _, err := other.Build(t.Context(), r.env, misnamed.ID, []fleet.Target{{Kind: "queue", Name: "in"}}, nil); err == nil {
+		t.Error("a plan that cannot be rebuilt was accepted")
+	}
 	p, err := r.reg.Build(t.Context(), r.env, "queue.pause", []fleet.Target{{Kind: "queue", Name: "in"}}, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -109,7 +109,7 @@ plugins:
 	if text := ansi.Strip(services.View()); !strings.Contains(text, "/var is full") {
 		t.Errorf("opened:\n%s", text)
 	}
-	plain := systems[len(systems)-1]
+	plain := a.plainSystem("plugins")
 	if found := plain.Find(snap); len(found) != 3 || found[0].Name != "backup" {
 		t.Errorf("palette: %v", found)
 	}

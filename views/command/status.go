@@ -100,7 +100,7 @@ func (a *app) printSections(sections []section) error {
 		rows = append(rows, s.rows...)
 	}
 	if len(rows) == 0 { // empty output would suggest that there are no problems
-		a.complain("nothing was read: registries are monitored through syncs, and none are configured; test the registries with ringside check")
+		a.complain("nothing was read: a host needs a BMC or watch: true, and a registry needs a sync; ringside check tests the connections")
 	}
 	if a.flags.output == "table" {
 		return nil

@@ -3,19 +3,17 @@ package command
 import (
 	"strings"
 	"testing"
-
-	"ringside/actions"
 )
 
 func TestIncompleteEntriesAreRefused(t *testing.T) {
 	t.Parallel()
 	a := newApp(Options{})
 	for want, spoil := range map[string]func(*system){
-		"has no Problems":           func(s *system) { s.Problems = nil },
-		"both commands and a":       func(s *system) { s.status = nil },
-		"commands and a status":     func(s *system) { s.commands = nil },
-		"no system has a chooser":   func(s *system) { s.choosers = nil },
-		"takes a queue, but no sys": func(s *system) { s.Actions = []actions.Action{{ID: "queue.pause", Takes: "queue"}} },
+		"has no Problems":          func(s *system) { s.Problems = nil },
+		"both commands and a":      func(s *system) { s.status = nil },
+		"commands and a status":    func(s *system) { s.commands = nil },
+		"no system has a chooser":  func(s *system) { s.choosers = nil },
+		"takes a moon, but no sys": func(s *system) { s.Actions[0].Takes = "moon" },
 	} {
 		entries := a.entries()
 		spoil(&entries[0])

@@ -37,6 +37,7 @@ type model struct {
 	acked                       int // acknowledged problems, not included above
 	sources                     []string
 	heard                       int  // number of sources that have reported
+	looked                      bool // whether any of them has read something; a source may have nothing to watch
 	insecure                    bool // snap has an unverified connection
 	hinted                      hintLine
 	palette                     paletteCache

@@ -98,7 +98,7 @@ func (m *model) header() string {
 	case critical+warnings+m.acked > 0 || n == 0:
 	case m.heard < n:
 		right = append(right, t.Unknown.Paint(fmt.Sprintf("%s %d of %d read", t.Glyph.Unknown, m.heard, n)))
-	default:
+	case m.looked:
 		right = append(right, t.Good.Paint(t.Glyph.Good+" all OK"))
 	}
 	right = append(right, m.snap.Now.Local().Format("15:04"))
@@ -149,6 +149,11 @@ func (m *model) take(snap screen.Snapshot) {
 	for _, s := range m.sources {
 		if snap.State.Heard(s) {
 			m.heard++
+		}
+	}
+	for _, s := range m.o.Systems {
+		if !m.looked && s.Read != nil {
+			s.Read(&snap, func(string) { m.looked = true })
 		}
 	}
 	for _, p := range snap.Problems {

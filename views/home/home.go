@@ -159,6 +159,9 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 		}
 	}
 	s.contents[0].Empty = calm(all)
+	if f := snap.Fleet; s.contents[0].Empty == nothingKnown && f != nil && len(f.Hosts)+len(f.Registries) > 0 {
+		s.contents[0].Empty = nothingWatched
+	}
 	s.fill()
 	return nil
 }

@@ -93,18 +93,34 @@ func (s *System) Title() string {
 // Systems lists a fleet's systems in display order.
 type Systems []System
 
-// Check returns an error if an entry lacks a required field or two systems claim the same
-// kind.
+// Check returns an error if an entry or one of its actions lacks a required field, or two
+// systems claim the same name or kind.
 func (all Systems) Check() error {
 	owner := map[string]string{}
-	for _, s := range all {
-		for _, need := range []struct {
-			what string
-			have bool
-		}{{"Name", s.Name != ""}, {"Room", s.Title() != ""}, {"Kinds", len(s.Kinds) > 0}, {"Things or Screen", s.Screen != nil}, {"Home", s.Home.Read != nil || (s.Things != nil || s.Line != nil) && all.paned(s.Room)}, {"About", s.Things == nil || s.About != ""}, {"Problems", s.Problems != nil}, {"Read", s.Read != nil}} {
-			if !need.have {
-				return fmt.Errorf("system %q has no %s", s.Name, need.what)
-			}
+	type need struct {
+		what string
+		have bool
+	}
+	for i, s := range all {
+		needs := []need{
+			{"Name", s.Name != ""},
+			{"Name of its own", !slices.ContainsFunc(all[:i], func(o System) bool { return o.Name == s.Name })},
+			{"Room from screen.Places", s.Title() != ""},
+			{"Kinds", len(s.Kinds) > 0},
+			{"Things or Screen", s.Screen != nil},
+			{"Home", s.Home.Read != nil || (s.Things != nil || s.Line != nil) && all.paned(s.Room)},
+			{"About", s.Things == nil || s.About != ""},
+			{"Sources", s.Things == nil || s.Sources != nil}, // watch.Sources never returns nil
+			{"Problems", s.Problems != nil},
+			{"Read", s.Read != nil},
+		}
+		for _, a := range s.Actions {
+			in := " in action " + a.ID
+			needs = append(needs, need{"ID in an action", a.ID != ""}, need{"Verb" + in, a.Verb != ""}, need{"Title" + in, a.Title != ""},
+				need{"Build" + in, a.Build != nil}, need{"Rebuild" + in, a.Rebuild != nil})
+		}
+		if n := slices.IndexFunc(needs, func(n need) bool { return !n.have }); n >= 0 {
+			return fmt.Errorf("system %q has no %s", s.Name, needs[n].what)
 		}
 		for _, k := range s.Kinds {
 			if other, taken := owner[k]; taken {

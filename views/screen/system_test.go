@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/views/screen/glance"
@@ -23,12 +24,18 @@ func TestSystemsAreComplete(t *testing.T) {
 	for lack, forget := range map[string]func(*System){
 		"Name": func(s *System) { s.Name = "" }, "Room": func(s *System) { s.Room = "kitchen" }, "Kinds": func(s *System) { s.Kinds = nil }, "Things or Screen": func(s *System) { s.Screen = nil },
 		"Home": func(s *System) { s.Home.Read = nil }, "Problems": func(s *System) { s.Problems = nil }, "Read": func(s *System) { s.Read = nil },
+		"Sources":           func(s *System) { s.Things, s.About = func(*Snapshot) []Thing { return nil }, "x" },
+		"Verb in action a":  func(s *System) { s.Actions = []actions.Action{{ID: "a"}} },
+		"Build in action a": func(s *System) { s.Actions = []actions.Action{{ID: "a", Verb: "a", Title: "A"}} },
 	} {
 		s := whole
 		forget(&s)
 		if err := (Systems{s}).Check(); err == nil || !strings.Contains(err.Error(), "has no "+lack) {
 			t.Errorf("without %s: %v", lack, err)
 		}
+	}
+	if err := (Systems{whole, whole}).Check(); err == nil || !strings.Contains(err.Error(), "no Name of its own") {
+		t.Errorf("two systems with one name: %v", err)
 	}
 	other := whole
 	other.Name = "hosts"

@@ -20,7 +20,7 @@ type Thing struct {
 // Seen builds a Thing from a source's entry; tell fills in the status from the last
 // reading. If the source is failing or has not been read, the status reports that instead.
 func Seen(target fleet.Target, e watch.Entry, tell func(*Thing)) Thing {
-	t := Thing{Target: target, Entry: e}
+	t := Thing{Target: target, Entry: e, Sign: glance.Unknown} // until tell says otherwise
 	if e.Facts != nil {
 		tell(&t)
 	}

@@ -6,6 +6,7 @@ package things
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"ringside/backends/fleet"
@@ -73,6 +74,9 @@ func whole(y screen.System) func(*screen.Snapshot) []screen.Thing {
 			if i, twice := at[t.Target.Key()]; twice { // an action could hit the wrong one
 				list[i].Sign, list[i].Says = glance.Unknown, "duplicate name"
 				continue
+			}
+			if !slices.Contains(y.Kinds, t.Target.Kind) { // no page or action would accept it
+				t.Sign, t.Says = glance.Unknown, fmt.Sprintf("its kind, %q, is not in the system's Kinds", t.Target.Kind)
 			}
 			at[t.Target.Key()] = len(list)
 			list = append(list, t)

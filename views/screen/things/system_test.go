@@ -11,6 +11,7 @@ import (
 	"ringside/backends/fleet/poll"
 	"ringside/backends/watch"
 	"ringside/views/screen"
+	"ringside/views/screen/glance"
 )
 
 // A source that yields several things is always visible: it is listed in their place while
@@ -21,7 +22,12 @@ func TestASourceOfSeveral(t *testing.T) {
 			e, _ := s.State.Entry("spool/mail")
 			names, _ := e.Facts.([]string)
 			for _, n := range names {
-				out = append(out, screen.Seen(fleet.Target{Kind: "queue", Scope: "mail", Name: n}, e, func(t *screen.Thing) { t.Says = "empty" }))
+				kind := map[bool]string{false: "queue", true: "moon"}[n == "stray"]
+				out = append(out, screen.Seen(fleet.Target{Kind: kind, Scope: "mail", Name: n}, e, func(t *screen.Thing) {
+					if t.Says = "empty"; n != "unsigned" {
+						t.Sign = glance.Good
+					}
+				}))
 			}
 			return out
 		}})
@@ -38,6 +44,7 @@ func TestASourceOfSeveral(t *testing.T) {
 		{"never there", []fleet.Reading{dead}, "mail unknown no such directory", 1},
 		{"well", []fleet.Reading{several}, "mail/in well empty, mail/out well empty", 0},
 		{"gone", []fleet.Reading{several, dead}, "mail unknown no such directory, mail/in unknown no such directory, mail/out unknown no such directory", 1},
+		{"mistakes", []fleet.Reading{{Source: "spool/mail", At: now, Facts: []string{"unsigned", "stray"}}}, `mail/unsigned unknown empty, mail/stray unknown its kind, "moon", is not in the system's Kinds`, 2},
 		{"twice the same name", []fleet.Reading{{Source: "spool/mail", At: now, Facts: []string{"in", "in"}}}, "mail/in unknown duplicate name", 1},
 	} {
 		store := watch.NewStore()
