@@ -49,6 +49,8 @@ func (r *rig) listed(t testing.TB) string {
 // Promise (way back): A dead or hung proxy, engine or lock never keeps users from going back.
 func TestRollbackWithDeadParts(t *testing.T) {
 	t.Parallel()
+	var all cases
+	defer all.Wait()
 	for name, c := range map[string]struct {
 		fault func(l *lab.Lab, r *rig)
 		want  string // where the proxies send users afterwards
@@ -70,8 +72,7 @@ func TestRollbackWithDeadParts(t *testing.T) {
 		}, "blue blue", "users move from green 2", ""},
 		"a proxy and an engine": {func(l *lab.Lab, r *rig) { l.Proxies("web")[1].Hang(true); l.Engine("tokyo-2").Hang(true) }, "blue green", "tokyo-1 would serve all users", "haproxy-2 to blue"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		all.run(t, name, name == "a proxy hangs" || name == "a proxy and an engine", func(t *testing.T) {
 			l, r := newLab(t, shape{proxies: 2})
 			r.done(t, "service.deploy", argsOf("service.deploy"))
 			c.fault(l, r)
@@ -269,6 +270,8 @@ func TestRollbackWithoutLedger(t *testing.T) {
 // Promise (way back): A proxy that missed a rollback is switched when it answers again.
 func TestLateProxyFollows(t *testing.T) {
 	t.Parallel()
+	var all cases
+	defer all.Wait()
 	refuse := func(p *lab.Proxy, on bool) { p.Refuse(map[bool]string{true: "Permission denied"}[on]) }
 	for name, c := range map[string]struct {
 		away    func(p *lab.Proxy, on bool)
@@ -285,8 +288,7 @@ func TestLateProxyFollows(t *testing.T) {
 		"retire of what users left":    {refuse, nil, "service.retire", nil, "blue blue"},
 		"retire after one more switch": {refuse, []string{"service.swap"}, "service.retire", nil, "green green"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		all.run(t, name, name == "settle", func(t *testing.T) {
 			l, r := newLab(t, shape{proxies: 2})
 			r.done(t, "service.deploy", argsOf("service.deploy"))
 			lb2 := l.Proxies("web")[1]

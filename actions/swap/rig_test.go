@@ -300,6 +300,19 @@ func (r *rig) load(t testing.TB) func() traffictest.Result { return r.loadOf(t, 
 // cores, causing the proxies to miss their deadlines.
 var loaded = make(chan struct{}, 4)
 
+// cases runs the subtests of a table. The parent must call Wait before it returns.
+type cases struct{ sync.WaitGroup }
+
+// run starts a parallel subtest. One that mostly waits for a timeout starts at once: at the
+// end of the queue, it would keep the package running after all other tests have finished.
+func (c *cases) run(t *testing.T, name string, waits bool, f func(*testing.T)) {
+	if waits {
+		c.Go(func() { t.Run(name, f) })
+		return
+	}
+	t.Run(name, func(t *testing.T) { t.Parallel(); f(t) })
+}
+
 // takeTurn waits for a free slot in limit. The slot is held until done is called or the
 // test ends.
 func takeTurn(t testing.TB, limit chan struct{}) (done func()) {

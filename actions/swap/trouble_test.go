@@ -43,6 +43,8 @@ func stepNamed(r *rig, i int, prefix string) bool {
 // request fails, and the run reports what happened.
 func TestGoesWrong(t *testing.T) {
 	t.Parallel()
+	var all cases
+	defer all.Wait()
 	web := func(r lab.Release) map[string]lab.Release { return map[string]lab.Release{"team/web:2": r} }
 	for name, c := range map[string]struct {
 		shape  shape
@@ -131,8 +133,7 @@ func TestGoesWrong(t *testing.T) {
 			}
 		}, want: "has changed since the plan was made: roll the run back and deploy again"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		all.run(t, name, c.shape.gate.Within == hopeless, func(t *testing.T) {
 			at := c.at
 			if at == nil {
 				at = func(*lab.Lab, *rig, string, int) {}

@@ -84,17 +84,28 @@ func TestReplayedAnswer(t *testing.T) {
 // A BMC that offers weaker security than requested could be an impostor.
 func TestWeakenedSuite(t *testing.T) {
 	t.Parallel()
-	c, _, r := through(t)
-	waits(c, doubtful)
-	r.set(nil, func(p []byte) [][]byte {
-		const openSessionResponse = 0x11
-		if len(p) > 48 && p[5] == openSessionResponse {
-			p[16+16], p[16+24], p[16+32] = 0, 0, 0 // no authentication, integrity or encryption
-		}
-		return [][]byte{p}
-	})
-	_, err := c.Status(soon(t))
-	if e := trouble(t, err); e.Trouble != Unsupported || !strings.Contains(e.Why, "chose a different one") {
-		t.Errorf("%+v", e)
+	for name, suites := range map[string][]int{"the only suite": {17}, "the first of two": {17, 3}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, _, r := through(t)
+			waits(c, doubtful)
+			d, _ := c.drivers()
+			d.suites = suites
+			r.set(nil, func(p []byte) [][]byte {
+				const openSessionResponse, sha256 = 0x11, 3
+				if len(p) > 48 && p[5] == openSessionResponse && p[16+16] == sha256 {
+					p[16+16], p[16+24], p[16+32] = 0, 0, 0 // no authentication, integrity or encryption
+				}
+				return [][]byte{p}
+			})
+			_, err := c.Status(soon(t))
+			if len(suites) > 1 {
+				if must(t, err); d.usedSuite() != 3 {
+					t.Errorf("it uses suite %d", d.usedSuite())
+				}
+			} else if e := trouble(t, err); e.Trouble != Unsupported || !strings.Contains(e.Why, "chose a different one") {
+				t.Errorf("%+v", e)
+			}
+		})
 	}
 }

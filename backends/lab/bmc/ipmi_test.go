@@ -124,45 +124,51 @@ func TestBootFlags(t *testing.T) {
 	boot("pxe")
 }
 
-// TestIPMIFaults checks that each fault causes a distinct failure and can be cleared.
+// Each of these faults causes a distinct failure, and can be cleared.
+func TestIPMIFaultsThatEndSessions(t *testing.T) {
+	t.Parallel()
+	says := func(text string) func(error) bool {
+		return func(err error) bool { return strings.Contains(err.Error(), text) }
+	}
+	for f, is := range map[Fault]func(error) bool{Silent: isTimeout, Refused: says("refused"), WrongPassword: says(client.ErrRAKPAuthentication.Error()), SessionsFull: says("Insufficient resources")} {
+		t.Run(fmt.Sprint(f), func(t *testing.T) {
+			t.Parallel()
+			s := startLab(t, Options{Speed: 100, Hosts: Many(1)})
+			b := s.Host("sw001")
+			well := func() {
+				t.Helper()
+				c := mustConnect(t, s, b)
+				if st, err := c.GetChassisStatus(t.Context()); err != nil || !st.PowerIsOn {
+					t.Errorf("%+v, %v", st, err)
+				}
+				if err := c.Close(t.Context()); err != nil {
+					t.Error(err)
+				}
+			}
+			well()
+			kept := mustConnect(t, s, b)
+			b.Set(f, true)
+			kept.WithTimeout(brief)
+			limit := time.Minute
+			if f == Silent {
+				limit = brief
+			}
+			if _, err := connectWithin(t, s, b, limit); err == nil || !is(err) {
+				t.Errorf("a new session: %v", err)
+			}
+			if _, err := kept.GetChassisStatus(t.Context()); err == nil {
+				t.Error("the open session goes on")
+			}
+			b.Set(f, false)
+			well()
+		})
+	}
+}
+
 func TestIPMIFaults(t *testing.T) {
 	t.Parallel()
 	s := startLab(t, Options{Speed: 100, Hosts: Many(1)})
 	b := s.Host("sw001")
-	well := func() {
-		t.Helper()
-		c := mustConnect(t, s, b)
-		if st, err := c.GetChassisStatus(t.Context()); err != nil || !st.PowerIsOn {
-			t.Errorf("%+v, %v", st, err)
-		}
-		if err := c.Close(t.Context()); err != nil {
-			t.Error(err)
-		}
-	}
-	fails := func(f Fault, is func(error) bool) {
-		t.Helper()
-		kept := mustConnect(t, s, b)
-		b.Set(f, true)
-		kept.WithTimeout(brief)
-		limit := time.Minute
-		if f == Silent {
-			limit = brief
-		}
-		if _, err := connectWithin(t, s, b, limit); err == nil || !is(err) {
-			t.Errorf("%s: a new session: %v", f, err)
-		}
-		if _, err := kept.GetChassisStatus(t.Context()); err == nil {
-			t.Errorf("%s: the open session goes on", f)
-		}
-		b.Set(f, false)
-		well()
-	}
-	well()
-	fails(Silent, isTimeout)
-	fails(Refused, func(err error) bool { return strings.Contains(err.Error(), "refused") })
-	fails(WrongPassword, func(err error) bool { return strings.Contains(err.Error(), client.ErrRAKPAuthentication.Error()) })
-	fails(SessionsFull, func(err error) bool { return strings.Contains(err.Error(), "Insufficient resources") })
-
 	c := mustConnect(t, s, b)
 	b.Set(Starting, true)
 	var answer *types.ResponseError
