@@ -253,7 +253,7 @@ func TestPowerStops(t *testing.T) {
 	for _, name := range []string{"sw003", "sw005", "sw006"} {
 		b.lab.BMC(name).Set(bmc.Stuck, true)
 	}
-	r := b.line(t, "power off sw[001-036] --yes --reason x --timeout 12s --wave 4 --stop-after 2")
+	r := b.line(t, "power off sw[001-036] --yes --reason x --timeout 10s --wave 4 --stop-after 2")
 	if on := b.powers(t, 36); r.code != ExitFailed || on != 36-5 {
 		t.Errorf("%d are on: %+v", on, r)
 	}

@@ -181,6 +181,7 @@ func TestBMCSecretsGoNowhere(t *testing.T) {
 		f.Credentials["by-env"] = fleet.Credential{Username: bmc.Username, Password: fleet.Secret{Env: "BMC_PLANTED"}}
 		f.Credentials["by-command"] = fleet.Credential{Username: bmc.Username, Password: fleet.Secret{Command: []string{"cat", kept}}}
 		f.Hosts[1].BMC.Credential, f.Hosts[3].BMC.Credential = "by-env", "by-command"
+		f.Hosts[1].BMC.Timeout = 3 * time.Second // it falls silent below
 	})
 	raw, err := os.ReadFile(kept)
 	if err != nil {

@@ -24,9 +24,11 @@ func TestAgainstTheLab(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	set := bmc.NewSet(l.Fleet())
+	f := l.Fleet()
+	f.Hosts[2].BMC.Timeout = 50 * time.Millisecond // it never answers
+	set := bmc.NewSet(f)
 	defer set.Close()
-	w := &world{fleet: l.Fleet(), store: watch.NewStore(), now: time.Now()}
+	w := &world{fleet: f, store: watch.NewStore(), now: time.Now()}
 	var sources []watch.Source
 	for _, c := range set.All() {
 		sources = append(sources, c)

@@ -22,7 +22,7 @@ func TestAgainstTheLab(t *testing.T) {
 	defer l.Close()
 	f := &fleet.Fleet{}
 	l.Fleet(f)
-	f.Clusters[0].Recon.Timeout = 5 * time.Second // allow for a busy machine
+	f.Clusters[0].Recon.Timeout = 3 * time.Second // allow for a busy machine
 	set := swift.NewSet(f)
 	w := &world{t: t, fleet: f, store: watch.NewStore(), now: time.Now()}
 	running := watch.Run(context.Background(), w.store, set.All()[0])
