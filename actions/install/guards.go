@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"ringside/actions"
@@ -176,12 +175,10 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 			findings = append(findings, actions.Finding{Guard: "verification", Level: actions.Warn, Subject: profile.Change, Text: "the hosts will be stuck at this change: " + why})
 		}
 	}
-	var wg sync.WaitGroup
+	var wg safe.Group
 	for i := range p.Hosts {
 		if e := &p.Hosts[i]; e.Boot {
-			wg.Add(1)
-			safe.Go("read "+e.Name, func() {
-				defer wg.Done()
+			wg.Go("read "+e.Name, func() {
 				b, shell := s.Reach(e.Name)
 				if f, err := b.Status(ctx); err != nil {
 					findings[i] = actions.Finding{Guard: "power", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off"}
