@@ -213,7 +213,7 @@ func TestAStalePlanSetsNoRunningInstallAside(t *testing.T) {
 		r.must(err)
 		retry := r.start(RetryID, "h1", nil)
 		time.Sleep(time.Second)
-		if err := aside.Steps[0].Do(t.Context(), nil); err == nil || r.record("h1").Aside || r.machines["h1"].device != bmc.PXE {
+		if err := aside.Steps[0].Do(t.Context(), nil); err == nil || r.record("h1").Aside || !r.record("h1").Armed {
 			t.Errorf("%v: %+v", err, r.record("h1"))
 		}
 		r.wait(retry)
