@@ -333,17 +333,8 @@ func (r *rig) loadOf(t testing.TB, pause time.Duration) func() traffictest.Resul
 	}
 	return func() (sum traffictest.Result) {
 		defer done()
-		sum.By = map[string]int64{}
 		for _, l := range all {
-			res := l.Stop()
-			sum.Requests, sum.Failed, sum.Cut, sum.IdleClosed = sum.Requests+res.Requests, sum.Failed+res.Failed, sum.Cut+res.Cut, sum.IdleClosed+res.IdleClosed
-			sum.Slowest = max(sum.Slowest, res.Slowest)
-			for k, v := range res.By {
-				sum.By[k] += v
-			}
-			if sum.First == "" {
-				sum.First = res.First
-			}
+			sum = sum.Add(l.Stop())
 		}
 		return sum
 	}

@@ -2,9 +2,11 @@ package traffictest
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -32,7 +34,7 @@ type Load struct {
 // machine does not cause failures.
 const patience = 30 * time.Second
 
-// Standard returns the load used for the tables in blue-green.md.
+// Standard returns the load used for the tables in docs/services.md.
 func Standard(base string) Load {
 	return Load{URL: base, Host: "demo.local", Fast: 16, Slow: 4, Streams: 5}
 }
@@ -59,8 +61,19 @@ func (r Result) Unexpected(kind string, swaps int64) int64 {
 	return r.Failed
 }
 
+// Add returns the sum of two results.
+func (r Result) Add(o Result) Result {
+	by := map[string]int64{}
+	maps.Copy(by, r.By)
+	for name, n := range o.By {
+		by[name] += n
+	}
+	return Result{r.Requests + o.Requests, r.Failed + o.Failed, r.Reset + o.Reset, r.IdleClosed + o.IdleClosed, r.Cut + o.Cut,
+		max(r.Slowest, o.Slowest), by, cmp.Or(r.First, o.First)}
+}
+
 func (r Result) String() string {
-	return fmt.Sprintf("%d requests, %d failed, %d idle closed, %d streams cut, slowest %v, by %v", r.Requests, r.Failed, r.IdleClosed, r.Cut, r.Slowest.Round(time.Millisecond), r.By)
+	return fmt.Sprintf("%d requests, %d failed (%d reset), %d idle closed, %d streams cut, slowest %v, by %v", r.Requests, r.Failed, r.Reset, r.IdleClosed, r.Cut, r.Slowest.Round(time.Millisecond), r.By)
 }
 
 // Running is a load in progress.
