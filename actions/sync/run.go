@@ -352,7 +352,7 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 			return ok, seen
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
-			res, err := c.Copy(ctx, registry.Job{Repository: w.Repository, Tag: w.Tag, TargetRepository: repository, Digest: w.Digest, Behind: !deep, Deep: deep}, bytesOf(pr))
+			res, err := c.Copy(logWaits(ctx, pr), registry.Job{Repository: w.Repository, Tag: w.Tag, TargetRepository: repository, Digest: w.Digest, Behind: !deep, Deep: deep}, bytesOf(pr))
 			s.Touched(w.Repository)
 			switch {
 			case err != nil && c.Alone(err):
@@ -391,7 +391,7 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 // retag points a tag back at an image that is still in the repository.
 func retag(ctx context.Context, pr actions.Progress, r *registry.Registry, repository, tag, digest string) error {
 	c := registry.NewCopier(r, r, registry.Options{})
-	res, err := c.Copy(ctx, registry.Job{Repository: repository, Tag: digest, TargetTag: tag}, nil)
+	res, err := c.Copy(logWaits(ctx, pr), registry.Job{Repository: repository, Tag: digest, TargetTag: tag}, nil)
 	if err != nil {
 		return errors.New(why(err))
 	}

@@ -88,6 +88,11 @@ func bytesOf(pr actions.Progress) func(registry.Transfer) {
 	}
 }
 
+// logWaits makes a step log what it is waiting for.
+func logWaits(ctx context.Context, pr actions.Progress) context.Context {
+	return registry.OnWait(ctx, func(text string) { pr.Log("%s", text) })
+}
+
 // tell logs the result of a copy.
 func tell(pr actions.Progress, r registry.Result) {
 	if r.Equal && r.Manifests == 0 {

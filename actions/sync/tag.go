@@ -129,7 +129,7 @@ func (p copyParams) plan(r Registries) (*actions.Plan, error) {
 		Done: digestIs(to, newRepository, newTag, p.Digest),
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			c := registry.NewCopier(from, to, registry.Options{Referrers: true})
-			res, err := c.Copy(ctx, registry.Job{Repository: repository, Tag: tag, TargetRepository: newRepository, TargetTag: newTag, Digest: p.Digest}, bytesOf(pr))
+			res, err := c.Copy(logWaits(ctx, pr), registry.Job{Repository: repository, Tag: tag, TargetRepository: newRepository, TargetTag: newTag, Digest: p.Digest}, bytesOf(pr))
 			if err != nil {
 				return errors.New(why(err))
 			}

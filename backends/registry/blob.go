@@ -97,12 +97,12 @@ func (b *delivery) bring(ctx context.Context) error {
 		if b.upload.from > best {
 			best, i = b.upload.from, 1
 		}
-		expired := fleet.TroubleOf(err) == NoLogin && i == 1                                           // the token expired while the blob was queued
+		expired := denied(err) && i == 1                                                               // the token expired while the blob was queued
 		again := passing(err) || expired || lostUpload(err) || b.upload.from > 0 && b.upload.at == nil // also restart if a resume failed
 		if ctx.Err() != nil || !again || i >= maxAttempts {
 			return err
 		}
-		if fleet.TroubleOf(err) == Limited && time.Since(began) < b.copier.options.Patience {
+		if fleet.TroubleOf(err) == Limited && time.Since(began) < b.patience {
 			i-- // rate limiting does not count as an attempt
 		}
 		b.count(func(s *Result) { s.Retries++ })
@@ -303,8 +303,11 @@ func (c *content) open() error {
 	}
 	// Bypass the do method, because the call must outlive this function.
 	whole, err := client.BlobGet(withCall(c.ctx, in), c.from.ref(c.Repository, ""), c.desc)
-	if err != nil {
-		return c.from.fail(op, in, err)
+	if err = c.from.fail(op, in, err); err != nil {
+		if denied(err) {
+			c.from.drop(client)
+		}
+		return err
 	}
 	c.rd = &failing{whole, func(err error) error { return c.from.fail(op, in, err) }}
 	if c.upload.from > 0 {

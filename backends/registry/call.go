@@ -3,6 +3,7 @@ package registry
 import (
 	"context"
 	"errors"
+	"net/http"
 	"sync"
 	"time"
 )
@@ -17,6 +18,7 @@ type call struct {
 	bare     bool          // strip the mount request that the library adds to an upload
 	from     int64         // offset at which to start reading a blob
 	subject  string        // the manifest's subject, if we maintain its referrers list ourselves
+	pages    *pager        // the list being read; nil for other calls
 
 	mu     sync.Mutex
 	seen   attempt
@@ -34,6 +36,11 @@ type attempt struct {
 	codes  []string // the registry's error codes
 	wait   time.Duration
 	err    error
+}
+
+// mayPass reports whether the same request might succeed later.
+func (a attempt) mayPass() bool {
+	return a.err != nil || a.status == http.StatusTooManyRequests || a.status >= 500 && a.status != http.StatusNotImplemented
 }
 
 type callKey struct{}

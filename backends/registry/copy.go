@@ -42,6 +42,7 @@ type Copier struct {
 	there   map[string]bool          // manifests and digest tags already copied
 	fresh   map[string]bool          // empty target repositories; set before the first copy
 	failing int                      // consecutive copies that failed with a server error
+	limited bool                     // the last copy ran out of patience with a rate limit
 }
 
 // NewCopier returns a Copier between two registries, which may be the same.
@@ -126,6 +127,7 @@ type run struct {
 	copier   *Copier
 	from, to *Registry
 	report   func(Transfer)
+	patience time.Duration
 
 	source, target Stats
 	reportMu       sync.Mutex
@@ -140,7 +142,12 @@ func (c *Copier) Copy(ctx context.Context, job Job, report func(Transfer)) (Resu
 	began := time.Now()
 	job.TargetRepository = cmp.Or(job.TargetRepository, job.Repository)
 	job.TargetTag = cmp.Or(job.TargetTag, job.Tag)
-	r := &run{Job: job, copier: c, from: c.from, to: c.to, report: report}
+	r := &run{Job: job, copier: c, from: c.from, to: c.to, report: report, patience: c.options.Patience}
+	c.mu.Lock()
+	if c.limited { // the quota is used up; every tag need not find that out at full length
+		r.patience = min(r.patience, longWait)
+	}
+	c.mu.Unlock()
 	err := r.copy(ctx)
 	if err != nil && ctx.Err() != nil && fleet.TroubleOf(err) != Cancelled {
 		err = c.to.fail("copy "+name(job.Repository, job.Tag), &call{}, ctx.Err())
@@ -149,6 +156,7 @@ func (c *Copier) Copy(ctx context.Context, job Job, report func(Transfer)) (Resu
 	if c.failing++; fleet.TroubleOf(err) != Failing {
 		c.failing = 0
 	}
+	c.limited = fleet.TroubleOf(err) == Limited
 	c.mu.Unlock()
 	r.result.SourceRequests, _, _ = r.source.Sum()
 	r.result.TargetRequests, _, _ = r.target.Sum()
@@ -171,7 +179,7 @@ func (c *Copier) Alone(err error) bool {
 }
 
 // patient returns a call that waits when the registry asks it to back off.
-func (r *run) patient(s *Stats) *call { return &call{patience: r.copier.options.Patience, stats: s} }
+func (r *run) patient(s *Stats) *call { return &call{patience: r.patience, stats: s} }
 
 func (r *run) copy(ctx context.Context) error {
 	w := &walk{run: r, nodes: map[string]*node{}, given: map[string]manifest.Manifest{}}

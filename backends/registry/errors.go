@@ -67,6 +67,13 @@ const partUnknown = "MANIFEST_BLOB_UNKNOWN"
 // does when a connection breaks mid-chunk. A new upload may succeed.
 func lostUpload(err error) bool { return coded(err, "BLOB_UPLOAD_UNKNOWN", "BLOB_UPLOAD_INVALID") }
 
+// denied reports whether err may come from an expired login. Some registries, such as ECR,
+// answer that with 403.
+func denied(err error) bool {
+	t := fleet.TroubleOf(err)
+	return t == NoLogin || t == Forbidden
+}
+
 // passing reports whether err is transient.
 func passing(err error) bool {
 	switch fleet.TroubleOf(err) {

@@ -22,15 +22,21 @@ func (r *Registry) referrers(ctx context.Context, repository, digest string, c *
 	if r.unlisted.Load() {
 		return nil, nil
 	}
-	err = r.do(ctx, "list the referrers of "+name(repository, digest), c, func(ctx context.Context, rc *regclient.RegClient) error {
+	p := &pager{path: "/referrers/" + digest, what: "referrers"}
+	out, err = r.list(ctx, "list the referrers of "+name(repository, digest), c, p, func(ctx context.Context, rc *regclient.RegClient) (out []string, err error) {
 		l, err := rc.ReferrerList(ctx, r.ref(repository, digest))
 		if err == nil && len(l.Tags) == 0 {
 			for _, d := range l.Descriptors {
 				out = append(out, string(d.Digest))
 			}
 		}
-		return err
+		return out, err
 	})
+	if err != nil && !IsMissing(err) {
+		r.mu.Lock()
+		r.client = nil // the library would conclude that there is no referrers API
+		r.mu.Unlock()
+	}
 	if c.isUnlisted() {
 		r.unlisted.Store(true)
 	} else if err == nil {
@@ -68,7 +74,7 @@ func (s *Sync) Lists(ctx context.Context, repository, tag string) bool {
 
 // listsReferrers records whether resp shows that the registry lacks the referrers API.
 func (c *call) listsReferrers(resp *http.Response) {
-	if resp.Request == nil || !strings.Contains(resp.Request.URL.Path, "/referrers/") {
+	if resp.Request == nil || c.pages != nil && c.pages.at != nil || !strings.Contains(resp.Request.URL.Path, "/referrers/") {
 		return
 	}
 	switch resp.StatusCode {

@@ -5,11 +5,13 @@
 package registry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,7 +43,7 @@ type Registry struct {
 	down        *pace
 
 	mu     sync.Mutex
-	client *regclient.RegClient // nil before first use and after a failed login
+	client *session // nil before first use and after a denied request
 	line   *transport
 	mounts mounting
 
@@ -49,6 +51,12 @@ type Registry struct {
 	lists    atomic.Bool // the registry supports the referrers API
 	unlisted atomic.Bool // the registry does not support the referrers API
 	asking   sync.Mutex  // serializes requests until lists or unlisted is set
+}
+
+// session is a client of the library, with one reading of the credentials.
+type session struct {
+	*regclient.RegClient
+	worked atomic.Bool // the registry has accepted it
 }
 
 // New returns a Registry for spec. It does not open any connections.
@@ -89,7 +97,7 @@ func hostname(spec fleet.Registry) string {
 
 // open returns the client, creating it if needed. It rereads the credentials for each new
 // client, because cloud credentials expire within hours.
-func (r *Registry) open(ctx context.Context) (*regclient.RegClient, error) {
+func (r *Registry) open(ctx context.Context) (*session, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.client != nil {
@@ -116,7 +124,7 @@ func (r *Registry) open(ctx context.Context) (*regclient.RegClient, error) {
 	if r.spec.PlainHTTP {
 		host.TLS = config.TLSDisabled
 	}
-	r.client = regclient.New(
+	r.client = &session{RegClient: regclient.New(
 		regclient.WithConfigHost(*host),
 		regclient.WithSlog(slog.New(slog.DiscardHandler)),
 		regclient.WithUserAgent("ringside"),
@@ -124,29 +132,44 @@ func (r *Registry) open(ctx context.Context) (*regclient.RegClient, error) {
 			reg.WithHTTPClient(&http.Client{Transport: r.line}),
 			reg.WithRetryLimit(2), // for logins; the transport handles other retries
 			reg.WithDelay(time.Millisecond, time.Millisecond),
-		))
+		))}
 	return r.client, nil
 }
 
-// do runs one library operation.
+// do runs one library operation. If the registry denies a login that has worked before, the
+// login may have expired, so do reads it again and repeats the operation once. An upload has
+// consumed its content by then; its caller repeats it.
 func (r *Registry) do(ctx context.Context, op string, c *call, f func(context.Context, *regclient.RegClient) error) error {
-	client, err := r.open(ctx)
-	if err == nil {
-		err = f(withCall(ctx, c), client)
+	for again := c.upload == nil; ; again = false {
+		client, err := r.open(ctx)
+		if err != nil {
+			return r.fail(op, c, cmp.Or(ctx.Err(), err))
+		}
+		if err = f(withCall(ctx, c), client.RegClient); err != nil {
+			err = r.fail(op, c, cmp.Or(ctx.Err(), err))
+		}
+		if !denied(err) {
+			if err == nil || IsMissing(err) {
+				client.worked.Store(true)
+			}
+			return err
+		}
+		r.drop(client)
+		if !again || !client.worked.Load() { // repeated login failures can lock the account
+			return err
+		}
+		c.saw(attempt{})
 	}
-	if err == nil {
-		return nil
+}
+
+// drop makes the next operation read the credentials again, unless that has happened since
+// client was created.
+func (r *Registry) drop(client *session) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.client == client {
+		r.client = nil
 	}
-	if cause := ctx.Err(); cause != nil {
-		err = cause
-	}
-	err = r.fail(op, c, err)
-	if fleet.TroubleOf(err) == NoLogin {
-		r.mu.Lock()
-		r.client = nil // reread the credential on the next call
-		r.mu.Unlock()
-	}
-	return err
 }
 
 // readPatience is the maximum total time that a read waits when the registry asks it to
@@ -174,8 +197,6 @@ func IsDigest(reference string) bool {
 // millisecond to compile at every startup.
 func IsTag(name string) bool { return len(name) <= 128 && tagName.MatchString(name) }
 
-const maxNames = 1_000_000 // per listing
-
 // ref returns a reference to a tag or digest in a repository.
 func (r *Registry) ref(repository, reference string) ref.Ref {
 	out := ref.Ref{Scheme: "reg", Registry: r.spec.Address, Repository: repository}
@@ -198,42 +219,16 @@ func (r *Registry) Ping(ctx context.Context) error {
 
 // repositories returns the registry's catalog, in the order received. Many registries do
 // not offer one, in which case it fails with Unsupported or Forbidden.
-func (r *Registry) repositories(ctx context.Context, stats *Stats) (names []string, err error) {
+func (r *Registry) repositories(ctx context.Context, stats *Stats) ([]string, error) {
 	const page = 1000
-	last := ""
-	for pages := 0; ; pages++ {
-		var got []string
-		more := false
-		err := r.do(ctx, "list repositories", reading(stats), func(ctx context.Context, rc *regclient.RegClient) error {
-			opts := []scheme.RepoOpts{scheme.WithRepoLimit(page)}
-			if last != "" {
-				opts = append(opts, scheme.WithRepoLast(last))
-			}
-			list, err := rc.RepoList(ctx, r.spec.Address, opts...)
-			if err != nil {
-				return err
-			}
-			// A page may be shorter than requested, so only the Link header marks the last
-			// one (distribution: catalog, pagination).
-			if h, err := list.RawHeaders(); err == nil {
-				more = strings.Contains(h.Get("Link"), "next")
-			}
-			got, err = list.GetRepos()
-			return err
-		})
+	names, err := r.list(ctx, "list repositories", reading(stats), &pager{path: "/_catalog", what: "repositories"}, func(ctx context.Context, rc *regclient.RegClient) ([]string, error) {
+		list, err := rc.RepoList(ctx, r.spec.Address, scheme.WithRepoLimit(page))
 		if err != nil {
-			return nil, catalogHint(err)
+			return nil, err
 		}
-		for _, n := range got {
-			if repositoryName.MatchString(n) {
-				names = append(names, n)
-			}
-		}
-		if !more || len(got) == 0 || got[len(got)-1] <= last || pages == maxNames/page {
-			return names, nil
-		}
-		last = got[len(got)-1]
-	}
+		return list.GetRepos()
+	})
+	return slices.DeleteFunc(names, func(n string) bool { return !repositoryName.MatchString(n) }), catalogHint(err)
 }
 
 func catalogHint(err error) error {
@@ -251,21 +246,15 @@ func (r *Registry) Tags(ctx context.Context, repository string) ([]string, error
 	return r.tags(ctx, repository, nil)
 }
 
-func (r *Registry) tags(ctx context.Context, repository string, stats *Stats) (tags []string, err error) {
-	err = r.do(ctx, "list the tags of "+repository, reading(stats), func(ctx context.Context, rc *regclient.RegClient) error {
+func (r *Registry) tags(ctx context.Context, repository string, stats *Stats) ([]string, error) {
+	tags, err := r.list(ctx, "list the tags of "+repository, reading(stats), &pager{path: "/tags/list", what: "tags"}, func(ctx context.Context, rc *regclient.RegClient) ([]string, error) {
 		list, err := rc.TagList(ctx, r.ref(repository, ""))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		got, err := list.GetTags()
-		for _, t := range got {
-			if IsTag(t) {
-				tags = append(tags, t)
-			}
-		}
-		return err
+		return list.GetTags()
 	})
-	return tags, err
+	return slices.DeleteFunc(tags, func(t string) bool { return !IsTag(t) }), err
 }
 
 // Digest returns the digest a tag points to. Its HEAD request accepts every manifest type,

@@ -50,7 +50,7 @@ func (s *side) judge(err error) error {
 		if s.gaveUp == nil {
 			s.gaveUp = err
 		}
-	case t == NoLogin && s.good == 0, t == NoSecret, t == BadTLS, t == Refused:
+	case isCut(err), t == NoLogin && s.good == 0, t == NoSecret, t == BadTLS, t == Refused:
 		s.gaveUp = err
 	case t == Silent || t == Limited || t == Broken || t == Failing:
 		if s.row++; s.row >= inARow {
@@ -139,11 +139,14 @@ func (w *sweep) names(ctx context.Context) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, listLimit)
 	defer cancel()
 	var source, target []string
-	var err error
+	var err, targetErr error
 	both(func() { source, err = w.from.repositories(ctx, &w.stats) },
-		func() { target, _ = w.to.repositories(ctx, &w.stats) }) // only needed to find extra repositories
+		func() { target, targetErr = w.to.repositories(ctx, &w.stats) })
 	if err != nil {
 		return nil, err
+	}
+	if isCut(targetErr) { // a target need not have a catalog: it only shows extra repositories
+		return nil, targetErr
 	}
 	for _, t := range target {
 		if s, ok := w.spec.SourceName(t); ok {
@@ -173,6 +176,9 @@ func (w *sweep) repository(ctx context.Context, name string) (*Repository, error
 	r.Tags, err = w.heads(ctx, r, picked, source, target)
 	if err != nil {
 		return nil, err
+	}
+	if source.err != nil && len(r.Tags) == 0 { // otherwise nothing would show that the source was not read
+		r.Tags = []Tag{{Name: "*", State: Unknown, Why: source.err.Error()}}
 	}
 	if w.spec.Referrers {
 		if err := w.belongings(ctx, r, source, target); err != nil {
@@ -228,6 +234,9 @@ func (w *sweep) list(ctx context.Context, s *side, repository string) (l listing
 func (w *sweep) belongings(ctx context.Context, r *Repository, source, target listing) error {
 	if _, exact := w.tags.Exact(); exact && slices.ContainsFunc(r.Tags, func(t Tag) bool { return t.State == Equal }) {
 		source = w.list(ctx, &w.from, r.Name) // images that need copying get their referrers during the copy
+		if isCut(source.err) {
+			return source.err
+		}
 	}
 	seen := map[string]bool{}
 	for found, depth := r.Tags, 0; len(found) > 0 && depth < maxDepth; depth++ {
@@ -300,6 +309,11 @@ func (w *sweep) referrers(ctx context.Context, r *Repository, images []Tag, aske
 		defer cancel()
 		list, failed := w.Sync.from.referrers(ctx, r.Name, subjects[i], reading(&w.stats))
 		down := w.from.judge(failed)
+		if failed != nil {
+			mu.Lock()
+			late = append(late, Tag{Name: subjects[i], Subject: subjects[i], State: Unknown, Why: failed.Error()})
+			mu.Unlock()
+		}
 		for _, d := range list {
 			target, gone := w.head(ctx, &w.to, r.Target, d, listing{})
 			t, _ := compare(d, seen{digest: d}, target)

@@ -84,6 +84,10 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if c.gaveUp() {
 		return nil, errGaveUp
 	}
+	req, page := c.pages.aim(req)
+	if !page && c.pages != nil && c.pages.broke(c.last()) {
+		return nil, errGaveUp // the library would replace a failed list of referrers with an empty one
+	}
 	if req.URL.Scheme != "https" && !t.spec.PlainHTTP {
 		err := &reason{BadTLS, "it redirects to an address without TLS", "check whether its realm or storage URL uses http://"}
 		c.saw(attempt{err: err})
@@ -117,6 +121,9 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			}
 			return nil, err
 		}
+		if page {
+			c.pages.took(req, resp)
+		}
 		wait, again := t.judge(resp, c, &back)
 		if !again || !replay {
 			return t.receive(resp, req, c), nil
@@ -130,6 +137,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 			return t.receive(resp, req, c), nil
 		}
 		resp.Body.Close()
+		t.announce(req.Context(), c, wait, resp.StatusCode)
 		if err := retry.Sleep(req.Context(), wait); err != nil {
 			return nil, err
 		}
@@ -210,6 +218,7 @@ func (t *transport) once(req *http.Request, c *call) (*http.Response, error) {
 		if !c.mayWait(left) {
 			return nil, &reason{Limited, "rate limited for another " + fleet.Span(left), ""}
 		}
+		t.announce(ctx, c, left, http.StatusTooManyRequests)
 		if err := retry.Sleep(ctx, left); err != nil {
 			return nil, err
 		}
@@ -293,7 +302,7 @@ func (t *transport) judge(resp *http.Response, c *call, back *retry.Backoff) (wa
 		return wait, true
 	case http.StatusServiceUnavailable, http.StatusBadGateway, http.StatusGatewayTimeout, http.StatusInternalServerError:
 		return max(a.wait, back.Next()), true
-	case http.StatusUnauthorized:
+	case http.StatusUnauthorized, http.StatusForbidden:
 		t.basic.Store(nil)
 	}
 	return 0, false
@@ -364,7 +373,7 @@ func (t *transport) receive(resp *http.Response, req *http.Request, c *call) *ht
 		}
 		resp.Body = d
 	case req.Method != http.MethodHead:
-		list := strings.HasSuffix(req.URL.Path, "/tags/list")
+		list := c.pages != nil
 		if list {
 			c.mayKeep(pageCost) // Read enforces the limit
 		}
@@ -397,14 +406,14 @@ func first(req *http.Request) *http.Request {
 type document struct {
 	io.ReadCloser
 	call *call
-	list bool // a page of a list; the library retains every page
+	list bool // a page of a list; all pages are kept
 }
 
 func (d *document) Read(p []byte) (int, error) {
 	n, err := d.ReadCloser.Read(p)
 	d.call.stats.bytes(0, int64(n))
 	if d.list && !d.call.mayKeep(int64(n)) {
-		return 0, bound.Exceeded(maxDocument, "its list of tags")
+		return 0, bound.Exceeded(maxDocument, "its list of "+d.call.pages.what)
 	}
 	return n, err
 }
