@@ -242,15 +242,12 @@ func (e *Engine) Resolve(ctx context.Context, ref string) (digest string, err er
 	if err != nil {
 		return "", e.fail("resolve", badImage(ref))
 	}
-	auth, err := registryAuth(named)
-	if err != nil {
-		return "", e.fail(op, err)
-	}
-	r, err := cl.DistributionInspect(ctx, ref, client.DistributionInspectOptions{EncodedRegistryAuth: auth})
-	if err != nil {
-		return "", e.fail(op, err)
-	}
-	return fleet.Clean(string(r.Descriptor.Digest)), nil
+	err = e.loggedIn(ctx, op, named, func(auth string) error {
+		r, err := cl.DistributionInspect(ctx, ref, client.DistributionInspectOptions{EncodedRegistryAuth: auth})
+		digest = fleet.Clean(string(r.Descriptor.Digest))
+		return err
+	})
+	return digest, err
 }
 
 // IsUnknownImage reports whether a registry responded that the repository or tag does not
@@ -262,7 +259,8 @@ func IsUnknownImage(err error) bool {
 // IsDenied reports whether a registry denied access, which many do for images that do not
 // exist.
 func IsDenied(err error) bool {
-	return err != nil && (says("access to the resource is denied")(err) || says("unauthorized")(err))
+	return err != nil && (errdefs.IsUnauthorized(err) || errdefs.IsPermissionDenied(err) ||
+		says(": denied: ")(err) || says("access to the resource is denied")(err) || says("unauthorized")(err) || says("no basic auth credentials")(err))
 }
 
 // LacksNetworks returns the names in the list that match no network on the engine.

@@ -27,6 +27,7 @@ type Engine struct {
 	looked    atomic.Pointer[[]string]
 	latest    atomic.Pointer[Facts] // from the running Watch; nil while unreachable
 	stock     stock
+	logins    map[string]fleet.Credential // by registry host
 
 	excess atomic.Pointer[excess]                  // the last limit that the engine exceeded
 	cut    atomic.Pointer[context.CancelCauseFunc] // cancels the running session

@@ -88,8 +88,7 @@ func (e *Engine) TagAs(ctx context.Context, image, ref string) error {
 
 var pushedDigest = regexp.MustCompile(`: digest: (sha256:[0-9a-f]{64}) `)
 
-// Push tells the engine to push an image using the Docker CLI's stored credentials, and
-// returns the digest that the engine reports.
+// Push tells the engine to push an image, and returns the digest that the engine reports.
 func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgress)) (digest string, err error) {
 	cl, err := e.open()
 	if err != nil {
@@ -100,30 +99,32 @@ func (e *Engine) Push(ctx context.Context, ref string, progress func(PullProgres
 	if err != nil {
 		return "", e.fail("push", badImage(ref))
 	}
-	auth, err := registryAuth(named)
-	if err != nil {
-		return "", e.fail(op, err)
-	}
-	if auth == "" {
-		auth = "e30=" // "{}": older engines require the header
-	}
-	stream, err := cl.ImagePush(ctx, ref, client.ImagePushOptions{RegistryAuth: auth})
-	if err != nil {
-		return "", e.fail(op, err)
-	}
-	defer stream.Close()
-	for m, err := range stream.JSONMessages(ctx) {
-		switch {
-		case err != nil:
-			return "", e.fail(op, err)
-		case m.Error != nil:
-			return "", e.fail(op, m.Error)
-		case m.Progress != nil && strings.HasPrefix(m.Status, "Pushing"):
-			progress(PullProgress{Layer: fleet.Clean(m.ID), Current: m.Progress.Current, Total: m.Progress.Total})
+	err = e.loggedIn(ctx, op, named, func(auth string) error {
+		if auth == "" {
+			auth = "e30=" // "{}": older engines require the header
 		}
-		if found := pushedDigest.FindStringSubmatch(m.Status); found != nil {
-			digest = found[1]
+		stream, err := cl.ImagePush(ctx, ref, client.ImagePushOptions{RegistryAuth: auth})
+		if err != nil {
+			return err
 		}
+		defer stream.Close()
+		for m, err := range stream.JSONMessages(ctx) {
+			switch {
+			case err != nil:
+				return err
+			case m.Error != nil:
+				return m.Error
+			case m.Progress != nil && strings.HasPrefix(m.Status, "Pushing"):
+				progress(PullProgress{Layer: fleet.Clean(m.ID), Current: m.Progress.Current, Total: m.Progress.Total})
+			}
+			if found := pushedDigest.FindStringSubmatch(m.Status); found != nil {
+				digest = found[1]
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return "", err
 	}
 	if digest == "" {
 		return "", e.fail(op, &reason{why: "the engine reported no digest"})

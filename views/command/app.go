@@ -209,7 +209,7 @@ func (a *app) use(f *fleet.Fleet) (err error) {
 	a.builds = a.newBuilds(f)
 	a.installs = a.newInstalls(f)
 	a.clouds = a.newClouds(f)
-	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)
+	a.set, a.bmcs, a.proxies, a.clusters = docker.NewSet(f.Engines).WithLogins(f), bmc.NewSet(f), traffic.NewSet(f.Services, a.ssh.All()...), swift.NewSet(f)
 	a.sandboxes = sandbox.NewSet(f, a.set, a.clouds, cmp.Or(a.demoDir, a.stateDir()))
 	a.sandboxes.BuiltImage = a.builds.CloudImage
 	if path := a.ledgerPath(); path != "" {
