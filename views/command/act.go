@@ -124,7 +124,7 @@ func (a *app) act(ctx context.Context, x actions.Action, targets []fleet.Target,
 	if err := a.usable(ctx); err != nil && !x.Urgent {
 		return err
 	}
-	plan, err := a.registry.Build(ctx, env, x.ID, targets, values)
+	plan, err := a.registry.Build(a.tellWaits(ctx), env, x.ID, targets, values)
 	if errors.Is(err, actions.ErrNothingToDo) {
 		a.complain("%v", err)
 		return a.results(skipped(targets))

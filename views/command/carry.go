@@ -195,8 +195,21 @@ func (a *app) follow(ctx context.Context, r *actions.Runner, id string, j job, n
 	safe.Go("wait for the run", func() { _, _ = r.Wait(context.Background(), id); close(ended) })
 	var cause error
 	stop := ctx.Done()
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	var waits waitLines
 	for {
 		select {
+		case now := <-tick.C:
+			for _, rec := range r.Live() {
+				if rec.ID != id {
+					continue
+				}
+				if line := waits.next(rec, now); line != "" {
+					fmt.Fprintln(a.Err, a.glyphs().Busy, line)
+				}
+			}
+			continue
 		case <-news:
 			tell()
 			continue

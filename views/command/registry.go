@@ -163,7 +163,7 @@ func (a *app) registryTags() *cobra.Command {
 		}
 		ctx, cancel := a.limited(ctx, compareLimit)
 		defer cancel()
-		tags, err := r.Tags(ctx, repository)
+		tags, err := r.Tags(a.tellWaits(ctx), repository)
 		if err != nil {
 			return err
 		}

@@ -154,7 +154,7 @@ func (a *app) compare(ctx context.Context, picked []*registry.Sync) (rows []sync
 			ctx, cancel := a.limited(ctx, compareLimit)
 			defer cancel()
 			began := time.Now()
-			f, err := s.Compare(ctx)
+			f, err := s.Compare(a.tellWaits(ctx))
 			a.log.Info("compare", "sync", s.Spec().Name, "took", time.Since(began), "error", err)
 			rows[i], all[i] = syncRows(s, f, err, time.Since(began))
 		})

@@ -153,7 +153,7 @@ func (a *app) onDuty(ctx context.Context, x actions.Action, d *duty, values acti
 	if a.flags.readOnly {
 		return withCode(actions.ErrReadOnly)
 	}
-	plan, err := a.registry.Build(ctx, env, x.ID, targets, values)
+	plan, err := a.registry.Build(a.tellWaits(ctx), env, x.ID, targets, values)
 	if errors.Is(err, actions.ErrNothingToDo) {
 		a.log.Info("nothing to do", "sync", d.Spec().Name)
 		return nil
