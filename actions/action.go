@@ -169,6 +169,9 @@ func (r *Registry) Rebuild(ctx context.Context, env *Env, run RunRecord, undo bo
 		return nil, fmt.Errorf("cannot read the plan of run %s: %w", run.ID, err)
 	}
 	p.Undo = undo
+	if err := p.fit(run); err != nil {
+		return nil, err
+	}
 	p.Findings = append(p.Findings, Fold(since(ctx, env, run, undo))...)
 	r.check(ctx, env, p)
 	return p, nil

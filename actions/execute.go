@@ -24,6 +24,8 @@ type run struct {
 	halted chan struct{} // closed once no new steps may start
 	scribe scribe
 
+	writing chan error // a write that an automatic rollback did not wait for; used only by takeBack
+
 	mu       sync.Mutex
 	rec      RunRecord  // Steps are modified in place, under mu
 	pic      *RunRecord // immutable copy of rec; nil if stale
@@ -40,6 +42,7 @@ type run struct {
 	lost     error    // why an urgent run is not, or is no longer, being recorded
 	absent   bool     // the run was never written to the ledger
 	standing []string // steps whose automatic rollback failed
+	deferred []int    // steps to record later, so that an automatic rollback does not wait for them
 }
 
 // newRun creates a run from its ledger record. Steps that an earlier execution rolled back
@@ -248,7 +251,7 @@ func (x *run) change(i int, f func(*StepRecord)) StepRecord {
 func (x *run) finish(todo int) {
 	x.mu.Lock()
 	end := x.verdict(todo)
-	var rest []StepRecord
+	rest := x.deferredSteps()
 	for i := range x.rec.Steps {
 		s := &x.rec.Steps[i]
 		if end.status == RolledBack && (s.Status == Succeeded || s.Status == Running) && !s.Acted { // read-only step
@@ -344,7 +347,7 @@ func (x *run) record(steps ...StepRecord) error {
 		return nil
 	}
 	err := x.scribe.write(x.r.env.Ledger, x.id, steps)
-	if x.plan.Urgent && errors.Is(err, ErrBrokenLedger) {
+	if x.plan.Hurries() && errors.Is(err, ErrBrokenLedger) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
 		x.lost = err

@@ -52,7 +52,7 @@ func count(_ context.Context, _ *Env, p *Plan) []Finding {
 // holds blocks plans whose targets are on hold.
 func holds(ctx context.Context, env *Env, p *Plan) []Finding {
 	out := Held(ctx, env, p.Targets)
-	if p.Urgent && len(out) == 1 && out[0].Subject == "" {
+	if p.Hurries() && len(out) == 1 && out[0].Subject == "" {
 		out[0].Level = Warn // an unreadable ledger must not block a rollback
 	}
 	return out
@@ -186,7 +186,7 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 		}
 		for _, t := range p.Targets {
 			if l.Concerns(env, t) {
-				out = append(out, Finding{Guard: guard, Level: level, Subject: t.String(),
+				out = append(out, Finding{Guard: guard, Level: level, Subject: t.String(), Run: l.Run,
 					Text: fmt.Sprintf("locked by %q: %s; %s", l.Title, l.Holder(), hint)})
 			}
 		}

@@ -15,8 +15,8 @@ type Ledger interface {
 	Begin(ctx context.Context, run RunRecord) error
 	// Adopt atomically makes actor the owner of an inactive run and takes its locks, in
 	// order to resume it or, if back is set, roll it back. It records the approval's reason
-	// and override, if any, and returns the run with its steps as they were left. It fails
-	// if a live process is still executing the run.
+	// and override, if any, and returns the run with the steps that Approval.Steps gives it.
+	// It fails if a live process is still executing the run.
 	Adopt(ctx context.Context, id string, actor Actor, a Approval, back bool) (RunRecord, error)
 	// Step atomically records the state of steps and returns once it is on disk. It returns a
 	// TakenOver error if another process has taken over the run or one of its locks.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/backends/fleet"
@@ -46,6 +47,9 @@ type Plan struct {
 
 	Undo bool // set by Rebuild for a rollback, so that guards check the reverse change
 
+	// Recorded is set by Rebuild: what the run has done so far, with one record for each step.
+	Recorded []StepRecord
+
 	// Restored describes the state after a Together group is rolled back, such as "Users are
 	// on green 1.9.2."
 	Restored string
@@ -69,6 +73,12 @@ type SideRow struct {
 // sequence. Up to Plan.Parallel lanes run concurrently. A stage starts once the previous one
 // has succeeded.
 type Step struct {
+	// Key says what the step does: "switch". With Part and Target, it identifies the step in
+	// recorded runs, so it never changes; Name is only for people. If it is empty, the plan's
+	// Kind is used, which suits a plan with one step for each target.
+	Key  string
+	Part string // the service that the step belongs to, in a plan that deploys several
+
 	Target  fleet.Target
 	Stage   int
 	Name    string        // "stop tokyo-1/web"
@@ -203,12 +213,24 @@ func (l *Level) UnmarshalText(text []byte) error {
 
 // Finding is something that a guard reports about a plan.
 type Finding struct {
-	Guard   string `json:"guard"` // "environment", "hold", "lock", "stale"
+	Guard   string `json:"guard"`         // "environment", "hold", "lock", "stale"
+	Key     string `json:"key,omitempty"` // which of the guard's findings, if it has several: "unread"
 	Level   Level  `json:"level"`
 	Subject string `json:"subject,omitempty"` // the affected target: "tokyo-1/web"
 	Text    string `json:"text"`              // the problem and what to do about it
 	Firm    bool   `json:"firm,omitempty"`    // a Block that no override passes
+	Run     string `json:"run,omitempty"`     // the run whose lock this is about
 }
+
+// NewFinding returns the finding with the given ID.
+func NewFinding(id string, level Level, subject, text string) Finding {
+	guard, key, _ := strings.Cut(id, "/")
+	return Finding{Guard: guard, Key: key, Level: level, Subject: subject, Text: text}
+}
+
+// ID says what was found, however Text words it: "hold/unread". Scripts and recorded runs
+// rely on it, so it never changes.
+func (f Finding) ID() string { return strings.TrimSuffix(f.Guard+"/"+f.Key, "/") }
 
 // ConfirmKind is what the user must do to confirm a plan.
 type ConfirmKind uint8
@@ -225,6 +247,12 @@ type Confirm struct {
 	Kind ConfirmKind
 	Word string // TypeOut only: the target's name, or the count
 	Why  string // "production", "14 targets", "2 warnings"
+}
+
+// Hurries reports whether the plan runs even if the ledger cannot record it: it is urgent, or
+// it undoes a run that may have left an all-or-nothing group half done.
+func (p *Plan) Hurries() bool {
+	return p.Urgent || p.Undo && slices.ContainsFunc(p.Steps, func(s Step) bool { return s.Together != "" })
 }
 
 // Blocked reports whether a finding blocks the plan.

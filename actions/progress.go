@@ -12,10 +12,11 @@ import (
 // progress implements Progress for one running step. It updates memory immediately and the
 // ledger at most once a second.
 type progress struct {
-	run     *run
-	index   int
-	closed  bool      // guarded by run.mu; the step has ended, so ignore further updates
-	written time.Time // guarded by run.mu
+	run        *run
+	index      int
+	unrecorded bool      // the step must not wait for the ledger
+	closed     bool      // guarded by run.mu; the step has ended, so ignore further updates
+	written    time.Time // guarded by run.mu
 }
 
 // Limits on a step's output.
@@ -60,7 +61,7 @@ func (p *progress) change(f func(*StepRecord)) {
 	f(&x.rec.Steps[p.index])
 	s := x.rec.Steps[p.index]
 	x.pic = nil
-	due := now.Sub(p.written) >= time.Second
+	due := !p.unrecorded && x.broken == nil && now.Sub(p.written) >= time.Second
 	if due {
 		p.written = now
 	}

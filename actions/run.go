@@ -92,6 +92,8 @@ type RunRecord struct {
 // StepRecord is one step of a run.
 type StepRecord struct {
 	Index   int          `json:"index"`
+	Key     string       `json:"key"`
+	Part    string       `json:"part,omitempty"`
 	Stage   int          `json:"stage"`
 	Name    string       `json:"name"`
 	Target  fleet.Target `json:"target"`

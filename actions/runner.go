@@ -69,7 +69,7 @@ const GivesWay = "it is still building, so the rollback goes first and that run 
 func past(override string, seen []Finding, run string) bool {
 	return slices.ContainsFunc(seen, func(f Finding) bool {
 		overridden := override != "" && strings.HasSuffix(f.Guard, "lock") && f.Level == Block
-		return (overridden || f.Guard == yieldGuard) && strings.Contains(f.Text, run)
+		return (overridden || f.Guard == yieldGuard) && f.Run == run
 	})
 }
 
@@ -144,36 +144,46 @@ func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error)
 // Resume adopts an incomplete run and continues it. It rebuilds the plan and skips steps
 // that are already done. Earlier overrides do not carry over.
 func (r *Runner) Resume(ctx context.Context, id string, a Approval) (string, error) {
-	p, rec, err := r.rebuild(ctx, id, false)
-	if err != nil {
-		return "", err
-	}
-	if err := rec.Again(false); err != nil {
-		return "", err
-	}
-	if err := r.allowed(p, a); err != nil {
-		return "", err
-	}
-	a.plan = p
-	return r.launch(ctx, p, rec.ID, false, func() (RunRecord, error) { return r.env.Ledger.Adopt(ctx, rec.ID, r.env.Actor, a, false) })
+	return r.again(ctx, id, a, false)
 }
 
 // Rollback adopts an inactive run and undoes, in reverse order, the steps that the run
 // executed and that are still in effect. Steps that the run found already done are left
 // alone.
 func (r *Runner) Rollback(ctx context.Context, id string, a Approval) (string, error) {
-	p, rec, err := r.rebuild(ctx, id, true)
+	return r.again(ctx, id, a, true)
+}
+
+// again adopts a run, to resume it or to undo it.
+func (r *Runner) again(ctx context.Context, id string, a Approval, undo bool) (string, error) {
+	p, rec, err := r.rebuild(ctx, id, undo)
 	if err != nil {
 		return "", err
 	}
-	if err := rec.Again(true); err != nil {
+	if err := rec.Again(undo); err != nil {
 		return "", err
 	}
 	if err := r.allowed(p, a); err != nil {
 		return "", err
 	}
 	a.plan = p
-	return r.launch(ctx, p, rec.ID, true, func() (RunRecord, error) { return r.env.Ledger.Adopt(ctx, rec.ID, r.env.Actor, a, true) })
+	return r.launch(ctx, p, rec.ID, undo, func() (RunRecord, error) {
+		adopted, err := r.env.Ledger.Adopt(ctx, rec.ID, r.env.Actor, a, undo)
+		switch {
+		case err == nil:
+			return adopted, nil
+		case rec.Alive:
+			return rec, InProgress(rec)
+		}
+		// An urgent run continues from what could be read.
+		rec.Steps, rec.Actor, rec.Status, rec.Error, rec.Ended, rec.Alive = p.Recorded, r.env.Actor, Running, "", time.Time{}, true
+		return rec, err
+	})
+}
+
+// InProgress returns the error for an attempt to adopt a run whose process is alive.
+func InProgress(run RunRecord) error {
+	return fmt.Errorf("run %s is still in progress: %s", run.ID, Lock{Actor: run.Actor, Since: run.Created, Run: run.ID}.Holder())
 }
 
 // allowed performs the checks common to Start, Resume and Rollback.
@@ -206,16 +216,7 @@ func (r *Runner) rebuild(ctx context.Context, id string, undo bool) (*Plan, RunR
 		return nil, rec, err
 	}
 	p, err := r.reg.Rebuild(ctx, r.env, rec, undo)
-	if err != nil {
-		return nil, rec, err
-	}
-	same := slices.EqualFunc(p.Steps, rec.Steps, func(s Step, was StepRecord) bool {
-		return s.Name == was.Name && s.Stage == was.Stage && s.Target.Key() == was.Target.Key()
-	})
-	if !same {
-		return nil, rec, fmt.Errorf("run %s was created by a version of ringside with different steps for %q; nothing was started: check its targets and make a new plan", rec.ID, rec.Kind)
-	}
-	return p, rec, nil
+	return p, rec, err
 }
 
 // launch records the run and starts it.
@@ -227,7 +228,7 @@ func (r *Runner) launch(ctx context.Context, p *Plan, id string, undo bool, reco
 	}
 	r.settle()
 	rec, err := record()
-	if err != nil && !(p.Urgent && errors.Is(err, ErrBrokenLedger)) {
+	if err != nil && !(p.Hurries() && errors.Is(err, ErrBrokenLedger)) {
 		return "", err
 	}
 	x := newRun(r, p, rec, undo)
@@ -269,19 +270,4 @@ func (r *Runner) end(e ending) error {
 	ctx, cancel := context.WithTimeout(context.Background(), ledgerTimeout)
 	defer cancel()
 	return r.env.Ledger.End(ctx, e.run, e.status, e.message, e.at)
-}
-
-// pending returns the initial records for a plan's steps.
-func pending(p *Plan) []StepRecord {
-	out := make([]StepRecord, len(p.Steps))
-	for i, s := range p.Steps {
-		out[i] = StepRecord{Index: i, Stage: s.Stage, Name: s.Name, Target: s.Target, Status: Pending}
-		if s.Undo == nil {
-			out[i].Final = s.Final
-			if s.Final == "" {
-				out[i].Final = "this step cannot be undone"
-			}
-		}
-	}
-	return out
 }

@@ -300,5 +300,9 @@ func (x *run) result(i int, status Status, why error) bool {
 	if halt := (*halting)(nil); enough || errors.As(why, &halt) {
 		x.halt(Failed)
 	}
+	if status == Failed && !x.undo && x.plan.Steps[i].Together != "" {
+		x.recordLater(i)
+		return false
+	}
 	return x.record(s) == nil && status != Failed
 }

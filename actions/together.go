@@ -2,9 +2,13 @@ package actions
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
+
+	"ringside/backends/fleet/safe"
 )
 
 // takeBack undoes, in reverse order, the steps of every partly completed Together group. It
@@ -18,6 +22,9 @@ func (x *run) takeBack() {
 				x.stepBack(i)
 			}
 		}
+	}
+	if x.writing != nil {
+		<-x.writing // it must not overwrite the outcomes
 	}
 }
 
@@ -54,9 +61,10 @@ func (x *run) stepBack(i int) {
 	ctx, cancel := context.WithTimeout(base, limit)
 	defer cancel()
 	was := x.rec.Steps[i]
-	now := x.change(i, func(r *StepRecord) { r.Status, r.Undoing, r.Saw = Running, true, "" })
-	err := x.record(now)
-	p := &progress{run: x, index: i, written: now.Started}
+	x.change(i, func(r *StepRecord) { r.Status, r.Undoing, r.Saw = Running, true, "" })
+	x.recordLater(i)
+	p := &progress{run: x, index: i, written: x.r.env.Now(), unrecorded: true}
+	err := x.announce()
 	if err == nil {
 		p.Log("rolled back automatically: a related step failed or the run was stopped")
 		err = x.settled(ctx, base, s, p, s.Undo(ctx, p), true)
@@ -70,7 +78,7 @@ func (x *run) stepBack(i int) {
 		x.standing = append(x.standing, s.Name)
 		x.mu.Unlock()
 	}
-	now = x.change(i, func(r *StepRecord) {
+	x.change(i, func(r *StepRecord) {
 		r.Ended = x.r.env.Now()
 		switch {
 		case err != nil:
@@ -81,5 +89,50 @@ func (x *run) stepBack(i int) {
 			r.Status = RolledBack
 		}
 	})
-	_ = x.record(now) // the run ends here anyway and reports the write error
+}
+
+// recordLater leaves the recording of a step to the next undo or the end of the run.
+func (x *run) recordLater(i int) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !slices.Contains(x.deferred, i) {
+		x.deferred = append(x.deferred, i)
+	}
+}
+
+// deferredSteps returns the steps passed to recordLater, as they are now. The caller must
+// hold mu.
+func (x *run) deferredSteps() (out []StepRecord) {
+	for _, i := range x.deferred {
+		out = append(out, x.rec.Steps[i])
+	}
+	return out
+}
+
+// undoPatience is how long an automatic rollback waits for the ledger before each step.
+const undoPatience = 500 * time.Millisecond
+
+// announce records that a step is about to be undone. A ledger that is slow or broken does
+// not hold the undo up: the step is on record as done, so the rollback of a killed run
+// would check it again. The only error is a TakenOver, since the targets then belong to
+// another run.
+func (x *run) announce() error {
+	x.mu.Lock()
+	broken, steps := x.broken, x.deferredSteps()
+	x.mu.Unlock()
+	if broken == nil && x.writing == nil {
+		written := make(chan error, 1)
+		safe.Go("record an undo", func() { written <- x.record(steps...) })
+		patience := time.NewTimer(undoPatience)
+		defer patience.Stop()
+		select {
+		case broken = <-written:
+		case <-patience.C:
+			x.writing = written
+		}
+	}
+	if errors.As(broken, new(TakenOver)) {
+		return broken
+	}
+	return nil
 }

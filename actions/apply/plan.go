@@ -68,13 +68,13 @@ func Actions(set func() *Set) []actions.Action {
 	}, restart.action(set), stop.action(set)}
 }
 
-// recorded returns a run's steps. It fails if the hosts may have discarded the run's jobs.
-func recorded(ctx context.Context, env *actions.Env, id string, created time.Time) ([]actions.StepRecord, error) {
+// recorded returns a run's step for each host. It fails if the hosts may have discarded the run's jobs.
+func recorded(ctx context.Context, env *actions.Env, id string, created time.Time) (map[string]actions.StepRecord, error) {
 	if env.Now().Sub(created) > ssh.JobsKept {
 		return nil, fmt.Errorf("it is older than %s, so the hosts may no longer have a record of it", fleet.Span(ssh.JobsKept))
 	}
 	rec, err := env.Ledger.Run(ctx, id)
-	return rec.Steps, err
+	return actions.ByTarget(rec.Steps, rec.Kind), err
 }
 
 var hostsArg = actions.Arg{Name: "hosts", Help: "only these hosts, as a range (default: all of the change's hosts)"}
@@ -179,7 +179,7 @@ func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
 }
 
 // waves returns a plan with a step for each host. The first host is the canary.
-func (s *Set) waves(waves [][]string, earlier []actions.StepRecord, step func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step) (*actions.Plan, error) {
+func (s *Set) waves(waves [][]string, earlier map[string]actions.StepRecord, step func(h *ssh.Host, canary bool, was actions.StepRecord) actions.Step) (*actions.Plan, error) {
 	plan := &actions.Plan{Waves: true}
 	for stage, wave := range waves {
 		plan.Parallel = max(plan.Parallel, len(wave))
@@ -188,10 +188,7 @@ func (s *Set) waves(waves [][]string, earlier []actions.StepRecord, step func(h 
 			if !ok {
 				return nil, fmt.Errorf("%s has no SSH address", name)
 			}
-			var was actions.StepRecord
-			if i := len(plan.Steps); i < len(earlier) {
-				was = earlier[i]
-			}
+			was := earlier[name]
 			x := step(h.Host, stage == 0, was)
 			x.Target, x.Stage, x.Detached = impact.HostTarget(h.Spec()), stage, true
 			x.Done = func(context.Context) (bool, error) { return was.Status == actions.Succeeded, nil }
@@ -204,7 +201,7 @@ func (s *Set) waves(waves [][]string, earlier []actions.StepRecord, step func(h 
 	return plan, nil
 }
 
-func (s *Set) plan(env *actions.Env, p *params, earlier []actions.StepRecord) (*actions.Plan, error) {
+func (s *Set) plan(env *actions.Env, p *params, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
 	b, err := s.Book(p.Change.Name)
 	if err != nil {
 		return nil, err

@@ -76,7 +76,7 @@ func (v unitVerb) action(set func() *Set) actions.Action {
 		}}
 }
 
-func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitParams, earlier []actions.StepRecord) (*actions.Plan, error) {
+func (v unitVerb) plan(ctx context.Context, s *Set, env *actions.Env, p *unitParams, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
 	all := env.Fleet.UnitsByHost()
 	var targets []fleet.Target
 	var names []string

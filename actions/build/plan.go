@@ -76,7 +76,7 @@ func (x Set) plan(env *actions.Env, p params) (*actions.Plan, error) {
 				s.Together += " of " + d.Service // so that a failure does not roll back earlier services
 			}
 			if len(p.Deploys) > 1 {
-				s.Name += service.Tagged(d.Service)
+				s.Part, s.Name = d.Service, s.Name+service.Tagged(d.Service)
 			}
 			plan.Steps = append(plan.Steps, s)
 		}
@@ -142,7 +142,7 @@ type mutexes []service.Lock
 // claim returns the step that claims the locks after the builds. Until it runs, the locks
 // yield to a rollback.
 func (all *mutexes) claim(run string, after actions.Step) actions.Step {
-	step := actions.Step{Name: "check that no rollback came first", Target: after.Target, Stage: after.Stage + 1}
+	step := actions.Step{Key: service.StepClaim, Name: "check that no rollback came first", Target: after.Target, Stage: after.Stage + 1}
 	return service.Check(step, func(ctx context.Context, _ actions.Progress) error {
 		for _, l := range *all {
 			if err := l.Claim(ctx, run); err != nil {

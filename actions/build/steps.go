@@ -51,7 +51,7 @@ func (j *job) limit() time.Duration { return cmp.Or(j.spec.Timeout, buildLimit) 
 
 func (j *job) steps() []actions.Step {
 	steps := []actions.Step{{
-		Name: fmt.Sprintf("build %s with %s", j.spec.Name, build.Program(j.spec)), Timeout: j.limit(), Done: j.built, Do: j.build,
+		Key: service.StepBuild, Name: fmt.Sprintf("build %s with %s", j.spec.Name, build.Program(j.spec)), Timeout: j.limit(), Done: j.built, Do: j.build,
 		// A rollback leaves a built container image in place, just as it leaves a pulled one:
 		// nothing depends on it.
 		Undo: func(ctx context.Context, pr actions.Progress) error {
@@ -71,7 +71,7 @@ func (j *job) steps() []actions.Step {
 		return steps
 	}
 	return append(steps, actions.Step{
-		Name: "push " + j.ref(), Timeout: pushLimit, Do: j.push,
+		Key: service.StepPush, Name: "push " + j.ref(), Timeout: pushLimit, Do: j.push,
 		Done:   func(context.Context) (bool, error) { r, err := j.record(); return r.Digest != "", err },
 		Undo:   func(context.Context, actions.Progress) error { return nil },
 		Undone: func(context.Context) (bool, error) { return true, nil },

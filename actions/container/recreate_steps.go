@@ -48,11 +48,11 @@ func (r recreation) plan(engines Engines) (*actions.Plan, error) {
 	add(true, x.create())
 	add(r.Running, x.stop())
 	// With these policies, restarting the engine could start the old container again.
-	add(r.Policy != "no" && r.Policy != "unless-stopped", x.change("turn off the restart policy of the old container", x.old, "no", r.Policy,
+	add(r.Policy != "no" && r.Policy != "unless-stopped", x.change("policy", "turn off the restart policy of the old container", x.old, "no", r.Policy,
 		func(c *docker.Container) string { return c.Policy }, e.SetPolicy))
 	name := func(c *docker.Container) string { return c.Name }
-	add(true, x.change("rename the old container to "+r.aside(), x.old, r.aside(), r.Old.Name, name, e.Rename))
-	add(true, x.change("rename the new container to "+r.Old.Name, x.fresh, r.Old.Name, r.staged(), name, e.Rename))
+	add(true, x.change("rename-old", "rename the old container to "+r.aside(), x.old, r.aside(), r.Old.Name, name, e.Rename))
+	add(true, x.change("rename-new", "rename the new container to "+r.Old.Name, x.fresh, r.Old.Name, r.staged(), name, e.Rename))
 	add(r.Running, x.start())
 	return p, nil
 }
@@ -126,7 +126,7 @@ func (x recreating) hasImage(ctx context.Context) (bool, error) {
 var errMoved = errors.New("the tag has moved since the plan was made; make a new plan")
 
 func (x recreating) pull() actions.Step {
-	return actions.Step{Name: "pull " + x.Ref, Timeout: pullLimit, Done: x.hasImage,
+	return actions.Step{Key: "pull", Name: "pull " + x.Ref, Timeout: pullLimit, Done: x.hasImage,
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			digest, err := x.e.Pull(ctx, x.Ref, docker.Summed(pr.Amount))
 			if err == nil && digest != x.Digest {
@@ -139,7 +139,7 @@ func (x recreating) pull() actions.Step {
 }
 
 func (x recreating) create() actions.Step {
-	return actions.Step{Name: "create the new container as " + x.staged(),
+	return actions.Step{Key: "create", Name: "create the new container as " + x.staged(),
 		Done: is(x.fresh, func(c *docker.Container) bool {
 			return c != nil && !slices.ContainsFunc(x.Networks, func(n string) bool { return !slices.Contains(c.Networks, n) })
 		}),
@@ -181,18 +181,18 @@ func (x recreating) make(ctx context.Context, pr actions.Progress, spec docker.S
 }
 
 func (x recreating) stop() actions.Step {
-	return actions.Step{Name: "stop the old container", Timeout: stopLimit(params{}),
+	return actions.Step{Key: "stop", Name: "stop the old container", Timeout: stopLimit(params{}),
 		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }),
 		Do:   func(ctx context.Context, _ actions.Progress) error { return x.e.Stop(ctx, x.Old.ID, nil) },
 		Undo: func(ctx context.Context, _ actions.Progress) error { return x.e.Start(ctx, x.Old.ID) }}
 }
 
 // change returns a step that changes one property of a container.
-func (x recreating) change(name string, find finder, to, from string, get func(*docker.Container) string, set func(ctx context.Context, id, value string) error) actions.Step {
+func (x recreating) change(key, name string, find finder, to, from string, get func(*docker.Container) string, set func(ctx context.Context, id, value string) error) actions.Step {
 	setTo := func(value string) func(context.Context, actions.Progress) error {
 		return x.with(find, func(ctx context.Context, _ actions.Progress, c *docker.Container) error { return set(ctx, c.ID, value) })
 	}
-	return actions.Step{Name: name, Done: is(find, func(c *docker.Container) bool { return c != nil && get(c) == to }), Do: setTo(to), Undo: setTo(from)}
+	return actions.Step{Key: key, Name: name, Done: is(find, func(c *docker.Container) bool { return c != nil && get(c) == to }), Do: setTo(to), Undo: setTo(from)}
 }
 
 // fit reports whether a new container is up, has never crashed, and passes its health check.
@@ -201,7 +201,7 @@ func fit(c *docker.Container) bool {
 }
 
 func (x recreating) start() actions.Step {
-	return actions.Step{Name: "start the new container and check that it stays up", Timeout: healthLimit + x.Watch,
+	return actions.Step{Key: "start", Name: "start the new container and check that it stays up", Timeout: healthLimit + x.Watch,
 		Done: is(x.fresh, fit),
 		Do: x.with(x.fresh, func(ctx context.Context, _ actions.Progress, c *docker.Container) error {
 			if err := x.e.Start(ctx, c.ID); err != nil {

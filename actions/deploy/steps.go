@@ -61,7 +61,7 @@ func (o on) steps() []actions.Step {
 // speeds up the next attempt.
 func (o on) pull() actions.Step {
 	return stays(actions.Step{
-		Name: fmt.Sprintf("pull %s on %s", o.ref(), o.place.Engine), Timeout: pullLimit,
+		Key: service.StepPull, Name: fmt.Sprintf("pull %s on %s", o.ref(), o.place.Engine), Timeout: pullLimit,
 		Done: func(ctx context.Context) (bool, error) {
 			img, err := o.ImageOf(ctx, o.pinned())
 			if docker.IsNotFound(err) {
@@ -122,7 +122,7 @@ func (o on) ref() string {
 // its own container.
 func (o on) create() actions.Step {
 	return actions.Step{
-		Name: "create " + o.target().String(), Removes: &actions.Removal{Container: o.target(), Volumes: true, Back: true},
+		Key: service.StepCreate, Name: "create " + o.target().String(), Removes: &actions.Removal{Container: o.target(), Volumes: true, Back: true},
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := o.mine(ctx)
 			if err != nil || c == nil {
@@ -220,7 +220,7 @@ func (o on) spec(ctx context.Context) (docker.Spec, error) {
 func (o on) start() actions.Step {
 	started := false // used by a single lane, so no race
 	return actions.Step{
-		Name: "start " + o.target().String(), Timeout: 2*time.Minute + o.s.Drain,
+		Key: service.StepStart, Name: "start " + o.target().String(), Timeout: 2*time.Minute + o.s.Drain,
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := o.mine(ctx)
 			switch {
@@ -276,7 +276,7 @@ func (o on) unused(ctx context.Context) error {
 
 // healthy waits until the container is healthy.
 func (o on) healthy() actions.Step {
-	return service.Check(actions.Step{Name: o.target().String() + " is healthy", Timeout: o.s.Gate.Within + 10*time.Second},
+	return service.Check(actions.Step{Key: service.StepHealthy, Name: o.target().String() + " is healthy", Timeout: o.s.Gate.Within + 10*time.Second},
 		func(ctx context.Context, _ actions.Progress) error {
 			return service.Healthy(ctx, o.Engine, o.name(), o.s.Gate.Within)
 		})

@@ -25,8 +25,8 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	var before, between, after []actions.Step
 	if h, ok := env.Fleet.Host(p.Host); ok {
 		hold := hold{env, impact.HostTarget(h), holdReason + p.Target.String()}
-		before = append(before, actions.Step{Name: "hold " + p.Host, Do: hold.set, Undo: hold.release, Undone: hold.gone})
-		after = append(after, actions.Step{Name: "release " + p.Host, Do: hold.release})
+		before = append(before, actions.Step{Key: "hold", Name: "hold " + p.Host, Do: hold.set, Undo: hold.release, Undone: hold.gone})
+		after = append(after, actions.Step{Key: "release", Name: "release " + p.Host, Do: hold.release})
 	}
 	var light *lamp
 	if p.Drive != nil {
@@ -35,13 +35,13 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 			return nil, fmt.Errorf("%s no longer has a BMC", p.Host)
 		}
 		light = &lamp{c, p}
-		before = append(before, actions.Step{Name: "light " + p.Drive.Slot, Timeout: 3 * time.Minute, Do: light.set(true), Undo: light.set(false),
+		before = append(before, actions.Step{Key: "light", Name: "light " + p.Drive.Slot, Timeout: 3 * time.Minute, Do: light.set(true), Undo: light.set(false),
 			Undone: func(ctx context.Context) (bool, error) { return !light.lit(ctx), nil }})
-		between = append(between, actions.Step{Name: "turn the light off", Timeout: 3 * time.Minute, Do: light.set(false)})
+		between = append(between, actions.Step{Key: "light-off", Name: "turn the light off", Timeout: 3 * time.Minute, Do: light.set(false)})
 	}
 	steps := slices.Concat(before,
-		[]actions.Step{{Name: "wait for a new disk at /srv/node/" + p.Name, Timeout: waitLimit, Do: w.awaitDisk(env, p, light)}}, between,
-		[]actions.Step{{Name: "wait until it has filled", Timeout: waitLimit, Do: func(ctx context.Context, progress actions.Progress) error {
+		[]actions.Step{{Key: "await-disk", Name: "wait for a new disk at /srv/node/" + p.Name, Timeout: waitLimit, Do: w.awaitDisk(env, p, light)}}, between,
+		[]actions.Step{{Key: "await-fill", Name: "wait until it has filled", Timeout: waitLimit, Do: func(ctx context.Context, progress actions.Progress) error {
 			return w.await(ctx, env, p, progress, func(_ *swift.Overview, d *swift.DeviceView) bool {
 				if mounted(d) {
 					progress.Amount(min(d.Usage.Used, d.Expected), d.Expected, "bytes")

@@ -88,7 +88,7 @@ func Actions(hosts Hosts) (out []actions.Action) {
 			if err != nil {
 				return nil, err
 			}
-			return k.plan(hosts, &p, earlier.Steps)
+			return k.plan(hosts, &p, actions.ByTarget(earlier.Steps, k.ID))
 		}
 		out = append(out, a)
 	}
@@ -184,7 +184,7 @@ func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets 
 	return plan, err
 }
 
-func (k kind) plan(hosts Hosts, p *params, earlier []actions.StepRecord) (*actions.Plan, error) {
+func (k kind) plan(hosts Hosts, p *params, earlier map[string]actions.StepRecord) (*actions.Plan, error) {
 	list, err := hosts.find(p.Hosts)
 	if err != nil {
 		return nil, err
@@ -200,12 +200,8 @@ func (k kind) plan(hosts Hosts, p *params, earlier []actions.StepRecord) (*actio
 	if p.StopAt > 0 {
 		plan.StopAt = p.StopAt
 	}
-	for i, h := range list {
-		var was actions.StepRecord
-		if i < len(earlier) {
-			was = earlier[i]
-		}
-		step := k.step(p, h, was)
+	for _, h := range list {
+		step := k.step(p, h, earlier[h.Spec().Name])
 		step.Target = impact.HostTarget(h.Spec())
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 		if conflict := p.Markers[step.Target.Name].Conflict(h.Spec()); conflict != "" {

@@ -25,6 +25,8 @@ type Ledger struct {
 	write *sql.DB  // a single connection, so writers queue here rather than on the file lock
 	read  *sql.DB  // readers never wait for a writer (WAL)
 	owned sync.Map // run ID → session of the local actor that started or adopted it
+
+	upgraded string // set while opening
 }
 
 // Path returns the ledger's location: $XDG_STATE_HOME/ringside/ledger.db, or the same path

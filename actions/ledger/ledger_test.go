@@ -33,7 +33,7 @@ func record(title string, steps int, targets ...fleet.Target) actions.RunRecord 
 	r := actions.RunRecord{ID: actions.NewID(time.Now()), Kind: "test.act", Title: title, Params: []byte(`{"a":1}`), Actor: SelfAs("console", ""),
 		Status: actions.Running, Created: time.Now().Round(0), Targets: targets, Alive: true}
 	for i := range steps {
-		r.Steps = append(r.Steps, actions.StepRecord{Index: i, Name: fmt.Sprintf("step %d", i), Status: actions.Pending})
+		r.Steps = append(r.Steps, actions.StepRecord{Index: i, Key: "step", Part: "web", Name: fmt.Sprintf("step %d", i), Status: actions.Pending})
 	}
 	return r
 }

@@ -24,17 +24,8 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 		if err != nil {
 			return err
 		}
-		insert, err := tx.PrepareContext(ctx, `INSERT INTO steps (status, error, started, ended, output, done, total, unit, undoing, acted, saw,
-			stage, name, target, final, run, idx) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
-		if err != nil {
+		if err := insertSteps(ctx, tx, run); err != nil {
 			return err
-		}
-		defer insert.Close()
-		for _, s := range run.Steps {
-			args := append(changing(s), s.Stage, s.Name, text(s.Target), s.Final, run.ID, s.Index)
-			if _, err := insert.ExecContext(ctx, args...); err != nil {
-				return err
-			}
 		}
 		for _, t := range unique(run.Targets) {
 			if _, err := tx.ExecContext(ctx, "INSERT INTO run_targets (target, run) VALUES (?,?)", t.Key(), run.ID); err != nil {
@@ -50,6 +41,42 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 	return l.held(fmt.Sprintf("record the run %q", run.Title), err)
 }
 
+func insertSteps(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
+	insert, err := tx.PrepareContext(ctx, `INSERT INTO steps (status, error, started, ended, output, done, total, unit, undoing, acted, saw,
+		key, part, stage, name, target, final, run, idx) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
+	if err != nil {
+		return err
+	}
+	defer insert.Close()
+	for _, s := range run.Steps {
+		args := append(changing(s), s.Key, s.Part, s.Stage, s.Name, text(s.Target), s.Final, run.ID, s.Index)
+		if _, err := insert.ExecContext(ctx, args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replaceSteps stores the steps that an adopted run now has. Saved logs move with their steps.
+func replaceSteps(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
+	for i, s := range run.Steps {
+		if s.Index < 0 || s.Index == i {
+			continue
+		}
+		// Negative at first, because the new position may still be taken.
+		if _, err := tx.ExecContext(ctx, "UPDATE logs SET idx = ? WHERE run = ? AND idx = ?", -1-i, run.ID, s.Index); err != nil {
+			return err
+		}
+	}
+	for _, query := range []string{"UPDATE logs SET idx = -1 - idx WHERE run = ? AND idx < 0", "DELETE FROM steps WHERE run = ?"} {
+		if _, err := tx.ExecContext(ctx, query, run.ID); err != nil {
+			return err
+		}
+	}
+	actions.Renumber(run.Steps)
+	return insertSteps(ctx, tx, run)
+}
+
 // Adopt makes actor the owner of a run that no live process is executing, and takes the
 // run's locks.
 func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a actions.Approval, back bool) (run actions.RunRecord, err error) {
@@ -62,7 +89,13 @@ func (l *Ledger) Adopt(ctx context.Context, id string, actor actions.Actor, a ac
 			return unknown(id)
 		}
 		if run = found[0]; run.Alive {
-			return fmt.Errorf("run %s is still in progress: %s", id, actions.Lock{Actor: run.Actor, Since: run.Created, Run: id}.Holder())
+			return actions.InProgress(run)
+		}
+		if run.Steps, err = a.Steps(run); err != nil {
+			return err
+		}
+		if err := replaceSteps(ctx, tx, run); err != nil {
+			return err
 		}
 		run.Earlier = append(run.Earlier, run.Actor)
 		run.Back = back
@@ -206,7 +239,7 @@ func unique(targets []fleet.Target) []fleet.Target {
 
 // changing returns the columns of a step that change while it runs.
 func changing(s actions.StepRecord) []any {
-	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw}, 6)
+	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw}, 8)
 }
 
 // held is like wrap, but returns an *actions.HeldError unchanged, because callers check for

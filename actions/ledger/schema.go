@@ -95,6 +95,9 @@ CREATE TABLE acks (                 -- acknowledged problems
 	ack     TEXT NOT NULL,
 	until   INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
+`, `
+ALTER TABLE steps ADD COLUMN key TEXT NOT NULL DEFAULT ''; -- empty in old steps; see releasedKey
+ALTER TABLE steps ADD COLUMN part TEXT NOT NULL DEFAULT '';
 `}
 
 func (l *Ledger) migrate(ctx context.Context) error {
@@ -106,6 +109,9 @@ func (l *Ledger) migrate(ctx context.Context) error {
 		v, err := version(tx.QueryRowContext(ctx, "PRAGMA user_version"))
 		if err != nil {
 			return err
+		}
+		if v > 0 && v < len(migrations) {
+			l.upgraded = l.copyAside(ctx, v)
 		}
 		for ; v < len(migrations); v++ {
 			if _, err := tx.ExecContext(ctx, migrations[v]); err != nil {

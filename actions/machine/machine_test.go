@@ -258,7 +258,7 @@ func TestRunOfAnotherAccount(t *testing.T) {
 	if err := l.Begin(t.Context(), run); err == nil {
 		t.Error("an override of something else went past a run")
 	}
-	run.Findings = []actions.Finding{{Guard: "lock", Level: actions.Block, Text: locks[0].Holder()}}
+	run.Findings = []actions.Finding{{Guard: "lock", Level: actions.Block, Run: locks[0].Run}}
 	if err := l.Begin(t.Context(), run); err != nil {
 		t.Errorf("with an override: %v", err)
 	}

@@ -42,9 +42,9 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 	start, startedOnce := once(c.Wake)
 	await, ready := once(c.await)
 	steps := []actions.Step{
-		{Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return reserved() || s.Built })},
-		{Name: "create " + o.Makes, Do: c.build, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return s.Built })},
-		{Name: "start " + t.String(), Do: start, Done: started(c.Handle, startedOnce)},
+		{Key: "reserve", Name: "reserve " + t.String() + " for " + c.lease.Owner, Do: reserve, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return reserved() || s.Built })},
+		{Key: "create", Name: "create " + o.Makes, Do: c.build, Done: holds(c.Handle, false, func(s *sandbox.Sandbox) bool { return s.Built })},
+		{Key: "start", Name: "start " + t.String(), Do: start, Done: started(c.Handle, startedOnce)},
 	}
 	for i := range steps {
 		if steps[i].Final = "the sandbox already existed"; !o.Exists {
@@ -56,7 +56,7 @@ func (o order) assemble(set *sandbox.Set) (*actions.Plan, error) {
 		steps = steps[1:]
 	}
 	if o.Wait {
-		steps = append(steps, actions.Step{Name: "wait until " + t.String() + " is healthy", Looks: true, Do: await,
+		steps = append(steps, actions.Step{Key: "healthy", Name: "wait until " + t.String() + " is healthy", Looks: true, Do: await,
 			Done: func(context.Context) (bool, error) { return ready(), nil }, Undo: func(context.Context, actions.Progress) error { return nil },
 			Undone: func(context.Context) (bool, error) { return true, nil }})
 	}

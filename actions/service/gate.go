@@ -46,7 +46,7 @@ func (g Gate) Step(stage int) actions.Step {
 	if len(g.Ways) == 0 {
 		name = fmt.Sprintf("gate of %s: responses not checked", g.Colour)
 	}
-	return Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: g.Service.Gate.Within + 10*time.Second, Name: name}, g.pass)
+	return Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: g.Service.Gate.Within + 10*time.Second, Key: StepGate, Name: name}, g.pass)
 }
 
 // pass waits for good responses, but fails early if a container exits.

@@ -240,14 +240,20 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 		seen[lock.Run] = true
 		if t.Back && lock.Yields(ctx, env) {
 			if !inLedger(ctx, env, lock.Run) { // otherwise the lock guard reports it
-				t.Add("service lock", actions.Warn, s.Name, "locked by %q: %s; %s", lock.Title, lock.Holder(), actions.GivesWay)
+				t.locked(s, lock, actions.Warn, actions.GivesWay)
 			}
 			continue
 		}
 		level, what := judge(ctx, env, lock)
-		t.Add("service lock", level, s.Name, "locked by %q: %s; %s", lock.Title, lock.Holder(), what)
+		t.locked(s, lock, level, what)
 	}
 	return takeover
+}
+
+// locked adds the finding about one lock.
+func (t *Tell) locked(s fleet.Service, lock actions.Lock, level actions.Level, advice string) {
+	t.Findings = append(t.Findings, actions.Finding{Guard: "service lock", Level: level, Subject: s.Name, Run: lock.Run,
+		Text: fmt.Sprintf("locked by %q: %s; %s", lock.Title, lock.Holder(), advice)})
 }
 
 // inLedger reports whether the ledger lists a lock held by the run.

@@ -22,16 +22,16 @@ func Runs(ctx context.Context, env *actions.Env, s fleet.Service) []actions.RunR
 	return runs
 }
 
-// Part returns the part of a run that concerns one service. In a run that deploys several
-// services, each step's name ends with the suffix from Tagged.
+// Part returns the part of a run that concerns one service, with the builds that all share.
 func Part(r *actions.RunRecord, service string) *actions.RunRecord {
-	if !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return strings.HasSuffix(s.Name, Tagged(service)) }) || !Builds(r) {
+	if !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Part == service }) {
 		return r
 	}
 	part := *r
 	part.Steps = nil
 	for _, s := range r.Steps {
-		if name, ours := strings.CutSuffix(s.Name, Tagged(service)); ours || s.Target.Kind == fleet.KindBuild {
+		if s.Part == service || s.Target.Kind == fleet.KindBuild {
+			name := strings.TrimSuffix(s.Name, Tagged(service))
 			s.Name, s.Error = name, strings.Replace(s.Error, s.Name, name, 1)
 			part.Steps = append(part.Steps, s)
 		}
@@ -39,7 +39,7 @@ func Part(r *actions.RunRecord, service string) *actions.RunRecord {
 	return &part
 }
 
-// Tagged returns the step name suffix that identifies the step's service.
+// Tagged returns the step name suffix that shows the step's service.
 func Tagged(service string) string { return " (" + service + ")" }
 
 // Builds reports whether a run builds images, which it may then deploy.
@@ -56,7 +56,7 @@ func Gates(runs []actions.RunRecord) map[Deployed]*actions.StepRecord {
 		r := &runs[i]
 		for k := range r.Steps {
 			s := &r.Steps[k]
-			if !strings.HasPrefix(s.Name, "gate of ") || !strings.HasPrefix(r.Kind, "service.") && !Builds(r) {
+			if s.Key != StepGate || !strings.HasPrefix(r.Kind, "service.") && !Builds(r) {
 				continue
 			}
 			if by := (Deployed{s.Target.Name, deployedBy(r)}); out[by] == nil && by.Run != "" {

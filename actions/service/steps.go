@@ -38,7 +38,7 @@ func runs(c *docker.Container) bool {
 // container again.
 func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Target, name string) actions.Step {
 	return actions.Step{
-		Target: t, Name: name, Timeout: stopLimit + s.Drain,
+		Target: t, Key: StepStop, Name: name, Timeout: stopLimit + s.Drain,
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := get(ctx, e, t)
 			if err != nil || !runs(c) {
@@ -73,7 +73,7 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 // Remove returns a step that force-removes a container.
 func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 	return actions.Step{
-		Target: t, Name: name, Final: "the container is removed; its image stays", Removes: &actions.Removal{Container: t},
+		Target: t, Key: StepRemove, Name: name, Final: "the container is removed; its image stays", Removes: &actions.Removal{Container: t},
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := get(ctx, e, t)
 			if err != nil || c == nil {

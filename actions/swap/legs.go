@@ -78,15 +78,15 @@ func (m *moving) legSteps() (before, after []actions.Step) {
 	for _, t := range l.targets {
 		l.was = append(l.was, m.p.Legs[t.Name])
 	}
-	gate := l.step(fmt.Sprintf("check that %s supports all the legs of %s", m.p.To, m.p.From), l.before)
-	watch := l.step("check what users get on each leg", l.after)
+	gate := l.step(service.StepLegsBefore, fmt.Sprintf("check that %s supports all the legs of %s", m.p.To, m.p.From), l.before)
+	watch := l.step(service.StepLegsAfter, "check what users get on each leg", l.after)
 	watch.Together = together
 	return []actions.Step{gate}, []actions.Step{watch}
 }
 
 // step returns a read-only step that calls check for each endpoint.
-func (l *legs) step(name string, check func(context.Context, actions.Progress, int) error) actions.Step {
-	return service.Check(actions.Step{Target: l.s.Target(), Name: name, Timeout: legsLimit + time.Minute}, func(ctx context.Context, pr actions.Progress) error {
+func (l *legs) step(key, name string, check func(context.Context, actions.Progress, int) error) actions.Step {
+	return service.Check(actions.Step{Target: l.s.Target(), Key: key, Name: name, Timeout: legsLimit + time.Minute}, func(ctx context.Context, pr actions.Progress) error {
 		limited, cancel := context.WithTimeout(ctx, legsLimit)
 		defer cancel()
 		errs := make([]error, len(l.targets))

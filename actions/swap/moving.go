@@ -103,7 +103,7 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 		}
 	}
 	return actions.Step{
-		Target: x.Target(m.s.Environment), Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Timeout: x.Allow(switchLimit), Together: together,
+		Target: x.Target(m.s.Environment), Key: service.StepSwitch, Name: fmt.Sprintf("switch %s to %s", name, m.p.To), Timeout: x.Allow(switchLimit), Together: together,
 		Done: at(m.p.To, free), Do: move(m.p.From, m.p.To, free),
 		Undone: at(m.p.From, true),
 		Undo: func(ctx context.Context, pr actions.Progress) error {
@@ -149,7 +149,7 @@ func Follow(env *actions.Env, w service.World, s fleet.Service, names []string, 
 	var out []actions.Step
 	for _, x := range proxies {
 		st := m.switchStep(x)
-		st.Name, st.Together = fmt.Sprintf("switch %s to %s, like the others", x.Spec().Name, live), ""
+		st.Key, st.Name, st.Together = service.StepFollow, fmt.Sprintf("switch %s to %s, like the others", x.Spec().Name, live), ""
 		st.Undo = func(context.Context, actions.Progress) error { return nil }
 		st.Undone = func(context.Context) (bool, error) { return true, nil }
 		out = append(out, st)
@@ -164,7 +164,7 @@ const upLimit = 10 * time.Second
 // as up. That is enough for a release that was live before, and unreachable proxies cannot
 // block it.
 func (m *moving) upStep() actions.Step {
-	return service.Check(actions.Step{Target: m.s.Target(), Name: fmt.Sprintf("check that %s is up", m.p.To), Timeout: upLimit + 5*time.Second}, func(ctx context.Context, pr actions.Progress) error {
+	return service.Check(actions.Step{Target: m.s.Target(), Key: service.StepUp, Name: fmt.Sprintf("check that %s is up", m.p.To), Timeout: upLimit + 5*time.Second}, func(ctx context.Context, pr actions.Progress) error {
 		ctx, cancel := context.WithTimeout(ctx, upLimit)
 		defer cancel()
 		sure := service.Without{World: m.World, Silent: m.p.Silent}.Proxies(m.s.Name)
@@ -197,7 +197,7 @@ func (m *moving) upStep() actions.Step {
 // drainStep waits, up to the drain timeout, for the old colour's sessions to finish.
 // Remaining streams stay open until the colour is retired.
 func (m *moving) drainStep() actions.Step {
-	return service.Check(actions.Step{Target: m.s.Target(), Name: fmt.Sprintf("drain %s", m.p.From), Timeout: m.p.Drain + 15*time.Second},
+	return service.Check(actions.Step{Target: m.s.Target(), Key: service.StepDrain, Name: fmt.Sprintf("drain %s", m.p.From), Timeout: m.p.Drain + 15*time.Second},
 		func(ctx context.Context, pr actions.Progress) error {
 			return service.Drain(ctx, pr, m.there(), m.p.From, m.p.Drain)
 		})

@@ -173,7 +173,7 @@ func planRetire(env *actions.Env, w service.World, s fleet.Service, p retired) (
 // stillLive checks that the live colour has not changed since planning, so that a colour is
 // not removed while someone is swapping to it.
 func stillLive(env *actions.Env, w service.World, s fleet.Service, p retired) actions.Step {
-	return service.Check(actions.Step{Target: s.Target(), Name: fmt.Sprintf("check that users are on %s", p.Live)},
+	return service.Check(actions.Step{Target: s.Target(), Key: service.StepStillLive, Name: fmt.Sprintf("check that users are on %s", p.Live)},
 		func(ctx context.Context, _ actions.Progress) error {
 			st := service.Now(ctx, env, w, s)
 			for _, x := range st.Proxies {

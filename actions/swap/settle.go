@@ -101,7 +101,7 @@ func planSettle(env *actions.Env, w service.World, s fleet.Service, p settled) (
 	}
 	for _, x := range proxies {
 		plan.Steps = append(plan.Steps, actions.Step{
-			Target: x.Target(s.Environment), Name: fmt.Sprintf("settle %s", x.Spec().Name), Final: "the old file did not match the live colour",
+			Target: x.Target(s.Environment), Key: service.StepSettle, Name: fmt.Sprintf("settle %s", x.Spec().Name), Final: "the old file did not match the live colour",
 			Done: func(ctx context.Context) (bool, error) {
 				v, err := x.Look(ctx)
 				if err == nil && !v.Agrees() {

@@ -60,7 +60,7 @@ func Steps(env *actions.Env, w service.World, s fleet.Service, p Params, stage i
 	for _, x := range proxies {
 		if slices.Contains(p.Silent, x.Spec().Name) {
 			again := m.switchStep(x)
-			again.Name, again.Together = again.Name+", if it is back by then", ""
+			again.Key, again.Name, again.Together = service.StepSwitchAgain, again.Name+", if it is back by then", ""
 			add(again)
 		}
 	}
@@ -131,7 +131,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 		return ours, free, err
 	}
 	return actions.Step{
-		Target: s.Target(), Name: fmt.Sprintf("keep %s for %s, so you can roll back", p.From, fleet.Span(p.Hold)),
+		Target: s.Target(), Key: service.StepKeep, Name: fmt.Sprintf("keep %s for %s, so you can roll back", p.From, fleet.Span(p.Hold)),
 		Done: func(ctx context.Context) (bool, error) {
 			_, free, err := look(ctx)
 			return err == nil && len(free) == 0, err
@@ -182,7 +182,7 @@ func Release(env *actions.Env, s fleet.Service, holds []actions.Hold) actions.St
 	}
 	lasts := func(h actions.Hold) bool { return h.Until.IsZero() || h.Until.After(env.Now()) }
 	return actions.Step{
-		Target: s.Target(), Name: "release the colour kept for rollback",
+		Target: s.Target(), Key: service.StepRelease, Name: "release the colour kept for rollback",
 		Done: func(ctx context.Context) (bool, error) {
 			n, err := left(ctx, func(actions.Hold) bool { return true })
 			return err == nil && n == 0, err

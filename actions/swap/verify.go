@@ -25,7 +25,7 @@ const (
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
 func (v *verifying) step() actions.Step {
-	st := service.Check(actions.Step{Target: v.s.Target(), Name: fmt.Sprintf("watch %s for %s", v.p.To, fleet.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute}, v.watch)
+	st := service.Check(actions.Step{Target: v.s.Target(), Key: service.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, fleet.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute}, v.watch)
 	st.Together = together
 	return st
 }
@@ -33,7 +33,7 @@ func (v *verifying) step() actions.Step {
 // verdict fails a rollback if the restored colour is also unhealthy, or its health is
 // unknown. Users are not moved again.
 func (v *verifying) verdict() actions.Step {
-	return service.Check(actions.Step{Target: v.s.Target(), Name: fmt.Sprintf("check the error rate of %s", v.p.To)},
+	return service.Check(actions.Step{Target: v.s.Target(), Key: service.StepVerdict, Name: fmt.Sprintf("check the error rate of %s", v.p.To)},
 		func(context.Context, actions.Progress) error { return v.ill })
 }
 

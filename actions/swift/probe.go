@@ -142,21 +142,21 @@ func (p params) plan(c Cluster) (*actions.Plan, error) {
 
 func (p params) write(c Cluster) actions.Step {
 	return actions.Step{
-		Name: "write " + p.Path(), Done: p.there(c, true),
+		Key: "write", Name: "write " + p.Path(), Done: p.there(c, true),
 		Do:   timed("written", p.TestObject, c.WriteTest),
 		Undo: timed("deleted", p.TestObject, c.DeleteTest),
 	}
 }
 
 func (p params) read(c Cluster) actions.Step {
-	return p.check("read it back and compare it", timed("read back", p.TestObject, c.ReadTest))
+	return p.check("read", "read it back and compare it", timed("read back", p.TestObject, c.ReadTest))
 }
 
 // daemons returns the steps that check the auditors and the expirer, which a round trip
 // does not test.
 func (p params) daemons(c Cluster) []actions.Step {
-	auditors := p.check("check the auditors on every node", func(ctx context.Context, _ actions.Progress) error { return c.CheckAuditors(ctx) })
-	expirer := p.check("wait for the expirer to remove an expired object", func(ctx context.Context, _ actions.Progress) error {
+	auditors := p.check("auditors", "check the auditors on every node", func(ctx context.Context, _ actions.Progress) error { return c.CheckAuditors(ctx) })
+	expirer := p.check("expirer", "wait for the expirer to remove an expired object", func(ctx context.Context, _ actions.Progress) error {
 		return c.CheckExpirer(ctx, p.Policy, p.Daemons)
 	})
 	auditors.Stage, auditors.Timeout = 3, stepLimit
@@ -165,10 +165,10 @@ func (p params) daemons(c Cluster) []actions.Step {
 }
 
 // check returns a step that leaves nothing behind and is safe to repeat.
-func (p params) check(name string, do func(context.Context, actions.Progress) error) actions.Step {
+func (p params) check(key, name string, do func(context.Context, actions.Progress) error) actions.Step {
 	passed := false // Done and Do run in the same lane
 	return actions.Step{
-		Target: p.Target, Name: name, Undo: nothing, Undone: always,
+		Target: p.Target, Key: key, Name: name, Undo: nothing, Undone: always,
 		Done: func(context.Context) (bool, error) { return passed, nil },
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			err := do(ctx, pr)
@@ -180,7 +180,7 @@ func (p params) check(name string, do func(context.Context, actions.Progress) er
 
 func (p params) remove(c Cluster) actions.Step {
 	return actions.Step{
-		Name: "delete it", Done: p.there(c, false), Undo: nothing, Undone: always,
+		Key: "delete", Name: "delete it", Done: p.there(c, false), Undo: nothing, Undone: always,
 		Do: timed("deleted", p.TestObject, c.DeleteTest),
 	}
 }

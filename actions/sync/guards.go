@@ -27,7 +27,7 @@ func takesAway(p *actions.Plan) (gone, moved []fleet.Target) {
 	for _, s := range p.Steps {
 		switch {
 		case s.Target.Kind != fleet.KindTag || p.Undo:
-		case p.Kind == "tag.delete", p.Kind == "sync.run" && s.Stage == 1:
+		case s.Key == stepDelete:
 			gone = append(gone, s.Target)
 		case p.Kind == "tag.copy":
 			moved = append(moved, s.Target)

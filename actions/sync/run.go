@@ -260,7 +260,7 @@ func (p *syncParams) prepare(ctx context.Context, s *registry.Sync, facts *regis
 // createStep creates a project in the target Harbor. A rollback leaves it in place.
 func createStep(r *registry.Registry, sync fleet.Target, project string) actions.Step {
 	return actions.Step{
-		Target: sync, Stage: -1, Timeout: createLimit, Name: fmt.Sprintf("create project %s at %s", project, r.Spec().Name),
+		Target: sync, Stage: -1, Timeout: createLimit, Key: "project", Name: fmt.Sprintf("create project %s at %s", project, r.Spec().Name),
 		Done: func(ctx context.Context) (bool, error) { return r.HasProject(ctx, project) },
 		Do:   func(ctx context.Context, _ actions.Progress) error { return r.CreateProject(ctx, project) },
 		Undo: stays, Undone: gone,
@@ -327,6 +327,12 @@ func tagTarget(r *registry.Registry, repository, tag string) fleet.Target {
 	return fleet.Target{Kind: fleet.KindTag, Scope: spec.Name, Name: repository + ":" + tag, Site: spec.Site, Environment: spec.Environment}
 }
 
+// Keys of the steps that copy a tag for a sync, and that delete one.
+const (
+	StepCopy   = "copy"
+	stepDelete = "delete"
+)
+
 // copyStep copies one tag. Undo deletes a new tag, or points an existing one back at its
 // previous image.
 func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted, deep bool) actions.Step {
@@ -336,7 +342,7 @@ func copyStep(s *registry.Sync, c *registry.Copier, sync fleet.Target, w wanted,
 	looked, copied := false, false // used by a single lane, so no race
 	step := actions.Step{
 		Target: tagTarget(to, repository, w.Tag), Timeout: copyLimit,
-		Name: fmt.Sprintf("copy %s:%s to %s", w.Repository, w.Tag, to.Spec().Name),
+		Key: StepCopy, Name: fmt.Sprintf("copy %s:%s to %s", w.Repository, w.Tag, to.Spec().Name),
 		Done: func(ctx context.Context) (bool, error) {
 			switch {
 			case deep && !looked: // an image's digest does not cover its referrers

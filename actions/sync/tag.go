@@ -228,7 +228,7 @@ func (p deleteParams) plan(r Registries) (*actions.Plan, error) {
 // tag can be restored.
 func deleteStep(r *registry.Registry, t fleet.Target, repository, tag, digest string) actions.Step {
 	return actions.Step{
-		Target: t, Name: fmt.Sprintf("delete %s (%s)", t, registry.Short(digest)), Timeout: deleteLimit,
+		Target: t, Key: stepDelete, Name: fmt.Sprintf("delete %s (%s)", t, registry.Short(digest)), Timeout: deleteLimit,
 		Done: func(ctx context.Context) (bool, error) {
 			now, err := r.Digest(ctx, repository, tag)
 			switch {

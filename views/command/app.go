@@ -263,13 +263,21 @@ func (a *app) ledgerPath() string {
 func (a *app) open() actions.Ledger {
 	if a.ledger == nil {
 		a.ledger = openLater(a.ledgerPath(), a.demoHolds()...)
-		a.closers = append(a.closers, a.ledger.Close)
+		a.closers = append(a.closers, a.closeLedger)
 		a.shared = a.ledger
 		if a.demo == nil {
 			a.shared = machine.Share(a.ledger, cmp.Or(a.Getenv("RINGSIDE_SHARED"), machine.Place), func() *actions.Env { return a.world })
 		}
 	}
 	return a.shared
+}
+
+// closeLedger closes the ledger, and reports a migration now that no screen hides the message.
+func (a *app) closeLedger() error {
+	if l, err := a.ledger.get(context.Background()); err == nil && l.Upgraded() != "" {
+		a.complain("%s", l.Upgraded())
+	}
+	return a.ledger.Close()
 }
 
 // env returns the environment for actions and guards; face is "console" or "command".

@@ -33,7 +33,7 @@ func openLater(path string, holds ...actions.Hold) *pending {
 	return p
 }
 
-func (p *pending) get(ctx context.Context) (actions.Ledger, error) {
+func (p *pending) get(ctx context.Context) (*ledger.Ledger, error) {
 	select {
 	case <-p.ready:
 	case <-ctx.Done():

@@ -149,6 +149,6 @@ func (a *app) runsAgain(use, short string, undo bool) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.carryOut(ctx, env, job{plan: plan, run: rec.ID, undo: undo, was: rec.Steps})
+			return a.carryOut(ctx, env, job{plan: plan, run: rec.ID, undo: undo, was: plan.Recorded})
 		})}
 }

@@ -69,7 +69,10 @@ func (m *model) openRun(id string, op operation) tea.Cmd {
 			return nil, nil, err
 		}
 		p, err := m.o.Registry.Rebuild(ctx, m.o.Env, run, op.undo)
-		return p, run.Steps, err
+		if err != nil {
+			return nil, nil, err
+		}
+		return p, p.Recorded, nil
 	}
 	return m.open(newPlanDialog(op, m.o.Runner, m.o.ReadOnly, m.o.Env.Now), m.followUp)
 }

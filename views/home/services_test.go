@@ -42,7 +42,7 @@ func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 	}
 	add("web", fleet.Blue, 41, "1.9.1", "1.9.2")
 	s.Runs = append([]actions.RunRecord{{ID: "run-1.9.2", Kind: "service.deploy", Title: "deploy web 1.9.2 in green", Status: actions.Succeeded, Created: noon.Add(-time.Hour),
-		Targets: []fleet.Target{f.Services[0].Target()}, Steps: []actions.StepRecord{{Target: f.Services[0].Target(), Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10}}}}, s.Runs...)
+		Targets: []fleet.Target{f.Services[0].Target()}, Steps: []actions.StepRecord{{Target: f.Services[0].Target(), Key: "gate", Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10}}}}, s.Runs...)
 	add("api", fleet.Green, 7.25, "3.1.7", "3.2.0")
 	s.Holds = []actions.Hold{{Target: fleet.Target{Kind: fleet.KindContainer, ID: "api3.1.7"}, Until: noon.Add(22 * time.Minute)}}
 	if trouble {
@@ -61,8 +61,8 @@ func served(s screen.Snapshot, trouble bool) screen.Snapshot {
 // swapping adds a running swap of web.
 func swapping(s screen.Snapshot) screen.Snapshot {
 	s.Runs = append([]actions.RunRecord{{ID: "r9", Kind: "service.swap", Title: "swap web", Status: actions.Running, Alive: true, Created: noon.Add(-9 * time.Second),
-		Targets: []fleet.Target{s.Fleet.Services[0].Target()}, Steps: []actions.StepRecord{{Name: "switch haproxy to green", Status: actions.Succeeded},
-			{Name: "watch green for 10s", Status: actions.Running, Started: noon.Add(-4 * time.Second), Done: 4, Total: 10, Unit: "seconds"}, {Name: "drain blue"}}}}, s.Runs...)
+		Targets: []fleet.Target{s.Fleet.Services[0].Target()}, Steps: []actions.StepRecord{{Key: "switch", Name: "switch haproxy to green", Status: actions.Succeeded},
+			{Key: "watch", Name: "watch green for 10s", Status: actions.Running, Started: noon.Add(-4 * time.Second), Done: 4, Total: 10, Unit: "seconds"}, {Key: "drain", Name: "drain blue"}}}}, s.Runs...)
 	return s
 }
 

@@ -154,7 +154,7 @@ func newWorld() *world {
 	w.serve("new-service-with-a-long-name", "production", []string{"tokyo-3"})
 	w.runs = []actions.RunRecord{
 		record("01kb01hv3nq8d", "service.deploy", "web", "deploy web 1.9.2 in green", 22*time.Minute, actions.Succeeded,
-			map[string]any{"colour": "green", "release": impact.Release{Version: "1.9.2"}}, actions.StepRecord{Target: fleet.Target{Kind: fleet.KindService, Name: "web"}, Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10, Total: 10, Unit: "previews"}),
+			map[string]any{"colour": "green", "release": impact.Release{Version: "1.9.2"}}, actions.StepRecord{Target: fleet.Target{Kind: fleet.KindService, Name: "web"}, Key: "gate", Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Done: 10, Total: 10, Unit: "previews"}),
 		record("r3", "service.swap", "web", "swap web from green 1.9.0 to blue 1.9.1", 9*24*time.Hour, actions.Succeeded,
 			map[string]any{"from": "green", "to": "blue", "was": impact.Release{Version: "1.9.0"}, "will": impact.Release{Version: "1.9.1"}}),
 		record("r1", "service.deploy", "web", "deploy web 1.9.0b in green", 10*24*time.Hour, actions.Failed,
@@ -168,11 +168,11 @@ func newWorld() *world {
 func swapping(w *world) {
 	r := record("r9", "service.swap", "web", "swap web from blue 1.9.1 to green 1.9.2", 25*time.Second, actions.Running,
 		map[string]any{"from": "blue", "to": "green", "drain": 30 * time.Second, "will": impact.Release{Version: "1.9.2", Run: "01kb01hv3nq8d"}},
-		actions.StepRecord{Target: fleet.Target{Kind: fleet.KindService, Name: "web"}, Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Started: noon.Add(-25 * time.Second), Ended: noon.Add(-24 * time.Second), Done: 10},
-		actions.StepRecord{Name: "switch edge-1 to green", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-24 * time.Second)},
-		actions.StepRecord{Name: "watch green for 10s", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-14 * time.Second), Done: 10, Total: 10, Unit: "seconds", Output: []string{"green held for 10s: 812 answers, 0 errors"}},
-		actions.StepRecord{Name: "drain blue", Status: actions.Running, Started: noon.Add(-14 * time.Second), Done: 9, Total: 12, Unit: "sessions"},
-		actions.StepRecord{Name: "keep blue for 30 min", Status: actions.Pending})
+		actions.StepRecord{Target: fleet.Target{Kind: fleet.KindService, Name: "web"}, Key: "gate", Name: "gate of green: 10 good previews in a row", Status: actions.Succeeded, Started: noon.Add(-25 * time.Second), Ended: noon.Add(-24 * time.Second), Done: 10},
+		actions.StepRecord{Key: "switch", Name: "switch edge-1 to green", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-24 * time.Second)},
+		actions.StepRecord{Key: "watch", Name: "watch green for 10s", Status: actions.Succeeded, Started: noon.Add(-24 * time.Second), Ended: noon.Add(-14 * time.Second), Done: 10, Total: 10, Unit: "seconds", Output: []string{"green held for 10s: 812 answers, 0 errors"}},
+		actions.StepRecord{Key: "drain", Name: "drain blue", Status: actions.Running, Started: noon.Add(-14 * time.Second), Done: 9, Total: 12, Unit: "sessions"},
+		actions.StepRecord{Key: "keep", Name: "keep blue for 30 min", Status: actions.Pending})
 	w.runs = append([]actions.RunRecord{r}, w.runs...)
 	w.proxy("web", "edge-1", fleet.Green, 41, 0)
 	w.proxy("web", "edge-2", fleet.Green, 39, 0)

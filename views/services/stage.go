@@ -199,7 +199,7 @@ func (d *detail) rolledBack() bool {
 // a failure triggers an automatic rollback.
 func watched(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
-		if strings.HasPrefix(s.Name, "watch ") {
+		if s.Key == service.StepWatch {
 			return s.Status == actions.Pending || s.Status == actions.Running
 		}
 	}
@@ -209,7 +209,7 @@ func watched(r *actions.RunRecord) bool {
 // moved reports whether a run has started switching users.
 func moved(r *actions.RunRecord) bool {
 	for _, s := range r.Steps {
-		if strings.HasPrefix(s.Name, "switch ") && !s.Started.IsZero() {
+		if phases[s.Key] == phases[service.StepSwitch] && !s.Started.IsZero() {
 			return true
 		}
 	}

@@ -7,15 +7,21 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/service"
+	syncs "ringside/actions/sync"
 	"ringside/views/kit"
 	"ringside/views/screen"
 	"ringside/views/screen/releases"
 )
 
-// acts maps step name prefixes to their labels in the strip.
-var acts = []struct{ begins, word string }{
-	{"build ", "build"}, {"push ", "build"}, {"copy ", "copy"}, {"pull ", "pull"}, {"create ", "start"}, {"start ", "start"}, {"gate ", "gate"}, {"switch ", "switch"},
-	{"check that ", "gate"}, {"check what ", "watch"}, {"watch ", "watch"}, {"drain ", "drain"}, {"keep ", "keep"}, {"stop ", "tidy"}, {"remove ", "tidy"}, {"release ", "tidy"},
+// phases maps step keys to their labels in the strip.
+var phases = map[string]string{
+	service.StepBuild: "build", service.StepPush: "build", syncs.StepCopy: "copy", service.StepPull: "pull",
+	service.StepCreate: "start", service.StepStart: "start", service.StepHealthy: "start",
+	service.StepClaim: "gate", service.StepGate: "gate", service.StepUp: "gate", service.StepLegsBefore: "gate", service.StepStillLive: "gate",
+	service.StepSwitch: "switch", service.StepSwitchAgain: "switch", service.StepFollow: "switch",
+	service.StepLegsAfter: "watch", service.StepWatch: "watch", service.StepDrain: "drain", service.StepKeep: "keep",
+	service.StepStop: "tidy", service.StepRemove: "tidy", service.StepRelease: "tidy",
 }
 
 // strip shows the run in one line, merging steps of the same kind.
@@ -33,16 +39,7 @@ func (d *detail) strip(w int) string {
 	var parts []part
 	for _, i := range r.Order() {
 		s := &r.Steps[i]
-		word := ""
-		for _, a := range acts {
-			if strings.HasPrefix(s.Name, a.begins) {
-				word = a.word
-				break
-			}
-		}
-		if strings.HasSuffix(s.Name, " is healthy") {
-			word = "start"
-		}
+		word := phases[s.Key]
 		switch at := slices.IndexFunc(parts, func(p part) bool { return p.word == word }); {
 		case word == "":
 		case at >= 0:

@@ -5,6 +5,7 @@ package releases
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -124,7 +125,7 @@ func verbOf(r *actions.RunRecord) string {
 		return "rebuild"
 	}
 	verb, _ := strings.CutPrefix(r.Kind, "service.")
-	if verb == "deploy" && strings.HasPrefix(r.Title, "deploy and swap") {
+	if verb == "deploy" && slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool { return s.Key == service.StepSwitch }) {
 		return "deploy and swap"
 	}
 	return verb

@@ -1,0 +1,65 @@
+package ledger
+
+import (
+	"database/sql"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// oldLedger returns a ledger of schema 3 with one hold, which is still in the write-ahead log.
+func oldLedger(t *testing.T) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "ledger.db")
+	db, err := sql.Open("sqlite", dsn(path, "_pragma=journal_mode(WAL)"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { db.Close() })
+	if _, err := db.Exec(strings.Join(migrations[:3], "") + `PRAGMA user_version = 3;
+		INSERT INTO holds VALUES ('host/a', '{"kind":"host","name":"a"}', 'ops', 'new disk', 1, 0)`); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestCopyBeforeMigration(t *testing.T) {
+	t.Parallel()
+	path := oldLedger(t)
+	said := open(t, path).Upgraded()
+	copies, _ := filepath.Glob(path + ".*")
+	if len(copies) != 1 || !strings.HasSuffix(said, " "+copies[0]) {
+		t.Fatalf("%q, with the copies %q", said, copies)
+	}
+	if info, err := os.Stat(copies[0]); err != nil || info.Mode().Perm()&0o077 != 0 {
+		t.Errorf("others can read the copy: %v %v", info, err)
+	}
+	db, err := sql.Open("sqlite", copies[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	var schema int
+	var why string
+	if err := db.QueryRow("SELECT user_version, why FROM pragma_user_version, holds").Scan(&schema, &why); err != nil || schema != 3 || why != "new disk" {
+		t.Errorf("the copy has schema %d and the hold %q: %v", schema, why, err)
+	}
+	for _, path := range []string{path, filepath.Join(t.TempDir(), "new.db")} {
+		if said := open(t, path).Upgraded(); said != "" {
+			t.Errorf("nothing was migrated, but: %s", said)
+		}
+	}
+}
+
+func TestFailedCopyBlocksNothing(t *testing.T) {
+	t.Parallel()
+	path := oldLedger(t)
+	if err := os.MkdirAll(filepath.Join(path+".partial", "in the way"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	l := open(t, path)
+	if holds, err := l.Holds(t.Context()); err != nil || len(holds) != 1 || !strings.Contains(l.Upgraded(), "without a copy") {
+		t.Errorf("%q, holds %v: %v", l.Upgraded(), holds, err)
+	}
+}
