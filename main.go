@@ -14,7 +14,7 @@ import (
 	"ringside/views/console/tour"
 )
 
-// scripts/release sets these with -ldflags.
+// .goreleaser.yaml sets these with -ldflags.
 var version, commit, date string
 
 func main() {

@@ -19,7 +19,7 @@ type versionRow struct {
 	Platform string `json:"platform"`
 }
 
-// build returns the build information set by the release script, falling back to what the
+// build returns the build information set by the release build, falling back to what the
 // go command recorded.
 func (a *app) build() versionRow {
 	vcs := map[string]string{}
