@@ -26,8 +26,9 @@ type params struct {
 	Stamp     string         `json:"stamp,omitempty"`     // the image's environment label at planning time; empty if absent or not read
 	Sync      []syncs.Bring  `json:"sync,omitempty"`      // tags to copy to registries first
 	Places    []place        `json:"places"`
-	Ways      []service.Way  `json:"ways,omitempty"` // how the gate reaches the release
-	Swap      *swap.Params   `json:"swap,omitempty"` // nil to deploy without swapping
+	Rivals    []fleet.Target `json:"rivals,omitempty"` // replaced containers of the live colour that would start at boot
+	Ways      []service.Way  `json:"ways,omitempty"`   // how the gate reaches the release
+	Swap      *swap.Params   `json:"swap,omitempty"`   // nil to deploy without swapping
 	Takeover  []string       `json:"takeover,omitempty"`
 	Silent    []string       `json:"silent,omitempty"` // proxies unreachable at planning time
 	Behind    []string       `json:"behind,omitempty"` // proxies that missed a switch; their users are moved off the idle colour first
@@ -40,6 +41,9 @@ type place struct {
 	Sum        string         `json:"sum"`                 // checksum of the container spec from the Compose file
 	Stop       []fleet.Target `json:"stop,omitempty"`      // containers currently running in the colour
 	Leftovers  []fleet.Target `json:"leftovers,omitempty"` // stopped containers from earlier deploys
+
+	Policies map[string]string `json:"policies,omitempty"` // restart policies of the containers in Stop, by ID
+	Restart  string            `json:"restart,omitempty"`  // restart policy of the new container
 }
 
 // Actions returns the deploy action. It uses r to copy the release to registries that lack
@@ -108,6 +112,15 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		return nil, err
 	}
 	for _, st := range behind {
+		st.Stage = stagePrepare
+		plan.Steps = append(plan.Steps, st)
+	}
+	for _, t := range p.Rivals {
+		e, ok := d.Engine(t.Scope)
+		if !ok {
+			return nil, fmt.Errorf("engine %s is not in the fleet any more", t.Scope)
+		}
+		st := service.Disarm(e, t)
 		st.Stage = stagePrepare
 		plan.Steps = append(plan.Steps, st)
 	}

@@ -247,7 +247,7 @@ func (l *look) judge(sync bool) error {
 		if f.compose != nil {
 			return fmt.Errorf("deploy: %w", f.compose)
 		}
-		p.Sum = f.spec.Sum(l.p.Run)
+		p.Sum, p.Restart = f.spec.Sum(l.p.Run), f.spec.Policy()
 		if f.err != nil {
 			l.Add("engine", actions.Block, name, "does not answer: %v; wait for it, or remove it from the service", f.err)
 		}
@@ -264,6 +264,11 @@ func (l *look) judge(sync bool) error {
 		l.judgeSpace(name, f)
 		l.holders(&p, i)
 		l.p.Places = append(l.p.Places, p)
+	}
+	for _, at := range l.st.Colour(l.st.Live).Places {
+		for _, c := range at.Rivals() {
+			l.p.Rivals = append(l.p.Rivals, service.ContainerTarget(l.s, at.Engine, c.ID, c.Name))
+		}
 	}
 	var open []string
 	for i, f := range l.found {
@@ -295,13 +300,14 @@ func (l *look) judgeSpace(name string, f found) {
 func (l *look) holders(p *place, i int) {
 	at := l.st.Colour(l.colour).Places[i]
 	list := at.Others
+	p.Policies = map[string]string{}
 	if at.Container != nil {
 		list = append([]*docker.Container{at.Container}, list...)
 	}
 	for _, c := range list {
 		t := service.ContainerTarget(l.s, p.Engine, c.ID, c.Name)
 		if c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting {
-			p.Stop = append(p.Stop, t)
+			p.Stop, p.Policies[c.ID] = append(p.Stop, t), c.Policy
 		} else {
 			p.Leftovers = append(p.Leftovers, t)
 		}

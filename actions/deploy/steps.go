@@ -48,13 +48,32 @@ func (o on) steps() []actions.Step {
 	}
 	begin := len(steps)
 	for _, t := range o.place.Stop {
-		steps = append(steps, service.Stop(o.World, o.Engine, o.s, o.p.Colour, t, "stop "+t.String()+" (to be replaced)"))
+		steps = append(steps, o.stop(t))
 	}
 	steps = append(steps, o.start(), o.healthy())
 	for i := begin; i < len(steps); i++ {
 		steps[i].Stage, steps[i].Target = stageStart, o.target()
 	}
 	return steps
+}
+
+// stop stops a container that the new one replaces.
+func (o on) stop(t fleet.Target) actions.Step {
+	policy, known := o.place.Policies[t.ID]
+	st := service.Stop(o.World, o.Engine, o.s, o.p.Colour, t, policy, "stop "+t.String()+" (to be replaced)")
+	if start := st.Undo; !known {
+		// The run did not record the policy, and a later deploy may have turned it off. The
+		// Compose file is the best remaining evidence.
+		st.Undo = func(ctx context.Context, pr actions.Progress) error {
+			if c, err := o.Get(ctx, t.ID); err == nil && c.Policy == docker.NoRestart {
+				if spec, err := Describe(ctx, o.s, o.place.Engine, o.p.Colour); err == nil {
+					_ = service.SetPolicy(ctx, o.Engine, t, spec.Policy()) // must not block the way back
+				}
+			}
+			return start(ctx, pr)
+		}
+	}
+	return st
 }
 
 // pull pulls the image by digest. A rollback leaves the image in place: it is harmless and
@@ -230,6 +249,8 @@ func (o on) start() actions.Step {
 				return false, actions.Observed("the container is gone")
 			case c.State != docker.Running && !started:
 				return false, actions.Observed(fmt.Sprintf("it is %s", c.State))
+			case o.place.Restart != "" && c.Policy != o.place.Restart:
+				return false, actions.Observed("its restart policy is " + c.Policy)
 			}
 			return true, nil
 		},
@@ -241,6 +262,9 @@ func (o on) start() actions.Step {
 			if err != nil {
 				return actions.NothingDone(err)
 			}
+			if err := service.SetPolicy(ctx, o.Engine, o.target(), o.place.Restart); err != nil { // an unfinished rollback has turned it off
+				return err
+			}
 			err = o.Start(ctx, o.name())
 			started = err == nil
 			return err
@@ -251,6 +275,9 @@ func (o on) start() actions.Step {
 			}
 			if err := service.Drain(ctx, pr, o.Proxies(o.s.Name), o.p.Colour, o.s.Drain); err != nil {
 				return err
+			}
+			if o.place.Restart != "" {
+				_ = service.SetPolicy(ctx, o.Engine, o.target(), docker.NoRestart) // a precaution: the rollback removes the container next
 			}
 			err := o.Stop(ctx, o.name(), nil)
 			if docker.IsNotFound(err) {

@@ -10,6 +10,7 @@ const (
 	StepCreate      = "create"
 	StepRemove      = "remove"
 	StepStop        = "stop"
+	StepDisarm      = "disarm" // turn off the restart policy of a replaced container
 	StepStart       = "start"
 	StepHealthy     = "healthy"
 	StepGate        = "gate"

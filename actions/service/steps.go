@@ -34,17 +34,24 @@ func runs(c *docker.Container) bool {
 	return c != nil && (c.State == docker.Running || c.State == docker.Paused || c.State == docker.Restarting)
 }
 
-// Stop returns a step that drains a colour and then stops its container. Undo starts the
-// container again.
-func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Target, name string) actions.Step {
+// Stop returns a step that drains a colour and then stops its container for good. It turns
+// the restart policy off, because at boot an engine starts stopped containers too, and they
+// would race for the colour's port. Undo restores policy and starts the container again. If
+// policy is "", the step leaves the container's policy alone.
+func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Target, policy, name string) actions.Step {
 	return actions.Step{
 		Target: t, Key: StepStop, Name: name, Timeout: stopLimit + s.Drain,
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := get(ctx, e, t)
-			if err != nil || !runs(c) {
-				return err == nil, err
+			switch {
+			case err != nil:
+				return false, err
+			case runs(c):
+				return false, actions.Observed(string(c.State))
+			case policy != "" && !hasPolicy(c, docker.NoRestart):
+				return false, actions.Observed("its restart policy is " + c.Policy)
 			}
-			return false, actions.Observed(string(c.State))
+			return true, nil
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			if err := Used(ctx, w, s, c); err != nil {
@@ -53,10 +60,19 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 			if err := Drain(ctx, pr, w.Proxies(s.Name), c, s.Drain); err != nil {
 				return err
 			}
+			if policy != "" {
+				if err := SetPolicy(ctx, e, t, docker.NoRestart); err != nil {
+					return err
+				}
+			}
 			return e.Stop(ctx, t.ID, nil)
 		},
 		Undo: func(ctx context.Context, pr actions.Progress) error {
+			// The policy comes second: if the start fails, the port has another owner.
 			err := e.Start(ctx, t.ID)
+			if err == nil {
+				err = SetPolicy(ctx, e, t, policy)
+			}
 			if docker.IsNotFound(err) {
 				pr.Log("already removed")
 				return nil
@@ -65,8 +81,41 @@ func Stop(w World, e *docker.Engine, s fleet.Service, c fleet.Colour, t fleet.Ta
 		},
 		Undone: func(ctx context.Context) (bool, error) {
 			c, err := get(ctx, e, t)
-			return err == nil && (c == nil || runs(c)), err
+			return err == nil && (c == nil || runs(c) && hasPolicy(c, policy)), err
 		},
+	}
+}
+
+// hasPolicy reports whether a container needs no change to have a restart policy.
+func hasPolicy(c *docker.Container, policy string) bool {
+	return c == nil || policy == "" || c.Policy == policy
+}
+
+// SetPolicy gives a container a restart policy, unless policy is "" or the container is gone.
+func SetPolicy(ctx context.Context, e *docker.Engine, t fleet.Target, policy string) error {
+	c, err := get(ctx, e, t)
+	if err != nil || hasPolicy(c, policy) {
+		return err
+	}
+	return e.SetPolicy(ctx, c.ID, policy)
+}
+
+// Disarm returns a step that keeps a replaced container from starting at its engine's next
+// boot. A rollback leaves it so, since the container would only take the port from its
+// successor.
+func Disarm(e *docker.Engine, t fleet.Target) actions.Step {
+	return actions.Step{
+		Target: t, Key: StepDisarm, Name: "turn off the restart policy of " + t.String() + " (replaced earlier)",
+		Done: func(ctx context.Context) (bool, error) {
+			c, err := get(ctx, e, t)
+			if err != nil || hasPolicy(c, docker.NoRestart) || c.State == docker.Running { // a rollback has brought it back
+				return err == nil, err
+			}
+			return false, actions.Observed("its restart policy is " + c.Policy)
+		},
+		Do:     func(ctx context.Context, _ actions.Progress) error { return SetPolicy(ctx, e, t, docker.NoRestart) },
+		Undo:   func(context.Context, actions.Progress) error { return nil },
+		Undone: func(context.Context) (bool, error) { return true, nil },
 	}
 }
 

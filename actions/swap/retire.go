@@ -30,7 +30,8 @@ type retired struct {
 // doomed is a container to be removed.
 type doomed struct {
 	fleet.Target
-	Running bool `json:"running"`
+	Running bool   `json:"running"`
+	Policy  string `json:"policy,omitempty"` // its restart policy
 }
 
 // retire removes the idle colour, and leftovers from earlier deploys in either colour.
@@ -129,7 +130,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w service.World, s fleet
 }
 
 func (p *retired) add(s fleet.Service, place impact.Place, c *docker.Container) {
-	p.Containers = append(p.Containers, doomed{service.ContainerTarget(s, place.Engine, c.ID, c.Name), c.State == docker.Running})
+	p.Containers = append(p.Containers, doomed{service.ContainerTarget(s, place.Engine, c.ID, c.Name), c.State == docker.Running, c.Policy})
 }
 
 func planRetire(env *actions.Env, w service.World, s fleet.Service, p retired) (*actions.Plan, error) {
@@ -154,7 +155,7 @@ func planRetire(env *actions.Env, w service.World, s fleet.Service, p retired) (
 			return nil, fmt.Errorf("engine %s of container %s is not in the fleet any more", c.Scope, c.Name)
 		}
 		if c.Running {
-			st := service.Stop(w, e, s, p.Live.Other(), c.Target, "stop "+c.String())
+			st := service.Stop(w, e, s, p.Live.Other(), c.Target, c.Policy, "stop "+c.String())
 			st.Stage = stage + 1
 			plan.Steps = append(plan.Steps, st)
 		}

@@ -114,6 +114,18 @@ func keepVolumes(s *Spec, mounts []container.MountPoint) {
 	}
 }
 
+// NoRestart is the restart policy of a container that never starts by itself.
+const NoRestart = "no"
+
+// StartsAtBoot reports whether the engine would start c at its next boot, although c has
+// stopped. Only "unless-stopped" remembers a manual stop.
+func (c *Container) StartsAtBoot() bool {
+	return c.State == Restarting || c.State == Exited && (c.Policy == "always" || strings.HasPrefix(c.Policy, "on-failure") && c.ExitCode != 0)
+}
+
+// Policy returns the restart policy of s, in the same format as Container.Policy.
+func (s Spec) Policy() string { return policy(s.Host.RestartPolicy) }
+
 // SetPolicy changes a container's restart policy. policy has the same format as
 // Container.Policy.
 func (e *Engine) SetPolicy(ctx context.Context, id, policy string) error {

@@ -101,6 +101,17 @@ type Place struct {
 	Others    []*docker.Container // older containers left by a deploy
 }
 
+// Rivals returns the replaced containers that would race for the port at the engine's next
+// boot.
+func (p Place) Rivals() (out []*docker.Container) {
+	for _, c := range p.Others {
+		if c.StartsAtBoot() && !c.Created.After(p.Container.Created) {
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
 // Release identifies what is deployed to a colour.
 type Release struct {
 	Image   string // as requested; "" if unknown
