@@ -72,7 +72,7 @@ func HeldSince(ctx context.Context, env *Env, targets []fleet.Target, since time
 	}
 	all, err := env.Ledger.Holds(ctx)
 	if err != nil {
-		return []Finding{{Guard: "hold", Level: Block, Text: fmt.Sprintf("cannot read holds: %v", err)}}
+		return []Finding{{Guard: "hold", Key: "unread", Level: Block, Text: fmt.Sprintf("cannot read holds: %v", err)}}
 	}
 	if len(all) > 0 {
 		Resolve(ctx, env, targets...)
@@ -86,7 +86,7 @@ func HeldSince(ctx context.Context, env *Env, targets []fleet.Target, since time
 			if !h.Concerns(env, t) {
 				continue
 			}
-			f := Finding{Guard: "hold", Level: Block, Subject: h.Target.String(),
+			f := Finding{Guard: "hold", Key: "held", Level: Block, Subject: h.Target.String(),
 				Text: fmt.Sprintf("put on hold by %s %s: %s; skip it or release the hold", h.By, h.until(now), h.Why)}
 			if h.Account == "" {
 				out = append(out, f)
@@ -168,9 +168,9 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 	var alone *AloneError
 	switch {
 	case errors.As(err, &alone):
-		out = append(out, Finding{Guard: "lock", Level: Note, Text: alone.Error()})
+		out = append(out, Finding{Guard: "lock", Key: "alone", Level: Note, Text: alone.Error()})
 	case err != nil:
-		return []Finding{{Guard: "lock", Level: Warn, Text: fmt.Sprintf("cannot read locks: %v", err)}}
+		return []Finding{{Guard: "lock", Key: "unread", Level: Warn, Text: fmt.Sprintf("cannot read locks: %v", err)}}
 	}
 	if len(held) > 0 {
 		Resolve(ctx, env, p.Targets...)
@@ -186,7 +186,7 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 		}
 		for _, t := range p.Targets {
 			if l.Concerns(env, t) {
-				out = append(out, Finding{Guard: guard, Level: level, Subject: t.String(), Run: l.Run,
+				out = append(out, Finding{Guard: guard, Key: "held", Level: level, Subject: t.String(), Run: l.Run,
 					Text: fmt.Sprintf("locked by %q: %s; %s", l.Title, l.Holder(), hint)})
 			}
 		}

@@ -89,7 +89,7 @@ func (p *Plan) fit(run RunRecord) error {
 			}
 		case p.Undo: // it never ran
 		case behind:
-			p.Findings = append(p.Findings, Finding{Guard: "upgrade", Level: Note, Subject: s.Target.String(),
+			p.Findings = append(p.Findings, Finding{Guard: "upgrade", Key: "step-passed", Level: Note, Subject: s.Target.String(),
 				Text: fmt.Sprintf("skips the new step %q: the run is already past it", s.Name)})
 		default:
 			steps = append(steps, s)

@@ -121,15 +121,15 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 	p := &params{ID: actions.NewID(env.Now()), Created: env.Now(), Change: b.Change, Revision: f.Revision, StopAt: budget(args)}
 	var findings []actions.Finding
 	var ready []string
-	say := func(level actions.Level, g change.Group, text string) {
-		findings = append(findings, actions.Finding{Guard: "preview", Level: level, Subject: fleet.Fold(g.Hosts), Text: text})
+	say := func(key string, level actions.Level, g change.Group, text string) {
+		findings = append(findings, actions.Finding{Guard: "preview", Key: key, Level: level, Subject: fleet.Fold(g.Hosts), Text: text})
 	}
 	for _, g := range b.Judge(f, hosts, at) {
 		switch g.State {
 		case change.Ready:
-			say(actions.Note, g, g.Says)
+			say("changes", actions.Note, g, g.Says)
 			for _, w := range g.Warnings {
-				say(actions.Warn, g, w)
+				say("warning", actions.Warn, g, w)
 			}
 			effects := slices.DeleteFunc(g.Effects, func(e change.Effect) bool { return e.Kind == change.Other })
 			for i := range effects {
@@ -137,9 +137,9 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 			}
 			ready, p.Groups = append(ready, g.Hosts...), append(p.Groups, foreseen{g.Hosts, effects})
 		case change.Current, change.Held:
-			say(actions.Note, g, g.Says)
+			say("unchanged", actions.Note, g, g.Says)
 		default:
-			say(actions.Warn, g, "left out: "+g.Says)
+			say("left-out", actions.Warn, g, "left out: "+g.Says)
 		}
 	}
 	if ready == nil {

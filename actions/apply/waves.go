@@ -69,8 +69,8 @@ func outages(env *actions.Env, waves [][]string, restarts func(host string) bool
 			continue
 		}
 		for _, l := range impact.HostLoss(env.Fleet, env.State(), down, env.Now()) {
-			f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: "with daemons down on " + fleet.Fold(down) + ", " + l.Text}
-			if _ = f.Level.UnmarshalText([]byte(l.Level)); l.Guard == "partitions" && (f.Level > worst || f.Level == worst && len(down) > size) {
+			f := actions.NewFinding(l.ID, 0, l.Subject, "with daemons down on "+fleet.Fold(down)+", "+l.Text)
+			if _ = f.Level.UnmarshalText([]byte(l.Level)); f.Guard == "partitions" && (f.Level > worst || f.Level == worst && len(down) > size) {
 				worst, size, out = f.Level, len(down), []actions.Finding{f}
 			}
 		}

@@ -195,14 +195,14 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 		return err
 	}
 	if last, ok := build.Newest(records); ok {
-		t.Add("build", actions.Note, b.Name, "took %s last time", fleet.Span(last.Ended.Sub(last.Began)))
+		t.Add("build/duration", actions.Note, b.Name, "took %s last time", fleet.Span(last.Ended.Sub(last.Began)))
 	}
 	if strings.HasSuffix(sources.Revision, "-dirty") {
 		level := actions.Note
 		if b.Environment == "production" {
 			level = actions.Warn
 		}
-		t.Add("revision", level, b.Name, "has uncommitted changes, so its revision will not match the image's contents")
+		t.Add("revision/uncommitted", level, b.Name, "has uncommitted changes, so its revision will not match the image's contents")
 	}
 	if b.Engine == "" {
 		return nil
@@ -211,7 +211,7 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 		return fmt.Errorf("%q is not a valid tag", tag)
 	}
 	if sources.Base == "" {
-		t.Add("base", actions.Note, b.Name, "its base image is unknown, so Ringside cannot pull it or record its digest; set base: in ringside.yaml")
+		t.Add("base/unknown", actions.Note, b.Name, "its base image is unknown, so Ringside cannot pull it or record its digest; set base: in ringside.yaml")
 	}
 	e, ok := x.World.Engine(b.Engine)
 	if !ok {
@@ -220,13 +220,13 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 	ctx, cancel := context.WithTimeout(ctx, askLimit)
 	defer cancel()
 	if _, _, err := e.Ping(ctx); err != nil {
-		t.Add("engine", actions.Block, b.Engine, "does not answer: %v", err)
+		t.Add("engine/unread", actions.Block, b.Engine, "does not answer: %v", err)
 	} else if was, err := e.Resolve(ctx, b.Repository+":"+tag); err == nil {
 		level := actions.Warn
 		if tag == b.Tag {
 			level = actions.Note
 		}
-		t.Add("tag", level, b.Name, "replaces %s:%s (sha256 %s) in the registry; a rollback does not restore it", b.Repository, tag, service.Short(was))
+		t.Add("tag/replaced", level, b.Name, "replaces %s:%s (sha256 %s) in the registry; a rollback does not restore it", b.Repository, tag, service.Short(was))
 	}
 	if flaws := fleet.FlawedBases.Of(env.Fleet); len(flaws) > 0 && sources.Base != "" && sources.Base != "scratch" {
 		digest, err := e.Resolve(ctx, sources.Base)
@@ -237,12 +237,12 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 					level = actions.Block
 				}
 			} else if err != nil && strings.Contains(flaw.Image, "sha256:") && flaw.Image != sources.Base {
-				t.Add("flawed base", level, b.Name, "it is unknown whether %s is the flawed base %s: %v", sources.Base, flaw.Name, err)
+				t.Add("flawed base/unknown", level, b.Name, "it is unknown whether %s is the flawed base %s: %v", sources.Base, flaw.Name, err)
 				continue
 			} else if !trace.SameName(flaw.Image, sources.Base) {
 				continue
 			}
-			t.Add("flawed base", level, b.Name, "is built on %s, the flawed base %s; build on a fixed base, or the new image keeps the flaw", sources.Base, flaw.Name)
+			t.Add("flawed base/used", level, b.Name, "is built on %s, the flawed base %s; build on a fixed base, or the new image keeps the flaw", sources.Base, flaw.Name)
 		}
 	}
 	return nil

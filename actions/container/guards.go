@@ -29,7 +29,7 @@ func colours(_ context.Context, env *actions.Env, p *actions.Plan) (out []action
 		planned[t.ID] = true
 	}
 	for _, l := range impact.LiveLoss(impact.Services(env.Fleet, env.State()), planned, effect) {
-		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
+		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 		if p.Kind == "container.restart" && f.Level == actions.Block {
 			f.Level = actions.Warn // the outage is temporary

@@ -25,19 +25,19 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 	shown := watched(env, targets)
 	for i, r := range readAll(ctx, engines, targets) {
 		t, c := targets[i], r.c
-		tell := func(guard string, level actions.Level, text string) {
-			findings = append(findings, actions.Finding{Guard: guard, Level: level, Subject: t.String(), Text: text})
+		tell := func(id string, level actions.Level, text string) {
+			findings = append(findings, actions.NewFinding(id, level, t.String(), text))
 		}
 		if r.err != nil {
-			guard, level, text := r.trouble()
-			tell(guard, level, text)
+			id, level, text := r.trouble()
+			tell(id, level, text)
 			continue
 		}
 		if was := shown[c.ID]; was != nil && was.State != c.State {
-			tell("stale", actions.Note, fmt.Sprintf("was shown as %s but is now %s", was.State, c.State))
+			tell("stale/changed", actions.Note, fmt.Sprintf("was shown as %s but is now %s", was.State, c.State))
 		}
 		if t.Name != c.Name && t.ID != "" && t.ID == c.ID {
-			tell("stale", actions.Note, fmt.Sprintf("is now named %s", c.Name))
+			tell("stale/renamed", actions.Note, fmt.Sprintf("is now named %s", c.Name))
 		}
 		t.ID, t.Name = c.ID, c.Name
 		if t.Environment == "" {
@@ -47,20 +47,20 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			t.Site = c.Site
 		}
 		if why := a.there(c); why != "" {
-			tell("state", actions.Note, why)
+			tell("state/unchanged", actions.Note, why)
 			continue
 		}
 		if a.same != nil && a.same(c, *p) != "" {
-			tell("state", actions.Note, a.same(c, *p))
+			tell("state/same", actions.Note, a.same(c, *p))
 			continue
 		}
 		if why := a.cannot(c, *p); why != "" {
-			tell("state", actions.Warn, why+"; skipped")
+			tell("state/skipped", actions.Warn, why+"; skipped")
 			continue
 		}
 		if a.notes != nil {
 			for _, f := range a.notes(c, *p) {
-				tell(f.Guard, f.Level, f.Text)
+				tell(f.ID(), f.Level, f.Text)
 			}
 		}
 		cpus, memory := host(env, c.Engine)
@@ -100,11 +100,11 @@ type reading struct {
 func (r reading) trouble() (guard string, level actions.Level, text string) {
 	switch {
 	case r.replaced != nil:
-		return "stale", actions.Warn, fmt.Sprintf("was replaced by another container (%.12s); skipped", r.replaced.ID)
+		return "stale/replaced", actions.Warn, fmt.Sprintf("was replaced by another container (%.12s); skipped", r.replaced.ID)
 	case docker.IsNotFound(r.err):
-		return "stale", actions.Warn, "is gone; skipped"
+		return "stale/gone", actions.Warn, "is gone; skipped"
 	}
-	return "stale", actions.Block, fmt.Sprintf("cannot be read: %v; unmark it, or override to continue with the others", r.err)
+	return "stale/unread", actions.Block, fmt.Sprintf("cannot be read: %v; unmark it, or override to continue with the others", r.err)
 }
 
 // readAll reads the targets, up to eight at a time.

@@ -35,17 +35,17 @@ func pullOfContainers(engines Engines) actions.Action {
 			var findings []actions.Finding
 			for i, r := range readAll(ctx, engines, targets) {
 				t, ref := targets[i], args["ref"]
-				guard, level, text := "", actions.Level(0), ""
+				id, level, text := "", actions.Level(0), ""
 				switch {
 				case r.err != nil:
-					guard, level, text = r.trouble()
+					id, level, text = r.trouble()
 				case ref == "" && r.c.Tag == "":
-					guard, level, text = "image", actions.Warn, "its image has no tag: set ref; skipped"
+					id, level, text = "image", actions.Warn, "its image has no tag: set ref; skipped"
 				case ref == "":
 					ref = r.c.Image + ":" + r.c.Tag
 				}
 				if level > 0 {
-					findings = append(findings, actions.Finding{Guard: guard, Level: level, Subject: t.String(), Text: text})
+					findings = append(findings, actions.NewFinding(id, level, t.String(), text))
 					continue
 				}
 				out.add(t, ref)

@@ -101,8 +101,8 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 
 	e, _ := engines.Engine(t.Scope)
 	var findings []actions.Finding
-	tell := func(guard string, level actions.Level, text string) {
-		findings = append(findings, actions.Finding{Guard: guard, Level: level, Subject: t.String(), Text: text})
+	tell := func(id string, level actions.Level, text string) {
+		findings = append(findings, actions.NewFinding(id, level, t.String(), text))
 	}
 	local, digests, localErr := e.Image(ctx, r.Ref)
 	digest, err := e.Resolve(ctx, r.Ref)
@@ -113,7 +113,7 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 		return nil, fmt.Errorf("recreate: cannot tell whether there is a newer %s: %w", r.Ref, err)
 	case err != nil:
 		r.ImageID = local
-		tell("image", actions.Note, "uses the engine's local copy of "+r.Ref+", because the registry did not confirm it: "+fleet.Reason(err))
+		tell("image/local", actions.Note, "uses the engine's local copy of "+r.Ref+", because the registry did not confirm it: "+fleet.Reason(err))
 	case hasDigest(digests, digest):
 		r.ImageID = local
 	default:
@@ -123,14 +123,14 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 		return nil, fmt.Errorf("recreate: %w: %s already has the newest %s", actions.ErrNothingToDo, t, r.Ref)
 	}
 	if left, err := e.Left(ctx, c.ID); err != nil {
-		tell("data", actions.Warn, "files that it wrote outside volumes stay in the old container; their size is unknown")
+		tell("data/layer-unknown", actions.Warn, "files that it wrote outside volumes stay in the old container; their size is unknown")
 	} else if left.Written >= 1e6 {
-		tell("data", actions.Warn, fleet.Size(left.Written)+" that it wrote outside volumes stays in the old container")
+		tell("data/layer", actions.Warn, fleet.Size(left.Written)+" that it wrote outside volumes stays in the old container")
 	}
 	if c.Project != "" {
-		tell("compose", actions.Note, "change the Compose file of "+c.Project+" too, and remove the old container before the next `docker compose up`")
+		tell("compose/outdated", actions.Note, "change the Compose file of "+c.Project+" too, and remove the old container before the next `docker compose up`")
 	}
-	tell("rollback", actions.Note, "the old container is kept as "+r.aside()+" for a rollback; remove it when you no longer need it")
+	tell("rollback/kept", actions.Note, "the old container is kept as "+r.aside()+" for a rollback; remove it when you no longer need it")
 	p, err := r.plan(engines)
 	if err != nil {
 		return nil, err

@@ -249,17 +249,17 @@ func (l *look) judge(sync bool) error {
 		}
 		p.Sum, p.Restart = f.spec.Sum(l.p.Run), f.spec.Policy()
 		if f.err != nil {
-			l.Add("engine", actions.Block, name, "does not answer: %v; wait for it, or remove it from the service", f.err)
+			l.Add("engine/unread", actions.Block, name, "does not answer: %v; wait for it, or remove it from the service", f.err)
 		}
 		for _, n := range f.networks {
 			if _, own := f.spec.Own[n]; own {
-				l.Add("network", actions.Note, name, "has no network %s yet: it will be created, as with docker compose up", n)
+				l.Add("network/created", actions.Note, name, "has no network %s yet: it will be created, as with docker compose up", n)
 			} else {
-				l.Add("network", actions.Block, name, "has no network %s: run docker network create %[1]s, or start its Compose project", n)
+				l.Add("network/missing", actions.Block, name, "has no network %s: run docker network create %[1]s, or start its Compose project", n)
 			}
 		}
 		for _, n := range f.needs {
-			l.Add("depends_on", actions.Block, name, "%s", n)
+			l.Add("depends_on/unmet", actions.Block, name, "%s", n)
 		}
 		l.judgeSpace(name, f)
 		l.holders(&p, i)
@@ -287,11 +287,11 @@ func (l *look) judgeSpace(name string, f found) {
 	switch need := max(f.size, leastFree); {
 	case f.has || f.err != nil:
 	case !f.freeOK:
-		l.Add("disk", actions.Note, name, "free disk space is unknown")
+		l.Add("disk/unknown", actions.Note, name, "free disk space is unknown")
 	case f.free < need:
-		l.Add("disk", actions.Block, name, "disk too full: %d MiB free, the image may need %d; free some space first (docker image prune)", f.free>>20, need>>20)
+		l.Add("disk/full", actions.Block, name, "disk too full: %d MiB free, the image may need %d; free some space first (docker image prune)", f.free>>20, need>>20)
 	case f.free < 2*need:
-		l.Add("disk", actions.Warn, name, "disk nearly full: %d MiB free, the image may need %d", f.free>>20, need>>20)
+		l.Add("disk/nearly-full", actions.Warn, name, "disk nearly full: %d MiB free, the image may need %d", f.free>>20, need>>20)
 	}
 }
 
@@ -332,7 +332,7 @@ func (l *look) replaced(ctx context.Context) error {
 	for _, h := range all {
 		for _, p := range l.p.Places {
 			if slices.ContainsFunc(p.Stop, func(t fleet.Target) bool { return t.Key() == h.Target.Key() }) {
-				l.Add("hold", actions.Warn, h.Target.String(), "%s: %s until %s; this deploy replaces it", h.By, h.Why, until(h))
+				l.Add("hold/replaced", actions.Warn, h.Target.String(), "%s: %s until %s; this deploy replaces it", h.By, h.Why, until(h))
 				return nil
 			}
 		}

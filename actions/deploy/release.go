@@ -114,7 +114,7 @@ func (l *look) askLabels(ctx context.Context) {
 func (l *look) judgeStamp(labels map[string]string) {
 	stamp := labels[fleet.LabelEnvironment]
 	if why := misplaced(stamp, l.s.Environment); stamp != "" && why != "" && l.p.Stamp != stamp { // report once, not per engine
-		l.Add("stamp", actions.Block, l.p.Release.Image, "%s", why)
+		l.Add("stamp/environment", actions.Block, l.p.Release.Image, "%s", why)
 	}
 	if stamp != "" {
 		l.p.Stamp = stamp
@@ -144,9 +144,9 @@ func (l *look) judgeImage(sync bool) error {
 	}
 	l.judgeStamp(l.labels)
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest", actions.Note, l.s.Name, "users are on %s; %s becomes %s", service.Holds(l.st.Live, was), l.colour, service.Named(l.p.Release))
+	l.Add("digest/release", actions.Note, l.s.Name, "users are on %s; %s becomes %s", service.Holds(l.st.Live, was), l.colour, service.Named(l.p.Release))
 	if was.Digest == digest {
-		l.Add("digest", actions.Note, l.s.Name, "users are already on this release")
+		l.Add("digest/same", actions.Note, l.s.Name, "users are already on this release")
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func (l *look) judgeRegistry(engine string, f found, from string, sync bool) {
 	case f.engine == nil || f.err != nil || f.resolve == nil && f.digest == digest:
 		return
 	case f.resolve != nil && f.has:
-		l.Add("registry", actions.Note, engine, "has the image; its registry could not be checked: %v", f.resolve)
+		l.Add("registry/unchecked", actions.Note, engine, "has the image; its registry could not be checked: %v", f.resolve)
 		return
 	case f.brings(digest) && f.bring.Was == "":
 		level, text = l.offer(f.bring, sync, fmt.Sprintf("%s:%s is not in %s yet", f.bring.Repository, f.bring.Tag, f.bring.To))
@@ -178,7 +178,7 @@ func (l *look) judgeRegistry(engine string, f found, from string, sync bool) {
 	if f.asked != nil {
 		text += fmt.Sprintf("; cannot tell if a sync copies it: %v", f.asked)
 	}
-	l.Add("registry", level, engine, "%s", text)
+	l.Add("registry/image", level, engine, "%s", text)
 }
 
 func (f found) brings(digest string) bool { return f.bring != nil && f.bring.Digest == digest }

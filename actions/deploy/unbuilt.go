@@ -134,9 +134,9 @@ func (l *look) judgeUnbuilt(image Unbuilt) {
 		if b := syncs.Between(l.env.Fleet, l.registries, image.Repository, to, image.Tag); b != nil {
 			l.p.Sync = append(l.p.Sync, *b)
 		} else {
-			l.Add("registry", actions.Block, engine, "pulls from %s, and no sync copies %s:%s there: add one under syncs: in ringside.yaml", to, image.Repository, image.Tag)
+			l.Add("registry/no-sync", actions.Block, engine, "pulls from %s, and no sync copies %s:%s there: add one under syncs: in ringside.yaml", to, image.Repository, image.Tag)
 		}
 	}
 	was, _ := l.st.Colour(l.st.Live).Release()
-	l.Add("digest", actions.Note, l.s.Name, "users are on %s; %s gets the new image, by digest", service.Holds(l.st.Live, was), l.colour)
+	l.Add("digest/release", actions.Note, l.s.Name, "users are on %s; %s gets the new image, by digest", service.Holds(l.st.Live, was), l.colour)
 }

@@ -98,17 +98,17 @@ func (w World) build(ctx context.Context, env *actions.Env, targets []fleet.Targ
 	losses := loss(ctx, env, o, d)
 	p.Forced = blocking(losses) != ""
 	for _, l := range losses {
-		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
+		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 		_ = f.Level.UnmarshalText([]byte(l.Level))
 		findings = append(findings, f)
 	}
 	slot := actions.Finding{Guard: "slot", Level: actions.Warn, Subject: d.Label()}
 	if p.Serial, err = w.serial(ctx, p); err != nil {
-		slot.Text = "no slot will be lit, because its serial number is unknown: " + fleet.Reason(err)
+		slot.Key, slot.Text = "no-serial", "no slot will be lit, because its serial number is unknown: "+fleet.Reason(err)
 	} else if p.Drive, err = w.drive(ctx, p); err != nil {
-		slot.Text = "no slot will be lit; find the disk by its serial number " + p.Serial + ": " + fleet.Reason(err)
+		slot.Key, slot.Text = "unknown", "no slot will be lit; find the disk by its serial number "+p.Serial+": "+fleet.Reason(err)
 	} else {
-		slot.Level, slot.Text = actions.Note, "it is in "+p.Drive.Slot+", serial number "+p.Serial
+		slot.Key, slot.Level, slot.Text = "known", actions.Note, "it is in "+p.Drive.Slot+", serial number "+p.Serial
 	}
 	plan, err := w.plan(env, p)
 	if err != nil {

@@ -163,14 +163,14 @@ func (k kind) build(ctx context.Context, env *actions.Env, hosts Hosts, targets 
 		name := h.Spec().Name
 		if k.leaveOut != nil {
 			if why := k.leaveOut(h, errs[i]); why != "" {
-				findings = append(findings, actions.Finding{Guard: "marker", Level: actions.Warn, Subject: name, Text: "left out: " + why})
+				findings = append(findings, actions.Finding{Guard: "marker", Key: "left-out", Level: actions.Warn, Subject: name, Text: "left out: " + why})
 				continue
 			}
 		}
 		if p.Hosts = append(p.Hosts, name); errs[i] == nil {
 			p.Markers[name] = markers[i]
 		} else {
-			findings = append(findings, actions.Finding{Guard: "marker", Level: actions.Note, Subject: name,
+			findings = append(findings, actions.Finding{Guard: "marker", Key: "missing", Level: actions.Note, Subject: name,
 				Text: "marker not read yet (" + why(errs[i]) + "); Ringside checks it before it changes anything there"})
 		}
 	}
@@ -205,7 +205,7 @@ func (k kind) plan(hosts Hosts, p *params, earlier map[string]actions.StepRecord
 		step.Target = impact.HostTarget(h.Spec())
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 		if conflict := p.Markers[step.Target.Name].Conflict(h.Spec()); conflict != "" {
-			plan.Findings = append(plan.Findings, actions.Finding{Guard: "marker", Level: actions.Block, Subject: step.Target.Name,
+			plan.Findings = append(plan.Findings, actions.Finding{Guard: "marker", Key: "conflict", Level: actions.Block, Subject: step.Target.Name,
 				Text: "this may not be the intended host: its " + conflict + "; skip it, or override with a reason"})
 		}
 	}

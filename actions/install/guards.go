@@ -42,7 +42,7 @@ func Guards(set func() *Set) []actions.Guard {
 			}
 			r, err := set().Book.Record(e.Name)
 			if err != nil {
-				out = append(out, refuse(e.Name, "cannot read its install history: "+fleet.Reason(err)))
+				out = append(out, refuse("history-unread", e.Name, "cannot read its install history: "+fleet.Reason(err)))
 				continue
 			}
 			if waiting := r.Run == e.After || r.Run == p.ID && r.Stage == install.Power && !r.Aside; !e.Boot || !waiting {
@@ -54,7 +54,7 @@ func Guards(set func() *Set) []actions.Guard {
 				advice = "set it aside to resume the run without it"
 			}
 			if why := doubt(h, e, &r, env.Now()); why != "" {
-				out = append(out, refuse(e.Name, "may contain data: "+why+"; "+advice))
+				out = append(out, refuse("not-released", e.Name, "may contain data: "+why+"; "+advice))
 			}
 		}
 		return slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))
@@ -72,13 +72,13 @@ func Guards(set func() *Set) []actions.Guard {
 	}}}
 }
 
-func block(subject, text string) actions.Finding {
-	return actions.Finding{Guard: "empty", Level: actions.Block, Subject: subject, Text: text}
+func block(key, subject, text string) actions.Finding {
+	return actions.Finding{Guard: "empty", Key: key, Level: actions.Block, Subject: subject, Text: text}
 }
 
 // refuse returns a block that cannot be overridden.
-func refuse(subject, text string) actions.Finding {
-	f := block(subject, text)
+func refuse(key, subject, text string) actions.Finding {
+	f := block(key, subject, text)
 	f.Firm = true
 	return f
 }
@@ -111,11 +111,11 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 	for _, c := range f.Clusters {
 		o := impact.Cluster(f, c, state, env.Now(), nil)
 		if o.Rings == nil || len(o.Rings.Broken) > 0 {
-			out = append(out, block(c.Name, "cannot read all its rings to see if they use these hosts"))
+			out = append(out, block("rings-unread", c.Name, "cannot read all its rings to see if they use these hosts"))
 		}
 		for _, host := range hosts {
 			if o.Rings != nil && len(o.NodesOf(host)) > 0 {
-				out = append(out, refuse(host, "has disks in the rings of "+c.Name+"; remove them from the rings first"))
+				out = append(out, refuse("rings", host, "has disks in the rings of "+c.Name+"; remove them from the rings first"))
 			}
 		}
 	}
@@ -126,14 +126,14 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 		}
 		for _, s := range services {
 			if s.Live != "" && slices.Contains(s.Engines, e.Name) {
-				out = append(out, refuse(e.Host, fmt.Sprintf("serves %s (%s is live); move the service first", s.Name, s.Live)))
+				out = append(out, refuse("service", e.Host, fmt.Sprintf("serves %s (%s is live); move the service first", s.Name, s.Live)))
 			}
 		}
 		entry, _ := state.Entry("docker/" + e.Name)
 		if facts, _ := entry.Facts.(*docker.Facts); facts != nil && len(facts.Containers) > 0 {
-			out = append(out, refuse(e.Host, "has "+fleet.Count(len(facts.Containers), "container")+" on "+e.Name+"; remove them first"))
+			out = append(out, refuse("containers", e.Host, "has "+fleet.Count(len(facts.Containers), "container")+" on "+e.Name+"; remove them first"))
 		} else if facts == nil || entry.Err != nil {
-			out = append(out, block(e.Host, "runs engine "+e.Name+", which does not answer: its containers are unknown"))
+			out = append(out, block("engine-unread", e.Host, "runs engine "+e.Name+", which does not answer: its containers are unknown"))
 		}
 	}
 	return out
@@ -181,7 +181,7 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 			wg.Go("read "+e.Name, func() {
 				b, shell := s.Reach(e.Name)
 				if f, err := b.Status(ctx); err != nil {
-					findings[i] = actions.Finding{Guard: "power", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off"}
+					findings[i] = actions.Finding{Guard: "power", Key: "unread", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off"}
 				} else {
 					e.On = f.Power != bmc.Off
 				}

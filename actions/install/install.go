@@ -292,11 +292,11 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 	plan.Title = map[string]string{RunID: "install " + p.Hosts[0].Profile + " on ", RetryID: "retry the install of ", SkipID: "skip a stage of the install of ", AsideID: "set aside the install of "}[p.Kind] + where
 	plan.Findings = actions.Fold(plan.Findings)
 	for _, f := range []actions.Finding{
-		{Guard: "erase", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks will be erased"},
-		{Guard: "erase", Level: actions.Note, Subject: fleet.Fold(kept), Text: "keeps its system, and repeats the stage that failed"},
-		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(begun), Text: "already started; tracked from the current stage, without booting again"},
-		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished; skipped"},
-		{Guard: "resume", Level: actions.Note, Subject: fleet.Fold(aside), Text: "set aside or taken over by another run; left as it is, and counted as failed"},
+		{Guard: "erase", Key: "erased", Level: actions.Warn, Subject: fleet.Fold(erased), Text: "everything on the disks will be erased"},
+		{Guard: "erase", Key: "kept", Level: actions.Note, Subject: fleet.Fold(kept), Text: "keeps its system, and repeats the stage that failed"},
+		{Guard: "resume", Key: "begun", Level: actions.Note, Subject: fleet.Fold(begun), Text: "already started; tracked from the current stage, without booting again"},
+		{Guard: "resume", Key: "finished", Level: actions.Note, Subject: fleet.Fold(finished), Text: "finished; skipped"},
+		{Guard: "resume", Key: "aside", Level: actions.Note, Subject: fleet.Fold(aside), Text: "set aside or taken over by another run; left as it is, and counted as failed"},
 	} {
 		if f.Subject != "" {
 			plan.Findings = append(plan.Findings, f)

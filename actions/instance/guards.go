@@ -32,7 +32,7 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		return nil
 	}
 	for _, l := range impact.InstanceLoss(env.Fleet, env.State(), p.Targets, env.Now()) {
-		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
+		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 		out = append(out, f)
 	}
@@ -40,7 +40,7 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		f, hosts := impact.AsHosts(env.Fleet, env.State(), p.Targets)
 		for _, e := range f.Engines {
 			if slices.Contains(hosts, e.Host) {
-				out = append(out, actions.Finding{Guard: "runs there", Level: actions.Warn, Subject: e.Name, Text: "this engine is deleted too, with the containers, images and volumes on the deleted disks"})
+				out = append(out, actions.Finding{Guard: "runs there", Key: "engine", Level: actions.Warn, Subject: e.Name, Text: "this engine is deleted too, with the containers, images and volumes on the deleted disks"})
 			}
 		}
 	}
@@ -76,7 +76,7 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		if (h.Until.IsZero() || h.Until.After(env.Now())) && slices.ContainsFunc(on, func(t fleet.Target) bool {
 			return h.Concerns(env, t) || h.On.Meet(actions.KeysOf(env, t)) || h.Account == "" && t.Kind == fleet.KindEngine && (h.Target.Engine() == t.Name || h.Target.Kind == fleet.KindSandbox && h.Target.Scope == t.Name)
 		}) {
-			out = append(out, actions.Finding{Guard: "hold", Level: actions.Block, Subject: h.Target.String(),
+			out = append(out, actions.Finding{Guard: "hold", Key: "held", Level: actions.Block, Subject: h.Target.String(),
 				Text: fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or release the hold", h.By, h.Why)})
 		}
 	}

@@ -139,18 +139,18 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 	ids := map[string][]string{}
 	p.Targets = nil
 	for i, t := range all {
-		note := func(level actions.Level, text string) {
-			findings = append(findings, actions.Finding{Guard: "instances", Level: level, Subject: t.String(), Text: text})
+		note := func(key string, level actions.Level, text string) {
+			findings = append(findings, actions.Finding{Guard: "instances", Key: key, Level: level, Subject: t.String(), Text: text})
 		}
 		if !needs(v, now[i]) {
-			note(actions.Note, "skipped: it is "+string(now[i].State))
+			note("skipped", actions.Note, "skipped: it is "+string(now[i].State))
 			continue
 		}
 		p.Targets, ids[t.Scope] = append(p.Targets, t), append(ids[t.Scope], t.ID)
 		if c, _ := r.client(t); v == cloud.Delete {
-			note(actions.Warn, deleting(now[i], c.Kind))
+			note("delete", actions.Warn, deleting(now[i], c.Kind))
 		} else if v != cloud.Start && now[i].Owner != "" {
-			note(actions.Note, "belongs to "+now[i].Owner)
+			note("owner", actions.Note, "belongs to "+now[i].Owner)
 		}
 	}
 	if p.Targets == nil {

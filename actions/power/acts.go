@@ -89,7 +89,7 @@ func loses(s seen, _ params) []actions.Finding {
 	if s.Power == bmc.Off {
 		return nil
 	}
-	return []actions.Finding{{Guard: "data", Level: actions.Warn,
+	return []actions.Finding{{Guard: "data", Key: "unsaved", Level: actions.Warn,
 		Text: "loses data not yet written to disk: there is no shutdown first"}}
 }
 

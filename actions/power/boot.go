@@ -72,15 +72,17 @@ var boot = act{
 
 // bootNotes lists what may prevent a host from booting as requested.
 func bootNotes(s seen, p params) (out []actions.Finding) {
-	note := func(text string) { out = append(out, actions.Finding{Guard: "boot", Level: actions.Note, Text: text}) }
+	note := func(key, text string) {
+		out = append(out, actions.Finding{Guard: "boot", Key: key, Level: actions.Note, Text: text})
+	}
 	if p.Boot.Device == bmc.NoDevice {
 		return nil
 	}
 	if !p.Boot.EFIKnown && !s.Boot.EFIKnown {
-		note("boot mode unknown: over IPMI, Ringside requests EFI unless you choose legacy")
+		note("mode-unknown", "boot mode unknown: over IPMI, Ringside requests EFI unless you choose legacy")
 	}
 	if !p.Boot.Persistent {
-		note("start the host right after this: many BMCs forget a one-time boot device after 60 s")
+		note("expires", "start the host right after this: many BMCs forget a one-time boot device after 60 s")
 	}
 	return out
 }

@@ -24,7 +24,7 @@ func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		return nil
 	}
 	for _, l := range impact.HostLoss(env.Fleet, env.State(), names(p.Targets), env.Now()) {
-		f := actions.Finding{Guard: l.Guard, Subject: l.Subject, Text: l.Text}
+		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
 		out = append(out, f)
 	}
@@ -52,7 +52,7 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 		e, _ := env.Fleet.Engine(name)
 		for _, t := range p.Targets {
 			if h.Account == "" && e.Host == t.Name || h.On.Meet(actions.KeysOf(env, t)) {
-				out = append(out, actions.Finding{Guard: "hold", Level: actions.Block, Subject: t.Name,
+				out = append(out, actions.Finding{Guard: "hold", Key: "held", Level: actions.Block, Subject: t.Name,
 					Text: fmt.Sprintf("runs %s, put on hold by %s: %s; skip the host or release the hold", h.Target, h.By, h.Why)})
 			}
 		}

@@ -26,8 +26,8 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 	var blind troubles
 	for i, r := range a.readAll(ctx, c, targets) {
 		t := targets[i]
-		tell := func(guard string, level actions.Level, text string) {
-			findings = append(findings, actions.Finding{Guard: guard, Level: level, Subject: t.Name, Text: text})
+		tell := func(id string, level actions.Level, text string) {
+			findings = append(findings, actions.NewFinding(id, level, t.Name, text))
 		}
 		if r.err != nil {
 			blind.add(t, r.err)
@@ -38,19 +38,19 @@ func (a act) look(ctx context.Context, env *actions.Env, c Controllers, targets 
 		r.seen.Target = t
 		now := r.seen.Power
 		if was := shown(env, t.Name); was != "" && was != bmc.Unknown && was != now && !a.blind {
-			tell("stale", actions.Note, fmt.Sprintf("was shown as %s but is now %s", saw(was), saw(now)))
+			tell("stale/changed", actions.Note, fmt.Sprintf("was shown as %s but is now %s", saw(was), saw(now)))
 		}
 		if why := a.needless(r.seen, *p); why != "" {
-			tell("state", actions.Note, why)
+			tell("state/unchanged", actions.Note, why)
 			continue
 		}
 		if a.cannot != nil && a.cannot(now) != "" {
-			tell("state", actions.Warn, a.cannot(now)+"; skipped")
+			tell("state/skipped", actions.Warn, a.cannot(now)+"; skipped")
 			continue
 		}
 		if a.notes != nil {
 			for _, f := range a.notes(r.seen, *p) {
-				tell(f.Guard, f.Level, f.Text)
+				tell(f.ID(), f.Level, f.Text)
 			}
 		}
 		p.Targets = append(p.Targets, r.seen)
@@ -164,7 +164,7 @@ func (x *troubles) add(t fleet.Target, err error) {
 // others, though it ultimately counts as a failure.
 func (x *troubles) findings() (out []actions.Finding) {
 	for _, kind := range x.order {
-		out = append(out, actions.Finding{Guard: "stale", Level: actions.Warn, Subject: fleet.Fold(names(x.by[kind])), Text: "skipped: " + x.why[kind]})
+		out = append(out, actions.Finding{Guard: "stale", Key: "unread", Level: actions.Warn, Subject: fleet.Fold(names(x.by[kind])), Text: "skipped: " + x.why[kind]})
 	}
 	return out
 }

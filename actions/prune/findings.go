@@ -14,8 +14,8 @@ import (
 // named returns a Removal for the items that the user chose, and a finding for each one
 // that it skips.
 func named(items []*stock.Item) (r stock.Removal, findings []actions.Finding) {
-	tell := func(it *stock.Item, level actions.Level, text string) {
-		findings = append(findings, actions.Finding{Guard: "needed", Level: level, Subject: it.Target.String(), Text: text})
+	tell := func(it *stock.Item, key string, level actions.Level, text string) {
+		findings = append(findings, actions.Finding{Guard: "needed", Key: key, Level: level, Subject: it.Target.String(), Text: text})
 	}
 	var free []*stock.Item
 	for _, it := range items {
@@ -25,18 +25,18 @@ func named(items []*stock.Item) (r stock.Removal, findings []actions.Finding) {
 		}
 		switch {
 		case len(users) > 0:
-			tell(it, actions.Warn, "is still needed by "+fleet.Few(users, 3)+"; skipped")
+			tell(it, "containers", actions.Warn, "is still needed by "+fleet.Few(users, 3)+"; skipped")
 		case it.Bound:
-			tell(it, actions.Warn, "is still needed by "+it.Why+"; skipped")
+			tell(it, "other", actions.Warn, "is still needed by "+it.Why+"; skipped")
 		default:
 			if free = append(free, it); it.Use == stock.Kept {
-				tell(it, actions.Note, "a prune would keep it: "+it.Why)
+				tell(it, "kept", actions.Note, "a prune would keep it: "+it.Why)
 			}
 		}
 	}
 	r = stock.Remove(free)
 	for _, it := range r.Parents {
-		tell(it, actions.Warn, "is still needed by an image that this engine built on it; skipped")
+		tell(it, "child", actions.Warn, "is still needed by an image that this engine built on it; skipped")
 	}
 	return r, findings
 }
@@ -60,7 +60,7 @@ func kept(kind string, items []*stock.Item, r stock.Removal) []actions.Finding {
 	if parts == nil {
 		return nil
 	}
-	return []actions.Finding{{Guard: "needed", Level: actions.Note, Text: "keeps " + fleet.Count(len(items)-len(r.Items), kind) + ": " + strings.Join(parts, ", ")}}
+	return []actions.Finding{{Guard: "needed", Key: "count", Level: actions.Note, Text: "keeps " + fleet.Count(len(items)-len(r.Items), kind) + ": " + strings.Join(parts, ", ")}}
 }
 
 // aliases lists the tags that are removed along with an image. A user who chose one tag may
@@ -79,7 +79,7 @@ func aliases(r stock.Removal, held stock.Held, chosen bool) (out []actions.Findi
 			out = append(out, f)
 		}
 		if name := held.Alias(it); name != "" {
-			f.Guard, f.Level, f.Text = "hold", actions.Block, "is on hold as "+name+"; skip it or release the hold"
+			f.Guard, f.Key, f.Level, f.Text = "hold", "held", actions.Block, "is on hold as "+name+"; skip it or release the hold"
 			out = append(out, f)
 		}
 	}
@@ -102,7 +102,7 @@ func lost(r stock.Removal) []actions.Finding {
 	if only[0].Volume != nil {
 		text = "the data is lost permanently: " + stock.Remove(only).Amount() + " in "
 	}
-	return []actions.Finding{{Guard: "data", Level: actions.Warn, Text: text + fleet.Few(names, 3)}}
+	return []actions.Finding{{Guard: "data", Key: "volumes", Level: actions.Warn, Text: text + fleet.Few(names, 3)}}
 }
 
 // deploying warns about a deploy on the same engine. A deploy pulls its image before it
@@ -117,7 +117,7 @@ func deploying(r stock.Removal) (out []actions.Finding) {
 		for _, img := range it.Among.List {
 			for _, c := range img.Users {
 				if service := c.Labels[fleet.LabelLock]; service != "" {
-					out = append(out, actions.Finding{Guard: "lock", Level: actions.Warn, Subject: c.Engine,
+					out = append(out, actions.Finding{Guard: "lock", Key: "deploy", Level: actions.Warn, Subject: c.Engine,
 						Text: "a run on " + service + " is in progress and may need an image that it has just pulled; wait for it"})
 				}
 			}

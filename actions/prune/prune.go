@@ -153,10 +153,10 @@ func read(ctx context.Context, engines Engines, targets []fleet.Target, held sto
 		case seen[t.Key()] || seen[t.Scope]:
 		case err != nil:
 			seen[t.Scope] = true
-			findings = append(findings, actions.Finding{Guard: "stale", Level: actions.Block, Subject: t.Scope,
+			findings = append(findings, actions.Finding{Guard: "stale", Key: "unread", Level: actions.Block, Subject: t.Scope,
 				Text: fmt.Sprintf("cannot be read: %s; skip it, or override to continue with the others", fleet.Short(err))})
 		case found[t.Key()] == nil:
-			findings = append(findings, actions.Finding{Guard: "stale", Level: actions.Note, Subject: t.String(), Text: "is already gone"})
+			findings = append(findings, actions.Finding{Guard: "stale", Key: "gone", Level: actions.Note, Subject: t.String(), Text: "is already gone"})
 		default:
 			items = append(items, found[t.Key()])
 		}

@@ -78,7 +78,7 @@ func lost(ctx context.Context, engines Engines, removed []*actions.Removal, undo
 				if undo {
 					level = actions.Note // keep rollbacks easy to confirm
 				}
-				found[i] = []actions.Finding{{Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
+				found[i] = []actions.Finding{{Key: "layer-unknown", Level: level, Text: "loses everything it wrote outside volumes; the size is unknown"}}
 			default:
 				found[i] = append(layer(left), volumes(left, r.Volumes, sizes[r.Container.Scope])...)
 			}
@@ -107,7 +107,7 @@ func layer(left docker.Left) []actions.Finding {
 	case more:
 		amount = "up to " + amount
 	}
-	f := actions.Finding{Level: grade(left.Written), Text: "loses " + amount + " stored outside volumes"}
+	f := actions.Finding{Key: "layer", Level: grade(left.Written), Text: "loses " + amount + " stored outside volumes"}
 	if len(where) > 0 {
 		f.Text += ": " + fleet.Few(where, 3)
 	}
@@ -126,9 +126,9 @@ func volumes(left docker.Left, lose bool, sizes func() map[string]int64) (out []
 		switch at := left.Anonymous[name]; {
 		case n == 0:
 		case lose:
-			out = append(out, actions.Finding{Level: grade(n), Text: fmt.Sprintf("loses its anonymous volume at %s: %s", at, size(n))})
+			out = append(out, actions.Finding{Key: "volume", Level: grade(n), Text: fmt.Sprintf("loses its anonymous volume at %s: %s", at, size(n))})
 		default:
-			out = append(out, actions.Finding{Level: actions.Note,
+			out = append(out, actions.Finding{Key: "volume-kept", Level: actions.Note,
 				Text: fmt.Sprintf("its anonymous volume at %s (%s) stays as %.12s until `docker volume prune` deletes it", at, size(n), name)})
 		}
 	}

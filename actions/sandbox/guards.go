@@ -29,7 +29,7 @@ func own(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.
 	for _, it := range record.Items {
 		targets = append(targets, it.Touches...)
 		if p.Kind == UpID && p.Undo {
-			out = append(out, actions.Finding{Guard: "sandbox", Level: actions.Warn, Subject: it.Target.String(), Text: "deletes the sandbox with all its data, if this run created it"})
+			out = append(out, actions.Finding{Guard: "sandbox", Key: "undo", Level: actions.Warn, Subject: it.Target.String(), Text: "deletes the sandbox with all its data, if this run created it"})
 		}
 	}
 	return append(out, actions.Held(ctx, env, targets)...)
@@ -54,12 +54,12 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) (out []action
 			continue
 		}
 		name, owner := sandbox.Of(facts.Containers[i])
-		f := actions.Finding{Guard: "sandbox", Level: actions.Warn, Subject: t.String(), Text: fmt.Sprintf("belongs to %s's sandbox %s", owner, name)}
+		f := actions.Finding{Guard: "sandbox", Key: "part", Level: actions.Warn, Subject: t.String(), Text: fmt.Sprintf("belongs to %s's sandbox %s", owner, name)}
 		switch _, err := sandbox.ParseLease(facts.Containers[i].Labels); {
 		case name == "":
 			continue
 		case err == nil:
-			f.Text = fmt.Sprintf("holds the lease of %s's sandbox %s, which cannot be reaped without it", owner, name)
+			f.Key, f.Text = "lease", fmt.Sprintf("holds the lease of %s's sandbox %s, which cannot be reaped without it", owner, name)
 		case p.Kind == "container.rename":
 			f.Text += ", and will not be deleted with it once renamed"
 		case owner == env.Actor.User:

@@ -22,7 +22,7 @@ func checkLifetime(text string) error {
 // tooLong blocks a plan that would let a sandbox last longer than its owner is allowed.
 func (b *planner) tooLong(s *sandbox.Sandbox, ends time.Time) {
 	if most, now := sandbox.LimitsOf(b.set.Fleet, s.Owner).Longest, b.set.Now(); most > 0 && ends.Sub(now) > most {
-		b.say(actions.Block, s, "%s may keep a sandbox for at most %s from now, but this one would end in %s", s.Owner, fleet.Span(most), left(ends, now))
+		b.say("too-long", actions.Block, s, "%s may keep a sandbox for at most %s from now, but this one would end in %s", s.Owner, fleet.Span(most), left(ends, now))
 	}
 }
 
@@ -30,7 +30,7 @@ func (b *planner) tooLong(s *sandbox.Sandbox, ends time.Time) {
 func (b *planner) crowded(s *sandbox.Sandbox) bool {
 	reasons := sandbox.LimitsOf(b.set.Fleet, s.Owner).Crowded(&s.Lease, b.Sandboxes)
 	for _, why := range reasons {
-		b.say(actions.Block, s, "%s", why)
+		b.say("quota", actions.Block, s, "%s", why)
 	}
 	return len(reasons) > 0
 }
@@ -42,7 +42,7 @@ var extend = verb{
 	harmless: true,
 	plan: func(b *planner, s *sandbox.Sandbox, it *item) bool {
 		if s.Deleting {
-			return b.say(actions.Warn, s, "it is being deleted, so it cannot be extended")
+			return b.say("deleting", actions.Warn, s, "it is being deleted, so it cannot be extended")
 		}
 		by, _ := fleet.ParseLifetime(b.args["by"])
 		if it.To = s.Ends.Add(by); s.Ends.Before(b.set.Now()) {
@@ -50,10 +50,10 @@ var extend = verb{
 		}
 		b.tooLong(s, it.To)
 		if why := b.Facts[s.Place.Name].Skewed(); why != "" {
-			b.say(actions.Warn, s, "the new end time may be wrong: %s", why)
+			b.say("clock", actions.Warn, s, "the new end time may be wrong: %s", why)
 		}
 		if !s.Running() {
-			b.say(actions.Note, s, "it stays stopped until you wake it")
+			b.say("stays-stopped", actions.Note, s, "it stays stopped until you wake it")
 		}
 		return true
 	},
@@ -87,12 +87,12 @@ var done = verb{
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		switch {
 		case s.Lost != "":
-			return b.say(actions.Warn, s, "it has no lease; drop it instead")
+			return b.say("no-lease", actions.Warn, s, "it has no lease; drop it instead")
 		case s.Done || s.Deleting:
-			return b.say(actions.Note, s, "it is already marked as done")
+			return b.say("already-done", actions.Note, s, "it is already marked as done")
 		}
 		b.others(s)
-		b.say(actions.Note, s, "the next reap deletes it with all its data; to keep it, extend it before then")
+		b.say("done", actions.Note, s, "the next reap deletes it with all its data; to keep it, extend it before then")
 		return true
 	},
 	step: func(h sandbox.Handle, it item) actions.Step {
@@ -123,11 +123,11 @@ var sleep = verb{
 	Action: actions.Action{ID: SleepID, Verb: "sleep", Title: "Put sandboxes to sleep", Help: "Stop sandboxes and keep their data; they cost nothing while asleep."},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if asleep(s) {
-			return b.say(actions.Note, s, "it is already stopped")
+			return b.say("already-stopped", actions.Note, s, "it is already stopped")
 		}
 		b.others(s)
 		for _, text := range s.InUse() {
-			b.say(actions.Note, s, "%s", text)
+			b.say("sleep", actions.Note, s, "%s", text)
 		}
 		return true
 	},
@@ -143,14 +143,14 @@ var wake = verb{
 	wide:   true, harmless: true,
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if err := s.Usable(b.set.Now()); err != nil {
-			return b.say(actions.Warn, s, "%v", err)
+			return b.say("cannot-wake", actions.Warn, s, "%v", err)
 		}
 		if s.Awake.IsZero() {
 			b.crowded(s)
 			s.Awake = b.set.Now() // count it when checking the next one in this plan
 		}
 		if missing := s.Missing(); missing != nil {
-			b.say(actions.Warn, s, "someone has removed its %s", strings.Join(missing, ", "))
+			b.say("parts-missing", actions.Warn, s, "someone has removed its %s", strings.Join(missing, ", "))
 		}
 		return true
 	},

@@ -16,10 +16,10 @@ var drop = verb{
 	Action: actions.Action{ID: DropID, Verb: "drop", Title: "Delete sandboxes", Help: "Delete sandboxes now, with all their data."},
 	plan: func(b *planner, s *sandbox.Sandbox, _ *item) bool {
 		if s.Shared && deleted(s) {
-			return b.say(actions.Warn, s, "the remaining parts are in use by others: %s", strings.Join(s.InUse(), "; "))
+			return b.say("in-use", actions.Warn, s, "the remaining parts are in use by others: %s", strings.Join(s.InUse(), "; "))
 		}
 		if s.Lost != "" {
-			b.say(actions.Warn, s, "%s may still need it: %s", s.Owner, s.Lost)
+			b.say("no-lease", actions.Warn, s, "%s may still need it: %s", s.Owner, s.Lost)
 		}
 		b.others(s)
 		b.doomed = append(b.doomed, s)
@@ -58,11 +58,11 @@ func (b *planner) inventory() {
 		}
 		for _, kind := range sandbox.PartKinds {
 			if names := own.Names(kind, uses[s.ID]); names != nil {
-				b.say(actions.Note, s, "deletes %s: %s", fleet.Count(len(names), kind), strings.Join(names, ", "))
+				b.say("deletes", actions.Note, s, "deletes %s: %s", fleet.Count(len(names), kind), strings.Join(names, ", "))
 			}
 		}
 		for _, text := range s.InUse() {
-			b.say(actions.Warn, s, "%s, so it is left alone", text)
+			b.say("shared", actions.Warn, s, "%s, so it is left alone", text)
 		}
 	}
 }
@@ -73,20 +73,20 @@ var reap = verb{
 		it.Chore = s.Due(b.set.Now())
 		switch {
 		case s.Lost != "":
-			return b.say(actions.Note, s, "left alone: %s; extend it or drop it", s.Lost)
+			return b.say("no-lease", actions.Note, s, "left alone: %s; extend it or drop it", s.Lost)
 		case s.Shared && it.Chore == "":
-			return b.say(actions.Note, s, "left alone: %s", strings.Join(s.InUse(), "; "))
+			return b.say("in-use", actions.Note, s, "left alone: %s", strings.Join(s.InUse(), "; "))
 		case it.Chore == "", it.Chore == sandbox.Warn && sandbox.LimitsOf(b.set.Fleet, s.Owner).Command == "":
 			return false
 		case b.Facts[s.Place.Name].Skewed() != "":
-			return b.say(actions.Warn, s, "left alone: %s", b.Facts[s.Place.Name].Skewed())
+			return b.say("clock", actions.Warn, s, "left alone: %s", b.Facts[s.Place.Name].Skewed())
 		}
 		// Anything that blocks one sandbox would block the whole reap.
 		if held := actions.Held(b.ctx, b.env, append(it.Touches, it.Target)); len(held) > 0 {
-			return b.say(actions.Note, s, "left alone: %s", strings.TrimPrefix(held[0].Subject+": ", ": ")+held[0].Text)
+			return b.say("held", actions.Note, s, "left alone: %s", strings.TrimPrefix(held[0].Subject+": ", ": ")+held[0].Text)
 		}
 		if holder := Busy(b.ctx, b.env, it.Target); holder != "" {
-			return b.say(actions.Note, s, "left alone: locked by %s", holder)
+			return b.say("locked", actions.Note, s, "left alone: locked by %s", holder)
 		}
 		if it.Chore == sandbox.Delete {
 			b.doomed = append(b.doomed, s)

@@ -96,8 +96,8 @@ func (b *planner) survey(places []sandbox.Place) {
 }
 
 // say adds a finding. It returns false, for callers that skip the sandbox.
-func (b *planner) say(level actions.Level, s *sandbox.Sandbox, format string, args ...any) bool {
-	b.findings = append(b.findings, actions.Finding{Guard: "sandbox", Level: level, Subject: s.Target().String(), Text: fmt.Sprintf(format, args...)})
+func (b *planner) say(key string, level actions.Level, s *sandbox.Sandbox, format string, args ...any) bool {
+	b.findings = append(b.findings, actions.Finding{Guard: "sandbox", Key: key, Level: level, Subject: s.Target().String(), Text: fmt.Sprintf(format, args...)})
 	return false
 }
 
@@ -105,7 +105,7 @@ func (b *planner) say(level actions.Level, s *sandbox.Sandbox, format string, ar
 // sandbox also belongs to the account that runs the job.
 func (b *planner) others(s *sandbox.Sandbox) {
 	if now := b.set.Now(); s.Owner != b.env.Actor.User && (s.Job == "" || s.By != b.env.Actor.User) && s.Usable(now) == nil {
-		b.say(actions.Warn, s, "belongs to %s, whose lease runs for another %s", s.Owner, left(s.Ends, now))
+		b.say("owner", actions.Warn, s, "belongs to %s, whose lease runs for another %s", s.Owner, left(s.Ends, now))
 	}
 }
 

@@ -121,15 +121,15 @@ func (b *planner) up(template string) (*actions.Plan, error) {
 		}
 		b.tooLong(s, s.Ends)
 		o.Over = b.crowded(s)
-		b.say(actions.Note, s, "%s", terms(&s.Lease))
+		b.say("terms", actions.Note, s, "%s", terms(&s.Lease))
 	}
 	for _, name := range b.set.Unused(t, &s.Lease) {
-		b.say(actions.Note, s, "template %s does not use the variable %s; check its spelling", t.Name, name)
+		b.say("unused-variable", actions.Note, s, "template %s does not use the variable %s; check its spelling", t.Name, name)
 	}
 	for _, p := range b.set.Used() {
 		if name := p.Target().Name; b.Facts[name] == nil {
 			o.Silent = append(o.Silent, name)
-			b.say(actions.Note, s, "%s does not answer, so its sandboxes were not counted", name)
+			b.say("uncounted", actions.Note, s, "%s does not answer, so its sandboxes were not counted", name)
 		}
 	}
 	o.Lease, o.Items = s.Labels(), []item{{Target: s.Target(), ID: s.ID, Touches: []fleet.Target{s.Place}}}
@@ -177,7 +177,7 @@ func (b *planner) join(earlier, asked *sandbox.Sandbox) error {
 	if earlier.Awake.IsZero() {
 		b.crowded(earlier)
 	}
-	b.say(actions.Note, earlier, "it already exists, and still ends at %s", stamp(earlier.Ends))
+	b.say("exists", actions.Note, earlier, "it already exists, and still ends at %s", stamp(earlier.Ends))
 	return nil
 }
 

@@ -70,7 +70,7 @@ func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
 		return
 	}
 	if c.Sessions > 0 {
-		t.Add("sessions", actions.Warn, st.Name, "%s still open on %s will be closed", fleet.Count(c.Sessions, "session"), c.Colour)
+		t.Add("sessions/open", actions.Warn, st.Name, "%s still open on %s will be closed", fleet.Count(c.Sessions, "session"), c.Colour)
 		return
 	}
 	for _, p := range st.Proxies {
@@ -81,6 +81,6 @@ func (t *Tell) Cut(st impact.Service, c *impact.ColourState) {
 			}
 			why = cmp.Or(p.View.Unseen, "the proxy does not report them")
 		}
-		t.Add("sessions", actions.Warn, st.Name+"/"+p.Name, "any streams still open on %s will be closed; cannot count them: %s", c.Colour, why)
+		t.Add("sessions/unknown", actions.Warn, st.Name+"/"+p.Name, "any streams still open on %s will be closed; cannot count them: %s", c.Colour, why)
 	}
 }

@@ -252,7 +252,7 @@ func (t *Tell) Locks(ctx context.Context, env *actions.Env, w World, s fleet.Ser
 
 // locked adds the finding about one lock.
 func (t *Tell) locked(s fleet.Service, lock actions.Lock, level actions.Level, advice string) {
-	t.Findings = append(t.Findings, actions.Finding{Guard: "service lock", Level: level, Subject: s.Name, Run: lock.Run,
+	t.Findings = append(t.Findings, actions.Finding{Guard: "service lock", Key: "held", Level: level, Subject: s.Name, Run: lock.Run,
 		Text: fmt.Sprintf("locked by %q: %s; %s", lock.Title, lock.Holder(), advice)})
 }
 

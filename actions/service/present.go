@@ -201,7 +201,7 @@ func Views(ctx context.Context, proxies []*traffic.Proxy) []*traffic.View {
 func (t *Tell) Silent(p Present, level actions.Level, effect string) {
 	for _, x := range p.Proxies {
 		if x.View == nil {
-			t.Add("proxy", level, p.Name+"/"+x.Name, "does not answer: %s (%v)", effect, x.Err)
+			t.Add("proxy/unread", level, p.Name+"/"+x.Name, "does not answer: %s (%v)", effect, x.Err)
 		}
 	}
 }

@@ -103,8 +103,8 @@ type Tell struct {
 }
 
 // Add adds one finding.
-func (t *Tell) Add(guard string, level actions.Level, subject, format string, args ...any) {
-	t.Findings = append(t.Findings, actions.Finding{Guard: guard, Level: level, Subject: subject, Text: fmt.Sprintf(format, args...)})
+func (t *Tell) Add(id string, level actions.Level, subject, format string, args ...any) {
+	t.Findings = append(t.Findings, actions.NewFinding(id, level, subject, fmt.Sprintf(format, args...)))
 }
 
 // Proxies checks that the reachable proxies agree with each other and with their saved
@@ -116,17 +116,17 @@ func (t *Tell) Proxies(st Present) {
 		case p.View == nil:
 			continue // reported by Silent
 		case !p.View.Agrees() && !slices.Contains(st.Behind, p.Name):
-			t.Add("proxy", actions.Block, subject, "sends users to %s, but its saved config says %s: first run ringside services settle %s", p.View.LiveName, p.View.KeptName, st.Name)
+			t.Add("proxy/unsaved", actions.Block, subject, "sends users to %s, but its saved config says %s: first run ringside services settle %s", p.View.LiveName, p.View.KeptName, st.Name)
 		}
 		if p.View.Insecure != "" {
-			t.Add("proxy", actions.Note, subject, "%s", p.View.Insecure)
+			t.Add("proxy/insecure", actions.Note, subject, "%s", p.View.Insecure)
 		}
 	}
 	if len(st.Behind) > 0 {
-		t.Add("proxy", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
+		t.Add("proxy/late", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
 	}
 	if st.Live == "" && st.Settled() {
-		t.Add("proxy", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
+		t.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
 	}
 }
 
@@ -135,7 +135,7 @@ func (t *Tell) Proxies(st Present) {
 // open, the container uses host networking and may listen on any address.
 func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 	for _, p := range st.Colour(c).Strays {
-		t.Add("proxy", actions.Block, p.Engine+"/"+p.Container.Name, "may receive traffic, although colours: does not assign %s to %s; remove it, and remove its server from the proxies", c, p.Engine)
+		t.Add("proxy/unassigned", actions.Block, p.Engine+"/"+p.Container.Name, "may receive traffic, although colours: does not assign %s to %s; remove it, and remove its server from the proxies", c, p.Engine)
 	}
 	for _, p := range st.Proxies {
 		if p.View == nil {
@@ -151,7 +151,7 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 			}
 		}
 		if len(side.Servers) == 0 && p.Kind == "haproxy" {
-			t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "its backend %s is missing or has no server: add it to the proxy's configuration and reload", side.Name)
+			t.Add("proxy/no-backend", actions.Block, st.Name+"/"+p.Name, "its backend %s is missing or has no server: add it to the proxy's configuration and reload", side.Name)
 		}
 		if known == 0 {
 			continue
@@ -159,9 +159,9 @@ func (t *Tell) Addresses(st impact.Service, c fleet.Colour, open ...string) {
 		for _, e := range st.EnginesOf(c) {
 			at := st.Ports.On(e)
 			if port := fmt.Sprint(at.Port(c)); !ports[port] {
-				t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml", side.Name, port, e, c)
+				t.Add("proxy/port", actions.Block, st.Name+"/"+p.Name, "%s has no server with port %s, where %s publishes %s: correct the proxy's configuration, or ports: in ringside.yaml", side.Name, port, e, c)
 			} else if why := astray(side, at.IP, port); why != "" && !slices.Contains(open, e) {
-				t.Add("proxy", actions.Block, st.Name+"/"+p.Name, "%s", why)
+				t.Add("proxy/address", actions.Block, st.Name+"/"+p.Name, "%s", why)
 				break // one fix covers all engines
 			}
 		}
@@ -207,7 +207,7 @@ func (t *Tell) Costs(st impact.Service) {
 					n += "; " + fleet.Count(open, "session") + " open now"
 				}
 			}
-			t.Add("proxy", level, st.Name+"/"+p.Name, "%s", n)
+			t.Add("proxy/cost", level, st.Name+"/"+p.Name, "%s", n)
 		}
 	}
 }

@@ -100,5 +100,5 @@ func forward(t *service.Tell, st service.Present, next impact.Release) {
 			break
 		}
 	}
-	t.Add("back", actions.Block, st.Name, "%s. To move users to %s, run: ringside swap %s", text, version(next), st.Name)
+	t.Add("back/newer", actions.Block, st.Name, "%s. To move users to %s, run: ringside swap %s", text, version(next), st.Name)
 }

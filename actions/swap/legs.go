@@ -56,7 +56,7 @@ func (p *Params) Survey(ctx context.Context, env *actions.Env, tell *service.Tel
 	for i, t := range targets {
 		p.Legs[t.Name] = reports[i]
 		if t.WarnOnly {
-			tell.Add("legs", actions.Note, t.Name, "a lost leg does not stop this swap, because warn_only is set")
+			tell.Add("legs/warn-only", actions.Note, t.Name, "a lost leg does not stop this swap, because warn_only is set")
 		}
 	}
 }

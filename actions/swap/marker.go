@@ -22,7 +22,7 @@ func markerGuard(w service.World) actions.Guard {
 			if host := x.Spec().SSH; !slices.Contains(asked, host) {
 				asked = append(asked, host)
 				if conflict := x.MarkerConflict(ctx); conflict != "" {
-					t.Add("marker", actions.Block, host, "this may not be the intended proxy: its %s", conflict)
+					t.Add("marker/conflict", actions.Block, host, "this may not be the intended proxy: its %s", conflict)
 				}
 			}
 		}

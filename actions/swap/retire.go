@@ -87,7 +87,7 @@ func buildRetire(ctx context.Context, env *actions.Env, w service.World, s fleet
 	p.Release, _ = old.Release()
 	for _, place := range old.Places {
 		if place.Err != nil {
-			t.Add("engine", actions.Block, place.Engine, "cannot be read, so its %s containers stay: %v", old.Colour, place.Err)
+			t.Add("engine/unread", actions.Block, place.Engine, "cannot be read, so its %s containers stay: %v", old.Colour, place.Err)
 		}
 		if place.Container != nil {
 			p.add(s, place, place.Container)
@@ -111,11 +111,11 @@ func buildRetire(ctx context.Context, env *actions.Env, w service.World, s fleet
 		return nil, err
 	}
 	if !old.Empty() {
-		t.Add("digest", actions.Note, s.Name, "removes %s %s; users stay on %s", old.Colour, service.Named(p.Release), st.Live)
+		t.Add("digest/retire", actions.Note, s.Name, "removes %s %s; users stay on %s", old.Colour, service.Named(p.Release), st.Live)
 	}
 	for _, h := range p.Holds {
 		if h.Until.IsZero() || h.Until.After(env.Now()) {
-			t.Add("hold", actions.Warn, h.Target.String(), "%s until %s: after this you cannot roll back", h.Why, h.Until.Local().Format(time.TimeOnly))
+			t.Add("hold/kept", actions.Warn, h.Target.String(), "%s until %s: after this you cannot roll back", h.Why, h.Until.Local().Format(time.TimeOnly))
 			break
 		}
 	}

@@ -45,13 +45,13 @@ func settle(w service.World) actions.Action {
 			for _, x := range st.Proxies {
 				switch {
 				case x.View == nil:
-					t.Add("proxy", actions.Warn, s.Name+"/"+x.Name, "cannot be read; skipped: %v", x.Err)
+					t.Add("proxy/unread", actions.Warn, s.Name+"/"+x.Name, "cannot be read; skipped: %v", x.Err)
 				case slices.Contains(st.Behind, x.Name) && st.Meant != "":
 					p.Behind = append(p.Behind, x.Name)
-					t.Add("proxy", actions.Note, s.Name+"/"+x.Name, "missed the last switch: its users move from %s to %s", x.View.LiveName, st.Meant)
+					t.Add("proxy/late", actions.Note, s.Name+"/"+x.Name, "missed the last switch: its users move from %s to %s", x.View.LiveName, st.Meant)
 				case !x.View.Agrees():
 					p.Proxies = append(p.Proxies, x.Name)
-					t.Add("proxy", actions.Note, s.Name+"/"+x.Name, "sends users to %s, but its saved config says %s: will save %[1]s", x.View.LiveName, x.View.KeptName)
+					t.Add("proxy/unsaved", actions.Note, s.Name+"/"+x.Name, "sends users to %s, but its saved config says %s: will save %[1]s", x.View.LiveName, x.View.KeptName)
 				}
 			}
 			if len(p.Proxies)+len(p.Behind) == 0 && len(t.Findings) > 0 {

@@ -141,7 +141,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		}
 	}
 	if g := service.Gates(service.Runs(ctx, env, s))[service.Deployed{Service: s.Name, Run: p.Will.Run}]; !p.Back && g != nil && g.Status == actions.Failed {
-		t.Add("gate", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), strings.TrimPrefix(g.Error, g.Name+": "))
+		t.Add("gate/failed-before", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), strings.TrimPrefix(g.Error, g.Name+": "))
 	}
 	if !p.Back {
 		p.Ways = t.Gate(ctx, service.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)
@@ -206,15 +206,15 @@ func judge(t *service.Tell, st service.Present, back bool) {
 	from, to := st.Colour(st.Live), st.Colour(st.Live.Other())
 	was, _ := from.Release()
 	will, same := to.Release()
-	t.Add("digest", actions.Note, st.Name, "users move from %s to %s", service.Holds(from.Colour, was), service.Holds(to.Colour, will))
+	t.Add("digest/release", actions.Note, st.Name, "users move from %s to %s", service.Holds(from.Colour, was), service.Holds(to.Colour, will))
 	if was.Digest != "" && was.Digest == will.Digest {
-		t.Add("digest", actions.Note, st.Name, "both colours have the same digest")
+		t.Add("digest/same", actions.Note, st.Name, "both colours have the same digest")
 	}
 	if !known(from) && from.Empty() {
-		t.Add("digest", actions.Warn, st.Name, "the release in %s is unknown, because its engines do not answer: %s may be newer or older", from.Colour, to.Colour)
+		t.Add("digest/unknown", actions.Warn, st.Name, "the release in %s is unknown, because its engines do not answer: %s may be newer or older", from.Colour, to.Colour)
 	}
 	if !same {
-		t.Add("digest", actions.Block, st.Name, "%s runs different releases on different engines: deploy again", to.Colour)
+		t.Add("digest/mixed", actions.Block, st.Name, "%s runs different releases on different engines: deploy again", to.Colour)
 	}
 	if ok, why := to.Up(); !ok {
 		level, serves := actions.Block, ""
@@ -224,7 +224,7 @@ func judge(t *service.Tell, st service.Present, back bool) {
 				level = actions.Warn
 			}
 		}
-		t.Add("health", level, st.Name, "%s is not ready for users: %s%s", to.Colour, why, serves)
+		t.Add("health/not-ready", level, st.Name, "%s is not ready for users: %s%s", to.Colour, why, serves)
 	}
 	Migrations(t, st.Service, to.Migration())
 	t.Addresses(st.Service, to.Colour)
@@ -256,10 +256,10 @@ func serving(st service.Present, c *impact.ColourState) (out []string) {
 // set if the new release includes one.
 func Migrations(t *service.Tell, st impact.Service, contract bool) {
 	if contract {
-		t.Add("migration", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration")
+		t.Add("migration/new", actions.Warn, st.Name, "rollback will not be safe: the new release includes a contract migration")
 	}
 	if st.Colour(st.Live).Migration() {
-		t.Add("migration", actions.Block, st.Name, "%s (live) included a contract migration: the older release may no longer work", st.Live)
+		t.Add("migration/live", actions.Block, st.Name, "%s (live) included a contract migration: the older release may no longer work", st.Live)
 	}
 }
 

@@ -36,7 +36,7 @@ func Guards(w service.World) []actions.Guard {
 		st.Live = p.To
 		var t service.Tell
 		if now, _ := st.Colour(p.From).Release(); now.Digest != "" && now.Digest != p.Was.Digest {
-			t.Add("back", actions.Block, s.Name, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: ringside runs rollback %s",
+			t.Add("back/replaced", actions.Block, s.Name, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: ringside runs rollback %s",
 				p.From, version(now), cmp.Or(version(p.Was), "nothing"), now.Run)
 		}
 		judge(&t, st, true)

@@ -115,7 +115,7 @@ func look(ctx context.Context, c Cluster, policy string) ([]actions.Finding, err
 	if policy != "" && len(names) > 0 && !known {
 		return nil, &actions.ArgumentError{Err: fmt.Errorf("probe: cluster %s has no policy %q; available: %s", name, policy, strings.Join(names, ", "))}
 	}
-	return []actions.Finding{{Guard: "data", Level: actions.Note, Subject: name,
+	return []actions.Finding{{Guard: "data", Key: "test-object", Level: actions.Note, Subject: name,
 		Text: fmt.Sprintf("creates container %s in account %s if it is missing; the test object expires within an hour", swift.NewTestObject(policy).Container, api.Account)}}, nil
 }
 

@@ -189,8 +189,8 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, de
 	if err != nil {
 		return p, nil, "", err
 	}
-	tell := func(guard string, level actions.Level, subject, text string) {
-		findings = append(findings, actions.Finding{Guard: guard, Level: level, Subject: subject, Text: text})
+	tell := func(id string, level actions.Level, subject, text string) {
+		findings = append(findings, actions.NewFinding(id, level, subject, text))
 	}
 	equal := 0
 	for _, repository := range facts.Repositories {
@@ -218,19 +218,19 @@ func look(ctx context.Context, s *registry.Sync, t fleet.Target, only filter, de
 			}
 		}
 		for _, why := range slices.Sorted(maps.Keys(unknown)) {
-			tell("stale", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", fleet.Count(len(unknown[why]), "tag"), fleet.Few(unknown[why], 3), why))
+			tell("stale/uncompared", actions.Warn, t.Name+"/"+repository.Name, fmt.Sprintf("%s cannot be compared and will not be copied: %s: %s", fleet.Count(len(unknown[why]), "tag"), fleet.Few(unknown[why], 3), why))
 		}
 	}
 	refused := p.prepare(ctx, s, facts)
 	for _, repository := range slices.Sorted(maps.Keys(refused)) {
-		tell("repository", actions.Warn, s.To().Spec().Name+"/"+repository, "does not accept pushes; skipped: "+fleet.Reason(refused[repository]))
+		tell("repository/read-only", actions.Warn, s.To().Spec().Name+"/"+repository, "does not accept pushes; skipped: "+fleet.Reason(refused[repository]))
 	}
 	switch most := s.Spec().DeleteExtra; {
 	case len(p.Delete) == 0:
 	case most == 0:
 		return p, nil, "", &actions.ArgumentError{Err: fmt.Errorf("sync %s cannot delete tags: its delete_extra is not set", t.Name)}
 	case len(p.Delete) > most:
-		tell("delete", actions.Block, t.String(), fmt.Sprintf("%d tags would be deleted, but delete_extra allows %d at a time: check that the source is complete", len(p.Delete), most))
+		tell("delete/too-many", actions.Block, t.String(), fmt.Sprintf("%d tags would be deleted, but delete_extra allows %d at a time: check that the source is complete", len(p.Delete), most))
 	}
 	return p, findings, fmt.Sprintf("%s: %s up to date", t.Name, fleet.Count(equal, "tag")), nil
 }

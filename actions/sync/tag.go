@@ -177,7 +177,7 @@ func deleteAction(r Registries) actions.Action {
 				digest, err := reg.Digest(ctx, repository, tag)
 				if registry.IsMissing(err) {
 					notes = append(notes, t.String()+" does not exist")
-					findings = append(findings, actions.Finding{Guard: "state", Level: actions.Note, Subject: t.String(), Text: "does not exist"})
+					findings = append(findings, actions.Finding{Guard: "state", Key: "gone", Level: actions.Note, Subject: t.String(), Text: "does not exist"})
 					continue
 				}
 				if err != nil {

@@ -12,7 +12,7 @@ import (
 
 // Loss is something that goes down, or may go down, when a set of hosts does.
 type Loss struct {
-	Guard   string // the reporting system: "containers"
+	ID      string // the reporting system and what it found, as in a finding: "containers/unread"
 	Level   string // finding level: note, warn or block
 	Subject string // the host, or the cluster, service or engine on it
 	Text    string
@@ -52,7 +52,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		}
 		entry, _ := s.Entry("docker/" + e.Name)
 		facts, _ := entry.Facts.(*docker.Facts)
-		l := Loss{Guard: "containers", Level: "warn", Subject: e.Host}
+		l := Loss{ID: "containers/unread", Level: "warn", Subject: e.Host}
 		var names []string
 		if facts != nil {
 			for _, c := range facts.Containers {
@@ -68,7 +68,7 @@ func containersOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		case len(names) > 0 && Stale(entry, now):
 			l.Text = fmt.Sprintf("ran %s on engine %s when last seen; the engine does not answer now: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case len(names) > 0:
-			l.Text = fmt.Sprintf("runs %s on engine %s: %s", many(len(names), "container", "containers"), e.Name, some(names))
+			l.ID, l.Text = "containers/running", fmt.Sprintf("runs %s on engine %s: %s", many(len(names), "container", "containers"), e.Name, some(names))
 		case Stale(entry, now):
 			l.Text = fmt.Sprintf("runs engine %s, which does not answer; it had no running containers when last seen", e.Name)
 		default:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/backends/bmc"
@@ -87,6 +86,8 @@ type HostGroup struct {
 	ID    string
 	Rack  string // set if hosts in one rack lost the same leg, which suggests a switch fault
 	Hosts []*HostReport
+
+	former string // see Problem.former
 }
 
 // Names returns the hosts as a range.
@@ -112,7 +113,7 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 			}
 		}
 	}
-	groups := map[key]*HostGroup{}
+	groups, taken := map[key]*HostGroup{}, map[string]bool{}
 	for _, r := range reports {
 		for _, f := range r.Findings {
 			k := key{f.Text, spot{r.Site, r.Rack}}
@@ -121,7 +122,13 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 			}
 			g := groups[k]
 			if g == nil {
-				g = &HostGroup{Finding: f, ID: "ssh/" + k.site + "/" + k.rack + "/" + f.Text, Rack: k.rack}
+				g = &HostGroup{Finding: f, Rack: k.rack}
+				g.ID = "ssh/" + k.site + "/" + k.rack + "/" + f.Kind + "/" + f.Key
+				if f.Key == "" || taken[g.ID] {
+					g.ID += "/" + r.Name
+				}
+				taken[g.ID] = true
+				g.former = "ssh/" + k.site + "/" + k.rack + "/" + f.Text
 				if g.Rack != "" {
 					g.Do = fmt.Sprintf("%d hosts in rack %s lost the same leg: check its switch", inRack[k], g.Rack)
 				}
@@ -141,8 +148,7 @@ func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem
 	reports = slices.DeleteFunc(slices.Clone(reports), func(r *HostReport) bool { return quiet[r.Name] != "" })
 	for i, r := range reports {
 		held := func(f survey.Finding) bool {
-			unit, stopped := strings.CutSuffix(f.Text, " is stopped")
-			return stopped && quiet[r.Name+"/"+unit] != ""
+			return f.Unit != "" && quiet[r.Name+"/"+f.Unit] != ""
 		}
 		if slices.ContainsFunc(r.Findings, held) {
 			rest := *r
@@ -154,7 +160,7 @@ func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem
 			continue
 		}
 		first := g.Hosts[0]
-		p := Problem{ID: g.ID, Severity: Warning, System: "hosts", Text: g.Text, Why: cmp.Or(g.Detail, "read over SSH"), Do: g.Do, Since: g.Since, Scope: first.Entry.Source,
+		p := Problem{ID: g.ID, former: g.former, Severity: Warning, System: "hosts", Text: g.Text, Why: cmp.Or(g.Detail, "read over SSH"), Do: g.Do, Since: g.Since, Scope: first.Entry.Source,
 			Subject: fleet.Target{Kind: KindHosts, Name: g.Names(), Site: first.Site, Environment: first.Environment}}
 		if g.Level == survey.Critical {
 			p.Severity = Critical

@@ -23,7 +23,7 @@ func (s Severity) String() string { return [...]string{"", "warning", "critical"
 
 // Problem is something that needs an operator's attention.
 type Problem struct {
-	ID       string // stable for the life of the problem: "docker/unhealthy/ID"
+	ID       string // stable for the life of the problem, and never made of its wording: "docker/unhealthy/ID"
 	Severity Severity
 	System   string // "docker"
 	Subject  fleet.Target
@@ -35,8 +35,12 @@ type Problem struct {
 	Acked    string    // "acknowledged by mika: disk ordered"; "" if unacknowledged
 	Scope    string    // the source that reported it, if different from its subject; see Onset
 
-	dark []string // hosts that this problem leaves without power
+	dark   []string // hosts that this problem leaves without power
+	former string   // the ID that earlier releases stored in acknowledgements, if it differs
 }
+
+// Is reports whether a stored ID means this problem.
+func (p Problem) Is(id string) bool { return id == p.ID || id != "" && id == p.former }
 
 // Line returns Text, marked if the problem is acknowledged.
 func (p Problem) Line() string {

@@ -219,7 +219,7 @@ func TestHostLoss(t *testing.T) {
 		got := ""
 		for _, l := range HostLoss(f, store.State(), []string{"sw001", "sw002"}, noon) {
 			got += l.Text
-			if l.Level != "warn" || l.Guard != "containers" || l.Subject != "sw001" {
+			if l.Level != "warn" || !strings.HasPrefix(l.ID, "containers/") || l.Subject != "sw001" {
 				t.Errorf("%s: %+v", name, l)
 			}
 		}

@@ -31,7 +31,7 @@ func servicesOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Ti
 // serviceLoss returns how losing some of its engines would affect a service. Losing the
 // last live copy in production blocks the plan, so causing an outage requires an override.
 func serviceLoss(svc *Service, away map[string]bool) Loss {
-	l := Loss{Guard: "services", Level: "warn", Subject: svc.Name}
+	l := Loss{ID: "services/unknown", Level: "warn", Subject: svc.Name}
 	if svc.Live == "" {
 		l.Text = "it runs there, and its live colour is unknown: " + svc.Why
 		return l
@@ -45,9 +45,9 @@ func serviceLoss(svc *Service, away map[string]bool) Loss {
 		if svc.Environment == production {
 			l.Level = "block"
 		}
-		l.Text = fmt.Sprintf("goes down: its only healthy live copy (%s) runs on %s", what, some(gone))
+		l.ID, l.Text = "services/outage", fmt.Sprintf("goes down: its only healthy live copy (%s) runs on %s", what, some(gone))
 	case len(gone) > 0:
-		l.Text = fmt.Sprintf("live %s runs there; all users move to %s", what, some(left))
+		l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s runs there; all users move to %s", what, some(left))
 	default:
 		l.idle(svc, away)
 	}
@@ -62,9 +62,9 @@ func (l *Loss) idle(svc *Service, away map[string]bool) {
 	case slices.ContainsFunc(other.Places, func(p Place) bool { return away[p.Engine] && (!p.Known || p.Err != nil) }):
 		l.Text = "it may be running there: cannot read the engine"
 	case len(gone) > 0:
-		l.Text = fmt.Sprintf("no swap or rollback until the host is back: idle %s runs there", strings.TrimSpace(string(other.Colour)+" "+rel.Version))
+		l.ID, l.Text = "services/idle", fmt.Sprintf("no swap or rollback until the host is back: idle %s runs there", strings.TrimSpace(string(other.Colour)+" "+rel.Version))
 	default:
-		l.Level, l.Text = "note", "it can be deployed there, but is not running there now"
+		l.ID, l.Level, l.Text = "services/absent", "note", "it can be deployed there, but is not running there now"
 	}
 }
 
@@ -96,21 +96,21 @@ func LiveLoss(list []Service, containers map[string]bool, effect string) (out []
 				continue
 			}
 			rel, _ := c.Release()
-			l := Loss{Guard: "services", Level: "warn", Subject: svc.Name}
+			l := Loss{ID: "services/unknown", Level: "warn", Subject: svc.Name}
 			left := c.serving(func(p Place) bool { return !takes(p) })
 			name := strings.TrimSpace(string(c.Colour) + " " + rel.Version)
 			switch {
 			case svc.Live == "":
 				l.Text = fmt.Sprintf("%s %s; the live colour is unknown: %s", name, effect, svc.Why)
 			case svc.Live != c.Colour:
-				l.Level, l.Text = "note", fmt.Sprintf("idle %s %s: no swap or rollback to it afterwards. To remove it cleanly: ringside retire", name, effect)
+				l.ID, l.Level, l.Text = "services/idle", "note", fmt.Sprintf("idle %s %s: no swap or rollback to it afterwards. To remove it cleanly: ringside retire", name, effect)
 			case len(left) > 0:
-				l.Text = fmt.Sprintf("live %s %s here; all users move to %s", name, effect, some(left))
+				l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s %s here; all users move to %s", name, effect, some(left))
 			default:
 				if svc.Environment == production {
 					l.Level = "block"
 				}
-				l.Text = fmt.Sprintf("outage: live %s %s and has no other copy; swap to the idle colour first", name, effect)
+				l.ID, l.Text = "services/outage", fmt.Sprintf("outage: live %s %s and has no other copy; swap to the idle colour first", name, effect)
 			}
 			out = append(out, l)
 		}

@@ -56,7 +56,7 @@ func (s *stage) state(read ...string) *watch.State {
 func servicesOnly(list []Loss) string {
 	var out []string
 	for _, l := range list {
-		if l.Guard == "services" {
+		if strings.HasPrefix(l.ID, "services/") {
 			out = append(out, l.Level+" "+l.Subject+": "+l.Text)
 		}
 	}

@@ -217,7 +217,7 @@ func TestPartitionsOn(t *testing.T) {
 	ask := func(hosts ...string) map[string]string {
 		out := map[string]string{}
 		for _, l := range HostLoss(r.fleet, r.store.State(), hosts, time.Now()) {
-			if l.Guard != "partitions" || l.Subject != "objects" {
+			if !strings.HasPrefix(l.ID, "partitions/") || l.Subject != "objects" {
 				t.Errorf("unexpected: %+v", l)
 			}
 			out[l.Level] = l.Text

@@ -19,7 +19,7 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	for _, c := range f.Clusters {
 		o := Cluster(f, c, s, now, nil)
 		if o.Rings == nil {
-			out = append(out, Loss{"partitions", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))})
+			out = append(out, Loss{"partitions/unread", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))})
 			continue
 		}
 		var nodes []string
@@ -33,13 +33,13 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		}
 		for _, b := range o.Rings.Broken {
 			if unknownRing(o, b) {
-				out = append(out, Loss{"partitions", "warn", c.Name, b.Name + " cannot be read: the impact on its partitions is unknown"})
+				out = append(out, Loss{"partitions/unread", "warn", c.Name, b.Name + " cannot be read: the impact on its partitions is unknown"})
 			}
 		}
 		for _, n := range o.Quarantine.Rising {
 			if !slices.Contains(nodes, n.Host) && o.Unhealed(n) {
 				gone := int(n.Facts.Quarantined.Value.New())
-				out = append(out, Loss{"partitions", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", many(gone, "copy was", "copies were"), n.Label())})
+				out = append(out, Loss{"partitions/quarantined", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", many(gone, "copy was", "copies were"), n.Label())})
 			}
 		}
 		effect, _ := o.WhatIf(swift.Selection{Nodes: nodes})
@@ -60,7 +60,7 @@ func unsettled(o *swift.Overview) (out []Loss) {
 		}
 	}
 	if rings != nil {
-		out = append(out, Loss{"partitions", "note", o.Cluster.Name, "not replicated since the last ring push: " + strings.Join(rings, ", ") + "; replicas may still be in their old locations"})
+		out = append(out, Loss{"partitions/unsettled", "note", o.Cluster.Name, "not replicated since the last ring push: " + strings.Join(rings, ", ") + "; replicas may still be in their old locations"})
 	}
 	return out
 }
@@ -83,17 +83,17 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	if len(empty) > 0 {
 		unknown += fmt.Sprintf("; %s still backfilling and %s as down: %s", many(len(empty), "disk is", "disks are"), map[bool]string{true: "counts", false: "count"}[len(empty) == 1], some(diskNames(empty)))
 	}
-	add := func(level, one, several string, f figures, then string) {
+	add := func(key, level, one, several string, f figures, then string) {
 		if f.total > 0 {
-			out = append(out, Loss{"partitions", level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several) + ": " + f.String() + then + unknown})
+			out = append(out, Loss{"partitions/" + key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several) + ": " + f.String() + then + unknown})
 		}
 	}
-	add("block", "becomes unreadable", "become unreadable", lost, "")
-	add("warn", "may become unreadable", "may become unreadable", doubtful, ": some disks hold much less data than others, and no replication pass has been seen on them")
-	add("warn", "falls below primary quorum", "fall below primary quorum", weak, "; "+weak.writes())
-	add("note", "loses a replica", "lose a replica", degraded, "")
+	add("unreadable", "block", "becomes unreadable", "become unreadable", lost, "")
+	add("doubtful", "warn", "may become unreadable", "may become unreadable", doubtful, ": some disks hold much less data than others, and no replication pass has been seen on them")
+	add("quorum", "warn", "falls below primary quorum", "fall below primary quorum", weak, "; "+weak.writes())
+	add("degraded", "note", "loses a replica", "lose a replica", degraded, "")
 	if len(out) == 0 {
-		out = append(out, Loss{"partitions", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes") + ", but no partition loses a replica"})
+		out = append(out, Loss{"partitions/safe", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes") + ", but no partition loses a replica"})
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -16,6 +17,7 @@ import (
 type planRow struct {
 	Type    string `json:"type"` // finding or step
 	Kind    string `json:"kind"` // action ID
+	Key     string `json:"key"`  // what the step does or the guard found, whatever Text says
 	Stage   int    `json:"stage"`
 	Level   string `json:"level"` // for findings: note, warn or block
 	Target  string `json:"target"`
@@ -56,7 +58,7 @@ func planRows(j job) []planRow {
 		if len(p.Targets) > 0 && p.Targets[0].Kind == fleet.KindHost {
 			engine = ""
 		}
-		out = append(out, planRow{Type: "finding", Kind: p.Kind, Level: f.Level.String(), Target: f.Subject, Engine: engine, Text: f.Text, Confirm: asks(p.Confirm)})
+		out = append(out, planRow{Type: "finding", Kind: p.Kind, Key: f.ID(), Level: f.Level.String(), Target: f.Subject, Engine: engine, Text: f.Text, Confirm: asks(p.Confirm)})
 	}
 	run := actions.RunRecord{Steps: j.was, Back: j.undo}
 	if !j.undo {
@@ -64,7 +66,7 @@ func planRows(j job) []planRow {
 	}
 	for _, i := range run.Order() {
 		s := p.Steps[i]
-		r := planRow{Type: "step", Kind: p.Kind, Stage: s.Stage, Target: s.Target.String(), Engine: s.Target.Engine(), Text: s.Name, Confirm: asks(p.Confirm)}
+		r := planRow{Type: "step", Kind: p.Kind, Key: cmp.Or(s.Key, p.Kind), Stage: s.Stage, Target: s.Target.String(), Engine: s.Target.Engine(), Text: s.Name, Confirm: asks(p.Confirm)}
 		if j.undo {
 			r.Text = "undo: " + s.Name
 		}

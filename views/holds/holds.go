@@ -113,7 +113,7 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	}
 	for _, a := range snap.Acks {
 		state := "not reported now: " + a.Text
-		if i := slices.IndexFunc(snap.Problems, func(p impact.Problem) bool { return p.ID == a.Problem }); i >= 0 {
+		if i := slices.IndexFunc(snap.Problems, func(p impact.Problem) bool { return p.Is(a.Problem) }); i >= 0 {
 			state = "still open: " + snap.Problems[i].Text
 			if snap.Problems[i].Acked == "" {
 				state = "now critical, so reported again: " + snap.Problems[i].Text

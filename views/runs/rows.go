@@ -85,6 +85,7 @@ type Step struct {
 	Run      string     `json:"run"`
 	Index    int        `json:"step"`
 	Stage    int        `json:"stage"`
+	Key      string     `json:"key"` // what the step does, whatever its name says
 	Name     string     `json:"name"`
 	Target   string     `json:"target"`
 	Engine   string     `json:"engine"`
@@ -103,7 +104,7 @@ func Steps(r actions.RunRecord, now time.Time) []Step {
 	out := make([]Step, len(r.Steps))
 	for i, s := range r.Steps {
 		out[i] = Step{
-			Run: r.ID, Index: s.Index + 1, Stage: s.Stage, Name: s.Name, Target: s.Target.String(), Engine: s.Target.Engine(),
+			Run: r.ID, Index: s.Index + 1, Stage: s.Stage, Key: s.Key, Name: s.Name, Target: s.Target.String(), Engine: s.Target.Engine(),
 			Status: string(s.Status), Error: s.Error, Started: moment(s.Started), Ended: moment(s.Ended), Final: s.Final,
 			Output: strings.Join(s.Output, "\n"), Log: strings.Join(s.Log, "\n"),
 		}

@@ -13,7 +13,7 @@ import (
 // order. A warning that has since become critical is no longer covered.
 func acknowledge(problems []impact.Problem, acks []actions.Ack, now time.Time) {
 	for _, a := range acks {
-		i := slices.IndexFunc(problems, func(p impact.Problem) bool { return p.ID == a.Problem })
+		i := slices.IndexFunc(problems, func(p impact.Problem) bool { return p.Is(a.Problem) })
 		if i < 0 || !a.Until.After(now) || problems[i].Severity == impact.Critical && !a.Critical {
 			continue
 		}

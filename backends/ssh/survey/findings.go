@@ -41,6 +41,8 @@ const (
 // host-specific information goes in Detail.
 type Finding struct {
 	Kind   string
+	Key    string // which finding of its kind, whatever the wording; "" if only Text tells them apart
+	Unit   string // the unit, if the finding is that it is stopped
 	Level  Level
 	Text   string
 	Detail string
@@ -59,7 +61,7 @@ const (
 func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 	switch conflict := f.Marker.Conflict(h); {
 	case f.markerUnreadable:
-		out = append(out, Finding{Kind: KindMarker, Level: Warning, Text: "marker is not readable", Do: "make " + fleet.MarkerFile + " readable by all"})
+		out = append(out, Finding{Kind: KindMarker, Key: "unread", Level: Warning, Text: "marker is not readable", Do: "make " + fleet.MarkerFile + " readable by all"})
 	case conflict != "":
 		out = append(out, Finding{Kind: KindMarker, Level: Warning, Text: conflict, Detail: string(f.Marker),
 			Do: "find out which is right, then fix ringside.yaml or run ringside hosts stamp"})
@@ -76,7 +78,7 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 		out = append(out, d.findings()...)
 	}
 	if newer(f.Installed, f.Kernel) {
-		out = append(out, Finding{Kind: KindKernel, Level: Warning, Text: "reboot due: runs " + f.Kernel + ", has " + f.Installed})
+		out = append(out, Finding{Kind: KindKernel, Key: f.Kernel + "/" + f.Installed, Level: Warning, Text: "reboot due: runs " + f.Kernel + ", has " + f.Installed})
 	}
 	if delay >= slowStart {
 		out = append(out, Finding{Kind: KindSlow, Level: Note, Text: "slow: commands take seconds to start", Detail: "took " + fleet.Span(delay),
@@ -89,13 +91,13 @@ func judge(h fleet.Host, f *Facts, delay time.Duration) (out []Finding) {
 func (u Unit) findings() []Finding {
 	switch u.State {
 	case Stopped:
-		return []Finding{{Kind: KindUnit, Level: Critical, Text: u.Name + " is stopped", Do: "start it, or put the host on hold if that is intended"}}
+		return []Finding{{Kind: KindUnit, Key: u.Name + "/stopped", Unit: u.Name, Level: Critical, Text: u.Name + " is stopped", Do: "start it, or put the host on hold if that is intended"}}
 	case Frozen:
-		return []Finding{{Kind: KindUnit, Level: Critical, Text: u.Name + " is frozen (SIGSTOP)", Detail: fmt.Sprint("process ", u.PID), Do: "kill -CONT resumes it"}}
+		return []Finding{{Kind: KindUnit, Key: u.Name + "/frozen", Level: Critical, Text: u.Name + " is frozen (SIGSTOP)", Detail: fmt.Sprint("process ", u.PID), Do: "kill -CONT resumes it"}}
 	case Unknown:
 		return []Finding{{Kind: KindUnit, Level: Warning, Text: "cannot check " + u.Name + ": " + u.Why}}
 	case Stale:
-		return []Finding{{Kind: KindStale, Level: Warning, Text: u.Name + " is using an old configuration: restart due", Since: u.Changed,
+		return []Finding{{Kind: KindStale, Key: u.Name, Level: Warning, Text: u.Name + " is using an old configuration: restart due", Since: u.Changed,
 			Detail: u.File + " changed " + fleet.Span(u.Changed.Sub(u.Loaded)) + " after it started"}}
 	}
 	return nil
@@ -105,7 +107,7 @@ func (u Unit) findings() []Finding {
 // swap file can also cause the change.
 func (u Unit) deletions() (out []Finding) {
 	for _, file := range u.Missing {
-		out = append(out, Finding{Kind: KindDeleted, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing, or hidden from this login",
+		out = append(out, Finding{Kind: KindDeleted, Key: u.Name + "/" + file, Level: Warning, Text: u.Name + " lacks " + file, Detail: "it is missing, or hidden from this login",
 			Do: "restore it before the next restart, or remove it from the unit's file list"})
 	}
 	if u.emptied != "" {
@@ -125,7 +127,7 @@ func (b Bond) findings() []Finding {
 		}
 		failures = append(failures, l.Name+": "+fleet.Count(l.Failures, "link failure"))
 	}
-	f := Finding{Kind: KindBond, Level: Warning, Detail: strings.Join(failures, ", "), Do: "check the cable and the switch port"}
+	f := Finding{Kind: KindBond, Key: b.Name + "/" + strings.Join(up, ",") + "/" + strings.Join(down, ","), Level: Warning, Detail: strings.Join(failures, ", "), Do: "check the cable and the switch port"}
 	switch {
 	case up == nil:
 		f.Level, f.Text = Critical, b.Name+" has no link"
@@ -141,12 +143,12 @@ func (b Bond) findings() []Finding {
 }
 
 func (d Disk) findings() []Finding {
-	f := Finding{Kind: KindDisk, Level: Warning, Text: "disk " + d.Mount + " is nearly full", Detail: fmt.Sprintf("%d %% of space and %d %% of inodes used", d.Used, d.Inodes)}
+	f := Finding{Kind: KindDisk, Key: "nearly-full" + d.Mount, Level: Warning, Text: "disk " + d.Mount + " is nearly full", Detail: fmt.Sprintf("%d %% of space and %d %% of inodes used", d.Used, d.Inodes)}
 	switch {
 	case d.Used >= full:
-		f.Level, f.Text = Critical, "disk "+d.Mount+" is full"
+		f.Key, f.Level, f.Text = "full"+d.Mount, Critical, "disk "+d.Mount+" is full"
 	case d.Inodes >= full:
-		f.Level, f.Text = Critical, "disk "+d.Mount+" is out of inodes"
+		f.Key, f.Level, f.Text = "inodes"+d.Mount, Critical, "disk "+d.Mount+" is out of inodes"
 	case d.Full() < NearlyFull:
 		return nil
 	}
