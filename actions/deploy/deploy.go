@@ -132,7 +132,7 @@ func (d *deployment) plan(env *actions.Env, s fleet.Service, p params) (*actions
 		o := on{Engine: e, deployment: d, env: env, s: s, p: p, place: pl}
 		plan.Steps = append(plan.Steps, o.steps()...)
 	}
-	gate := service.Gate{World: service.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways}
+	gate := service.Gate{World: service.Without{World: d.World, Silent: p.Silent}, Service: s, Colour: p.Colour, Digest: p.Release.Digest, Times: s.Gate.Times, Ways: p.Ways, Fresh: true}
 	plan.Steps = append(plan.Steps, gate.Step(stageGate))
 	if p.Swap != nil {
 		more, err := swap.Steps(env, d.World, s, *p.Swap, stageGate+1)

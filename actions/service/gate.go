@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"ringside/actions"
@@ -22,14 +22,13 @@ import (
 
 // Polling intervals of a gate.
 const (
-	gatePace    = 200 * time.Millisecond
-	previewPace = 50 * time.Millisecond
-	endedPace   = 500 * time.Millisecond // for checking whether a container has exited
+	gatePace  = 200 * time.Millisecond
+	endedPace = 500 * time.Millisecond // for checking whether a container has exited
 )
 
 // Gate is the test that a colour must pass before it receives traffic. The colour must be
-// up in every proxy and return consecutive good responses over each route in Ways. Times is
-// the number required.
+// up in every proxy and once it has warmed up, answer a whole sample of test requests well
+// over each route in Ways. Times is the size of that sample, if it is above the minimum.
 type Gate struct {
 	World   World
 	Service fleet.Service
@@ -38,26 +37,29 @@ type Gate struct {
 	Times   int
 	Ways    []Way // if empty, responses are not checked, and the plan warns about it
 	Partial bool  // an engine is unreachable, and the user agreed to use only the others
+	Fresh   bool  // the release has just started, so it gets the configured warm-up
 }
 
 // Step returns the gate as a read-only step.
 func (g Gate) Step(stage int) actions.Step {
-	name := fmt.Sprintf("gate of %s: %s in a row", g.Colour, fleet.Count(g.Times, "good test request"))
+	name := fmt.Sprintf("gate of %s: %s in a row", g.Colour, fleet.Count(g.size(), "good test request"))
 	if len(g.Ways) == 0 {
 		name = fmt.Sprintf("gate of %s: responses not checked", g.Colour)
 	}
-	return Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: g.Service.Gate.Within + 10*time.Second, Key: StepGate, Name: name}, g.pass)
+	// Every part has its own limit: the start, the warm-up, each request and the command.
+	c := g.Service.Gate
+	limit := 2*c.Within + c.Warmup + time.Duration(g.size()+1)*(min(c.Interval, time.Hour)+traffic.AskLimit)
+	return Check(actions.Step{Target: g.Service.Target(), Stage: stage, Timeout: limit, Key: StepGate, Name: name}, g.pass)
 }
 
 // pass waits for good responses, but fails early if a container exits.
 func (g Gate) pass(ctx context.Context, p actions.Progress) error {
-	ctx, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
-	defer cancel()
+	outer := ctx
 	ctx, fail := context.WithCancelCause(ctx)
 	watched := make(chan struct{})
+	restarts := map[string]int{}
 	safe.Go("watch containers during a gate", func() {
 		defer close(watched)
-		restarts := map[string]int{}
 		for retry.Rest(ctx, endedPace, nil) {
 			if err := g.ended(ctx, restarts); err != nil {
 				fail(err)
@@ -67,8 +69,13 @@ func (g Gate) pass(ctx context.Context, p actions.Progress) error {
 	err := g.answers(ctx, p)
 	fail(nil)
 	<-watched
-	var over *endedError
-	if err != nil && errors.As(context.Cause(ctx), &over) {
+	if err == nil {
+		return nil
+	}
+	last, cancel := context.WithTimeout(outer, AnswerLimit)
+	defer cancel()
+	var over *endedError // a request can notice the exit before the next poll does
+	if errors.As(context.Cause(ctx), &over) || errors.As(g.ended(last, restarts), &over) {
 		return fmt.Errorf("%s failed the gate: %w", g.Colour, over)
 	}
 	return err
@@ -116,8 +123,10 @@ func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 	if len(proxies) == 0 {
 		return errors.New("the service no longer has a proxy configured")
 	}
+	starting, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
+	defer cancel()
 	for _, x := range proxies {
-		checked, err := g.ready(ctx, x)
+		checked, err := g.ready(starting, x)
 		if err != nil {
 			return err
 		}
@@ -125,8 +134,7 @@ func (g Gate) answers(ctx context.Context, p actions.Progress) error {
 	}
 	if len(g.Ways) == 0 {
 		p.Log("responses from %s not checked", g.Colour)
-	}
-	if err := g.askAll(ctx, p); err != nil {
+	} else if err := g.sample(ctx, starting, p); err != nil {
 		return err
 	}
 	if c := g.Service.Gate.Command; len(c) > 0 {
@@ -157,7 +165,7 @@ func (g Gate) ready(ctx context.Context, x *traffic.Proxy) (checked string, err 
 			why = err.Error()
 		}
 		if !retry.Rest(ctx, gatePace, nil) {
-			return "", fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, fleet.Span(g.Service.Gate.Within), why+g.elsewhere(ctx, side))
+			return "", fmt.Errorf("%s failed the gate: %s after %s: %s", g.Colour, x.Spec().Name, fleet.Span(g.Service.Gate.Within), why+cmp.Or(g.elsewhere(ctx, side), slowStart))
 		}
 	}
 }
@@ -186,91 +194,10 @@ func (g Gate) elsewhere(ctx context.Context, side traffic.Side) string {
 	return ""
 }
 
-// askAll tests all routes concurrently. Identical failures are reported once.
-func (g Gate) askAll(ctx context.Context, p actions.Progress) error {
-	var wg safe.Group
-	var good atomic.Int64
-	errs := make([]error, len(g.Ways))
-	for i, way := range g.Ways {
-		wg.Go("ask "+way.String(), func() {
-			slowest, err := g.ask(ctx, way, func(n int) { p.Amount(good.Add(int64(n)), int64(len(g.Ways)*g.Times), "requests") })
-			if errs[i] = err; err == nil {
-				p.Log("%s %s: %s, slowest %s", g.Colour, way, fleet.Count(g.Times, "good test request"), fleet.Span(slowest))
-			}
-		})
-	}
-	wg.Wait()
-	var causes []string
-	ways := map[string][]string{}
-	for i, err := range errs {
-		if err == nil {
-			continue
-		}
-		if ways[err.Error()] == nil {
-			causes = append(causes, err.Error())
-		}
-		ways[err.Error()] = append(ways[err.Error()], g.Ways[i].String())
-	}
-	if len(causes) == 0 {
-		return nil
-	}
-	for i, c := range causes {
-		causes[i] = fmt.Sprintf("%s (%s)", c, strings.Join(ways[c], ", "))
-	}
-	return fmt.Errorf("%s failed the gate: %s", g.Colour, strings.Join(causes, "; "))
-}
-
-// ask sends test requests over one route until g.Times consecutive requests succeed. A
-// failure resets the streak. count is called with each change in the streak's length.
-func (g Gate) ask(ctx context.Context, way Way, count func(int)) (slowest time.Duration, err error) {
-	x, err := way.open(ctx, g.World, g.Service, g.Colour)
-	if err != nil {
-		return 0, fmt.Errorf("cannot send test requests: %w", err)
-	}
-	defer x.close()
-	row, last := 0, ""
-	for {
-		a, err := x.ask(ctx)
-		if why := judgeAnswer(g.Service.Gate, a, err); ctx.Err() != nil {
-			break
-		} else if why != "" {
-			count(-row)
-			row, slowest, last = 0, 0, why
-		} else {
-			count(1)
-			row++
-			slowest = max(slowest, a.Took)
-		}
-		if row == g.Times {
-			return slowest, nil
-		}
-		if !retry.Rest(ctx, previewPace, nil) {
-			break
-		}
-	}
-	if last == "" {
-		last = fmt.Sprintf("too few responses within %s", fleet.Span(g.Service.Gate.Within))
-	}
-	return 0, errors.New(last)
-}
-
-// judgeAnswer returns what is wrong with a response, or "" if it is good.
-func judgeAnswer(g fleet.Gate, a traffic.Answer, err error) string {
-	switch {
-	case err != nil:
-		return err.Error()
-	case a.Cached:
-		return fmt.Sprintf("GET %s was served from a cache", g.Path)
-	case a.Status != g.Status:
-		return fmt.Sprintf("GET %s returned %d, expected %d", g.Path, a.Status, g.Status)
-	case g.Latency > 0 && a.Took > g.Latency:
-		return fmt.Sprintf("GET %s took %s, over the limit of %s", g.Path, fleet.Span(a.Took), fleet.Span(g.Latency))
-	}
-	return ""
-}
-
 // command runs the operator's custom check.
 func (g Gate) command(ctx context.Context, p actions.Progress, argv []string) error {
+	ctx, cancel := context.WithTimeout(ctx, g.Service.Gate.Within)
+	defer cancel()
 	var addresses []string
 	for _, e := range g.Service.EnginesOf(g.Colour) {
 		addresses = append(addresses, g.Service.Ports.On(e).Address(g.Colour))
@@ -349,7 +276,7 @@ func Healthy(ctx context.Context, e *docker.Engine, name string, within time.Dur
 			if more {
 				why += probeSaid(ctx, e, name) + lastWords(ctx, e, name)
 			}
-			return fmt.Errorf("%s is not healthy after %s: %s", name, fleet.Span(within), why)
+			return fmt.Errorf("%s is not healthy after %s: %s%s", name, fleet.Span(within), why, slowStart)
 		}
 	}
 }

@@ -36,8 +36,9 @@ func (w Way) String() string {
 
 // asker sends test requests to one colour over one Way.
 type asker struct {
-	ask   func(context.Context) (traffic.Answer, error)
-	close func()
+	ask    func(context.Context) (traffic.Answer, error)
+	close  func()
+	inside uint16 // the container's port, if the requests go straight to a published one
 }
 
 // open returns an asker for w.
@@ -57,7 +58,7 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 				err = fmt.Errorf("the test request was answered by %s, not by %s", cmp.Or(string(a.By), "an unknown server"), c)
 			}
 			return a, err
-		}, func() {}}, nil
+		}, func() {}, 0}, nil
 	}
 	e, ok := world.Engine(w.Engine)
 	if !ok {
@@ -71,18 +72,16 @@ func (w Way) open(ctx context.Context, world World, s fleet.Service, c fleet.Col
 	if err != nil {
 		return asker{}, err
 	}
+	header, err := traffic.GateHeaders(ctx, s.Gate)
+	if err != nil {
+		return asker{}, err
+	}
 	door, err := e.Door(at)
 	if err != nil {
 		return asker{}, err
 	}
-	ask := traffic.At(door.Dial, userHost(s, at.String()))
-	return asker{func(ctx context.Context) (traffic.Answer, error) {
-		a, err := ask(ctx, s.Gate.Path)
-		if err != nil && inside > 0 {
-			err = fmt.Errorf("%w; check that the container listens on port %d, and not only on 127.0.0.1", err, inside)
-		}
-		return a, err
-	}, door.Close}, nil
+	ask := traffic.At(door.Dial, cmp.Or(s.Gate.Host, userHost(s, at.String())), header)
+	return asker{func(ctx context.Context) (traffic.Answer, error) { return ask(ctx, s.Gate.Path) }, door.Close, inside}, nil
 }
 
 // owns checks that the address belongs to one of the colour's containers, since a response
@@ -176,8 +175,8 @@ func wayAt(ctx context.Context, w World, st impact.Service, engine string) (Way,
 	}
 	defer x.close()
 	a, err := x.ask(ctx)
-	if err == nil && a.Status != st.Gate.Status && a.Status < 500 { // a 5xx status would only mean an unhealthy server
-		err = fmt.Errorf("GET %s returns %d when sent directly to live %s: users probably reach it by a different route", st.Gate.Path, a.Status, st.Live)
+	if err == nil && !st.Gate.Accepts(a.Status) && a.Status < 500 { // a 5xx status would only mean an unhealthy server
+		err = fmt.Errorf("GET %s returns %d when sent directly to live %s: users probably reach it by a different route, or it needs gate.host or gate.headers", st.Gate.Path, a.Status, st.Live)
 	}
 	return way, err
 }
@@ -221,6 +220,10 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 // Gate returns the routes over which a gate can test the idle colour, and adds a finding
 // for any engines that would go live untested.
 func (t *Tell) Gate(ctx context.Context, w World, st impact.Service, level actions.Level) []Way {
+	if _, err := traffic.GateHeaders(ctx, st.Gate); err != nil {
+		t.Findings = append(t.Findings, actions.NewFinding("gate/headers", actions.Block, st.Name, fmt.Sprintf("%s cannot be tested: %v", st.Live.Other(), err)))
+		return nil
+	}
 	ways, blind := Ways(ctx, w, st)
 	places := slices.DeleteFunc(slices.Clone(st.Engines), func(e string) bool { return blind[e] == "" })
 	if len(places) == 0 || slices.ContainsFunc(ways, func(w Way) bool { return w.Proxy != "" }) {
@@ -254,7 +257,7 @@ func Taken(ctx context.Context, e *docker.Engine, s fleet.Service, c fleet.Colou
 	defer door.Close()
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
-	if _, err := traffic.At(door.Dial, at.String())(ctx, s.Gate.Path); err == nil {
+	if _, err := traffic.At(door.Dial, at.String(), nil)(ctx, s.Gate.Path); err == nil {
 		return fmt.Errorf("another program is already listening on %s: stop it, or give %s a different port", at, c)
 	}
 	return nil

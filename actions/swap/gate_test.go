@@ -29,7 +29,7 @@ func TestGateAsksTheReleaseItself(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			l, r := newLab(t, shape{gate: fleet.Gate{Path: "/", Within: c.within}, releases: map[string]lab.Release{"team/web:2": c.release}, times: 30})
+			l, r := newLab(t, shape{gate: fleet.Gate{Path: "/", Within: c.within}, releases: map[string]lab.Release{"team/web:2": c.release}})
 			l.Proxies("web")[0].ClosePreviews()
 			p := r.build(t, "service.deploy", actions.Args{"image": "2"})
 			if strings.Contains(said(p.Findings), "warn gate") {

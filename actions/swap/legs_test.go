@@ -16,7 +16,7 @@ import (
 // legLab returns a service with an https endpoint. Release 2 is healthy, 3 declines HTTP/2,
 // and 4 announces HTTP/3 on a closed port.
 func legLab(t *testing.T, passthrough bool, change func(*fleet.Endpoint)) (*lab.Lab, *rig) {
-	o := shape{times: 1, verify: 1, releases: map[string]lab.Release{"team/web:3": {NoHTTP2: true}, "team/web:4": {AltSvc: `h3=":9"`}}}.options()
+	o := shape{verify: 1, releases: map[string]lab.Release{"team/web:3": {NoHTTP2: true}, "team/web:4": {AltSvc: `h3=":9"`}}}.options()
 	o.Engines, o.Services[0].Engines, o.Services[0].Passthrough = o.Engines[:1], []string{"tokyo-1"}, passthrough
 	l, err := lab.Start(o)
 	if err != nil {

@@ -137,7 +137,6 @@ type shape struct {
 	verify      time.Duration
 	releases    map[string]lab.Release
 	compose     string
-	times       int // consecutive test requests; default: 3
 }
 
 func (s shape) options() lab.Options {
@@ -147,7 +146,7 @@ func (s shape) options() lab.Options {
 	if s.verify == 0 {
 		s.verify = 300 * time.Millisecond
 	}
-	s.gate.Times, s.gate.Within = cmp.Or(s.times, 3), cmp.Or(s.gate.Within, patience)
+	s.gate.Within = cmp.Or(s.gate.Within, patience)
 	releases := map[string]lab.Release{"team/web:2": {}, "team/web:3": {}}
 	for k, v := range s.releases {
 		releases[k] = v

@@ -68,7 +68,7 @@ func TestGoesWrong(t *testing.T) {
 			}
 		}},
 		"preview fails": {shape: shape{releases: web(lab.Release{Errors: 100}), gate: fleet.Gate{Path: "/", Within: hopeless}},
-			want: "green failed the gate: GET / returned 500, expected 200 (on tokyo-1, on tokyo-2, through haproxy)"},
+			want: "green failed the gate: GET / returned 500, expected 200 (on tokyo-1, on tokyo-2); not ready after 10 s; if it needs longer to start, raise gate.within"},
 		"preview is slow": {shape: shape{releases: web(lab.Release{Slow: 80 * time.Millisecond}), gate: fleet.Gate{Path: "/", Latency: 40 * time.Millisecond, Within: hopeless}},
 			want: "over the limit of 40 ms"},
 		"sick after the switch": {shape: shape{releases: web(lab.Release{SickAfter: 10}), verify: patience}, errors: true,

@@ -167,7 +167,7 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case err == nil && a.Status == v.s.Gate.Status:
+	case err == nil && v.s.Gate.Accepts(a.Status):
 		v.bad = 0
 		return nil
 	}
@@ -177,7 +177,7 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("GET %s through %s returned %d, expected %d", v.s.Gate.Path, x.Spec().Name, a.Status, v.s.Gate.Status)
+	return fmt.Errorf("GET %s through %s returned %d, expected %s", v.s.Gate.Path, x.Spec().Name, a.Status, v.s.Gate.Expected())
 }
 
 // health checks the containers on each engine. An unreachable engine does not trigger a

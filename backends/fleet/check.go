@@ -21,6 +21,7 @@ type value struct {
 	at    Position
 	text  string
 	num   int
+	upTo  int // the end of a range that starts at num
 	yes   bool
 	keys  []key    // object, dict
 	items []*value // the value of each key, or the entries of a list (including kindTexts)
@@ -354,6 +355,16 @@ func (c *checker) checkText(n ast.Node, s *shape, name string, v *value) bool {
 }
 
 func (c *checker) checkNumber(n ast.Node, s *shape, name string, v *value) bool {
+	if text, ok := n.(*ast.StringNode); ok && s.ranges && strings.Contains(text.Value, "-") {
+		if m := rangeSyntax.re().FindStringSubmatch(text.Value); m != nil {
+			v.num, _ = strconv.Atoi(m[1])
+			v.upTo, _ = strconv.Atoi(m[2])
+		}
+		if ok = s.min <= v.num && v.num <= v.upTo && v.upTo <= s.max; !ok {
+			c.add(v.at, "", "%s must be a number or a range LOW-HIGH, between %d and %d", name, s.min, s.max)
+		}
+		return ok
+	}
 	i, ok := n.(*ast.IntegerNode)
 	if !ok {
 		c.wrong(n, s, name, v.at)

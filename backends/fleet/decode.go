@@ -100,16 +100,17 @@ func (d *decoder) credentials(v *value) {
 	}
 	for i, k := range v.keys {
 		c := v.items[i]
-		p := c.get("password")
-		s := Secret{Env: p.str("env"), Command: p.get("command").texts()}
-		if file := p.str("file"); file != "" {
-			s.File = d.path(file)
-		}
-		if cmd := p.get("command"); cmd != nil && cmd.text != "" {
-			s.Command = []string{"sh", "-c", cmd.text}
-		}
-		d.fleet.Credentials[k.name] = Credential{Name: k.name, Username: c.str("username"), Password: s, Where: k.at}
+		d.fleet.Credentials[k.name] = Credential{Name: k.name, Username: c.str("username"), Password: d.secret(c.get("password")), Where: k.at}
 	}
+}
+
+// secret decodes the source of a secret.
+func (d *decoder) secret(v *value) Secret {
+	s := Secret{Env: v.str("env"), Command: command(v.get("command"))}
+	if file := v.str("file"); file != "" {
+		s.File = d.path(file)
+	}
+	return s
 }
 
 // credentialOf returns the credential name under key, checking that it exists.

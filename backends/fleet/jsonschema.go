@@ -59,6 +59,9 @@ func (s *shape) jsonSchema() map[string]any {
 			break
 		}
 		out["minimum"], out["maximum"] = s.min, s.max
+		if s.ranges {
+			out["type"], out["pattern"] = []string{"integer", "string"}, rangeSyntax.re().String()
+		}
 	case kindText:
 		s.jsonText(out)
 	case kindMany:

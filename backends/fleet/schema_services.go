@@ -60,18 +60,6 @@ var ports = &shape{kind: kindObject, doc: "Fixed host port of each colour, match
 			doc: "Port overrides, by engine name."}},
 	}, publish...)}
 
-var gate = &shape{kind: kindObject, empty: true, doc: "Checks that a colour must pass before it gets traffic.", fields: []field{
-	{name: "path", shape: &shape{kind: kindText, syntax: written(`^/[!-~]*$`, "a path such as /healthz"), max: 1024, doc: "Path of the test requests. Default: /."}},
-	{name: "status", shape: &shape{kind: kindNumber, min: 100, max: 599, doc: "Expected HTTP status. Default: 200."}},
-	{name: "times", shape: &shape{kind: kindNumber, min: 1, max: 10000, doc: "Consecutive successful responses required. Default: 3."}},
-	{name: "within", shape: span("Time limit for the gate, from the start of the container. Default: 60s.")},
-	{name: "latency", shape: span("Maximum response time.")},
-	{name: "errors", shape: &shape{kind: kindNumber, min: 0, max: 100,
-		doc: "Allowed error rate above the old colour's, in percentage points. Default: 1."}},
-	{name: "command", shape: &shape{kind: kindTexts, min: 1, lines: true,
-		doc: "Command that must exit with status 0: a list of arguments, or a string for sh -c. It gets RINGSIDE_SERVICE, RINGSIDE_COLOUR, RINGSIDE_DIGEST and RINGSIDE_ADDRESSES."}},
-}}
-
 var traffic = &shape{kind: kindMany, min: 1, doc: "The proxy in front of the service, or a list of proxies to switch in order.",
 	of: &shape{kind: kindObject, doc: "One proxy.", one: []string{"haproxy", "caddy", "nginx", "traefik"}, fields: []field{
 		{name: "name", shape: &shape{kind: kindText, syntax: serviceSyntax, max: 40, doc: "Name of the proxy. Default: its kind."}},

@@ -98,17 +98,6 @@ func (p Ports) On(engine string) Publish {
 	return p.Publish
 }
 
-// Gate holds the checks that a colour must pass before it gets traffic.
-type Gate struct {
-	Path    string
-	Status  int           // expected HTTP status
-	Times   int           // consecutive successes required
-	Within  time.Duration // overall time limit, including the health check
-	Latency time.Duration // maximum response time; 0 means no limit
-	Errors  int           // allowed error rate above the old colour's, in percent
-	Command []string      // optional extra check; must exit with status 0
-}
-
 // Traffic is one proxy in front of a service. Exactly one of the proxy-specific fields is
 // set.
 type Traffic struct {

@@ -14,12 +14,9 @@ import (
 
 // Service defaults.
 const (
-	defaultWithin = time.Minute
 	defaultVerify = 30 * time.Second
 	defaultDrain  = 30 * time.Second
 	defaultHold   = 30 * time.Minute
-	defaultTimes  = 3
-	defaultErrors = 1 // percent
 
 	// PreviewHeader routes a request to a given colour, regardless of which one is live.
 	PreviewHeader = "X-Ops-Preview"
@@ -58,12 +55,12 @@ func (d *decoder) service(v *value, t *taken) {
 		}
 	}
 	d.ports(v.get("ports"), &s, t)
-	d.gate(v.get("gate"), &s)
 	for _, p := range v.get("traffic").list() {
 		if p != nil {
 			d.traffic(p, &s, t)
 		}
 	}
+	d.gate(v.get("gate"), &s)
 	d.fleet.Services = append(d.fleet.Services, s)
 }
 
@@ -180,14 +177,6 @@ func (d *decoder) publish(v *value) Publish {
 		d.add(v.get("ip").at, "", "ip must be an IP address")
 	}
 	return p
-}
-
-func (d *decoder) gate(v *value, s *Service) {
-	s.Gate = Gate{Path: cmp.Or(v.str("path"), "/"), Status: cmp.Or(v.number("status"), 200), Times: cmp.Or(v.number("times"), defaultTimes),
-		Within: d.span(v, "within", defaultWithin), Latency: d.span(v, "latency", 0), Errors: defaultErrors, Command: command(v.get("command"))}
-	if v.get("errors") != nil {
-		s.Gate.Errors = v.number("errors")
-	}
 }
 
 // command decodes a list of arguments or a shell command string.

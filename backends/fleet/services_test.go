@@ -17,7 +17,8 @@ func TestServices(t *testing.T) {
 		t.Fatalf("%d services", len(f.Services))
 	}
 	web := f.Services[0]
-	equal(t, "gate", web.Gate, Gate{Path: "/healthz", Status: 204, Times: 10, Within: 2 * time.Minute, Latency: 500 * time.Millisecond, Command: []string{"sh", "-c", "curl -f x | grep y"}})
+	equal(t, "gate", web.Gate, Gate{Path: "/healthz", Host: "web.example", Headers: []Header{{Name: "X-Forwarded-Proto", Value: "https"}, {Name: "Authorization", Secret: Secret{Env: "TOKEN"}}},
+		Status: 204, StatusTo: 299, Times: 10, Interval: 50 * time.Millisecond, Within: 2 * time.Minute, Latency: 500 * time.Millisecond, Command: []string{"sh", "-c", "curl -f x | grep y"}})
 	equal(t, "times", []time.Duration{web.Verify, web.Drain, web.Hold}, []time.Duration{90 * time.Second, 0, time.Hour})
 	equal(t, "blue in tokyo", web.Ports.On("tokyo-1").Address(Blue), "127.0.0.1:19001")
 	equal(t, "green in shanghai", web.Ports.On("shanghai-1").Address(Green), "10.0.0.9:9002")
@@ -31,7 +32,7 @@ func TestServices(t *testing.T) {
 		Caddy: &Caddy{"http://127.0.0.1:2019", "web_up", []string{"127.0.0.1:19001"}, []string{"127.0.0.1:19002"}}, Where: web.Traffic[2].Where})
 	equal(t, "key is host", web.Traffic[0].Host, "web.example")
 	api := f.Services[1]
-	equal(t, "defaults", api.Gate, Gate{Path: "/", Status: 200, Times: 3, Within: time.Minute, Errors: 1})
+	equal(t, "defaults", api.Gate, Gate{Path: "/", Status: 200, Times: 35, Interval: 50 * time.Millisecond, Within: time.Minute, Errors: 1})
 	equal(t, "environment of its engine", api.Environment, "development")
 	equal(t, "nginx", *api.Traffic[0].Nginx, Nginx{Include: "/etc/nginx/up/api.conf", Upstream: "api", Config: "/etc/nginx/nginx.conf", PID: nginxPID, Tells: "X-Upstream", Blue: []string{"a:1", "b:1"}, Green: []string{"a:2", "b:2"}})
 	equal(t, "compose service", api.Compose, Compose{"/srv/api/compose.yaml", "api"})
@@ -56,6 +57,9 @@ func TestServiceProblems(t *testing.T) {
 		"same switch":         {with(begin + "traffic: {haproxy: " + hap + "}}\n- {name: api, engines: ok, image: a, compose: {file: c}, ports: {blue: 3, green: 4}, traffic: {haproxy: " + hap + "}}"), `service "web" already uses this switch`},
 		"same colours":        {proxy("{haproxy: {socket: /s, map: /m, key: k, blue: b, green: b}}"), `blue and green are both "b": a swap would change nothing`},
 		"two kinds":           {proxy("{haproxy: " + hap + ", nginx: {include: i, upstream: u, blue: b, green: g}}"), `has both "haproxy" and "nginx"`},
+		"status upside down":  {one("gate: {status: 299-200}, traffic: {haproxy: " + hap + "}"), `status must be a number or a range LOW-HIGH, between 100 and 599`},
+		"host as header":      {one("gate: {headers: {host: a}}, traffic: {haproxy: " + hap + "}"), `Host cannot be set here`},
+		"preview header":      {one("gate: {headers: {x-ops-preview: blue}}, traffic: {haproxy: " + hap + "}"), `X-Ops-Preview selects the colour`},
 		"no proxy":            {proxy("[]"), `traffic must not be empty`},
 		"proxy names":         {proxy("[{haproxy: " + hap + "}, {haproxy: {socket: /t, map: /m, key: k, blue: b, green: g}}]"), `two proxies of this service are named "haproxy"`},
 		"unknown proxy":       {proxy("{haprox: " + hap + "}"), `unknown key "haprox" (did you mean "haproxy"?)`},

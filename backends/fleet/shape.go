@@ -38,6 +38,7 @@ type shape struct {
 	of     *shape   // dict, list, many
 	enum   []string // text
 	only   []int    // number: allowed values, instead of min and max
+	ranges bool     // number: may also be a range, such as 200-299
 	syntax *syntax  // text, texts
 	lines  bool     // text, texts: may span several lines
 	hidden bool     // might hold a secret by mistake, so never quote its value or keys
@@ -85,6 +86,8 @@ type syntax struct {
 	re   func() *regexp.Regexp // compiles on first use, to keep startup fast
 	says string                // completes "must be …"
 }
+
+var rangeSyntax = written(`^([0-9]{1,9})-([0-9]{1,9})$`, "a range")
 
 func written(pattern, says string) *syntax {
 	return &syntax{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) }), says}

@@ -13,7 +13,7 @@ const servicesExample = `services:
     image: registry.example:5000/team/web
     compose: {file: web/compose.yaml, service: web}
     ports: {container: 8080, blue: 19001, green: 19002}
-    gate: {path: /healthz, status: 200, times: 10, within: 60s}
+    gate: {path: /healthz, status: 200, times: 35, within: 60s}
     traffic:
       url: "http://127.0.0.1:8000"
       haproxy: {socket: /run/haproxy/admin.sock, map: /etc/haproxy/colour.map, key: web.example, blue: be_web_blue, green: be_web_green}
@@ -36,9 +36,7 @@ func (w *writer) service(s Service) {
 		w.fields(kv{"images", raw(flow(images...))})
 	}
 	w.fields(kv{"compose", raw(flow(kv{"file", s.Compose.File}, kv{"service", s.Compose.Service}))}, kv{"ports", raw(flow(portFields(s.Ports)...))})
-	g := s.Gate
-	w.fields(kv{"gate", raw(flow(kv{"path", g.Path}, kv{"status", g.Status}, kv{"times", g.Times}, kv{"within", span0(g.Within)},
-		kv{"latency", span0(g.Latency)}, kv{"errors", raw(strconv.Itoa(g.Errors))}, kv{"command", g.Command}))})
+	w.fields(kv{"gate", raw(flow(gateFields(s.Gate)...))})
 	w.fields(kv{"verify", span1(s.Verify)}, kv{"drain", span1(s.Drain)}, kv{"hold", span1(s.Hold)})
 	w.line("    traffic:")
 	for _, t := range s.Traffic {

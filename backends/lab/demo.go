@@ -3,6 +3,8 @@ package lab
 import (
 	"slices"
 	"time"
+
+	"ringside/backends/fleet"
 )
 
 var siteNotes = map[string]string{"tokyo": "東京", "shanghai": "上海"}
@@ -206,9 +208,12 @@ func Demo() []EngineOptions {
 // demoServices are the demo's services. The first has both colours running, so it can be
 // swapped immediately. The tags in demoReleases exercise every action.
 var demoServices = []ServiceOptions{
-	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Rate: 8, Wavy: true, Verify: 5 * time.Second},
-	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Rate: 5, Wavy: true, Passthrough: true},
+	{Name: "web", Engines: []string{"tokyo-1"}, Image: tokyo + "team/web", Gate: demoGate, Rate: 8, Wavy: true, Verify: 5 * time.Second},
+	{Name: "search", Engines: []string{"tokyo-2"}, Image: tokyo + "team/api", Gate: demoGate, Rate: 5, Wavy: true, Passthrough: true},
 }
+
+// demoGate takes about half a second: long enough to see.
+var demoGate = fleet.Gate{Interval: 12 * time.Millisecond}
 
 // demoReleases are tags that a presenter can deploy.
 var demoReleases = map[string]Release{

@@ -243,7 +243,7 @@ func (l *Lab) fleetServices(engines []fleet.Engine) (out []fleet.Service) {
 
 func (s *labService) gate() fleet.Gate {
 	g := s.Gate
-	g.Path, g.Status, g.Times = cmp.Or(g.Path, "/healthz"), cmp.Or(g.Status, 200), cmp.Or(g.Times, 10)
+	g.Path, g.Status, g.Times = cmp.Or(g.Path, "/healthz"), cmp.Or(g.Status, 200), cmp.Or(g.Times, fleet.LeastSample)
 	g.Within, g.Errors = cmp.Or(g.Within, 30*time.Second), cmp.Or(g.Errors, 1)
 	return g
 }

@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -17,8 +18,8 @@ import (
 	"ringside/backends/fleet/bound"
 )
 
-// askLimit is the timeout for one test request.
-const askLimit = 10 * time.Second
+// AskLimit is the timeout for one test request.
+const AskLimit = 10 * time.Second
 
 // Answer is a service's response, through a proxy or directly from a colour.
 type Answer struct {
@@ -35,13 +36,13 @@ func (p *Proxy) Asks() bool { return p.spec.URL != "" }
 // Preview sends a test request to colour c through the proxy, regardless of which colour is
 // live. Only Answer.By shows whether the proxy honoured the preview header.
 func (p *Proxy) Preview(ctx context.Context, c fleet.Colour, path string) (Answer, error) {
-	a, err := p.ask(ctx, path, p.spec.Preview, string(c))
+	a, err := p.test(ctx, path, c)
 	return a, p.fail(fmt.Sprintf("test request to %s", c), err)
 }
 
 // Probe sends a test request the way a user would send a real one.
 func (p *Proxy) Probe(ctx context.Context, path string) (Answer, error) {
-	a, err := p.ask(ctx, path, "", "")
+	a, err := p.test(ctx, path, "")
 	return a, p.fail("probe", err)
 }
 
@@ -53,14 +54,29 @@ func (p *Proxy) tells(ctx context.Context, header string) (string, error) {
 	if !p.Asks() {
 		return "", fmt.Errorf("cannot check the header %s: the proxy has no URL configured", header)
 	}
-	a, err := p.ask(ctx, p.gate.Path, "", "")
+	a, err := p.ask(ctx, p.gate.Path, nil)
 	if err != nil {
 		return "", unanswered{bare(err)}
 	}
 	return fleet.Clean(a.Header.Get(header)), nil
 }
 
-func (p *Proxy) ask(ctx context.Context, path, header, value string) (Answer, error) {
+// hostHeader returns the Host header of requests through the proxy, or "" for the URL's host.
+func (p *Proxy) hostHeader() string { return cmp.Or(p.spec.Host, p.gate.Host) }
+
+// test sends a request with the gate's headers, and with the preview header unless c is "".
+func (p *Proxy) test(ctx context.Context, path string, c fleet.Colour) (Answer, error) {
+	header, err := p.headers.get(ctx, p.gate)
+	if err != nil {
+		return Answer{}, &reason{why: err.Error()}
+	}
+	if c != "" {
+		header.Set(p.spec.Preview, string(c))
+	}
+	return p.ask(ctx, path, header)
+}
+
+func (p *Proxy) ask(ctx context.Context, path string, header http.Header) (Answer, error) {
 	if !p.Asks() {
 		return Answer{}, &reason{why: "cannot send test requests: the proxy has no URL configured", hint: "add url: http://host:port"}
 	}
@@ -68,10 +84,7 @@ func (p *Proxy) ask(ctx context.Context, path, header, value string) (Answer, er
 	if err != nil {
 		return Answer{}, err
 	}
-	q := question{url: strings.TrimSuffix(p.spec.URL, "/") + path, host: p.spec.Host, tls: conf}
-	if header != "" {
-		q.header = http.Header{http.CanonicalHeaderKey(header): {value}}
-	}
+	q := question{url: strings.TrimSuffix(p.spec.URL, "/") + path, host: p.hostHeader(), header: header, tls: conf}
 	a, err := q.ask(ctx)
 	a.By = p.signed(a.Header)
 	return a, err
@@ -83,15 +96,15 @@ var speeches = []string{"http", "https", "h2c"}
 
 // At returns a function that sends requests directly to the server behind dial, bypassing
 // any proxy and using the first protocol that works. Certificates are not verified, since
-// proxies rarely verify them either and nothing secret is sent.
-func At(dial func(context.Context) (net.Conn, error), host string) func(ctx context.Context, path string) (Answer, error) {
+// proxies rarely verify them either. Pass a secret header only if you know whose port it is.
+func At(dial func(context.Context) (net.Conn, error), host string, header http.Header) func(ctx context.Context, path string) (Answer, error) {
 	known := ""
 	return func(ctx context.Context, path string) (first Answer, err error) {
 		if known != "" {
-			return askAs(ctx, dial, known, host, path)
+			return askAs(ctx, dial, known, host, path, header)
 		}
 		for i, speech := range speeches {
-			a, failed := askAs(ctx, dial, speech, host, path)
+			a, failed := askAs(ctx, dial, speech, host, path, header)
 			if failed == nil && a.Status != http.StatusBadRequest { // TLS servers answer plain HTTP with 400
 				known = speech
 				return a, nil
@@ -104,8 +117,8 @@ func At(dial func(context.Context) (net.Conn, error), host string) func(ctx cont
 	}
 }
 
-func askAs(ctx context.Context, dial func(context.Context) (net.Conn, error), speech, host, path string) (Answer, error) {
-	q := question{url: "http://" + host + path, dial: dial, h2c: speech == "h2c"}
+func askAs(ctx context.Context, dial func(context.Context) (net.Conn, error), speech, host, path string, header http.Header) (Answer, error) {
+	q := question{url: "http://" + host + path, header: header, dial: dial, h2c: speech == "h2c"}
 	if speech == "https" {
 		name, _, _ := strings.Cut(host, ":")
 		q.url, q.tls = "https://"+host+path, &tls.Config{MinVersion: tls.VersionTLS12, ServerName: name, InsecureSkipVerify: true}
@@ -134,7 +147,7 @@ var cacheSigns = map[string]string{"Age": "", "Cache-Status": "hit", "X-Cache": 
 // ask sends one request on a fresh connection, since a reused one could still go to the
 // previous colour. It does not follow redirects, which could lead to the live colour.
 func (q question) ask(ctx context.Context) (Answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, AskLimit)
 	defer cancel()
 	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true, TLSClientConfig: q.tls, Proxy: nil, Protocols: new(http.Protocols)}
 	t.Protocols.SetHTTP1(!q.h2c)
@@ -205,8 +218,8 @@ func (p *Proxy) tlsConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: u.Hostname()}
-	if p.spec.Host != "" {
-		conf.ServerName, _, _ = strings.Cut(p.spec.Host, ":")
+	if p.hostHeader() != "" {
+		conf.ServerName, _, _ = strings.Cut(p.hostHeader(), ":")
 	}
 	if p.spec.CA == "" {
 		return conf, nil

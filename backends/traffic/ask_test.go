@@ -51,7 +51,7 @@ func TestAt(t *testing.T) {
 				status int
 				cached bool
 			}{"/": {200, false}, "/moved": {302, false}, "/cached": {200, true}, "/hit": {200, true}} {
-				a, err := At(dial, "web.example")(t.Context(), path)
+				a, err := At(dial, "web.example", nil)(t.Context(), path)
 				if err != nil || a.Status != want.status || a.Cached != want.cached {
 					t.Errorf("%s: %+v, %v", path, a, err)
 				}

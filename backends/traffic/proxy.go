@@ -43,6 +43,7 @@ type Proxy struct {
 	service string
 	spec    fleet.Traffic
 	gate    fleet.Gate
+	headers headerCache
 	drv     driver
 	host    *ssh.Host // nil if it runs on this machine
 	refresh chan struct{}

@@ -58,7 +58,7 @@ func TestReleases(t *testing.T) {
 		{"deploy web 2 --dry-run", ExitPlanned, ""},
 		{"deploy web missing --yes --reason x", ExitFailed, "no engine can pull team/web:missing"},
 		{"deploy web ill --yes --reason x", ExitFailed, "it is unhealthy"},
-		{"deploy web 2 --yes --reason release", ExitDone, "gate of green: 2 good test requests in a row"},
+		{"deploy web 2 --yes --reason release", ExitDone, "gate of green: 35 good test requests in a row"},
 		{"swap web --read-only", ExitBlocked, "read-only"},
 		{"containers stop web-blue --yes --reason x", ExitBlocked, "live blue 1 goes down and has no other copy"},
 		{"swap web --yes --reason release", ExitDone, "watch green for 200 ms"},

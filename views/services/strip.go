@@ -17,7 +17,7 @@ import (
 // phases maps step keys to their labels in the strip.
 var phases = map[string]string{
 	service.StepBuild: "build", service.StepPush: "build", syncs.StepCopy: "copy", service.StepPull: "pull",
-	service.StepCreate: "start", service.StepStart: "start", service.StepHealthy: "start",
+	service.StepDisarm: "start", service.StepCreate: "start", service.StepStart: "start", service.StepHealthy: "start",
 	service.StepClaim: "gate", service.StepGate: "gate", service.StepUp: "gate", service.StepLegsBefore: "gate", service.StepStillLive: "gate",
 	service.StepSwitch: "switch", service.StepSwitchAgain: "switch", service.StepFollow: "switch",
 	service.StepLegsAfter: "watch", service.StepWatch: "watch", service.StepDrain: "drain", service.StepKeep: "keep",

@@ -47,7 +47,7 @@ services:
       blue: 19001
       green: 19002
       engines: {shanghai-1: {ip: 10.0.0.9, blue: 9001, green: 9002}}
-    gate: {path: /healthz, status: 204, times: 10, within: 2m, latency: 500ms, errors: 0, command: "curl -f x | grep y"}
+    gate: {path: /healthz, status: 204-299, host: web.example, headers: {x-forwarded-proto: https, Authorization: {env: TOKEN}}, times: 10, within: 2m, latency: 500ms, errors: 0, command: "curl -f x | grep y"}
     verify: 1m30s
     drain: 0s
     hold: 1h
