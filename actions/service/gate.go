@@ -293,10 +293,13 @@ func lastWords(ctx context.Context, e *docker.Engine, name string) string {
 	const lines = 4
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
 	defer cancel()
-	var said []string
-	err := e.Logs(ctx, name, docker.LogOptions{Tail: lines, Stdout: true, Stderr: true}, func(l docker.LogLine) { said = append(said, l.Text) })
-	if err != nil || len(said) == 0 {
+	read, err := e.LastLog(ctx, name, lines, docker.MaxLogLine*lines)
+	if err != nil || len(read) == 0 {
 		return ""
+	}
+	var said []string
+	for _, l := range read {
+		said = append(said, l.Text)
 	}
 	return "; last log lines: " + strings.Join(said, " | ")
 }

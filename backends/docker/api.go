@@ -2,7 +2,6 @@ package docker
 
 import (
 	"io"
-	"strings"
 	"time"
 )
 
@@ -22,7 +21,7 @@ type Detail struct {
 	At                      time.Time
 	Plain                   *Detail // the unmasked version; nil in Plain itself
 
-	repeated *strings.Replacer // masks the values of secret variables in other text
+	hide func(string) string // masks the container's secrets in other text
 }
 
 // EnvVar is an environment variable. Secret is true if any part of its value is masked.

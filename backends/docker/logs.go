@@ -14,9 +14,9 @@ import (
 	"ringside/backends/fleet/safe"
 )
 
-// Logs reads a container's log and calls line for each complete line. It returns nil at the
-// end of the log, or when ctx is done in follow mode. If neither stream is selected, both
-// are read.
+// Logs reads a container's log and calls line for each complete line, with the container's own
+// secrets masked. It returns nil at the end of the log, or when ctx is done in follow mode.
+// If neither stream is selected, both are read.
 //
 // In follow mode, a dead engine looks the same as a quiet container, so Logs pings the
 // engine periodically and returns an error if it stops responding.
@@ -61,7 +61,11 @@ func (e *Engine) Logs(ctx context.Context, id string, o LogOptions, line func(Lo
 	if in.Container.Config != nil && in.Container.Config.Tty {
 		read = raw
 	}
-	err = read(r, line)
+	hide := secretsOf(in.Container.Config)
+	err = read(r, func(l LogLine) {
+		l.Text = hide(l.Text)
+		line(l)
+	})
 	if o.Follow && asked.Err() != nil {
 		return nil
 	}
@@ -96,16 +100,12 @@ func unix(t time.Time) string {
 }
 
 // LastLog returns the tail of a container's log for archiving, limited to the given number
-// of lines and about size bytes, with the container's secrets masked. On error, it also
-// returns the lines read so far.
+// of lines and about size bytes, and also masks whatever looks like a secret. On error,
+// it also returns the lines read so far.
 func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]LogLine, error) {
-	d, err := e.Inspect(ctx, id)
-	if err != nil {
-		return nil, err
-	}
 	var out []LogLine
 	held := 0
-	err = e.Logs(ctx, id, LogOptions{Tail: lines}, func(l LogLine) {
+	err := e.Logs(ctx, id, LogOptions{Tail: lines}, func(l LogLine) {
 		out, held = append(out, l), held+len(l.Text)
 		for len(out) > lines || held > size && len(out) > 1 {
 			held -= len(out[0].Text)
@@ -113,7 +113,7 @@ func (e *Engine) LastLog(ctx context.Context, id string, lines, size int) ([]Log
 		}
 	})
 	for i, l := range out { // mask before truncating, or part of a secret could leak
-		l.Text = d.Hide(redact.Text(l.Text))
+		l.Text = redact.Text(l.Text)
 		if over := len(l.Text) - size; over > 0 {
 			l.Text, l.Cut = strings.ToValidUTF8(l.Text[:size], ""), l.Cut+over
 		}

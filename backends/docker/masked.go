@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"ringside/backends/fleet/hush"
+	"github.com/moby/moby/api/types/container"
+
 	"ringside/backends/fleet/redact"
 )
 
@@ -16,16 +17,16 @@ import (
 func (d *Detail) Masked() *Detail {
 	out := *d
 	out.Plain = d
-	var pairs []string
+	conf := &container.Config{Entrypoint: d.Entrypoint, Cmd: d.Cmd}
+	for _, v := range d.Env {
+		conf.Env = append(conf.Env, v.Name+"="+v.Value)
+	}
+	out.hide = secretsOf(conf)
 	out.Env = slices.Clone(d.Env)
 	for i, v := range d.Env {
 		shown := redact.Value(v.Name, v.Value, true)
 		out.Env[i].Value, out.Env[i].Secret = shown, shown != v.Value
-		if shown == hush.Masked && !hush.Common(v.Value) {
-			pairs = append(pairs, v.Value, hush.Masked) // the value may also appear in a command line
-		}
 	}
-	out.repeated = strings.NewReplacer(pairs...)
 	out.Command = out.Hide(redact.Command(d.Command))
 	out.Entrypoint, out.Cmd = out.command(d.Entrypoint, d.Cmd)
 	out.HealthTest, _ = out.command(d.HealthTest, nil)
@@ -41,12 +42,12 @@ func (d *Detail) Masked() *Detail {
 	return &out
 }
 
-// Hide masks the values of secret variables in other text about the container.
+// Hide masks the container's secrets in other text about it.
 func (d *Detail) Hide(text string) string {
-	if d.repeated == nil {
+	if d.hide == nil {
 		return text
 	}
-	return d.repeated.Replace(text)
+	return d.hide(text)
 }
 
 // command masks two parts of one command together, because the program named in the first

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/moby/moby/api/types/container"
+
 	"ringside/backends/fleet/hush"
 )
 
@@ -33,6 +35,27 @@ func TestSecretsInEngineErrors(t *testing.T) {
 		err := e.Restart(t.Context(), fakeID(0), nil)
 		if err == nil || strings.Contains(err.Error(), "S3") || !strings.Contains(err.Error(), hush.Masked) {
 			t.Errorf("%s\nis shown as %v", said, err)
+		}
+	}
+}
+
+// A container's log is masked with its own secrets, however the program repeats them.
+func TestOwnSecrets(t *testing.T) {
+	t.Parallel()
+	hide := secretsOf(&container.Config{
+		Env: []string{"DATABASE_URL=postgres://shop:Zx9tangerine4@db/shop", "CACHE=redis://:p%40ss%2Fw0rd@cache", "QUEUE=amqp://app:guest@mq/",
+			"CONNECTION=Server=db;Password=Kiwi-77-lime;Pwd=Plum-88-pear;Port=1", "SECRET_KEY_BASE=0f3a9c1b7e5d", "MODE=production"},
+		Cmd: []string{"server", "--api-token", "tok-1234-abcd"}})
+	for line, want := range map[string]string{
+		"cannot connect to postgres://shop:Zx9tangerine4@db/shop": "cannot connect to postgres://shop:********@db/shop",
+		`rejected "Zx9tangerine4" in production`:                  `rejected "********" in production`,
+		"got p@ss/w0rd, from p%40ss%2Fw0rd":                       "got ********, from ********",
+		"dial app:guest@mq for a guest":                           "dial app:********@mq for a guest",
+		"Kiwi-77-lime Plum-88-pear 0f3a9c1b7e5d tok-1234-abcd":    "******** ******** ******** ********",
+		"shop on db is up":                                        "shop on db is up",
+	} {
+		if got := hide(line); got != want {
+			t.Errorf("%s\nis shown as %s", line, got)
 		}
 	}
 }

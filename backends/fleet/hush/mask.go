@@ -36,15 +36,31 @@ const layers = 4
 func Mask(text string) string {
 	mu.RLock()
 	defer mu.RUnlock()
-	if len(index.by) == 0 || len(text) < tiny {
+	return index.mask(text)
+}
+
+// Own returns a function that masks the given secrets as Mask would, without registering
+// them. It suits secrets that matter only in one text, such as a container's in its log.
+func Own(secrets []string) func(text string) string {
+	own := newIndex()
+	for _, s := range secrets {
+		if len(s) >= tiny {
+			own.add(patterns(s, false))
+		}
+	}
+	return own.mask
+}
+
+func (t *table) mask(text string) string {
+	if len(t.by) == 0 || len(text) < tiny {
 		return text
 	}
-	spans := index.find(text, nil, nil)
-	for n, t, at, more := 0, text, []int(nil), true; n < layers; n++ {
-		if t, at, more = unescape(t, at); !more {
+	spans := t.find(text, nil, nil)
+	for n, plain, at, more := 0, text, []int(nil), true; n < layers; n++ {
+		if plain, at, more = unescape(plain, at); !more {
 			break
 		}
-		spans = index.find(t, at, spans)
+		spans = t.find(plain, at, spans)
 	}
 	if spans == nil {
 		return text
