@@ -96,6 +96,7 @@ func (d *deployment) prepare(ctx context.Context, env *actions.Env, s fleet.Serv
 	if err := l.judge(args["sync"] == "true"); err != nil {
 		return nil, err
 	}
+	SharedNames(ctx, &l.Tell, s)
 	if args["swap"] == "true" {
 		sw := swap.Prepare(env, now, l.p.Run)
 		sw.Will = l.p.Release

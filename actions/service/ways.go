@@ -221,7 +221,7 @@ func wayThrough(ctx context.Context, x *traffic.Proxy, st impact.Service) error 
 // for any engines that would go live untested.
 func (t *Tell) Gate(ctx context.Context, w World, st impact.Service, level actions.Level) []Way {
 	if _, err := traffic.GateHeaders(ctx, st.Gate); err != nil {
-		t.Findings = append(t.Findings, actions.NewFinding("gate/headers", actions.Block, st.Name, fmt.Sprintf("%s cannot be tested: %v", st.Live.Other(), err)))
+		t.Add("gate/headers", actions.Block, st.Name, "%s cannot be tested: %v", st.Live.Other(), err)
 		return nil
 	}
 	ways, blind := Ways(ctx, w, st)

@@ -80,6 +80,7 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 	var t service.Tell
 	t.Silent(st, actions.Block, "a swap would not move its users")
 	t.Proxies(st)
+	deploy.SharedNames(ctx, &t, s)
 	for _, c := range fleet.Colours {
 		t.Addresses(st.Service, c, open...)
 	}
