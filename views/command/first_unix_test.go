@@ -54,7 +54,8 @@ func TestRealFirstDeploy(t *testing.T) {
 	here := strings.NewReplacer("/etc/haproxy", dir, "/run/haproxy", dir, "bind :80", "bind 127.0.0.1:"+web, "http://127.0.0.1:80", "http://127.0.0.1:"+web,
 		"10.0.0.11:19001", "127.0.0.1:"+a1, "10.0.0.11:19002", "127.0.0.1:"+a2, "10.0.0.12:19001", "127.0.0.1:"+b1, "10.0.0.12:19002", "127.0.0.1:"+b2,
 		"ports: {ip: 0.0.0.0, blue: 19001, green: 19002}", "verify: 300ms\n    ports: {ip: 0.0.0.0, blue: "+a1+", green: "+a2+", engines: {host-b: {ip: 0.0.0.0, blue: "+b1+", green: "+b2+"}}}",
-		"ssh://ops@10.0.0.11", env["RINGSIDE_TEST_ENGINE_A"], "ssh://ops@10.0.0.12", env["RINGSIDE_TEST_ENGINE_B"], "registry.example:5000/team/web", env["RINGSIDE_TEST_SERVICE"])
+		"ssh://ops@10.0.0.11", env["RINGSIDE_TEST_ENGINE_A"], "ssh://ops@10.0.0.12", env["RINGSIDE_TEST_ENGINE_B"], "registry.example:5000/team/web", env["RINGSIDE_TEST_SERVICE"],
+		`"registry.example:5000"`, strconv.Quote(strings.Split(env["RINGSIDE_TEST_SERVICE"], "/")[0])+", plain_http: true")
 	for _, m := range regexp.MustCompile("(?s)`([^`\n]+)`:\n\n```[a-z]*\n(.*?)```\n").FindAllStringSubmatch(string(page), -1) {
 		if err := os.WriteFile(filepath.Base(m[1]), []byte(here.Replace(m[2])), 0o644); err != nil {
 			t.Fatal(err)
