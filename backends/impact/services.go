@@ -77,10 +77,11 @@ type ProxyState struct {
 // ColourState is one colour of a service across all its engines.
 type ColourState struct {
 	Colour   fleet.Colour
-	Places   []Place // one per engine of this colour, in the service's order
-	Strays   []Place // running containers of this colour on the other colour's engines
-	Refused  bool    // according to the ledger, its release failed its last gate
-	Sessions int     // total across proxies; -1 if unknown
+	Places   []Place    // one per engine of this colour, in the service's order
+	Strays   []Place    // running containers of this colour on the other colour's engines
+	Refused  bool       // according to the ledger, its release failed its last gate
+	Lingers  *Lingering // according to the ledger, it is idle and no longer needed; otherwise nil
+	Sessions int        // total across proxies; -1 if unknown
 	Rate     traffic.Rate
 }
 
@@ -380,7 +381,9 @@ func ServiceProblems(list []Service) (out []Problem) {
 		}
 		if ok, why := c.Up(); !ok {
 			about("up", Critical, fmt.Sprintf("%s is live but unhealthy: %s", svc.Live, why), "reported by its containers", "swap to the idle colour, if it is healthy")
+			continue
 		}
+		out = append(out, leftovers(svc)...)
 	}
 	Sort(out)
 	return out

@@ -51,6 +51,7 @@ func (p *Painter) Paint(state *watch.State, l Ledger, now time.Time) Snapshot {
 	}
 	s.Services = p.services.Services(p.fleet, state)
 	service.Mark(s.Services, l.Late, l.Runs)
+	service.Linger(s.Services, l.Holds, l.Runs, now)
 	read := map[string]bool{}
 	for _, y := range p.systems {
 		s.Problems = append(s.Problems, y.Problems(&s)...)

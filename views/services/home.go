@@ -170,7 +170,7 @@ func withGraphs(g screen.Glance) screen.Glance {
 			p.take(svc.Proxies)
 			if requests, _ := p.since(time.Time{}); requests > 0 { // an idle service causes no redraws
 				c.Graphs = append(c.Graphs, glance.Graph{Title: svc.Name, Note: "requests per second", Draw: func(t *kit.Theme, w, h int) []string {
-					return p.draw(t, w, h-2, 2)
+					return p.draw(t, time.Time{}, w, h-2, 2)
 				}})
 			}
 		}

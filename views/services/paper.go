@@ -22,9 +22,10 @@ type paper struct {
 
 // second holds one second of traffic across all proxies.
 type second struct {
-	by     [2]float64 // requests served by blue and green
-	failed float64
-	known  bool
+	by      [2]float64 // requests served by blue and green
+	failed  float64
+	known   bool
+	earlier bool // for a column: it ends before the time that is counted
 }
 
 func (s second) requests() float64 { return s.by[0] + s.by[1] }
@@ -69,11 +70,16 @@ func (p *paper) take(proxies []impact.ProxyState) {
 	}
 }
 
+// at returns the time of the ith entry.
+func (p *paper) at(i int) time.Time {
+	return p.end.Add(time.Duration(i+1-len(p.seconds)) * time.Second)
+}
+
 // since counts the requests and failures after from.
 func (p *paper) since(from time.Time) (requests, failed int) {
 	var all, bad float64
 	for i, s := range p.seconds {
-		if p.end.Add(time.Duration(i+1-len(p.seconds)) * time.Second).After(from) {
+		if p.at(i).After(from) {
 			all, bad = all+s.requests(), bad+s.failed
 		}
 	}
@@ -81,7 +87,7 @@ func (p *paper) since(from time.Time) (requests, failed int) {
 }
 
 // columns averages the seconds into at most n columns.
-func (p *paper) columns(n int) []second {
+func (p *paper) columns(n int, from time.Time) []second {
 	per := 1
 	for len(p.seconds) > n*per {
 		per *= 2
@@ -93,12 +99,13 @@ func (p *paper) columns(n int) []second {
 		for _, s := range p.seconds[i:min(i+per, len(p.seconds))] {
 			if s.known {
 				known++
-				sum = second{[2]float64{sum.by[0] + s.by[0], sum.by[1] + s.by[1]}, sum.failed + s.failed, true}
+				sum = second{[2]float64{sum.by[0] + s.by[0], sum.by[1] + s.by[1]}, sum.failed + s.failed, true, false}
 			}
 		}
 		if sum.known {
 			sum.by[0], sum.by[1], sum.failed = sum.by[0]/known, sum.by[1]/known, sum.failed/known
 		}
+		sum.earlier = !p.at(min(i+per, len(p.seconds)) - 1).After(from)
 		out = append(out, sum)
 	}
 	return out
@@ -106,14 +113,14 @@ func (p *paper) columns(n int) []second {
 
 // draw renders the graph at the given height in rows and width w, with an axis that names
 // the colours and a row of failures below it. Every second is drawn at the same width; wide
-// is the maximum number of columns per second.
-func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
+// is the maximum number of columns per second. Failures before from are dim.
+func (p *paper) draw(t *kit.Theme, from time.Time, w, rows, wide int) []string {
 	room := max(1, w-kit.BarsMargin-1)
 	for wide > 1 && wide*len(p.seconds) > room {
 		wide /= 2
 	}
 	var cols []second
-	for _, c := range p.columns(room) {
+	for _, c := range p.columns(room, from) {
 		cols = append(cols, slices.Repeat([]second{c}, wide)...)
 	}
 	inks := [2]kit.Style{t.Blue, t.Green}
@@ -121,6 +128,9 @@ func (p *paper) draw(t *kit.Theme, w, rows, wide int) []string {
 	for i, c := range cols {
 		served[i] = kit.Bar{Value: c.requests(), Style: inks[c.most()], Gap: !c.known}
 		failed[i] = kit.Bar{Value: c.failed, Style: t.Bad, Gap: !c.known}
+		if c.earlier {
+			failed[i].Style = t.Dim
+		}
 	}
 	return append(t.Bars(served, rows, axis(t, inks, cols, room)), t.BarRow("failed", failed))
 }

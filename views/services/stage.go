@@ -31,7 +31,7 @@ func (d *detail) stage(w, h int) []string {
 		out = append(out, blue[i]+strings.Repeat(" ", w-2*side)+green[i])
 	}
 	out = append(out, " "+t.Dim.Paint("Requests per second"))
-	out = append(out, d.paper.draw(t, w, max(1, h-stageRest), paperWide(w))...)
+	out = append(out, d.paper.draw(t, d.countedFrom(), w, max(1, h-stageRest), paperWide(w))...)
 	left, right := d.counted()
 	out = append(out, kit.Join(" "+left, t.Dim.Paint(right+" "), w, t.Glyph.Ellipsis), " "+d.strip(w-2), " "+kit.Cut(d.sentence(), w-2, t.Glyph.Ellipsis), " "+t.Bad.Paint(kit.Cut(d.cause(), w-2, t.Glyph.Ellipsis)))
 	return strings.Split(strings.Join(kit.Lines(strings.Join(out, "\n"), w, h), "\n"), "\n")
@@ -143,13 +143,21 @@ func (d *detail) run() (*actions.RunRecord, Event) {
 	return nil, Event{}
 }
 
+// countedFrom returns when the current or recent run began, or the zero time.
+func (d *detail) countedFrom() time.Time {
+	if r, _ := d.run(); r != nil {
+		return r.Created
+	}
+	return time.Time{}
+}
+
 // counted summarises requests and failures since the run began, or since the view opened.
 func (d *detail) counted() (left, right string) {
-	t, from, since := d.s.look.Theme, time.Time{}, "in the last "+kit.Age(time.Duration(len(d.paper.seconds))*time.Second)
+	t, since := d.s.look.Theme, "in the last "+kit.Age(time.Duration(len(d.paper.seconds))*time.Second)
 	if r, e := d.run(); r != nil {
-		from, since = r.Created, "since the "+e.What+" began"
+		since = "since the " + e.What + " began"
 	}
-	all, failed := d.paper.since(from)
+	all, failed := d.paper.since(d.countedFrom())
 	right = fleet.Count(all, "request") + " " + since
 	switch {
 	case len(d.paper.seconds) == 0:
@@ -157,7 +165,11 @@ func (d *detail) counted() (left, right string) {
 	case failed > 0:
 		return t.Bad.Paint(t.Glyph.Bad + " " + fleet.Count(failed, "failed request")), right
 	}
-	return t.Strong.Paint("0 failed requests"), right
+	left = t.Strong.Paint("0 failed requests")
+	if _, earlier := d.paper.since(time.Time{}); earlier > 0 { // they are still on the graph
+		left += t.Dim.Paint(fmt.Sprintf(", %d earlier", earlier))
+	}
+	return left, right
 }
 
 // sentence describes which colour users are on and what to do next.
@@ -180,6 +192,8 @@ func (d *detail) sentence() string {
 		return t.Strong.Paint("Rolled back.") + " " + on
 	case r != nil && r.Status != actions.Succeeded && e.From == it.Live:
 		return t.Strong.Paint("It failed before the switch.") + " " + on
+	case it.svc.Colour(live.Other()).Lingers != nil:
+		return on + " " + upper(live.Other()) + " is still running: E retires it."
 	case it.HeldUntil != nil:
 		return on + " b rolls back to " + d.release(live.Other()) + " until " + it.HeldUntil.Local().Format("15:04") + "."
 	}

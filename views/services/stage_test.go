@@ -53,7 +53,7 @@ func TestPaper(t *testing.T) {
 		t.Errorf("%d requests, %d failed", all, failed)
 	}
 	theme := kit.NewTheme(true, false)
-	lines := p.draw(theme, 60, 3, 1)
+	lines := p.draw(theme, time.Time{}, 60, 3, 1)
 	if !strings.Contains(lines[2], theme.Blue.Paint(strings.Repeat("█", 20))) || !strings.Contains(lines[2], theme.Green.Paint(strings.Repeat("█", 20))) {
 		t.Errorf("%q", lines[2])
 	}
@@ -64,7 +64,7 @@ func TestPaper(t *testing.T) {
 			t.Errorf("%q\nwant %q", got, want[i])
 		}
 	}
-	if cols := p.columns(25); len(cols) != 20 || cols[9].most() != 0 || cols[10].most() != 1 || cols[10].requests() != 8 {
+	if cols := p.columns(25, time.Time{}); len(cols) != 20 || cols[9].most() != 0 || cols[10].most() != 1 || cols[10].requests() != 8 {
 		t.Errorf("folded: %v", cols)
 	}
 	silent := answered(8, 50, 20)
@@ -78,9 +78,9 @@ func TestAnIdleServiceStandsStill(t *testing.T) {
 	var p paper
 	theme := kit.NewTheme(true, false)
 	p.take(answered(0, 10, 99))
-	before := strings.Join(p.draw(theme, 60, 3, 2), "\n")
+	before := strings.Join(p.draw(theme, time.Time{}, 60, 3, 2), "\n")
 	p.take(answered(0, 20, 99))
-	if after := strings.Join(p.draw(theme, 60, 3, 2), "\n"); after != before {
+	if after := strings.Join(p.draw(theme, time.Time{}, 60, 3, 2), "\n"); after != before {
 		t.Errorf("the graph went from\n%s\nto\n%s", before, after)
 	}
 }
@@ -96,5 +96,20 @@ func TestAxisNamesShortRanges(t *testing.T) {
 	}
 	if got, want := kittest.Plain(axis(kit.NewTheme(true, false), [2]kit.Style{}, cols, 19)), "BLUE G ───B ─GREEN "; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// A failure from before the run is dim on the graph, and the count beside it says so.
+func TestEarlierFailures(t *testing.T) {
+	t.Parallel()
+	var p paper
+	p.take(answered(8, 30, 20))
+	theme := kit.NewTheme(true, false)
+	for from, red := range map[time.Duration]bool{19 * time.Second: true, 20 * time.Second: false} {
+		_, failed := p.since(noon.Add(from))
+		lines := p.draw(theme, noon.Add(from), 60, 3, 1)
+		if strings.Contains(lines[len(lines)-1], theme.Bad.Paint("█")) != red || (failed > 0) != red {
+			t.Errorf("from %v: %d failed, %q", from, failed, lines[len(lines)-1])
+		}
 	}
 }
