@@ -132,14 +132,14 @@ func (r *Registry) list(ctx context.Context, op string, c *call, p *pager, read 
 	}
 }
 
-// cut marks the error of a list that broke off.
+// cut marks the error of a list that stopped early.
 type cut struct{ error }
 
 func (c cut) Unwrap() error { return c.error }
 
 func isCut(err error) bool { return errors.As(err, new(cut)) }
 
-// cutShort returns the error for a list that broke off after some entries. Whatever the
+// cutShort returns the error for a list that stopped after some entries. Whatever the
 // registry said about that page, it says nothing about the repository: 404 does not mean
 // that there are no tags.
 func cutShort(err error, entries int) error {
