@@ -47,6 +47,7 @@ var unbounded = map[string]struct {
 		"backends/fleet/open.go",   // the --log file
 		"views/containers/past.go", // a log saved from the console
 		"backends/fleet/writenew.go",
+		"backends/traffic/replace.go", // a proxy's file, in a step of a plan
 	}},
 }
 

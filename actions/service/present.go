@@ -104,13 +104,16 @@ func Stranded(ctx context.Context, env *actions.Env, s fleet.Service, c fleet.Co
 	return nil
 }
 
-// Used returns an error if any reachable proxy sends users to c. Such a colour must not be
+// Used returns an error if any reachable proxy sends users to c, or may do so. Such a colour must not be
 // stopped or removed.
 func Used(ctx context.Context, w World, s fleet.Service, c fleet.Colour) error {
 	proxies := w.Proxies(s.Name)
 	for i, v := range Views(ctx, proxies) {
 		if v != nil && v.Live == c {
 			return fmt.Errorf("users are on %s through %s; move them away first: ringside swap %s", c, proxies[i].Spec().Name, s.Name)
+		}
+		if v != nil && v.Unknown() {
+			return fmt.Errorf("users may be on %s through %s: %s; first run: ringside services settle %s", c, proxies[i].Spec().Name, v.Why, s.Name)
 		}
 	}
 	return nil

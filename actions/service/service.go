@@ -102,7 +102,7 @@ type Tell struct {
 	Back     bool // the plan is a rollback
 }
 
-// Add adds one finding.
+// Add adds the finding with the given ID.
 func (t *Tell) Add(id string, level actions.Level, subject, format string, args ...any) {
 	t.Findings = append(t.Findings, actions.NewFinding(id, level, subject, fmt.Sprintf(format, args...)))
 }
@@ -125,7 +125,9 @@ func (t *Tell) Proxies(st Present) {
 	if len(st.Behind) > 0 {
 		t.Add("proxy/late", actions.Note, st.Name, "%s missed the last switch: this plan switches it along with the others", strings.Join(st.Behind, ", "))
 	}
-	if st.Live == "" && st.Settled() {
+	if slices.ContainsFunc(st.Proxies, func(p impact.ProxyState) bool { return p.View != nil && p.View.Unknown() }) && st.Live == "" {
+		t.Add("proxy/unknown", actions.Block, st.Name, "has no known live colour: %s; to reload the proxy, run: ringside services settle %s", st.Why, st.Name)
+	} else if st.Live == "" && st.Settled() {
 		t.Add("proxy/split", actions.Block, st.Name, "no colour is live on all proxies: %s; resume or roll back the unfinished run, or switch by hand", st.Why)
 	}
 }
@@ -193,7 +195,8 @@ func astray(side traffic.Side, ip, port string) string {
 	return fmt.Sprintf("%s sends users to %s, but the port is published only on %s: add ip: 0.0.0.0, or the address that the proxy uses, next to the ports in ringside.yaml", side.Name, wants, net.JoinHostPort(ip, port))
 }
 
-// Costs adds findings about how switching these proxies affects users.
+// Costs adds findings about how switching these proxies affects users, and about the
+// promises that they cannot keep.
 func (t *Tell) Costs(st impact.Service) {
 	for _, p := range st.Proxies {
 		if p.View == nil {
@@ -208,6 +211,13 @@ func (t *Tell) Costs(st impact.Service) {
 				}
 			}
 			t.Add("proxy/cost", level, st.Name+"/"+p.Name, "%s", n)
+		}
+		for _, g := range p.View.Gaps {
+			level := actions.Warn
+			if g.Promise == traffic.Switches {
+				level = actions.Block
+			}
+			t.Add("proxy/"+string(g.Promise), level, st.Name+"/"+p.Name, "%s", g)
 		}
 	}
 }

@@ -37,13 +37,16 @@ func order(c *docker.Container) string {
 }
 
 // liveOrder returns the sort key of the live colour's newest container.
-func liveOrder(st service.Present) (newest string) {
-	for _, p := range st.Colour(st.Live).Places {
+func liveOrder(st service.Present) string { return newest(st.Colour(st.Live)) }
+
+// newest returns the sort key of a colour's newest container, or "" if it has none.
+func newest(c *impact.ColourState) (key string) {
+	for _, p := range c.Places {
 		if p.Container != nil {
-			newest = max(newest, order(p.Container))
+			key = max(key, order(p.Container))
 		}
 	}
-	return newest
+	return key
 }
 
 // swapped reports whether the last run that moved users was a swap between the given
@@ -58,33 +61,6 @@ func swapped(ctx context.Context, env *actions.Env, st service.Present, from, to
 		return r.Kind == "service.swap" && json.Unmarshal(r.Params, &p) == nil && p.Was.Run == from.Run && p.Will.Run == to.Run
 	}
 	return false
-}
-
-// presume infers the live colour when no proxy is reachable, so that a rollback is still
-// possible. It uses the list of late proxies or, failing that, the last run that moved
-// users.
-func presume(ctx context.Context, env *actions.Env, st *service.Present) {
-	if len(st.Silent) < len(st.Proxies) {
-		return
-	}
-	type move struct{ From, To fleet.Colour }
-	st.Live = st.Meant
-	for _, r := range service.Runs(ctx, env, st.Service.Service) {
-		if st.Live != "" {
-			return
-		}
-		var p struct {
-			move
-			Swap move // set for a deploy
-		}
-		_ = json.Unmarshal(r.Params, &p) // ignore params written by a different version
-		switched := slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
-			return s.Target.Kind == fleet.KindProxy && s.Status == actions.Succeeded
-		})
-		if st.Live = cmp.Or(p.From, p.Swap.From); switched {
-			st.Live = cmp.Or(p.To, p.Swap.To)
-		}
-	}
 }
 
 // forward blocks a rollback that would send users to a newer release, and suggests

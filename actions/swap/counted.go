@@ -1,6 +1,10 @@
 package swap
 
-import "ringside/backends/traffic"
+import (
+	"math"
+
+	"ringside/backends/traffic"
+)
 
 // counted holds a proxy's counters for one colour since the proxy started. They include test
 // requests and earlier releases, so only the difference between two readings says anything
@@ -24,4 +28,58 @@ func (c counted) percent() float64 {
 		return 0
 	}
 	return 100 * float64(c.Errors) / float64(c.Requests)
+}
+
+// Thresholds for judging an error rate.
+const (
+	enough = 20 // responses needed for a baseline, or for a verdict before the watch is over
+	stray  = 2  // errors that never count against a release
+)
+
+// exceeds reports whether the error rate is above the allowed percentage. The rate is checked
+// again and again during a watch, so until that is over, the excess must be more than chance
+// would explain: three standard deviations.
+func (c counted) exceeds(allowed float64, over bool) bool {
+	if c.Errors <= stray || c.percent() <= allowed {
+		return false
+	}
+	n, p := float64(c.Requests), allowed/100
+	return over || c.Requests >= enough && float64(c.Errors) > n*p+3*math.Sqrt(n*p*(1-p))
+}
+
+// meter adds up what users got from one colour through one proxy, across resets of its
+// counters.
+type meter struct {
+	sum    counted
+	last   *counted // nil before the first reading
+	probes int64    // the watch's own good requests among sum
+	blind  string   // why the latest reading has no counts, or ""
+}
+
+// read takes a reading.
+func (m *meter) read(now counted) {
+	if now.Requests < 0 {
+		return
+	}
+	if m.last != nil {
+		if gone, ok := now.since(*m.last); ok {
+			m.sum = counted{m.sum.Requests + gone.Requests, m.sum.Errors + gone.Errors}
+		}
+	}
+	m.last = &now
+}
+
+// users returns the sum without the watch's own good requests.
+func (m *meter) users() counted {
+	return counted{max(m.sum.Requests-m.probes, m.sum.Errors), m.sum.Errors}
+}
+
+// blindness returns why a proxy does not count users' errors, or "".
+func blindness(v *traffic.View) string {
+	for _, g := range v.Gaps {
+		if g.Promise == traffic.Counts {
+			return g.Text
+		}
+	}
+	return ""
 }

@@ -66,6 +66,8 @@ func (m *moving) switchStep(x *traffic.Proxy) actions.Step {
 			case v.Live == want && v.Agrees():
 				_ = service.Switched(m.env, m.s, x, want, nil) // on failure, the next plan removes it from the list
 				return true, nil
+			case v.Unknown():
+				return false, actions.Observed(fmt.Sprintf("the live colour of %s is unknown: %s", name, v.Why))
 			}
 			return false, actions.Observed(fmt.Sprintf("%s sends users to %s; its saved config says %s", name, v.LiveName, v.KeptName))
 		}

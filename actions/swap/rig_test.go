@@ -55,6 +55,7 @@ type rig struct {
 	fleet *fleet.Fleet
 	sites *registry.Set
 	s     fleet.Service
+	path  string // of the ledger
 	times atomic.Int32
 }
 
@@ -69,7 +70,7 @@ func open(ctx context.Context, f *fleet.Fleet, path string, at func(point string
 		return nil, err
 	}
 	hosts := ssh.NewPool(f.Hosts, "")
-	r := &rig{world: world{docker.NewSet(f.Engines), traffic.NewSet(f.Services, hosts.All()...), hosts}, led: led, fleet: f, s: f.Services[0]}
+	r := &rig{world: world{docker.NewSet(f.Engines), traffic.NewSet(f.Services, hosts.All()...), hosts}, led: led, path: path, fleet: f, s: f.Services[0]}
 	r.env = &actions.Env{Fleet: f, State: func() *watch.State { return nil }, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
 	r.reg = actions.NewRegistry(slices.Concat(actions.Guards(), container.Guards(r.world), deploy.Guards(r.world), swap.Guards(r.world))...)
 	if r.sites, err = registry.NewSet(f); err != nil {

@@ -16,20 +16,22 @@ type settled struct {
 	Run      string       `json:"run,omitempty"`
 	Service  string       `json:"service"`
 	Proxies  []string     `json:"proxies"`
-	Behind   []string     `json:"behind,omitempty"` // proxies that missed a switch
-	Live     fleet.Colour `json:"live,omitempty"`   // the colour their users should be on
+	Behind   []string     `json:"behind,omitempty"`  // proxies that missed a switch
+	Unknown  []string     `json:"unknown,omitempty"` // proxies whose live colour is unknown
+	Live     fleet.Colour `json:"live,omitempty"`    // the colour their users should be on
 	Takeover []string     `json:"takeover,omitempty"`
 }
 
 // settle switches late proxies to the live colour and updates each proxy's saved config to
 // match the running proxy, which is the source of truth. Otherwise the next reload would
-// switch users unexpectedly.
+// switch users unexpectedly. A proxy whose live colour is unknown is reloaded, which makes it
+// known.
 func settle(w service.World) actions.Action {
 	return actions.Action{
 		ID: "service.settle", Verb: "settle", Title: "Save the live colour", Takes: fleet.KindService,
 		Help: "Update proxies that missed a switch, and save the live colour in their config files so that a reload does not switch users.",
 		Why: func(env *actions.Env, targets []fleet.Target) string {
-			if st := watched(env, targets); len(st.Proxies) > 0 && st.Settled() {
+			if st := watched(env, targets); len(st.Proxies) > 0 && st.Settled() && !slices.ContainsFunc(st.Proxies, unknown) {
 				return "all saved configs match the live colour"
 			}
 			return ""
@@ -49,15 +51,22 @@ func settle(w service.World) actions.Action {
 				case slices.Contains(st.Behind, x.Name) && st.Meant != "":
 					p.Behind = append(p.Behind, x.Name)
 					t.Add("proxy/late", actions.Note, s.Name+"/"+x.Name, "missed the last switch: its users move from %s to %s", x.View.LiveName, st.Meant)
+				case x.View.Unknown():
+					p.Unknown = append(p.Unknown, x.Name)
 				case !x.View.Agrees():
 					p.Proxies = append(p.Proxies, x.Name)
 					t.Add("proxy/unsaved", actions.Note, s.Name+"/"+x.Name, "sends users to %s, but its saved config says %s: will save %[1]s", x.View.LiveName, x.View.KeptName)
 				}
 			}
-			if len(p.Proxies)+len(p.Behind) == 0 && len(t.Findings) > 0 {
+			if len(p.Unknown) > 0 {
+				if p.Live = reloadTo(ctx, env, &t, st); p.Live == "" {
+					return nil, Undecided("settle", st, nil)
+				}
+			}
+			if len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 && len(t.Findings) > 0 {
 				return nil, fmt.Errorf("settle: nothing was changed: %s %s", t.Findings[0].Subject, t.Findings[0].Text)
 			}
-			if len(p.Proxies)+len(p.Behind) == 0 {
+			if len(p.Proxies)+len(p.Behind)+len(p.Unknown) == 0 {
 				return nil, fmt.Errorf("settle: %w: all saved configs of %s match the live colour", actions.ErrNothingToDo, s.Name)
 			}
 			p.Takeover = t.Locks(ctx, env, w, s)
@@ -86,9 +95,12 @@ func planSettle(env *actions.Env, w service.World, s fleet.Service, p settled) (
 	if err != nil {
 		return nil, err
 	}
-	steps, err := Follow(env, w, s, p.Behind, p.Live)
+	steps, err := Follow(env, w, s, slices.Concat(p.Behind, p.Unknown), p.Live)
 	if err != nil {
 		return nil, err
+	}
+	for i, name := range p.Unknown {
+		steps[len(p.Behind)+i].Name = fmt.Sprintf("reload %s with %s", name, p.Live)
 	}
 	plan := &actions.Plan{ID: p.Run, Kind: "service.settle", Params: raw, Targets: []fleet.Target{s.Target()}, Parallel: 1, Title: "save the live colour of " + s.Name, Steps: steps,
 		Mutex: service.Lock{World: w, Service: s, Takeover: p.Takeover, Back: true}}

@@ -62,6 +62,7 @@ type Params struct {
 	Deaf     []string       `json:"deaf,omitempty"`     // engines unreachable at planning time
 	Partial  bool           `json:"partial,omitempty"`  // an engine is unreachable, so the new colour may lack some servers
 	Back     bool           `json:"back,omitempty"`     // a rollback, which broken components must not block
+	Blind    []string       `json:"blind,omitempty"`    // proxies that did not count users' errors at planning time
 
 	// Before holds each proxy's counters for the old colour at planning time. Later requests
 	// come from users; earlier ones may be test requests or belong to other releases.
@@ -112,10 +113,10 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		return nil, err
 	}
 	st := service.Now(ctx, env, a.World, s)
-	if !a.hold {
-		presume(ctx, env, &st)
-	}
 	t := service.Tell{Back: !a.hold}
+	if t.Back {
+		presume(ctx, env, &t, &st)
+	}
 	t.Proxies(st)
 	if st.Live == "" {
 		return nil, Undecided(a.verb, st, t.Findings)
@@ -134,10 +135,12 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		return nil, err
 	}
 	p.Partial = !known(st.Colour(to))
-	judge(&t, st, p.Back)
+	judge(ctx, a.World, &t, st, p.Back)
 	if p.Back {
 		if next, ok := ahead(ctx, env, st); ok {
 			forward(&t, st, next)
+		} else if st.Colour(to).Empty() {
+			forwardOnRecord(ctx, env, &t, st)
 		}
 	}
 	if g := service.Gates(service.Runs(ctx, env, s))[service.Deployed{Service: s.Name, Run: p.Will.Run}]; !p.Back && g != nil && g.Status == actions.Failed {
@@ -190,6 +193,9 @@ func Prepare(env *actions.Env, st service.Present, run string) Params {
 		p.Proxies = append(p.Proxies, x.Name)
 		if x.View != nil {
 			p.Before[x.Name] = countedBy(x.View.Side(p.From))
+			if blindness(x.View) != "" {
+				p.Blind = append(p.Blind, x.Name)
+			}
 		}
 	}
 	for _, place := range st.Colour(p.From).Places {
@@ -202,11 +208,11 @@ func Prepare(env *actions.Env, st service.Present, run string) Params {
 
 // judge adds the findings for moving users to an idle colour that is already running. If
 // back is set, a partly healthy colour is acceptable.
-func judge(t *service.Tell, st service.Present, back bool) {
+func judge(ctx context.Context, w service.World, t *service.Tell, st service.Present, back bool) {
 	from, to := st.Colour(st.Live), st.Colour(st.Live.Other())
 	was, _ := from.Release()
 	will, same := to.Release()
-	t.Add("digest/release", actions.Note, st.Name, "users move from %s to %s", service.Holds(from.Colour, was), service.Holds(to.Colour, will))
+	t.Add("digest/release", actions.Note, st.Name, "users move from %s to %s", holding(from, was), holding(to, will))
 	if was.Digest != "" && was.Digest == will.Digest {
 		t.Add("digest/same", actions.Note, st.Name, "both colours have the same digest")
 	}
@@ -218,17 +224,34 @@ func judge(t *service.Tell, st service.Present, back bool) {
 	}
 	if ok, why := to.Up(); !ok {
 		level, serves := actions.Block, ""
-		if up := serving(st, to); len(up) > 0 {
+		up, dead := serving(st, to), stopped(to)
+		if len(up) == 0 && !known(to) {
+			up, dead = answering(ctx, w, st, to)
+		}
+		switch {
+		case len(up) > 0:
 			serves = fmt.Sprintf("; %s would serve all users", strings.Join(up, ", "))
-			if back {
-				level = actions.Warn
-			}
+		case dead && !known(to):
+			serves = ", and its port does not serve either"
+		case !known(to):
+			serves = "; not checked whether it serves, because its port cannot be reached"
+		}
+		if back && (len(up) > 0 || !known(to) && !dead) {
+			level = actions.Warn
 		}
 		t.Add("health/not-ready", level, st.Name, "%s is not ready for users: %s%s", to.Colour, why, serves)
 	}
 	Migrations(t, st.Service, to.Migration())
 	t.Addresses(st.Service, to.Colour)
 	t.Costs(st.Service)
+}
+
+// holding is like service.Holds, but does not call a colour empty if it was not seen.
+func holding(c *impact.ColourState, r impact.Release) string {
+	if c.Empty() && !known(c) {
+		return string(c.Colour) + " (release unknown)"
+	}
+	return service.Holds(c.Colour, r)
 }
 
 // serving returns the engines on which a colour is healthy. If there are none, it returns

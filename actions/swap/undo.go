@@ -30,7 +30,7 @@ func Guards(w service.World) []actions.Guard {
 			return nil // unreachable: rebuilding the plan would have failed
 		}
 		st := service.Now(ctx, env, w, s)
-		if !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && x.View.Live == p.To }) {
+		if !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && (x.View.Live == p.To || x.View.Unknown()) }) {
 			return nil // no users would be moved
 		}
 		st.Live = p.To
@@ -39,7 +39,7 @@ func Guards(w service.World) []actions.Guard {
 			t.Add("back/replaced", actions.Block, s.Name, "users would not get their old release back: %s now has %s, not %s. Roll back the later deploy first: ringside runs rollback %s",
 				p.From, version(now), cmp.Or(version(p.Was), "nothing"), now.Run)
 		}
-		judge(&t, st, true)
+		judge(ctx, w, &t, st, true)
 		return unblocked(t.Findings)
 	}}, markerGuard(w)}
 }

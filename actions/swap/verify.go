@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -16,17 +17,19 @@ import (
 
 // Polling interval and thresholds for watching a swap.
 const (
-	verifyPace  = 500 * time.Millisecond
-	patience    = 3  // consecutive failed checks or probes needed to fail the watch
-	enough      = 20 // minimum requests for computing an error rate
-	enoughAtEnd = 5  // minimum requests once the watch period is over
+	verifyPace = 500 * time.Millisecond
+	patience   = 3 // consecutive failed checks or probes needed to fail the watch
 )
+
+const unchecked = "user errors not checked"
 
 // step watches the new colour under live traffic. It is grouped with the switches, so they
 // are undone if it fails.
 func (v *verifying) step() actions.Step {
 	st := service.Check(actions.Step{Target: v.s.Target(), Key: service.StepWatch, Name: fmt.Sprintf("watch %s for %s", v.p.To, fleet.Span(v.p.Verify)), Timeout: v.p.Verify + time.Minute}, v.watch)
-	st.Together = together
+	if st.Together = together; len(v.p.Blind) > 0 {
+		st.Name += " (" + unchecked + ")"
+	}
 	return st
 }
 
@@ -44,19 +47,22 @@ type verifying struct {
 	there   func() []*traffic.Proxy
 	proxies []*traffic.Proxy // the proxies that were switched
 
-	first    map[string]counted // the new colour's counters when it went live, by proxy
-	restarts map[string]int     // by container ID; the only sign of a crash between two checks
-	base     float64            // the old colour's error rate, in percent
-	blind    int                // consecutive failed checks
-	bad      int                // consecutive failed probes
-	down     int                // consecutive checks that found some servers down
-	ill      error              // problem found at the end; users are not moved back
+	meters   map[string]*meter // the new colour's responses since it went live, by proxy
+	restarts map[string]int    // by container ID; the only sign of a crash between two checks
+	base     float64           // the old colour's error rate, in percent
+	blind    int               // consecutive failed checks
+	bad      int               // consecutive failed probes
+	down     int               // consecutive checks that found some servers down
+	ill      error             // problem found at the end; users are not moved back
 }
 
 func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
-	v.first, v.restarts = map[string]counted{}, map[string]int{}
+	v.meters, v.restarts = map[string]*meter{}, map[string]int{}
 	if v.proxies = v.there(); len(v.proxies) == 0 {
 		return fmt.Errorf("no proxy could be switched. Once one is back, a running console will send its users to %s, or run: ringside services settle %s", v.p.To, v.s.Name)
+	}
+	for _, x := range v.proxies {
+		v.meters[x.Spec().Name] = &meter{}
 	}
 	began := time.Now() // monotonic, so clock changes have no effect
 	for {
@@ -89,7 +95,7 @@ func (v *verifying) look(ctx context.Context, last bool) error {
 			continue
 		}
 		v.blind = 0
-		if view.Live != v.p.To {
+		if view.Live != v.p.To && !view.Unknown() {
 			return fmt.Errorf("someone switched %s by hand: %s is live there", x.Spec().Name, view.LiveName)
 		}
 		if err := v.servers(view.Side(v.p.To)); err != nil {
@@ -129,28 +135,17 @@ func (v *verifying) servers(side traffic.Side) error {
 
 // failures compares the new colour's error rate with the old colour's.
 func (v *verifying) failures(proxy string, view *traffic.View, last bool) error {
-	now := countedBy(view.Side(v.p.To))
-	first, seen := v.first[proxy]
-	if !seen {
-		v.first[proxy] = now
-		if before, known := v.p.Before[proxy]; known {
-			if old, ok := countedBy(view.Side(v.p.From)).since(before); ok && old.Requests >= enough {
-				v.base = max(v.base, old.percent())
-			}
+	m := v.meters[proxy]
+	if before, known := v.p.Before[proxy]; known && m.last == nil {
+		if old, ok := countedBy(view.Side(v.p.From)).since(before); ok && old.Requests >= enough {
+			v.base = max(v.base, old.percent())
 		}
-		return nil
 	}
-	gone, ok := now.since(first)
-	if !ok {
-		v.first[proxy] = now // the proxy restarted and reset its counters, or has none
-		return nil
-	}
-	if gone.Requests < enough && !(last && gone.Requests >= enoughAtEnd) {
-		return nil
-	}
-	if share := gone.percent(); share > v.allowed() {
+	m.read(countedBy(view.Side(v.p.To)))
+	m.blind = blindness(view)
+	if gone := m.users(); gone.exceeds(v.allowed(), last) {
 		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s above that",
-			share, gone.Errors, gone.Requests, proxy, v.base, fleet.Count(v.s.Gate.Errors, "percentage point"))
+			gone.percent(), gone.Errors, gone.Requests, proxy, v.base, fleet.Count(v.s.Gate.Errors, "percentage point"))
 	}
 	return nil
 }
@@ -164,6 +159,9 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 		return nil
 	}
 	a, err := x.Probe(ctx, v.s.Gate.Path)
+	if m := v.meters[x.Spec().Name]; err == nil && a.Status < 500 && m.last != nil && x.CountsProbes() {
+		m.probes++
+	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -214,29 +212,41 @@ func (v *verifying) health(ctx context.Context) error {
 	return nil
 }
 
-// summary describes the whole watch period. During a rollback, errors do not move users;
-// verdict reports them instead.
+// summary describes the whole watch period, and calls a colour healthy only as far as its
+// users' responses were seen. During a rollback, errors do not move users; verdict reports
+// them instead.
 func (v *verifying) summary(ctx context.Context) string {
 	var sum counted
+	var blind []string
 	for _, x := range v.proxies {
+		name := x.Spec().Name
 		view, err := x.Look(ctx)
 		if err != nil {
-			text := x.Spec().Name + " does not answer: its error rate is unknown"
-			if !slices.Contains(v.p.Silent, x.Spec().Name) { // otherwise the plan already warned about it
+			text := name + " does not answer: " + unchecked
+			if !slices.Contains(v.p.Silent, name) { // otherwise the plan already warned about it
 				v.ill = errors.New(text)
 			}
 			return text
 		}
-		first, seen := v.first[x.Spec().Name]
-		gone, ok := countedBy(view.Side(v.p.To)).since(first)
-		if !seen || !ok {
-			return fmt.Sprintf("%s healthy for %s", v.p.To, fleet.Span(v.p.Verify))
+		m := v.meters[name]
+		if m.read(countedBy(view.Side(v.p.To))); m.blind != "" {
+			blind = append(blind, name+": "+m.blind)
 		}
-		sum.Requests, sum.Errors = sum.Requests+gone.Requests, sum.Errors+gone.Errors
+		sum = counted{sum.Requests + m.users().Requests, sum.Errors + m.users().Errors}
 	}
-	if v.p.Back && sum.Requests >= enoughAtEnd && sum.percent() > v.allowed() {
+	span, seen := fleet.Span(v.p.Verify), fleet.Count(sum.Requests, "request")+", "+fleet.Count(sum.Errors, "error")
+	switch {
+	case v.p.Back && sum.exceeds(v.allowed(), true):
 		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", v.p.To, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
+	case len(blind) > 0:
+		return fmt.Sprintf("%s stayed up for %s; %s", v.p.To, span, strings.Join(blind, "; "))
+	case sum.Requests == 0:
+		return fmt.Sprintf("%s stayed up for %s; %s: no user requests were seen", v.p.To, span, unchecked)
+	case sum.percent() > float64(v.s.Gate.Errors) && sum.Errors > stray:
+		return fmt.Sprintf("%s stayed up for %s: %s; the old colour had %.1f %% errors", v.p.To, span, seen, v.base)
+	case sum.Requests < enough:
+		return fmt.Sprintf("%s stayed up for %s: %s, too few for an error rate", v.p.To, span, seen)
 	}
-	return fmt.Sprintf("%s healthy for %s: %s, %s", v.p.To, fleet.Span(v.p.Verify), fleet.Count(sum.Requests, "request"), fleet.Count(sum.Errors, "error"))
+	return fmt.Sprintf("%s healthy for %s: %s", v.p.To, span, seen)
 }

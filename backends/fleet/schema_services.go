@@ -87,6 +87,8 @@ var haproxy = &shape{kind: kindObject, doc: "HAProxy, switched by changing one m
 var caddy = &shape{kind: kindObject, doc: "Caddy, switched by changing a handler's upstreams through the admin API.", fields: []field{
 	{name: "admin", required: true, shape: &shape{kind: kindText, max: 1024, doc: "URL of the admin API, or the path of its socket."}},
 	{name: "id", required: true, shape: &shape{kind: kindText, syntax: written(`^[A-Za-z0-9_.-]+$`, "an @id"), max: 255, doc: "@id of the reverse_proxy handler, or of its only upstream."}},
+	{name: "file", shape: fileAt("JSON file that Caddy loads at a start or reload. A swap rewrites its upstreams. Without it, a reload undoes a switch.")},
+	{name: "log", shape: fileAt("Access log in JSON, in which the watch counts users' errors.")},
 	{name: "blue", required: true, shape: words("Dial addresses for blue.")},
 	{name: "green", required: true, shape: words("Dial addresses for green.")},
 }}
@@ -97,14 +99,16 @@ var nginx = &shape{kind: kindObject, doc: "nginx, switched by rewriting an inclu
 	{name: "config", shape: fileAt("Main configuration file, for nginx -t. Default: nginx's built-in path.")},
 	{name: "pid", shape: fileAt("PID file of the master process, for reloads. Default: /run/nginx.pid.")},
 	{name: "reload", shape: &shape{kind: kindTexts, min: 1, doc: "Custom reload command: a list of arguments, or a string for sh -c."}},
-	{name: "tells", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128, doc: "Response header with the upstream's address, used to confirm a reload."}},
+	{name: "tells", shape: &shape{kind: kindText, syntax: headerSyntax, max: 128, doc: "Response header with the upstream's address, which shows the live colour."}},
+	{name: "log", shape: fileAt("Access log of this service with the format '$status $upstream_addr \"$http_user_agent\"', in which the watch counts users' errors.")},
 	{name: "blue", required: true, shape: words("Server addresses for blue.")},
 	{name: "green", required: true, shape: words("Server addresses for green.")},
 }}
 
 var traefik = &shape{kind: kindObject, doc: "Traefik, switched through its file provider.", one: []string{"service", "router"}, fields: []field{
-	{name: "file", required: true, shape: fileAt("File in the provider's directory; Traefik must watch the directory, not the file.")},
+	{name: "file", required: true, shape: fileAt("File in the directory that Traefik's file provider watches.")},
 	{name: "api", shape: &shape{kind: kindText, max: 1024, doc: "URL of Traefik's API, used to confirm a switch."}},
+	{name: "metrics", shape: &shape{kind: kindText, max: 1024, doc: "URL of Traefik's Prometheus metrics, in which the watch counts users' errors. Default: /metrics next to the API."}},
 	{name: "service", shape: word("Traefik service whose servers a swap replaces.")},
 	{name: "router", shape: word("Router whose service a swap replaces.")},
 	{name: "blue", required: true, shape: words("Server URLs for blue, or the router's service for blue.")},

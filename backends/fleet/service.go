@@ -146,6 +146,8 @@ func (h HAProxy) Backend(c Colour) string { return pick(c, h.Blue, h.Green) }
 type Caddy struct {
 	Admin       string // URL of the admin API, or the path of its socket
 	ID          string // @id of the reverse_proxy handler, or of its only upstream
+	File        string // the JSON file that Caddy loads; "" if there is none
+	Log         string // optional access log, in JSON
 	Blue, Green []string
 }
 
@@ -160,6 +162,7 @@ type Nginx struct {
 	PID         string   // PID file of the master process
 	Reload      []string // custom reload command; nil means send SIGHUP
 	Tells       string   // optional response header with the upstream's address
+	Log         string   // optional access log, for users' errors
 	Blue, Green []string
 }
 
@@ -170,6 +173,7 @@ func (n Nginx) Servers(c Colour) []string { return pick(c, n.Blue, n.Green) }
 type Traefik struct {
 	File        string // file in the provider's directory, which Traefik must watch
 	API         string // optional URL of the API, used to confirm a switch
+	Metrics     string // URL of the Prometheus metrics; "" means /metrics next to the API
 	Service     string // the Traefik service whose servers are replaced, or
 	Router      string // the router whose service is replaced
 	Blue, Green []string

@@ -223,6 +223,11 @@ func (d *decoder) traffic(v *value, s *Service, t *taken) {
 	case v.get("caddy") != nil:
 		kind = v.get("caddy")
 		p.Caddy = &Caddy{Admin: kind.str("admin"), ID: kind.str("id"), Blue: kind.get("blue").texts(), Green: kind.get("green").texts()}
+		for name, to := range map[string]*string{"file": &p.Caddy.File, "log": &p.Caddy.Log} {
+			if kind.str(name) != "" {
+				*to = path(kind.get(name))
+			}
+		}
 		key = p.Caddy.Admin + " " + p.Caddy.ID
 		if !strings.HasPrefix(p.Caddy.Admin, "/") {
 			d.httpURL(kind.get("admin"))
@@ -289,7 +294,7 @@ func (d *decoder) haproxy(v *value, path func(*value) string) (*HAProxy, string)
 func (d *decoder) nginx(v *value, path func(*value) string) (*Nginx, string) {
 	n := &Nginx{Upstream: v.str("upstream"), Tells: v.str("tells"), Reload: command(v.get("reload")), PID: nginxPID,
 		Blue: v.get("blue").texts(), Green: v.get("green").texts()}
-	for name, to := range map[string]*string{"include": &n.Include, "config": &n.Config, "pid": &n.PID} {
+	for name, to := range map[string]*string{"include": &n.Include, "config": &n.Config, "pid": &n.PID, "log": &n.Log} {
 		if p := v.str(name); p != "" {
 			*to = path(v.get(name))
 		}
@@ -298,12 +303,13 @@ func (d *decoder) nginx(v *value, path func(*value) string) (*Nginx, string) {
 }
 
 func (d *decoder) traefik(v *value, path func(*value) string) (*Traefik, string) {
-	t := &Traefik{API: v.str("api"), Service: v.str("service"), Router: v.str("router"),
+	t := &Traefik{API: v.str("api"), Metrics: v.str("metrics"), Service: v.str("service"), Router: v.str("router"),
 		Blue: v.get("blue").texts(), Green: v.get("green").texts()}
 	if file := v.str("file"); file != "" {
 		t.File = path(v.get("file"))
 	}
 	d.httpURL(v.get("api"))
+	d.httpURL(v.get("metrics"))
 	if t.Router != "" && (len(t.Blue) > 1 || len(t.Green) > 1) {
 		d.add(v.get("router").at, "", "a router takes one service per colour")
 	}

@@ -29,7 +29,7 @@ func TestServices(t *testing.T) {
 	equal(t, "edge-1", *web.Traffic[0].HAProxy, HAProxy{"/run/haproxy/admin.sock", "/etc/haproxy/colour.map", "/etc/haproxy/colour.map", "web.example", "be_web_blue", "be_web_green"})
 	equal(t, "edge-2", *web.Traffic[1].HAProxy, HAProxy{"10.0.0.2:9999", "./colour.map", "/mnt/colour.map", "web.example", "b", "g"})
 	equal(t, "third", web.Traffic[2], Traffic{Name: "caddy", URL: "https://web.example", Host: "web.example", Preview: PreviewHeader, CA: "/c/ca.pem",
-		Caddy: &Caddy{"http://127.0.0.1:2019", "web_up", []string{"127.0.0.1:19001"}, []string{"127.0.0.1:19002"}}, Where: web.Traffic[2].Where})
+		Caddy: &Caddy{Admin: "http://127.0.0.1:2019", ID: "web_up", Blue: []string{"127.0.0.1:19001"}, Green: []string{"127.0.0.1:19002"}}, Where: web.Traffic[2].Where})
 	equal(t, "key is host", web.Traffic[0].Host, "web.example")
 	api := f.Services[1]
 	equal(t, "defaults", api.Gate, Gate{Path: "/", Status: 200, Times: 35, Interval: 50 * time.Millisecond, Within: time.Minute, Errors: 1})

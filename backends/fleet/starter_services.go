@@ -71,14 +71,14 @@ func trafficFields(t Traffic) []kv {
 		return append(out, kv{"haproxy", raw(flow(kv{"socket", h.Socket}, kv{"map", h.Map}, kv{"file", h.File}, kv{"key", h.Key}, kv{"blue", h.Blue}, kv{"green", h.Green}))})
 	case t.Caddy != nil:
 		c := t.Caddy
-		return append(out, kv{"caddy", raw(flow(kv{"admin", c.Admin}, kv{"id", c.ID}, kv{"blue", c.Blue}, kv{"green", c.Green}))})
+		return append(out, kv{"caddy", raw(flow(kv{"admin", c.Admin}, kv{"id", c.ID}, kv{"file", c.File}, kv{"log", c.Log}, kv{"blue", c.Blue}, kv{"green", c.Green}))})
 	case t.Nginx != nil:
 		n := t.Nginx
 		return append(out, kv{"nginx", raw(flow(kv{"include", n.Include}, kv{"upstream", n.Upstream}, kv{"config", n.Config}, kv{"pid", n.PID},
-			kv{"reload", n.Reload}, kv{"tells", n.Tells}, kv{"blue", n.Blue}, kv{"green", n.Green}))})
+			kv{"reload", n.Reload}, kv{"tells", n.Tells}, kv{"log", n.Log}, kv{"blue", n.Blue}, kv{"green", n.Green}))})
 	}
 	f := t.Traefik
-	return append(out, kv{"traefik", raw(flow(kv{"file", f.File}, kv{"api", f.API}, kv{"service", f.Service}, kv{"router", f.Router}, kv{"blue", f.Blue}, kv{"green", f.Green}))})
+	return append(out, kv{"traefik", raw(flow(kv{"file", f.File}, kv{"api", f.API}, kv{"metrics", f.Metrics}, kv{"service", f.Service}, kv{"router", f.Router}, kv{"blue", f.Blue}, kv{"green", f.Green}))})
 }
 
 // span0 formats a duration and omits it if zero; span1 never omits it.

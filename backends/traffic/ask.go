@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -46,20 +45,11 @@ func (p *Proxy) Probe(ctx context.Context, path string) (Answer, error) {
 	return a, p.fail("probe", err)
 }
 
-// unanswered is the error for a probe that got no response at all.
-type unanswered struct{ error }
+// errNoURL is the error for a test request through a proxy that has no URL.
+var errNoURL = &reason{why: "cannot send test requests: the proxy has no URL configured", hint: "add url: http://host:port"}
 
-// tells probes the service and returns one response header.
-func (p *Proxy) tells(ctx context.Context, header string) (string, error) {
-	if !p.Asks() {
-		return "", fmt.Errorf("cannot check the header %s: the proxy has no URL configured", header)
-	}
-	a, err := p.ask(ctx, p.gate.Path, nil)
-	if err != nil {
-		return "", unanswered{bare(err)}
-	}
-	return fleet.Clean(a.Header.Get(header)), nil
-}
+// agent is the User-Agent of test requests, which tells them from users' in a log.
+const agent = "ringside"
 
 // hostHeader returns the Host header of requests through the proxy, or "" for the URL's host.
 func (p *Proxy) hostHeader() string { return cmp.Or(p.spec.Host, p.gate.Host) }
@@ -78,7 +68,7 @@ func (p *Proxy) test(ctx context.Context, path string, c fleet.Colour) (Answer, 
 
 func (p *Proxy) ask(ctx context.Context, path string, header http.Header) (Answer, error) {
 	if !p.Asks() {
-		return Answer{}, &reason{why: "cannot send test requests: the proxy has no URL configured", hint: "add url: http://host:port"}
+		return Answer{}, errNoURL
 	}
 	conf, err := p.tlsConfig()
 	if err != nil {
@@ -86,8 +76,26 @@ func (p *Proxy) ask(ctx context.Context, path string, header http.Header) (Answe
 	}
 	q := question{url: strings.TrimSuffix(p.spec.URL, "/") + path, host: p.hostHeader(), header: header, tls: conf}
 	a, err := q.ask(ctx)
-	a.By = p.signed(a.Header)
+	a.By = p.signed(ctx, a.Header)
 	return a, err
+}
+
+// Addresses returns the servers of a colour as host:port, as far as they are known. Traefik
+// reports only those of the live colour.
+func (p *Proxy) Addresses(v *View, c fleet.Colour) []string {
+	out := v.Side(c).addresses()
+	if t := p.spec.Traefik; len(out) == 0 && t != nil && t.Router == "" {
+		for _, u := range t.Values(c) {
+			out = append(out, hostOf(u))
+		}
+	}
+	return out
+}
+
+// Direct returns a function like At for one of the proxy's servers, given as host:port. It
+// connects from the proxy's machine, and needs neither the proxy nor an engine.
+func (p *Proxy) Direct(address string) func(ctx context.Context, path string) (Answer, error) {
+	return At(func(ctx context.Context) (net.Conn, error) { return p.on.dial(ctx, "tcp", address) }, cmp.Or(p.hostHeader(), address), nil)
 }
 
 // speeches lists the protocols that a backend may speak, most common first. h2c is HTTP/2
@@ -126,7 +134,7 @@ func askAs(ctx context.Context, dial func(context.Context) (net.Conn, error), sp
 	a, err := q.ask(ctx)
 	if err != nil {
 		why, _ := explain(err)
-		err = errors.New(why)
+		err = &reason{why: why, err: err}
 	}
 	return a, err
 }
@@ -163,7 +171,7 @@ func (q question) ask(ctx context.Context) (Answer, error) {
 		return Answer{}, err
 	}
 	req.Host = q.host
-	req.Header.Set("User-Agent", "ringside")
+	req.Header.Set("User-Agent", agent)
 	req.Header.Set("Cache-Control", "no-cache")
 	for k, v := range q.header {
 		req.Header[k] = v
@@ -186,26 +194,19 @@ func (q question) ask(ctx context.Context) (Answer, error) {
 }
 
 // signed returns the colour named by fleet.ColourHeader and by nginx's upstream header, or
-// "" if they conflict. A value is a colour, a backend or a server address; if several
-// addresses were tried, the last one counts.
-func (p *Proxy) signed(h http.Header) fleet.Colour {
+// "" if they conflict.
+func (p *Proxy) signed(ctx context.Context, h http.Header) fleet.Colour {
 	signs := h.Values(fleet.ColourHeader)
 	if n := p.spec.Nginx; n != nil && n.Tells != "" && http.CanonicalHeaderKey(n.Tells) != fleet.ColourHeader {
 		signs = append(signs[:len(signs):len(signs)], h.Values(n.Tells)...)
 	}
-	names := map[string]fleet.Colour{}
-	for _, c := range fleet.Colours {
-		for _, name := range append(p.spec.Names(c), string(c)) {
-			names[name] = c
-		}
-	}
 	var by fleet.Colour
 	for i, sign := range signs {
-		tried := strings.FieldsFunc(sign, func(r rune) bool { return r == ',' || r == ' ' })
-		if len(tried) == 0 || i > 0 && names[tried[len(tried)-1]] != by {
+		c, _ := p.names.colour(ctx, sign)
+		if i > 0 && c != by {
 			return ""
 		}
-		by = names[tried[len(tried)-1]]
+		by = c
 	}
 	return by
 }

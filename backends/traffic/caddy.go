@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -29,12 +30,16 @@ var apiAnswer = bound.Rule{Most: 16 << 20}
 // read, so Caddy itself rejects a switch that raced with another change (412).
 type caddy struct {
 	fleet.Caddy
-	base string
-	http *http.Client
+	host    string // the host name that users request; "" if unknown
+	base    string
+	http    *http.Client
+	file    *saved
+	log     *accessLog // nil if there is none
+	started atomic.Pointer[started]
 }
 
-func newCaddy(spec fleet.Caddy, on machine) *caddy {
-	c := &caddy{Caddy: spec, base: strings.TrimSuffix(spec.Admin, "/")}
+func newCaddy(spec fleet.Caddy, host string, on machine) *caddy {
+	c := &caddy{Caddy: spec, host: host, file: savedIn(on, spec.File, "caddy"), log: logAt(on, spec.Log), base: strings.TrimSuffix(spec.Admin, "/")}
 	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true, DialContext: on.dial}
 	if strings.HasPrefix(spec.Admin, "/") {
 		c.base = "http://127.0.0.1" // a Host header that Caddy accepts on a socket
@@ -100,7 +105,10 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 	if err == nil && !delay {
 		v.Notes = append(v.Notes, "the handler has no stream_close_delay: a switch cuts every open stream (websocket)")
 	}
-	v.Notes = append(v.Notes, "every switch reloads Caddy and closes idle keep-alive connections on all its sites; reloading a Caddyfile undoes the switch")
+	v.Notes = append(v.Notes, "every switch reloads Caddy and closes idle keep-alive connections on all its sites")
+	if err := c.kept(ctx, v); err != nil {
+		return nil, err
+	}
 	return v, c.counts(ctx, v, delay || err != nil)
 }
 
@@ -191,7 +199,36 @@ func walk(v any, f func(map[string]any)) {
 	}
 }
 
+// swap writes the file first, so that a concurrent reload can only complete the switch.
 func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
+	file := c.File != "" && was.Keeps
+	if file {
+		if err := c.leave(ctx, to); err != nil {
+			return err
+		}
+	}
+	if was.Live == to {
+		return nil
+	}
+	err := c.patch(ctx, was.Live, to)
+	if err != nil && file {
+		ctx := context.WithoutCancel(ctx)
+		if now, look := c.look(ctx); look == nil && now.Live == was.Live {
+			if back := c.leave(ctx, was.Live); back != nil {
+				return &reason{why: fmt.Sprintf("%v; also failed to restore %s: %v", err, c.File, back), err: err,
+					hint: "a reload would switch colours; run: ringside services settle"}
+			}
+		}
+	}
+	return err
+}
+
+func (c *caddy) force(ctx context.Context, to fleet.Colour) error {
+	return c.patch(ctx, to.Other(), to)
+}
+
+// patch switches the running process.
+func (c *caddy) patch(ctx context.Context, from, to fleet.Colour) error {
 	n, err := c.read(ctx)
 	if err != nil {
 		return err
@@ -200,8 +237,10 @@ func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	if err != nil {
 		return err
 	}
-	if have := colourOf(dials(ups), c.Upstreams); have != was.Live {
-		return &MovedError{c.ID, was.Live, have, joined(dials(ups))}
+	if have := colourOf(dials(ups), c.Upstreams); have == to {
+		return nil
+	} else if have != from {
+		return &MovedError{c.ID, from, have, joined(dials(ups))}
 	}
 	path, body := "/id/"+c.ID, any(nil)
 	want := c.Upstreams(to)
@@ -251,8 +290,7 @@ func (c *caddy) swap(ctx context.Context, was *View, to fleet.Colour) error {
 	}
 }
 
-// settle is a no-op, because Caddy saves its own config.
-func (c *caddy) settle(context.Context, *View) error { return nil }
+func (c *caddy) settle(ctx context.Context, was *View) error { return c.leave(ctx, was.Live) }
 
 // readTries is the number of attempts for a read whose connection breaks. After a config
 // change, Caddy replaces its admin listener and drops connections waiting on the old one.

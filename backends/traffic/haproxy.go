@@ -16,7 +16,8 @@ import (
 // process, so that a concurrent reload can only complete the switch, not undo it.
 type haproxy struct {
 	fleet.HAProxy
-	on machine
+	on   machine
+	file *saved
 }
 
 func (h *haproxy) look(ctx context.Context) (*View, error) {
@@ -37,13 +38,14 @@ func (h *haproxy) look(ctx context.Context) (*View, error) {
 		v.Why = fmt.Sprintf("the map sends %s to %s, which matches neither colour", h.Key, v.LiveName)
 	}
 	if h.File == "" {
-		v.Notes = append(v.Notes, "a reload of HAProxy would undo the switch: cannot access the map file")
+		v.lacks(Saves, "a reload of HAProxy would undo the switch: cannot access the map file", `set "file" to its path`)
 	} else {
 		value, err := h.fileValue(ctx)
 		if err != nil {
 			return nil, err
 		}
 		v.Keeps, v.KeptName, v.Kept = true, fleet.Clean(value), h.colour(value)
+		h.file.check(ctx, v, Saves)
 	}
 	for _, side := range []*Side{&v.Blue, &v.Green} {
 		if err := h.stat(ctx, side); err != nil {
@@ -125,7 +127,7 @@ func (h *haproxy) liveValue(answer string) (string, error) {
 }
 
 func (h *haproxy) fileValue(ctx context.Context) (string, error) {
-	b, err := h.on.read(ctx, h.File, maxFile)
+	b, err := h.file.read(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -238,7 +240,7 @@ func (h *haproxy) keep(ctx context.Context, backend string) error {
 	if h.File == "" {
 		return nil
 	}
-	b, err := h.on.read(ctx, h.File, maxFile)
+	b, err := h.file.read(ctx)
 	if err != nil {
 		return err
 	}
@@ -249,7 +251,7 @@ func (h *haproxy) keep(ctx context.Context, backend string) error {
 	if text == string(b) {
 		return nil
 	}
-	return h.on.replace(h.File, []byte(text))
+	return h.file.write(b, []byte(text))
 }
 
 func (h *haproxy) leave(ctx context.Context, to fleet.Colour) error {

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strconv"
 	"strings"
@@ -22,11 +25,15 @@ import (
 // cases.
 type machine interface {
 	read(ctx context.Context, path string, limit int) ([]byte, error)
-	// replace overwrites a file atomically. It cannot be cancelled, because it is also used
-	// to roll back a failed switch.
+	// readAt reads up to limit bytes of a file, from an offset.
+	readAt(ctx context.Context, path string, offset int64, limit int) ([]byte, error)
+	stat(ctx context.Context, path string) (fileInfo, error)
+	// replace puts a new file in a file's place, atomically. Like overwrite, it cannot be
+	// cancelled, because it is also used to roll back a failed switch.
 	replace(path string, data []byte) error
-	modified(ctx context.Context, path string) (time.Time, error)
-	setModified(ctx context.Context, path string, at time.Time) error
+	// overwrite changes the contents of a file in place. See overwriteFile.
+	overwrite(path string, data []byte) error
+	resolve(ctx context.Context, host string) ([]netip.Addr, error)
 	dial(ctx context.Context, network, address string) (net.Conn, error)
 	// run runs a program, and returns what it printed even if it fails.
 	run(ctx context.Context, args []string) (output string, err error)
@@ -37,6 +44,14 @@ type machine interface {
 	processes(ctx context.Context) (stats []string, err error)        // each /proc/PID/stat
 	titles(ctx context.Context, of []process) (map[int]string, error) // the processes' command lines
 	descriptors(ctx context.Context, pid int) (links []string, err error)
+}
+
+// fileInfo is the state of a file.
+type fileInfo struct {
+	path    string // with links resolved
+	id      string // device and inode; "" if the system has none
+	size    int64
+	changed time.Time // ctime, which a copy or touch cannot set back
 }
 
 var errNoProc = errors.New("cannot inspect processes on this system")
@@ -50,16 +65,39 @@ func (here) read(_ context.Context, path string, limit int) ([]byte, error) {
 
 func (here) replace(path string, data []byte) error { return replaceFile(path, data) }
 
-func (here) modified(_ context.Context, path string) (time.Time, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return time.Time{}, err
+func (here) overwrite(path string, data []byte) error { return overwriteFile(path, data) }
+
+func (here) readAt(_ context.Context, path string, offset int64, limit int) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // opening a pipe would block
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
-	return info.ModTime(), nil
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return bound.All(io.NewSectionReader(f, offset, int64(limit)), int64(limit))
 }
 
-func (here) setModified(_ context.Context, path string, at time.Time) error {
-	return os.Chtimes(path, at, at)
+func (here) stat(_ context.Context, path string) (out fileInfo, err error) {
+	if out.path, err = filepath.EvalSymlinks(path); err != nil {
+		return out, err
+	}
+	for _, name := range []string{path, out.path} { // a new link to an old file is a change too
+		info, err := os.Lstat(name)
+		if err != nil {
+			return out, err
+		}
+		id, changed := identify(info)
+		if out.id, out.size = id, info.Size(); changed.After(out.changed) {
+			out.changed = changed
+		}
+	}
+	return out, nil
+}
+
+func (here) resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
 func (here) dial(ctx context.Context, network, address string) (net.Conn, error) {

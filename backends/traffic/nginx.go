@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"ringside/backends/fleet"
@@ -16,20 +17,23 @@ import (
 const (
 	reloadLimit = 20 * time.Second // time for a reload to take effect
 	binaryLimit = 20 * time.Second // timeout for nginx -t and the reload command
+	probeLimit  = 5 * time.Second  // timeout for the request that shows the live colour
 )
 
 // nginx switches by rewriting the server lines of an include file, running `nginx -t` and
-// reloading. A reload is asynchronous and gives no feedback, so the active config is
-// inferred from a response header with the upstream's address, or from the age of the
-// workers.
+// reloading. A reload is asynchronous and gives no feedback; see inForce.
 type nginx struct {
 	fleet.Nginx
 	on    machine
-	tells func(ctx context.Context, header string) (string, error)
+	file  *saved
+	names *names
+	log   *accessLog // nil if there is none
+	ask   func(context.Context, fleet.Colour) (Answer, error)
+	last  atomic.Pointer[loaded]
 }
 
 func (n *nginx) look(ctx context.Context) (*View, error) {
-	text, err := n.on.read(ctx, n.Include, maxFile)
+	text, err := n.file.read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +48,7 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 			side.Servers = append(side.Servers, Server{Name: a, Address: a, State: Unchecked})
 		}
 	}
+	n.file.check(ctx, v, Switches)
 	m := readMaster(ctx, n.on, n.PID)
 	v.Leaving = len(m.leaving)
 	if err := n.inForce(ctx, v, m); err != nil {
@@ -68,55 +73,6 @@ func (n *nginx) open(ctx context.Context, v *View, m master) {
 			side.Sessions, v.Unseen = -1, fmt.Sprintf("cannot see the connections of nginx's old workers: %v", err)
 		}
 	}
-}
-
-// inForce determines which colour the running workers route to. It fails if nginx does not
-// answer, even if its files are readable. Otherwise a stopped proxy could appear to
-// disagree with the other proxies about the live colour, and block a rollback.
-func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
-	var told string
-	var err error
-	if n.Tells != "" || m.err != nil {
-		told, err = n.tells(ctx, n.Tells)
-		if silent := (unanswered{}); errors.As(err, &silent) {
-			return silent.error
-		}
-	}
-	if n.Tells != "" {
-		if err != nil {
-			v.Why = err.Error()
-			return nil
-		}
-		for _, c := range fleet.Colours {
-			for _, a := range n.Servers(c) {
-				if told == string(c) || len(named(told, a)) > 0 {
-					v.Live, v.LiveName = c, joined(n.Servers(c))
-					return nil
-				}
-			}
-		}
-		v.LiveName = told
-		v.Why = fmt.Sprintf("the header %s says %q, which matches neither colour", n.Tells, told)
-		return nil
-	}
-	changed, err := n.on.modified(ctx, n.Include)
-	switch {
-	case err != nil:
-		v.Why = err.Error()
-	case m.err != nil:
-		v.Why = fmt.Sprintf("cannot tell if the file is active: %v; set \"tells\" to a response header", m.err)
-	case m.newest.Before(changed.Add(-startJitter)):
-		// The file is newer than every worker, so they still use its old contents.
-		v.Live = v.Kept.Other()
-		v.LiveName = joined(n.Servers(v.Live))
-		v.Notes = append(v.Notes, "the include file is not active yet: it is newer than nginx's workers")
-	default:
-		v.Live, v.LiveName = v.Kept, v.KeptName
-	}
-	if v.Live == "" && v.Why == "" {
-		v.Why = "the upstream has " + v.KeptName + ", which match neither colour"
-	}
-	return nil
 }
 
 // upstreamServers returns the addresses in an upstream block's server lines.
@@ -175,20 +131,26 @@ func uncommented(text string) string {
 	return string(b)
 }
 
-func (n *nginx) swap(ctx context.Context, was *View, to fleet.Colour) error {
-	before, err := n.on.read(ctx, n.Include, maxFile)
+func (n *nginx) swap(ctx context.Context, _ *View, to fleet.Colour) error {
+	before, err := n.file.read(ctx)
 	if err != nil {
 		return err
 	}
-	if err := n.write(string(before), to); err != nil {
+	after, err := n.pointed(string(before), to)
+	if err != nil {
+		return err
+	}
+	if n.Tells == "" { // writing the file and restoring it would leave the live colour unknown
+		if err := n.test(ctx); err != nil {
+			return err
+		}
+	}
+	if err := n.file.write(before, after); err != nil {
 		return err
 	}
 	back := func(err error) error {
-		if e := n.on.replace(n.Include, before); e != nil {
+		if e := n.file.write(after, before); e != nil {
 			return &reason{why: fmt.Sprintf("%v; also failed to restore the include file: %v", err, e), err: err, hint: "restore it by hand, or a later reload will switch colours"}
-		}
-		if was.Live == was.Kept {
-			n.backdate(context.WithoutCancel(ctx))
 		}
 		return err
 	}
@@ -236,24 +198,24 @@ func (n *nginx) wait(ctx context.Context, to fleet.Colour, old []int) error {
 	return &reason{why: fmt.Sprintf("nginx was reloaded, but %s is not active after %s", to, fleet.Span(reloadLimit)), hint: "check nginx's error log"}
 }
 
-// write points the include file at a colour.
-func (n *nginx) write(text string, to fleet.Colour) error {
+// pointed returns the text of the include file, pointed at a colour.
+func (n *nginx) pointed(text string, to fleet.Colour) ([]byte, error) {
 	begin, end, err := upstreamBlock(text, n.Upstream)
 	if err != nil {
-		return &reason{why: n.Include + ": " + err.Error()}
+		return nil, &reason{why: n.Include + ": " + err.Error()}
 	}
 	have, err := upstreamServers(text, n.Upstream)
 	if err != nil {
-		return &reason{why: n.Include + ": " + err.Error()}
+		return nil, &reason{why: n.Include + ": " + err.Error()}
 	}
 	if sameSet(have, n.Servers(to)) {
-		return nil
+		return []byte(text), nil
 	}
 	block, err := exchange(text[begin:end], n.Servers(to.Other()), n.Servers(to))
 	if err != nil {
-		return &reason{why: n.Include + ": " + err.Error()}
+		return nil, &reason{why: n.Include + ": " + err.Error()}
 	}
-	return n.on.replace(n.Include, []byte(text[:begin]+block+text[end:]))
+	return []byte(text[:begin] + block + text[end:]), nil
 }
 
 // test runs nginx -t.
@@ -273,35 +235,24 @@ func (n *nginx) reload(ctx context.Context) error {
 }
 
 func (n *nginx) leave(ctx context.Context, to fleet.Colour) error {
-	text, err := n.on.read(ctx, n.Include, maxFile)
+	before, err := n.file.read(ctx)
 	if err != nil {
 		return err
 	}
-	return n.write(string(text), to)
+	after, err := n.pointed(string(before), to)
+	if err != nil {
+		return err
+	}
+	return n.file.write(before, after)
 }
 
-// settle rewrites the file to match the live colour. No reload is needed.
+// settle rewrites the file to match the live colour. Without a header, it also reloads,
+// because nothing else would prove that the new file is in force.
 func (n *nginx) settle(ctx context.Context, was *View) error {
-	text, err := n.on.read(ctx, n.Include, maxFile)
-	if err != nil {
-		return err
+	if n.Tells == "" {
+		return n.swap(ctx, was, was.Live)
 	}
-	if err = n.write(string(text), was.Live); err == nil {
-		n.backdate(ctx)
-	}
-	return err
-}
-
-// backdate makes the include file older than the workers, after the file has been rewritten
-// to match the active config. Otherwise inForce would mistake it for a switch that is still
-// waiting for a reload.
-func (n *nginx) backdate(ctx context.Context) {
-	if n.Tells != "" {
-		return
-	}
-	if m := readMaster(ctx, n.on, n.PID); m.err == nil {
-		_ = n.on.setModified(ctx, n.Include, m.newest.Add(-time.Second)) // the file's contents are correct either way
-	}
+	return n.leave(ctx, was.Live)
 }
 
 // execute runs a program and returns its output as the error if it fails.

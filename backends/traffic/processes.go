@@ -60,7 +60,7 @@ const startJitter = 50 * time.Millisecond
 // master is the observed state of nginx's processes.
 type master struct {
 	workers []int     // workers that accept requests, sorted
-	newest  time.Time // when the newest worker started, by that machine's clock
+	oldest  time.Time // when the oldest worker started, by that machine's clock
 	leaving []int     // workers that are finishing their connections
 	err     error     // why the processes could not be read
 }
@@ -108,8 +108,8 @@ func readMaster(ctx context.Context, on machine, pidFile string) (m master) {
 			m.leaving = append(m.leaving, p.pid)
 		case strings.Contains(title, "worker process"):
 			m.workers = append(m.workers, p.pid)
-			if at := now.Add(p.start - uptime); at.After(m.newest) {
-				m.newest = at
+			if at := now.Add(p.start - uptime); m.oldest.IsZero() || at.Before(m.oldest) {
+				m.oldest = at
 			}
 		}
 	}
@@ -211,15 +211,15 @@ func sockets(ctx context.Context, on machine, pid int) (map[string]bool, error) 
 }
 
 // connected counts connections from the given processes to any of the given addresses. The
-// processes must share a network namespace.
+// processes must share a network namespace. An address with a host name matches by its port.
 func connected(ctx context.Context, on machine, pids []int, to []string) (n int, err error) {
-	var wanted []netip.AddrPort
+	var wanted []server
 	for _, address := range to {
-		at, err := netip.ParseAddrPort(address)
-		if err != nil && len(pids) > 0 {
-			return 0, fmt.Errorf("%q is not an IP address and port", fleet.Clean(address))
+		s, ok := serverAt(address)
+		if !ok && len(pids) > 0 {
+			return 0, fmt.Errorf("%q is not a host and port", fleet.Clean(address))
 		}
-		wanted = append(wanted, at)
+		wanted = append(wanted, s)
 	}
 	var tables string
 	for _, pid := range pids {
@@ -238,7 +238,7 @@ func connected(ctx context.Context, on machine, pids []int, to []string) (n int,
 		}
 		for line := range strings.Lines(tables) {
 			// sl, local, remote, state, queues, timer, retransmits, uid, timeout, inode (proc(5))
-			if f := strings.Fields(line); len(f) > 9 && mine[f[9]] && slices.Contains(wanted, kernelAddress(f[2])) {
+			if f := strings.Fields(line); len(f) > 9 && mine[f[9]] && slices.ContainsFunc(wanted, func(s server) bool { return s.mayBe(kernelAddress(f[2])) }) {
 				n++
 			}
 		}

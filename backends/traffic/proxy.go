@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/http"
+	"net/url"
 	"os"
 	"strings"
 	"sync"
@@ -24,11 +26,14 @@ type driver interface {
 	swap(ctx context.Context, was *View, to fleet.Colour) error
 	// settle updates the saved config to match the live colour.
 	settle(ctx context.Context, was *View) error
+	// leave updates the saved config while the proxy is down.
+	leave(ctx context.Context, to fleet.Colour) error
 }
 
-// leaver is a driver that can update the saved config while the proxy is down.
-type leaver interface {
-	leave(ctx context.Context, to fleet.Colour) error
+// counter is a driver whose counts of responses come from a log or from metrics. A failure
+// to read them is a gap in the view, never an error: it must not delay a rollback.
+type counter interface {
+	count(ctx context.Context, v *View)
 }
 
 // forcer is a driver that can switch the running proxy without updating its saved config.
@@ -45,6 +50,8 @@ type Proxy struct {
 	gate    fleet.Gate
 	headers headerCache
 	drv     driver
+	on      machine
+	names   *names
 	host    *ssh.Host // nil if it runs on this machine
 	refresh chan struct{}
 	idle    atomic.Bool // not on screen
@@ -57,21 +64,36 @@ type Proxy struct {
 // host, hosts must include that host.
 func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	on := machineOf(t, hosts)
-	p := &Proxy{service: s.Name, spec: t, gate: s.Gate, refresh: make(chan struct{}, 1)}
+	p := &Proxy{service: s.Name, spec: t, gate: s.Gate, on: on, names: &names{Traffic: t, on: on}, refresh: make(chan struct{}, 1)}
 	if r, ok := on.(remote); ok {
 		p.host = r.host
 	}
 	switch {
 	case t.HAProxy != nil:
-		p.drv = &haproxy{*t.HAProxy, on}
+		p.drv = &haproxy{*t.HAProxy, on, savedIn(on, t.HAProxy.File, "haproxy")}
 	case t.Caddy != nil:
-		p.drv = newCaddy(*t.Caddy, on)
+		p.drv = newCaddy(*t.Caddy, p.userHost(), on)
 	case t.Nginx != nil:
-		p.drv = &nginx{Nginx: *t.Nginx, on: on, tells: p.tells}
+		p.drv = &nginx{Nginx: *t.Nginx, on: on, file: savedIn(on, t.Nginx.Include, "nginx"), names: p.names, log: logAt(on, t.Nginx.Log),
+			ask: func(ctx context.Context, c fleet.Colour) (Answer, error) {
+				header := http.Header{} // not the gate's: any status shows the colour, and a secret may be unreadable
+				if c != "" {
+					header.Set(t.Preview, string(c))
+				}
+				return p.ask(ctx, p.gate.Path, header)
+			}}
 	default:
 		p.drv = newTraefik(*t.Traefik, on)
 	}
 	return p
+}
+
+// userHost returns the host that users request, or "" if it is not configured.
+func (p *Proxy) userHost() string {
+	if u, err := url.Parse(p.spec.URL); err == nil && p.hostHeader() == "" {
+		return u.Host
+	}
+	return p.hostHeader()
 }
 
 // Spec returns the proxy's configuration.
@@ -94,12 +116,17 @@ func (p *Proxy) Look(ctx context.Context) (*View, error) {
 	if err != nil {
 		return nil, p.fail("read", err)
 	}
+	if c, ok := p.drv.(counter); ok {
+		counting, cancel := context.WithTimeout(ctx, p.Allow(countLimit))
+		defer cancel()
+		c.count(counting, v)
+	}
 	return v, nil
 }
 
 // Switch moves traffic from one colour to the other and verifies the result. If neither from
 // nor to is live, it changes nothing and returns a *MovedError. It is idempotent and
-// completes a partial switch.
+// completes a partial switch. If the live colour is unknown, the switch makes it known.
 func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -110,10 +137,7 @@ func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 		return p.fail(op, err)
 	case v.Live == to && v.Agrees():
 		return nil
-	case v.Live != from && v.Live != to:
-		if v.Live == "" && v.LiveName == "" {
-			return p.fail(op, &reason{why: "the live colour is unknown: " + v.Why})
-		}
+	case v.Live != from && v.Live != to && !v.Unknown():
 		return &MovedError{p.spec.Name, from, v.Live, v.LiveName}
 	}
 	if err := p.drv.swap(ctx, v, to); err != nil {
@@ -127,11 +151,7 @@ func (p *Proxy) Switch(ctx context.Context, from, to fleet.Colour) error {
 func (p *Proxy) Leave(to fleet.Colour) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l, ok := p.drv.(leaver)
-	if !ok {
-		return p.fail("leave", &reason{why: "cannot access its saved config"})
-	}
-	return p.fail("leave", l.leave(context.Background(), to))
+	return p.fail("leave", p.drv.leave(context.Background(), to))
 }
 
 // Force switches only the running proxy. Use it when the saved config cannot be read or

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"net"
+	"net/netip"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -105,17 +106,66 @@ func (r remote) lines(ctx context.Context, script string, args ...string) ([]str
 // statTime is the time format that stat prints.
 const statTime = "2006-01-02 15:04:05.999999999 -0700"
 
-func (r remote) modified(ctx context.Context, path string) (time.Time, error) {
-	lines, err := r.lines(ctx, `stat -L -c %y "$1"`, path)
+func (r remote) stat(ctx context.Context, path string) (out fileInfo, err error) {
+	lines, err := r.lines(ctx, `f=$(readlink -f "$1") && stat -c '%d:%i %s %z' "$1" "$f" && printf '%s\n' "$f"`, path)
 	if err != nil {
-		return time.Time{}, err
+		return out, err
 	}
-	return time.Parse(statTime, lines[0])
+	if len(lines) != 3 {
+		return out, fmt.Errorf("cannot read the state of %s", path)
+	}
+	for _, line := range lines[:2] { // the link, if it is one, and the file
+		id, rest, _ := strings.Cut(line, " ")
+		size, rest, _ := strings.Cut(rest, " ")
+		changed, err := time.Parse(statTime, rest)
+		if err != nil {
+			return out, err
+		}
+		if out.id, out.size = id, count(size); changed.After(out.changed) {
+			out.changed = changed
+		}
+	}
+	out.path = lines[2]
+	return out, nil
 }
 
-func (r remote) setModified(ctx context.Context, path string, at time.Time) error {
-	_, err := r.lines(ctx, `touch -c -d "$2" "$1"`, path, at.UTC().Format(time.DateTime))
+func (r remote) readAt(ctx context.Context, path string, offset int64, limit int) ([]byte, error) {
+	return short(ctx, func(ctx context.Context) ([]byte, error) {
+		return r.host.Answer(ctx, ssh.Script{Name: "proxy", Args: []string{path, fmt.Sprint(offset + 1), fmt.Sprint(limit)}, Limit: limit + 4<<10,
+			Text: `[ -f "$1" ] && [ -r "$1" ] || { echo "cannot read $1" >&2; exit 1; }; printf ringside:; tail -c "+$2" "$1" | head -c "$3"`})
+	})
+}
+
+// overwriteScript is overwriteFile for a shell. It touches the file only once it has all of
+// the new contents, and dd hands them to the kernel in one write.
+const overwriteScript = `text=$(cat; echo .); text=${text%.}
+[ "$(printf %s "$text" | wc -c)" -eq "$2" ] || { echo "the copy was cut short; $1 was not changed" >&2; exit 1; }
+[ -f "$1" ] && [ -w "$1" ] || { echo "cannot write to $1" >&2; exit 1; }
+trap '' HUP PIPE TERM
+exec 9<"$1"; flock -w 2 9 2>/dev/null
+blank() { while [ "$n" -lt "$1" ]; do echo || exit; n=$((n + 1)); done; }
+was=$(($(wc -c <"$1")))
+n=$was; blank "$2" >>"$1"
+n=$2; { printf %s "$text"; blank "$was"; } | dd of="$1" obs=4194304 conv=notrunc 2>/dev/null || { echo "cannot write to $1" >&2; exit 1; }
+dd if=/dev/null of="$1" bs=1 seek="$2" 2>/dev/null
+sync "$1" 2>/dev/null; true`
+
+func (r remote) overwrite(path string, data []byte) error {
+	_, err := short(context.Background(), func(ctx context.Context) ([]byte, error) {
+		return r.host.Output(ctx, ssh.Script{Name: "proxy", Text: overwriteScript, Input: bytes.NewReader(data), Args: []string{path, strconv.Itoa(len(data))}})
+	})
 	return err
+}
+
+func (r remote) resolve(ctx context.Context, host string) (out []netip.Addr, err error) {
+	lines, err := r.lines(ctx, `getent ahosts "$1"`, host)
+	for _, line := range lines {
+		first, _, _ := strings.Cut(line, " ")
+		if ip, err := netip.ParseAddr(first); err == nil {
+			out = append(out, ip)
+		}
+	}
+	return out, err
 }
 
 // clock reads the host's time from the /proc entry of a new process, because busybox's date

@@ -23,7 +23,7 @@ func TestRealOverSSH(t *testing.T) {
 			r.real = traffictest.StartProxiesIn(t, hosts.Command(host), r.blue.Address, r.green.Address, kind)
 			spec := r.real.Traffic(kind)
 			if spec.SSH = host; spec.Nginx != nil {
-				spec.Nginx.Tells = "" // force it to rely on the age of the workers
+				spec.Nginx.Tells = "" // so that it has to inspect the processes
 			}
 			r.Proxy = traffic.New(fleet.Service{Name: "demo", Gate: fleet.Gate{Path: "/healthz"}}, spec, pool.All()...)
 			until(t, "blue live and both colours ready", func() bool {

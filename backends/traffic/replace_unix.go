@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+	"time"
 )
 
 // keepOwner gives f the owner of the old file, so that the proxy can still read it after a
@@ -26,4 +27,15 @@ func syncDir(dir string) error {
 	}
 	defer d.Close()
 	return d.Sync()
+}
+
+// lock locks f until it is closed. After two seconds it gives up, so that a hung writer
+// cannot block a rollback.
+func lock(f *os.File) {
+	for range 200 {
+		if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != syscall.EWOULDBLOCK {
+			return
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
 }

@@ -141,7 +141,7 @@ func (r *rates) next(at time.Time, v *View) (blue, green Rate, past []Sample) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	gap := at.Sub(r.at)
-	if r.last != nil && gap >= rateGap && gap < time.Minute {
+	if r.last != nil && gap >= rateGap && gap < time.Minute && !v.Sampled {
 		blue, green = rate(r.last[fleet.Blue], v.Blue, gap), rate(r.last[fleet.Green], v.Green, gap)
 		keep := r.past[max(0, len(r.past)-pastLen+1):]
 		r.past = append(keep[:len(keep):len(keep)], Sample{at, gap, blue, green}) // shared with Facts, so always copy

@@ -22,16 +22,17 @@ const applyLimit = 20 * time.Second
 // config comes from Traefik's API; without the API, only the file is known.
 type traefik struct {
 	fleet.Traefik
-	on   machine
-	http *http.Client
+	file  *saved
+	http  *http.Client
+	tally tally
 }
 
 func newTraefik(spec fleet.Traefik, on machine) *traefik {
-	return &traefik{spec, on, &http.Client{Transport: bound.NewTransport(&http.Transport{DisableKeepAlives: true, DialContext: on.dial}, apiAnswer.Always)}}
+	return &traefik{Traefik: spec, file: savedIn(on, spec.File, "traefik"), http: &http.Client{Transport: bound.NewTransport(&http.Transport{DisableKeepAlives: true, DialContext: on.dial}, apiAnswer.Always)}}
 }
 
 func (t *traefik) look(ctx context.Context) (*View, error) {
-	text, err := t.on.read(ctx, t.File, maxFile)
+	text, err := t.file.read(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -41,9 +42,10 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	}
 	v := &View{Keeps: true, Kept: kept, KeptName: joined(t.Values(kept)), Blue: nothing(joined(t.Blue)), Green: nothing(joined(t.Green)),
 		Unseen: "Traefik does not report open connections"}
+	t.file.check(ctx, v, Switches)
 	if t.API == "" {
 		v.Live, v.LiveName = v.Kept, v.KeptName
-		v.Notes = append(v.Notes, "no Traefik API configured: assuming that Traefik has loaded its file")
+		v.lacks(Tells, "a switch is not confirmed: without its API, Traefik is assumed to have loaded its file", `set "api"`)
 		return v, nil
 	}
 	have, servers, err := t.inForce(ctx)
@@ -54,10 +56,8 @@ func (t *traefik) look(ctx context.Context) (*View, error) {
 	if v.Live == "" {
 		v.Why = "Traefik uses " + v.LiveName + ", which matches neither colour"
 	}
-	if v.Live == fleet.Blue {
-		v.Blue.Servers = servers
-	} else if v.Live == fleet.Green {
-		v.Green.Servers = servers
+	if v.Live != "" {
+		v.side(v.Live).Servers = servers
 	}
 	return v, nil
 }
@@ -90,7 +90,7 @@ func (t *traefik) inForce(ctx context.Context) ([]string, []Server, error) {
 		var r struct {
 			Service string `json:"service"`
 		}
-		if err := t.get(ctx, "/api/http/routers/"+qualified(t.Router), &r); err != nil {
+		if err := t.get(ctx, "/api/http/routers/"+url.PathEscape(qualified(t.Router)), &r); err != nil {
 			return nil, nil, err
 		}
 		return []string{strings.TrimSuffix(r.Service, "@file")}, nil, nil
@@ -101,7 +101,7 @@ func (t *traefik) inForce(ctx context.Context) ([]string, []Server, error) {
 		} `json:"loadBalancer"`
 		Status map[string]string `json:"serverStatus"`
 	}
-	if err := t.get(ctx, "/api/http/services/"+qualified(t.Service), &s); err != nil {
+	if err := t.get(ctx, "/api/http/services/"+url.PathEscape(qualified(t.Service)), &s); err != nil {
 		return nil, nil, err
 	}
 	var urls []string
@@ -121,9 +121,9 @@ func (t *traefik) inForce(ctx context.Context) ([]string, []Server, error) {
 // provider.
 func qualified(name string) string {
 	if strings.Contains(name, "@") {
-		return url.PathEscape(name)
+		return name
 	}
-	return url.PathEscape(name + "@file")
+	return name + "@file"
 }
 
 func hostOf(address string) string {
@@ -135,38 +135,40 @@ func hostOf(address string) string {
 }
 
 func (t *traefik) get(ctx context.Context, path string, into any) error {
-	ctx, cancel := context.WithTimeout(ctx, apiLimit)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(t.API, "/")+path, nil)
-	if err != nil {
-		return err
-	}
-	res, err := t.http.Do(req)
-	if err != nil {
-		return bare(err)
-	}
-	defer res.Body.Close()
-	switch b, err := bound.Body(res); {
+	res, b, err := t.fetch(ctx, strings.TrimSuffix(t.API, "/")+path)
+	switch {
 	case err != nil:
 		return err
 	case res.StatusCode == http.StatusNotFound:
 		return &reason{why: "Traefik has no " + path[len("/api/http/"):], hint: "check that the file is valid and in the directory that Traefik watches"}
 	case res.StatusCode != http.StatusOK:
 		return &reason{why: "Traefik's API returned " + res.Status}
-	default:
-		if err := json.Unmarshal(b, into); err != nil {
-			return &reason{why: "invalid response from Traefik: " + fleet.Clean(err.Error())}
-		}
+	}
+	if err := json.Unmarshal(b, into); err != nil {
+		return &reason{why: "invalid response from Traefik: " + fleet.Clean(err.Error())}
 	}
 	return nil
 }
 
-func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
-	before, err := t.on.read(ctx, t.File, maxFile)
+// fetch returns the response to a GET request, and its body.
+func (t *traefik) fetch(ctx context.Context, address string) (*http.Response, []byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, apiLimit)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
-	if err := t.write(string(before), to); err != nil {
+	res, err := t.http.Do(req)
+	if err != nil {
+		return nil, nil, bare(err)
+	}
+	defer res.Body.Close()
+	b, err := bound.Body(res)
+	return res, b, err
+}
+
+func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
+	if err := t.leave(ctx, to); err != nil {
 		return err
 	}
 	limited, cancel := context.WithTimeout(ctx, applyLimit)
@@ -181,37 +183,35 @@ func (t *traefik) swap(ctx context.Context, was *View, to fleet.Colour) error {
 			break
 		}
 	}
-	err = ctx.Err()
+	err := ctx.Err()
 	if err == nil {
-		err = &reason{why: fmt.Sprintf("the file was written, but Traefik did not pick it up within %s", fleet.Span(applyLimit)), hint: "check Traefik's log; it must watch the directory, not the file"}
+		err = &reason{why: fmt.Sprintf("the file was written, but Traefik did not pick it up within %s", fleet.Span(applyLimit)), hint: "check Traefik's log; its file provider must watch the file's directory"}
 	}
 	if was.Live == to.Other() {
-		if e := t.on.replace(t.File, before); e != nil {
+		if e := t.leave(context.WithoutCancel(ctx), was.Kept); e != nil {
 			return &reason{why: fmt.Sprintf("%v; also failed to restore the file: %v", err, e), err: err, hint: "restore it by hand, or Traefik will switch colours later"}
 		}
 	}
 	return err
 }
 
-func (t *traefik) write(text string, to fleet.Colour) error {
-	have, err := t.inFile(text)
+func (t *traefik) leave(ctx context.Context, to fleet.Colour) error {
+	before, err := t.file.read(ctx)
+	if err != nil {
+		return err
+	}
+	have, err := t.inFile(string(before))
 	if err != nil {
 		return &reason{why: t.File + ": " + err.Error()}
 	}
 	if have == to {
 		return nil
 	}
-	text, err = exchange(text, t.Values(have), t.Values(to))
+	after, err := exchange(string(before), t.Values(have), t.Values(to))
 	if err != nil {
 		return &reason{why: t.File + ": " + err.Error()}
 	}
-	return t.on.replace(t.File, []byte(text))
+	return t.file.write(before, []byte(after))
 }
 
-func (t *traefik) settle(ctx context.Context, was *View) error {
-	text, err := t.on.read(ctx, t.File, maxFile)
-	if err != nil {
-		return err
-	}
-	return t.write(string(text), was.Live)
-}
+func (t *traefik) settle(ctx context.Context, was *View) error { return t.leave(ctx, was.Live) }

@@ -30,12 +30,56 @@ type View struct {
 	Version  string   // proxy version, or "" if not reported
 	Insecure string   // why the connection to the proxy is insecure; "" if secure or local
 	Notes    []string // side effects and risks of switching this proxy
+	Gaps     []Gap    // promises that it cannot keep as it is set up
+	Sampled  bool     // some responses since the last reading were not counted
 }
+
+// Gap is a promise that a proxy cannot keep as it is set up.
+type Gap struct {
+	Promise Promise
+	Text    string // the consequence, then the cause
+	Mend    string // what to do about it
+}
+
+func (g Gap) String() string { return g.Text + "; " + g.Mend }
+
+// Promise is something that Ringside does behind any proxy that is set up for it.
+type Promise string
+
+// The promises. Their values are part of the keys of findings.
+const (
+	Switches Promise = "switch" // the proxy follows a switch
+	Tells    Promise = "live"   // the live colour is read from the running proxy
+	Saves    Promise = "saved"  // a switch survives a reload and a restart
+	Counts   Promise = "errors" // the watch sees users' errors
+)
+
+// lacks records a gap.
+func (v *View) lacks(p Promise, text, mend string) { v.Gaps = append(v.Gaps, Gap{p, text, mend}) }
+
+// blind records why users' errors cannot be counted.
+func (v *View) blind(why, mend string) { v.lacks(Counts, "user errors not checked: "+why, mend) }
+
+// Remarks returns the gaps and then the notes, as text.
+func (v *View) Remarks() (out []string) {
+	for _, g := range v.Gaps {
+		out = append(out, g.String())
+	}
+	return append(out, v.Notes...)
+}
+
+// Unknown reports whether the proxy answers, but gives no proof of where it sends users.
+// That differs from a proxy that is known to send them to neither colour.
+func (v *View) Unknown() bool { return v.Live == "" && v.LiveName == "" }
+
+// Saved reports whether the proxy is known to load the live colour at its next start or
+// reload.
+func (v *View) Saved() bool { return v.Keeps && !v.Unknown() && v.Agrees() }
 
 // Agrees reports whether the running proxy matches its saved config, as far as both are
 // known.
 func (v *View) Agrees() bool {
-	known := v.Keeps && (v.Live != "" || v.LiveName != "")
+	known := v.Keeps && !v.Unknown()
 	return !known || v.Kept == v.Live && (v.Live != "" || v.KeptName == v.LiveName)
 }
 
@@ -47,12 +91,19 @@ func (v *View) Side(c fleet.Colour) Side {
 	return v.Blue
 }
 
+func (v *View) side(c fleet.Colour) *Side {
+	if c == fleet.Green {
+		return &v.Green
+	}
+	return &v.Blue
+}
+
 // Side is one colour as a proxy sees it.
 type Side struct {
 	Name     string   // the proxy's name for the colour
 	Servers  []Server // in the proxy's order; empty if not reported
 	Sessions int      // open requests and streams, including those in old processes; -1 if unknown
-	Requests int64    // responses since the proxy started; -1 if unknown
+	Requests int64    // responses since the proxy started, or since its log was first read; -1 if unknown
 	Errors   int64    // 5xx responses among those; -1 if unknown
 }
 

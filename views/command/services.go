@@ -234,6 +234,8 @@ func (a *app) serviceColumns() []column[view.Row] {
 				return cell{g.Unknown + " " + r.Seen + ", a proxy is not responding", warn}
 			case r.Live == "":
 				return cell{g.Unknown + " unknown", bad}
+			case r.Unsaved != "":
+				return cell{g.Warn + " " + r.Live + ", not saved", warn}
 			case !r.Settled:
 				return cell{g.Warn + " " + r.Live + ", saved config differs", warn}
 			}
@@ -364,9 +366,12 @@ func (a *app) proxyColumns() []column[view.Part] {
 			if p.Error != "" {
 				return cell{g.Unknown + " no answer", bad}
 			}
-			return cell{p.LiveIs, bold}
+			return cell{cmp.Or(p.LiveIs, g.Unknown+" unknown"), bold}
 		}},
 		{title: "SAVED", cell: func(p view.Part) cell {
+			if p.Error == "" && p.KeptIs == "" {
+				return cell{g.Warn + " not saved", warn}
+			}
 			if p.Error == "" && !p.Settled {
 				return cell{g.Warn + " " + p.KeptIs, bad}
 			}

@@ -14,6 +14,7 @@ import (
 	"ringside/actions/service"
 	"ringside/actions/swap"
 	"ringside/backends/fleet"
+	"ringside/backends/traffic"
 	"ringside/views/screen"
 	view "ringside/views/services"
 )
@@ -89,12 +90,25 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 			errs = append(errs, fmt.Errorf("%s %s", f.Subject, f.Text))
 		}
 	}
+	mend := ""
+	for _, p := range st.Proxies {
+		if p.View == nil {
+			continue
+		}
+		for _, g := range p.View.Gaps {
+			if g.Promise == traffic.Switches {
+				errs = append(errs, fmt.Errorf("%s: %s", p.Name, g))
+			} else {
+				mend += fmt.Sprintf(". Warning: %s: %s", p.Name, g)
+			}
+		}
+	}
 	detail := fmt.Sprintf("%s is live, %s", st.Live, fleet.Count(len(st.Proxies), "proxy"))
 	if st.Live == "" {
-		return detail, joined(errs)
+		return detail + mend, joined(errs)
 	}
 	if st.Colour(st.Live).Empty() && st.Colour(st.Live.Other()).Empty() {
-		return fmt.Sprintf("not deployed yet; for the first release, run ringside deploy %s TAG --swap", s.Name), joined(errs)
+		return fmt.Sprintf("not deployed yet; for the first release, run ringside deploy %s TAG --swap", s.Name) + mend, joined(errs)
 	}
 	ways, blind := service.Ways(ctx, a, st.Service)
 	var how []string
@@ -107,7 +121,7 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 	if len(blind) > 0 {
 		detail += ", the gate cannot use " + service.Reasons(blind)
 	}
-	return detail, joined(errs)
+	return detail + mend, joined(errs)
 }
 
 // joined combines errors into one line. It returns nil if there are none.

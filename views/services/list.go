@@ -128,6 +128,8 @@ func foot(s *Screen, it *item) (text string, style kit.Style) {
 		text, style = it.Error, t.Warn
 	case it.going != nil:
 		text, style = releases.InShort(it.going, s.snap.Now)+", by "+it.going.Actor.User, t.Busy
+	case it.Unsaved != "":
+		text, style = it.Unsaved, t.Warn
 	case !it.Settled:
 		text, style = "a proxy restart would switch colours; K saves the live colour", t.Warn
 	default:

@@ -12,6 +12,7 @@ import (
 	"ringside/actions"
 	"ringside/backends/docker"
 	"ringside/backends/impact"
+	"ringside/backends/traffic"
 	"ringside/views/screen/releases"
 )
 
@@ -22,6 +23,7 @@ type Row struct {
 	Live        string     `json:"live"`    // blue or green; "" unless one colour is live everywhere
 	Seen        string     `json:"seen"`    // the live colour on the proxies that answer; equals Live if all do
 	Settled     bool       `json:"settled"` // every proxy's saved config matches its live colour
+	Unsaved     string     `json:"-"`       // why a proxy cannot save it, or ""
 	Version     string     `json:"version"` // the live release's tag
 	Digest      string     `json:"digest"`
 	Health      string     `json:"health"` // healthy, unhealthy, starting, running (no check), stopped, missing, unknown
@@ -57,6 +59,17 @@ func Rows(list []impact.Service, holds []actions.Hold, now time.Time) []Row {
 
 func row(s *impact.Service, holds []actions.Hold, now time.Time) Row {
 	r := Row{Service: s.Name, Environment: s.Environment, Live: string(s.Live), Settled: s.Settled(), Engines: s.Engines, Error: trouble(s)}
+	for _, p := range s.Proxies {
+		if p.View == nil {
+			continue
+		}
+		r.Settled = r.Settled && !p.View.Unknown()
+		for _, g := range p.View.Gaps {
+			if g.Promise == traffic.Saves || g.Promise == traffic.Switches {
+				r.Settled, r.Unsaved = false, p.Name+": "+g.String()
+			}
+		}
+	}
 	for _, p := range s.Proxies {
 		r.Proxies = append(r.Proxies, p.Name)
 	}
@@ -214,7 +227,7 @@ func Parts(s impact.Service, holds []actions.Hold, now time.Time) (out []Part) {
 	for _, p := range s.Proxies {
 		r := Part{Type: "proxy", Service: s.Name, Name: p.Name, Kind: p.Kind}
 		if v := p.View; v != nil {
-			r.LiveIs, r.KeptIs, r.Settled, r.Notes = v.LiveName, v.KeptName, v.Agrees(), strings.Join(v.Notes, "; ")
+			r.LiveIs, r.KeptIs, r.Settled, r.Notes = v.LiveName, v.KeptName, v.Saved(), strings.Join(v.Remarks(), "; ")
 			r.Blue, r.Green = known(v.Blue.Sessions), known(v.Green.Sessions)
 		}
 		if p.Err != nil {

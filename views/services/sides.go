@@ -1,6 +1,7 @@
 package services
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -272,12 +273,14 @@ func (d *detail) proxies(s *kit.Sheet, w int) {
 		}
 		glyph, says := t.Glyph.Good, d.ink(v.Live).Paint(string(v.Live))+" live ("+v.LiveName+")"
 		if v.Live == "" {
-			glyph, says = t.Bad.Paint(t.Glyph.Bad), v.LiveName+": "+v.Why
+			glyph, says = t.Bad.Paint(t.Glyph.Bad), cmp.Or(v.LiveName, "live colour unknown")+": "+v.Why
 		}
 		kept := "saved config matches"
 		switch {
 		case !v.Keeps:
 			kept = "saved config unknown"
+		case v.Unknown():
+			kept = "saved config says " + orName(v.Kept, v.KeptName) + "; K reloads it"
 		case !v.Agrees():
 			glyph, kept = t.Warn.Paint(t.Glyph.Warn), t.Warn.Paint("saved config says "+orName(v.Kept, v.KeptName)+"; K fixes it")
 		}
@@ -297,6 +300,9 @@ func (d *detail) proxies(s *kit.Sheet, w int) {
 		}
 		for _, n := range v.Notes {
 			told(s, w, "    ", t.Dim, n)
+		}
+		for _, g := range v.Gaps {
+			told(s, w, "    ", t.Warn, g.String())
 		}
 		if v.Insecure != "" {
 			told(s, w, "    ", t.Warn, v.Insecure)

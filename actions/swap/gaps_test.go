@@ -1,0 +1,191 @@
+//go:build linux
+
+package swap_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/backends/traffic/traffictest"
+)
+
+var swapTo2 = actions.Args{"image": "2", "swap": "true"}
+
+// edit changes the proxy's file in place, and sets its time back as a restored backup would.
+func (s *site) edit(old, new [2]string) {
+	s.t.Helper()
+	time.Sleep(200 * time.Millisecond) // clearly later than the last reload
+	text, err := os.ReadFile(s.proxy.File)
+	if err == nil {
+		err = os.WriteFile(s.proxy.File, []byte(strings.NewReplacer(old[0], new[0], old[1], new[1]).Replace(string(text))), 0o644)
+	}
+	if err == nil {
+		err = os.Chtimes(s.proxy.File, time.Time{}, time.Now().Add(-time.Hour))
+	}
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.anew()
+}
+
+// Without a header, a changed include file makes nginx's live colour unknown.
+//
+// Promise (way back): While the live colour is unknown, no colour is replaced or removed, and a rollback still ends on the old one.
+func TestRealUnknownLiveColour(t *testing.T) {
+	refused := func(s *site) {
+		s.t.Helper()
+		if st := s.look(s.t); st.Live != "" {
+			s.t.Fatalf("%s is taken to be live", st.Live)
+		}
+		for id, args := range map[string]actions.Args{"service.deploy": {"image": "3"}, "service.swap": nil, "service.retire": nil} {
+			if p, err := s.reg.Build(s.t.Context(), s.env, id, []fleet.Target{s.s.Target()}, args); err == nil && !p.Blocked() {
+				s.t.Errorf("%s is not refused: %s", id, p.Title)
+			}
+		}
+	}
+	for name, run := range map[string]func(*site){
+		"touched, settled": func(s *site) {
+			s.touch()
+			refused(s)
+			s.done(s.t, "service.settle", nil)
+			s.anew()
+			s.on(fleet.Green, "2")
+		},
+		"touched, rolled back": func(s *site) {
+			s.touch()
+			s.rollback()
+			s.touch()
+			if p := s.build(s.t, "service.rollback", nil); !p.Blocked() {
+				s.t.Errorf("a second rollback goes forward: %s", p.Title)
+			}
+		},
+		"edited, rolled back": func(s *site) {
+			s.edit(s.proxy.Green, s.proxy.Blue)
+			refused(s)
+			if f, _ := s.finding("service.settle", nil, "proxy/reload-differs"); f.Level != actions.Block {
+				s.t.Errorf("settle would move users: %+v", f)
+			}
+			s.rollback()
+		},
+		"edited, rolled back without a ledger": func(s *site) {
+			s.edit(s.proxy.Green, s.proxy.Blue)
+			s.path += "-of-another-machine"
+			s.anew()
+			s.rollback()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, traffictest.Setup{Kind: "nginx", Edits: []string{"    tells: X-Upstream\n", ""}}, "127.0.0.1")
+			s.unnoticed(0, func() {
+				s.release("2")
+				run(s)
+			})
+		})
+	}
+}
+
+// Promise (gate): A watch that cannot see users' errors says so, in the plan and in the result.
+func TestRealBlindWatch(t *testing.T) {
+	for name, c := range map[string]traffictest.Setup{
+		"nginx without a log":     {Kind: "nginx", Edits: []string{"    log: /var/log/nginx/web-status.log\n", ""}},
+		"nginx, another format":   {Kind: "nginx", Edits: []string{"web-status.log ringside;", "web-status.log combined;"}},
+		"nginx, another path":     {Kind: "nginx", Edits: []string{"log: /var/log/nginx/web-status.log", "log: /var/log/nginx/none.log"}},
+		"Caddy without a log":     {Kind: "caddy", Edits: []string{"    log: /var/log/caddy/access.log\n", ""}},
+		"Traefik without metrics": {Kind: "traefik", Edits: []string{"metrics: {prometheus: {}}\n", ""}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, c, "127.0.0.1")
+			s.users()
+			const want = "user errors not checked"
+			if f, _ := s.finding("service.deploy", swapTo2, "proxy/errors"); f.Level != actions.Warn || !strings.Contains(f.Text, want) {
+				t.Errorf("%+v", f)
+			}
+			_, watch, _ := strings.Cut(steps(s.done(t, "service.deploy", swapTo2)), "watch green")
+			if strings.Count(watch, want) != 2 || strings.Contains(watch, "healthy") {
+				t.Errorf("watch green%s", watch)
+			}
+		})
+	}
+}
+
+// Promise (gate): A swap that a reload of the proxy would undo is not shown as saved, and its plan says so.
+func TestRealUnsaved(t *testing.T) {
+	noFile := []string{"    file: /etc/caddy/caddy.json\n", ""}
+	for name, c := range map[string]struct {
+		setup traffictest.Setup
+		id    string
+		level actions.Level
+		says  string
+	}{
+		"Caddy without file":       {traffictest.Setup{Kind: "caddy", Edits: noFile}, "proxy/saved", actions.Warn, "a reload or restart of Caddy would undo"},
+		"Caddy resumes":            {traffictest.Setup{Kind: "caddy", Edits: noFile, Args: []string{"run", "--resume", "--config", "DIR/caddy.json"}}, "proxy/saved", actions.Warn, "a reload of Caddy would undo"},
+		"HAProxy's mount is stale": {traffictest.Setup{Kind: "haproxy", Mounted: true}, "proxy/saved", actions.Warn, "restart its container"},
+		"Caddy's mount is stale":   {traffictest.Setup{Kind: "caddy", Mounted: true}, "proxy/saved", actions.Warn, "restart its container"},
+		"nginx's mount is stale":   {traffictest.Setup{Kind: "nginx", Mounted: true}, "proxy/switch", actions.Block, "restart its container"},
+		"Traefik's mount is stale": {traffictest.Setup{Kind: "traefik", Mounted: true}, "proxy/switch", actions.Block, "restart its container"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, c.setup, "127.0.0.1")
+			if c.setup.Mounted {
+				s.on(fleet.Blue, "1")
+				text, err := os.ReadFile(s.proxy.File)
+				if err != nil || os.WriteFile(s.proxy.File+".new", text, 0o644) != nil || os.Rename(s.proxy.File+".new", s.proxy.File) != nil {
+					t.Fatal("cannot replace the file", err)
+				}
+			}
+			if f, _ := s.finding("service.deploy", swapTo2, c.id); f.Level != c.level || !strings.Contains(f.Text, c.says) {
+				t.Errorf("%+v", f)
+			}
+			if v := s.look(t).Proxies[0].View; v.Saved() {
+				t.Errorf("%+v", v)
+			}
+			if c.setup.Mounted { // the advice works
+				s.proxy.Stop()
+				s.proxy.Run()
+				s.on(fleet.Blue, "1")
+			}
+		})
+	}
+}
+
+// Started with --resume alone, Caddy loads what it saved itself.
+func TestRealCaddyResumes(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, traffictest.Setup{Kind: "caddy", Edits: []string{"    file: /etc/caddy/caddy.json\n", ""}}, "127.0.0.1")
+	s.release("2")
+	s.proxy.Stop()
+	s.proxy.Args = []string{"run", "--resume"}
+	s.proxy.Run()
+	s.anew()
+	s.on(fleet.Green, "2")
+}
+
+// With the engines hung, the ports decide, and the ledger says which way is back.
+func TestRealHungEnginesProveNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		before func(*site)
+		guard  string
+	}{
+		"the old colour is dead":    {func(s *site) { s.remove(fleet.Blue) }, "health"},
+		"the idle colour is newer":  {func(s *site) { s.done(s.t, "service.deploy", actions.Args{"image": "3"}) }, "back"},
+		"users have just gone back": {(*site).rollback, "back"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newSite(t, traffictest.Setup{Kind: "nginx"}, "127.0.0.1")
+			s.release("2")
+			c.before(s)
+			s.hangEngines()
+			if got := said(s.build(t, "service.rollback", nil).Findings); !strings.Contains(got, "block "+c.guard+":") || strings.Contains(got, "empty") {
+				t.Error(got)
+			}
+		})
+	}
+}

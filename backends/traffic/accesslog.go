@@ -1,0 +1,98 @@
+package traffic
+
+import (
+	"bytes"
+	"context"
+
+	"ringside/backends/fleet"
+)
+
+const (
+	logRead   = 2 << 20  // most bytes per reading; of more, the newest are a sample
+	logSample = 16 << 10 // bytes of earlier lines that show the log's format
+)
+
+// accessLog counts the responses that a proxy has logged since the first reading.
+type accessLog struct {
+	on   machine
+	path string
+	turn chan struct{} // a lock that can be given up on; guards the rest
+
+	id      string
+	offset  int64 // of the first line that has not been read
+	totals  totals
+	garbled bool // the newest line is in another format
+}
+
+// logAt returns nil if path is "".
+func logAt(on machine, path string) *accessLog {
+	if path == "" {
+		return nil
+	}
+	return &accessLog{on: on, path: path, turn: make(chan struct{}, 1)}
+}
+
+// entry is one line of an access log.
+type entry struct {
+	status int
+	by     fleet.Colour // "" if it was not a user's request to this service
+}
+
+// count reads the new lines and puts the totals in v. format says how to mend a log that
+// parse cannot read.
+func (l *accessLog) count(ctx context.Context, v *View, format string, parse func([]byte) (entry, bool)) {
+	var err error
+	select {
+	case l.turn <- struct{}{}:
+		defer func() { <-l.turn }()
+		v.Sampled, err = l.read(ctx, parse)
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	switch {
+	case err != nil:
+		why, _ := explain(err)
+		v.blind("cannot read the access log: "+why, "check that the proxy writes "+l.path+", and that your user can read it")
+	case l.garbled:
+		v.blind(l.path+" is in another format", format)
+	default:
+		l.totals.show(v)
+	}
+}
+
+func (l *accessLog) read(ctx context.Context, parse func([]byte) (entry, bool)) (skipped bool, err error) {
+	info, err := l.on.stat(ctx, l.path)
+	if err != nil {
+		return false, err
+	}
+	first, from, most := l.totals == nil, l.offset, int64(logRead)
+	if first {
+		most = logSample
+	}
+	if info.id != l.id || info.size < from { // rotated or truncated
+		from = 0
+	}
+	if skipped = info.size-from > most; skipped {
+		from = info.size - most
+	}
+	var text []byte
+	if first || from < info.size { // the first reading also shows whether the log can be read
+		if text, err = l.on.readAt(ctx, l.path, from, int(info.size-from)); err != nil {
+			return false, err
+		}
+	}
+	text = text[:bytes.LastIndexByte(text, '\n')+1] // the last line may be incomplete
+	if l.id, l.offset = info.id, from+int64(len(text)); skipped {
+		_, text, _ = bytes.Cut(text, []byte("\n"))
+	}
+	if first {
+		l.totals = totals{}
+	}
+	for line := range bytes.Lines(text) {
+		e, ok := parse(bytes.TrimSpace(line))
+		if l.garbled = !ok; ok && !first && e.by != "" {
+			l.totals[e.by] = l.totals[e.by].plus(e.status, 1)
+		}
+	}
+	return skipped && !first, nil
+}

@@ -1,0 +1,134 @@
+package traffic
+
+import (
+	"bytes"
+	"context"
+	"path"
+	"strings"
+	"sync/atomic"
+)
+
+// saved is the file that a proxy loads at its next start or reload.
+//
+// A container that mounts a single file holds on to its inode, and never sees a file that is
+// renamed into its place. Mounts are not always visible from here, so the inode is kept
+// whenever that is safe.
+type saved struct {
+	on      machine
+	path    string
+	program string                 // name of the proxy's processes
+	sound   atomic.Pointer[string] // the file's ID when no proxy was found to have an older one
+}
+
+func savedIn(on machine, path, program string) *saved {
+	return &saved{on: on, path: path, program: program}
+}
+
+func (s *saved) read(ctx context.Context) ([]byte, error) { return s.on.read(ctx, s.path, maxFile) }
+
+// page is the largest write that neither a kill nor a crash cuts in two.
+const page = 4096
+
+// write changes the file's contents from before to after. A change within one page is made
+// in place. A larger one is atomic only as a rename, which is used unless the proxy mounts
+// the file. Each way stands in for the other: either the file or its directory may be
+// read-only, and a mount point cannot be renamed.
+func (s *saved) write(before, after []byte) error {
+	if bytes.Equal(before, after) {
+		return nil
+	}
+	first, second := s.on.overwrite, s.on.replace
+	if from, to := changed(before, after); from/page < (to-1)/page && s.mounted() == unmounted {
+		first, second = second, first
+	}
+	err := first(s.path, after)
+	if err != nil && s.mounted() == unmounted && second(s.path, after) == nil {
+		return nil
+	}
+	return err
+}
+
+func (s *saved) mounted() mount {
+	ctx, cancel := context.WithTimeout(context.Background(), remoteLimit)
+	defer cancel()
+	info, err := s.on.stat(ctx, s.path)
+	if err != nil {
+		return unmounted
+	}
+	m, _ := s.mountOf(ctx, info.path)
+	return m
+}
+
+// check marks the saved config as unknown if the proxy no longer sees this file, which
+// breaks the given promise.
+func (s *saved) check(ctx context.Context, v *View, breaks Promise) {
+	info, err := s.on.stat(ctx, s.path)
+	if sound := s.sound.Load(); err != nil || sound != nil && *sound == info.id {
+		return
+	}
+	m, err := s.mountOf(ctx, info.path)
+	if m != stale {
+		if err == nil {
+			s.sound.Store(&info.id)
+		}
+		return
+	}
+	effect := "a reload would undo the switch"
+	if breaks == Switches {
+		effect = "it cannot be switched"
+	}
+	v.Keeps, v.Kept, v.KeptName = false, "", ""
+	v.lacks(breaks, effect+": "+s.path+" was replaced, and the proxy's mount still has the old file", "restart its container, and mount the directory instead")
+}
+
+// mount is how a proxy's mount namespace relates to a file.
+type mount int
+
+const (
+	unmounted mount = iota // not mounted as a single file, as far as can be seen
+	mounted
+	stale // the mount has the file that used to be at this path
+)
+
+// mountOf looks for a file among the mounts of the proxy's processes.
+func (s *saved) mountOf(ctx context.Context, file string) (found mount, err error) {
+	stats, err := s.on.processes(ctx)
+	if err != nil {
+		return unmounted, err
+	}
+	parents := map[int]int{}
+	for _, text := range stats {
+		if p, ok := parseStat(text); ok && p.name == s.program {
+			parents[p.pid] = p.parent
+		}
+	}
+	for pid, parent := range parents {
+		if _, worker := parents[parent]; !worker {
+			table, _ := procFile(ctx, s.on, pid, "mountinfo") // it may have exited, or be hidden
+			found = max(found, mountIn(table, file))
+		}
+	}
+	return found, ctx.Err()
+}
+
+// mountIn looks for a file in /proc/PID/mountinfo. The fourth field is a mount's source,
+// relative to the root of its file system, and the fifth is where it is mounted (proc(5)).
+func mountIn(table, file string) (found mount) {
+	dir, name := path.Split(strings.NewReplacer(" ", `\040`, "\t", `\011`, `\`, `\134`).Replace(file))
+	for line := range strings.Lines(table) {
+		f := strings.Fields(line)
+		if len(f) < 5 {
+			continue
+		}
+		source, deleted := strings.CutSuffix(f[3], "//deleted")
+		in, called := path.Split(source)
+		switch {
+		case called == "" || !strings.HasSuffix(dir, in) && !strings.HasSuffix(in, dir):
+		case called == name && !deleted:
+			found = max(found, mounted)
+		case called == name, strings.HasPrefix(called, name) && path.Base(f[4]) == name: // an editor may keep it as a backup
+			return stale
+		}
+	}
+	return found
+}
