@@ -118,6 +118,11 @@ func (t *Tell) Proxies(st Present) {
 		case !p.View.Agrees() && !slices.Contains(st.Behind, p.Name):
 			t.Add("proxy/unsaved", actions.Block, subject, "sends users to %s, but its saved config says %s: first run ringside services settle %s", p.View.LiveName, p.View.KeptName, st.Name)
 		}
+		for _, g := range p.View.Gaps {
+			if g.Promise == traffic.Saves { // after a reload, users would need the colour that a deploy or retire removes
+				t.Add("proxy/saved", actions.Warn, subject, "%s", g)
+			}
+		}
 		if p.View.Insecure != "" {
 			t.Add("proxy/insecure", actions.Note, subject, "%s", p.View.Insecure)
 		}
@@ -214,7 +219,10 @@ func (t *Tell) Costs(st impact.Service) {
 		}
 		for _, g := range p.View.Gaps {
 			level := actions.Warn
-			if g.Promise == traffic.Switches {
+			switch g.Promise {
+			case traffic.Saves:
+				continue // reported by Proxies
+			case traffic.Switches:
 				level = actions.Block
 			}
 			t.Add("proxy/"+string(g.Promise), level, st.Name+"/"+p.Name, "%s", g)

@@ -143,6 +143,9 @@ func TestRealUnsaved(t *testing.T) {
 			if f, _ := s.finding("service.deploy", swapTo2, c.id); f.Level != c.level || !strings.Contains(f.Text, c.says) {
 				t.Errorf("%+v", f)
 			}
+			if _, found := s.finding("service.deploy", actions.Args{"image": "2"}, c.id); !found && c.level == actions.Warn {
+				t.Error("no warning before the idle colour is replaced")
+			}
 			if v := s.look(t).Proxies[0].View; v.Saved() {
 				t.Errorf("%+v", v)
 			}
@@ -152,6 +155,17 @@ func TestRealUnsaved(t *testing.T) {
 				s.on(fleet.Blue, "1")
 			}
 		})
+	}
+}
+
+// A live colour that hangs is in the contract. If nginx itself hangs, its files do not stand
+// in for it.
+func TestRealHungNginx(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, traffictest.Setup{Kind: "nginx"}, "127.0.0.1")
+	s.proxy.Hang()
+	if x := s.look(t).Proxies[0]; x.View != nil {
+		t.Errorf("%+v", x.View)
 	}
 }
 

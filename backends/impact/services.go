@@ -371,6 +371,10 @@ func ServiceProblems(list []Service) (out []Problem) {
 		if read < len(svc.Proxies) {
 			continue
 		}
+		if slices.ContainsFunc(svc.Proxies, func(p ProxyState) bool { return p.View.Unknown() }) {
+			about("live", Critical, "the live colour is unknown", svc.Why, "ringside services settle "+svc.Name+" reloads the proxy")
+			continue
+		}
 		if svc.Live == "" {
 			about("live", Critical, "no colour is live on all proxies", svc.Why, "resume or roll back the unfinished run, or switch the proxy by hand")
 			continue

@@ -80,6 +80,15 @@ func (p *Proxy) ask(ctx context.Context, path string, header http.Header) (Answe
 	return a, err
 }
 
+// ping sends "OPTIONS *", which asks about the proxy itself and is not passed on.
+func (p *Proxy) ping(ctx context.Context) error {
+	conf, err := p.tlsConfig()
+	if err == nil {
+		_, err = question{url: p.spec.URL, host: p.hostHeader(), tls: conf, itself: true}.ask(ctx)
+	}
+	return err
+}
+
 // Addresses returns the servers of a colour as host:port, as far as they are known. Traefik
 // reports only those of the live colour.
 func (p *Proxy) Addresses(v *View, c fleet.Colour) []string {
@@ -146,6 +155,7 @@ type question struct {
 	tls       *tls.Config
 	dial      func(context.Context) (net.Conn, error) // nil means dial the URL's address
 	h2c       bool
+	itself    bool // ask about the server instead of the URL's path
 }
 
 // cacheSigns maps each header that can indicate a cache hit to the substring that its value
@@ -170,7 +180,9 @@ func (q question) ask(ctx context.Context) (Answer, error) {
 	if err != nil {
 		return Answer{}, err
 	}
-	req.Host = q.host
+	if req.Host = q.host; q.itself {
+		req.Method, req.URL.Opaque = http.MethodOptions, "*"
+	}
 	req.Header.Set("User-Agent", agent)
 	req.Header.Set("Cache-Control", "no-cache")
 	for k, v := range q.header {

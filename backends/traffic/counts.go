@@ -17,7 +17,7 @@ import (
 )
 
 // countLimit is the timeout for reading a log or metrics.
-const countLimit = time.Second
+const countLimit = 3 * time.Second
 
 // responses counts a colour's responses, and the 5xx among them.
 type responses struct{ all, errors int64 }

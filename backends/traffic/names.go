@@ -109,13 +109,16 @@ func (n *names) at(ctx context.Context, at netip.AddrPort) (c fleet.Colour, fore
 	return c, false
 }
 
+// resolveLimit is short, because the include file stands in for a name that is not resolved.
+const resolveLimit = time.Second
+
 // resolve returns a host's addresses as seen from the proxy's machine, or none. It keeps
 // them for a minute.
 func (n *names) resolve(ctx context.Context, host string) []netip.Addr {
 	if r, ok := n.hosts.Load(host); ok && time.Since(r.(resolved).at) < time.Minute {
 		return r.(resolved).ips
 	}
-	limited, cancel := context.WithTimeout(ctx, countLimit)
+	limited, cancel := context.WithTimeout(ctx, resolveLimit)
 	defer cancel()
 	ips, _ := n.on.resolve(limited, host)
 	if ctx.Err() == nil {

@@ -29,6 +29,7 @@ type nginx struct {
 	names *names
 	log   *accessLog // nil if there is none
 	ask   func(context.Context, fleet.Colour) (Answer, error)
+	ping  func(context.Context) error // a request that nginx answers by itself
 	last  atomic.Pointer[loaded]
 }
 

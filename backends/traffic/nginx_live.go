@@ -29,9 +29,7 @@ func (n *nginx) inForce(ctx context.Context, v *View, m master) error {
 	if n.Tells != "" || m.err != nil {
 		var err error
 		if a, err = n.probe(ctx, ""); timedOut(err) && ctx.Err() == nil { // nginx, or only the live colour?
-			if err = nil; m.err != nil {
-				_, err = n.probe(ctx, v.Kept.Other())
-			}
+			err = n.ping(ctx)
 		}
 		if err != nil && !errors.Is(err, errNoURL) {
 			return err

@@ -74,7 +74,7 @@ func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	case t.Caddy != nil:
 		p.drv = newCaddy(*t.Caddy, p.userHost(), on)
 	case t.Nginx != nil:
-		p.drv = &nginx{Nginx: *t.Nginx, on: on, file: savedIn(on, t.Nginx.Include, "nginx"), names: p.names, log: logAt(on, t.Nginx.Log),
+		p.drv = &nginx{Nginx: *t.Nginx, on: on, file: savedIn(on, t.Nginx.Include, "nginx"), names: p.names, log: logAt(on, t.Nginx.Log), ping: p.ping,
 			ask: func(ctx context.Context, c fleet.Colour) (Answer, error) {
 				header := http.Header{} // not the gate's: any status shows the colour, and a secret may be unreadable
 				if c != "" {

@@ -192,6 +192,9 @@ func (e *Example) exchange(network, address, text string) string {
 	return string(answer)
 }
 
+// Hang suspends the proxy, which then accepts connections but never responds.
+func (e *Example) Hang() { e.must(syscall.Kill(-e.cmd.Process.Pid, syscall.SIGSTOP)) }
+
 // Stop kills the proxy.
 func (e *Example) Stop() {
 	if e.cmd == nil || e.cmd.Process == nil {
