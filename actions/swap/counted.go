@@ -73,13 +73,3 @@ func (m *meter) read(now counted) {
 func (m *meter) users() counted {
 	return counted{max(m.sum.Requests-m.probes, m.sum.Errors), m.sum.Errors}
 }
-
-// blindness returns why a proxy does not count users' errors, or "".
-func blindness(v *traffic.View) string {
-	for _, g := range v.Gaps {
-		if g.Promise == traffic.Counts {
-			return g.Text
-		}
-	}
-	return ""
-}

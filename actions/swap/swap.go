@@ -193,7 +193,7 @@ func Prepare(env *actions.Env, st service.Present, run string) Params {
 		p.Proxies = append(p.Proxies, x.Name)
 		if x.View != nil {
 			p.Before[x.Name] = countedBy(x.View.Side(p.From))
-			if blindness(x.View) != "" {
+			if x.View.Uncounted() != "" {
 				p.Blind = append(p.Blind, x.Name)
 			}
 		}

@@ -142,7 +142,7 @@ func (v *verifying) failures(proxy string, view *traffic.View, last bool) error 
 		}
 	}
 	m.read(countedBy(view.Side(v.p.To)))
-	m.blind = blindness(view)
+	m.blind = view.Uncounted()
 	if gone := m.users(); gone.exceeds(v.allowed(), last) {
 		return fmt.Errorf("%.1f %% errors (%d of %d requests through %s); the old colour had %.1f %%, and the limit is %s above that",
 			gone.percent(), gone.Errors, gone.Requests, proxy, v.base, fleet.Count(v.s.Gate.Errors, "percentage point"))

@@ -44,6 +44,9 @@ func TestRealOverSSH(t *testing.T) {
 			if v := r.look(t); kind != "caddy" && v.Blue.Sessions <= 0 {
 				t.Errorf("the streams that are still on blue were not counted: %+v", v)
 			}
+			if v := r.look(t); kind != "caddy" && (v.Green.Requests < 20 || v.Green.Errors != 0) {
+				t.Errorf("green's responses were not counted: %+v", v)
+			}
 			if res := load.Stop(); res.Unexpected(kind, 3) > 0 {
 				t.Errorf("%d of %d requests failed, the first: %s", res.Failed, res.Requests, res.First)
 			}

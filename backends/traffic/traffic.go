@@ -60,6 +60,16 @@ func (v *View) lacks(p Promise, text, mend string) { v.Gaps = append(v.Gaps, Gap
 // blind records why users' errors cannot be counted.
 func (v *View) blind(why, mend string) { v.lacks(Counts, "user errors not checked: "+why, mend) }
 
+// Uncounted returns why the proxy does not count users' errors, or "" if it does.
+func (v *View) Uncounted() string {
+	for _, g := range v.Gaps {
+		if g.Promise == Counts {
+			return g.Text
+		}
+	}
+	return ""
+}
+
 // Remarks returns the gaps and then the notes, as text.
 func (v *View) Remarks() (out []string) {
 	for _, g := range v.Gaps {

@@ -96,9 +96,12 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 			continue
 		}
 		for _, g := range p.View.Gaps {
-			if g.Promise == traffic.Switches {
+			switch {
+			case g.Promise == traffic.Switches:
 				errs = append(errs, fmt.Errorf("%s: %s", p.Name, g))
-			} else {
+			case a.flags.output == "table" && a.width() > 0: // the table would cut the advice short
+				a.complain("warn: %s/%s: %s", s.Name, p.Name, g)
+			default:
 				mend += fmt.Sprintf(". Warning: %s: %s", p.Name, g)
 			}
 		}

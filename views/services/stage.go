@@ -165,6 +165,11 @@ func (d *detail) counted() (left, right string) {
 	case failed > 0:
 		return t.Bad.Paint(t.Glyph.Bad + " " + fleet.Count(failed, "failed request")), right
 	}
+	for _, p := range d.it.svc.Proxies {
+		if p.View != nil && p.View.Uncounted() != "" {
+			return t.Unknown.Paint(t.Glyph.Unknown + " user errors not checked behind " + p.Name), ""
+		}
+	}
 	left = t.Strong.Paint("0 failed requests")
 	if _, earlier := d.paper.since(time.Time{}); earlier > 0 { // they are still on the graph
 		left += t.Dim.Paint(fmt.Sprintf(", %d earlier", earlier))

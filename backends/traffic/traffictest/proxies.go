@@ -117,7 +117,7 @@ func (r *Real) Traffic(kind string) fleet.Traffic {
 	case "caddy":
 		t.Caddy = &fleet.Caddy{Admin: r.env["CADDY_ADMIN"], ID: r.env["CADDY_ID"], Blue: r.Blue, Green: r.Green}
 	case "nginx":
-		t.Nginx = &fleet.Nginx{Include: r.env["NGINX_INCLUDE"], Upstream: "demo", Config: r.env["NGINX_CONFIG"], PID: r.env["NGINX_PID"], Tells: "X-Upstream", Blue: r.Blue, Green: r.Green}
+		t.Nginx = &fleet.Nginx{Include: r.env["NGINX_INCLUDE"], Upstream: "demo", Config: r.env["NGINX_CONFIG"], PID: r.env["NGINX_PID"], Tells: "X-Upstream", Log: r.env["NGINX_LOG"], Blue: r.Blue, Green: r.Green}
 	}
 	return t
 }
