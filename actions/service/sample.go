@@ -147,6 +147,11 @@ func warmHint(a traffic.Answer, err error, inside uint16) string {
 func (g Gate) count(ctx context.Context, x asker, good func()) (slowest time.Duration, err error) {
 	for n := 1; n <= g.size(); n++ {
 		a, err := x.ask(ctx)
+		// Each nginx worker shuns a server for a while after a failure, which may date from
+		// before the release started.
+		for end := time.Now().Add(g.Service.Gate.Within); a.Untried && time.Now().Before(end) && retry.Rest(ctx, warmPace, nil); {
+			a, err = x.ask(ctx)
+		}
 		if why := judgeAnswer(g.Service.Gate, a, err); why != "" {
 			return 0, refusal{why, "; it had answered well before: if it needs time to settle, set gate.warmup"}
 		}

@@ -158,6 +158,17 @@ func TestRealUnsaved(t *testing.T) {
 	}
 }
 
+// nginx's own 502, for servers that failed earlier, is told from a failure of the colour.
+func TestRealUntried(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, traffictest.Setup{Kind: "nginx", Edits: []string{"max_fails=0", "fail_timeout=1h"}}, "127.0.0.1")
+	for _, want := range []bool{false, true} {
+		if a, err := s.world.Proxies("web")[0].Preview(soon(t), fleet.Green, "/healthz"); err != nil || a.Status != 502 || a.Untried != want {
+			t.Errorf("%+v, %v", a, err)
+		}
+	}
+}
+
 // A live colour that hangs is in the contract. If nginx itself hangs, its files do not stand
 // in for it.
 func TestRealHungNginx(t *testing.T) {

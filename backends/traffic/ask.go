@@ -22,11 +22,12 @@ const AskLimit = 10 * time.Second
 
 // Answer is a service's response, through a proxy or directly from a colour.
 type Answer struct {
-	Status int
-	Took   time.Duration // time to first byte
-	Header http.Header
-	By     fleet.Colour // the colour that answered according to the proxy, or ""
-	Cached bool         // served from a cache, not by the service
+	Status  int
+	Took    time.Duration // time to first byte
+	Header  http.Header
+	By      fleet.Colour // the colour that answered according to the proxy, or ""
+	Cached  bool         // served from a cache, not by the service
+	Untried bool         // the proxy asked no server, because it still holds earlier failures against all
 }
 
 // Asks reports whether test requests can be sent through this proxy.
@@ -77,6 +78,10 @@ func (p *Proxy) ask(ctx context.Context, path string, header http.Header) (Answe
 	q := question{url: strings.TrimSuffix(p.spec.URL, "/") + path, host: p.hostHeader(), header: header, tls: conf}
 	a, err := q.ask(ctx)
 	a.By = p.signed(ctx, a.Header)
+	if n := p.spec.Nginx; n != nil && a.By == "" && a.Status == http.StatusBadGateway { // $upstream_addr is then the upstream's name
+		sign := cmp.Or(a.Header.Get(n.Tells), a.Header.Get(fleet.ColourHeader))
+		a.Untried = sign != "" && !strings.ContainsAny(sign, ":,")
+	}
 	return a, err
 }
 
