@@ -158,6 +158,20 @@ func TestRealUnsaved(t *testing.T) {
 	}
 }
 
+// Traefik may also have a service for each colour, between which a router is switched.
+func TestRealTraefikRouter(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, traffictest.Setup{Kind: "traefik", Edits: []string{
+		"service: web, entryPoints", "service: web-blue, entryPoints",
+		"  services:\n    web:\n", "  services:\n    web-green: {loadBalancer: {servers: [{url: 'http://10.0.0.11:19002'}]}}\n    web-blue:\n",
+		"    service: web\n", "    router: web\n",
+		`["http://10.0.0.11:19001", "http://10.0.0.12:19001"]`, "web-blue",
+		`["http://10.0.0.11:19002", "http://10.0.0.12:19002"]`, "web-green"}}, "127.0.0.1")
+	if rec := badPages(s); !strings.Contains(steps(rec), "% errors (") {
+		t.Error(steps(rec))
+	}
+}
+
 // nginx's own 502, for servers that failed earlier, is told from a failure of the colour.
 func TestRealUntried(t *testing.T) {
 	t.Parallel()
