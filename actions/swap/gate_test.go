@@ -1,6 +1,8 @@
 package swap_test
 
 import (
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -116,4 +118,24 @@ func TestGateOfAReleaseThatEnded(t *testing.T) {
 	if out := steps(rec); rec.Status != actions.Failed || !strings.Contains(out, " exited with code ") || !strings.Contains(out, "no such table: orders") {
 		t.Errorf("%s\n%s", rec.Status, out)
 	}
+}
+
+// A secret header that cannot be read blocks a deploy, but does not trouble a rollback.
+func TestGateWithoutItsSecret(t *testing.T) {
+	t.Parallel()
+	l, r := newLab(t, shape{})
+	r.done(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
+	f := l.Fleet()
+	f.Services[0].Verify = 2 * time.Second // time for several test requests
+	f.Services[0].Gate.Headers = []fleet.Header{{Name: "X-Key", Secret: fleet.Secret{File: filepath.Join(t.TempDir(), "missing")}}}
+	other, err := open(t.Context(), f, filepath.Join(t.TempDir(), "ledger.db"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(other.close)
+	p := other.build(t, "service.deploy", actions.Args{"image": "3"})
+	if !p.Blocked() || !slices.ContainsFunc(p.Findings, func(f actions.Finding) bool { return f.ID() == "gate/headers" }) {
+		t.Errorf("the plan says\n%s", said(p.Findings))
+	}
+	other.done(t, "service.rollback", nil)
 }

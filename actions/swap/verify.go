@@ -155,7 +155,7 @@ func (v *verifying) allowed() float64 { return v.base + float64(v.s.Gate.Errors)
 
 // probe sends a request as a user would.
 func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
-	if !x.Asks() {
+	if !x.Asks() || v.p.Back && !x.HasHeaders(ctx) { // a missing secret says nothing about the old colour
 		return nil
 	}
 	a, err := x.Probe(ctx, v.s.Gate.Path)

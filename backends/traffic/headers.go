@@ -59,3 +59,9 @@ func (c *headerCache) get(ctx context.Context, g fleet.Gate) (http.Header, error
 	}
 	return c.header.Clone(), nil
 }
+
+// HasHeaders reports whether the gate's headers can be read.
+func (p *Proxy) HasHeaders(ctx context.Context) bool {
+	_, err := p.headers.get(ctx, p.gate)
+	return err == nil
+}
