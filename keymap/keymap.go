@@ -28,10 +28,11 @@ type Binding struct {
 }
 
 // Map is a validated table: no key is bound twice within a scope, and no override shadows
-// another binding that is active at the same time.
+// another binding by mistake.
 type Map struct {
 	bindings []Binding
 	index    map[Scope]map[string]ID
+	yielded  []string
 }
 
 // Conflict is the error for a key that is bound twice in the same view.
@@ -49,31 +50,17 @@ func (c Conflict) Error() string {
 // New applies the user's overrides (binding ID to keys) to table and validates the result.
 // An empty list removes a binding's keys. New returns all errors, not just the first.
 func New(table []Binding, overrides map[string][]string) (*Map, []error) {
-	var faults []error
-	bindings := make([]Binding, len(table))
-	known := map[ID]bool{}
+	chosen, faults := readOverrides(table, overrides)
+	m := &Map{bindings: slices.Clone(table), index: map[Scope]map[string]ID{}}
 	for i, b := range table {
-		known[b.ID] = true
-		if keys, ok := overrides[string(b.ID)]; ok {
-			b.Keys = nil
-			for _, k := range keys {
-				n, err := Normal(k)
-				if err != nil {
-					faults = append(faults, fmt.Errorf("keys: %s: %w", b.ID, err))
-					continue
-				}
-				b.Keys = append(b.Keys, n)
-			}
-		}
-		bindings[i] = b
-	}
-	for _, id := range slices.Sorted(maps.Keys(overrides)) {
-		if !known[ID(id)] {
-			faults = append(faults, fmt.Errorf("keys: unknown binding %q%s", id, nearest(id, table)))
+		if keys, ok := chosen[b.ID]; ok {
+			m.bindings[i].Keys = keys
 		}
 	}
-	m := &Map{bindings: bindings, index: map[Scope]map[string]ID{}}
-	for _, b := range bindings {
+	if len(chosen) > 0 {
+		faults = append(faults, m.settle(table, chosen)...)
+	}
+	for _, b := range m.bindings {
 		if m.index[b.Scope] == nil {
 			m.index[b.Scope] = map[string]ID{}
 		}
@@ -85,40 +72,88 @@ func New(table []Binding, overrides map[string][]string) (*Map, []error) {
 			m.index[b.Scope][k] = b.ID
 		}
 	}
-	if len(overrides) > 0 {
-		faults = append(faults, m.hidden(overrides)...)
-	}
 	if len(faults) > 0 {
 		return nil, faults
 	}
 	return m, nil
 }
 
-// hidden reports overrides that shadow another binding in the same view. The default table
-// does this deliberately in a few places (tab, for example), but in an override it is a
-// mistake.
-func (m *Map) hidden(overrides map[string][]string) []error {
-	var faults []error
+// readOverrides validates the overrides, and returns them under their current IDs.
+func readOverrides(table []Binding, overrides map[string][]string) (chosen map[ID][]string, faults []error) {
+	chosen = map[ID][]string{}
+	for _, name := range slices.Sorted(maps.Keys(overrides)) {
+		id := current(ID(name))
+		if !slices.ContainsFunc(table, func(b Binding) bool { return b.ID == id }) {
+			faults = append(faults, fmt.Errorf("keys: unknown binding %q%s", name, nearest(name, table)))
+			continue
+		}
+		if _, both := overrides[string(id)]; both && id != ID(name) {
+			faults = append(faults, fmt.Errorf("keys: %s is an older name for %s; remove one of them", name, id))
+			continue
+		}
+		chosen[id] = nil
+		for _, k := range overrides[name] {
+			n, err := Normal(k)
+			if err != nil {
+				faults = append(faults, fmt.Errorf("keys: %s: %w", name, err))
+				continue
+			}
+			chosen[id] = append(chosen[id], n)
+		}
+	}
+	return chosen, faults
+}
+
+// settle deals with the user's keys that another binding in the same view also has. The
+// default table shadows keys deliberately in a few places (tab, for example), but in an
+// override it is a mistake. The exception is a conflict that an upgrade may have brought:
+// the configuration stays valid, and the user's key wins over the default.
+func (m *Map) settle(table []Binding, chosen map[ID][]string) (faults []error) {
+	h := readHistory()
+	users := func(i int, key string) bool {
+		return slices.Contains(chosen[table[i].ID], key) && !slices.Contains(table[i].Keys, key)
+	}
 	for _, place := range Places {
-		seen := map[string]ID{}
+		seen := map[string][]int{} // the rows that have a key, innermost first
 		for _, s := range append(slices.Clip(place), Global) {
-			for _, k := range slices.Sorted(maps.Keys(m.index[s])) {
-				id := m.index[s][k]
-				first, taken := seen[k]
-				if !taken {
-					seen[k] = id
+			for i, b := range m.bindings {
+				if b.Scope != s {
 					continue
 				}
-				_, a := overrides[string(first)]
-				_, b := overrides[string(id)]
-				if first != id && (a || b) {
-					faults = append(faults, Conflict{k, place[0], first, id})
+				for _, k := range b.Keys {
+					for _, j := range seen[k] {
+						first := m.bindings[j]
+						switch {
+						case first.ID == b.ID || !users(i, k) && !users(j, k):
+						case users(i, k) && !h.newer(first, b, b.ID), users(j, k) && !h.newer(first, b, first.ID):
+							if first.Scope != s { // New reports those within one scope
+								faults = append(faults, Conflict{k, place[0], first.ID, b.ID})
+							}
+						case !users(j, k):
+							m.yield(j, k, b.ID)
+						case !users(i, k) && first.Scope == s:
+							m.yield(i, k, first.ID)
+						}
+					}
+					seen[k] = append(seen[k], i)
 				}
 			}
 		}
 	}
 	return faults
 }
+
+// yield takes a default key away from row i, because the user has bound it to another ID.
+func (m *Map) yield(i int, key string, to ID) {
+	b := &m.bindings[i]
+	if slices.Contains(b.Keys, key) {
+		b.Keys = slices.DeleteFunc(slices.Clone(b.Keys), func(k string) bool { return k == key })
+		m.yielded = append(m.yielded, fmt.Sprintf("%s has no key %q in %s, because %s uses it", b.ID, key, b.Scope, to))
+	}
+}
+
+// Yielded describes the default keys that gave way to the user's.
+func (m *Map) Yielded() []string { return m.yielded }
 
 // Lookup returns the binding for key in scopes, innermost first. Global is always searched
 // last.

@@ -2,6 +2,7 @@ package keymap
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -75,6 +76,38 @@ func TestOverrides(t *testing.T) {
 	}
 }
 
+// A configuration that a release accepted stays valid, and its keys do what they did.
+func TestOverridesSurviveAnUpgrade(t *testing.T) {
+	for _, c := range []struct {
+		id, key string
+		place   []Scope
+		want    ID
+		yielded int
+	}{
+		{"go.power", "f9", []Scope{Home}, "go.machines", 0},
+		{"container.stop", "X", []Scope{Containers}, "container.stop", 0},    // its default, which power.off shares on Home
+		{"power.off", "X", []Scope{HomeContainer}, "container.stop", 0},      // likewise
+		{"power.boot", "=", []Scope{Power}, "power.boot", 0},                 // a newer default in an outer scope
+		{"refresh", "=", []Scope{Power}, "refresh", 1},                       // in the same scope
+		{"list.mark_range", "$", []Scope{Hosts, List}, "list.mark_range", 1}, // in an inner scope
+	} {
+		m, faults := New(Table, map[string][]string{c.id: {c.key}})
+		if faults != nil {
+			t.Errorf("%s: %s: %v", c.id, c.key, faults)
+		} else if got, _ := m.Lookup(c.place, c.key); got != c.want || len(m.Yielded()) != c.yielded {
+			t.Errorf("%s: %s means %s; %q", c.id, c.key, got, m.Yielded())
+		}
+	}
+	later := append(slices.Clone(Table), Binding{ID: "images.later", Scope: Images, Keys: []string{"f9"}})
+	m, faults := New(later, map[string][]string{"images.prune": {"f9"}})
+	if faults != nil {
+		t.Fatal(faults)
+	}
+	if got, _ := m.Lookup([]Scope{Images}, "f9"); got != "images.prune" || m.Key("images.later") != "" {
+		t.Errorf("f9 means %s", got)
+	}
+}
+
 func TestBadOverridesAreRefused(t *testing.T) {
 	for name, c := range map[string]struct {
 		over map[string][]string
@@ -83,6 +116,8 @@ func TestBadOverridesAreRefused(t *testing.T) {
 		"conflict":    {map[string][]string{"list.mark": {"/"}}, `key "/" is bound to both list.filter and list.mark in lists`},
 		"hides":       {map[string][]string{"container.stop": {"/"}}, `key "/" is bound to both container.stop and list.filter in containers`},
 		"hides all":   {map[string][]string{"container.stop": {"q"}}, `is bound to both container.stop and quit`},
+		"hides old":   {map[string][]string{"images.prune": {"q"}}, `is bound to both images.prune and quit`},
+		"both names":  {map[string][]string{"go.power": {"f8"}, "go.machines": {"f9"}}, `go.power is an older name for go.machines`},
 		"unknown":     {map[string][]string{"lists.mark": {"x"}}, `did you mean "list.mark"?`},
 		"no key":      {map[string][]string{"list.mark": {"spacebar"}}, `"spacebar" is not a key`},
 		"no modifier": {map[string][]string{"list.mark": {"hyper+x"}}, `"hyper" is not a modifier`},

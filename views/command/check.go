@@ -75,8 +75,11 @@ func (a *app) checkAll(ctx context.Context, f *fleet.Fleet) []checkRow {
 			return counts(f), a.some(f)
 		}},
 		{Kind: "keys", Do: func(context.Context) (string, error) {
-			_, faults := keymap.New(keymap.Table, f.Keys)
-			return fmt.Sprintf("%d customised", len(f.Keys)), errors.Join(faults...)
+			keys, faults := keymap.New(keymap.Table, f.Keys)
+			if faults != nil {
+				return "", errors.Join(faults...)
+			}
+			return strings.Join(append([]string{fmt.Sprintf("%d customised", len(f.Keys))}, keys.Yielded()...), "; "), nil
 		}},
 		{Kind: "ledger", Name: a.ledgerPath(), Do: func(ctx context.Context) (string, error) {
 			_, err := a.open().Locks(ctx)
