@@ -49,6 +49,7 @@ func (a *app) actCommand(x actions.Action) *cobra.Command {
 	choice := a.choosers[x.Takes](x)
 	choice.flags(a, c)
 	c.RunE = a.run(func(ctx context.Context, args []string) error {
+		a.planning = x.ID
 		values := actions.Args{}
 		for _, arg := range x.Args {
 			if f := c.Flags().Lookup(arg.Name); f.Changed {

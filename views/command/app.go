@@ -78,6 +78,8 @@ type app struct {
 	configured    *fleet.Fleet                   // the fleet without the inventory's hosts
 	inventoryWait inventoryWait                  // must be set before the fleet is loaded
 	runner        atomic.Pointer[actions.Runner] // the latest runner; on a signal, we wait for its runs
+	planning      string                         // ID of the action that the command is planning
+	encoded       bool                           // JSON or YAML has been printed
 	hungUp        atomic.Bool                    // the first signal was SIGHUP
 }
 

@@ -78,6 +78,16 @@ func planRows(j job) []planRow {
 	return out
 }
 
+// showBlocked prints the reason as a finding if a dry run was blocked before it had a plan,
+// so that a script always has JSON or YAML to read. It returns err.
+func (a *app) showBlocked(err error) error {
+	if err == nil || codeOf(err) != ExitBlocked || !a.flags.dryRun || a.flags.output == "table" || a.encoded {
+		return err
+	}
+	row := planRow{Type: "finding", Kind: a.planning, Level: actions.Block.String(), Text: fleet.Clean(err.Error())}
+	return cmp.Or(withCode(emit(a, []planRow{row}, nil)), err)
+}
+
 // foldWaves collapses each wave into one row if the plan has many steps.
 func foldWaves(p *actions.Plan, rows []planRow) []planRow {
 	if !p.Waves || len(p.Steps) <= actions.ManyTargets {

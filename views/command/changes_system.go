@@ -213,6 +213,7 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 		values[arg.Name] = c.Flags().String(arg.Name, arg.Default, arg.Help)
 	}
 	return a.changeCommand(c, func(ctx context.Context, x chosenChange) error {
+		a.planning = action.ID
 		args := actions.Args{}
 		for name, value := range values {
 			args[name] = *value

@@ -70,6 +70,7 @@ func (a *app) tabulate(heads []head, n int, at func(row, column int) cell) error
 
 // encode prints n flat objects as YAML, or as JSON with one object per line.
 func (a *app) encode(n int, at func(i int) any) (err error) {
+	a.encoded = true
 	lines := make([][]byte, n)
 	for i := range lines {
 		if lines[i], err = plainJSON(at(i)); err != nil {

@@ -95,7 +95,7 @@ func (a *app) run(h handler) func(*cobra.Command, []string) error {
 		if ctx.Err() != nil && c.Context().Err() == nil && err != nil && codeOf(err) != ExitCancelled {
 			err = exit(ExitCancelled, "%w: %w", context.Cause(ctx), err)
 		}
-		return withCode(err)
+		return a.showBlocked(withCode(err))
 	}
 }
 

@@ -131,6 +131,7 @@ func (a *app) runsAgain(use, short string, undo bool) *cobra.Command {
 			if err != nil {
 				return usage("%w", err)
 			}
+			a.planning = rec.Kind
 			if rec.Alive && !rec.Status.Final() {
 				return exit(ExitBlocked, "run %s is still in progress, started by %s on %s (pid %d); nothing was started", rec.ID, rec.Actor.User, rec.Actor.Host, rec.Actor.PID)
 			}

@@ -345,6 +345,7 @@ a step failed.`,
 
 // sandboxPlan builds a plan for a command that does more than just run the plan.
 func (a *app) sandboxPlan(ctx context.Context, env *actions.Env, id string, targets []fleet.Target, args actions.Args) (*actions.Plan, error) {
+	a.planning = id
 	if a.flags.readOnly {
 		return nil, actions.ErrReadOnly
 	}

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -157,5 +158,23 @@ func TestNoServices(t *testing.T) {
 	b := newBench(t)
 	if r := b.run(t, "services", "list"); r.code != ExitUsage || !strings.Contains(r.err, "no services configured") {
 		t.Errorf("%+v", r)
+	}
+}
+
+// A script that asks for JSON gets it, even if the dry run is blocked before it has a plan.
+func TestBlockedDryRunPrintsJSON(t *testing.T) {
+	t.Parallel()
+	b := newServices(t)
+	for line, kind := range map[string]string{
+		"swap web": "service.swap", "rollback web": "service.rollback", "deploy web 2 --read-only": "service.deploy",
+		"containers stop prod/web-blue": "container.stop", // blocked by a guard, so it prints its plan, once
+	} {
+		r := b.run(t, append(strings.Fields(line), "--dry-run", "-o", "json")...)
+		blocks := slices.ContainsFunc(decode(t, r.out), func(row map[string]any) bool {
+			return row["type"] == "finding" && row["level"] == "block" && row["kind"] == kind && row["text"] != ""
+		})
+		if r.code != ExitBlocked || !blocks {
+			t.Errorf("%s: exit %d: %s", line, r.code, r.out)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/backends/fleet/sorts"
 )
 
@@ -99,12 +100,21 @@ type Step struct {
 	Log      string     `json:"log"`    // tail of the removed container's log, newline-separated
 }
 
+// engine returns a step's engine. For a proxy it is the service, which scripts have read
+// from this key since the first release.
+func engine(t fleet.Target) string {
+	if t.Kind == fleet.KindProxy {
+		return t.Scope
+	}
+	return t.Engine()
+}
+
 // Steps returns the steps of a run.
 func Steps(r actions.RunRecord, now time.Time) []Step {
 	out := make([]Step, len(r.Steps))
 	for i, s := range r.Steps {
 		out[i] = Step{
-			Run: r.ID, Index: s.Index + 1, Stage: s.Stage, Key: s.Key, Name: s.Name, Target: s.Target.String(), Engine: s.Target.Engine(),
+			Run: r.ID, Index: s.Index + 1, Stage: s.Stage, Key: s.Key, Name: s.Name, Target: s.Target.String(), Engine: engine(s.Target),
 			Status: string(s.Status), Error: s.Error, Started: moment(s.Started), Ended: moment(s.Ended), Final: s.Final,
 			Output: strings.Join(s.Output, "\n"), Log: strings.Join(s.Log, "\n"),
 		}
