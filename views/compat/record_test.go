@@ -1,0 +1,93 @@
+package compat
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	releaseName   = flag.String("release", "", "record the release with this `name`")
+	releaseBinary = flag.String("binary", "", "the absolute `path` of that release's binary")
+	rounds        = flag.Int("rounds", 3, "how often to run the scenarios; each round must show the same facts")
+)
+
+// TestRecord records a release; see docs/development.md.
+func TestRecord(t *testing.T) {
+	if *releaseName == "" || !filepath.IsAbs(*releaseBinary) {
+		t.Skip("records a release: give -release NAME and -binary with an absolute path")
+	}
+	p, s := program(*releaseBinary), &surface{}
+	t.Run("commands", func(t *testing.T) { recordCommands(t, p, nil, s) })
+	observeSchema(t, p, s)
+	keys := listKeys(t, p)
+	for _, id := range slices.Concat(slices.Collect(maps.Values(keys))...) {
+		s.add(keyIDs, "%s", id)
+	}
+	seen := make([]surface, *rounds)
+	for i := range seen {
+		t.Run("round", func(t *testing.T) {
+			observeScenarios(t, p, func(subject string) bool { return knows(s, subject) }, &seen[i])
+		})
+	}
+	count := map[fact]int{}
+	for i := range seen {
+		for _, f := range seen[i].all() {
+			count[f]++
+		}
+	}
+	varying := &surface{}
+	for f, n := range count {
+		if s.add(f.subject, "%s", f.text); n < *rounds {
+			varying.add(f.subject, "%s", f.text)
+		}
+	}
+	if varying.facts != nil {
+		t.Errorf("these facts vary; change the scenario, or name the key after \" ~ \":\n%s", varying)
+	}
+	if t.Failed() {
+		return
+	}
+	write(t, "testdata/releases/"+*releaseName+".txt", "# Recorded from the release's binary by TestRecord. Do not edit; see ../exceptions.txt.\n"+s.String())
+	recordKeyRows(t, keys)
+}
+
+// knows reports whether a release has the command and the flags of a scenario.
+func knows(s *surface, scenario string) bool {
+	_, line, _ := strings.Cut(scenario, ": ")
+	words, subject := strings.Fields(line), command
+	if !s.has(subject + " " + words[0]) {
+		return false
+	}
+	for len(words) > 0 && s.has(subject+" "+words[0]) {
+		subject, words = subject+" "+words[0], words[1:]
+	}
+	if len(words) > 0 && slices.ContainsFunc(s.subjects(), func(other string) bool { return strings.HasPrefix(other, subject+" ") }) {
+		return words[0] == "nonsense"
+	}
+	flags := strings.Join(sampleFlags(s, global, subject), " ")
+	return !slices.ContainsFunc(words, func(w string) bool {
+		return strings.HasPrefix(w, "--") && w != "--" && w != "--nonsense" && !strings.Contains(flags, w+"=")
+	})
+}
+
+// recordKeyRows adds the release's new bindings to the list from which the keymap tells
+// whether a conflict came with an upgrade.
+func recordKeyRows(t *testing.T, keys map[string][]string) {
+	const file = "../../keymap/released.txt"
+	text := read(t, file)
+	for line := range strings.Lines(text) {
+		column := strings.Split(line, "\t")
+		keys[column[1]] = slices.DeleteFunc(keys[column[1]], func(id string) bool { return slices.Contains(strings.Fields(column[2]), id) })
+	}
+	for _, scope := range slices.Sorted(maps.Keys(keys)) {
+		if len(keys[scope]) > 0 {
+			text += fmt.Sprintf("%s\t%s\t%s\n", *releaseName, scope, strings.Join(keys[scope], " "))
+		}
+	}
+	write(t, file, text)
+}
