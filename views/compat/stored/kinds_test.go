@@ -1,0 +1,163 @@
+//go:build linux
+
+package stored
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// killed is a run that a release starts, and in which it is killed.
+type killed struct {
+	kind, variant string
+	since         int // the first release that has it, as an index into releases
+	shape         func(*world)
+	setup         []string // commands that run to their end first
+	learn         string   // a listing whose IDs the run records
+	line          string
+	at            string       // the step in which it is killed, by a word of its name; default the first
+	meanwhile     func(*world) // happens before the resume
+
+	done  func(*world) bool // whether the lab shows the run's effect; nil if it leaves none
+	final bool              // a rollback leaves the effect in place
+	// unsure is set if nothing shows whether the step took place, so a resume must not repeat it.
+	unsure bool
+}
+
+func (k killed) name() string { return strings.TrimSuffix(k.kind+"-"+k.variant, "-") }
+
+// lists reports whether a listing has a row with all the given values, such as "name=app".
+func lists(line string, values ...string) func(*world) bool {
+	return func(w *world) bool {
+	rows:
+		for _, row := range w.rows("", line) {
+			for _, v := range values {
+				if key, want, _ := strings.Cut(v, "="); fmt.Sprint(row[key]) != want {
+					continue rows
+				}
+			}
+			return true
+		}
+		return false
+	}
+}
+
+func not(f func(*world) bool) func(*world) bool { return func(w *world) bool { return !f(w) } }
+
+func says(line, text string) func(*world) bool {
+	return func(w *world) bool { return strings.Contains(w.run("", line).out, text) }
+}
+
+func container(values ...string) func(*world) bool { return lists("containers list", values...) }
+func instance(values ...string) func(*world) bool  { return lists("instances list", values...) }
+func sandbox(values ...string) func(*world) bool   { return lists("sandbox list", values...) }
+
+func green(services ...string) func(*world) bool {
+	return func(w *world) bool {
+		for _, s := range services {
+			if w.lab.Proxies(s)[0].Live(s+".example") != "be_"+s+"_green" {
+				return false
+			}
+		}
+		return true
+	}
+}
+
+func power(host, want string) func(*world) bool {
+	return func(w *world) bool { return strings.EqualFold(w.lab.BMC(host).Power(), want) }
+}
+
+func file(host, name, text string) func(*world) bool {
+	return func(w *world) bool { return strings.Contains(w.farm.Read(host, name), text) }
+}
+
+const (
+	yes        = "--yes --reason test "
+	containers = "containers list"
+)
+
+var (
+	up    = []string{"sandbox up ci --name box --owner ops"}
+	stuck = []string{"install run storage sw121"}
+)
+
+// kinds has every kind of run that a release can start from its command line. The console
+// alone starts image.pull, which has the parameters and steps of container.pull.
+var kinds = []killed{
+	{kind: "container.start", shape: engines, learn: containers, line: "containers start off", done: container("name=off", "state=running")},
+	{kind: "container.stop", shape: engines, learn: containers, line: "containers stop app", done: container("name=app", "state=exited")},
+	{kind: "container.restart", shape: engines, learn: containers, line: "containers restart app", final: true,
+		done: func(w *world) bool { return strings.Contains(fmt.Sprint(w.lab.Engine("e").Calls()), "/restart") }},
+	{kind: "container.kill", shape: engines, learn: containers, line: "containers kill app", done: container("name=app", "state=exited"), final: true},
+	{kind: "container.pause", shape: engines, learn: containers, line: "containers pause app", done: container("name=app", "state=paused")},
+	{kind: "container.unpause", shape: engines, learn: containers, line: "containers unpause frozen", done: container("name=frozen", "state=running")},
+	{kind: "container.remove", shape: engines, learn: containers, line: "containers remove off", done: not(container("name=off")), final: true},
+	{kind: "container.rename", shape: engines, learn: containers, line: "containers rename app other", done: container("name=other")},
+	{kind: "container.limits", shape: engines, learn: containers, line: "containers limits app --memory 512m", done: says("containers show app --output json", "536870912")},
+	{kind: "container.pull", shape: engines, learn: containers, line: "containers pull app --ref team/app:2", done: says("images list --output json", "team/app:2"), final: true},
+	{kind: "container.recreate", since: 1, shape: engines, learn: containers, line: "containers recreate app --image team/app:2 --watch 10ms", at: "rename the new", done: container("name=app", "tag=2")},
+	{kind: "image.remove", since: 1, shape: engines, line: "images remove team/unused:1", done: not(says("images list --output json", "team/unused")), final: true},
+	{kind: "image.prune", since: 1, shape: engines, line: "images prune --all", done: not(says("images list --output json", "team/unused")), final: true},
+	{kind: "volume.remove", since: 1, shape: engines, line: "volumes remove spare", done: not(says("volumes list --output json", "spare")), final: true},
+	{kind: "volume.prune", since: 1, shape: engines, line: "volumes prune --all --named", done: not(says("volumes list --output json", "spare")), final: true},
+
+	{kind: "power.on", shape: bmcs, line: "power on sw003", done: power("sw003", "on")},
+	{kind: "power.off", shape: bmcs, line: "power off sw[001-002] --wave 1", at: "sw002", done: power("sw002", "off")},
+	{kind: "power.force", shape: bmcs, line: "power force sw001", done: power("sw001", "off")},
+	{kind: "power.cycle", shape: bmcs, line: "power cycle sw001", unsure: true, final: true},
+	{kind: "power.reset", shape: bmcs, line: "power reset sw001", unsure: true, final: true},
+	{kind: "power.restart", since: 1, shape: bmcs, line: "power restart sw001", unsure: true, final: true},
+	{kind: "power.boot", shape: bmcs, line: "power boot sw001 --device pxe --always", done: says("power info sw001 --output json", "pxe")},
+	{kind: "power.identify", shape: bmcs, line: "power identify sw001"},
+	{kind: "power.clear-sel", since: 1, shape: bmcs, line: "power clear-sel sw001", final: true, done: func(w *world) bool { return len(w.rows("", "power sel sw001")) <= 1 }},
+	{kind: "power.reset-bmc", since: 1, shape: bmcs, line: "power reset-bmc sw001", unsure: true, final: true},
+
+	{kind: "service.deploy", shape: services, learn: containers, line: "deploy web 2", at: "stop", done: lists("services show web", "colour=green", "version=2", "state=running")},
+	{kind: "service.deploy", variant: "swap", shape: services, learn: containers, line: "deploy web 2 --swap", at: "keep", done: green("web")},
+	{kind: "service.swap", shape: services, learn: containers, line: "swap web", at: "watch", done: green("web")},
+	{kind: "service.rollback", shape: services, learn: containers, line: "rollback web", at: "switch", done: green("web")},
+	{kind: "service.retire", shape: services, learn: containers, line: "retire web", at: "stop", done: not(container("name=web-green")), final: true},
+	{kind: "service.settle", shape: unsaved, line: "services settle web", done: lists("services list", "service=web", "settled=true"), final: true},
+	{kind: "build.run", since: 1, shape: builds, line: "build web --tag 7", done: lists("builds list", "build=web", "state=built")},
+	{kind: "build.rebuild", since: 1, shape: builds, learn: containers, line: "rebuild web api --tag 7", done: green("web", "api")},
+
+	{kind: "sync.run", shape: registries, line: "sync run tyo-sha --repository team/worker", done: says("registry tags shanghai/team/worker", "0.9.0")},
+	{kind: "tag.copy", shape: registries, line: "registry copy tokyo/team/web:1.8.0 stable", done: says("registry tags tokyo/team/web", "stable")},
+	{kind: "tag.delete", shape: registries, line: "registry delete shanghai/team/web:1.7.4", done: not(says("registry tags shanghai/team/web", "1.7.4"))},
+
+	{kind: "swift.probe", shape: cluster, line: "swift probe objects", at: "read"},
+	{kind: "swift.replace", since: 1, shape: brokenDisk, line: "swift replace sw001/d1 --every 50ms", at: "new disk", meanwhile: newDisk},
+
+	{kind: "hosts.run", since: 1, shape: shells, line: "hosts run h1 -- echo ran >>out", done: file("h1", "out", "ran"), final: true},
+	{kind: "hosts.copy", since: 1, shape: shells, line: "hosts copy h1 motd FARM/h1/motd", done: file("h1", "motd", "hello")},
+	{kind: "hosts.stamp", since: 1, shape: shells, line: "hosts stamp h1", done: file("h1", "etc/ringside/marker", "host=h1")},
+	{kind: "changes.preview", since: 1, shape: shells, line: "apply c --dry-run"},
+	{kind: "changes.apply", since: 1, shape: shells, setup: []string{"apply c --dry-run"}, line: "apply c h1", done: file("h1", "etc/d.conf", "8")},
+	{kind: "units.restart", since: 1, shape: shells, line: "units restart h1/d", done: file("h1", "d.log", "restart"), final: true},
+	{kind: "units.stop", since: 1, shape: shells, line: "units stop h1/d", done: file("h1", "d.log", "stop"), final: true},
+
+	{kind: "install.run", since: 1, shape: installs, line: "install run storage sw121", done: lists("install show sw121", "state=tested"), final: true},
+	{kind: "install.retry", since: 1, shape: failingTests, setup: stuck, line: "install retry sw121", meanwhile: passingTests, done: lists("install show sw121", "state=tested"), final: true},
+	{kind: "install.skip", since: 1, shape: failingTests, setup: stuck, line: "install skip sw121", final: true},
+	{kind: "install.aside", since: 1, shape: failingTests, setup: stuck, line: "install aside sw121", done: lists("install show sw121", "state=set aside")},
+
+	{kind: "instance.start", since: 1, shape: clouds, learn: "instances list", line: "instances start off", done: instance("name=off", "state=running")},
+	{kind: "instance.stop", since: 1, shape: clouds, learn: "instances list", line: "instances stop vm", done: instance("name=vm", "state=stopped")},
+	{kind: "instance.reboot", since: 1, shape: clouds, learn: "instances list", line: "instances reboot vm", unsure: true, final: true},
+	{kind: "instance.delete", since: 1, shape: clouds, learn: "instances list", line: "instances delete off", done: not(instance("name=off")), final: true},
+	{kind: "instance.assign", since: 1, shape: clouds, learn: "instances list", line: "instances assign vm --owner qa", done: instance("name=vm", "owner=qa")},
+	{kind: "instance.extend", since: 1, shape: clouds, learn: "instances list", line: "instances extend vm --until 2099-12-31", done: says("instances list --output json", "2099-12-31")},
+	{kind: "instance.tag", since: 1, shape: clouds, learn: "instances list", line: "instances tag vm --set project=shop", done: instance("name=vm", "project=shop")},
+
+	{kind: "sandbox.up", since: 1, shape: sandboxes, line: up[0], at: "create", done: sandbox("name=box", "state=running")},
+	{kind: "sandbox.extend", since: 1, shape: sandboxes, setup: up, learn: "sandbox list", line: "sandbox extend box --by 3d", done: func(w *world) bool {
+		ends, _ := time.Parse(time.RFC3339, fmt.Sprint(w.rows("", "sandbox list")[0]["ends"]))
+		return time.Until(ends) > 48*time.Hour
+	}},
+	{kind: "sandbox.done", since: 1, shape: sandboxes, setup: up, learn: "sandbox list", line: "sandbox done box", done: sandbox("state=done")},
+	{kind: "sandbox.sleep", since: 1, shape: sandboxes, setup: up, learn: "sandbox list", line: "sandbox sleep box", done: sandbox("state=asleep")},
+	{kind: "sandbox.wake", since: 1, shape: sandboxes, setup: append(up[:1:1], "sandbox sleep box"), learn: "sandbox list", line: "sandbox wake box", done: sandbox("state=running")},
+	{kind: "sandbox.drop", since: 1, shape: sandboxes, setup: up, learn: "sandbox list", line: "sandbox drop box", done: not(sandbox("name=box")), final: true},
+	{kind: "sandbox.reap", since: 1, shape: sandboxes, setup: append(up[:1:1], "sandbox done box"), learn: "sandbox list", line: "sandbox reap", done: not(sandbox("name=box")), final: true},
+}

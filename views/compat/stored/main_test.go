@@ -1,0 +1,67 @@
+//go:build linux
+
+// Package stored tests that what a release stored opens whole. testdata has, for each release,
+// the state directories that its binary left in small labs; the tests hand them to this
+// version, in labs of the same shape. See docs/upgrading.md.
+package stored
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ringside/backends/lab/labtest"
+	"ringside/views/command"
+)
+
+// releases are the released commits, oldest first.
+var releases = []string{"3f98bea", "32ffebba"}
+
+var (
+	binary = flag.String("binary", "", "a release's binary: run it now, instead of reading what it left in testdata")
+	commit = flag.String("commit", "", "which release -binary is")
+	update = flag.Bool("update", false, "with -binary: write what it leaves to testdata")
+)
+
+// TestMain lets the test binary stand in for ringside and for Packer, under those names.
+func TestMain(m *testing.M) {
+	switch {
+	case filepath.Base(os.Args[0]) == "packer":
+		os.Exit(packer(os.Args[1:]))
+	case os.Getenv("RINGSIDE_TEST_MAIN") != "":
+		os.Exit(command.Main(context.Background(), command.Options{Args: os.Args[1:]}))
+	}
+	flag.Parse()
+	_ = flag.Set("test.parallel", "6") // each test starts processes, which the labs must keep up with
+	code := labtest.Run(m)
+	if code == 0 && *update {
+		if err := saveRecorded(*commit); err != nil {
+			fmt.Println(err)
+			code = 1
+		}
+	}
+	os.Exit(code)
+}
+
+// packer passes a build to the lab's Packer, which runs in the test's process.
+func packer(args []string) int {
+	if len(args) == 0 || args[0] != "build" {
+		return 0
+	}
+	dir, _ := os.Getwd()
+	res, err := http.PostForm(os.Getenv("LAB_PACKER"), url.Values{"dir": {dir}, "command": {strings.Join(args, "\n")}})
+	if err != nil {
+		fmt.Println(err)
+		return 1
+	}
+	defer res.Body.Close()
+	_, _ = io.Copy(os.Stdout, res.Body)
+	return 0
+}

@@ -1,0 +1,193 @@
+//go:build linux
+
+package stored
+
+import (
+	"archive/zip"
+	"bytes"
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"ringside/actions/deploy"
+	"ringside/backends/fleet"
+)
+
+// state is a state directory that a release left, and what is needed to move it to another lab.
+type state struct {
+	At    time.Time         `json:"at"`
+	Names map[string]string `json:"names"`
+	// Saw holds what the release's own commands printed from this state.
+	Saw   map[string][]map[string]any `json:"saw,omitempty"`
+	files map[string][]byte
+}
+
+const manifest = "recorded.json"
+
+func (w *world) stateDir() string { return w.path("state/ringside") }
+
+func (w *world) openLedger() *sql.DB {
+	db, err := sql.Open("sqlite", "file:"+w.stateDir()+"/ledger.db?_pragma=busy_timeout(60000)")
+	w.must(err)
+	db.SetMaxOpenConns(1)
+	return db
+}
+
+func (w *world) exec(db *sql.DB, query string, args ...any) {
+	w.t.Helper()
+	_, err := db.Exec(query, args...)
+	w.must(err)
+}
+
+// capture returns the state directory. The runs in it lose the name of the machine, and
+// count as silent for long enough that no other machine takes them to be alive.
+func (w *world) capture() state {
+	db := w.openLedger()
+	w.exec(db, "UPDATE runs SET actor = json_set(actor, '$.host', 'bastion'), touched = touched - ?; VACUUM", 2*time.Hour)
+	w.must(db.Close())
+	s := state{At: time.Now().UTC(), Names: maps.Clone(w.names), files: map[string][]byte{}}
+	dir := os.DirFS(w.stateDir())
+	w.must(fs.WalkDir(dir, ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			s.files[name], err = fs.ReadFile(dir, name)
+		}
+		return err
+	}))
+	return s
+}
+
+var timestamp = regexp.MustCompile(`\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)`)
+
+// restore replaces the state directory by s, with this lab's names. It also moves all
+// times, as if the release had just run.
+func (w *world) restore(s state) {
+	var pairs []string
+	for what, was := range s.Names {
+		if w.names[what] == "" {
+			w.t.Fatalf("this lab has no %s", what)
+		}
+		pairs = append(pairs, was, w.names[what])
+	}
+	later := time.Since(s.At).Truncate(time.Second)
+	move := func(text string) string {
+		text = timestamp.ReplaceAllStringFunc(text, func(text string) string {
+			if at, err := time.Parse(time.RFC3339, text); err == nil && at.Year() > epoch.Year() && !slices.Contains(pairs, text) {
+				return at.Add(later).Format(time.RFC3339Nano)
+			}
+			return text
+		})
+		return strings.NewReplacer(pairs...).Replace(text)
+	}
+	w.must(os.RemoveAll(w.stateDir()))
+	for name, data := range s.files {
+		if name != "ledger.db" {
+			data = []byte(move(string(data)))
+		}
+		path := filepath.Join(w.stateDir(), move(name))
+		w.must(errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, data, 0o600)))
+	}
+	db := w.openLedger()
+	defer db.Close()
+	for _, run := range w.column(db, "SELECT id FROM runs") {
+		pairs = append(pairs, w.sums(s, run)...)
+	}
+	for _, c := range []string{"runs.params", "runs.targets", "steps.target", "run_targets.target", "locks.target", "holds.key", "holds.target"} {
+		table, column, _ := strings.Cut(c, ".")
+		for _, text := range w.column(db, fmt.Sprintf("SELECT DISTINCT %s FROM %s", column, table)) {
+			w.exec(db, fmt.Sprintf("UPDATE %s SET %s = ? WHERE %[2]s = ?", table, column), move(text), text)
+		}
+	}
+	for _, c := range []string{"runs.created", "runs.ended", "steps.started", "steps.ended", "holds.since", "holds.until"} {
+		table, column, _ := strings.Cut(c, ".")
+		w.exec(db, fmt.Sprintf("UPDATE %s SET %s = %[2]s + ? WHERE %[2]s > 0", table, column), later)
+	}
+}
+
+func (w *world) column(db *sql.DB, query string) (out []string) {
+	w.t.Helper()
+	rows, err := db.Query(query)
+	w.must(err)
+	defer rows.Close()
+	for rows.Next() {
+		out = append(out, "")
+		w.must(rows.Scan(&out[len(out)-1]))
+	}
+	w.must(rows.Err())
+	return out
+}
+
+// sums pairs the checksums that a run has for its containers with those for this lab's ports.
+// Both come from this version: if it reads a Compose file differently from the release, the
+// recorded checksum stays, and the deploy refuses to continue.
+func (w *world) sums(s state, run string) (pairs []string) {
+	for _, svc := range w.fleet.Services {
+		for _, names := range []map[string]string{s.Names, w.names} {
+			at := netip.MustParseAddrPort(names[svc.Name+" green"])
+			svc.Ports.Engines = map[string]fleet.Publish{"e": {IP: at.Addr().String(), Green: int(at.Port())}}
+			spec, err := deploy.Describe(w.t.Context(), svc, "e", fleet.Green)
+			w.must(err)
+			pairs = append(pairs, spec.Sum(run))
+		}
+	}
+	return pairs
+}
+
+func archive(release string) string { return filepath.Join("testdata", release+".zip") }
+
+// recordedState returns the state with the given name from a release's archive.
+func (w *world) recordedState(release, name string) state {
+	z, err := zip.OpenReader(archive(release))
+	w.must(err)
+	defer z.Close()
+	s := state{files: map[string][]byte{}}
+	for _, f := range z.File {
+		if file, ours := strings.CutPrefix(f.Name, name+"/"); ours {
+			s.files[file], err = fs.ReadFile(z, f.Name)
+			w.must(err)
+		}
+	}
+	if err := json.Unmarshal(s.files[manifest], &s); err != nil {
+		w.t.Fatalf("%s has no %s: %v", archive(release), name, err)
+	}
+	delete(s.files, manifest)
+	return s
+}
+
+var recorded sync.Map // of state, by name
+
+// saveRecorded writes a release's archive.
+func saveRecorded(release string) (err error) {
+	files := map[string][]byte{}
+	for name, value := range recorded.Range {
+		s := value.(state)
+		for file, data := range s.files {
+			files[fmt.Sprint(name, "/", file)] = data
+		}
+		if files[fmt.Sprint(name, "/", manifest)], err = json.MarshalIndent(s, "", " "); err != nil {
+			return err
+		}
+	}
+	var b bytes.Buffer
+	z := zip.NewWriter(&b)
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		f, err := z.Create(name)
+		if err == nil {
+			_, err = f.Write(files[name])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return errors.Join(z.Close(), os.WriteFile(archive(release), b.Bytes(), 0o644))
+}

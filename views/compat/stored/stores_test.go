@@ -1,0 +1,150 @@
+//go:build linux
+
+package stored
+
+import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// store is something that a release wrote, and the commands that show it.
+type store struct {
+	name   string
+	since  int // as in killed
+	shape  func(*world)
+	writes []string
+	file   string       // a pattern for the file that must result
+	reads  []string     // MONTH stands for that of the recording, and RUN for the newest run
+	opens  func(*world) // for a file that no command lists
+}
+
+var stores = []store{
+	{name: "ledger", shape: services, file: "ledger.db",
+		writes: []string{"swap web", "containers stop api-green", "hold add e/api-blue", "deploy web 2"},
+		reads:  []string{"runs list", "runs show RUN", "hold list", "services history web"}},
+	{name: "logs", since: 1, shape: engines, file: "ledger.db", writes: []string{"containers remove app --force"}, reads: []string{"runs show RUN"}},
+	{name: "builds", since: 1, shape: builds, file: "builds/*/*", writes: []string{"build web --tag 7", "build storage-node"}, reads: []string{"builds list", "builds images"}},
+	{name: "changes", since: 1, shape: shells, file: "changes/c/*", writes: []string{"apply c h1"}, reads: []string{"changes list", "changes show c"}},
+	{name: "installs", since: 1, shape: installs, file: "installs/*", writes: []string{"install run storage sw121"}, reads: []string{"install show sw121"}},
+	{name: "bills", since: 1, shape: sandboxes, file: "sandboxes-*.jsonl", writes: []string{up[0], "sandbox drop box"}, reads: []string{"sandbox bill --each --month MONTH"}},
+	{name: "clouds", since: 1, shape: clouds, file: "clouds/*.json", writes: []string{"instances list", "instances delete off", "instances list"}, reads: []string{"cost --by instance --month MONTH"}},
+	{name: "inventory", since: 1, shape: inventory, file: "inventory-*.json", writes: []string{"hosts inventory"}, opens: usesOldList},
+	{name: "swift", since: 1, shape: cluster, file: "swift-objects-*.json", writes: []string{"swift status"}, opens: keepsBaseline},
+}
+
+func usesOldList(w *world) {
+	w.must(os.Remove(w.path("list")))
+	if r := w.run("", "hosts inventory"); !strings.Contains(r.err, "using the list from") {
+		w.t.Errorf("without the inventory program: %+v", r)
+	}
+}
+
+// keepsBaseline checks that a cluster's first readings are still the ones to compare with.
+func keepsBaseline(w *world) {
+	read := func() string {
+		b, err := os.ReadFile(w.stateDir() + "/" + w.names["cluster's file"] + ".json")
+		w.must(err)
+		return string(b)
+	}
+	before := read()
+	w.rows("", "swift status")
+	var kept struct {
+		Nodes map[string]struct {
+			Quarantine struct{ Old struct{ At string } }
+		}
+	}
+	w.must(json.Unmarshal([]byte(read()), &kept))
+	for node, was := range kept.Nodes {
+		if at := was.Quarantine.Old.At; at == "" || strings.HasPrefix(at, "0001") || !strings.Contains(before, at) {
+			w.t.Errorf("%s has a new baseline: %s", node, at)
+		}
+	}
+	if len(kept.Nodes) != 6 {
+		w.t.Errorf("%d nodes are remembered", len(kept.Nodes))
+	}
+}
+
+// Promise (data): What a released version stored opens whole in every later version.
+func TestStores(t *testing.T) {
+	t.Parallel()
+	for _, release := range tested(t) {
+		for _, st := range stores {
+			if st.since > slices.Index(releases, release) {
+				continue
+			}
+			t.Run(release+"/"+st.name, func(t *testing.T) {
+				t.Parallel()
+				if *binary != "" {
+					st.check(t, st.record(t))
+					return
+				}
+				st.check(t, (&world{t: t}).recordedState(release, st.name))
+			})
+		}
+	}
+}
+
+func (st store) record(t *testing.T) state {
+	w := newWorld(t, st.shape)
+	for _, line := range st.writes {
+		if r := w.run(*binary, yes+line); r.code != 0 {
+			t.Fatalf("%s: %+v", line, r)
+		}
+	}
+	runs := w.rows(*binary, "runs list")
+	s := w.capture()
+	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.files)), func(name string) bool { ok, _ := path.Match(st.file, name); return ok }) {
+		t.Fatalf("no %s among %q", st.file, slices.Collect(maps.Keys(s.files)))
+	}
+	s.Saw = map[string][]map[string]any{}
+	for _, line := range st.reads {
+		if line = strings.ReplaceAll(line, "MONTH", s.At.Format("2006-01")); len(runs) > 0 {
+			line = strings.ReplaceAll(line, "RUN", runs[0]["id"].(string))
+		}
+		if s.Saw[line] = w.rows(*binary, line); len(s.Saw[line]) == 0 {
+			t.Fatalf("%s shows nothing", line)
+		}
+	}
+	recorded.Store(st.name, s)
+	return s
+}
+
+// check compares what this version shows of a state with what the release showed.
+func (st store) check(t *testing.T, s state) {
+	w := newWorld(t, st.shape)
+	w.restore(s)
+	if st.opens != nil {
+		st.opens(w)
+	}
+	for line, want := range s.Saw {
+		got := w.rows("", line)
+		if len(got) != len(want) {
+			t.Errorf("%s: %d rows, want %d: %v", line, len(got), len(want), got)
+			continue
+		}
+		for i, row := range want {
+			for key, value := range row {
+				if w.comparable(s, value) != w.comparable(s, got[i][key]) {
+					t.Errorf("%s, row %d: %s is %v, want %v", line, i+1, key, got[i][key], value)
+				}
+			}
+		}
+	}
+}
+
+// comparable returns a value as text, with this lab's names, and without the times that
+// restore has moved.
+func (w *world) comparable(s state, value any) string {
+	b, err := json.Marshal(value)
+	w.must(err)
+	text := timestamp.ReplaceAllString(string(b), "TIME")
+	for what, was := range s.Names {
+		text = strings.ReplaceAll(text, was, w.names[what])
+	}
+	return text
+}

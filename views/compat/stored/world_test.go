@@ -1,0 +1,346 @@
+//go:build linux
+
+package stored
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/lab"
+	"ringside/backends/lab/bmc"
+	"ringside/backends/lab/cloud"
+	"ringside/backends/lab/swift"
+	"ringside/backends/ssh/sshtest"
+)
+
+// world is a lab, a configuration file for it, and a state directory.
+type world struct {
+	t     *testing.T
+	dir   string
+	lab   *lab.Lab
+	farm  *sshtest.Farm
+	fleet *fleet.Fleet
+	more  string // added to the configuration
+	env   []string
+
+	// names holds what differs between two labs of one shape, such as ports and IDs.
+	names map[string]string
+}
+
+func newWorld(t *testing.T, shape func(*world)) *world {
+	dir, err := os.MkdirTemp("", "ringside-stored-") // short, because it holds sockets
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	w := &world{t: t, dir: dir, fleet: &fleet.Fleet{Environment: "development"}, names: map[string]string{"dir": dir}}
+	self, err := os.Executable()
+	w.must(err)
+	w.must(os.Mkdir(w.path("bin"), 0o700))
+	w.must(os.Symlink(self, w.path("bin/packer")))
+	w.env = []string{"HOME=" + dir, "XDG_STATE_HOME=" + w.path("state"), "RINGSIDE_CONFIG=" + w.path("ringside.yaml"),
+		"RINGSIDE_SHARED=" + w.path("shared"), "RINGSIDE_TEST_MAIN=1", "PATH=" + w.path("bin") + ":/usr/bin:/bin"}
+	shape(w)
+	w.configure()
+	return w
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w *world) path(name string) string { return filepath.Join(w.dir, name) }
+
+func (w *world) write(name, text string) {
+	w.must(os.MkdirAll(filepath.Dir(w.path(name)), 0o700))
+	w.must(os.WriteFile(w.path(name), []byte(text), 0o700))
+}
+
+// newKeys matches the keys of a starter file that the releases refuse.
+var newKeys = regexp.MustCompile(`, interval: \w+`)
+
+func (w *world) configure() {
+	text := string(fleet.Starter(w.fleet)) + "\n" + w.more
+	if *binary != "" {
+		text = newKeys.ReplaceAllString(text, "")
+	}
+	w.write("ringside.yaml", text)
+}
+
+func (w *world) start(o lab.Options) {
+	o.Seed, o.Dir = 1, w.dir
+	l, err := lab.Start(o)
+	w.must(err)
+	w.t.Cleanup(func() { l.Close() })
+	w.lab, w.fleet = l, l.Fleet()
+	if *binary == "" {
+		for _, h := range w.fleet.Hosts {
+			if h.BMC != nil {
+				h.BMC.Timeout = 5 * time.Second
+			}
+		}
+	}
+}
+
+// command returns a command line for a release's binary or, if that is "", for this version.
+// Whatever follows " -- " is one argument, and FARM is the directory of the shells' hosts.
+func (w *world) command(binary, line string) *exec.Cmd {
+	if binary == "" {
+		binary, _ = os.Executable()
+		line = "--read-timeout 1m " + line
+	}
+	words, last, dash := strings.Cut(strings.ReplaceAll(line, "FARM", w.names["hosts"]), " -- ")
+	args := strings.Fields(words)
+	if dash {
+		args = append(args, "--", last)
+	}
+	ctx, cancel := context.WithTimeout(w.t.Context(), 2*time.Minute)
+	w.t.Cleanup(cancel)
+	c := exec.CommandContext(ctx, binary, args...)
+	c.Dir, c.Env, c.WaitDelay = w.dir, w.env, time.Second
+	return c
+}
+
+type result struct {
+	code     int
+	out, err string
+}
+
+func (w *world) run(binary, line string) result {
+	w.t.Helper()
+	var out, errOut bytes.Buffer
+	c := w.command(binary, line)
+	c.Stdout, c.Stderr = &out, &errOut
+	if err := c.Run(); c.ProcessState == nil {
+		w.t.Fatal(err)
+	}
+	return result{c.ProcessState.ExitCode(), out.String(), errOut.String()}
+}
+
+func (w *world) rows(binary, line string) (rows []map[string]any) {
+	w.t.Helper()
+	r := w.run(binary, line+" --output json")
+	if err := json.Unmarshal([]byte(r.out), &rows); err != nil {
+		w.t.Fatalf("%s: %v: %+v", line, err, r)
+	}
+	return rows
+}
+
+// learn adds the IDs and end times in a listing to the names.
+func (w *world) learn(line string) {
+	for _, row := range w.rows("", line) {
+		w.names[fmt.Sprint(line, ": ", row["name"])] = row["id"].(string)
+		if ends, ok := row["ends"].(string); ok {
+			w.names[fmt.Sprint(line, ": end of ", row["name"])] = ends
+		}
+	}
+}
+
+// epoch is older than any recording. Times before the year after it are never moved.
+var epoch = time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// engines has containers and volumes that date from the same instant in every lab.
+func engines(w *world) {
+	var running atomic.Bool
+	w.engines(func() time.Time {
+		if running.Load() {
+			return time.Now()
+		}
+		return epoch
+	})
+	running.Store(true)
+}
+
+func (w *world) engines(now func() time.Time) {
+	w.start(lab.Options{Now: now, Speed: 100, Engines: []lab.EngineOptions{{Name: "e", Environment: "development", PullTakes: time.Millisecond, Containers: []lab.ContainerSpec{
+		{Name: "app", Image: "team/app:1", Policy: "always"}, {Name: "off", State: "exited"}, {Name: "frozen", State: "paused"}}}}})
+	w.lab.Engine("e").AddImage(lab.ImageSpec{Ref: "team/unused:1", Age: 90 * 24 * time.Hour})
+	w.lab.Engine("e").AddVolume(lab.VolumeSpec{Name: "spare", Size: 1000, Age: 90 * 24 * time.Hour})
+}
+
+func sandboxes(w *world) {
+	w.engines(time.Now)
+	w.write("ci.yaml", "services:\n  db: {image: 'team/app:1', mem_limit: 64m}\n")
+	fleet.Templates.Set(w.fleet, fleet.Template{Name: "ci", Compose: w.path("ci.yaml"), Keep: "2h", Price: 1})
+}
+
+// services has web and api, each with release 1 live on blue and release 0 idle on green.
+func services(w *world) {
+	o := lab.Options{Releases: map[string]lab.Release{"team/web:2": {}}, Engines: []lab.EngineOptions{{Name: "e", Environment: "development", PullTakes: time.Millisecond}}}
+	for _, name := range []string{"web", "api"} {
+		for version, colour := range []string{"green", "blue"} {
+			image := fmt.Sprint("team/", name, ":", version)
+			o.Engines[0].Containers = append(o.Engines[0].Containers, lab.ContainerSpec{Name: name + "-" + colour, Image: image,
+				Labels: map[string]string{fleet.LabelService: name, fleet.LabelColour: colour, fleet.LabelImage: image}})
+		}
+		o.Services = append(o.Services, lab.ServiceOptions{Name: name, Engines: []string{"e"}, Image: "team/" + name, Health: 30 * time.Millisecond,
+			Gate: fleet.Gate{Times: 2, Within: time.Minute}, Verify: 100 * time.Millisecond, Drain: 100 * time.Millisecond})
+	}
+	w.start(o)
+	for _, s := range w.fleet.Services {
+		for _, c := range fleet.Colours {
+			w.names[fmt.Sprint(s.Name, " ", c)] = s.Ports.On("e").Address(c)
+		}
+	}
+}
+
+// unsaved has a proxy whose file names the idle colour.
+func unsaved(w *world) {
+	services(w)
+	w.must(os.WriteFile(w.lab.Proxies("web")[0].MapFile(), []byte("web.example be_web_green\n"), 0o600))
+}
+
+func builds(w *world) {
+	services(w)
+	p, err := w.lab.AddBuilds(w.fleet)
+	w.must(err)
+	p.Pause = func(context.Context, string) error { return nil }
+	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		if err := p.Run(r.Context(), strings.Split(r.FormValue("command"), "\n"), r.FormValue("dir"), out); err != nil {
+			fmt.Fprintln(out, err)
+		}
+	}))
+	w.t.Cleanup(server.Close)
+	w.env = append(w.env, "LAB_PACKER="+server.URL)
+}
+
+func registries(w *world) {
+	w.start(lab.Options{Sites: true, Engines: []lab.EngineOptions{}})
+	w.fleet.Sites = []fleet.Site{{Name: "tokyo"}, {Name: "shanghai"}}
+}
+
+// bmcs has sw001 and sw002, which are on, and sw003, which is off.
+func bmcs(w *world) {
+	hosts := bmc.Many(3)
+	hosts[2].Off = true
+	w.start(lab.Options{Speed: 200, Hosts: hosts, Engines: []lab.EngineOptions{}})
+}
+
+func cluster(w *world) {
+	hosts := bmc.Many(6)
+	hosts[0].Protocol = bmc.Redfish
+	w.start(lab.Options{Speed: 200, Hosts: hosts, Engines: []lab.EngineOptions{}, Swift: &swift.Options{Name: "objects", Environment: "development", Disks: 1, PartPower: 6, Calm: true,
+		Nodes: []string{"sw001", "sw002", "sw003", "sw004", "sw005", "sw006"}}})
+	c := &w.fleet.Clusters[0]
+	c.Recon.Timeout = 8 * time.Second
+	w.names["nodes"] = strings.TrimSuffix(w.fleet.Hosts[0].IPs[0], "1")
+	h := fnv.New32a()
+	fmt.Fprint(h, ":", c.Rings.Path)
+	w.names["cluster's file"] = fmt.Sprintf("swift-objects-%08x", h.Sum32())
+}
+
+// brokenDisk has a failed disk in a server whose BMC can light its slot.
+func brokenDisk(w *world) {
+	cluster(w)
+	w.farm = sshtest.Start(w.t, "sw001")
+	w.farm.Write("sw001", "etc/fstab", "/dev/sdb1 /srv/node/d1 xfs defaults 0 0\n")
+	w.farm.Script("sw001", "lsblk", "echo disk "+bmc.DriveSerial("sw001", "d1"))
+	w.fleet.Hosts[0].SSH = w.farm.Hosts[0].SSH
+	w.lab.Swift().Break("sw001", "d1")
+}
+
+func newDisk(w *world) {
+	w.lab.Swift().Mount("sw001", "d1")
+	w.farm.Script("sw001", "lsblk", "echo disk NEW")
+}
+
+// shells has h1 and h2, which run a real shell and a daemon, and the change c for them.
+func shells(w *world) {
+	w.farm = sshtest.Start(w.t, "h1", "h2")
+	w.fleet.Hosts, w.names["hosts"] = w.farm.Hosts, w.farm.Path("", "")
+	for _, h := range w.farm.Hosts {
+		w.farm.Write(h.Name, "etc/ringside/marker", "environment=development\n")
+		w.farm.Write(h.Name, "etc/d.conf", "workers = 4\n")
+		w.farm.Write(h.Name, "etc/init.d/d", `#!/bin/sh
+cd "$RINGSIDE_ROOT"
+case $1 in
+status) [ -e d.pid ] || exit 3 ;;
+start) [ -e d.pid ] || { setsid sleep 600 </dev/null >/dev/null 2>&1 & echo $! >d.pid; } ;;
+stop) [ ! -e d.pid ] || { kill "$(cat d.pid)"; rm d.pid; } ;;
+restart) "$0" stop; "$0" start ;;
+esac
+echo "$1" >>d.log
+`)
+		script := w.farm.Path(h.Name, "etc/init.d/d")
+		w.must(os.Chmod(script, 0o700))
+		daemon := func(verb string) {
+			c := exec.Command(script, verb)
+			c.Env = append(os.Environ(), "RINGSIDE_ROOT="+w.farm.Path(h.Name, ""))
+			w.must(c.Run())
+		}
+		daemon("start")
+		w.t.Cleanup(func() { daemon("stop") })
+	}
+	w.write("motd", "hello\n")
+	w.write("files/run", `#!/bin/sh
+cd
+if [ "$1" = -n ]; then
+	grep -q 8 etc/d.conf || printf 'write /proc/self/cwd/etc/d.conf\nrestart d\n'
+else
+	echo 'workers = 8' >etc/d.conf && etc/init.d/d restart
+fi
+`)
+	w.more = `units: [{name: d, hosts: "h[1-2]", pid_file: /proc/self/cwd/d.pid, files: /proc/self/cwd/etc/d.conf}]
+changes: [{name: c, hosts: "h[1-2]", environment: development, directory: files, script: run, dry_run: -n}]
+`
+}
+
+// installs has the new server sw121.
+func installs(w *world) {
+	hosts := slices.DeleteFunc(lab.DemoHosts(), func(h bmc.Spec) bool { return h.Name != "sw121" })
+	w.start(lab.Options{Speed: 100, Hosts: hosts, Swift: &swift.Options{Disks: 1, PartPower: 6, Calm: true, Nodes: []string{"n1", "n2", "n3", "n4", "n5", "n6"}}})
+	w.fleet = &fleet.Fleet{Environment: "verification", Sites: w.fleet.Sites, Hosts: w.fleet.Hosts, Credentials: w.fleet.Credentials}
+	w.must(w.lab.AddInstalls(w.fleet))
+	p := &fleet.Profiles.Of(w.fleet)[0]
+	p.AnswersWithin, p.Change = time.Minute, ""
+}
+
+// failingTests makes an install get stuck at its tests.
+func failingTests(w *world) {
+	installs(w)
+	fleet.Profiles.Of(w.fleet)[0].LocalTests = "cat " + w.path("result.tap")
+	w.write("result.tap", "1..1\nnot ok 1 cables\n")
+}
+
+func passingTests(w *world) { w.write("result.tap", "1..1\nok 1 cables\n") }
+
+func clouds(w *world) {
+	c, err := cloud.Start(cloud.Options{Name: "private", Kind: cloud.OpenStack, Environment: "development", Dir: w.dir, Machines: []cloud.Machine{
+		{Name: "vm", Size: "m1.small", Age: 48 * time.Hour, Tags: map[string]string{"owner": "ops"}}, {Name: "off", Size: "m1.small", Age: 48 * time.Hour, Off: time.Hour}}})
+	w.must(err)
+	w.t.Cleanup(c.Close)
+	s := c.Spec()
+	fleet.Clouds.Set(w.fleet, s)
+	fleet.Prices.Set(w.fleet, fleet.Price{Size: "m1.small", PerHour: "0.02 USD"})
+	sum := sha256.Sum256([]byte(s.OpenStack + "\x00\x00\x00\x00" + s.File + "\x00\x00\x00"))
+	w.names["cloud's file"] = fmt.Sprintf("private-%x", sum[:4])
+}
+
+func inventory(w *world) {
+	w.write("list", `{"all": {"hosts": ["inv1", "inv2"]}, "_meta": {"hostvars": {"inv1": {"ansible_host": "127.0.0.1"}, "inv2": {"ansible_host": "127.0.0.1"}}}}`)
+	w.more = "hosts_from: {command: [cat, list]}\n"
+	w.configure()
+	f, err := fleet.Load(w.t.Context(), w.path("ringside.yaml"))
+	w.must(err)
+	sum := sha256.Sum256(fmt.Append(nil, w.dir, f.HostsFrom.Command, f.HostsFrom.SSH))
+	w.names["inventory's file"] = fmt.Sprintf("inventory-%x", sum[:6])
+}
