@@ -37,14 +37,15 @@ func (r *HostReport) Level() survey.Level {
 // bootTime is how long after power-on a host may take to answer.
 const bootTime = 5 * time.Minute
 
-// HostReports combines each host's own report with the report from its BMC.
-func HostReports(hosts []*survey.Host, state *watch.State, now time.Time) []*HostReport {
+// HostReports combines each host's own report with the report from its BMC. quiet has the
+// reasons for the holds on hosts and units.
+func HostReports(hosts []*survey.Host, state *watch.State, quiet map[string]string, now time.Time) []*HostReport {
 	out, read, marked := make([]*HostReport, len(hosts)), 0, 0
 	for i, h := range hosts {
 		r := &HostReport{Host: h.Spec()}
 		r.Entry, _ = state.Entry(h.Source)
 		if r.Facts, _ = r.Entry.Facts.(*survey.Facts); r.Facts != nil {
-			r.Findings = r.Facts.Findings
+			r.Findings = onHold(r.Name, r.Facts.Findings, quiet)
 			if read++; r.Facts.Marker != "" {
 				marked++
 			}
@@ -61,6 +62,24 @@ func HostReports(hosts []*survey.Host, state *watch.State, now time.Time) []*Hos
 		}
 	}
 	return out
+}
+
+// onHold turns the findings about daemons that are stopped and on hold into notes, so that
+// nobody is advised to start them.
+func onHold(host string, findings []survey.Finding, quiet map[string]string) []survey.Finding {
+	why := func(f survey.Finding) string { return cmp.Or(quiet[host+"/"+f.Unit], quiet[host]) }
+	held := func(f survey.Finding) bool { return f.Unit != "" && why(f) != "" }
+	if !slices.ContainsFunc(findings, held) {
+		return findings
+	}
+	findings = slices.Clone(findings)
+	for i, f := range findings {
+		if held(f) {
+			findings[i] = survey.Finding{Kind: f.Kind, Key: f.Unit + "/held", Level: survey.Note, Text: f.Unit + " is stopped, and on hold", Detail: why(f), Since: f.Since}
+		}
+	}
+	slices.SortStableFunc(findings, func(a, b survey.Finding) int { return cmp.Compare(b.Level, a.Level) })
+	return findings
 }
 
 func noAnswer(r *HostReport, state *watch.State, now time.Time) survey.Finding {
@@ -146,15 +165,6 @@ func HostGroups(reports []*HostReport) (out []*HostGroup) {
 // purpose.
 func HostProblems(reports []*HostReport, quiet map[string]string) (out []Problem) {
 	reports = slices.DeleteFunc(slices.Clone(reports), func(r *HostReport) bool { return quiet[r.Name] != "" })
-	for i, r := range reports {
-		held := func(f survey.Finding) bool {
-			return f.Unit != "" && quiet[r.Name+"/"+f.Unit] != ""
-		}
-		if slices.ContainsFunc(r.Findings, held) {
-			rest := *r
-			rest.Findings, reports[i] = slices.DeleteFunc(slices.Clone(r.Findings), held), &rest
-		}
-	}
 	for _, g := range HostGroups(reports) {
 		if g.Level < survey.Warning {
 			continue

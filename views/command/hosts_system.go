@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions"
 	"ringside/actions/host"
 	"ringside/backends/fleet"
 	"ringside/backends/impact"
@@ -41,7 +42,7 @@ func (a *app) hostsSystem() system {
 		},
 		status: func(snap *screen.Snapshot) section {
 			var rows []sshRow
-			if reports := impact.HostReports(a.survey.Watched(), snap.State, snap.Now); len(reports) > 0 {
+			if reports := impact.HostReports(a.survey.Watched(), snap.State, snap.Quiet, snap.Now); len(reports) > 0 {
 				rows = append(rows, tallyHosts(reports, s.Problems(snap)))
 			}
 			return sectionOf(a, rows, sshColumns, func(r sshRow) bool { return r.Silent > 0 })
@@ -144,7 +145,7 @@ func (a *app) surveyHosts(ctx context.Context, choice *hostChoice, args []string
 	defer cancel()
 	store := watch.NewStore()
 	survey.ReadAll(limited, list, store.Put)
-	return impact.HostReports(list, store.State(), time.Now()), ctx.Err()
+	return impact.HostReports(list, store.State(), actions.Quiet(a.fleet, a.held(ctx), time.Now()), time.Now()), ctx.Err()
 }
 
 // printFacts prints hosts as structured output, or by calling the table function. It fails

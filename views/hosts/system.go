@@ -21,7 +21,7 @@ func System(source *survey.Source, readOnly bool) screen.System {
 		Line:   func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(watched, s) },
 		Screen: func(touch func()) screen.Screen { return New(source.Hosts, readOnly, touch) },
 		Problems: func(s *screen.Snapshot) []impact.Problem {
-			return impact.HostProblems(impact.HostReports(watched, s.State, s.Now), s.Quiet)
+			return impact.HostProblems(impact.HostReports(watched, s.State, s.Quiet, s.Now), s.Quiet)
 		},
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, h := range watched {
@@ -53,7 +53,7 @@ const subjectPrefix = impact.KindHosts + "//"
 func homeLine(watched []*survey.Host, s *screen.Snapshot) (r glance.Row, c glance.Census, ok bool) {
 	c = glance.Census{Things: fleet.Count(len(watched), "host") + " over SSH", Source: "SSH host", All: len(watched)}
 	troubled := 0
-	for _, h := range impact.HostReports(watched, s.State, s.Now) {
+	for _, h := range impact.HostReports(watched, s.State, s.Quiet, s.Now) {
 		c.Add(h.Entry, s.Now)
 		if h.Level() >= survey.Warning {
 			troubled++
