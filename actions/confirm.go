@@ -30,8 +30,8 @@ func confirmation(p *Plan) Confirm {
 	}
 	production, all := false, "development"
 	for _, t := range p.Targets {
-		production = production || t.Environment == "production"
-		if t.Environment != "development" {
+		production = production || fleet.IsProduction(t.Environment)
+		if fleet.CareOf(t.Environment) != fleet.Development {
 			all = t.Environment
 		}
 	}

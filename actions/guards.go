@@ -26,7 +26,8 @@ func Guards() []Guard {
 func environments(_ context.Context, _ *Env, p *Plan) []Finding {
 	names := map[string][]string{}
 	for _, t := range p.Targets {
-		names[t.Environment] = append(names[t.Environment], t.String())
+		env := fleet.EnvironmentNames(t.Environment)[0]
+		names[env] = append(names[env], t.String())
 	}
 	if len(names) < 2 {
 		return nil

@@ -161,12 +161,12 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 }
 
 func (s *Set) unverified(ctx context.Context, f *change.Facts) string {
-	if f.Change.Environment != "production" {
+	if !fleet.IsProduction(f.Change.Environment) {
 		return ""
 	}
 	var others []*change.Facts
 	for _, b := range s.Books {
-		if b.Change.Environment != f.Change.Environment {
+		if !fleet.IsProduction(b.Change.Environment) {
 			if o, err := b.Facts(ctx); err == nil {
 				others = append(others, o)
 			}

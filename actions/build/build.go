@@ -84,7 +84,7 @@ func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
 		return s, fleet.Build{}, fmt.Errorf("no build produces %s, the image of %s: add one under builds: in ringside.yaml", s.Image, s.Name)
 	}
 	if len(found) > 1 {
-		found = slices.DeleteFunc(found, func(b fleet.Build) bool { return b.Environment != s.Environment })
+		found = slices.DeleteFunc(found, func(b fleet.Build) bool { return !fleet.SameEnvironment(b.Environment, s.Environment) })
 	}
 	if len(found) != 1 {
 		return s, fleet.Build{}, fmt.Errorf("several builds produce the image of %s: set the service's environment on exactly one of them", s.Name)
@@ -96,7 +96,7 @@ func Of(f *fleet.Fleet, name string) (fleet.Service, fleet.Build, error) {
 // run its image.
 func Services(f *fleet.Fleet, b fleet.Build) []fleet.Service {
 	return slices.DeleteFunc(slices.Clone(f.Services), func(s fleet.Service) bool {
-		return !runsImage(s, b) || b.Environment != "" && s.Environment != b.Environment
+		return !runsImage(s, b) || b.Environment != "" && !fleet.SameEnvironment(s.Environment, b.Environment)
 	})
 }
 
@@ -199,7 +199,7 @@ func (x Set) judge(ctx context.Context, env *actions.Env, t *service.Tell, kind 
 	}
 	if strings.HasSuffix(sources.Revision, "-dirty") {
 		level := actions.Note
-		if b.Environment == "production" {
+		if fleet.IsProduction(b.Environment) {
 			level = actions.Warn
 		}
 		t.Add("revision/uncommitted", level, b.Name, "has uncommitted changes, so its revision will not match the image's contents")

@@ -133,7 +133,7 @@ var early = regexp.MustCompile(`(?i)[0-9][-._]?(rc|alpha|beta|pre|dev|snapshot|n
 
 // later returns a sort key that puts pre-releases last in production.
 func later(environment, tag string) int {
-	if environment == "production" && early.MatchString(tag) {
+	if fleet.IsProduction(environment) && early.MatchString(tag) {
 		return 1
 	}
 	return 0

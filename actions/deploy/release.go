@@ -213,9 +213,9 @@ func host(repository string) string {
 }
 
 // misplaced returns the reason an image with the environment label stamp may not run in
-// environment, or "" if it may. In production, the only accepted label is "production".
+// environment, or "" if it may.
 func misplaced(stamp, environment string) string {
-	if environment == "production" && stamp != "production" {
+	if fleet.Misplaced(stamp, environment) {
 		return fmt.Sprintf("the image is labelled for %s, but this is production", stamp)
 	}
 	return ""

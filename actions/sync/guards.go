@@ -55,7 +55,7 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) (out []actio
 		level := actions.Warn
 		for _, r := range users[t.String()] {
 			names = append(names, r.Engine+"/"+r.Container)
-			if r.Environment == "production" {
+			if fleet.IsProduction(r.Environment) {
 				level = actions.Block
 			}
 		}

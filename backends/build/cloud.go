@@ -39,7 +39,7 @@ func (b *Book) CloudImage(name string, c fleet.Cloud) (string, error) {
 		return "", fmt.Errorf("the newest run of %s made no image for %s; see ringside builds images", name, c.Name)
 	case len(ids) > 1:
 		return "", fmt.Errorf("%s made several images that may fit %s: name one of %s, or set region: for an EC2 cloud", name, c.Name, strings.Join(ids, ", "))
-	case c.Environment == "production" && r.Environment != "" && r.Environment != c.Environment:
+	case r.Environment != "" && fleet.Misplaced(r.Environment, c.Environment):
 		return "", fmt.Errorf("%s is in production, and the image of %s was built for %s", c.Name, name, r.Environment)
 	}
 	return ids[0], nil

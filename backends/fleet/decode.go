@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -42,6 +41,7 @@ type decoder struct {
 
 func (d *decoder) decode(v *value) {
 	f := d.fleet
+	d.environments(v.get("environments"))
 	f.Environment = d.environment(v)
 	f.Theme = v.str("theme")
 	d.sites = map[string]bool{}
@@ -123,40 +123,6 @@ func (d *decoder) credentialOf(v *value, key string) string {
 		d.none(c.at, `credentials are defined under "credentials:"`, "credential", c.text, maps.Keys(d.fleet.Credentials))
 	}
 	return c.text
-}
-
-// usual maps the environments that guards and confirmations recognise to their common
-// abbreviations.
-var usual = map[string][]string{
-	"production": {"prod", "prd", "live"}, "staging": {"stage", "stg"},
-	"verification": {"verify", "verif"}, "development": {"dev", "devel", "develop"},
-}
-
-// environment returns the environment set in v. Any name is allowed, but a likely typo
-// produces a notice, because a misspelled "production" would not trigger the extra
-// confirmation.
-func (d *decoder) environment(v *value) string {
-	e := v.get("environment")
-	if e == nil {
-		return ""
-	}
-	if _, ok := usual[e.text]; ok {
-		return e.text
-	}
-	low := strings.ToLower(e.text)
-	near := nearest(low, maps.Keys(usual))
-	for k, short := range usual {
-		for _, s := range short {
-			if low == s {
-				near = k
-			}
-		}
-	}
-	if near != "" {
-		d.fleet.Notices = append(d.fleet.Notices, fmt.Sprintf("%s:%d:%d: environment %q is not %q; treating it as a custom name",
-			Clean(d.file), e.at.Line, e.at.Column, e.text, near))
-	}
-	return e.text
 }
 
 // site returns the site set in v, checking that it exists.

@@ -59,8 +59,12 @@ func (f *Fleet) With(hosts []Host) *Fleet {
 		}
 		own := &out.Hosts[i]
 		own.Site, own.Rack, own.Role, own.SSH = cmp.Or(own.Site, h.Site), cmp.Or(own.Rack, h.Rack), cmp.Or(own.Role, h.Role), cmp.Or(own.SSH, h.SSH)
-		if !known || own.Environment == "" {
+		// The fleet's default must not make a production host a lesser one.
+		if !known || own.Environment == "" || own.Environment == f.Environment && IsProduction(h.Environment) {
 			own.Environment = cmp.Or(h.Environment, own.Environment)
+		}
+		if notice := environmentNotice(h.Environment); notice != "" && !slices.Contains(out.Notices, "inventory: "+notice) {
+			out.Notices = append(slices.Clip(out.Notices), "inventory: "+notice)
 		}
 		own.Tags = slices.Compact(slices.Sorted(slices.Values(slices.Concat(own.Tags, h.Tags))))
 		if own.Site != "" && !slices.ContainsFunc(out.Sites, func(s Site) bool { return s.Name == own.Site }) {

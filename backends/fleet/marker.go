@@ -33,7 +33,7 @@ func markerFields(h Host) [][2]string {
 func (m Marker) Conflict(h Host) string {
 	var says, want []string
 	for _, f := range markerFields(h) {
-		if have := m.Get(f[0]); have != "" && f[1] != "" && have != f[1] {
+		if have := m.Get(f[0]); have != "" && f[1] != "" && have != f[1] && (f[0] != "environment" || !SameEnvironment(have, f[1])) {
 			says, want = append(says, strings.TrimPrefix(f[0]+"="+have, "environment=")), append(want, f[1])
 		}
 	}

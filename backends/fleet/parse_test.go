@@ -344,9 +344,7 @@ func TestSecretInAnyPlace(t *testing.T) {
 func TestNotices(t *testing.T) {
 	f := parse(t, "environment: Production\nhosts:\n- {name: a, environment: prod}\n- {name: b, environment: stagign}\n- {name: c, environment: playground}\n- {name: d, environment: staging}\n")
 	want := []string{
-		`/etc/ringside.yaml:1:14: environment "Production" is not "production"; treating it as a custom name`,
-		`/etc/ringside.yaml:3:26: environment "prod" is not "production"; treating it as a custom name`,
-		`/etc/ringside.yaml:4:26: environment "stagign" is not "staging"; treating it as a custom name`,
+		`/etc/ringside.yaml:4:26: environment "stagign" is not "staging"; correct it, or declare it under environments:`,
 	}
 	equal(t, "notices", f.Notices, want)
 }

@@ -38,7 +38,7 @@ func PlainName(s string) string {
 
 var (
 	environmentShape = &shape{kind: kindText, max: 64,
-		doc: "Environment: production, staging, verification, development or a custom name. In production, you confirm an action by typing a name."}
+		doc: "Environment: production (prod, prd, live), staging, verification, qa, development (dev) or a custom name, in any letter case. In production, you confirm an action by typing a name."}
 	siteRef = &shape{kind: kindText, max: 64, doc: "Name of a site."}
 	port    = &shape{kind: kindNumber, min: 1, max: 65535, doc: "Port number."}
 	fileAt  = func(doc string) *shape { return &shape{kind: kindText, doc: doc} }
@@ -48,6 +48,9 @@ var (
 // root is the shape of the whole configuration file.
 var root = &shape{kind: kindObject, doc: "What Ringside watches.", fields: []field{
 	{name: "environment", shape: environmentShape},
+	{name: "environments", shape: &shape{kind: kindDict, names: nameSyntax, empty: true,
+		of:  &shape{kind: kindText, enum: []string{"production", "verification", "development"}, doc: "How careful to be there."},
+		doc: "Custom environments, by name, each with its level of care."}},
 	{name: "sites", shape: &shape{kind: kindDict, names: nameSyntax, of: site, empty: true,
 		doc: "Sites, by name."}},
 	{name: "credentials", shape: &shape{kind: kindDict, names: nameSyntax, of: credential, empty: true, hidden: true,

@@ -80,7 +80,7 @@ func (d *decoder) serviceEngines(v *value, s *Service) (found []Engine) {
 			d.none(item.at, `engines are defined under "engines:"`, "engine", item.text, engineNames(d.fleet))
 		default:
 			found = append(found, e)
-			environments[e.Environment] = true
+			environments[EnvironmentNames(e.Environment)[0]] = true
 		}
 		names[item.text] = true
 	}

@@ -169,7 +169,7 @@ func ran(f *fleet.Fleet, s *watch.State) (out []Problem) {
 	type key struct{ registry, repository, tag string }
 	by := map[key][]registry.Run{}
 	for _, r := range registry.Join(Syncs(s), f.Registries, Running(s)) {
-		if r.Environment == "production" && (r.State == registry.RunsGone || r.State == registry.RunsMoved) {
+		if fleet.IsProduction(r.Environment) && (r.State == registry.RunsGone || r.State == registry.RunsMoved) {
 			k := key{r.Registry, r.Repository, r.Tag}
 			by[k] = append(by[k], r)
 		}

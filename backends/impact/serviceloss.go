@@ -11,9 +11,6 @@ import (
 	"ringside/backends/watch"
 )
 
-// production is the environment in which an outage affects real users.
-const production = "production"
-
 // servicesOn returns the effect on services of losing hosts.
 func servicesOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time) (out []Loss) {
 	away := map[string]bool{} // engines
@@ -42,7 +39,7 @@ func serviceLoss(svc *Service, away map[string]bool) Loss {
 	what := strings.TrimSpace(fmt.Sprintf("%s %s", svc.Live, rel.Version))
 	switch {
 	case len(gone) > 0 && len(left) == 0:
-		if svc.Environment == production {
+		if fleet.IsProduction(svc.Environment) {
 			l.Level = "block"
 		}
 		l.ID, l.Text = "services/outage", fmt.Sprintf("goes down: its only healthy live copy (%s) runs on %s", what, some(gone))
@@ -107,7 +104,7 @@ func LiveLoss(list []Service, containers map[string]bool, effect string) (out []
 			case len(left) > 0:
 				l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s %s here; all users move to %s", name, effect, some(left))
 			default:
-				if svc.Environment == production {
+				if fleet.IsProduction(svc.Environment) {
 					l.Level = "block"
 				}
 				l.ID, l.Text = "services/outage", fmt.Sprintf("outage: live %s %s and has no other copy; swap to the idle colour first", name, effect)

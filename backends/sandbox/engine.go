@@ -35,7 +35,7 @@ func (e engine) Target() fleet.Target {
 }
 
 func (e engine) Takes(t fleet.Template) bool {
-	return t.Compose != "" && (slices.Contains(t.Engines, e.Spec().Name) || t.Engines == nil && e.Spec().Environment != "production")
+	return t.Compose != "" && (slices.Contains(t.Engines, e.Spec().Name) || t.Engines == nil && !fleet.IsProduction(e.Spec().Environment))
 }
 
 // belongs returns the ID of the sandbox that an object belongs to, or "".

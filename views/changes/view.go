@@ -147,7 +147,7 @@ func (s *Screen) note(r *row) string {
 	} else if !r.Previewed.IsZero() {
 		parts = append(parts, "previewed "+ago(r.Previewed))
 	}
-	if r.Environment == "production" && r.Revision != "" && !r.Verified {
+	if fleet.IsProduction(r.Environment) && r.Revision != "" && !r.Verified {
 		parts = append(parts, "not verified yet")
 	}
 	return strings.Join(parts, " "+s.theme.Glyph.Bullet+" ")

@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringside/actions"
+	"ringside/backends/fleet"
 	"ringside/views/screen/serial"
 )
 
@@ -33,7 +34,7 @@ detach, and the container keeps running.`}
 			return err
 		}
 		one := picked[0]
-		if one.Environment == "production" && one.TTY && !a.flags.yes {
+		if fleet.IsProduction(one.Environment) && one.TTY && !a.flags.yes {
 			return usage("%s is in production, and what you type would go to its main process; add --yes to attach", one.Name)
 		}
 		e, _ := a.set.Engine(one.Engine)

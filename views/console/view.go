@@ -134,11 +134,7 @@ func environments(f *fleet.Fleet) string {
 // risk ranks environments. An unrecognised environment counts as riskier than those known
 // to be harmless.
 func risk(environment string) int {
-	order := []string{"production", "staging", "", "verification", "development"}
-	if i := slices.Index(order, environment); i >= 0 {
-		return i
-	}
-	return slices.Index(order, "")
+	return int(fleet.Production - fleet.CareOf(environment))
 }
 
 // take sets the current snapshot and precomputes the header's counts, to keep key presses

@@ -28,7 +28,7 @@ func (s *Screen) attach(items []*item) tea.Cmd {
 		return screen.Error("cannot attach: Ringside is read-only")
 	case it.c.State != docker.Running:
 		return screen.Error(fmt.Sprintf("%s is %s: attach needs a running container", it.c.Name, it.c.State))
-	case it.c.Environment != "production" || it.c.Known && !it.c.TTY:
+	case !fleet.IsProduction(it.c.Environment) || it.c.Known && !it.c.TTY:
 		return s.runAttach(it)
 	}
 	ask := kit.NewAsk("Attach in production", fmt.Sprintf("%s on %s is in production. What you type goes to its main process: no plan, no checks, no record.",

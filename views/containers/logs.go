@@ -409,7 +409,7 @@ func headline(theme *kit.Theme, it *item, gone bool, now time.Time, w int) strin
 	if up, ok := uptime(it.c, now); ok && !gone {
 		state += theme.Dim.Paint("  up " + kit.Age(up))
 	}
-	if it.c.Environment == "production" {
+	if fleet.IsProduction(it.c.Environment) {
 		state += "  " + theme.Bad.Paint("production")
 	}
 	room := max(0, w-kit.Width(state)-3)

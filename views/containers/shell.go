@@ -46,7 +46,7 @@ func (s *Screen) shell(items []*item) tea.Cmd {
 		return screen.Error("engine " + it.src.spec.Name + " does not answer: " + fleet.Reason(it.src.entry.Err))
 	case it.c.State != docker.Running:
 		return screen.Error(fmt.Sprintf("%s is %s: a shell needs a running container", it.c.Name, it.c.State))
-	case it.c.Environment != "production":
+	case !fleet.IsProduction(it.c.Environment):
 		return s.runShell(it)
 	}
 	ask := kit.NewAsk("Shell in production", fmt.Sprintf("%s on %s is in production. What you type runs immediately: no plan, no checks, no record.",

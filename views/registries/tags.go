@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"ringside/backends/fleet"
 	"ringside/backends/impact"
 	"ringside/backends/registry"
 	"ringside/views/kit"
@@ -116,7 +117,7 @@ func count(list []registry.Run) (r runs) {
 		}
 		r.several = r.several || r.digest != "" && r.digest != x.Digest
 		r.digest = x.Digest
-		r.production = r.production || x.Environment == "production"
+		r.production = r.production || fleet.IsProduction(x.Environment)
 	}
 	return r
 }

@@ -23,7 +23,7 @@ func Instances(services []impact.Service, all []*docker.Container, name, environ
 	same := map[string]bool{name: true}
 	for _, s := range services {
 		for _, o := range services {
-			if s.Name == name && o.Environment != s.Environment && docker.ShortImage(o.Image) == docker.ShortImage(s.Image) {
+			if s.Name == name && !fleet.SameEnvironment(o.Environment, s.Environment) && docker.ShortImage(o.Image) == docker.ShortImage(s.Image) {
 				same[o.Name] = true
 			}
 		}
@@ -32,7 +32,7 @@ func Instances(services []impact.Service, all []*docker.Container, name, environ
 	for _, c := range all {
 		rank := 0
 		switch {
-		case c.Environment != environment || name == "":
+		case !fleet.SameEnvironment(c.Environment, environment) || name == "":
 			continue
 		case same[c.Labels[fleet.LabelService]]:
 			rank = 2

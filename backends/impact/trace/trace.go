@@ -219,7 +219,7 @@ func Idle(services []impact.Service, c *docker.Container) bool {
 }
 
 // Exposed reports whether the container is live in production.
-func (c Container) Exposed() bool { return c.Live && c.Environment == "production" }
+func (c Container) Exposed() bool { return c.Live && fleet.IsProduction(c.Environment) }
 
 func (c Container) rank() int {
 	switch {

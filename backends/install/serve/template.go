@@ -28,7 +28,7 @@ func (s *Server) render(path string, q request, secret func(fleet.Credential) (s
 		values["address"] = h.SSH.Address
 	}
 	if s.Image.File != "" {
-		if built := s.Image.Environment; h.Environment == "production" && built != "" && built != h.Environment {
+		if built := s.Image.Environment; built != "" && fleet.Misplaced(built, h.Environment) {
 			return "", refusal("the image was built for " + built + ", but this is production")
 		}
 		values["image"], values["checksum"] = values["files"]+"/"+imagePath, s.Image.SHA256

@@ -219,10 +219,10 @@ func startsEarly(u fleet.Unit, effects []Effect) bool {
 }
 
 // Verified reports whether the same files have been fully applied to at least one host in
-// the verification environment, and no host there has problems.
+// a verification environment, and no host there has problems.
 func Verified(f *Facts, others []*Facts) bool {
 	return slices.ContainsFunc(others, func(o *Facts) bool {
-		if o.Change.Environment != "verification" || o.Change.Entry() != f.Change.Entry() {
+		if fleet.CareOf(o.Change.Environment) != fleet.Verification || o.Change.Entry() != f.Change.Entry() {
 			return false
 		}
 		applied := false

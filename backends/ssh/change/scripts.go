@@ -42,8 +42,12 @@ func (r Run) places() string {
 
 // checkMarker repeats the Refusal check on the host, in case the commands are run by hand.
 func (r Run) checkMarker() string {
-	return fmt.Sprintf(`tr -s ' \t' '\n\n' <"${RINGSIDE_ROOT-}%s" | grep -qxF %s || { echo "the marker does not match" >&2; exit 1; }`+"\n",
-		fleet.MarkerFile, ssh.Quote("environment="+r.Change.Environment))
+	var names []string
+	for _, name := range fleet.EnvironmentNames(r.Change.Environment) {
+		names = append(names, "-e", "environment="+name)
+	}
+	return fmt.Sprintf(`tr -s ' \t' '\n\n' <"${RINGSIDE_ROOT-}%s" | grep -qixF %s || { echo "the marker does not match" >&2; exit 1; }`+"\n",
+		fleet.MarkerFile, ssh.Quote(append(names, "-e", "environment="+r.Change.Environment)...))
 }
 
 // Refusal returns the reason a host with this marker must not receive a change, or "" if
@@ -54,7 +58,7 @@ func Refusal(c fleet.Change, h fleet.Host, m fleet.Marker) string {
 		return "no marker"
 	case env == "":
 		return "marker names no environment"
-	case env != c.Environment:
+	case !fleet.SameEnvironment(env, c.Environment):
 		return "marker says " + env
 	}
 	return m.Conflict(h)
