@@ -18,15 +18,34 @@ const copyLimit = 4 * time.Second
 // copy for older versions is, or why there is none.
 func (l *Ledger) Upgraded() string { return l.upgraded }
 
-// copyAside copies the ledger before it is migrated from the given schema, and returns the
-// message for Upgraded. The caller must hold the write lock, so that the copy misses nothing.
-func (l *Ledger) copyAside(ctx context.Context, schema int) string {
-	to := fmt.Sprintf("%s.schema%d-%s", l.path, schema, time.Now().UTC().Format("20060102T150405Z"))
-	said := fmt.Sprintf("upgraded the ledger from schema %d to %d", schema, len(migrations))
-	if err := l.copyTo(ctx, to); err != nil {
-		return fmt.Sprintf("%s, without a copy: %v. Older versions of ringside cannot open it", said, err)
+// withCopy runs a migration, and copies the ledger aside when the migration calls before. It
+// must hold the write lock by then, so that the copy misses nothing.
+//
+// A failed migration changes nothing, so its copy is removed: otherwise every command would add
+// one. That may also free the space that was missing, so the migration gets a second try.
+func (l *Ledger) withCopy(ctx context.Context, migrate func(ctx context.Context, before func(schema int)) error) error {
+	var from int
+	var to string
+	var missing error // why there is no copy
+	err := migrate(ctx, func(schema int) {
+		from, to = schema, fmt.Sprintf("%s.schema%d-%s", l.path, schema, time.Now().UTC().Format("20060102T150405Z"))
+		missing = l.copyTo(ctx, to)
+	})
+	if err != nil && from > 0 && missing == nil {
+		_ = os.Remove(to)
+		from, missing = 0, err // another process may get there first
+		err = migrate(ctx, func(schema int) { from = schema })
 	}
-	return fmt.Sprintf("%s; the copy for older versions of ringside is %s", said, to)
+	if err != nil || from == 0 {
+		return err
+	}
+	said := fmt.Sprintf("upgraded the ledger from schema %d to %d", from, len(migrations))
+	if missing != nil {
+		l.upgraded = fmt.Sprintf("%s, without a copy: %v. Older versions of ringside cannot open it", said, missing)
+	} else {
+		l.upgraded = fmt.Sprintf("%s; the copy for older versions of ringside is %s", said, to)
+	}
+	return nil
 }
 
 // copyTo writes the whole database, including what is still in its write-ahead log, to a

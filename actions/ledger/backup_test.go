@@ -1,7 +1,9 @@
 package ledger
 
 import (
+	"context"
 	"database/sql"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -61,5 +63,38 @@ func TestFailedCopyBlocksNothing(t *testing.T) {
 	l := open(t, path)
 	if holds, err := l.Holds(t.Context()); err != nil || len(holds) != 1 || !strings.Contains(l.Upgraded(), "without a copy") {
 		t.Errorf("%q, holds %v: %v", l.Upgraded(), holds, err)
+	}
+}
+
+func TestFailedMigrationLeavesNoCopy(t *testing.T) {
+	t.Parallel()
+	path := oldLedger(t)
+	db := openDB(dsn(path))
+	defer db.Close()
+	if _, err := db.Exec("CREATE TABLE acks (x)"); err != nil { // in the way of schema 7
+		t.Fatal(err)
+	}
+	_, err := Open(t.Context(), path)
+	if copies, _ := filepath.Glob(path + ".*"); err == nil || len(copies) > 0 {
+		t.Errorf("%v, with the copies %q", err, copies)
+	}
+	if v, err := version(db.QueryRow("PRAGMA user_version")); err != nil || v != 3 {
+		t.Errorf("schema %d: %v", v, err)
+	}
+}
+
+// The disk has room for the copy or the migration, but not for both.
+func TestCopyGivesWayToMigration(t *testing.T) {
+	t.Parallel()
+	l := &Ledger{path: oldLedger(t)}
+	err := l.withCopy(t.Context(), func(_ context.Context, before func(int)) error {
+		before(3)
+		if copies, _ := filepath.Glob(l.path + ".*"); len(copies) > 0 {
+			return errors.New("no room")
+		}
+		return nil
+	})
+	if err != nil || !strings.Contains(l.Upgraded(), "without a copy: no room") {
+		t.Errorf("%q: %v", l.Upgraded(), err)
 	}
 }

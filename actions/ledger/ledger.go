@@ -51,19 +51,28 @@ func Path(getenv func(string) string) string {
 // Open opens the ledger, creating it if necessary. It rejects a damaged file, or one written
 // by a newer version, with an error that says what to do.
 func Open(ctx context.Context, path string) (*Ledger, error) {
-	l, err := openFile(ctx, path)
+	return asBroken(openFile(ctx, path, true))
+}
+
+// OpenCurrent is like Open, but rejects a ledger that it would have to migrate. It is for
+// callers that cannot show the message of Upgraded.
+func OpenCurrent(ctx context.Context, path string) (*Ledger, error) {
+	return asBroken(openFile(ctx, path, false))
+}
+
+func asBroken(l *Ledger, err error) (*Ledger, error) {
 	if err != nil {
 		return nil, broken{err}
 	}
 	return l, nil
 }
 
-func openFile(ctx context.Context, path string) (*Ledger, error) {
+func openFile(ctx context.Context, path string, upgrade bool) (*Ledger, error) {
 	if path == "" {
 		return nil, errors.New("ledger: no home directory; set XDG_STATE_HOME to a writable directory")
 	}
 	if err := prepare(path); err != nil {
-		return nil, fmt.Errorf("ledger %s cannot be written: %w; fix the path, or set XDG_STATE_HOME to another directory", path, err)
+		return nil, fmt.Errorf("ledger %s cannot be written: %w; fix the path or its owner, or set XDG_STATE_HOME to another directory", path, err)
 	}
 	l := &Ledger{path: path}
 	l.write = openDB(dsn(path, "_txlock=immediate", "_pragma=journal_mode(WAL)", "_pragma=synchronous(FULL)"))
@@ -81,7 +90,7 @@ func openFile(ctx context.Context, path string) (*Ledger, error) {
 	pause := retry.Backoff{Min: 5 * time.Millisecond, Max: 100 * time.Millisecond}
 	var err error
 	for {
-		err = l.migrate(ctx)
+		err = l.migrate(ctx, upgrade)
 		if !isBusy(err) || !pause.Wait(retries) {
 			break
 		}

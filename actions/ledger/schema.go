@@ -100,18 +100,29 @@ ALTER TABLE steps ADD COLUMN key TEXT NOT NULL DEFAULT ''; -- empty in old steps
 ALTER TABLE steps ADD COLUMN part TEXT NOT NULL DEFAULT '';
 `}
 
-func (l *Ledger) migrate(ctx context.Context) error {
+// migrate brings the ledger to the current schema. Unless upgrade is set, it refuses one that
+// an older version wrote.
+func (l *Ledger) migrate(ctx context.Context, upgrade bool) error {
 	// Usually the schema is current and nothing needs to be written.
-	if v, err := version(l.write.QueryRowContext(ctx, "PRAGMA user_version")); err != nil || v == len(migrations) {
+	switch v, err := version(l.write.QueryRowContext(ctx, "PRAGMA user_version")); {
+	case err != nil || v == len(migrations):
 		return err
+	case v > 0 && !upgrade:
+		return fmt.Errorf("it still has schema %d", v)
 	}
+	return l.withCopy(ctx, l.apply)
+}
+
+// apply runs the missing migrations in one transaction. If there is anything to lose, it
+// first calls before with the schema that it found.
+func (l *Ledger) apply(ctx context.Context, before func(schema int)) error {
 	return l.change(ctx, func(tx *sql.Tx) error {
 		v, err := version(tx.QueryRowContext(ctx, "PRAGMA user_version"))
 		if err != nil {
 			return err
 		}
 		if v > 0 && v < len(migrations) {
-			l.upgraded = l.copyAside(ctx, v)
+			before(v)
 		}
 		for ; v < len(migrations); v++ {
 			if _, err := tx.ExecContext(ctx, migrations[v]); err != nil {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/charmbracelet/x/term"
+	"github.com/spf13/cobra"
 
 	"ringside/actions"
 	"ringside/actions/apply"
@@ -264,7 +265,11 @@ func (a *app) ledgerPath() string {
 // Except in a demo, it includes the locks and holds of every account on the machine.
 func (a *app) open() actions.Ledger {
 	if a.ledger == nil {
-		a.ledger = openLater(a.ledgerPath(), a.demoHolds()...)
+		open := ledger.Open
+		if len(a.Args) > 0 && (a.Args[0] == cobra.ShellCompRequestCmd || a.Args[0] == cobra.ShellCompNoDescRequestCmd) {
+			open = ledger.OpenCurrent // the shell would hide the message about a migration
+		}
+		a.ledger = openLater(open, a.ledgerPath(), a.demoHolds()...)
 		a.closers = append(a.closers, a.closeLedger)
 		a.shared = a.ledger
 		if a.demo == nil {

@@ -21,11 +21,11 @@ type pending struct {
 }
 
 // openLater opens a ledger and adds holds to it.
-func openLater(path string, holds ...actions.Hold) *pending {
+func openLater(open func(context.Context, string) (*ledger.Ledger, error), path string, holds ...actions.Hold) *pending {
 	p := &pending{since: time.Now(), ready: make(chan struct{})}
 	safe.Go("open the ledger", func() {
 		defer close(p.ready)
-		p.ledger, p.err = ledger.Open(context.Background(), path)
+		p.ledger, p.err = open(context.Background(), path)
 		for i := 0; i < len(holds) && p.err == nil; i++ {
 			p.err = p.ledger.Hold(context.Background(), holds[i])
 		}

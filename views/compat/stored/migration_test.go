@@ -1,0 +1,44 @@
+//go:build linux
+
+package stored
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// killedSwap returns a world with the swap that the first release left unfinished.
+func killedSwap(t *testing.T) (killed, *world) {
+	k := kinds[slices.IndexFunc(kinds, func(k killed) bool { return k.name() == "service.swap" })]
+	w := k.prepare(t, "")
+	w.restore(w.recordedState(releases[0], k.name()))
+	return k, w
+}
+
+// A shell hides what a completion says, so the next command must be the one that migrates.
+func TestCompletionDoesNotMigrate(t *testing.T) {
+	t.Parallel()
+	k, w := killedSwap(t)
+	self, err := os.Executable()
+	w.must(err)
+	for _, line := range []string{"__complete runs show 1", "__completeNoDesc hold release e"} {
+		if r := w.run(self, line); r.code != 0 {
+			t.Errorf("%s: %+v", line, r)
+		}
+	}
+	if r := w.run(self, "__complete swap w"); !strings.HasPrefix(r.out, "web") {
+		t.Errorf("services are not completed: %+v", r)
+	}
+	k.unfinished(w)
+}
+
+func TestRollbackWithoutCopy(t *testing.T) {
+	t.Parallel()
+	_, w := killedSwap(t)
+	w.write("state/ringside/ledger.db.partial/in the way", "")
+	if r := w.run("", yes+"rollback web"); r.code != 0 || !strings.Contains(r.err, "without a copy") || !green("web")(w) {
+		t.Errorf("%+v", r)
+	}
+}
