@@ -81,16 +81,6 @@ type Env struct {
 	Now    func() time.Time
 }
 
-// Guard checks a plan against all systems before it runs.
-type Guard struct {
-	Name  string
-	Check func(ctx context.Context, env *Env, plan *Plan) []Finding
-
-	// Advises marks a slow guard that never blocks a plan. It runs when a plan is built, but
-	// not again when the plan starts.
-	Advises bool
-}
-
 // Registry holds a program's actions and guards.
 type Registry struct {
 	actions map[string]Action
@@ -188,19 +178,11 @@ func (r *Registry) Next(run RunRecord) (Next, bool) {
 }
 
 func (r *Registry) check(ctx context.Context, env *Env, p *Plan) {
-	p.Findings = append(p.Findings, r.findings(ctx, env, p, false)...)
+	findings, checks := r.ask(ctx, env, p, false)
+	p.weigh(p.Findings)
+	p.Findings, p.Checks = append(p.Findings, findings...), checks
 	sorts.Stable(p.Findings, func(a, b Finding) int { return int(b.Level) - int(a.Level) })
 	p.Confirm = confirmation(p)
-}
-
-// findings runs the guards. If start is set, it runs only those that can block.
-func (r *Registry) findings(ctx context.Context, env *Env, p *Plan, start bool) (out []Finding) {
-	for _, g := range r.guards {
-		if !start || !g.Advises {
-			out = append(out, g.Check(ctx, env, p)...)
-		}
-	}
-	return Fold(out)
 }
 
 func (a Action) complete(args Args) (Args, error) {

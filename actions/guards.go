@@ -23,14 +23,14 @@ func Guards() []Guard {
 
 // environments warns when a plan spans environments, which usually means that a filter
 // matched more than intended.
-func environments(_ context.Context, _ *Env, p *Plan) []Finding {
+func environments(_ context.Context, _ *Env, p *Plan) Answer {
 	names := map[string][]string{}
 	for _, t := range p.Targets {
 		env := fleet.EnvironmentNames(t.Environment)[0]
 		names[env] = append(names[env], t.String())
 	}
 	if len(names) < 2 {
-		return nil
+		return DoesNotApply
 	}
 	var parts []string
 	for env, targets := range names {
@@ -40,23 +40,26 @@ func environments(_ context.Context, _ *Env, p *Plan) []Finding {
 		parts = append(parts, fmt.Sprintf("%d in %s (%s)", len(targets), env, fleet.Few(targets, 3)))
 	}
 	slices.Sort(parts)
-	return []Finding{{Guard: "environment", Level: Warn, Text: fmt.Sprintf("the targets span %d environments: %s", len(names), strings.Join(parts, ", "))}}
+	return Found(Finding{Guard: "environment", Level: Warn, Text: fmt.Sprintf("the targets span %d environments: %s", len(names), strings.Join(parts, ", "))})
 }
 
-func count(_ context.Context, _ *Env, p *Plan) []Finding {
+func count(_ context.Context, _ *Env, p *Plan) Answer {
 	if len(p.Targets) <= ManyTargets {
-		return nil
+		return DoesNotApply
 	}
-	return []Finding{{Guard: "count", Level: Note, Text: fmt.Sprintf("%d targets: check that all of them are intended", len(p.Targets))}}
+	return Found(Finding{Guard: "count", Level: Note, Text: fmt.Sprintf("%d targets: check that all of them are intended", len(p.Targets))})
 }
 
 // holds blocks plans whose targets are on hold.
-func holds(ctx context.Context, env *Env, p *Plan) []Finding {
+func holds(ctx context.Context, env *Env, p *Plan) Answer {
+	if env.Ledger == nil {
+		return DoesNotApply // nothing starts without a ledger
+	}
 	out := Held(ctx, env, p.Targets)
 	if p.Hurries() && len(out) == 1 && out[0].Subject == "" {
 		out[0].Level = Warn // an unreadable ledger must not block a rollback
 	}
-	return out
+	return Found(out...).Or("hold/none", "no target is on hold", env.Now())
 }
 
 // Held returns findings for the holds on targets. It is for plans that affect more than
@@ -73,7 +76,7 @@ func HeldSince(ctx context.Context, env *Env, targets []fleet.Target, since time
 	}
 	all, err := env.Ledger.Holds(ctx)
 	if err != nil {
-		return []Finding{{Guard: "hold", Key: "unread", Level: Block, Text: fmt.Sprintf("cannot read holds: %v", err)}}
+		return []Finding{{Guard: "hold", Key: "unread", Unchecked: true, Level: Block, Text: fmt.Sprintf("cannot read holds: %v", err)}}
 	}
 	if len(all) > 0 {
 		Resolve(ctx, env, targets...)
@@ -161,9 +164,10 @@ func (h Hold) until(now time.Time) string {
 
 // locks gives early warning that another run has locked a target. The authoritative check
 // happens when the run starts.
-func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
+func locks(ctx context.Context, env *Env, p *Plan) Answer {
+	var out []Finding
 	if env.Ledger == nil {
-		return nil
+		return DoesNotApply
 	}
 	held, err := env.Ledger.Locks(ctx)
 	var alone *AloneError
@@ -171,7 +175,7 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 	case errors.As(err, &alone):
 		out = append(out, Finding{Guard: "lock", Key: "alone", Level: Note, Text: alone.Error()})
 	case err != nil:
-		return []Finding{{Guard: "lock", Key: "unread", Level: Warn, Text: fmt.Sprintf("cannot read locks: %v", err)}}
+		return Found(NotChecked("lock/unread", "", fmt.Sprintf("cannot read locks: %v", err)))
 	}
 	if len(held) > 0 {
 		Resolve(ctx, env, p.Targets...)
@@ -192,7 +196,7 @@ func locks(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 			}
 		}
 	}
-	return out
+	return Found(out...).Or("lock/none", "no other run has locked a target", env.Now())
 }
 
 // Fold merges findings that differ only in their subject, so that a finding about 200 hosts

@@ -60,7 +60,7 @@ func TestGuards(t *testing.T) {
 			env := &actions.Env{Ledger: tt.ledger, Now: func() time.Time { return now }}
 			var got []actions.Finding
 			for _, g := range actions.Guards() {
-				got = append(got, g.Check(t.Context(), env, &actions.Plan{Targets: tt.targets})...)
+				got = append(got, g.Check(t.Context(), env, &actions.Plan{Targets: tt.targets}).Findings...)
 			}
 			if len(got) != len(tt.want) {
 				t.Fatalf("%+v, want %q", got, tt.want)

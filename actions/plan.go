@@ -22,6 +22,7 @@ type Plan struct {
 	Params   json.RawMessage // everything Rebuild needs; no secrets
 	Targets  []fleet.Target
 	Findings []Finding
+	Checks   []Check // what the guards found in order
 	Steps    []Step
 	Confirm  Confirm
 	Sides    *Sides // before-and-after comparison for the confirmation; optional
@@ -115,6 +116,11 @@ type Step struct {
 	// Undone reports whether the effect has been reversed, for steps where that takes time
 	// and is not simply the opposite of Done. If nil, Done is negated.
 	Undone func(context.Context) (bool, error)
+
+	// Destroys marks a step that deletes data for good. It needs at least one precondition, and
+	// whatever a guard could not check blocks its plan.
+	Destroys bool
+	Requires []Precondition // checked just before Do
 
 	Removes *Removal // the container this step removes, so guards can report what is lost
 }
@@ -220,12 +226,22 @@ type Finding struct {
 	Text    string `json:"text"`              // the problem and what to do about it
 	Firm    bool   `json:"firm,omitempty"`    // a Block that no override passes
 	Run     string `json:"run,omitempty"`     // the run whose lock this is about
+
+	Unchecked bool `json:"unchecked,omitempty"` // the guard could not see; see NotChecked
 }
 
 // NewFinding returns the finding with the given ID.
 func NewFinding(id string, level Level, subject, text string) Finding {
 	guard, key, _ := strings.Cut(id, "/")
 	return Finding{Guard: guard, Key: key, Level: level, Subject: subject, Text: text}
+}
+
+// Says returns Text, marked if it is about something that was not checked.
+func (f Finding) Says() string {
+	if f.Unchecked {
+		return "not checked: " + f.Text
+	}
+	return f.Text
 }
 
 // ID says what was found, however Text words it: "hold/unread". Scripts and recorded runs

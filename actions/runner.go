@@ -127,7 +127,8 @@ func (r *Runner) Start(ctx context.Context, p *Plan, a Approval) (string, error)
 	}
 	// The plan may have been waiting for confirmation. The user has not seen any block that
 	// appeared in the meantime, so the override does not cover it.
-	for _, f := range r.reg.findings(ctx, r.env, p, true) {
+	findings, _ := r.reg.ask(ctx, r.env, p, true)
+	for _, f := range findings {
 		if f.Level == Block && !slices.Contains(p.Findings, f) {
 			return "", fmt.Errorf("%w; new since the plan was made: %s: %s", ErrBlocked, f.Subject, f.Text)
 		}
@@ -200,7 +201,7 @@ func (r *Runner) allowed(p *Plan, a Approval) error {
 	case !a.Confirmed:
 		return ErrNotConfirmed
 	}
-	return nil
+	return p.provable()
 }
 
 // rebuild loads a run and recreates its plan. It does not adopt the run.

@@ -136,11 +136,11 @@ func TestStopAtFailure(t *testing.T) {
 	t.Run("then a block that must be overridden, then resume", func(t *testing.T) {
 		w := &world{Dir: t.TempDir(), Steps: 5, Lanes: 1, Fail: 1}
 		r := newRig(t, filepath.Join(t.TempDir(), "ledger.db"), w, actions.Options{}, actions.Guard{Name: "hold",
-			Check: func(context.Context, *actions.Env, *actions.Plan) []actions.Finding {
+			Check: func(context.Context, *actions.Env, *actions.Plan) actions.Answer {
 				if w.Fail >= 0 {
-					return nil
+					return actions.DoesNotApply
 				}
-				return []actions.Finding{{Level: actions.Block, Subject: "x", Text: "leave it"}}
+				return actions.Found(actions.Finding{Level: actions.Block, Subject: "x", Text: "leave it"})
 			}})
 		rec := r.run(t, w.plan())
 		w.Fail = -1

@@ -30,14 +30,14 @@ func TestStartRefuses(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := &world{Dir: t.TempDir(), Steps: 1, Lanes: 1, Fail: -1}
 			r := newRig(t, filepath.Join(t.TempDir(), "ledger.db"), w, tt.opts, actions.Guard{Name: "hold",
-				Check: func(context.Context, *actions.Env, *actions.Plan) []actions.Finding {
+				Check: func(context.Context, *actions.Env, *actions.Plan) actions.Answer {
 					if tt.guard {
-						return []actions.Finding{block}
+						return actions.Found(block)
 					}
-					return nil
-				}}, actions.Guard{Name: "advice", Advises: true, Check: func(context.Context, *actions.Env, *actions.Plan) []actions.Finding {
+					return actions.DoesNotApply
+				}}, actions.Guard{Name: "advice", Advises: true, Check: func(context.Context, *actions.Env, *actions.Plan) actions.Answer {
 				t.Error("a guard that never blocks was asked again")
-				return nil
+				return actions.DoesNotApply
 			}})
 			p := w.plan()
 			if tt.plan != nil {

@@ -56,6 +56,16 @@ func (x *run) step(i int) bool {
 		return x.result(i, Succeeded, fmt.Errorf("cannot be undone: %s", was.Final))
 	}
 
+	if !x.undo {
+		if err := s.prove(ctx); err != nil {
+			status := Failed
+			if errors.As(err, new(*leftOut)) {
+				status = Skipped
+			}
+			return x.result(i, status, fmt.Errorf("%s: %w", s.Name, err))
+		}
+	}
+
 	was = x.change(i, func(r *StepRecord) { r.Acted = ran || !s.Looks })
 	if err := x.record(was); err != nil {
 		x.change(i, func(r *StepRecord) {

@@ -216,7 +216,7 @@ func TestHoldsReach(t *testing.T) {
 		var got []string
 		for _, target := range []fleet.Target{sw1, sw2, sw3, web, e1} {
 			for _, g := range actions.Guards() {
-				if f := g.Check(t.Context(), env, &actions.Plan{Targets: []fleet.Target{target}}); len(f) > 0 {
+				if f := g.Check(t.Context(), env, &actions.Plan{Targets: []fleet.Target{target}}).Findings; len(f) > 0 {
 					got = append(got, target.String())
 				}
 			}

@@ -119,18 +119,19 @@ func (p params) title() string {
 // Guards applies the deploy guards to each deploy that follows a build.
 func (x Set) Guards() (out []actions.Guard) {
 	for _, g := range slices.Concat(deploy.Guards(x.World), swap.Guards(x.World)) {
-		out = append(out, actions.Guard{Name: g.Name, Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) (found []actions.Finding) {
+		out = append(out, actions.Guard{Name: g.Name, Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 			var p params
 			if plan.Kind != RunID && plan.Kind != RebuildID || json.Unmarshal(plan.Params, &p) != nil {
-				return nil
+				return actions.DoesNotApply
 			}
-			for _, d := range p.Deploys {
+			parts := make([]actions.Answer, len(p.Deploys))
+			for i, d := range p.Deploys {
 				if part, err := x.deploy(env, p, d); err == nil {
 					part.Undo = plan.Undo
-					found = append(found, g.Check(ctx, env, part)...)
+					parts[i] = g.Check(ctx, env, part)
 				}
 			}
-			return found
+			return actions.Join(g.Name, parts...)
 		}})
 	}
 	return out

@@ -9,6 +9,7 @@ package container
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -180,6 +181,15 @@ func (a act) step(e *docker.Engine, s seen, p params) actions.Step {
 			sent = err == nil
 			return err
 		},
+	}
+	if a.verb == "remove" || goes {
+		step.Destroys, step.Requires = true, []actions.Precondition{{Text: "the container is as it was planned", Holds: func(ctx context.Context) error {
+			c, err := e.Get(ctx, s.ID)
+			if err == nil && c.Started.After(s.Started) && !lives(&docker.Container{State: s.State}) {
+				return errors.New("it has been started since")
+			}
+			return err
+		}}}
 	}
 	if a.undo != nil {
 		step.Undo = func(ctx context.Context, pr actions.Progress) error { return a.undo(ctx, call{e, s, p, pr}) }

@@ -311,7 +311,7 @@ func TestDependents(t *testing.T) {
 		for id := range strings.FieldsSeq(tt.targets) {
 			p.Targets = append(p.Targets, fleet.Target{Kind: fleet.KindContainer, Scope: "tokyo-1", ID: id, Name: id})
 		}
-		got := said(container.Guards(nil)[0].Check(context.Background(), env, p))
+		got := said(container.Guards(nil)[0].Check(context.Background(), env, p).Findings)
 		if !strings.Contains(got, tt.want) || tt.want == "" && got != "" || strings.Contains(got, "\n") {
 			t.Errorf("%s %s: %q, want %q", tt.kind, tt.targets, got, tt.want)
 		}

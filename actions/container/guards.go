@@ -19,24 +19,33 @@ func Guards(engines Engines) []actions.Guard {
 }
 
 // colours reports the services whose users would be affected by losing the targets.
-func colours(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func colours(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	effect, ok := takesAway[p.Kind]
 	if !ok || env.Fleet == nil || len(env.Fleet.Services) == 0 {
-		return nil
+		return actions.DoesNotApply
 	}
 	planned := map[string]bool{}
 	for _, t := range p.Targets {
 		planned[t.ID] = true
 	}
-	for _, l := range impact.LiveLoss(impact.Services(env.Fleet, env.State()), planned, effect) {
-		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
-		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
+	unseen, at := actions.EnginesUnseen(env, "services", enginesOf(p))
+	a := actions.Found(append(unseen, actions.Losses(impact.LiveLoss(impact.Services(env.Fleet, env.State()), planned, effect), nil).Findings...)...)
+	for i, f := range a.Findings {
 		if p.Kind == "container.restart" && f.Level == actions.Block {
-			f.Level = actions.Warn // the outage is temporary
+			a.Findings[i].Level = actions.Warn // the outage is temporary
 		}
-		out = append(out, f)
 	}
-	return out
+	return a.Or("services/none", "no service runs in these containers", at)
+}
+
+// enginesOf returns the engines of a plan's containers.
+func enginesOf(p *actions.Plan) (names []string) {
+	for _, t := range p.Targets {
+		if !slices.Contains(names, t.Scope) {
+			names = append(names, t.Scope)
+		}
+	}
+	return names
 }
 
 // takesAway describes how each kind of plan affects a container that others depend on.
@@ -51,15 +60,16 @@ var takesAway = map[string]string{
 
 // dependents reports running services in the same Compose project that depend on a target
 // and are not part of the plan.
-func dependents(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func dependents(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	effect, ok := takesAway[p.Kind]
 	if !ok {
-		return nil
+		return actions.DoesNotApply
 	}
 	planned := map[string]bool{}
 	for _, t := range p.Targets {
 		planned[t.ID] = true
 	}
+	out, at := actions.EnginesUnseen(env, "dependents", enginesOf(p))
 	for _, facts := range watch.Latest[*docker.Facts](env.State()) {
 		told := map[string]bool{}
 		for _, c := range facts.Containers {
@@ -79,7 +89,7 @@ func dependents(_ context.Context, env *actions.Env, p *actions.Plan) (out []act
 			out = append(out, f)
 		}
 	}
-	return out
+	return actions.Found(out...).Or("dependents/none", "no running Compose service depends on them", at)
 }
 
 // around returns the running services in c's project that depend on c's service, and the

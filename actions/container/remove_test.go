@@ -151,7 +151,7 @@ func TestRemovalOfUnknownData(t *testing.T) {
 			t.Errorf("%s: %s", pattern, said(p.Findings))
 		}
 		l.Engine("tokyo-1").Refuse("GET /containers/*/json", 500, "input/output error", -1)
-		if got := said(remains.Guard(r.set).Check(t.Context(), r.env, p)); got != "warn data: loses everything it wrote outside volumes; the size is unknown" {
+		if got := said(remains.Guard(r.set).Check(t.Context(), r.env, p).Findings); got != "warn data: loses everything it wrote outside volumes; the size is unknown" {
 			t.Error(got)
 		}
 	}

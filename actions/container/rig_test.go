@@ -44,13 +44,26 @@ func newRig(t testing.TB, specs []fleet.Engine) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &rig{set: docker.NewSet(specs), specs: specs, state: watch.NewStore().State()}
+	r := &rig{set: docker.NewSet(specs), specs: specs}
 	t.Cleanup(func() { r.set.Close(); led.Close() })
-	r.env = &actions.Env{State: func() *watch.State { return r.state }, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
+	r.env = &actions.Env{State: r.watched, Ledger: led, Actor: ledger.SelfAs("command", ""), Now: time.Now}
 	r.reg = actions.NewRegistry(append(actions.Guards(), container.Guards(r.set)...)...)
 	r.reg.Add(container.Actions(r.set)...)
 	r.Runner = actions.NewRunner(r.env, r.reg, actions.Options{})
 	return r
+}
+
+// watched returns the state that the test has set, or else one in which the engines have just
+// answered and no container depends on another.
+func (r *rig) watched() *watch.State {
+	if r.state != nil {
+		return r.state
+	}
+	store := watch.NewStore()
+	for _, e := range r.specs {
+		store.Put(fleet.Reading{Source: "docker/" + e.Name, At: time.Now(), Facts: &docker.Facts{Engine: e.Name}})
+	}
+	return store.State()
 }
 
 // newLab starts an idle lab with two engines that have the test image.

@@ -165,7 +165,9 @@ func TestAnAbandonedInstallDoesNotEraseAtTheNextBoot(t *testing.T) {
 		r.restart()
 		r.runner = actions.NewRunner(r.env, r.registry, actions.Options{})
 		on := &actions.Plan{Kind: "power.on", Targets: []fleet.Target{impact.HostTarget(r.env.Fleet.Hosts[0])}}
-		blocked := func() bool { return Guards(func() *Set { return r.set })[1].Check(t.Context(), r.env, on) != nil }
+		blocked := func() bool {
+			return Guards(func() *Set { return r.set })[1].Check(t.Context(), r.env, on).Findings != nil
+		}
 		if m.device != bmc.PXE || m.on || !blocked() {
 			t.Fatalf("device %s, on: %v, blocked: %v", m.device, m.on, blocked())
 		}

@@ -28,10 +28,11 @@ const ours = 24 * time.Hour
 // Guards returns the checks that only empty hosts are erased. They run again when a plan
 // starts or resumes.
 func Guards(set func() *Set) []actions.Guard {
-	return []actions.Guard{{Name: "empty", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) (out []actions.Finding) {
+	return []actions.Guard{{Name: "empty", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+		var out []actions.Finding
 		var p params
 		if !Follows(plan.Kind) || plan.Undo || json.Unmarshal(plan.Params, &p) != nil {
-			return nil
+			return actions.DoesNotApply
 		}
 		var erased []string
 		var lent []fleet.Target
@@ -57,18 +58,24 @@ func Guards(set func() *Set) []actions.Guard {
 				out = append(out, refuse("not-released", e.Name, "may contain data: "+why+"; "+advice))
 			}
 		}
-		return slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))
-	}}, {Name: "network boot", Check: func(_ context.Context, _ *actions.Env, plan *actions.Plan) (out []actions.Finding) {
+		return actions.Found(slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))...).Or("empty/unused", "no ring, service or container is known on a host that is erased", env.Now())
+	}}, {Name: "network boot", Check: func(_ context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 		if !power.Boots(plan) || Follows(plan.Kind) {
-			return nil
+			return actions.DoesNotApply
 		}
+		var out []actions.Finding
 		for _, t := range plan.Targets {
-			if r, _ := set().Book.Record(t.Name); r.Armed { // an unreadable record must not keep a host off
+			if r, err := set().Book.Record(t.Name); err != nil {
+				out = append(out, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: cannot read its install history: "+fleet.Reason(err)))
+			} else if r.Armed {
 				out = append(out, actions.Finding{Guard: "network boot", Level: actions.Block, Subject: t.Name,
 					Text: "may be erased: an unfinished install set it to boot from the network; resume that run, or clear this with install aside"})
 			}
 		}
-		return out
+		if out == nil && fleet.Profiles.Of(env.Fleet) == nil {
+			return actions.DoesNotApply
+		}
+		return actions.Found(out...).Or("network boot/none", "no unfinished install has set them to boot from the network", env.Now())
 	}}}
 }
 

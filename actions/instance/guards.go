@@ -27,35 +27,35 @@ func takesAway(env *actions.Env, p *actions.Plan) bool {
 }
 
 // runsThere reports what goes down with the instances.
-func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	if !takesAway(env, p) {
-		return nil
+		return actions.DoesNotApply
 	}
-	for _, l := range impact.InstanceLoss(env.Fleet, env.State(), p.Targets, env.Now()) {
-		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
-		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
-		out = append(out, f)
+	state := env.State()
+	losses := impact.InstanceLoss(env.Fleet, state, p.Targets, env.Now())
+	f, hosts := impact.AsHosts(env.Fleet, state, p.Targets)
+	if hosts == nil {
+		return actions.DoesNotApply
 	}
-	if p.Kind == DeleteID { // an idle engine loses nothing when stopped, but all its data when deleted
-		f, hosts := impact.AsHosts(env.Fleet, env.State(), p.Targets)
-		for _, e := range f.Engines {
-			if slices.Contains(hosts, e.Host) {
-				out = append(out, actions.Finding{Guard: "runs there", Key: "engine", Level: actions.Warn, Subject: e.Name, Text: "this engine is deleted too, with the containers, images and volumes on the deleted disks"})
-			}
+	a := actions.Losses(losses, impact.HostSpared(f, state, hosts, losses, env.Now()))
+	for _, e := range f.Engines {
+		if p.Kind == DeleteID && slices.Contains(hosts, e.Host) { // an idle engine loses nothing when stopped, but all its data when deleted
+			a.Findings = append(a.Findings, actions.Finding{Guard: "runs there", Key: "engine", Level: actions.Warn, Subject: e.Name, Text: "this engine is deleted too, with the containers, images and volumes on the deleted disks"})
 		}
 	}
-	return out
+	return a
 }
 
 // carried blocks a plan if an instance is a host or sandbox that is on hold, or runs an
 // engine or container that is on hold.
-func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func carried(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var out []actions.Finding
 	if !takesAway(env, p) || env.Ledger == nil {
-		return nil
+		return actions.DoesNotApply
 	}
 	holds, err := env.Ledger.Holds(ctx)
 	if err != nil || len(holds) == 0 {
-		return nil // the hold guard already blocks the plan on this error
+		return actions.DoesNotApply // the hold guard already blocks the plan on this error
 	}
 	f, hosts := impact.AsHosts(env.Fleet, env.State(), p.Targets)
 	var on []fleet.Target
@@ -80,5 +80,5 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 				Text: fmt.Sprintf("goes down too, but was put on hold by %s: %s; skip the instance or release the hold", h.By, h.Why)})
 		}
 	}
-	return out
+	return actions.Found(out...).Or("hold/carried", "nothing that runs there is on hold", env.Now())
 }

@@ -62,6 +62,12 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 			}
 			return m.await(ctx, v, p)
 		}}
+	if v == cloud.Delete {
+		s.Destroys, s.Requires = true, []actions.Precondition{{Text: "the cloud still has this instance", Holds: func(ctx context.Context) error {
+			_, err := m.cloud.Get(ctx, m.id)
+			return err
+		}}}
+	}
 	if back, ok := opposite[v]; ok {
 		s.Final = ""
 		s.Undo = func(ctx context.Context, _ actions.Progress) error { return m.ask(ctx, back) }

@@ -169,7 +169,7 @@ func here(t *testing.T, place, config string) (*Ledger, *actions.Env) {
 func findings(t *testing.T, env *actions.Env, targets ...fleet.Target) (out []string) {
 	t.Helper()
 	for _, g := range actions.Guards() {
-		for _, f := range g.Check(t.Context(), env, &actions.Plan{Targets: targets}) {
+		for _, f := range g.Check(t.Context(), env, &actions.Plan{Targets: targets}).Findings {
 			out = append(out, fmt.Sprintf("%s %s %s: %s", f.Level, f.Guard, f.Subject, f.Text))
 		}
 	}
@@ -181,7 +181,7 @@ func findings(t *testing.T, env *actions.Env, targets ...fleet.Target) (out []st
 func rollback(t *testing.T, env *actions.Env) actions.RunRecord {
 	run := record(env, web)
 	for _, g := range actions.Guards() {
-		run.Findings = append(run.Findings, g.Check(t.Context(), env, &actions.Plan{Targets: run.Targets, Urgent: true})...)
+		run.Findings = append(run.Findings, g.Check(t.Context(), env, &actions.Plan{Targets: run.Targets, Urgent: true}).Findings...)
 	}
 	return run
 }

@@ -19,27 +19,25 @@ func Guards() []actions.Guard {
 
 // runsThere reports what goes down with the hosts. A table in package impact lists the
 // systems to check.
-func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func runsThere(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	if !takesAway(p) {
-		return nil
+		return actions.DoesNotApply
 	}
-	for _, l := range impact.HostLoss(env.Fleet, env.State(), names(p.Targets), env.Now()) {
-		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
-		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
-		out = append(out, f)
-	}
-	return out
+	state, hosts := env.State(), names(p.Targets)
+	losses := impact.HostLoss(env.Fleet, state, hosts, env.Now())
+	return actions.Losses(losses, impact.HostSpared(env.Fleet, state, hosts, losses, env.Now()))
 }
 
 // carried blocks a plan that takes down a host if something running on that host is on
 // hold. The hold is not on the host itself, but the action would violate it.
-func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func carried(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var out []actions.Finding
 	if !takesAway(p) || env.Ledger == nil || env.Fleet == nil {
-		return nil
+		return actions.DoesNotApply
 	}
 	holds, err := env.Ledger.Holds(ctx)
 	if err != nil {
-		return nil // the hold guard already blocks the plan on this error
+		return actions.DoesNotApply // the hold guard already blocks the plan on this error
 	}
 	for _, h := range holds {
 		if h.Target.Kind != fleet.KindEngine && h.Target.Kind != fleet.KindContainer {
@@ -57,5 +55,5 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) (out []acti
 			}
 		}
 	}
-	return out
+	return actions.Found(out...).Or("hold/carried", "nothing that runs there is on hold", env.Now())
 }

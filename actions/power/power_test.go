@@ -422,7 +422,7 @@ func TestWhatRunsThere(t *testing.T) {
 	r.fleet.Engines[2].Host = "sw003"
 	forward, err := r.reg.Rebuild(t.Context(), r.env, rec, false)
 	back, err2 := r.reg.Rebuild(t.Context(), r.env, rec, true)
-	if err != nil || err2 != nil || strings.Contains(said(forward.Findings), "e3") || !strings.Contains(said(back.Findings), "warn containers sw003: runs engine e3") {
+	if err != nil || err2 != nil || strings.Contains(said(forward.Findings), "e3") || !strings.Contains(said(back.Findings), "note containers sw003: runs engine e3") {
 		t.Errorf("%v %v\n%s\n%s", err, err2, said(forward.Findings), said(back.Findings))
 	}
 }

@@ -1,6 +1,7 @@
 package prune
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -88,14 +89,14 @@ func (it item) imageStep(e *docker.Engine) actions.Step {
 			}
 			return false, err
 		},
-		Do: func(ctx context.Context, pr actions.Progress) error {
+		Destroys: true, Requires: []actions.Precondition{{Text: "the image has no new tag", Holds: func(ctx context.Context) error {
 			tags, err := e.Names(ctx, it.Image)
-			if err != nil {
-				return actions.NothingDone(err)
-			}
 			if i := slices.IndexFunc(tags, func(tag string) bool { return !slices.Contains(it.Tags, tag) }); i >= 0 {
 				return actions.LeftOut(errors.New("kept: it was tagged " + tags[i] + " after the plan was made"))
 			}
+			return err
+		}}},
+		Do: func(ctx context.Context, pr actions.Progress) error {
 			for _, d := range it.Digests {
 				pr.Log("to restore it, pull %s", d)
 			}
@@ -109,17 +110,20 @@ func (it item) volumeStep(e *docker.Engine) actions.Step {
 			now, err := e.VolumeUsers(ctx, it.Name)
 			return err == nil && len(now) == 0, err
 		},
-		Do: func(ctx context.Context, _ actions.Progress) error {
+		Destroys: true, Requires: []actions.Precondition{{Text: "it is the same volume, and unused", Holds: func(ctx context.Context) error {
 			now, err := e.VolumeUsers(ctx, it.Name)
 			switch {
 			case len(now) == 0:
-				return actions.NothingDone(err)
+				return cmp.Or(err, actions.LeftOut(errors.New("it is already gone")))
 			case !now[0].Created.Equal(it.Created):
 				return actions.LeftOut(errors.New("kept: it was changed or recreated after the plan was made"))
 			}
 			if users := slices.Concat(now[0].Users, now[0].Listed); len(users) > 0 { // the engine only protects a volume that is mounted by name
 				return actions.LeftOut(errors.New("kept: " + users[0].Name + " needs it now"))
 			}
+			return err
+		}}},
+		Do: func(ctx context.Context, _ actions.Progress) error {
 			return unlessNeeded(e.RemoveVolume(ctx, it.Name))
 		}}
 }

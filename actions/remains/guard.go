@@ -35,14 +35,17 @@ const (
 // Guard reports the data that would be lost when a plan, or its rollback, removes
 // containers.
 func Guard(engines Engines) actions.Guard {
-	return actions.Guard{Name: "data", Advises: true, Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) []actions.Finding {
+	return actions.Guard{Name: "data", Advises: true, Check: func(ctx context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
 		var removed []*actions.Removal
 		for _, s := range p.Steps {
 			if s.Removes != nil && s.Removes.Back == p.Undo {
 				removed = append(removed, s.Removes)
 			}
 		}
-		return lost(ctx, engines, removed, p.Undo)
+		if removed == nil {
+			return actions.DoesNotApply
+		}
+		return actions.Found(lost(ctx, engines, removed, p.Undo)...).Or("data/none", "the removed containers hold no data", time.Now())
 	}}
 }
 

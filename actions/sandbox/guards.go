@@ -20,10 +20,11 @@ func Guards() []actions.Guard {
 
 // own checks this package's plans: a hold on an engine or a container also covers its
 // sandbox.
-func own(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func own(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var out []actions.Finding
 	var record params
 	if !strings.HasPrefix(p.Kind, "sandbox.") || p.Kind == ExtendID || json.Unmarshal(p.Params, &record) != nil {
-		return nil
+		return actions.DoesNotApply
 	}
 	var targets []fleet.Target
 	for _, it := range record.Items {
@@ -32,22 +33,28 @@ func own(ctx context.Context, env *actions.Env, p *actions.Plan) (out []actions.
 			out = append(out, actions.Finding{Guard: "sandbox", Key: "undo", Level: actions.Warn, Subject: it.Target.String(), Text: "deletes the sandbox with all its data, if this run created it"})
 		}
 	}
-	return append(out, actions.Held(ctx, env, targets)...)
+	return actions.Found(append(out, actions.Held(ctx, env, targets)...)...).Or("hold/parts", "no part of a sandbox is on hold", env.Now())
 }
 
 // disturbing lists the container actions that affect a container's users.
 var disturbing = []string{"container.stop", "container.kill", "container.restart", "container.pause", "container.remove", "container.rename", "container.recreate"}
 
 // members reports whose sandboxes a container plan affects.
-func members(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
-	if !slices.Contains(disturbing, p.Kind) || env.State == nil {
-		return nil
+func members(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+	var out []actions.Finding
+	if !slices.Contains(disturbing, p.Kind) || env.State == nil || env.Fleet == nil {
+		return actions.DoesNotApply
 	}
+	at := env.Now()
 	for _, t := range p.Targets {
 		e, _ := env.State().Entry("docker/" + t.Scope)
 		facts, _ := e.Facts.(*docker.Facts)
 		if facts == nil {
+			out = append(out, actions.NotChecked("sandbox/unread", t.Scope, "its current containers are unknown; see ringside check"))
 			continue
+		}
+		if e.At.Before(at) {
+			at = e.At
 		}
 		i := slices.IndexFunc(facts.Containers, func(c *docker.Container) bool { return c.ID == t.ID })
 		if i < 0 {
@@ -67,5 +74,5 @@ func members(_ context.Context, env *actions.Env, p *actions.Plan) (out []action
 		}
 		out = append(out, f)
 	}
-	return out
+	return actions.Found(out...).Or("sandbox/none", "none belongs to a sandbox", at)
 }

@@ -37,6 +37,13 @@ func deleted(s *sandbox.Sandbox) bool {
 
 func deleting(h sandbox.Handle, it item, may sandbox.Change) actions.Step {
 	return actions.Step{Name: "delete " + it.Target.String(), Final: "its data is lost", Done: holds(h, true, deleted),
+		Destroys: true, Requires: []actions.Precondition{{Text: "the sandbox is as it was planned", Holds: func(ctx context.Context) error {
+			s, facts, err := h.Read(ctx)
+			if err != nil {
+				return err
+			}
+			return may(s, facts) // Delete asks again, together with its change to the lease
+		}}},
 		Do: func(ctx context.Context, p actions.Progress) error { return h.Delete(ctx, may, p.Log) }}
 }
 

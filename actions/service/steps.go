@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -119,9 +120,16 @@ func Disarm(e *docker.Engine, t fleet.Target) actions.Step {
 	}
 }
 
-// Remove returns a step that force-removes a container.
+// Remove returns a step that removes a container that has been stopped.
 func Remove(e *docker.Engine, t fleet.Target, name string) actions.Step {
 	return actions.Step{
+		Destroys: true, Requires: []actions.Precondition{{Text: "the container is stopped", Holds: func(ctx context.Context) error {
+			c, err := get(ctx, e, t)
+			if c != nil && c.State == docker.Running && c.Restarts == 0 { // a crash loop serves nobody
+				return errors.New("it is running; make a new plan")
+			}
+			return err
+		}}},
 		Target: t, Key: StepRemove, Name: name, Final: "the container is removed; its image stays", Removes: &actions.Removal{Container: t},
 		Done: func(ctx context.Context) (bool, error) {
 			c, err := get(ctx, e, t)

@@ -27,7 +27,7 @@ func TestAWrongMarkerBlocksSwapsButNotTheWayBack(t *testing.T) {
 	}{{"host=lb1", "false", false, false}, {"host=lb2", "false", false, true}, {"host=lb2", "true", false, false}, {"host=lb2", "false", true, false}} {
 		farm.Write("lb1", "etc/ringside/marker", c.marker)
 		plan := &actions.Plan{Kind: "service.swap", Undo: c.undo, Params: []byte(`{"service": "web", "to": "green", "back": ` + c.back + `}`)}
-		if got := said(guards[len(guards)-1].Check(t.Context(), nil, plan)); strings.HasPrefix(got, "block marker: lb1") != c.blocked {
+		if got := said(guards[len(guards)-1].Check(t.Context(), nil, plan).Findings); strings.HasPrefix(got, "block marker: lb1") != c.blocked {
 			t.Errorf("%+v: %q", c, got)
 		}
 	}

@@ -117,6 +117,7 @@ func keptFor(p Params) string {
 // them takes precedence and is left unchanged.
 func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 	why := keptFor(p)
+	written := false // a hold expires at once if the clock jumps; used by a single lane, so no race
 	look := func(ctx context.Context) (ours, free []fleet.Target, err error) {
 		all, err := env.Ledger.Holds(ctx)
 		for _, t := range p.Keep {
@@ -134,7 +135,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 		Target: s.Target(), Key: service.StepKeep, Name: fmt.Sprintf("keep %s for %s, so you can roll back", p.From, fleet.Span(p.Hold)),
 		Done: func(ctx context.Context) (bool, error) {
 			_, free, err := look(ctx)
-			return err == nil && len(free) == 0, err
+			return err == nil && (written || len(free) == 0), err
 		},
 		Do: func(ctx context.Context, pr actions.Progress) error {
 			_, free, err := look(ctx)
@@ -144,7 +145,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 					err = env.Ledger.Hold(ctx, actions.Hold{Target: t, By: p.By, Why: why, Since: now, Until: now.Add(p.Hold)})
 				}
 			}
-			if err == nil {
+			if written = err == nil; written {
 				pr.Log("%s kept for rollback until %s", p.From, now.Add(p.Hold).Local().Format(time.DateTime))
 			}
 			return err

@@ -20,18 +20,18 @@ import (
 // old colour may have died, been retired or received a new release, so it is checked like the
 // target of any other rollback.
 func Guards(w service.World) []actions.Guard {
-	return []actions.Guard{{Name: "back", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) []actions.Finding {
+	return []actions.Guard{{Name: "back", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 		p, ok := moveOf(plan)
 		if !ok || !plan.Undo {
-			return nil
+			return actions.DoesNotApply
 		}
 		s, err := service.Find(env, fleet.Target{Name: p.Service})
 		if err != nil {
-			return nil // unreachable: rebuilding the plan would have failed
+			return actions.Answer{} // unreachable: rebuilding the plan would have failed
 		}
 		st := service.Now(ctx, env, w, s)
 		if !slices.ContainsFunc(st.Proxies, func(x impact.ProxyState) bool { return x.View != nil && (x.View.Live == p.To || x.View.Unknown()) }) {
-			return nil // no users would be moved
+			return actions.DoesNotApply // no users would be moved
 		}
 		st.Live = p.To
 		var t service.Tell
@@ -40,7 +40,7 @@ func Guards(w service.World) []actions.Guard {
 				p.From, version(now), cmp.Or(version(p.Was), "nothing"), now.Run)
 		}
 		judge(ctx, w, &t, st, true)
-		return unblocked(t.Findings)
+		return actions.Found(unblocked(t.Findings)...)
 	}}, markerGuard(w)}
 }
 

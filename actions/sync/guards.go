@@ -15,8 +15,11 @@ import (
 func Guards(r Registries) []actions.Guard {
 	return []actions.Guard{
 		{Name: "running", Check: stillRun},
-		{Name: "sync", Check: func(_ context.Context, env *actions.Env, p *actions.Plan) []actions.Finding {
-			return comesBack(env, r, p)
+		{Name: "sync", Check: func(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
+			if notes := comesBack(env, r, p); notes != nil {
+				return actions.Found(notes...)
+			}
+			return actions.DoesNotApply // a tag that comes back does no harm
 		}},
 	}
 }
@@ -38,11 +41,16 @@ func takesAway(p *actions.Plan) (gone, moved []fleet.Target) {
 
 // stillRun reports containers that use a tag being deleted. They keep running but cannot be
 // recreated on another host, which blocks the plan in production.
-func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) actions.Answer {
 	gone, _ := takesAway(p)
-	if len(gone) == 0 {
-		return nil
+	if len(gone) == 0 || len(env.Fleet.Engines) == 0 {
+		return actions.DoesNotApply
 	}
+	var engines []string
+	for _, e := range env.Fleet.Engines {
+		engines = append(engines, e.Name)
+	}
+	out, at := actions.EnginesUnseen(env, "running", engines)
 	users := map[string][]registry.Running{}
 	for _, r := range impact.Running(env.State()) {
 		if where, repository := registry.SplitImage(r.Image, env.Fleet.Registries); where != "" {
@@ -66,7 +74,7 @@ func stillRun(_ context.Context, env *actions.Env, p *actions.Plan) (out []actio
 		out = append(out, actions.Finding{Guard: "running", Level: level, Subject: t.String(),
 			Text: fmt.Sprintf("in use by %s: they keep running but cannot be recreated; deploy another tag first", fleet.Few(names, 3))})
 	}
-	return out
+	return actions.Found(out...).Or("running/none", "no container uses these tags", at)
 }
 
 // comesBack adds a note if a sync will restore a deleted tag.

@@ -45,7 +45,7 @@ func newRig(t *testing.T, o lab.Options, change func(*fleet.Sync)) *rig {
 		return x
 	}
 	r.a, r.b = start(lab.Options{Name: "tokyo"}), start(o)
-	r.f = &fleet.Fleet{Syncs: []fleet.Sync{{Name: "tyo-sha", From: "tokyo", To: "shanghai", Environment: "development", Repositories: []string{"team/*"}, Referrers: true}}}
+	r.f = &fleet.Fleet{Engines: []fleet.Engine{{Name: "e1"}}, Syncs: []fleet.Sync{{Name: "tyo-sha", From: "tokyo", To: "shanghai", Environment: "development", Repositories: []string{"team/*"}, Referrers: true}}}
 	for name, x := range map[string]*lab.Registry{"tokyo": r.a, "shanghai": r.b} {
 		r.f.Registries = append(r.f.Registries, fleet.Registry{Name: name, Site: name, Address: x.Address(), Names: []string{name + ".example"}, PlainHTTP: true,
 			Environment: "development", Concurrency: fleet.DefaultConcurrency, Streams: fleet.DefaultStreams})

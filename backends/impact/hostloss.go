@@ -22,6 +22,7 @@ type Loss struct {
 // takes hosts down and every screen that previews the impact.
 var losses = []func(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now time.Time) []Loss{
 	containersOn,
+	unjoinedEngines,
 	partitionsOn,
 	servicesOn,
 	guestsOn,

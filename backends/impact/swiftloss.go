@@ -22,7 +22,18 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 			out = append(out, Loss{"partitions/unread", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))})
 			continue
 		}
-		var nodes []string
+		var nodes, unmatched []string
+		for _, n := range o.Nodes {
+			if n.Host == "" {
+				unmatched = append(unmatched, n.Name)
+			}
+		}
+		if unmatched != nil {
+			out = append(out, Loss{"partitions/unmatched", "warn", c.Name, fmt.Sprintf("%s no host: %s; list each under ip: of its host", many(len(unmatched), "ring node matches", "ring nodes match"), some(unmatched))})
+		}
+		if o.RingsErr != nil {
+			out = append(out, Loss{"partitions/unread", "warn", c.Name, "cannot reload its rings: the impact is judged by the last good ones"})
+		}
 		for h := range hosts {
 			if len(o.NodesOf(h)) > 0 {
 				nodes = append(nodes, h)

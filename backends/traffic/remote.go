@@ -45,14 +45,14 @@ func (p *Proxy) logIn(ctx context.Context) error {
 
 // MarkerConflict describes how the marker on the proxy's host contradicts the
 // configuration. It returns "" if there is no conflict or the marker cannot be read.
-func (p *Proxy) MarkerConflict(ctx context.Context) string {
+func (p *Proxy) MarkerConflict(ctx context.Context) (string, error) {
 	if p.host == nil {
-		return ""
+		return "", nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, remoteLimit)
 	defer cancel()
-	marker, _ := p.host.Marker(ctx)
-	return marker.Conflict(p.host.Spec())
+	marker, err := p.host.Marker(ctx)
+	return marker.Conflict(p.host.Spec()), err
 }
 
 // machineOf returns the machine that a proxy runs on, given the fleet's hosts.

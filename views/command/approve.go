@@ -7,15 +7,17 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
 	"ringside/backends/fleet/safe"
+	"ringside/views/kit"
 )
 
 // planRow is one row of a plan: a step or a guard's finding.
 type planRow struct {
-	Type    string `json:"type"` // finding or step
+	Type    string `json:"type"` // finding, step or check
 	Kind    string `json:"kind"` // action ID
 	Key     string `json:"key"`  // what the step does or the guard found, whatever Text says
 	Stage   int    `json:"stage"`
@@ -25,10 +27,19 @@ type planRow struct {
 	Text    string `json:"text"`
 	Final   string `json:"final"`   // why the step cannot be undone, or "" if it can
 	Confirm string `json:"confirm"` // confirmation the console would require: enter, yes or a word to type
+
+	Answer string   `json:"answer"`      // of a guard: finding, not checked or checked
+	Age    *float64 `json:"age_seconds"` // of a check's evidence
 }
 
 var planColumns = []column[planRow]{
 	{title: "", cell: func(r planRow) cell {
+		switch {
+		case r.Type == "check":
+			return cell{"ok", good}
+		case r.Answer == notChecked:
+			return cell{r.Level + " ?", map[string]kit.Style{"block": bad, "warn": warn, "note": dim}[r.Level]}
+		}
 		switch r.Level {
 		case "block":
 			return cell{"block", bad}
@@ -44,11 +55,25 @@ var planColumns = []column[planRow]{
 		if r.Final != "" {
 			return r.Text + " (cannot be undone: " + r.Final + ")"
 		}
-		return r.Text
+		return r.says()
 	})},
 }
 
-// planRows lists a job's findings and steps. For a rollback it lists the steps to undo, in
+// notChecked is the answer of a guard that could not see.
+const notChecked = "not checked"
+
+// says returns the text of a row for people.
+func (r planRow) says() string {
+	switch {
+	case r.Answer == notChecked:
+		return notChecked + ": " + r.Text
+	case r.Age != nil && *r.Age >= 1:
+		return fmt.Sprintf("%s (read %s ago)", r.Text, kit.Age(time.Duration(*r.Age*float64(time.Second))))
+	}
+	return r.Text
+}
+
+// planRows lists a job's findings, steps and checks. For a rollback it lists the steps to undo, in
 // reverse order.
 func planRows(j job) []planRow {
 	var out []planRow
@@ -58,7 +83,8 @@ func planRows(j job) []planRow {
 		if len(p.Targets) > 0 && p.Targets[0].Kind == fleet.KindHost {
 			engine = ""
 		}
-		out = append(out, planRow{Type: "finding", Kind: p.Kind, Key: f.ID(), Level: f.Level.String(), Target: f.Subject, Engine: engine, Text: f.Text, Confirm: asks(p.Confirm)})
+		out = append(out, planRow{Type: "finding", Kind: p.Kind, Key: f.ID(), Level: f.Level.String(), Target: f.Subject, Engine: engine, Text: f.Text, Confirm: asks(p.Confirm),
+			Answer: map[bool]string{false: "finding", true: notChecked}[f.Unchecked]})
 	}
 	run := actions.RunRecord{Steps: j.was, Back: j.undo}
 	if !j.undo {
@@ -75,6 +101,10 @@ func planRows(j job) []planRow {
 		}
 		out = append(out, r)
 	}
+	for _, c := range p.Checks {
+		age := max(0, time.Since(c.At)).Round(time.Millisecond).Seconds()
+		out = append(out, planRow{Type: "check", Kind: p.Kind, Key: c.ID, Text: c.Text, Confirm: asks(p.Confirm), Answer: "checked", Age: &age})
+	}
 	return out
 }
 
@@ -84,7 +114,7 @@ func (a *app) showBlocked(err error) error {
 	if err == nil || codeOf(err) != ExitBlocked || !a.flags.dryRun || a.flags.output == "table" || a.encoded {
 		return err
 	}
-	row := planRow{Type: "finding", Kind: a.planning, Level: actions.Block.String(), Text: fleet.Clean(err.Error())}
+	row := planRow{Type: "finding", Kind: a.planning, Level: actions.Block.String(), Answer: "finding", Text: fleet.Clean(err.Error())}
 	return cmp.Or(withCode(emit(a, []planRow{row}, nil)), err)
 }
 
@@ -175,8 +205,10 @@ func (a *app) present(j job) {
 		}
 		what := r.Text
 		switch {
+		case r.Type == "check":
+			sign, what = g.Done, r.says()
 		case r.Type == "finding":
-			what = r.Level + ": " + strings.TrimPrefix(r.Target+": ", ": ") + r.Text
+			what = r.Level + ": " + strings.TrimPrefix(r.Target+": ", ": ") + r.says()
 		case !strings.Contains(r.Text, r.Target): // a collapsed wave
 			what = r.Target + ": " + r.Text
 		}
@@ -244,7 +276,7 @@ func (a *app) line(ctx context.Context) (string, error) {
 func (a *app) tell(p *actions.Plan, least actions.Level) {
 	for _, f := range p.Findings {
 		if f.Level >= least {
-			a.complain("%s: %s", f.Level, strings.TrimPrefix(f.Subject+": ", ": ")+f.Text)
+			a.complain("%s: %s", f.Level, strings.TrimPrefix(f.Subject+": ", ": ")+f.Says())
 		}
 	}
 }

@@ -111,11 +111,12 @@ type newList struct {
 
 // outdatedHosts blocks a plan if any of its hosts has since been changed in or removed from
 // the inventory. Their old addresses may now belong to other machines.
-func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) (out []actions.Finding) {
+func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
 	newer := a.newer.Load()
 	if newer == nil || p.Undo {
-		return nil
+		return actions.DoesNotApply
 	}
+	var out []actions.Finding
 	for _, old := range a.listed.Hosts {
 		used := slices.ContainsFunc(p.Targets, func(t fleet.Target) bool {
 			return t.Kind == fleet.KindHost && t.Name == old.Name || t.Kind == fleet.KindUnit && t.Scope == old.Name
@@ -124,7 +125,7 @@ func (a *app) outdatedHosts(_ context.Context, _ *actions.Env, p *actions.Plan) 
 			out = append(out, actions.Finding{Guard: "inventory", Level: actions.Block, Subject: old.Name, Text: "changed or removed in the inventory: press r to reload, then try again"})
 		}
 	}
-	return actions.Fold(out)
+	return actions.Found(actions.Fold(out)...).Or("inventory/same", "the inventory has not changed these hosts", newer.At)
 }
 
 // newHosts describes how the inventory differs from the fleet. It returns "" if they match.

@@ -16,11 +16,11 @@ func TestOutdatedHostsAreBlocked(t *testing.T) {
 	for _, h := range a.listed.Hosts[:3] {
 		p.Targets = append(p.Targets, impact.HostTarget(h))
 	}
-	if got := a.outdatedHosts(t.Context(), nil, p); len(got) > 0 {
+	if got := a.outdatedHosts(t.Context(), nil, p).Findings; len(got) > 0 {
 		t.Errorf("nothing has changed: %+v", got)
 	}
 	a.newer.Store(&newList{List: &inventory.List{Hosts: []fleet.Host{{Name: "h1"}, {Name: "h2", Site: "osaka"}}}})
-	if got := a.outdatedHosts(t.Context(), nil, p); len(got) != 1 || got[0].Subject != "h[2-3]" || got[0].Level != actions.Block {
+	if got := a.outdatedHosts(t.Context(), nil, p).Findings; len(got) != 1 || got[0].Subject != "h[2-3]" || got[0].Level != actions.Block {
 		t.Errorf("h2 has moved and h3 is gone: %+v", got)
 	}
 }

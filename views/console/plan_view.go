@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	tea "charm.land/bubbletea/v2"
 
@@ -143,7 +144,12 @@ func (d *planDialog) refusal(w int) []string {
 // verdict summarises the plan for the title: its risk and whether it is blocked or has
 // warnings.
 func (d *planDialog) verdict() string {
-	t, warnings := d.theme, 0
+	t, warnings, unchecked := d.theme, 0, 0
+	for _, f := range gathered(d.plan.Findings) {
+		if f.Unchecked {
+			unchecked++
+		}
+	}
 	for _, f := range d.plan.Findings {
 		if f.Level == actions.Warn {
 			warnings++
@@ -153,12 +159,14 @@ func (d *planDialog) verdict() string {
 	switch {
 	case d.plan.Blocked():
 		says = t.Bad.Paint(t.Glyph.Bad + " BLOCKED")
+	case unchecked > 0:
+		says = t.Warn.Paint(fmt.Sprintf("%s %d NOT CHECKED", t.Glyph.Unknown, unchecked))
 	case warnings > 0:
 		says = t.Warn.Paint(t.Glyph.Warn + " " + strings.ToUpper(fleet.Count(warnings, "warning")))
 	case len(d.plan.Findings) > 0: // only notes, which could be mistaken for warnings
 		says = t.Good.Paint(t.Glyph.Done + " no warnings")
 	}
-	if d.plan.Confirm.Why == fleet.Count(warnings, "warning") { // avoid repeating the count
+	if d.plan.Confirm.Why == fleet.Count(warnings, "warning") && unchecked == 0 { // avoid repeating the count
 		return says
 	}
 	return strings.TrimSpace(d.plan.Confirm.Why + "  " + says)
@@ -234,10 +242,39 @@ func (d *planDialog) meaning(w int, final []string, least actions.Level) []strin
 	for _, f := range final {
 		out = append(out, hanging(t.Dim.Paint(t.Glyph.Bullet), "cannot be undone: "+f, w)...)
 	}
+	if least == actions.Note {
+		out = append(out, d.checkLines(w)...)
+	}
 	if len(out) == 0 {
 		out = hanging(t.Good.Paint(t.Glyph.Good), "the checks found no problems", w)
 	}
 	return append(out, "")
+}
+
+// checkLines says what the guards found in order: in one line, or unfolded with the evidence.
+func (d *planDialog) checkLines(w int) (out []string) {
+	t := d.theme
+	sign, oldest := t.Good.Paint(t.Glyph.Done), d.opened
+	age := func(at time.Time) string {
+		if age := d.opened.Sub(at); age >= time.Second {
+			return " (read " + kit.Age(age) + " before this plan)"
+		}
+		return ""
+	}
+	var topics []string
+	for _, c := range d.plan.Checks {
+		out = append(out, hanging(sign, c.Text+age(c.At), w)...)
+		if !slices.Contains(topics, c.Topic()) {
+			topics = append(topics, c.Topic())
+		}
+		if c.At.Before(oldest) {
+			oldest = c.At
+		}
+	}
+	if d.all || len(out) == 0 {
+		return out
+	}
+	return hanging(sign, "checked: "+strings.Join(topics, ", ")+age(oldest), w)
 }
 
 // hanging wraps text after a sign, with a hanging indent.
@@ -329,7 +366,10 @@ func findingLines(t *kit.Theme, f actions.Finding, w int) []string {
 		glyph string
 		style kit.Style
 	}{actions.Block: {t.Glyph.Bad, t.Bad}, actions.Warn: {t.Glyph.Warn, t.Warn}, actions.Note: {t.Glyph.Bullet, t.Dim}}[f.Level]
-	text := f.Text
+	if f.Unchecked {
+		look.glyph = t.Glyph.Unknown
+	}
+	text := f.Says()
 	if strings.HasPrefix(text, "goes down:") { // the subject completes the sentence
 		text = f.Subject + " " + text
 	} else if f.Subject != "" {

@@ -21,14 +21,14 @@ import (
 func guardedRig(t *testing.T, names ...string) *rig {
 	r := newRig(t, func(o *Options) {
 		stop, _ := o.Registry.Get("container.stop")
-		o.Registry = actions.NewRegistry(actions.Guard{Check: func(_ context.Context, _ *actions.Env, p *actions.Plan) []actions.Finding {
+		o.Registry = actions.NewRegistry(actions.Guard{Check: func(_ context.Context, _ *actions.Env, p *actions.Plan) actions.Answer {
 			has := func(name string) bool {
 				return slices.ContainsFunc(p.Targets, func(t fleet.Target) bool { return t.Name == name })
 			}
 			if has("db") || has("a") && has("b") {
-				return []actions.Finding{{Level: actions.Block, Text: "the shop goes down"}}
+				return actions.Found(actions.Finding{Level: actions.Block, Text: "the shop goes down"})
 			}
-			return nil
+			return actions.DoesNotApply
 		}})
 		o.Registry.Add(stop)
 	})

@@ -72,7 +72,7 @@ func finding(t *kit.Theme, f actions.Finding) string {
 	if f.Subject != "" {
 		line += f.Subject + ": "
 	}
-	return line + f.Text
+	return line + f.Says()
 }
 
 func step(t *kit.Theme, s Step, rec actions.StepRecord) []string {

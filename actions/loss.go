@@ -1,0 +1,40 @@
+package actions
+
+import (
+	"time"
+
+	"ringside/backends/impact"
+)
+
+// Losses returns the answer of a guard that reports what goes down. With neither losses nor
+// spared systems, the fleet has nothing that could.
+func Losses(losses []impact.Loss, spared []impact.Spared) (a Answer) {
+	if len(losses)+len(spared) == 0 {
+		return DoesNotApply
+	}
+	for _, l := range losses {
+		f := NewFinding(l.ID, 0, l.Subject, l.Text)
+		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
+		f.Unchecked = l.Unchecked()
+		a.Findings = append(a.Findings, f)
+	}
+	for _, s := range spared {
+		a.Checks = append(a.Checks, Check(s))
+	}
+	return a
+}
+
+// EnginesUnseen returns a guard's findings for those of the engines whose containers are
+// unknown or out of date, and the time of the oldest reading of the others.
+func EnginesUnseen(env *Env, guard string, engines []string) (out []Finding, at time.Time) {
+	at = env.Now()
+	for _, name := range engines {
+		switch e, _ := env.State().Entry("docker/" + name); {
+		case e.Facts == nil || impact.Stale(e, env.Now()):
+			out = append(out, NotChecked(guard+"/unread", name, "its current containers are unknown; see ringside check"))
+		case e.At.Before(at):
+			at = e.At
+		}
+	}
+	return out, at
+}

@@ -1,0 +1,74 @@
+package impact
+
+import (
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/watch"
+)
+
+// Spared is a system that was seen to lose nothing when a set of hosts goes down.
+type Spared struct {
+	ID   string // as in Loss
+	Text string
+	At   time.Time // when the oldest fact behind it was read
+}
+
+// Unchecked reports whether the loss is that something could not be seen.
+func (l Loss) Unchecked() bool {
+	_, key, _ := strings.Cut(l.ID, "/")
+	return key == "unread" || key == "unknown" || key == "unmatched"
+}
+
+// HostSpared returns the configured systems that are missing from the losses of HostLoss.
+func HostSpared(f *fleet.Fleet, s *watch.State, hosts []string, losses []Loss, now time.Time) (out []Spared) {
+	if f == nil {
+		return nil
+	}
+	f, hosts = withGuests(f, s, hosts)
+	add := func(system string, configured int, text string, at time.Time) {
+		if configured > 0 && !slices.ContainsFunc(losses, func(l Loss) bool { return strings.HasPrefix(l.ID, system+"/") }) {
+			out = append(out, Spared{system + "/none", text, at})
+		}
+	}
+	oldest := func(at time.Time, source string) time.Time {
+		e, _ := s.Entry(source)
+		return earlier(at, e.At)
+	}
+	text, at := "no engine is configured to run there", now
+	for _, e := range f.Engines {
+		if slices.Contains(hosts, e.Host) {
+			text, at = "no container runs there", oldest(at, "docker/"+e.Name)
+		}
+	}
+	add("containers", len(f.Engines), text, at)
+	add("services", len(f.Services), "no service is configured to run there", now)
+	at = now
+	for _, c := range f.Clusters {
+		at = earlier(at, Cluster(f, c, s, now, nil).RingsAt)
+	}
+	add("partitions", len(f.Clusters), "no Swift ring has a disk there", at)
+	return out
+}
+
+// unjoinedEngines reports the engines that name no host, but have the address of one of these.
+func unjoinedEngines(f *fleet.Fleet, _ *watch.State, hosts map[string]bool, _ time.Time) (out []Loss) {
+	for _, e := range f.Engines {
+		u, err := url.Parse(e.Address)
+		if e.Host != "" || err != nil || u.Hostname() == "" || u.Hostname() == "localhost" || net.ParseIP(u.Hostname()).IsLoopback() { // a tunnel may lead anywhere
+			continue
+		}
+		short, _, _ := strings.Cut(u.Hostname(), ".")
+		for _, h := range f.Hosts {
+			if hosts[h.Name] && (strings.EqualFold(h.Name, short) || strings.EqualFold(h.Name, u.Hostname()) || slices.Contains(h.IPs, u.Hostname()) || h.SSH != nil && h.SSH.Address == u.Hostname()) {
+				out = append(out, Loss{"containers/unmatched", "warn", h.Name, fmt.Sprintf("engine %s has its address, but names no host: add host: %s to the engine", e.Name, h.Name)})
+			}
+		}
+	}
+	return out
+}
