@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"ringside/actions"
@@ -113,6 +114,11 @@ func keptFor(p Params) string {
 	return fmt.Sprintf("kept for rollback of %s (run %s)", p.Service, p.Run)
 }
 
+// placed reports whether this run placed a hold. Its wording depends on the version that did.
+func (p Params) placed(h actions.Hold) bool {
+	return h.By == p.By && h.Until.Sub(h.Since) == p.Hold && strings.Contains(h.Why, p.Run)
+}
+
 // holdStep puts the old colour's containers on hold for a while. An existing hold on any of
 // them takes precedence and is left unchanged.
 func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
@@ -125,7 +131,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 			switch {
 			case i < 0:
 				free = append(free, t)
-			case all[i].Why == why:
+			case p.placed(all[i]):
 				ours = append(ours, t)
 			}
 		}

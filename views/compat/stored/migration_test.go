@@ -42,3 +42,19 @@ func TestRollbackWithoutCopy(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+// The first release worded its hold on the old colour differently.
+func TestRollbackReleasesAnOldHold(t *testing.T) {
+	t.Parallel()
+	k, w := killedSwap(t)
+	id := k.unfinished(w)
+	k.again(w, "resume", id)
+	db := w.openLedger()
+	defer db.Close()
+	w.exec(db, "UPDATE holds SET why = ?", "kept for a rollback of web (run "+id+")")
+	before := w.rows("", "hold list")
+	k.undo(w, id)
+	if after := w.rows("", "hold list"); len(before) != 1 || len(after) != 0 {
+		t.Errorf("holds before the rollback: %v; after it: %v", before, after)
+	}
+}
