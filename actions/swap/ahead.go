@@ -25,7 +25,7 @@ func ahead(ctx context.Context, env *actions.Env, st service.Present) (next impa
 			continue
 		}
 		if r := impact.ReleaseOf(p.Container); order(p.Container) > liveOrder(st) {
-			return r, !swapped(ctx, env, st, r, now)
+			return r, !swapped(ctx, env, st, r, now) && !removed(ctx, env, st, r)
 		}
 	}
 	return next, false
@@ -59,6 +59,34 @@ func swapped(ctx context.Context, env *actions.Env, st service.Present, from, to
 		}
 		var p Params
 		return r.Kind == "service.swap" && json.Unmarshal(r.Params, &p) == nil && p.Was.Run == from.Run && p.Will.Run == to.Run
+	}
+	return false
+}
+
+// removed reports whether the live colour has lost the release that users were last swapped
+// to, away from idle. What is left there is then a replaced container, whose age says nothing
+// about the way back.
+func removed(ctx context.Context, env *actions.Env, st service.Present, idle impact.Release) bool {
+	if len(st.Colour(st.Live).Serving()) > 0 {
+		return false
+	}
+	type move struct {
+		To   fleet.Colour
+		Was  impact.Release
+		Back bool
+	}
+	for _, r := range service.Runs(ctx, env, st.Service.Service) {
+		var p struct {
+			move
+			Swap *move // set for a deploy
+		}
+		if json.Unmarshal(r.Params, &p) != nil || !slices.ContainsFunc(r.Steps, func(s actions.StepRecord) bool {
+			return s.Key == service.StepSwitch && s.Status == actions.Succeeded
+		}) {
+			continue
+		}
+		m := cmp.Or(p.Swap, &p.move)
+		return !m.Back && m.To == st.Live && m.Was.Run == idle.Run
 	}
 	return false
 }

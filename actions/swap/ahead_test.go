@@ -43,3 +43,27 @@ func TestRollbackGoesBack(t *testing.T) {
 	r.done(t, "service.rollback", nil)
 	r.expect(t, deployed)
 }
+
+// If the live containers are removed, those that they replaced do not make the previous
+// release look newer.
+func TestRollbackAfterLiveIsRemoved(t *testing.T) {
+	for name, swap := range map[string]string{"deploy --swap": "true", "deploy, then swap": "false"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l, r := newLab(t, shape{})
+			r.done(t, "service.deploy", actions.Args{"image": "2", "swap": "true"})
+			if r.done(t, "service.deploy", actions.Args{"image": "3", "swap": swap}); swap == "false" {
+				r.done(t, "service.swap", nil)
+			}
+			for _, p := range r.look(t).Blue.Places {
+				l.Engine(p.Engine).Remove(p.Container.Name)
+			}
+			if p := r.build(t, "service.rollback", nil); p.Blocked() {
+				t.Fatal(said(p.Findings))
+			}
+			if r.done(t, "service.rollback", nil); on(l) != "green" {
+				t.Errorf("users are on %s", on(l))
+			}
+		})
+	}
+}
