@@ -218,7 +218,7 @@ func (t *Tell) Costs(st impact.Service) {
 			t.Add("proxy/cost", level, st.Name+"/"+p.Name, "%s", n)
 		}
 		for _, g := range p.View.Gaps {
-			level := actions.Warn
+			level := actions.Note // a warning would make every swap and rollback with --yes ask for a reason
 			switch g.Promise {
 			case traffic.Saves:
 				continue // reported by Proxies

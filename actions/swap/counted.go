@@ -50,10 +50,11 @@ func (c counted) exceeds(allowed float64, over bool) bool {
 // meter adds up what users got from one colour through one proxy, across resets of its
 // counters.
 type meter struct {
-	sum    counted
-	last   *counted // nil before the first reading
-	probes int64    // the watch's own good requests among sum
-	blind  string   // why the latest reading has no counts, or ""
+	sum     counted
+	last    *counted     // nil before the first reading
+	probes  int64        // the watch's own good requests among sum
+	blind   string       // why the latest reading has no counts, or ""
+	partial *traffic.Gap // why sum may lack responses, or nil
 }
 
 // read takes a reading.

@@ -103,12 +103,15 @@ func TestRealBlindWatch(t *testing.T) {
 			s := newSite(t, c, "127.0.0.1")
 			s.users()
 			const want = "user errors not checked"
-			if f, _ := s.finding("service.deploy", swapTo2, "proxy/errors"); f.Level != actions.Warn || !strings.Contains(f.Text, want) {
+			if f, _ := s.finding("service.deploy", swapTo2, "proxy/errors"); f.Level != actions.Note || !strings.Contains(f.Text, want) {
 				t.Errorf("%+v", f)
 			}
 			_, watch, _ := strings.Cut(steps(s.done(t, "service.deploy", swapTo2)), "watch green")
 			if strings.Count(watch, want) != 2 || strings.Contains(watch, "healthy") {
 				t.Errorf("watch green%s", watch)
+			}
+			if f, found := s.finding("service.rollback", nil, "proxy/errors"); !found || f.Level != actions.Note {
+				t.Errorf("a rollback needs a reason: %+v", f)
 			}
 		})
 	}
@@ -155,6 +158,40 @@ func TestRealUnsaved(t *testing.T) {
 				s.on(fleet.Blue, "1")
 			}
 		})
+	}
+}
+
+// Caddy's file is saved only if it is the one that Caddy loads.
+func TestRealCaddyLoadsAnotherFile(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, traffictest.Setup{Kind: "caddy"}, "127.0.0.1")
+	other := s.proxy.Dir + "/other.json"
+	s.fleet.Services[0].Traffic[0].Caddy.File = other
+	if err := os.Symlink(s.proxy.File, other); err != nil {
+		t.Fatal(err)
+	}
+	s.anew()
+	s.on(fleet.Blue, "1")
+	text, err := os.ReadFile(other)
+	if err != nil || os.Remove(other) != nil || os.WriteFile(other, text, 0o644) != nil {
+		t.Fatal("cannot copy the file", err)
+	}
+	if f, _ := s.finding("service.deploy", swapTo2, "proxy/saved"); f.Level != actions.Warn || s.look(t).Proxies[0].View.Saved() {
+		t.Errorf("%+v", f)
+	}
+}
+
+// An nginx that cannot be reloaded blocks a swap before it starts, but not a rollback.
+func TestRealWrongPIDFile(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, traffictest.Setup{Kind: "nginx"}, "127.0.0.1")
+	s.release("2")
+	s.fleet.Services[0].Traffic[0].Nginx.PID += "-elsewhere"
+	s.anew()
+	for action, want := range map[string]actions.Level{"service.swap": actions.Block, "service.rollback": actions.Warn} {
+		if f, _ := s.finding(action, nil, "proxy/switch"); f.Level != want || !strings.Contains(f.Text, `"pid"`) {
+			t.Errorf("%s: %+v", action, f)
+		}
 	}
 }
 

@@ -12,13 +12,16 @@ import (
 	"ringside/actions/service"
 	"ringside/backends/docker"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
 	"ringside/backends/traffic"
 )
 
 // Polling interval and thresholds for watching a swap.
 const (
-	verifyPace = 500 * time.Millisecond
-	patience   = 3 // consecutive failed checks or probes needed to fail the watch
+	verifyPace   = 500 * time.Millisecond
+	logLimit     = 15 * time.Second // time for an access log to catch up at the end
+	logLimitBack = 2 * time.Second  // the same in a rollback, which does not move users again
+	patience     = 3                // consecutive failed checks or probes needed to fail the watch
 )
 
 const unchecked = "user errors not checked"
@@ -68,6 +71,9 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 	for {
 		past := time.Since(began)
 		over := past >= v.p.Verify
+		if over {
+			v.catchUp(ctx, began)
+		}
 		if err := v.look(ctx, over); err != nil {
 			return fmt.Errorf("%s failed after the switch: %w", v.p.To, err)
 		}
@@ -82,6 +88,23 @@ func (v *verifying) watch(ctx context.Context, pr actions.Progress) error {
 		case <-time.After(min(verifyPace, v.p.Verify-past)):
 		}
 	}
+}
+
+// catchUp waits for the proxies' logs, so that the last check judges every response.
+func (v *verifying) catchUp(ctx context.Context, began time.Time) {
+	limit := logLimit
+	if v.p.Back {
+		limit = logLimitBack
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var wg safe.Group
+	for _, x := range v.proxies {
+		if m := v.meters[x.Spec().Name]; m.blind == "" || !slices.Contains(v.p.Blind, x.Spec().Name) {
+			wg.Go("wait for an access log", func() { m.partial = x.CatchUp(ctx, began) })
+		}
+	}
+	wg.Wait()
 }
 
 // look runs every check once.
@@ -175,7 +198,11 @@ func (v *verifying) probe(ctx context.Context, x *traffic.Proxy) error {
 	if err != nil {
 		return err
 	}
-	return fmt.Errorf("GET %s through %s returned %d, expected %s", v.s.Gate.Path, x.Spec().Name, a.Status, v.s.Gate.Expected())
+	hint := ""
+	if a.Status/100 == 3 {
+		hint = `; if the proxy itself redirects, set its "url" to the address that users end up at`
+	}
+	return fmt.Errorf("GET %s through %s returned %d, expected %s%s", v.s.Gate.Path, x.Spec().Name, a.Status, v.s.Gate.Expected(), hint)
 }
 
 // health checks the containers on each engine. An unreachable engine does not trigger a
@@ -217,7 +244,7 @@ func (v *verifying) health(ctx context.Context) error {
 // them instead.
 func (v *verifying) summary(ctx context.Context) string {
 	var sum counted
-	var blind []string
+	var blind, partial []string
 	for _, x := range v.proxies {
 		name := x.Spec().Name
 		view, err := x.Look(ctx)
@@ -231,6 +258,8 @@ func (v *verifying) summary(ctx context.Context) string {
 		m := v.meters[name]
 		if m.read(countedBy(view.Side(v.p.To))); m.blind != "" {
 			blind = append(blind, name+": "+m.blind)
+		} else if m.partial != nil {
+			partial = append(partial, name+": "+m.partial.String())
 		}
 		sum = counted{sum.Requests + m.users().Requests, sum.Errors + m.users().Errors}
 	}
@@ -240,7 +269,9 @@ func (v *verifying) summary(ctx context.Context) string {
 		v.ill = fmt.Errorf("users are back on %s, but it is unhealthy too: %.0f %% errors (%d of %d requests)", v.p.To, sum.percent(), sum.Errors, sum.Requests)
 		return v.ill.Error()
 	case len(blind) > 0:
-		return fmt.Sprintf("%s stayed up for %s; %s", v.p.To, span, strings.Join(blind, "; "))
+		return fmt.Sprintf("%s stayed up for %s; %s", v.p.To, span, strings.Join(append(blind, partial...), "; "))
+	case len(partial) > 0:
+		return fmt.Sprintf("%s stayed up for %s: %s; %s", v.p.To, span, seen, strings.Join(partial, "; "))
 	case sum.Requests == 0:
 		return fmt.Sprintf("%s stayed up for %s; %s: no user requests were seen", v.p.To, span, unchecked)
 	case sum.percent() > float64(v.s.Gate.Errors) && sum.Errors > stray:

@@ -3,6 +3,11 @@ package traffic
 import (
 	"bytes"
 	"context"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
 
 	"ringside/backends/fleet"
 )
@@ -16,8 +21,12 @@ const (
 type accessLog struct {
 	on   machine
 	path string
-	turn chan struct{} // a lock that can be given up on; guards the rest
+	gate fleet.Gate
 
+	awaited sync.Map                  // the User-Agents of marked requests that it does not show yet
+	rotated atomic.Pointer[time.Time] // when a rotation was last noticed
+
+	turn    chan struct{} // a lock that can be given up on; guards the rest
 	id      string
 	offset  int64 // of the first line that has not been read
 	totals  totals
@@ -25,17 +34,24 @@ type accessLog struct {
 }
 
 // logAt returns nil if path is "".
-func logAt(on machine, path string) *accessLog {
+func logAt(on machine, path string, gate fleet.Gate) *accessLog {
 	if path == "" {
 		return nil
 	}
-	return &accessLog{on: on, path: path, turn: make(chan struct{}, 1)}
+	return &accessLog{on: on, path: path, gate: gate, turn: make(chan struct{}, 1)}
 }
 
 // entry is one line of an access log.
 type entry struct {
 	status int
-	by     fleet.Colour // "" if it was not a user's request to this service
+	agent  string       // the request's User-Agent
+	by     fleet.Colour // "" if it was not a request to this service
+}
+
+// own reports whether a User-Agent is that of test requests.
+func (l *accessLog) own(name string) bool {
+	return name == agent || strings.HasPrefix(name, agent+"/") ||
+		name != "" && slices.ContainsFunc(l.gate.Headers, func(h fleet.Header) bool { return h.Name == "User-Agent" && h.Value == name })
 }
 
 // count reads the new lines and puts the totals in v. format says how to mend a log that
@@ -70,7 +86,10 @@ func (l *accessLog) read(ctx context.Context, parse func([]byte) (entry, bool)) 
 		most = logSample
 	}
 	if info.id != l.id || info.size < from { // rotated or truncated
-		from = 0
+		if from = 0; !first {
+			now := time.Now()
+			l.rotated.Store(&now)
+		}
 	}
 	if skipped = info.size-from > most; skipped {
 		from = info.size - most
@@ -89,8 +108,10 @@ func (l *accessLog) read(ctx context.Context, parse func([]byte) (entry, bool)) 
 		l.totals = totals{}
 	}
 	for line := range bytes.Lines(text) {
-		e, ok := parse(bytes.TrimSpace(line))
-		if l.garbled = !ok; ok && !first && e.by != "" {
+		e, ok := parse(bytes.TrimSpace(bytes.TrimLeft(line, "\x00"))) // Caddy keeps its offset in a truncated file
+		if l.garbled = !ok; l.own(e.agent) {
+			l.awaited.Delete(e.agent)
+		} else if !first && e.by != "" {
 			l.totals[e.by] = l.totals[e.by].plus(e.status, 1)
 		}
 	}

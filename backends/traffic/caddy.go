@@ -38,8 +38,8 @@ type caddy struct {
 	started atomic.Pointer[started]
 }
 
-func newCaddy(spec fleet.Caddy, host string, on machine) *caddy {
-	c := &caddy{Caddy: spec, host: host, file: savedIn(on, spec.File, "caddy"), log: logAt(on, spec.Log), base: strings.TrimSuffix(spec.Admin, "/")}
+func newCaddy(spec fleet.Caddy, host string, on machine, log *accessLog) *caddy {
+	c := &caddy{Caddy: spec, host: host, file: savedIn(on, spec.File, "caddy"), log: log, base: strings.TrimSuffix(spec.Admin, "/")}
 	t := &http.Transport{DisableKeepAlives: true, DisableCompression: true, DialContext: on.dial}
 	if strings.HasPrefix(spec.Admin, "/") {
 		c.base = "http://127.0.0.1" // a Host header that Caddy accepts on a socket

@@ -86,6 +86,8 @@ func (c *caddy) kept(ctx context.Context, v *View) error {
 		v.Keeps, v.Kept, v.KeptName = true, v.Live, v.LiveName
 	case c.File == "":
 		v.lacks(Saves, "a reload or restart of Caddy may undo the switch: cannot tell what it loads", `set "file" to its JSON file`)
+	case c.loadsAnother(ctx, s.config):
+		v.lacks(Saves, undoes+"it loads "+fleet.Clean(s.config)+", not "+c.File, `set "file" to that file`)
 	default:
 		text, err := c.file.read(ctx)
 		if err != nil {
@@ -104,6 +106,24 @@ func (c *caddy) kept(ctx context.Context, v *View) error {
 		c.file.check(ctx, v, Saves)
 	}
 	return nil
+}
+
+// loadsAnother reports whether config, from Caddy's command line, is a different file with
+// the same handler. A path that does not exist here proves nothing: it may be a container's.
+func (c *caddy) loadsAnother(ctx context.Context, config string) bool {
+	if !path.IsAbs(config) || config == c.File {
+		return false
+	}
+	its, err := c.file.on.stat(ctx, config)
+	ours, missing := c.file.on.stat(ctx, c.File)
+	if err != nil || missing != nil || its.id == ours.id || c.file.mounted() != unmounted {
+		return false
+	}
+	text, err := c.file.on.read(ctx, config, maxFile)
+	if err == nil {
+		_, err = dialsIn(text, c.ID)
+	}
+	return err == nil
 }
 
 func (c *caddy) leave(ctx context.Context, to fleet.Colour) error {

@@ -22,7 +22,13 @@ const countLimit = 3 * time.Second
 // responses counts a colour's responses, and the 5xx among them.
 type responses struct{ all, errors int64 }
 
+// abandoned is the status that proxies record if the user left before the response came.
+const abandoned = 499
+
 func (r responses) plus(status int, n int64) responses {
+	if status == abandoned {
+		return r
+	}
 	if status >= 500 {
 		r.errors += n
 	}
@@ -50,7 +56,8 @@ func (v *View) served() fleet.Colour {
 // nginxFormat is the log_format that Ringside reads.
 const nginxFormat = `'$status $upstream_addr "$http_user_agent"'`
 
-var nginxLine = regexp.MustCompile(`^(\d{3}) ([^"]*?)(?: "(.*)")?$`)
+// nginxLine matches that format, and ignores fields that follow it.
+var nginxLine = regexp.MustCompile(`^(\d{3}) ([^"]*?)(?: "((?:[^"\\]|\\.)*)".*)?$`)
 
 func (n *nginx) count(ctx context.Context, v *View) {
 	if n.log == nil {
@@ -62,8 +69,8 @@ func (n *nginx) count(ctx context.Context, v *View) {
 		if m == nil {
 			return entry{}, false
 		}
-		e := entry{status: int(count(string(m[1])))}
-		if sign := string(m[2]); string(m[3]) != agent && sign != "-" { // "-": nginx answered by itself
+		e := entry{status: int(count(string(m[1]))), agent: string(m[3])}
+		if sign := string(m[2]); sign != "-" { // "-": nginx answered by itself
 			by, foreign := n.names.colour(ctx, sign)
 			if e.by = by; by == "" && !foreign {
 				e.by = v.served()
@@ -90,8 +97,8 @@ func (c *caddy) count(ctx context.Context, v *View) {
 		if json.Unmarshal(line, &l) != nil {
 			return entry{}, false
 		}
-		e, sign := entry{status: l.Status}, l.Headers.Get(fleet.ColourHeader)
-		if l.Status == 0 || l.Request.Headers.Get("User-Agent") == agent {
+		e, sign := entry{status: l.Status, agent: l.Request.Headers.Get("User-Agent")}, l.Headers.Get(fleet.ColourHeader)
+		if l.Status == 0 {
 			return e, true
 		}
 		if strings.EqualFold(hostName(l.Request.Host), hostName(c.host)) {

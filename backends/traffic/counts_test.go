@@ -14,7 +14,7 @@ import (
 // counting returns a function that appends text to a proxy's log and then counts it, with
 // green live.
 func counting(t *testing.T, spec fleet.Traffic, log string) func(text string) string {
-	c := New(fleet.Service{Name: "web"}, spec).drv.(counter)
+	c := New(fleet.Service{Name: "web", Gate: fleet.Gate{Headers: []fleet.Header{{Name: "User-Agent", Value: "monitor"}}}}, spec).drv.(counter)
 	return func(text string) string {
 		f, err := os.OpenFile(log, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 		if err != nil {
@@ -40,6 +40,7 @@ func TestNginxLog(t *testing.T) {
 		{"from before", "500 10.0.0.1:2 \"curl\"\n", "blue 0/0, green 0/0, 0 gaps, sampled false", false},
 		{"both colours", good + "500 10.0.0.1:1 \"curl\"\n404 10.0.0.1:2, 10.0.0.2:2 \"-\"\n", "blue 1/1, green 0/2, 0 gaps, sampled false", false},
 		{"not users'", "500 10.0.0.1:2 \"ringside\"\n301 - \"curl\"\n500 10.9.9.9:2 \"curl\"\n", "blue 1/1, green 0/2, 0 gaps, sampled false", false},
+		{"more fields, or abandoned", "500 10.0.0.1:2 \"ringside\" \"GET /\" 0.1\n500 10.0.0.1:2 \"monitor\"\n499 10.0.0.1:2 \"curl\"\n", "blue 1/1, green 0/2, 0 gaps, sampled false", false},
 		{"half a line", "502 we", "blue 1/1, green 0/2, 0 gaps, sampled false", false},
 		{"no server left", "b \"curl\"\n", "blue 1/1, green 1/3, 0 gaps, sampled false", false},
 		{"rotated", good, "blue 1/1, green 1/4, 0 gaps, sampled false", true},

@@ -56,6 +56,9 @@ func (n *nginx) look(ctx context.Context) (*View, error) {
 		return nil, err
 	}
 	n.open(ctx, v, m)
+	if len(n.Reload) == 0 && m.noPID {
+		v.lacks(Switches, "it cannot be reloaded: "+n.PID+" does not hold its PID", `set "pid" to nginx's PID file, or "reload" to a command`)
+	}
 	return v, nil
 }
 

@@ -63,7 +63,10 @@ type master struct {
 	oldest  time.Time // when the oldest worker started, by that machine's clock
 	leaving []int     // workers that are finishing their connections
 	err     error     // why the processes could not be read
+	noPID   bool      // the PID file is missing or has no PID
 }
+
+var errNoPID = errors.New("no PID")
 
 // pidOf reads a PID file.
 func pidOf(ctx context.Context, on machine, file string) (int, error) {
@@ -73,7 +76,7 @@ func pidOf(ctx context.Context, on machine, file string) (int, error) {
 	}
 	pid, err := strconv.Atoi(string(bytes.TrimSpace(b)))
 	if err != nil || pid <= 1 {
-		return 0, &reason{why: file + " does not contain a PID", hint: "check that nginx is running"}
+		return 0, &reason{why: file + " does not contain a PID", hint: `check that nginx is running, and the proxy's "pid" setting`, err: errNoPID}
 	}
 	return pid, nil
 }
@@ -86,7 +89,7 @@ func readMaster(ctx context.Context, on machine, pidFile string) (m master) {
 	}
 	pid, err := pidOf(ctx, on, pidFile)
 	if err != nil {
-		return master{err: err}
+		return master{err: err, noPID: errors.Is(err, fs.ErrNotExist) || errors.Is(err, errNoPID)}
 	}
 	stats, err := on.processes(ctx)
 	if err != nil {

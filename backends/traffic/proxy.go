@@ -50,6 +50,7 @@ type Proxy struct {
 	gate    fleet.Gate
 	headers headerCache
 	drv     driver
+	log     *accessLog // nil if it has none
 	on      machine
 	names   *names
 	host    *ssh.Host // nil if it runs on this machine
@@ -72,9 +73,11 @@ func New(s fleet.Service, t fleet.Traffic, hosts ...*ssh.Host) *Proxy {
 	case t.HAProxy != nil:
 		p.drv = &haproxy{*t.HAProxy, on, savedIn(on, t.HAProxy.File, "haproxy")}
 	case t.Caddy != nil:
-		p.drv = newCaddy(*t.Caddy, p.userHost(), on)
+		p.log = logAt(on, t.Caddy.Log, s.Gate)
+		p.drv = newCaddy(*t.Caddy, p.userHost(), on, p.log)
 	case t.Nginx != nil:
-		p.drv = &nginx{Nginx: *t.Nginx, on: on, file: savedIn(on, t.Nginx.Include, "nginx"), names: p.names, log: logAt(on, t.Nginx.Log), ping: p.ping,
+		p.log = logAt(on, t.Nginx.Log, s.Gate)
+		p.drv = &nginx{Nginx: *t.Nginx, on: on, file: savedIn(on, t.Nginx.Include, "nginx"), names: p.names, log: p.log, ping: p.ping,
 			ask: func(ctx context.Context, c fleet.Colour) (Answer, error) {
 				header := http.Header{} // not the gate's: any status shows the colour, and a secret may be unreadable
 				if c != "" {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -95,7 +96,7 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 		if p.View == nil {
 			continue
 		}
-		for _, g := range p.View.Gaps {
+		for _, g := range a.gaps(ctx, s, p.Name, p.View) {
 			switch {
 			case g.Promise == traffic.Switches:
 				errs = append(errs, fmt.Errorf("%s: %s", p.Name, g))
@@ -125,6 +126,25 @@ func (a *app) checkService(ctx context.Context, s fleet.Service) (string, error)
 		detail += ", the gate cannot use " + service.Reasons(blind)
 	}
 	return detail + mend, joined(errs)
+}
+
+// gaps returns the gaps in a proxy's view, and adds one if its access log is behind.
+func (a *app) gaps(ctx context.Context, s fleet.Service, proxy string, v *traffic.View) []traffic.Gap {
+	limit := checkLimit
+	if end, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(end)/2) // leave time for the other checks
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for _, x := range a.Proxies(s.Name) {
+		if x.Spec().Name != proxy || v.Uncounted() != "" {
+			continue
+		}
+		if g := x.CatchUp(ctx, time.Now()); g != nil {
+			return append(slices.Clip(v.Gaps), *g)
+		}
+	}
+	return v.Gaps
 }
 
 // joined combines errors into one line. It returns nil if there are none.
