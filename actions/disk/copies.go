@@ -9,7 +9,8 @@ import (
 	"ringside/backends/swift"
 )
 
-// holdReason is the prefix of the hold's reason; the disk's name follows.
+// holdReason is the prefix of the hold's reason; the disk's name follows. Stored holds are
+// recognised by it, so it is never reworded.
 const holdReason = "replacing disk "
 
 // loss returns the impact of pulling a disk. It detects other replacements in progress by
