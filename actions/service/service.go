@@ -120,7 +120,11 @@ func (t *Tell) Proxies(st Present) {
 		}
 		for _, g := range p.View.Gaps {
 			if g.Promise == traffic.Saves { // after a reload, users would need the colour that a deploy or retire removes
-				t.Add("proxy/saved", actions.Warn, subject, "%s", g)
+				level := actions.Warn
+				if t.Back { // a warning would make --yes ask for a reason
+					level = actions.Note
+				}
+				t.Add("proxy/saved", level, subject, "%s", g)
 			}
 		}
 		if p.View.Insecure != "" {
