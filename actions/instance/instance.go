@@ -33,6 +33,8 @@ type params struct {
 	Asked   time.Time      `json:"asked,omitzero"`
 	Timeout time.Duration  `json:"timeout,omitempty"`
 
+	Loses map[string]cloud.StopLoss `json:"loses,omitempty"` // what a stop destroys, by target key
+
 	// When setting tags, there is one entry per target: the new tags and their old values.
 	Set []map[string]string `json:"set,omitempty"`
 	Was []map[string]string `json:"was,omitempty"`
@@ -137,7 +139,7 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 	}
 	var findings []actions.Finding
 	ids := map[string][]string{}
-	p.Targets = nil
+	p.Targets, p.Loses = nil, map[string]cloud.StopLoss{}
 	for i, t := range all {
 		note := func(key string, level actions.Level, text string) {
 			findings = append(findings, actions.Finding{Guard: "instances", Key: key, Level: level, Subject: t.String(), Text: text})
@@ -147,9 +149,22 @@ func (r planner) build(ctx context.Context, v cloud.Verb, p params) (*actions.Pl
 			continue
 		}
 		p.Targets, ids[t.Scope] = append(p.Targets, t), append(ids[t.Scope], t.ID)
-		if c, _ := r.client(t); v == cloud.Delete {
+		c, _ := r.client(t)
+		switch v {
+		case cloud.Delete:
+			if now[i].Parts, err = c.Deleting(ctx, now[i]); err != nil {
+				return nil, err
+			}
 			note("delete", actions.Warn, deleting(now[i], c.Kind))
-		} else if v != cloud.Start && now[i].Owner != "" {
+		case cloud.Stop:
+			if loss, err := c.Stopping(ctx, now[i]); err != nil {
+				findings = append(findings, actions.NotChecked("instances/stop-unread", t.String(), "a stop may delete it: "+fleet.Reason(err)))
+			} else if loss.Why != "" {
+				p.Loses[t.Key()] = loss
+				note("stop-destroys", actions.Warn, "loses data: "+loss.Why)
+			}
+		}
+		if v != cloud.Delete && v != cloud.Start && now[i].Owner != "" {
 			note("owner", actions.Note, "belongs to "+now[i].Owner)
 		}
 	}
@@ -181,6 +196,9 @@ func deleting(in cloud.Instance, kind string) string {
 		parts[p.Kept] = append(parts[p.Kept], p.Kind+" "+p.Name)
 	}
 	text := "owner: " + cmp.Or(in.Owner, "none") + "; deleted with it: " + cmp.Or(strings.Join(parts[false], ", "), "nothing")
+	if kind == cloud.KVM {
+		text += " (its snapshots, checkpoints, saved memory and UEFI variables go too, if it has any)"
+	}
 	if parts[true] != nil {
 		text += "; kept: " + strings.Join(parts[true], ", ")
 	}
@@ -211,6 +229,8 @@ func (r planner) plan(verb string, p params) (*actions.Plan, error) {
 			s, plan.Harmless = m.tagStep(p.Set[i], p.Was[i]), true
 		case plan.Kind == RebootID:
 			s = m.rebootStep(p.Asked)
+		case p.Loses[t.Key()].Why != "":
+			s = m.destructiveStop(p.Loses[t.Key()])
 		default:
 			s = m.stateStep(cloud.Verb(verb))
 		}

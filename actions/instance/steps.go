@@ -63,15 +63,44 @@ func (m machine) stateStep(v cloud.Verb) actions.Step {
 			return m.await(ctx, v, p)
 		}}
 	if v == cloud.Delete {
-		s.Destroys, s.Requires = true, []actions.Precondition{{Text: "the cloud still has this instance", Holds: func(ctx context.Context) error {
-			_, err := m.cloud.Get(ctx, m.id)
-			return err
-		}}}
+		s.Destroys, s.Requires = true, m.readable()
 	}
 	if back, ok := opposite[v]; ok {
 		s.Final = ""
 		s.Undo = func(ctx context.Context, _ actions.Progress) error { return m.ask(ctx, back) }
 		s.Undone = func(ctx context.Context) (bool, error) { return m.is(ctx, back.Goal()) }
+	}
+	return s
+}
+
+// readable requires that the cloud answers for this very instance.
+func (m machine) readable() []actions.Precondition {
+	return []actions.Precondition{{Text: "the cloud answers for this instance", Holds: func(ctx context.Context) error {
+		_, err := m.cloud.Get(ctx, m.id)
+		return err
+	}}}
+}
+
+// destructiveStop stops an instance that loses data by it. One that only loses its local disks
+// can be started again.
+func (m machine) destructiveStop(loss cloud.StopLoss) actions.Step {
+	s := m.stateStep(cloud.Stop)
+	s.Destroys, s.Requires = true, m.readable()
+	if !loss.Deletes {
+		return s
+	}
+	stop := s.Do
+	s.Undo, s.Undone, s.Final = nil, nil, loss.Why
+	s.Done = func(ctx context.Context) (bool, error) {
+		in, err := m.cloud.Get(ctx, m.id)
+		return settled(in, cloud.Stopped) || in.State == cloud.Deleted, err
+	}
+	s.Do = func(ctx context.Context, p actions.Progress) error {
+		err := stop(ctx, p)
+		if gone, _ := m.is(ctx, cloud.Deleted); gone {
+			return nil
+		}
+		return err
 	}
 	return s
 }

@@ -136,36 +136,6 @@ func removeVolumes(ctx context.Context, c *rpc, volumes []volume) error {
 	return nil
 }
 
-// remove turns a domain off and deletes it, along with the volumes that Ringside created
-// for it. The definition is deleted last, so that a second attempt can still find the
-// volumes.
-func remove(ctx context.Context, c *rpc, d domain) error {
-	about, err := describe(ctx, c, d)
-	if err == nil && d.number >= 0 {
-		_, err = c.call(ctx, procDestroy, d.arg())
-	}
-	if err != nil {
-		return err
-	}
-	// A clone has the metadata of the original, but its own disks.
-	attached := slices.DeleteFunc(about.Metadata.Own.Volumes, func(v volume) bool {
-		for _, disk := range about.Disks {
-			if disk.File == v.Path {
-				return false
-			}
-		}
-		return true
-	})
-	if err := removeVolumes(ctx, c, attached); err != nil {
-		return err
-	}
-	const savedStateAndSnapshots, nvram = 1 | 2, 4
-	if _, err = c.call(ctx, procUndefineFlags, d.arg(), savedStateAndSnapshots|nvram); err != nil && !is(err, NotFound) {
-		_, err = c.call(ctx, procUndefineFlags, d.arg(), savedStateAndSnapshots) // not every driver supports NVRAM
-	}
-	return err
-}
-
 // seedImage returns an ISO 9660 image with the label and the two files that cloud-init's
 // NoCloud source looks for.
 func seedImage(metaData, userData string) []byte {

@@ -18,30 +18,32 @@ import (
 // The procedures of libvirt's remote protocol that Ringside calls. The numbers and their
 // arguments are part of libvirt's stable interface: see remote_protocol.x.
 const (
-	procOpen           = 1
-	procCreate         = 9
-	procDefineXML      = 11
-	procDestroy        = 12
-	procGetXMLDesc     = 14
-	procLookupByName   = 23
-	procLookupByUUID   = 24
-	procReboot         = 27
-	procResume         = 28
-	procShutdown       = 33
-	procAuthList       = 66
-	procAuthPolkit     = 70
-	procPoolLookup     = 84
-	procVolCreateXML   = 93
-	procVolDelete      = 94
-	procVolLookup      = 95
-	procVolGetInfo     = 98
-	procVolGetPath     = 100
-	procVolUpload      = 208
-	procGetState       = 212
-	procUndefineFlags  = 231
-	procSetMetadata    = 264
-	procListAllDomains = 273
-	procAddresses      = 353
+	procOpen            = 1
+	procCreate          = 9
+	procDefineXML       = 11
+	procDestroy         = 12
+	procGetXMLDesc      = 14
+	procLookupByName    = 23
+	procLookupByUUID    = 24
+	procReboot          = 27
+	procResume          = 28
+	procShutdown        = 33
+	procAuthList        = 66
+	procAuthPolkit      = 70
+	procPoolLookup      = 84
+	procVolCreateXML    = 93
+	procVolDelete       = 94
+	procVolLookup       = 95
+	procVolLookupByPath = 97
+	procVolGetInfo      = 98
+	procVolGetXMLDesc   = 99
+	procVolGetPath      = 100
+	procVolUpload       = 208
+	procGetState        = 212
+	procUndefineFlags   = 231
+	procSetMetadata     = 264
+	procListAllDomains  = 273
+	procAddresses       = 353
 )
 
 const (

@@ -62,6 +62,57 @@ func TestRealLibvirt(t *testing.T) {
 	}
 }
 
+// Promise (data): Deleting a KVM instance keeps a disk that another domain uses.
+func TestRealLibvirtKeepsWhatOthersNeed(t *testing.T) {
+	t.Parallel()
+	_, socket := cloudtest.Libvirtd(t)
+	c, ctx := open(t, "", fleet.Cloud{Name: "kvm", Libvirt: "test:///default", Socket: socket}).All()[0], t.Context()
+	conn, _, err := c.driver.(*libvirt).find(ctx, list(t, c)[0].ID)
+	must(t, err)
+	pool, err := conn.call(ctx, procPoolLookup, "default-pool")
+	must(t, err)
+	create := func(name, more string) {
+		_, err = conn.call(ctx, procVolCreateXML, pool.rest, fmt.Sprintf(volumeXML, name, 1<<20, "qcow2", more), 0)
+		must(t, err)
+	}
+	create("base.qcow2", "")
+	const other = `<domain type="test"><name>%s</name><memory>1024</memory><os><type>hvm</type></os><devices>%s</devices></domain>`
+	for name, disk := range map[string]string{
+		"alone":   "",
+		"by-path": `<disk type="file"><source file="/default-pool/by-path.qcow2"/><target dev="vda"/></disk>`,
+		"by-name": `<disk type="volume"><source pool="default-pool" volume="by-name.qcow2"/><target dev="vda"/></disk>`,
+		"backing": `<disk type="file"><source file="/default-pool/clone.qcow2"/><target dev="vda"/></disk>`,
+	} {
+		id, err := c.Create(ctx, Request{Name: name, Image: "default-pool/base.qcow2", Size: "1c-1g"})
+		must(t, err)
+		in, err := c.Get(ctx, id)
+		must(t, err)
+		path := in.Parts[0].Name
+		file := strings.TrimPrefix(path, "/default-pool/")
+		if name == "backing" {
+			create("clone.qcow2", "<backingStore><path>"+path+"</path></backingStore>")
+		}
+		_, err = conn.call(ctx, procDefineXML, fmt.Sprintf(other, "beside-"+name, strings.ReplaceAll(disk, name+".qcow2", file)))
+		must(t, err)
+		parts, err := c.Deleting(ctx, in)
+		must(t, err)
+		must(t, c.Do(ctx, Delete, id))
+		_, _, err = findVolume(ctx, conn, "default-pool", file)
+		if want := disk != ""; parts[0].Kept != want || (err == nil) != want {
+			t.Errorf("%s: planned %+v; afterwards: %v", name, parts, err)
+		}
+	}
+
+	const procCreateXML = 10
+	x, err := conn.call(ctx, procCreateXML, fmt.Sprintf(other, "transient", ""), 0)
+	must(t, err)
+	for id, want := range map[string]bool{x.domain().id(): true, list(t, c)[0].ID: false} {
+		if loss, err := c.Stopping(ctx, Instance{ID: id}); err != nil || loss.Deletes != want {
+			t.Errorf("stopping %s: %+v %v", id, loss, err)
+		}
+	}
+}
+
 func everything(t *testing.T) {
 	if os.Getenv("RINGSIDE_TEST_ALL") == "" {
 		t.Skip("needs RINGSIDE_TEST_ALL=1")

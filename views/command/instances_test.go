@@ -92,6 +92,18 @@ func TestInstanceDeletionSaysWhatGoes(t *testing.T) {
 	b.prints(t, "instances delete c --yes --reason x", ExitBlocked, "evidence")
 }
 
+func TestStopThatDestroys(t *testing.T) {
+	t.Parallel()
+	b := newBench(t)
+	cloudBench(t, b, cloud.Options{Name: "aws", Kind: cloud.EC2, Machines: []cloud.Machine{{Name: "member", Tags: map[string]string{"aws:autoscaling:groupName": "pool"}},
+		{Name: "cache", Size: "i4i.large"}, {Name: "scratch", Size: "m6gd.large"}, {Name: "plain", Size: "m6i.large"}}})
+	b.prints(t, "instances stop member --dry-run", ExitPlanned, "cannot be undone: its Auto Scaling group pool terminates")
+	b.prints(t, "instances stop cache scratch --dry-run", ExitPlanned, "local disks of i4i.large", "local disks of m6gd.large")
+	b.prints(t, "instances stop member --yes", ExitUsage, "needs --reason")
+	b.prints(t, "instances stop member cache --yes --reason x", ExitDone)
+	b.prints(t, "instances stop plain --yes", ExitDone)
+}
+
 func TestInstanceThatIsASandbox(t *testing.T) {
 	t.Parallel()
 	b, _ := threeClouds(t)

@@ -80,6 +80,8 @@ func (c *Cloud) libvirt(proc int, a *args) ([]byte, *virError) {
 		return nil, nil
 	case 66: // authentication: none
 		return pack(1, 0), nil
+	case 97: // by path; the pool keeps no descriptions
+		return nil, &virError{50, "Storage volume not found"}
 	case 84, 93, 94, 95, 98, 100:
 		return c.storage(proc, a)
 	case 273: // list all domains; none is paused
