@@ -140,6 +140,10 @@ func readJUnit(t *tally, in *bufio.Reader) error {
 				if status == NotRun && strings.Contains(id, "DISABLED_") { // GoogleTest's way to skip
 					status = Skipped
 				}
+				if id == "" && status == Passed { // what pytest writes for the test that it was running
+					id, status = "a test without a name", Lost
+					t.note(x, "the run was interrupted")
+				}
 				x.ID, x.Status = name(id), Lost
 				_, x.Setup = setUp(id)
 				if s, _ := strconv.ParseFloat(strings.ReplaceAll(attribute(e, "time"), ",", ""), 64); s > 0 && !math.IsInf(s, 0) {

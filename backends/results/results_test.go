@@ -98,6 +98,7 @@ var cases = []struct {
 	{"junit", "\xef\xbb\xbf<testsuites><testsuite tests='2'><testsuite><testcase name='a' time='1,234.5'/></testsuite><testcase name='a'><skipped/></testcase></testsuite></testsuites>", Options{}, "green 2 reported, 1 passed, 1 skipped"},
 	{"junit latin-1 and colours", "<?xml version='1.0' encoding='ISO-8859-1'?><testsuite><testcase classname='c' name='caf\xe9'><failure>\x1b[31mred\x1b[0m\x00</failure><system-out>x</system-out></testcase></testsuite>", Options{}, "red 1 reported, 1 failed|c.café failed red"},
 	{"junit setup", "<testsuite><testcase classname='' name='setUpClass (t.B)'><error message='boom'/></testcase></testsuite>", Options{}, "red 0 reported; 1 setup failed|setUpClass (t.B) failed boom"},
+	{"junit interrupted", "<testsuite tests='1'><testcase classname='c' name='a'/><testcase time='0.000'/></testsuite>", Options{}, "red 2 reported, 1 passed, 1 lost|a test without a name lost the run was interrupted"},
 	{"junit fewer", "<testsuites tests='3'><testsuite tests='3'><testcase name='a'/></testsuite></testsuites>", Options{}, "red 1 reported, 1 passed|a suite claims 3 tests, but lists 1"},
 	{"junit hides a failure", "<testsuites errors='10'><testsuite failures='0' errors='10'><testcase name='a'/></testsuite></testsuites>", Options{}, "red 1 reported, 1 passed|a suite claims failures, but lists none"},
 	{"junit disabled", "<testsuite failures='0'><testcase name='DISABLED_a' status='notrun'/></testsuite>", Options{}, "red 1 reported, 1 skipped|no tests ran"},
