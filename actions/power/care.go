@@ -13,16 +13,16 @@ import (
 	"ringside/backends/fleet"
 )
 
-// savedEvents is the number of event log entries saved with the run that clears the log.
-const savedEvents = 500
-
 // clearEvents saves and then clears event logs.
 var clearEvents = act{
 	verb: "clear-sel", title: "Clear event logs", does: "clear the event log of", blind: true,
-	help: "Clear the system event logs of hosts, in waves. The newest 500 entries are saved with the run.",
+	help:  "Clear the system event logs of hosts, in waves. All entries are first saved with the run.",
+	limit: func(params) time.Duration { return bmc.ClearLimit },
 	read: func(ctx context.Context, j *job) error {
 		list, err := j.Events(ctx, 1)
-		j.seen.Empty = len(list) == 0
+		if j.seen.Empty = len(list) == 0; !j.seen.Empty {
+			j.seen.Newest = fingerprint(list[0])
+		}
 		return err
 	},
 	same: func(s seen, _ params) string {
@@ -32,8 +32,8 @@ var clearEvents = act{
 		return ""
 	},
 	done: func(ctx context.Context, j *job) (bool, error) {
-		if j.sent.IsZero() {
-			return false, nil
+		if j.cleared || j.sent.IsZero() {
+			return j.cleared, nil
 		}
 		list, err := j.Events(ctx, 2)
 		if err != nil {
@@ -42,29 +42,48 @@ var clearEvents = act{
 		return len(list) < 2, actions.Observed("entries remain") // many BMCs add an entry when the log is cleared
 	},
 	do: func(ctx context.Context, j *job) error {
-		list, err := j.Events(ctx, savedEvents)
-		if err != nil {
-			return actions.NothingDone(err)
-		}
-		lines := make([]string, len(list))
-		for i, e := range list {
-			at := "clock not set"
-			if !e.At.IsZero() {
-				at = e.At.Format(time.RFC3339)
+		saved := -1
+		err := j.ClearEvents(ctx, func(list []bmc.Event) error {
+			// After a resume, saving a cleared log would replace the entries that were saved.
+			j.cleared = saved < 0 && j.seen.Newest != "" && !slices.ContainsFunc(list, func(e bmc.Event) bool { return fingerprint(e) == j.seen.Newest })
+			if j.cleared {
+				return errors.New("already cleared")
 			}
-			lines[i] = strings.Join([]string{at, string(e.Severity), e.Sensor, e.Text}, "  ")
-		}
-		if err := j.pr.SaveLog(lines); err != nil {
-			return actions.NothingDone(fmt.Errorf("cannot save its entries: %w", err))
-		}
-		if err := j.ClearEvents(ctx); err != nil {
+			if err := j.pr.SaveLog(eventLines(list)); err != nil {
+				return fmt.Errorf("cannot save its entries: %w", err)
+			}
+			saved = len(list)
+			return nil
+		})
+		switch {
+		case j.cleared:
+			j.pr.Log("already cleared since the plan was made: nothing sent")
+			return nil
+		case err != nil && saved < 0:
+			return actions.NothingDone(err)
+		case err != nil:
 			return err
 		}
 		j.sent = time.Now()
-		j.pr.Log("requested: clear the event log; %s saved with this run", fleet.Count(len(list), "entry"))
+		j.pr.Log("requested: clear the event log; %s saved with this run", fleet.Count(saved, "entry"))
 		return nil
 	},
 	final: "the entries are deleted from the BMC",
+}
+
+// fingerprint tells an entry from a later one that reuses its ID.
+func fingerprint(e bmc.Event) string { return fmt.Sprint(e.ID, " ", e.At.Unix(), " ", e.Text) }
+
+func eventLines(list []bmc.Event) []string {
+	lines := make([]string, len(list))
+	for i, e := range list {
+		at := "clock not set"
+		if !e.At.IsZero() {
+			at = e.At.Format(time.RFC3339)
+		}
+		lines[i] = strings.Join([]string{at, string(e.Severity), e.Sensor, e.Text}, "  ")
+	}
+	return lines
 }
 
 // policies lists what a host can do when power returns after an outage.

@@ -24,6 +24,8 @@ type job struct {
 	last bmc.Power        // result of the last check
 	dark bool             // the host was seen off, or its BMC was unreachable, after the request
 	lit  bool             // requested state of the light
+
+	cleared bool // the event log was cleared after the plan was made
 }
 
 // begin runs Do or Undo, and wraps errors that changed nothing in NothingDone.

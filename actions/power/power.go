@@ -30,7 +30,7 @@ type Controller interface {
 	Identify(ctx context.Context, on bool) error
 	RestartBMC(ctx context.Context) error
 	Events(ctx context.Context, most int) ([]bmc.Event, error)
-	ClearEvents(ctx context.Context) error
+	ClearEvents(ctx context.Context, save func([]bmc.Event) error) error
 	Policy(ctx context.Context) (bmc.Policy, error)
 	SetPolicy(ctx context.Context, p bmc.Policy) error
 }
@@ -94,7 +94,8 @@ type seen struct {
 	Boot   bmc.Boot   `json:"boot,omitzero"`
 	Light  bool       `json:"light,omitempty"`
 	Policy bmc.Policy `json:"policy,omitempty"`
-	Empty  bool       `json:"empty,omitempty"` // the event log is empty
+	Empty  bool       `json:"empty,omitempty"`  // the event log is empty
+	Newest string     `json:"newest,omitempty"` // the fingerprint of the log's newest entry
 	Start  bmc.Start  `json:"start,omitzero"`
 	Asked  bmc.Verb   `json:"asked,omitempty"` // the requested kind of restart
 	Ways   []bmc.Way  `json:"ways,omitempty"`  // restart methods, tried in order

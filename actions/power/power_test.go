@@ -597,3 +597,15 @@ func BenchmarkBook(b *testing.B) {
 		}
 	}
 }
+
+func TestAClearedLogIsNotSavedOrClearedAgain(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, t.TempDir(), 1, bmc.On)
+	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "fan 3 stopped"}, {ID: "1", Text: "fan 2 stopped"}}})
+	plan := r.build(t, "clear-sel", nil, r.hosts()...)
+	r.bmcs["sw001"].write(state{Power: bmc.On, Events: []bmc.Event{{ID: "2", Text: "door opened"}, {ID: "1", Text: "log cleared"}}})
+	rec, err := r.env.Ledger.Run(t.Context(), r.run(t, plan).ID)
+	if err != nil || rec.Status != actions.Succeeded || r.sent("sw001") != "" || len(rec.Steps[0].Log) > 0 {
+		t.Errorf("%+v, sent %q: %v", rec, r.sent("sw001"), err)
+	}
+}

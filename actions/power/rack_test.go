@@ -238,7 +238,10 @@ func (b *board) RestartBMC(context.Context) error {
 	return b.asked("restart BMC", func(s *state) { s.Away = 2 })
 }
 
-func (b *board) ClearEvents(context.Context) error {
+func (b *board) ClearEvents(_ context.Context, save func([]bmc.Event) error) error {
+	if err := save(b.read().Events); err != nil {
+		return err
+	}
 	return b.asked("clear log", func(s *state) { s.Events = s.Events[:1] })
 }
 

@@ -29,11 +29,6 @@ func (c *Controller) RestartBMC(ctx context.Context) error {
 	})
 }
 
-// ClearEvents empties the event log that Events reads.
-func (c *Controller) ClearEvents(ctx context.Context) error {
-	return c.call(ctx, "clear event log", actLimit, func(ctx context.Context, d driver) error { return d.clearEvents(ctx) })
-}
-
 // Policy reads the power restore policy.
 func (c *Controller) Policy(ctx context.Context) (p Policy, err error) {
 	err = c.call(ctx, "read power restore policy", actLimit, func(ctx context.Context, d driver) (err error) {

@@ -24,9 +24,10 @@ type driver interface {
 	events(ctx context.Context, most int) ([]Event, error)
 	identify(ctx context.Context, on bool) error
 	info(ctx context.Context) (Info, error)
+	identity(ctx context.Context) (Identity, error)
 
 	restartBMC(ctx context.Context) error
-	clearEvents(ctx context.Context) error
+	clearEvents(ctx context.Context, save func([]Event) error) error
 	policy(ctx context.Context) (Policy, error)
 	setPolicy(ctx context.Context, p Policy) error
 	draw(ctx context.Context) (watts float64, err error)

@@ -138,7 +138,7 @@ func TestHabits(t *testing.T) {
 		}, boot(CDROM), NoDevice, `"BootSourceOverrideTarget":"CD/DVD"`},
 		{"legacy mode", func(f *fake) {
 			f.system(object{"Boot": object{"BootSourceOverrideTarget": "None", "BootSourceOverrideEnabled": "Disabled", "BootSourceOverrideMode": "Legacy"}})
-		}, boot(PXE), NoDevice, `{"Boot":{"BootSourceOverrideEnabled":"Once","BootSourceOverrideTarget":"Pxe"}}`},
+		}, boot(PXE), NoDevice, `"BootSourceOverrideMode":"Legacy"`},
 		{"a mode each time", func(f *fake) {
 			f.system(object{"Boot": object{"BootSourceOverrideTarget": "None", "BootSourceOverrideMode": "UEFI"}})
 			f.first = func(w http.ResponseWriter, r *http.Request) bool {

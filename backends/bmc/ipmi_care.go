@@ -15,18 +15,6 @@ func (d *ipmi) restartBMC(ctx context.Context) error {
 	return d.change(ctx, func(ctx context.Context, c *client.Client) error { return c.ColdReset(ctx) })
 }
 
-// clearEvents reserves the log first (section 31.9), so that the BMC refuses to clear it if
-// a new entry arrives, and no unread entry is lost.
-func (d *ipmi) clearEvents(ctx context.Context) error {
-	return d.read(ctx, func(ctx context.Context, c *client.Client) error {
-		r, err := c.ReserveSEL(ctx)
-		if err == nil {
-			_, err = c.ClearSEL(ctx, r.ReservationID)
-		}
-		return err
-	})
-}
-
 // ipmiPolicies maps policies to their values in section 28.8.
 var ipmiPolicies = map[Policy]chassis.PowerRestorePolicy{StayOff: chassis.PowerRestorePolicyAlwaysOff,
 	AsBefore: chassis.PowerRestorePolicyPrevious, StartUp: chassis.PowerRestorePolicyAlwaysOn}

@@ -133,9 +133,7 @@ func (c *sdrCache) add(sdr *types.SDR) {
 func (c *sdrCache) put(r sensorRecord) {
 	r.owner, r.lun = r.key.owner.OwnerID(), r.key.owner.LUN()
 	c.names[r.key] = r.name
-	if r.owner == types.BMC_SA { // other sensors need bridging, which a BMC may not support
-		c.sensors = append(c.sensors, r)
-	}
+	c.sensors = append(c.sensors, r)
 }
 
 func sensorName(b []byte) string {

@@ -45,7 +45,8 @@ func (d *ipmi) events(ctx context.Context, most int) ([]Event, error) {
 		start = last.RecordID - uint16(most) + 1
 	}
 	chain, err := d.chain(ctx, start)
-	if err != nil && start != firstEntry && answered(err, types.CodeRequestedDataNotPresent, types.CodeParameterOutOfRange, types.CodeRequestDataFieldInvalid) {
+	gaps := err == nil && len(chain) < most || answered(err, types.CodeRequestedDataNotPresent, types.CodeParameterOutOfRange, types.CodeRequestDataFieldInvalid)
+	if gaps && start != firstEntry {
 		chain, err = d.chain(ctx, firstEntry)
 	}
 	if err != nil {
@@ -75,11 +76,11 @@ func (d *ipmi) chain(ctx context.Context, id uint16) ([]selEntry, error) {
 		}
 		out = append(out, e)
 		if next == lastEntry || next == id {
-			break
+			return out, nil
 		}
 		id = next
 	}
-	return out, nil
+	return nil, &reason{trouble: Other, why: fmt.Sprintf("the event log does not end after %d entries", maxEntries)}
 }
 
 // selEntry is an entry of the event log. If it cannot be parsed, SEL holds only its ID.

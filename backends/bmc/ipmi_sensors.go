@@ -35,6 +35,9 @@ func (d *ipmi) sensors(ctx context.Context) ([]Sensor, error) {
 }
 
 func (d *ipmi) sensor(ctx context.Context, r sensorRecord) (Sensor, error) {
+	if r.owner != types.BMC_SA { // it needs bridging, which a BMC may not support
+		return Sensor{Name: r.name, Kind: r.kind(), State: "not read: on another controller", Absent: true}, nil
+	}
 	var got *sensor.GetSensorReadingResponse
 	err := d.read(ctx, func(ctx context.Context, c *client.Client) (err error) {
 		var to client.CommandContext

@@ -194,7 +194,7 @@ func TestFacts(t *testing.T) {
 func TestCare(t *testing.T) {
 	t.Parallel()
 	each(t, fast, func(t *testing.T, c *Controller, b *lab.BMC) {
-		must(t, c.ClearEvents(soon(t)))
+		must(t, c.ClearEvents(soon(t), func([]Event) error { return nil }))
 		if list, err := c.Events(soon(t), 10); err != nil || len(list) != 1 { // the "log cleared" entry
 			t.Errorf("%+v %v", list, err)
 		}

@@ -101,25 +101,24 @@ func (d *redfish) setBoot(ctx context.Context, b Boot) error {
 	if target != "" {
 		boot["BootSourceOverrideTarget"] = target
 	}
-	mode := map[bool]string{true: "UEFI", false: "Legacy"}[b.EFI]
-	if b.Device != NoDevice && b.EFIKnown && now.Mode != "" && now.Mode != mode {
-		boot["BootSourceOverrideMode"] = mode
+	if now.Mode != "" { // even if it is unchanged: some BMCs reset a mode that is left out
+		boot["BootSourceOverrideMode"] = now.Mode
+		if b.Device != NoDevice && b.EFIKnown {
+			boot["BootSourceOverrideMode"] = map[bool]string{true: "UEFI", false: "Legacy"}[b.EFI]
+		}
 	}
 	err = d.change(ctx, path, etag, map[string]any{"Boot": boot})
-	if troubleOf(err) != Rejected {
-		return err
+	// Some BMCs treat the mode as a BIOS setting and reject the whole request; others reject
+	// "None" as a target. The caller reads back what was stored.
+	optional := []string{"BootSourceOverrideMode"}
+	if b.Device == NoDevice {
+		optional = append(optional, "BootSourceOverrideTarget")
 	}
-	// Some BMCs treat the mode as a BIOS setting and reject the whole request; others always
-	// require it. The caller reads back what was stored.
-	switch _, tried := boot["BootSourceOverrideMode"]; {
-	case tried:
-		delete(boot, "BootSourceOverrideMode")
-	case b.Device == NoDevice:
-		delete(boot, "BootSourceOverrideTarget")
-	case now.Mode != "":
-		boot["BootSourceOverrideMode"] = now.Mode
-	default:
-		return err
+	for _, key := range optional {
+		if _, sent := boot[key]; sent && troubleOf(err) == Rejected {
+			delete(boot, key)
+			err = d.change(ctx, path, etag, map[string]any{"Boot": boot})
+		}
 	}
-	return d.change(ctx, path, etag, map[string]any{"Boot": boot})
+	return err
 }

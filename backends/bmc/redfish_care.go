@@ -47,16 +47,6 @@ func (d *redfish) restartBMC(ctx context.Context) error {
 	return &reason{trouble: Unsupported, why: "this BMC cannot be restarted over Redfish"}
 }
 
-func (d *redfish) clearEvents(ctx context.Context) error {
-	return d.log(ctx, func(log *logService) error {
-		if log.Actions.Clear.Target == "" {
-			return &reason{trouble: Unsupported, why: "this BMC does not support clearing its event log"}
-		}
-		_, err := d.ask(ctx, request{method: http.MethodPost, path: log.Actions.Clear.Target, body: struct{}{}}, nil)
-		return err
-	})
-}
-
 // redfishPolicies maps policies to values of PowerRestorePolicy and of HPE's PowerAutoOn.
 var redfishPolicies = map[Policy][2]string{StayOff: {"AlwaysOff", "RemainOff"}, AsBefore: {"LastState", "Restore"}, StartUp: {"AlwaysOn", "PowerOn"}}
 

@@ -57,8 +57,35 @@ func (d *redfish) members(ctx context.Context, links []link, all link) ([]string
 		return out, nil
 	}
 	var c collection
-	_, err := d.part(ctx, all.ID, &c)
+	found, err := d.part(ctx, all.ID, &c)
+	if found {
+		err = d.rest(ctx, &c)
+	}
 	return c.links(), err
+}
+
+// maxPages limits how much of a collection is read. Some BMCs return a log oldest first, 50
+// entries per page.
+const maxPages = 400
+
+var errEndless = &reason{trouble: Other, why: "the list is incomplete: the BMC's pages do not end"}
+
+// rest adds the members on a collection's remaining pages.
+func (d *redfish) rest(ctx context.Context, c *collection) error {
+	for seen := map[string]bool{}; c.Next != ""; {
+		if seen[c.Next] || len(seen) == maxPages {
+			return errEndless
+		}
+		seen[c.Next] = true
+		var page collection
+		if _, err := d.get(ctx, c.Next, &page); err != nil {
+			return err
+		}
+		if c.Members, c.Next = append(c.Members, page.Members...), page.Next; len(page.Members) == 0 {
+			break
+		}
+	}
+	return nil
 }
 
 // identify sets the light on the system or else its chassis, using LocationIndicatorActive

@@ -13,10 +13,6 @@ import (
 	"ringside/backends/fleet/sorts"
 )
 
-// maxLogPages limits how much of a log is read. Some BMCs return it oldest first, 50 entries
-// per page.
-const maxLogPages = 40
-
 // hardwareLogs lists the names of hardware event logs, best first: Dell, Lenovo, Cisco and
 // AMI; Fujitsu; HPE; Supermicro; OpenBMC; Lenovo.
 var hardwareLogs = []string{"sel", "systemeventlog", "iml", "log1", "eventlog", "standardlog", "platformlog", "event", "log"}
@@ -144,10 +140,16 @@ func (d *redfish) logs(ctx context.Context, services []link) ([]string, error) {
 	return out, nil
 }
 
+var errLostEntry = &reason{trouble: Other, why: "the BMC lists an event that cannot be read"}
+
 // entries pages through a log and returns the inline entries, plus links to the rest. It
 // stops early if the log is ordered newest first.
 func (d *redfish) entries(ctx context.Context, next string, most int) (out []Event, links []string, err error) {
-	for page := 0; next != "" && page < maxLogPages; page++ {
+	for seen := map[string]bool{}; next != ""; {
+		if seen[next] || len(seen) == maxPages {
+			return nil, nil, errEndless
+		}
+		seen[next] = true
 		var c collection
 		if _, err := d.get(ctx, next, &c); err != nil {
 			return nil, nil, err
@@ -159,9 +161,11 @@ func (d *redfish) entries(ctx context.Context, next string, most int) (out []Eve
 				out = append(out, e.event())
 			} else if decode(m, &l) == nil && l.ID != "" {
 				links = append(links, l.ID)
+			} else if most == everyEvent {
+				return nil, nil, errLostEntry
 			}
 		}
-		if n := len(out); n >= most && n > 1 && out[0].At.After(out[n-1].At) {
+		if n := len(out); len(c.Members) == 0 || n >= most && n > 1 && !out[n-1].At.IsZero() && out[0].At.After(out[n-1].At) {
 			break
 		}
 		next = c.Next
@@ -183,7 +187,8 @@ func (d *redfish) newest(ctx context.Context, path string, most int) ([]Event, e
 		if _, err := d.part(ctx, links[n-1], &last); err != nil {
 			return nil, err
 		}
-		if first.event().At.After(last.event().At) {
+		ends := []Event{last.event(), first.event()}
+		if newestFirst(ends); ends[0].ID != last.event().ID {
 			links = links[:most]
 		} else {
 			links = links[n-most:]
@@ -195,15 +200,26 @@ func (d *redfish) newest(ctx context.Context, path string, most int) ([]Event, e
 			return nil, err
 		} else if found {
 			out = append(out, e.event())
+		} else if most == everyEvent {
+			return nil, errLostEntry
 		}
 	}
 	newestFirst(out)
 	return out[:min(len(out), most)], nil
 }
 
-// newestFirst sorts by time, breaking ties by ID. Higher IDs are newer.
+// newestFirst sorts by time, breaking ties by ID. Higher IDs are newer, so an entry without a
+// time counts as being as old as the one before it.
 func newestFirst(events []Event) {
-	sorts.Stable(events, func(a, b Event) int {
-		return cmp.Or(b.At.Compare(a.At), len(b.ID)-len(a.ID), strings.Compare(b.ID, a.ID))
-	})
+	byID := func(a, b Event) int { return cmp.Or(len(a.ID)-len(b.ID), strings.Compare(a.ID, b.ID)) }
+	sorts.Stable(events, byID)
+	var last time.Time
+	guessed := map[string]time.Time{}
+	for _, e := range events {
+		if last = cmp.Or(e.At, last); e.At.IsZero() {
+			guessed[e.ID] = last
+		}
+	}
+	at := func(e Event) time.Time { return cmp.Or(e.At, guessed[e.ID]) }
+	sorts.Stable(events, func(a, b Event) int { return cmp.Or(at(b).Compare(at(a)), byID(b, a)) })
 }

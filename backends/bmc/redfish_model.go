@@ -69,6 +69,7 @@ type bootOverride struct {
 
 type computerSystem struct {
 	Storage      link     `json:"Storage"`
+	Ports        link     `json:"EthernetInterfaces"`
 	ETag         string   `json:"@odata.etag"`
 	ID           string   `json:"Id"`
 	SystemType   string   `json:"SystemType"`

@@ -183,6 +183,9 @@ func (d *redfish) sensorCollection(ctx context.Context, path string, out []Senso
 			return out, err
 		}
 	}
+	if err := d.rest(ctx, &c); err != nil {
+		return out, err
+	}
 	if len(c.Members) <= len(out) {
 		return out, nil
 	}
@@ -209,6 +212,9 @@ func (d *redfish) sensorCollection(ctx context.Context, path string, out []Senso
 		if s := r.sensor(kind, unit, r.Reading); !known[strings.ToLower(s.Kind+" "+s.Name)] {
 			out = append(out, s)
 		}
+	}
+	if len(c.Members) > maxSensors {
+		return out, &reason{trouble: Other, why: fmt.Sprintf("the list is incomplete: only %d of a chassis's %d sensors were read", maxSensors, len(c.Members))}
 	}
 	return out, nil
 }

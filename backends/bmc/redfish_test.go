@@ -405,3 +405,32 @@ func TestRedfishSensorsThatAreAbsent(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestRedfishSensorsOnSeveralPages(t *testing.T) {
+	f := newFake(t, true)
+	f.system(object{"Links": object{"Chassis": []any{object{"@odata.id": "/c"}}}})
+	f.with(func() {
+		f.tree["/c"] = object{"Sensors": object{"@odata.id": "/s"}}
+		f.tree["/s"] = object{"Members": []any{object{"@odata.id": "/s/a"}}, "Members@odata.nextLink": "/more"}
+		f.tree["/more"] = object{"Members": []any{object{"@odata.id": "/s/b"}}}
+		f.tree["/s/a"], f.tree["/s/b"] = object{"Name": "a", "Reading": 1}, object{"Name": "b", "Reading": 2}
+	})
+	if got, err := f.controller(t).Sensors(soon(t)); err != nil || len(got) != 2 {
+		t.Errorf("%+v, %v", got, err)
+	}
+	f.with(func() { delete(f.tree, "/more") })
+	if got, err := f.controller(t).Sensors(soon(t)); err == nil {
+		t.Errorf("a missing page is not reported: %+v", got)
+	}
+}
+
+func TestASensorOfAnotherControllerIsListed(t *testing.T) {
+	cache := &sdrCache{names: map[sensorKey]string{}}
+	cache.put(sensorRecord{key: sensorKey{0x2c, 1}, name: "CPU"})
+	if len(cache.sensors) != 1 {
+		t.Fatal("it was dropped")
+	}
+	if s, err := new(ipmi).sensor(t.Context(), cache.sensors[0]); err != nil || s.Name != "CPU" || !s.Absent || s.State == "" {
+		t.Errorf("%+v, %v", s, err)
+	}
+}

@@ -1,0 +1,62 @@
+package bmc
+
+import (
+	"context"
+	"errors"
+
+	"github.com/bougou/go-ipmi/pkg/client"
+	"github.com/bougou/go-ipmi/pkg/types"
+
+	"ringside/backends/fleet"
+)
+
+// Identity is what a BMC reports about the machine that it controls. Either part may be missing.
+type Identity struct {
+	UUID string
+	MACs []string // of the host's own ports, not the BMC's; Redfish only
+}
+
+// maxPorts limits how many network ports are read.
+const maxPorts = 32
+
+// Identity reads which machine the BMC controls.
+func (c *Controller) Identity(ctx context.Context) (id Identity, err error) {
+	err = c.call(ctx, "read identity", actLimit, func(ctx context.Context, d driver) (err error) {
+		id, err = d.identity(ctx)
+		return err
+	})
+	return id, err
+}
+
+func (d *ipmi) identity(ctx context.Context) (Identity, error) {
+	var info Info
+	err := d.read(ctx, func(ctx context.Context, c *client.Client) error { return guid(ctx, c, &info) })
+	if errors.As(err, new(*types.ResponseError)) { // the command is optional
+		err = nil
+	}
+	return Identity{UUID: info.GUID}, err
+}
+
+func (d *redfish) identity(ctx context.Context) (Identity, error) {
+	s, err := d.system(ctx)
+	if err != nil {
+		return Identity{}, err
+	}
+	id := Identity{UUID: fleet.Clean(s.UUID)}
+	ports, err := d.members(ctx, nil, s.Ports)
+	if err != nil {
+		return id, err
+	}
+	for _, p := range ports[:min(len(ports), maxPorts)] {
+		var port struct{ MACAddress, PermanentMACAddress string }
+		if _, err := d.part(ctx, p, &port); err != nil {
+			return id, err
+		}
+		for _, mac := range []string{port.MACAddress, port.PermanentMACAddress} {
+			if mac != "" {
+				id.MACs = append(id.MACs, fleet.Clean(mac))
+			}
+		}
+	}
+	return id, nil
+}
