@@ -35,6 +35,7 @@ var unbounded = map[string]struct {
 		"backends/build/book.go",                           // the results of each build
 		"backends/build/scratch.go",                        // what to clean up after a build
 		"backends/install/book.go",                         // the progress of each install
+		"backends/install/late.go",                         // reports that came after the time limit
 		"backends/install/serve/http.go",                   // which boots have received their secrets
 		"backends/ssh/change/book.go",                      // each host's last report on a change
 		"backends/ssh/config.go",                           // cached "ssh -G" output

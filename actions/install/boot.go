@@ -53,6 +53,9 @@ func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool)
 		why, _, _ := strings.Cut(held[0].Text, "; skip it") // that advice is for a plan
 		return stuck{"not started", why}
 	}
+	if err := j.stillConfigured(ctx); err != nil {
+		return err
+	}
 	switch {
 	case j.Released:
 		return nil
@@ -62,9 +65,17 @@ func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool)
 		return nil
 	}
 	events, _ := logs.Of(j.Name, j.Tried) // unreadable logs are reported by follow
-	finished := j.profile.Reported(install.Record{}, events) != nil || on && answers(ctx, j.shell, callLimit)
-	if !finished || ctx.Err() != nil {
+	server := absent
+	if on {
+		server = knock(ctx, j.shell, callLimit)
+	}
+	switch finished := server == present || j.profile.Reported(install.Record{}, events) != nil; {
+	case ctx.Err() != nil:
 		return ctx.Err()
+	case !finished && server == unknown:
+		return stuck{"not erased again", "it is on and SSH does not reach it, so its last install may have finished"}
+	case !finished:
+		return nil
 	}
 	j.record.Used = true
 	return stuck{"not erased again", "its last install seems to have finished while it waited"}
@@ -92,6 +103,11 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	if err := j.stillAllowed(ctx, logs, f.Power != bmc.Off); err != nil {
 		return err
 	}
+	if err := j.sameMachine(ctx); errors.As(err, new(stuck)) {
+		return err
+	} else if err != nil {
+		return failed(err)
+	}
 	if f.Power != bmc.Off {
 		if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
 			return failed(err)
@@ -99,6 +115,7 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	}
 	logs.Forget(j.Name)
 	r.Began, r.Since, r.Armed, r.Earlier = j.env.Now(), j.env.Now(), true, nil
+	r.Machine, r.Unlit = logs.Machine(j.Name), true
 	if err := j.save(); err != nil {
 		return err
 	}
@@ -109,10 +126,18 @@ func (j *job) powerOn(ctx context.Context, logs *install.Evidence) error {
 	if err == nil && kept.Device != bmc.PXE {
 		err = errors.New("its BMC accepted network boot, but did not save it")
 	}
-	if err = cmp.Or(err, ctx.Err()); err == nil {
-		err = j.power(ctx, bmc.TurnOn, bmc.On)
+	if err == nil && kept.EFIKnown && kept.EFI == j.profile.Legacy {
+		err = errors.New("its BMC keeps another boot mode than the profile's: change the mode in its firmware, or legacy: in the profile")
 	}
-	if err != nil {
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return failed(err)
+	}
+	r.Unlit = false
+	if err := j.save(); err != nil {
+		return err
+	}
+	if err := j.power(ctx, bmc.TurnOn, bmc.On); err != nil {
+		r.Unlit = true
 		return failed(err)
 	}
 	r.Saw(j.env.Now(), "powered on")
@@ -154,12 +179,19 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	r := &j.record
 	early := sync.OnceFunc(func() { _ = j.pxeOff(ctx) }) // retried at the end, where errors are checked
 	login := &login{shell: j.shell}
+	judged := r.Judged
 	watching := j.env.Now() // after a resume, the evidence may be older than any timeout
 	for pause := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
 		now := j.env.Now() // taken before reading the logs, so that no event before the deadline is missed
 		events, unread := logs.Of(j.Name, r.Began)
-		if j.console.note(r); j.profile.Advance(r, events) {
-			return j.stopLoop(ctx)
+		j.console.note(r)
+		j.profile.Advance(r, events)
+		if request, loops := j.profile.Loops(events, judged, now); loops {
+			if j.booting(ctx) {
+				r.Saw(request.At, "%s", request)
+				return j.stopLoop(ctx)
+			}
+			judged = request.At.Add(time.Nanosecond)
 		}
 		if r.Stage > install.Answers {
 			j.endTurn()
@@ -186,13 +218,21 @@ func (j *job) follow(ctx context.Context, logs *install.Evidence) error {
 	}
 }
 
+// booting checks the present before the logs may cut a host's power: the BMC must control this
+// very machine, and no system may answer on it.
+func (j *job) booting(ctx context.Context) bool {
+	return knock(ctx, j.shell, 3*time.Second) != present && !errors.As(j.sameMachine(ctx), new(stuck)) && ctx.Err() == nil
+}
+
 // stopLoop cuts the power before the installer can erase the disks again.
 func (j *job) stopLoop(ctx context.Context) error {
-	j.record.Stage, j.record.Used = install.Installed, false
+	j.record.Stage = install.Installed
 	s := stuck{"it did not boot from its disk", "it started to reinstall itself, so Ringside powered it off: put its disk first in the boot order"}
 	if err := j.power(ctx, bmc.ForceOff, bmc.Off); err != nil {
 		s.cause = "it is reinstalling itself and could not be powered off: " + fleet.Short(err)
+		return s
 	}
+	j.record.Used = false // its system has never started
 	return s
 }
 

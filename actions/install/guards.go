@@ -1,6 +1,7 @@
 package install
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -46,7 +47,7 @@ func Guards(set func() *Set) []actions.Guard {
 				out = append(out, refuse("history-unread", e.Name, "cannot read its install history: "+fleet.Reason(err)))
 				continue
 			}
-			if waiting := r.Run == e.After || r.Run == p.ID && r.Stage == install.Power && !r.Aside; !e.Boot || !waiting {
+			if !p.erases(e, &r) {
 				continue
 			}
 			erased = append(erased, e.Name)
@@ -76,7 +77,7 @@ func Guards(set func() *Set) []actions.Guard {
 			return actions.DoesNotApply
 		}
 		return actions.Found(out...).Or("network boot/none", "no unfinished install has set them to boot from the network", env.Now())
-	}}}
+	}}, identityGuard(set)}
 }
 
 func block(key, subject, text string) actions.Finding {
@@ -92,7 +93,7 @@ func refuse(key, subject, text string) actions.Finding {
 
 // doubt returns the reason a host may hold data, or "".
 func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
-	tried := !e.Tried.IsZero() && now.Sub(e.Tried) < ours
+	tried := !e.Tried.IsZero() && !e.Other && now.Sub(e.Tried) < ours
 	switch {
 	case e.Released:
 	case r.Used:
@@ -105,6 +106,8 @@ func doubt(h fleet.Host, e entry, r *install.Record, now time.Time) string {
 		return "it is not tagged " + NewTag
 	case e.On && !tried:
 		return "it is tagged " + NewTag + ", but powered on"
+	case e.Mute:
+		return "it is on and SSH does not reach it, so its last install may have finished"
 	}
 	return ""
 }
@@ -146,14 +149,25 @@ func inUse(env *actions.Env, hosts []string) (out []actions.Finding) {
 	return out
 }
 
-// answers reports whether an SSH server may run on a host. The login need not succeed, since a
-// new system has a new key.
-func answers(ctx context.Context, shell Shell, limit time.Duration) bool {
+// sshd is what is known about a host's SSH server.
+type sshd int
+
+const (
+	unknown sshd = iota // no answer came from the host itself
+	absent              // the host refused the connection
+	present             // the login need not succeed, since a new system has a new key
+)
+
+func knock(ctx context.Context, shell Shell, limit time.Duration) sshd {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	_, err := shell.Marker(ctx)
-	t := fleet.TroubleOf(err)
-	return t != ssh.Refused && t != ssh.Unreachable
+	switch _, err := shell.Marker(ctx); {
+	case err == nil, slices.Contains([]fleet.Trouble{ssh.UnknownKey, ssh.ChangedKey, ssh.Denied, ssh.Mute, ssh.Slow}, fleet.TroubleOf(err)):
+		return present
+	case fleet.TroubleOf(err) == ssh.Refused:
+		return absent
+	}
+	return unknown
 }
 
 // inspect rejects hosts whose install could not be tracked, and reads the state of the hosts
@@ -170,9 +184,14 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 		return nil, nil // the guard refuses the plan, which matters more than the errors below
 	}
 	findings := make([]actions.Finding, len(p.Hosts))
+	lists := map[string]install.Machines{}
 	for name, hosts := range byProfile {
 		profile, _ := s.Book.Profile(name) // already looked up by the plan
 		if err := Check(env.Fleet, profile, hosts); err != nil {
+			return nil, err
+		}
+		var err error
+		if lists[name], err = profile.ReadMachines(); err != nil {
 			return nil, err
 		}
 		if profile.Change == "" {
@@ -187,12 +206,23 @@ func (s *Set) inspect(ctx context.Context, env *actions.Env, p *params) ([]actio
 		if e := &p.Hosts[i]; e.Boot {
 			wg.Go("read "+e.Name, func() {
 				b, shell := s.Reach(e.Name)
-				if f, err := b.Status(ctx); err != nil {
-					findings[i] = actions.Finding{Guard: "power", Key: "unread", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off"}
-				} else {
+				h, _ := env.Fleet.Host(e.Name)
+				e.Identity.BMC = bmcOf(h)
+				f, err := b.Status(ctx)
+				if err == nil {
 					e.On = f.Power != bmc.Off
+					e.Identity, err = identify(ctx, b, h, lists[e.Profile])
 				}
-				e.Up = e.On && !e.Released && !e.Tried.IsZero() && answers(ctx, shell, 5*time.Second) // asked again, with more patience, at its turn
+				if err != nil {
+					findings[i] = actions.Finding{Guard: "power", Key: "unread", Level: actions.Warn, Subject: e.Name, Text: "its BMC cannot be read; it will be installed only if it turns out to be off, and to be the listed machine"}
+				}
+				r, _ := s.Book.Record(e.Name) // the guard reports an unreadable record
+				last := cmp.Or(r.Earlier, &r)
+				e.Other = !e.Tried.IsZero() && (last.Unlit || last.Stage == install.Power || !last.Describes(lists[e.Profile].IDs(e.Name)))
+				if e.On && !e.Released && !e.Tried.IsZero() {
+					server := knock(ctx, shell, 5*time.Second) // asked again, with more patience, at its turn
+					e.Up, e.Mute = server == present, server == unknown
+				}
 			})
 		}
 	}

@@ -34,6 +34,7 @@ func Follows(kind string) bool { return kind == RunID || kind == RetryID || kind
 // BMC is the part of a bmc.Controller that an install needs.
 type BMC interface {
 	Status(context.Context) (*bmc.Facts, error)
+	Identity(context.Context) (bmc.Identity, error)
 	Switch(context.Context, bmc.Verb) error
 	SetBoot(context.Context, bmc.Boot) (bmc.Boot, error)
 	Console(context.Context, bmc.Serial) error
@@ -50,6 +51,8 @@ type Set struct {
 	Book *install.Book
 	// Reach returns the clients for a host that has both a BMC and an SSH address.
 	Reach func(host string) (BMC, Shell)
+	// Current returns the configuration as it is now; it is nil if that cannot change.
+	Current func(context.Context) (*fleet.Fleet, error)
 	// Apply previews a change on one host and applies it.
 	Apply func(ctx context.Context, env *actions.Env, change string, h fleet.Host, progress actions.Progress) error
 	// Unverified returns the reason that Apply would refuse a change on any host, or "".
@@ -84,10 +87,19 @@ type entry struct {
 	Skips    string `json:"skips,omitempty"`    // the stage to skip
 	Lent     bool   `json:"lent,omitempty"`     // the host is still locked by the run that left it unfinished
 
+	Identity identity `json:"identity,omitzero"`
+
 	// What the previous install left behind.
-	Tried time.Time `json:"tried,omitzero"` // when it powered the host on
-	Up    bool      `json:"up,omitempty"`   // the host answers over SSH
-	Left  bool      `json:"left,omitempty"` // its run stopped following it, so it may have finished
+	Tried time.Time `json:"tried,omitzero"`  // when it powered the host on
+	Up    bool      `json:"up,omitempty"`    // the host answers over SSH
+	Left  bool      `json:"left,omitempty"`  // its run stopped following it, so it may have finished
+	Mute  bool      `json:"mute,omitempty"`  // it is unknown whether the host answers over SSH
+	Other bool      `json:"other,omitempty"` // nothing shows that it powered on this very machine
+}
+
+// erases reports whether the run has yet to boot a host from the network.
+func (p *params) erases(e entry, r *install.Record) bool {
+	return e.Boot && (r.Run == e.After || r.Run == p.ID && r.Stage == install.Power && !r.Aside)
 }
 
 func positive(text string) error {
@@ -281,7 +293,7 @@ func (s *Set) plan(env *actions.Env, p *params) (plan *actions.Plan, err error) 
 			kept = append(kept, e.Name)
 		}
 		if len(erased) > 0 && erased[len(erased)-1] == e.Name {
-			step.Final = "Ringside keeps no copy of the disks"
+			step.Final, step.Destroys, step.Requires = "Ringside keeps no copy of the disks", true, []actions.Precondition{j.notAnother()}
 		}
 		plan.Targets, plan.Steps = append(plan.Targets, step.Target), append(plan.Steps, step)
 	}

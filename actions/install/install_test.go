@@ -23,7 +23,7 @@ func bubble(t *testing.T, f func(*testing.T)) {
 func TestEachBrokenLinkIsNamed(t *testing.T) {
 	cases := [][2]string{
 		{"", "done: "}, {"colleague", "done: "}, {"lost", "done: "},
-		{"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC received the command, but"},
+		{"legacy", "power: its BMC keeps another boot mode"}, {"silent", "power: its BMC does not answer"}, {"bmc", "power: its BMC received the command, but"},
 		{"cable", "DHCP: no DHCP request arrived"}, {"dhcp", "DHCP: the DHCP server received its request, but offered no address: ignored"}, {"disk", "DHCP: it booted from its disk"},
 		{"bootfile", "kernel: it has an address, but loaded no boot file"}, {"kernel", "kernel: the server returned 404 for the kernel"},
 		{"vlan", "answer file: its address is in 10.9.0.0/24, but its rack is in 10.0.0.0/24"}, {"initrd", "answer file: its kernel panicked without a root"}, {"answer", "answer file: the server returned 404"},

@@ -173,7 +173,10 @@ func (j *job) adopt() (err error) {
 		if !r.Began.IsZero() {
 			earlier = new(j.saved)
 		}
-		*r = install.Record{Host: j.Name, Profile: j.Profile, Used: r.Used, Armed: r.Armed, Earlier: earlier}
+		*r = install.Record{Host: j.Name, Profile: j.Profile, Used: r.Used, Armed: r.Armed, Earlier: earlier, Machine: r.Machine}
+		if machines, err := j.profile.ReadMachines(); err == nil && r.Machine == nil { // an unreadable list is reported by boot
+			r.Machine = machines.IDs(j.Name)
+		}
 	case j.params.Kind == SkipID:
 		r.Skipped = append(slices.Clone(r.Skipped), r.Stage)
 		r.Reach(r.Stage+1, j.env.Now())

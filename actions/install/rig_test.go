@@ -44,6 +44,8 @@ type machine struct {
 	on, up      bool
 	device      bmc.Device
 	slow        time.Duration // to set the boot device, and to free the console
+	reports     *bmc.Identity // instead of its MAC address
+	exit        int           // of its tests
 	boots       int
 	changes     int
 	console     io.Writer
@@ -147,6 +149,18 @@ func (m *machine) Status(context.Context) (*bmc.Facts, error) {
 	return &bmc.Facts{Power: map[bool]bmc.Power{true: bmc.On, false: bmc.Off}[m.on]}, nil
 }
 
+func (m *machine) Identity(context.Context) (bmc.Identity, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.fault == "silent":
+		return bmc.Identity{}, &fleet.Error{Trouble: bmc.Silent}
+	case m.reports != nil:
+		return *m.reports, nil
+	}
+	return bmc.Identity{MACs: []string{m.mac()}}, nil
+}
+
 func (m *machine) SetBoot(_ context.Context, b bmc.Boot) (bmc.Boot, error) {
 	time.Sleep(m.slow)
 	m.mu.Lock()
@@ -154,7 +168,7 @@ func (m *machine) SetBoot(_ context.Context, b bmc.Boot) (bmc.Boot, error) {
 	if m.fault != "sticky" || m.device != bmc.PXE {
 		m.device = b.Device
 	}
-	return bmc.Boot{Device: m.device}, nil
+	return bmc.Boot{Device: m.device, EFIKnown: m.fault == "legacy"}, nil
 }
 
 func (m *machine) Switch(_ context.Context, v bmc.Verb) error {
@@ -236,6 +250,8 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
+	case m.fault == "jump":
+		return "", &fleet.Error{Trouble: ssh.Unreachable}
 	case !m.up, m.fault == "firewall":
 		return "", &fleet.Error{Trouble: ssh.Refused}
 	case m.fault == "mute":
@@ -250,7 +266,7 @@ func (m *machine) Marker(context.Context) (fleet.Marker, error) {
 	return fleet.Marker("environment=verification host=" + m.name), nil
 }
 
-// Run prints two results, five seconds apart, and always exits with code 0.
+// Run prints two results, five seconds apart.
 func (m *machine) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
 	io.WriteString(s.Stream, "1..2\nok 1\n")
 	retry.Rest(ctx, 5*time.Second, nil)
@@ -259,5 +275,5 @@ func (m *machine) Run(ctx context.Context, s ssh.Script) (ssh.Result, error) {
 	if m.fault != "tests" {
 		io.WriteString(s.Stream, "ok 2\n")
 	}
-	return ssh.Result{}, ctx.Err()
+	return ssh.Result{Code: m.exit}, ctx.Err()
 }

@@ -2,10 +2,12 @@ package install
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,7 +30,7 @@ const (
 type suite func(ctx context.Context, what string, out io.Writer) (note string, err error)
 
 // test runs the tests on the host, then the tests on this machine, and then the Swift
-// probes. The test counts determine the result; the exit code is only displayed.
+// probes. The test counts determine the result; the exit code matters only if it shows an interruption.
 func (j *job) test(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, j.profile.Limits[install.Tests])
 	defer cancel()
@@ -108,6 +110,15 @@ func exited(code int, stderr string) string {
 	return fmt.Sprint("exit code ", code)
 }
 
+// interrupted returns an error for the exit codes of a command that was stopped from outside:
+// by timeout(1), or by SIGHUP, SIGINT, SIGKILL or SIGTERM. Its results may look complete.
+func interrupted(code int) error {
+	if slices.Contains([]int{-1, 124, 129, 130, 137, 143}, code) {
+		return errors.New("the tests were interrupted")
+	}
+	return nil
+}
+
 func (j *job) testThere(ctx context.Context, command string, out io.Writer) (string, error) {
 	r, err := j.shell.Run(ctx, ssh.Script{Name: "command", Text: `eval "$1"`, Args: []string{command}, Limit: maxResults, Stream: out})
 	if r.Cut {
@@ -116,7 +127,7 @@ func (j *job) testThere(ctx context.Context, command string, out io.Writer) (str
 	if err != nil {
 		return "no exit code", err
 	}
-	return exited(r.Code, r.Stderr), nil
+	return exited(r.Code, r.Stderr), interrupted(r.Code)
 }
 
 func (j *job) testHere(ctx context.Context, command string, out io.Writer) (string, error) {
@@ -132,7 +143,7 @@ func (j *job) testHere(ctx context.Context, command string, out io.Writer) (stri
 	if err := c.Run(); c.ProcessState == nil {
 		return "not started", err
 	}
-	return exited(c.ProcessState.ExitCode(), stderr.String()), nil
+	return exited(c.ProcessState.ExitCode(), stderr.String()), interrupted(c.ProcessState.ExitCode())
 }
 
 // Probe is the outcome of one of Ringside's built-in checks.

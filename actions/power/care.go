@@ -68,6 +68,12 @@ var clearEvents = act{
 		j.pr.Log("requested: clear the event log; %s saved with this run", fleet.Count(saved, "entry"))
 		return nil
 	},
+	needs: func(j *job) actions.Precondition { // the rest of the proof is part of clearing: see ClearEvents
+		return actions.Precondition{Text: "its event log can be read", Holds: func(ctx context.Context) error {
+			_, err := j.Events(ctx, 1)
+			return err
+		}}
+	},
 	final: "the entries are deleted from the BMC",
 }
 

@@ -70,6 +70,7 @@ type act struct {
 	undone func(context.Context, *job) (bool, error)    // if nil, done is negated
 	keep   func(params) bool                            // whether these arguments rule out an undo; may be nil
 	final  string                                       // why it cannot be undone
+	needs  func(*job) actions.Precondition              // set if the action destroys something
 	once   bool                                         // restarts hosts, so it is never repeated
 	limit  func(params) time.Duration                   // step timeout; nil for the default
 	next   func(actions.RunRecord) (actions.Next, bool) // may be nil
@@ -191,6 +192,9 @@ func (a act) step(j *job) actions.Step {
 			now, err := j.Start(ctx)
 			return err == nil && now.Since(j.seen.Start), err
 		}
+	}
+	if a.needs != nil {
+		step.Destroys, step.Requires = true, []actions.Precondition{a.needs(j)}
 	}
 	if a.undone != nil {
 		step.Undone = func(ctx context.Context) (bool, error) { return a.undone(ctx, j) }

@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -33,12 +32,14 @@ type Book struct {
 	Profiles []*Profile
 
 	dir     string
+	fleet   string // see fleetKey
 	hosts   []fleet.Host
 	once    *poll.Source
 	changed chan struct{}
 
 	mu    sync.Mutex
-	cache map[string]cached
+	cache map[string]cached // by file
+	lists map[string]listed // likewise
 	last  *Facts
 	logs  map[string]*lateLogs // by profile
 }
@@ -51,7 +52,7 @@ type cached struct {
 
 // NewBook returns a Book for a fleet's installs. It does no I/O.
 func NewBook(f *fleet.Fleet, stateDir string) *Book {
-	b := &Book{hosts: f.Hosts, changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}, logs: map[string]*lateLogs{}}
+	b := &Book{fleet: fleetKey(f.File), lists: map[string]listed{}, hosts: f.Hosts, changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}, logs: map[string]*lateLogs{}}
 	if stateDir != "" {
 		b.dir = filepath.Join(stateDir, "installs")
 	}
@@ -110,9 +111,11 @@ func (b *Book) Facts() (*Facts, error) {
 	defer b.mu.Unlock()
 	records := map[string]*Record{}
 	for _, file := range files {
-		if host, ok := strings.CutSuffix(file.Name(), ".json"); ok {
-			if records[host], err = b.load(host); err != nil {
+		if host, ok := hostOf(file.Name()); ok {
+			if r, err := b.load(host); err != nil {
 				return nil, err
+			} else if r != nil {
+				records[host] = r
 			}
 		}
 	}
@@ -122,37 +125,35 @@ func (b *Book) Facts() (*Facts, error) {
 	return b.last, nil
 }
 
-func (b *Book) path(host string) string { return filepath.Join(b.dir, host+".json") }
-
-// load returns the record of a host. The caller holds b.mu.
+// load returns the record of a host, or nil. The caller holds b.mu.
 func (b *Book) load(host string) (*Record, error) {
-	r, err := b.stored(host)
-	if err != nil {
+	path, r, err := b.find(host)
+	if r == nil {
 		return nil, err
 	}
-	if late := b.late(*r); late != nil {
-		c := b.cache[host]
+	if late := b.late(path, *r); late != nil {
+		c := b.cache[path]
 		c.record, r = late, late
-		b.cache[host] = c
+		b.cache[path] = c
 	}
 	return r, nil
 }
 
-func (b *Book) stored(host string) (*Record, error) {
-	info, err := os.Stat(b.path(host))
+func (b *Book) stored(path, host string) (*Record, error) {
+	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return &Record{Host: host}, nil
+		return nil, nil
 	} else if err != nil {
 		return nil, err
 	}
-	c := b.cache[host]
+	c := b.cache[path]
 	if c.settled.Equal(info.ModTime()) {
 		return c.record, nil
 	}
 	if time.Since(info.ModTime()) > 2*time.Second {
 		c.settled = info.ModTime()
 	}
-	text, err := bound.File(b.path(host), bound.Small)
+	text, err := bound.File(path, bound.Small)
 	if err != nil {
 		return nil, err
 	}
@@ -161,7 +162,7 @@ func (b *Book) stored(host string) (*Record, error) {
 			c.record = &Record{Host: host, Run: "unknown", Used: true, Missing: "its record is damaged", Cause: "install it again, or set it aside"}
 		}
 	}
-	b.cache[host] = c
+	b.cache[path] = c
 	return c.record, nil
 }
 
@@ -173,20 +174,29 @@ func (b *Book) Record(host string) (Record, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	r, err := b.load(host)
-	if err != nil {
-		return Record{}, err
+	if r == nil {
+		return Record{Host: host}, err
 	}
 	return *r, nil
 }
 
 // Put replaces the record of a host.
 func (b *Book) Put(r Record) error {
+	if r.Machine != nil {
+		r.Fleet = b.fleet
+	}
 	text, err := json.Marshal(r)
-	if err == nil {
-		err = fleet.WriteOwn(b.path(r.Host), text)
+	if err != nil {
+		return err
 	}
 	b.mu.Lock()
-	delete(b.cache, r.Host)
+	path, _, err := b.find(r.Host)
+	b.mu.Unlock()
+	if err == nil {
+		err = fleet.WriteOwn(path, text)
+	}
+	b.mu.Lock()
+	delete(b.cache, path)
 	b.mu.Unlock()
 	select {
 	case b.changed <- struct{}{}:

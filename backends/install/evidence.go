@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"io"
 	"os"
 	"slices"
@@ -19,6 +20,7 @@ const (
 	maxLine    = 64 << 10
 	maxEvents  = 64 // per host
 	maxStrays  = 1 << 10
+	maxSeen    = 1 << 19 // lines remembered per file; more than maxBacklog can hold
 )
 
 // Evidence follows a profile's logs and groups their events by host. It is safe for
@@ -57,6 +59,9 @@ func Addresses(h fleet.Host) []string {
 	return append([]string{h.SSH.Address}, h.IPs...)
 }
 
+// Machine returns the MAC addresses and UUID by which a host is recognised.
+func (e *Evidence) Machine(host string) []string { return e.machines.IDs(host) }
+
 // Forget discards the events collected for a host. Call it before powering the host on.
 func (e *Evidence) Forget(host string) {
 	e.mu.Lock()
@@ -85,6 +90,7 @@ func (e *Evidence) read(now time.Time) (err error) {
 			if v.Kind == Leased && v.IP != "" {
 				e.at[v.IP] = e.machines[v.MAC]
 			}
+			v.log = i
 			fresh = append(fresh, v)
 		}))
 	}
@@ -121,17 +127,22 @@ func (e *Evidence) add(host string, v Event) {
 	e.events[host] = append(list, v)
 }
 
+var seed = maphash.MakeSeed()
+
 // tail reads the lines appended to a log, across rotations.
 type tail struct {
 	path   string
 	file   os.FileInfo // nil before the first read
 	offset int64
 	parser parser
+
+	seen      map[uint64]bool // the lines of the events so far
+	replaying bool            // the file was replaced, and has had no new event yet
 }
 
 // read calls the given function for every new event. Lines that arrive while Ringside is
 // watching are stamped with the local time, so the server's clock and time zone do not
-// matter.
+// matter. A file that is replaced by a copy of itself repeats no event.
 func (t *tail) read(now time.Time, each func(Event)) error {
 	info, err := os.Stat(t.path)
 	switch {
@@ -142,7 +153,7 @@ func (t *tail) read(now time.Time, each func(Event)) error {
 	}
 	live := t.file != nil
 	if live && (!os.SameFile(t.file, info) || info.Size() < t.offset) {
-		t.offset = 0
+		t.offset, t.replaying = 0, true
 	}
 	if info.Size() == t.offset && live {
 		t.file = info
@@ -163,11 +174,22 @@ func (t *tail) read(now time.Time, each func(Event)) error {
 			return err
 		}
 		t.offset += int64(len(line))
-		if v := t.parser.parse(string(line)); v.Kind != 0 {
-			if live {
-				v.At = now
-			}
-			each(v)
+		v := t.parser.parse(string(line))
+		if v.Kind == 0 {
+			continue
 		}
+		v.line, v.logged = maphash.Bytes(seed, line), v.At
+		if t.replaying = t.replaying && t.seen[v.line]; t.replaying {
+			continue
+		}
+		if t.seen == nil || len(t.seen) == maxSeen {
+			t.seen = map[uint64]bool{}
+		}
+		t.seen[v.line] = true
+		if live {
+			v.At = now
+		}
+		v.ahead = v.At.Sub(now) > 5*time.Second
+		each(v)
 	}
 }

@@ -115,8 +115,9 @@ func TestOnlyTheHostItselfStartsALoop(t *testing.T) {
 		e := NewEvidence(p, Machines{mac: "h1"}, nil)
 		log(proxy+get+get+get, 9, "/vmlinuz", 7, "/vmlinuz", 7, "/ks/a")
 		e.Of("h1", time.Time{})
-		log("%s", again)
-		if events, err := e.Of("h1", time.Time{}); err != nil || p.Advance(new(Record), events) != want {
+		log("%s", strings.ReplaceAll(again, "00:00:00", "00:09:00"))
+		events, err := e.Of("h1", time.Time{})
+		if _, loops := p.Loops(events, time.Time{}, time.Now()); err != nil || loops != want {
 			t.Errorf("%s: want a loop: %v (%v)", again, want, err)
 		}
 	}

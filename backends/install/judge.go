@@ -46,21 +46,13 @@ func (e Event) String() string {
 	return who
 }
 
-// Advance moves a record to the latest stage that the events confirm. It reports whether
-// the host requested the kernel again after fetching its answer file, which means that it
-// is about to be installed twice. Kernel requests from before r.Judged do not count.
-func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
-	answered, rebooted := false, false
-	own := map[string]bool{} // the addresses that it was given, or fetched its answer file from
+// Advance moves a record to the latest stage that the events confirm.
+func (p *Profile) Advance(r *Record, events []Event) {
+	answered := false
 	for _, e := range events {
 		stage := p.asks(e)
-		switch {
-		case !answered:
-			own[e.IP] = own[e.IP] || stage == DHCP || stage == Answers && e.worked()
-		case stage == DHCP:
-			rebooted = true
-		case stage == Kernel && e.Claimed && !own[e.IP] && !rebooted:
-			continue // someone else's request must not cut the power
+		if stage == Kernel && e.Claimed && answered { // it may be someone else's request
+			continue
 		}
 		if r.Address = cmp.Or(e.IP, r.Address); r.Stage < SSH {
 			r.Saw(e.At, "%s", e)
@@ -70,9 +62,6 @@ func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
 			r.Saw(e.At, "requested %s", e.Path)
 		case !e.worked() || stage == Power || stage == Installed:
 			continue
-		case stage == Kernel && answered && !e.At.Before(r.Judged):
-			r.Saw(e.At, "%s", e)
-			return true
 		case stage == Answers:
 			if answered = true; r.Stage <= Answers {
 				r.Used = false // the installer erases the existing system
@@ -80,7 +69,6 @@ func (p *Profile) Advance(r *Record, events []Event) (loops bool) {
 		}
 		r.Reach(stage+1, e.At)
 	}
-	return false
 }
 
 // missing describes, for each stage, the expected event that did not happen.

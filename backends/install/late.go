@@ -1,6 +1,13 @@
 package install
 
-import "time"
+import (
+	"encoding/json"
+	"strings"
+	"time"
+
+	"ringside/backends/fleet"
+	"ringside/backends/fleet/bound"
+)
 
 // lateLogs follows a profile's logs for the hosts that no run follows any more.
 type lateLogs struct {
@@ -10,9 +17,31 @@ type lateLogs struct {
 
 // late returns an updated record if a stuck host has reported since its run gave up on it,
 // or nil. Such a host has a system, and must not be erased by a retry. The caller holds b.mu.
-func (b *Book) late(r Record) *Record {
+//
+// The report is stored at once, since the logs will be rotated. It gets a file of its own, so that
+// a reader never overwrites the record of a run that has just begun.
+func (b *Book) late(path string, r Record) *Record {
+	if !r.Stuck() || r.Began.IsZero() || r.Stage > Installed {
+		return nil
+	}
+	path = strings.TrimSuffix(path, ".json") + ".late"
+	var kept Record
+	if text, err := bound.File(path, bound.Small); err == nil && json.Unmarshal(text, &kept) == nil && kept.Began.Equal(r.Began) && kept.Judged.Equal(r.Judged) {
+		kept.Run, kept.Aside, kept.Armed = r.Run, r.Aside, r.Armed
+		return &kept
+	}
+	late := b.logged(r)
+	if late != nil {
+		text, _ := json.Marshal(late)  // it was read from JSON
+		_ = fleet.WriteOwn(path, text) // the logs still show it to the next reader
+	}
+	return late
+}
+
+// logged looks for a late report in the logs.
+func (b *Book) logged(r Record) *Record {
 	p, err := b.Profile(r.Profile)
-	if err != nil || p.Report == "" || !r.Stuck() || r.Began.IsZero() || r.Stage > Installed {
+	if err != nil || p.Report == "" {
 		return nil
 	}
 	l := b.logs[p.Name]
@@ -32,7 +61,8 @@ func (b *Book) late(r Record) *Record {
 
 // Reported returns the record of a host whose events show a finished install, or nil.
 func (p *Profile) Reported(r Record, events []Event) *Record {
-	if loops := p.Advance(&r, events); loops || r.Stage != SSH {
+	e, loops := p.again(events)
+	if p.Advance(&r, events); loops && !e.At.Before(r.Judged) || r.Stage != SSH {
 		return nil
 	}
 	r.Missing, r.Cause = "its marker has not been checked", "it reported after the time limit: retry continues without erasing it"

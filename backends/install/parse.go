@@ -31,6 +31,11 @@ type Event struct {
 	Refusal string // why it got no address
 	Path    string
 	Status  int // HTTP status code
+
+	log    int       // which of the profile's logs it is from
+	line   uint64    // a hash of its text
+	logged time.Time // its own timestamp, by the server's clock
+	ahead  bool      // it was read later, and its timestamp is in the future, so its age is unknown
 }
 
 // parser recognises the lines of all supported servers, so one file may hold several logs.

@@ -57,11 +57,14 @@ type Record struct {
 	Deaf    string    `json:"console_error"`
 	Skipped []Stage   `json:"skipped"`
 	Aside   bool      `json:"aside"`
-	Used    bool      `json:"has_system"`            // an OS was seen on the host and has not been erased since
-	Armed   bool      `json:"network_boot"`          // its BMC may still be set to boot from the network
-	Judged  time.Time `json:"continued_at,omitzero"` // when the operator chose to continue; earlier loops are ignored
-	Earlier *Record   `json:"earlier,omitempty"`     // the previous install, until this one powers the host on
-	Proof   string    `json:"-"`                     // the evidence that ended the previous stage
+	Used    bool      `json:"has_system"`               // an OS was seen on the host and has not been erased since
+	Armed   bool      `json:"network_boot"`             // its BMC may still be set to boot from the network
+	Judged  time.Time `json:"continued_at,omitzero"`    // when the operator chose to continue; earlier loops are ignored
+	Earlier *Record   `json:"earlier,omitempty"`        // the previous install, until this one powers the host on
+	Machine []string  `json:"machine,omitempty"`        // its MAC addresses and UUID, as listed when the install began
+	Fleet   string    `json:"fleet,omitempty"`          // identifies the configuration file
+	Unlit   bool      `json:"not_powered_on,omitempty"` // Ringside prepared to power it on at Began, but did not
+	Proof   string    `json:"-"`                        // the evidence that ended the previous stage
 }
 
 // Stuck reports whether the install is stuck at its current stage.

@@ -31,7 +31,7 @@ func (l *Lab) AddInstalls(f *fleet.Fleet) error {
 		}
 		h.Tags, h.Environment = append(slices.Clone(h.Tags), "new"), "verification"
 		mac := fmt.Sprintf("3c:ec:ef:07:00:%02x", n)
-		machines += h.Name + " " + mac + "\n"
+		machines += h.Name + " " + mac + " " + l.BMC(h.Name).UUID() + "\n"
 		if _, boots := l.BMC(h.Name).Booted(); boots == 0 {
 			l.BMC(h.Name).Unbox(func(attempt int) []bmc.Moment { return l.netboot(log, *h, n, mac, n == hangs && attempt == 1) })
 		}

@@ -39,6 +39,7 @@ func (r *reason) Unwrap() error { return r.err }
 var (
 	errUnknownKey = &reason{UnknownKey, "host key is unknown", "log in once by hand and check the fingerprint: ssh HOST", nil}
 	errRefused    = &reason{Refused, "connection refused", "the host is up: check that sshd is running", nil}
+	errNoJump     = &reason{Unreachable, "its jump host or proxy reports a refused connection", "check the jump host; try: ssh HOST", nil}
 	errNoName     = &reason{Unreachable, "host name does not resolve", "check the address HOST", nil}
 	errNoRoute    = &reason{Unreachable, "no route to the host", "check the host and the network", nil}
 )

@@ -110,9 +110,16 @@ var programSays = []struct {
 // may be a jump host.
 var offending = regexp.MustCompile(`(?s)Offending \S+ key in ([^\n]+):\d+\s.*[Hh]ost key for (\S+) has changed`)
 
+// proxyEnded matches what ssh adds when its jump host or proxy command has exited. A jump host
+// that was reached reports the host's own refusal as a channel that failed to open.
+var proxyEnded = regexp.MustCompile(`_exchange_identification|Connection closed by`)
+
 func programFailure(stderr string) error {
 	if m := offending.FindStringSubmatch(stderr); m != nil {
 		return changedKey(m[2], m[1])
+	}
+	if strings.Contains(stderr, "Connection refused") && proxyEnded.MatchString(stderr) && !strings.Contains(stderr, "open failed: connect failed") {
+		return errNoJump
 	}
 	for _, row := range programSays {
 		if strings.Contains(stderr, row.text) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -20,11 +21,30 @@ import (
 )
 
 func (a *app) newInstalls(f *fleet.Fleet) *plans.Set {
-	return &plans.Set{Book: install.NewBook(f, cmp.Or(a.demoDir, a.stateDir())), Apply: a.changes.One, Unverified: a.changes.Unverified, Probes: a.probeCluster, Reach: func(host string) (plans.BMC, plans.Shell) {
+	return &plans.Set{Book: install.NewBook(f, cmp.Or(a.demoDir, a.stateDir())), Current: a.rereader(f), Apply: a.changes.One, Unverified: a.changes.Unverified, Probes: a.probeCluster, Reach: func(host string) (plans.BMC, plans.Shell) {
 		controller, _ := a.bmcs.Controller(host)
 		shell, _ := a.ssh.Host(host)
 		return controller, shell
 	}}
+}
+
+// rereader returns a function that reads f's file again if it has changed, or nil if f is not
+// from a regular file.
+func (a *app) rereader(f *fleet.Fleet) func(context.Context) (*fleet.Fleet, error) {
+	was, err := os.Stat(f.File)
+	if a.demo != nil || err != nil || !was.Mode().IsRegular() {
+		return nil
+	}
+	return func(ctx context.Context) (*fleet.Fleet, error) {
+		if now, err := os.Stat(f.File); err == nil && now.ModTime().Equal(was.ModTime()) && now.Size() == was.Size() {
+			return f, nil
+		}
+		fresh, err := fleet.Load(ctx, f.File)
+		if err != nil || a.inventory == nil {
+			return fresh, err
+		}
+		return fresh.With(a.inventory.Kept().Hosts), nil
+	}
 }
 
 func (a *app) installsSystem() system {

@@ -16,7 +16,7 @@ var managerResets = []string{"GracefulRestart", "ForceRestart"}
 func (q *request) manager() {
 	m := q.model
 	v := object{
-		"ManagerType": "BMC", "Model": m.vendor + " BMC", "FirmwareVersion": m.firmware, "UUID": q.bmc.uuid(),
+		"ManagerType": "BMC", "Model": m.vendor + " BMC", "FirmwareVersion": m.firmware, "UUID": q.bmc.UUID(),
 		"DateTime": q.clock(), "DateTimeLocalOffset": "+00:00", "PowerState": "On",
 		"Status": object{"State": "Enabled", "Health": "OK"},
 		"Links":  object{"ManagerForServers": []object{link(below("Systems", m.system))}, "ManagerForChassis": []object{link(below("Chassis", m.chassis))}},

@@ -15,14 +15,15 @@ func (q *request) versions() { q.json(http.StatusOK, object{"v1": below() + "/"}
 func (q *request) root() {
 	q.json(http.StatusOK, object{
 		"@odata.id": below() + "/", "@odata.type": "#ServiceRoot.v1_5_0.ServiceRoot", "Id": "RootService", "Name": "Root Service",
-		"RedfishVersion": redfishVersion, "UUID": q.bmc.uuid(), "Vendor": q.model.vendor, "Product": q.model.name,
+		"RedfishVersion": redfishVersion, "UUID": q.bmc.UUID(), "Vendor": q.model.vendor, "Product": q.model.name,
 		"Systems": link(below("Systems")), "Chassis": link(below("Chassis")), "Managers": link(below("Managers")),
 		"SessionService": link(below("SessionService")), "Links": object{"Sessions": link(below("SessionService", "Sessions"))},
 		"ProtocolFeaturesSupported": object{"ExpandQuery": object{"Levels": true, "NoLinks": true, "ExpandAll": false, "Links": false, "MaxLevels": 1}},
 	})
 }
 
-func (b *BMC) uuid() string {
+// UUID returns the UUID of the host.
+func (b *BMC) UUID() string {
 	return fmt.Sprintf("%x-%x-%x-%x-%x", b.guid[0:4], b.guid[4:6], b.guid[6:8], b.guid[8:10], b.guid[10:16])
 }
 
@@ -56,7 +57,7 @@ func (q *request) system() {
 	}
 	v := object{
 		"SystemType": "Physical", "Manufacturer": m.vendor, "Model": m.name, "PartNumber": m.part,
-		"SerialNumber": b.serial("S"), "AssetTag": b.assetTag(), "UUID": b.uuid(), "HostName": b.spec.Name, "BiosVersion": m.bios,
+		"SerialNumber": b.serial("S"), "AssetTag": b.assetTag(), "UUID": b.UUID(), "HostName": b.spec.Name, "BiosVersion": m.bios,
 		"PowerState": state, "Status": object{"State": "Enabled", "Health": health, "HealthRollup": health},
 		"Boot": bootObject(&boot, valid), "PowerRestorePolicy": restorePolicies[restores],
 		"ProcessorSummary": object{"Count": 2, "Model": "Lab 9000"}, "MemorySummary": object{"TotalSystemMemoryGiB": 256},

@@ -1,0 +1,144 @@
+package install
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/bmc"
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+)
+
+var overridden = actions.Approval{Confirmed: true, Reason: "test", Override: "test"}
+
+// Promise (data): An install never erases a machine whose BMC reports another host's UUID or MAC address. No override changes that.
+func TestAnotherMachineIsNotErased(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "", "", "")
+		stranger := &bmc.Identity{MACs: []string{r.machines["h2"].mac()}}
+		r.machines["h1"].reports = stranger
+		plan, err := r.build(RunID, "h1", actions.Args{"release": "h1"})
+		r.must(err)
+		if _, err := r.runner.Start(t.Context(), plan, overridden); !errors.Is(err, actions.ErrBlocked) || !strings.Contains(err.Error(), "listed as h2") {
+			t.Errorf("%v: %+v", err, plan.Findings)
+		}
+		run := r.startInOrder(RunID, "h[2-4]")
+		time.Sleep(time.Second)
+		r.with("h3", func(m *machine) { m.reports = stranger })
+		r.with("h4", func(m *machine) { m.reports = &bmc.Identity{} })
+		if r.wait(run); r.machines["h2"].boots != 1 || r.machines["h3"].boots+r.machines["h4"].boots != 0 {
+			t.Errorf("BMCs that changed while their hosts waited: %+v", r.ended(run).Steps)
+		}
+	})
+}
+
+func TestAnUnknownMachineNeedsAnOverride(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "")
+		r.machines["h1"].reports = &bmc.Identity{}
+		plan, err := r.build(RunID, "h1", actions.Args{})
+		r.must(err)
+		if _, err := r.runner.Start(t.Context(), plan, confirmed); !errors.Is(err, actions.ErrBlocked) {
+			t.Fatal(err)
+		}
+		run, err := r.runner.Start(t.Context(), plan, overridden)
+		r.must(err)
+		time.Sleep(30 * time.Second)
+		if r.restart()(run); r.wait(run) != actions.Succeeded { // it is past its erase, so it needs no override
+			t.Errorf("%+v", r.ended(run).Steps)
+		}
+	})
+}
+
+func TestAReleaseDoesNotFollowItsNameToAnotherBMC(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "bmc")
+		run := r.start(RunID, "h1", actions.Args{"release": "h1"})
+		r.wait(run)
+		r.with("h1", func(m *machine) { m.fault = "" })
+		r.env.Fleet.Hosts[0].BMC = &fleet.BMC{Address: "elsewhere"}
+		if r.restart()(run); r.wait(run) != actions.Failed || r.machines["h1"].boots != 0 {
+			t.Errorf("%+v", r.ended(run).Steps)
+		}
+	})
+}
+
+func TestTheConfigurationWithdrawsAWaitingHost(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "", "", "")
+		edited := &fleet.Fleet{Hosts: slices.Clone(r.env.Fleet.Hosts[:3])}
+		edited.Hosts[1].Tags, edited.Hosts[2].BMC = nil, &fleet.BMC{Address: "elsewhere"}
+		r.set.Current = func(context.Context) (*fleet.Fleet, error) { return edited, nil }
+		r.wait(r.start(RunID, "h[1-4]", actions.Args{}))
+		for name, m := range r.machines {
+			if (m.boots > 0) != (name == "h1") {
+				t.Errorf("%d boots: %+v", m.boots, r.record(name))
+			}
+		}
+	})
+}
+
+func TestARunningHostIsRetriedOnlyOnEvidence(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault   string
+		then    func(*machine)
+		refused bool
+	}{
+		"it refuses SSH":      {"hang", func(*machine) {}, false},
+		"SSH does not get in": {"hang", func(m *machine) { m.fault = "jump" }, true},
+		"someone else lit it": {"legacy", func(m *machine) { m.fault, m.on = "", true }, true},
+		"it is another machine": {"hang", func(m *machine) {
+			m.reports = &bmc.Identity{MACs: []string{"52:54:00:00:00:99"}}
+			m.must(os.WriteFile(m.set.Book.Profiles[0].Machines, []byte("h1 52:54:00:00:00:99\n"), 0o600))
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble(t, func(t *testing.T) {
+				r := newRig(t, c.fault)
+				r.wait(r.start(RunID, "h1", actions.Args{}))
+				r.with("h1", c.then)
+				plan, err := r.build(RetryID, "h1", nil)
+				if r.must(err); plan.Refused() != c.refused {
+					t.Fatalf("%+v", plan.Findings)
+				} else if c.refused {
+					return
+				}
+				r.with("h1", func(m *machine) { m.fault = "jump" }) // while the plan awaits confirmation
+				run, err := r.runner.Start(t.Context(), plan, confirmed)
+				if r.must(err); r.wait(run) != actions.Failed || r.machines["h1"].boots != 1 {
+					t.Errorf("%+v", r.record("h1"))
+				}
+			})
+		})
+	}
+}
+
+func TestAResumeLeavesARunningSystemOn(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "loop")
+		run := r.start(RunID, "h1", actions.Args{})
+		time.Sleep(10 * time.Second)
+		resume := r.restart()
+		time.Sleep(time.Minute)
+		r.with("h1", func(m *machine) { m.up = true })
+		if resume(run); r.wait(run) != actions.Succeeded || !r.machines["h1"].on || !r.record("h1").Used {
+			t.Errorf("%+v", r.record("h1"))
+		}
+	})
+}
+
+func TestInterruptedTestsAreRed(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "")
+		r.machines["h1"].exit = 124
+		if r.wait(r.start(RunID, "h1", actions.Args{})); r.record("h1").State(false) != install.Stuck || r.record("h1").Stage != install.Tests {
+			t.Errorf("%+v", r.record("h1"))
+		}
+	})
+}
