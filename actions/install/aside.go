@@ -11,8 +11,8 @@ import (
 // interrupted run has left it set.
 func (j *job) aside() actions.Step {
 	book := j.set.Book
-	mark := func(aside bool) error {
-		r, err := book.Record(j.Name)
+	mark := func(ctx context.Context, aside bool) error {
+		r, err := book.Known(ctx, j.Name)
 		if err != nil {
 			return err
 		}
@@ -28,7 +28,7 @@ func (j *job) aside() actions.Step {
 			return r.Aside && !r.Armed, err
 		},
 		Do: func(ctx context.Context, _ actions.Progress) (err error) {
-			if err := mark(true); err != nil {
+			if err := mark(ctx, true); err != nil {
 				return err
 			}
 			if j.record, err = book.Record(j.Name); err != nil || !j.record.Armed {
@@ -39,7 +39,7 @@ func (j *job) aside() actions.Step {
 			}
 			return nil
 		},
-		Undo: func(context.Context, actions.Progress) error { return mark(false) },
+		Undo: func(ctx context.Context, _ actions.Progress) error { return mark(ctx, false) },
 		Undone: func(context.Context) (bool, error) {
 			r, err := book.Record(j.Name)
 			return !r.Aside, err

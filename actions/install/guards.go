@@ -42,7 +42,7 @@ func Guards(set func() *Set) []actions.Guard {
 			if e.Lent {
 				lent = append(lent, impact.HostTarget(h))
 			}
-			r, err := set().Book.Record(e.Name)
+			r, err := set().Book.Known(ctx, e.Name)
 			if err != nil {
 				out = append(out, refuse("history-unread", e.Name, "cannot read its install history: "+fleet.Reason(err)))
 				continue
@@ -60,17 +60,17 @@ func Guards(set func() *Set) []actions.Guard {
 			}
 		}
 		return actions.Found(slices.Concat(inUse(env, erased), out, actions.Held(ctx, env, lent))...).Or("empty/unused", "no ring, service or container is known on a host that is erased", env.Now())
-	}}, {Name: "network boot", Check: func(_ context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+	}}, {Name: "network boot", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
 		if !power.Boots(plan) || Follows(plan.Kind) {
 			return actions.DoesNotApply
 		}
 		var out []actions.Finding
 		for _, t := range plan.Targets {
-			if r, err := set().Book.Record(t.Name); err != nil {
+			if r, err := set().Book.Known(ctx, t.Name); err != nil {
 				out = append(out, actions.NotChecked("network boot/unread", t.Name, "may be set to boot from the network: cannot read its install history: "+fleet.Reason(err)))
 			} else if r.Armed {
 				out = append(out, actions.Finding{Guard: "network boot", Level: actions.Block, Subject: t.Name,
-					Text: "may be erased: an unfinished install set it to boot from the network; resume that run, or clear this with install aside"})
+					Text: "may be erased: an unfinished install set it to boot from the network; resume that run, or clear this with install aside, under the account that started it"})
 			}
 		}
 		if out == nil && fleet.Profiles.Of(env.Fleet) == nil {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -139,6 +140,48 @@ func TestInterruptedTestsAreRed(t *testing.T) {
 		r.machines["h1"].exit = 124
 		if r.wait(r.start(RunID, "h1", actions.Args{})); r.record("h1").State(false) != install.Stuck || r.record("h1").Stage != install.Tests {
 			t.Errorf("%+v", r.record("h1"))
+		}
+	})
+}
+
+// notes is what the accounts of a test share.
+type notes struct{ sync.Map }
+
+func (n *notes) Write(_ context.Context, ids []string, text []byte) error {
+	n.Store(ids[0], text)
+	return nil
+}
+
+func (n *notes) Read(_ context.Context, ids []string) ([]byte, error) {
+	v, _ := n.Load(ids[0])
+	text, _ := v.([]byte)
+	return text, nil
+}
+
+func TestAnotherAccountSeesWhatProtectsADisk(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r, other := newRig(t, "", "cable", "late", ""), newRig(t, "", "", "hang", "")
+		r.set.Book.Notes = new(notes)
+		other.set.Book.Notes = r.set.Book.Notes
+		r.wait(r.start(RunID, "h[1-3]", actions.Args{}))
+		time.Sleep(time.Hour)
+		r.record("h3") // sees the late report
+		r.machines["h4"].slow = 3 * time.Second
+		r.start(RunID, "h4", actions.Args{})
+		time.Sleep(time.Second)
+		r.restart()
+		for host, refused := range map[string]bool{"h1": true, "h2": false, "h3": true, "h4": true} {
+			if plan, err := other.build(RunID, host, actions.Args{}); err != nil || plan.Refused() != refused {
+				t.Errorf("%s: %+v, %v", host, plan, err)
+			}
+		}
+		on := &actions.Plan{Kind: "power.on", Targets: []fleet.Target{{Kind: fleet.KindHost, Name: "h4"}}}
+		if Guards(func() *Set { return other.set })[1].Check(t.Context(), other.env, on).Findings == nil {
+			t.Error("it may power on a host that is set to boot from the network")
+		}
+		other.wait(other.start(RunID, "h3", actions.Args{"release": "h3"}))
+		if plan, err := other.build(RetryID, "h3", nil); err != nil || plan.Refused() {
+			t.Errorf("the system that it erased still counts: %+v, %v", plan, err)
 		}
 	})
 }

@@ -111,7 +111,7 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 			<-j.console.ended // wait only after the verdict is saved
 		}
 	}()
-	if err := j.adopt(); err != nil {
+	if err := j.adopt(ctx); err != nil {
 		return actions.Alone(actions.NothingDone(err))
 	}
 	r := &j.record
@@ -154,8 +154,8 @@ func (j *job) do(ctx context.Context, progress actions.Progress) error {
 }
 
 // adopt assigns the host's record to this run.
-func (j *job) adopt() (err error) {
-	if j.saved, err = j.set.Book.Record(j.Name); err != nil {
+func (j *job) adopt(ctx context.Context) (err error) {
+	if j.saved, err = j.set.Book.Known(ctx, j.Name); err != nil {
 		return err
 	}
 	r := &j.record

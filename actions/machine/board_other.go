@@ -21,3 +21,6 @@ func (*board) past(context.Context) ([]post, error)    { return nil, errLinux }
 func (*board) take(context.Context, post, func(post) bool) (func(), error) {
 	return nil, errLinux
 }
+
+func (*board) writeNote(context.Context, []string, []byte) error  { return errLinux }
+func (*board) readNote(context.Context, []string) ([]byte, error) { return nil, errLinux }

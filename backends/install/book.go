@@ -30,6 +30,7 @@ type Facts struct{ Records map[string]*Record }
 // the same installs.
 type Book struct {
 	Profiles []*Profile
+	Notes    Notes // nil if nothing is shared with other accounts
 
 	dir     string
 	fleet   string // see fleetKey
@@ -37,11 +38,12 @@ type Book struct {
 	once    *poll.Source
 	changed chan struct{}
 
-	mu    sync.Mutex
-	cache map[string]cached // by file
-	lists map[string]listed // likewise
-	last  *Facts
-	logs  map[string]*lateLogs // by profile
+	mu     sync.Mutex
+	cache  map[string]cached // by file
+	lists  map[string]listed // likewise
+	shared map[string]note   // by host
+	last   *Facts
+	logs   map[string]*lateLogs // by profile
 }
 
 type cached struct {
@@ -52,7 +54,7 @@ type cached struct {
 
 // NewBook returns a Book for a fleet's installs. It does no I/O.
 func NewBook(f *fleet.Fleet, stateDir string) *Book {
-	b := &Book{fleet: fleetKey(f.File), lists: map[string]listed{}, hosts: f.Hosts, changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}, logs: map[string]*lateLogs{}}
+	b := &Book{fleet: fleetKey(f.File), lists: map[string]listed{}, shared: map[string]note{}, hosts: f.Hosts, changed: make(chan struct{}, 1), cache: map[string]cached{}, last: &Facts{}, logs: map[string]*lateLogs{}}
 	if stateDir != "" {
 		b.dir = filepath.Join(stateDir, "installs")
 	}
@@ -197,6 +199,7 @@ func (b *Book) Put(r Record) error {
 	}
 	b.mu.Lock()
 	delete(b.cache, path)
+	b.share(&r)
 	b.mu.Unlock()
 	select {
 	case b.changed <- struct{}{}:

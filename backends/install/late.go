@@ -34,6 +34,7 @@ func (b *Book) late(path string, r Record) *Record {
 	if late != nil {
 		text, _ := json.Marshal(late)  // it was read from JSON
 		_ = fleet.WriteOwn(path, text) // the logs still show it to the next reader
+		b.share(late)
 	}
 	return late
 }

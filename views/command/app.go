@@ -273,11 +273,14 @@ func (a *app) open() actions.Ledger {
 		a.closers = append(a.closers, a.closeLedger)
 		a.shared = a.ledger
 		if a.demo == nil {
-			a.shared = machine.Share(a.ledger, cmp.Or(a.Getenv("RINGSIDE_SHARED"), machine.Place), func() *actions.Env { return a.world })
+			a.shared = machine.Share(a.ledger, a.sharedPlace(), func() *actions.Env { return a.world })
 		}
 	}
 	return a.shared
 }
+
+// sharedPlace returns the directory where the machine's accounts post to each other.
+func (a *app) sharedPlace() string { return cmp.Or(a.Getenv("RINGSIDE_SHARED"), machine.Place) }
 
 // closeLedger closes the ledger, and reports a migration now that no screen hides the message.
 func (a *app) closeLedger() error {

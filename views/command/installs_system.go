@@ -13,6 +13,7 @@ import (
 
 	"ringside/actions"
 	plans "ringside/actions/install"
+	"ringside/actions/machine"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 	"ringside/backends/watch"
@@ -21,7 +22,11 @@ import (
 )
 
 func (a *app) newInstalls(f *fleet.Fleet) *plans.Set {
-	return &plans.Set{Book: install.NewBook(f, cmp.Or(a.demoDir, a.stateDir())), Current: a.rereader(f), Apply: a.changes.One, Unverified: a.changes.Unverified, Probes: a.probeCluster, Reach: func(host string) (plans.BMC, plans.Shell) {
+	book := install.NewBook(f, cmp.Or(a.demoDir, a.stateDir()))
+	if a.demo == nil {
+		book.Notes = machine.NewNotes(a.sharedPlace())
+	}
+	return &plans.Set{Book: book, Current: a.rereader(f), Apply: a.changes.One, Unverified: a.changes.Unverified, Probes: a.probeCluster, Reach: func(host string) (plans.BMC, plans.Shell) {
 		controller, _ := a.bmcs.Controller(host)
 		shell, _ := a.ssh.Host(host)
 		return controller, shell
