@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/power"
 	"ringside/backends/fleet"
+	"ringside/backends/fleet/safe"
 	"ringside/backends/install"
 )
 
@@ -42,9 +45,12 @@ func identify(ctx context.Context, b BMC, h fleet.Host, machines install.Machine
 	return id, nil
 }
 
-// identityGuard refuses to erase a machine that is not the listed one.
+// identityGuard refuses to erase a machine that is not the listed one, and blocks switching it.
 func identityGuard(set func() *Set) actions.Guard {
-	return actions.Guard{Name: "identity", Check: func(_ context.Context, _ *actions.Env, plan *actions.Plan) actions.Answer {
+	return actions.Guard{Name: "identity", Check: func(ctx context.Context, env *actions.Env, plan *actions.Plan) actions.Answer {
+		if power.Switches(plan) {
+			return set().switched(ctx, env, plan.Targets)
+		}
 		var p params
 		if !Follows(plan.Kind) || plan.Undo || json.Unmarshal(plan.Params, &p) != nil {
 			return actions.DoesNotApply
@@ -55,7 +61,7 @@ func identityGuard(set func() *Set) actions.Guard {
 			switch r, err := set().Book.Record(e.Name); {
 			case err == nil && !p.erases(e, &r):
 			case e.Identity.Stranger != "":
-				f := actions.NewFinding("identity/stranger", actions.Block, e.Name, e.Identity.Stranger+": correct its bmc: address or the list of machines")
+				f := actions.NewFinding("identity/stranger", actions.Block, e.Name, e.Identity.Stranger+correct)
 				f.Firm = true
 				out = append(out, f)
 			case e.Identity.Unproven && e.Identity.UUID != "":
@@ -69,8 +75,50 @@ func identityGuard(set func() *Set) actions.Guard {
 		if out == nil && proven == 0 { // a BMC that could not be asked has its own finding, and is asked before the erase
 			return actions.DoesNotApply
 		}
-		return actions.Found(out...).Or("identity/listed", "the listed UUID or MAC address is reported by "+fleet.Count(proven, "BMC"), p.Made)
+		return actions.Found(out...).Or("identity/listed", reportedBy(proven), p.Made)
 	}}
+}
+
+// switched checks the BMCs of those hosts that a list of machines names. A doubt is only a note,
+// and a mismatch can be overridden, so that a hung host can always be reset.
+func (s *Set) switched(ctx context.Context, env *actions.Env, targets []fleet.Target) actions.Answer {
+	machines := install.Machines{}
+	for _, p := range s.Book.Profiles {
+		list, _ := p.ReadMachines() // reported by check, and by any install
+		maps.Copy(machines, list)
+	}
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	found, asked := make([]actions.Finding, len(targets)), 0
+	var wg safe.Group
+	for i, t := range targets {
+		h, _ := env.Fleet.Host(t.Name)
+		if h.BMC == nil || machines.IDs(h.Name) == nil {
+			continue
+		}
+		asked++
+		wg.Go("identify "+h.Name, func() {
+			b, _ := s.Reach(h.Name)
+			switch id, err := identify(ctx, b, h, machines); {
+			case err != nil:
+				found[i] = actions.NotChecked("identity/unread", h.Name, "cannot ask its BMC which machine it controls: "+fleet.Short(err))
+			case id.Stranger != "":
+				found[i] = actions.NewFinding("identity/stranger", actions.Block, h.Name, id.Stranger+correct)
+			case id.Unproven:
+				found[i] = actions.NewFinding("identity/unlisted", actions.Note, h.Name, "its BMC reports no UUID or MAC address that the list of machines gives to it")
+			}
+		})
+	}
+	if wg.Wait(); asked == 0 {
+		return actions.DoesNotApply
+	}
+	return actions.Found(slices.DeleteFunc(found, func(f actions.Finding) bool { return f.Text == "" })...).Or("identity/listed", reportedBy(asked), env.Now())
+}
+
+const correct = ": correct its bmc: address or the list of machines"
+
+func reportedBy(n int) string {
+	return "the listed UUID or MAC address is reported by " + fleet.Count(n, "BMC")
 }
 
 // sameMachine returns nil if the BMC controls the machine that the plan was made for. That needs

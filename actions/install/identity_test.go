@@ -185,3 +185,17 @@ func TestAnotherAccountSeesWhatProtectsADisk(t *testing.T) {
 		}
 	})
 }
+
+func TestAnotherMachineIsNotSwitched(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		r := newRig(t, "", "", "", "silent")
+		r.machines["h2"].reports, r.machines["h3"].reports = &bmc.Identity{MACs: []string{r.machines["h1"].mac()}}, &bmc.Identity{}
+		for host, want := range map[string][]actions.Level{"h1": nil, "h2": {actions.Block}, "h3": {actions.Note}, "h4": {actions.Warn}} {
+			plan := &actions.Plan{Kind: "power.force", Targets: []fleet.Target{{Kind: fleet.KindHost, Name: host}}}
+			a := identityGuard(func() *Set { return r.set }).Check(t.Context(), r.env, plan)
+			if !slices.EqualFunc(a.Findings, want, func(f actions.Finding, l actions.Level) bool { return f.Level == l }) || (a.Checks != nil) != (want == nil) {
+				t.Errorf("%s: %+v", host, a)
+			}
+		}
+	})
+}

@@ -3,6 +3,7 @@ package power
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"ringside/actions"
 	"ringside/backends/fleet"
@@ -56,4 +57,10 @@ func carried(ctx context.Context, env *actions.Env, p *actions.Plan) actions.Ans
 		}
 	}
 	return actions.Found(out...).Or("hold/carried", "nothing that runs there is on hold", env.Now())
+}
+
+// Switches reports whether a plan changes the power or the boot device of its hosts, other than to
+// undo a run.
+func Switches(plan *actions.Plan) bool {
+	return !plan.Undo && slices.Contains([]string{"power.on", "power.off", "power.force", "power.cycle", "power.reset", "power.restart", "power.boot"}, plan.Kind)
 }
