@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"ringside/backends/fleet/bound"
 )
 
 const (
@@ -98,7 +100,7 @@ func note(base *os.File, home, name string) (text []byte, at time.Time) {
 	if err != nil || err2 != nil || !fi.Mode().IsRegular() || owner(fi) != owner(own) || time.Until(fi.ModTime()) > time.Minute {
 		return nil, at
 	}
-	if text, err = io.ReadAll(io.LimitReader(f, maxNote)); err != nil {
+	if text, err = bound.All(f, maxNote); err != nil {
 		return nil, at
 	}
 	return text, fi.ModTime()
