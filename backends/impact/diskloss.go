@@ -1,6 +1,8 @@
 package impact
 
 import (
+	"slices"
+
 	"ringside/backends/swift"
 )
 
@@ -9,22 +11,20 @@ import (
 // last copy. The disks listed in leaving are about to be pulled too, so their copies do not
 // count.
 func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceView) (out []Loss) {
-	var lost, weak, doubtful figures
 	gone := []string{d.ID()}
 	for _, other := range leaving {
 		gone = append(gone, other.ID())
 	}
 	effect, _ := o.WhatIf(swift.Selection{Devices: gone})
+	h := harmOf(o, effect)
+	var lost figures
 	for _, w := range effect {
-		now, then := w.Now.AtMost, w.Then.AtMost
-		for _, m := range d.In {
-			if m.Ring == w.Policy.Ring.Name && (d.State != swift.DeviceOK || d.Data != swift.Up) {
-				now.Unreadable = 0
-			}
+		in := slices.ContainsFunc(d.In, func(m swift.Member) bool { return m.Ring == w.Policy.Ring.Name })
+		if in && (d.State != swift.DeviceOK || d.Data != swift.Up) {
+			lost.add(w.Policy, w.Then.AtMost.Unreadable)
+		} else {
+			lost.add(w.Policy, w.Harm().Unreadable)
 		}
-		lost.add(w.Policy, then.Unreadable-now.Unreadable)
-		weak.add(w.Policy, then.BelowQuorum-now.BelowQuorum)
-		doubtful.add(w.Policy, w.Doubtful)
 	}
 	add := func(key, level string, f figures, one, several, advice string) {
 		if f.total > 0 {
@@ -32,8 +32,9 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 		}
 	}
 	add("unreadable", "block", lost, "has no other good copy", "have no other good copy", "; bring the other disks back first")
-	add("doubtful", "warn", doubtful, "may have no other good copy", "may have no other good copy", "; some disks hold much less data than others")
-	add("quorum", "warn", weak, "falls below primary quorum", "fall below primary quorum", "")
+	add("doubtful", "warn", h.doubtful, "may have no other good copy", "may have no other good copy", "; some disks hold much less data than others")
+	add("unarrived", "warn", h.unarrived, "may have no other good copy", "may have no other good copy", notArrived)
+	add("quorum", "warn", h.weak, "falls below primary quorum", "fall below primary quorum", "")
 	for _, other := range leaving {
 		out = append(out, Loss{"partitions/replacing", "note", other.Label(), "is being replaced too, and counts as lost"})
 	}

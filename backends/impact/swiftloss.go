@@ -60,15 +60,18 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	return out
 }
 
+// moving returns the rings whose replicas may not have arrived since their last push.
+func moving(o *swift.Overview) (out []Push) {
+	return slices.DeleteFunc(Pushes(o), func(p Push) bool { return p.Done == p.Nodes })
+}
+
 // unsettled reports rings that have not finished replicating since their last push. The
 // what-if analysis assumes that replicas are at their new locations, which may not be true
 // yet.
 func unsettled(o *swift.Overview) (out []Loss) {
 	var rings []string
-	for _, p := range Pushes(o) {
-		if p.Done < p.Nodes {
-			rings = append(rings, fmt.Sprintf("%s on %d of %d nodes", p.Policy.Ring.Title(), p.Nodes-p.Done, p.Nodes))
-		}
+	for _, p := range moving(o) {
+		rings = append(rings, fmt.Sprintf("%s on %d of %d nodes", p.Policy.Ring.Title(), p.Nodes-p.Done, p.Nodes))
 	}
 	if rings != nil {
 		out = append(out, Loss{"partitions/unsettled", "note", o.Cluster.Name, "not replicated since the last ring push: " + strings.Join(rings, ", ") + "; replicas may still be in their old locations"})
@@ -76,16 +79,31 @@ func unsettled(o *swift.Overview) (out []Loss) {
 	return out
 }
 
+// harm holds the partitions that a selection may damage, by level of damage.
+type harm struct{ lost, doubtful, unarrived, weak, degraded figures }
+
+// harmOf sums up the effect. A rebalance moves one replica of a partition, so until a ring
+// has settled, a partition with none to spare may be lost.
+func harmOf(o *swift.Overview, effect []swift.WhatIf) (sum harm) {
+	pushes := moving(o)
+	for _, w := range effect {
+		h := w.Harm()
+		sum.lost.add(w.Policy, h.Unreadable)
+		sum.doubtful.add(w.Policy, h.Doubtful)
+		sum.weak.add(w.Policy, h.BelowQuorum)
+		sum.degraded.add(w.Policy, h.Degraded)
+		if slices.ContainsFunc(pushes, func(p Push) bool { return p.Policy == w.Policy }) {
+			sum.unarrived.add(w.Policy, h.Marginal)
+		}
+	}
+	return sum
+}
+
+const notArrived = "; a replica that they need may not have arrived since the last ring push"
+
 // clusterLoss describes the effect, with one finding per level of damage.
 func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out []Loss) {
-	var lost, weak, degraded, doubtful figures
-	for _, w := range effect {
-		now, then := w.Now.AtMost, w.Then.AtMost
-		lost.add(w.Policy, then.Unreadable-now.Unreadable)
-		weak.add(w.Policy, then.BelowQuorum-now.BelowQuorum)
-		degraded.add(w.Policy, then.Degraded-now.Degraded)
-		doubtful.add(w.Policy, w.Doubtful)
-	}
+	h := harmOf(o, effect)
 	unknown := ""
 	if n := o.NodeCount().Unknown; n > 0 {
 		unknown = fmt.Sprintf("; worst case: %s as down", many(n, "unknown node counted", "unknown nodes counted"))
@@ -99,10 +117,11 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 			out = append(out, Loss{"partitions/" + key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several) + ": " + f.String() + then + unknown})
 		}
 	}
-	add("unreadable", "block", "becomes unreadable", "become unreadable", lost, "")
-	add("doubtful", "warn", "may become unreadable", "may become unreadable", doubtful, ": some disks hold much less data than others, and no replication pass has been seen on them")
-	add("quorum", "warn", "falls below primary quorum", "fall below primary quorum", weak, "; "+weak.writes())
-	add("degraded", "note", "loses a replica", "lose a replica", degraded, "")
+	add("unreadable", "block", "becomes unreadable", "become unreadable", h.lost, "")
+	add("doubtful", "warn", "may become unreadable", "may become unreadable", h.doubtful, ": some disks hold much less data than others, and no replication pass has been seen on them")
+	add("unarrived", "warn", "may become unreadable", "may become unreadable", h.unarrived, notArrived)
+	add("quorum", "warn", "falls below primary quorum", "fall below primary quorum", h.weak, "; "+h.weak.writes())
+	add("degraded", "note", "loses a replica", "lose a replica", h.degraded, "")
 	if len(out) == 0 {
 		out = append(out, Loss{"partitions/safe", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes") + ", but no partition loses a replica"})
 	}

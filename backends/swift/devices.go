@@ -44,7 +44,7 @@ type DeviceView struct {
 	Parts    int     // replicas across all rings
 	Draining bool    // weight 0 in every ring
 	// Expected is how many bytes the disk should hold given its weight, estimated from the
-	// other disks, or 0 if unknown.
+	// other disks in the same rings, or 0 if unknown.
 	Expected int64
 	// Data is Up if the disk has the data the rings assign to it, Down if it is still
 	// waiting for that data, and Unknown otherwise.
@@ -206,21 +206,36 @@ func (o *Overview) strays(n *NodeView) {
 	}
 }
 
-// expect sets each disk's Expected to its weight times the median usage per unit of weight.
-// It needs at least four disks for a meaningful median.
+// expect sets each disk's Expected to its weight times the median usage per unit of weight
+// among its peers. It needs at least four of them for a meaningful median.
 func (o *Overview) expect() {
-	var perWeight []float64
-	for _, d := range o.Devices {
-		if _, ok := d.Fullness(); ok && d.Weight > 0 && d.State == DeviceOK {
-			perWeight = append(perWeight, float64(d.Usage.Used)/d.Weight)
+	perWeight := map[string][]float64{}
+	peers, weights := make([]string, len(o.Devices)), make([]float64, len(o.Devices))
+	for i, d := range o.Devices {
+		peers[i], weights[i] = d.peers()
+		if _, ok := d.Fullness(); ok && weights[i] > 0 && d.State == DeviceOK {
+			perWeight[peers[i]] = append(perWeight[peers[i]], float64(d.Usage.Used)/weights[i])
 		}
 	}
-	if len(perWeight) < 4 {
-		return
+	for _, list := range perWeight {
+		slices.Sort(list)
 	}
-	slices.Sort(perWeight)
-	usual := perWeight[len(perWeight)/2]
-	for _, d := range o.Devices {
-		d.Expected = int64(usual * d.Weight)
+	for i, d := range o.Devices {
+		if list := perWeight[peers[i]]; len(list) >= 4 {
+			d.Expected = int64(list[len(list)/2] * weights[i])
+		}
 	}
+}
+
+// peers names the rings that fill a disk, and returns its highest weight in them. A weight
+// means nothing outside its ring, so only disks in the same rings can be compared. Next to
+// objects, the databases take too little room to matter.
+func (d *DeviceView) peers() (rings string, weight float64) {
+	objects := slices.ContainsFunc(d.In, func(m Member) bool { return m.Kind == Object && m.Weight > 0 })
+	for _, m := range d.In {
+		if m.Weight > 0 && (m.Kind == Object) == objects {
+			rings, weight = rings+m.Ring+" ", max(weight, m.Weight)
+		}
+	}
+	return rings, weight
 }

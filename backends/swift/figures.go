@@ -163,9 +163,58 @@ type WhatIf struct {
 	Policy    *PolicyView
 	Now, Then Figures
 	Devices   int // additional devices in this ring that would go down
-	// Doubtful is how many more partitions would become unreadable if the disks in
-	// Policy.Doubt turned out to have no data.
+
+	off, maybe ring.Off // the devices behind Then
+}
+
+// Harm counts the partitions that a selection may damage.
+type Harm struct {
+	// Degraded, BelowQuorum and Unreadable count the partitions that lose a replica and may
+	// then be in that state, unless they are known to be in it already.
+	Degraded, BelowQuorum, Unreadable int
+	// Doubtful is how many more would be unreadable if the disks in Policy.Doubt turned out
+	// to have no data.
 	Doubtful int
+	// Marginal is how many of the rest would be unreadable if one more replica were missing.
+	Marginal int
+}
+
+// Harm judges each partition by the worst case after the selection and the best case before
+// it. Subtracting one worst case from the other would make what may be lost cost nothing.
+func (w WhatIf) Harm() (h Harm) {
+	if w.Devices == 0 {
+		return h
+	}
+	p, q := w.Policy, w.Policy.Ring.Quorum()
+	worst := slices.Clone(w.off)
+	worst.Merge(w.maybe)
+	empty := slices.Clone(worst)
+	empty.Merge(p.Doubt)
+	doubts := p.Doubt.Len() > 0
+	for part := range p.Ring.Partitions() {
+		then := p.Ring.Part(part, worst, q)
+		if !then.Degraded() && then.Fragments > q.Read() {
+			continue
+		}
+		now := p.Ring.Part(part, p.Off, q)
+		loses := p.Ring.Part(part, w.off, q).On < now.On
+		if loses && !now.Degraded() {
+			h.Degraded++
+		}
+		if loses && then.BelowQuorum() && !now.BelowQuorum() {
+			h.BelowQuorum++
+		}
+		switch {
+		case now.Unreadable():
+		case loses && then.Unreadable():
+			h.Unreadable++
+		case loses && doubts && p.Ring.Part(part, empty, q).Unreadable():
+			h.Doubtful++
+		case then.Fragments <= q.Read():
+			h.Marginal++
+		}
+	}
+	return h
 }
 
 // WhatIf returns the effect on each ring of taking s down, on top of what is already down.
@@ -184,14 +233,7 @@ func (o *Overview) WhatIf(s Selection) (out []WhatIf, unknown []string) {
 				}
 			}
 		}
-		w.Then = p.figures(off, maybe, nil)
-		if p.Doubt.Len() > 0 {
-			now, then := slices.Clone(p.Doubt), slices.Clone(p.Doubt)
-			now.Merge(p.Maybe)
-			then.Merge(maybe)
-			more := p.figures(off, then, nil).AtMost.Unreadable - p.figures(p.Off, now, nil).AtMost.Unreadable
-			w.Doubtful = max(0, more-max(0, w.Then.AtMost.Unreadable-w.Now.AtMost.Unreadable))
-		}
+		w.Then, w.off, w.maybe = p.figures(off, maybe, nil), off, maybe
 		out = append(out, w)
 	}
 	return out, unknown
