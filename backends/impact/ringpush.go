@@ -27,21 +27,21 @@ type Push struct {
 	Safe    Answer
 	Because []string // reasons for No or Uncertain, most important first
 	Left    string   // what was not checked, or ""
-	Done    int      // nodes whose last pass began after Pushed
+	Done    int      // nodes whose last pass used this ring, and left nothing to move
 	Nodes   int      // nodes with devices in the ring
 }
 
 // Pushes evaluates every ring in a cluster. A ring is safe to push if all nodes and proxies
-// have the same file as we do, every node has replicated since the last push, and
-// min_part_hours has elapsed (if the builder file is available). If a node or proxy does
-// not report, the answer is Uncertain, never Yes.
+// have the same file as we do, every node has made a clean pass with it, the relinker has
+// finished any partition power change, and min_part_hours has elapsed (if the builder file is
+// available). If a node or proxy does not report, the answer is Uncertain, never Yes.
 func Pushes(o *swift.Overview) (out []Push) {
 	for _, v := range o.Policies {
 		p := Push{Policy: v, Pushed: v.Changed, Safe: Yes}
 		if o.RingsErr != nil {
 			p.say(Uncertain, "cannot reload our ring files")
 		}
-		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, replicatedSince, hoursOver} {
+		for _, look := range []func(*swift.Overview, *Push){sameEverywhere, replicatedSince, justWritten, relinked, hoursOver} {
 			look(o, &p)
 		}
 		out = append(out, p)
@@ -113,8 +113,22 @@ func sameEverywhere(o *swift.Overview, p *Push) {
 	}
 }
 
+const (
+	ringReload = 15 * time.Second // how long Swift may go on using the previous ring
+	delivery   = time.Hour        // how long a ring may take to reach the nodes unobserved
+)
+
+// arrival returns when n was first seen with our copy of the ring, if it has reported one.
+func (p *Push) arrival(n *swift.NodeView) (a swift.Arrival, ours bool) {
+	if n.Facts != nil {
+		a = n.Facts.Arrived[p.Policy.Ring.Name]
+	}
+	return a, a.At.IsZero() || a.MD5 == p.Policy.Ring.File().MD5
+}
+
 // replicatedSince checks that every node in the ring completed a pass that began after the
-// push. A pass already in progress used the old ring.
+// ring reached it, and that the pass left nothing to move. A pass already in progress used
+// the old ring, and a pass ends whether or not its transfers succeed.
 func replicatedSince(o *swift.Overview, p *Push) {
 	r := p.Policy.Ring
 	what := "replicated"
@@ -125,27 +139,89 @@ func replicatedSince(o *swift.Overview, p *Push) {
 		p.say(Uncertain, "the ring's write time is unknown")
 		return
 	}
-	var not, silent []string
+	var not, failed, busy, silent []string
 	for _, n := range o.Nodes {
 		if !n.InRing(r.Name) {
 			continue
 		}
 		p.Nodes++
 		began, known := n.PassBegan(r)
+		since := p.Pushed
+		a, ours := p.arrival(n)
+		if a.Changed && a.At.After(since) {
+			since = a.At
+		}
+		var pass swift.Replication // the reconstructor reports only times
+		if known && !r.Quorum().Erasure() {
+			pass = n.Facts.Replication.Of(r.Kind).Value
+		}
 		switch {
 		case !known:
 			silent = append(silent, n.Label())
-		case began.After(p.Pushed):
-			p.Done++
-		default:
+		case !ours || !began.After(since.Add(ringReload)):
 			not = append(not, n.Label())
+		case pass.Failure > 0 || r.Kind == swift.Object && pass.Stuck():
+			failed = append(failed, n.Label())
+		case pass.Moving():
+			busy = append(busy, n.Label())
+		default:
+			p.Done++
 		}
 	}
 	if len(not) > 0 {
 		p.say(No, "%s not %s since: %s", have(len(not)), what, some(not))
 	}
+	if len(failed) > 0 {
+		p.say(No, "%s failed transfers in the last pass: %s", have(len(failed)), some(failed))
+	}
+	if len(busy) > 0 {
+		p.say(No, "%s still moving data: %s", many(len(busy), "is", "are"), some(busy))
+	}
+	if down := p.Policy.Devices.Down; down > 0 && r.Quorum().Erasure() && len(silent) == 0 {
+		p.say(Uncertain, "%s down, and the reconstructor does not report failures", many(down, "disk is", "disks are"))
+	}
 	if len(silent) > 0 {
 		p.say(Uncertain, "%s: %s", many(len(silent), "does not report its last pass", "do not report their last pass"), some(silent))
+	}
+}
+
+// justWritten covers nodes that already had the ring when Ringside first saw them. If the
+// ring was new then, it may have arrived after their last pass began.
+func justWritten(o *swift.Overview, p *Push) {
+	var unseen []string
+	for _, n := range o.Nodes {
+		a, _ := p.arrival(n)
+		if a.At.IsZero() || a.Changed || a.At.Sub(p.Pushed) >= delivery || !n.InRing(p.Policy.Ring.Name) {
+			continue
+		}
+		if began, known := n.PassBegan(p.Policy.Ring); known && !began.After(a.At.Add(ringReload)) {
+			unseen = append(unseen, n.Label())
+		}
+	}
+	if len(unseen) > 0 && p.Safe != No {
+		p.say(Uncertain, "%s made no pass since first seen with this ring: %s", have(len(unseen)), some(unseen))
+	}
+}
+
+// relinked checks the current step of a partition power change. Replicators skip such a ring,
+// so their passes say nothing about it.
+func relinked(o *swift.Overview, p *Push) {
+	r := p.Policy.Ring
+	if r.NextPartPower() == 0 {
+		return
+	}
+	var not []string
+	for _, n := range o.Nodes {
+		if n.InRing(r.Name) && !n.Relinked(r) {
+			not = append(not, n.Label())
+		}
+	}
+	step := "relink"
+	if r.NextPartPower() == r.PartPower() {
+		step = "cleanup"
+	}
+	if len(not) > 0 {
+		p.say(No, "%s not finished swift-object-relinker %s: %s", have(len(not)), step, some(not))
 	}
 }
 

@@ -10,6 +10,17 @@ import (
 	"ringside/backends/swift/ring"
 )
 
+// tiny returns a ring with a partition power of 1.
+func tiny(t *testing.T, nextPower int) *ring.Ring {
+	t.Helper()
+	r, err := ring.New(ring.Spec{PartPower: 1, NextPartPower: nextPower, Rows: [][]uint16{{0, 0}},
+		Devices: []*ring.Device{{IP: "10.0.0.1", Port: 6200, Name: "d1", Weight: 1}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
 // pushed returns a cluster of four nodes and a proxy with two fully settled rings, one
 // replicated and one erasure-coded.
 func pushed(t *testing.T) *swift.Overview {
@@ -19,7 +30,7 @@ func pushed(t *testing.T) *swift.Overview {
 		t.Fatal(err)
 	}
 	o := &swift.Overview{Now: noon}
-	for _, n := range []ring.Named{{Name: "object", Kind: ring.Object}, {Name: "object-1", Kind: ring.Object, Policy: ring.Policy{Name: "archive", Quorum: erasure}}} {
+	for _, n := range []ring.Named{{Ring: tiny(t, 0), Name: "object", Kind: ring.Object}, {Ring: tiny(t, 0), Name: "object-1", Kind: ring.Object, Policy: ring.Policy{Name: "archive", Quorum: erasure}}} {
 		o.Policies = append(o.Policies, &swift.PolicyView{Ring: n, Changed: noon.Add(-2 * time.Hour),
 			Builder: &ring.Builder{MinPartHours: 1, LastMoves: noon.Add(-2 * time.Hour)}})
 		o.Files = append(o.Files, swift.Agreement{Name: n.Name, Ours: "a", Groups: []swift.Group{{MD5: "a", Members: []string{"n1", "n2", "n3", "n4", "proxy p"}}}})
@@ -31,7 +42,7 @@ func pushed(t *testing.T) *swift.Overview {
 	for _, name := range []string{"n1", "n2", "n3", "n4"} {
 		n := &swift.NodeView{Name: name, State: swift.Up, Facts: &swift.Node{}}
 		seen(n.Facts, noon.Add(-time.Hour))
-		n.Devices = []*swift.DeviceView{{Node: n, Name: "d1", In: []swift.Member{{Ring: "object"}, {Ring: "object-1"}}}}
+		n.Devices = []*swift.DeviceView{{Node: n, Name: "d1", In: []swift.Member{{Ring: "object", Parts: 1}, {Ring: "object-1", Parts: 1}}}}
 		o.Nodes = append(o.Nodes, n)
 	}
 	p := &swift.ProxyView{Address: "p", State: swift.Up, Facts: &swift.Proxy{}}
@@ -42,12 +53,46 @@ func pushed(t *testing.T) *swift.Overview {
 
 func TestPushes(t *testing.T) {
 	type overview = *swift.Overview
+	pass := func(failure, handoffs, removed int64) func(overview) {
+		return func(o overview) {
+			r := &o.Nodes[1].Facts.Replication.Object.Value
+			r.Attempted, r.Failure, r.Handoffs, r.Removed = 200, failure, handoffs, removed
+		}
+	}
+	arrived := func(written, seen time.Duration, changed bool) func(overview) {
+		return func(o overview) {
+			o.Policies[0].Changed = noon.Add(-written)
+			o.Nodes[1].Facts.Arrived = map[string]swift.Arrival{"object": {MD5: o.Policies[0].Ring.File().MD5, At: noon.Add(-seen), Changed: changed}}
+		}
+	}
+	power := func(next int, finished ...swift.Relinked) func(overview) {
+		return func(o overview) {
+			o.Policies[0].Ring.Ring = tiny(t, next)
+			for _, n := range o.Nodes {
+				n.Facts.Relinker.Value.Finished = finished
+			}
+		}
+	}
 	for name, c := range map[string]struct {
 		change func(overview)
 		safe   string // for the replicated ring, then the erasure-coded one
 		says   string // for the first ring
 	}{
-		"all has come through": {func(overview) {}, "yes yes", ""},
+		"all has come through":       {func(overview) {}, "yes yes", ""},
+		"transfers failed":           {pass(1, 0, 0), "no yes", "1 has failed transfers in the last pass: n2"},
+		"transfers failed uncounted": {pass(0, 157, 0), "no yes", "1 has failed transfers in the last pass: n2"},
+		"data is moving":             {pass(0, 52, 15), "no yes", "1 is still moving data: n2"},
+		"a write to a handoff":       {pass(0, 2, 1), "yes yes", ""},
+		"a fragment cannot arrive":   {func(o overview) { o.Policies[1].Devices.Down = 1 }, "yes unknown", ""},
+		"pushed late":                {arrived(2*time.Hour, time.Minute, true), "no yes", "1 has not replicated since: n2"},
+		"not yet reloaded":           {arrived(2*time.Hour, 90*time.Minute+10*time.Second, true), "no yes", "1 has not replicated since: n2"},
+		"pushed late, then a pass":   {arrived(2*time.Hour, 91*time.Minute, true), "yes yes", ""},
+		"an old ring at first sight": {arrived(2*time.Hour, 0, false), "yes yes", ""},
+		"a new ring at first sight":  {arrived(2*time.Hour, 80*time.Minute, false), "unknown yes", "first seen with this ring: n2"},
+		"not relinked":               {power(2), "no yes", "4 have not finished swift-object-relinker relink"},
+		"relinked":                   {power(2, swift.Relinked{Device: "d1", Power: 1, NextPower: 2}), "yes yes", ""},
+		"another policy is relinked": {power(2, swift.Relinked{Device: "d1", Policy: 1, Power: 1, NextPower: 2}), "no yes", "relink"},
+		"not cleaned up":             {power(1, swift.Relinked{Device: "d1", Power: 0, NextPower: 1}), "no yes", "cleanup"},
 		"a node has another ring": {func(o overview) {
 			o.Files[0].Groups = []swift.Group{{MD5: "a", Members: []string{"n1", "n2", "n3", "proxy p"}}, {MD5: "old", Members: []string{"n4"}}}
 		}, "no yes", "1 has a different ring: n4"},

@@ -126,6 +126,9 @@ func (r *reader) ringMD5(b []byte) (map[string]string, bool, error) {
 		r.cluster.rings.hear(sums)
 		r.cluster.compareSums(r.node.RingMD5.Value, sums)
 	}
+	if ok {
+		r.node.Arrived = r.past.rings(sums, r.at)
+	}
 	return sums, ok, err
 }
 

@@ -87,6 +87,7 @@ type Node struct {
 	Quarantined Seen[Quarantine]
 	Async       Seen[Async]
 	RingMD5     Seen[map[string]string] // by ring name, such as "object-1"; "" if the node cannot read the file
+	Arrived     map[string]Arrival      // by ring name
 	SwiftConf   Seen[string]            // MD5 of swift.conf
 	Load        Seen[Load]
 	Memory      Seen[Memory]
@@ -100,6 +101,13 @@ type Node struct {
 	Sharding       Seen[Sharding]
 	Relinker       Seen[Relinker]
 	Expirer        Seen[Expirer]
+}
+
+// Arrival records when a node was first seen with its current copy of a ring.
+type Arrival struct {
+	MD5     string
+	At      time.Time
+	Changed bool // it was seen without this copy before
 }
 
 // Server is a port on a node where the rings expect a server.
@@ -207,6 +215,8 @@ type Replication struct {
 	Success   int64
 	Failure   int64
 	Synced    int64                       // partitions or databases for which data had to be sent
+	Handoffs  int64                       // transfers beyond those that repair a primary: at least this many came from handoffs
+	Removed   int64                       // handoffs that were deleted after their transfer
 	Failing   map[string]map[string]int64 // failures by remote address and device
 }
 
@@ -250,6 +260,14 @@ type Relinker struct {
 	Step        string // "relink", "cleanup"
 	Done, Total int64  // partitions
 	Errors      int64
+	Finished    []Relinked
+}
+
+// Relinked is a step that the relinker finished without errors for one policy on one disk.
+type Relinked struct {
+	Device           string
+	Policy           int
+	Power, NextPower int // equal for the cleanup
 }
 
 // Load is the load average.

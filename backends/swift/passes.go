@@ -3,6 +3,7 @@ package swift
 import (
 	"encoding/json"
 	"errors"
+	"strconv"
 	"time"
 
 	"ringside/backends/fleet"
@@ -23,10 +24,10 @@ func parseReplication(b []byte, kind Kind, skew time.Duration) (Replication, boo
 		ObjectTime number `json:"object_replication_time"`
 		ObjectLast number `json:"object_replication_last"`
 		Stats      struct {
-			Attempted, Success, Failure, Rsync, Diff number
-			SuffixSync                               number                       `json:"suffix_sync"`
-			RemoteMerge                              number                       `json:"remote_merge"`
-			FailureNodes                             map[string]map[string]number `json:"failure_nodes"`
+			Attempted, Success, Failure, Rsync, Diff, Remove number
+			SuffixSync                                       number                       `json:"suffix_sync"`
+			RemoteMerge                                      number                       `json:"remote_merge"`
+			FailureNodes                                     map[string]map[string]number `json:"failure_nodes"`
 		} `json:"replication_stats"`
 	}
 	if err := json.Unmarshal(b, &v); err != nil {
@@ -44,6 +45,7 @@ func parseReplication(b []byte, kind Kind, skew time.Duration) (Replication, boo
 	if kind == Object {
 		r.Synced = v.Stats.Rsync.count() + v.Stats.SuffixSync.count()
 	}
+	r.Handoffs, r.Removed = max(0, v.Stats.Rsync.count()-v.Stats.SuffixSync.count()), v.Stats.Remove.count()
 	for ip, devices := range v.Stats.FailureNodes {
 		if r.Failing == nil {
 			r.Failing = map[string]map[string]int64{}
@@ -188,18 +190,34 @@ func parseRelinker(b []byte) (Relinker, bool, error) {
 			Done     number `json:"parts_done"`
 			Total    number `json:"total_parts"`
 			Stats    struct{ Errors number }
-			Policies map[string]struct{ Step string }
+			Policies map[string]struct {
+				Step  string
+				Power number `json:"part_power"`
+				Next  number `json:"next_part_power"`
+				Done  number `json:"parts_done"`
+				Total number `json:"total_parts"`
+				Took  number `json:"total_time"`
+				Stats struct{ Errors number }
+			}
 		}
 	}
 	if err := json.Unmarshal(b, &v); err != nil {
 		return Relinker{}, false, err
 	}
 	var r Relinker
-	for _, d := range v.Devices {
+	for device, d := range v.Devices {
 		r.Done += d.Done.count()
 		r.Total += d.Total.count()
 		r.Errors += d.Stats.Errors.count()
-		for _, p := range d.Policies {
+		for index, p := range d.Policies {
+			done, total := p.Done, p.Total
+			if !total.ok {
+				done, total = d.Done, d.Total
+			}
+			begun := total.count() > 0 || p.Took.ok // 0 of 0 is also how a disk starts
+			if policy, err := strconv.Atoi(index); err == nil && begun && done.count() >= total.count() && p.Stats.Errors.count()+d.Stats.Errors.count() == 0 {
+				r.Finished = append(r.Finished, Relinked{fleet.Clean(device), policy, int(p.Power.count()), int(p.Next.count())})
+			}
 			r.Step = max(r.Step, fleet.Clean(p.Step)) // "relink" wins if any disk is still at that step
 		}
 	}

@@ -14,6 +14,7 @@ type past struct {
 	Rose       time.Time // when Total last increased
 	Async      marks[int64]
 	Disks      map[string]*disk
+	Rings      map[string]Arrival `json:",omitempty"` // replaced, never modified
 }
 
 // halfDay is how often marks are rotated, so the baseline is 12 to 24 hours old.
@@ -64,6 +65,25 @@ func (p *past) async(a Async) Async {
 		a.Before, a.Earlier = old.Was, old.At
 	}
 	return a
+}
+
+// rings returns when the node was first seen with each of its ring files.
+func (p *past) rings(sums map[string]string, at time.Time) map[string]Arrival {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := make(map[string]Arrival, len(sums))
+	for name, sum := range sums {
+		a, known := p.Rings[name]
+		switch {
+		case !known || a.MD5 != sum:
+			a = Arrival{MD5: sum, At: at, Changed: p.Rings != nil}
+		case a.At.After(at): // the clock went backwards
+			a.At = at
+		}
+		now[name] = a
+	}
+	p.Rings = now
+	return now
 }
 
 // apart reports whether two times differ by more than measurement error. Both were adjusted

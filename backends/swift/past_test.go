@@ -118,3 +118,12 @@ func TestSeen(t *testing.T) {
 		}
 	}
 }
+
+func TestArrival(t *testing.T) {
+	var p past
+	for minute, want := range []Arrival{{"a", minutes(0), false}, {"a", minutes(0), false}, {"b", minutes(2), true}, {"b", minutes(2), true}} {
+		if got := p.rings(map[string]string{"object": want.MD5}, minutes(minute))["object"]; got != want {
+			t.Errorf("minute %d: %+v", minute, got)
+		}
+	}
+}

@@ -423,7 +423,8 @@ func realPartPower(t *testing.T, r *rig, w *world) {
 	r.in("n1", "swift-object-relinker", "relink", "/etc/swift/object-server.conf")
 	w.until("the relinker", func(o *Overview) bool {
 		s := o.mustNode(t, "n1").Facts.Relinker
-		return s.Known() && s.Value.Step == "relink" && s.Value.Done == s.Value.Total && s.Value.Total > 0 && s.Value.Errors == 0
+		p, _ := o.Policy("silver2x")
+		return o.mustNode(t, "n1").Relinked(p.Ring) && !o.mustNode(t, "n2").Relinked(p.Ring) && s.Known() && s.Value.Step == "relink" && s.Value.Done == s.Value.Total && s.Value.Total > 0 && s.Value.Errors == 0
 	})
 }
 

@@ -150,3 +150,19 @@ func (o *Overview) nodeAt(address string) *NodeView {
 	}
 	return nil
 }
+
+// Stuck reports whether the pass sent handoffs but removed none. Before Swift 2.31.1, that is
+// the only sign that their transfers failed. Repairs of primaries can look like one or two.
+func (r Replication) Stuck() bool { return r.Handoffs > 2 && r.Removed == 0 }
+
+// Moving reports whether the pass moved more than the 1% that writes to handoffs explain.
+func (r Replication) Moving() bool { return max(r.Handoffs, r.Removed) > max(2, r.Attempted/100) }
+
+// Relinked reports whether the relinker has finished the current step of r's partition power
+// change on all the node's disks in that ring.
+func (n *NodeView) Relinked(r ring.Named) bool {
+	return n.Facts != nil && !slices.ContainsFunc(n.Devices, func(d *DeviceView) bool {
+		return slices.ContainsFunc(d.In, func(m Member) bool { return m.Ring == r.Name && m.Parts > 0 }) &&
+			!slices.Contains(n.Facts.Relinker.Value.Finished, Relinked{d.Name, r.Policy.Index, r.PartPower(), r.NextPartPower()})
+	})
+}

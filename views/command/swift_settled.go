@@ -64,9 +64,10 @@ var settledCodes = map[impact.Answer]int{impact.Yes: ExitDone, impact.No: ExitBl
 func (a *app) swiftSettled() *cobra.Command {
 	c := &cobra.Command{Use: "settled [CLUSTER]", Short: "Check whether it is safe to push rings again",
 		Long: `For each ring, check that the cluster has settled since the last push: every node and
-proxy has the same ring as this machine, every node has finished a replication pass
-that began after the ring was written, and min_part_hours has elapsed (if the builder
-file is next to the rings). If a node or proxy does not report, the answer is unknown.
+proxy has the same ring as this machine, every node has since finished a replication pass
+with no failures and little left to move, the relinker has finished (during a partition
+power change), and min_part_hours has elapsed (if the builder file is next to the rings).
+If a node or proxy does not report, the answer is unknown.
 The worst ring sets the exit code: 0 safe to push, 4 wait, 3 unknown.`,
 		Args: cobra.MaximumNArgs(1), ValidArgsFunction: a.completeClusters}
 	c.RunE = a.run(func(ctx context.Context, args []string) error {

@@ -275,7 +275,8 @@ func (n *storageNode) replication(now time.Time, kind string, length, unit time.
 				failures += shared
 			}
 		}
-		stats["failure"], stats["suffix_sync"], stats["suffix_count"], stats["suffix_hash"] = failures, parts/300, 3*parts, parts/4
+		stats["failure"], stats["suffix_sync"], stats["suffix_count"], stats["suffix_hash"] = failures, parts/200, 3*parts, parts/4
+		stats["rsync"] = parts / 300 // each transfer sends at least one suffix
 	} else {
 		stats["diff"], stats["no_change"], stats["start"] = parts/100, 2*parts, n.stamp(last.Add(-took))
 		for _, key := range []string{"deferred", "diff_capped", "empty", "remote_merge", "ts_repl"} {
