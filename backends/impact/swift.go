@@ -48,7 +48,7 @@ type cluster struct {
 // clusterLooks lists the checks, one for each kind of problem.
 var clusterLooks = []func(*cluster){
 	unreadRings, lostPartitions, silentNodes, deadServers, badDisks, emptyDisks, fullDisks, driftingConf, staleRings, oldPasses, wrongClocks,
-	waitingUpdates, failingDaemons, deafProxies, openLinks,
+	waitingUpdates, staleCounts, failingDaemons, idleReplicators, failingReplication, driveErrors, oddProxies, deafProxies, openLinks,
 }
 
 // add records a cluster-wide problem. id must be unique within the cluster.
@@ -355,8 +355,20 @@ func driftingConf(l *cluster) {
 			}, "stop swift-object-auditor there now, then compare swift_hash_path_suffix with a healthy node")
 		list = slices.DeleteFunc(list, func(n *swift.NodeView) bool { return slices.Contains(both, n) })
 	}
+	conf := l.o.Conf()
+	right := "the majority"
+	switch {
+	case conf.Right < 0 || conf.Right > 0 && conf.Groups[conf.Right].MD5 == conf.Ours:
+		right = "ours"
+	case conf.Right > 0:
+		right = "that of " + some(l.names(conf.Groups[conf.Right].Members))
+	}
+	if conf.Ours != "" && conf.Right >= 0 && len(conf.Groups) > 0 && conf.Groups[conf.Right].MD5 != conf.Ours {
+		l.add("ours/swift.conf", Warning, time.Time{}, "our swift.conf differs from "+right, "the policies and locations shown are based on "+l.o.Rings.From,
+			"compare the two: either copy may be the wrong one")
+	}
 	l.each(list, "conf", Warning, func(*swift.NodeView) time.Time { return time.Time{} },
-		func(*swift.NodeView) string { return "swift.conf differs from the majority" }, "have a swift.conf that differs from the majority",
+		func(*swift.NodeView) string { return "swift.conf differs from " + right }, "have a swift.conf that differs from "+right,
 		func(*swift.NodeView) string {
 			return "its MD5 differs; a changed hash suffix would quarantine all its objects"
 		},
@@ -489,9 +501,30 @@ func waitingUpdates(l *cluster) {
 		}, "check the container servers and the object updater")
 }
 
+// oddProxies judges proxies like storage nodes: they compute every location and timestamp.
+func oddProxies(l *cluster) {
+	for _, p := range l.o.Proxies {
+		if p.ConfDiffers {
+			l.add("conf/proxy/"+p.Address, Warning, time.Time{}, "proxy "+p.Address+" has a different swift.conf",
+				"with a changed hash suffix, it finds no objects and stores new ones in the wrong place", "compare it with a healthy node")
+		}
+		if p.Drift.Abs() > DriftLimit {
+			l.add("clock/proxy/"+p.Address, Warning, time.Time{}, "the clock of proxy "+p.Address+" is off by "+about(p.Drift.Abs()),
+				"relative to most nodes; with clock drift, a write can be accepted and then lost", "check its time sync (NTP)")
+		}
+	}
+}
+
 func deafProxies(l *cluster) {
 	for _, p := range l.o.Proxies {
-		if p.State == swift.Down {
+		switch {
+		case p.Disabled:
+			severity := Warning
+			if l.o.ProxyCount().Up == 0 {
+				severity = Critical
+			}
+			l.add("proxy/"+p.Address, severity, p.Since, "proxy "+p.Address+" is out of service", p.Why, "if its maintenance is over, remove the health check's disable_path file")
+		case p.State == swift.Down:
 			l.add("proxy/"+p.Address, Critical, p.Since, "proxy "+p.Address+" does not answer", p.Why, "check its host")
 		}
 	}

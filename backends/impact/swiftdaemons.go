@@ -1,6 +1,7 @@
 package impact
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -24,8 +25,7 @@ func failingDaemons(l *cluster) {
 			relinkers = append(relinkers, n)
 		}
 	}
-	unknown := func(*swift.NodeView) time.Time { return time.Time{} }
-	l.each(sharders, "sharder", Warning, unknown,
+	l.each(sharders, "sharder", Warning, noTime,
 		func(n *swift.NodeView) string {
 			return "the sharder failed on " + fleet.Count(int(n.Facts.Sharding.Value.Failure), "container")
 		}, "have a failing sharder",
@@ -33,10 +33,39 @@ func failingDaemons(l *cluster) {
 			return "in its last cycle; large containers stay slow until they are sharded"
 		},
 		"check the log of swift-container-sharder")
-	l.each(relinkers, "relinker", Warning, unknown,
+	l.each(relinkers, "relinker", Warning, noTime,
 		func(n *swift.NodeView) string {
 			return "the relinker reports " + fleet.Count(int(n.Facts.Relinker.Value.Errors), "error")
 		}, "have relinker errors",
 		func(*swift.NodeView) string { return "objects that were not relinked become unreadable on this node" },
 		"run swift-object-relinker again before the next step of the partition power change")
+}
+
+// staleCounts reports nodes whose count of pending updates is too old to say anything.
+func staleCounts(l *cluster) {
+	age := func(n *swift.NodeView) time.Duration { return l.o.Now.Sub(n.Facts.Async.Value.Counted) }
+	list := l.reporting(func(n *swift.NodeView) bool { return !n.Facts.Async.Value.Counted.IsZero() && age(n) > PassLimit })
+	l.each(list, "async-stale", Warning, noTime,
+		func(n *swift.NodeView) string { return "pending updates were last counted " + about(age(n)) + " ago" }, "no longer count their pending updates",
+		func(n *swift.NodeView) string {
+			return fmt.Sprintf("%d were pending then", n.Facts.Async.Value.Pending)
+		},
+		"check the cron job of swift-recon-cron")
+}
+
+// driveLimit is how many kernel errors make a node's disks a problem before one has failed.
+const driveLimit = 20
+
+// driveErrors reports the kernel errors that swift-drive-audit found.
+func driveErrors(l *cluster) {
+	list := l.reporting(func(n *swift.NodeView) bool {
+		return n.Facts.DriveErrors.Value >= driveLimit && !slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool {
+			return d.State == swift.Faulty || d.State == swift.Unmounted
+		})
+	})
+	l.each(list, "drive-errors", Warning, noTime,
+		func(n *swift.NodeView) string {
+			return fmt.Sprintf("a disk may be failing: %d drive errors", n.Facts.DriveErrors.Value)
+		}, "report drive errors",
+		func(*swift.NodeView) string { return "swift-drive-audit found them in the kernel log" }, "read the kernel log and the disks' SMART data")
 }

@@ -14,6 +14,7 @@ type Agreement struct {
 	Name       string // "object-1", "swift.conf"
 	Ours       string // MD5 of our copy; "" if we have none
 	Groups     []Group
+	Right      int      // index of the group that the others should match; -1 if none is trusted
 	Missing    []string // need the file but lack it; swift-recon counts these as matching
 	Unreadable []string // have the file but cannot read it
 	Unknown    []string // did not report
@@ -75,8 +76,53 @@ func (o *Overview) agreements() {
 		}
 	}
 	a.group(by, nil)
+	a.Right = o.rightConf(a)
 	o.Files = append(o.Files, a)
 	o.markNodes()
+}
+
+// massQuarantine is more new quarantined items than a bad sector explains.
+const massQuarantine = 10
+
+// rightConf picks the group whose swift.conf is taken as right. A bad file is often rolled out
+// to most nodes, so numbers decide last: a group that is quarantining its data is wrong, and
+// of the others, the one with our copy is right.
+func (o *Overview) rightConf(a Agreement) int {
+	losing := map[string]bool{} // has every node
+	for _, n := range o.Nodes {
+		losing[n.Name] = n.Facts != nil && n.Facts.Quarantined.Value.New() >= massQuarantine
+	}
+	sound := func(g Group) bool {
+		nodes, bad := 0, 0
+		for _, m := range g.Members {
+			if loses, node := losing[m]; node {
+				nodes++
+				if loses {
+					bad++
+				}
+			}
+		}
+		return 2*bad <= nodes
+	}
+	ours := slices.IndexFunc(a.Groups, func(g Group) bool { return g.MD5 == a.Ours })
+	if ours >= 0 && sound(a.Groups[ours]) {
+		return ours
+	}
+	if i := slices.IndexFunc(a.Groups, sound); i >= 0 {
+		return i
+	}
+	if a.Ours == "" {
+		return 0
+	}
+	return ours
+}
+
+// Conf returns the comparison of swift.conf.
+func (o *Overview) Conf() Agreement {
+	if i := slices.IndexFunc(o.Files, func(a Agreement) bool { return a.Name == confName }); i >= 0 {
+		return o.Files[i]
+	}
+	return Agreement{}
 }
 
 // sum is a member's report on one file: whether the member answered, whether it has the
@@ -134,17 +180,20 @@ func (a *Agreement) group(by map[string][]string, versions map[string]int) {
 	}
 }
 
-// markNodes flags the nodes whose files differ from the majority's.
+// markNodes flags the nodes and proxies whose files differ from the right ones.
 func (o *Overview) markNodes() {
 	for _, a := range o.Files {
 		odd := map[string]bool{}
 		for i, g := range a.Groups {
 			for _, m := range g.Members {
-				odd[m] = odd[m] || i > 0
+				odd[m] = odd[m] || i != a.Right
 			}
 		}
 		for _, m := range append(slices.Clone(a.Missing), a.Unreadable...) {
 			odd[m] = true
+		}
+		for _, p := range o.Proxies {
+			p.ConfDiffers = p.ConfDiffers || a.Name == confName && odd["proxy "+p.Address]
 		}
 		for _, n := range o.Nodes {
 			switch {

@@ -529,6 +529,21 @@ func TestMountCheckOff(t *testing.T) {
 	}
 }
 
+// Disks that were once mounted are not plain directories.
+func TestEveryDiskUnmounted(t *testing.T) {
+	w := newWorld(t, small())
+	w.memory.path = t.TempDir() + "/history.json"
+	w.sweep()
+	for _, h := range w.fleet.Hosts {
+		for _, d := range []string{"d1", "d2", "d3"} {
+			w.lab.Unmount(h.Name, d)
+		}
+	}
+	if o := w.sweep(); o.MountCheckOff || o.DeviceCount().Down != 24 {
+		t.Errorf("%v %+v", o.MountCheckOff, o.DeviceCount())
+	}
+}
+
 func TestWhatIf(t *testing.T) {
 	w := newWorld(t, small())
 	o := w.sweep()

@@ -116,7 +116,7 @@ func (o *Overview) devices() {
 	o.expect()
 }
 
-// mountCheckOff reports whether no disk is mounted anywhere in the cluster.
+// mountCheckOff reports whether no disk in the cluster is mounted, or ever was.
 func (o *Overview) mountCheckOff() bool {
 	known, mounted := 0, 0
 	for _, n := range o.Nodes {
@@ -125,7 +125,7 @@ func (o *Overview) mountCheckOff() bool {
 		}
 		for _, u := range n.Facts.Usage.Value {
 			known++
-			if u.Mounted || u.Fault != "" {
+			if u.Mounted || u.WasMounted || u.Fault != "" {
 				mounted++
 			}
 		}

@@ -146,6 +146,8 @@ type Usage struct {
 	Used    int64
 	Avail   int64
 
+	WasMounted bool // it is not mounted, but was at an earlier reading
+
 	Pace  Pace      // rate of change of Used
 	Since time.Time // when this disk was first seen
 	Anew  bool      // it was replaced or emptied at Since

@@ -66,7 +66,7 @@ type Overview struct {
 	// Policies has one entry per ring, account and container first.
 	Policies []*PolicyView
 
-	// MountCheckOff is set if no node has a mounted disk. The disks are then plain
+	// MountCheckOff is set if no disk was ever seen mounted. The disks are then plain
 	// directories (mount_check = false) and "unmounted" is meaningless.
 	MountCheckOff bool
 	// NobodyAnswers is set if every node is unreachable. That suggests a problem with our own
@@ -98,7 +98,7 @@ type NodeView struct {
 	Drift        time.Duration // clock offset from the median node
 	DriftKnown   bool
 	StaleRings   []string // rings that are missing or differ from the majority's
-	ConfDiffers  bool     // its swift.conf differs from the majority's
+	ConfDiffers  bool     // its swift.conf differs from the right one; see Agreement.Right
 	Accuser      bool     // replication to most nodes fails, so its own disks are suspect
 
 	place *place
@@ -121,6 +121,10 @@ type ProxyView struct {
 	At      time.Time
 	Err     error
 	Since   time.Time
+
+	Disabled    bool          // it answers, but its health check fails
+	ConfDiffers bool          // as for a node
+	Drift       time.Duration // as for a node; 0 if unknown
 }
 
 // Count counts items by state. Total includes those that did not answer.
@@ -253,7 +257,7 @@ func (o *Overview) proxies(in Input) {
 		p := &ProxyView{Address: address, At: e.At, Err: e.Err, Since: e.Since}
 		p.State, p.Why = judge(e, known, in.Now)
 		if p.Facts, _ = e.Facts.(*Proxy); p.Facts != nil && p.State == Up && !p.Facts.Healthy.Value {
-			p.State, p.Why = Down, "reports itself unhealthy; it may have been taken out of service"
+			p.Disabled, p.State, p.Why = true, Down, "reports itself unhealthy; it may have been taken out of service"
 		}
 		o.Proxies = append(o.Proxies, p)
 	}

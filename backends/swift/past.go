@@ -106,11 +106,12 @@ type disk struct {
 // whose usage fell by more than half counts as replaced or emptied, even if it was never
 // seen unmounted.
 func (p *past) usage(u Usage, at time.Time) Usage {
-	if !u.Mounted {
-		return u
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !u.Mounted {
+		u.WasMounted = p.Disks[u.Device] != nil
+		return u
+	}
 	if p.Disks == nil {
 		p.Disks = map[string]*disk{}
 	}

@@ -122,7 +122,7 @@ func (o *Overview) victims() {
 				for device, failures := range devices {
 					id := key{ring.Canonical(address), device}
 					if found[id] == nil {
-						found[id] = &Victim{Address: id.address, Device: device, Node: o.nodeAt(id.address)}
+						found[id] = &Victim{Address: id.address, Device: device, Node: o.NodeAt(id.address)}
 					}
 					found[id].Failures += failures
 					if !seen[id] {
@@ -141,8 +141,9 @@ func (o *Overview) victims() {
 	})
 }
 
-// nodeAt returns the node with the given storage or replication address.
-func (o *Overview) nodeAt(address string) *NodeView {
+// NodeAt returns the node with the given storage or replication address.
+func (o *Overview) NodeAt(address string) *NodeView {
+	address = ring.Canonical(address)
 	for _, n := range o.Nodes {
 		if n.place.address == address || n.place.replication == address {
 			return n

@@ -57,6 +57,11 @@ func (o *Overview) clocks() {
 		median = skews[len(skews)/2]
 	}
 	o.Clock.Ours = -median
+	for _, p := range o.Proxies {
+		if p.Facts != nil && p.Facts.Clock.Known() && p.State == Up {
+			p.Drift = p.Facts.Clock.Value.Skew - median
+		}
+	}
 	for _, n := range o.Nodes {
 		if n.Facts == nil || !n.Facts.Clock.Known() || n.State != Up {
 			continue

@@ -1,0 +1,93 @@
+package impact
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ringside/backends/swift"
+)
+
+func noTime(*swift.NodeView) time.Time { return time.Time{} }
+
+// reporting returns the nodes that are up and meet a condition.
+func (l *cluster) reporting(is func(*swift.NodeView) bool) (out []*swift.NodeView) {
+	for _, n := range l.o.Nodes {
+		if n.State == swift.Up && n.Facts != nil && is(n) {
+			out = append(out, n)
+		}
+	}
+	return out
+}
+
+// idleReplicators reports nodes that have never finished a pass for one of their rings.
+func idleReplicators(l *cluster) {
+	daemon := func(n *swift.NodeView) string {
+		for _, p := range l.o.Policies {
+			switch r := p.Ring; {
+			case r.Quorum().Erasure() && n.Facts.Reconstruction.Null && n.InRing(r.Name):
+				return "swift-object-reconstructor"
+			case !r.Quorum().Erasure() && n.Facts.Replication.Of(r.Kind).Null && n.InRing(r.Name):
+				return "swift-" + string(r.Kind) + "-replicator"
+			}
+		}
+		return ""
+	}
+	l.each(l.reporting(func(n *swift.NodeView) bool { return daemon(n) != "" }), "no-pass", Warning, noTime,
+		func(n *swift.NodeView) string { return daemon(n) + " has never finished a pass" }, "have never finished a replication pass",
+		func(n *swift.NodeView) string { return daemon(n) + " never ran, or its recon cache is broken" }, "check that the daemon is running, and read its log")
+}
+
+// failingReplication reports failed transfers that no other problem explains: a node that
+// many of its transfers fail from, or that most other nodes fail to reach.
+func failingReplication(l *cluster) {
+	accusers := map[*swift.NodeView]int{}
+	senders := l.reporting(func(n *swift.NodeView) bool {
+		if ailing(n) { // a bad disk of its own fails every transfer
+			return false
+		}
+		accused, failing := map[*swift.NodeView]bool{}, false
+		for _, k := range swift.Kinds {
+			pass := n.Facts.Replication.Of(k).Value
+			failing = failing || k == swift.Object && pass.Stuck() && l.o.DeviceCount().Down == 0
+			if pass.Failure == 0 { // recon may still list the victims of earlier passes
+				continue
+			}
+			unexplained := pass.Failure
+			for address, devices := range pass.Failing {
+				switch to := l.o.NodeAt(address); {
+				case to == nil:
+				case ailing(to):
+					for _, count := range devices {
+						unexplained -= count
+					}
+				default:
+					accused[to] = true
+				}
+			}
+			failing = failing || unexplained > 0 && unexplained >= pass.Attempted/10
+		}
+		for to := range accused {
+			accusers[to]++
+		}
+		return failing
+	})
+	victims := l.reporting(func(n *swift.NodeView) bool { return accusers[n] > 1 && 2*accusers[n] >= len(l.o.Nodes) })
+	const do = "check rsyncd and the replication network, and read the replicator's log"
+	l.each(victims, "replication-to", Warning, noTime, func(*swift.NodeView) string { return "replication to it fails" }, "cannot be replicated to",
+		func(n *swift.NodeView) string {
+			return fmt.Sprintf("%d nodes failed to reach it in their last pass", accusers[n])
+		}, do)
+	if len(victims) == 0 {
+		l.each(senders, "replication", Warning, noTime, func(*swift.NodeView) string { return "its replication fails" }, "fail to replicate",
+			func(*swift.NodeView) string { return "transfers failed in the last pass, so copies may be missing" }, do)
+	}
+}
+
+// ailing reports whether a node has a fault that is reported on its own.
+func ailing(n *swift.NodeView) bool {
+	return n.State != swift.Up || len(n.Dead()) > 0 || slices.ContainsFunc(n.Devices, func(d *swift.DeviceView) bool {
+		used, _ := d.Fullness()
+		return d.State != swift.DeviceOK || d.Data == swift.Down || used >= FullLimit
+	})
+}
