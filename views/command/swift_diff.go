@@ -291,7 +291,11 @@ func diffColumns(bytes bool) []column[diffRow] {
 		counted("SEVERAL AT ONCE", func(r diffRow) int { return r.Several }, func(r diffRow) bool { return r.Several > 0 }),
 		counted("BELOW QUORUM", func(r diffRow) int { return r.BelowQuorum }, func(r diffRow) bool { return r.BelowQuorum > 0 }),
 		column[diffRow]{title: "DEVICES", cell: text(func(r diffRow) string {
-			return fmt.Sprintf("+%d -%d, %d reweighted", r.Added, r.Removed, r.Reweighted)
+			s := fmt.Sprintf("+%d -%d, %d reweighted", r.Added, r.Removed, r.Reweighted)
+			if r.Readdressed > 0 {
+				s += fmt.Sprintf(", %d readdressed (assumed to keep their data)", r.Readdressed)
+			}
+			return s
 		})},
 		column[diffRow]{title: "BALANCE", right: true, drop: 3, cell: text(func(r diffRow) string { return fmt.Sprintf("%.2f to %.2f", r.OldBalance, r.NewBalance) })},
 		column[diffRow]{title: "DISPERSION", right: true, drop: 4, cell: text(func(r diffRow) string { return fmt.Sprintf("%.2f to %.2f", r.OldDispersion, r.NewDispersion) })},

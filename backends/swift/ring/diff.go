@@ -71,7 +71,7 @@ type HostDiff struct {
 // Disks are identified by address and name, so one that was removed and re-added under a
 // different ID has not moved. One that keeps its ID but changes address or name is treated
 // as the same disk and reported as Readdressed, since a ring cannot show whether the data
-// moved with it.
+// moved with it. A new address together with a new name or zone is another disk.
 //
 // After a partition power change, the number of partitions is multiplied by a power of two.
 // That alone moves no data.
@@ -155,7 +155,7 @@ func pairUp(old, new *Ring) disks {
 		if d == nil || m.new[id] >= 0 {
 			continue
 		}
-		if old.Device(id) != nil && !taken[m.old[id]] {
+		if old.Device(id) != nil && !taken[m.old[id]] && !replaces(d, old.Device(id)) {
 			m.new[id] = m.old[id]
 			taken[m.new[id]] = true
 			continue
@@ -164,6 +164,12 @@ func pairUp(old, new *Ring) disks {
 		m.count++
 	}
 	return m
+}
+
+// replaces reports whether d is another disk that was given the ID of was, as the builder does
+// with the IDs of removed disks. Renumbering a host changes neither disk names nor zones.
+func replaces(d, was *Device) bool {
+	return Canonical(d.IP) != Canonical(was.IP) && (d.Name != was.Name || d.Region != was.Region || d.Zone != was.Zone)
 }
 
 // comparison counts the replicas moving to and from each disk.
@@ -260,7 +266,7 @@ func (c *comparison) report(d *Diff) {
 	for _, h := range hosts {
 		d.Hosts = append(d.Hosts, *h)
 	}
-	slices.SortFunc(d.Devices, func(a, b DeviceDiff) int { return cmp.Compare(a.Device().ID, b.Device().ID) })
+	slices.SortStableFunc(d.Devices, func(a, b DeviceDiff) int { return cmp.Compare(a.Device().ID, b.Device().ID) })
 	slices.SortFunc(d.Hosts, func(a, b HostDiff) int { return compareIP(a.IP, b.IP) })
 }
 

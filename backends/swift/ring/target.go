@@ -40,11 +40,11 @@ func ParseTarget(text string) (Target, error) {
 		}
 		return t, err
 	}
-	region := 0
+	region := -1 // any
 	if key == "zone" && strings.HasPrefix(value, "r") {
 		r, z, _ := strings.Cut(value[1:], "z")
 		n, err := strconv.Atoi(r)
-		if err != nil || n <= 0 {
+		if err != nil || n < 0 {
 			return t, fmt.Errorf("%q: a zone must be a number, or a region and zone such as r1z2", text)
 		}
 		region, value = n, z
@@ -55,7 +55,7 @@ func ParseTarget(text string) (Target, error) {
 	}
 	switch key {
 	case "zone":
-		t.match = func(d *Device) bool { return d.Zone == n && (region == 0 || d.Region == region) }
+		t.match = func(d *Device) bool { return d.Zone == n && (region < 0 || d.Region == region) }
 	case "region":
 		t.match = func(d *Device) bool { return d.Region == n }
 	case "device":
