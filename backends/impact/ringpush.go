@@ -177,7 +177,7 @@ func replicatedSince(o *swift.Overview, p *Push) {
 	if len(busy) > 0 {
 		p.say(No, "%s still moving data: %s", many(len(busy), "is", "are"), some(busy))
 	}
-	if down := p.Policy.Devices.Down; down > 0 && r.Quorum().Erasure() && len(silent) == 0 {
+	if down := p.Policy.Devices.Down; down > 0 && r.Quorum().Erasure() && p.Safe == Yes {
 		p.say(Uncertain, "%s down, and the reconstructor does not report failures", many(down, "disk is", "disks are"))
 	}
 	if len(silent) > 0 {

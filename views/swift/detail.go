@@ -214,8 +214,11 @@ func (p *page) files(o *swift.Overview, n *swift.NodeView, f *swift.Node, now ti
 		for j := range a.Groups {
 			if g := &a.Groups[j]; slices.Contains(g.Members, n.Name) {
 				look, text = good, "same as the majority, "+short(g.MD5)
-				if j > 0 {
+				switch {
+				case j != a.Right:
 					look, text = warn, behind(g)+", "+short(g.MD5)
+				case j > 0:
+					text = "differs from the majority, but looks right, " + short(g.MD5)
 				}
 				text += "  (" + screen.Since(at, now) + ")"
 			}

@@ -210,7 +210,7 @@ func (p *page) fileFacts(o *swift.Overview) {
 func disagreement(o *swift.Overview, a *swift.Agreement) string {
 	var parts []string
 	for i := range a.Groups {
-		if i == 0 {
+		if i == a.Right {
 			continue
 		}
 		g := &a.Groups[i]
@@ -222,7 +222,7 @@ func disagreement(o *swift.Overview, a *swift.Agreement) string {
 	if n := len(a.Unreadable); n > 0 {
 		parts = append(parts, few(memberLabels(o, a.Unreadable), 3)+" unreadable")
 	}
-	if a.OursDiffers() {
+	if a.OursDiffers() && a.Right == 0 {
 		parts = append(parts, "our copy differs from the majority")
 	}
 	return strings.Join(parts, ", ")

@@ -115,7 +115,7 @@ func filesOf(o *swift.Overview) map[string]fileState {
 				change(m, func(s *fileState) {
 					s.known = true
 					switch {
-					case i == 0:
+					case i == a.Right:
 					case a.Name == confName:
 						s.conf = true
 					default:

@@ -100,8 +100,10 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 		g := &a.Groups[i]
 		look, note := good, "majority"
 		switch {
-		case i > 0:
+		case i != a.Right:
 			look, note = warn, behind(g)
+		case i > 0:
+			note = "looks right"
 		case len(a.Groups) == 1:
 			note = "all that reported"
 		}
@@ -114,7 +116,7 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 			parts = append(parts, "ours")
 		}
 		text := p.Dot(parts...)
-		if i > 0 {
+		if i > 0 || i != a.Right {
 			text += ": " + few(memberLabels(o, g.Members), 12)
 		}
 		p.Fact(look, members(g.Members), text)
@@ -128,7 +130,7 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 			p.Fact(x.look, members(x.list), x.words+": "+few(memberLabels(o, x.list), 12))
 		}
 	}
-	if a.OursDiffers() {
+	if a.OursDiffers() && a.Right == 0 {
 		p.Fact(warn, "our copy", short(a.Ours)+" differs from the majority; this screen uses our copy")
 	}
 }

@@ -135,17 +135,21 @@ func losses(q question) map[string]loss {
 	out := make(map[string]loss, len(q.o.Nodes))
 	by := hostKey(q.o)
 	for _, p := range q.o.Policies {
-		off := slices.Clone(p.Off)
-		off.Merge(p.Maybe)
+		down := slices.Clone(p.Off)
 		for _, d := range chosen(q) {
 			for _, m := range d.In {
 				if m.Ring == p.Ring.Name {
-					off.Add(m.ID)
+					down.Add(m.ID)
 				}
 			}
 		}
+		off := slices.Clone(down)
+		off.Merge(p.Maybe)
 		list := p.Ring.HostsBy(by)
 		for i, c := range p.Ring.Next(list, off, p.Ring.Quorum()) {
+			if own, ok := exceptOwn(p, list[i].Name, off, down); ok {
+				c = p.Ring.Next(list, own, p.Ring.Quorum())[i]
+			}
 			l := out[list[i].Name]
 			l.replicas += c.ReplicasOff
 			l.degraded += c.Degraded
@@ -155,6 +159,23 @@ func losses(q question) map[string]loss {
 		}
 	}
 	return out
+}
+
+// exceptOwn returns off without a node's backfilling disks, if it has any that are not down:
+// they may hold the last copies, so losing them is not free.
+func exceptOwn(p *swift.PolicyView, node string, off, down ring.Off) (own ring.Off, ok bool) {
+	if p.Maybe.Len() == 0 {
+		return nil, false
+	}
+	for id, d := range p.At {
+		if d != nil && d.Data == swift.Down && d.Node.Name == node && !down.Has(id) {
+			if !ok {
+				own, ok = slices.Clone(off), true
+			}
+			own.Remove(id)
+		}
+	}
+	return own, ok
 }
 
 // chosen returns the devices that are marked, directly or through their node.
