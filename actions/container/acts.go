@@ -129,12 +129,15 @@ func (c call) told(ctx context.Context, err error) error {
 }
 
 // stopLimit returns the step timeout for a stop: the grace period plus time for the engine
-// to respond.
-func stopLimit(p params) time.Duration {
-	if p.Timeout == nil {
-		return 2 * time.Minute
+// to respond. own is the container's own grace period.
+func stopLimit(p params, own time.Duration) time.Duration {
+	switch {
+	case p.Timeout != nil:
+		return *p.Timeout + 30*time.Second
+	case own < 0: // the engine waits for ever
+		return 24 * time.Hour
 	}
-	return *p.Timeout + 30*time.Second
+	return max(2*time.Minute, own+30*time.Second)
 }
 
 var (

@@ -50,7 +50,7 @@ type act struct {
 	do     func(context.Context, call) error                 // one request
 	undo   func(context.Context, call) error                 // if nil, final says why
 	final  string                                            // why it cannot be undone
-	limit  func(params) time.Duration                        // step timeout; nil for the default
+	limit  func(p params, own time.Duration) time.Duration   // step timeout; nil for the default
 	ends   func(params) bool                                 // whether the container stops; nil means never
 	blind  func(params) bool                                 // whether the effect is unobservable; may be nil
 }
@@ -79,14 +79,15 @@ type params struct {
 // restores.
 type seen struct {
 	fleet.Target
-	State     docker.State `json:"state"`
-	Started   time.Time    `json:"started,omitzero"`
-	Finished  time.Time    `json:"finished,omitzero"`
-	Fleeting  bool         `json:"fleeting,omitempty"` // the engine removes it when it stops
-	NanoCPUs  int64        `json:"was_nano_cpus,omitempty"`
-	MemLimit  int64        `json:"was_memory,omitempty"`     // bytes
-	AllCPUs   int64        `json:"host_nano_cpus,omitempty"` // host capacity; 0 if unknown
-	AllMemory int64        `json:"host_memory,omitempty"`
+	State     docker.State  `json:"state"`
+	Started   time.Time     `json:"started,omitzero"`
+	Finished  time.Time     `json:"finished,omitzero"`
+	Fleeting  bool          `json:"fleeting,omitempty"` // the engine removes it when it stops
+	Grace     time.Duration `json:"grace,omitempty"`
+	NanoCPUs  int64         `json:"was_nano_cpus,omitempty"`
+	MemLimit  int64         `json:"was_memory,omitempty"`     // bytes
+	AllCPUs   int64         `json:"host_nano_cpus,omitempty"` // host capacity; 0 if unknown
+	AllMemory int64         `json:"host_memory,omitempty"`
 }
 
 func (a act) action(engines Engines) actions.Action {
@@ -202,7 +203,7 @@ func (a act) step(e *docker.Engine, s seen, p params) actions.Step {
 		step.Undo, step.Final = nil, "it was started with --rm: the engine removes it when it stops"
 	}
 	if a.limit != nil {
-		step.Timeout = a.limit(p)
+		step.Timeout = a.limit(p, s.Grace)
 	}
 	return step
 }

@@ -64,7 +64,7 @@ func (a act) look(ctx context.Context, env *actions.Env, engines Engines, target
 			}
 		}
 		cpus, memory := host(env, c.Engine)
-		p.Targets = append(p.Targets, seen{Target: t, State: c.State, Started: c.Started, Finished: c.Finished, Fleeting: c.Fleeting,
+		p.Targets = append(p.Targets, seen{Target: t, State: c.State, Started: c.Started, Finished: c.Finished, Fleeting: c.Fleeting, Grace: c.Grace,
 			NanoCPUs: c.NanoCPUs, MemLimit: c.MemLimit, AllCPUs: cpus, AllMemory: memory})
 	}
 	if len(p.Targets) == 0 {

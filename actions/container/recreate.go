@@ -27,7 +27,8 @@ type recreation struct {
 	Digest   string        `json:"digest,omitempty"` // what to pull; "" if the engine has the image
 	ImageID  string        `json:"image_id,omitempty"`
 	Watch    time.Duration `json:"watch"`
-	Token    string        `json:"token"` // the value of labelRecreated on the new container
+	Grace    time.Duration `json:"grace,omitempty"` // the old container's stop timeout
+	Token    string        `json:"token"`           // the value of labelRecreated on the new container
 }
 
 // labelRecreated identifies the container created by a recreate, regardless of its name.
@@ -89,7 +90,7 @@ func buildRecreate(ctx context.Context, env *actions.Env, engines Engines, t fle
 	}
 	c := found.c
 	t.ID, t.Name = c.ID, c.Name
-	r := recreation{Old: t, Running: lives(c), Policy: c.Policy, Networks: c.Networks, Ref: args["image"], Token: fmt.Sprintf("%.12s-%d", c.ID, env.Now().UnixNano())}
+	r := recreation{Old: t, Running: lives(c), Policy: c.Policy, Grace: c.Grace, Networks: c.Networks, Ref: args["image"], Token: fmt.Sprintf("%.12s-%d", c.ID, env.Now().UnixNano())}
 	r.Watch, _ = timeout(args["watch"])
 	if why := managed(c); why != "" {
 		return nil, fmt.Errorf("cannot recreate %s: it %s", t, why)

@@ -180,11 +180,30 @@ func (x recreating) make(ctx context.Context, pr actions.Progress, spec docker.S
 	return x.e.Get(ctx, id)
 }
 
+// stop stops the old container. A stop that got no answer may still be in progress, so the
+// undo sees it through first; otherwise the container would exit after it was called restored.
 func (x recreating) stop() actions.Step {
-	return actions.Step{Key: "stop", Name: "stop the old container", Timeout: stopLimit(params{}),
+	unanswered := false // used by a single lane, so no race
+	return actions.Step{Key: "stop", Name: "stop the old container", Timeout: stopLimit(params{}, x.Grace),
 		Done: is(x.old, func(c *docker.Container) bool { return !lives(c) }),
-		Do:   func(ctx context.Context, _ actions.Progress) error { return x.e.Stop(ctx, x.Old.ID, nil) },
-		Undo: func(ctx context.Context, _ actions.Progress) error { return x.e.Start(ctx, x.Old.ID) }}
+		Do: func(ctx context.Context, _ actions.Progress) error {
+			err := x.e.Stop(ctx, x.Old.ID, nil)
+			unanswered = err != nil && !docker.Answered(err)
+			return err
+		},
+		Undo: func(ctx context.Context, _ actions.Progress) error {
+			if unanswered {
+				if err := x.e.Stop(ctx, x.Old.ID, nil); err != nil {
+					return err
+				}
+				unanswered = false
+			}
+			return x.e.Start(ctx, x.Old.ID)
+		},
+		Undone: func(ctx context.Context) (bool, error) {
+			up, err := is(x.old, lives)(ctx)
+			return up && !unanswered, err
+		}}
 }
 
 // change returns a step that changes one property of a container.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ringside/actions"
 	"ringside/backends/docker"
@@ -210,3 +211,28 @@ func TestRealRecreateAndAttach(t *testing.T) {
 type closing struct{ io.Closer }
 
 func (c closing) Write(p []byte) (int, error) { return len(p), c.Close() }
+
+// A stop that got no answer may still end the container after the rollback.
+func TestRecreateSeesAnUnansweredStopThrough(t *testing.T) {
+	t.Parallel()
+	l, r, old := labWithOld(t)
+	l.Push(image)
+	before := r.named(t, old).Started
+	arrived, release := l.Engine("tokyo-1").Hold("POST /containers/*/stop")
+	id, err := r.Start(t.Context(), r.build(t, "container.recreate", actions.Args{"watch": "0"}, old), confirmed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	<-arrived
+	r.Cancel(id)
+	undoing := func(s actions.StepRecord) bool { return s.Key == "stop" && s.Undoing }
+	for run := r.Live()[0]; run.Alive && !slices.ContainsFunc(run.Steps, undoing); run = r.Live()[0] {
+		time.Sleep(5 * time.Millisecond)
+	}
+	release()
+	run := r.ended(t, id, nil)
+	r.isBack(t, old)
+	if !r.named(t, old).Started.After(before) || !strings.Contains(run.Error, "restored") {
+		t.Errorf("it was not started after the stop had ended: %s", run.Error)
+	}
+}

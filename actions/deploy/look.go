@@ -50,6 +50,7 @@ type found struct {
 	free     int64
 	freeOK   bool
 	networks []string // missing networks
+	volumes  []string // missing external volumes
 	needs    []string // unmet dependencies
 	spec     docker.Spec
 	compose  error
@@ -148,6 +149,9 @@ func (l *look) askOne(ctx context.Context, name string) (f found) {
 	repository := l.repository(name)
 	if f.spec, f.compose = Describe(ctx, l.s, name, l.colour); f.compose == nil {
 		if f.networks, f.err = e.LacksNetworks(ctx, f.spec.NetworkNames()...); f.err != nil {
+			return f
+		}
+		if f.volumes, f.err = e.LacksVolumes(ctx, f.spec.External...); f.err != nil {
 			return f
 		}
 		if f.needs, f.err = needs(ctx, e, f.spec.Needs); f.err != nil {
@@ -258,6 +262,9 @@ func (l *look) judge(sync bool) error {
 			} else {
 				l.Add("network/missing", actions.Block, name, "has no network %s: run docker network create %[1]s, or start its Compose project", n)
 			}
+		}
+		for _, v := range f.volumes {
+			l.Add("volume/missing", actions.Block, name, "has no volume %s, which the Compose file marks as external: create or restore it first", v)
 		}
 		for _, n := range f.needs {
 			l.Add("depends_on/unmet", actions.Block, name, "%s", n)

@@ -176,6 +176,7 @@ type known struct {
 	policy            string
 	fleeting, tty     bool
 	nanoCPUs, memory  int64
+	grace             time.Duration
 	image, tag        string // as given when the container was created
 }
 
@@ -195,6 +196,9 @@ func knownOf(in *container.InspectResponse) known {
 	}
 	if c := in.Config; c != nil {
 		k.tty = c.Tty
+		if c.StopTimeout != nil {
+			k.grace = time.Duration(*c.StopTimeout) * time.Second
+		}
 		k.image, k.tag = splitImage(fleet.Clean(c.Image))
 	}
 	return k
@@ -204,7 +208,7 @@ func knownOf(in *container.InspectResponse) known {
 func (k *known) put(c *Container) {
 	c.Known = true
 	c.Started, c.Finished, c.ExitCode, c.OOM = k.started, k.finished, k.exitCode, k.oom
-	c.Fleeting = k.fleeting
+	c.Fleeting, c.Grace = k.fleeting, k.grace
 	c.Restarts, c.Policy, c.TTY, c.NanoCPUs, c.MemLimit = k.restarts, k.policy, k.tty, k.nanoCPUs, k.memory
 	if k.image != "" && isImageID(c.Image, c.ImageID) {
 		c.Image, c.Tag = k.image, k.tag

@@ -34,6 +34,8 @@ type Spec struct {
 
 	Own   map[string]ProjectNetwork // the project's own networks, which MakeNetworks creates
 	Needs []Need                    // containers that must exist first
+
+	External []string // volumes that must exist first; the engine would create them empty
 }
 
 // ProjectNetwork describes how to create a missing network.
@@ -114,6 +116,9 @@ func (e *Engine) Create(ctx context.Context, name string, s Spec) (id string, wa
 	}
 	if err := e.checkID(name); err != nil {
 		return "", nil, err
+	}
+	if missing, err := e.LacksVolumes(ctx, s.External...); err != nil || missing != nil {
+		return "", nil, cmp.Or(err, fmt.Errorf("engine %s has no volume %s, which the Compose file marks as external: create or restore it first", e.spec.Name, fleet.Clean(strings.Join(missing, ", "))))
 	}
 	for _, kv := range s.Config.Env { // the engine may echo these values in its errors
 		if k, v, _ := strings.Cut(kv, "="); redact.Value(k, v, true) == hush.Masked {
@@ -279,6 +284,20 @@ func (e *Engine) LacksNetworks(ctx context.Context, names ...string) (missing []
 	for _, n := range names {
 		if !slices.ContainsFunc(list.Items, func(s network.Summary) bool { return s.Name == n }) {
 			missing = append(missing, n)
+		}
+	}
+	return missing, nil
+}
+
+// LacksVolumes returns the names in the list that match no volume on the engine.
+func (e *Engine) LacksVolumes(ctx context.Context, names ...string) (missing []string, err error) {
+	for _, name := range names {
+		found, err := e.VolumeUsers(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if len(found) == 0 {
+			missing = append(missing, name)
 		}
 	}
 	return missing, nil

@@ -20,6 +20,11 @@ import (
 // IsNotFound reports whether err means that the container or image does not exist.
 func IsNotFound(err error) bool { return errdefs.IsNotFound(err) }
 
+// Answered reports whether the engine itself refused a request, so that it is not in progress.
+func Answered(err error) bool {
+	return errdefs.IsInternal(err) || errdefs.IsConflict(err) || errdefs.IsPermissionDenied(err) || IsNotFound(err)
+}
+
 // fail wraps a client or transport error in a *fleet.Error.
 func (e *Engine) fail(op string, err error) error {
 	if err == nil {

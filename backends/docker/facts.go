@@ -77,16 +77,17 @@ type Container struct {
 
 	// The following fields come from inspecting the container. Known is false until then.
 	Known    bool
-	Started  time.Time // zero if it never ran
-	Finished time.Time // zero if it never exited
-	ExitCode int       // code from the last exit
-	OOM      bool      // the last exit was an OOM kill
-	Restarts int       // restarts triggered by the restart policy since creation
-	Policy   string    // restart policy: "no", "always", "unless-stopped", "on-failure:3"
-	Fleeting bool      // started with --rm, so it is removed when it stops
-	TTY      bool      // its log is one raw stream
-	NanoCPUs int64     // CPU limit, 1e9 = one core, 0 = none
-	MemLimit int64     // memory limit in bytes, 0 = none
+	Started  time.Time     // zero if it never ran
+	Finished time.Time     // zero if it never exited
+	ExitCode int           // code from the last exit
+	OOM      bool          // the last exit was an OOM kill
+	Restarts int           // restarts triggered by the restart policy since creation
+	Policy   string        // restart policy: "no", "always", "unless-stopped", "on-failure:3"
+	Fleeting bool          // started with --rm, so it is removed when it stops
+	Grace    time.Duration // its own stop timeout; 0 for the engine's default, negative for no limit
+	TTY      bool          // its log is one raw stream
+	NanoCPUs int64         // CPU limit, 1e9 = one core, 0 = none
+	MemLimit int64         // memory limit in bytes, 0 = none
 }
 
 // Port is an exposed port. Public is 0 if it is not published.

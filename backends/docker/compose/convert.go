@@ -308,8 +308,8 @@ func (c *conversion) bind(m *mount.Mount, v types.ServiceVolumeConfig) {
 	}
 }
 
-// volume mounts a named volume, which the engine creates if it is missing. Both colours
-// share it.
+// volume mounts a named volume, which the engine creates if it is missing and not external.
+// Both colours share it.
 func (c *conversion) volume(m *mount.Mount, v types.ServiceVolumeConfig) {
 	o := &mount.VolumeOptions{}
 	if v.Volume != nil {
@@ -321,7 +321,9 @@ func (c *conversion) volume(m *mount.Mount, v types.ServiceVolumeConfig) {
 			c.bad("volumes", "the file has no volume %q", v.Source)
 			return
 		}
-		m.Source = def.Name
+		if m.Source = def.Name; def.External {
+			c.out.External = append(c.out.External, def.Name)
+		}
 		if !def.External && (def.Driver != "" || len(def.DriverOpts) > 0) {
 			o.DriverConfig = &mount.Driver{Name: def.Driver, Options: def.DriverOpts}
 		}
