@@ -150,7 +150,7 @@ func (s *Set) build(ctx context.Context, env *actions.Env, name string, args act
 			for _, w := range g.Warnings {
 				say("warning", actions.Warn, g, w)
 			}
-			findings = append(findings, lastingFindings(fleet.Fold(g.Hosts), g.Effects)...)
+			findings = append(findings, lastingFindings(fleet.Fold(g.Hosts), g.Effects, b.Units[g.Hosts[0]])...)
 			effects := g.Effects
 			for i := range effects {
 				effects[i].Diff = nil

@@ -103,7 +103,7 @@ func (d *dryRun) gather(ctx context.Context, list, facts change.Play) error {
 		return err
 	}
 	_, err = await(ctx, facts, silent{})
-	d.unread = facts.Unreached()
+	d.unread = facts.Unread(others)
 	return err
 }
 
@@ -276,22 +276,25 @@ func (w *wave) abandon(ctx context.Context, x *hostStep, err error) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callLimit)
 	defer cancel()
-	if err := w.stop(ctx, x); err != nil {
+	err = w.stop(ctx, x)
+	for _, d := range x.delegates() {
+		if left := d.run.EndTasks(ctx); left != nil && err == nil {
+			err = fmt.Errorf("on %s, which it delegated to: %s", d.name(), why(left))
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("cancelled, but it may still be running: %s", why(err))
 	}
 	return errors.New("cancelled: Ansible has ended")
 }
 
-// stop ends Ansible, and the tasks that it left running on x's host and its delegates.
+// stop ends Ansible, and the tasks that it left running on x's host.
 func (w *wave) stop(ctx context.Context, x *hostStep) error {
 	if err := w.play.Stop(ctx); err != nil {
 		return err
 	}
 	if job, err := w.play.State(); err != nil || job.Phase == ssh.Absent {
 		return err
-	}
-	for _, d := range x.delegates() {
-		_ = d.run.EndTasks(ctx) // a rollback reports a delegate that does not answer, after restoring x
 	}
 	return x.run.EndTasks(ctx)
 }

@@ -136,15 +136,20 @@ func (s *Set) unwell(ctx context.Context, b *change.Book, run change.Run) error 
 	return (&hostStep{set: s, run: run}).healthy(ctx)
 }
 
-// healthy runs the change's health check, up to three times.
+// healthy logs in again and runs the change's health check, up to three times. The open connection
+// would hide a change that locks Ringside out.
 func (x *hostStep) healthy(ctx context.Context) (failed error) {
 	for try := 0; try == 0 || failed != nil && try < 3 && retry.Rest(ctx, x.set.patience/60, nil); try++ {
 		limited, cancel := context.WithTimeout(ctx, callLimit)
-		failed = x.run.Healthy(limited)
+		if failed = x.run.Host.Verify(limited, 0); failed != nil {
+			failed = fmt.Errorf("a new login fails since the change: %s; mend that on the host's console, since a rollback must log in too", why(failed))
+		} else if failed = x.run.Healthy(limited); failed != nil {
+			failed = fmt.Errorf("the health check failed: %s", why(failed))
+		}
 		cancel()
 	}
 	if failed != nil {
-		return cmp.Or(ctx.Err(), fmt.Errorf("the health check failed: %s", why(failed)))
+		return cmp.Or(ctx.Err(), failed)
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/human"
+	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/ssh/change"
 )
@@ -29,7 +30,7 @@ func Guards(set func() *Set) []actions.Guard {
 		var out []actions.Finding
 		for i, s := range plan.Steps {
 			if host := s.Target.Name; i < len(plan.Recorded) && plan.Recorded[i].Acted {
-				out = append(out, lastingFindings(host, lasting(b, host, p.ID, p.effects(host)))...)
+				out = append(out, lastingFindings(host, lasting(b, host, p.ID, p.effects(host)), b.Units[host])...)
 			}
 		}
 		if out == nil {
@@ -40,8 +41,8 @@ func Guards(set func() *Set) []actions.Guard {
 }
 
 // lastingFindings names what a rollback cannot undo.
-func lastingFindings(subject string, effects []change.Effect) (out []actions.Finding) {
-	files, others := change.Lasting(effects)
+func lastingFindings(subject string, effects []change.Effect, units []fleet.Unit) (out []actions.Finding) {
+	files, others := change.Lasting(effects, units)
 	if files != nil {
 		out = append(out, actions.NewFinding("restore/files", actions.Note, subject, "a rollback cannot restore "+human.Few(files, 5)))
 	}
@@ -84,7 +85,7 @@ func (x *hostStep) undo(ctx context.Context, progress actions.Progress) error {
 	left := x.restoreDelegates(ctx, progress)
 	var files, others []string
 	if job.Phase != ssh.Absent {
-		files, others = change.Lasting(lasting(x.book, x.name(), x.run.ID, x.effects))
+		files, others = change.Lasting(lasting(x.book, x.name(), x.run.ID, x.effects), x.book.Units[x.name()])
 	}
 	for _, name := range slices.Concat(files, others) {
 		progress.Log("not undone: %s", name)
@@ -146,11 +147,15 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	})
 }
 
-// restoreDelegates restores the hosts that tasks were delegated to.
+// restoreDelegates stops and undoes the tasks that were delegated to other hosts.
 func (x *hostStep) restoreDelegates(ctx context.Context, progress actions.Progress) (failed error) {
 	for _, d := range x.delegates() {
 		x.set.restoring.Lock() // the steps of a wave share their delegates
-		paths, err := d.run.Restore(ctx)
+		var paths []string
+		err := d.run.EndTasks(ctx) // or else a task could overwrite what is restored
+		if err == nil {
+			paths, err = d.run.Restore(ctx)
+		}
 		x.set.restoring.Unlock()
 		for _, path := range paths {
 			progress.Log("restored %s on %s", path, d.name())

@@ -4,6 +4,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"ringside/backends/fleet"
 )
 
 // Label names an effect in a sentence.
@@ -24,10 +26,11 @@ func labels(effects []Effect, pick func(Effect) bool) (out []string) {
 }
 
 // Lasting returns what a rollback leaves of some effects: the changes to files that it cannot
-// restore, and everything that is not a file or a unit.
-func Lasting(effects []Effect) (files, others []string) {
-	return labels(effects, func(e Effect) bool { return e.Lost }),
-		labels(effects, func(e Effect) bool { return !e.Lost && (e.Bare || e.Kind == Command || e.Kind == Other) })
+// restore, and everything that is neither a file nor one of the units, which a rollback checks.
+func Lasting(effects []Effect, units []fleet.Unit) (files, others []string) {
+	return labels(effects, func(e Effect) bool { return e.Lost }), labels(effects, func(e Effect) bool {
+		return !e.Lost && (e.Bare || e.Kind != File) && !slices.ContainsFunc(units, func(u fleet.Unit) bool { return e.On(u, Start, Restart, Stop) })
+	})
 }
 
 // Lasting returns what a rollback will leave of a finished run. unreadable has the labels of
@@ -50,7 +53,7 @@ func (r Run) Lasting(previewed, made []Effect, unreadable []string) []Effect {
 	for i := range out {
 		out[i].Diff = nil
 	}
-	return slices.DeleteFunc(out, func(e Effect) bool { return !e.Lost && !e.Bare && e.Kind != Command && e.Kind != Other })
+	return slices.DeleteFunc(out, func(e Effect) bool { return !e.Lost && !e.Bare && e.Kind == File })
 }
 
 // Difference is how the files that a run changed differ from those in its preview.

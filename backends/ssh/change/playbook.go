@@ -156,15 +156,23 @@ func (p Play) Gather(o Order, hosts []string) error {
 		map[string]any{"hosts": hosts, "gather_facts": false, "tasks": []any{map[string]any{"setup": nil, "tags": "always"}}}}})
 }
 
-// Unreached returns the hosts that a finished Gather could not reach.
-func (p Play) Unreached() (hosts []string) {
-	events, _ := p.events() // the preview reports what stops Ansible altogether
+// Unread returns those of the hosts whose facts a finished Gather did not get. A host that it
+// never mentions counts only if Ansible died: otherwise the inventory does not list it.
+func (p Play) Unread(hosts []string) (unread []string) {
+	events, _ := p.events() // a damaged report has no end
+	ended := slices.ContainsFunc(events, func(e event) bool { return e.End })
+	failed, answered, refused := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, e := range events {
-		if e.Unreachable && !slices.ContainsFunc(events, func(r event) bool { return r.Host == e.Host && r.Refused != "" }) {
-			hosts = append(hosts, sanitize.Line(e.Host))
+		failed[e.Host] = failed[e.Host] || e.Unreachable || e.Failed
+		answered[e.Host] = answered[e.Host] || e.Module == "setup"
+		refused[e.Host] = refused[e.Host] || e.Refused != ""
+	}
+	for _, host := range hosts {
+		if !refused[host] && (failed[host] || !ended && !answered[host]) {
+			unread = append(unread, sanitize.Line(host))
 		}
 	}
-	return hosts
+	return unread
 }
 
 // NeedsFacts reports whether a playbook may read the facts of other hosts.

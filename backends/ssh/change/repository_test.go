@@ -112,7 +112,7 @@ func TestCompareWithPreview(t *testing.T) {
 		{[]Effect{a, {Kind: Command}}, []Effect{a, b}, "{[] [/srv/b] false false} [/srv/b]"},
 		{[]Effect{dir}, []Effect{b}, "{[] [] false false} [/srv/b]"},
 	} {
-		lost, _ := Lasting(Run{Change: ansible}.Lasting(c.previewed, c.made, nil))
+		lost, _ := Lasting(Run{Change: ansible}.Lasting(c.previewed, c.made, nil), nil)
 		if got := fmt.Sprint(Compare(c.previewed, c.made), lost); got != c.want {
 			t.Errorf("%v, %v: got %s, want %s", c.previewed, c.made, got, c.want)
 		}

@@ -57,3 +57,33 @@ func TestFailureOnLocalhostCounts(t *testing.T) {
 		t.Errorf("got %v, want %s", r.Err, want)
 	}
 }
+
+func TestUnreadFactsAreNamed(t *testing.T) {
+	const (
+		report = `{"host":"good","module":"setup"}
+{"host":"down","unreachable":true}
+{"host":"broken","module":"setup","failed":true}
+{"host":"foreign","refused":"its marker says production"}
+{"host":"foreign","unreachable":true}
+`
+		end = `{"end":true,"verdict":true}` + "\n"
+	)
+	for text, want := range map[string]string{
+		report + end:  "[down broken]",
+		report:        "[down broken absent]",
+		report + `{"`: "[down broken absent]",
+		"":            "[good down broken foreign absent]",
+	} {
+		if got := finished(t, "report", text).Unread([]string{"good", "down", "broken", "foreign", "absent"}); fmt.Sprint(got) != want {
+			t.Errorf("got %v, want %s, from %q", got, want, text)
+		}
+	}
+}
+
+func TestRollbackNamesServicesThatItDoesNotCheck(t *testing.T) {
+	effects := []Effect{{Kind: File, Name: "/etc/ntp.conf"}, {Kind: Start, Name: "ntp"}, {Kind: Restart, Name: "swiftd"}}
+	files, others := Lasting(Run{}.Lasting(effects, nil, nil), []fleet.Unit{{Name: "swiftd"}})
+	if files != nil || fmt.Sprint(others) != "["+effects[1].Label()+"]" {
+		t.Errorf("got %v and %v, want only the start of ntp", files, others)
+	}
+}
