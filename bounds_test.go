@@ -33,16 +33,15 @@ var unbounded = map[string]struct {
 
 	"bound.Check": {"ownfile.Check, which refuses a stranger's file as well", []string{"backends/base/ownfile/open.go"}},
 
-	"ownfile.Create": {"App.WriteNew, which heeds --read-only", []string{"views/cli/app.go"}},
-	"ownfile.Replace": {"records.Save for state, or App.WriteNew, which heeds --read-only", []string{
-		"backends/base/records/records.go",
-		"backends/install/learnt.go",                       // what each host reported about its machine
-		"backends/install/late.go",                         // reports that came after the time limit
-		"backends/install/serve/http.go",                   // which boots have received their secrets
-		"backends/ssh/change/job.go",                       // what a resume needs to find Ansible again
-		"backends/ssh/change/playbook.go",                  // likewise
-		"backends/ssh/config.go",                           // cached "ssh -G" output
-		"views/command/crash.go", "views/console/crash.go", // crash reports
+	"ownfile.Create":  {"App.WriteNew, which heeds --read-only", []string{"views/cli/app.go"}},
+	"ownfile.Replace": {"records.Save for state, or App.WriteNew, which heeds --read-only", []string{"backends/base/records/records.go"}},
+	"ownfile.Append": {"records.Save, unless the file only ever grows", []string{
+		"actions/ledger/ledger.go", "actions/ledger/backup.go", // SQLite writes these
+		"backends/build/source.go", "backends/install/serve/serve.go", "backends/sandbox/bill.go", "views/cli/app.go", // copied sources, logs and bills
+	}},
+	"os.CreateTemp": {"records.Save", []string{
+		"backends/base/ownfile/write.go", "backends/traffic/replace.go",
+		"actions/machine/board_linux.go", "actions/machine/notes_linux.go", // other accounts read these, and the kernel locks them
 	}},
 	"os.WriteFile": {"App.WriteNew, which heeds --read-only", nil},
 	"os.Create":    {"App.WriteNew, which heeds --read-only", nil},

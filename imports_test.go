@@ -22,6 +22,7 @@ var layers = []layer{
 	{"views/kit", []string{"."}},
 	{"views/console", []string{".", "actions", "backends", "keymap", "views/kit", "views/screen"}},
 	{"views/command", []string{".", "actions", "backends", "keymap", "views"}},
+	{"views/demo", []string{".", "actions", "backends", "views/cli", "views/console", "views/screen"}},
 	{"views/cli", []string{".", "actions", "backends", "views/kit", "views/screen", "views/console", "views/hosts", "views/runs"}},
 	{"views/screen", []string{".", "actions", "backends", "keymap", "views/kit"}},
 	{"views", []string{".", "actions", "backends", "keymap", "views/kit", "views/screen"}}, // systems, which never import each other
@@ -34,7 +35,7 @@ var layers = []layer{
 	{"backends/sandbox", []string{".", "backends/base", "backends/fleet", "backends/docker", "backends/cloud"}},
 	{"backends/traffic", []string{".", "backends/base", "backends/fleet", "backends/ssh"}},
 	{"backends", []string{".", "backends/base", "backends/fleet"}},
-	{"", []string{"backends/lab", "views/cli", "views/command", "views/console"}}, // main.go
+	{"", []string{"backends/lab", "views/cli", "views/command", "views/console", "views/demo"}}, // main.go
 }
 
 // breach returns the reason one package must not import another, or "" if it may.
@@ -47,6 +48,12 @@ func breach(from, to string) string {
 	}
 	if below(t, "backends/lab") && !below(f, "backends/lab") && f != "" {
 		return "only main.go and tests import the lab"
+	}
+	if below(t, "views/demo") && f != "" {
+		return "only main.go knows that there is a demo"
+	}
+	if f == "actions" && !below(t, "backends/base") && t != "backends/fleet" && t != "backends/watch" {
+		return "the core knows no system"
 	}
 	if t == "" {
 		return "main is the top"
@@ -114,6 +121,9 @@ func TestBreach(t *testing.T) {
 		{"actions/containers", "ringside/backends/docker", true},
 		{"actions/containers", "ringside/actions", true},
 		{"actions", "ringside/views/kit", false},
+		{"actions", "ringside/backends/docker", false},
+		{"actions", "ringside/backends/fleet", true},
+		{"views/command", "ringside/views/demo", false},
 		{"backends/docker", "ringside/backends/base/safe", true},
 		{"backends/docker", "ringside/backends/watch", false},
 		{"backends/docker/wire", "ringside/backends/docker", true},

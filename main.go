@@ -11,28 +11,28 @@ import (
 	"ringside/views/cli"
 	"ringside/views/command"
 	"ringside/views/console"
-	"ringside/views/console/tour"
+	"ringside/views/demo"
 )
 
 // .goreleaser.yaml sets these with -ldflags.
 var version, commit, date string
 
 func main() {
-	os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:], Version: version, Commit: commit, Date: date, StartDemo: startDemo}))
+	os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:], Version: version, Commit: commit, Date: date, Extra: demo.Start(startDemo).Command}))
 }
 
 // startDemo starts the embedded lab fleet, in real time and with a random seed.
-func startDemo() (*cli.Demo, error) {
+func startDemo() (*demo.World, error) {
 	l, err := lab.Start(lab.Options{Speed: 1, Seed: uint64(time.Now().UnixNano())})
 	if err != nil {
 		return nil, err
 	}
-	d := &cli.Demo{Fleet: l.Fleet(), UUIDs: l.UUIDs(), Close: l.Close}
+	d := &demo.World{Embedded: cli.Embedded{Fleet: l.Fleet(), UUIDs: l.UUIDs()}, Close: l.Close}
 	if d.Held, d.Builder, err = l.AddAll(d.Fleet); err != nil {
 		l.Close()
 		return nil, err
 	}
-	d.Faults = &tour.Faults{CutPower: func(host string) { l.BMC(host).Cut() }, Unpush: l.Unpush}
+	d.Faults = &demo.Faults{CutPower: func(host string) { l.BMC(host).Cut() }, Unpush: l.Unpush}
 	for _, f := range l.Faults() {
 		d.Extra = append(d.Extra, console.Command{ID: "demo." + f.ID, Title: "Demo: " + f.Title, Run: f.Toggle})
 	}

@@ -78,6 +78,9 @@ type Env struct {
 	Ledger Ledger
 	Actor  Actor
 	Now    func() time.Time
+
+	// EngineAddress resolves an engine's Docker context. If it is nil, only addresses count.
+	EngineAddress func(fleet.Engine) string
 }
 
 // Registry holds a program's actions and guards.

@@ -86,12 +86,16 @@ func heldUnits(ctx context.Context, env *Env, p *Plan) (out []Finding) {
 // Held returns findings for the holds on targets. It is for plans that affect more than
 // their declared targets. A failure to read the holds also blocks the plan.
 func Held(ctx context.Context, env *Env, targets []fleet.Target) []Finding {
-	return HeldSince(ctx, env, targets, time.Time{})
+	return held(ctx, env, targets, time.Time{}, "; skip it or release the hold")
 }
 
 // HeldSince is like Held, but ignores holds from before the given time. It lets a step that
 // has waited for long notice a hold that its plan did not show.
-func HeldSince(ctx context.Context, env *Env, targets []fleet.Target, since time.Time) (out []Finding) {
+func HeldSince(ctx context.Context, env *Env, targets []fleet.Target, since time.Time) []Finding {
+	return held(ctx, env, targets, since, "")
+}
+
+func held(ctx context.Context, env *Env, targets []fleet.Target, since time.Time, advice string) (out []Finding) {
 	if env.Ledger == nil {
 		return nil // nothing starts without a ledger
 	}
@@ -112,7 +116,7 @@ func HeldSince(ctx context.Context, env *Env, targets []fleet.Target, since time
 				continue
 			}
 			f := Finding{Guard: "hold", Key: "held", Level: Block, Subject: h.Target.String(),
-				Text: fmt.Sprintf("put on hold by %s %s: %s; skip it or release the hold", h.By, h.until(now), h.Why)}
+				Text: fmt.Sprintf("put on hold by %s %s: %s%s", h.By, h.until(now), h.Why, advice)}
 			if h.Account == "" {
 				out = append(out, f)
 				break

@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 
-	"ringside/backends/docker"
 	"ringside/backends/fleet"
 )
 
@@ -176,8 +175,8 @@ func engineWays(env *Env, t fleet.Target) (out []way) {
 	id := t.ID
 	if env.State != nil {
 		if e, _ := env.State().Entry("docker/" + t.Name); id == "" {
-			if f, ok := e.Facts.(*docker.Facts); ok {
-				id = f.ID
+			if f, ok := e.Facts.(interface{ Identity() string }); ok {
+				id = f.Identity()
 			}
 		}
 	}
@@ -188,7 +187,7 @@ func engineWays(env *Env, t fleet.Target) (out []way) {
 	if !ok {
 		return out
 	}
-	u, err := url.Parse(docker.Address(e))
+	u, err := engineURL(env, e)
 	if err != nil {
 		return out
 	}
@@ -197,6 +196,13 @@ func engineWays(env *Env, t fleet.Target) (out []way) {
 		path = cmp.Or(e.Socket, "/run/docker.sock")
 	}
 	return append(out, way{kind: "engine", host: u.Hostname(), rest: u.Port() + local(path)})
+}
+
+func engineURL(env *Env, e fleet.Engine) (*url.URL, error) {
+	if env.EngineAddress != nil {
+		return url.Parse(env.EngineAddress(e))
+	}
+	return url.Parse(e.Address)
 }
 
 // local normalizes a file path: /var/run is the same as /run.
@@ -208,8 +214,8 @@ func local(path string) string {
 }
 
 // engineHost returns the host named in an engine's address.
-func engineHost(e fleet.Engine) []way {
-	u, err := url.Parse(docker.Address(e))
+func engineHost(env *Env, e fleet.Engine) []way {
+	u, err := engineURL(env, e)
 	if err != nil || u.Hostname() == "" {
 		return nil
 	}
@@ -250,7 +256,7 @@ func carriers(env *Env, t fleet.Target) (out []way) {
 		return nil
 	}
 	e, _ := env.Fleet.Engine(engine)
-	return append(append(out, engineHost(e)...), hostWays(env, fleet.Target{Name: e.Host})...)
+	return append(append(out, engineHost(env, e)...), hostWays(env, fleet.Target{Name: e.Host})...)
 }
 
 // within identifies a resource by its name and its parent's addresses.

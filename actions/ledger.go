@@ -79,6 +79,12 @@ type HeldError struct {
 	Lock   Lock
 }
 
+// KeptBy is the Purpose of the holds that a swap puts on the old colour.
+func KeptBy(run string) string { return "keep/" + run }
+
+// Replacing is the Purpose of the hold on a host while one of its disks is replaced.
+func Replacing(disk string) string { return "replace/" + disk }
+
 // Hold is a request to leave a target alone: who made it, why, and until when.
 type Hold struct {
 	Target fleet.Target `json:"target"`
@@ -86,6 +92,9 @@ type Hold struct {
 	Why    string       `json:"why"`
 	Since  time.Time    `json:"since"`
 	Until  time.Time    `json:"until,omitzero"` // zero means until released
+
+	// Purpose lets a plan recognise the holds that it places; see KeptBy and Replacing.
+	Purpose string `json:"-"`
 
 	Account string `json:"account,omitempty"` // the owning account, if not ours
 	Keys    Keys   `json:"-"`                 // identifies the target regardless of its name; if nil, Target is used

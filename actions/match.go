@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // stepID identifies a step of a run in every version of Ringside.
@@ -125,10 +124,8 @@ func (p *Plan) records(run RunRecord) ([]StepRecord, error) {
 		}
 		delete(inRun, id)
 		was := run.Steps[k]
-		if why, named := strings.CutPrefix(was.Error, was.Name+": "); named {
-			was.Error = out[i].Name + ": " + why
-		}
-		was.Name, was.Stage, was.Final = out[i].Name, out[i].Stage, cmp.Or(was.Final, out[i].Final)
+		was.Rename(out[i].Name)
+		was.Stage, was.Final = out[i].Stage, cmp.Or(was.Final, out[i].Final)
 		out[i] = was
 	}
 	if len(inRun) > 0 {

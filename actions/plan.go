@@ -186,6 +186,8 @@ const DefaultStepTimeout = 60 * time.Second
 type Progress interface {
 	// Log adds a line of output, which is sanitized and recorded.
 	Log(format string, args ...any)
+	// Note replaces the step's notes.
+	Note(Notes)
 	// Amount reports progress in the given unit ("bytes", "layers"). A total of 0 means
 	// unknown.
 	Amount(done, total int64, unit string)
@@ -232,6 +234,7 @@ type Finding struct {
 	Run     string `json:"run,omitempty"`     // the run whose lock this is about
 
 	Unchecked bool `json:"unchecked,omitempty"` // the guard could not see; see NotChecked
+	Predicate bool `json:"-"`                   // Text goes on from Subject as one sentence
 }
 
 // NewFinding returns the finding with the given ID.

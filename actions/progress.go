@@ -35,6 +35,9 @@ func (p *progress) Log(format string, args ...any) {
 	})
 }
 
+// Note implements Progress.
+func (p *progress) Note(n Notes) { p.change(func(s *StepRecord) { s.Notes = n }) }
+
 // Amount implements Progress.
 func (p *progress) Amount(done, total int64, unit string) {
 	p.change(func(s *StepRecord) { s.Done, s.Total, s.Unit = done, total, sanitize.Line(unit) })

@@ -111,6 +111,30 @@ type StepRecord struct {
 	Saw     string       `json:"saw,omitempty"`   // state found by the last check, if not yet done: "still on"
 	Final   string       `json:"final,omitempty"` // why it cannot be undone
 	Log     []string     `json:"log,omitempty"`   // tail of the removed container's log; loaded only by Ledger.Run
+	Notes   Notes        `json:"-"`
+}
+
+// Notes are what a step found, for the program to read later. Output is only for people.
+type Notes map[string][]string
+
+// Keys of Notes. They are stored, so they never change.
+const (
+	NoteExitCode = "exit-code" // of a command that failed
+	NoteStarted  = "started"   // units that run despite a hold
+	NoteOwed     = "owed"      // units that still use their old configuration
+	NoteDown     = "down"      // units that a rollback found stopped
+	noteUnsure   = "unsure"    // the step was not repeated, since it may have worked
+)
+
+// Why returns the step's error without its name.
+func (s StepRecord) Why() string { return strings.TrimPrefix(s.Error, s.Name+": ") }
+
+// Rename changes the step's name, also in its error.
+func (s *StepRecord) Rename(name string) {
+	if why := s.Why(); why != s.Error {
+		s.Error = name + ": " + why
+	}
+	s.Name = name
 }
 
 // Changed returns the target of each step that had an effect.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"ringside/backends/base/retry"
@@ -40,7 +39,7 @@ func (x *run) step(i int) bool {
 	}
 	was := x.change(i, func(r *StepRecord) {
 		r.Status, r.Error, r.Started, r.Ended, r.Undoing = Running, "", began, time.Time{}, x.undo
-		r.Done, r.Total, r.Unit, r.Saw = 0, 0, "", ""
+		r.Done, r.Total, r.Unit, r.Saw, r.Notes = 0, 0, "", "", nil
 	})
 	there, err := look(ctx, s, x.undo)
 	x.saw(i, err)
@@ -149,11 +148,12 @@ func (x *run) once(ctx context.Context, i int, earlier StepRecord) bool {
 	x.mu.Unlock()
 	why := fmt.Errorf("%s: not repeated: an earlier attempt may have worked; check %s before retrying", earlier.Name, earlier.Target)
 	switch {
-	case strings.HasPrefix(earlier.Error, why.Error()): // already reported by an earlier resume
+	case earlier.Notes[noteUnsure] != nil: // already reported by an earlier resume
 		why = errors.New(earlier.Error)
 	case earlier.Error != "":
 		why = fmt.Errorf("%w. Last error: %s", why, earlier.Error)
 	}
+	x.change(i, func(r *StepRecord) { r.Notes = Notes{noteUnsure: {}} })
 	return x.result(i, Failed, why)
 }
 

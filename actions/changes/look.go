@@ -1,11 +1,13 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"ringside/actions"
@@ -57,6 +59,35 @@ func previewAction(set func() *Set) actions.Action {
 			return set().lookPlan(env, p)
 		},
 	}
+}
+
+// ErrPreviewCancelled is the error of a Preview whose context ended.
+var ErrPreviewCancelled = errors.New("the preview was cancelled; nothing was applied")
+
+// Preview runs the preview that an apply needs, and waits for it. With reuse, it skips hosts whose
+// preview is still valid. The errors of single hosts are in their records.
+func Preview(ctx context.Context, env *actions.Env, reg *actions.Registry, runner *actions.Runner, c fleet.Target, hosts string, reuse bool, reason string, say func(string, ...any)) error {
+	plan, err := reg.Build(ctx, env, PreviewID, []fleet.Target{c}, actions.Args{"hosts": hosts, "reuse": strconv.FormatBool(reuse)})
+	if errors.Is(err, actions.ErrNothingToDo) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	id, err := runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: reason})
+	if err != nil {
+		return err
+	}
+	say("run %s: %s", id, plan.Title)
+	rec, err := runner.Wait(ctx, id)
+	if err != nil {
+		runner.Cancel(id) // a preview is never resumed, whichever signal it was
+		_, _ = runner.Wait(context.WithoutCancel(ctx), id)
+		return ErrPreviewCancelled
+	}
+	if step := rec.Steps[0]; rec.Status != actions.Succeeded && len(step.Output) == 0 {
+		return fmt.Errorf("run %s failed: %s", id, cmp.Or(step.Error, rec.Error))
+	}
+	return nil
 }
 
 // taken reports whether a host is on hold, or busy with another preview or run.

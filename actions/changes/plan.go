@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
@@ -286,32 +285,18 @@ func NewRun(b *change.Book, h *ssh.Host, revision, id string, effects []change.E
 	return r
 }
 
-// Steps log these prefixes, followed by a unit name. next reads them back.
-const (
-	loggedStarted = "started despite its hold: "
-	loggedOwed    = "restart owed: "
-	loggedDown    = "still stopped: "
-)
-
 // next offers to stop any units that the run started despite a hold. If there are none, it
 // offers to restart those that a rollback left stopped, or else the pending restarts.
 func next(rec actions.RunRecord) (actions.Next, bool) {
-	for _, x := range []struct{ logged, action, why string }{
-		{loggedStarted, StopID, "the change started %s despite a hold"},
-		{loggedDown, RestartID, "the files are restored, but the change left %s stopped"},
-		{loggedOwed, RestartID, "the old configuration is still in use by %s"},
+	for _, x := range []struct{ note, action, why string }{
+		{actions.NoteStarted, StopID, "the change started %s despite a hold"},
+		{actions.NoteDown, RestartID, "the files are restored, but the change left %s stopped"},
+		{actions.NoteOwed, RestartID, "the old configuration is still in use by %s"},
 	} {
 		n := actions.Next{Action: x.action, Args: actions.Args{}}
 		for _, s := range rec.Steps {
-			// Output accumulates over resumes and rollbacks: only what follows the last check counts.
-			from := len(s.Output)
-			for from > 0 && slices.ContainsFunc([]string{loggedStarted, loggedOwed, loggedDown}, func(p string) bool { return strings.HasPrefix(s.Output[from-1], p) }) {
-				from--
-			}
-			for _, line := range s.Output[from:] {
-				if unit, ok := strings.CutPrefix(line, x.logged); ok {
-					n.Targets = append(n.Targets, UnitTarget(fleet.Host{Name: s.Target.Name, Site: s.Target.Site, Environment: s.Target.Environment}, unit))
-				}
+			for _, unit := range s.Notes[x.note] {
+				n.Targets = append(n.Targets, UnitTarget(fleet.Host{Name: s.Target.Name, Site: s.Target.Site, Environment: s.Target.Environment}, unit))
 			}
 		}
 		if n.Why = fmt.Sprintf(x.why, human.Count(len(n.Targets), "unit")); n.Targets != nil {

@@ -79,19 +79,23 @@ func died(u survey.Unit, running []string) bool {
 	return u.Sub == "exited" && slices.Contains(running, u.Name)
 }
 
-func (o outcome) log(progress actions.Progress) {
+// log reports the outcome. down has the units to report as stopped.
+func (o outcome) log(progress actions.Progress, down []string) {
 	for _, unit := range o.held {
 		progress.Log("%s keeps the old configuration while it is on hold", unit)
 	}
 	progress.Log("checked the units")
 	for _, unit := range o.started {
-		progress.Log("%s", loggedStarted+unit)
+		progress.Log("started despite its hold: %s", unit)
 	}
-	for _, unit := range o.stale {
-		if !slices.Contains(o.held, unit) {
-			progress.Log("%s", loggedOwed+unit)
-		}
+	owed := slices.DeleteFunc(slices.Clone(o.stale), func(unit string) bool { return slices.Contains(o.held, unit) })
+	for _, unit := range owed {
+		progress.Log("restart owed: %s", unit)
 	}
+	for _, unit := range down {
+		progress.Log("still stopped: %s", unit)
+	}
+	progress.Note(actions.Notes{actions.NoteStarted: o.started, actions.NoteOwed: owed, actions.NoteDown: down})
 }
 
 // settled is like compare, but returns only once the units have stayed up for the settling time,

@@ -211,7 +211,7 @@ func (x *hostStep) check(ctx context.Context, progress actions.Progress, made []
 	}); err != nil {
 		return err
 	}
-	o.log(progress)
+	o.log(progress, nil)
 	switch {
 	case o.started != nil:
 		return actions.Halt(errors.New(change.Record{Started: o.started}.Trouble(change.Situation{})))

@@ -138,10 +138,7 @@ func (x *hostStep) checkRestored(ctx context.Context, progress actions.Progress,
 	if r.Failed != "" && !whole { // a restart would load what may be broken
 		failed, o.stale, o.held, o.down = r.Failed, nil, nil, nil
 	}
-	o.log(progress)
-	for _, unit := range o.down {
-		progress.Log("%s", loggedDown+unit)
-	}
+	o.log(progress, o.down)
 	return x.book.Update(x.name(), func(r *change.Record) {
 		*r = change.Record{Owed: o.stale, Started: o.started, Down: o.down, Failed: failed, Run: r.Run, Before: r.Before, Running: r.Running, Lasting: r.Lasting}
 	})

@@ -140,6 +140,7 @@ type quiet struct{}
 
 func (quiet) Log(string, ...any)          {}
 func (quiet) Amount(int64, int64, string) {}
+func (quiet) Note(actions.Notes)          {}
 func (quiet) SaveLog([]string) error      { return nil }
 
 func TestRecreateDoesNotRollBackToNothing(t *testing.T) {

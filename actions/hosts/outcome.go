@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"ringside/actions"
@@ -64,9 +65,8 @@ func plain(err error) error {
 func Outcomes(rec actions.RunRecord) []Outcome {
 	out := make([]Outcome, len(rec.Steps))
 	for i, s := range rec.Steps {
-		o := Outcome{Host: s.Target.Name, State: NotRun, Output: strings.Join(s.Output, "\n"), Error: strings.TrimPrefix(s.Error, s.Name+": ")}
-		code := 0
-		_, err := fmt.Sscanf(o.Error, exitCode, &code)
+		o := Outcome{Host: s.Target.Name, State: NotRun, Output: strings.Join(s.Output, "\n"), Error: s.Why()}
+		code, err := strconv.Atoi(strings.Join(s.Notes[actions.NoteExitCode], ""))
 		switch {
 		case s.Status == actions.Succeeded, s.Status == actions.Failed && err == nil:
 			o = exited(o.Host, code, o.Output)

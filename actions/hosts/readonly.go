@@ -74,3 +74,33 @@ func Ask(ctx context.Context, hosts []*ssh.Host, command string, sudo bool, limi
 		report(i, o)
 	})
 }
+
+// Limits for Fetch, which holds each file in memory.
+const (
+	fetchLimit    = 64 << 20
+	fetchParallel = 16
+)
+
+// Fetch reads a file from hosts, and calls keep with each copy, from several goroutines.
+func Fetch(ctx context.Context, hosts []*ssh.Host, path string, keep func(host string, content []byte) error) []Outcome {
+	outcomes, turns := make([]Outcome, len(hosts)), make(chan struct{}, fetchParallel)
+	fetch := func(h *ssh.Host) error {
+		if err := h.Verify(ctx, time.Hour); err != nil { // first, so that a silent host takes no turn
+			return err
+		}
+		turns <- struct{}{}
+		defer func() { <-turns }()
+		content, err := h.ReadFile(ctx, path, fetchLimit)
+		if err != nil {
+			return err
+		}
+		return keep(h.Spec().Name, content)
+	}
+	each(hosts, func(i int, h *ssh.Host) {
+		outcomes[i] = Outcome{Host: h.Spec().Name, State: Succeeded}
+		if err := fetch(h); err != nil {
+			outcomes[i].State, outcomes[i].Error = Failed, fleet.Reason(err)
+		}
+	})
+	return outcomes
+}

@@ -99,6 +99,7 @@ func runStep(p *params, h *ssh.Host, earlier actions.StepRecord) actions.Step {
 			case s.Phase == ssh.Vanished:
 				return errors.New("finished without an exit code: it was killed, or the host restarted")
 			case s.Code != 0:
+				progress.Note(actions.Notes{actions.NoteExitCode: {strconv.Itoa(s.Code)}})
 				return fmt.Errorf(exitCode, s.Code)
 			}
 			return nil

@@ -15,7 +15,7 @@ func GuardAnswer(losses []Loss, spared []Spared) (a actions.Answer) {
 	for _, l := range losses {
 		f := actions.NewFinding(l.ID, 0, l.Subject, l.Text)
 		_ = f.Level.UnmarshalText([]byte(l.Level)) // an unknown level becomes a warning
-		f.Unchecked = l.Unchecked()
+		f.Unchecked, f.Predicate = l.Unchecked(), l.predicate
 		a.Findings = append(a.Findings, f)
 	}
 	for _, s := range spared {

@@ -28,7 +28,7 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 	}
 	add := func(key, level string, f figures, one, several, advice string) {
 		if f.total > 0 {
-			out = append(out, Loss{"partitions/" + key, level, d.Label(), many(f.total, "partition "+one, "partitions "+several) + ": " + f.String() + advice})
+			out = append(out, loss("partitions/"+key, level, d.Label(), many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+advice))
 		}
 	}
 	add("unreadable", "block", lost, "has no other good copy", "have no other good copy", "; bring the other disks back first")
@@ -36,15 +36,15 @@ func DiskLoss(o *swift.Overview, d *swift.DeviceView, leaving []*swift.DeviceVie
 	add("unarrived", "warn", h.unarrived, "may have no other good copy", "may have no other good copy", notArrived)
 	add("quorum", "warn", h.weak, "falls below primary quorum", "fall below primary quorum", "")
 	for _, other := range leaving {
-		out = append(out, Loss{"partitions/replacing", "note", other.Label(), "is being replaced too, and counts as lost"})
+		out = append(out, loss("partitions/replacing", "note", other.Label(), "is being replaced too, and counts as lost"))
 	}
 	for _, b := range o.Rings.Broken {
 		if unknownRing(o, b) {
-			out = append(out, Loss{"partitions/unread", "block", d.Label(), b.Name + " cannot be read, so its partitions may have no other copy"})
+			out = append(out, loss("partitions/unread", "block", d.Label(), b.Name+" cannot be read, so its partitions may have no other copy"))
 		}
 	}
 	if len(out) == len(leaving) {
-		out = append(out, Loss{"partitions/safe", "note", d.Label(), "all its partitions have another good copy"})
+		out = append(out, loss("partitions/safe", "note", d.Label(), "all its partitions have another good copy"))
 	}
 	return append(out, unsettled(o)...)
 }

@@ -17,6 +17,12 @@ type Loss struct {
 	Level   string // finding level: note, warn or block
 	Subject string // the host, or the cluster, service or engine on it
 	Text    string
+
+	predicate bool // see actions.Finding
+}
+
+func loss(id, level, subject, text string) Loss {
+	return Loss{ID: id, Level: level, Subject: subject, Text: text}
 }
 
 // losses has one function per system. A function added here applies to every plan that

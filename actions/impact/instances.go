@@ -135,9 +135,9 @@ func guestsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, _ time.Time
 		}
 		list, e := Instances(s, c.Name)
 		if names := namesOf(list.Items, func(in cloud.Instance) bool { return in.State != cloud.Stopped }); names != nil {
-			out = append(out, Loss{"instances/running", "warn", c.Host, fmt.Sprintf("runs %s of %s: %s", human.Count(len(names), "instance"), c.Name, some(names))})
+			out = append(out, loss("instances/running", "warn", c.Host, fmt.Sprintf("runs %s of %s: %s", human.Count(len(names), "instance"), c.Name, some(names))))
 		} else if e.Facts == nil || e.Err != nil || list.Missing != "" {
-			out = append(out, Loss{"instances/unread", "warn", c.Host, "is the hypervisor " + c.Name + ", which does not answer: its instances are unknown"})
+			out = append(out, loss("instances/unread", "warn", c.Host, "is the hypervisor "+c.Name+", which does not answer: its instances are unknown"))
 		}
 	}
 	return out
@@ -152,7 +152,7 @@ func InstanceLoss(f *fleet.Fleet, s *watch.State, targets []fleet.Target, now ti
 	out := HostLoss(f, s, hosts, now)
 	for _, t := range targets {
 		if box := SandboxOf(s, t); box != nil {
-			out = append(out, Loss{"sandboxes/down", "warn", box.Name, "this sandbox goes down: ask " + cmp.Or(box.Owner, "its owner") + " first"})
+			out = append(out, loss("sandboxes/down", "warn", box.Name, "this sandbox goes down: ask "+cmp.Or(box.Owner, "its owner")+" first"))
 		}
 	}
 	return out

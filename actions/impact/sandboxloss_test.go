@@ -18,7 +18,7 @@ func TestHostLossNamesSandboxes(t *testing.T) {
 	f, store := &fleet.Fleet{Engines: []fleet.Engine{{Name: "dev", Host: "sw1"}}}, watch.NewStore()
 	store.Put(fleet.Reading{Source: "docker/dev", At: time.Now(), Facts: &docker.Facts{Containers: []*docker.Container{
 		part("a", "eval", docker.Running), part("b", "eval", docker.Running), part("c", "asleep", docker.Exited)}}})
-	want := Loss{"sandboxes/down", "warn", "sw1", "takes down 1 sandbox: eval of wang"}
+	want := loss("sandboxes/down", "warn", "sw1", "takes down 1 sandbox: eval of wang")
 	if got := HostLoss(f, store.State(), []string{"sw1"}, time.Now()); !slices.Contains(got, want) {
 		t.Error(got)
 	}

@@ -42,7 +42,7 @@ func serviceLoss(svc *Service, away map[string]bool) Loss {
 		if fleet.IsProduction(svc.Environment) {
 			l.Level = "block"
 		}
-		l.ID, l.Text = "services/outage", fmt.Sprintf("goes down: its only healthy live copy (%s) runs on %s", what, some(gone))
+		l.predicate, l.ID, l.Text = true, "services/outage", fmt.Sprintf("goes down: its only healthy live copy (%s) runs on %s", what, some(gone))
 	case len(gone) > 0:
 		l.ID, l.Text = "services/reduced", fmt.Sprintf("live %s runs there; all users move to %s", what, some(left))
 	default:

@@ -87,7 +87,7 @@ func (l *cluster) each(list []*swift.NodeView, id string, s Severity, since func
 func (l *cluster) names(members []string) []string {
 	out := make([]string, len(members))
 	for i, m := range members {
-		if out[i] = m; !strings.HasPrefix(m, "proxy ") {
+		if out[i] = m; !strings.HasPrefix(m, swift.ProxyMember) {
 			if n, ok := l.o.Node(m); ok {
 				out[i] = n.Label()
 			}

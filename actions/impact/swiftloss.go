@@ -20,15 +20,15 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 	for _, c := range f.Clusters {
 		o := Cluster(f, c, s, now, nil)
 		if o.Rings == nil {
-			out = append(out, Loss{"partitions/unread", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))})
+			out = append(out, loss("partitions/unread", "warn", c.Name, fmt.Sprintf("impact unknown: cannot read its rings to see if %s in it", are(slices.Sorted(maps.Keys(hosts))))))
 			continue
 		}
 		var nodes []string
 		if o.Unmatched != nil {
-			out = append(out, Loss{"partitions/unmatched", "warn", c.Name, Unmatched(o.Unmatched)})
+			out = append(out, loss("partitions/unmatched", "warn", c.Name, Unmatched(o.Unmatched)))
 		}
 		if o.RingsErr != nil {
-			out = append(out, Loss{"partitions/unread", "warn", c.Name, "cannot reload its rings: the impact is judged by the last good ones"})
+			out = append(out, loss("partitions/unread", "warn", c.Name, "cannot reload its rings: the impact is judged by the last good ones"))
 		}
 		for h := range hosts {
 			if len(o.NodesOf(h)) > 0 {
@@ -40,13 +40,13 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		}
 		for _, b := range o.Rings.Broken {
 			if unknownRing(o, b) {
-				out = append(out, Loss{"partitions/unread", "warn", c.Name, b.Name + " cannot be read: the impact on its partitions is unknown"})
+				out = append(out, loss("partitions/unread", "warn", c.Name, b.Name+" cannot be read: the impact on its partitions is unknown"))
 			}
 		}
 		for _, n := range o.Quarantine.Rising {
 			if !slices.Contains(nodes, n.Host) && o.Unhealed(n) {
 				gone := int(n.Facts.Quarantined.Value.New())
-				out = append(out, Loss{"partitions/quarantined", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", many(gone, "copy was", "copies were"), n.Label())})
+				out = append(out, loss("partitions/quarantined", "warn", c.Name, fmt.Sprintf("%s quarantined on %s, and not every node has replicated since: the last good copies may be here", many(gone, "copy was", "copies were"), n.Label())))
 			}
 		}
 		effect, _ := o.WhatIf(swift.Selection{Nodes: nodes})
@@ -54,10 +54,10 @@ func partitionsOn(f *fleet.Fleet, s *watch.State, hosts map[string]bool, now tim
 		left := undrained(o, nodes)
 		out = append(out, slices.DeleteFunc(clusterLoss(o, effect, nodes), func(l Loss) bool { return (silent != nil || left != nil) && l.ID == "partitions/safe" })...)
 		if left != nil {
-			out = append(out, Loss{"partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s; see ringside swift settled", many(len(left), "disk has", "disks have"), some(diskNames(left)))})
+			out = append(out, loss("partitions/undrained", "warn", c.Name, fmt.Sprintf("%s not finished draining, and may hold the last copies: %s; see ringside swift settled", many(len(left), "disk has", "disks have"), some(diskNames(left)))))
 		}
 		if silent != nil {
-			out = append(out, Loss{"partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users; see ringside swift nodes", are(silent))})
+			out = append(out, loss("partitions/unknown", "warn", c.Name, fmt.Sprintf("%s silent and counted as down already, but may still serve users; see ringside swift nodes", are(silent))))
 		}
 		out = append(out, unsettled(o)...)
 	}
@@ -113,7 +113,7 @@ func unsettled(o *swift.Overview) (out []Loss) {
 		rings = append(rings, fmt.Sprintf("%s on %d of %d nodes", p.Policy.Ring.Title(), p.Nodes-p.Done, p.Nodes))
 	}
 	if rings != nil {
-		out = append(out, Loss{"partitions/unsettled", "note", o.Cluster.Name, "not replicated since the last ring push: " + strings.Join(rings, ", ") + "; replicas may still be in their old locations"})
+		out = append(out, loss("partitions/unsettled", "note", o.Cluster.Name, "not replicated since the last ring push: "+strings.Join(rings, ", ")+"; replicas may still be in their old locations"))
 	}
 	return out
 }
@@ -153,7 +153,7 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	}
 	add := func(key, level, one, several string, f figures, then string) {
 		if f.total > 0 {
-			out = append(out, Loss{"partitions/" + key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several) + ": " + f.String() + then + unknown})
+			out = append(out, loss("partitions/"+key, level, o.Cluster.Name, many(f.total, "partition "+one, "partitions "+several)+": "+f.String()+then+unknown))
 		}
 	}
 	add("unreadable", "block", "becomes unreadable", "become unreadable", h.lost, "")
@@ -162,7 +162,7 @@ func clusterLoss(o *swift.Overview, effect []swift.WhatIf, nodes []string) (out 
 	add("quorum", "warn", "falls below primary quorum", "fall below primary quorum", h.weak, "; "+h.weak.writes())
 	add("degraded", "note", "loses a replica", "lose a replica", h.degraded, "")
 	if len(out) == 0 {
-		out = append(out, Loss{"partitions/safe", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes") + ", but no partition loses a replica"})
+		out = append(out, loss("partitions/safe", "note", o.Cluster.Name, many(len(nodes), "host is a storage node", "hosts are storage nodes")+", but no partition loses a replica"))
 	}
 	return out
 }

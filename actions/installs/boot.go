@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -55,8 +54,7 @@ func (j *job) boot(ctx context.Context) error {
 // stillAllowed checks, just before a host is erased, what may have changed while it waited.
 func (j *job) stillAllowed(ctx context.Context, logs *install.Evidence, on bool) error {
 	if held := actions.HeldSince(ctx, j.env, []fleet.Target{impact.HostTarget(j.host)}, j.params.Made); held != nil {
-		why, _, _ := strings.Cut(held[0].Text, "; skip it") // that advice is for a plan
-		return stuck{"not started", why}
+		return stuck{"not started", held[0].Text}
 	}
 	if err := j.stillConfigured(ctx); err != nil {
 		return err

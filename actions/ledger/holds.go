@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -9,8 +10,8 @@ import (
 
 // Hold puts a target on hold, replacing any existing hold on it.
 func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
-	_, err := l.write.ExecContext(ctx, "INSERT OR REPLACE INTO holds (key, target, by, why, since, until) VALUES (?,?,?,?,?,?)",
-		h.Target.Key(), text(h.Target), h.By, h.Why, stamp(h.Since), stamp(h.Until))
+	_, err := l.write.ExecContext(ctx, "INSERT OR REPLACE INTO holds (key, target, by, why, since, until, purpose) VALUES (?,?,?,?,?,?,?)",
+		h.Target.Key(), text(h.Target), h.By, h.Why, stamp(h.Since), stamp(h.Until), h.Purpose)
 	return l.wrap("hold "+h.Target.String(), err)
 }
 
@@ -25,10 +26,10 @@ func (l *Ledger) Holds(ctx context.Context) (out []actions.Hold, err error) {
 	err = each(ctx, l.read, func(scan func(...any) error) error {
 		var h actions.Hold
 		var since, until int64
-		err := scan(into(&h.Target), &h.By, &h.Why, &since, &until)
-		h.Since, h.Until = moment(since), moment(until)
+		err := scan(into(&h.Target), &h.By, &h.Why, &since, &until, &h.Purpose)
+		h.Since, h.Until, h.Purpose = moment(since), moment(until), cmp.Or(h.Purpose, ReleasedPurpose(h.Why))
 		out = append(out, h)
 		return err
-	}, "SELECT target, by, why, since, until FROM holds WHERE until = 0 OR until > ? ORDER BY since, key", time.Now().UnixNano())
+	}, "SELECT target, by, why, since, until, purpose FROM holds WHERE until = 0 OR until > ? ORDER BY since, key", time.Now().UnixNano())
 	return out, l.wrap("read holds", err)
 }

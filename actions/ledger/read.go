@@ -133,15 +133,21 @@ func load(ctx context.Context, q querier, where string, args ...any) ([]actions.
 		var run string
 		var started, ended int64
 		err := scan(&run, &s.Index, &s.Stage, &s.Name, into(&s.Target), &s.Status, &s.Error, &started, &ended, into(&s.Output),
-			&s.Done, &s.Total, &s.Unit, &s.Undoing, &s.Acted, &s.Saw, &s.Final, &s.Key, &s.Part)
+			&s.Done, &s.Total, &s.Unit, &s.Undoing, &s.Acted, &s.Saw, &s.Final, &s.Key, &s.Part, into(&s.Notes))
 		s.Started, s.Ended = moment(started), moment(ended)
 		r := &runs[at[run]]
 		if s.Key == "" {
 			s.Key, s.Part = releasedKey(r, s)
 		}
+		if s.Notes == nil {
+			s.Notes = releasedNotes(r, s)
+		}
+		if len(s.Notes) == 0 {
+			s.Notes = nil
+		}
 		r.Steps = append(r.Steps, s)
 		return err
-	}, `SELECT run, idx, stage, name, target, status, error, started, ended, output, done, total, unit, undoing, acted, saw, final, key, part
+	}, `SELECT run, idx, stage, name, target, status, error, started, ended, output, done, total, unit, undoing, acted, saw, final, key, part, notes
 		FROM steps WHERE run IN (SELECT value FROM json_each(?)) ORDER BY run, idx`, text(ids))
 	return runs, err
 }

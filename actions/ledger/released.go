@@ -1,7 +1,10 @@
 package ledger
 
 import (
+	"fmt"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"ringside/actions"
@@ -109,4 +112,40 @@ func releasedKey(run *actions.RunRecord, s actions.StepRecord) (key, part string
 		}
 	}
 	return run.Kind, part
+}
+
+var releasedUnitLines = map[string]string{"started despite its hold": actions.NoteStarted, "restart owed": actions.NoteOwed, "still stopped": actions.NoteDown}
+
+// releasedNotes returns the notes of a step that was recorded without them.
+func releasedNotes(run *actions.RunRecord, s actions.StepRecord) actions.Notes {
+	notes := actions.Notes{}
+	switch run.Kind {
+	case "hosts.run":
+		code := 0
+		if _, err := fmt.Sscanf(s.Why(), "exit code %d", &code); err == nil {
+			notes[actions.NoteExitCode] = []string{strconv.Itoa(code)}
+		}
+	case "changes.apply":
+		for _, line := range slices.Backward(s.Output) { // only what follows the last check counts
+			said, unit, _ := strings.Cut(line, ": ")
+			key, ok := releasedUnitLines[said]
+			if !ok {
+				break
+			}
+			notes[key] = slices.Insert(notes[key], 0, unit)
+		}
+	}
+	return notes
+}
+
+var releasedKeep = regexp.MustCompile(`^kept for (?:a )?rollback of .* \(run (\S+)\)$`)
+
+// ReleasedPurpose returns the purpose of a hold that was stored without one.
+func ReleasedPurpose(why string) string {
+	if disk, ok := strings.CutPrefix(why, "replacing disk "); ok {
+		return actions.Replacing(disk)
+	} else if m := releasedKeep.FindStringSubmatch(why); m != nil {
+		return actions.KeptBy(m[1])
+	}
+	return ""
 }

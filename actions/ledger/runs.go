@@ -42,8 +42,8 @@ func (l *Ledger) Begin(ctx context.Context, run actions.RunRecord) error {
 }
 
 func insertSteps(ctx context.Context, tx *sql.Tx, run actions.RunRecord) error {
-	insert, err := tx.PrepareContext(ctx, `INSERT INTO steps (status, error, started, ended, output, done, total, unit, undoing, acted, saw,
-		key, part, stage, name, target, final, run, idx) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
+	insert, err := tx.PrepareContext(ctx, `INSERT INTO steps (status, error, started, ended, output, done, total, unit, undoing, acted, saw, notes,
+		key, part, stage, name, target, final, run, idx) VALUES (?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?,?)`)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (l *Ledger) Step(ctx context.Context, run string, steps ...actions.StepReco
 		for _, s := range steps {
 			args := append(changing(s), run, s.Index)
 			res, err := tx.ExecContext(ctx, `UPDATE steps SET status = ?, error = ?, started = ?, ended = ?, output = ?,
-				done = ?, total = ?, unit = ?, undoing = ?, acted = ?, saw = ? WHERE run = ? AND idx = ?`, args...)
+				done = ?, total = ?, unit = ?, undoing = ?, acted = ?, saw = ?, notes = ? WHERE run = ? AND idx = ?`, args...)
 			if err != nil {
 				return err
 			}
@@ -239,7 +239,11 @@ func unique(targets []fleet.Target) []fleet.Target {
 
 // changing returns the columns of a step that change while it runs.
 func changing(s actions.StepRecord) []any {
-	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw}, 8)
+	notes := s.Notes
+	if notes == nil {
+		notes = actions.Notes{} // null is for the steps of earlier versions
+	}
+	return slices.Grow([]any{s.Status, s.Error, stamp(s.Started), stamp(s.Ended), text(s.Output), s.Done, s.Total, s.Unit, s.Undoing, s.Acted, s.Saw, text(notes)}, 8)
 }
 
 // held is like wrap, but returns an *actions.HeldError unchanged, because callers check for

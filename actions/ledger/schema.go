@@ -98,6 +98,9 @@ CREATE TABLE acks (                 -- acknowledged problems
 `, `
 ALTER TABLE steps ADD COLUMN key TEXT NOT NULL DEFAULT ''; -- empty in old steps; see releasedKey
 ALTER TABLE steps ADD COLUMN part TEXT NOT NULL DEFAULT '';
+`, `
+ALTER TABLE steps ADD COLUMN notes TEXT NOT NULL DEFAULT 'null'; -- see releasedNotes
+ALTER TABLE holds ADD COLUMN purpose TEXT NOT NULL DEFAULT '';   -- see ReleasedPurpose
 `}
 
 // migrate brings the ledger to the current schema. Unless upgrade is set, it refuses one that

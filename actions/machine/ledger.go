@@ -216,7 +216,7 @@ func (l *Ledger) Hold(ctx context.Context, h actions.Hold) error {
 func (l *Ledger) post(ctx context.Context, h actions.Hold) error {
 	env := l.env()
 	actions.Resolve(ctx, env, h.Target)
-	return l.board.put(ctx, holdName(h.Target.Key()), post{Text: h.Why, Person: env.Actor.Person, Since: h.Since, Until: h.Until, Target: h.Target,
+	return l.board.put(ctx, holdName(h.Target.Key()), post{Text: h.Why, Purpose: h.Purpose, Person: env.Actor.Person, Since: h.Since, Until: h.Until, Target: h.Target,
 		Keys: actions.KeysOf(env, h.Target), On: actions.CarriersOf(env, h.Target)})
 }
 

@@ -4,6 +4,7 @@
 package machine
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	"ringside/actions/ledger"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 )
@@ -20,9 +22,10 @@ import (
 // post is a run or hold as published to other accounts. It contains only enough for them to
 // avoid a conflict and to know whom to contact.
 type post struct {
-	Run     string       `json:"run,omitempty"`    // run ID; empty for a hold
-	Text    string       `json:"text"`             // run title, or reason for the hold
-	Reason  string       `json:"reason,omitempty"` // set for a finished run
+	Run     string       `json:"run,omitempty"`     // run ID; empty for a hold
+	Text    string       `json:"text"`              // run title, or reason for the hold
+	Reason  string       `json:"reason,omitempty"`  // set for a finished run
+	Purpose string       `json:"purpose,omitempty"` // of a hold
 	Person  string       `json:"person,omitempty"`
 	Console string       `json:"console,omitempty"`
 	PID     int          `json:"pid,omitempty"`
@@ -92,7 +95,7 @@ func parse(r io.Reader, now time.Time) (p post, err error) {
 // texts returns pointers to a post's free-text fields.
 func (p *post) texts() []*string {
 	t := &p.Target
-	return []*string{&p.Text, &p.Reason, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
+	return []*string{&p.Text, &p.Reason, &p.Purpose, &p.Person, &p.Console, &t.Kind, &t.Scope, &t.ID, &t.Name, &t.Site, &t.Environment}
 }
 
 func short(s string) string {
@@ -119,7 +122,8 @@ func (p post) lock() actions.Lock {
 }
 
 func (p post) hold() actions.Hold {
-	h := actions.Hold{Target: p.Target, By: p.account.with(p.Person), Why: p.Text, Since: p.Since, Until: p.Until, Keys: p.Keys, On: p.On}
+	h := actions.Hold{Target: p.Target, By: p.account.with(p.Person), Why: p.Text, Since: p.Since, Until: p.Until, Keys: p.Keys, On: p.On,
+		Purpose: cmp.Or(p.Purpose, ledger.ReleasedPurpose(p.Text))}
 	if !p.account.ours() {
 		h.Account = p.account.String()
 	}

@@ -31,8 +31,7 @@ func Part(r *actions.RunRecord, service string) *actions.RunRecord {
 	part.Steps = nil
 	for _, s := range r.Steps {
 		if s.Part == service || s.Target.Kind == fleet.KindBuild {
-			name := strings.TrimSuffix(s.Name, Tagged(service))
-			s.Name, s.Error = name, strings.Replace(s.Error, s.Name, name, 1)
+			s.Rename(strings.TrimSuffix(s.Name, Tagged(service)))
 			part.Steps = append(part.Steps, s)
 		}
 	}

@@ -220,7 +220,7 @@ func (t *Tell) Costs(st impact.Service) {
 		}
 		for _, n := range p.View.Notes {
 			level := actions.Note
-			if open := p.View.Side(st.Live).Sessions; strings.Contains(n, "cuts every open stream") {
+			if open := p.View.Side(st.Live).Sessions; n == p.View.CutsStreams {
 				level = actions.Warn
 				if open >= 0 {
 					n += "; " + human.Count(open, "session") + " open now"

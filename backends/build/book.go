@@ -76,7 +76,7 @@ type Machine struct {
 // Facts holds the records of each build, newest first. They are never modified.
 type Facts struct{ Records map[string][]Record }
 
-// Simulation replaces the build programs in the demo.
+// Simulation takes the place of the build programs.
 type Simulation interface {
 	Run(ctx context.Context, command []string, dir string, out io.Writer) error
 	Past() []byte // earlier builds, as a JSON list of records
@@ -93,7 +93,7 @@ type Book struct {
 	simulated Simulation
 }
 
-// NewBook prepares the builds of a fleet without reading anything. simulated is nil outside the demo.
+// NewBook prepares the builds of a fleet without reading anything. simulated may be nil.
 func NewBook(f *fleet.Fleet, stateDir string, simulated Simulation) *Book {
 	b := &Book{Builds: fleet.Builds.Of(f), fleet: f, simulated: simulated}
 	if stateDir != "" {

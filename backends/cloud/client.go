@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -63,8 +64,11 @@ func (c *Client) fail(op string, err error) error {
 		return nil
 	}
 	r := explain(err)
-	return &fleet.Error{Where: "cloud " + c.Spec.Name, Op: op, Trouble: r.trouble, Why: clean(redact.Text(r.why)), Hint: clean(r.hint), Err: err}
+	return &fleet.Error{Where: "cloud " + c.Spec.Name, Op: op, Trouble: r.trouble, Why: clean(redact.Text(r.why)), Hint: clean(r.hint), Err: errors.Join(ErrRequest, err)}
 }
+
+// ErrRequest is among the causes of every failed request to a cloud.
+var ErrRequest = errors.New("a request to a cloud failed")
 
 // Create creates and starts an instance, unless an earlier call with the same name and
 // token already did so, and returns its ID. It fails if another instance has that name. EC2

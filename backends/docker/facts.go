@@ -27,6 +27,9 @@ type Facts struct {
 	Containers []*Container // sorted by name, then ID
 }
 
+// Identity returns the ID that the engine reports.
+func (f *Facts) Identity() string { return f.ID }
+
 // State is a container's state, as named by the engine.
 type State string
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
-	"ringside/backends/base/ownfile"
+	"ringside/backends/base/records"
 )
 
 // lateLogs follows a profile's logs for the hosts that no run follows any more.
@@ -32,8 +32,7 @@ func (b *Book) late(path string, r Record) *Record {
 	}
 	late := b.logged(r)
 	if late != nil {
-		text, _ := json.Marshal(late)   // it was read from JSON
-		_ = ownfile.Replace(path, text) // the logs still show it to the next reader
+		_ = records.Save(path, late) // the logs still show it to the next reader
 		b.share(late)
 	}
 	return late

@@ -9,18 +9,19 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
 	"ringside/backends/base/bound"
-	"ringside/backends/base/ownfile"
+	"ringside/backends/base/records"
 	"ringside/backends/fleet"
 )
 
 // Identities keeps what each host last reported about its machine over SSH, so that its BMC can
 // be checked while the host is hung or off. There is one file per host.
 type Identities struct {
-	// Given holds the UUIDs of hosts that have not been read yet. Only the demo has any.
+	// Given holds the UUIDs of hosts that have not been read yet.
 	Given map[string]string
 
 	dir   string
@@ -56,11 +57,12 @@ func (s *Identities) Learn(h fleet.Host, uuid string, macs []string) {
 		return
 	}
 	slices.Sort(ids)
-	text, _ := json.Marshal(reported{sshAddress(h), slices.Compact(ids)}) // cannot fail
-	if was, _ := bound.File(s.path(h), bound.Small); string(was) == string(text) {
+	var was reported
+	now := reported{sshAddress(h), slices.Compact(ids)}
+	if records.Load(s.path(h), &was) == nil && reflect.DeepEqual(was, now) {
 		return
 	}
-	if err := ownfile.Replace(s.path(h), text); err != nil { // plans go on saying that it is unknown
+	if err := records.Save(s.path(h), now); err != nil { // plans go on saying that it is unknown
 		slog.Warn("could not store a machine's identity", "host", h.Name, "error", err)
 	}
 }

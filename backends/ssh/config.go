@@ -3,7 +3,6 @@ package ssh
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"os"
@@ -21,6 +20,7 @@ import (
 	"ringside/backends/base/bound"
 	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"
+	"ringside/backends/base/records"
 	"ringside/backends/fleet"
 )
 
@@ -221,7 +221,7 @@ func (r *resolver) cached(key string) *settings {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.cache == nil && r.dir != "" {
-		if text, err := ownfile.Read(r.file()); err != nil || json.Unmarshal(text, &r.cache) != nil {
+		if records.Load(r.file(), &r.cache) != nil {
 			r.cache = nil
 		}
 	}
@@ -239,7 +239,5 @@ func (r *resolver) save() {
 		return
 	}
 	maps.DeleteFunc(r.cache, func(_ string, s *settings) bool { return s == nil || time.Since(s.At) > cacheLimit })
-	if text, err := json.Marshal(r.cache); err == nil {
-		_ = ownfile.Replace(r.file(), text)
-	}
+	_ = records.Save(r.file(), r.cache)
 }

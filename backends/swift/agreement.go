@@ -53,7 +53,7 @@ func (o *Overview) agreements() {
 		}
 		for _, p := range o.Proxies {
 			if p.Facts != nil && p.Facts.RingMD5.Known() && p.State != Down {
-				a.take(by, "proxy "+p.Address, true, sumOf(p.Facts.RingMD5, r.Name))
+				a.take(by, ProxyMember+p.Address, true, sumOf(p.Facts.RingMD5, r.Name))
 			}
 		}
 		a.group(by, o.Rings.Versions[r.Name])
@@ -70,7 +70,7 @@ func (o *Overview) agreements() {
 	}
 	for _, p := range o.Proxies {
 		if p.Facts != nil && p.Facts.SwiftConf.Known() && p.State != Down {
-			a.take(by, "proxy "+p.Address, true, sum{p.Facts.SwiftConf.Value, true, true})
+			a.take(by, ProxyMember+p.Address, true, sum{p.Facts.SwiftConf.Value, true, true})
 		}
 	}
 	a.group(by, nil)
@@ -191,7 +191,7 @@ func (o *Overview) markNodes() {
 			odd[m] = true
 		}
 		for _, p := range o.Proxies {
-			p.ConfDiffers = p.ConfDiffers || a.Name == confName && odd["proxy "+p.Address]
+			p.ConfDiffers = p.ConfDiffers || a.Name == confName && odd[ProxyMember+p.Address]
 		}
 		for _, n := range o.Nodes {
 			switch {
@@ -204,3 +204,6 @@ func (o *Overview) markNodes() {
 		}
 	}
 }
+
+// ProxyMember, followed by its address, stands for a proxy among the members of a group.
+const ProxyMember = "proxy "

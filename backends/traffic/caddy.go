@@ -105,7 +105,8 @@ func (c *caddy) look(ctx context.Context) (*View, error) {
 	}
 	delay, err := c.closeDelay(ctx, n)
 	if err == nil && !delay {
-		v.Notes = append(v.Notes, "the handler has no stream_close_delay: a switch cuts every open stream (websocket)")
+		v.CutsStreams = "the handler has no stream_close_delay: a switch cuts every open stream (websocket)"
+		v.Notes = append(v.Notes, v.CutsStreams)
 	}
 	v.Notes = append(v.Notes, "every switch reloads Caddy and closes idle keep-alive connections on all its sites")
 	if err := c.kept(ctx, v); err != nil {

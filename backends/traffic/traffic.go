@@ -31,8 +31,11 @@ type View struct {
 	Version  string   // proxy version, or "" if not reported
 	Insecure string   // why the connection to the proxy is insecure; "" if secure or local
 	Notes    []string // side effects and risks of switching this proxy
-	Gaps     []Gap    // promises that it cannot keep as it is set up
-	Sampled  bool     // some responses since the last reading were not counted
+
+	CutsStreams string // the one of Notes that says why a switch cuts open streams, if it does
+
+	Gaps    []Gap // promises that it cannot keep as it is set up
+	Sampled bool  // some responses since the last reading were not counted
 }
 
 // Gap is a promise that a proxy cannot keep as it is set up.

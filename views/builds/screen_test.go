@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ringside/actions"
+	plans "ringside/actions/builds"
 	"ringside/backends/build"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -69,7 +70,7 @@ func TestPage(t *testing.T) {
 			t.Errorf("%s: %s, want %s", keys, got, want)
 		}
 	}
-	if snap := world(); len(problems(&snap)) != 1 || problems(&snap)[0].Subject.Name != "api" {
-		t.Errorf("problems: %v", problems(&snap))
+	if snap := world(); len(plans.Problems(snap.Fleet, snap.State)) != 1 || plans.Problems(snap.Fleet, snap.State)[0].Subject.Name != "api" {
+		t.Errorf("problems: %v", plans.Problems(snap.Fleet, snap.State))
 	}
 }

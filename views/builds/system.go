@@ -26,7 +26,7 @@ func System(book *build.Book) screen.System {
 	y := screen.System{
 		Name: "builds", Room: "containers", Kinds: []string{fleet.KindBuild},
 		Screen:   func(func()) screen.Screen { return New() },
-		Problems: problems,
+		Problems: func(s *screen.Snapshot) []impact.Problem { return plans.Problems(s.Fleet, s.State) },
 		Line:     homeLine,
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			if e, _ := s.State.Entry(build.Source); e.Facts != nil {
@@ -162,21 +162,6 @@ func (it *Item) Took(now time.Time) time.Duration {
 func (it *Item) Usual() time.Duration {
 	r, _ := build.Newest(it.Records[min(1, len(it.Records)):])
 	return r.Ended.Sub(r.Began)
-}
-
-// problems reports failed builds. A killed build is reported as an unfinished run.
-func problems(s *screen.Snapshot) (out []impact.Problem) {
-	if e, _ := s.State.Entry(build.Source); e.Err != nil {
-		return []impact.Problem{{ID: "builds/unread", System: "builds", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindBuild, Name: "builds"},
-			Text: "cannot read the build records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"}}
-	}
-	for _, it := range Items(s) {
-		if it.State == build.Failed {
-			out = append(out, impact.Problem{ID: "builds/" + it.Build, System: "builds", Severity: impact.Warning, Subject: it.Spec.Target(), Scope: build.Source,
-				Since: it.Ended, Text: "no new image: the last build failed", Why: it.Error, Do: "read its log, fix the cause and build again"})
-		}
-	}
-	return out
 }
 
 // counts summarises builds: "1 running", "2 built".

@@ -21,9 +21,11 @@ import (
 func System(set *changes.Set, readOnly bool) screen.System {
 	y := screen.System{
 		Name: "changes", Room: "machines", Kinds: []string{fleet.KindChange},
-		Screen:   func(func()) screen.Screen { return New(set, readOnly) },
-		Problems: func(s *screen.Snapshot) []impact.Problem { return problems(set, s) },
-		Line:     func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(set, s) },
+		Screen: func(func()) screen.Screen { return New(set, readOnly) },
+		Problems: func(s *screen.Snapshot) []impact.Problem {
+			return set.Problems(s.Fleet, s.State, s.Runs, s.Quiet, s.Now)
+		},
+		Line: func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(set, s) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, b := range set.Books {
 				if facts(b, s) != nil {
@@ -51,49 +53,6 @@ func facts(b *change.Book, s *screen.Snapshot) *change.Facts {
 		return f
 	}
 	return nil
-}
-
-// problems reports the hosts that a run damaged or missed. Pending restarts and wrong
-// markers are reported by the Hosts page, which monitors them continuously.
-func problems(set *changes.Set, s *screen.Snapshot) (out []impact.Problem) {
-	for _, b := range set.Books {
-		add := func(severity impact.Severity, id, text, do string) {
-			out = append(out, impact.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
-				Text: text, Why: "based on its preview and run history", Do: do})
-		}
-		if e, _ := s.State.Entry(b.Name()); e.Err != nil {
-			add(impact.Warning, "unread", fleet.Short(e.Err), "check its directory in ringside.yaml")
-		}
-		f := facts(b, s)
-		if f == nil {
-			continue
-		}
-		at := changes.Situation(s.Fleet, b, nil, s.Runs, s.Now)
-		var started, failed, behind []string
-		rolledOut := false
-		for _, h := range b.Hosts {
-			r := f.Records[h.Name]
-			switch rolledOut = rolledOut || r.Run != "" && r.Applied == f.Revision; {
-			case len(r.Started) > 0:
-				started = append(started, h.Name)
-			case s.Quiet[h.Name] != "":
-			case r.Trouble(at) != "":
-				failed = append(failed, h.Name)
-			case r.Applied != f.Revision && r.Preview != nil && r.Preview.Error != "":
-				behind = append(behind, h.Name)
-			}
-		}
-		if started != nil {
-			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or release the hold, then preview")
-		}
-		if failed != nil {
-			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing")
-		}
-		if behind != nil && rolledOut {
-			add(impact.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back")
-		}
-	}
-	return out
 }
 
 // Summary is an overview of one change.

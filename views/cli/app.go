@@ -34,7 +34,6 @@ import (
 	"ringside/backends/swift"
 	"ringside/backends/watch"
 	"ringside/views/console"
-	"ringside/views/console/tour"
 )
 
 // App holds the state of one invocation.
@@ -50,9 +49,8 @@ type App struct {
 	// IsTerminal reports whether a stream is an interactive terminal.
 	IsTerminal func(stream any) bool
 
-	Demo          *Demo  // nil except in a demo
-	DemoDir       string // where a demo keeps its ledger
-	Subject       string // the argument of "ringside open"
+	Embedded      *Embedded // nil for a configured or discovered fleet
+	Subject       string    // the argument of "ringside open"
 	Fleet         *fleet.Fleet
 	opening       *clients.Ledger
 	SharedLedger  actions.Ledger // the ledger, plus other local accounts' locks and holds
@@ -75,7 +73,7 @@ type App struct {
 type globals struct {
 	Config, Output, Reason, Override, LogFile, As string
 	DryRun, Yes, ReadOnly, Ascii, NoColor         bool
-	Mouse, Tour                                   bool
+	Mouse                                         bool
 	ReadTimeout                                   time.Duration
 }
 
@@ -144,7 +142,7 @@ func (a *App) Release() string {
 	return info.Main.Version
 }
 
-// Load returns the demo fleet, the configured fleet or a discovered one.
+// Load returns the embedded fleet, the configured fleet or a discovered one.
 func (a *App) Load() (*fleet.Fleet, error) {
 	if a.Fleet != nil {
 		return a.Fleet, nil
@@ -174,15 +172,15 @@ func (a *App) adopt(f *fleet.Fleet) error {
 // use creates the clients for a fleet's systems without connecting to them.
 func (a *App) use(f *fleet.Fleet) error {
 	o := clients.Options{Cache: a.StateDir(), Records: a.StateDir(), Shared: a.sharedPlace(), Getenv: a.Getenv, Current: a.Rereader(f), Sweep: a.ReadClusters}
-	if a.Demo != nil {
-		o.Records, o.Shared, o.Builder, o.UUIDs = a.DemoDir, "", a.Demo.Builder, a.Demo.UUIDs
+	if a.Embedded != nil {
+		o.Records, o.Shared, o.Builder, o.UUIDs = a.Embedded.Dir, "", a.Embedded.Builder, a.Embedded.UUIDs
 	}
 	return a.Use(f, o)
 }
 
 func (a *App) find() (*fleet.Fleet, error) {
-	if a.Demo != nil {
-		return a.Demo.Fleet, nil
+	if a.Embedded != nil {
+		return a.Embedded.Fleet, nil
 	}
 	path, found, err := fleet.Find(a.Flags.Config, a.Getenv)
 	if err != nil {
@@ -203,8 +201,8 @@ func (a *App) Discover() *fleet.Fleet {
 	return &fleet.Fleet{Engines: engines, Clusters: swift.Discover(swift.Usual, a.Getenv), Notices: notices}
 }
 
-// StateDir returns the directory for crash reports, next to the user's ledger. Demos use it
-// too, because their own directory is removed on exit.
+// StateDir returns the directory for crash reports, next to the user's ledger. An embedded
+// fleet uses it too, because its own directory is removed on exit.
 func (a *App) StateDir() string {
 	path := ledger.Path(a.Getenv)
 	if path == "" {
@@ -214,24 +212,24 @@ func (a *App) StateDir() string {
 }
 
 func (a *App) LedgerPath() string {
-	if a.Demo != nil {
-		return filepath.Join(a.DemoDir, "ledger.db")
+	if a.Embedded != nil {
+		return filepath.Join(a.Embedded.Dir, "ledger.db")
 	}
 	return ledger.Path(a.Getenv)
 }
 
 // Ledger starts opening the ledger in the background; callers block only when they use it.
-// Except in a demo, it includes the locks and holds of every account on the machine.
+// Unless the fleet is embedded, it includes the locks and holds of every account on the machine.
 func (a *App) Ledger() actions.Ledger {
 	if a.opening == nil {
 		open := ledger.Open
 		if len(a.Args) > 0 && (a.Args[0] == cobra.ShellCompRequestCmd || a.Args[0] == cobra.ShellCompNoDescRequestCmd) {
 			open = ledger.OpenCurrent // the shell would hide the message about a migration
 		}
-		a.opening = clients.OpenLedger(open, a.LedgerPath(), a.demoHolds()...)
+		a.opening = clients.OpenLedger(open, a.LedgerPath(), cmp.Or(a.Embedded, &Embedded{}).Holds...)
 		a.Closers = append(a.Closers, a.closeLedger)
 		a.SharedLedger = a.opening
-		if a.Demo == nil {
+		if a.Embedded == nil {
 			a.SharedLedger = machine.Share(a.opening, a.sharedPlace(), func() *actions.Env { return a.LatestEnv })
 		}
 	}
@@ -251,7 +249,7 @@ func (a *App) closeLedger() error {
 
 // Env returns the environment for actions and guards; face is "console" or "command".
 func (a *App) Env(f *fleet.Fleet, state func() *watch.State, face string) *actions.Env {
-	a.LatestEnv = &actions.Env{Fleet: f, State: state, Ledger: a.Ledger(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now}
+	a.LatestEnv = &actions.Env{Fleet: f, State: state, Ledger: a.Ledger(), Actor: ledger.SelfAs(face, a.Flags.As), Now: time.Now, EngineAddress: docker.Address}
 	return a.LatestEnv
 }
 
@@ -316,28 +314,26 @@ func (a *App) WithReadLimit(ctx context.Context, limit time.Duration) (context.C
 	return context.WithTimeout(ctx, limit)
 }
 
-// demoHolds returns the holds that a demo starts with.
-func (a *App) demoHolds() (out []actions.Hold) {
-	if a.Demo != nil {
-		for t, why := range a.Demo.Held {
-			out = append(out, actions.Hold{Target: t, By: "mika", Why: why, Since: time.Now().Add(-40 * time.Minute), Until: time.Now().Add(5 * time.Hour).Truncate(time.Hour)})
-		}
-	}
-	return out
+// Embedded is a fleet that the program supplies in place of a configuration. Its state is its
+// own: no other fleet or account sees its runs and holds.
+type Embedded struct {
+	Fleet   *fleet.Fleet
+	Dir     string            // for its ledger and records
+	Command string            // how a command line selects it
+	Holds   []actions.Hold    // those that it starts with
+	Builder build.Simulation  // takes the place of Packer, if set
+	UUIDs   map[string]string // of the hosts, as if each had been read over SSH before
+
+	Console func(*console.Options) error // adjusts its console; may be nil
 }
 
-// Demo is an embedded fleet.
-type Demo struct {
-	Fleet  *fleet.Fleet
-	Extra  []console.Command // faults that a presenter can inject
-	Faults *tour.Faults      // faults that the tour injects; nil means no tour
-	Close  func() error
-
-	Builder build.Simulation // simulates Packer
-
-	UUIDs map[string]string // of the hosts, as if each had been read over SSH before
-
-	Held map[fleet.Target]string // targets that start out on hold, with the reason
+// Nested returns a separate app that runs args against an embedded fleet.
+func (a *App) Nested(args []string, e *Embedded) *App {
+	o := a.Options
+	o.Args = args
+	inner := New(o, a.declare)
+	inner.IsTerminal, inner.Log, inner.Embedded = a.IsTerminal, a.Log, e
+	return inner
 }
 
 // Options configures Main.
@@ -347,9 +343,8 @@ type Options struct {
 	Commit  string   // likewise
 	Date    string   // the commit date in RFC 3339; same default as Version
 
-	// StartDemo starts the embedded fleet. It is supplied by main, the only package allowed
-	// to import the lab.
-	StartDemo func() (*Demo, error)
+	// Extra, if set, returns one more top-level command. root builds the whole tree for an app.
+	Extra func(a *App, root func(*App) *cobra.Command) *cobra.Command
 
 	In       io.Reader // In, Out, Err and Getenv default to those of the process
 	Out, Err io.Writer
@@ -366,7 +361,7 @@ func (a *App) Silence() { a.Err = io.Discard }
 // from a regular file.
 func (a *App) Rereader(f *fleet.Fleet) func(context.Context) (*fleet.Fleet, error) {
 	was, err := os.Stat(f.File)
-	if a.Demo != nil || err != nil || !was.Mode().IsRegular() {
+	if a.Embedded != nil || err != nil || !was.Mode().IsRegular() {
 		return nil
 	}
 	return func(ctx context.Context) (*fleet.Fleet, error) {

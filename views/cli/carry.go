@@ -140,8 +140,8 @@ func (a *App) suggest(rec actions.RunRecord) {
 // fleet may have hosts with the same names.
 func (a *App) SameFleet() string {
 	switch {
-	case a.Demo != nil:
-		return "ringside demo"
+	case a.Embedded != nil:
+		return a.Embedded.Command
 	case a.Flags.Config != "":
 		return "ringside --config " + SingleQuoted(a.Flags.Config)
 	}
@@ -281,7 +281,7 @@ func (a *App) progress(rec actions.RunRecord, told map[int]time.Time) {
 			line += fmt.Sprintf("  %.1fs", d.Seconds())
 		}
 		if s.Error != "" {
-			line += ": " + strings.TrimPrefix(s.Error, s.Name+": ")
+			line += ": " + s.Why()
 		}
 		fmt.Fprintln(a.Err, line)
 		if rec.Kind == hosts.RunID || len(rec.Steps) > actions.ManyTargets && s.Status != actions.Failed {
@@ -305,6 +305,8 @@ type resultRow struct {
 	Status string `json:"status"` // the worst status among its steps, or "left out"
 	Error  string `json:"error"`
 	Run    string `json:"run"`
+
+	why string // Error without the names of steps
 }
 
 // leftOut is the status of a target that the plan excluded.
@@ -336,6 +338,7 @@ func resultRows(j Job, rec actions.RunRecord) []resultRow {
 		}
 		if s.Error != "" && !strings.HasSuffix(out[i].Error, s.Error) {
 			out[i].Error = strings.TrimPrefix(out[i].Error+"; "+s.Error, "; ")
+			out[i].why = strings.TrimPrefix(out[i].why+"; "+s.Why(), "; ")
 		}
 	}
 	for _, f := range rec.Findings {
@@ -429,10 +432,7 @@ func foldResults(rows []resultRow) []resultRow {
 			continue
 		}
 		key := r
-		key.Target, key.Name = "", ""
-		if step, rest, ok := strings.Cut(r.Error, ": "); ok && strings.Contains(step, r.Name) {
-			key.Error = rest
-		}
+		key.Target, key.Name, key.Error = "", "", cmp.Or(r.why, r.Error)
 		i, known := at[key]
 		if !known {
 			i = len(out)

@@ -5,8 +5,6 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"strings"
-	"time"
 
 	"ringside/actions"
 	"ringside/actions/impact"
@@ -41,16 +39,9 @@ func (a *App) withInventory(f *fleet.Fleet) *fleet.Fleet {
 		a.ListedHosts = a.Inventory.Get(a.signalled, f.HostsFrom.Every, false)
 	}
 	if a.ListedHosts.Warning != "" {
-		a.Complain("%s (%s)", a.ListedHosts.Warning, ListInUse(a.ListedHosts))
+		a.Complain("%s (%s)", a.ListedHosts.Warning, impact.ListInUse(a.ListedHosts))
 	}
 	return f.With(a.ListedHosts.Hosts)
-}
-
-func ListInUse(l *inventory.List) string {
-	if l.At.IsZero() {
-		return "there is no earlier list"
-	}
-	return "using the list from " + l.At.Local().Format(time.DateTime)
 }
 
 // WatchInventory makes a system refresh the inventory and report its problems.
@@ -59,30 +50,19 @@ func (a *App) WatchInventory(s *screen.System) {
 		return
 	}
 	type facts struct{ problems []impact.Problem }
-	const name = "ssh-inventory"
+	const name = impact.InventorySource
 	every, inUse := a.Fleet.HostsFrom.Every, a.ListedHosts
 	look := func(ctx context.Context) (any, error) {
-		l, out := inUse, &facts{}
+		l := inUse
 		if a.InventoryWait != WaitIfOld { // otherwise this command has just refreshed it
 			l = a.Inventory.Get(ctx, every, false)
-		}
-		add := func(id, text, why string) {
-			out.problems = append(out.problems, impact.Problem{ID: name + "/" + id, Severity: impact.Warning, System: s.Name,
-				Subject: fleet.Target{Kind: impact.KindHosts, Name: "inventory"}, Text: text, Why: why})
-		}
-		if l.Warning != "" {
-			add("warning", l.Warning, ListInUse(l))
-		}
-		if len(l.Skipped) > 0 {
-			add("skipped", human.Count(len(l.Skipped), "host")+" skipped: unusable name or SSH settings", strings.Join(l.Skipped, ", "))
 		}
 		var newer *NewList
 		if changes := l.Changes(inUse); changes != "" && !l.At.IsZero() {
 			newer = &NewList{l, changes}
-			add("changed", "the hosts have changed: press r to load them", changes+"; finish your runs first")
 		}
 		a.NewerHosts.Store(newer)
-		return out, nil
+		return &facts{impact.Inventory(l, a.HostChanges())}, nil
 	}
 	s.Guards = append(s.Guards, actions.Guard{Name: "inventory", Check: a.OutdatedHosts})
 	s.Sources = append(s.Sources, poll.New(name, every, inventory.Limit, look))

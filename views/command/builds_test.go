@@ -268,8 +268,8 @@ func TestBuildAndSwapKilled(t *testing.T) {
 	if args := os.Getenv("RINGSIDE_TEST_CHILD"); args != "" {
 		a := newApp(cli.Options{Args: strings.Fields(args)})
 		if l := new(labFleet); json.Unmarshal([]byte(os.Getenv("RINGSIDE_TEST_LAB")), l) == nil {
-			a.Demo, a.DemoDir = &cli.Demo{Fleet: &fleet.Fleet{Engines: l.Engines, Services: l.Services}}, filepath.Join(os.Getenv("XDG_STATE_HOME"), "ringside")
-			fleet.Builds.Set(a.Demo.Fleet, l.Builds...)
+			a.Embedded = &cli.Embedded{Fleet: &fleet.Fleet{Engines: l.Engines, Services: l.Services}, Dir: filepath.Join(os.Getenv("XDG_STATE_HOME"), "ringside")}
+			fleet.Builds.Set(a.Embedded.Fleet, l.Builds...)
 		}
 		a.SharedLedger = mortal{a.Ledger(), os.Getenv("RINGSIDE_TEST_POINT")}
 		os.Exit(execute(t, a))

@@ -13,6 +13,7 @@ import (
 	"ringside/backends/lab"
 	"ringside/backends/ssh/sshtest"
 	"ringside/views/cli"
+	"ringside/views/demo"
 )
 
 // changeBench is a set of hosts that run a daemon, and a change "c" for all of them.
@@ -266,10 +267,12 @@ func TestApplyGuards(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	d, dir := &cli.Demo{Fleet: l.Fleet()}, t.TempDir()
-	if d.Held, err = l.AddChanges(d.Fleet); err != nil {
+	d := &cli.Embedded{Fleet: l.Fleet(), Dir: t.TempDir()}
+	held, err := l.AddChanges(d.Fleet)
+	if err != nil {
 		t.Fatal(err)
 	}
+	d.Holds = demo.Holds(held)
 	for _, c := range []struct {
 		args string
 		code int
@@ -282,7 +285,7 @@ func TestApplyGuards(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		a := newApp(cli.Options{Args: strings.Fields("apply -y --reason test " + c.args), Out: &out, Err: &out, Getenv: func(string) string { return "" }, Signals: make(chan os.Signal)})
-		a.Demo, a.DemoDir = d, dir
+		a.Embedded = d
 		if code := execute(t, a); code != c.code || !strings.Contains(out.String(), c.says) {
 			t.Errorf("%s: exit code %d, want %d and %q\n%s", c.args, code, c.code, c.says, &out)
 		}

@@ -205,8 +205,8 @@ func initFile(a *cli.App) *cobra.Command {
 				path = args[0]
 			}
 			f := a.Discover()
-			if a.Demo != nil {
-				f = a.Demo.Fleet
+			if a.Embedded != nil {
+				f = a.Embedded.Fleet
 			}
 			text := fleet.Starter(f)
 			if a.Flags.DryRun {

@@ -26,7 +26,7 @@ func Main(ctx context.Context, o cli.Options) (code int) {
 			code = crashed(a, "the command", v, debug.Stack())
 		}
 	}()
-	err := miscounted(root(a).ExecuteContextC(ctx))
+	err := miscounted(tree(a).ExecuteContextC(ctx))
 	if e := errors.Join(cli.Flush(a.Out), a.Close()); err == nil {
 		err = e
 	}

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"ringside/backends/fleet"
 	"ringside/backends/lab"
 	"ringside/views/cli"
+	"ringside/views/demo"
 )
 
 // bench is a lab and a state directory that several command lines share.
@@ -58,6 +60,9 @@ func newBench(t *testing.T) *bench {
 	return &bench{lab: l, env: map[string]string{"XDG_STATE_HOME": dir, "HOME": dir}}
 }
 
+// withDemo adds the demo's command, as package main does, but cannot start it.
+var withDemo = demo.Start(func() (*demo.World, error) { return nil, errors.New("no demo") }).Command
+
 // result is the outcome of a command line.
 type result struct {
 	code     int
@@ -66,14 +71,13 @@ type result struct {
 
 // app prepares a command line that uses the lab and the bench's ledger.
 func (b *bench) app(out, errOut *bytes.Buffer, in string, args ...string) *cli.App {
-	a := newApp(cli.Options{Args: args, In: strings.NewReader(in), Out: out, Err: errOut, Version: "test",
+	a := newApp(cli.Options{Args: args, In: strings.NewReader(in), Out: out, Err: errOut, Version: "test", Extra: withDemo,
 		Getenv: func(name string) string { return b.env[name] }, Signals: make(chan os.Signal)})
 	f := b.lab.Fleet()
 	if b.change != nil {
 		b.change(f)
 	}
-	a.Demo = &cli.Demo{Fleet: f, Builder: b.builder}
-	a.DemoDir = filepath.Join(b.env["XDG_STATE_HOME"], "ringside")
+	a.Embedded = &cli.Embedded{Fleet: f, Builder: b.builder, Command: "ringside demo", Dir: filepath.Join(b.env["XDG_STATE_HOME"], "ringside")}
 	return a
 }
 
@@ -93,7 +97,7 @@ func (b *bench) typed(t *testing.T, in string, args ...string) result {
 }
 
 func execute(t *testing.T, a *cli.App) int {
-	err := miscounted(root(a).ExecuteContextC(t.Context()))
+	err := miscounted(tree(a).ExecuteContextC(t.Context()))
 	if e := a.Close(); err == nil {
 		err = e
 	}
@@ -320,7 +324,7 @@ func TestHoldByAnotherAddress(t *testing.T) {
 		}
 		var out, errOut bytes.Buffer
 		a := b.app(&out, &errOut, "", append([]string{"--config", file}, args...)...)
-		a.Demo, a.DemoDir = nil, ""
+		a.Embedded = nil
 		return result{execute(t, a), out.String(), errOut.String()}
 	}
 	if r := run("dev", dev.Address, "hold", "add", "dev", "--reason", "new disks"); r.code != cli.ExitDone {

@@ -30,9 +30,6 @@ func runConsole(ctx context.Context, a *cli.App) error {
 	if a.Flags.NoColor {
 		os.Setenv("NO_COLOR", "1")
 	}
-	if a.Flags.Tour && a.Flags.ReadOnly {
-		return cli.Usagef("--tour changes the demo fleet, so it cannot be used with --read-only")
-	}
 	// The first width measurement of a symbol builds a 2 MB table. Build it while the
 	// configuration loads.
 	safe.Go("width table", func() { kit.Width(kit.Unicode.Cursor) })
@@ -90,13 +87,13 @@ func showConsole(ctx context.Context, a *cli.App, latest *atomic.Pointer[actions
 		Version: a.Release(), StateDir: a.StateDir(), Getenv: a.Getenv, Open: a.Subject, Mouse: a.Flags.Mouse,
 		NewHosts: a.HostChanges, Reloaded: reloaded,
 	}
-	if a.Demo != nil {
-		o.Banner, o.Extra = "demo", a.Demo.Extra
-		if !o.ReadOnly {
-			o.Faults, o.Tour = a.Demo.Faults, a.Flags.Tour
-		}
+	var err error
+	if e := a.Embedded; e != nil && e.Console != nil {
+		err = e.Console(&o)
 	}
-	err := console.Run(ctx, o)
+	if err == nil {
+		err = console.Run(ctx, o)
+	}
 	if late := set.Close(closeLimit); late != nil {
 		a.Log.Error(late.Error())
 	}

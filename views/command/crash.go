@@ -6,7 +6,7 @@ import (
 	"runtime"
 	"time"
 
-	"ringside/backends/base/ownfile"
+	"ringside/backends/base/records"
 	"ringside/backends/base/secrets"
 	"ringside/views/cli"
 )
@@ -20,7 +20,7 @@ func crashed(a *cli.App, where string, value any, stack []byte) int {
 	note := ""
 	if dir := a.StateDir(); dir != "" {
 		file := filepath.Join(dir, "crash-"+now.Format("20060102-150405")+".txt")
-		if ownfile.Replace(file, []byte(secrets.Mask(text))) == nil {
+		if records.Save(file, records.Text(secrets.Mask(text))) == nil {
 			note = "\ncrash report: " + file
 		}
 	}

@@ -53,8 +53,8 @@ func TestCommandsDoc(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := newApp(cli.Options{})
-	for _, c := range root(a).Commands() {
+	a := newApp(cli.Options{Extra: withDemo})
+	for _, c := range tree(a).Commands() {
 		if c.Hidden || c.Name() == "help" || c.Name() == "version" || !c.Runnable() {
 			continue
 		}
@@ -93,7 +93,7 @@ func TestHelp(t *testing.T) {
 			visit(sub)
 		}
 	}
-	visit(root(newApp(cli.Options{})))
+	visit(tree(newApp(cli.Options{Extra: withDemo})))
 }
 
 func TestCompletions(t *testing.T) {

@@ -95,7 +95,7 @@ func lookUp(root *cobra.Command, args []string) (*cobra.Command, []string, error
 }
 
 func newRoot() *cobra.Command {
-	root := root(newApp(cli.Options{}))
+	root := tree(newApp(cli.Options{Extra: withDemo}))
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	return root

@@ -123,7 +123,7 @@ func TestInit(t *testing.T) {
 	}
 	var out, errOut bytes.Buffer
 	a := b.app(&out, &errOut, "", "--config", file, "status", "-o", "json")
-	a.Demo = nil
+	a.Embedded = nil
 	if code := execute(t, a); code != cli.ExitDone || len(of("engine", decode(t, out.String()))) != 4 {
 		t.Errorf("the starter does not load: %d %s %s", code, out.String(), errOut.String())
 	}
@@ -136,7 +136,7 @@ func TestInit(t *testing.T) {
 	out.Reset()
 	errOut.Reset()
 	a = b.app(&out, &errOut, "", "--config", file, "status")
-	a.Demo = nil
+	a.Embedded = nil
 	if code := execute(t, a); code != cli.ExitUsage || !strings.Contains(errOut.String(), "fleet.yaml:2:") {
 		t.Errorf("exit %d, %s", code, errOut.String())
 	}
@@ -149,7 +149,7 @@ func TestCheckTellsNotices(t *testing.T) {
 	b.env["DOCKER_HOST"] = "tcp://u:secret@10.0.0.2:2375"
 	var out, errOut bytes.Buffer
 	a := b.app(&out, &errOut, "", "check", "--read-timeout", "1ms")
-	a.Demo = nil
+	a.Embedded = nil
 	if execute(t, a); !strings.Contains(errOut.String(), "DOCKER_HOST tcp://u:xxxxx@10.0.0.2:2375 cannot be used") {
 		t.Errorf("%s", errOut.String())
 	}

@@ -20,6 +20,7 @@ import (
 	"ringside/backends/lab"
 	"ringside/backends/watch"
 	"ringside/views/cli"
+	"ringside/views/demo"
 	imagescli "ringside/views/images/cli"
 )
 
@@ -67,13 +68,15 @@ func newDemoWorld(t *testing.T) *demoWorld {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	d := &cli.Demo{Fleet: l.Fleet(), UUIDs: l.UUIDs()}
-	if d.Held, d.Builder, err = l.AddAll(d.Fleet); err != nil {
+	d := &cli.Embedded{Fleet: l.Fleet(), UUIDs: l.UUIDs(), Dir: t.TempDir()}
+	held, builder, err := l.AddAll(d.Fleet)
+	if err != nil {
 		t.Fatal(err)
 	}
+	d.Holds, d.Builder = demo.Holds(held), builder
 	env := map[string]string{"HOME": t.TempDir()}
 	w := &demoWorld{App: newApp(cli.Options{Out: t.Output(), Err: t.Output(), Getenv: func(k string) string { return env[k] }}), lab: l}
-	w.Demo, w.DemoDir = d, t.TempDir()
+	w.Embedded = d
 	t.Cleanup(func() { w.Close() })
 	if _, err := w.Load(); err != nil {
 		t.Fatal(err)

@@ -43,7 +43,7 @@ plugins:
 	run := func(args ...string) (r result) {
 		var out, errOut bytes.Buffer
 		a := b.app(&out, &errOut, "", args...)
-		a.Demo = nil
+		a.Embedded = nil
 		return result{execute(t, a), out.String(), errOut.String()}
 	}
 
@@ -82,7 +82,7 @@ plugins:
 
 	// The console shows the same state.
 	a := b.app(&bytes.Buffer{}, &bytes.Buffer{}, "")
-	a.Demo = nil
+	a.Embedded = nil
 	defer a.Close()
 	f, err := a.Load()
 	if err != nil {

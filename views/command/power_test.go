@@ -309,7 +309,7 @@ func TestHostGuards(t *testing.T) {
 	run := func(args string) result {
 		var out, errOut bytes.Buffer
 		a := b.app(&out, &errOut, "", strings.Fields(args)...)
-		a.Demo.Fleet = f
+		a.Embedded.Fleet = f
 		return result{execute(t, a), out.String(), errOut.String()}
 	}
 	if r := run("power off sw[001-002] --dry-run"); r.code != cli.ExitPlanned || !strings.Contains(r.out, "runs 1 container on engine dev: web") {

@@ -10,8 +10,8 @@ import (
 	installscli "ringside/views/installs/cli"
 )
 
-// root builds the command tree. With no subcommand, it starts the console.
-func root(a *cli.App) *cobra.Command {
+// tree builds the command tree. With no subcommand, it starts the console.
+func tree(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "ringside",
 		Short: "A ringside seat to your fleet",
@@ -29,17 +29,17 @@ confirmed and recorded first; --dry-run shows it and changes nothing.`,
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
 	globalFlags(a, root)
-	root.Flags().BoolVar(&a.Flags.Mouse, "mouse", a.Demo != nil, "use the mouse in the console: click selects, double click opens, the wheel scrolls")
-	if a.Demo != nil {
-		root.Flags().BoolVar(&a.Flags.Tour, "tour", false, "play the tour unattended; press any key to take over")
-	}
+	root.Flags().BoolVar(&a.Flags.Mouse, "mouse", a.Embedded != nil, "use the mouse in the console: click selects, double click opens, the wheel scrolls")
 	root.AddGroup(&cobra.Group{ID: "look", Title: "Monitor:"}, &cobra.Group{ID: "act", Title: "Monitor and manage:"}, &cobra.Group{ID: "set", Title: "Set up:"})
 	root.AddCommand(cli.Grouped("look", statusCommand(a), openCommand(a), handover(a))...)
 	for _, s := range a.Entries() {
 		root.AddCommand(cli.Grouped("act", s.Commands()...)...)
 	}
 	root.AddCommand(cli.Grouped("act", runsCommand(a), holdCommand(a), installscli.TestCommand(a))...)
-	root.AddCommand(cli.Grouped("set", initFile(a), checkCommand(a), schemaCommand(a), demoCommand(a))...)
+	root.AddCommand(cli.Grouped("set", initFile(a), checkCommand(a), schemaCommand(a))...)
+	if a.Extra != nil {
+		root.AddCommand(cli.Grouped("set", a.Extra(a, tree))...)
+	}
 	root.SetCompletionCommandGroupID("set")
 	root.SetHelpCommandGroupID("look")
 	root.AddCommand(versionCommand(a), man(a, root))

@@ -103,7 +103,7 @@ func TestReplaceDisk(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
 		a = b.app(new(bytes.Buffer), new(bytes.Buffer), "", "swift", "replace", "sw001/d1", "--every", "50ms", "--yes", "--reason", "broken")
-		go func() { defer close(done); root(a).ExecuteContext(ctx); a.Close() }()
+		go func() { defer close(done); tree(a).ExecuteContext(ctx); a.Close() }()
 		sshtest.Until(t, "the light and the hold", func() bool { return is(true, true) })
 		meanwhile()
 		cancel()

@@ -25,6 +25,7 @@ import (
 	"ringside/views/command"
 	"ringside/views/console"
 	"ringside/views/containers"
+	"ringside/views/demo"
 	"ringside/views/home"
 	"ringside/views/screen"
 )
@@ -55,11 +56,11 @@ func TestMain(m *testing.M) {
 		os.Exit(0)
 	}
 	if file := os.Getenv(crashEnv); file != "" {
-		os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:], Version: "test", StartDemo: func() (*cli.Demo, error) {
+		os.Exit(command.Main(context.Background(), cli.Options{Args: os.Args[1:], Version: "test", Extra: demo.Start(func() (*demo.World, error) {
 			f, err := fleet.Load(context.Background(), file)
 			boom := console.Command{ID: "boom", Title: "fall over", Run: func() error { panic("a command fell over") }}
-			return &cli.Demo{Fleet: f, Close: func() error { return nil }, Extra: []console.Command{boom}}, err
-		}}))
+			return &demo.World{Embedded: cli.Embedded{Fleet: f}, Close: func() error { return nil }, Extra: []console.Command{boom}}, err
+		}).Command}))
 	}
 	if n, err := strconv.Atoi(os.Getenv(sourcesEnv)); err == nil {
 		if err := showSources(n); err != nil {

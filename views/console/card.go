@@ -9,19 +9,20 @@ import (
 	"ringside/views/kit"
 )
 
-// cardKey opens the card in the demo, wherever the key is otherwise unbound. When the card
+// cardKey opens a tour's card, wherever the key is otherwise unbound. When the card
 // is open, it plays every scene.
 const cardKey = "t"
 
-// card is the demo's "Try this" welcome dialog. Its result is the scenes to play, or a key
+// card is a tour's "Try this" welcome dialog. Its result is the scenes to play, or a key
 // intended for the screen behind it.
 type card struct {
-	at    int // the line after the scenes selects the whole tour
-	theme *kit.Theme
+	scenes []tour.Scene
+	at     int // the line after the scenes selects the whole tour
+	theme  *kit.Theme
 }
 
 func (m *model) openCard() tea.Cmd {
-	return m.open(&card{at: m.nextScene}, func(result any) tea.Cmd {
+	return m.open(&card{scenes: m.o.Tour.Scenes, at: m.nextScene}, func(result any) tea.Cmd {
 		if key, ok := result.(tea.KeyPressMsg); ok {
 			return m.key(key)
 		}
@@ -41,7 +42,7 @@ func (c *card) Update(msg tea.Msg) (cmd tea.Cmd, result any, done bool) {
 	if !ok {
 		return nil, nil, false
 	}
-	all := tour.Scenes
+	all := c.scenes
 	switch k := key.String(); k {
 	case "up", "k":
 		c.at = max(0, c.at-1)
@@ -83,10 +84,10 @@ func (c *card) View(w, h int) string {
 		text := cursor + " " + t.Key.Paint(key) + "  " + style.Paint(kit.Fit(title, cardTitle, false, "")) + t.Dim.Paint(promise)
 		lines = append(lines, kit.Fit(text, min(cardWidth, w-4), false, t.Glyph.Ellipsis))
 	}
-	for i, s := range tour.Scenes {
+	for i, s := range c.scenes {
 		line(i, s.Key, s.Title, s.Promise)
 	}
 	lines = append(lines, "")
-	line(len(tour.Scenes), cardKey, "Watch all (one minute)", "any key takes over")
+	line(len(c.scenes), cardKey, "Watch all (one minute)", "any key takes over")
 	return t.Dialog("Try this", "everything here is safe to break", append(lines, ""), w, h, "enter", "play", "esc", "explore on your own")
 }

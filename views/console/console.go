@@ -16,7 +16,6 @@ import (
 	tea "charm.land/bubbletea/v2"
 
 	"ringside/actions"
-	"ringside/actions/services/swap"
 	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/watch"
@@ -36,7 +35,7 @@ type Runner interface {
 	Busy() bool
 }
 
-// Command is an extra palette entry, such as a demo fault. Run is called outside the event
+// Command is an extra palette entry. Run is called outside the event
 // loop and must not block indefinitely.
 type Command struct {
 	ID, Title string
@@ -55,8 +54,7 @@ type Options struct {
 	Rooms    []*screen.Room // the first one is home
 	Systems  screen.Systems
 	Extra    []Command
-	Faults   *tour.Faults // set in the demo, which opens with the "Try this" card
-	Tour     bool         // play the demo's tour unattended
+	Tour     *tour.Script // if set, the console opens with the "Try this" card
 	Mouse    bool
 
 	NewHosts func() string // describes how the inventory differs from Fleet, or returns ""; may be nil
@@ -66,7 +64,7 @@ type Options struct {
 	ReadOnly bool
 	Dark     *bool  // if nil, query the terminal's background colour
 	Slow     *bool  // whether the link is slow; if nil, assumed slow over SSH
-	Banner   string // shown in the header, such as "demo"
+	Banner   string // shown in the header
 	Open     string // a subject to open at startup; see seek
 	Version  string // for crash reports
 	StateDir string // where crash reports are written
@@ -124,8 +122,10 @@ func Run(ctx context.Context, o Options) error {
 	m.life, m.post = ctx, p.Send
 	safe.Go("ledger reader", func() { m.history.watch(ctx, o.Store.Touch) })
 	safe.Go("pump", func() { m.pump.run(ctx, p.Send) })
-	if !o.ReadOnly && o.Env.Ledger != nil && len(o.Fleet.Services) > 0 {
-		safe.Go("late proxies", func() { swap.Tend(ctx, o.Env, o.Registry, o.Runner.Start) })
+	for _, s := range o.Systems {
+		if s.Tend != nil && !o.ReadOnly && o.Env.Ledger != nil {
+			safe.Go("tend "+s.Name, func() { s.Tend(ctx, o.Env, o.Registry, o.Runner.Start) })
+		}
 	}
 	signals := make(chan os.Signal, 2) // catch signals before the program changes the terminal
 	signal.Notify(signals, syscall.SIGHUP, syscall.SIGTERM, os.Interrupt)

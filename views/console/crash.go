@@ -12,7 +12,7 @@ import (
 
 	tea "charm.land/bubbletea/v2"
 
-	"ringside/backends/base/ownfile"
+	"ringside/backends/base/records"
 	"ringside/backends/base/secrets"
 )
 
@@ -59,7 +59,7 @@ func (c *crash) report(e *CrashError, stack []byte) string {
 		c.version, runtime.Version(), runtime.GOOS, runtime.GOARCH, now.Format(time.RFC3339), e.Where, e.Value, stack,
 		strings.Join(c.trail.last(), "\n"))
 	file := filepath.Join(c.dir, "crash-"+now.Format("20060102-150405")+".txt")
-	if ownfile.Replace(file, []byte(secrets.Mask(text))) != nil {
+	if records.Save(file, records.Text(secrets.Mask(text))) != nil {
 		return ""
 	}
 	return file

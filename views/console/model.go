@@ -103,9 +103,10 @@ func (m *model) Init() tea.Cmd {
 		cmds = append(cmds, m.toast(screen.Toast{Text: n}))
 	}
 	switch {
-	case m.o.Tour:
+	case m.o.Tour == nil:
+	case m.o.Tour.Unattended:
 		m.play(nil)
-	case m.o.Faults != nil && m.o.Open == "":
+	case m.o.Open == "":
 		cmds = append(cmds, m.openCard())
 	}
 	return tea.Batch(cmds...)

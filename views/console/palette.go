@@ -84,10 +84,10 @@ func (m *model) fixedEntries() []entry {
 	return out
 }
 
-// extraEntries returns the entries added by the caller, such as the demo's faults.
+// extraEntries returns the entries added by the caller.
 func (m *model) extraEntries() []entry {
 	var out []entry
-	if m.o.Faults != nil {
+	if m.o.Tour != nil {
 		out = append(out, newEntry("Try this: the tour", m.o.Banner, (*model).openCard))
 	}
 	for _, c := range m.o.Extra {

@@ -370,7 +370,7 @@ func findingLines(t *kit.Theme, f actions.Finding, w int) []string {
 		look.glyph = t.Glyph.Unknown
 	}
 	text := f.Says()
-	if strings.HasPrefix(text, "goes down:") { // the subject completes the sentence
+	if f.Predicate {
 		text = f.Subject + " " + text
 	} else if f.Subject != "" {
 		text = f.Subject + ": " + text

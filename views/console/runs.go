@@ -9,7 +9,6 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/base/human"
-	"ringside/views/console/tour"
 	"ringside/views/kit"
 	"ringside/views/screen"
 )
@@ -84,7 +83,7 @@ func (m *model) tellEnds() tea.Cmd {
 		switch {
 		case r.Actor.Session != m.o.Env.Actor.Session || m.told[r.ID]:
 		case r.Alive && !r.Status.Final() && r.Status != actions.Interrupted:
-		case m.snap.Now.Sub(r.Ended) > time.Minute, m.shown(r.ID), m.staged(r), r.Reason == tour.Reason:
+		case m.snap.Now.Sub(r.Ended) > time.Minute, m.shown(r.ID), m.staged(r), m.o.Tour != nil && m.o.Tour.Owns(r.ID):
 			m.told[r.ID] = true
 		default:
 			m.told[r.ID] = true

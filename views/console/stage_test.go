@@ -91,9 +91,9 @@ func TestAnEarlyEnterLeavesNoComplaint(t *testing.T) {
 
 func TestTheCardLetsOtherKeysThrough(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, func(o *Options) { o.Faults = &tour.Faults{} })
+	r := newRig(t, func(o *Options) { o.Tour = &tour.Script{Scenes: []tour.Scene{{Key: "s", Title: "Swap web"}}} })
 	r.run(r.Init())
-	r.sees("Try this", tour.Scenes[0].Title)
+	r.sees("Try this", "Swap web")
 	r.press("3")
 	r.sees("this is containers")
 	r.misses("Try this")

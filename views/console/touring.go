@@ -38,18 +38,16 @@ func (m *model) play(scenes []tour.Scene) {
 	t := &touring{m: m, stop: cancel, loop: scenes == nil, seen: make(chan struct{}, 1)}
 	m.touring, m.stopTour = t, cancel
 	if len(scenes) == 1 {
-		m.nextScene = 1 + slices.IndexFunc(tour.Scenes, func(s tour.Scene) bool { return s.Key == scenes[0].Key })
+		m.nextScene = 1 + slices.Index(m.o.Tour.Scenes, scenes[0])
 	}
-	script := &tour.Tour{Console: t, Faults: *m.o.Faults, Env: m.o.Env, Registry: m.o.Registry, Runner: m.o.Runner}
-	failed := func(err error) { m.post(screen.Toast{Bad: true, Text: "the tour stopped: " + oneLine(err)}) }
 	safe.Go("tour", func() {
 		defer cancel()
-		if t.loop {
-			script.Loop(ctx, failed)
-		} else if err := script.Play(ctx, scenes); err != nil && ctx.Err() == nil {
-			t.cue(func(m *model) tea.Cmd { m.touring = nil; return nil })
-			failed(err)
-		}
+		m.o.Tour.Play(ctx, t, scenes, func(err error) {
+			if !t.loop {
+				t.cue(func(m *model) tea.Cmd { m.touring = nil; return nil })
+			}
+			m.post(screen.Toast{Bad: true, Text: "the tour stopped: " + oneLine(err)})
+		})
 	})
 }
 

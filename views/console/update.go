@@ -196,7 +196,7 @@ func (m *model) key(key tea.KeyPressMsg) tea.Cmd {
 		m.trail.add("key " + string(id))
 		return m.do(id)
 	}
-	if m.o.Faults != nil && key.String() == cardKey {
+	if m.o.Tour != nil && key.String() == cardKey {
 		return m.openCard()
 	}
 	return m.habit(key.String(), p.Scopes)

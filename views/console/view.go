@@ -227,7 +227,7 @@ func (m *model) hints() string {
 		help := "" // omitted while typing, when the help key is just a character
 		if !typing {
 			help = t.Keys(m.w, m.o.Keys.Key(keymap.Help), "help") + " "
-			if _, taken := m.o.Keys.Lookup(scopes, cardKey); m.o.Faults != nil && !taken {
+			if _, taken := m.o.Keys.Lookup(scopes, cardKey); m.o.Tour != nil && !taken {
 				help = " " + t.Keys(m.w, cardKey, "try this") + "  " + help
 			}
 		}

@@ -26,7 +26,7 @@ func System(f *fleet.Fleet) screen.System {
 		Name: name, Room: "services", Kinds: []string{fleet.KindEndpoint},
 		Sources:  watch.Sources(endpoint.Sources(targets)),
 		Screen:   func(func()) screen.Screen { return New(targets) },
-		Problems: func(s *screen.Snapshot) []impact.Problem { return problems(Seen(targets, s.State)) },
+		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.Endpoints(targets, s.State) },
 		Line:     func(s *screen.Snapshot) (glance.Row, glance.Census, bool) { return homeLine(Seen(targets, s.State)) },
 		Read: func(s *screen.Snapshot, scope func(string)) {
 			for _, e := range Seen(targets, s.State) {
@@ -76,37 +76,6 @@ func Seen(targets []endpoint.Target, state *watch.State) []Endpoint {
 }
 
 var signs = map[endpoint.Level]glance.Sign{endpoint.Note: glance.Good, endpoint.Warning: glance.Warn, endpoint.Critical: glance.Bad}
-
-func problems(all []Endpoint) (out []impact.Problem) {
-	for _, e := range all {
-		p := impact.Problem{System: name, Severity: impact.Warning, Subject: e.Subject(), Scope: e.Source()}
-		if e.Err != nil {
-			p.ID, p.Text, p.Why = e.Source()+"/unread", "cannot be probed", fleet.Reason(e.Err)
-			out = append(out, p)
-			continue
-		}
-		if e.Report == nil {
-			continue
-		}
-		for _, f := range e.Report.Findings {
-			if f.Level == endpoint.Note {
-				break
-			}
-			p.ID, p.Text, p.Do, p.Severity = e.Source()+"/"+f.Kind, f.Text, f.Fix, impact.Warning
-			if slices.ContainsFunc(out, func(q impact.Problem) bool { return q.ID == p.ID }) {
-				p.ID += "/" + f.At[0].String()
-			}
-			if f.Level == endpoint.Critical {
-				p.Severity = impact.Critical
-			}
-			if p.Why = f.Users; f.Answered != "" {
-				p.Why += "; " + f.Answered
-			}
-			out = append(out, p)
-		}
-	}
-	return out
-}
 
 // tally counts the legs of the endpoints whose state is current.
 func tally(all []Endpoint) endpoint.Tally {

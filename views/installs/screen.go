@@ -33,9 +33,9 @@ type Screen struct {
 
 	facts *install.Facts // hosts is built from facts and alive
 	alive map[string]bool
-	hosts []Host
+	hosts []plans.Host
 	only  []string // the hosts in the opened row; nil shows all hosts, grouped
-	list  *lists.List[*Screen, *Group]
+	list  *lists.List[*Screen, *plans.Group]
 }
 
 var _ screen.Screen = (*Screen)(nil)
@@ -104,7 +104,7 @@ func (s *Screen) Do(id keymap.ID) tea.Cmd {
 	return nil
 }
 
-func (s *Screen) open(g *Group) {
+func (s *Screen) open(g *plans.Group) {
 	s.only = nil
 	for _, h := range g.Hosts {
 		s.only = append(s.only, h.Spec.Name)
@@ -176,7 +176,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 
 func (s *Screen) showHost(name string) {
 	for _, g := range s.list.All() {
-		if slices.ContainsFunc(g.Hosts, func(h Host) bool { return h.Spec.Name == name }) {
+		if slices.ContainsFunc(g.Hosts, func(h plans.Host) bool { return h.Spec.Name == name }) {
 			s.list.Show(g.Key())
 		}
 	}
@@ -185,7 +185,7 @@ func (s *Screen) showHost(name string) {
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
 	if f, alive := facts(&snap), plans.Alive(snap.Runs); f != s.facts || !maps.Equal(alive, s.alive) {
-		s.facts, s.alive, s.hosts = f, alive, Hosts(&snap)
+		s.facts, s.alive, s.hosts = f, alive, plans.Hosts(snap.Fleet, snap.State, snap.Runs)
 		s.fill()
 	}
 	return nil
@@ -196,11 +196,11 @@ func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 // first host.
 func (s *Screen) fill() {
 	was, ok := s.list.Current()
-	hosts := slices.DeleteFunc(slices.Clone(s.hosts), func(h Host) bool { return s.only != nil && !slices.Contains(s.only, h.Spec.Name) })
+	hosts := slices.DeleteFunc(slices.Clone(s.hosts), func(h plans.Host) bool { return s.only != nil && !slices.Contains(s.only, h.Spec.Name) })
 	if s.only == nil {
-		s.list.Load(Fold(hosts))
+		s.list.Load(plans.Fold(hosts))
 	} else {
-		s.list.Load(fold(hosts, func(h Host) string { return h.Spec.Name }))
+		s.list.Load(plans.FoldBy(hosts, func(h plans.Host) string { return h.Spec.Name }))
 	}
 	if ok && s.only == nil {
 		if was.State == install.Running || was.State == install.Waiting {

@@ -87,7 +87,7 @@ func TestOneProblemForEachCauseAndRack(t *testing.T) {
 	_, snap := world(28)
 	snap.Quiet = map[string]string{"sw028": "on hold"}
 	var got []string
-	for _, p := range problems(&snap) {
+	for _, p := range plans.Problems(snap.Fleet, snap.State, snap.Runs, snap.Quiet) {
 		got = append(got, p.Subject.Name)
 	}
 	if fmt.Sprint(got) != "[sw[007-008] sw027 sw009]" {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	plans "ringside/actions/installs"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
@@ -17,32 +18,32 @@ var titles = [install.Done]string{"POWER", "DHCP", "KERNEL", "ANSWERS", "INSTALL
 
 const hostsWidth = 14
 
-func kind() *lists.Kind[*Screen, *Group] {
-	type column = lists.Column[*Screen, *Group]
+func kind() *lists.Kind[*Screen, *plans.Group] {
+	type column = lists.Column[*Screen, *plans.Group]
 	columns := []column{
-		{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, g *Group) kit.Cell {
+		{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, g *plans.Group) kit.Cell {
 			glyph, style := signs[g.State].Look(s.theme)
 			return kit.Cell{Text: glyph, Style: style}
 		}},
-		{Column: kit.Column{Key: "count", Min: 3, Want: 3, Right: true}, Cell: func(_ *Screen, g *Group) kit.Cell { return kit.Cell{Text: fmt.Sprint(len(g.Hosts))} }},
-		{Column: kit.Column{Key: "hosts", Title: "HOSTS", Min: 10, Want: hostsWidth, Flex: true}, Cell: func(_ *Screen, g *Group) kit.Cell { return kit.Cell{Text: g.Names} }},
+		{Column: kit.Column{Key: "count", Min: 3, Want: 3, Right: true}, Cell: func(_ *Screen, g *plans.Group) kit.Cell { return kit.Cell{Text: fmt.Sprint(len(g.Hosts))} }},
+		{Column: kit.Column{Key: "hosts", Title: "HOSTS", Min: 10, Want: hostsWidth, Flex: true}, Cell: func(_ *Screen, g *plans.Group) kit.Cell { return kit.Cell{Text: g.Names} }},
 	}
 	for stage, title := range titles {
 		indent := strings.Repeat(" ", (len(title)-1)/2)
-		columns = append(columns, column{Column: kit.Column{Key: title, Title: title, Min: len(title), Want: len(title)}, Cell: func(s *Screen, g *Group) kit.Cell {
+		columns = append(columns, column{Column: kit.Column{Key: title, Title: title, Min: len(title), Want: len(title)}, Cell: func(s *Screen, g *plans.Group) kit.Cell {
 			glyph, style := s.mark(g, install.Stage(stage))
 			return kit.Cell{Text: indent + glyph, Style: style}
 		}})
 	}
-	columns = append(columns, column{Column: kit.Column{Key: "since", Title: "SINCE", Min: 5, Want: 5, Right: true, Priority: 1}, Cell: func(s *Screen, g *Group) kit.Cell {
+	columns = append(columns, column{Column: kit.Column{Key: "since", Title: "SINCE", Min: 5, Want: 5, Right: true, Priority: 1}, Cell: func(s *Screen, g *plans.Group) kit.Cell {
 		return kit.Cell{Text: screen.Minutes(g.Since, s.snap.Now), Style: s.theme.Dim}
 	}})
-	return &lists.Kind[*Screen, *Group]{Columns: columns, Counts: func(*Screen, []*Group) string { return "" },
-		Orders: []lists.Order[*Group]{{ID: "state", Number: func(*Group) float64 { return 0 }}}}
+	return &lists.Kind[*Screen, *plans.Group]{Columns: columns, Counts: func(*Screen, []*plans.Group) string { return "" },
+		Orders: []lists.Order[*plans.Group]{{ID: "state", Number: func(*plans.Group) float64 { return 0 }}}}
 }
 
 // mark returns the sign of one stage.
-func (s *Screen) mark(g *Group, stage install.Stage) (string, kit.Style) {
+func (s *Screen) mark(g *plans.Group, stage install.Stage) (string, kit.Style) {
 	t := s.theme
 	switch p, err := s.book.Profile(g.Profile); {
 	case err == nil && !p.Has(stage):
@@ -103,7 +104,7 @@ func (s *Screen) empty() string {
 
 // detail returns the evidence for a row and, in the remaining lines, the end of its console
 // output.
-func (s *Screen) detail(g *Group, w, h int) []string {
+func (s *Screen) detail(g *plans.Group, w, h int) []string {
 	where := ""
 	if g.Stuck() && g.Spec.Rack != "" {
 		where = "rack " + g.Spec.Rack
@@ -148,7 +149,7 @@ var advice = map[install.State]string{
 
 func (s *Screen) label(name string) string { return s.theme.Dim.Paint(fmt.Sprintf(" %-11s", name)) }
 
-func (s *Screen) evidence(g *Group, w int) []string {
+func (s *Screen) evidence(g *plans.Group, w int) []string {
 	t := s.theme
 	p := lists.Page{Theme: t, Width: w}
 	say := func(name, text string, style kit.Style) {

@@ -21,7 +21,7 @@ type Screen struct {
 	snap  screen.Snapshot
 	w, h  int
 
-	list     *lists.List[*Screen, *Row]
+	list     *lists.List[*Screen, *plans.Row]
 	accounts []sandbox.Account
 	opened   bool // the selected sandbox fills the page
 }
@@ -139,7 +139,7 @@ func (s *Screen) Show(subject string) tea.Cmd {
 
 func (s *Screen) Refresh(snap screen.Snapshot) tea.Cmd {
 	s.snap = snap
-	rows := Rows(&snap)
+	rows := plans.Rows(snap.State, snap.Now)
 	all := make([]*sandbox.Sandbox, len(rows))
 	for i, r := range rows {
 		all[i] = r.Sandbox

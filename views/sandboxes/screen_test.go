@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	plans "ringside/actions/sandboxes"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
@@ -89,7 +90,7 @@ func TestTrouble(t *testing.T) {
 	})
 	start(t, snap, 80, 20).Press("down").Looks("trouble")
 	got := ""
-	for _, p := range problems(&snap) {
+	for _, p := range plans.Problems(snap.State, snap.Now) {
 		got += p.Subject.Name + ": " + p.Text + "\n"
 	}
 	if want := `search-4-0: sandbox has no lease, so it is never reaped

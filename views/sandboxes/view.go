@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	plans "ringside/actions/sandboxes"
 	"ringside/backends/base/human"
 	"ringside/backends/fleet"
 	"ringside/backends/sandbox"
@@ -13,56 +14,56 @@ import (
 	"ringside/views/screen/lists"
 )
 
-func kind() *lists.Kind[*Screen, *Row] {
-	type column = lists.Column[*Screen, *Row]
-	text := func(c kit.Column, of func(*Row) string) column {
-		return column{Column: c, Cell: func(_ *Screen, r *Row) kit.Cell { return kit.Cell{Text: of(r)} }}
+func kind() *lists.Kind[*Screen, *plans.Row] {
+	type column = lists.Column[*Screen, *plans.Row]
+	text := func(c kit.Column, of func(*plans.Row) string) column {
+		return column{Column: c, Cell: func(_ *Screen, r *plans.Row) kit.Cell { return kit.Cell{Text: of(r)} }}
 	}
-	field := func(name string, of func(*Row) string) kit.FilterField[*Row] {
-		return kit.FilterField[*Row]{Name: name, Match: func(r *Row, text string) bool { return strings.Contains(strings.ToLower(of(r)), text) }}
+	field := func(name string, of func(*plans.Row) string) kit.FilterField[*plans.Row] {
+		return kit.FilterField[*plans.Row]{Name: name, Match: func(r *plans.Row, text string) bool { return strings.Contains(strings.ToLower(of(r)), text) }}
 	}
-	bytes := func(of func(*Row) *int64) func(*Row) float64 {
-		return func(r *Row) float64 {
+	bytes := func(of func(*plans.Row) *int64) func(*plans.Row) float64 {
+		return func(r *plans.Row) float64 {
 			if of(r) == nil {
 				return math.NaN()
 			}
 			return float64(*of(r))
 		}
 	}
-	name, owner, where := func(r *Row) string { return r.Name }, func(r *Row) string { return r.Owner }, func(r *Row) string { return r.Place.Name }
-	return &lists.Kind[*Screen, *Row]{
+	name, owner, where := func(r *plans.Row) string { return r.Name }, func(r *plans.Row) string { return r.Owner }, func(r *plans.Row) string { return r.Place.Name }
+	return &lists.Kind[*Screen, *plans.Row]{
 		Columns: []column{
-			{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, r *Row) kit.Cell {
-				glyph, style := r.sign().Look(s.theme)
+			{Column: kit.Column{Key: "sign", Min: 1, Want: 1}, Cell: func(s *Screen, r *plans.Row) kit.Cell {
+				glyph, style := sign(r).Look(s.theme)
 				return kit.Cell{Text: glyph, Style: style}
 			}},
 			text(kit.Column{Key: "name", Title: "SANDBOX", Min: 12, Want: 22}, name),
 			text(kit.Column{Key: "owner", Title: "OWNER", Min: 7, Want: 10}, owner),
-			text(kit.Column{Key: "ends", Title: "ENDS", Min: 13, Want: 13}, (*Row).When),
-			text(kit.Column{Key: "used", Title: "LAST USED", Min: 9, Want: 9, Right: true, Priority: 2}, (*Row).LastUsed),
-			text(kit.Column{Key: "memory", Title: "MEMORY", Min: 8, Want: 8, Right: true, Priority: 1}, func(r *Row) string { return Amount(r.Use.Memory) }),
-			text(kit.Column{Key: "disk", Title: "DISK", Min: 8, Want: 8, Right: true}, func(r *Row) string { return Amount(r.Use.Disk) }),
+			text(kit.Column{Key: "ends", Title: "ENDS", Min: 13, Want: 13}, (*plans.Row).When),
+			text(kit.Column{Key: "used", Title: "LAST USED", Min: 9, Want: 9, Right: true, Priority: 2}, LastUsed),
+			text(kit.Column{Key: "memory", Title: "MEMORY", Min: 8, Want: 8, Right: true, Priority: 1}, func(r *plans.Row) string { return Amount(r.Use.Memory) }),
+			text(kit.Column{Key: "disk", Title: "DISK", Min: 8, Want: 8, Right: true}, func(r *plans.Row) string { return Amount(r.Use.Disk) }),
 			text(kit.Column{Key: "where", Title: "WHERE", Min: 12, Want: 14, Priority: 1}, where),
-			text(kit.Column{Key: "purpose", Title: "PURPOSE", Min: 16, Want: 30, Flex: true, Priority: 3}, func(r *Row) string { return r.Purpose }),
+			text(kit.Column{Key: "purpose", Title: "PURPOSE", Min: 16, Want: 30, Flex: true, Priority: 3}, func(r *plans.Row) string { return r.Purpose }),
 		},
-		Orders: []lists.Order[*Row]{
-			{ID: "ends", Letter: "e", Title: "end", Number: func(r *Row) float64 { return float64(r.Ends.Unix()) }},
+		Orders: []lists.Order[*plans.Row]{
+			{ID: "ends", Letter: "e", Title: "end", Number: func(r *plans.Row) float64 { return float64(r.Ends.Unix()) }},
 			{ID: "name", Letter: "n", Title: "name", Text: name},
 			{ID: "owner", Letter: "o", Title: "owner", Text: owner},
-			{ID: "used", Letter: "u", Title: "last use", Number: func(r *Row) float64 { return float64(r.Use.Last.Unix()) }},
+			{ID: "used", Letter: "u", Title: "last use", Number: func(r *plans.Row) float64 { return float64(r.Use.Last.Unix()) }},
 			{ID: "memory", Letter: "m", Title: "memory", Down: true, Number: bytes(memoryOf)},
 			{ID: "disk", Letter: "d", Title: "disk", Down: true, Number: bytes(diskOf)},
 		},
-		Language: kit.Language[*Row]{Name: name,
-			Text: func(r *Row) string {
+		Language: kit.Language[*plans.Row]{Name: name,
+			Text: func(r *plans.Row) string {
 				return strings.ToLower(r.Name + " " + r.Owner + " " + r.Purpose + " " + r.Place.Name)
 			},
-			Fields: []kit.FilterField[*Row]{field("owner", owner), field("where", where),
-				field("template", func(r *Row) string { return r.Template }), field("state", func(r *Row) string { return string(r.State(r.Now)) })}},
+			Fields: []kit.FilterField[*plans.Row]{field("owner", owner), field("where", where),
+				field("template", func(r *plans.Row) string { return r.Template }), field("state", func(r *plans.Row) string { return string(r.State(r.Now)) })}},
 		Hint: "owner:wang", PlainText: true,
-		Old:      func(_ *Screen, r *Row) bool { return r.Stale },
+		Old:      func(_ *Screen, r *plans.Row) bool { return r.Stale },
 		Warnings: (*Screen).silent,
-		Counts:   func(_ *Screen, rows []*Row) string { return human.Count(len(rows), "sandbox") },
+		Counts:   func(_ *Screen, rows []*plans.Row) string { return human.Count(len(rows), "sandbox") },
 	}
 }
 
@@ -72,7 +73,7 @@ func (s *Screen) silent() (out []string) {
 		if place, ours := strings.CutPrefix(e.Source, sandbox.Source); ours && e.Err != nil {
 			text := "its sandboxes are unknown"
 			if e.Facts != nil {
-				text = "last read " + relative(e.At, s.snap.Now)
+				text = "last read " + human.Relative(e.At, s.snap.Now)
 			}
 			out = append(out, fmt.Sprintf("%s: %s; %s", place, fleet.Short(e.Err), text))
 		}
@@ -125,10 +126,10 @@ func (s *Screen) View() string {
 	return strings.Join(kit.Lines(strings.Join(lines, "\n"), s.w, s.h), "\n")
 }
 
-func (s *Screen) detail(r *Row) []string {
+func (s *Screen) detail(r *plans.Row) []string {
 	p := lists.Page{Theme: s.theme, Width: s.w}
 	p.Line(lists.Rule(s.theme, strings.TrimSuffix(r.Name+": "+r.Purpose, ": "), string(r.State(r.Now)), s.w))
-	for _, fact := range r.Facts() {
+	for _, fact := range Facts(r) {
 		p.Hang(s.theme.Dim.Paint(fmt.Sprintf(" %-14s", fact[0])), fact[1], s.theme.Text)
 	}
 	return p.Lines
@@ -143,7 +144,7 @@ func (s *Screen) owners(selected string, room int) []string {
 	p.Line(s.theme.Dim.Paint(fmt.Sprintf(layout, "OWNER       ", "SANDBOXES", "MEMORY", "DISK", "UNITS")))
 	first := max(0, slices.IndexFunc(s.accounts, func(a sandbox.Account) bool { return a.Owner == selected })-room+1)
 	for _, a := range s.accounts[first:min(len(s.accounts), first+room)] {
-		own := slices.DeleteFunc(slices.Clone(s.list.All()), func(r *Row) bool { return r.Owner != a.Owner })
+		own := slices.DeleteFunc(slices.Clone(s.list.All()), func(r *plans.Row) bool { return r.Owner != a.Owner })
 		p.Line(fmt.Sprintf(layout, kit.Fit(a.Owner, 12, false, s.theme.Glyph.Ellipsis), Quota(a), Amount(total(own, memoryOf)), Amount(total(own, diskOf)), fmt.Sprintf("%.0f", a.Units)))
 	}
 	return p.Lines

@@ -7,56 +7,24 @@ import (
 	"strings"
 	"time"
 
+	plans "ringside/actions/sandboxes"
 	"ringside/backends/base/human"
 	"ringside/backends/sandbox"
 )
 
-// span rounds a duration to one unit, no smaller than a minute, so that an idle page is not
-// redrawn.
-func span(d time.Duration) string {
-	switch d = d.Abs(); {
-	case d < time.Minute:
-		return "<1m"
-	case d < 59*time.Minute+30*time.Second:
-		return fmt.Sprintf("%.0fm", d.Minutes())
-	case d < 47*time.Hour+30*time.Minute:
-		return fmt.Sprintf("%.0fh", d.Hours())
-	}
-	return fmt.Sprintf("%.0fd", d.Hours()/24)
-}
-
-// relative describes a time: "in 3d", "19h ago".
-func relative(t, now time.Time) string {
-	if t.After(now) {
-		return "in " + span(t.Sub(now))
-	}
-	return span(now.Sub(t)) + " ago"
-}
-
-func (r *Row) at(t time.Time) string {
-	return t.In(r.Now.Location()).Format("Jan 2 15:04") + " (" + relative(t, r.Now) + ")"
-}
-
-// When describes the end time: "in 3d", "ended 19h ago".
-func (r *Row) When() string {
-	switch state := r.State(r.Now); state {
-	case sandbox.NoLease, sandbox.Leftovers, sandbox.Deleting, sandbox.Done:
-		return string(state)
-	case sandbox.Overdue, sandbox.Ended:
-		return "ended " + relative(r.Ends, r.Now)
-	}
-	return relative(r.Ends, r.Now)
+func at(r *plans.Row, t time.Time) string {
+	return t.In(r.Now.Location()).Format("Jan 2 15:04") + " (" + human.Relative(t, r.Now) + ")"
 }
 
 // LastUsed describes when the sandbox last started or logged anything.
-func (r *Row) LastUsed() string {
+func LastUsed(r *plans.Row) string {
 	switch {
 	case r.Use.Last.IsZero():
 		return "?"
 	case r.Now.Sub(r.Use.Last) < time.Minute:
 		return "now"
 	}
-	return relative(r.Use.Last, r.Now)
+	return human.Relative(r.Use.Last, r.Now)
 }
 
 // Amount formats a measurement in bytes.
@@ -79,7 +47,7 @@ func Reach(a sandbox.Address) string {
 }
 
 // Facts describes a sandbox as name-value pairs, for the page and for "sandbox show".
-func (r *Row) Facts() (out [][2]string) {
+func Facts(r *plans.Row) (out [][2]string) {
 	say := func(name string, parts ...string) {
 		if text := strings.Join(parts, ", "); text != "" {
 			out = append(out, [2]string{name, text})
@@ -90,7 +58,7 @@ func (r *Row) Facts() (out [][2]string) {
 		owner = append(owner, "for job "+r.Job)
 	}
 	if !r.Warned.IsZero() {
-		owner = append(owner, "warned "+relative(r.Warned, r.Now))
+		owner = append(owner, "warned "+human.Relative(r.Warned, r.Now))
 	}
 	switch deletion := r.Deletion(r.Now); {
 	case r.Lost != "":
@@ -100,10 +68,10 @@ func (r *Row) Facts() (out [][2]string) {
 	case !deletion.After(r.Now):
 		say("deleted", "by the next reap, with everything below")
 	case r.Ends.After(r.Now) && !r.Deleting:
-		say("ends", r.at(r.Ends), "deleted "+relative(deletion, r.Now))
+		say("ends", at(r, r.Ends), "deleted "+human.Relative(deletion, r.Now))
 	default:
-		say("ended", r.at(r.Ends))
-		say("deleted", r.at(deletion), "with everything below")
+		say("ended", at(r, r.Ends))
+		say("deleted", at(r, deletion), "with everything below")
 	}
 	say("owner", owner...)
 	say("template", strings.TrimSpace(r.Template+" "+r.Set))

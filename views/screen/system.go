@@ -54,6 +54,8 @@ type System struct {
 	Actions []actions.Action
 	Guards  []actions.Guard
 	Checks  []Check
+	// Tend, if set, does the system's unattended work until ctx is done.
+	Tend func(ctx context.Context, env *actions.Env, reg *actions.Registry, start func(context.Context, *actions.Plan, actions.Approval) (string, error))
 	// Insecure reports whether any of the system's connections is unverified. The field may
 	// be nil.
 	Insecure func(*Snapshot) bool

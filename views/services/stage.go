@@ -243,7 +243,7 @@ func (d *detail) cause() string {
 	if r != nil {
 		for _, s := range r.Steps {
 			if s.Status == actions.Failed {
-				why = strings.TrimPrefix(s.Error, s.Name+": ")
+				why = s.Why()
 			}
 		}
 	}

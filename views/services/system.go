@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"ringside/actions/impact"
+	"ringside/actions/services/swap"
 	"ringside/backends/fleet"
 	"ringside/backends/traffic"
 	"ringside/views/screen"
@@ -15,6 +16,7 @@ func System(proxies *traffic.Set) screen.System {
 		Name: "services", Room: "services", Stages: true, Kinds: []string{fleet.KindService, fleet.KindProxy},
 		Screen:   func(func()) screen.Screen { return New() },
 		Home:     withGraphs(atHome),
+		Tend:     swap.Tend,
 		Details:  []string{fleet.KindService},
 		Problems: func(s *screen.Snapshot) []impact.Problem { return impact.ServiceProblems(s.Services) },
 		Read: func(s *screen.Snapshot, scope func(string)) {

@@ -139,7 +139,7 @@ func (p *page) groups(o *swift.Overview, a *swift.Agreement) {
 func members(list []string) string {
 	proxies := 0
 	for _, m := range list {
-		if strings.HasPrefix(m, "proxy ") {
+		if strings.HasPrefix(m, swift.ProxyMember) {
 			proxies++
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"ringside/actions"
@@ -110,20 +109,10 @@ func find(w services.World, p Params) (out []*traffic.Proxy, err error) {
 	return out, nil
 }
 
-// keptFor returns the reason for the hold on the old colour.
-func keptFor(p Params) string {
-	return fmt.Sprintf("kept for rollback of %s (run %s)", p.Service, p.Run)
-}
-
-// placed reports whether this run placed a hold. Its wording depends on the version that did.
-func (p Params) placed(h actions.Hold) bool {
-	return h.By == p.By && h.Until.Sub(h.Since) == p.Hold && strings.Contains(h.Why, p.Run)
-}
-
 // holdStep puts the old colour's containers on hold for a while. An existing hold on any of
 // them takes precedence and is left unchanged.
 func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
-	why := keptFor(p)
+	why := fmt.Sprintf("kept for rollback of %s (run %s)", p.Service, p.Run)
 	written := false // a hold expires at once if the clock jumps; used by a single lane, so no race
 	look := func(ctx context.Context) (ours, free []fleet.Target, err error) {
 		all, err := env.Ledger.Holds(ctx)
@@ -132,7 +121,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 			switch {
 			case i < 0:
 				free = append(free, t)
-			case p.placed(all[i]):
+			case all[i].Purpose == actions.KeptBy(p.Run):
 				ours = append(ours, t)
 			}
 		}
@@ -149,7 +138,7 @@ func holdStep(env *actions.Env, s fleet.Service, p Params) actions.Step {
 			now := env.Now()
 			for _, t := range free {
 				if err == nil {
-					err = env.Ledger.Hold(ctx, actions.Hold{Target: t, By: p.By, Why: why, Since: now, Until: now.Add(p.Hold)})
+					err = env.Ledger.Hold(ctx, actions.Hold{Target: t, By: p.By, Why: why, Purpose: actions.KeptBy(p.Run), Since: now, Until: now.Add(p.Hold)})
 				}
 			}
 			if written = err == nil; written {

@@ -144,7 +144,7 @@ func (a *way) build(ctx context.Context, env *actions.Env, targets []fleet.Targe
 		}
 	}
 	if g := services.Gates(services.Runs(ctx, env, s))[services.Deployed{Service: s.Name, Run: p.Will.Run}]; !p.Back && g != nil && g.Status == actions.Failed {
-		t.Add("gate/failed-before", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), strings.TrimPrefix(g.Error, g.Name+": "))
+		t.Add("gate/failed-before", actions.Warn, s.Name, "%s %s failed its gate at %s and will be tested again: %s", to, version(p.Will), g.Ended.Local().Format(time.DateTime), g.Why())
 	}
 	if !p.Back {
 		p.Ways = t.Gate(ctx, services.Without{World: a.World, Silent: p.Silent, Deaf: p.Deaf}, st.Service, actions.Warn)

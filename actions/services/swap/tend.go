@@ -20,7 +20,7 @@ const tendPace = 3 * time.Second
 func Tend(ctx context.Context, env *actions.Env, reg *actions.Registry, start func(context.Context, *actions.Plan, actions.Approval) (string, error)) {
 	wait := map[string]*retry.Backoff{} // per-service backoff, to avoid constant retries
 	next := map[string]time.Time{}
-	for {
+	for len(env.Fleet.Services) > 0 {
 		late, _ := env.Ledger.Late(ctx) // on error, retry at the next poll
 		for _, l := range late {
 			s, known := env.Fleet.Service(l.Proxy.Scope)

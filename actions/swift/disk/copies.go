@@ -9,18 +9,14 @@ import (
 	"ringside/backends/swift"
 )
 
-// holdReason is the prefix of the hold's reason; the disk's name follows. Stored holds are
-// recognised by it, so it is never reworded.
-const holdReason = "replacing disk "
-
 // loss returns the impact of pulling a disk. It detects other replacements in progress by
 // their holds, because a healthy disk that is waiting to be pulled still looks like a good
 // copy.
 func loss(ctx context.Context, env *actions.Env, o *swift.Overview, d *swift.DeviceView) []impact.Loss {
 	holds, _ := env.Ledger.Holds(ctx) // if the ledger is unusable, the hold step fails anyway
 	leaving := slices.DeleteFunc(slices.Clone(o.Devices), func(x *swift.DeviceView) bool {
-		why := holdReason + o.Cluster.Name + "/" + x.Label()
-		return x == d || !slices.ContainsFunc(holds, func(h actions.Hold) bool { return h.Why == why })
+		purpose := actions.Replacing(o.Cluster.Name + "/" + x.Label())
+		return x == d || !slices.ContainsFunc(holds, func(h actions.Hold) bool { return h.Purpose == purpose })
 	})
 	return impact.DiskLoss(o, d, leaving)
 }

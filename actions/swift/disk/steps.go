@@ -24,7 +24,7 @@ const waitLimit = 14 * 24 * time.Hour
 func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 	var before, between, after []actions.Step
 	if h, ok := env.Fleet.Host(p.Host); ok {
-		hold := hold{env, impact.HostTarget(h), holdReason + p.Target.String()}
+		hold := hold{env, impact.HostTarget(h), p.Target.String()}
 		before = append(before, actions.Step{Key: "hold", Name: "hold " + p.Host, Do: hold.set, Undo: hold.release, Undone: hold.gone})
 		after = append(after, actions.Step{Key: "release", Name: "release " + p.Host, Do: hold.release})
 	}
@@ -65,14 +65,15 @@ func (w World) plan(env *actions.Env, p params) (*actions.Plan, error) {
 type hold struct {
 	env    *actions.Env
 	target fleet.Target
-	why    string
+	disk   string
 }
 
 func (h hold) find(ctx context.Context) (ours, other bool, err error) {
 	all, err := h.env.Ledger.Holds(ctx)
 	for _, x := range all {
 		if x.Account == "" && x.Target.Key() == h.target.Key() && (x.Until.IsZero() || x.Until.After(h.env.Now())) {
-			return x.Why == h.why, x.Why != h.why, err
+			ours = x.Purpose == actions.Replacing(h.disk)
+			return ours, !ours, err
 		}
 	}
 	return false, false, err
@@ -91,7 +92,7 @@ func (h hold) set(ctx context.Context, progress actions.Progress) error {
 	if err != nil || ours || other {
 		return err
 	}
-	return h.env.Ledger.Hold(ctx, actions.Hold{Target: h.target, By: h.env.Actor.User, Why: h.why, Since: h.env.Now()})
+	return h.env.Ledger.Hold(ctx, actions.Hold{Target: h.target, By: h.env.Actor.User, Why: "replacing disk " + h.disk, Purpose: actions.Replacing(h.disk), Since: h.env.Now()})
 }
 
 func (h hold) release(ctx context.Context, _ actions.Progress) error {

@@ -1,4 +1,4 @@
-// Package records stores the JSON files that Ringside keeps beside its ledger.
+// Package records stores the files that Ringside keeps beside its ledger.
 package records
 
 import (
@@ -13,8 +13,14 @@ import (
 	"ringside/backends/base/ownfile"
 )
 
-// Save replaces a file with a value, atomically and readable only by its owner.
+// Text is stored as it is.
+type Text string
+
+// Save replaces a file with a Text or with a value's JSON, atomically and readable only by its owner.
 func Save(path string, value any) error {
+	if text, ok := value.(Text); ok {
+		return ownfile.Replace(path, []byte(text))
+	}
 	text, err := json.Marshal(value)
 	if err != nil {
 		return err

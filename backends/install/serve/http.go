@@ -17,6 +17,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/ownfile"
+	"ringside/backends/base/records"
 	"ringside/backends/fleet"
 	"ringside/backends/install"
 )
@@ -186,5 +187,5 @@ func (s *Server) once(q request) error {
 	} else if string(was) == boot {
 		return refusal("its secrets have already been served")
 	}
-	return ownfile.Replace(path, []byte(boot))
+	return records.Save(path, records.Text(boot))
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"ringside/backends/base/bound"
-	"ringside/backends/base/ownfile"
 	"ringside/backends/base/proc"
+	"ringside/backends/base/records"
 	"ringside/backends/base/retry"
 	"ringside/backends/base/safe"
 	"ringside/backends/ssh"
@@ -28,7 +28,7 @@ func (j localJob) path(name string) string { return filepath.Join(j.dir, name) }
 
 // start starts the command in the directory work. It fails if the job was started before.
 func (j localJob) start(work string, env, args []string) error {
-	if err := ownfile.Replace(j.path("lock"), nil); err != nil {
+	if err := records.Save(j.path("lock"), records.Text("")); err != nil {
 		return err
 	}
 	lock, err := os.Open(j.path("lock"))

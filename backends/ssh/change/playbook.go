@@ -19,6 +19,7 @@ import (
 
 	"ringside/backends/base/bound"
 	"ringside/backends/base/ownfile"
+	"ringside/backends/base/records"
 	"ringside/backends/base/sanitize"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
@@ -223,12 +224,10 @@ func (p Play) launch(allowed rules, facts bool, args []string, files map[string]
 	p.forgetOldRuns()
 	files["rules"], files["plugins/ringside.py"] = allowed, plugin
 	for name, content := range files {
-		text, ok := content.(string)
-		if !ok {
-			data, _ := json.Marshal(content)
-			text = string(data)
+		if text, ok := content.(string); ok {
+			content = records.Text(text)
 		}
-		if err := ownfile.Replace(p.path(name), []byte(text)); err != nil {
+		if err := records.Save(p.path(name), content); err != nil {
 			return err
 		}
 	}
@@ -273,8 +272,7 @@ func (p Play) SameFiles(ctx context.Context, revision string) error {
 	case errors.Is(err, fs.ErrNotExist) && now.Revision != revision:
 		return errors.New("its files have changed since the preview; apply the change again")
 	case errors.Is(err, fs.ErrNotExist):
-		text, _ = json.Marshal(now.sums)
-		return ownfile.Replace(path, text)
+		return records.Save(path, now.sums)
 	case err == nil:
 		err = json.Unmarshal(text, &first)
 	}

@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -280,26 +279,11 @@ reused. The exit code is 3 if a host was left behind, failed, or still needs a r
 // hosts are not returned; they are shown with the hosts' results.
 func preview(ctx context.Context, a *cli.App, x *chosenChange, hosts string) error {
 	env := a.LatestEnv
-	plan, err := a.Actions.Build(ctx, env, plans.PreviewID, []fleet.Target{x.Target()}, actions.Args{"hosts": hosts, "reuse": strconv.FormatBool(!a.Flags.DryRun)})
-	if errors.Is(err, actions.ErrNothingToDo) {
-		return nil
+	err := plans.Preview(ctx, env, a.Actions, a.NewRunner(env, nil), x.Target(), hosts, !a.Flags.DryRun, a.Flags.Reason, a.Complain)
+	if errors.Is(err, plans.ErrPreviewCancelled) {
+		return cli.Exitf(cli.ExitCancelled, "%w", err)
 	} else if err != nil {
 		return err
-	}
-	runner := a.NewRunner(env, nil)
-	id, err := runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: a.Flags.Reason})
-	if err != nil {
-		return err
-	}
-	a.Complain("run %s: %s", id, plan.Title)
-	rec, err := runner.Wait(ctx, id)
-	if err != nil {
-		runner.Cancel(id) // a preview is never resumed, whichever signal it was
-		_, _ = runner.Wait(context.WithoutCancel(ctx), id)
-		return cli.Exitf(cli.ExitCancelled, "the preview was cancelled; nothing was applied")
-	}
-	if step := rec.Steps[0]; rec.Status != actions.Succeeded && len(step.Output) == 0 {
-		return cli.Exitf(cli.ExitFailed, "run %s failed: %s", id, cmp.Or(step.Error, rec.Error))
 	}
 	x.at, err = plans.Present(ctx, env, x.Book)
 	return err

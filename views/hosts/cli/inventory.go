@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"ringside/actions/impact"
 	"ringside/views/cli"
 )
 
@@ -43,7 +44,7 @@ suddenly, Ringside keeps the previous list and the exit code is 3.`}
 		}
 		l := a.Inventory.Get(ctx, 0, *accept && !a.Flags.DryRun && !a.Flags.ReadOnly)
 		if l.Warning != "" {
-			return cli.Exitf(cli.ExitFailed, "%s (%s)", l.Warning, cli.ListInUse(l))
+			return cli.Exitf(cli.ExitFailed, "%s (%s)", l.Warning, impact.ListInUse(l))
 		}
 		if changes := l.Changes(a.ListedHosts); changes != "" {
 			a.Complain("%s", changes)

@@ -19,7 +19,6 @@ import (
 	plans "ringside/actions/hosts"
 	"ringside/actions/impact"
 	"ringside/backends/base/redact"
-	"ringside/backends/base/safe"
 	"ringside/backends/fleet"
 	"ringside/backends/ssh"
 	"ringside/backends/watch"
@@ -170,12 +169,6 @@ func runReadOnly(ctx context.Context, a *cli.App, picked []fleet.Host, values ac
 	return err
 }
 
-// Limits for fetch, which holds each file in memory.
-const (
-	fetchLimit    = 64 << 20
-	fetchParallel = 16
-)
-
 func hostsFetch(a *cli.App) *cobra.Command {
 	c := &cobra.Command{Use: "fetch HOST... PATH DIRECTORY", Short: "Copy a file from hosts", Args: cobra.MinimumNArgs(2),
 		Example: "  ringside hosts fetch 'h[001-010]' /etc/swiftd.conf saved",
@@ -199,34 +192,12 @@ func hostsFetch(a *cli.App) *cobra.Command {
 		}
 		ctx, cancel := a.WithReadLimit(ctx, 10*time.Minute)
 		defer cancel()
-		outcomes, turns := make([]plans.Outcome, len(list)), make(chan struct{}, fetchParallel)
-		var wg safe.Group
-		for i, h := range list {
-			wg.Go("fetch from "+names[i], func() {
-				outcomes[i] = plans.Outcome{Host: names[i], State: plans.Succeeded}
-				if err := fetch(ctx, a, h, turns, from, filepath.Join(dir, names[i], path.Base(from))); err != nil {
-					outcomes[i].State, outcomes[i].Error = plans.Failed, fleet.Reason(err)
-				}
-			})
-		}
-		wg.Wait()
-		return a.PrintOutcomes(outcomes)
+		return a.PrintOutcomes(plans.Fetch(ctx, list, from, func(host string, content []byte) error {
+			if !a.Flags.ReadOnly {
+				_ = os.MkdirAll(filepath.Join(dir, host), 0o700) // the file may be secret; WriteNew reports any failure
+			}
+			return a.WriteNew(filepath.Join(dir, host, path.Base(from)), content)
+		}))
 	})
 	return c
-}
-
-func fetch(ctx context.Context, a *cli.App, h *ssh.Host, turns chan struct{}, from, to string) error {
-	if err := h.Verify(ctx, time.Hour); err != nil { // verify first, so an unresponsive host does not occupy a slot
-		return err
-	}
-	turns <- struct{}{}
-	defer func() { <-turns }()
-	content, err := h.ReadFile(ctx, from, fetchLimit)
-	if err != nil {
-		return err
-	}
-	if !a.Flags.ReadOnly {
-		_ = os.MkdirAll(filepath.Dir(to), 0o700) // the file may be secret; writeNew reports any failure
-	}
-	return a.WriteNew(to, content)
 }

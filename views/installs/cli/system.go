@@ -48,7 +48,7 @@ func System(a *cli.App) cli.System {
 			return []*cobra.Command{c}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			return cli.SectionOf(a, installRows(installs.Hosts(snap)), installColumns, nil)
+			return cli.SectionOf(a, installRows(plans.Hosts(snap.Fleet, snap.State, snap.Runs)), installColumns, nil)
 		},
 	}
 }
@@ -117,8 +117,8 @@ var installColumns = []cli.Column[installRow]{
 	{Title: "CAUSE", Flex: true, Cell: cli.TextCell(func(r installRow) string { return r.Cause })},
 }
 
-func installRows(hosts []installs.Host) (out []installRow) {
-	for _, g := range installs.Fold(hosts) {
+func installRows(hosts []plans.Host) (out []installRow) {
+	for _, g := range plans.Fold(hosts) {
 		out = append(out, installRow{fleet.KindInstall, g.Names, len(g.Hosts), g.Profile, g.State, g.Stage, g.Missing, g.Cause, g.Says()})
 	}
 	return out
@@ -126,7 +126,7 @@ func installRows(hosts []installs.Host) (out []installRow) {
 
 // installCommand sets up a command that prints the installs of the named hosts, or of all
 // hosts.
-func installCommand(a *cli.App, c *cobra.Command, show func([]installs.Host) error) *cobra.Command {
+func installCommand(a *cli.App, c *cobra.Command, show func([]plans.Host) error) *cobra.Command {
 	c.ValidArgsFunction = func(_ *cobra.Command, args []string, begun string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		return new(cli.HostChoice).Complete(a, args, begun)
 	}
@@ -149,11 +149,11 @@ func installCommand(a *cli.App, c *cobra.Command, show func([]installs.Host) err
 		if e, _ := snap.State.Entry(install.Source); e.Err != nil {
 			return e.Err
 		}
-		hosts := slices.DeleteFunc(installs.Hosts(snap), func(h installs.Host) bool { return len(args) > 0 && !named[h.Spec.Name] })
+		hosts := slices.DeleteFunc(plans.Hosts(snap.Fleet, snap.State, snap.Runs), func(h plans.Host) bool { return len(args) > 0 && !named[h.Spec.Name] })
 		if len(args) > 0 && len(hosts) == 0 {
 			return cli.Usagef("no install is recorded for %s, and none is expected without the tag %q", fleet.Fold(slices.Collect(maps.Keys(named))), plans.NewTag)
 		}
-		if err := show(hosts); err != nil || !slices.ContainsFunc(hosts, func(h installs.Host) bool { return h.State == install.Stuck || h.State == install.Paused }) {
+		if err := show(hosts); err != nil || !slices.ContainsFunc(hosts, func(h plans.Host) bool { return h.State == install.Stuck || h.State == install.Paused }) {
 			return err
 		}
 		return cli.ExitQuietly(cli.ExitFailed)
@@ -163,17 +163,17 @@ func installCommand(a *cli.App, c *cobra.Command, show func([]installs.Host) err
 
 func installList(a *cli.App) *cobra.Command {
 	return installCommand(a, &cobra.Command{Use: "list [HOST...]", Aliases: []string{"ls"}, Short: "Show each host's progress; exit 3 if one is stuck"},
-		func(hosts []installs.Host) error { return cli.Emit(a, installRows(hosts), installColumns) })
+		func(hosts []plans.Host) error { return cli.Emit(a, installRows(hosts), installColumns) })
 }
 
 func installShow(a *cli.App) *cobra.Command {
 	return installCommand(a, &cobra.Command{Use: "show HOST...", Short: "Show each host's evidence and recorded console output", Args: cobra.MinimumNArgs(1)},
-		func(hosts []installs.Host) error {
+		func(hosts []plans.Host) error {
 			if a.Flags.Output != "table" {
 				return cli.Emit(a, hosts, nil)
 			}
 			for _, h := range hosts {
-				a.Printf("%s: %s\n", h.Spec.Name, (&installs.Group{Host: h}).Says())
+				a.Printf("%s: %s\n", h.Spec.Name, (&plans.Group{Host: h}).Says())
 				seen := h.Seen
 				if seen != "" {
 					seen += ", " + human.Span(time.Since(h.SeenAt).Round(time.Second)) + " ago"

@@ -51,7 +51,7 @@ func System(a *cli.App) cli.System {
 			return []*cobra.Command{c}
 		},
 		Status: func(snap *screen.Snapshot) cli.Section {
-			return cli.SectionOf(a, sandboxRows(sandboxes.Rows(snap)), sandboxColumns, nil)
+			return cli.SectionOf(a, sandboxRows(plans.Rows(snap.State, snap.Now)), sandboxColumns, nil)
 		},
 	}
 }
@@ -75,10 +75,10 @@ type sandboxRow struct {
 	Addresses []sandbox.Address `json:"addresses"`
 	Parts     []sandbox.Part    `json:"parts"`
 
-	row *sandboxes.Row
+	row *plans.Row
 }
 
-func sandboxRows(rows []*sandboxes.Row) (out []sandboxRow) {
+func sandboxRows(rows []*plans.Row) (out []sandboxRow) {
 	for _, r := range rows {
 		x := sandboxRow{fleet.KindSandbox, r.Name, r.ID, r.Owner, r.Purpose, r.Template, r.Job, r.Place.Name, r.State(r.Now),
 			r.Ends, time.Time{}, r.Use.Last, r.Use.Memory, r.Use.Disk, append([]sandbox.Address{}, r.Addresses()...), append([]sandbox.Part{}, r.Parts...), r}
@@ -95,7 +95,7 @@ var sandboxColumns = []cli.Column[sandboxRow]{
 	{Title: "OWNER", Cell: cli.TextCell(func(r sandboxRow) string { return r.Owner })},
 	{Title: "STATE", Drop: 3, Cell: cli.TextCell(func(r sandboxRow) string { return string(r.State) })},
 	{Title: "ENDS", Cell: cli.TextCell(func(r sandboxRow) string { return r.row.When() })},
-	{Title: "LAST USED", Right: true, Drop: 2, Cell: cli.TextCell(func(r sandboxRow) string { return r.row.LastUsed() })},
+	{Title: "LAST USED", Right: true, Drop: 2, Cell: cli.TextCell(func(r sandboxRow) string { return sandboxes.LastUsed(r.row) })},
 	{Title: "MEMORY", Right: true, Drop: 1, Cell: cli.TextCell(func(r sandboxRow) string { return sandboxes.Amount(r.Memory) })},
 	{Title: "DISK", Right: true, Cell: cli.TextCell(func(r sandboxRow) string { return sandboxes.Amount(r.Disk) })},
 	{Title: "WHERE", Cell: cli.TextCell(func(r sandboxRow) string { return r.Where })},
@@ -136,12 +136,12 @@ func findSandboxes(survey sandbox.Survey, names []string) (out []*sandbox.Sandbo
 	return out, nil
 }
 
-func measured(ctx context.Context, a *cli.App, list []*sandbox.Sandbox) (out []*sandboxes.Row) {
+func measured(ctx context.Context, a *cli.App, list []*sandbox.Sandbox) (out []*plans.Row) {
 	ctx, cancel := a.WithReadLimit(ctx, 30*time.Second)
 	defer cancel()
 	uses := a.Sandboxes.Measure(ctx, list)
 	for _, s := range list {
-		out = append(out, &sandboxes.Row{Sandbox: s, Use: uses[s.ID], Now: a.Sandboxes.Now()})
+		out = append(out, &plans.Row{Sandbox: s, Use: uses[s.ID], Now: a.Sandboxes.Now()})
 	}
 	return out
 }
@@ -178,7 +178,7 @@ func sandboxShow(a *cli.App) *cobra.Command {
 }
 
 // printSandboxes prints sandboxes in full.
-func printSandboxes(a *cli.App, rows []*sandboxes.Row) error {
+func printSandboxes(a *cli.App, rows []*plans.Row) error {
 	if a.Flags.Output != "table" && a.Flags.Output != "env" {
 		return cli.Emit(a, sandboxRows(rows), nil)
 	}
@@ -190,7 +190,7 @@ func printSandboxes(a *cli.App, rows []*sandboxes.Row) error {
 			continue
 		}
 		a.Printf("%s: %s\n", r.Target(), strings.TrimSuffix(string(r.State(r.Now))+"; "+r.Purpose, "; "))
-		for _, fact := range r.Facts() {
+		for _, fact := range sandboxes.Facts(r) {
 			a.Printf("  %-13s %s\n", fact[0], fact[1])
 		}
 	}

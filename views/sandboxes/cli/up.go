@@ -21,7 +21,6 @@ import (
 	"ringside/backends/sandbox"
 	"ringside/backends/watch"
 	"ringside/views/cli"
-	"ringside/views/sandboxes"
 )
 
 func sandboxUp(a *cli.App) *cobra.Command {
@@ -124,7 +123,7 @@ func upSandbox(ctx context.Context, a *cli.App, template string, args actions.Ar
 		if err := cmp.Or(failed, err); err != nil {
 			return err
 		}
-		return printSandboxes(a, []*sandboxes.Row{{Sandbox: s, Now: a.Sandboxes.Now()}})
+		return printSandboxes(a, []*plans.Row{{Sandbox: s, Now: a.Sandboxes.Now()}})
 	}
 }
 
@@ -136,7 +135,7 @@ func watchRefusal(plan *actions.Plan, first bool) *atomic.Bool {
 	plan.Steps[0].Do = func(ctx context.Context, p actions.Progress) error {
 		err := do(ctx, p)
 		var e *fleet.Error
-		refused.Store(errors.As(err, &e) && strings.HasPrefix(e.Where, "cloud ") && !(first && e.Trouble == cloud.Conflict))
+		refused.Store(errors.As(err, &e) && errors.Is(err, cloud.ErrRequest) && !(first && e.Trouble == cloud.Conflict))
 		return err
 	}
 	return refused

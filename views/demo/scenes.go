@@ -1,4 +1,4 @@
-package tour
+package demo
 
 import (
 	"errors"
@@ -12,12 +12,13 @@ import (
 	"ringside/actions/impact"
 	"ringside/backends/fleet"
 	"ringside/backends/swift"
+	"ringside/views/console/tour"
 	"ringside/views/screen"
 )
 
-// Scenes lists the tour's scenes in order. Each scene's key, except p, triggers the same
+// script lists the tour's scenes in order. Each scene's key, except p, triggers the same
 // action in the normal console.
-var Scenes = []Scene{
+var script = []scene{
 	{"s", "Swap web under load", "8 requests a second, none fail", swap, web},
 	{"d", "Ship a bad release", "it rolls back automatically", badRelease, web},
 	{"p", "Pull the plug on a server", "one cause, not a flood of alarms", powerLoss, server},
@@ -73,7 +74,7 @@ func powerLoss(p *player) {
 	}
 	p.reread(unplugged)
 	var cause string
-	p.until("the alarm", func(s Sight) bool {
+	p.until("the alarm", func(s tour.Sight) bool {
 		for _, x := range s.Problems {
 			if x.Subject.Kind == fleet.KindHost && x.Subject.Name == unplugged {
 				cause = x.ID
@@ -114,11 +115,11 @@ func shutdown(p *player) {
 	if plan := p.plan(); p.err == nil && !plan.Blocked() {
 		p.err = errors.New("the shutdown was not blocked")
 	}
-	p.until("the safe hosts", func(s Sight) bool { return s.Safe })
+	p.until("the safe hosts", func(s tour.Sight) bool { return s.Safe })
 	p.rest(3500 * ms)
 	p.say("enter", "keeps only the safe hosts. We stop here: nothing was run.")
 	p.enter()
-	p.until("the smaller plan", func(s Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
+	p.until("the smaller plan", func(s tour.Sight) bool { return s.Plan != nil && !s.Plan.Blocked() })
 	p.rest(2000 * ms)
 }
 

@@ -1,6 +1,7 @@
-package tour
+package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,14 +12,15 @@ import (
 
 	"ringside/actions"
 	"ringside/backends/fleet"
+	"ringside/views/console/tour"
 )
 
 // player runs a script. After the first error every method does nothing, so scripts need no
 // error handling.
 type player struct {
-	*Tour
+	*stage
 	ctx     context.Context
-	caption Caption
+	caption tour.Caption
 	err     error
 }
 
@@ -73,7 +75,7 @@ func (p *player) wait(what string, ok func() bool) {
 }
 
 // until waits until the console's display satisfies ok, and returns that display.
-func (p *player) until(what string, ok func(Sight) bool) (s Sight) {
+func (p *player) until(what string, ok func(tour.Sight) bool) (s tour.Sight) {
 	p.wait(what, func() bool {
 		if s, p.err = p.Console.Look(p.ctx); p.err == nil {
 			p.err = s.Err
@@ -85,7 +87,7 @@ func (p *player) until(what string, ok func(Sight) bool) (s Sight) {
 
 // plan waits for a plan that is ready to be confirmed.
 func (p *player) plan() *actions.Plan {
-	return p.until("the plan", func(s Sight) bool { return s.Plan != nil }).Plan
+	return p.until("the plan", func(s tour.Sight) bool { return s.Plan != nil }).Plan
 }
 
 // confirm gives viewers time to read the plan, then confirms it and returns the ID of its
@@ -102,7 +104,7 @@ func (p *player) confirm(read time.Duration) (run string) {
 	before := p.Runner.Live()
 	p.press(map[actions.ConfirmKind]string{actions.TypeOut: plan.Confirm.Word, actions.Yes: "yes"}[plan.Confirm.Kind])
 	p.enter()
-	p.until("the run to start", func(s Sight) bool {
+	p.until("the run to start", func(s tour.Sight) bool {
 		for _, r := range s.Runs {
 			if r.Kind == plan.Kind && r.Alive && !slices.ContainsFunc(before, func(b actions.RunRecord) bool { return b.ID == r.ID }) {
 				run = r.ID
@@ -115,7 +117,7 @@ func (p *player) confirm(read time.Duration) (run string) {
 
 // follow waits until the console shows that a run has ended as the script expects.
 func (p *player) follow(run string, want actions.Status) {
-	p.until("the run to end", func(s Sight) bool {
+	p.until("the run to end", func(s tour.Sight) bool {
 		i := slices.IndexFunc(s.Runs, func(r actions.RunRecord) bool { return r.ID == run && r.Status.Final() })
 		if i >= 0 && s.Runs[i].Status != want {
 			p.err = fmt.Errorf("%s: %s %s", s.Runs[i].Title, s.Runs[i].Status, s.Runs[i].Error)
@@ -142,7 +144,9 @@ func (p *player) backstage(action string, t fleet.Target, args actions.Args) {
 	defer cancel()
 	plan, err := p.Registry.Build(ctx, p.Env, action, []fleet.Target{t}, args)
 	if err == nil {
-		_, err = p.Runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: Reason})
+		plan.ID = cmp.Or(plan.ID, actions.NewID(p.Env.Now()))
+		p.own.Store(plan.ID, true)
+		_, err = p.Runner.Start(ctx, plan, actions.Approval{Confirmed: true, Reason: "demo: resetting the fleet"})
 	}
 	if !errors.Is(err, actions.ErrNothingToDo) {
 		p.err = err

@@ -1,0 +1,55 @@
+package changes
+
+import (
+	"time"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/fleet"
+	"ringside/backends/ssh/change"
+	"ringside/backends/watch"
+)
+
+// Problems reports the hosts that a run damaged or missed. Pending restarts and wrong
+// markers are reported by the Hosts page, which monitors them continuously.
+func (s *Set) Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string, now time.Time) (out []impact.Problem) {
+	for _, b := range s.Books {
+		add := func(severity impact.Severity, id, text, do string) {
+			out = append(out, impact.Problem{ID: "changes/" + b.Change.Name + "/" + id, System: "changes", Severity: severity, Subject: b.Target(),
+				Text: text, Why: "based on its preview and run history", Do: do})
+		}
+		e, _ := state.Entry(b.Name())
+		if e.Err != nil {
+			add(impact.Warning, "unread", fleet.Short(e.Err), "check its directory in ringside.yaml")
+		}
+		f, _ := e.Facts.(*change.Facts)
+		if f == nil || e.Err != nil {
+			continue
+		}
+		at := Situation(all, b, nil, runs, now)
+		var started, failed, behind []string
+		rolledOut := false
+		for _, h := range b.Hosts {
+			r := f.Records[h.Name]
+			switch rolledOut = rolledOut || r.Run != "" && r.Applied == f.Revision; {
+			case len(r.Started) > 0:
+				started = append(started, h.Name)
+			case quiet[h.Name] != "":
+			case r.Trouble(at) != "":
+				failed = append(failed, h.Name)
+			case r.Applied != f.Revision && r.Preview != nil && r.Preview.Error != "":
+				behind = append(behind, h.Name)
+			}
+		}
+		if started != nil {
+			add(impact.Critical, "started", "started a held unit on "+fleet.Fold(started), "stop the unit again, or release the hold, then preview")
+		}
+		if failed != nil {
+			add(impact.Warning, "failed", "failed or did not finish on "+fleet.Fold(failed), "preview it again to see what is missing")
+		}
+		if behind != nil && rolledOut {
+			add(impact.Warning, "behind", "has not reached "+fleet.Fold(behind), "apply it again when the hosts are back")
+		}
+	}
+	return out
+}

@@ -1,0 +1,114 @@
+package installs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ringside/actions"
+	"ringside/actions/impact"
+	"ringside/backends/base/human"
+	"ringside/backends/fleet"
+	"ringside/backends/install"
+	"ringside/backends/watch"
+)
+
+// Host is one host and its install.
+type Host struct {
+	*install.Record
+	State install.State `json:"state"`
+	Spec  fleet.Host    `json:"-"`
+}
+
+// Hosts returns the hosts that are new or have an install record, in fleet order.
+func Hosts(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord) (out []Host) {
+	e, _ := state.Entry(install.Source)
+	f, _ := e.Facts.(*install.Facts)
+	if f == nil {
+		return nil
+	}
+	alive := Alive(runs)
+	for _, h := range all.Hosts {
+		if r := f.Records[h.Name]; r != nil {
+			out = append(out, Host{r, r.State(alive[r.Run]), h})
+		} else if slices.Contains(h.Tags, NewTag) {
+			out = append(out, Host{&install.Record{Host: h.Name}, install.New, h})
+		}
+	}
+	return out
+}
+
+// Group is a set of hosts in the same state. The first host represents the group.
+type Group struct {
+	Host
+	Hosts []Host
+	Names string // folded: sw[001-004]
+
+	key string
+}
+
+// Key depends on the hosts, so a mark never carries over to other hosts.
+func (g *Group) Key() string { return g.Names }
+
+// Fold groups hosts, most urgent first.
+func Fold(hosts []Host) []*Group {
+	return FoldBy(hosts, func(h Host) string {
+		key := fmt.Sprint(h.State, h.Profile, h.Stage, h.Skipped)
+		if h.Stuck() {
+			key += h.Spec.Site + "/" + h.Spec.Rack + "/" + h.Cause
+		}
+		return key
+	})
+}
+
+// FoldBy is like Fold, for any grouping.
+func FoldBy(hosts []Host, key func(Host) string) (out []*Group) {
+	at := map[string]*Group{}
+	for _, h := range hosts {
+		k := key(h)
+		if at[k] == nil {
+			at[k] = &Group{Host: h, key: k}
+			out = append(out, at[k])
+		}
+		at[k].Hosts = append(at[k].Hosts, h)
+	}
+	for _, g := range out {
+		names := make([]string, len(g.Hosts))
+		for i, h := range g.Hosts {
+			names[i] = h.Spec.Name
+		}
+		g.Names = fleet.Fold(names)
+	}
+	slices.SortStableFunc(out, func(a, b *Group) int {
+		return cmp.Or(slices.Index(install.States, a.State)-slices.Index(install.States, b.State), int(a.Stage-b.Stage))
+	})
+	return out
+}
+
+// Says describes the group's state: "stuck at DHCP".
+func (g *Group) Says() string {
+	switch g.State {
+	case install.Stuck, install.Paused, install.Running, install.Aside:
+		return string(g.State) + " at " + g.Stage.String()
+	}
+	if n := len(g.Skipped); n > 0 {
+		return string(g.State) + ", " + human.Count(n, "stage") + " skipped"
+	}
+	return string(g.State)
+}
+
+// Problems reports the installs that are stuck, except on quiet hosts.
+func Problems(all *fleet.Fleet, state *watch.State, runs []actions.RunRecord, quiet map[string]string) (out []impact.Problem) {
+	if e, _ := state.Entry(install.Source); e.Err != nil {
+		out = append(out, impact.Problem{ID: "installs/unread", System: "installs", Severity: impact.Warning, Subject: fleet.Target{Kind: fleet.KindInstall, Name: "installs"},
+			Text: "cannot read the install records", Why: fleet.Short(e.Err), Do: "check Ringside's state directory"})
+	}
+	// A paused install is reported as an unfinished run.
+	for _, g := range Fold(slices.DeleteFunc(Hosts(all, state, runs), func(h Host) bool { return h.State != install.Stuck || quiet[h.Spec.Name] != "" })) {
+		subject := Target(g.Spec)
+		subject.Name = g.Names
+		out = append(out, impact.Problem{ID: "installs/" + g.key, System: "installs", Severity: impact.Warning, Subject: subject, Scope: install.Source, Since: g.Since,
+			Text: "install " + g.Says() + ": " + g.Cause, Why: g.Missing, Do: "fix the cause and retry, or set it aside"})
+	}
+	return out
+}

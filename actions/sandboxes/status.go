@@ -1,0 +1,97 @@
+package sandboxes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"ringside/actions/impact"
+	"ringside/backends/base/human"
+	"ringside/backends/sandbox"
+	"ringside/backends/watch"
+)
+
+// Row is a snapshot of one sandbox.
+type Row struct {
+	*sandbox.Sandbox
+	Use   sandbox.Use
+	Now   time.Time
+	Stale bool // its engine or cloud does not answer, so this is the last known state
+}
+
+// Key implements lists.Thing.
+func (r *Row) Key() string { return r.ID }
+
+// Rows returns all known sandboxes, sorted by end time.
+func Rows(state *watch.State, now time.Time) (out []*Row) {
+	for e, f := range watch.Latest[*sandbox.Facts](state) {
+		measured, _ := state.Entry(sandbox.UseSource + f.Place.Name)
+		uses, _ := measured.Facts.(map[string]sandbox.Use)
+		for _, b := range f.Sandboxes {
+			out = append(out, &Row{b, uses[b.ID], now, e.Err != nil})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b *Row) int { return a.Ends.Compare(b.Ends) })
+	return out
+}
+
+// late is how long a stop or deletion may be overdue before we assume that nobody is
+// running reap.
+const late = time.Hour
+
+// trouble returns a sandbox's problem and the suggested fix, or "" if there is none.
+func (r *Row) trouble() (text, do string) {
+	const reap = "run ringside sandbox reap --yes, and schedule it with cron or a timer"
+	switch state := r.State(r.Now); {
+	case state == sandbox.NoLease:
+		return "has no lease, so it is never reaped", "ask " + r.Owner + ", then extend it or drop it"
+	case r.Shared && r.InUse() != nil:
+		return "deleted, except for parts in use", "a reap deletes the rest once it is no longer in use"
+	case state == sandbox.Deleting:
+		return "is only partly deleted", "drop it, or wait for the next reap"
+	case r.Created.After(r.Now.Add(sandbox.MaxSkew)):
+		return "its lease begins in the future", "a clock was wrong; drop it once " + r.Owner + " is done"
+	case state == sandbox.Overdue && r.Now.Sub(r.Ends) > late:
+		return "has ended, but no reap has stopped it", reap
+	case state == sandbox.Ended && r.Now.Sub(r.Deletion(r.Now)) > late:
+		return "should have been deleted by now", reap
+	case state == sandbox.Ended && r.Use.Disk != nil:
+		return "has ended and uses " + human.Size(*r.Use.Disk), "extend it to keep its data, or drop it"
+	case state == sandbox.Ended:
+		return "has ended and will be deleted", "extend it to keep its data, or drop it"
+	case state == sandbox.Ending:
+		return "ends " + r.When(), "extend it if " + r.Owner + " still needs it"
+	}
+	return "", ""
+}
+
+// Problems reports the sandboxes that need a decision or a reap, and wrong clocks.
+func Problems(state *watch.State, now time.Time) (out []impact.Problem) {
+	for _, r := range Rows(state, now) {
+		if text, do := r.trouble(); text != "" {
+			out = append(out, impact.Problem{ID: fmt.Sprintf("sandboxes/%s/%s", r.State(r.Now), r.ID), System: "sandboxes", Severity: impact.Warning,
+				Subject: r.Target(), Scope: sandbox.Source + r.Place.Name, Text: "sandbox " + text, Do: do,
+				Why: cmp.Or(r.Lost, strings.Join(r.InUse(), "; "), strings.TrimSuffix("it belongs to "+r.Owner+": "+r.Purpose, ": "))})
+		}
+	}
+	for e, f := range watch.Latest[*sandbox.Facts](state) {
+		if why := f.Skewed(); why != "" {
+			out = append(out, impact.Problem{ID: "sandboxes/clock/" + f.Place.Name, System: "sandboxes", Severity: impact.Warning, Subject: f.Place, Scope: e.Source,
+				Text: "no sandboxes are created or reaped here", Why: why, Do: "fix the incorrect clock"})
+		}
+	}
+	return out
+}
+
+// When describes the end time: "in 3d", "ended 19h ago".
+func (r *Row) When() string {
+	switch state := r.State(r.Now); state {
+	case sandbox.NoLease, sandbox.Leftovers, sandbox.Deleting, sandbox.Done:
+		return string(state)
+	case sandbox.Overdue, sandbox.Ended:
+		return "ended " + human.Relative(r.Ends, r.Now)
+	}
+	return human.Relative(r.Ends, r.Now)
+}

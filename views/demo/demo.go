@@ -1,0 +1,124 @@
+// Package demo is the command that runs Ringside on a simulated fleet, and its tour.
+package demo
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"ringside/actions"
+	"ringside/backends/fleet"
+	"ringside/views/cli"
+	"ringside/views/console"
+)
+
+// World is a running simulation. Package main supplies it, since only main may import the lab.
+type World struct {
+	cli.Embedded
+	Held   map[fleet.Target]string // targets that start out on hold, with the reason
+	Extra  []console.Command       // faults that a presenter can inject
+	Faults *Faults                 // faults that the tour injects; nil means no tour
+	Close  func() error
+}
+
+// Holds returns the holds that a World starts with.
+func Holds(held map[fleet.Target]string) (out []actions.Hold) {
+	for t, why := range held {
+		out = append(out, actions.Hold{Target: t, By: "mika", Why: why, Since: time.Now().Add(-40 * time.Minute), Until: time.Now().Add(5 * time.Hour).Truncate(time.Hour)})
+	}
+	return out
+}
+
+// Start starts a World.
+type Start func() (*World, error)
+
+// Command runs any command, or the console, against a new World. It is a cli.Options.Extra.
+func (start Start) Command(a *cli.App, root func(*cli.App) *cobra.Command) *cobra.Command {
+	d := demo{a, start, root}
+	return &cobra.Command{Use: "demo [COMMAND...]", Short: "Try everything on a simulated fleet: no setup, no network",
+		Long: `Start a simulated two-site fleet that serves the Docker API, IPMI and Redfish.
+Open the console on it, or run a command against it, such as
+ringside demo containers list.
+
+The console offers five scenes to try, one key each. --tour plays them
+all, in a loop, until you press a key. The mouse is on; --mouse=false turns
+it off.
+
+Its runs are stored in a temporary directory that is removed on exit.`,
+		DisableFlagParsing: true, // flags belong to the command that follows
+		RunE:               func(c *cobra.Command, args []string) error { return d.run(c, args) },
+		ValidArgsFunction:  a.Completion(d.complete),
+		Example:            "  ringside demo\n  ringside demo --tour\n  ringside demo status --output json\n  ringside demo containers logs -f api",
+	}
+}
+
+type demo struct {
+	outer *cli.App
+	start Start
+	root  func(*cli.App) *cobra.Command
+}
+
+func (d demo) run(c *cobra.Command, args []string) error {
+	for _, arg := range args {
+		if arg == "--" {
+			break
+		}
+		if arg == "demo" {
+			return cli.Usagef("\"demo\" is given twice; remove one")
+		}
+		if !strings.HasPrefix(arg, "-") {
+			break
+		}
+		if arg == "-h" || arg == "--help" {
+			return c.Help()
+		}
+	}
+	return d.execute(c.Context(), args, d.outer.Out, d.outer.Err)
+}
+
+// execute runs a command line against a new World.
+func (d demo) execute(ctx context.Context, args []string, out, errOut io.Writer) error {
+	dir, err := os.MkdirTemp("", "ringside-demo-")
+	if err != nil {
+		return cli.WithCode(err)
+	}
+	defer os.RemoveAll(dir)
+	w, err := d.start()
+	if err != nil {
+		return cli.WithCode(err)
+	}
+	w.Dir, w.Command, w.Holds = dir, "ringside demo", Holds(w.Held)
+	inner := d.outer.Nested(args, &w.Embedded)
+	inner.Out, inner.Err, inner.Closers = out, errOut, append(inner.Closers, w.Close)
+	root := d.root(inner)
+	unattended := root.Flags().Bool("tour", false, "play the tour unattended; press any key to take over")
+	w.Console = func(o *console.Options) error {
+		if o.ReadOnly && *unattended {
+			return cli.Usagef("--tour changes the demo fleet, so it cannot be used with --read-only")
+		}
+		if o.Banner, o.Extra = "demo", w.Extra; w.Faults != nil && !o.ReadOnly {
+			o.Tour = newScript(o, *w.Faults, *unattended)
+		}
+		return nil
+	}
+	return cmp.Or(root.ExecuteContext(ctx), inner.Close())
+}
+
+// complete delegates completion to the command that follows "demo".
+func (d demo) complete(_ *cli.App, c *cobra.Command, args []string, toComplete string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	var out bytes.Buffer
+	err := d.execute(context.WithoutCancel(c.Context()), append(append([]string{cobra.ShellCompRequestCmd}, args...), toComplete), &out, io.Discard)
+	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
+	directive, bad := strconv.Atoi(strings.TrimPrefix(lines[len(lines)-1], ":"))
+	if err != nil || bad != nil {
+		return nil, cobra.ShellCompDirectiveError
+	}
+	return lines[:len(lines)-1], cobra.ShellCompDirective(directive)
+}

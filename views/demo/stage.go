@@ -1,0 +1,133 @@
+package demo
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"ringside/actions"
+	"ringside/backends/base/safe"
+	"ringside/backends/fleet"
+	"ringside/views/console"
+	"ringside/views/console/tour"
+)
+
+// scene is an entry of the "Try this" card, and how to play it.
+type scene struct {
+	Key, Title, Promise string
+
+	play func(*player)
+	set  *set // the part of the fleet it changes
+}
+
+// set is a part of the fleet that scenes change. Its reset function restores it after any
+// change by a scene or a user.
+type set struct{ reset func(*player) }
+
+// Faults injects the failures that only the lab can cause.
+type Faults struct {
+	CutPower func(host string)
+	Unpush   func(site, repository, tag string)
+}
+
+// newScript returns the tour for a console.
+func newScript(o *console.Options, faults Faults, unattended bool) *tour.Script {
+	var own sync.Map
+	s := &tour.Script{Unattended: unattended, Owns: func(run string) bool { _, ok := own.Load(run); return ok }}
+	for _, x := range script {
+		s.Scenes = append(s.Scenes, tour.Scene{Key: x.Key, Title: x.Title, Promise: x.Promise})
+	}
+	s.Play = func(ctx context.Context, c tour.Console, chosen []tour.Scene, failed func(error)) {
+		t := &stage{Console: c, own: &own, Faults: faults, Env: o.Env, Registry: o.Registry, Runner: o.Runner}
+		var scenes []scene
+		for _, x := range chosen {
+			scenes = append(scenes, script[slices.Index(s.Scenes, x)])
+		}
+		if scenes == nil {
+			t.Loop(ctx, failed)
+		} else if err := t.Play(ctx, scenes); err != nil && ctx.Err() == nil {
+			failed(err)
+		}
+	}
+	return s
+}
+
+// stage plays scenes on a console. A scene uses it as a person would: it presses keys, reads plans
+// and confirms them, so everything it shows comes from the real code. It waits for conditions,
+// never for text on the screen, and pauses only to let people read.
+type stage struct {
+	Console  tour.Console
+	own      *sync.Map // the IDs of the runs that reset the fleet
+	Faults   Faults
+	Env      *actions.Env
+	Registry *actions.Registry
+	Runner   console.Runner
+}
+
+// Play plays the scenes in order and resets what they changed. The reset runs in the
+// background, during the next scene or while the card is shown.
+func (t *stage) Play(ctx context.Context, scenes []scene) error {
+	p := &player{stage: t, ctx: ctx}
+	resets := map[*set]chan error{}
+	reset := func(s *set) {
+		done := make(chan error, 1)
+		resets[s] = done
+		safe.Go("tour reset", func() {
+			crew := &player{stage: t, ctx: ctx}
+			s.reset(crew)
+			done <- crew.err
+		})
+	}
+	await := func(s *set) {
+		if err := <-resets[s]; p.err == nil {
+			p.err = err
+		}
+		delete(resets, s)
+	}
+	for i, s := range scenes {
+		p.caption = tour.Caption{Title: s.Title, At: i + 1, Of: len(scenes)}
+		if i == 0 || scenes[i-1].set != s.set {
+			if resets[s.set] == nil {
+				reset(s.set)
+			}
+			p.say("", s.Title+": "+s.Promise+".")
+			t.Console.Clear()
+			await(s.set)
+		}
+		if s.play(p); p.err != nil {
+			break
+		}
+		last := i == len(scenes)-1
+		if last {
+			t.Console.End(ctx, len(scenes) == 1)
+		}
+		if last || scenes[i+1].set != s.set {
+			reset(s.set)
+		}
+	}
+	for s := range resets {
+		await(s)
+	}
+	return p.err
+}
+
+// Loop plays every scene repeatedly until ctx is done, for example at a meetup booth. If a
+// round fails, Loop reports it and starts a new round from the beginning.
+func (t *stage) Loop(ctx context.Context, failed func(error)) {
+	for p := (&player{ctx: ctx}); p.err == nil; p.rest(4 * time.Second) {
+		if err := t.Play(ctx, script); err != nil && ctx.Err() == nil {
+			failed(err)
+		}
+	}
+}
+
+// target finds a target in the demo fleet.
+func target[T any](all []T, name string, of func(T) fleet.Target) fleet.Target {
+	for _, x := range all {
+		if t := of(x); t.Name == name {
+			return t
+		}
+	}
+	return fleet.Target{Name: name}
+}
